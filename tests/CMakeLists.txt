@@ -54,11 +54,15 @@ function(coat_test name labels)
     PROCESSORS ${slots_${name}} COST ${elapsed_${name}})
 endfunction()
 
+# An archive, so that a program with its own main() does not get this one.
+add_library(test_runner STATIC unit/runner.c)
+target_link_libraries(test_runner PUBLIC PkgConfig::CMOCKA)
+
 # coat_unit_test(NAME SOURCES... LIBS...): one cmocka program = one ctest.
 function(coat_unit_test name)
   cmake_parse_arguments(A "" "" "SOURCES;LIBS" ${ARGN})
   coat_test_program(${name} ${A_SOURCES})
-  target_link_libraries(${name} PRIVATE ${A_LIBS} PkgConfig::CMOCKA)
+  target_link_libraries(${name} PRIVATE test_runner ${A_LIBS})
   coat_test(${name} unit ${name})
   if(COAT_SANITIZE MATCHES thread)
     # RocksDB is not built with it: what its locks and counters order cannot be

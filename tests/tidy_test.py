@@ -128,6 +128,8 @@ PLANTED = [
     ("no unit test", "tests/unit/proto/test_x.c", None, "no unit test"),
     ("a short test name", "tests/unit/proto/test_x.c",
      "/* t */\nvoid *p = cmocka_unit_test(works);", "a sentence"),
+    ("a short name in a test macro", "tests/unit/proto/test_x.c",
+     "/* t */\nRIG_TEST(works)\n{\n}", "a sentence"),
 ]
 
 

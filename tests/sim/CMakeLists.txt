@@ -76,8 +76,7 @@ function(planted_tests)
     cmake_path(GET test PARENT_PATH folder)
     add_executable(planted_${name} EXCLUDE_FROM_ALL unit_with_plant.c
       ${root}/tests/unit/${folder}/test_${name}.c ${A_WITH})
-    target_link_libraries(planted_${name} PRIVATE coat_planted
-      PkgConfig::CMOCKA)
+    target_link_libraries(planted_${name} PRIVATE test_runner coat_planted)
     add_dependencies(sim_table planted_${name})
   endforeach()
 endfunction()

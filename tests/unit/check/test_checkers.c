@@ -1,10 +1,6 @@
 /* test_checkers.c - registers.h, wing_gong.h and witness.h against brute force
  * and on long histories. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -83,18 +79,16 @@ static void compare(const struct shape *shape, size_t histories)
 }
 
 /* Broken: the fast checker passes a lost write, or blames a good run. */
-static void registers_agree_with_brute_force_on_50000_histories(void **state)
+TEST(registers_agree_with_brute_force_on_50000_histories)
 {
-    (void)state;
     compare(&(struct shape){.operations = 7, .processes = 4,
                             .kinds = REGISTERS, .unique = true,
                             .unknown = 15, .lies = 80}, 50000);
 }
 
 /* Broken: the search forgets an order, or takes one that does not fit. */
-static void the_search_agrees_with_brute_force_on_50000_histories(void **state)
+TEST(the_search_agrees_with_brute_force_on_50000_histories)
 {
-    (void)state;
     compare(&(struct shape){.operations = 6, .processes = 4, .kinds = ALL,
                             .unknown = 15, .either = 15, .lies = 90}, 30000);
     compare(&(struct shape){.operations = 7, .processes = 3, .kinds = ALL,
@@ -104,9 +98,8 @@ static void the_search_agrees_with_brute_force_on_50000_histories(void **state)
 
 /* Broken: histories with deletes only, of few values, where what changes
  * nothing now may be needed later. */
-static void deletes_and_repeated_values_agree_with_brute_force(void **state)
+TEST(deletes_and_repeated_values_agree_with_brute_force)
 {
-    (void)state;
     compare(&(struct shape){.operations = 7, .processes = 4,
                             .kinds = REGISTERS | 1 << CHECK_DELETE |
                                      1 << CHECK_CAS,
@@ -120,7 +113,7 @@ static enum check_verdict verify(const struct check_history *h,
 }
 
 /* Broken: a simulated hour could not be checked: undecided, or for ages. */
-static void long_histories_are_decided(void **state)
+TEST(long_histories_are_decided)
 {
     static const unsigned kinds[] = {REGISTERS, REGISTERS | 1 << CHECK_DELETE,
                                      1 << CHECK_GET | 1 << CHECK_ADD,
@@ -129,7 +122,6 @@ static void long_histories_are_decided(void **state)
     struct check_report report;
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 5);
     for (uint32_t key = 0; key < 8; key++)
         generate(&rng, &(struct shape){.operations = 4000, .processes = 8,
@@ -147,13 +139,12 @@ static void long_histories_are_decided(void **state)
 }
 
 /* Broken: one wrong answer among thousands would be lost in the crowd. */
-static void one_stale_read_among_thousands_is_found(void **state)
+TEST(one_stale_read_among_thousands_is_found)
 {
     static const unsigned kinds[] = {REGISTERS, REGISTERS | 1 << CHECK_DELETE};
     struct check_report report;
     struct rng rng;
 
-    (void)state;
     for (uint64_t seed = 0; seed < 10; seed++) {
         struct check_history h = {0};
         size_t at;
@@ -177,7 +168,7 @@ static void one_stale_read_among_thousands_is_found(void **state)
 }
 
 /* Broken: a search that ran out of work would pass for a proof. */
-static void work_that_runs_out_is_undecided(void **state)
+TEST(work_that_runs_out_is_undecided)
 {
     const struct check_operation *ops[600];
     struct check_history h = {0};
@@ -185,7 +176,6 @@ static void work_that_runs_out_is_undecided(void **state)
     struct rng rng;
     size_t n;
 
-    (void)state;
     rng_init(&rng, 1);
     generate(&rng, &(struct shape){.operations = 600, .processes = 12,
                                    .kinds = ALL & ~(1 << CHECK_ADD),
@@ -195,17 +185,4 @@ static void work_that_runs_out_is_undecided(void **state)
     assert_int_equal(check_wing_gong(ops, n, CONFIGURATIONS, &report),
                      CHECK_LINEARIZABLE);
     check_history_release(&h);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(registers_agree_with_brute_force_on_50000_histories),
-        cmocka_unit_test(the_search_agrees_with_brute_force_on_50000_histories),
-        cmocka_unit_test(deletes_and_repeated_values_agree_with_brute_force),
-        cmocka_unit_test(long_histories_are_decided),
-        cmocka_unit_test(one_stale_read_among_thousands_is_found),
-        cmocka_unit_test(work_that_runs_out_is_undecided),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_text.c - the text format of histories, and what the model makes of each
  * kind of operation. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <string.h>
 
@@ -13,13 +9,12 @@
 #include "tests/unit/check/generate.h"
 
 /* Broken: a recorded history would not be the one that happened. */
-static void what_is_written_is_read_back(void **state)
+TEST(what_is_written_is_read_back)
 {
     struct check_history h = {0}, again = {0};
     char line[CHECK_LINE_MAX], error[CHECK_ERROR_MAX];
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 4);
     generate(&rng, &(struct shape){.operations = 500, .processes = 5,
                                    .kinds = (1 << CHECK_KINDS) - 1,
@@ -50,7 +45,7 @@ static void what_is_written_is_read_back(void **state)
 }
 
 /* Broken: a garbled record would be checked as something else. */
-static void lines_that_are_wrong_are_refused_with_the_reason(void **state)
+TEST(lines_that_are_wrong_are_refused_with_the_reason)
 {
     static const char *const bad[][2] = {
         {"get 1 2 3", "fewer"},
@@ -71,7 +66,6 @@ static void lines_that_are_wrong_are_refused_with_the_reason(void **state)
     struct check_history h = {0};
     char error[CHECK_ERROR_MAX];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
         assert_int_equal(check_text_parse(bad[i][0], &h, error),
                          STATUS_INVALID);
@@ -98,9 +92,8 @@ static bool fits(const char *line, uint64_t before, uint64_t after)
 }
 
 /* Broken: all checkers would agree on something that is not so. */
-static void the_model_does_what_each_kind_means(void **state)
+TEST(the_model_does_what_each_kind_means)
 {
-    (void)state;
     assert_true(fits("get 1 0 1 2 yes seen=5", 5, 5));
     assert_false(fits("get 1 0 1 2 yes seen=5", 6, 6));
     assert_true(fits("get 1 0 1 2 yes seen=absent", CHECK_ABSENT,
@@ -127,14 +120,4 @@ static void the_model_does_what_each_kind_means(void **state)
     assert_true(fits("cas 1 0 1 2 either expect=5 value=6", 7, 7));
     assert_true(fits("swap 1 0 1 2 yes value=6 seen=5", 5, 6));
     assert_false(fits("swap 1 0 1 2 yes value=6 seen=5", 7, 6));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_read_back),
-        cmocka_unit_test(lines_that_are_wrong_are_refused_with_the_reason),
-        cmocka_unit_test(the_model_does_what_each_kind_means),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

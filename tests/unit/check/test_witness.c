@@ -1,10 +1,6 @@
 /* test_witness.c - the order that a system claims: what it explains, and what
  * it cannot. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <string.h>
 
@@ -41,11 +37,10 @@ static enum check_verdict verdict_of(const char *const *lines,
     } while (0)
 
 /* Broken: a read of the state before an acknowledged write would pass. */
-static void a_read_that_does_not_follow_is_found(void **state)
+TEST(a_read_that_does_not_follow_is_found)
 {
     struct check_report report;
 
-    (void)state;
     ASSERT_GOOD("set 1 0 1 2 yes value=5 at=1/10/0",
                 "get 1 1 3 4 yes seen=5 at=1/10/last",
                 "delete 1 0 5 6 yes at=1/11/0",
@@ -58,11 +53,10 @@ static void a_read_that_does_not_follow_is_found(void **state)
 
 /* Broken: a deposed leader's read at its old index would pass, also when it is
  * of another key. */
-static void a_place_before_what_had_returned_is_found(void **state)
+TEST(a_place_before_what_had_returned_is_found)
 {
     struct check_report report;
 
-    (void)state;
     ASSERT_BAD("after it had returned", "set 1 0 1 2 yes value=5 at=1/10/0",
                "set 2 0 5 6 yes value=6 at=1/9/0");
     ASSERT_BAD("after it had returned", "set 1 0 1 2 yes value=5 at=1/10/0",
@@ -78,11 +72,10 @@ static void a_place_before_what_had_returned_is_found(void **state)
 }
 
 /* Broken: one entry's commands would be taken for one another. */
-static void two_writes_at_one_place_are_found(void **state)
+TEST(two_writes_at_one_place_are_found)
 {
     struct check_report report;
 
-    (void)state;
     ASSERT_GOOD("set 1 0 1 9 yes value=5 at=1/10/0",
                 "set 1 1 1 9 yes value=6 at=1/10/1",
                 "get 1 2 1 9 yes seen=6 at=1/10/last");
@@ -92,11 +85,10 @@ static void two_writes_at_one_place_are_found(void **state)
 
 /* Broken: a write whose reply was lost would count as a violation when it is
  * seen later; or explain what was seen before it was called. */
-static void unknown_writes_explain_what_is_seen_later(void **state)
+TEST(unknown_writes_explain_what_is_seen_later)
 {
     struct check_report report;
 
-    (void)state;
     ASSERT_GOOD("set 1 0 1 2 yes value=5 at=1/10/0",
                 "set 1 1 3 - unknown value=6",
                 "get 1 2 7 8 yes seen=6 at=1/12/last",
@@ -114,12 +106,11 @@ static void unknown_writes_explain_what_is_seen_later(void **state)
 }
 
 /* Broken: the always-on check would blame good runs, or see no bad ones. */
-static void what_really_happened_is_accepted_and_a_swap_is_not(void **state)
+TEST(what_really_happened_is_accepted_and_a_swap_is_not)
 {
     struct check_report report;
     size_t found = 0;
 
-    (void)state;
     for (uint64_t seed = 0; seed < 200; seed++) {
         struct check_history h = {0};
         struct rng rng;
@@ -138,16 +129,4 @@ static void what_really_happened_is_accepted_and_a_swap_is_not(void **state)
         check_history_release(&h);
     }
     assert_true(found > 150);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_read_that_does_not_follow_is_found),
-        cmocka_unit_test(a_place_before_what_had_returned_is_found),
-        cmocka_unit_test(two_writes_at_one_place_are_found),
-        cmocka_unit_test(unknown_writes_explain_what_is_seen_later),
-        cmocka_unit_test(what_really_happened_is_accepted_and_a_swap_is_not),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,7 +89,6 @@ static inline int driven_stop(void **state UNUSED)
     return close(epoll);
 }
 
-#define DRIVEN(test)                                                           \
-    cmocka_unit_test_setup_teardown(test, driven_start, driven_stop)
+#define DRIVEN_TEST(f) TEST_WITH(f, driven_start, driven_stop)
 
 #endif

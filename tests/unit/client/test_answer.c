@@ -1,15 +1,11 @@
 /* test_answer.c - decoding command replies into trees. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/coatcheck.h"
 #include "proto/call/answer.h"
 
 /* Breaks if items end up in the wrong list, or point into the reply buffer. */
-static void lists_in_lists_keep_their_items(void **state UNUSED)
+TEST(lists_in_lists_keep_their_items)
 {
     struct buf b = {0};
     struct coat_answer *a;
@@ -35,13 +31,4 @@ static void lists_in_lists_keep_their_items(void **state UNUSED)
     assert_string_equal(a->items[3].bytes.data, "ERR no");
     coat_answer_free(a);
     coat_answer_free(NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lists_in_lists_keep_their_items),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

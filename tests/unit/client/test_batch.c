@@ -1,11 +1,8 @@
 /* test_batch.c - many keys: every one is told once, the end comes last. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
@@ -49,7 +46,7 @@ static void words_make(char text[N][16], struct coat_bytes *out,
 }
 
 /* Broken: a result would be another key's, or be told twice. */
-static void every_key_has_its_own_result(void **state)
+TEST(every_key_has_its_own_result)
 {
     static char texts[2][N][16];
     static struct seen s;
@@ -57,7 +54,6 @@ static void every_key_has_its_own_result(void **state)
     struct coat_bytes keys[N], values[N];
     size_t submitted;
 
-    (void)state;
     words_make(texts[0], keys, "key%u");
     words_make(texts[1], values, "v%u");
     s = (struct seen){0};
@@ -91,7 +87,7 @@ static void every_key_has_its_own_result(void **state)
 
 /* Broken: whoever asks for nothing, or for something wrong, would wait for
  * ever; or be told before the call has returned. */
-static void a_batch_that_ends_early_ends(void **state)
+TEST(a_batch_that_ends_early_ends)
 {
     static struct seen s;
     struct fixture *t = begin_once(1);
@@ -99,7 +95,6 @@ static void a_batch_that_ends_early_ends(void **state)
     struct coat_write persist = {.flags = COAT_PERSIST};
     size_t submitted;
 
-    (void)state;
     s = (struct seen){0};
     assert_int_equal(coat_mget(t->c, keys, 0, NULL, on_each, on_done, &s,
                                &submitted),
@@ -120,14 +115,4 @@ static void a_batch_that_ends_early_ends(void **state)
     assert_non_null(strstr(coat_client_refusal(t->c), "a flag"));
     run_until(&t->loop, &s.done);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_key_has_its_own_result),
-        cmocka_unit_test(a_batch_that_ends_early_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

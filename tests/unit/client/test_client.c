@@ -1,20 +1,17 @@
 /* test_client.c - submitting, bounds, order, closing, fork. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/engine.h"
 #include "tests/unit/client/fixture.h"
 
 /* Broken: the caller would learn of a mistake only over the network. */
-static void mistakes_are_refused_at_once_and_never_answered(void **state)
+TEST(mistakes_are_refused_at_once_and_never_answered)
 {
     static char large[VALUE_BYTES_MAX + 1];
     struct fixture *t = begin(1);
@@ -22,7 +19,6 @@ static void mistakes_are_refused_at_once_and_never_answered(void **state)
     struct coat_call odd = {.consistency = (enum coat_consistency)9};
     struct answer a = {0};
 
-    (void)state;
     assert_int_equal(coat_get(t->c, COAT_STR(""), NULL, answer_take, &a),
                      COAT_KEY_EMPTY);
     assert_int_equal(coat_get(t->c, COAT_BYTES(large, KEY_BYTES_MAX + 1), NULL,
@@ -43,13 +39,12 @@ static void mistakes_are_refused_at_once_and_never_answered(void **state)
 }
 
 /* Broken: memory would grow with whatever the caller submits. */
-static void what_is_outstanding_is_bounded(void **state)
+TEST(what_is_outstanding_is_bounded)
 {
     struct coat_options o = COAT_OPTIONS;
     struct answer a[4] = {0};
     struct fixture *t;
 
-    (void)state;
     o.requests_max = 3;
     t = begin_with(1, o);
     for (unsigned i = 0; i < 3; i++)
@@ -78,12 +73,11 @@ static void what_is_outstanding_is_bounded(void **state)
 }
 
 /* Broken: of pipelined writes to one key an older one would win. */
-static void writes_to_one_key_keep_their_order(void **state)
+TEST(writes_to_one_key_keep_their_order)
 {
     struct fixture *t = begin(3);
     struct answer a[50];
 
-    (void)state;
     for (unsigned round = 0; round < 4; round++) {
         /* Each round begins with a client that believes in the old leader. */
         for (unsigned i = 0; i < 50; i++) {
@@ -106,12 +100,11 @@ static void writes_to_one_key_keep_their_order(void **state)
 
 /* Broken: a refused write would be repeated behind a younger one and bring an
  * old value back. */
-static void an_overtaken_write_is_not_repeated(void **state)
+TEST(an_overtaken_write_is_not_repeated)
 {
     struct fixture *t = begin(1);
     struct answer a[3];
 
-    (void)state;
     assert_int_equal(set(t, "other", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_BUSY;
@@ -130,13 +123,12 @@ static void an_overtaken_write_is_not_repeated(void **state)
 }
 
 /* Broken: answers in another order than the questions would be mixed up. */
-static void answers_may_come_in_any_order(void **state)
+TEST(answers_may_come_in_any_order)
 {
     struct fixture *t = begin(1);
     struct answer a[20];
     struct fake_node *n = &t->f.nodes[0];
 
-    (void)state;
     n->mode = FAKE_HOLD;
     for (unsigned i = 0; i < 20; i++) {
         char key[16];
@@ -156,13 +148,12 @@ static void answers_may_come_in_any_order(void **state)
 
 /* Broken: closing would lose answers, or call a write that may have happened
  * cancelled. */
-static void closing_ends_everything_exactly_once(void **state)
+TEST(closing_ends_everything_exactly_once)
 {
     struct fixture *t = begin(1);
     struct answer sent = {0}, read = {0}, unsent = {0};
     bool closed = false;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_SILENT;
     set_start(t, "k", "w", &sent);
@@ -189,13 +180,12 @@ static void closing_ends_everything_exactly_once(void **state)
 }
 
 /* Broken: as above for a write that is on its way at that moment. */
-static void closing_leaves_sent_writes_unknown(void **state)
+TEST(closing_leaves_sent_writes_unknown)
 {
     struct fixture *t = begin(1);
     struct answer sent;
     bool closed = false;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_SILENT;
     set_start(t, "k", "w", &sent);
     while (!t->f.nodes[0].requests)
@@ -229,12 +219,11 @@ static void chain_next(const struct coat_reply *reply, void *user)
 }
 
 /* Broken: a callback that submits or closes would crash. */
-static void callbacks_may_submit_and_close(void **state)
+TEST(callbacks_may_submit_and_close)
 {
     struct fixture *t = begin(3);
     struct chain c = {t, 20, false};
 
-    (void)state;
     assert_int_equal(coat_set(t->c, COAT_STR("k"), COAT_STR("v"), NULL,
                               chain_next, &c),
                      COAT_OK);
@@ -245,14 +234,13 @@ static void callbacks_may_submit_and_close(void **state)
 }
 
 /* Broken: a child would write into its parent's connections. */
-static void a_forked_child_is_refused(void **state)
+TEST(a_forked_child_is_refused)
 {
     struct fixture *t = begin(1);
     struct answer a = {0};
     pid_t child;
     int status;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     child = fork();
     if (!child) {
@@ -268,13 +256,12 @@ static void a_forked_child_is_refused(void **state)
 }
 
 /* Broken: wrong options would crash instead of being explained. */
-static void wrong_options_give_no_client(void **state)
+TEST(wrong_options_give_no_client)
 {
     struct coat_options o = COAT_OPTIONS;
     char error[COAT_ERROR_MAX] = "";
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     o.endpoints = "nonsense:port";
     assert_null(coat_client_new(&loop, &o, error, sizeof error));
@@ -283,14 +270,13 @@ static void wrong_options_give_no_client(void **state)
 }
 
 /* Broken: a program would end without a word when memory is short. */
-static void without_memory_the_library_says_so(void **state)
+TEST(without_memory_the_library_says_so)
 {
     const struct rlimit no_core = {0, 0};
     char said[200] = "";
     int pipes[2], status;
     pid_t pid;
 
-    (void)state;
     assert_int_equal(pipe(pipes), 0);
     pid = fork();
     if (!pid) {
@@ -309,12 +295,11 @@ static void without_memory_the_library_says_so(void **state)
 
 /* Broken: the tick would take the timer from the end, and on_close never
  * come. */
-static void closing_goes_on_when_a_connection_fails_meanwhile(void **state)
+TEST(closing_goes_on_when_a_connection_fails_meanwhile)
 {
     struct fixture *t = begin(1);
     bool closed = false;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     while (t->c->ticking)
         uv_run(&t->loop, UV_RUN_ONCE);
@@ -327,35 +312,14 @@ static void closing_goes_on_when_a_connection_fails_meanwhile(void **state)
 }
 
 /* Broken: an executed write would end UNKNOWN in the loop's first turn. */
-static void timeouts_count_from_the_submission(void **state)
+TEST(timeouts_count_from_the_submission)
 {
     struct fixture *t = begin_once(1);
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     stay_quiet(t);
     assert_int_equal(set(t, "k", "w").status, COAT_OK);
     stay_quiet(t);
     assert_int_equal(get(t, "k").status, COAT_OK);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(mistakes_are_refused_at_once_and_never_answered),
-        cmocka_unit_test(what_is_outstanding_is_bounded),
-        cmocka_unit_test(writes_to_one_key_keep_their_order),
-        cmocka_unit_test(an_overtaken_write_is_not_repeated),
-        cmocka_unit_test(answers_may_come_in_any_order),
-        cmocka_unit_test(closing_ends_everything_exactly_once),
-        cmocka_unit_test(closing_leaves_sent_writes_unknown),
-        cmocka_unit_test(callbacks_may_submit_and_close),
-        cmocka_unit_test(a_forked_child_is_refused),
-        cmocka_unit_test(wrong_options_give_no_client),
-        cmocka_unit_test(without_memory_the_library_says_so),
-        cmocka_unit_test(closing_goes_on_when_a_connection_fails_meanwhile),
-        cmocka_unit_test(timeouts_count_from_the_submission),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_election.c - taking, keeping, losing and giving back the leadership. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include <sched.h>
 
@@ -46,14 +43,13 @@ static struct coat_election *stand(struct fixture *t, struct seat *s,
 /* Broken: nobody would lead, or the lock would stay taken behind. The ttl is
  * longer than any machine keeps this process waiting: who leads has to step
  * down when it could not ask in time. */
-static void a_free_seat_is_taken_and_given_back(void **state)
+TEST(a_free_seat_is_taken_and_given_back)
 {
     enum { TTL = 5000 };
     struct fixture *t = begin_once(3);
     struct seat a = {0}, b = {0};
     struct coat_election *x = stand(t, &a, TTL), *y;
 
-    (void)state;
     run_until(&t->loop, &a.changed);
     assert_true(a.token > 0);
     assert_string_equal(fake_value(&t->f, "boss"), "me");
@@ -74,13 +70,12 @@ static void a_free_seat_is_taken_and_given_back(void **state)
 
 /* Broken: two would lead: one that was overthrown would not notice, or one that
  * cannot reach anybody would go on after its time. */
-static void a_leader_that_is_not_heard_steps_down(void **state)
+TEST(a_leader_that_is_not_heard_steps_down)
 {
     struct fixture *t = begin_once(1);
     struct seat a = {0};
     struct coat_election *x = stand(t, &a, 300);
 
-    (void)state;
     run_until(&t->loop, &a.changed);
     a.changed = false;
     t->f.nodes[0].mode = FAKE_SILENT;
@@ -136,7 +131,7 @@ static void answer_late(struct fixture *t, struct sleeper *s,
 
 /* Broken: a leader that was stopped for longer than its ttl would believe for a
  * third of that, or of another's whole time, that it leads. */
-static void an_answer_that_comes_too_late_makes_no_leader(void **state)
+TEST(an_answer_that_comes_too_late_makes_no_leader)
 {
     enum { TTL = 400 };
     struct fixture *t = begin_once(1);
@@ -144,7 +139,6 @@ static void an_answer_that_comes_too_late_makes_no_leader(void **state)
     struct sleeper s;
     struct coat_election *x;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_HOLD;
     x = stand(t, &a, TTL);
     answer_late(t, &s, x, TTL); /* it has taken the lock */
@@ -162,7 +156,7 @@ static void an_answer_that_comes_too_late_makes_no_leader(void **state)
 
 /* Broken: one that slept while nobody answered would first look after its
  * request, and believe meanwhile. */
-static void who_wakes_after_its_time_does_not_lead(void **state)
+TEST(who_wakes_after_its_time_does_not_lead)
 {
     enum { TTL = 1000 };
     struct fixture *t = begin_once(1);
@@ -171,7 +165,6 @@ static void who_wakes_after_its_time_does_not_lead(void **state)
     unsigned asked;
     uint64_t over;
 
-    (void)state;
     run_until(&t->loop, &a.changed);
     t->f.nodes[0].mode = FAKE_SILENT;
     asked = t->f.nodes[0].requests;
@@ -190,11 +183,10 @@ static void who_wakes_after_its_time_does_not_lead(void **state)
     stop(t);
 }
 
-static void what_is_no_election_is_refused(void **state)
+TEST(what_is_no_election_is_refused)
 {
     struct fixture *t = begin_once(1);
 
-    (void)state;
     assert_null(coat_election_new(t->c, COAT_STR(""), COAT_STR("me"), 1000,
                                   on_change, NULL));
     assert_null(coat_election_new(t->c, COAT_STR("x"), COAT_STR("me"), 99,
@@ -211,14 +203,13 @@ static void until_it_says(struct fixture *t, const struct coat_election *e,
 
 /* Broken: a program that can never lead would wait for ever, and could not say
  * why. */
-static void it_says_why_it_does_not_lead(void **state)
+TEST(it_says_why_it_does_not_lead)
 {
     struct fixture *t = begin_once(1);
     struct fake_node *n = &t->f.nodes[0];
     struct seat a = {0};
     struct coat_election *x = stand(t, &a, 1000);
 
-    (void)state;
     assert_int_equal(coat_election_status(x), COAT_OK);
     fake_put(&t->f, "boss", "other");
     until_it_says(t, x, COAT_NOT_MET);
@@ -235,18 +226,4 @@ static void it_says_why_it_does_not_lead(void **state)
     coat_election_end(x, on_end, &a);
     run_until(&t->loop, &a.ended);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_free_seat_is_taken_and_given_back),
-        cmocka_unit_test(a_leader_that_is_not_heard_steps_down),
-        cmocka_unit_test(an_answer_that_comes_too_late_makes_no_leader),
-        cmocka_unit_test(who_wakes_after_its_time_does_not_lead),
-        cmocka_unit_test(what_is_no_election_is_refused),
-        cmocka_unit_test(it_says_why_it_does_not_lead),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

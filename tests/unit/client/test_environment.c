@@ -1,11 +1,8 @@
 /* test_environment.c - options from the process' environment. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/coatcheck.h"
 
@@ -13,11 +10,10 @@ static char error[COAT_ERROR_MAX];
 
 /* Breaks if the library and the CLI choose different clusters, or a variable
  * overrides an explicit option. */
-static void the_endpoints_are_those_of_the_command_line(void **state)
+TEST(the_endpoints_are_those_of_the_command_line)
 {
     struct coat_options o = COAT_OPTIONS;
 
-    (void)state;
     unsetenv("COATCHECK_ENDPOINTS");
     assert_int_equal(coat_options_from_env(&o, error, sizeof error), COAT_OK);
     assert_null(o.endpoints);
@@ -32,11 +28,10 @@ static void the_endpoints_are_those_of_the_command_line(void **state)
     assert_string_equal(o.endpoints, "127.0.0.1:3");
 }
 
-static void what_is_wrong_is_named(void **state)
+TEST(what_is_wrong_is_named)
 {
     struct coat_options o = COAT_OPTIONS;
 
-    (void)state;
     setenv("COATCHECK_ENDPOINTS", "127.0.0.1:x", 1);
     assert_int_equal(coat_options_from_env(&o, error, sizeof error),
                      COAT_INVALID);
@@ -50,11 +45,10 @@ static void what_is_wrong_is_named(void **state)
 
 /* Breaks if a program uses plaintext although TLS was requested, or pairs one
  * user's certificate with another user's key. */
-static void tls_is_taken_or_refused_but_never_dropped(void **state)
+TEST(tls_is_taken_or_refused_but_never_dropped)
 {
     struct coat_options o = COAT_OPTIONS;
 
-    (void)state;
     unsetenv("COATCHECK_ENDPOINTS");
     setenv("COATCHECK_TLS", "yes", 1);
     assert_true(coat_options_from_env(&o, error, sizeof error));
@@ -79,15 +73,4 @@ static void tls_is_taken_or_refused_but_never_dropped(void **state)
     o.size = offsetof(struct coat_options, tls_ca);
     assert_true(coat_options_from_env(&o, error, sizeof error));
     assert_non_null(strstr(error, "rebuild this program"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_endpoints_are_those_of_the_command_line),
-        cmocka_unit_test(what_is_wrong_is_named),
-        cmocka_unit_test(tls_is_taken_or_refused_but_never_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_keyspace.c - keyspaces are made, changed, dropped and listed. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
@@ -26,7 +23,7 @@ static void take(const char *name, const struct coat_keyspace *k, void *user)
 }
 
 /* Broken: settings would get lost on their way, or an old list be told. */
-static void what_is_created_is_listed(void **state)
+TEST(what_is_created_is_listed)
 {
     struct coat_options o = COAT_OPTIONS;
     struct coat_keyspace k = {.set = COAT_KEYSPACE_KEYS | COAT_KEYSPACE_TTL,
@@ -38,7 +35,6 @@ static void what_is_created_is_listed(void **state)
     struct seen seen = {0};
     enum coat_status rv;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     fake_cluster_init(f, &loop, 3, 4);
     fake_thread_start(f);
@@ -85,7 +81,7 @@ static void drop(const char *name, const struct coat_keyspace *k, void *session)
 }
 
 /* Broken: the list was that of a map which the next one freed. */
-static void who_is_told_may_use_the_session(void **state)
+TEST(who_is_told_may_use_the_session)
 {
     static const char *const names[] = {"a", "b", "c", "d"};
     struct coat_options o = COAT_OPTIONS;
@@ -95,7 +91,6 @@ static void who_is_told_may_use_the_session(void **state)
     struct coat_session *s;
     struct seen seen = {0};
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     fake_cluster_init(f, &loop, 3, 4);
     fake_thread_start(f);
@@ -112,14 +107,4 @@ static void who_is_told_may_use_the_session(void **state)
     fake_thread_stop(f);
     assert_int_equal(uv_loop_close(&loop), 0);
     free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_created_is_listed),
-        cmocka_unit_test(who_is_told_may_use_the_session),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

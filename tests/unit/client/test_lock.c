@@ -1,12 +1,9 @@
 /* test_lock.c - taking, keeping and releasing locks, and the session's calls
  * that they stand on, against nodes in a thread. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
@@ -40,13 +37,12 @@ static void close_cluster(struct cluster *c)
 }
 
 /* Broken: two would hold one lock, or nobody could release it. */
-static void a_lock_has_one_holder_with_a_growing_token(void **state)
+TEST(a_lock_has_one_holder_with_a_growing_token)
 {
     struct cluster *c = open_cluster();
     struct coat_bytes name = COAT_STR("lock"), owner = COAT_STR("o");
     uint64_t token, other, again;
 
-    (void)state;
     assert_int_equal(coat_lock_wait(c->s, name, owner, 60000, 0, &token),
                      COAT_OK);
     assert_true(token > 0);
@@ -67,12 +63,11 @@ static void a_lock_has_one_holder_with_a_growing_token(void **state)
 
 /* Broken: who asks for so long that the lock's time is over meanwhile would be
  * told that it has the lock, while somebody else takes it. */
-static void a_lock_that_is_taken_late_is_kept_first(void **state)
+TEST(a_lock_that_is_taken_late_is_kept_first)
 {
     struct cluster *c = open_cluster();
     uint64_t token;
 
-    (void)state;
     fake_thread_pause(&c->f);
     for (unsigned i = 0; i < 3; i++) { /* 250 ms of pauses at least */
         c->f.nodes[i].mode = FAKE_REFUSE;
@@ -89,12 +84,11 @@ static void a_lock_that_is_taken_late_is_kept_first(void **state)
     close_cluster(c);
 }
 
-static void senseless_locks_are_refused(void **state)
+TEST(senseless_locks_are_refused)
 {
     struct cluster *c = open_cluster();
     struct coat_bytes name = COAT_STR("lock");
 
-    (void)state;
     assert_int_equal(coat_lock_wait(c->s, name, name, 9, 0, NULL),
                      COAT_INVALID);
     assert_int_equal(coat_lock_wait(c->s, COAT_STR(""), name, 100, 0, NULL),
@@ -106,7 +100,7 @@ static void senseless_locks_are_refused(void **state)
 }
 
 /* Broken: a blocking caller would have no counters and no batches. */
-static void a_session_counts_and_does_many_at_once(void **state)
+TEST(a_session_counts_and_does_many_at_once)
 {
     struct cluster *c = open_cluster();
     struct coat_bytes keys[3] = {COAT_STR("a"), COAT_STR("b"), COAT_STR("c")};
@@ -114,7 +108,6 @@ static void a_session_counts_and_does_many_at_once(void **state)
     enum coat_status st[3];
     int64_t number;
 
-    (void)state;
     assert_int_equal(coat_incr_wait(c->s, keys[0], 41, NULL, &number),
                      COAT_OK);
     assert_int_equal(coat_incr_wait(c->s, keys[0], 1, NULL, &number), COAT_OK);
@@ -138,16 +131,4 @@ static void a_session_counts_and_does_many_at_once(void **state)
     for (unsigned i = 0; i < 3; i++)
         coat_value_release(&values[i]);
     close_cluster(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lock_has_one_holder_with_a_growing_token),
-        cmocka_unit_test(a_lock_that_is_taken_late_is_kept_first),
-        cmocka_unit_test(senseless_locks_are_refused),
-        cmocka_unit_test(a_session_counts_and_does_many_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

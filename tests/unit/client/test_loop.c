@@ -14,7 +14,7 @@ static void write_and_rest(void)
     UNTIL(coat_loop_timeout(loop) == -1);
 }
 
-static void an_unused_client_has_no_deadline(void **state UNUSED)
+DRIVEN_TEST(an_unused_client_has_no_deadline)
 {
     write_and_rest();
     assert_int_equal(wakeups_in(2000), 0);
@@ -22,7 +22,7 @@ static void an_unused_client_has_no_deadline(void **state UNUSED)
     write_and_rest();
 }
 
-static void a_request_is_sent_before_the_wait(void **state UNUSED)
+DRIVEN_TEST(a_request_is_sent_before_the_wait)
 {
     struct answer a;
 
@@ -33,7 +33,7 @@ static void a_request_is_sent_before_the_wait(void **state UNUSED)
     UNTIL(a.done);
 }
 
-static void a_timeout_counts_from_the_submission(void **state UNUSED)
+DRIVEN_TEST(a_timeout_counts_from_the_submission)
 {
     const struct coat_call how = {.timeout = 100};
     struct answer a = {0};
@@ -56,7 +56,7 @@ static void shut_down(uv_handle_t *handle, void *count)
         ++*(unsigned *)count;
 }
 
-static void a_failed_send_is_retried_without_sigpipe(void **state UNUSED)
+DRIVEN_TEST(a_failed_send_is_retried_without_sigpipe)
 {
     unsigned sockets = 0;
     struct answer a;
@@ -78,7 +78,7 @@ static void count_call(uv_poll_t *poll, int status UNUSED, int events UNUSED)
     ++*(unsigned *)poll->data;
 }
 
-static void unread_input_needs_no_new_edge(void **state UNUSED)
+DRIVEN_TEST(unread_input_needs_no_new_edge)
 {
     unsigned calls = 0;
     uv_poll_t poll = {.data = &calls};
@@ -104,7 +104,7 @@ static void close_client(const struct coat_reply *reply UNUSED, void *closed)
     t->c = NULL;
 }
 
-static void a_callback_may_close_but_not_reenter(void **state UNUSED)
+DRIVEN_TEST(a_callback_may_close_but_not_reenter)
 {
     bool closed = false;
 
@@ -114,7 +114,7 @@ static void a_callback_may_close_but_not_reenter(void **state UNUSED)
     assert_int_equal(coat_loop_timeout(loop), -1);
 }
 
-static void an_election_wakes_only_to_renew(void **state UNUSED)
+DRIVEN_TEST(an_election_wakes_only_to_renew)
 {
     struct coat_election *e = coat_election_new(
         t->c, COAT_STR("lock"), COAT_STR("me"), 3000, NULL, NULL);
@@ -128,7 +128,7 @@ static void an_election_wakes_only_to_renew(void **state UNUSED)
     UNTIL(ended);
 }
 
-static void a_child_leaves_the_loop_alone(void **state UNUSED)
+DRIVEN_TEST(a_child_leaves_the_loop_alone)
 {
     char error[COAT_ERROR_MAX];
     int status;
@@ -144,20 +144,4 @@ static void a_child_leaves_the_loop_alone(void **state UNUSED)
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
     write_and_rest();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        DRIVEN(an_unused_client_has_no_deadline),
-        DRIVEN(a_request_is_sent_before_the_wait),
-        DRIVEN(a_timeout_counts_from_the_submission),
-        DRIVEN(a_failed_send_is_retried_without_sigpipe),
-        DRIVEN(unread_input_needs_no_new_edge),
-        DRIVEN(a_callback_may_close_but_not_reenter),
-        DRIVEN(an_election_wakes_only_to_renew),
-        DRIVEN(a_child_leaves_the_loop_alone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,9 @@
 /* test_operate.c - conditions, numbers, deadlines; and that a write is executed
  * once however often it is sent. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
@@ -20,13 +17,12 @@
 static const struct coat_bytes k = {"k", 1};
 
 /* Broken: a condition or a previous value would get lost on its way. */
-static void conditions_and_previous_values_travel(void **state)
+TEST(conditions_and_previous_values_travel)
 {
     struct fixture *t = begin_once(3);
     struct coat_write w = {.flags = COAT_IF_ABSENT};
     struct answer a;
 
-    (void)state;
     DO(a, coat_set_with(t->c, k, COAT_STR("1"), &w, NULL, answer_take, &a));
     assert_int_equal(a.status, COAT_OK);
     w.flags |= COAT_PREVIOUS;
@@ -48,13 +44,12 @@ static void conditions_and_previous_values_travel(void **state)
 }
 
 /* Broken: numbers, sizes or deadlines would not come back. */
-static void results_come_back(void **state)
+TEST(results_come_back)
 {
     struct fixture *t = begin_once(1);
     struct coat_write w = {.ttl = 5000};
     struct answer a;
 
-    (void)state;
     DO(a, coat_incr(t->c, k, 5, NULL, NULL, answer_take, &a));
     assert_int_equal(a.number, 5);
     DO(a, coat_incr(t->c, k, -7, NULL, NULL, answer_take, &a));
@@ -77,13 +72,12 @@ static void results_come_back(void **state)
 
 /* Broken: nonsense would travel to a node first, or be taken for something
  * else. */
-static void flags_that_do_not_belong_there_are_refused(void **state)
+TEST(flags_that_do_not_belong_there_are_refused)
 {
     struct fixture *t = begin_once(1);
     struct coat_write w = {.flags = COAT_PERSIST};
     struct answer a;
 
-    (void)state;
     assert_int_equal(coat_set_with(t->c, k, k, &w, NULL, answer_take, &a),
                      COAT_INVALID);
     w = (struct coat_write){.ttl = 1, .deadline = 1};
@@ -100,13 +94,12 @@ static void flags_that_do_not_belong_there_are_refused(void **state)
 }
 
 /* Broken: who does not care how it ends would crash. */
-static void nobody_has_to_be_told(void **state)
+TEST(nobody_has_to_be_told)
 {
     struct fixture *t = begin_once(3);
     struct coat_write minute = {.flags = COAT_EXPIRE_NX, .ttl = 60000};
     struct answer a;
 
-    (void)state;
     assert_int_equal(coat_incr(t->c, k, 1, &minute, NULL, NULL, NULL),
                      COAT_OK);
     assert_int_equal(coat_get(t->c, COAT_STR("l"), NULL, NULL, NULL), COAT_OK);
@@ -131,12 +124,11 @@ static void nobody_has_to_be_told(void **state)
 
 /* Broken: a lost reply would leave the caller without knowing, or count
  * twice. */
-static void a_lost_reply_is_asked_for_again(void **state)
+TEST(a_lost_reply_is_asked_for_again)
 {
     struct fixture *t = begin_once(3);
     struct answer a;
 
-    (void)state;
     fake_leader(&t->f, "k")->forgets = 3;
     DO(a, coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a));
     assert_int_equal(a.status, COAT_OK);
@@ -151,14 +143,13 @@ static void a_lost_reply_is_asked_for_again(void **state)
 
 /* Broken: a write that may have been executed would end as one that certainly
  * was not, because its last try was refused. */
-static void a_refusal_does_not_speak_for_earlier_tries(void **state)
+TEST(a_refusal_does_not_speak_for_earlier_tries)
 {
     struct fixture *t = begin_once(1);
     struct coat_call how = {.timeout = 1000}; /* enough for a first try */
     struct fake_node *n = &t->f.nodes[0];
     struct answer a;
 
-    (void)state;
     n->forgets = 1;
     DO(a, coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a));
     assert_int_equal(a.status, COAT_OK);
@@ -186,14 +177,13 @@ static void a_refusal_does_not_speak_for_earlier_tries(void **state)
 
 /* Broken: a node that says nothing would hold a write until its time is
  * over. */
-static void a_silent_node_is_left_for_another(void **state)
+TEST(a_silent_node_is_left_for_another)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = calloc(1, sizeof *t);
     struct fake_node *silent;
     struct answer a;
 
-    (void)state;
     o.attempt_timeout = 300; /* plenty for who answers */
     start(t, 3, o);
     silent = fake_leader(&t->f, "k");
@@ -210,36 +200,14 @@ static void a_silent_node_is_left_for_another(void **state)
     stop(t);
 }
 
-/* Broken: after a node's clock jumped a client would be refused for as long as
- * it believed what that node had told. */
-static void a_wrong_idea_of_the_time_is_mended(void **state)
-{
-    struct fixture *t = begin_once(1);
-    struct answer a;
-
-    (void)state;
-    t->f.nodes[0].clock = 1000000; /* 1970: the wall clock is far ahead */
-    DO(a, coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a));
-    assert_int_equal(a.status, COAT_OK);
-    assert_int_equal(a.attempts, 2);
-    assert_true(t->f.not_after <= 1000000 + SESSION_AHEAD_MAX_MS);
-    t->f.nodes[0].clock = UINT64_C(4000000000000); /* 2096: far behind */
-    DO(a, coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a));
-    assert_int_equal(a.status, COAT_OK);
-    assert_int_equal(a.number, 2);
-    assert_int_equal(a.attempts, 2);
-    stop(t);
-}
-
 /* Broken: what was executed, and is too old when it is asked for again, would
  * get another time, and run twice where its first result has gone. */
-static void what_may_have_been_executed_gets_no_other_time(void **state)
+TEST(what_may_have_been_executed_gets_no_other_time)
 {
     struct fixture *t = begin_once(1);
     struct fake_node *n = &t->f.nodes[0];
     struct answer a = {0};
 
-    (void)state;
     n->forgets = 1;
     assert_int_equal(coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a),
                      COAT_OK);
@@ -253,19 +221,22 @@ static void what_may_have_been_executed_gets_no_other_time(void **state)
     stop(t);
 }
 
-int main(void)
+/* Broken: after a node's clock jumped a client would be refused for as long as
+ * it believed what that node had told. */
+TEST(a_wrong_idea_of_the_time_is_mended)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(conditions_and_previous_values_travel),
-        cmocka_unit_test(results_come_back),
-        cmocka_unit_test(flags_that_do_not_belong_there_are_refused),
-        cmocka_unit_test(nobody_has_to_be_told),
-        cmocka_unit_test(a_lost_reply_is_asked_for_again),
-        cmocka_unit_test(a_refusal_does_not_speak_for_earlier_tries),
-        cmocka_unit_test(a_silent_node_is_left_for_another),
-        cmocka_unit_test(what_may_have_been_executed_gets_no_other_time),
-        cmocka_unit_test(a_wrong_idea_of_the_time_is_mended),
-    };
+    struct fixture *t = begin_once(1);
+    struct answer a;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    t->f.nodes[0].clock = 1000000; /* 1970: the wall clock is far ahead */
+    DO(a, coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a));
+    assert_int_equal(a.status, COAT_OK);
+    assert_int_equal(a.attempts, 2);
+    assert_true(t->f.not_after <= 1000000 + SESSION_AHEAD_MAX_MS);
+    t->f.nodes[0].clock = UINT64_C(4000000000000); /* 2096: far behind */
+    DO(a, coat_incr(t->c, k, 1, NULL, NULL, answer_take, &a));
+    assert_int_equal(a.status, COAT_OK);
+    assert_int_equal(a.number, 2);
+    assert_int_equal(a.attempts, 2);
+    stop(t);
 }

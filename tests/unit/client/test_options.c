@@ -1,10 +1,7 @@
 /* test_options.c - the caller's options. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/options.h"
 
@@ -12,11 +9,10 @@ static struct settings s;
 static char error[COAT_ERROR_MAX];
 
 /* Broken: a program without options would not work. */
-static void zero_is_the_default_everywhere(void **state)
+TEST(zero_is_the_default_everywhere)
 {
     struct coat_options o = COAT_OPTIONS;
 
-    (void)state;
     assert_int_equal(settings_from(&o, &s, error), STATUS_OK);
     assert_int_equal(s.n_endpoints, 1);
     assert_string_equal(s.endpoints[0].host, "127.0.0.1");
@@ -30,11 +26,10 @@ static void zero_is_the_default_everywhere(void **state)
 }
 
 /* Broken: what the caller asked for would not be done. */
-static void what_is_given_is_taken(void **state)
+TEST(what_is_given_is_taken)
 {
     struct coat_options o = COAT_OPTIONS;
 
-    (void)state;
     o.endpoints = "a:1,[::1]:2,c";
     o.keyspace = "sessions";
     o.consistency = COAT_STALE;
@@ -68,11 +63,10 @@ static void assert_refused(const struct coat_options *o, const char *word)
 }
 
 /* Broken: a mistake would show up later, as something else. */
-static void mistakes_are_named(void **state)
+TEST(mistakes_are_named)
 {
     struct coat_options o = COAT_OPTIONS, good = COAT_OPTIONS;
 
-    (void)state;
     o.endpoints = "host:99999";
     assert_refused(&o, "99999");
     o.endpoints = "";
@@ -98,11 +92,10 @@ static void mistakes_are_named(void **state)
 }
 
 /* Broken: a program built with an older header would pass garbage. */
-static void a_shorter_struct_counts_as_zero_behind_its_end(void **state)
+TEST(a_shorter_struct_counts_as_zero_behind_its_end)
 {
     struct coat_options o = COAT_OPTIONS;
 
-    (void)state;
     o.size = offsetof(struct coat_options, timeout);
     o.timeout = 1;
     o.requests_max = 1;
@@ -116,9 +109,8 @@ static void a_shorter_struct_counts_as_zero_behind_its_end(void **state)
 
 /* What programs allocate, as those that run today were compiled. Broken: they
  * would hand over, or be given, another struct than the library means. */
-static void programs_of_older_headers_keep_working(void **state)
+TEST(programs_of_older_headers_keep_working)
 {
-    (void)state;
     assert_int_equal(offsetof(struct coat_options, at_most_once), 72);
     assert_true(offsetof(struct coat_options, fail_fast) >= 80);
     assert_int_equal(offsetof(struct coat_options, tls_ca), 88);
@@ -134,16 +126,4 @@ static void programs_of_older_headers_keep_working(void **state)
     assert_int_equal(sizeof(struct coat_event), 72);
     assert_int_equal(sizeof(struct coat_keyspace), 40);
     assert_int_equal(sizeof(struct coat_counters), 56);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(zero_is_the_default_everywhere),
-        cmocka_unit_test(what_is_given_is_taken),
-        cmocka_unit_test(mistakes_are_named),
-        cmocka_unit_test(a_shorter_struct_counts_as_zero_behind_its_end),
-        cmocka_unit_test(programs_of_older_headers_keep_working),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_run.c - Redis commands through the library, against a real daemon. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -57,31 +53,8 @@ static void process(struct coat_loop *loop)
     assert_int_equal(coat_loop_process(loop), COAT_OK);
 }
 
-static void a_command_runs_in_a_poll_loop(void **state UNUSED)
-{
-    struct coat_options o = COAT_OPTIONS;
-    char error[COAT_ERROR_MAX], endpoint[32];
-    struct coat_loop *loop = coat_loop_new(error, sizeof error);
-    struct coat_answer *length = NULL;
-    struct coat_client *c;
-
-    snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", node->port);
-    o.endpoints = endpoint;
-    o.timeout = 60000;
-    c = coat_loop_client_new(loop, &o, error, sizeof error);
-    assert_false(coat_run(c, WORDS(W("RPUSH"), W("polled"), W("a"), W("b")),
-                          NULL, keep, (void *)&length));
-    while (coat_outstanding(c))
-        process(loop);
-    assert_true(length && length->integer == 2);
-    coat_answer_free(length);
-    coat_client_close(c, NULL, NULL);
-    while (coat_loop_free(loop) == COAT_BUSY)
-        process(loop);
-}
-
 /* Breaks if a read overtakes the preceding write. */
-static void commands_are_run_in_order(void **state UNUSED)
+TEST(commands_are_run_in_order)
 {
     struct coat_session *s = connect_to_node();
     struct coat_answer *added = NULL, *top;
@@ -112,9 +85,32 @@ static void commands_are_run_in_order(void **state UNUSED)
     coat_disconnect(s);
 }
 
+TEST(a_command_runs_in_a_poll_loop)
+{
+    struct coat_options o = COAT_OPTIONS;
+    char error[COAT_ERROR_MAX], endpoint[32];
+    struct coat_loop *loop = coat_loop_new(error, sizeof error);
+    struct coat_answer *length = NULL;
+    struct coat_client *c;
+
+    snprintf(endpoint, sizeof endpoint, "127.0.0.1:%u", node->port);
+    o.endpoints = endpoint;
+    o.timeout = 60000;
+    c = coat_loop_client_new(loop, &o, error, sizeof error);
+    assert_false(coat_run(c, WORDS(W("RPUSH"), W("polled"), W("a"), W("b")),
+                          NULL, keep, (void *)&length));
+    while (coat_outstanding(c))
+        process(loop);
+    assert_true(length && length->integer == 2);
+    coat_answer_free(length);
+    coat_client_close(c, NULL, NULL);
+    while (coat_loop_free(loop) == COAT_BUSY)
+        process(loop);
+}
+
 /* Breaks if BLPOP runs without blocking, which makes a worker spin, or an error
  * gives no reason. */
-static void what_cannot_be_run_is_refused(void **state UNUSED)
+TEST(what_cannot_be_run_is_refused)
 {
     struct coat_session *s = connect_to_node();
     struct coat_answer *a;
@@ -139,7 +135,7 @@ static void what_cannot_be_run_is_refused(void **state UNUSED)
 /* Breaks if a command fails with CROSS_GROUP, a script that uses another
  * group's key runs twice, or requests with the same first key are reordered by
  * taking different routes. */
-static void commands_take_keys_of_any_groups(void **state UNUSED)
+TEST(commands_take_keys_of_any_groups)
 {
     enum { SCRIPTS = 100 }; /* more than a request's attempt limit */
     static const char script[] =
@@ -171,14 +167,4 @@ static void commands_take_keys_of_any_groups(void **state UNUSED)
     coat_disconnect(s);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commands_are_run_in_order),
-        cmocka_unit_test(a_command_runs_in_a_poll_loop),
-        cmocka_unit_test(what_cannot_be_run_is_refused),
-        cmocka_unit_test(commands_take_keys_of_any_groups),
-    };
-
-    return cmocka_run_group_tests(tests, start, stop);
-}
+TEST_GROUP(start, stop)

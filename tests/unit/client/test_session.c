@@ -1,13 +1,10 @@
 /* test_session.c - the blocking functions; the nodes run in a thread. */
 #include <pthread.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
@@ -48,15 +45,58 @@ static void finish(struct fixture *t)
     free(t);
 }
 
+static void count_turn(uv_prepare_t *hook)
+{
+    ++*(unsigned *)hook->data;
+}
+
+static void cancel_before_poll(uv_prepare_t *hook)
+{
+    coat_session_cancel(hook->data);
+}
+
+TEST(a_blocking_watch_sleeps_until_cancelled)
+{
+    struct coat_watch_options o = {.size = sizeof o, .progress = 60000};
+    struct fixture *t = prepare();
+    unsigned turns = 0;
+    uv_prepare_t hook = {.data = &turns};
+    struct coat_client *c;
+    struct coat_watch *w;
+    struct coat_event e;
+    uint64_t until;
+
+    fake_thread_start(&t->f);
+    open_session(t);
+    c = session_client(t->s);
+    assert_int_equal(coat_watch_open(t->s, &o, &w), COAT_OK);
+    while (c->sleep.until < c->ticks + 1000)
+        session_turn(t->s);
+    uv_prepare_init(c->loop, &hook);
+    uv_prepare_start(&hook, count_turn);
+    assert_int_equal(coat_watch_next(w, 200, &e), COAT_TIMEOUT);
+    assert_in_range(turns, 1, 6);
+
+    uv_prepare_stop(&hook);
+    hook.data = t->s;
+    uv_prepare_start(&hook, cancel_before_poll);
+    until = c->sleep.until;
+    session_sleep(t->s, COAT_TIMEOUT_MAX);
+    assert_int_equal(coat_watch_next(w, 200, &e), COAT_CANCELLED);
+    assert_true(c->ticks < until); /* not woken by the next probe */
+    uv_close((uv_handle_t *)&hook, NULL);
+    coat_watch_close(w);
+    finish(t);
+}
+
 /* Broken: the short way of the manual page would not work. */
-static void calls_wait_for_their_answers(void **state)
+TEST(calls_wait_for_their_answers)
 {
     struct fixture *t = prepare();
     struct coat_value value = {0};
     uint64_t version = 0;
     void *memory;
 
-    (void)state;
     fake_thread_start(&t->f);
     open_session(t);
     assert_int_equal(coat_set_wait(t->s, COAT_STR("k"), COAT_STR("value"),
@@ -91,11 +131,10 @@ static void calls_wait_for_their_answers(void **state)
 
 /* Broken: a write would be sent into a connection that ended while the
  * program slept, and become unknown for nothing. */
-static void a_connection_that_ended_meanwhile_is_noticed(void **state)
+TEST(a_connection_that_ended_meanwhile_is_noticed)
 {
     struct fixture *t = prepare();
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].mode = FAKE_DROP;
     fake_thread_start(&t->f);
@@ -108,13 +147,12 @@ static void a_connection_that_ended_meanwhile_is_noticed(void **state)
 }
 
 /* Broken: without a cluster one would wait for the timeout, or not know why. */
-static void connecting_says_why_it_fails(void **state)
+TEST(connecting_says_why_it_fails)
 {
     struct coat_options o = COAT_OPTIONS;
     char error[COAT_ERROR_MAX] = "";
     struct fixture *t = prepare();
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].not_initialised = true;
     fake_thread_start(&t->f);
@@ -133,15 +171,31 @@ static void connecting_says_why_it_fails(void **state)
     free(t);
 }
 
+TEST(a_slow_lookup_does_not_fail_fast)
+{
+    struct coat_options o = COAT_OPTIONS;
+    char error[COAT_ERROR_MAX];
+    struct coat_session *s;
+
+    resolver_hold();
+    o.endpoints = "hang5:1";
+    o.fail_fast = o.connect_timeout = 1;
+    o.timeout = 100;
+    s = session_new(&o, error, sizeof error);
+    assert_int_equal(coat_set_wait(s, COAT_STR("k"), COAT_STR("v"), NULL, NULL),
+                     COAT_TIMEOUT);
+    coat_disconnect(s);
+    resolver_let_go();
+}
+
 /* Broken: a name server that says nothing would hold each call, and the end of
  * the program, beyond all time-outs, and keep good names from being tried. */
-static void names_that_hang_hold_nobody(void **state)
+TEST(names_that_hang_hold_nobody)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = prepare();
     char endpoints[1200], error[COAT_ERROR_MAX];
 
-    (void)state;
     resolver_hold();
     fake_thread_start(&t->f);
     snprintf(endpoints, sizeof endpoints, "hang1:1,hang2:1,hang3:1,%s",
@@ -159,24 +213,6 @@ static void names_that_hang_hold_nobody(void **state)
     resolver_let_go();
 }
 
-static void a_slow_lookup_does_not_fail_fast(void **state)
-{
-    struct coat_options o = COAT_OPTIONS;
-    char error[COAT_ERROR_MAX];
-    struct coat_session *s;
-
-    (void)state;
-    resolver_hold();
-    o.endpoints = "hang5:1";
-    o.fail_fast = o.connect_timeout = 1;
-    o.timeout = 100;
-    s = session_new(&o, error, sizeof error);
-    assert_int_equal(coat_set_wait(s, COAT_STR("k"), COAT_STR("v"), NULL, NULL),
-                     COAT_TIMEOUT);
-    coat_disconnect(s);
-    resolver_let_go();
-}
-
 enum { FIRST_ENDS_MS = 300, SECOND_ENDS_MS = 320 };
 
 /* Takes until the time of the second request is over. */
@@ -187,13 +223,12 @@ static void dawdle(const struct coat_reply *reply UNUSED, void *user UNUSED)
 
 /* Broken: a call whose time is over as a turn of the loop begins would wait for
  * ever: libuv before 1.45 runs timers, and then polls. */
-static void a_call_that_a_timer_ends_returns(void **state)
+TEST(a_call_that_a_timer_ends_returns)
 {
     const struct coat_call first = {.timeout = FIRST_ENDS_MS};
     const struct coat_call second = {.timeout = SECOND_ENDS_MS};
     struct fixture *t = prepare();
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         t->f.nodes[i].mode = FAKE_REFUSE;
         t->f.nodes[i].refusal = STATUS_BUSY;
@@ -220,7 +255,7 @@ static void *cancel_soon(void *session)
 }
 
 /* Broken: a service cannot shut down while the cluster does not answer. */
-static void another_thread_cancels_a_call(void **state UNUSED)
+TEST(another_thread_cancels_a_call)
 {
     const struct coat_call patient = {.timeout = COAT_TIMEOUT_MAX};
     struct fixture *t = prepare();
@@ -246,70 +281,10 @@ static void another_thread_cancels_a_call(void **state UNUSED)
 }
 
 /* Broken: a program logs a failure without a word about it. */
-static void every_failure_has_a_detail(void **state UNUSED)
+TEST(every_failure_has_a_detail)
 {
     for (unsigned st = STATUS_OK; st <= STATUS_FENCED; st++)
         assert_int_equal(!detail_or_usual((enum status)st, "")[0],
                          st == STATUS_OK || st == STATUS_NOT_FOUND);
     assert_string_equal(detail_or_usual(STATUS_BUSY, "its own"), "its own");
-}
-
-static void count_turn(uv_prepare_t *hook)
-{
-    ++*(unsigned *)hook->data;
-}
-
-static void cancel_before_poll(uv_prepare_t *hook)
-{
-    coat_session_cancel(hook->data);
-}
-
-static void a_blocking_watch_sleeps_until_cancelled(void **state UNUSED)
-{
-    struct coat_watch_options o = {.size = sizeof o, .progress = 60000};
-    struct fixture *t = prepare();
-    unsigned turns = 0;
-    uv_prepare_t hook = {.data = &turns};
-    struct coat_client *c;
-    struct coat_watch *w;
-    struct coat_event e;
-    uint64_t until;
-
-    fake_thread_start(&t->f);
-    open_session(t);
-    c = session_client(t->s);
-    assert_int_equal(coat_watch_open(t->s, &o, &w), COAT_OK);
-    while (c->sleep.until < c->ticks + 1000)
-        session_turn(t->s);
-    uv_prepare_init(c->loop, &hook);
-    uv_prepare_start(&hook, count_turn);
-    assert_int_equal(coat_watch_next(w, 200, &e), COAT_TIMEOUT);
-    assert_in_range(turns, 1, 6);
-
-    uv_prepare_stop(&hook);
-    hook.data = t->s;
-    uv_prepare_start(&hook, cancel_before_poll);
-    until = c->sleep.until;
-    session_sleep(t->s, COAT_TIMEOUT_MAX);
-    assert_int_equal(coat_watch_next(w, 200, &e), COAT_CANCELLED);
-    assert_true(c->ticks < until); /* not woken by the next probe */
-    uv_close((uv_handle_t *)&hook, NULL);
-    coat_watch_close(w);
-    finish(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_blocking_watch_sleeps_until_cancelled),
-        cmocka_unit_test(calls_wait_for_their_answers),
-        cmocka_unit_test(a_connection_that_ended_meanwhile_is_noticed),
-        cmocka_unit_test(connecting_says_why_it_fails),
-        cmocka_unit_test(a_slow_lookup_does_not_fail_fast),
-        cmocka_unit_test(names_that_hang_hold_nobody),
-        cmocka_unit_test(a_call_that_a_timer_ends_returns),
-        cmocka_unit_test(another_thread_cancels_a_call),
-        cmocka_unit_test(every_failure_has_a_detail),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_transact.c - building a transaction and reading what it gave. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
@@ -48,11 +45,10 @@ static struct outcome_of transact(struct fixture *t,
 }
 
 /* Broken: the wrong list would run, or results would be another's. */
-static void the_first_list_runs_if_all_holds_else_the_second(void **state)
+TEST(the_first_list_runs_if_all_holds_else_the_second)
 {
     struct fixture *t = begin_once(3);
 
-    (void)state;
     for (int round = 0; round < 2; round++) {
         struct coat_transaction *x = coat_transaction_new();
         struct outcome_of o;
@@ -76,7 +72,7 @@ static void the_first_list_runs_if_all_holds_else_the_second(void **state)
 }
 
 /* Broken: 10 is less than 9, as texts are. */
-static void numbers_are_compared_as_numbers(void **state)
+TEST(numbers_are_compared_as_numbers)
 {
     static const struct {
         enum coat_relation relation;
@@ -89,7 +85,6 @@ static void numbers_are_compared_as_numbers(void **state)
     struct coat_transaction *x = coat_transaction_new();
     struct outcome_of o;
 
-    (void)state;
     coat_transaction_set(x, COAT_STR("{a}n"), COAT_STR("10"), NULL);
     coat_transaction_set(x, COAT_STR("{a}t"), COAT_STR("ten"), NULL);
     assert_int_equal(transact(t, x).status, COAT_OK);
@@ -119,14 +114,13 @@ static void numbers_are_compared_as_numbers(void **state)
 }
 
 /* Broken: what can never work would be sent. */
-static void what_is_wrong_is_told_when_it_is_submitted(void **state)
+TEST(what_is_wrong_is_told_when_it_is_submitted)
 {
     struct fixture *t = begin_once(1);
     struct coat_transaction *x = coat_transaction_new();
     struct coat_write fence = {.flags = COAT_IF_FENCE, .fence = 1};
     struct coat_write persist = {.flags = COAT_PERSIST};
 
-    (void)state;
     assert_int_equal(coat_transact(t->c, x, NULL, take, NULL), COAT_INVALID);
     coat_transaction_set(x, COAT_STR(""), COAT_STR("v"), NULL);
     coat_transaction_set(x, COAT_STR("k"), COAT_STR("v"), NULL);
@@ -158,12 +152,11 @@ static void what_is_wrong_is_told_when_it_is_submitted(void **state)
 
 /* Broken: a holder that slept would write behind its successor, in one piece.
  */
-static void a_fence_goes_with_the_whole(void **state)
+TEST(a_fence_goes_with_the_whole)
 {
     static const uint64_t tokens[] = {7, 9, 8, 9};
     struct fixture *t = begin_once(3);
 
-    (void)state;
     for (unsigned i = 0; i < 4; i++) {
         struct coat_transaction *x = coat_transaction_new();
         struct outcome_of o;
@@ -192,12 +185,11 @@ static void check_fences(struct fixture *t, uint64_t first, uint64_t second,
 }
 
 /* Broken: one of two tokens would be forgotten without a word. */
-static void a_transaction_has_one_fence(void **state)
+TEST(a_transaction_has_one_fence)
 {
     struct fixture *t = begin_once(1);
     struct coat_transaction *x = coat_transaction_new();
 
-    (void)state;
     check_fences(t, 1, 2, "one fencing token");
     check_fences(t, 0, 2, "must not be 0");
     coat_transaction_if_fence(x, COAT_STR("k"), 1);
@@ -210,28 +202,13 @@ static void a_transaction_has_one_fence(void **state)
 }
 
 /* Broken: bytes of something else would be read as results. */
-static void results_of_nothing_are_refused(void **state)
+TEST(results_of_nothing_are_refused)
 {
     static const uint8_t cut[] = {1, 0, 2, 0, 9, 0, 0, 0, 1};
 
-    (void)state;
     assert_true(coat_transaction_results(COAT_BYTES("", 0), NULL, NULL, 0) <
                 0);
     for (size_t n = 1; n <= sizeof cut; n++)
         assert_true(
             coat_transaction_results(COAT_BYTES(cut, n), NULL, NULL, 0) < 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_list_runs_if_all_holds_else_the_second),
-        cmocka_unit_test(numbers_are_compared_as_numbers),
-        cmocka_unit_test(what_is_wrong_is_told_when_it_is_submitted),
-        cmocka_unit_test(a_fence_goes_with_the_whole),
-        cmocka_unit_test(a_transaction_has_one_fence),
-        cmocka_unit_test(results_of_nothing_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ static void close_cluster(struct cluster *c)
 
 /* Breaks if the blocking API lacks an option or a result field of the
  * asynchronous API. */
-static void each_write_tells_all_that_came_back(void **state)
+TEST(each_write_tells_all_that_came_back)
 {
     struct cluster *c = open_cluster();
     struct coat_write once = {.flags = COAT_IF_ABSENT, .ttl = 5000};
@@ -44,7 +44,6 @@ static void each_write_tells_all_that_came_back(void **state)
     struct coat_write minute = {.flags = COAT_EXPIRE_NX, .ttl = 60000};
     uint64_t version;
 
-    (void)state;
     assert_int_equal(coat_set_with_wait(c->s, k, COAT_STR("7"), &once, NULL,
                                         &reply),
                      COAT_OK);
@@ -81,7 +80,7 @@ static void each_write_tells_all_that_came_back(void **state)
     close_cluster(c);
 }
 
-static void transactions_and_keyspaces_are_waited_for(void **state)
+TEST(transactions_and_keyspaces_are_waited_for)
 {
     struct cluster *c = open_cluster();
     struct coat_transaction *t = coat_transaction_new();
@@ -90,7 +89,6 @@ static void transactions_and_keyspaces_are_waited_for(void **state)
     struct coat_reply results[2];
     int first;
 
-    (void)state;
     coat_transaction_set(t, k, COAT_STR("1"), NULL);
     coat_transaction_incr(t, k, 41, NULL);
     assert_int_equal(coat_transact_wait(c->s, t, NULL, &reply), COAT_OK);
@@ -111,14 +109,4 @@ static void transactions_and_keyspaces_are_waited_for(void **state)
     assert_int_equal(coat_keyspace_drop_wait(c->s, "none", NULL, &reply),
                      COAT_NO_KEYSPACE);
     close_cluster(c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_write_tells_all_that_came_back),
-        cmocka_unit_test(transactions_and_keyspaces_are_waited_for),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,13 +27,14 @@ static void must_be(const struct address *a, const char *text)
     assert_string_equal(is, text);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Would break: -h would be a mistake, as of a program without help. */
-static void help_is_asked_for_by_name_or_letter(void **state)
+FIXTURE_TEST(help_is_asked_for_by_name_or_letter)
 {
     static char name[] = "coatcheckd", option[] = "--help", letter[] = "-h";
     char by_name[32768], by_letter[32768];
 
-    (void)state;
     assert_int_equal(read_in_child((struct args){{name, option}, 2},
                                    STDOUT_FILENO, by_name, sizeof by_name), 0);
     assert_int_equal(read_in_child((struct args){{name, letter}, 2},
@@ -44,7 +45,7 @@ static void help_is_asked_for_by_name_or_letter(void **state)
 }
 
 /* Would break: what the manual says of a daemon started with --data alone. */
-static void defaults_are_those_of_the_help(void **state)
+FIXTURE_TEST(defaults_are_those_of_the_help)
 {
     struct config c = read_good("", "--data", *state, NULL);
 
@@ -68,7 +69,7 @@ static void defaults_are_those_of_the_help(void **state)
 }
 
 /* Would break: a setting of the file without effect, or in another unit. */
-static void file_sets_everything_it_names(void **state)
+FIXTURE_TEST(file_sets_everything_it_names)
 {
     char *file = file_with(*state, "# a comment\n"
                                    "data: /var/lib/x\n"
@@ -115,7 +116,7 @@ static void file_sets_everything_it_names(void **state)
 }
 
 /* Would break: a trial on the command line that the file overrules. */
-static void command_line_wins_over_the_file(void **state)
+FIXTURE_TEST(command_line_wins_over_the_file)
 {
     char *file = file_with(*state, "data: /from/file\n"
                                    "listen: 10.0.0.1:1\n"
@@ -134,7 +135,7 @@ static void command_line_wins_over_the_file(void **state)
 }
 
 /* Would break: a packaged file in which all is still commented out. */
-static void file_without_any_setting_is_good(void **state)
+FIXTURE_TEST(file_without_any_setting_is_good)
 {
     static const char *const texts[] = {"", "\n", "# data: /x\n", "---\n"};
 
@@ -148,7 +149,7 @@ static void file_without_any_setting_is_good(void **state)
 }
 
 /* Would break: Python writes True, and people write Warn. */
-static void letters_may_be_large(void **state)
+FIXTURE_TEST(letters_may_be_large)
 {
     struct config c = read_good(
         "", "-c",
@@ -161,7 +162,7 @@ static void letters_may_be_large(void **state)
 }
 
 /* Would break: a misspelt setting would silently be the default. */
-static void unknown_settings_are_named(void **state)
+FIXTURE_TEST(unknown_settings_are_named)
 {
     read_bad("lisen", "settings.yaml", "-c",
              file_with(*state, "data: /x\nlisen: 10.0.0.1:1\n"), NULL);
@@ -173,7 +174,7 @@ static void unknown_settings_are_named(void **state)
 }
 
 /* Would break: half of a file, or none of it, would be used. */
-static void unreadable_files_are_named(void **state)
+FIXTURE_TEST(unreadable_files_are_named)
 {
     read_bad("/no/such.yaml", "cannot be read", "-c", "/no/such.yaml", NULL);
     read_bad("settings.yaml", "line 1: data takes one value", "-c",
@@ -193,7 +194,7 @@ static void unreadable_files_are_named(void **state)
 
 /* Would break: a number that means something else than what was written: cut,
  * negative, or in another unit. */
-static void numbers_out_of_range_are_named(void **state)
+FIXTURE_TEST(numbers_out_of_range_are_named)
 {
     static const struct {
         const char *name, *value, *range;
@@ -241,7 +242,7 @@ static void numbers_out_of_range_are_named(void **state)
 }
 
 /* Would break: the limits themselves. */
-static void numbers_at_their_limits_are_good(void **state)
+FIXTURE_TEST(numbers_at_their_limits_are_good)
 {
     struct config c = read_good("", "--data", *state, "--segment-mib=1024",
                                 "--election-ms=200", "--cache-mib=1000000",
@@ -258,7 +259,7 @@ static void numbers_at_their_limits_are_good(void **state)
 }
 
 /* Would break: "unsafe-disk: off", or any misspelt word, would allow it. */
-static void flags_are_true_or_false_and_nothing_else(void **state)
+FIXTURE_TEST(flags_are_true_or_false_and_nothing_else)
 {
     static const struct {
         const char *word;
@@ -285,8 +286,36 @@ static void flags_are_true_or_false_and_nothing_else(void **state)
     }
 }
 
+FIXTURE_TEST(refused_data_stays_out_unless_the_word_is_known)
+{
+    struct config c = read_good("", "--data", *state, NULL);
+
+    assert_int_equal(c.node.refused_data, REFUSED_DATA_STAYS);
+    c = read_good("", "--data", *state, "--refused-data=catch-up", NULL);
+    assert_int_equal(c.node.refused_data, REFUSED_DATA_CATCHES_UP);
+    c = read_good("", "-c",
+                  file_with(*state, "data: /x\nrefused-data: lose-writes\n"),
+                  NULL);
+    assert_int_equal(c.node.refused_data, REFUSED_DATA_LOSES);
+    read_bad("refused-data", "lose-writes", "--data", *state,
+             "--refused-data=yes", NULL);
+}
+
+/* Would break: a misspelt word would let an older copy vote. */
+FIXTURE_TEST(listen_off_is_for_one_node_with_a_socket)
+{
+    struct config c = read_good("", "--data", *state, "--listen=off",
+                                "--admin-socket=/s", NULL);
+
+    assert_string_equal(c.node.client_listen.host, "");
+    assert_string_equal(c.node.peer_listen.host, "");
+    read_bad("listen", "admin-socket", "--data", *state, "--listen=off", NULL);
+    read_bad("listen", "single node", "--data", *state, "--listen=off",
+             "--admin-socket=/s", "--join=a:1", NULL);
+}
+
 /* Would break: another entry than the one that was meant would be given up. */
-static void entries_to_skip_are_named_by_group_and_index(void **state)
+FIXTURE_TEST(entries_to_skip_are_named_by_group_and_index)
 {
     static const char *const bad[] = {"", "3", "3:", "3:0", ":4", "3:4,",
                                       "3:4 5", "a:1", "-1:4"};
@@ -304,36 +333,8 @@ static void entries_to_skip_are_named_by_group_and_index(void **state)
                  "--skip-entry", bad[i], NULL);
 }
 
-/* Would break: a misspelt word would let an older copy vote. */
-static void listen_off_is_for_one_node_with_a_socket(void **state)
-{
-    struct config c = read_good("", "--data", *state, "--listen=off",
-                                "--admin-socket=/s", NULL);
-
-    assert_string_equal(c.node.client_listen.host, "");
-    assert_string_equal(c.node.peer_listen.host, "");
-    read_bad("listen", "admin-socket", "--data", *state, "--listen=off", NULL);
-    read_bad("listen", "single node", "--data", *state, "--listen=off",
-             "--admin-socket=/s", "--join=a:1", NULL);
-}
-
-static void refused_data_stays_out_unless_the_word_is_known(void **state)
-{
-    struct config c = read_good("", "--data", *state, NULL);
-
-    assert_int_equal(c.node.refused_data, REFUSED_DATA_STAYS);
-    c = read_good("", "--data", *state, "--refused-data=catch-up", NULL);
-    assert_int_equal(c.node.refused_data, REFUSED_DATA_CATCHES_UP);
-    c = read_good("", "-c",
-                  file_with(*state, "data: /x\nrefused-data: lose-writes\n"),
-                  NULL);
-    assert_int_equal(c.node.refused_data, REFUSED_DATA_LOSES);
-    read_bad("refused-data", "lose-writes", "--data", *state,
-             "--refused-data=yes", NULL);
-}
-
 /* Would break: an address that no one can connect to, found much later. */
-static void bad_addresses_and_levels_are_named(void **state)
+FIXTURE_TEST(bad_addresses_and_levels_are_named)
 {
     static const char *const names[] = {"listen", "peer-listen",
                                         "redis-listen", "http-listen",
@@ -343,7 +344,6 @@ static void bad_addresses_and_levels_are_named(void **state)
                                       "host:65536", "host:-1", "", "a b:1"};
     char option[300];
 
-    (void)state;
     for (unsigned n = 0; n < ARRAY_LEN(names); n++)
         for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
             snprintf(option, sizeof option, "--%s=%s", names[n], bad[i]);
@@ -353,9 +353,61 @@ static void bad_addresses_and_levels_are_named(void **state)
              "--log-level", "loud", NULL);
 }
 
+/* Would break: a port that nobody asked for; a name that never matches, or a
+ * setting without effect, and nobody is told. */
+FIXTURE_TEST(http_is_off_unless_it_is_given_an_address)
+{
+    struct config c = read_good("", "--data", *state, NULL);
+    char many[1100] = "--http-names=";
+
+    assert_string_equal(c.node.http_listen.host, "");
+    assert_false(c.node.metrics_open);
+    c = read_good("", "-c", file_with(*state, "data: /x\n"
+                                              "http-listen: 127.0.0.1:4\n"
+                                              "http-names: A.example , b\n"
+                                              "metrics-open: true\n"), NULL);
+    must_be(&c.node.http_listen, "127.0.0.1:4");
+    assert_string_equal(c.node.http_names, "a.example,b");
+    assert_true(c.node.metrics_open);
+    assert_false(c.node.http_api || c.node.http_console);
+    read_bad("http-api", "http-listen", "--data=/x", "--http-api", NULL);
+    read_bad("http-console", "http-api", "--data=/x", "--http-console", NULL);
+    read_bad("metrics-open", "http-listen", "--data=/x", "--metrics-open",
+             NULL);
+    read_bad("http-names", "http-listen", "--data=/x", "--http-names=a", NULL);
+    read_bad("http-names", "ports", "--data=/x", "--http-names=a:80", NULL);
+    read_bad("http-names", "commas", "--data=/x", "--http-names=a,", NULL);
+    memset(many + strlen(many), 'a', sizeof c.node.http_names);
+    read_bad("http-names", "too long", "--data=/x", many, NULL);
+}
+
+/* Would break: other nodes and clients would be told "any address", or a port
+ * that the node does not have. */
+FIXTURE_TEST(advertised_address_must_be_one_that_others_can_use)
+{
+    struct config c;
+
+    read_bad("advertise-client", "every address", "--data", *state,
+             "--listen", "0.0.0.0:7410", NULL);
+    read_bad("advertise-peer", "every address", "--data", *state,
+             "--peer-listen", "[::]:7411", NULL);
+    read_bad("advertise-client", "every address", "--data", *state,
+             "--advertise-client", "0.0.0.0:7410", NULL);
+    read_bad("advertise-client", "any free port", "--data", *state,
+             "--listen", "127.0.0.1:0", NULL);
+    c = read_good("", "--data", *state, "--listen", "0.0.0.0:7410",
+                  "--advertise-client", "db1.example:7410", "--peer-listen",
+                  "[::]:7411", "--advertise-peer", "[fd00::1]:7411", NULL);
+    must_be(&c.node.client_listen, "0.0.0.0:7410");
+    assert_string_equal(c.node.client_advertise, "db1.example:7410");
+    assert_string_equal(c.node.peer_advertise, "[fd00::1]:7411");
+    c = read_good("", "--data", *state, "--listen", "10.1.2.3:99", NULL);
+    assert_string_equal(c.node.client_advertise, "10.1.2.3:99");
+}
+
 /* Would break: Redis Cluster clients would be sent to no port, or to the one
  * that reports all keys. */
-static void the_cluster_port_is_a_second_redis_address(void **state)
+FIXTURE_TEST(the_cluster_port_is_a_second_redis_address)
 {
     static const char redis[] = "--redis-listen=127.0.0.1:2";
     struct config c = read_good("", "--data", *state, redis,
@@ -378,7 +430,7 @@ static void the_cluster_port_is_a_second_redis_address(void **state)
 
 /* Would break: an upgrade would change what Redis clients see, or a mistyped
  * mode would silently lose the order of pipelines. */
-static void the_redis_mode_sets_the_default_of_the_order(void **state)
+FIXTURE_TEST(the_redis_mode_sets_the_default_of_the_order)
 {
     static const char standalone[] = "--redis-mode=standalone";
     struct config c = read_good("", "--data", *state, NULL);
@@ -405,7 +457,7 @@ static void the_redis_mode_sets_the_default_of_the_order(void **state)
 
 /* Would break: Sentinel clients would get an address that is of no use, or
  * settings would be ignored silently. */
-static void the_sentinel_port_is_a_third_redis_address(void **state)
+FIXTURE_TEST(the_sentinel_port_is_a_third_redis_address)
 {
     static const char redis[] = "--redis-listen=127.0.0.1:2";
     static const char sentinel[] = "--redis-sentinel-listen=127.0.0.1:5";
@@ -434,84 +486,8 @@ static void the_sentinel_port_is_a_third_redis_address(void **state)
              *state, redis, "--redis-sentinel-open", NULL);
 }
 
-/* Would break: other nodes and clients would be told "any address", or a port
- * that the node does not have. */
-static void advertised_address_must_be_one_that_others_can_use(void **state)
-{
-    struct config c;
-
-    read_bad("advertise-client", "every address", "--data", *state,
-             "--listen", "0.0.0.0:7410", NULL);
-    read_bad("advertise-peer", "every address", "--data", *state,
-             "--peer-listen", "[::]:7411", NULL);
-    read_bad("advertise-client", "every address", "--data", *state,
-             "--advertise-client", "0.0.0.0:7410", NULL);
-    read_bad("advertise-client", "any free port", "--data", *state,
-             "--listen", "127.0.0.1:0", NULL);
-    c = read_good("", "--data", *state, "--listen", "0.0.0.0:7410",
-                  "--advertise-client", "db1.example:7410", "--peer-listen",
-                  "[::]:7411", "--advertise-peer", "[fd00::1]:7411", NULL);
-    must_be(&c.node.client_listen, "0.0.0.0:7410");
-    assert_string_equal(c.node.client_advertise, "db1.example:7410");
-    assert_string_equal(c.node.peer_advertise, "[fd00::1]:7411");
-    c = read_good("", "--data", *state, "--listen", "10.1.2.3:99", NULL);
-    assert_string_equal(c.node.client_advertise, "10.1.2.3:99");
-}
-
-/* Would break: a port that nobody asked for; a name that never matches, or a
- * setting without effect, and nobody is told. */
-static void http_is_off_unless_it_is_given_an_address(void **state)
-{
-    struct config c = read_good("", "--data", *state, NULL);
-    char many[1100] = "--http-names=";
-
-    assert_string_equal(c.node.http_listen.host, "");
-    assert_false(c.node.metrics_open);
-    c = read_good("", "-c", file_with(*state, "data: /x\n"
-                                              "http-listen: 127.0.0.1:4\n"
-                                              "http-names: A.example , b\n"
-                                              "metrics-open: true\n"), NULL);
-    must_be(&c.node.http_listen, "127.0.0.1:4");
-    assert_string_equal(c.node.http_names, "a.example,b");
-    assert_true(c.node.metrics_open);
-    assert_false(c.node.http_api || c.node.http_console);
-    read_bad("http-api", "http-listen", "--data=/x", "--http-api", NULL);
-    read_bad("http-console", "http-api", "--data=/x", "--http-console", NULL);
-    read_bad("metrics-open", "http-listen", "--data=/x", "--metrics-open",
-             NULL);
-    read_bad("http-names", "http-listen", "--data=/x", "--http-names=a", NULL);
-    read_bad("http-names", "ports", "--data=/x", "--http-names=a:80", NULL);
-    read_bad("http-names", "commas", "--data=/x", "--http-names=a,", NULL);
-    memset(many + strlen(many), 'a', sizeof c.node.http_names);
-    read_bad("http-names", "too long", "--data=/x", many, NULL);
-}
-
-/* Would break: data in a place nobody chose; a name cut to another one. */
-static void data_directory_has_to_be_given(void **state)
-{
-    char name[5000];
-
-    (void)state;
-    memset(name, 'x', sizeof name - 1);
-    name[sizeof name - 1] = 0;
-    read_bad("a data directory is needed", "--data", "--log-level", "info",
-             NULL);
-    read_bad("a data directory is needed", "--data", "--data", "", NULL);
-    read_bad("data", "", "--data", name, NULL);
-}
-
-/* Would break: --check-config would start a node, or not look at the file. */
-static void check_config_reads_all_and_starts_nothing(void **state)
-{
-    struct config c = read_good("", "--data", *state, "--check-config", NULL);
-
-    assert_true(c.check_only);
-    read_bad("log-level", "", "--check-config", "-c",
-             file_with(*state, "data: /x\nlog-level: loud\n"), NULL);
-}
-
 /* Would break: a node that was meant to have TLS would start without. */
-static void settings_of_tls_are_whole_or_named(void **state)
+FIXTURE_TEST(settings_of_tls_are_whole_or_named)
 {
     struct config c = read_good("", "-c", file_with(*state,
         "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\ntls-peer-ca: p\n"
@@ -540,7 +516,7 @@ static void settings_of_tls_are_whole_or_named(void **state)
 }
 
 /* Would break: a certificate that was meant for browsers is not shown. */
-static void http_cert_is_used_or_named(void **state)
+FIXTURE_TEST(http_cert_is_used_or_named)
 {
     struct config c = read_good("", "--http-key=hk", "-c", file_with(*state,
         "data: /x\ntls-cert: c\ntls-key: k\ntls-ca: a\nhttp-cert: hc\n"
@@ -556,7 +532,7 @@ static void http_cert_is_used_or_named(void **state)
         "http-key: hk\n"), NULL);
 }
 
-static void bootstrap_settings_must_fit_together(void **state)
+FIXTURE_TEST(bootstrap_settings_must_fit_together)
 {
     struct config c = read_good("", "-c", file_with(*state,
         "data: /x\nfounders: [a, b]\ninitial-groups: 5\ninitial-replicas: 2\n"
@@ -581,7 +557,7 @@ static void bootstrap_settings_must_fit_together(void **state)
              "--initial-admin-password-file=", NULL);
 }
 
-static void join_includes_the_founders(void **state UNUSED)
+FIXTURE_TEST(join_includes_the_founders)
 {
     struct config c = read_good("", "--data=/x", "--founders=a,b:1", NULL);
     char full[512] = "--join=a";
@@ -595,7 +571,7 @@ static void join_includes_the_founders(void **state UNUSED)
     read_bad("founders", "too long", "--data=/x", "--founders=b", full, NULL);
 }
 
-static void variables_rank_between_options_and_file(void **state)
+FIXTURE_TEST(variables_rank_between_options_and_file)
 {
     static char zone[] = "COATCHECKD_ZONE=variable",
                 name[] = "COATCHECKD_NAME=variable",
@@ -624,38 +600,25 @@ static void variables_rank_between_options_and_file(void **state)
     environ = before;
 }
 
-int main(void)
+/* Would break: data in a place nobody chose; a name cut to another one. */
+FIXTURE_TEST(data_directory_has_to_be_given)
 {
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, scratch_setup, scratch_teardown)
-        T(help_is_asked_for_by_name_or_letter),
-        T(defaults_are_those_of_the_help),
-        T(file_sets_everything_it_names),
-        T(command_line_wins_over_the_file),
-        T(file_without_any_setting_is_good),
-        T(letters_may_be_large),
-        T(unknown_settings_are_named),
-        T(unreadable_files_are_named),
-        T(numbers_out_of_range_are_named),
-        T(numbers_at_their_limits_are_good),
-        T(flags_are_true_or_false_and_nothing_else),
-        T(refused_data_stays_out_unless_the_word_is_known),
-        T(listen_off_is_for_one_node_with_a_socket),
-        T(entries_to_skip_are_named_by_group_and_index),
-        T(bad_addresses_and_levels_are_named),
-        T(http_is_off_unless_it_is_given_an_address),
-        T(advertised_address_must_be_one_that_others_can_use),
-        T(the_cluster_port_is_a_second_redis_address),
-        T(the_redis_mode_sets_the_default_of_the_order),
-        T(the_sentinel_port_is_a_third_redis_address),
-        T(settings_of_tls_are_whole_or_named),
-        T(http_cert_is_used_or_named),
-        T(bootstrap_settings_must_fit_together),
-        T(join_includes_the_founders),
-        T(variables_rank_between_options_and_file),
-        T(data_directory_has_to_be_given),
-        T(check_config_reads_all_and_starts_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    char name[5000];
+
+    memset(name, 'x', sizeof name - 1);
+    name[sizeof name - 1] = 0;
+    read_bad("a data directory is needed", "--data", "--log-level", "info",
+             NULL);
+    read_bad("a data directory is needed", "--data", "--data", "", NULL);
+    read_bad("data", "", "--data", name, NULL);
+}
+
+/* Would break: --check-config would start a node, or not look at the file. */
+FIXTURE_TEST(check_config_reads_all_and_starts_nothing)
+{
+    struct config c = read_good("", "--data", *state, "--check-config", NULL);
+
+    assert_true(c.check_only);
+    read_bad("log-level", "", "--check-config", "-c",
+             file_with(*state, "data: /x\nlog-level: loud\n"), NULL);
 }

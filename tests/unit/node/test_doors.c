@@ -6,12 +6,11 @@
 #include <stdio.h>
 
 /* Would break: what one door wrote the other one would not find. */
-static void both_doors_lead_to_the_same_keys(void **state)
+TEST(both_doors_lead_to_the_same_keys)
 {
     int fd = talk_open();
     struct ask a;
 
-    (void)state;
     ask_open(&a, redis_daemon->port);
     ask_must_set(&a, "shared", "by native");
     talk(fd, "get shared\r\nset shared 'by redis'\r\n",
@@ -23,14 +22,13 @@ static void both_doors_lead_to_the_same_keys(void **state)
 
 /* Would break: connections in the same place of both doors would get each
  * other's replies, or count each other's requests. */
-static void connections_of_both_doors_are_told_apart(void **state)
+TEST(connections_of_both_doors_are_told_apart)
 {
     enum { CONNS = 8, ROUNDS = 50 };
     struct ask a[CONNS];
     int fd[CONNS];
     char key[20], line[100];
 
-    (void)state;
     for (unsigned i = 0; i < CONNS; i++) {
         ask_open(&a[i], redis_daemon->port);
         fd[i] = talk_open();
@@ -52,12 +50,4 @@ static void connections_of_both_doors_are_told_apart(void **state)
     }
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_doors_lead_to_the_same_keys),
-        cmocka_unit_test(connections_of_both_doors_are_told_apart),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -20,8 +20,10 @@ static int teardown(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: --check-config before a restart, in a service's start. */
-static void good_settings_are_checked_without_a_start(void **state)
+FIXTURE_TEST(good_settings_are_checked_without_a_start)
 {
     struct daemon *d = *state;
 
@@ -35,7 +37,7 @@ static void good_settings_are_checked_without_a_start(void **state)
 
 /* Would break: which versions ran when it went wrong; lines that a log
  * collector cannot read: time, level, event, key=value. */
-static void log_lines_have_time_level_and_event(void **state)
+FIXTURE_TEST(log_lines_have_time_level_and_event)
 {
     struct daemon *d = *state;
     regex_t line;
@@ -59,7 +61,7 @@ static void log_lines_have_time_level_and_event(void **state)
 }
 
 /* Would break: --log-level without effect. */
-static void levels_below_the_wanted_one_are_not_logged(void **state)
+FIXTURE_TEST(levels_below_the_wanted_one_are_not_logged)
 {
     struct daemon *d = *state;
 
@@ -74,7 +76,7 @@ static void levels_below_the_wanted_one_are_not_logged(void **state)
 
 /* Would break: a client that does not wait for its reply would end the daemon
  * by SIGPIPE. */
-static void client_that_goes_early_ends_nothing(void **state)
+FIXTURE_TEST(client_that_goes_early_ends_nothing)
 {
     struct daemon *d = *state;
     struct ask a;
@@ -90,16 +92,4 @@ static void client_that_goes_early_ends_nothing(void **state)
     (void)ask_status(&a);
     ask_close(&a);
     daemon_stop(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(good_settings_are_checked_without_a_start),
-        T(log_lines_have_time_level_and_event),
-        T(levels_below_the_wanted_one_are_not_logged),
-        T(client_that_goes_early_ends_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_alarm.c - the alert rules must match the alarm list. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -24,11 +20,10 @@ static void read_text(const char *path)
 
 /* Breaks if a critical alarm does not page. An alarm without its own rule is
  * only a warning. */
-static void alert_rules_have_the_same_severities(void **state)
+TEST(alert_rules_have_the_same_severities)
 {
     char rule[200];
 
-    (void)state;
     read_text(ROOT "/deploy/monitoring/alerts.yml");
     for (unsigned i = 0; i < ALARMS; i++) {
         const struct alarm_kind *k = &alarm_kinds[i];
@@ -40,12 +35,4 @@ static void alert_rules_have_the_same_severities(void **state)
         if (strncmp(severity, k->severity, strlen(k->severity)) != 0)
             fail_msg("alerts.yml has no %s rule for %s", k->severity, k->name);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(alert_rules_have_the_same_severities),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

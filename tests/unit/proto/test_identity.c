@@ -1,24 +1,20 @@
 /* test_identity.c - sequence numbers, what is acknowledged, until when. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/identity.h"
 
 static const uint8_t client[16] = "0123456789abcde";
 
 /* Broken: a result would be forgotten while its retry may still come. */
-static void what_has_not_ended_is_not_acknowledged(void **state)
+TEST(what_has_not_ended_is_not_acknowledged)
 {
     struct identity i;
     struct request_id a, b, c;
     struct buf p = {0};
 
-    (void)state;
     identity_init(&i, client);
     identity_add(&i, &a);
     identity_add(&i, &b);
@@ -47,14 +43,13 @@ static void what_has_not_ended_is_not_acknowledged(void **state)
 
 /* Broken: each try would be valid for longer than the one before, and a copy
  * of the first could come after everybody has forgotten it. */
-static void the_time_is_that_of_the_first_try(void **state)
+TEST(the_time_is_that_of_the_first_try)
 {
     struct identity i;
     struct request_id a;
     struct buf p = {0};
     uint64_t first;
 
-    (void)state;
     identity_init(&i, client);
     identity_guess(&i, (instant){1000}, 5000);
     identity_told(&i, (instant){1000}, 901000);
@@ -77,12 +72,11 @@ static void the_time_is_that_of_the_first_try(void **state)
 
 /* Broken: a node whose clock had jumped would make us look late for good; or
  * what is too late would be sent again for ever. */
-static void a_refusal_tells_whether_our_time_was_wrong(void **state)
+TEST(a_refusal_tells_whether_our_time_was_wrong)
 {
     struct request_id id = {.sequence = 1, .not_after = 1000000};
     uint64_t ahead = SESSION_AHEAD_MAX_MS;
 
-    (void)state;
     assert_true(identity_mistimed(&id, STATUS_EXPIRED, 1000001));
     assert_false(identity_mistimed(&id, STATUS_EXPIRED, 1000000));
     assert_true(identity_mistimed(&id, STATUS_INVALID, 999999 - ahead));
@@ -92,14 +86,13 @@ static void a_refusal_tells_whether_our_time_was_wrong(void **state)
 }
 
 /* Broken: what goes with the message and what goes with a struct differ. */
-static void both_ways_of_sending_say_the_same(void **state)
+TEST(both_ways_of_sending_say_the_same)
 {
     struct identity i;
     struct request_id a, b;
     struct session s, back;
     struct buf p = {0};
 
-    (void)state;
     identity_init(&i, client);
     identity_told(&i, (instant){100}, 5000);
     identity_add(&i, &a);
@@ -114,16 +107,4 @@ static void both_ways_of_sending_say_the_same(void **state)
     assert_int_equal(s.acknowledged, 1);
     assert_int_equal(s.not_after, 5100 + 1000 + 30000);
     buf_release(&p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_has_not_ended_is_not_acknowledged),
-        cmocka_unit_test(the_time_is_that_of_the_first_try),
-        cmocka_unit_test(a_refusal_tells_whether_our_time_was_wrong),
-        cmocka_unit_test(both_ways_of_sending_say_the_same),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_slot.c - keys to slots, slots to groups. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/crc.h"
 #include "proto/slot.h"
@@ -16,9 +13,8 @@ static uint16_t slot(const char *key)
 
 /* The examples of the Redis Cluster specification, "Hash tags". Broken: keys
  * with a common tag would land on different groups. */
-static void the_hash_tag_decides_if_there_is_one(void **state)
+TEST(the_hash_tag_decides_if_there_is_one)
 {
-    (void)state;
     assert_int_equal(slot("{user1000}.following"), slot("user1000"));
     assert_int_equal(slot("{user1000}.followers"), slot("user1000"));
     /* an empty tag: the whole key */
@@ -31,10 +27,23 @@ static void the_hash_tag_decides_if_there_is_one(void **state)
     assert_int_equal(slot("foo{bar"), crc16("foo{bar", 7) % SLOT_COUNT);
 }
 
-/* Values of CLUSTER KEYSLOT. Broken: foreign clients route wrong. */
-static void slots_are_those_of_redis(void **state)
+/* Broken: a client would look for them in one group and a node in another. */
+TEST(keys_that_live_together_have_their_keyspaces_slot)
 {
-    (void)state;
+    uint32_t id = KEYSPACE_TOGETHER | 5;
+    uint16_t at = slot_in(id, slice_str("foo"));
+
+    assert_int_equal(slot_in(id, slice_str("{bar}x")), at);
+    assert_int_equal(slot_in(id, slice_of(NULL, 0)), at);
+    assert_int_not_equal(slot_in(id + 1, slice_str("foo")), at);
+    assert_int_equal(slot_in(5, slice_str("foo")), 12182);
+    /* For ever: data lies there. */
+    assert_int_equal(at, crc16("\x80\0\0\5", 4) % SLOT_COUNT);
+}
+
+/* Values of CLUSTER KEYSLOT. Broken: foreign clients route wrong. */
+TEST(slots_are_those_of_redis)
+{
     assert_int_equal(slot("foo"), 12182);
     assert_int_equal(slot("bar"), 5061);
     assert_int_equal(slot("123456789"), 0x31c3 % SLOT_COUNT);
@@ -57,12 +66,11 @@ static void counts_of(const uint32_t *owner, unsigned *counts, unsigned n)
 }
 
 /* Broken: some groups would carry much more than others. */
-static void the_ring_is_balanced(void **state)
+TEST(the_ring_is_balanced)
 {
     static uint32_t owner[SLOT_COUNT];
     static const unsigned sizes[] = {2, 3, 8, 16, 48};
 
-    (void)state;
     for (unsigned k = 0; k < ARRAY_LEN(sizes); k++) {
         struct ring_member m[48];
         unsigned counts[49], n = sizes[k], fair = SLOT_COUNT / n;
@@ -75,13 +83,12 @@ static void the_ring_is_balanced(void **state)
 }
 
 /* Broken: adding a group would move data between the old ones. */
-static void a_new_member_takes_its_share_and_nothing_else_moves(void **state)
+TEST(a_new_member_takes_its_share_and_nothing_else_moves)
 {
     static uint32_t before[SLOT_COUNT], after[SLOT_COUNT];
     struct ring_member m[9];
     unsigned moved = 0;
 
-    (void)state;
     members_fill(m, 9);
     ring_assign(m, 8, before);
     ring_assign(m, 9, after);
@@ -95,56 +102,25 @@ static void a_new_member_takes_its_share_and_nothing_else_moves(void **state)
 }
 
 /* Broken: the order in a message would decide where data lies. */
-static void the_order_of_members_does_not_matter(void **state)
+TEST(the_order_of_members_does_not_matter)
 {
     static uint32_t a[SLOT_COUNT], b[SLOT_COUNT];
     struct ring_member m[3] = {{1, 100}, {2, 50}, {3, 200}};
     struct ring_member r[3] = {{3, 200}, {1, 100}, {2, 50}};
 
-    (void)state;
     ring_assign(m, 3, a);
     ring_assign(r, 3, b);
     assert_memory_equal(a, b, sizeof a);
 }
 
 /* Broken: a larger machine could not be given more. */
-static void slots_follow_the_weight(void **state)
+TEST(slots_follow_the_weight)
 {
     static uint32_t owner[SLOT_COUNT];
     struct ring_member m[2] = {{1, 300}, {2, 100}};
     unsigned counts[3];
 
-    (void)state;
     ring_assign(m, 2, owner);
     counts_of(owner, counts, 2);
     assert_in_range(counts[1], SLOT_COUNT * 65 / 100, SLOT_COUNT * 85 / 100);
-}
-
-/* Broken: a client would look for them in one group and a node in another. */
-static void keys_that_live_together_have_their_keyspaces_slot(void **state)
-{
-    uint32_t id = KEYSPACE_TOGETHER | 5;
-    uint16_t at = slot_in(id, slice_str("foo"));
-
-    (void)state;
-    assert_int_equal(slot_in(id, slice_str("{bar}x")), at);
-    assert_int_equal(slot_in(id, slice_of(NULL, 0)), at);
-    assert_int_not_equal(slot_in(id + 1, slice_str("foo")), at);
-    assert_int_equal(slot_in(5, slice_str("foo")), 12182);
-    /* For ever: data lies there. */
-    assert_int_equal(at, crc16("\x80\0\0\5", 4) % SLOT_COUNT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_hash_tag_decides_if_there_is_one),
-        cmocka_unit_test(keys_that_live_together_have_their_keyspaces_slot),
-        cmocka_unit_test(slots_are_those_of_redis),
-        cmocka_unit_test(the_ring_is_balanced),
-        cmocka_unit_test(a_new_member_takes_its_share_and_nothing_else_moves),
-        cmocka_unit_test(the_order_of_members_does_not_matter),
-        cmocka_unit_test(slots_follow_the_weight),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_slot_set.c - sets of slots and their bytes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/slot_set.h"
@@ -22,13 +17,12 @@ static void assert_round_trip(const struct slot_set *s, size_t bytes_max)
 }
 
 /* Breaks if nodes disagree about the slots of a move. */
-static void sets_round_trip(void **state)
+TEST(sets_round_trip)
 {
     static const unsigned one_in[] = {1, 2, 10, 1000, SLOT_COUNT};
     struct slot_set s = {0};
     struct rng rng;
 
-    (void)state;
     assert_round_trip(&s, 0);
     slot_set_add(&s, 0);
     slot_set_add(&s, SLOT_COUNT - 1);
@@ -53,12 +47,11 @@ static void assert_refused(const uint16_t *runs, size_t bytes)
 }
 
 /* Breaks if a peer's input can write past the end of the set. */
-static void malformed_runs_are_refused(void **state)
+TEST(malformed_runs_are_refused)
 {
     static const uint8_t large[SLOT_SET_BYTES + 4];
     struct slot_set s;
 
-    (void)state;
     assert_refused((const uint16_t[]){5, 4}, 4);
     assert_refused((const uint16_t[]){5, SLOT_COUNT}, 4);
     assert_refused((const uint16_t[]){5, 6, 6, 7}, 8);
@@ -67,25 +60,13 @@ static void malformed_runs_are_refused(void **state)
                      STATUS_BAD_MESSAGE);
 }
 
-static void overlap_is_detected(void **state)
+TEST(overlap_is_detected)
 {
     struct slot_set a = {0}, b = {0};
 
-    (void)state;
     slot_set_add(&a, 77);
     slot_set_add(&b, 78);
     assert_false(slot_set_overlaps(&a, &b));
     slot_set_add(&b, 77);
     assert_true(slot_set_overlaps(&a, &b));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sets_round_trip),
-        cmocka_unit_test(malformed_runs_are_refused),
-        cmocka_unit_test(overlap_is_detected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

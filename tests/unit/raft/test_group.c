@@ -1,20 +1,15 @@
 /* test_group.c - options, deadlines and questions. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "raft/group_impl.h"
 
 /* L21: the defaults decide how long a failover takes. */
-static void defaults_are_those_of_the_design(void **state)
+TEST(defaults_are_those_of_the_design)
 {
     struct one x = {0};
     uint64_t wait;
 
-    (void)state;
     one_bootstrap(&x, 3, false);
     wait = group_deadline(x.g).ms - x.now.ms;
     assert_true(wait >= 500);
@@ -27,11 +22,10 @@ static void defaults_are_those_of_the_design(void **state)
 }
 
 /* L16: an owner that calls at each deadline must not spin. */
-static void a_fired_timer_waits_at_least_ten_milliseconds(void **state)
+TEST(a_fired_timer_waits_at_least_ten_milliseconds)
 {
     struct one x = {.options.grid = {1}};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     for (int i = 0; i < 50; i++) {
         x.now = group_deadline(x.g);
@@ -42,12 +36,11 @@ static void a_fired_timer_waits_at_least_ten_milliseconds(void **state)
 }
 
 /* L19: a clock that goes back is one that stands. */
-static void time_never_goes_back(void **state)
+TEST(time_never_goes_back)
 {
     struct one x = {0};
     raft_time before;
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     before = x.g->r.now;
@@ -61,12 +54,11 @@ static void time_never_goes_back(void **state)
 
 /* A leader without its own committed barrier may not know what is committed:
  * a read could miss an acknowledged write. */
-static void reads_wait_for_the_barrier(void **state)
+TEST(reads_wait_for_the_barrier)
 {
     struct one x = {0};
     uint64_t index = 0;
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_false(group_read_index(x.g, &index));
     x.options.seed = 1;
@@ -86,11 +78,10 @@ static void reads_wait_for_the_barrier(void **state)
 }
 
 /* A voter that has moved on must not confirm the old leader. */
-static void a_voter_confirms_only_its_own_term(void **state)
+TEST(a_voter_confirms_only_its_own_term)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     assert_true(group_confirms(x.g, 4));
     assert_false(group_confirms(x.g, 3));
@@ -102,12 +93,11 @@ static void a_voter_confirms_only_its_own_term(void **state)
 }
 
 /* Bytes of applied entries leave memory when the budget says so. */
-static void applied_payloads_leave_memory(void **state)
+TEST(applied_payloads_leave_memory)
 {
     struct tail_budget budget = {.bytes_max = 10};
     struct one x = {.options.budget = &budget};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_non_null(group_entry_at(x.g, 4)->payload);
     assert_int_equal(one_receive(&x, one_append(2, 1, 5, 1, 5, 0)), STATUS_OK);
@@ -121,11 +111,10 @@ static void applied_payloads_leave_memory(void **state)
 }
 
 /* Who answered long ago is not near. */
-static void caught_up_means_heard_and_near(void **state)
+TEST(caught_up_means_heard_and_near)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_false(group_caught_up(x.g, x.now, 2, 100));
     one_elect(&x);
@@ -139,25 +128,8 @@ static void caught_up_means_heard_and_near(void **state)
     one_release(&x);
 }
 
-static void null_is_freed(void **state)
+TEST(null_is_freed)
 {
-    (void)state;
     group_free(NULL);
     message_free(NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(defaults_are_those_of_the_design),
-        cmocka_unit_test(a_fired_timer_waits_at_least_ten_milliseconds),
-        cmocka_unit_test(time_never_goes_back),
-        cmocka_unit_test(reads_wait_for_the_barrier),
-        cmocka_unit_test(a_voter_confirms_only_its_own_term),
-        cmocka_unit_test(applied_payloads_leave_memory),
-        cmocka_unit_test(caught_up_means_heard_and_near),
-        cmocka_unit_test(null_is_freed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

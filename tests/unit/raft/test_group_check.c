@@ -1,9 +1,5 @@
 /* test_group_check.c - each contradiction is seen, and nothing else. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/group_impl.h"
 #include "tests/unit/raft/one.h"
@@ -15,11 +11,10 @@ static const char *follower_says(struct one *x)
 
 /* Followers, candidates and leaders in good order; a false alarm would make
  * every simulated run fail. */
-static void a_group_in_order_says_nothing(void **state)
+TEST(a_group_in_order_says_nothing)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 2, 10, 2);
     assert_null(follower_says(&x));
     one_receive(&x, one_append(2, 2, 10, 2, 10, 3));
@@ -35,22 +30,20 @@ static void a_group_in_order_says_nothing(void **state)
 }
 
 /* What waits for its first persist has not given libraft anything yet. */
-static void one_that_is_starting_says_nothing(void **state)
+TEST(one_that_is_starting_says_nothing)
 {
     struct one x = {0};
 
-    (void)state;
     one_bootstrap(&x, 3, true);
     assert_null(follower_says(&x));
     one_release(&x);
 }
 
 /* Each number that libraft and we both keep, made different by hand. */
-static void another_number_in_libraft_is_seen(void **state)
+TEST(another_number_in_libraft_is_seen)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 2, 10, 2);
     x.g->r.current_term++;
     assert_non_null(follower_says(&x));
@@ -68,11 +61,10 @@ static void another_number_in_libraft_is_seen(void **state)
     one_release(&x);
 }
 
-static void other_members_in_libraft_are_seen(void **state)
+TEST(other_members_in_libraft_are_seen)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 2, 10, 2);
     x.g->r.configuration_committed_index++;
     assert_non_null(follower_says(&x));
@@ -102,12 +94,11 @@ static void receive_change(struct one *x, uint64_t prev, unsigned voters)
 }
 
 /* L1: a rollback would jump over the list between. */
-static void a_change_that_was_left_out_is_seen(void **state)
+TEST(a_change_that_was_left_out_is_seen)
 {
     struct one x = {0};
     uint64_t committed;
 
-    (void)state;
     one_start(&x, 3, 2, 10, 2);
     committed = x.g->committed_index;
     receive_change(&x, 10, 2);
@@ -122,30 +113,15 @@ static void a_change_that_was_left_out_is_seen(void **state)
 }
 
 /* L8: nobody would know any more which of two logs is better. */
-static void terms_that_decrease_in_the_log_are_seen(void **state)
+TEST(terms_that_decrease_in_the_log_are_seen)
 {
     const struct group_entry older = {1, ENTRY_BARRIER, NULL};
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 2, 10, 2);
     tail_append(&x.g->tail, &older, 0);
     assert_non_null(follower_says(&x));
     tail_truncate(&x.g->tail, 11);
     assert_null(follower_says(&x));
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_in_order_says_nothing),
-        cmocka_unit_test(one_that_is_starting_says_nothing),
-        cmocka_unit_test(another_number_in_libraft_is_seen),
-        cmocka_unit_test(other_members_in_libraft_are_seen),
-        cmocka_unit_test(a_change_that_was_left_out_is_seen),
-        cmocka_unit_test(terms_that_decrease_in_the_log_are_seen),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,12 +6,9 @@
 #include "cluster.h"
 #include "cluster_disk.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 /* More seeds on demand: COAT_SEEDS=1000 unit_raft_group_cluster */
 static unsigned seeds(unsigned usual)
@@ -99,12 +96,11 @@ static void storm(struct cluster *c, uint64_t ms)
 
 /* Whatever happened: nothing acknowledged is lost, and the group works again
  * within seconds of a calm network. */
-static void groups_survive_storms(void **state)
+TEST(groups_survive_storms)
 {
     unsigned snapshots = 0, log_reads = 0, transfers = 0, elections = 0;
     unsigned installs = 0;
 
-    (void)state;
     for (unsigned seed = 1; seed <= seeds(60); seed++) {
         struct cluster c;
         if (skipped(seed))
@@ -173,11 +169,10 @@ static void random_change(struct cluster *c)
 }
 
 /* Membership changes at the same time as crashes and partitions. */
-static void members_change_in_storms(void **state)
+TEST(members_change_in_storms)
 {
     uint64_t changes = 0;
 
-    (void)state;
     for (unsigned seed = 1; seed <= seeds(40); seed++) {
         struct cluster c;
         uint64_t index = 0;
@@ -206,9 +201,8 @@ static void members_change_in_storms(void **state)
 /* One replica alone, then two, then three, with crashes in between: the
  * term rises at every start (L2), and going to two voters never blocks for
  * ever although the second one votes as a standby (L17). */
-static void a_sole_voter_grows_to_three(void **state)
+TEST(a_sole_voter_grows_to_three)
 {
-    (void)state;
     for (unsigned seed = 1; seed <= seeds(30); seed++) {
         struct cluster c;
         uint64_t term = 0;
@@ -267,9 +261,8 @@ static void a_sole_voter_grows_to_three(void **state)
 /* Would break: a follower whose disk lost the end of its log while the others
  * went on would lag for ever. Entries are sent again, or a snapshot; also when
  * the leader cannot commit without it, and after another has taken over. */
-static void a_follower_that_lost_entries_gets_them_again(void **state)
+TEST(a_follower_that_lost_entries_gets_them_again)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= seeds(60); seed++) {
         struct cluster c;
         struct node *x;
@@ -308,16 +301,4 @@ static void a_follower_that_lost_entries_gets_them_again(void **state)
         assert_true(group_whole(x->g));
         cluster_release(&c);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(groups_survive_storms),
-        cmocka_unit_test(members_change_in_storms),
-        cmocka_unit_test(a_sole_voter_grows_to_three),
-        cmocka_unit_test(a_follower_that_lost_entries_gets_them_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,20 +1,15 @@
 /* test_group_effects.c - the vector of effects and who frees messages. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/group_impl.h"
 
 /* A message nobody took would leak; one that was taken would be freed twice
  * (both for the sanitizer). */
-static void clearing_frees_what_nobody_took(void **state)
+TEST(clearing_frees_what_nobody_took)
 {
     struct group_effects fx = {0};
     struct message *taken = message_new(MESSAGE_VOTE, 0);
 
-    (void)state;
     group_effects_add(&fx, GROUP_SEND)->send.message = taken;
     group_effects_add(&fx, GROUP_SEND)->send.message =
         message_new(MESSAGE_VOTE, 0);
@@ -28,11 +23,10 @@ static void clearing_frees_what_nobody_took(void **state)
 }
 
 /* Order is the contract; growing must not disturb it. */
-static void effects_stay_in_order_while_growing(void **state)
+TEST(effects_stay_in_order_while_growing)
 {
     struct group_effects fx = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 1000; i++)
         group_effects_add(&fx, GROUP_COMMIT)->commit.index = i;
     assert_int_equal(fx.n, 1000);
@@ -41,14 +35,4 @@ static void effects_stay_in_order_while_growing(void **state)
         assert_int_equal(fx.v[i].commit.index, i);
     }
     group_effects_release(&fx);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(clearing_frees_what_nobody_took),
-        cmocka_unit_test(effects_stay_in_order_while_growing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

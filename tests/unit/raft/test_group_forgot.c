@@ -1,10 +1,6 @@
 /* test_group_forgot.c - who has lost what it had acknowledged is noticed, gets
  * it again, and keeps out of elections meanwhile. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "proto/base/bytes.h"
@@ -33,14 +29,13 @@ static void lead(struct one *x)
 
 /* Would break: the leader would send nothing to that follower any more, count
  * it for commits, and call everything healthy. */
-static void a_follower_that_goes_on_rejecting_has_forgotten(void **state)
+TEST(a_follower_that_goes_on_rejecting_has_forgotten)
 {
     struct group_effect *e = NULL;
     struct one x = {0};
     struct message *m = NULL;
     unsigned beats = 0;
 
-    (void)state;
     lead(&x);
     while (!(e = one_find(&x, GROUP_FORGOT, 0)) && ++beats < 50) {
         assert_int_equal(group_match(x.g, 3), LAST);
@@ -74,11 +69,10 @@ static void a_follower_that_goes_on_rejecting_has_forgotten(void **state)
 
 /* Would break: a message that was long on its way would make a good follower
  * begin again. */
-static void late_rejections_beside_good_answers_mean_nothing(void **state)
+TEST(late_rejections_beside_good_answers_mean_nothing)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     for (unsigned i = 0; i < 60; i++) {
         one_reject(&x, 3, LAST, KEPT);
@@ -94,11 +88,10 @@ static void late_rejections_beside_good_answers_mean_nothing(void **state)
 }
 
 /* Broken: memory would be written that is not what we take it for. */
-static void only_what_a_leader_knows_is_forgotten(void **state)
+TEST(only_what_a_leader_knows_is_forgotten)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, LAST - 1, 1);
     assert_false(guard_forget_match(&x.g->r, 3, 1)); /* it does not lead */
     assert_false(guard_probes(&x.g->r, 3));
@@ -155,12 +148,11 @@ static void hear(struct one *x, uint64_t term, uint64_t prev, uint64_t commit,
 
 /* Would break: the one that lost a write would help to elect the one that never
  * had it, and the write would be gone. */
-static void who_has_forgotten_does_not_vote(void **state)
+TEST(who_has_forgotten_does_not_vote)
 {
     struct group_effect *e;
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, KEPT, 1);
     hear(&x, 5, KEPT, KEPT, 0, LAST);
     e = one_find(&x, GROUP_FORGOT, 0);
@@ -186,11 +178,10 @@ static void who_has_forgotten_does_not_vote(void **state)
 
 /* Would break: what it had acknowledged was never committed and is replaced by
  * a shorter log: it would wait for ever. */
-static void a_later_leaders_commit_is_enough(void **state)
+TEST(a_later_leaders_commit_is_enough)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, KEPT, 1);
     hear(&x, 5, KEPT, KEPT, 0, LAST);
     assert_false(group_whole(x.g));
@@ -202,11 +193,10 @@ static void a_later_leaders_commit_is_enough(void **state)
 
 /* Would break: a directory that somebody let in although it is old would vote
  * before it has what it lacks. */
-static void who_begins_doubtful_waits_for_a_leader(void **state)
+TEST(who_begins_doubtful_waits_for_a_leader)
 {
     struct one x = {.doubtful = true};
 
-    (void)state;
     one_start(&x, 3, 4, KEPT, 1);
     assert_false(group_whole(x.g));
     assert_false(stands(&x));
@@ -221,28 +211,12 @@ static void who_begins_doubtful_waits_for_a_leader(void **state)
 }
 
 /* Would break: with nobody else to ask it would never serve again. */
-static void an_only_voter_has_no_doubts(void **state)
+TEST(an_only_voter_has_no_doubts)
 {
     struct one x = {.doubtful = true};
 
-    (void)state;
     one_start(&x, 1, 4, KEPT, 1);
     assert_true(group_whole(x.g));
     assert_true(stands(&x));
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_follower_that_goes_on_rejecting_has_forgotten),
-        cmocka_unit_test(late_rejections_beside_good_answers_mean_nothing),
-        cmocka_unit_test(only_what_a_leader_knows_is_forgotten),
-        cmocka_unit_test(who_has_forgotten_does_not_vote),
-        cmocka_unit_test(a_later_leaders_commit_is_enough),
-        cmocka_unit_test(who_begins_doubtful_waits_for_a_leader),
-        cmocka_unit_test(an_only_voter_has_no_doubts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

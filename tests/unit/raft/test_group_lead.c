@@ -1,20 +1,15 @@
 /* test_group_lead.c - submits, changes of members, handing over. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "proto/base/bytes.h"
 
 /* Everything is bounded: under load the answer is BUSY, not growth. */
-static void submits_are_bounded_in_entries_and_bytes(void **state)
+TEST(submits_are_bounded_in_entries_and_bytes)
 {
     struct one x = {.options.inflight_entries_max = 4,
                     .options.inflight_bytes_max = 1000};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_int_equal(one_submit(&x, 1), STATUS_NOT_LEADER);
     one_elect(&x);
@@ -36,13 +31,12 @@ static void submits_are_bounded_in_entries_and_bytes(void **state)
 }
 
 /* Where the entries are, and in one persist for all of them. */
-static void a_submit_says_where_its_entries_are(void **state)
+TEST(a_submit_says_where_its_entries_are)
 {
     struct blob *b[20];
     struct one x = {0};
     uint64_t index, term;
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     one_clear(&x);
@@ -63,13 +57,12 @@ static void a_submit_says_where_its_entries_are(void **state)
 }
 
 /* L3: every leadership begins with an entry of its own. */
-static void leadership_begins_with_a_barrier(void **state)
+TEST(leadership_begins_with_a_barrier)
 {
     struct members four = one_members(3, 1);
     struct one x = {0};
     uint64_t index;
 
-    (void)state;
     /* All committed before: libraft would add none. */
     one_start(&x, 3, 1, 5, 1);
     assert_int_equal(one_receive(&x, one_append(2, 1, 5, 1, 5, 0)), STATUS_OK);
@@ -97,13 +90,12 @@ static void leadership_begins_with_a_barrier(void **state)
 }
 
 /* L13, L4: one change at a time, alone, one step each. */
-static void members_change_one_by_one(void **state)
+TEST(members_change_one_by_one)
 {
     struct members four = one_members(3, 1), five = one_members(3, 2);
     struct members three = one_members(3, 0), swapped = three;
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_int_equal(group_change(x.g, x.now, &four, &x.fx), STATUS_NOT_LEADER);
     one_elect(&x);
@@ -123,12 +115,11 @@ static void members_change_one_by_one(void **state)
 }
 
 /* L11, L17: the new voter may be needed at once for every commit. */
-static void only_who_is_near_becomes_a_voter(void **state)
+TEST(only_who_is_near_becomes_a_voter)
 {
     struct members four = one_members(3, 1), voters = one_members(4, 0);
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     assert_int_equal(group_change(x.g, x.now, &four, &x.fx), STATUS_OK);
@@ -146,12 +137,11 @@ static void only_who_is_near_becomes_a_voter(void **state)
 
 /* L12: the other one gets TimeoutNow when it has everything, and again until
  * it answers; meanwhile no entry may come between. */
-static void leadership_is_handed_over_patiently(void **state)
+TEST(leadership_is_handed_over_patiently)
 {
     struct one x = {0};
     struct message *m;
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     assert_int_equal(one_submit(&x, 5), STATUS_OK);
@@ -183,12 +173,11 @@ static void leadership_is_handed_over_patiently(void **state)
 }
 
 /* Writes must not be refused for ever because somebody does not answer. */
-static void a_transfer_gives_up(void **state)
+TEST(a_transfer_gives_up)
 {
     struct one x = {0};
     uint64_t end;
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     assert_int_equal(group_transfer(x.g, x.now, 3, &x.fx), STATUS_OK);
@@ -203,19 +192,4 @@ static void a_transfer_gives_up(void **state)
     assert_int_equal(group_role(x.g), GROUP_LEADER);
     assert_int_equal(one_submit(&x, 5), STATUS_OK);
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(submits_are_bounded_in_entries_and_bytes),
-        cmocka_unit_test(a_submit_says_where_its_entries_are),
-        cmocka_unit_test(leadership_begins_with_a_barrier),
-        cmocka_unit_test(members_change_one_by_one),
-        cmocka_unit_test(only_who_is_near_becomes_a_voter),
-        cmocka_unit_test(leadership_is_handed_over_patiently),
-        cmocka_unit_test(a_transfer_gives_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_group_quiesce.c - suspending the heartbeats of idle groups, and which
  * payloads a leader caches. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "proto/base/bytes.h"
@@ -48,11 +44,10 @@ static uint64_t leads_for(struct one *x)
 }
 
 /* Breaks if a group quiesces while a follower still lacks entries. */
-static void a_leader_is_quiet_when_all_have_everything(void **state)
+TEST(a_leader_is_quiet_when_all_have_everything)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, LAST - 1, 1);
     assert_false(group_quiet(x.g));
     assert_false(guard_in_step(&x.g->r, LAST - 1));
@@ -81,11 +76,10 @@ static void a_leader_is_quiet_when_all_have_everything(void **state)
 }
 
 /* Breaks if a leader steps down on waking, or delays the first write. */
-static void a_leader_resumes_after_quiescing(void **state)
+TEST(a_leader_resumes_after_quiescing)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     rest(&x, 50);
     assert_int_equal(group_deadline(x.g).ms, x.now.ms + HEARTBEAT_MS);
@@ -100,11 +94,10 @@ static void a_leader_resumes_after_quiescing(void **state)
 }
 
 /* Breaks if waking restarts the quorum timeout, ignoring earlier silence. */
-static void earlier_silence_counts_after_waking(void **state)
+TEST(earlier_silence_counts_after_waking)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     rest(&x, 5);
     x.now.ms += UINT64_C(3) * HEARTBEAT_MS;
@@ -115,12 +108,11 @@ static void earlier_silence_counts_after_waking(void **state)
 
 /* A leader that wakes late must send heartbeats before it steps down, because
  * all machines may have been paused. */
-static void a_late_wakeup_still_sends_heartbeats(void **state)
+TEST(a_late_wakeup_still_sends_heartbeats)
 {
     struct one x = {0};
     instant asked;
 
-    (void)state;
     lead(&x);
     rest(&x, 5);
     asked = instant_add(x.now, MS(HEARTBEAT_MS));
@@ -133,12 +125,11 @@ static void a_late_wakeup_still_sends_heartbeats(void **state)
     one_release(&x);
 }
 
-static void vouching_puts_off_a_followers_election(void **state)
+TEST(vouching_puts_off_a_followers_election)
 {
     struct one x = {0};
     instant before;
 
-    (void)state;
     one_start(&x, 3, 1, LAST, 1);
     before = group_deadline(x.g);
     x.now.ms += 200;
@@ -175,12 +166,11 @@ static void write_without_3(struct one *x)
 }
 
 /* Breaks if a follower that lags slightly must be served from disk. */
-static void a_leader_keeps_what_a_follower_lacks(void **state)
+TEST(a_leader_keeps_what_a_follower_lacks)
 {
     struct tail_budget budget = {.bytes_max = SIZE_MAX};
     struct one x = {.options.budget = &budget};
 
-    (void)state;
     lead(&x);
     for (unsigned i = 0; i < 4; i++)
         write_without_3(&x);
@@ -193,11 +183,10 @@ static void a_leader_keeps_what_a_follower_lacks(void **state)
 }
 
 /* Breaks if an idle group never quiesces again after missed heartbeats. */
-static void missed_heartbeats_do_not_prevent_quiescing(void **state)
+TEST(missed_heartbeats_do_not_prevent_quiescing)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     for (unsigned i = 0; i < 3; i++) {
         time_out(&x);
@@ -213,9 +202,8 @@ static void missed_heartbeats_do_not_prevent_quiescing(void **state)
 }
 
 /* Would break: at a low rate, some writes would wait for a heartbeat. */
-static void entries_go_at_once_to_live_followers_that_are_probed(void **state)
+TEST(entries_go_at_once_to_live_followers_that_are_probed)
 {
-    (void)state;
     for (unsigned alive = 0; alive < 2; alive++) {
         struct one x = {0};
         lead(&x);
@@ -235,11 +223,10 @@ static void entries_go_at_once_to_live_followers_that_are_probed(void **state)
 }
 
 /* Breaks if a follower reads the progress table, which only a leader has. */
-static void a_follower_resumes_no_pipeline(void **state)
+TEST(a_follower_resumes_no_pipeline)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, LAST, 1);
     guard_resume_pipelines(&x.g->r, x.now, LAST);
     assert_int_equal(x.g->r.state, RAFT_FOLLOWER);
@@ -247,11 +234,10 @@ static void a_follower_resumes_no_pipeline(void **state)
 }
 
 /* Breaks if quiescing interrupts the sending of a snapshot. */
-static void a_snapshot_prevents_quiescing(void **state)
+TEST(a_snapshot_prevents_quiescing)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, LAST - 1, 1);
     one_elect(&x);
     group_applied(x.g, LAST);
@@ -263,32 +249,12 @@ static void a_snapshot_prevents_quiescing(void **state)
 }
 
 /* Breaks if a leader stays in office although no follower replies. */
-static void a_leader_hears_no_leader(void **state)
+TEST(a_leader_hears_no_leader)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     guard_heard_leader(&x.g->r, instant_add(x.now, MS(ELECTION_MS)));
     assert_int_equal(x.g->r.election_timer_start, x.now.ms);
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_leader_is_quiet_when_all_have_everything),
-        cmocka_unit_test(a_leader_resumes_after_quiescing),
-        cmocka_unit_test(earlier_silence_counts_after_waking),
-        cmocka_unit_test(a_late_wakeup_still_sends_heartbeats),
-        cmocka_unit_test(vouching_puts_off_a_followers_election),
-        cmocka_unit_test(a_leader_keeps_what_a_follower_lacks),
-        cmocka_unit_test(missed_heartbeats_do_not_prevent_quiescing),
-        cmocka_unit_test(entries_go_at_once_to_live_followers_that_are_probed),
-        cmocka_unit_test(a_follower_resumes_no_pipeline),
-        cmocka_unit_test(a_snapshot_prevents_quiescing),
-        cmocka_unit_test(a_leader_hears_no_leader),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_group_receive.c - messages on their way through the guard. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "proto/base/bytes.h"
@@ -17,12 +13,11 @@ static void make_change(struct message *m, unsigned at,
 }
 
 /* Misrouted and malformed messages change nothing. */
-static void messages_for_others_are_refused(void **state)
+TEST(messages_for_others_are_refused)
 {
     struct one x = {0};
     struct message *m;
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     one_clear(&x);
     m = one_append(2, 9, 5, 1, 5, 1);
@@ -42,7 +37,7 @@ static void messages_for_others_are_refused(void **state)
 
 /* L1: three changes in one message, then a new leader takes the last back:
  * the list must be the second one. */
-static void changes_in_one_message_are_taken_one_by_one(void **state)
+TEST(changes_in_one_message_are_taken_one_by_one)
 {
     struct members four = one_members(3, 1), five = one_members(3, 2),
                    six = one_members(3, 3);
@@ -50,7 +45,6 @@ static void changes_in_one_message_are_taken_one_by_one(void **state)
     struct message *m;
     uint64_t index;
 
-    (void)state;
     one_start(&x, 3, 4, 2, 1);
     m = one_append(2, 5, 2, 1, 2, 6);
     make_change(m, 1, &four);
@@ -68,14 +62,13 @@ static void changes_in_one_message_are_taken_one_by_one(void **state)
 }
 
 /* L1: a replaced change was not committed; nor was it when logs differ. */
-static void a_replaced_change_is_not_taken_for_committed(void **state)
+TEST(a_replaced_change_is_not_taken_for_committed)
 {
     struct members four = one_members(3, 1), five = one_members(3, 2);
     struct one x = {0};
     struct message *m;
     uint64_t index;
 
-    (void)state;
     one_start(&x, 3, 4, 2, 1);
     m = one_append(2, 5, 2, 1, 2, 1);
     make_change(m, 0, &four);
@@ -104,12 +97,11 @@ static void a_replaced_change_is_not_taken_for_committed(void **state)
 
 /* L7: two leaders in one term mean that a promise was broken somewhere; going
  * on would corrupt memory, and data. */
-static void a_second_leader_stops_the_group(void **state)
+TEST(a_second_leader_stops_the_group)
 {
     struct one x = {0};
     struct one y = {0};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     assert_int_equal(
@@ -133,11 +125,10 @@ static void a_second_leader_stops_the_group(void **state)
 }
 
 /* A committed entry is contradicted: somebody lost data. */
-static void a_contradicted_commit_stops_the_group(void **state)
+TEST(a_contradicted_commit_stops_the_group)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     assert_int_equal(one_receive(&x, one_append(2, 4, 5, 1, 5, 0)), STATUS_OK);
     assert_int_equal(one_receive(&x, one_append(3, 6, 2, 1, 5, 2)),
@@ -147,11 +138,10 @@ static void a_contradicted_commit_stops_the_group(void **state)
 }
 
 /* L5: a rejection from below what it once acknowledged. */
-static void a_wiped_follower_does_not_confuse_the_leader(void **state)
+TEST(a_wiped_follower_does_not_confuse_the_leader)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     one_elect(&x);
     one_accept(&x, 3, 6);
@@ -168,18 +158,40 @@ static void a_wiped_follower_does_not_confuse_the_leader(void **state)
 }
 
 /* L18: late results of an election that is over. */
-static void a_vote_result_means_nothing_to_a_follower(void **state)
+TEST(a_vote_result_means_nothing_to_a_follower)
 {
     struct message *m = one_message(MESSAGE_VOTE_RESULT, 2, 9, 0);
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     one_clear(&x);
     m->version = 2;
     assert_int_equal(one_receive(&x, m), STATUS_OK);
     assert_int_equal(x.fx.n, 0);
     assert_int_equal(group_term(x.g), 4);
+    one_release(&x);
+}
+
+/* L21: half of the failover time is waiting for voters to forget. */
+TEST(a_voter_forgets_a_silent_leader)
+{
+    struct one x = {0};
+
+    one_start(&x, 3, 4, 5, 1);
+    assert_int_equal(one_receive(&x, one_append(2, 4, 5, 1, 5, 0)), STATUS_OK);
+    for (unsigned i = 0; i < 2; i++) {
+        struct message *m = one_message(MESSAGE_VOTE, 3, 5, 0);
+        m->version = 2;
+        m->vote.last_index = 5;
+        m->vote.last_term = 1;
+        m->vote.pre_vote = true;
+        one_clear(&x);
+        assert_int_equal(one_receive(&x, m), STATUS_OK);
+        m = one_sent(&x, MESSAGE_VOTE_RESULT, 0);
+        assert_int_equal(m->vote_result.granted, i);
+        assert_true(m->vote_result.pre_vote);
+        x.now.ms += 500;
+    }
     one_release(&x);
 }
 
@@ -223,46 +235,20 @@ static bool standby_votes_after(unsigned ms)
     return granted;
 }
 
-static void a_standby_forgets_a_silent_leader_for_good(void **state)
+TEST(a_standby_forgets_a_silent_leader_for_good)
 {
-    (void)state;
     for (unsigned ms = 0; ms < 500; ms += 50)
         assert_false(standby_votes_after(ms));
     for (unsigned ms = 1000; ms < 4000; ms += 50)
         assert_true(standby_votes_after(ms));
 }
 
-/* L21: half of the failover time is waiting for voters to forget. */
-static void a_voter_forgets_a_silent_leader(void **state)
-{
-    struct one x = {0};
-
-    (void)state;
-    one_start(&x, 3, 4, 5, 1);
-    assert_int_equal(one_receive(&x, one_append(2, 4, 5, 1, 5, 0)), STATUS_OK);
-    for (unsigned i = 0; i < 2; i++) {
-        struct message *m = one_message(MESSAGE_VOTE, 3, 5, 0);
-        m->version = 2;
-        m->vote.last_index = 5;
-        m->vote.last_term = 1;
-        m->vote.pre_vote = true;
-        one_clear(&x);
-        assert_int_equal(one_receive(&x, m), STATUS_OK);
-        m = one_sent(&x, MESSAGE_VOTE_RESULT, 0);
-        assert_int_equal(m->vote_result.granted, i);
-        assert_true(m->vote_result.pre_vote);
-        x.now.ms += 500;
-    }
-    one_release(&x);
-}
-
 /* L23: a repeated first message after the log was truncated. */
-static void an_old_message_does_not_lengthen_the_log(void **state)
+TEST(an_old_message_does_not_lengthen_the_log)
 {
     struct one x = {0};
     struct message *m;
 
-    (void)state;
     one_start(&x, 3, 1, 10, 1);
     assert_int_equal(one_receive(&x, one_append(2, 1, 10, 1, 10, 0)),
                      STATUS_OK);
@@ -305,11 +291,10 @@ static uint64_t takes(struct one *x, size_t size, uint64_t commit)
 
 /* Would break: a follower whose store is slower than its log runs out of
  * memory; or one waits for a commit that needs what it does not take. */
-static void who_does_not_apply_takes_no_more(void **state)
+TEST(who_does_not_apply_takes_no_more)
 {
     struct one x = {.options.inflight_bytes_max = 1000};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_int_equal(takes(&x, 1000, 5), 20);
     group_applied(x.g, 5);
@@ -321,35 +306,14 @@ static void who_does_not_apply_takes_no_more(void **state)
 }
 
 /* The same, of many groups that each have less. */
-static void a_spent_budget_leaves_each_group_little(void **state)
+TEST(a_spent_budget_leaves_each_group_little)
 {
     struct tail_budget budget = {.bytes_max = 1000};
     struct one x = {.options.budget = &budget};
 
-    (void)state;
     one_start(&x, 3, 1, 5, 1);
     assert_int_equal(takes(&x, MESSAGE_BYTES_SPLIT / 2 + 1, 100), 2);
     budget.bytes_max = 64 << 20;
     assert_int_equal(takes(&x, MESSAGE_BYTES_SPLIT / 2, 100), 20);
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_for_others_are_refused),
-        cmocka_unit_test(changes_in_one_message_are_taken_one_by_one),
-        cmocka_unit_test(a_replaced_change_is_not_taken_for_committed),
-        cmocka_unit_test(a_second_leader_stops_the_group),
-        cmocka_unit_test(a_contradicted_commit_stops_the_group),
-        cmocka_unit_test(a_wiped_follower_does_not_confuse_the_leader),
-        cmocka_unit_test(a_vote_result_means_nothing_to_a_follower),
-        cmocka_unit_test(a_voter_forgets_a_silent_leader),
-        cmocka_unit_test(a_standby_forgets_a_silent_leader_for_good),
-        cmocka_unit_test(an_old_message_does_not_lengthen_the_log),
-        cmocka_unit_test(who_does_not_apply_takes_no_more),
-        cmocka_unit_test(a_spent_budget_leaves_each_group_little),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

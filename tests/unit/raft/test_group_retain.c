@@ -1,9 +1,5 @@
 /* test_group_retain.c - log retention for lagging members. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 
@@ -56,11 +52,10 @@ static void receive_retain(struct one *x, uint64_t retain)
     assert_int_equal(one_receive(x, m), STATUS_OK);
 }
 
-static void the_log_is_released_as_a_member_catches_up(void **state)
+TEST(the_log_is_released_as_a_member_catches_up)
 {
     struct one x = {.options.trailing = 2};
 
-    (void)state;
     lead(&x);
     assert_true(group_retained_bytes(x.g) >= 50);
     one_reject(&x, 3, 30, 20);
@@ -73,11 +68,10 @@ static void the_log_is_released_as_a_member_catches_up(void **state)
     one_release(&x);
 }
 
-static void time_runs_from_the_last_progress(void **state)
+TEST(time_runs_from_the_last_progress)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     assert_int_equal(first_after(&x, 59999), 20);
     one_accept(&x, 3, 21);
@@ -87,11 +81,10 @@ static void time_runs_from_the_last_progress(void **state)
     one_release(&x);
 }
 
-static void idle_time_does_not_count(void **state)
+TEST(idle_time_does_not_count)
 {
     struct one x = {0};
 
-    (void)state;
     lead(&x);
     one_accept(&x, 3, 30);
     first_after(&x, 1);
@@ -101,12 +94,11 @@ static void idle_time_does_not_count(void **state)
     one_release(&x);
 }
 
-static void bytes_memory_and_the_disk_each_end_retention(void **state)
+TEST(bytes_memory_and_the_disk_each_end_retention)
 {
     struct tail_budget b = {.bytes_max = 1 << 20, .held_max = 15};
     struct one large = {0}, many = {.options.budget = &b}, full = {0};
 
-    (void)state;
     lead(&large);
     write_more(&large, 1, usual.bytes_max);
     assert_int_equal(group_first(large.g), 32);
@@ -125,9 +117,8 @@ static void bytes_memory_and_the_disk_each_end_retention(void **state)
 
 /* Checks that AppendEntries carries the index to retain only if `announce` is
  * set. A node of an earlier release would drop such a message. */
-static void followers_are_told_only_if_all_can_decode_it(void **state)
+TEST(followers_are_told_only_if_all_can_decode_it)
 {
-    (void)state;
     for (int announce = 0; announce < 2; announce++) {
         struct one x = {0};
         struct message *decoded;
@@ -150,11 +141,10 @@ static void followers_are_told_only_if_all_can_decode_it(void **state)
 
 /* Checks that a follower retains its log only for a limited time: a leader that
  * has gone idle may never cancel its request. */
-static void a_follower_keeps_what_it_is_told_for_a_time(void **state)
+TEST(a_follower_keeps_what_it_is_told_for_a_time)
 {
     struct one x = {.options.retention = usual};
 
-    (void)state;
     one_start(&x, 3, 1, 19, 1);
     receive_retain(&x, 7);
     flush(&x);
@@ -165,11 +155,10 @@ static void a_follower_keeps_what_it_is_told_for_a_time(void **state)
 
 /* Checks that a follower keeps what it has when told to retain entries that it
  * has already released, as a restarted leader may do. */
-static void a_follower_keeps_its_log_if_asked_for_more(void **state)
+TEST(a_follower_keeps_its_log_if_asked_for_more)
 {
     struct one x = {.options.retention = usual};
 
-    (void)state;
     one_start(&x, 3, 1, 19, 1);
     receive_retain(&x, 7);
     flush(&x);
@@ -178,11 +167,10 @@ static void a_follower_keeps_its_log_if_asked_for_more(void **state)
     one_release(&x);
 }
 
-static void a_new_leader_keeps_what_fits_for_a_silent_member(void **state)
+TEST(a_new_leader_keeps_what_fits_for_a_silent_member)
 {
     struct one x = {.options.retention = usual};
 
-    (void)state;
     one_start(&x, 3, 1, 19, 1);
     one_elect(&x);
     flush(&x);
@@ -193,13 +181,12 @@ static void a_new_leader_keeps_what_fits_for_a_silent_member(void **state)
     one_release(&x);
 }
 
-static void a_snapshot_speeds_up_long_before_it_is_outrun(void **state)
+TEST(a_snapshot_speeds_up_long_before_it_is_outrun)
 {
     struct members three = one_members(3, 0);
     struct one x = {.options.hold_bytes_max = 600,
                     .options.retention.snapshot_bytes_max = 40000};
 
-    (void)state;
     one_start(&x, 3, 1, 19, 1);
     one_elect(&x);
     flush(&x);
@@ -222,12 +209,11 @@ static void a_snapshot_speeds_up_long_before_it_is_outrun(void **state)
 
 /* Would break: under load, the snapshot that replaces a lost node is sent at
  * the lowest rate. */
-static void a_snapshot_is_urgent_while_a_voter_is_silent(void **state)
+TEST(a_snapshot_is_urgent_while_a_voter_is_silent)
 {
     struct members four = one_members(3, 1);
     struct one x = {.standbys = 1};
 
-    (void)state;
     one_start(&x, 3, 1, 19, 1);
     one_elect(&x);
     one_accept(&x, 3, 20);
@@ -246,12 +232,11 @@ static void a_snapshot_is_urgent_while_a_voter_is_silent(void **state)
     one_release(&x);
 }
 
-static void the_receiver_learns_the_urgency(void **state)
+TEST(the_receiver_learns_the_urgency)
 {
     struct message *m = one_message(MESSAGE_INSTALL, 2, 1, 0);
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 1, 19, 1);
     m->install.index = 50;
     m->install.index_term = m->install.members_index = 1;
@@ -315,12 +300,11 @@ static struct blob *fill_window(struct one *x)
 
 /* Breaks if the leader reads the log faster than a follower acknowledges it.
  * The full connection would drop most entries, to be read again. */
-static void the_log_is_read_no_faster_than_it_is_acknowledged(void **state)
+TEST(the_log_is_read_no_faster_than_it_is_acknowledged)
 {
     struct one x;
     struct blob *payload = fill_window(&x);
 
-    (void)state;
     assert_int_equal(one_count(&x, GROUP_LOG_READ), 0);
     one_accept(&x, 3, 34);
     assert_int_equal(answer_read(&x, payload), 42);
@@ -342,12 +326,11 @@ static uint64_t heartbeat(struct one *x)
     return 0;
 }
 
-static void catching_up_resumes_after_a_loss(void **state)
+TEST(catching_up_resumes_after_a_loss)
 {
     struct one x;
     struct blob *payload = fill_window(&x);
 
-    (void)state;
     one_accept(&x, 3, heartbeat(&x)); /* the acknowledgements were lost */
     assert_int_equal(answer_read(&x, payload), 47);
     one_reject(&x, 3, heartbeat(&x), 39); /* the entries were lost */
@@ -356,37 +339,14 @@ static void catching_up_resumes_after_a_loss(void **state)
     blob_unref(payload);
 }
 
-static void heartbeats_go_on_if_the_log_is_cut_meanwhile(void **state)
+TEST(heartbeats_go_on_if_the_log_is_cut_meanwhile)
 {
     struct one x;
 
-    (void)state;
     blob_unref(fill_window(&x));
     x.options.budget->trailing_bytes_max = 0;
     group_abandon(x.g, 39);
     assert_int_equal(first_after(&x, 0), 40);
     assert_int_not_equal(heartbeat(&x), 0);
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_log_is_released_as_a_member_catches_up),
-        cmocka_unit_test(time_runs_from_the_last_progress),
-        cmocka_unit_test(idle_time_does_not_count),
-        cmocka_unit_test(bytes_memory_and_the_disk_each_end_retention),
-        cmocka_unit_test(followers_are_told_only_if_all_can_decode_it),
-        cmocka_unit_test(a_follower_keeps_what_it_is_told_for_a_time),
-        cmocka_unit_test(a_follower_keeps_its_log_if_asked_for_more),
-        cmocka_unit_test(a_new_leader_keeps_what_fits_for_a_silent_member),
-        cmocka_unit_test(a_snapshot_speeds_up_long_before_it_is_outrun),
-        cmocka_unit_test(a_snapshot_is_urgent_while_a_voter_is_silent),
-        cmocka_unit_test(the_receiver_learns_the_urgency),
-        cmocka_unit_test(the_log_is_read_no_faster_than_it_is_acknowledged),
-        cmocka_unit_test(catching_up_resumes_after_a_loss),
-        cmocka_unit_test(heartbeats_go_on_if_the_log_is_cut_meanwhile),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

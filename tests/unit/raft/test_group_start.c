@@ -1,21 +1,16 @@
 /* test_group_start.c - what is on disk, checked and given to libraft. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "proto/base/bytes.h"
 
 /* L2: with the term it had, a sole voter could write a second entry with an
  * index and term that were used before the crash. */
-static void a_sole_voter_starts_in_a_new_durable_term(void **state)
+TEST(a_sole_voter_starts_in_a_new_durable_term)
 {
     struct one x = {.options.seed = 3};
     struct group_effect *e;
 
-    (void)state;
     one_bootstrap(&x, 1, true);
     e = one_find(&x, GROUP_PERSIST_VOTE, 0);
     assert_non_null(e);
@@ -44,12 +39,11 @@ static void a_sole_voter_starts_in_a_new_durable_term(void **state)
 
 /* A new group's replicas all begin with the same entry, on disk before they
  * vote. */
-static void bootstrap_persists_the_first_entry(void **state)
+TEST(bootstrap_persists_the_first_entry)
 {
     struct one x = {0};
     struct group_effect *e;
 
-    (void)state;
     one_bootstrap(&x, 3, true);
     e = one_find(&x, GROUP_PERSIST_ENTRIES, 0);
     assert_non_null(e);
@@ -66,18 +60,17 @@ static void bootstrap_persists_the_first_entry(void **state)
 
 /* An entry can be on disk in a term whose vote record was lost with the rest
  * of the same write: no promise was made, so the entry's term is right. */
-static void the_term_is_at_least_the_last_entrys(void **state)
+TEST(the_term_is_at_least_the_last_entrys)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 3, 5, 6);
     assert_int_equal(group_term(x.g), 6);
     one_release(&x);
 }
 
 /* Of two CHANGEs in the log only the last one may be undecided. */
-static void the_last_change_is_not_committed_yet(void **state)
+TEST(the_last_change_is_not_committed_yet)
 {
     struct group_options o = {.group = 9, .replica = 1};
     struct group *g = group_new(&o);
@@ -92,7 +85,6 @@ static void the_last_change_is_not_committed_yet(void **state)
         .term = 2, .first_index = 1, .entries = e, .n = 3};
     uint64_t index;
 
-    (void)state;
     assert_int_equal(group_start(g, (instant){5}, &r, &fx), STATUS_OK);
     assert_true(members_equal(group_members(g), &three));
     assert_true(members_equal(group_members_committed(g, &index), &four));
@@ -118,7 +110,7 @@ static void persist_all(struct group *g, struct group_effects *fx)
 
 /* Broken: a group whose majority is lost for ever cannot go on, or goes on
  * without what its last replica has, or asks the lost ones. */
-static void one_goes_on_alone_with_anothers_log(void **state)
+TEST(one_goes_on_alone_with_anothers_log)
 {
     struct group_options o = {.group = 9, .replica = 7};
     struct members three = one_members(3, 0), alone = {
@@ -131,7 +123,6 @@ static void one_goes_on_alone_with_anothers_log(void **state)
     struct group_restore r = {.term = 5, .vote = 2, .first_index = 1,
                               .entries = e, .n = 3, .alone = true};
 
-    (void)state;
     for (unsigned again = 0; again < 2; again++) {
         struct group *g = group_new(&o);
         struct group_effects fx = {0};
@@ -157,7 +148,7 @@ static void one_goes_on_alone_with_anothers_log(void **state)
 }
 
 /* Broken: each restart would cast out those that have come since. */
-static void who_is_in_the_list_already_only_starts(void **state)
+TEST(who_is_in_the_list_already_only_starts)
 {
     struct group_options o = {.group = 9, .replica = 2};
     struct group *g = group_new(&o);
@@ -167,7 +158,6 @@ static void who_is_in_the_list_already_only_starts(void **state)
     struct group_restore r = {.term = 5, .first_index = 1, .entries = &e,
                               .n = 1, .alone = true};
 
-    (void)state;
     assert_int_equal(group_start(g, (instant){5}, &r, &fx), STATUS_OK);
     assert_int_equal(group_role(g), GROUP_FOLLOWER);
     assert_int_equal(group_last(g), 1);
@@ -178,14 +168,13 @@ static void who_is_in_the_list_already_only_starts(void **state)
 }
 
 /* A replica with an empty directory waits to be added: no elections. */
-static void a_joiner_stays_quiet(void **state)
+TEST(a_joiner_stays_quiet)
 {
     struct group_options o = {.group = 9, .replica = 4};
     struct group *g = group_new(&o);
     struct group_effects fx = {0};
     struct group_restore r = {0};
 
-    (void)state;
     assert_int_equal(group_start(g, (instant){5}, &r, &fx), STATUS_OK);
     for (int i = 0; i < 20; i++)
         group_timeout(g, group_deadline(g), &fx);
@@ -209,7 +198,7 @@ static enum status try(struct group_restore r)
 
 /* Each of these would make libraft read wild memory or forget entries; the
  * replica has to be quarantined. */
-static void contradictions_are_refused(void **state)
+TEST(contradictions_are_refused)
 {
     struct members three = one_members(3, 0);
     struct blob *change = one_members_blob(&three);
@@ -222,7 +211,6 @@ static void contradictions_are_refused(void **state)
         .term = 2, .first_index = 1, .entries = e, .n = 4};
     struct group_restore r = good;
 
-    (void)state;
     assert_int_equal(try(good), STATUS_OK);
     r.snapshot.index = 3;
     r.snapshot.term = 2;
@@ -267,20 +255,4 @@ static void contradictions_are_refused(void **state)
     assert_int_equal(try(good), STATUS_CORRUPT);
     blob_unref(change);
     blob_unref(junk);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_sole_voter_starts_in_a_new_durable_term),
-        cmocka_unit_test(bootstrap_persists_the_first_entry),
-        cmocka_unit_test(the_term_is_at_least_the_last_entrys),
-        cmocka_unit_test(the_last_change_is_not_committed_yet),
-        cmocka_unit_test(one_goes_on_alone_with_anothers_log),
-        cmocka_unit_test(who_is_in_the_list_already_only_starts),
-        cmocka_unit_test(a_joiner_stays_quiet),
-        cmocka_unit_test(contradictions_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,21 +1,16 @@
 /* test_group_step.c - the order and the conditions of what one step wants. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "proto/base/bytes.h"
 
 /* A vote that leaves before it is durable can be given twice in one term. */
-static void messages_wait_for_the_vote_they_depend_on(void **state)
+TEST(messages_wait_for_the_vote_they_depend_on)
 {
     struct message *m = one_message(MESSAGE_VOTE, 2, 5, 0);
     struct one x = {0};
     struct group_effect *e;
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     one_clear(&x);
     m->version = 2;
@@ -37,11 +32,10 @@ static void messages_wait_for_the_vote_they_depend_on(void **state)
 }
 
 /* The same vote again costs no second fsync. */
-static void a_vote_given_again_is_not_persisted_again(void **state)
+TEST(a_vote_given_again_is_not_persisted_again)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     for (int i = 0; i < 2; i++) {
         struct message *m = one_message(MESSAGE_VOTE, 2, 5, 0);
@@ -57,12 +51,11 @@ static void a_vote_given_again_is_not_persisted_again(void **state)
 }
 
 /* A follower that acknowledged what a crash can lose would lose a write. */
-static void entries_are_acknowledged_when_durable(void **state)
+TEST(entries_are_acknowledged_when_durable)
 {
     struct one x = {0};
     struct message *m;
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     assert_int_equal(one_receive(&x, one_append(2, 4, 5, 1, 5, 3)), STATUS_OK);
     m = one_sent(&x, MESSAGE_APPEND_RESULT, 0);
@@ -78,11 +71,10 @@ static void entries_are_acknowledged_when_durable(void **state)
 }
 
 /* L10: the leader may know more than our disk has. */
-static void commit_does_not_pass_what_is_durable_here(void **state)
+TEST(commit_does_not_pass_what_is_durable_here)
 {
     struct one x = {0};
 
-    (void)state;
     one_start(&x, 3, 4, 5, 1);
     assert_int_equal(one_receive(&x, one_append(2, 4, 5, 1, 8, 3)), STATUS_OK);
     assert_int_equal(group_commit(x.g), 5);
@@ -97,13 +89,12 @@ static void commit_does_not_pass_what_is_durable_here(void **state)
 }
 
 /* L6: the write of entries that were replaced meanwhile ends late. */
-static void a_late_completion_acknowledges_nothing_new(void **state)
+TEST(a_late_completion_acknowledges_nothing_new)
 {
     struct one x = {0};
     uint64_t first_seq;
     struct group_effect *e;
 
-    (void)state;
     one_start(&x, 3, 4, 2, 1);
     one_clear(&x);
     assert_int_equal(one_receive(&x, one_append(2, 4, 2, 1, 2, 4)), STATUS_OK);
@@ -124,13 +115,12 @@ static void a_late_completion_acknowledges_nothing_new(void **state)
 }
 
 /* Every persist of a call has its own, growing number: the wal's order. */
-static void sequence_numbers_grow_in_order_of_effects(void **state)
+TEST(sequence_numbers_grow_in_order_of_effects)
 {
     struct one x = {0};
     uint64_t last = 0;
     unsigned persists = 0;
 
-    (void)state;
     one_start(&x, 3, 4, 2, 1);
     assert_int_equal(one_receive(&x, one_append(2, 5, 2, 1, 2, 4)), STATUS_OK);
     assert_int_equal(one_receive(&x, one_append(3, 6, 4, 5, 2, 2)), STATUS_OK);
@@ -154,14 +144,13 @@ static void sequence_numbers_grow_in_order_of_effects(void **state)
 }
 
 /* A change is reported when it is used, when taken back, when decided. */
-static void members_are_told_at_each_stage(void **state)
+TEST(members_are_told_at_each_stage)
 {
     struct members four = one_members(3, 1);
     struct one x = {0};
     struct message *m;
     struct group_effect *e;
 
-    (void)state;
     one_start(&x, 3, 4, 2, 1);
     for (unsigned round = 0; round < 2; round++) {
         uint64_t term = 5 + round;
@@ -186,19 +175,4 @@ static void members_are_told_at_each_stage(void **state)
     assert_non_null(e);
     assert_true(e->members.committed);
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_wait_for_the_vote_they_depend_on),
-        cmocka_unit_test(a_vote_given_again_is_not_persisted_again),
-        cmocka_unit_test(entries_are_acknowledged_when_durable),
-        cmocka_unit_test(commit_does_not_pass_what_is_durable_here),
-        cmocka_unit_test(a_late_completion_acknowledges_nothing_new),
-        cmocka_unit_test(sequence_numbers_grow_in_order_of_effects),
-        cmocka_unit_test(members_are_told_at_each_stage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

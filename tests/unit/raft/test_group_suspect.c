@@ -1,9 +1,5 @@
 /* test_group_suspect.c - replica 1 suspects its leader, replica 2. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "one.h"
 #include "raft/group_impl.h"
@@ -55,7 +51,7 @@ static void receive_grant(void)
     one_receive(&x, m);
 }
 
-static void campaigns_are_few_and_raise_no_term(void **state UNUSED)
+TEST(campaigns_are_few_and_raise_no_term)
 {
     suspect();
     run(SOON_MS);
@@ -69,7 +65,7 @@ static void campaigns_are_few_and_raise_no_term(void **state UNUSED)
     one_release(&x);
 }
 
-static void an_append_ends_the_suspicion(void **state UNUSED)
+TEST(an_append_ends_the_suspicion)
 {
     suspect();
     append(0);
@@ -78,7 +74,7 @@ static void an_append_ends_the_suspicion(void **state UNUSED)
     one_release(&x);
 }
 
-static void a_promise_outlasts_the_suspicion(void **state UNUSED)
+TEST(a_promise_outlasts_the_suspicion)
 {
     suspect();
     group_promise(x.g, instant_add(x.now, MS(400)));
@@ -90,7 +86,7 @@ static void a_promise_outlasts_the_suspicion(void **state UNUSED)
     one_release(&x);
 }
 
-static void a_campaign_follows_a_slow_sync_at_once(void **state UNUSED)
+TEST(a_campaign_follows_a_slow_sync_at_once)
 {
     suspect();
     append(1);
@@ -103,7 +99,7 @@ static void a_campaign_follows_a_slow_sync_at_once(void **state UNUSED)
     one_release(&x);
 }
 
-static void a_candidate_gives_way_for_a_while(void **state UNUSED)
+TEST(a_candidate_gives_way_for_a_while)
 {
     suspect();
     run(SOON_MS);
@@ -118,25 +114,11 @@ static void a_candidate_gives_way_for_a_while(void **state UNUSED)
     one_release(&x);
 }
 
-static void a_worse_candidate_prompts_a_campaign(void **state UNUSED)
+TEST(a_worse_candidate_prompts_a_campaign)
 {
     suspect();
     assert_false(grants_pre_vote(LAST - 1));
     run(1);
     assert_int_equal(group_role(x.g), GROUP_CANDIDATE);
     one_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(campaigns_are_few_and_raise_no_term),
-        cmocka_unit_test(an_append_ends_the_suspicion),
-        cmocka_unit_test(a_promise_outlasts_the_suspicion),
-        cmocka_unit_test(a_campaign_follows_a_slow_sync_at_once),
-        cmocka_unit_test(a_candidate_gives_way_for_a_while),
-        cmocka_unit_test(a_worse_candidate_prompts_a_campaign),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

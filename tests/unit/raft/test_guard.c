@@ -5,16 +5,12 @@
  * The same file is built against Debian's libraft, which corrupts itself, and
  * with COAT_RAFT_ASSERTED against one that aborts. The guards that are orders
  * of calls are shown in the tests of the group_*.c files. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/guard.h"
 #include "raw_raft.h"
@@ -65,11 +61,10 @@ static void split_at_the_change(void)
 }
 
 /* A follower would go on with a member list that was never decided. */
-static void L1_changes_come_first_in_their_message(void **state)
+TEST(L1_changes_come_first_in_their_message)
 {
     struct message *m = append_of(5, 9, 2);
 
-    (void)state;
     assert_true(hazard_shows(change_inside_a_batch));
     assert_false(hazard_shows(split_at_the_change));
     m->entries[2].type = m->entries[3].type = ENTRY_CHANGE;
@@ -80,9 +75,8 @@ static void L1_changes_come_first_in_their_message(void **state)
 }
 
 /* Only a CHANGE that the new leader's log shares can be taken as committed. */
-static void L1_the_previous_change_is_committed_when_logs_agree(void **state)
+TEST(L1_the_previous_change_is_committed_when_logs_agree)
 {
-    (void)state;
     assert_true(guard_commits_pending(5, 7, true));
     assert_false(guard_commits_pending(5, 7, false));
     assert_false(guard_commits_pending(5, 5, true));
@@ -101,11 +95,10 @@ static void sole_voter_keeps_its_term(void)
 
 /* It could give two entries the same index and term, before and after a
  * crash. See also test_group_start.c. */
-static void L2_a_sole_voter_is_recognised(void **state)
+TEST(L2_a_sole_voter_is_recognised)
 {
     struct members m = {0};
 
-    (void)state;
     assert_true(hazard_shows(sole_voter_keeps_its_term));
     assert_true(members_add(&m, 1, MEMBER_VOTER));
     assert_true(members_add(&m, 2, MEMBER_STANDBY));
@@ -127,9 +120,8 @@ static void change_before_own_commit(void)
 }
 
 /* Two leaders' changes from the same list can have disjoint majorities. */
-static void L3_nothing_before_the_barrier(void **state)
+TEST(L3_nothing_before_the_barrier)
 {
-    (void)state;
     assert_true(hazard_shows(change_before_own_commit));
     assert_false(guard_barrier_done(0, 100));
     assert_false(guard_barrier_done(7, 6));
@@ -159,11 +151,10 @@ static void reordered_list(void)
 }
 
 /* 3 would count as having what only 2 has. */
-static void L4_order_is_kept(void **state)
+TEST(L4_order_is_kept)
 {
     struct members from = {0}, to = {0};
 
-    (void)state;
     assert_true(hazard_shows(reordered_list));
     for (uint64_t i = 1; i <= 3; i++)
         assert_true(members_add(&from, i, MEMBER_VOTER));
@@ -198,11 +189,10 @@ static void wiped_follower_rejects(void)
             out->append_entries.n_entries == 0);
 }
 
-static void L5_rejections_below_what_matches_are_dropped(void **state)
+TEST(L5_rejections_below_what_matches_are_dropped)
 {
     struct message *m = message_new(MESSAGE_APPEND_RESULT, 0);
 
-    (void)state;
     assert_true(hazard_shows(wiped_follower_rejects));
     m->append_result.rejected = 11;
     assert_true(guard_rejection_stale(m, 11));
@@ -232,11 +222,10 @@ static void late_completion(void)
 }
 
 /* An entry would count as durable that is only in memory. */
-static void L6_a_truncated_write_counts_only_below(void **state)
+TEST(L6_a_truncated_write_counts_only_below)
 {
     struct guard_writes w = {0};
 
-    (void)state;
     assert_true(hazard_shows(late_completion));
     guard_writes_add(&w, 10, 5); /* 2 .. 5 */
     guard_writes_truncate(&w, 4);
@@ -269,11 +258,10 @@ static void append_to_a_leader(void)
     seen_if(x.r.leader_state.promotee_id != 0);
 }
 
-static void L7_two_leaders_in_a_term_are_noticed(void **state)
+TEST(L7_two_leaders_in_a_term_are_noticed)
 {
     struct message *m = append_of(0, 9, 5);
 
-    (void)state;
     assert_true(hazard_shows(append_to_a_leader));
     assert_true(guard_two_leaders(m, 5, 2, 2));
     assert_true(guard_two_leaders(m, 5, 3, 2));
@@ -306,12 +294,11 @@ static void term_without_index(void)
     seen_if(raw_append(&x, 1, 2, 0, 7, 1, NULL, 0) == 0);
 }
 
-static void L8_senseless_fields_do_not_pass(void **state)
+TEST(L8_senseless_fields_do_not_pass)
 {
     struct message *m = append_of(2, 5, 6);
     struct blob *b = blob_copy(slice_str("x"));
 
-    (void)state;
     assert_true(hazard_shows(decreasing_terms));
     assert_true(hazard_shows(term_without_index));
     m->entries[0].payload = b;
@@ -350,30 +337,11 @@ static void decode_a_short_list(void)
     (void)raft_configuration_decode(&b, &c);
 }
 
-static void L9_lists_are_parsed_within_bounds(void **state)
+TEST(L9_lists_are_parsed_within_bounds)
 {
     struct members m;
 
-    (void)state;
     assert_true(hazard_shows(decode_a_short_list));
     assert_int_equal(members_decode(slice_of(short_list(), 9), &m),
                      STATUS_CORRUPT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(L1_changes_come_first_in_their_message),
-        cmocka_unit_test(L1_the_previous_change_is_committed_when_logs_agree),
-        cmocka_unit_test(L2_a_sole_voter_is_recognised),
-        cmocka_unit_test(L3_nothing_before_the_barrier),
-        cmocka_unit_test(L4_order_is_kept),
-        cmocka_unit_test(L5_rejections_below_what_matches_are_dropped),
-        cmocka_unit_test(L6_a_truncated_write_counts_only_below),
-        cmocka_unit_test(L7_two_leaders_in_a_term_are_noticed),
-        cmocka_unit_test(L8_senseless_fields_do_not_pass),
-        cmocka_unit_test(L9_lists_are_parsed_within_bounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_guard_late.c - L18, second half: answers of an earlier election. See
  * test_guard.c. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/guard.h"
 #include "raw_raft.h"
@@ -30,12 +26,11 @@ static void late_agreement_counts(void)
     seen_if(x.r.current_term == 3);
 }
 
-static void L18_a_late_agreement_is_not_counted(void **state)
+TEST(L18_a_late_agreement_is_not_counted)
 {
     struct message *m = message_new(MESSAGE_VOTE_RESULT, 0);
     struct raft r = {.state = RAFT_CANDIDATE, .current_term = 2};
 
-    (void)state;
     assert_true(hazard_shows(late_agreement_counts));
     r.candidate_state.in_pre_vote = true;
     m->term = 2;
@@ -48,13 +43,4 @@ static void L18_a_late_agreement_is_not_counted(void **state)
     m->term = 2;
     assert_true(guard_vote_result(m, &r));
     message_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(L18_a_late_agreement_is_not_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,9 @@
 /* test_guard_states.c - hazards L10 .. L25 of libraft's list; see test_guard.c.
  * Roles, elections, timers, snapshots. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/guard.h"
 #include "raw_raft.h"
@@ -55,9 +51,8 @@ static void old_heartbeat_guarded(void)
     seen_if(commit_goes_back(true));
 }
 
-static void L10_only_what_is_durable_here_is_applied(void **state)
+TEST(L10_only_what_is_durable_here_is_applied)
 {
-    (void)state;
     assert_true(hazard_shows(old_heartbeat));
     assert_false(hazard_shows(old_heartbeat_guarded));
     assert_int_equal(guard_commit(10, 7, false), 7);
@@ -100,9 +95,8 @@ static void catch_up_who_has_all(void)
     seen_if(status == RAFT_CATCH_UP_ABORTED);
 }
 
-static void L11_promotion_is_decided_without_catch_up(void **state)
+TEST(L11_promotion_is_decided_without_catch_up)
 {
-    (void)state;
     assert_true(hazard_shows(catch_up_as_follower));
     assert_true(hazard_shows(catch_up_who_has_all));
     assert_true(guard_promotable(true, 10, 10, 10));
@@ -139,9 +133,8 @@ static void timeout_now_too_early(void)
     seen_if(sent == 7);
 }
 
-static void L12_leadership_goes_to_who_has_everything(void **state)
+TEST(L12_leadership_goes_to_who_has_everything)
 {
-    (void)state;
     assert_true(hazard_shows(timeout_now_too_early));
     assert_true(guard_transfer_ready(8, 8, 8));
     assert_false(guard_transfer_ready(7, 8, 8));
@@ -164,9 +157,8 @@ static void failed_submit_leaves_an_entry(void)
 }
 
 /* The guard is to submit a CHANGE alone: see test_group_lead.c. */
-static void L13_a_change_is_submitted_alone(void **state)
+TEST(L13_a_change_is_submitted_alone)
 {
-    (void)state;
     assert_true(hazard_shows(failed_submit_leaves_an_entry));
 }
 
@@ -192,9 +184,8 @@ static void truncate_while_installing(void)
     seen_if(x.r.trail.snapshot.index == 4);
 }
 
-static void L14_no_truncation_meanwhile(void **state)
+TEST(L14_no_truncation_meanwhile)
 {
-    (void)state;
     assert_true(hazard_shows(truncate_while_installing));
     assert_true(guard_may_truncate(false, false, 5, 4, 5));
     assert_false(guard_may_truncate(true, false, 5, 4, 5));
@@ -226,11 +217,10 @@ static void spare_spins(void)
     seen_if(past > 40);
 }
 
-static void L16_timers_are_never_in_the_past(void **state)
+TEST(L16_timers_are_never_in_the_past)
 {
     const duration grid = MS(50);
 
-    (void)state;
     assert_true(hazard_shows(spare_spins));
     assert_int_equal(guard_deadline(3, (instant){1000}, grid).ms, 1050);
     assert_int_equal(guard_deadline(1005, (instant){1045}, grid).ms, 1100);
@@ -301,9 +291,8 @@ static void standby_refuses_guarded(void)
     seen_if(!vote_of_a_standby(true));
 }
 
-static void L17_elections_stay_possible(void **state)
+TEST(L17_elections_stay_possible)
 {
-    (void)state;
     assert_true(hazard_shows(term_inflates));
     assert_false(hazard_shows(term_inflates_guarded));
     assert_true(hazard_shows(standby_refuses));
@@ -329,12 +318,11 @@ static void vote_result_as_follower(void)
     seen_if(x.r.current_term != 9);
 }
 
-static void L18_results_are_for_candidates(void **state)
+TEST(L18_results_are_for_candidates)
 {
     struct message *m = message_new(MESSAGE_VOTE_RESULT, 0);
     struct raft r = {.state = RAFT_FOLLOWER, .current_term = 4};
 
-    (void)state;
     assert_true(hazard_shows(vote_result_as_follower));
     m->term = 5;
     m->vote_result.granted = true;
@@ -370,11 +358,11 @@ static void clock_goes_back(void)
     x.now -= 200;
     raw_event(&x, RAFT_TIMEOUT);
 }
+
 #endif
 
-static void L19_time_stands_still_instead(void **state)
+TEST(L19_time_stands_still_instead)
 {
-    (void)state;
 #ifdef COAT_RAFT_ASSERTED
     assert_true(hazard_shows(clock_goes_back));
 #endif
@@ -422,9 +410,8 @@ static void snapshot_is_stuck_guarded(void)
     seen_if(!snapshot_moves_on(true));
 }
 
-static void L20_a_snapshot_that_moved_is_sent_again(void **state)
+TEST(L20_a_snapshot_that_moved_is_sent_again)
 {
-    (void)state;
     assert_true(hazard_shows(snapshot_is_stuck));
     assert_false(hazard_shows(snapshot_is_stuck_guarded));
     assert_true(guard_snapshot_moved(8, 10, 2, true));
@@ -467,11 +454,10 @@ static void dead_leader_is_remembered_guarded(void)
     seen_if(!pre_vote_granted(true));
 }
 
-static void L21_a_silent_leader_is_forgotten(void **state)
+TEST(L21_a_silent_leader_is_forgotten)
 {
     struct raft r = {.state = RAFT_FOLLOWER, .election_timeout = 500};
 
-    (void)state;
     assert_true(hazard_shows(dead_leader_is_remembered));
     assert_false(hazard_shows(dead_leader_is_remembered_guarded));
     r.election_timer_start = 1000;
@@ -494,12 +480,11 @@ static void old_append_from_the_beginning(void)
     seen_if(raft_last_index(&x.r) != 10);
 }
 
-static void L23_an_old_append_begins_at_our_snapshot(void **state)
+TEST(L23_an_old_append_begins_at_our_snapshot)
 {
     struct message *m = append_of(3, 0, 1);
     unsigned skip;
 
-    (void)state;
     assert_true(hazard_shows(old_append_from_the_beginning));
     assert_true(guard_anchor(m, 9, 8, &skip));
     assert_int_equal(skip, 3);
@@ -542,9 +527,8 @@ static void snapshot_at_one(void)
     seen_if(!helped);
 }
 
-static void L24_no_snapshot_at_the_first_entry(void **state)
+TEST(L24_no_snapshot_at_the_first_entry)
 {
-    (void)state;
     assert_true(hazard_shows(snapshot_at_one));
     assert_false(guard_may_truncate(false, false, 1, 0, 5));
     assert_true(guard_may_truncate(false, false, 2, 0, 5));
@@ -597,9 +581,8 @@ static void refused_with_a_reason(void)
 
 /* Two of three are left, one has the entries, the other the higher term: found
  * by the simulator. */
-static void L25_who_is_refused_hears_the_term(void **state)
+TEST(L25_who_is_refused_hears_the_term)
 {
-    (void)state;
     assert_true(hazard_shows(refused_without_a_reason));
     assert_false(hazard_shows(refused_with_a_reason));
     assert_int_equal(guard_refusal_term(true, false, 3, 5), 5);
@@ -609,12 +592,11 @@ static void L25_who_is_refused_hears_the_term(void **state)
 }
 
 /* L3, L17: only what they are for; everything else stays as libraft left it. */
-static void states_that_are_no_hazard_are_left_alone(void **state)
+TEST(states_that_are_no_hazard_are_left_alone)
 {
     struct raft_server self = {.id = 4, .role = RAFT_STANDBY};
     struct raft r = {.id = 4, .state = RAFT_CANDIDATE,
                      .configuration = {.servers = &self, .n = 1}};
-    (void)state;
 
     /* A cluster without pre-vote asks for the vote itself. */
     r.candidate_state.disrupt_leader = true;
@@ -636,37 +618,12 @@ static void states_that_are_no_hazard_are_left_alone(void **state)
     assert_int_equal(self.role, RAFT_STANDBY);
 }
 
-static void the_version_is_pinned(void **state)
+TEST(the_version_is_pinned)
 {
-    (void)state;
     assert_true(guard_version(RAFT_VERSION_NUMBER, 0));
     assert_true(guard_version(2201, 2201));
     assert_true(guard_version(2205, 2205));
     assert_false(guard_version(2201, 1500));
     assert_false(guard_version(2200, 2200));
     assert_false(guard_version(2300, 2300));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(L10_only_what_is_durable_here_is_applied),
-        cmocka_unit_test(L11_promotion_is_decided_without_catch_up),
-        cmocka_unit_test(L12_leadership_goes_to_who_has_everything),
-        cmocka_unit_test(L13_a_change_is_submitted_alone),
-        cmocka_unit_test(L14_no_truncation_meanwhile),
-        cmocka_unit_test(L16_timers_are_never_in_the_past),
-        cmocka_unit_test(L17_elections_stay_possible),
-        cmocka_unit_test(L18_results_are_for_candidates),
-        cmocka_unit_test(L19_time_stands_still_instead),
-        cmocka_unit_test(L20_a_snapshot_that_moved_is_sent_again),
-        cmocka_unit_test(L21_a_silent_leader_is_forgotten),
-        cmocka_unit_test(L23_an_old_append_begins_at_our_snapshot),
-        cmocka_unit_test(L24_no_snapshot_at_the_first_entry),
-        cmocka_unit_test(L25_who_is_refused_hears_the_term),
-        cmocka_unit_test(states_that_are_no_hazard_are_left_alone),
-        cmocka_unit_test(the_version_is_pinned),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

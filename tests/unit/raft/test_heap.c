@@ -1,26 +1,22 @@
 /* test_heap.c - libraft allocates through us, and never gets NULL. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
+
 #include <raft.h>
 
 #include "proto/base/bytes.h"
 #include "raft/heap.h"
 
 /* Broken: an error path of libraft would free what was never set. */
-static void what_libraft_asks_for_it_gets(void **state)
+TEST(what_libraft_asks_for_it_gets)
 {
     char *p = raft_malloc(10), *q = raft_calloc(3, 5);
     void *aligned = raft_aligned_alloc(4096, 8192);
-    (void)state;
 
     assert_int_equal(heap_live(), 3);
 
@@ -73,18 +69,8 @@ static void ask_for_too_much_aligned(void)
 }
 
 /* Broken: want of memory would come back as an error that nobody handles. */
-static void without_memory_the_process_ends(void **state)
+TEST(without_memory_the_process_ends)
 {
-    (void)state;
     assert_true(ends_badly(ask_for_too_much));
     assert_true(ends_badly(ask_for_too_much_aligned));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_libraft_asks_for_it_gets),
-        cmocka_unit_test(without_memory_the_process_ends),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_members.c - member lists: steps between them and libraft's encoding. */
 #include <raft.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/members.h"
 
@@ -21,11 +18,10 @@ static struct members list(unsigned n, const uint64_t *ids)
 static const uint64_t three[] = {1, 2, 3};
 
 /* A second slot for one replica would give it two votes. */
-static void a_replica_is_listed_once(void **state)
+TEST(a_replica_is_listed_once)
 {
     struct members m = list(3, three);
 
-    (void)state;
     assert_false(members_add(&m, 2, MEMBER_STANDBY));
     assert_false(members_add(&m, 0, MEMBER_STANDBY));
     assert_int_equal(m.n, 3);
@@ -35,11 +31,10 @@ static void a_replica_is_listed_once(void **state)
 }
 
 /* Elections and commits need more than half of the voters only. */
-static void only_voters_count_for_the_quorum(void **state)
+TEST(only_voters_count_for_the_quorum)
 {
     struct members m = list(3, three);
 
-    (void)state;
     assert_int_equal(members_quorum(&m), 2);
     assert_true(members_add(&m, 4, MEMBER_STANDBY));
     assert_int_equal(members_quorum(&m), 2);
@@ -50,11 +45,10 @@ static void only_voters_count_for_the_quorum(void **state)
 }
 
 /* Two replicas added at once can have disjoint majorities. */
-static void one_difference_is_a_step(void **state)
+TEST(one_difference_is_a_step)
 {
     struct members from = list(3, three), to = from;
 
-    (void)state;
     assert_int_equal(members_step(&from, &to), STATUS_EXISTS);
     assert_true(members_add(&to, 4, MEMBER_STANDBY));
     assert_int_equal(members_step(&from, &to), STATUS_OK);
@@ -71,25 +65,23 @@ static void one_difference_is_a_step(void **state)
 
 /* L4: libraft keeps progress by place; a reordered list of the same length
  * would swap what is known of two followers. */
-static void another_order_is_not_a_step(void **state)
+TEST(another_order_is_not_a_step)
 {
     static const uint64_t swapped[] = {1, 3, 2};
     static const uint64_t moved[] = {4, 1, 2, 3};
     struct members from = list(3, three);
     struct members to = list(3, swapped);
 
-    (void)state;
     assert_int_equal(members_step(&from, &to), STATUS_INVALID);
     to = list(4, moved);
     assert_int_equal(members_step(&from, &to), STATUS_INVALID);
 }
 
 /* L2 and L16. */
-static void dangerous_lists_are_not_steps(void **state)
+TEST(dangerous_lists_are_not_steps)
 {
     struct members from = list(2, three), to = from;
 
-    (void)state;
     assert_true(members_remove(&to, 2));
     assert_int_equal(members_step(&from, &to), STATUS_INVALID);
     to = from;
@@ -106,7 +98,7 @@ static void dangerous_lists_are_not_steps(void **state)
 }
 
 /* A CHANGE's payload is parsed by libraft: byte for byte the same. */
-static void the_encoding_is_that_of_libraft(void **state)
+TEST(the_encoding_is_that_of_libraft)
 {
     static const uint64_t ids[] = {1, 987654321, UINT64_MAX};
     struct members m = list(3, ids), back;
@@ -114,7 +106,6 @@ static void the_encoding_is_that_of_libraft(void **state)
     struct raft_buffer theirs;
     struct buf ours = {0};
 
-    (void)state;
     m.v[1].role = MEMBER_STANDBY;
     m.v[2].role = MEMBER_SPARE;
     raft_configuration_init(&conf);
@@ -138,12 +129,11 @@ static void the_encoding_is_that_of_libraft(void **state)
 /* L9: every prefix and every changed byte is refused or still the same kind
  * of list; nothing is read beyond the end (the copies are exact-sized, for
  * the sanitizer). */
-static void damaged_encodings_are_refused(void **state)
+TEST(damaged_encodings_are_refused)
 {
     struct members m = list(3, three), back;
     struct buf good = {0};
 
-    (void)state;
     members_encode(&m, &good);
     for (size_t n = 0; n < good.size; n++) {
         uint8_t *cut = xmalloc(n ? n : 1);
@@ -162,19 +152,4 @@ static void damaged_encodings_are_refused(void **state)
         good.data[i] ^= 0x40;
     }
     buf_release(&good);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_replica_is_listed_once),
-        cmocka_unit_test(only_voters_count_for_the_quorum),
-        cmocka_unit_test(one_difference_is_a_step),
-        cmocka_unit_test(another_order_is_not_a_step),
-        cmocka_unit_test(dangerous_lists_are_not_steps),
-        cmocka_unit_test(the_encoding_is_that_of_libraft),
-        cmocka_unit_test(damaged_encodings_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

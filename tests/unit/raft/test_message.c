@@ -1,10 +1,7 @@
 /* test_message.c - the codec of the replicas' messages and its checks. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/message.h"
 
@@ -90,9 +87,8 @@ static struct message *new_of(enum message_type type)
 
 /* L18 among others: a field lost on the way changes who may lead. Encoding
  * what was decoded must give the same bytes. */
-static void every_type_survives_the_wire(void **state)
+TEST(every_type_survives_the_wire)
 {
-    (void)state;
     for (int t = MESSAGE_APPEND; t <= MESSAGE_TIMEOUT_NOW; t++) {
         struct message *m = new_of((enum message_type)t), *back;
         struct buf once = {0}, twice = {0};
@@ -117,12 +113,11 @@ static void every_type_survives_the_wire(void **state)
 }
 
 /* The fields that the codec could mix up without changing the size. */
-static void fields_arrive_where_they_left(void **state)
+TEST(fields_arrive_where_they_left)
 {
     struct message *m = new_of(MESSAGE_VOTE_RESULT), *back;
     struct buf b = {0};
 
-    (void)state;
     m->vote_result.granted = false;
     message_encode(m, &b);
     assert_int_equal(message_decode(buf_slice(&b), &back), STATUS_OK);
@@ -152,9 +147,8 @@ static void fields_arrive_where_they_left(void **state)
 
 /* A peer may send anything: each prefix is refused without reading beyond it
  * (exact-sized copies, for the sanitizer), and so is a longer one. */
-static void cut_and_longer_messages_are_refused(void **state)
+TEST(cut_and_longer_messages_are_refused)
 {
-    (void)state;
     for (int t = MESSAGE_APPEND; t <= MESSAGE_TIMEOUT_NOW; t++) {
         struct message *m = new_of((enum message_type)t), *back;
         struct buf b = {0};
@@ -177,12 +171,11 @@ static void cut_and_longer_messages_are_refused(void **state)
 
 /* A count of entries is not believed before there are bytes for them: four
  * bytes must not allocate gigabytes. */
-static void a_wild_count_is_refused(void **state)
+TEST(a_wild_count_is_refused)
 {
     struct message *m = new_message(MESSAGE_APPEND, 0), *back;
     struct buf b = {0};
 
-    (void)state;
     message_encode(m, &b);
     put_u32(b.data + b.size - 4, UINT32_MAX);
     assert_int_equal(message_decode(buf_slice(&b), &back), STATUS_BAD_MESSAGE);
@@ -202,9 +195,8 @@ static void a_wild_count_is_refused(void **state)
     } while (0)
 
 /* L8: each of these is taken by libraft and damages it. */
-static void inconsistent_fields_are_refused(void **state)
+TEST(inconsistent_fields_are_refused)
 {
-    (void)state;
     REFUSED(MESSAGE_VOTE, m->from = 0);
     REFUSED(MESSAGE_VOTE, m->to = 0);
     REFUSED(MESSAGE_VOTE, m->from = m->to);
@@ -237,12 +229,11 @@ static void inconsistent_fields_are_refused(void **state)
 
 /* Flags are for later versions: what sets them means something we would
  * misunderstand. A bool is 0 or 1. */
-static void unknown_bits_are_refused(void **state)
+TEST(unknown_bits_are_refused)
 {
     struct message *m = new_of(MESSAGE_VOTE), *back;
     struct buf b = {0};
 
-    (void)state;
     message_encode(m, &b);
     b.data[6] = 1;
     assert_int_equal(message_decode(buf_slice(&b), &back), STATUS_BAD_MESSAGE);
@@ -256,18 +247,4 @@ static void unknown_bits_are_refused(void **state)
     assert_int_equal(message_decode(buf_slice(&b), &back), STATUS_BAD_MESSAGE);
     message_free(m);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_type_survives_the_wire),
-        cmocka_unit_test(fields_arrive_where_they_left),
-        cmocka_unit_test(cut_and_longer_messages_are_refused),
-        cmocka_unit_test(a_wild_count_is_refused),
-        cmocka_unit_test(inconsistent_fields_are_refused),
-        cmocka_unit_test(unknown_bits_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_tail.c - the in-memory log: index arithmetic, budget, references. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/tail.h"
 
@@ -19,9 +15,8 @@ static void fill(struct tail *t, unsigned n, uint64_t term)
 }
 
 /* The ring grows while it is wrapped; every index must keep its entry. */
-static void entries_survive_growth_at_any_offset(void **state)
+TEST(entries_survive_growth_at_any_offset)
 {
-    (void)state;
     for (uint64_t first = 1; first < 200; first += 7) {
         struct tail t;
         tail_init(&t, first, NULL);
@@ -37,12 +32,11 @@ static void entries_survive_growth_at_any_offset(void **state)
 }
 
 /* Would break: each group would keep the memory of its longest log. */
-static void a_ring_that_is_nearly_empty_shrinks(void **state)
+TEST(a_ring_that_is_nearly_empty_shrinks)
 {
     enum { LONG = 100000 };
     struct tail t;
 
-    (void)state;
     tail_init(&t, 1, NULL);
     for (uint64_t i = 1; i <= LONG; i++)
         fill(&t, 1, i);
@@ -55,12 +49,11 @@ static void a_ring_that_is_nearly_empty_shrinks(void **state)
 }
 
 /* A forgotten suffix must not come back when shorter entries replace it. */
-static void tail_forgets_what_is_truncated(void **state)
+TEST(tail_forgets_what_is_truncated)
 {
     struct tail_budget budget = {.bytes_max = SIZE_MAX};
     struct tail t;
 
-    (void)state;
     tail_init(&t, 5, &budget);
     fill(&t, 10, 1);
     tail_truncate(&t, 8);
@@ -77,12 +70,11 @@ static void tail_forgets_what_is_truncated(void **state)
 }
 
 /* Bytes leave before terms do: terms are still needed to answer. */
-static void payloads_leave_oldest_first_when_over_budget(void **state)
+TEST(payloads_leave_oldest_first_when_over_budget)
 {
     struct tail_budget budget = {.bytes_max = 35};
     struct tail t;
 
-    (void)state;
     tail_init(&t, 1, &budget);
     fill(&t, 10, 3);
     assert_int_equal(budget.bytes, 100);
@@ -103,12 +95,11 @@ static void payloads_leave_oldest_first_when_over_budget(void **state)
 }
 
 /* Truncating below where trimming stopped must not hide later payloads. */
-static void trimming_goes_on_after_a_truncation(void **state)
+TEST(trimming_goes_on_after_a_truncation)
 {
     struct tail_budget budget = {.bytes_max = 0};
     struct tail t;
 
-    (void)state;
     tail_init(&t, 1, &budget);
     fill(&t, 10, 1);
     tail_trim(&t, 8);
@@ -122,12 +113,11 @@ static void trimming_goes_on_after_a_truncation(void **state)
 }
 
 /* A flush forgets the prefix, a reset everything; the budget follows. */
-static void forgetting_gives_the_bytes_back(void **state)
+TEST(forgetting_gives_the_bytes_back)
 {
     struct tail_budget budget = {.bytes_max = SIZE_MAX};
     struct tail t;
 
-    (void)state;
     tail_init(&t, 1, &budget);
     fill(&t, 10, 1);
     tail_forget(&t, 4);
@@ -147,12 +137,11 @@ static void forgetting_gives_the_bytes_back(void **state)
 }
 
 /* After a restart entries are known whose bytes are only in the wal. */
-static void sizes_are_known_without_payloads(void **state)
+TEST(sizes_are_known_without_payloads)
 {
     struct group_entry e = {1, ENTRY_COMMAND, NULL};
     struct tail t;
 
-    (void)state;
     tail_init(&t, 1, NULL);
     tail_append(&t, &e, 77);
     e.type = ENTRY_BARRIER;
@@ -166,13 +155,12 @@ static void sizes_are_known_without_payloads(void **state)
 
 /* Would break: an entry that somebody still lacks would have to be read from
  * the log, or memory would be kept for nothing. */
-static void spare_payloads_go_though_there_is_room(void **state)
+TEST(spare_payloads_go_though_there_is_room)
 {
     enum { KEPT = TAIL_SPARE_BYTES / 10 + 1, UPTO = KEPT + 50 };
     struct tail_budget budget = {.bytes_max = SIZE_MAX};
     struct tail t;
 
-    (void)state;
     tail_init(&t, 1, &budget);
     tail_spare(&t, 0);
     fill(&t, UPTO + 7, 1);
@@ -192,20 +180,4 @@ static void spare_payloads_go_though_there_is_room(void **state)
     tail_spare(&t, UPTO);
     assert_true(tail_has_payload(&t, 1));
     tail_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(entries_survive_growth_at_any_offset),
-        cmocka_unit_test(a_ring_that_is_nearly_empty_shrinks),
-        cmocka_unit_test(tail_forgets_what_is_truncated),
-        cmocka_unit_test(payloads_leave_oldest_first_when_over_budget),
-        cmocka_unit_test(trimming_goes_on_after_a_truncation),
-        cmocka_unit_test(forgetting_gives_the_bytes_back),
-        cmocka_unit_test(sizes_are_known_without_payloads),
-        cmocka_unit_test(spare_payloads_go_though_there_is_room),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

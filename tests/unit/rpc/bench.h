@@ -3,11 +3,7 @@
 #ifndef TESTS_UNIT_RPC_BENCH_H
 #define TESTS_UNIT_RPC_BENCH_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/conn.h"
 #include "rpc/listener.h"

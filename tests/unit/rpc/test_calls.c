@@ -1,9 +1,5 @@
 /* test_calls.c - outstanding requests: found once, ended once, in order. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/bytes.h"
 #include "proto/base/rng.h"
@@ -46,12 +42,11 @@ static uint64_t add(struct calls *c, uint64_t at, uintptr_t who)
     return id;
 }
 
-static void a_call_is_taken_exactly_once(void **state)
+TEST(a_call_is_taken_exactly_once)
 {
     struct calls c;
     uint64_t id;
 
-    (void)state;
     calls_init(&c, 4);
     id = add(&c, 10, 7);
     assert_ptr_equal(calls_find(&c, id), name(7));
@@ -64,12 +59,11 @@ static void a_call_is_taken_exactly_once(void **state)
 
 /* A late reply must not complete the call that took over the place: it would
  * hand one key's value to another request. */
-static void a_late_reply_does_not_hit_the_successor(void **state)
+TEST(a_late_reply_does_not_hit_the_successor)
 {
     struct calls c;
     uint64_t first, second;
 
-    (void)state;
     calls_init(&c, 1);
     first = add(&c, 10, 1);
     assert_ptr_equal(calls_take(&c, first), name(1));
@@ -81,13 +75,12 @@ static void a_late_reply_does_not_hit_the_successor(void **state)
 }
 
 /* Ids come back from a peer: any number must be harmless. */
-static void ids_that_were_never_given_find_nothing(void **state)
+TEST(ids_that_were_never_given_find_nothing)
 {
     struct calls c;
     struct rng r;
     uint64_t id;
 
-    (void)state;
     calls_init(&c, 100);
     assert_null(calls_take(&c, 0));
     id = add(&c, 10, 1);
@@ -105,12 +98,11 @@ static void ids_that_were_never_given_find_nothing(void **state)
     calls_release(&c);
 }
 
-static void beyond_the_limit_it_is_busy_and_keeps_nothing(void **state)
+TEST(beyond_the_limit_it_is_busy_and_keeps_nothing)
 {
     struct calls c;
     uint64_t ids[33], extra = 0;
 
-    (void)state;
     calls_init(&c, 33);
     for (unsigned i = 0; i < 33; i++)
         ids[i] = add(&c, i, i + 1);
@@ -122,12 +114,11 @@ static void beyond_the_limit_it_is_busy_and_keeps_nothing(void **state)
     calls_release(&c);
 }
 
-static void calls_expire_by_deadline_and_not_before(void **state)
+TEST(calls_expire_by_deadline_and_not_before)
 {
     struct calls c;
     struct ended e = {.calls = &c};
 
-    (void)state;
     calls_init(&c, 10);
     assert_true(calls_next(&c).ms == INSTANT_NEVER.ms);
     add(&c, 30, 3);
@@ -142,13 +133,12 @@ static void calls_expire_by_deadline_and_not_before(void **state)
     calls_release(&c);
 }
 
-static void a_call_without_deadline_never_expires(void **state)
+TEST(a_call_without_deadline_never_expires)
 {
     struct calls c;
     struct ended e = {.calls = &c};
     uint64_t id = 0;
 
-    (void)state;
     calls_init(&c, 10);
     assert_int_equal(calls_add(&c, INSTANT_NEVER, name(1), &id), STATUS_OK);
     assert_int_equal(calls_expire(&c, INSTANT_NEVER, on_end, &e), 0);
@@ -158,12 +148,11 @@ static void a_call_without_deadline_never_expires(void **state)
 
 /* A retry that is due at once, added from the callback, would loop for ever,
  * or hide what is due behind it. */
-static void expiring_leaves_what_is_added_meanwhile(void **state)
+TEST(expiring_leaves_what_is_added_meanwhile)
 {
     struct calls c;
     struct ended e = {.calls = &c, .add = 9, .add_at = {1}};
 
-    (void)state;
     calls_init(&c, 10);
     add(&c, 5, 1);
     add(&c, 6, 2);
@@ -179,13 +168,12 @@ static void expiring_leaves_what_is_added_meanwhile(void **state)
 }
 
 /* A retry resends in the old order: writes of one connection keep theirs. */
-static void failing_ends_the_oldest_first_and_leaves_new_ones(void **state)
+TEST(failing_ends_the_oldest_first_and_leaves_new_ones)
 {
     struct calls c;
     struct ended e = {.calls = &c, .add = 9, .add_at = {1}};
     uint64_t second;
 
-    (void)state;
     calls_init(&c, 10);
     add(&c, 50, 1);
     second = add(&c, 10, 2);
@@ -221,14 +209,13 @@ static void check_order(void *context, uint64_t id, void *user)
 
 /* Taking from the middle must leave all others in their order: a heap repaired
  * in one direction only shows it just now and then. */
-static void what_is_left_after_taking_expires_in_order(void **state)
+TEST(what_is_left_after_taking_expires_in_order)
 {
     enum { MANY = 60 };
     uint64_t deadlines[MANY], ids[MANY];
     struct calls c;
     struct rng r;
 
-    (void)state;
     rng_init(&r, 7);
     calls_init(&c, MANY);
     for (unsigned round = 0; round < 300; round++) {
@@ -247,7 +234,7 @@ static void what_is_left_after_taking_expires_in_order(void **state)
 
 /* Model check: a plain array does the same, slowly. Catches a heap or a list
  * that loses somebody after many removals from the middle. */
-static void a_long_random_run_agrees_with_a_plain_array(void **state)
+TEST(a_long_random_run_agrees_with_a_plain_array)
 {
     enum { MANY = 200, STEPS = 20000 };
     struct {
@@ -257,7 +244,6 @@ static void a_long_random_run_agrees_with_a_plain_array(void **state)
     struct calls c;
     struct rng r;
 
-    (void)state;
     rng_init(&r, 42);
     calls_init(&c, MANY);
     for (unsigned step = 0; step < STEPS; step++) {
@@ -282,21 +268,4 @@ static void a_long_random_run_agrees_with_a_plain_array(void **state)
             assert_ptr_equal(calls_find(&c, model[k].id), name(k + 1));
     }
     calls_release(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_call_is_taken_exactly_once),
-        cmocka_unit_test(a_late_reply_does_not_hit_the_successor),
-        cmocka_unit_test(ids_that_were_never_given_find_nothing),
-        cmocka_unit_test(beyond_the_limit_it_is_busy_and_keeps_nothing),
-        cmocka_unit_test(calls_expire_by_deadline_and_not_before),
-        cmocka_unit_test(a_call_without_deadline_never_expires),
-        cmocka_unit_test(expiring_leaves_what_is_added_meanwhile),
-        cmocka_unit_test(failing_ends_the_oldest_first_and_leaves_new_ones),
-        cmocka_unit_test(what_is_left_after_taking_expires_in_order),
-        cmocka_unit_test(a_long_random_run_agrees_with_a_plain_array),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,13 +53,12 @@ static void put_text(struct buf *out, const char *text)
 
 /* Would break: TCP cuts anywhere, and the owner knows of a beginning only that
  * more is needed. */
-static void messages_arrive_whole_however_they_are_cut(void **state)
+TEST(messages_arrive_whole_however_they_are_cut)
 {
     struct buf all = {0};
     struct bench b;
     uint64_t sent = 0;
 
-    (void)state;
     bench_open_bytes(&b, conn_options_default(), take);
     put_text(&all, "aaaa");
     put_text(&all, "");
@@ -82,14 +81,13 @@ static void messages_arrive_whole_however_they_are_cut(void **state)
 
 /* Would break: a message larger than the read buffer, read straight to its
  * place, with small ones around it. */
-static void large_messages_arrive_whole_among_small_ones(void **state)
+TEST(large_messages_arrive_whole_among_small_ones)
 {
     enum { BIG = 3000000 };
     struct buf all = {0}, big = {0};
     struct bench b;
     size_t at = 0;
 
-    (void)state;
     bench_open_bytes(&b, conn_options_default(), take);
     for (size_t i = 0; i < BIG; i++)
         buf_u8(&big, (uint8_t)(i * 7 + i / 251));
@@ -116,14 +114,13 @@ static void large_messages_arrive_whole_among_small_ones(void **state)
 
 /* Would break: a message that has to wait for others would be lost, or be
  * given twice, or be overtaken. */
-static void a_message_that_was_held_back_is_given_again(void **state)
+TEST(a_message_that_was_held_back_is_given_again)
 {
     enum { MANY = 20000 };
     struct buf all = {0}, expected = {0};
     struct bench b;
     size_t at = 0;
 
-    (void)state;
     bench_open_bytes(&b, conn_options_default(), take);
     b.wanted = 3;
     for (unsigned i = 0; i < MANY; i++) {
@@ -147,12 +144,11 @@ static void a_message_that_was_held_back_is_given_again(void **state)
 }
 
 /* Would break: each reply of a pipeline would be a system call. */
-static void what_is_appended_in_a_turn_leaves_in_one_write(void **state)
+TEST(what_is_appended_in_a_turn_leaves_in_one_write)
 {
     struct bench b;
     char got[21] = "";
 
-    (void)state;
     bench_open_bytes(&b, conn_options_default(), take);
     for (unsigned i = 0; i < 5; i++) {
         struct buf *out = conn_begin_bytes(b.conn);
@@ -168,12 +164,11 @@ static void what_is_appended_in_a_turn_leaves_in_one_write(void **state)
 }
 
 /* Would break: a reply to what was begun already would end the connection. */
-static void the_owner_bounds_what_waits(void **state)
+TEST(the_owner_bounds_what_waits)
 {
     struct conn_options o = conn_options_default();
     struct bench b;
 
-    (void)state;
     o.pending_max = 1000;
     bench_open_bytes(&b, o, take);
     for (unsigned i = 0; i < 3; i++) {
@@ -186,16 +181,4 @@ static void the_owner_bounds_what_waits(void **state)
     conn_close(b.conn, STATUS_CLOSED, NULL);
     assert_null(conn_begin_bytes(b.conn));
     bench_close(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_arrive_whole_however_they_are_cut),
-        cmocka_unit_test(large_messages_arrive_whole_among_small_ones),
-        cmocka_unit_test(a_message_that_was_held_back_is_given_again),
-        cmocka_unit_test(what_is_appended_in_a_turn_leaves_in_one_write),
-        cmocka_unit_test(the_owner_bounds_what_waits),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,7 +43,7 @@ static struct conn *dial(struct bench *b, int *other)
 }
 
 /* Breaks if data still in the local socket buffer counts as delivered. */
-static void delivered_is_what_the_other_machine_has(void **state UNUSED)
+TEST(delivered_is_what_the_other_machine_has)
 {
     struct frame_header h = header_of(FRAME_REQUEST, MESSAGE_SET, 1);
     uint8_t *bytes = calloc(1, LARGE);
@@ -74,7 +74,7 @@ static void delivered_is_what_the_other_machine_has(void **state UNUSED)
     free(bytes);
 }
 
-static void a_frame_is_arriving_from_its_header_to_its_end(void **state UNUSED)
+TEST(a_frame_is_arriving_from_its_header_to_its_end)
 {
     static const size_t ends[] = {FRAME_HEADER_SIZE - 1, FRAME_HEADER_SIZE,
                                   FRAME_HEADER_SIZE + 4, FRAME_HEADER_SIZE + 5};
@@ -95,13 +95,4 @@ static void a_frame_is_arriving_from_its_header_to_its_end(void **state UNUSED)
     assert_int_equal(h.payload_size, 5);
     bench_close(&b);
     buf_release(&frame);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(delivered_is_what_the_other_machine_has),
-        cmocka_unit_test(a_frame_is_arriving_from_its_header_to_its_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

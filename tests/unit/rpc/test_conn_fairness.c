@@ -52,7 +52,7 @@ static void crowd_on_close(struct conn *c, enum status why, const char *detail)
  *
  * Fairness is counted in reads, so each read must get a whole frame. The test
  * uses socket pairs because TCP's window would split frames. */
-static void reading_ends_in_time_and_everybody_has_a_turn(void **state)
+TEST(reading_ends_in_time_and_everybody_has_a_turn)
 {
     enum { FRAMES = 12, AHEAD = 2 };
     static const struct conn_events events = {crowd_on_frame, NULL,
@@ -66,7 +66,6 @@ static void reading_ends_in_time_and_everybody_has_a_turn(void **state)
     unsigned sent[CONNS] = {0};
     int fds[CONNS][2];
 
-    (void)state;
     rules_begin();
     assert_int_equal(uv_loop_init(&loop), 0);
     o.reading_ms = 1;
@@ -195,12 +194,11 @@ static unsigned turn(struct talkers *m)
 
 /* Would break: with thousands of busy clients most of a node's time would go
  * into polling them. */
-static void a_long_queue_is_parked_in_order(void **state)
+TEST(a_long_queue_is_parked_in_order)
 {
     struct talkers *m = talkers_new();
     unsigned least = 0;
 
-    (void)state;
     assert_int_equal(turn(m), MANY);
     for (unsigned i = 0; i < 100; i++) {
         unsigned most = 0;
@@ -217,12 +215,11 @@ static void a_long_queue_is_parked_in_order(void **state)
 }
 
 /* Breaks if a paused or closed connection blocks the queue forever. */
-static void pausing_or_closing_leaves_the_queue(void **state)
+TEST(pausing_or_closing_leaves_the_queue)
 {
     struct talkers *m = talkers_new();
     unsigned before[MANY];
 
-    (void)state;
     turn(m);
     /* After the second turn, each stage of the read queue has connections. */
     turn(m);
@@ -245,15 +242,4 @@ static void pausing_or_closing_leaves_the_queue(void **state)
     for (unsigned i = 0; i < MANY; i++)
         assert_int_equal(m->all[i].reads > before[i], i % 3 != 1);
     talkers_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(reading_ends_in_time_and_everybody_has_a_turn),
-        cmocka_unit_test(a_long_queue_is_parked_in_order),
-        cmocka_unit_test(pausing_or_closing_leaves_the_queue),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,14 +55,13 @@ static void put(struct buf *out, unsigned message, size_t size)
 
 /* Breaks if new input overwrites a retained message, or the bytes after it are
  * lost. */
-static void a_large_message_stays_as_it_is(void **state)
+TEST(a_large_message_stays_as_it_is)
 {
     struct buf all = {0};
     struct bench b;
     struct rng rng;
     size_t at = 0;
 
-    (void)state;
     rng_init(&rng, 7);
     bench_open_bytes(&b, conn_options_default(), take);
     for (unsigned i = 0; i < MANY; i++)
@@ -89,35 +88,14 @@ static void a_large_message_stays_as_it_is(void **state)
     buf_release(&all);
 }
 
-/* Breaks if merely announcing a large message makes the node allocate for
- * it. */
-static void allocation_follows_received_bytes(void **state)
-{
-    struct buf first = {0};
-    struct bench b;
-
-    (void)state;
-    bench_open_bytes(&b, conn_options_default(), take);
-    put(&first, 0, BIG);
-    raw_send(b.fd, slice_of(first.data, BIG / 9));
-    BENCH_UNTIL(&b, conn_set_stats(b.set).bytes_in == BIG / 9);
-    assert_true(b.conn->in.cap < BIG / 4);
-    raw_send(b.fd, slice_of(first.data + BIG / 9, BIG / 8));
-    BENCH_UNTIL(&b, conn_set_stats(b.set).bytes_in == BIG / 9 + BIG / 8);
-    assert_in_range(b.conn->in.cap, BIG, BIG + 2 * READ_SIZE);
-    buf_release(&first);
-    bench_close(&b); /* with the message incomplete */
-}
-
 /* Breaks if a 16 MiB value delays small requests by tens of milliseconds. */
-static void a_large_message_comes_in_pieces_with_turns_between(void **state)
+TEST(a_large_message_comes_in_pieces_with_turns_between)
 {
     struct conn_options o = conn_options_default();
     struct buf all = {0};
     struct bench b;
     size_t at = 0;
 
-    (void)state;
     o.reading_ms = 60000;
     n_kept = 0;
     bench_open_bytes(&b, o, take);
@@ -139,12 +117,21 @@ static void a_large_message_comes_in_pieces_with_turns_between(void **state)
     buf_release(&all);
 }
 
-int main(void)
+/* Breaks if merely announcing a large message makes the node allocate for
+ * it. */
+TEST(allocation_follows_received_bytes)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_message_stays_as_it_is),
-        cmocka_unit_test(a_large_message_comes_in_pieces_with_turns_between),
-        cmocka_unit_test(allocation_follows_received_bytes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    struct buf first = {0};
+    struct bench b;
+
+    bench_open_bytes(&b, conn_options_default(), take);
+    put(&first, 0, BIG);
+    raw_send(b.fd, slice_of(first.data, BIG / 9));
+    BENCH_UNTIL(&b, conn_set_stats(b.set).bytes_in == BIG / 9);
+    assert_true(b.conn->in.cap < BIG / 4);
+    raw_send(b.fd, slice_of(first.data + BIG / 9, BIG / 8));
+    BENCH_UNTIL(&b, conn_set_stats(b.set).bytes_in == BIG / 9 + BIG / 8);
+    assert_in_range(b.conn->in.cap, BIG, BIG + 2 * READ_SIZE);
+    buf_release(&first);
+    bench_close(&b); /* with the message incomplete */
 }

@@ -15,12 +15,11 @@ static enum status reply(struct bench *b, uint64_t id)
 
 /* The client library does not own the loop: what it sends must leave without
  * anybody calling flush, from a callback as well as from outside. */
-static void a_driven_set_flushes_by_itself(void **state)
+TEST(a_driven_set_flushes_by_itself)
 {
     uint8_t got[2 * FRAME_HEADER_SIZE];
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     conn_set_drive(b.set);
     conn_set_drive(b.set); /* repeating is harmless */
@@ -41,12 +40,11 @@ static void expect_flushed(struct bench *b)
 
 /* What was sent before the loop runs must leave before the loop waits: the
  * answer to it may be all that would ever wake it. */
-static void a_driven_set_flushes_before_it_waits(void **state)
+TEST(a_driven_set_flushes_before_it_waits)
 {
     struct buf f = {0};
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     conn_set_drive(b.set);
     b.hook = expect_flushed;
@@ -67,12 +65,11 @@ static void answer(struct bench *b)
 
 /* An answer given in the poll phase leaves in the same turn: waiting for the
  * next one would cost every request a wake-up. */
-static void a_driven_set_flushes_in_the_same_turn(void **state)
+TEST(a_driven_set_flushes_in_the_same_turn)
 {
     struct buf f = {0};
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     conn_set_drive(b.set);
     b.hook = answer;
@@ -87,13 +84,12 @@ static void a_driven_set_flushes_in_the_same_turn(void **state)
 }
 
 /* Ten thousand idle clients must not hold ten thousand buffers. */
-static void an_idle_connection_holds_no_buffers(void **state)
+TEST(an_idle_connection_holds_no_buffers)
 {
     uint8_t got[FRAME_HEADER_SIZE];
     struct buf f = {0};
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     b.hook = answer;
     put_frame(&f, FRAME_REQUEST, MESSAGE_GET, 1, slice_str("in two parts"));
@@ -114,13 +110,12 @@ static void an_idle_connection_holds_no_buffers(void **state)
 }
 
 /* The pool itself is bounded, in number and in size of each. */
-static void the_pool_keeps_few_and_small_buffers(void **state)
+TEST(the_pool_keeps_few_and_small_buffers)
 {
     struct bench b;
     struct buf bufs[SPARES_MAX + 2];
     struct buf large = {0};
 
-    (void)state;
     bench_open(&b, conn_options_default());
     memset(bufs, 0, sizeof bufs);
     for (unsigned i = 0; i < ARRAY_LEN(bufs); i++)
@@ -180,7 +175,7 @@ static void many_on_accept(struct listener *l, struct stream *s, void *user)
 
 /* Stopping: each connection is told exactly once, and nothing stays behind
  * (the sanitizer and uv_loop_close check that). */
-static void freeing_the_set_ends_every_connection(void **state)
+TEST(freeing_the_set_ends_every_connection)
 {
     struct listener_options lo = {.address = {.host = "127.0.0.1"},
                                   .conns_max = 5};
@@ -190,7 +185,6 @@ static void freeing_the_set_ends_every_connection(void **state)
     uv_loop_t loop;
     int fds[5];
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     m.set = conn_set_new(&loop, conn_options_default());
     conn_set_drive(m.set);
@@ -212,11 +206,10 @@ static void freeing_the_set_ends_every_connection(void **state)
         close(fds[i]);
 }
 
-static void a_set_without_connections_goes_at_once(void **state)
+TEST(a_set_without_connections_goes_at_once)
 {
     uv_loop_t loop;
 
-    (void)state;
     conn_set_free(NULL);
     assert_int_equal(uv_loop_init(&loop), 0);
     conn_set_free(conn_set_new(&loop, conn_options_default()));
@@ -224,13 +217,12 @@ static void a_set_without_connections_goes_at_once(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-static void the_counters_count(void **state)
+TEST(the_counters_count)
 {
     struct conn_stats s;
     struct buf f = {0};
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     b.hook = answer;
     put_frame(&f, FRAME_REQUEST, MESSAGE_GET, 1, slice_str("x"));
@@ -250,7 +242,7 @@ static void the_counters_count(void **state)
 
 /* Ten thousand clients that each send most of a large frame and then nothing
  * must not take all memory: whoever has most is told so, and goes. */
-static void beginnings_of_frames_are_bounded_together(void **state)
+TEST(beginnings_of_frames_are_bounded_together)
 {
     enum { PIECE = 50000, TRIES = 100 };
     static uint8_t zeros[PIECE];
@@ -261,7 +253,6 @@ static void beginnings_of_frames_are_bounded_together(void **state)
     uint64_t sent = sizeof begun;
     struct bench b;
 
-    (void)state;
     o.partial_max = 1 << 20;
     bench_open(&b, o);
     frame_open(begun, &h);
@@ -290,7 +281,7 @@ static void beginnings_of_frames_are_bounded_together(void **state)
 /* Would break: thousands of clients vanish in the middle of a large request,
  * and the reads that tell their ends copy each one's buffer into one of twice
  * the size first, for seconds. */
-static void a_read_that_brings_nothing_costs_no_memory(void **state)
+TEST(a_read_that_brings_nothing_costs_no_memory)
 {
     static uint8_t part[2 * READ_SIZE];
     struct frame_header h = header_of(FRAME_REQUEST, MESSAGE_SET, 1);
@@ -298,7 +289,6 @@ static void a_read_that_brings_nothing_costs_no_memory(void **state)
     uint64_t sent = sizeof f;
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     frame_open(f, &h);
     put_u32(f, FRAME_PAYLOAD_MAX);
@@ -318,7 +308,7 @@ static void a_read_that_brings_nothing_costs_no_memory(void **state)
 }
 
 /* Whole frames leave nothing behind in the sums. */
-static void sums_of_a_set_return_to_nothing(void **state)
+TEST(sums_of_a_set_return_to_nothing)
 {
     enum { SIZE = 150000, PIECE = 30000 };
     static uint8_t value[SIZE], sink[SIZE + FRAME_HEADER_SIZE];
@@ -327,7 +317,6 @@ static void sums_of_a_set_return_to_nothing(void **state)
     struct buf f = {0};
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     put_frame(&f, FRAME_REQUEST, MESSAGE_SET, 1, part);
     for (size_t i = 0; i < f.size; i += PIECE) {
@@ -348,13 +337,12 @@ static void sums_of_a_set_return_to_nothing(void **state)
 }
 
 /* A stranger gets no room for more than his first word. */
-static void a_connection_may_have_a_smaller_limit(void **state)
+TEST(a_connection_may_have_a_smaller_limit)
 {
     static uint8_t value[2000];
     struct buf f = {0};
     struct bench b;
 
-    (void)state;
     bench_open(&b, conn_options_default());
     conn_limit(b.conn, 1000);
     put_frame(&f, FRAME_REQUEST, MESSAGE_SET, 1, slice_of(value, 1000));
@@ -370,23 +358,4 @@ static void a_connection_may_have_a_smaller_limit(void **state)
     assert_int_equal(b.why, STATUS_BAD_FRAME);
     buf_release(&f);
     bench_close(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_driven_set_flushes_by_itself),
-        cmocka_unit_test(a_driven_set_flushes_before_it_waits),
-        cmocka_unit_test(a_driven_set_flushes_in_the_same_turn),
-        cmocka_unit_test(an_idle_connection_holds_no_buffers),
-        cmocka_unit_test(the_pool_keeps_few_and_small_buffers),
-        cmocka_unit_test(freeing_the_set_ends_every_connection),
-        cmocka_unit_test(a_set_without_connections_goes_at_once),
-        cmocka_unit_test(the_counters_count),
-        cmocka_unit_test(beginnings_of_frames_are_bounded_together),
-        cmocka_unit_test(a_read_that_brings_nothing_costs_no_memory),
-        cmocka_unit_test(sums_of_a_set_return_to_nothing),
-        cmocka_unit_test(a_connection_may_have_a_smaller_limit),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

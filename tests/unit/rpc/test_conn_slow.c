@@ -137,13 +137,12 @@ static size_t drain(struct bench *b, char *last, size_t size)
 
 /* Breaks if a client that sends a whole pipeline before reading deadlocks, as
  * many Redis clients would. */
-static void a_pipeline_is_read_ahead(void **state)
+TEST(a_pipeline_is_read_ahead)
 {
     enum { MANY = 20 << 20 };
     struct bench b;
     char last[5];
 
-    (void)state;
     open_echo(&b, conn_options_default(), 64 << 20);
     pour(&b, '1', 30000);
     pour(&b, '0', MANY);
@@ -158,12 +157,11 @@ static void a_pipeline_is_read_ahead(void **state)
 
 /* Breaks if a client that never reads fills the memory, or is disconnected
  * without receiving the reason. */
-static void a_client_over_the_limit_gets_an_error(void **state)
+TEST(a_client_over_the_limit_gets_an_error)
 {
     struct bench b;
     char last[5];
 
-    (void)state;
     open_echo(&b, conn_options_default(), 1 << 20);
     pour(&b, '1', 30000);
     pour_in_vain(&b, '0', 64 << 20);
@@ -181,13 +179,12 @@ static void a_client_over_the_limit_gets_an_error(void **state)
 }
 
 /* Breaks if the read-ahead limit applies only per client, not in total. */
-static void total_read_ahead_is_limited(void **state)
+TEST(total_read_ahead_is_limited)
 {
     struct conn_options o = conn_options_default();
     struct bench b;
     char last[5];
 
-    (void)state;
     o.partial_max = 2 << 20;
     open_echo(&b, o, 64 << 20);
     pour(&b, '1', 30000);
@@ -205,12 +202,11 @@ static void total_read_ahead_is_limited(void **state)
 }
 
 /* Would break: `printf ... | nc -N` gets no answers, or only some. */
-static void a_half_closed_client_gets_its_replies(void **state)
+TEST(a_half_closed_client_gets_its_replies)
 {
     struct bench b;
     char last[5];
 
-    (void)state;
     open_echo(&b, conn_options_default(), 0);
     raw_send(b.fd, slice_str("123"));
     assert_int_equal(shutdown(b.fd, SHUT_WR), 0);
@@ -224,7 +220,7 @@ static void a_half_closed_client_gets_its_replies(void **state)
 
 /* Breaks if pausing in `... | nc -N HOST PORT | less` silently truncates the
  * replies. */
-static void a_half_closed_client_may_pause(void **state)
+TEST(a_half_closed_client_may_pause)
 {
     enum { ALL = 30 << 20 };
     struct conn_options o = conn_options_default();
@@ -232,7 +228,6 @@ static void a_half_closed_client_may_pause(void **state)
     struct buf *out;
     char last[5];
 
-    (void)state;
     o.pending_max = (size_t)4 * ALL;
     open_echo(&b, o, 0);
     out = conn_begin_bytes(b.conn);
@@ -250,11 +245,10 @@ static void a_half_closed_client_may_pause(void **state)
 }
 
 /* Breaks if a finished connection stays open as long as its peer is idle. */
-static void a_graceful_close_times_out(void **state)
+TEST(a_graceful_close_times_out)
 {
     struct bench b;
 
-    (void)state;
     open_echo(&b, conn_options_default(), 0);
     conn_ignore(b.conn);
     raw_send(b.fd, slice_str("123"));
@@ -271,13 +265,12 @@ static void a_graceful_close_times_out(void **state)
 }
 
 /* Breaks if a large reply that is read slowly looks stalled. */
-static void partial_writes_count_as_progress(void **state)
+TEST(partial_writes_count_as_progress)
 {
     struct bench b;
     uint64_t before;
     char text[100000];
 
-    (void)state;
     open_echo(&b, conn_options_default(), 0);
     for (unsigned i = 0; i < 3; i++) {
         struct buf *out = conn_begin_bytes(b.conn);
@@ -323,13 +316,12 @@ static void open_gathering(struct bench *b)
     BENCH_UNTIL(b, b->frames);
 }
 
-static void gathered_input_is_bounded_and_comes_at_once(void **state)
+TEST(gathered_input_is_bounded_and_comes_at_once)
 {
     enum { LIMIT = 512 << 10 };
     static const char text[4096];
     struct bench b;
 
-    (void)state;
     open_gathering(&b);
     for (size_t sent = 1; sent < LIMIT; sent += sizeof text) {
         raw_send(b.fd, slice_of(text, sizeof text));
@@ -345,12 +337,11 @@ static void gathered_input_is_bounded_and_comes_at_once(void **state)
 }
 
 /* Would break: a client that closes with an unread reply loses its pipeline. */
-static void gathered_input_survives_a_reset(void **state)
+TEST(gathered_input_survives_a_reset)
 {
     const struct linger reset = {.l_onoff = 1};
     struct bench b;
 
-    (void)state;
     open_gathering(&b);
     assert_int_equal(
         setsockopt(b.fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
@@ -362,20 +353,4 @@ static void gathered_input_survives_a_reset(void **state)
     BENCH_UNTIL(&b, b.closes);
     assert_int_equal(b.payload.size, 1);
     bench_close(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pipeline_is_read_ahead),
-        cmocka_unit_test(a_client_over_the_limit_gets_an_error),
-        cmocka_unit_test(total_read_ahead_is_limited),
-        cmocka_unit_test(a_half_closed_client_gets_its_replies),
-        cmocka_unit_test(a_half_closed_client_may_pause),
-        cmocka_unit_test(a_graceful_close_times_out),
-        cmocka_unit_test(partial_writes_count_as_progress),
-        cmocka_unit_test(gathered_input_is_bounded_and_comes_at_once),
-        cmocka_unit_test(gathered_input_survives_a_reset),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

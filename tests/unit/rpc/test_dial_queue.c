@@ -1,10 +1,5 @@
 /* test_dial_queue.c - admission order and the limit on concurrent dials. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/dial_queue.h"
 
@@ -38,13 +33,14 @@ static void succeed(unsigned *at, unsigned n, uint64_t ms)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, NULL)
+
 /* Breaks if a dialer that enters twice loses its position or is admitted
  * twice. */
-static void dialers_are_admitted_in_order(void **state)
+FIXTURE_TEST(dialers_are_admitted_in_order)
 {
     struct dial_ticket *first = &tickets[DIAL_PLACES_MIN], late = {0};
 
-    (void)state;
     assert_null(dial_queue_next(&line));
     assert_true(dial_queue_enter(&line, &tickets[0]));
     assert_false(dial_queue_enter(&line, first + 1));
@@ -61,11 +57,10 @@ static void dialers_are_admitted_in_order(void **state)
 
 /* Breaks if a distant pool takes minutes to connect, or a nearby pool floods
  * its node. */
-static void the_limit_adapts_to_latency(void **state)
+FIXTURE_TEST(the_limit_adapts_to_latency)
 {
     unsigned at = 0;
 
-    (void)state;
     succeed(&at, DIAL_PLACES_MIN, LIMIT_MS / 4);
     assert_int_equal(line.placed, 2 * DIAL_PLACES_MIN);
     succeed(&at, 20, LIMIT_MS / 2);
@@ -81,11 +76,10 @@ static void the_limit_adapts_to_latency(void **state)
 }
 
 /* Breaks if the connections of a slowly grown pool all redial concurrently. */
-static void the_limit_grows_only_on_demand(void **state)
+FIXTURE_TEST(the_limit_grows_only_on_demand)
 {
     struct dial_ticket alone = {0};
 
-    (void)state;
     dial_queue_init(&line);
     for (unsigned i = 0; i < MANY; i++) {
         assert_true(dial_queue_enter(&line, &alone));
@@ -93,16 +87,4 @@ static void the_limit_grows_only_on_demand(void **state)
         dial_queue_leave(&line, &alone);
     }
     assert_int_equal(line.places, DIAL_PLACES_MIN);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup(f, setup)
-    const struct CMUnitTest tests[] = {
-        TEST(dialers_are_admitted_in_order),
-        TEST(the_limit_adapts_to_latency),
-        TEST(the_limit_grows_only_on_demand),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

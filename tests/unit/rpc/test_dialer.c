@@ -180,13 +180,12 @@ static duration time_out(struct wire *w, enum dialer_state in)
     return left;
 }
 
-static void it_connects_and_carries_frames(void **state)
+TEST(it_connects_and_carries_frames)
 {
     struct buf f = {0};
     struct wire w;
     size_t taken = 0;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     dialer_start(w.d);
     assert_int_equal(w.ups, 0); /* never from inside the call */
@@ -202,11 +201,10 @@ static void it_connects_and_carries_frames(void **state)
     wire_close(&w);
 }
 
-static void a_lost_connection_comes_back(void **state)
+TEST(a_lost_connection_comes_back)
 {
     struct wire w;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     dialer_start(w.d);
     for (unsigned i = 1; i <= 5; i++) {
@@ -222,13 +220,12 @@ static void a_lost_connection_comes_back(void **state)
 
 /* Who accepts and hangs up at once (a full node, another cluster) must not be
  * dialled without pause; only an answer shows that it is well again. */
-static void pauses_grow_until_a_frame_arrives(void **state)
+TEST(pauses_grow_until_a_frame_arrives)
 {
     struct buf f = {0};
     struct wire w;
     size_t taken = 0;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     dialer_start(w.d);
     until_up(&w, 1);
@@ -260,13 +257,12 @@ static void pauses_grow_until_a_frame_arrives(void **state)
 }
 
 /* Nobody there: said with the address, tried again, found when it comes. */
-static void it_goes_on_trying_until_somebody_listens(void **state)
+TEST(it_goes_on_trying_until_somebody_listens)
 {
     char expected[100];
     uint16_t port;
     struct wire w;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     port = listener_address(w.l)->port;
     listener_free(w.l);
@@ -286,11 +282,10 @@ static void it_goes_on_trying_until_somebody_listens(void **state)
 
 /* The listener has 127.0.0.1 only: where the name gives ::1 first, the second
  * address has to be tried. */
-static void a_name_is_looked_up_without_blocking(void **state)
+TEST(a_name_is_looked_up_without_blocking)
 {
     struct wire w;
 
-    (void)state;
     wire_open(&w, "localhost");
     dialer_start(w.d);
     uv_run(&w.loop, UV_RUN_NOWAIT);
@@ -300,11 +295,10 @@ static void a_name_is_looked_up_without_blocking(void **state)
     wire_close(&w);
 }
 
-static void a_name_that_is_none_fails_and_is_tried_again(void **state)
+TEST(a_name_that_is_none_fails_and_is_tried_again)
 {
     struct wire w;
 
-    (void)state;
     wire_open(&w, NO_SUCH_HOST);
     dialer_start(w.d);
     WIRE_UNTIL(&w, w.fails == 2);
@@ -314,11 +308,10 @@ static void a_name_that_is_none_fails_and_is_tried_again(void **state)
 
 /* The name's lookup answers when the dialer is gone. Broken: the loop would
  * wait for a name server. */
-static void freeing_during_a_lookup_is_clean(void **state)
+TEST(freeing_during_a_lookup_is_clean)
 {
     struct wire w;
 
-    (void)state;
     resolver_hold();
     wire_open(&w, "hang");
     dialer_start(w.d);
@@ -334,13 +327,12 @@ static void freeing_during_a_lookup_is_clean(void **state)
 
 /* Broken: a name server that needs longer than a try has would be asked again
  * and again, and never heard. */
-static void a_name_that_takes_longer_than_a_try_is_used(void **state)
+TEST(a_name_that_takes_longer_than_a_try_is_used)
 {
     struct dialer_options o;
     struct address a = {.host = "late"};
     struct wire w;
 
-    (void)state;
     resolver_hold();
     wire_open(&w, "127.0.0.1");
     a.port = listener_address(w.l)->port;
@@ -368,13 +360,12 @@ static void on_found(const struct lookup_found *found, void *user)
     *(bool *)user = found->n > 0;
 }
 
-static void a_redial_checks_its_address_afterwards(void **state)
+TEST(a_redial_checks_its_address_afterwards)
 {
     const char *why = NULL;
     bool found = false;
     struct wire w;
 
-    (void)state;
     resolver_let_go();
     wire_open(&w, "late-redial");
     dialer_start(w.d);
@@ -399,12 +390,11 @@ static void a_redial_checks_its_address_afterwards(void **state)
     resolver_late = "127.0.0.1";
 }
 
-static void a_late_answer_replaces_the_known_address(void **state)
+TEST(a_late_answer_replaces_the_known_address)
 {
     struct lookup_found found;
     struct wire w;
 
-    (void)state;
     resolver_let_go();
     resolver_late = "127.0.0.2";
     lookup_wait("late-moved", &found);
@@ -420,12 +410,11 @@ static void a_late_answer_replaces_the_known_address(void **state)
     wire_close(&w);
 }
 
-static void a_deleted_name_is_forgotten(void **state)
+TEST(a_deleted_name_is_forgotten)
 {
     struct lookup_found found;
     struct wire w;
 
-    (void)state;
     resolver_let_go();
     resolver_late = "127.0.0.2";
     lookup_wait("late-deleted", &found);
@@ -440,11 +429,10 @@ static void a_deleted_name_is_forgotten(void **state)
 
 /* Stopping and starting at once: the old connection's end must be told before
  * the new one's beginning, or the owner fails the new one's requests. */
-static void stop_and_start_keep_their_order(void **state)
+TEST(stop_and_start_keep_their_order)
 {
     struct wire w;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     dialer_start(w.d);
     until_up(&w, 1);
@@ -461,11 +449,10 @@ static void stop_and_start_keep_their_order(void **state)
     wire_close(&w);
 }
 
-static void a_stopped_dialer_stays_stopped(void **state)
+TEST(a_stopped_dialer_stays_stopped)
 {
     struct wire w;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     dialer_stop(w.d);
     dialer_start(w.d);
@@ -479,12 +466,11 @@ static void a_stopped_dialer_stays_stopped(void **state)
 }
 
 /* A host was renumbered: the connection moves without a restart. */
-static void moving_connects_to_the_new_address(void **state)
+TEST(moving_connects_to_the_new_address)
 {
     struct listener *other;
     struct wire w;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     other = listen_at(&w, own_port());
     dialer_move(w.d, listener_address(w.l)); /* stopped: only remembered */
@@ -501,11 +487,10 @@ static void moving_connects_to_the_new_address(void **state)
     wire_close(&w);
 }
 
-static void freeing_inside_on_up_is_clean(void **state)
+TEST(freeing_inside_on_up_is_clean)
 {
     struct wire w;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     w.stop_on_up = true;
     dialer_start(w.d);
@@ -535,7 +520,7 @@ static int deaf_socket(uint16_t *port, int *fillers, unsigned n)
     return fd;
 }
 
-static void no_answer_ends_a_try(void **state)
+TEST(no_answer_ends_a_try)
 {
     struct dialer_options o;
     struct address a = {.host = "127.0.0.1"};
@@ -543,7 +528,6 @@ static void no_answer_ends_a_try(void **state)
     int fillers[4];
     int deaf;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     deaf = deaf_socket(&a.port, fillers, 4);
     o = dialer_options_default(&a, 1);
@@ -562,7 +546,7 @@ static void no_answer_ends_a_try(void **state)
 
 /* Broken: of a name with two addresses the first, which says nothing, would use
  * up the time in which the second answers. */
-static void each_address_has_its_share_of_the_time(void **state)
+TEST(each_address_has_its_share_of_the_time)
 {
     struct listener_options lo = {.address = {.host = "127.0.0.2"},
                                   .conns_max = 9};
@@ -573,7 +557,6 @@ static void each_address_has_its_share_of_the_time(void **state)
     int fillers[4];
     int deaf;
 
-    (void)state;
     wire_open(&w, "127.0.0.1");
     deaf = deaf_socket(&a.port, fillers, 4);
     listener_free(w.l);
@@ -613,7 +596,7 @@ static void close_at_once(struct listener *l UNUSED, struct stream *s,
 
 /* Broken: a place is lost with who fails, stops or goes, and the rest of a pool
  * waits for ever. Those that have a place here wait for a name server. */
-static void dialers_of_a_line_take_turns(void **state UNUSED)
+TEST(dialers_of_a_line_take_turns)
 {
     enum { FIRST = DIAL_PLACES_MIN, N = 4 * DIAL_PLACES_MIN };
     static const struct dialer_events counting = {
@@ -669,29 +652,4 @@ static void dialers_of_a_line_take_turns(void **state UNUSED)
         dialer_free(pool[i]);
     wire_close(&w);
     resolver_let_go();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_connects_and_carries_frames),
-        cmocka_unit_test(a_lost_connection_comes_back),
-        cmocka_unit_test(pauses_grow_until_a_frame_arrives),
-        cmocka_unit_test(it_goes_on_trying_until_somebody_listens),
-        cmocka_unit_test(a_name_is_looked_up_without_blocking),
-        cmocka_unit_test(a_name_that_is_none_fails_and_is_tried_again),
-        cmocka_unit_test(freeing_during_a_lookup_is_clean),
-        cmocka_unit_test(a_name_that_takes_longer_than_a_try_is_used),
-        cmocka_unit_test(a_redial_checks_its_address_afterwards),
-        cmocka_unit_test(a_late_answer_replaces_the_known_address),
-        cmocka_unit_test(a_deleted_name_is_forgotten),
-        cmocka_unit_test(stop_and_start_keep_their_order),
-        cmocka_unit_test(a_stopped_dialer_stays_stopped),
-        cmocka_unit_test(moving_connects_to_the_new_address),
-        cmocka_unit_test(freeing_inside_on_up_is_clean),
-        cmocka_unit_test(no_answer_ends_a_try),
-        cmocka_unit_test(each_address_has_its_share_of_the_time),
-        cmocka_unit_test(dialers_of_a_line_take_turns),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

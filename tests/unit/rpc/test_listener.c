@@ -58,12 +58,11 @@ static void accept_until(struct ear *e, unsigned n)
         uv_run(&e->loop, UV_RUN_ONCE);
 }
 
-static void port_zero_takes_a_free_one_and_tells_it(void **state)
+TEST(port_zero_takes_a_free_one_and_tells_it)
 {
     struct ear e;
     int fd;
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, 5);
     assert_non_null(e.l);
@@ -76,13 +75,12 @@ static void port_zero_takes_a_free_one_and_tells_it(void **state)
 }
 
 /* The commonest mistake of an operator: which of the ports is it? */
-static void a_port_in_use_is_named(void **state)
+TEST(a_port_in_use_is_named)
 {
     char expected[100];
     struct ear e;
     uint16_t port;
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, 5);
     port = listener_address(e.l)->port;
@@ -92,11 +90,10 @@ static void a_port_in_use_is_named(void **state)
     ear_close(&e);
 }
 
-static void an_address_of_another_machine_is_named(void **state)
+TEST(an_address_of_another_machine_is_named)
 {
     struct ear e;
 
-    (void)state;
     ear_open(&e);
     assert_null(listen_at(&e, "192.0.2.1", 7410, LISTENER_ALONE, 5));
     assert_string_equal(e.error,
@@ -104,11 +101,10 @@ static void an_address_of_another_machine_is_named(void **state)
     ear_close(&e);
 }
 
-static void a_name_is_resolved(void **state)
+TEST(a_name_is_resolved)
 {
     struct ear e;
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "localhost", 0, LISTENER_ALONE, 5);
     assert_non_null(e.l);
@@ -116,11 +112,10 @@ static void a_name_is_resolved(void **state)
     ear_close(&e);
 }
 
-static void a_name_that_is_none_is_named(void **state)
+TEST(a_name_that_is_none_is_named)
 {
     struct ear e;
 
-    (void)state;
     ear_open(&e);
     assert_null(listen_at(&e, NO_SUCH_HOST, 7410, LISTENER_ALONE, 5));
     assert_non_null(strstr(e.error, ": " NO_SUCH_HOST ":7410"));
@@ -129,13 +124,12 @@ static void a_name_that_is_none_is_named(void **state)
 
 /* One too many hears why, instead of a line that goes dead, and also when it
  * has sent something already (a reset would drop the answer). */
-static void one_too_many_is_told_and_closed(void **state)
+TEST(one_too_many_is_told_and_closed)
 {
     struct ear e;
     char text[32];
     int fds[3];
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, 2);
     for (unsigned i = 0; i < 3; i++)
@@ -161,12 +155,11 @@ static void one_too_many_is_told_and_closed(void **state)
 }
 
 /* Broken with libuv of Debian 13: one for each turn, however long that takes.*/
-static void all_who_wait_are_accepted_in_one_turn(void **state)
+TEST(all_who_wait_are_accepted_in_one_turn)
 {
     struct ear e;
     int fds[ARRAY_LEN(e.streams) + 2];
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, ARRAY_LEN(e.streams));
     for (unsigned i = 0; i < ARRAY_LEN(fds); i++)
@@ -193,12 +186,11 @@ static unsigned sockets(struct ear *e)
 }
 
 /* Those who do hang up must not wait for others to push them out. */
-static void the_refused_are_gone_when_they_hang_up(void **state)
+TEST(the_refused_are_gone_when_they_hang_up)
 {
     struct ear e;
     int fd;
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, 0);
     fd = raw_connect(listener_address(e.l)->port);
@@ -214,7 +206,7 @@ static void the_refused_are_gone_when_they_hang_up(void **state)
 
 /* Whoever is refused and does not hang up must not hold descriptors without
  * bound: the oldest are closed to make room. */
-static void those_who_stay_after_a_refusal_are_bounded(void **state)
+TEST(those_who_stay_after_a_refusal_are_bounded)
 {
     enum { MANY = 50 };
     struct ear e;
@@ -222,7 +214,6 @@ static void those_who_stay_after_a_refusal_are_bounded(void **state)
     unsigned ended = 0;
     char text[32];
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_ALONE, 0);
     for (unsigned i = 0; i < MANY; i++)
@@ -244,13 +235,12 @@ static void those_who_stay_after_a_refusal_are_bounded(void **state)
 }
 
 /* Loops of one process share a port ... */
-static void loops_of_one_process_share_a_port(void **state)
+TEST(loops_of_one_process_share_a_port)
 {
     struct listener *second;
     struct ear e;
     int fds[16];
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_FIRST, 20);
     assert_non_null(e.l);
@@ -269,11 +259,10 @@ static void loops_of_one_process_share_a_port(void **state)
 
 /* ... two processes must not: half of the clients would reach the wrong one,
  * without any error. */
-static void sharing_does_not_hide_another_process(void **state)
+TEST(sharing_does_not_hide_another_process)
 {
     struct ear e;
 
-    (void)state;
     ear_open(&e);
     e.l = listen_at(&e, "127.0.0.1", 0, LISTENER_FIRST, 5);
     assert_null(listen_at(&e, "127.0.0.1", listener_address(e.l)->port,
@@ -281,22 +270,4 @@ static void sharing_does_not_hide_another_process(void **state)
     assert_memory_equal(e.error, "port in use: 127.0.0.1:", 23);
     ear_close(&e);
     listener_free(NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(port_zero_takes_a_free_one_and_tells_it),
-        cmocka_unit_test(a_port_in_use_is_named),
-        cmocka_unit_test(an_address_of_another_machine_is_named),
-        cmocka_unit_test(a_name_is_resolved),
-        cmocka_unit_test(a_name_that_is_none_is_named),
-        cmocka_unit_test(one_too_many_is_told_and_closed),
-        cmocka_unit_test(all_who_wait_are_accepted_in_one_turn),
-        cmocka_unit_test(the_refused_are_gone_when_they_hang_up),
-        cmocka_unit_test(those_who_stay_after_a_refusal_are_bounded),
-        cmocka_unit_test(loops_of_one_process_share_a_port),
-        cmocka_unit_test(sharing_does_not_hide_another_process),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -116,11 +116,10 @@ static void run(struct world *w)
         uv_run(&w->loop, UV_RUN_ONCE);
 }
 
-static void an_answer_ends_it(void **state)
+TEST(an_answer_ends_it)
 {
     struct world w;
 
-    (void)state;
     begin(&w);
     run(&w);
     assert_int_equal(w.st, STATUS_OK);
@@ -129,65 +128,11 @@ static void an_answer_ends_it(void **state)
     assert_int_equal(w.asked, 1);
 }
 
-/* Breaks if a request to a hung node never ends, or calls back twice. */
-static void silence_and_hanging_up_end_it_once(void **state)
-{
-    struct world w;
-
-    (void)state;
-    begin(&w);
-    w.mode = IS_SILENT;
-    w.how.timeout = MS(50);
-    run(&w);
-    assert_int_equal(w.st, STATUS_TIMEOUT);
-    assert_non_null(strstr(w.detail, "did not answer in time"));
-    w.ends = 0;
-    w.mode = HANGS_UP;
-    w.how.timeout = MS(20000);
-    run(&w);
-    assert_int_equal(w.st, STATUS_CONNECTION);
-    assert_non_null(strstr(w.detail, "127.0.0.1:"));
-    end(&w);
-    assert_int_equal(w.ends, 1);
-}
-
-static void a_failed_dial_names_the_address(void **state)
-{
-    struct world w;
-
-    (void)state;
-    begin(&w);
-    listener_free(w.l);
-    w.l = NULL;
-    run(&w);
-    assert_int_equal(w.st, STATUS_CONNECTION);
-    assert_non_null(strstr(w.detail, "cannot connect to 127.0.0.1:"));
-    end(&w);
-}
-
-static void cancelling_skips_the_callback(void **state)
-{
-    struct world w;
-    struct oneshot *e;
-
-    (void)state;
-    begin(&w);
-    w.mode = IS_SILENT;
-    e = oneshot_new(w.set, &w.how);
-    while (!w.asked)
-        uv_run(&w.loop, UV_RUN_ONCE);
-    oneshot_free(e);
-    oneshot_free(NULL);
-    end(&w);
-    assert_int_equal(w.ends, 0);
-}
-
-static void a_slow_lookup_has_its_own_time(void **state)
+TEST(a_slow_lookup_has_its_own_time)
 {
     struct world w;
     uint64_t until;
 
-    (void)state;
     begin(&w);
     snprintf(w.how.to.host, sizeof w.how.to.host, "late");
     w.mode = IS_SILENT;
@@ -204,14 +149,52 @@ static void a_slow_lookup_has_its_own_time(void **state)
     end(&w);
 }
 
-int main(void)
+/* Breaks if a request to a hung node never ends, or calls back twice. */
+TEST(silence_and_hanging_up_end_it_once)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_ends_it),
-        cmocka_unit_test(a_slow_lookup_has_its_own_time),
-        cmocka_unit_test(silence_and_hanging_up_end_it_once),
-        cmocka_unit_test(a_failed_dial_names_the_address),
-        cmocka_unit_test(cancelling_skips_the_callback),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    struct world w;
+
+    begin(&w);
+    w.mode = IS_SILENT;
+    w.how.timeout = MS(50);
+    run(&w);
+    assert_int_equal(w.st, STATUS_TIMEOUT);
+    assert_non_null(strstr(w.detail, "did not answer in time"));
+    w.ends = 0;
+    w.mode = HANGS_UP;
+    w.how.timeout = MS(20000);
+    run(&w);
+    assert_int_equal(w.st, STATUS_CONNECTION);
+    assert_non_null(strstr(w.detail, "127.0.0.1:"));
+    end(&w);
+    assert_int_equal(w.ends, 1);
+}
+
+TEST(a_failed_dial_names_the_address)
+{
+    struct world w;
+
+    begin(&w);
+    listener_free(w.l);
+    w.l = NULL;
+    run(&w);
+    assert_int_equal(w.st, STATUS_CONNECTION);
+    assert_non_null(strstr(w.detail, "cannot connect to 127.0.0.1:"));
+    end(&w);
+}
+
+TEST(cancelling_skips_the_callback)
+{
+    struct world w;
+    struct oneshot *e;
+
+    begin(&w);
+    w.mode = IS_SILENT;
+    e = oneshot_new(w.set, &w.how);
+    while (!w.asked)
+        uv_run(&w.loop, UV_RUN_ONCE);
+    oneshot_free(e);
+    oneshot_free(NULL);
+    end(&w);
+    assert_int_equal(w.ends, 0);
 }

@@ -1,18 +1,13 @@
 /* test_types.c - the list of message types. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/macros.h"
 #include "rpc/types.h"
 
 /* Two processes of different builds would misread each other if a number ever
  * changed: these stand in released binaries. */
-static void numbers_on_the_wire_stay_what_they_are(void **state)
+TEST(numbers_on_the_wire_stay_what_they_are)
 {
-    (void)state;
     assert_int_equal(MESSAGE_GET, 0x0001);
     assert_int_equal(MESSAGE_GET_REPLY, 0x0002);
     assert_int_equal(MESSAGE_SET, 0x0003);
@@ -29,7 +24,7 @@ static void numbers_on_the_wire_stay_what_they_are(void **state)
 }
 
 /* Two messages with one number would be taken for each other. */
-static void no_number_is_used_twice(void **state)
+TEST(no_number_is_used_twice)
 {
     static const uint16_t numbers[] = {
 #define X(name, number, kind) number,
@@ -37,7 +32,6 @@ static void no_number_is_used_twice(void **state)
 #undef X
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(numbers); i++) {
         assert_int_not_equal(numbers[i], 0);
         for (unsigned k = 0; k < i; k++)
@@ -46,9 +40,8 @@ static void no_number_is_used_twice(void **state)
 }
 
 /* Logs would show the wrong message. */
-static void each_type_has_its_own_name(void **state)
+TEST(each_type_has_its_own_name)
 {
-    (void)state;
     assert_string_equal(message_name(MESSAGE_GET), "GET");
     assert_string_equal(message_name(MESSAGE_ITEMS),
                         "ITEMS");
@@ -57,9 +50,8 @@ static void each_type_has_its_own_name(void **state)
 }
 
 /* A reply where a request belongs would be answered, or waited for. */
-static void a_type_fits_only_its_own_kind(void **state)
+TEST(a_type_fits_only_its_own_kind)
 {
-    (void)state;
     assert_true(message_fits(MESSAGE_GET, FRAME_REQUEST));
     assert_false(message_fits(MESSAGE_GET, FRAME_REPLY));
     assert_true(message_fits(MESSAGE_GET_REPLY, FRAME_REPLY));
@@ -68,15 +60,4 @@ static void a_type_fits_only_its_own_kind(void **state)
     assert_true(message_fits(MESSAGE_WATCH_PART, FRAME_PART));
     assert_false(message_fits(MESSAGE_WATCH_PART, FRAME_REPLY));
     assert_false(message_fits(0x7777, FRAME_REQUEST));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_on_the_wire_stay_what_they_are),
-        cmocka_unit_test(no_number_is_used_twice),
-        cmocka_unit_test(each_type_has_its_own_name),
-        cmocka_unit_test(a_type_fits_only_its_own_kind),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

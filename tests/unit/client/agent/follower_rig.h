@@ -6,12 +6,7 @@
 #ifndef TESTS_UNIT_CLIENT_AGENT_FOLLOWER_RIG_H
 #define TESTS_UNIT_CLIENT_AGENT_FOLLOWER_RIG_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/agent/follower.h"
 #include "proto/backup/copy_item.h"
@@ -51,7 +46,7 @@ static struct {
     struct agent agents[2];
 } w;
 
-static struct standby_state *const state = &w.status.state;
+static struct standby_state *const role = &w.status.state;
 
 /* ---- files ---- */
 
@@ -218,24 +213,24 @@ static enum status serve_meta(struct slice value, struct buf *out)
     if (standby_kind_takes_lease(r.kind)) {
         w.status.archive.agent = r.agent;
         w.status.archive.reported_ms = w.now.ms;
-        state->trouble = r.trouble;
-        state->can_write = r.can_write;
-        memcpy(state->text, r.text, sizeof r.text);
-        state->known_generation = MAX_OF(state->known_generation, r.generation);
+        role->trouble = r.trouble;
+        role->can_write = r.can_write;
+        memcpy(role->text, r.text, sizeof r.text);
+        role->known_generation = MAX_OF(role->known_generation, r.generation);
     }
     for (unsigned i = 0; r.kind == STANDBY_END && i < 2; i++)
         assert_int_equal(w.positions[i].sequence, r.position.cut.sequence + 1);
     if (r.kind == STANDBY_BEGIN) {
-        state->file = r.position;
+        role->file = r.position;
         w.runs++;
     } else if (r.kind == STANDBY_END || r.kind == STANDBY_JUMP) {
-        state->position = r.position;
-        state->file = (struct standby_position){0};
+        role->position = r.position;
+        role->file = (struct standby_position){0};
     } else if (r.kind == STANDBY_DRAINED) {
         w.status.role.kind = CLUSTER_PROMOTING;
         w.status.role.generation = r.generation;
     } else if (r.kind == STANDBY_RESUME) {
-        state->draining = false;
+        role->draining = false;
     }
     standby_status_encode(&w.status, out);
     return STATUS_OK;
@@ -262,7 +257,7 @@ static enum status serve_group(unsigned g, struct slice value, struct buf *out)
         return STATUS_OK;
     if (replay_position_compare(span.from, w.positions[g]))
         return STATUS_NOT_MET;
-    assert_true(span.to.sequence <= state->file.cut.sequence + 1);
+    assert_true(span.to.sequence <= role->file.cut.sequence + 1);
     while (reader_left(&in) && copy_item_read(&in, &i) == STATUS_OK)
         assert_int_equal(get_u32(i.key.data + 5), w.received[g]++);
     w.positions[g] = span.to;
@@ -356,7 +351,7 @@ static void must_catch_up(unsigned ms)
 {
     w.pages_left = UINT32_MAX;
     run(ms);
-    assert_int_equal(state->position.cut.id, cut(w.timeline, w.last).id);
+    assert_int_equal(role->position.cut.id, cut(w.timeline, w.last).id);
     assert_int_equal(w.received[0], w.written);
     assert_int_equal(w.received[1], w.written);
 }
@@ -365,16 +360,16 @@ static void must_stop(unsigned sequence, enum standby_trouble trouble,
                       const char *text)
 {
     run(15000);
-    assert_int_equal(state->position.cut.sequence, sequence);
-    assert_false(state->file.cut.id);
-    assert_int_equal(state->trouble, trouble);
-    assert_non_null(strstr(state->text, text));
+    assert_int_equal(role->position.cut.sequence, sequence);
+    assert_false(role->file.cut.id);
+    assert_int_equal(role->trouble, trouble);
+    assert_non_null(strstr(role->text, text));
 }
 
 static void must_recover(void)
 {
     must_catch_up(20000);
-    assert_int_equal(state->trouble, STANDBY_TROUBLE_NONE);
+    assert_int_equal(role->trouble, STANDBY_TROUBLE_NONE);
 }
 
 static void begin_large_file(void)
@@ -382,7 +377,7 @@ static void begin_large_file(void)
     ship_file(6);
     w.pages_left = 5;
     run(1000);
-    assert_int_equal(state->file.cut.sequence, w.last);
+    assert_int_equal(role->file.cut.sequence, w.last);
 }
 
 static int set_up(void **unused UNUSED)
@@ -393,7 +388,7 @@ static int set_up(void **unused UNUSED)
         .cluster = {STANDBY},
         .role = {.kind = CLUSTER_STANDBY, .epoch = 1, .lineage = {PRIMARY}},
         .state = {.interval_ms = 1000, .position.cut = cut(1, BASE)}};
-    memcpy(state->position.timeline, TIMELINE(1), STANDBY_TIMELINE_BYTES);
+    memcpy(role->position.timeline, TIMELINE(1), STANDBY_TIMELINE_BYTES);
     label(PRIMARY);
     start_timeline(0);
     restart_agent(0);

@@ -3,7 +3,9 @@
 
 /* ---- speed and cost ---- */
 
-static void a_cut_costs_one_listing_and_a_few_reads(void **unused UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, set_up, tear_down)
+
+FIXTURE_TEST(a_cut_costs_one_listing_and_a_few_reads)
 {
     memset(w.transfers, 0, sizeof w.transfers);
     for (unsigned i = 0; i < 50; i++) {
@@ -16,7 +18,7 @@ static void a_cut_costs_one_listing_and_a_few_reads(void **unused UNUSED)
     assert_int_equal(w.agents[0].spool.count, 0);
 }
 
-static void a_silent_archive_is_polled_less(void **unused UNUSED)
+FIXTURE_TEST(a_silent_archive_is_polled_less)
 {
     run(60000);
     memset(w.transfers, 0, sizeof w.transfers);
@@ -25,7 +27,7 @@ static void a_silent_archive_is_polled_less(void **unused UNUSED)
     assert_in_range(w.transfers[FOLLOWER_GET], 30, 70);
 }
 
-static void a_backlog_is_fetched_ahead_and_merged(void **unused UNUSED)
+FIXTURE_TEST(a_backlog_is_fetched_ahead_and_merged)
 {
     ship(300);
     must_catch_up(6000);
@@ -35,7 +37,7 @@ static void a_backlog_is_fetched_ahead_and_merged(void **unused UNUSED)
 
 /* ---- failures ---- */
 
-static void lost_messages_and_restarts_change_nothing(void **unused UNUSED)
+FIXTURE_TEST(lost_messages_and_restarts_change_nothing)
 {
     w.lossy = true;
     for (unsigned i = 0; i < 60; i++) {
@@ -49,7 +51,7 @@ static void lost_messages_and_restarts_change_nothing(void **unused UNUSED)
     must_recover();
 }
 
-static void a_begun_file_is_finished_without_the_archive(void **unused UNUSED)
+FIXTURE_TEST(a_begun_file_is_finished_without_the_archive)
 {
     begin_large_file();
     w.unreachable = true;
@@ -58,7 +60,7 @@ static void a_begun_file_is_finished_without_the_archive(void **unused UNUSED)
     must_stop(w.last, STANDBY_TROUBLE_UNREACHABLE, "");
 }
 
-static void an_outdated_map_is_not_used(void **unused UNUSED)
+FIXTURE_TEST(an_outdated_map_is_not_used)
 {
     w.status.role.epoch++;
     restart_agent(0);
@@ -66,7 +68,7 @@ static void an_outdated_map_is_not_used(void **unused UNUSED)
     assert_true(follower_is_over(w.agents[0].follower));
 }
 
-static void a_damaged_copy_is_fetched_again(void **unused UNUSED)
+FIXTURE_TEST(a_damaged_copy_is_fetched_again)
 {
     begin_large_file();
     w.agents[0].spool.files[4].size--;
@@ -74,7 +76,7 @@ static void a_damaged_copy_is_fetched_again(void **unused UNUSED)
     must_recover();
 }
 
-static void a_spare_finishes_the_file_of_a_paused_agent(void **unused UNUSED)
+FIXTURE_TEST(a_spare_finishes_the_file_of_a_paused_agent)
 {
     begin_large_file();
     restart_agent(1);
@@ -90,16 +92,16 @@ static void a_spare_finishes_the_file_of_a_paused_agent(void **unused UNUSED)
     assert_true(follower_is_over(w.agents[0].follower));
 }
 
-static void a_group_that_refuses_pages_is_named(void **unused UNUSED)
+FIXTURE_TEST(a_group_that_refuses_pages_is_named)
 {
     begin_large_file();
     run(4000);
-    assert_int_equal(state->trouble, STANDBY_TROUBLE_REFUSED);
-    assert_non_null(strstr(state->text, "group "));
+    assert_int_equal(role->trouble, STANDBY_TROUBLE_REFUSED);
+    assert_non_null(strstr(role->text, "group "));
     must_recover();
 }
 
-static void no_file_begins_without_a_local_copy(void **unused UNUSED)
+FIXTURE_TEST(no_file_begins_without_a_local_copy)
 {
     ship(1);
     w.spool_full = true;
@@ -108,7 +110,7 @@ static void no_file_begins_without_a_local_copy(void **unused UNUSED)
     must_recover();
 }
 
-static void a_run_begins_after_one_sync(void **unused UNUSED)
+FIXTURE_TEST(a_run_begins_after_one_sync)
 {
     w.syncs = w.runs = 0;
     ship(100);
@@ -122,13 +124,13 @@ static void a_run_begins_after_one_sync(void **unused UNUSED)
     assert_in_range(w.syncs, 1, 5);
 }
 
-static void storage_that_hangs_is_reported(void **unused UNUSED)
+FIXTURE_TEST(storage_that_hangs_is_reported)
 {
     w.silent = true;
     must_stop(BASE, STANDBY_TROUBLE_UNREACHABLE, "does not answer");
     restart_agent(0);
     run(1000);
-    assert_int_equal(state->trouble, STANDBY_TROUBLE_UNREACHABLE);
+    assert_int_equal(role->trouble, STANDBY_TROUBLE_UNREACHABLE);
     w.silent = false;
     must_recover();
 }
@@ -147,13 +149,13 @@ static void check_bad_file(struct buf *file, const char *name)
     must_recover();
 }
 
-static void a_bad_file_stops_it_until_repaired(void **unused UNUSED)
+FIXTURE_TEST(a_bad_file_stops_it_until_repaired)
 {
     ship(6);
     check_bad_file(log_file(BASE + 4), "0014 ");
 }
 
-static void a_file_with_a_bad_part_is_not_begun(void **unused UNUSED)
+FIXTURE_TEST(a_file_with_a_bad_part_is_not_begun)
 {
     ship(3);
     ship_file(8);
@@ -162,14 +164,14 @@ static void a_file_with_a_bad_part_is_not_begun(void **unused UNUSED)
         "0014.7 ");
 }
 
-static void a_file_of_another_history_stops_it(void **unused UNUSED)
+FIXTURE_TEST(a_file_of_another_history_stops_it)
 {
-    state->position.cut.id--;
+    role->position.cut.id--;
     ship(1);
     must_stop(BASE, STANDBY_TROUBLE_DAMAGE, "does not continue");
 }
 
-static void a_file_of_a_newer_release_stops_it(void **unused UNUSED)
+FIXTURE_TEST(a_file_of_a_newer_release_stops_it)
 {
     uint8_t *header;
 
@@ -180,33 +182,33 @@ static void a_file_of_a_newer_release_stops_it(void **unused UNUSED)
     must_stop(BASE + 1, STANDBY_TROUBLE_LEVEL, "upgrade");
 }
 
-static void a_fork_stops_it_at_the_end_of_its_log(void **unused UNUSED)
+FIXTURE_TEST(a_fork_stops_it_at_the_end_of_its_log)
 {
     ship(4);
     start_timeline(0);
     ship(2);
     restart_agent(0);
     must_stop(BASE + 4, STANDBY_TROUBLE_FORK, TIMELINE(2));
-    state->draining = true;
+    role->draining = true;
     run(15000);
     assert_int_equal(w.transfers[FOLLOWER_CREATE], 0); /* it would depose */
 }
 
-static void a_foreign_archive_gets_no_marker(void **unused UNUSED)
+FIXTURE_TEST(a_foreign_archive_gets_no_marker)
 {
     label(RIVAL);
     mark(9, RIVAL);
-    state->draining = true;
+    role->draining = true;
     must_stop(BASE, STANDBY_TROUBLE_FOREIGN, "another cluster");
     clear(&w.archive);
     must_stop(BASE, STANDBY_TROUBLE_FOREIGN, "no archive");
     assert_int_equal(w.transfers[FOLLOWER_CREATE], 0);
-    assert_int_equal(state->known_generation, 0);
+    assert_int_equal(role->known_generation, 0);
 }
 
 /* ---- promotions ---- */
 
-static void it_follows_through_many_switches(void **unused UNUSED)
+FIXTURE_TEST(it_follows_through_many_switches)
 {
     for (unsigned generation = 1; generation <= 20; generation++) {
         ship(generation % 3);
@@ -215,10 +217,10 @@ static void it_follows_through_many_switches(void **unused UNUSED)
     }
     ship(1);
     must_recover();
-    assert_int_equal(state->known_generation, 20);
+    assert_int_equal(role->known_generation, 20);
 }
 
-static void it_skips_what_a_promotion_abandons(void **unused UNUSED)
+FIXTURE_TEST(it_skips_what_a_promotion_abandons)
 {
     ship(1);
     must_catch_up(1000);
@@ -235,15 +237,15 @@ static void it_skips_what_a_promotion_abandons(void **unused UNUSED)
 /* Returns just after the marker is stored. */
 static void force(void)
 {
-    state->draining = true;
+    role->draining = true;
     for (unsigned i = 0; i < 100 && !w.transfers[FOLLOWER_CREATE]; i++)
         run(TICK_MS);
     run(DISTANCE_MS);
 }
 
-static void a_drain_takes_all_files_before_its_marker(void **unused UNUSED)
+FIXTURE_TEST(a_drain_takes_all_files_before_its_marker)
 {
-    state->known_generation = 4;
+    role->known_generation = 4;
     force();
     ship(40);
     restart_agent(0);
@@ -252,7 +254,7 @@ static void a_drain_takes_all_files_before_its_marker(void **unused UNUSED)
     assert_true(follower_is_over(w.agents[0].follower));
 }
 
-static void a_drain_does_not_end_at_a_gap(void **unused UNUSED)
+FIXTURE_TEST(a_drain_does_not_end_at_a_gap)
 {
     ship(3);
     log_file(BASE + 2)->size = 0;
@@ -261,7 +263,7 @@ static void a_drain_does_not_end_at_a_gap(void **unused UNUSED)
     assert_int_equal(w.status.role.kind, CLUSTER_STANDBY);
 }
 
-static void the_loser_of_two_promotions_stays_a_standby(void **unused UNUSED)
+FIXTURE_TEST(the_loser_of_two_promotions_stays_a_standby)
 {
     force();
     mark(1, RIVAL);
@@ -269,49 +271,15 @@ static void the_loser_of_two_promotions_stays_a_standby(void **unused UNUSED)
     ship(2);
     must_recover();
     assert_int_equal(w.status.role.kind, CLUSTER_STANDBY);
-    assert_false(state->draining);
+    assert_false(role->draining);
 }
 
-#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
-
-static void a_deposed_rival_does_not_stop_a_drain(void **unused UNUSED)
+FIXTURE_TEST(a_deposed_rival_does_not_stop_a_drain)
 {
-    state->known_generation = 1;
+    role->known_generation = 1;
     force();
     w.last--;
     start_timeline(1);
     run(3000);
     assert_int_equal(w.status.role.generation, 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_cut_costs_one_listing_and_a_few_reads),
-        TEST(a_silent_archive_is_polled_less),
-        TEST(a_backlog_is_fetched_ahead_and_merged),
-        TEST(lost_messages_and_restarts_change_nothing),
-        TEST(a_begun_file_is_finished_without_the_archive),
-        TEST(an_outdated_map_is_not_used),
-        TEST(a_damaged_copy_is_fetched_again),
-        TEST(a_spare_finishes_the_file_of_a_paused_agent),
-        TEST(a_group_that_refuses_pages_is_named),
-        TEST(no_file_begins_without_a_local_copy),
-        TEST(a_run_begins_after_one_sync),
-        TEST(storage_that_hangs_is_reported),
-        TEST(a_bad_file_stops_it_until_repaired),
-        TEST(a_file_with_a_bad_part_is_not_begun),
-        TEST(a_file_of_another_history_stops_it),
-        TEST(a_file_of_a_newer_release_stops_it),
-        TEST(a_fork_stops_it_at_the_end_of_its_log),
-        TEST(a_foreign_archive_gets_no_marker),
-        TEST(it_follows_through_many_switches),
-        TEST(it_skips_what_a_promotion_abandons),
-        TEST(a_drain_takes_all_files_before_its_marker),
-        TEST(a_drain_does_not_end_at_a_gap),
-        TEST(the_loser_of_two_promotions_stays_a_standby),
-        TEST(a_deposed_rival_does_not_stop_a_drain),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,7 +37,9 @@ static void receive(uint64_t sequence)
     west.state.position.cut = cut(sequence);
 }
 
-static void a_backlog_is_not_a_sign_of_life(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, NULL)
+
+FIXTURE_TEST(a_backlog_is_not_a_sign_of_life)
 {
     receive(50);
     next(ROLE_WAIT, "may still be archiving");
@@ -59,7 +61,7 @@ static void a_backlog_is_not_a_sign_of_life(void **state UNUSED)
     next(ROLE_DONE, "already");
 }
 
-static void a_live_primary_needs_an_option(void **state UNUSED)
+FIXTURE_TEST(a_live_primary_needs_an_option)
 {
     next(ROLE_WAIT, "may still be archiving");
     receive(101);
@@ -70,7 +72,7 @@ static void a_live_primary_needs_an_option(void **state UNUSED)
     sends(STANDBY_FORCE_NOW);
 }
 
-static void silence_counts_only_while_the_agent_works(void **state UNUSED)
+FIXTURE_TEST(silence_counts_only_while_the_agent_works)
 {
     west.archive.now_ms += 60000;
     silent_ms = 1;
@@ -83,7 +85,7 @@ static void silence_counts_only_while_the_agent_works(void **state UNUSED)
     next(ROLE_WAIT, "may still be archiving");
 }
 
-static void silence_between_rare_cuts_does_not_count(void **state UNUSED)
+FIXTURE_TEST(silence_between_rare_cuts_does_not_count)
 {
     west.state.interval_ms = 60000;
     west.archive.now_ms += 59000;
@@ -93,7 +95,7 @@ static void silence_between_rare_cuts_does_not_count(void **state UNUSED)
     sends(STANDBY_FORCE);
 }
 
-static void a_stuck_standby_cannot_judge_the_primary(void **state UNUSED)
+FIXTURE_TEST(a_stuck_standby_cannot_judge_the_primary)
 {
     west.archive.now_ms += 60000;
     west.state.file.cut = cut(101);
@@ -103,7 +105,7 @@ static void a_stuck_standby_cannot_judge_the_primary(void **state UNUSED)
     next(ROLE_WAIT, "cannot tell");
 }
 
-static void skipping_the_archive_needs_a_whole_file(void **state UNUSED)
+FIXTURE_TEST(skipping_the_archive_needs_a_whole_file)
 {
     west.state.draining = true;
     west.state.trouble = STANDBY_TROUBLE_DAMAGE;
@@ -116,7 +118,7 @@ static void skipping_the_archive_needs_a_whole_file(void **state UNUSED)
 }
 
 /* Two commands would otherwise depose each other's clusters. */
-static void a_lost_race_is_not_repeated(void **state UNUSED)
+FIXTURE_TEST(a_lost_race_is_not_repeated)
 {
     run.even_if_alive = true;
     sends(STANDBY_FORCE);
@@ -124,7 +126,7 @@ static void a_lost_race_is_not_repeated(void **state UNUSED)
     next(ROLE_REFUSED, "another standby");
 }
 
-static void other_roles_are_refused(void **state UNUSED)
+FIXTURE_TEST(other_roles_are_refused)
 {
     assert_int_equal(promotion_next(&run, NULL).action, ROLE_UNREACHABLE);
     west.loading = true;
@@ -152,7 +154,7 @@ static void hear(void)
     west.state.observed_ms = west.archive.now_ms;
 }
 
-static void a_heartbeat_is_a_sign_of_life(void **state UNUSED)
+FIXTURE_TEST(a_heartbeat_is_a_sign_of_life)
 {
     upgrade();
     hear();
@@ -161,7 +163,7 @@ static void a_heartbeat_is_a_sign_of_life(void **state UNUSED)
     next(ROLE_REFUSED, "cannot archive");
 }
 
-static void write_access_is_checked_first(void **state UNUSED)
+FIXTURE_TEST(write_access_is_checked_first)
 {
     upgrade();
     west.state.can_write = false;
@@ -174,7 +176,7 @@ static void write_access_is_checked_first(void **state UNUSED)
     sends(STANDBY_FORCE_NOW);
 }
 
-static void cancelling_ends_when_a_marker_can_arrive(void **state UNUSED)
+FIXTURE_TEST(cancelling_ends_when_a_marker_can_arrive)
 {
     upgrade();
     sends(STANDBY_PREPARE);
@@ -186,14 +188,14 @@ static void cancelling_ends_when_a_marker_can_arrive(void **state UNUSED)
     next(ROLE_REFUSED, "can still arrive");
 }
 
-static void an_agent_of_the_last_release_still_promotes(void **state UNUSED)
+FIXTURE_TEST(an_agent_of_the_last_release_still_promotes)
 {
     upgrade();
     west.archive.agent++;
     sends(STANDBY_FORCE);
 }
 
-static void a_file_is_abandoned_only_as_a_last_resort(void **state UNUSED)
+FIXTURE_TEST(a_file_is_abandoned_only_as_a_last_resort)
 {
     upgrade();
     run.without_archive = true;
@@ -208,7 +210,7 @@ static void a_file_is_abandoned_only_as_a_last_resort(void **state UNUSED)
     sends(STANDBY_FORCE_TORN);
 }
 
-static void a_deposed_cluster_checks_for_its_rival(void **state UNUSED)
+FIXTURE_TEST(a_deposed_cluster_checks_for_its_rival)
 {
     set_role(&west, CLUSTER_DEPOSED);
     next(ROLE_REFUSED, "level 8");
@@ -224,7 +226,7 @@ static void a_deposed_cluster_checks_for_its_rival(void **state UNUSED)
     sends(STANDBY_RETURN);
 }
 
-static void a_returning_cluster_yields_to_a_later_marker(void **state UNUSED)
+FIXTURE_TEST(a_returning_cluster_yields_to_a_later_marker)
 {
     struct archive_lineage l = {.last = {2, {EAST}}};
 
@@ -236,29 +238,4 @@ static void a_returning_cluster_yields_to_a_later_marker(void **state UNUSED)
     l.last.cluster[0] = NORTH;
     assert_int_equal(deposed_next(&west, &l, false).request.kind,
                      STANDBY_RESUME);
-}
-
-#define TEST(f) cmocka_unit_test_setup(f, setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_backlog_is_not_a_sign_of_life),
-        TEST(a_live_primary_needs_an_option),
-        TEST(silence_counts_only_while_the_agent_works),
-        TEST(silence_between_rare_cuts_does_not_count),
-        TEST(a_stuck_standby_cannot_judge_the_primary),
-        TEST(skipping_the_archive_needs_a_whole_file),
-        TEST(a_lost_race_is_not_repeated),
-        TEST(other_roles_are_refused),
-        TEST(a_heartbeat_is_a_sign_of_life),
-        TEST(write_access_is_checked_first),
-        TEST(cancelling_ends_when_a_marker_can_arrive),
-        TEST(an_agent_of_the_last_release_still_promotes),
-        TEST(a_file_is_abandoned_only_as_a_last_resort),
-        TEST(a_deposed_cluster_checks_for_its_rival),
-        TEST(a_returning_cluster_yields_to_a_later_marker),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* test_replay_split.c - pages for two groups, which own the even and the odd
  * slots. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/agent/replay_split.h"
 #include "proto/backup/copy_item.h"
@@ -95,7 +90,7 @@ static const char *split_anew(const char *files, unsigned pages)
     return split(files, pages);
 }
 
-static void pages_end_between_slots(void **state UNUSED)
+TEST(pages_end_between_slots)
 {
     assert_string_equal(split_anew("00122,4;", 9), "[00][224][1]");
     assert_string_equal(split_anew("0;0;00;", 9), "[00][00][]");
@@ -104,13 +99,13 @@ static void pages_end_between_slots(void **state UNUSED)
 }
 
 /* The rest of slot 2 must not wait for a page to fill. */
-static void a_large_slot_is_closed_as_soon_as_possible(void **state UNUSED)
+TEST(a_large_slot_is_closed_as_soon_as_possible)
 {
     assert_string_equal(split_anew("0222,234;", 9), "[0][222+][2][4][3]");
     assert_string_equal(split_anew("2222;2;", 9), "[222+][2][2][]");
 }
 
-static void another_agent_continues_after_any_page(void **state UNUSED)
+TEST(another_agent_continues_after_any_page)
 {
     const char *files = "01222,22223*;11112;";
     const char *all = "[0][222+][222+][2][13*][111+][1][*2][]";
@@ -120,15 +115,4 @@ static void another_agent_continues_after_any_page(void **state UNUSED)
         assert_memory_equal(trace, all, sent);
         assert_string_equal(split(files, 9), all + sent);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pages_end_between_slots),
-        cmocka_unit_test(a_large_slot_is_closed_as_soon_as_possible),
-        cmocka_unit_test(another_agent_continues_after_any_page),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

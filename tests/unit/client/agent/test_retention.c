@@ -1,10 +1,5 @@
 /* test_retention.c - a shorter retention takes a day. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/agent/retention.h"
 
@@ -24,7 +19,7 @@ static void must_be(struct archive_label l, uint64_t keep_ms,
 #define NEXT(label, ...)                                                       \
     retention_next(label, &(struct retention_request){__VA_ARGS__})
 
-static void the_day_passes_on_both_clocks(void **state UNUSED)
+TEST(the_day_passes_on_both_clocks)
 {
     must_be(NEXT(settled, 3, false, 5, 7), 90, 3, DAY + 7);
     must_be(NEXT(pending, 3, false, DAY, DAY - 1), 90, 3, DAY);
@@ -34,14 +29,14 @@ static void the_day_passes_on_both_clocks(void **state UNUSED)
     must_be(NEXT(settled, 3, true), 3, 0, 0);
 }
 
-static void another_value_cancels_the_pending_one(void **state UNUSED)
+TEST(another_value_cancels_the_pending_one)
 {
     must_be(NEXT(pending, 90, false, DAY, DAY), 90, 0, 0);
     must_be(NEXT(pending, 91), 91, 0, 0);
     must_be(NEXT(pending, 2, false, DAY, DAY), 90, 2, DAY + DAY);
 }
 
-static void an_unknown_retention_is_endless(void **state UNUSED)
+TEST(an_unknown_retention_is_endless)
 {
     const struct archive_label lost = {0};
 
@@ -52,22 +47,10 @@ static void an_unknown_retention_is_endless(void **state UNUSED)
     assert_int_equal(retention_cutoff(90, 100), 10);
 }
 
-static void nothing_is_shortened_beside_a_rival(void **state UNUSED)
+TEST(nothing_is_shortened_beside_a_rival)
 {
     must_be(NEXT(pending, 3, true, DAY, DAY, RIVALRY_POSSIBLE), 90, 3, DAY);
     must_be(NEXT(pending, 3, true, DAY, DAY, RIVALRY_CERTAIN), 90, 0, 0);
     must_be(NEXT(pending, .rivalry = RIVALRY_CERTAIN), 90, 0, 0);
     must_be(NEXT(pending, 91, .rivalry = RIVALRY_CERTAIN), 91, 0, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_day_passes_on_both_clocks),
-        cmocka_unit_test(another_value_cancels_the_pending_one),
-        cmocka_unit_test(an_unknown_retention_is_endless),
-        cmocka_unit_test(nothing_is_shortened_beside_a_rival),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_rivals.c - telling a clone from a rollback. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/agent/rivals.h"
 
@@ -28,7 +23,7 @@ static enum rivalry judge(const char *current)
     return rivals_judge(&r, current, &rival);
 }
 
-static void a_fork_waits_whatever_the_clock_says(void **state UNUSED)
+TEST(a_fork_waits_whatever_the_clock_says)
 {
     survey(1, QUIET - 1, LONG);
     assert_int_equal(judge(NULL), RIVALRY_POSSIBLE);
@@ -42,7 +37,7 @@ static void a_fork_waits_whatever_the_clock_says(void **state UNUSED)
     assert_int_equal(judge(NULL), RIVALRY_NONE);
 }
 
-static void a_waiting_clone_sits_out_an_outage(void **state UNUSED)
+TEST(a_waiting_clone_sits_out_an_outage)
 {
     survey(1, RIVALS_OUTAGE_MS, LONG);
     ends[0].changes = 1;
@@ -54,14 +49,14 @@ static void a_waiting_clone_sits_out_an_outage(void **state UNUSED)
     assert_int_equal(judge(NULL), RIVALRY_NONE);
 }
 
-static void a_later_timeline_stays_a_rival(void **state UNUSED)
+TEST(a_later_timeline_stays_a_rival)
 {
     survey(2, LONG, LONG);
     assert_int_equal(judge("1"), RIVALRY_CERTAIN);
     assert_int_equal(judge("2"), RIVALRY_NONE);
 }
 
-static void pruning_spares_what_may_go_on(void **state UNUSED)
+TEST(pruning_spares_what_may_go_on)
 {
     survey(2, QUIET, RIVALS_PRUNE_AFTER_MS - 1);
     assert_true(rivals_protect(&r, "1", LONG, false));
@@ -74,7 +69,7 @@ static void pruning_spares_what_may_go_on(void **state UNUSED)
 }
 
 /* Would break: a dead clone's base expires the days that followed it. */
-static void a_fork_replaces_nothing_that_came_after_it(void **state UNUSED)
+TEST(a_fork_replaces_nothing_that_came_after_it)
 {
     survey(2, LONG, LONG);
     ends[0].last.time_ms = 900;
@@ -84,24 +79,10 @@ static void a_fork_replaces_nothing_that_came_after_it(void **state UNUSED)
     assert_false(rivals_protect(&r, "1", 899, true));
 }
 
-static void the_original_is_the_one_that_did_not_pause(void **state UNUSED)
+TEST(the_original_is_the_one_that_did_not_pause)
 {
     assert_true(rivals_is_original(1000, 0, 1000, 60000));
     assert_false(rivals_is_original(1000, 0, 60000, 1000));
     assert_false(rivals_is_original(1000, 0, 1000, 5000));
     assert_false(rivals_is_original(1000, 0, 30000, 60000));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_fork_waits_whatever_the_clock_says),
-        cmocka_unit_test(a_waiting_clone_sits_out_an_outage),
-        cmocka_unit_test(a_later_timeline_stays_a_rival),
-        cmocka_unit_test(pruning_spares_what_may_go_on),
-        cmocka_unit_test(a_fork_replaces_nothing_that_came_after_it),
-        cmocka_unit_test(the_original_is_the_one_that_did_not_pause),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,12 +2,7 @@
  *
  * Cut N has the number 10 N and the ID 100 N. In each interval, a slot has a
  * row in group 2, and then a later one in group 1. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/agent/base_plan.h"
 #include "client/agent/shipper.h"
@@ -140,8 +135,10 @@ static void must_break(const char *why)
     assert_non_null(strstr(shipper_broken(w.shipper), why));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Otherwise, a restore revives a key that was deleted after its slot moved. */
-static void owners_of_a_slot_are_merged_in_order(void **state UNUSED)
+FIXTURE_TEST(owners_of_a_slot_are_merged_in_order)
 {
     struct archive_log log;
     struct buf items = {0};
@@ -165,7 +162,7 @@ static void owners_of_a_slot_are_merged_in_order(void **state UNUSED)
 }
 
 /* The cluster deletes what is reported. */
-static void progress_stops_at_the_first_unstored_file(void **state UNUSED)
+FIXTURE_TEST(progress_stops_at_the_first_unstored_file)
 {
     w.last = START + 50;
     run();
@@ -180,7 +177,7 @@ static void progress_stops_at_the_first_unstored_file(void **state UNUSED)
 }
 
 /* Two agents may overwrite each other's parts. */
-static void parts_come_first_and_do_not_depend_on_pages(void **state)
+FIXTURE_TEST(parts_come_first_and_do_not_depend_on_pages)
 {
     struct buf items = {0};
     struct archive_log log;
@@ -210,31 +207,31 @@ static void parts_come_first_and_do_not_depend_on_pages(void **state)
     buf_release(&items);
 }
 
-static void a_group_from_another_history_breaks_it(void **state UNUSED)
+FIXTURE_TEST(a_group_from_another_history_breaks_it)
 {
     w.wrong_seal = START;
     must_break("group 2 was rolled back");
 }
 
-static void trimmed_images_break_it(void **state UNUSED)
+FIXTURE_TEST(trimmed_images_break_it)
 {
     w.images_status = STATUS_COMPACTED;
     must_break("group 2 has discarded");
 }
 
-static void a_restart_of_archiving_breaks_it(void **state UNUSED)
+FIXTURE_TEST(a_restart_of_archiving_breaks_it)
 {
     w.restart_at = START + 1;
     must_break("archiving was restarted");
 }
 
-static void a_removed_group_with_slots_breaks_it(void **state UNUSED)
+FIXTURE_TEST(a_removed_group_with_slots_breaks_it)
 {
     w.removed = true;
     must_break("some slots");
 }
 
-static void a_removed_group_without_slots_is_skipped(void **state UNUSED)
+FIXTURE_TEST(a_removed_group_without_slots_is_skipped)
 {
     w.removed = w.first_has_all = true;
     run();
@@ -242,7 +239,7 @@ static void a_removed_group_without_slots_is_skipped(void **state UNUSED)
 }
 
 /* A view may lack any change after the last shipped cut. */
-static void a_base_replays_the_first_unshipped_file(void **state UNUSED)
+FIXTURE_TEST(a_base_replays_the_first_unshipped_file)
 {
     struct archive_base base = base_plan_begin(shipper_durable(w.shipper));
     struct archive_log log;
@@ -253,7 +250,7 @@ static void a_base_replays_the_first_unshipped_file(void **state UNUSED)
     assert_int_equal(base.previous_id, log.previous_id);
 }
 
-static void a_long_log_needs_a_base_at_most_hourly(void **state UNUSED)
+FIXTURE_TEST(a_long_log_needs_a_base_at_most_hourly)
 {
     const uint64_t hour = 3600000, day = 24 * hour;
     const struct archive_base base = {.exact_ms = day, .bytes = 1 << 20};
@@ -264,24 +261,4 @@ static void a_long_log_needs_a_base_at_most_hourly(void **state UNUSED)
     assert_true(base_plan_is_due(&base, day + hour, day, 3600, 1));
     assert_false(base_plan_is_due(&base, 2 * day - 1, day, 1, 1));
     assert_true(base_plan_is_due(&base, 2 * day, day, 1, 1));
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(owners_of_a_slot_are_merged_in_order),
-        TEST(progress_stops_at_the_first_unstored_file),
-        TEST(parts_come_first_and_do_not_depend_on_pages),
-        TEST(a_group_from_another_history_breaks_it),
-        TEST(trimmed_images_break_it),
-        TEST(a_restart_of_archiving_breaks_it),
-        TEST(a_removed_group_with_slots_breaks_it),
-        TEST(a_removed_group_without_slots_is_skipped),
-        TEST(a_base_replays_the_first_unshipped_file),
-        TEST(a_long_log_needs_a_base_at_most_hourly),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

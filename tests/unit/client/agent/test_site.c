@@ -1,10 +1,5 @@
 /* test_site.c - which locations an agent accepts. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/agent/site.h"
 
@@ -15,7 +10,7 @@ static struct standby_status s;
         site_judge(&s, &(struct site_facts){__VA_ARGS__}),                     \
         SITE_##verdict)
 
-static void a_location_must_have_what_was_reported(void **state UNUSED)
+TEST(a_location_must_have_what_was_reported)
 {
     s = (struct standby_status){.archive = {.archived = 50}};
     MUST_BE(MISSING, false);
@@ -31,7 +26,7 @@ static void a_location_must_have_what_was_reported(void **state UNUSED)
     MUST_BE(MISSING, true);
 }
 
-static void a_restart_of_archiving_prefers_the_old_place(void **state UNUSED)
+TEST(a_restart_of_archiving_prefers_the_old_place)
 {
     s = (struct standby_status){.archive.first = 1};
     MUST_BE(FITS, false);
@@ -40,7 +35,7 @@ static void a_restart_of_archiving_prefers_the_old_place(void **state UNUSED)
     MUST_BE(FITS, true, true, 48);
 }
 
-static void only_a_forced_promotion_may_begin_elsewhere(void **state UNUSED)
+TEST(only_a_forced_promotion_may_begin_elsewhere)
 {
     s = (struct standby_status){.role = {.generation = 2, .forced = 1},
                                 .state.parent.cut.sequence = 50,
@@ -54,15 +49,4 @@ static void only_a_forced_promotion_may_begin_elsewhere(void **state UNUSED)
     MUST_BE(MISSING, false);
     MUST_BE(STALE, true, true, .parent_last = 50);
     MUST_BE(FITS, true, true, 50);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_location_must_have_what_was_reported),
-        cmocka_unit_test(a_restart_of_archiving_prefers_the_old_place),
-        cmocka_unit_test(only_a_forced_promotion_may_begin_elsewhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

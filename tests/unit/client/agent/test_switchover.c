@@ -67,7 +67,9 @@ static void promote_west(void)
     west.role.generation = west.state.known_generation = 1;
 }
 
-static void each_step_waits_for_the_previous_one(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, NULL)
+
+FIXTURE_TEST(each_step_waits_for_the_previous_one)
 {
     next(ROLE_WAIT, "catch up");
     writer_is("FROM takes writes");
@@ -94,7 +96,7 @@ static void each_step_waits_for_the_previous_one(void **state UNUSED)
     writer_is("TO takes writes");
 }
 
-static void a_new_run_continues_at_any_step(void **state UNUSED)
+FIXTURE_TEST(a_new_run_continues_at_any_step)
 {
     demote_east();
     west.state.position.cut = cut(102);
@@ -108,7 +110,7 @@ static void a_new_run_continues_at_any_step(void **state UNUSED)
     next(ROLE_DONE, "already");
 }
 
-static void writes_go_on_unless_the_standby_is_ready(void **state UNUSED)
+FIXTURE_TEST(writes_go_on_unless_the_standby_is_ready)
 {
     west.state.position.cut = cut(101);
     east.archive.last_ms = 110000;
@@ -134,13 +136,13 @@ static void writes_go_on_unless_the_standby_is_ready(void **state UNUSED)
     next(ROLE_REFUSED, "archiving is off");
 }
 
-static void a_long_interval_is_not_waited_for(void **state UNUSED)
+FIXTURE_TEST(a_long_interval_is_not_waited_for)
 {
     east.archive.interval_ms = 3600000;
     sends(STANDBY_DEMOTE);
 }
 
-static void a_clock_that_is_ahead_needs_an_option(void **state UNUSED)
+FIXTURE_TEST(a_clock_that_is_ahead_needs_an_option)
 {
     west.state.position.cut = cut(101);
     west.archive.now_ms += 7200000;
@@ -149,7 +151,7 @@ static void a_clock_that_is_ahead_needs_an_option(void **state UNUSED)
     sends(STANDBY_DEMOTE);
 }
 
-static void wrong_addresses_are_refused(void **state UNUSED)
+FIXTURE_TEST(wrong_addresses_are_refused)
 {
     restart(&west, &east);
     next(ROLE_REFUSED, "names a standby");
@@ -166,7 +168,7 @@ static void wrong_addresses_are_refused(void **state UNUSED)
     next(ROLE_REFUSED, "unrelated");
 }
 
-static void a_rival_switch_is_left_alone(void **state UNUSED)
+FIXTURE_TEST(a_rival_switch_is_left_alone)
 {
     demote_east();
     east.state.successor.cluster[0] = NORTH;
@@ -176,14 +178,14 @@ static void a_rival_switch_is_left_alone(void **state UNUSED)
 }
 
 /* West took over from east, and has since yielded to north. */
-static void an_old_yield_promotes_nothing(void **state UNUSED)
+FIXTURE_TEST(an_old_yield_promotes_nothing)
 {
     yield_east();
     west.role.generation = 1;
     next(ROLE_REFUSED, "both clusters are standbys");
 }
 
-static void a_forced_promotion_ends_a_switch(void **state UNUSED)
+FIXTURE_TEST(a_forced_promotion_ends_a_switch)
 {
     yield_east();
     east.state.draining = true;
@@ -208,7 +210,7 @@ static void a_forced_promotion_ends_a_switch(void **state UNUSED)
     next(ROLE_REFUSED, "TO was deposed");
 }
 
-static void cancelling_needs_only_the_old_primary(void **state UNUSED)
+FIXTURE_TEST(cancelling_needs_only_the_old_primary)
 {
     demote_east();
     to = NULL;
@@ -220,32 +222,11 @@ static void cancelling_needs_only_the_old_primary(void **state UNUSED)
     next(ROLE_REFUSED, "too late");
 }
 
-static void a_run_stops_writes_only_once(void **state UNUSED)
+FIXTURE_TEST(a_run_stops_writes_only_once)
 {
     west.state.position.cut = cut(101);
     sends(STANDBY_DEMOTE);
     demote_east();
     set_role(&east, CLUSTER_PRIMARY);
     next(ROLE_CANCELLED, "--max-pause");
-}
-
-#define TEST(f) cmocka_unit_test_setup(f, setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(each_step_waits_for_the_previous_one),
-        TEST(a_new_run_continues_at_any_step),
-        TEST(writes_go_on_unless_the_standby_is_ready),
-        TEST(a_long_interval_is_not_waited_for),
-        TEST(a_clock_that_is_ahead_needs_an_option),
-        TEST(wrong_addresses_are_refused),
-        TEST(a_rival_switch_is_left_alone),
-        TEST(an_old_yield_promotes_nothing),
-        TEST(a_forced_promotion_ends_a_switch),
-        TEST(cancelling_needs_only_the_old_primary),
-        TEST(a_run_stops_writes_only_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

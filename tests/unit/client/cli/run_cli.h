@@ -4,17 +4,13 @@
 #define TESTS_UNIT_CLIENT_CLI_RUN_CLI_H
 
 #include <pty.h>
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/cli.h"
 #include "tests/unit/client/fake_cluster.h"

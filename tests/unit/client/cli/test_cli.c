@@ -1,16 +1,11 @@
 /* test_cli.c - options before the command, exit codes, error lines. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: scripts could not tell failures apart. */
-static void exit_codes_follow_the_status(void **state)
+TEST(exit_codes_follow_the_status)
 {
-    (void)state;
     assert_int_equal(exit_code_of(COAT_OK), 0);
     assert_int_equal(exit_code_of(COAT_NOT_FOUND), 1);
     assert_int_equal(exit_code_of(COAT_NOT_MET), 1);
@@ -26,7 +21,7 @@ static void exit_codes_follow_the_status(void **state)
 }
 
 /* Broken: a script would believe that a mistyped command worked. */
-static void mistakes_of_usage_exit_with_2_and_say_what(void **state)
+TEST(mistakes_of_usage_exit_with_2_and_say_what)
 {
     static const char *const lines[][4] = {
         {"nonsense"}, {"--nonsense"}, {"-o", "yaml", "status"},
@@ -39,7 +34,6 @@ static void mistakes_of_usage_exit_with_2_and_say_what(void **state)
         {"-k", "", "get", "k"}, {"get", "k", "-k", ""},
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
         const char *arguments[5] = {lines[i][0], lines[i][1], lines[i][2],
                                     lines[i][3], NULL};
@@ -52,11 +46,10 @@ static void mistakes_of_usage_exit_with_2_and_say_what(void **state)
     RUN_CODE(2, "-o");
 }
 
-static void a_command_that_is_none_is_told_which_was_meant(void **state)
+TEST(a_command_that_is_none_is_told_which_was_meant)
 {
     struct run *r = RUN("put", "a", "b");
 
-    (void)state;
     assert_has(r->err, "unknown command 'put': did you mean set?");
     free(r);
     r = RUN("GET", "--help");
@@ -65,11 +58,10 @@ static void a_command_that_is_none_is_told_which_was_meant(void **state)
 }
 
 /* Broken: a key with a line end in it would make two lines of one error. */
-static void an_error_is_one_line_whatever_the_key(void **state)
+TEST(an_error_is_one_line_whatever_the_key)
 {
     struct run *r = RUN("-e", closed_port(), "--timeout", "50", "get", "a\nb");
 
-    (void)state;
     assert_one_line(r->err);
     assert_has(r->err, "get a\\nb: ");
     free(r);
@@ -77,11 +69,10 @@ static void an_error_is_one_line_whatever_the_key(void **state)
 
 /* Broken: a program that was promised objects gets a line of text when it is
  * refused something. */
-static void every_error_is_an_object_for_programs(void **state)
+TEST(every_error_is_an_object_for_programs)
 {
     struct run *r = RUN("-e", "a:b:c", "-o", "json", "status");
 
-    (void)state;
     assert_int_equal(r->code, 2);
     assert_has(r->err, "{\"error\":\"-e\",\"status\":\"INVALID\",\"text\":\"");
     assert_one_line(r->err);
@@ -95,7 +86,7 @@ static void every_error_is_an_object_for_programs(void **state)
 }
 
 /* Broken: who forgot to start the cluster would wait for it; here an hour. */
-static void a_closed_port_is_told_at_once(void **state)
+TEST(a_closed_port_is_told_at_once)
 {
     static const char row[] = "{\"key\":\"k\",\"value\":\"v\"}\n";
     static const char *const lines[][3] = {
@@ -103,7 +94,6 @@ static void a_closed_port_is_told_at_once(void **state)
         {"watch", "*"}, {"lock", "l"}, {"dump", "-"}, {"load", "-"},
         {"bench"}, {"del", "a", "b"}, {"txn", "then get k"}, {"status"}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
         struct run *r = run_cli_input(
             row, sizeof row - 1, false,
@@ -118,13 +108,12 @@ static void a_closed_port_is_told_at_once(void **state)
 }
 
 /* Broken: nobody would find out how to use it. */
-static void help_is_at_every_level(void **state)
+TEST(help_is_at_every_level)
 {
     static const char *const commands[] = {"set", "get", "del", "status",
                                            "map", "cluster", "bench"};
     struct run *r = RUN("--help");
 
-    (void)state;
     assert_int_equal(r->code, 0);
     for (unsigned i = 0; i < ARRAY_LEN(commands); i++) {
         struct run *h = RUN(commands[i], "--help");
@@ -146,7 +135,7 @@ static void help_is_at_every_level(void **state)
 }
 
 /* Broken: who tries -h first would be told of a mistake. */
-static void a_letter_asks_for_help_as_its_name_does(void **state)
+TEST(a_letter_asks_for_help_as_its_name_does)
 {
     static const char *const lines[][3] = {
         {NULL}, {"get"}, {"help"}, {"lock", "name"}, {"cluster"},
@@ -154,7 +143,6 @@ static void a_letter_asks_for_help_as_its_name_does(void **state)
     };
     struct run *by_name, *by_letter;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
         const char *line[5] = {lines[i][0], lines[i][1], lines[i][2]};
         unsigned n = 0;
@@ -173,14 +161,13 @@ static void a_letter_asks_for_help_as_its_name_does(void **state)
 }
 
 /* Broken: an error would not say what to do, or fill the screen. */
-static void errors_are_one_line_that_says_what_to_do(void **state)
+TEST(errors_are_one_line_that_says_what_to_do)
 {
     char *text;
     size_t size;
     FILE *f = open_memstream(&text, &size);
     struct cli cli = {.err = f};
 
-    (void)state;
     assert_int_equal(cli_fail(&cli, "set k", COAT_UNKNOWN, "broke"), 5);
     fflush(f);
     assert_one_line(text);
@@ -197,7 +184,7 @@ static void errors_are_one_line_that_says_what_to_do(void **state)
 }
 
 /* Broken: the environment would be ignored, or win over -e. */
-static void endpoints_come_from_the_environment_unless_given(void **state)
+TEST(endpoints_come_from_the_environment_unless_given)
 {
     struct cli cli = {.out = stdout, .err = stderr};
     char name[] = "coatcheck", e[] = "-e", b[] = "b:2", get[] = "get",
@@ -205,7 +192,6 @@ static void endpoints_come_from_the_environment_unless_given(void **state)
     char *given[] = {name, e, b, get, none, NULL};
     char *plain[] = {name, get, none, NULL}, *again[] = {name, get, none, NULL};
 
-    (void)state;
     setenv("COATCHECK_ENDPOINTS", "a:1", 1);
     assert_int_equal(cli_main(&cli, 3, plain), 2); /* an empty key */
     assert_string_equal(cli.endpoints, "a:1");
@@ -217,36 +203,17 @@ static void endpoints_come_from_the_environment_unless_given(void **state)
 }
 
 /* Broken: commands would not use what was given before them. */
-static void options_reach_the_library(void **state)
+TEST(options_reach_the_library)
 {
     struct cli cli = {.endpoints = "one:1,[::1]:2", .timeout = 7,
                       .keyspace = "ks"};
     struct address a[CLI_NODES_MAX];
     unsigned n;
 
-    (void)state;
     assert_true(cli_endpoints(&cli, a, &n));
     assert_int_equal(n, 2);
     assert_int_equal(a[1].port, 2);
     assert_string_equal(cli_options(&cli).endpoints, "one:1,[::1]:2");
     assert_int_equal(cli_options(&cli).timeout, 7);
     assert_string_equal(cli_options(&cli).keyspace, "ks");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(exit_codes_follow_the_status),
-        cmocka_unit_test(mistakes_of_usage_exit_with_2_and_say_what),
-        cmocka_unit_test(a_command_that_is_none_is_told_which_was_meant),
-        cmocka_unit_test(an_error_is_one_line_whatever_the_key),
-        cmocka_unit_test(every_error_is_an_object_for_programs),
-        cmocka_unit_test(a_closed_port_is_told_at_once),
-        cmocka_unit_test(help_is_at_every_level),
-        cmocka_unit_test(a_letter_asks_for_help_as_its_name_does),
-        cmocka_unit_test(errors_are_one_line_that_says_what_to_do),
-        cmocka_unit_test(endpoints_come_from_the_environment_unless_given),
-        cmocka_unit_test(options_reach_the_library),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_help.c - help, the manual page, completion. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -12,11 +8,10 @@
 static const char *e; /* the endpoints */
 
 /* Broken: the manual page would miss a command, or tell something else. */
-static void every_command_is_in_the_manual_page(void **state)
+TEST(every_command_is_in_the_manual_page)
 {
     struct run *man = RUN("help", "--man"), *sub;
 
-    (void)state;
     assert_int_equal(man->code, 0);
     for (unsigned i = 0; cli_command_name(i); i++) {
         char section[64];
@@ -40,11 +35,10 @@ static void every_command_is_in_the_manual_page(void **state)
     e = "";
 }
 
-static void completion_knows_every_command(void **state)
+TEST(completion_knows_every_command)
 {
     static const char *const shells[] = {"bash", "zsh", "fish"};
 
-    (void)state;
     for (unsigned k = 0; k < 3; k++) {
         struct run *r = RUN("completion", shells[k]);
         assert_int_equal(r->code, 0);
@@ -125,9 +119,8 @@ static void check_queries(const char *shell, const char *name,
     free(script);
 }
 
-static void bash_completes_with_its_script(void **state)
+TEST(bash_completes_with_its_script)
 {
-    (void)state;
     if (syntax_is_right("/bin/bash", "bash", "-n"))
         check_queries("/bin/bash", "bash", "--norc",
                       ". $SCRIPT\nCOMP_WORDS=($LINE)\n"
@@ -137,9 +130,8 @@ static void bash_completes_with_its_script(void **state)
 
 /* A zsh on a terminal of its own gets the line, a tab and a return; `coatcheck`
  * is there a function that tells its last word, but for --help. */
-static void zsh_completes_with_its_script(void **state)
+TEST(zsh_completes_with_its_script)
 {
-    (void)state;
     if (syntax_is_right("/usr/bin/zsh", "zsh", "-n"))
         check_queries(
             "/usr/bin/zsh", "zsh", "-f",
@@ -152,9 +144,8 @@ static void zsh_completes_with_its_script(void **state)
             "while zpty -r inner line; do print -rn -- $line; done\n");
 }
 
-static void fish_completes_with_its_script(void **state)
+TEST(fish_completes_with_its_script)
 {
-    (void)state;
     if (syntax_is_right("/usr/bin/fish", "fish", "--no-execute"))
         check_queries("/usr/bin/fish", "fish", "--no-config",
                       "source $SCRIPT\n"
@@ -175,15 +166,4 @@ static int set_environment(void **state)
            setenv("XDG_CONFIG_HOME", "/nonexistent", 1);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_command_is_in_the_manual_page),
-        cmocka_unit_test(completion_knows_every_command),
-        cmocka_unit_test(bash_completes_with_its_script),
-        cmocka_unit_test(zsh_completes_with_its_script),
-        cmocka_unit_test(fish_completes_with_its_script),
-    };
-
-    return cmocka_run_group_tests(tests, set_environment, NULL);
-}
+TEST_GROUP(set_environment, NULL)

@@ -1,19 +1,15 @@
 /* test_main.c - the program around the commands. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <fcntl.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: the exit code of a command would not reach the shell. */
-static void the_exit_code_is_the_commands(void **state)
+TEST(the_exit_code_is_the_commands)
 {
     struct run *r = RUN("--version");
 
-    (void)state;
     assert_int_equal(r->code, 0);
     assert_has(r->out, "coatcheck ");
     free(r);
@@ -23,13 +19,12 @@ static void the_exit_code_is_the_commands(void **state)
 }
 
 /* Broken: output that was lost to a full disk would look complete. */
-static void output_that_cannot_be_written_is_an_error(void **state)
+TEST(output_that_cannot_be_written_is_an_error)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
     int full = open("/dev/full", O_WRONLY);
 
-    (void)state;
     assert_true(full >= 0);
     r = run_child(COATCHECK,
                   (const char *const[]){"-e", t->f.endpoints, "status", NULL},
@@ -43,12 +38,11 @@ static void output_that_cannot_be_written_is_an_error(void **state)
 }
 
 /* Broken: `coatcheck scan | head -1` would end with a complaint. */
-static void a_reader_that_goes_away_ends_it_silently(void **state)
+TEST(a_reader_that_goes_away_ends_it_silently)
 {
     static const char *const commands[] = {"status", "scan"};
     struct nodes *t = nodes_start(1);
 
-    (void)state;
     RUN_CODE(0, "-e", t->f.endpoints, "set", "k", "v");
     for (size_t i = 0; i < ARRAY_LEN(commands); i++) {
         const char *const arguments[] = {"-e", t->f.endpoints, commands[i],
@@ -68,12 +62,11 @@ static void a_reader_that_goes_away_ends_it_silently(void **state)
 
 /* Broken: a socket would get the number of standard output, and libuv's
  * assertion about that would end the program. */
-static void a_closed_output_is_an_error_and_nothing_else(void **state)
+TEST(a_closed_output_is_an_error_and_nothing_else)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     r = run_child("/bin/sh",
                   (const char *const[]){
                       "-c", "exec \"$0\" -e \"$1\" set k v >&-", COATCHECK,
@@ -88,27 +81,14 @@ static void a_closed_output_is_an_error_and_nothing_else(void **state)
 
 /* Broken: started by a program that ignores SIGCHLD, lock would keep its lock
  * for ever, and the shell make up exit codes. */
-static void children_are_waited_for_whatever_was_inherited(void **state)
+TEST(children_are_waited_for_whatever_was_inherited)
 {
     struct nodes *t = nodes_start(1);
     const char *e = t->f.endpoints;
 
-    (void)state;
     EXPECT_SCRIPT(7, "", "timeout -s KILL 30 env --ignore-signal=CHLD "
                          "\"$0\" -e $1 lock l sh -c 'exit 7'");
     EXPECT_SCRIPT(1, "", "echo get l | env --ignore-signal=CHLD "
                          "\"$0\" -e $1 shell");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_exit_code_is_the_commands),
-        cmocka_unit_test(output_that_cannot_be_written_is_an_error),
-        cmocka_unit_test(a_reader_that_goes_away_ends_it_silently),
-        cmocka_unit_test(a_closed_output_is_an_error_and_nothing_else),
-        cmocka_unit_test(children_are_waited_for_whatever_was_inherited),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

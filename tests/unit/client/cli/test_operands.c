@@ -1,9 +1,5 @@
 /* test_operands.c - negative numbers among options. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <string.h>
 
@@ -43,9 +39,8 @@ static void check(const char *line, const char *want)
     words_release(&w);
 }
 
-static void a_minus_and_a_digit_begin_a_number(void **state)
+TEST(a_minus_and_a_digit_begin_a_number)
 {
-    (void)state;
     assert_true(operand_is_negative("-5"));
     assert_true(operand_is_negative("-.5"));
     assert_true(operand_is_negative("-5 apples"));
@@ -59,18 +54,16 @@ static void a_minus_and_a_digit_begin_a_number(void **state)
 }
 
 /* Broken: the key and the number would change places. */
-static void operands_keep_their_order_behind_the_options(void **state)
+TEST(operands_keep_their_order_behind_the_options)
 {
-    (void)state;
     check("incr k -5", "incr -- k -5");
     check("incr -5 -a k -6 --limit-all", "incr -a --limit-all -- -5 k -6");
     check("set k - -1", "set -- k - -1");
 }
 
 /* Broken: the number behind an option would become a value. */
-static void what_an_option_takes_stays_with_it(void **state)
+TEST(what_an_option_takes_stays_with_it)
 {
-    (void)state;
     check("c -l -5 k", "c -l -5 -- k");
     check("c -l5 -5", "c -l5 -- -5");
     check("c -al -5 -6", "c -al -5 -- -6");
@@ -82,28 +75,13 @@ static void what_an_option_takes_stays_with_it(void **state)
     check("c k -5 --limit", "c --limit -- k -5");
 }
 
-static void behind_two_dashes_all_are_operands(void **state)
+TEST(behind_two_dashes_all_are_operands)
 {
-    (void)state;
     check("c -5 -a -- -a -- -6", "c -a -- -5 -a -- -6");
 }
 
 /* Broken: a mistyped option would be written as a value. */
-static void unknown_options_stay_options(void **state)
+TEST(unknown_options_stay_options)
 {
-    (void)state;
     check("c k -x -5 --what", "c -x --what -- k -5");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_minus_and_a_digit_begin_a_number),
-        cmocka_unit_test(operands_keep_their_order_behind_the_options),
-        cmocka_unit_test(what_an_option_takes_stays_with_it),
-        cmocka_unit_test(behind_two_dashes_all_are_operands),
-        cmocka_unit_test(unknown_options_stay_options),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,19 +1,14 @@
 /* test_parse.c - numbers, durations and moments as people type them. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/parse.h"
 
 /* Broken: a slip of the finger would be taken for a number. */
-static void only_whole_numbers_in_range_are_numbers(void **state)
+TEST(only_whole_numbers_in_range_are_numbers)
 {
     uint64_t u;
     int64_t i;
 
-    (void)state;
     assert_true(parse_u64("18446744073709551615", &u));
     assert_true(u == UINT64_MAX);
     assert_false(parse_u64("18446744073709551616", &u));
@@ -28,11 +23,10 @@ static void only_whole_numbers_in_range_are_numbers(void **state)
     assert_false(parse_i64("1.5", &i));
 }
 
-static void floating_numbers_are_finite_decimals(void **state)
+TEST(floating_numbers_are_finite_decimals)
 {
     double d;
 
-    (void)state;
     assert_true(parse_double("-1.5e3", &d));
     assert_true(d == -1500);
     assert_false(parse_double("inf", &d));
@@ -44,7 +38,7 @@ static void floating_numbers_are_finite_decimals(void **state)
 }
 
 /* Broken: "5m" would be five milliseconds, or five months. */
-static void durations_have_units(void **state)
+TEST(durations_have_units)
 {
     static const struct {
         const char *text;
@@ -56,7 +50,6 @@ static void durations_have_units(void **state)
                                       "1e3", "0.1ms", "99999d", "1..5s"};
     uint64_t ms;
 
-    (void)state;
     for (unsigned i = 0; i < sizeof good / sizeof *good; i++) {
         assert_true(parse_duration(good[i].text, &ms));
         assert_int_equal(ms, good[i].ms);
@@ -65,11 +58,10 @@ static void durations_have_units(void **state)
         assert_false(parse_duration(bad[i], &ms));
 }
 
-static void moments_are_milliseconds_or_dates(void **state)
+TEST(moments_are_milliseconds_or_dates)
 {
     uint64_t ms;
 
-    (void)state;
     assert_true(parse_moment("1700000000123", &ms));
     assert_int_equal(ms, 1700000000123);
     assert_true(parse_moment("1970-01-02T00:00:01Z", &ms));
@@ -86,11 +78,10 @@ static void moments_are_milliseconds_or_dates(void **state)
 }
 
 /* Broken: 3G would be three bytes, or an overflow a small number. */
-static void sizes_are_bytes_or_have_a_letter(void **state)
+TEST(sizes_are_bytes_or_have_a_letter)
 {
     uint64_t n;
 
-    (void)state;
     assert_true(parse_size("0", &n) && n == 0);
     assert_true(parse_size("1500000", &n) && n == 1500000);
     assert_true(parse_size("64K", &n) && n == 65536);
@@ -101,17 +92,4 @@ static void sizes_are_bytes_or_have_a_letter(void **state)
     assert_false(parse_size("-1", &n));
     assert_false(parse_size("17000000T", &n));
     assert_false(parse_size("18446744073709551616", &n));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_whole_numbers_in_range_are_numbers),
-        cmocka_unit_test(floating_numbers_are_finite_decimals),
-        cmocka_unit_test(durations_have_units),
-        cmocka_unit_test(moments_are_milliseconds_or_dates),
-        cmocka_unit_test(sizes_are_bytes_or_have_a_letter),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_progress.c - the line that tells how far something is. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -20,9 +16,8 @@ static uint64_t now_ms(void)
 }
 
 /* Broken: a log file would be full of bars; or a person would see none. */
-static void only_whom_it_is_for_sees_a_bar(void **state)
+TEST(only_whom_it_is_for_sees_a_bar)
 {
-    (void)state;
     for (int shown = 0; shown < 2; shown++) {
         struct progress p;
         char *text;
@@ -45,13 +40,12 @@ static void only_whom_it_is_for_sees_a_bar(void **state)
 }
 
 /* Breaks if a long restore in a job is silent, or floods its log. */
-static void a_log_gets_occasional_lines(void **state)
+TEST(a_log_gets_occasional_lines)
 {
     struct progress p;
     char text[200] = "";
     FILE *f = fmemopen(text, sizeof text, "w");
 
-    (void)state;
     progress_begin(&p, f, false, "keys");
     progress_log_as(&p, "restore");
     progress_at(&p, 10, 1, 4);
@@ -61,14 +55,4 @@ static void a_log_gets_occasional_lines(void **state)
     progress_clear(&p);
     fclose(f);
     assert_string_equal(text, "coatcheck: restore: 20 keys (50%)\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_whom_it_is_for_sees_a_bar),
-        cmocka_unit_test(a_log_gets_occasional_lines),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_shell.c - the shell: lines as commands. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 #include <termios.h>
@@ -19,12 +15,11 @@ static struct run *shell(const char *input, bool terminal)
                          (const char *const[]){"-e", e, "shell", NULL});
 }
 
-static void lines_are_commands(void **state)
+TEST(lines_are_commands)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = shell("# comment\n\nset k \"a b\"\nget k\nget nope\n", false);
     assert_int_equal(r->code, 1); /* the last command's */
@@ -42,7 +37,7 @@ static void lines_are_commands(void **state)
 }
 
 /* Broken: a script that Notepad saved begins with a command nobody knows. */
-static void a_script_may_come_from_any_editor(void **state)
+TEST(a_script_may_come_from_any_editor)
 {
     static const char marked[] = "\xef\xbb\xbfset k v\r\nget k\r\n";
     static const char bytes[] = "set k \xfc\nget k\n"; /* latin1 */
@@ -50,7 +45,6 @@ static void a_script_may_come_from_any_editor(void **state)
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = shell(marked, false);
     assert_string_equal(r->out, "ok\nv");
@@ -68,12 +62,11 @@ static void a_script_may_come_from_any_editor(void **state)
 }
 
 /* Broken: -5 would be an option that nobody knows, as it once was. */
-static void a_negative_number_is_a_value_here_too(void **state)
+TEST(a_negative_number_is_a_value_here_too)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = shell("set n -5\nincr n -2 --timeout 4000\n", false);
     assert_int_equal(r->code, 0);
@@ -87,12 +80,11 @@ static void a_negative_number_is_a_value_here_too(void **state)
 }
 
 /* Broken: `set "a\x00b" v` would write the key a. */
-static void a_word_with_a_nul_is_refused_and_not_cut(void **state)
+TEST(a_word_with_a_nul_is_refused_and_not_cut)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = shell("set \"a\\x00b\" v\n", false);
     assert_int_equal(r->code, 2);
@@ -103,11 +95,10 @@ static void a_word_with_a_nul_is_refused_and_not_cut(void **state)
 }
 
 /* Broken: a keyspace would stick to the next session, or not to this one. */
-static void use_names_a_keyspace(void **state)
+TEST(use_names_a_keyspace)
 {
     struct run *r;
 
-    (void)state;
     e = closed_port();
     r = shell("use a/b\nget k\n", false);
     assert_int_equal(r->code, 2);
@@ -179,11 +170,10 @@ static pid_t shell_start(struct screen *s, const char *locale)
 }
 
 /* Broken: Tschüß would be stored as Tsch. */
-static void letters_beyond_ascii_are_kept(void **state)
+TEST(letters_beyond_ascii_are_kept)
 {
     static const char *const locales[] = {"C", "C.UTF-8", "no_SUCH"};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(locales); i++) {
         struct screen s = {0};
         int status;
@@ -197,13 +187,12 @@ static void letters_beyond_ascii_are_kept(void **state)
 }
 
 /* Broken: who thinks better of a line would be thrown out. */
-static void an_interrupt_at_the_prompt_drops_the_line_only(void **state)
+TEST(an_interrupt_at_the_prompt_drops_the_line_only)
 {
     struct screen s = {0};
     int status;
     pid_t child = shell_start(&s, "C.UTF-8");
 
-    (void)state;
     type_at_prompt(&s, "del everything");
     wait_shown(&s, "everything");
     assert_int_equal(write(s.terminal, "\003", 1), 1);
@@ -216,18 +205,16 @@ static void an_interrupt_at_the_prompt_drops_the_line_only(void **state)
     close(s.terminal);
 }
 
-static void no_command_and_no_terminal_is_a_mistake(void **state)
+TEST(no_command_and_no_terminal_is_a_mistake)
 {
-    (void)state;
     RUN_CODE(2, "-e", closed_port());
 }
 
 /* Broken: Ctrl-C would only skip a line of a script. */
-static void an_interrupt_ends_a_script(void **state)
+TEST(an_interrupt_ends_a_script)
 {
     struct nodes *t = nodes_start(1);
 
-    (void)state;
     e = t->f.endpoints;
     /* As a terminal does it: to all of the process group. */
     EXPECT_SCRIPT(128 + SIGINT, "",
@@ -238,7 +225,7 @@ static void an_interrupt_ends_a_script(void **state)
 }
 
 /* Broken: the rest of a script would change the keys of another keyspace. */
-static void a_script_ends_at_a_use_that_is_refused(void **state)
+TEST(a_script_ends_at_a_use_that_is_refused)
 {
     static const char *const names[] = {
         "two words", "'open", "\"a\\x00\"",
@@ -248,7 +235,6 @@ static void a_script_ends_at_a_use_that_is_refused(void **state)
     char script[200];
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
         snprintf(script, sizeof script, " use %s\nset k v\n", names[i]);
@@ -292,28 +278,8 @@ static uint64_t patience_of_load(const char *options)
 }
 
 /* Broken: in the shell load and recover would give up after 5 s. */
-static void a_command_keeps_its_own_timeout(void **state)
+TEST(a_command_keeps_its_own_timeout)
 {
-    (void)state;
     assert_in_range(patience_of_load(""), 20001, 60000);
     assert_in_range(patience_of_load("--timeout 20000"), 5001, 20000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lines_are_commands),
-        cmocka_unit_test(a_script_may_come_from_any_editor),
-        cmocka_unit_test(a_negative_number_is_a_value_here_too),
-        cmocka_unit_test(a_word_with_a_nul_is_refused_and_not_cut),
-        cmocka_unit_test(use_names_a_keyspace),
-        cmocka_unit_test(letters_beyond_ascii_are_kept),
-        cmocka_unit_test(an_interrupt_at_the_prompt_drops_the_line_only),
-        cmocka_unit_test(no_command_and_no_terminal_is_a_mistake),
-        cmocka_unit_test(an_interrupt_ends_a_script),
-        cmocka_unit_test(a_script_ends_at_a_use_that_is_refused),
-        cmocka_unit_test(a_command_keeps_its_own_timeout),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_suggest.c - suggestions for unknown commands. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/suggest.h"
 
@@ -11,18 +7,16 @@ static const char *const names[] = {"set", "get", "del", "status", "keyspace",
                                     "txn", NULL};
 
 /* Breaks if command names from other databases get no suggestion. */
-static void words_of_other_stores_are_known(void **state)
+TEST(words_of_other_stores_are_known)
 {
-    (void)state;
     assert_string_equal(suggest("put", names), "set");
     assert_string_equal(suggest("KEYS", names), "scan --keys");
     assert_string_equal(suggest("endpoint", names), "status");
     assert_string_equal(suggest("nodes", names), "node list");
 }
 
-static void a_slip_of_the_finger_is_understood(void **state)
+TEST(a_slip_of_the_finger_is_understood)
 {
-    (void)state;
     assert_string_equal(suggest("gte", names), "get");
     assert_string_equal(suggest("sett", names), "set");
     assert_string_equal(suggest("stauts", names), "status");
@@ -31,14 +25,4 @@ static void a_slip_of_the_finger_is_understood(void **state)
     assert_null(suggest("nonsense", names));
     assert_null(suggest("", names));
     assert_null(suggest("aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa", names));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(words_of_other_stores_are_known),
-        cmocka_unit_test(a_slip_of_the_finger_is_understood),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

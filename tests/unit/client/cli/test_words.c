@@ -1,9 +1,5 @@
 /* test_words.c - lines as words, bytes as text and back. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,9 +18,8 @@ static void check(const char *line, unsigned n, const char *const *want)
 }
 
 /* Broken: a value with blanks would become several. */
-static void quotes_hold_blanks_together(void **state)
+TEST(quotes_hold_blanks_together)
 {
-    (void)state;
     check("", 0, NULL);
     check("  \t ", 0, NULL);
     check("set k v\n", 3, (const char *const[]){"set", "k", "v"});
@@ -35,13 +30,12 @@ static void quotes_hold_blanks_together(void **state)
           (const char *const[]){"a b", "\n\tA"});
 }
 
-static void what_cannot_be_read_is_refused(void **state)
+TEST(what_cannot_be_read_is_refused)
 {
     static const char *const bad[] = {"\"a", "'a", "\\", "\\q", "\\x4",
                                       "\\xzz", "a \"b\\"};
     struct words w = {0};
 
-    (void)state;
     for (unsigned i = 0; i < sizeof bad / sizeof *bad; i++)
         assert_non_null(words_split(&w, slice_str(bad[i])));
     words_release(&w);
@@ -69,11 +63,10 @@ static void unescape(struct slice text, struct buf *out)
 
 /* Broken: a line of scan would be two lines, or read back as something
  * else. */
-static void any_bytes_are_one_line_and_read_back(void **state)
+TEST(any_bytes_are_one_line_and_read_back)
 {
     uint32_t r = 1;
 
-    (void)state;
     for (unsigned round = 0; round < 2000; round++) {
         uint8_t bytes[40];
         struct buf back = {0};
@@ -96,13 +89,12 @@ static void any_bytes_are_one_line_and_read_back(void **state)
     }
 }
 
-static void readable_text_stays_as_it_is(void **state)
+TEST(readable_text_stays_as_it_is)
 {
     char *text;
     size_t size;
     FILE *f = open_memstream(&text, &size);
 
-    (void)state;
     text_escape(slice_str("Z\xc3\xbcrich \xe2\x82\xac \xf0\x9f\x98\x80 "
                           "a\\b\x7f\xc0\x80\xed\xa0\x80"), f);
     fclose(f);
@@ -110,16 +102,4 @@ static void readable_text_stays_as_it_is(void **state)
                         "Z\xc3\xbcrich \xe2\x82\xac \xf0\x9f\x98\x80 "
                         "a\\\\b\\x7f\\xc0\\x80\\xed\\xa0\\x80");
     free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(quotes_hold_blanks_together),
-        cmocka_unit_test(what_cannot_be_read_is_refused),
-        cmocka_unit_test(any_bytes_are_one_line_and_read_back),
-        cmocka_unit_test(readable_text_stays_as_it_is),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

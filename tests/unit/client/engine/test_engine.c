@@ -1,22 +1,18 @@
 /* test_engine.c - routing, redirects, retries and unknown outcomes, against
  * nodes on the test's own loop. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
 /* Broken: nothing works at all. */
-static void what_was_set_is_found_and_deleted(void **state)
+TEST(what_was_set_is_found_and_deleted)
 {
     struct fixture *t = begin(3);
     struct answer a;
 
-    (void)state;
     a = set(t, "k", "v1");
     assert_int_equal(a.status, COAT_OK);
     assert_int_equal(a.version, 1);
@@ -34,12 +30,11 @@ static void what_was_set_is_found_and_deleted(void **state)
 }
 
 /* Broken: every request would take a detour, at twice the cost. */
-static void requests_go_straight_to_the_leader(void **state)
+TEST(requests_go_straight_to_the_leader)
 {
     struct fixture *t = begin(3);
     struct coat_counters n;
 
-    (void)state;
     for (unsigned i = 0; i < 50; i++) {
         char key[16];
         struct answer a;
@@ -59,12 +54,11 @@ static void requests_go_straight_to_the_leader(void **state)
 
 /* Broken: a leader that is cut off keeps its clients for as long as that lasts,
  * although the others have elected another one. */
-static void who_names_itself_in_vain_is_not_asked_for_ever(void **state)
+TEST(who_names_itself_in_vain_is_not_asked_for_ever)
 {
     struct fixture *t = begin(3);
     struct fake_node *old = fake_leader(&t->f, "k");
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].mode = FAKE_FORWARD;
     old->mode = FAKE_REFUSE;
@@ -77,13 +71,12 @@ static void who_names_itself_in_vain_is_not_asked_for_ever(void **state)
 
 /* Broken: each request would take a detour through the node that has the key's
  * own slot. */
-static void keys_that_live_together_have_one_leader(void **state)
+TEST(keys_that_live_together_have_one_leader)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t;
     struct coat_counters n;
 
-    (void)state;
     o.keyspace = "db1";
     t = begin_with(3, o);
     fake_together(&t->f, "db1");
@@ -99,13 +92,12 @@ static void keys_that_live_together_have_one_leader(void **state)
 }
 
 /* Broken: a new leader would never be found, or asked for again each time. */
-static void a_redirect_is_followed_at_once_and_remembered(void **state)
+TEST(a_redirect_is_followed_at_once_and_remembered)
 {
     struct fixture *t = begin(3);
     struct coat_counters n;
     struct fake_node *other;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     other = fake_other(&t->f, "k");
     fake_lead(&t->f, "k", other->id);
@@ -118,12 +110,11 @@ static void a_redirect_is_followed_at_once_and_remembered(void **state)
 }
 
 /* Broken: during an election without hints requests would fail. */
-static void without_a_hint_the_map_tells_the_leader(void **state)
+TEST(without_a_hint_the_map_tells_the_leader)
 {
     struct fixture *t = begin(3);
     struct answer a;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     fake_leader(&t->f, "k")->hint_none = true;
     fake_lead(&t->f, "k", fake_other(&t->f, "k")->id);
@@ -134,12 +125,11 @@ static void without_a_hint_the_map_tells_the_leader(void **state)
 }
 
 /* Broken: after a forwarded answer every request would go the long way. */
-static void an_answer_that_names_the_leader_is_believed(void **state)
+TEST(an_answer_that_names_the_leader_is_believed)
 {
     struct fixture *t = begin(3);
     struct fake_node *old;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     old = fake_leader(&t->f, "k");
     old->mode = FAKE_FORWARD;
@@ -152,13 +142,12 @@ static void an_answer_that_names_the_leader_is_believed(void **state)
 }
 
 /* Broken: slots that moved would be looked for at their old place for ever. */
-static void a_newer_map_is_fetched_when_a_slot_has_moved(void **state)
+TEST(a_newer_map_is_fetched_when_a_slot_has_moved)
 {
     struct fixture *t = begin(3);
     struct fake_node *n;
     struct coat_counters before, after;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     coat_client_counters(t->c, &before);
     n = fake_leader(&t->f, "k");
@@ -179,13 +168,12 @@ static void a_newer_map_is_fetched_when_a_slot_has_moved(void **state)
 
 /* Broken: of a pipeline a get is answered that does not see the set before it,
  * as that was refused and is sent again. */
-static void a_read_sees_the_write_that_was_submitted_before_it(void **state)
+TEST(a_read_sees_the_write_that_was_submitted_before_it)
 {
     struct fixture *t = begin_once(3);
     struct answer write, read = {0};
     struct fake_node *n;
 
-    (void)state;
     assert_int_equal(set(t, "k", "old").status, COAT_OK);
     n = fake_leader(&t->f, "k");
     n->mode = FAKE_REFUSE;
@@ -203,12 +191,11 @@ static void a_read_sees_the_write_that_was_submitted_before_it(void **state)
 }
 
 /* Broken: a moment of overload would become an error of the application. */
-static void a_busy_answer_is_repeated_until_it_works(void **state)
+TEST(a_busy_answer_is_repeated_until_it_works)
 {
     struct fixture *t = begin(1);
     struct answer a;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_BUSY;
     t->f.nodes[0].refusals = 3;
@@ -219,13 +206,12 @@ static void a_busy_answer_is_repeated_until_it_works(void **state)
 }
 
 /* Broken: a write that may have been executed would be executed twice. */
-static void a_write_that_may_have_been_executed_is_not_repeated(void **state)
+TEST(a_write_that_may_have_been_executed_is_not_repeated)
 {
     static const enum status unsafe[] = {STATUS_UNKNOWN, STATUS_IO_ERROR,
                                          STATUS_INTERNAL};
     struct fixture *t = begin(1);
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(unsafe); i++) {
         struct answer a;
         t->f.nodes[0].mode = FAKE_REFUSE;
@@ -240,12 +226,11 @@ static void a_write_that_may_have_been_executed_is_not_repeated(void **state)
 }
 
 /* Broken: reads would fail where asking again is free. */
-static void a_read_is_repeated_whatever_happened(void **state)
+TEST(a_read_is_repeated_whatever_happened)
 {
     struct fixture *t = begin(1);
     struct answer a;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_UNKNOWN;
     t->f.nodes[0].refusals = 2;
@@ -256,13 +241,12 @@ static void a_read_is_repeated_whatever_happened(void **state)
 }
 
 /* Broken: what asking again cannot change would be asked for seconds. */
-static void final_answers_are_not_repeated(void **state)
+TEST(final_answers_are_not_repeated)
 {
     static const enum status final[] = {STATUS_NO_KEYSPACE, STATUS_DENIED,
                                         STATUS_DISK_FULL, STATUS_TIMEOUT};
     struct fixture *t = begin(1);
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(final); i++) {
         struct answer a;
         t->f.nodes[0].mode = FAKE_REFUSE;
@@ -276,12 +260,11 @@ static void final_answers_are_not_repeated(void **state)
 }
 
 /* Broken: the application would believe that its write did not happen. */
-static void a_connection_that_breaks_leaves_writes_unknown(void **state)
+TEST(a_connection_that_breaks_leaves_writes_unknown)
 {
     struct fixture *t = begin(3);
     struct answer a;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     fake_leader(&t->f, "k")->mode = FAKE_DROP;
     a = set(t, "k", "w");
@@ -292,13 +275,12 @@ static void a_connection_that_breaks_leaves_writes_unknown(void **state)
 }
 
 /* Broken: a restarted node would be an error for every reader. */
-static void a_connection_that_breaks_is_nothing_to_a_read(void **state)
+TEST(a_connection_that_breaks_is_nothing_to_a_read)
 {
     struct fixture *t = begin(3);
     struct fake_node *old;
     struct answer a;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     old = fake_leader(&t->f, "k");
     old->mode = FAKE_DROP;
@@ -310,12 +292,11 @@ static void a_connection_that_breaks_is_nothing_to_a_read(void **state)
 }
 
 /* Broken: losing one machine would be losing its keys. */
-static void a_dead_leader_is_replaced_by_the_next(void **state)
+TEST(a_dead_leader_is_replaced_by_the_next)
 {
     struct fixture *t = begin(3);
     uint32_t next;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     next = fake_other(&t->f, "k")->id;
     fake_stop(fake_leader(&t->f, "k"));
@@ -332,14 +313,13 @@ static void a_dead_leader_is_replaced_by_the_next(void **state)
 }
 
 /* Broken: a silent node would hold the application for ever. */
-static void time_runs_out_as_unknown_for_writes_only(void **state)
+TEST(time_runs_out_as_unknown_for_writes_only)
 {
     struct coat_options o = COAT_OPTIONS;
     struct coat_call how = {.timeout = 500}; /* enough to be sent in */
     struct fixture *t;
     struct answer a = {0};
 
-    (void)state;
     t = begin_with(1, o);
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_SILENT;
@@ -352,13 +332,12 @@ static void time_runs_out_as_unknown_for_writes_only(void **state)
 }
 
 /* Broken: one stopped process would fail all reads of its keys. */
-static void a_silent_node_is_left_for_another_by_reads(void **state)
+TEST(a_silent_node_is_left_for_another_by_reads)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t;
     struct answer a;
 
-    (void)state;
     o.attempt_timeout = 300; /* plenty for who answers */
     t = begin_with(3, o);
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
@@ -371,14 +350,13 @@ static void a_silent_node_is_left_for_another_by_reads(void **state)
 }
 
 /* Broken: the application would not learn that nobody is there. */
-static void nobody_there_is_a_timeout_that_says_where(void **state)
+TEST(nobody_there_is_a_timeout_that_says_where)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = calloc(1, sizeof *t);
     struct answer a;
     char endpoint[sizeof t->f.endpoints];
 
-    (void)state;
     start(t, 1, o);
     snprintf(endpoint, sizeof endpoint, "%s", t->f.endpoints);
     stop(t);
@@ -395,13 +373,12 @@ static void nobody_there_is_a_timeout_that_says_where(void **state)
 
 /* Broken: who named a port of something else, or a stopped process, would be
  * told that time is over and nothing more. */
-static void a_silent_node_is_named_when_time_runs_out(void **state)
+TEST(a_silent_node_is_named_when_time_runs_out)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = calloc(1, sizeof *t);
     struct answer a;
 
-    (void)state;
     o.timeout = 200;
     start(t, 1, o);
     t->f.nodes[0].map_silent = true;
@@ -420,12 +397,11 @@ static void a_silent_node_is_named_when_time_runs_out(void **state)
 }
 
 /* Broken: before cluster init every command would hang until its timeout. */
-static void a_node_without_a_cluster_says_so_at_once(void **state)
+TEST(a_node_without_a_cluster_says_so_at_once)
 {
     struct fixture *t = begin(1);
     struct answer a;
 
-    (void)state;
     t->f.nodes[0].not_initialised = true;
     a = set(t, "k", "v");
     assert_int_equal(a.status, COAT_NOT_INITIALISED);
@@ -440,13 +416,12 @@ static void a_node_without_a_cluster_says_so_at_once(void **state)
 }
 
 /* Broken: a dead first endpoint would keep everybody out. */
-static void any_endpoint_will_do(void **state)
+TEST(any_endpoint_will_do)
 {
     struct fixture *t = calloc(1, sizeof *t);
     struct coat_options o = COAT_OPTIONS;
     static char endpoints[sizeof t->f.endpoints];
 
-    (void)state;
     assert_int_equal(uv_loop_init(&t->loop), 0);
     fake_cluster_init(&t->f, &t->loop, 3, 8);
     snprintf(endpoints, sizeof endpoints, "%s", t->f.endpoints);
@@ -462,13 +437,12 @@ static void any_endpoint_will_do(void **state)
 }
 
 /* Broken: stale reads would all load the leader. */
-static void stale_reads_are_spread_over_the_replicas(void **state)
+TEST(stale_reads_are_spread_over_the_replicas)
 {
     struct fixture *t = begin(3);
     struct coat_call how = {.consistency = COAT_STALE};
     unsigned seen = 0;
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].mode = FAKE_FORWARD;
     for (unsigned i = 0; i < 60; i++)
@@ -480,11 +454,10 @@ static void stale_reads_are_spread_over_the_replicas(void **state)
 }
 
 /* Broken: a node of another kind on the port would be talked to for ever. */
-static void an_unreadable_reply_breaks_the_connection(void **state)
+TEST(an_unreadable_reply_breaks_the_connection)
 {
     struct fixture *t = begin(1);
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_GARBAGE;
     assert_int_equal(set(t, "k", "w").status, COAT_UNKNOWN);
@@ -519,49 +492,15 @@ static void refused_after_a_loss(enum status refusal, enum coat_status told)
 
 /* Broken: a script that was executed would be reported as refused, because a
  * slot of its keys has moved before it was sent again. */
-static void only_its_group_says_what_became_of_a_lost_write(void **state)
+TEST(only_its_group_says_what_became_of_a_lost_write)
 {
     static const enum status refusals[] = {
         STATUS_CROSS_GROUP, STATUS_WRONG_VERSION, STATUS_TOO_LARGE,
         STATUS_NOT_MET,     STATUS_BAD_MESSAGE,   STATUS_DENIED,
         STATUS_QUOTA,       STATUS_DISK_FULL};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(refusals); i++)
         refused_after_a_loss(refusals[i], COAT_UNKNOWN);
     refused_after_a_loss(STATUS_NO_KEYSPACE, COAT_NO_KEYSPACE);
     refused_after_a_loss(STATUS_OK, COAT_OK);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_set_is_found_and_deleted),
-        cmocka_unit_test(requests_go_straight_to_the_leader),
-        cmocka_unit_test(who_names_itself_in_vain_is_not_asked_for_ever),
-        cmocka_unit_test(keys_that_live_together_have_one_leader),
-        cmocka_unit_test(a_redirect_is_followed_at_once_and_remembered),
-        cmocka_unit_test(without_a_hint_the_map_tells_the_leader),
-        cmocka_unit_test(an_answer_that_names_the_leader_is_believed),
-        cmocka_unit_test(a_newer_map_is_fetched_when_a_slot_has_moved),
-        cmocka_unit_test(
-            a_read_sees_the_write_that_was_submitted_before_it),
-        cmocka_unit_test(a_busy_answer_is_repeated_until_it_works),
-        cmocka_unit_test(a_write_that_may_have_been_executed_is_not_repeated),
-        cmocka_unit_test(a_read_is_repeated_whatever_happened),
-        cmocka_unit_test(final_answers_are_not_repeated),
-        cmocka_unit_test(a_connection_that_breaks_leaves_writes_unknown),
-        cmocka_unit_test(a_connection_that_breaks_is_nothing_to_a_read),
-        cmocka_unit_test(a_dead_leader_is_replaced_by_the_next),
-        cmocka_unit_test(time_runs_out_as_unknown_for_writes_only),
-        cmocka_unit_test(a_silent_node_is_left_for_another_by_reads),
-        cmocka_unit_test(nobody_there_is_a_timeout_that_says_where),
-        cmocka_unit_test(a_silent_node_is_named_when_time_runs_out),
-        cmocka_unit_test(a_node_without_a_cluster_says_so_at_once),
-        cmocka_unit_test(any_endpoint_will_do),
-        cmocka_unit_test(stale_reads_are_spread_over_the_replicas),
-        cmocka_unit_test(an_unreadable_reply_breaks_the_connection),
-        cmocka_unit_test(only_its_group_says_what_became_of_a_lost_write),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

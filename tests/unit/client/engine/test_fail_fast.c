@@ -91,7 +91,7 @@ static void close_all(uv_loop_t *loop, struct coat_client *c)
 }
 
 /* Breaks if a wrong port causes a long wait and then a timeout error. */
-static void another_server_is_named_at_once(void **state)
+TEST(another_server_is_named_at_once)
 {
     static const struct {
         const char *answer, *name;
@@ -105,7 +105,6 @@ static void another_server_is_named_at_once(void **state)
     struct coat_client *c;
     struct other o;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(servers); i++) {
         struct answer a = {0}, b = {0};
         assert_int_equal(uv_loop_init(&loop), 0);
@@ -130,7 +129,7 @@ static void another_server_is_named_at_once(void **state)
 }
 
 /* Breaks if one wrong endpoint keeps the client from using a good one. */
-static void a_node_beside_another_server_answers(void **state)
+TEST(a_node_beside_another_server_answers)
 {
     struct fixture *t = begin(1);
     struct answer a = {0};
@@ -138,7 +137,6 @@ static void a_node_beside_another_server_answers(void **state)
     struct other o;
     char both[400];
 
-    (void)state;
     other_open(&o, &t->loop, own_port(), "HTTP/1.1 400 Bad Request\r\n\r\n");
     snprintf(both, sizeof both, "%s,%s", o.endpoint, t->f.endpoints);
     c = client_of(&t->loop, both, 0);
@@ -153,14 +151,13 @@ static void a_node_beside_another_server_answers(void **state)
 }
 
 /* Breaks if requests with fail_fast wait although all ports are closed. */
-static void closed_ports_fail_fast_if_asked_to(void **state)
+TEST(closed_ports_fail_fast_if_asked_to)
 {
     struct answer a = {0}, b = {0};
     struct coat_client *c;
     char endpoints[100], last[32];
     uv_loop_t loop;
 
-    (void)state;
     snprintf(last, sizeof last, "127.0.0.1:%u", own_port());
     snprintf(endpoints, sizeof endpoints, "127.0.0.1:%u,127.0.0.1:%u,%s",
              own_port(), own_port(), last);
@@ -181,13 +178,12 @@ static void closed_ports_fail_fast_if_asked_to(void **state)
 
 /* Breaks if fail_fast applies only to the first connection, or a request fails
  * while one node is still up. */
-static void a_cluster_that_goes_away_is_told_too(void **state)
+TEST(a_cluster_that_goes_away_is_told_too)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = calloc(1, sizeof *t);
     struct answer a;
 
-    (void)state;
     o.timeout = 60000;
     o.fail_fast = 1;
     start(t, 3, o);
@@ -215,14 +211,13 @@ static void on_watch_end(enum coat_status status, const char *detail,
 
 /* Breaks if a watch stays silent forever after its certificate has expired. The
  * client treats that like the non-Coatcheck server used here. */
-static void a_watch_that_all_nodes_refuse_ends(void **state)
+TEST(a_watch_that_all_nodes_refuse_ends)
 {
     struct fixture *t = begin(1);
     uint16_t port = listener_address(t->f.nodes[0].listener)->port;
     struct answer a = {0};
     struct other o;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     fake_stop(&t->f.nodes[0]);
     uv_run(&t->loop, UV_RUN_NOWAIT); /* closes the node's port */
@@ -239,14 +234,13 @@ static void a_watch_that_all_nodes_refuse_ends(void **state)
 
 /* Breaks if an idle program loses its watch because of an old refusal whose
  * cause has been fixed. */
-static void old_refusals_do_not_end_a_watch(void **state)
+TEST(old_refusals_do_not_end_a_watch)
 {
     struct fixture *t = begin(1);
     struct fake_node *n = &t->f.nodes[0];
     struct answer a = {0};
     struct coat_watch *w;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     n->frozen = true;
     fake_break(n);
@@ -267,18 +261,4 @@ static void old_refusals_do_not_end_a_watch(void **state)
     assert_false(a.done);
     coat_watch_stop(w);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(another_server_is_named_at_once),
-        cmocka_unit_test(a_node_beside_another_server_answers),
-        cmocka_unit_test(closed_ports_fail_fast_if_asked_to),
-        cmocka_unit_test(a_cluster_that_goes_away_is_told_too),
-        cmocka_unit_test(a_watch_that_all_nodes_refuse_ends),
-        cmocka_unit_test(old_refusals_do_not_end_a_watch),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,7 +53,9 @@ static unsigned map_requests(void)
     return old->map_requests + heir->map_requests + t->f.nodes[2].map_requests;
 }
 
-static void a_pipeline_leaves_a_silent_leader_in_order(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, connect_to_leader, destroy)
+
+FIXTURE_TEST(a_pipeline_leaves_a_silent_leader_in_order)
 {
     struct answer a, b, read;
 
@@ -70,7 +72,7 @@ static void a_pipeline_leaves_a_silent_leader_in_order(void **state UNUSED)
     assert_int_equal(t->f.n_log, 3);
 }
 
-static void a_write_at_a_deposed_leader_runs_once(void **state UNUSED)
+FIXTURE_TEST(a_write_at_a_deposed_leader_runs_once)
 {
     struct answer a;
 
@@ -84,7 +86,7 @@ static void a_write_at_a_deposed_leader_runs_once(void **state UNUSED)
     assert_int_equal(t->f.repeated, 1);
 }
 
-static void a_write_without_an_id_stays(void **state UNUSED)
+FIXTURE_TEST(a_write_without_an_id_stays)
 {
     static struct answer a;
 
@@ -98,7 +100,7 @@ static void a_write_without_an_id_stays(void **state UNUSED)
     assert_int_equal(t->c->counters.retries, 0);
 }
 
-static void a_slow_leader_gets_no_copies_and_few_probes(void **state UNUSED)
+FIXTURE_TEST(a_slow_leader_gets_no_copies_and_few_probes)
 {
     unsigned maps = map_requests(), probes = old->probes;
     struct answer a;
@@ -113,7 +115,7 @@ static void a_slow_leader_gets_no_copies_and_few_probes(void **state UNUSED)
     assert_in_range(old->probes - probes, 1, 6);
 }
 
-static void a_new_leader_ends_a_pause(void **state UNUSED)
+FIXTURE_TEST(a_new_leader_ends_a_pause)
 {
     struct answer a;
 
@@ -138,7 +140,7 @@ static void on_end(enum coat_status status UNUSED, const char *detail,
     fail_msg("the watch ended: %s", detail);
 }
 
-static void an_idle_watch_leaves_a_silent_leader(void **state UNUSED)
+FIXTURE_TEST(an_idle_watch_leaves_a_silent_leader)
 {
     struct coat_watch_options o = {.size = sizeof o, .key = COAT_STR("k")};
     struct coat_watch *w;
@@ -159,7 +161,7 @@ static void an_idle_watch_leaves_a_silent_leader(void **state UNUSED)
     coat_watch_stop(w);
 }
 
-static void a_silent_first_endpoint_is_passed_over(void **state UNUSED)
+TEST_WITH(a_silent_first_endpoint_is_passed_over, create, destroy)
 {
     old->stopped = true;
     fake_lead(&t->f, "k", heir->id);
@@ -171,7 +173,7 @@ static void a_silent_first_endpoint_is_passed_over(void **state UNUSED)
 
 /* Breaks if requests keep trying the unreachable leader, each losing one
  * attempt_timeout. */
-static void an_unreachable_leader_is_bypassed(void **state UNUSED)
+FIXTURE_TEST(an_unreachable_leader_is_bypassed)
 {
     struct peer *p = t->c->node_peers[0];
 
@@ -188,21 +190,4 @@ static void an_unreachable_leader_is_bypassed(void **state UNUSED)
     UNTIL(old->connections == 2 && peer_up_link(p));
     assert_int_equal(set(t, "k", "3").status, COAT_OK);
     assert_int_equal(fake_present(&t->f, "k")->node, old->id);
-}
-
-#define TEST(name, setup) cmocka_unit_test_setup_teardown(name, setup, destroy)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_pipeline_leaves_a_silent_leader_in_order, connect_to_leader),
-        TEST(a_write_at_a_deposed_leader_runs_once, connect_to_leader),
-        TEST(a_write_without_an_id_stays, connect_to_leader),
-        TEST(a_slow_leader_gets_no_copies_and_few_probes, connect_to_leader),
-        TEST(a_new_leader_ends_a_pause, connect_to_leader),
-        TEST(an_idle_watch_leaves_a_silent_leader, connect_to_leader),
-        TEST(a_silent_first_endpoint_is_passed_over, create),
-        TEST(an_unreachable_leader_is_bypassed, connect_to_leader),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,11 +35,10 @@ static void write_until_direct(struct fixture *t)
 }
 
 /* Breaks if requests time out, or keep taking an extra hop. */
-static void the_leader_is_found_among_the_endpoints(void **state)
+TEST(the_leader_is_found_among_the_endpoints)
 {
     struct fixture *t = begin_forwarding();
 
-    (void)state;
     /* Advertise an address at which nothing listens. */
     for (unsigned i = 0; i < 3; i++)
         advertise(t, &t->f.nodes[i], "127.0.0.2", &t->f.nodes[i]);
@@ -48,11 +47,10 @@ static void the_leader_is_found_among_the_endpoints(void **state)
 }
 
 /* Breaks if the client keeps mistaking another node for the leader. */
-static void rotated_addresses_are_sorted_out(void **state)
+TEST(rotated_addresses_are_sorted_out)
 {
     struct fixture *t = begin_forwarding();
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         advertise(t, &t->f.nodes[i], "127.0.0.1", &t->f.nodes[(i + 1) % 3]);
     write_until_direct(t);
@@ -62,12 +60,11 @@ static void rotated_addresses_are_sorted_out(void **state)
 /* Breaks if another cluster at the advertised addresses receives the password
  * or writes. This can happen when a client reaches its cluster through a
  * tunnel, especially once the tunnel closes. */
-static void another_cluster_gets_nothing(void **state)
+TEST(another_cluster_gets_nothing)
 {
     struct fixture *t = begin_forwarding();
     struct fake_cluster *other = calloc(1, sizeof *other);
 
-    (void)state;
     fake_cluster_init(other, &t->loop, 3, 8);
     other->map->cluster[0]++;
     for (unsigned i = 0; i < 3; i++)
@@ -83,15 +80,4 @@ static void another_cluster_gets_nothing(void **state)
     fake_cluster_close(other);
     stop(t);
     free(other);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_leader_is_found_among_the_endpoints),
-        cmocka_unit_test(rotated_addresses_are_sorted_out),
-        cmocka_unit_test(another_cluster_gets_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

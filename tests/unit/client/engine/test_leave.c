@@ -1,11 +1,8 @@
 /* test_leave.c - a client that ends says so, if nothing of it can still come.
  * */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/fixture.h"
 
@@ -32,12 +29,11 @@ static unsigned left(const struct fixture *t)
 
 /* Broken: programs that connect, write once and end would fill the memory of
  * their groups, and new clients be refused. */
-static void each_group_that_knows_the_client_is_told(void **state)
+TEST(each_group_that_knows_the_client_is_told)
 {
     struct fixture *t = begin_once(3);
     char other[] = "a";
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     assert_int_equal(set(t, "k", "w").status, COAT_OK);
     while (fake_group(&t->f, other) == fake_group(&t->f, "k"))
@@ -51,11 +47,10 @@ static void each_group_that_knows_the_client_is_told(void **state)
 
 /* Broken: the group would forget the first result while a copy of the write is
  * on its way, and execute that, too. */
-static void who_may_have_copies_on_their_way_does_not_leave(void **state)
+TEST(who_may_have_copies_on_their_way_does_not_leave)
 {
     struct fixture *t = begin_once(3);
 
-    (void)state;
     fake_leader(&t->f, "k")->forgets = 1;
     assert_int_equal(set(t, "k", "v").status, COAT_OK); /* sent twice */
     end(t);
@@ -65,12 +60,11 @@ static void who_may_have_copies_on_their_way_does_not_leave(void **state)
 
 /* Broken: what was under way when the client was closed could be executed
  * twice. */
-static void who_is_not_answered_does_not_leave(void **state)
+TEST(who_is_not_answered_does_not_leave)
 {
     struct fixture *t = begin_once(1);
     struct answer a;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_HOLD;
     set_start(t, "k", "w", &a);
@@ -84,25 +78,12 @@ static void who_is_not_answered_does_not_leave(void **state)
 }
 
 /* Broken: readers would bother groups that do not know them. */
-static void who_has_not_written_says_nothing(void **state)
+TEST(who_has_not_written_says_nothing)
 {
     struct fixture *t = begin_once(3);
 
-    (void)state;
     assert_int_equal(get(t, "k").status, COAT_NOT_FOUND);
     end(t);
     assert_int_equal(left(t), 0);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_group_that_knows_the_client_is_told),
-        cmocka_unit_test(who_may_have_copies_on_their_way_does_not_leave),
-        cmocka_unit_test(who_is_not_answered_does_not_leave),
-        cmocka_unit_test(who_has_not_written_says_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

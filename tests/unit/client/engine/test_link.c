@@ -1,22 +1,18 @@
 /* test_link.c - connections: how many, when, and how full. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/engine.h"
 #include "tests/unit/client/fixture.h"
 
 /* Broken: a system call per request; a fifth of the throughput. */
-static void what_is_submitted_in_one_turn_leaves_in_one_write(void **state)
+TEST(what_is_submitted_in_one_turn_leaves_in_one_write)
 {
     struct fixture *t = begin(1);
     struct answer a[200];
     uint64_t before;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     before = conn_set_stats(t->c->set).writes;
     for (unsigned i = 0; i < 200; i++) {
@@ -43,12 +39,11 @@ static void set_on_lane(struct fixture *t, unsigned lane)
 
 /* Broken: users that share a client would share one connection, or have more
  * than was allowed. */
-static void lanes_have_connections_of_their_own(void **state)
+TEST(lanes_have_connections_of_their_own)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t;
 
-    (void)state;
     o.connections_per_node = 3;
     t = begin_with(1, o);
     for (unsigned lane = 1; lane <= 12; lane++)
@@ -59,7 +54,7 @@ static void lanes_have_connections_of_their_own(void **state)
 
 /* Broken: a program that watches more than a node serves on one connection
  * would wait for ever for the rest. */
-static void watches_spread_over_connections(void **state)
+TEST(watches_spread_over_connections)
 {
     enum { SERVED = 4096 };
     struct fixture *t = begin(1);
@@ -67,7 +62,6 @@ static void watches_spread_over_connections(void **state)
     struct link *first, *second;
     unsigned before;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     first = peer_watch_link(t->c, p, 0);
     assert_ptr_equal(first, peer_link(t->c, p, 0));
@@ -84,12 +78,11 @@ static void watches_spread_over_connections(void **state)
 }
 
 /* Broken: a node that is full would lose writes, or be asked no more. */
-static void a_refused_connection_is_tried_again(void **state)
+TEST(a_refused_connection_is_tried_again)
 {
     struct fixture *t = begin(1);
     struct answer a;
 
-    (void)state;
     t->f.nodes[0].crowded = 2;
     a = set(t, "k", "v");
     assert_int_equal(a.status, COAT_OK);
@@ -99,12 +92,11 @@ static void a_refused_connection_is_tried_again(void **state)
 
 /* Broken: a write on a connection that was refused before anything was read
  * would be called unknown. */
-static void a_write_on_a_refused_connection_was_not_executed(void **state)
+TEST(a_write_on_a_refused_connection_was_not_executed)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t;
 
-    (void)state;
     o.connections_per_node = 2;
     t = begin_with(1, o);
     set_on_lane(t, 2); /* connection 0, which also got the map */
@@ -115,14 +107,13 @@ static void a_write_on_a_refused_connection_was_not_executed(void **state)
 }
 
 /* Broken: more than the output buffer holds would be lost or out of order. */
-static void a_full_connection_is_waited_for(void **state)
+TEST(a_full_connection_is_waited_for)
 {
     enum { N = 12, SIZE = 1 << 20 };
     struct fixture *t = begin(1);
     struct answer a[N] = {0};
     char *value = calloc(1, SIZE);
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_REFUSE; /* it keeps only small values */
     t->f.nodes[0].refusal = STATUS_NOT_MET;
@@ -142,12 +133,11 @@ static void a_full_connection_is_waited_for(void **state)
 }
 
 /* Broken: a node that is back would be found only by chance. */
-static void a_node_that_comes_back_is_used_again(void **state)
+TEST(a_node_that_comes_back_is_used_again)
 {
     struct fixture *t = begin(1);
     struct coat_counters n;
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct answer a;
         fake_break(&t->f.nodes[0]);
@@ -160,18 +150,4 @@ static void a_node_that_comes_back_is_used_again(void **state)
     assert_true(n.connects >= 3);
     assert_true(n.disconnects >= 2);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_submitted_in_one_turn_leaves_in_one_write),
-        cmocka_unit_test(lanes_have_connections_of_their_own),
-        cmocka_unit_test(watches_spread_over_connections),
-        cmocka_unit_test(a_refused_connection_is_tried_again),
-        cmocka_unit_test(a_write_on_a_refused_connection_was_not_executed),
-        cmocka_unit_test(a_full_connection_is_waited_for),
-        cmocka_unit_test(a_node_that_comes_back_is_used_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -174,9 +174,11 @@ static void goes_after(uint64_t id, unsigned ms)
 
 /* ---- replies ---- */
 
+#define FIXTURE_TEST(f) TEST_WITH(f, connect_to_node, disconnect)
+
 /* Breaks if a value that takes over a second to arrive is never received, or
  * the requests queued after it are sent twice. */
-static void a_reply_that_is_arriving_is_waited_for(void **state UNUSED)
+FIXTURE_TEST(a_reply_that_is_arriving_is_waited_for)
 {
     struct answer a = {0};
     uint64_t before = ask(NULL), id = ask(&a), behind;
@@ -195,7 +197,7 @@ static void a_reply_that_is_arriving_is_waited_for(void **state UNUSED)
 }
 
 /* Breaks if the client keeps waiting for a node that stalls in mid-reply. */
-static void a_reply_that_stands_still_is_silence(void **state UNUSED)
+FIXTURE_TEST(a_reply_that_stands_still_is_silence)
 {
     uint64_t id = ask(NULL);
 
@@ -205,7 +207,7 @@ static void a_reply_that_stands_still_is_silence(void **state UNUSED)
 }
 
 /* Breaks if the last gets of a long pipeline are sent twice. */
-static void replies_to_older_requests_extend_the_wait(void **state UNUSED)
+FIXTURE_TEST(replies_to_older_requests_extend_the_wait)
 {
     uint64_t id;
 
@@ -234,13 +236,13 @@ static unsigned stay_among_replies(uint64_t id, size_t size)
 
 /* Breaks if the client waits for one group's silent leader as long as other
  * groups reply. */
-static void small_replies_of_later_requests_do_not_count(void **state UNUSED)
+FIXTURE_TEST(small_replies_of_later_requests_do_not_count)
 {
     assert_int_equal(stay_among_replies(ask(NULL), PIECE),
                      ATTEMPT_MS + LOOK_MS);
 }
 
-static void large_ones_count_only_until_its_time_is_over(void **state UNUSED)
+FIXTURE_TEST(large_ones_count_only_until_its_time_is_over)
 {
     assert_int_equal(stay_among_replies(ask(NULL), LARGE),
                      2 * (ATTEMPT_MS + LOOK_MS));
@@ -255,7 +257,7 @@ static void narrow(void)
 
 /* Breaks if pipelined writes are resent while their first copies are still
  * queued. */
-static void a_backlog_that_drains_is_waited_for(void **state UNUSED)
+FIXTURE_TEST(a_backlog_that_drains_is_waited_for)
 {
     uint64_t sent, queued;
 
@@ -275,7 +277,7 @@ static void a_backlog_that_drains_is_waited_for(void **state UNUSED)
 
 /* Breaks if the client waits for a stopped node as long as its kernel accepts
  * bytes. */
-static void what_drains_behind_a_request_does_not_count(void **state UNUSED)
+FIXTURE_TEST(what_drains_behind_a_request_does_not_count)
 {
     uint64_t id;
 
@@ -290,7 +292,7 @@ static void what_drains_behind_a_request_does_not_count(void **state UNUSED)
 
 /* Breaks if a node counts as silent because it stops reading while it sends a
  * large reply. */
-static void a_queue_waits_behind_a_large_reply(void **state UNUSED)
+FIXTURE_TEST(a_queue_waits_behind_a_large_reply)
 {
     uint64_t queued;
 
@@ -352,7 +354,7 @@ static void part_comes(uint64_t id)
 
 /* Breaks if a watch never gets past a change that takes over 4 s to arrive, and
  * restarts the other watches on its connection. */
-static void a_part_that_is_arriving_is_waited_for(void **state UNUSED)
+FIXTURE_TEST(a_part_that_is_arriving_is_waited_for)
 {
     uint64_t id = watch(), other = watch();
 
@@ -366,7 +368,7 @@ static void a_part_that_is_arriving_is_waited_for(void **state UNUSED)
     assert_int_equal(changes, 1);
 }
 
-static void a_part_that_stands_still_is_silence(void **state UNUSED)
+FIXTURE_TEST(a_part_that_stands_still_is_silence)
 {
     uint64_t id = watch();
 
@@ -377,7 +379,7 @@ static void a_part_that_stands_still_is_silence(void **state UNUSED)
 
 /* Breaks if a busy watch makes a request spend its whole timeout on a silent
  * leader. */
-static void parts_count_for_half_of_a_requests_time(void **state UNUSED)
+FIXTURE_TEST(parts_count_for_half_of_a_requests_time)
 {
     uint64_t watching = watch(), id;
 
@@ -392,31 +394,10 @@ static void parts_count_for_half_of_a_requests_time(void **state UNUSED)
 }
 
 /* Breaks if a stalled watch is not retried while other requests get replies. */
-static void a_silent_watch_is_left_among_large_replies(void **state UNUSED)
+FIXTURE_TEST(a_silent_watch_is_left_among_large_replies)
 {
     uint64_t id = watch();
 
     assert_in_range(stay_among_replies(id, LARGE), WATCH_MS,
                     WATCH_MS + ATTEMPT_MS + 2 * LOOK_MS);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, connect_to_node, disconnect)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_reply_that_is_arriving_is_waited_for),
-        TEST(a_reply_that_stands_still_is_silence),
-        TEST(replies_to_older_requests_extend_the_wait),
-        TEST(small_replies_of_later_requests_do_not_count),
-        TEST(large_ones_count_only_until_its_time_is_over),
-        TEST(a_backlog_that_drains_is_waited_for),
-        TEST(what_drains_behind_a_request_does_not_count),
-        TEST(a_queue_waits_behind_a_large_reply),
-        TEST(a_part_that_is_arriving_is_waited_for),
-        TEST(a_part_that_stands_still_is_silence),
-        TEST(parts_count_for_half_of_a_requests_time),
-        TEST(a_silent_watch_is_left_among_large_replies),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,7 +31,7 @@ static enum coat_status set(struct coat_session *s, const char *key)
 }
 
 /* Breaks if a failed login waits for the timeout and gives no useful error. */
-static void what_is_wrong_is_said_at_once(void **state UNUSED)
+TEST(what_is_wrong_is_said_at_once)
 {
     struct coat_options o = options_of("anna", NULL);
 
@@ -51,7 +51,7 @@ static void what_is_wrong_is_said_at_once(void **state UNUSED)
 
 /* Breaks if a node restart logs its clients out, or a re-enabled user cannot
  * continue. */
-static void the_login_is_repeated(void **state UNUSED)
+TEST(the_login_is_repeated)
 {
     struct coat_options o = options_of("lena", "sesame");
     struct coat_session *s;
@@ -90,7 +90,7 @@ static void must_log_in_again(struct coat_session *s)
 }
 
 /* Breaks if a rotation locks a running client out at any of its steps. */
-static void the_password_file_is_read_again(void **state UNUSED)
+TEST(the_password_file_is_read_again)
 {
     struct coat_options o = options_of("rita", NULL);
     char *path = xstrdup(path_of(socket_folder, "rotated"));
@@ -115,7 +115,7 @@ static void the_password_file_is_read_again(void **state UNUSED)
 }
 
 /* Breaks if one user's password is sent for another user. */
-static void the_environment_names_user_and_password(void **state UNUSED)
+TEST(the_environment_names_user_and_password)
 {
     struct coat_options o = options_of(NULL, NULL);
     struct coat_session *s;
@@ -242,7 +242,7 @@ static void give_up(struct coat_session *s, enum write_kind write_kind)
 
 /* Breaks if the user may not send the no-op that cancels an abandoned write.
  * After one UNKNOWN, all writes to that slot would time out for a minute. */
-static void any_user_cancels_abandoned_writes(void **state UNUSED)
+TEST(any_user_cancels_abandoned_writes)
 {
     for (enum write_kind write_kind = 0; write_kind < WRITE_KINDS;
          write_kind++) {
@@ -302,7 +302,7 @@ static void lose_a_pipeline(enum write_kind write_kind, bool arrives)
 
 /* Breaks if pipelined writes end as UNKNOWN after a failover, or execute
  * twice. */
-static void any_user_learns_what_became_of_a_pipeline(void **state UNUSED)
+TEST(any_user_learns_what_became_of_a_pipeline)
 {
     for (enum write_kind write_kind = 0; write_kind < WRITE_KINDS;
          write_kind++) {
@@ -313,7 +313,7 @@ static void any_user_learns_what_became_of_a_pipeline(void **state UNUSED)
 
 /* Breaks if the no-op that cancels an abandoned write is retried after a
  * permanent refusal, so that later writes time out without explanation. */
-static void what_cannot_be_settled_is_said_at_once(void **state UNUSED)
+TEST(what_cannot_be_settled_is_said_at_once)
 {
     struct coat_session *s;
 
@@ -328,17 +328,4 @@ static void what_cannot_be_settled_is_said_at_once(void **state UNUSED)
     coat_disconnect(s);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_wrong_is_said_at_once),
-        cmocka_unit_test(the_login_is_repeated),
-        cmocka_unit_test(the_password_file_is_read_again),
-        cmocka_unit_test(the_environment_names_user_and_password),
-        cmocka_unit_test(any_user_cancels_abandoned_writes),
-        cmocka_unit_test(any_user_learns_what_became_of_a_pipeline),
-        cmocka_unit_test(what_cannot_be_settled_is_said_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, start, stop_with_users);
-}
+TEST_GROUP(start, stop_with_users)

@@ -1,10 +1,7 @@
 /* test_map_fetch.c - when the map is asked for, and who is in it. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/engine.h"
 #include "tests/unit/client/fixture.h"
@@ -37,11 +34,10 @@ static unsigned asked(const struct fixture *t)
 }
 
 /* Broken: every request would fetch the whole map. */
-static void a_quiet_cluster_is_asked_once(void **state)
+TEST(a_quiet_cluster_is_asked_once)
 {
     struct fixture *t = begin(3);
 
-    (void)state;
     for (unsigned i = 0; i < 100; i++) {
         char key[16];
         snprintf(key, sizeof key, "k%u", i);
@@ -52,12 +48,11 @@ static void a_quiet_cluster_is_asked_once(void **state)
 }
 
 /* Broken: in an election every client would flood the nodes with questions. */
-static void many_reasons_to_ask_make_few_questions(void **state)
+TEST(many_reasons_to_ask_make_few_questions)
 {
     struct fixture *t = begin(1);
     struct answer a[200];
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_MOVED;
@@ -76,13 +71,12 @@ static void many_reasons_to_ask_make_few_questions(void **state)
 }
 
 /* Broken: a renumbered or new node would never be talked to. */
-static void nodes_of_a_newer_map_are_used(void **state)
+TEST(nodes_of_a_newer_map_are_used)
 {
     struct fixture *t = begin(3);
     struct fake_node *n;
     char address[ADDRESS_MAX + 1];
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     n = fake_leader(&t->f, "k");
     /* The same port under another name stands for a new address. */
@@ -180,25 +174,22 @@ static void let_go(bool itself)
 }
 
 /* Broken: connections to nodes that left would stay open for ever. */
-static void a_node_that_has_left_is_let_go(void **state)
+TEST(a_node_that_has_left_is_let_go)
 {
-    (void)state;
     let_go(false);
 }
 
 /* Broken: the connection on which the map came is used when it was freed. */
-static void a_node_may_tell_that_it_has_left(void **state)
+TEST(a_node_may_tell_that_it_has_left)
 {
-    (void)state;
     let_go(true);
 }
 
 /* Broken: a node that hangs would keep the client from learning the map. */
-static void a_silent_node_does_not_keep_the_map_away(void **state)
+TEST(a_silent_node_does_not_keep_the_map_away)
 {
     struct fixture *t = begin(3);
 
-    (void)state;
     t->f.nodes[0].map_silent = true;
     t->f.nodes[1].map_silent = true;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
@@ -214,9 +205,8 @@ static struct fixture *begin_patient(void)
 }
 
 /* Broken: while a node is replaced no new client that names it gets in. */
-static void a_blank_node_does_not_keep_the_map_away(void **state)
+TEST(a_blank_node_does_not_keep_the_map_away)
 {
-    (void)state;
     for (unsigned good = 0; good < 3; good++) {
         struct fixture *t = begin_patient();
         for (unsigned i = 0; i < 3; i++)
@@ -227,11 +217,10 @@ static void a_blank_node_does_not_keep_the_map_away(void **state)
 }
 
 /* Broken: who has forgotten `cluster init` would read of a time-out. */
-static void blank_nodes_are_believed_if_no_other_answers(void **state)
+TEST(blank_nodes_are_believed_if_no_other_answers)
 {
     struct fixture *t = begin_patient();
 
-    (void)state;
     t->f.nodes[0].not_initialised = true;
     t->f.nodes[1].map_silent = true;
     fake_stop(&t->f.nodes[2]);
@@ -254,9 +243,8 @@ static void ask_more(struct fixture *t, const struct fake_node *n,
 }
 
 /* Broken: after a restore running programs would keep the old groups. */
-static void a_cluster_in_the_place_of_ours_is_followed(void **state)
+TEST(a_cluster_in_the_place_of_ours_is_followed)
 {
-    (void)state;
     for (unsigned epoch = 4; epoch <= 5; epoch++) {
         struct fixture *t = begin_patient();
         t->f.map->epoch = 5;
@@ -279,12 +267,11 @@ static void a_cluster_in_the_place_of_ours_is_followed(void **state)
 }
 
 /* Broken: a node that was given to another cluster would take clients along. */
-static void another_cluster_is_not_followed_while_ours_answers(void **state)
+TEST(another_cluster_is_not_followed_while_ours_answers)
 {
     struct fixture *t = begin_patient();
     struct cluster_map *other = map_copy(t->f.map);
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     other->cluster[0]++;
     other->epoch += 10;
@@ -299,12 +286,11 @@ static void another_cluster_is_not_followed_while_ours_answers(void **state)
 }
 
 /* Broken: who names two clusters by mistake would write to both. */
-static void a_wrong_endpoint_is_not_followed_while_ours_is_down(void **state)
+TEST(a_wrong_endpoint_is_not_followed_while_ours_is_down)
 {
     struct fixture *t = begin(1);
     struct fake_cluster *other = calloc(1, sizeof *other);
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     fake_cluster_init(other, &t->loop, 1, 8);
     other->map->cluster[0]++;
@@ -322,11 +308,10 @@ static void a_wrong_endpoint_is_not_followed_while_ours_is_down(void **state)
 
 /* Broken: when our nodes restart, weeks after one was given to another cluster,
  * the client would go over to that. */
-static void an_endpoint_that_was_given_away_is_not_followed(void **state)
+TEST(an_endpoint_that_was_given_away_is_not_followed)
 {
     enum { BY_ANOTHER_NAME, REMOVED };
 
-    (void)state;
     for (unsigned how = BY_ANOTHER_NAME; how <= REMOVED; how++) {
         struct fixture *t = begin(2);
         struct fake_node *given = &t->f.nodes[1];
@@ -357,11 +342,10 @@ static void an_endpoint_that_was_given_away_is_not_followed(void **state)
 }
 
 /* Broken: a cluster that is starting would be said not to exist. */
-static void a_node_that_has_no_map_yet_is_waited_for(void **state)
+TEST(a_node_that_has_no_map_yet_is_waited_for)
 {
     struct fixture *t = begin_patient();
 
-    (void)state;
     t->f.nodes[0].not_initialised = t->f.nodes[1].not_initialised = true;
     t->f.nodes[2].maps_unavailable = 2;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
@@ -369,14 +353,13 @@ static void a_node_that_has_no_map_yet_is_waited_for(void **state)
 }
 
 /* Broken: a write would be executed by the other cluster, and end OK. */
-static void nothing_is_sent_to_a_node_of_another_cluster(void **state)
+TEST(nothing_is_sent_to_a_node_of_another_cluster)
 {
     struct fixture *t = begin_patient();
     struct cluster_map *other = map_copy(t->f.map);
     struct fake_node *n = fake_leader(&t->f, "k");
     unsigned requests;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     requests = n->requests;
     other->cluster[0]++;
@@ -417,9 +400,8 @@ static struct fixture *begin_login(unsigned blank, enum status others)
 
 /* Broken: while a node is replaced no client that names it first gets in, and
  * requests that are sent to it fail. */
-static void a_blank_node_does_not_refuse_a_login_for_all(void **state)
+TEST(a_blank_node_does_not_refuse_a_login_for_all)
 {
-    (void)state;
     for (unsigned good = 0; good < 3; good++) {
         struct fixture *t = begin_login(7 & ~(1u << good), STATUS_OK);
         fake_lead(&t->f, "k", t->f.nodes[(good + 1) % 3].id);
@@ -429,9 +411,8 @@ static void a_blank_node_does_not_refuse_a_login_for_all(void **state)
 }
 
 /* Broken: the same, for who logs in by a certificate. */
-static void a_blank_node_does_not_refuse_a_certificate_for_all(void **state)
+TEST(a_blank_node_does_not_refuse_a_certificate_for_all)
 {
-    (void)state;
     for (unsigned good = 0; good <= 3; good++) {
         struct fixture *t = begin_patient();
         t->c->settings.tls = true; /* its connections are plain all the same */
@@ -444,12 +425,11 @@ static void a_blank_node_does_not_refuse_a_certificate_for_all(void **state)
 }
 
 /* Broken: one wrong password would count at every node. */
-static void a_wrong_password_is_tried_once(void **state)
+TEST(a_wrong_password_is_tried_once)
 {
     struct fixture *t = begin_login(1, STATUS_UNAUTHENTICATED);
     struct answer a;
 
-    (void)state;
     clock_held = uv_now(&t->loop); /* beside a slow node the next is dialled */
     a = set(t, "k", "v");
     clock_held = 0;
@@ -477,12 +457,11 @@ static void told_take(const struct coat_reply *reply, void *user)
 }
 
 /* Broken: who is served by no node would read of a time-out, and go on. */
-static void who_is_turned_away_by_all_is_told_why(void **state)
+TEST(who_is_turned_away_by_all_is_told_why)
 {
     struct fixture *t = begin_login(7, STATUS_OK);
     struct told told = {.c = t->c};
 
-    (void)state;
     fake_stop(&t->f.nodes[2]);
     assert_int_equal(coat_set(t->c, COAT_STR("k"), COAT_STR("v"), NULL,
                               told_take, &told),
@@ -498,13 +477,12 @@ static void who_is_turned_away_by_all_is_told_why(void **state)
 
 /* Broken: a request would shake hands with a blank node every 20 ms, and end as
  * a time-out that says nothing. */
-static void a_request_that_is_turned_away_pauses(void **state)
+TEST(a_request_that_is_turned_away_pauses)
 {
     struct fixture *t = begin_login(6, STATUS_OK);
     struct request *r;
     struct answer a;
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].login = STATUS_UNAUTHENTICATED;
     t->f.nodes[0].users_epoch = 0;
@@ -523,12 +501,11 @@ static void a_request_that_is_turned_away_pauses(void **state)
 
 /* Broken: where each pause outlasts the suspicion, a request would go to a
  * blank leader until its time is over. */
-static void a_blank_leader_is_not_asked_forever(void **state)
+TEST(a_blank_leader_is_not_asked_forever)
 {
     struct fixture *t = begin_login(6, STATUS_OK);
     struct answer a;
 
-    (void)state;
     fake_lead(&t->f, "k", t->f.nodes[1].id);
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     set_start(t, "k", "w", &a);
@@ -539,31 +516,4 @@ static void a_blank_leader_is_not_asked_forever(void **state)
     }
     assert_int_equal(a.status, COAT_OK);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_quiet_cluster_is_asked_once),
-        cmocka_unit_test(many_reasons_to_ask_make_few_questions),
-        cmocka_unit_test(nodes_of_a_newer_map_are_used),
-        cmocka_unit_test(a_node_that_has_left_is_let_go),
-        cmocka_unit_test(a_node_may_tell_that_it_has_left),
-        cmocka_unit_test(a_silent_node_does_not_keep_the_map_away),
-        cmocka_unit_test(a_blank_node_does_not_keep_the_map_away),
-        cmocka_unit_test(blank_nodes_are_believed_if_no_other_answers),
-        cmocka_unit_test(a_cluster_in_the_place_of_ours_is_followed),
-        cmocka_unit_test(another_cluster_is_not_followed_while_ours_answers),
-        cmocka_unit_test(a_wrong_endpoint_is_not_followed_while_ours_is_down),
-        cmocka_unit_test(an_endpoint_that_was_given_away_is_not_followed),
-        cmocka_unit_test(a_node_that_has_no_map_yet_is_waited_for),
-        cmocka_unit_test(nothing_is_sent_to_a_node_of_another_cluster),
-        cmocka_unit_test(a_blank_node_does_not_refuse_a_login_for_all),
-        cmocka_unit_test(a_blank_node_does_not_refuse_a_certificate_for_all),
-        cmocka_unit_test(a_wrong_password_is_tried_once),
-        cmocka_unit_test(who_is_turned_away_by_all_is_told_why),
-        cmocka_unit_test(a_request_that_is_turned_away_pauses),
-        cmocka_unit_test(a_blank_leader_is_not_asked_forever),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

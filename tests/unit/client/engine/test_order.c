@@ -1,10 +1,7 @@
 /* test_order.c - writes to one key keep their order. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/order.h"
 #include "proto/base/rng.h"
@@ -40,23 +37,34 @@ static void end(struct three *t)
 }
 
 /* Broken: independent keys would wait for each other. */
-static void different_keys_do_not_wait(void **state)
+TEST(different_keys_do_not_wait)
 {
     struct three *t = begin(1, 2, 1 + 256); /* one bucket for 1 and 257 */
 
-    (void)state;
     assert_true(order_may_send(&t->o, &t->a, &c1));
     assert_true(order_may_send(&t->o, &t->b, &c2));
     assert_true(order_may_send(&t->o, &t->c, &c2));
     end(t);
 }
 
+/* Broken: a read does not wait for the writes of its key, or for others'. */
+TEST(reads_find_the_writes_of_their_key)
+{
+    struct three *t = begin(1, 1 + 256, 1); /* one bucket */
+
+    assert_ptr_equal(order_youngest(&t->o, 1), &t->c);
+    assert_ptr_equal(order_older(&t->c), &t->a);
+    assert_null(order_older(&t->a));
+    assert_ptr_equal(order_youngest(&t->o, 1 + 256), &t->b);
+    assert_null(order_youngest(&t->o, 1 + 512));
+    end(t);
+}
+
 /* Broken: pipelined writes to one key could overtake each other. */
-static void a_write_waits_until_the_older_is_on_the_same_way(void **state)
+TEST(a_write_waits_until_the_older_is_on_the_same_way)
 {
     struct three *t = begin(7, 7, 8);
 
-    (void)state;
     assert_false(order_may_send(&t->o, &t->b, &c1));
     order_sent(&t->o, &t->a, &c1);
     assert_true(order_may_send(&t->o, &t->b, &c1));
@@ -67,11 +75,10 @@ static void a_write_waits_until_the_older_is_on_the_same_way(void **state)
 }
 
 /* Broken: a refused write would be repeated behind a younger one. */
-static void a_refused_write_waits_for_the_younger_ones(void **state)
+TEST(a_refused_write_waits_for_the_younger_ones)
 {
     struct three *t = begin(7, 7, 7);
 
-    (void)state;
     order_sent(&t->o, &t->a, &c1);
     order_sent(&t->o, &t->b, &c1);
     order_refused(&t->o, &t->a);
@@ -88,11 +95,10 @@ static void a_refused_write_waits_for_the_younger_ones(void **state)
 }
 
 /* Broken: an old value would come back after a newer one was acknowledged. */
-static void an_executed_write_overtakes_the_older_ones(void **state)
+TEST(an_executed_write_overtakes_the_older_ones)
 {
     struct three *t = begin(7, 7, 8);
 
-    (void)state;
     order_sent(&t->o, &t->a, &c1);
     order_sent(&t->o, &t->b, &c1);
     order_executed(&t->b);
@@ -109,47 +115,12 @@ static void an_executed_write_overtakes_the_older_ones(void **state)
     end(t);
 }
 
-/* Broken: after growth writes would be lost or out of order. */
-static void many_writes_keep_their_order_while_the_table_grows(void **state)
-{
-    enum { N = 5000, KEYS = 37 };
-    struct order_write *w = calloc(N, sizeof *w);
-    struct order o;
-    struct rng rng;
-    unsigned left = N;
-
-    (void)state;
-    rng_init(&rng, 5);
-    order_init(&o);
-    for (unsigned i = 0; i < N; i++)
-        order_add(&o, &w[i], (uint32_t)rng_below(&rng, KEYS) * 4096);
-    while (left) {
-        uint32_t hash = (uint32_t)rng_below(&rng, KEYS) * 4096;
-        struct order_write *first = order_first_unsent(&o, hash);
-        if (!first)
-            continue;
-        for (struct order_write *x = w; x < first; x++)
-            assert_true(x->hash != hash || !x->listed || x->sent_on);
-        assert_true(order_may_send(&o, first, &c1));
-        order_sent(&o, first, &c1);
-        if (rng_below(&rng, 4) == 0)
-            order_refused(&o, first);
-        else
-            left--;
-    }
-    for (unsigned i = 0; i < N; i++)
-        order_remove(&o, &w[i]);
-    order_release(&o);
-    free(w);
-}
-
 /* Broken: the younger one would be executed, the older one be refused on this
  * connection, and its copy on another one come behind both. */
-static void nothing_follows_a_write_that_may_have_a_copy(void **state)
+TEST(nothing_follows_a_write_that_may_have_a_copy)
 {
     struct three *t = begin(1, 1, 1);
 
-    (void)state;
     order_sent(&t->o, &t->a, &c1);
     assert_true(order_may_send(&t->o, &t->b, &c1));
     order_refused(&t->o, &t->a); /* nobody knows whether it was executed */
@@ -185,11 +156,10 @@ static void void_wins(struct three *t, struct order_write *w)
 
 /* Broken: a write would be sent again behind a later one that was executed
  * unheard; or a void would pass the late copy of a later write. */
-static void younger_doubts_are_settled_first(void **state)
+TEST(younger_doubts_are_settled_first)
 {
     struct three *t = begin_lost();
 
-    (void)state;
     assert_false(order_wants_void(&t->a));
     assert_false(order_may_send(&t->o, &t->a, &c2));
     assert_false(order_may_send(&t->o, &t->b, &c2));
@@ -214,11 +184,10 @@ static void younger_doubts_are_settled_first(void **state)
 
 /* Broken: the result of a void whose answer was lost would be taken for that of
  * the write; or a write would follow one that has ended unknown. */
-static void behind_a_void_or_an_open_end_only_voids_go(void **state)
+TEST(behind_a_void_or_an_open_end_only_voids_go)
 {
     struct three *t = begin_lost();
 
-    (void)state;
     order_sent(&t->o, &t->c, &c2);
     order_refused(&t->o, &t->c);
     order_remove(&t->o, &t->a);
@@ -234,11 +203,10 @@ static void behind_a_void_or_an_open_end_only_voids_go(void **state)
 
 /* Broken: two changes of a keyspace would be on their way together, and nobody
  * could find out what became of the second. */
-static void what_has_no_void_goes_alone(void **state)
+TEST(what_has_no_void_goes_alone)
 {
     struct three *t = begin(1, 1, 1);
 
-    (void)state;
     t->b.alone = true;
     order_sent(&t->o, &t->a, &c1);
     assert_false(order_may_send(&t->o, &t->b, &c1));
@@ -249,33 +217,35 @@ static void what_has_no_void_goes_alone(void **state)
     end(t);
 }
 
-/* Broken: a read does not wait for the writes of its key, or for others'. */
-static void reads_find_the_writes_of_their_key(void **state)
+/* Broken: after growth writes would be lost or out of order. */
+TEST(many_writes_keep_their_order_while_the_table_grows)
 {
-    struct three *t = begin(1, 1 + 256, 1); /* one bucket */
+    enum { N = 5000, KEYS = 37 };
+    struct order_write *w = calloc(N, sizeof *w);
+    struct order o;
+    struct rng rng;
+    unsigned left = N;
 
-    (void)state;
-    assert_ptr_equal(order_youngest(&t->o, 1), &t->c);
-    assert_ptr_equal(order_older(&t->c), &t->a);
-    assert_null(order_older(&t->a));
-    assert_ptr_equal(order_youngest(&t->o, 1 + 256), &t->b);
-    assert_null(order_youngest(&t->o, 1 + 512));
-    end(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(different_keys_do_not_wait),
-        cmocka_unit_test(reads_find_the_writes_of_their_key),
-        cmocka_unit_test(a_write_waits_until_the_older_is_on_the_same_way),
-        cmocka_unit_test(a_refused_write_waits_for_the_younger_ones),
-        cmocka_unit_test(an_executed_write_overtakes_the_older_ones),
-        cmocka_unit_test(nothing_follows_a_write_that_may_have_a_copy),
-        cmocka_unit_test(younger_doubts_are_settled_first),
-        cmocka_unit_test(behind_a_void_or_an_open_end_only_voids_go),
-        cmocka_unit_test(what_has_no_void_goes_alone),
-        cmocka_unit_test(many_writes_keep_their_order_while_the_table_grows),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    rng_init(&rng, 5);
+    order_init(&o);
+    for (unsigned i = 0; i < N; i++)
+        order_add(&o, &w[i], (uint32_t)rng_below(&rng, KEYS) * 4096);
+    while (left) {
+        uint32_t hash = (uint32_t)rng_below(&rng, KEYS) * 4096;
+        struct order_write *first = order_first_unsent(&o, hash);
+        if (!first)
+            continue;
+        for (struct order_write *x = w; x < first; x++)
+            assert_true(x->hash != hash || !x->listed || x->sent_on);
+        assert_true(order_may_send(&o, first, &c1));
+        order_sent(&o, first, &c1);
+        if (rng_below(&rng, 4) == 0)
+            order_refused(&o, first);
+        else
+            left--;
+    }
+    for (unsigned i = 0; i < N; i++)
+        order_remove(&o, &w[i]);
+    order_release(&o);
+    free(w);
 }

@@ -1,10 +1,5 @@
 /* test_pieces.c - assembling a reply from pieces, with a mock engine. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -60,7 +55,7 @@ static void reply(enum coat_status status, const char *piece, uint64_t cursor)
 }
 
 /* Breaks if pieces from two different store views are combined. */
-static void what_was_broken_off_is_read_anew(void **state UNUSED)
+TEST(what_was_broken_off_is_read_anew)
 {
     begin(6);
     reply(COAT_OK, "old", 7);
@@ -77,7 +72,7 @@ static void what_was_broken_off_is_read_anew(void **state UNUSED)
 
 /* Breaks if a partial reply is returned as complete, or the read retries
  * forever. */
-static void a_failure_gives_nothing(void **state UNUSED)
+TEST(a_failure_gives_nothing)
 {
     begin(6);
     reply(COAT_OK, "ab", 7);
@@ -95,7 +90,7 @@ static void a_failure_gives_nothing(void **state UNUSED)
     assert_string_equal(told, "UNAVAILABLE ");
 }
 
-static void too_much_is_refused_and_its_view_let_go(void **state UNUSED)
+TEST(too_much_is_refused_and_its_view_let_go)
 {
     begin(3);
     reply(COAT_OK, "ab", 7);
@@ -103,15 +98,4 @@ static void too_much_is_refused_and_its_view_let_go(void **state UNUSED)
     assert_string_equal(told, "TOO_LARGE ");
     assert_true(asked.o.flags & OPERATION_IF_VERSION);
     assert_int_equal(asked.o.if_version, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_broken_off_is_read_anew),
-        cmocka_unit_test(a_failure_gives_nothing),
-        cmocka_unit_test(too_much_is_refused_and_its_view_let_go),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

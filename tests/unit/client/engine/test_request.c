@@ -1,22 +1,18 @@
 /* test_request.c - requests, their lists and their pool. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/request.h"
 
 /* Broken: a request would be in two lists, or in none. */
-static void a_request_is_in_one_list_at_a_time(void **state)
+TEST(a_request_is_in_one_list_at_a_time)
 {
     struct request_pool pool = {0};
     struct request_list ready = {0}, parked = {0};
     struct request *a = request_take(&pool), *b = request_take(&pool),
                    *c = request_take(&pool);
 
-    (void)state;
     request_move(a, REQUEST_READY, &ready);
     request_move(b, REQUEST_READY, &ready);
     request_move(c, REQUEST_READY, &ready);
@@ -37,13 +33,12 @@ static void a_request_is_in_one_list_at_a_time(void **state)
 }
 
 /* Broken: each request would allocate; or keep the memory of a large one. */
-static void the_pool_gives_small_buffers_again(void **state)
+TEST(the_pool_gives_small_buffers_again)
 {
     struct request_pool pool = {0};
     struct request *r = request_take(&pool);
     uint8_t *data;
 
-    (void)state;
     buf_append(&r->payload, "abc", 3);
     data = r->payload.data;
     r->attempts = 7;
@@ -62,13 +57,12 @@ static void the_pool_gives_small_buffers_again(void **state)
 
 /* Broken: one that was parked kept its link, which was freed when that node
  * left; a refused login then wrote there. */
-static void only_what_a_link_has_points_to_it(void **state)
+TEST(only_what_a_link_has_points_to_it)
 {
     struct request_pool pool = {0};
     struct request_list list = {0};
     struct request *r = request_take(&pool);
 
-    (void)state;
     request_move(r, REQUEST_READY, &list);
     r->link = (struct link *)&list;
     request_move(r, REQUEST_QUEUED, &list);
@@ -77,14 +71,4 @@ static void only_what_a_link_has_points_to_it(void **state)
     assert_null(r->link);
     request_give(&pool, r);
     request_pool_release(&pool);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_is_in_one_list_at_a_time),
-        cmocka_unit_test(the_pool_gives_small_buffers_again),
-        cmocka_unit_test(only_what_a_link_has_points_to_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

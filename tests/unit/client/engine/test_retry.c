@@ -1,9 +1,5 @@
 /* test_retry.c - which refusals are repeated, and when. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/engine/retry.h"
 #include "proto/base/macros.h"
@@ -15,9 +11,8 @@ static const enum status all[] = {
 };
 
 /* Broken: a write could be executed twice. */
-static void only_safe_statuses_repeat_a_write(void **state)
+TEST(only_safe_statuses_repeat_a_write)
 {
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(all); i++)
         if (status_retry(all[i]) != RETRY_SAFE)
             assert_int_equal(retry_verdict(all[i], false), VERDICT_DONE);
@@ -27,9 +22,8 @@ static void only_safe_statuses_repeat_a_write(void **state)
 }
 
 /* Broken: reads would fail where a second try helps, or go on without end. */
-static void reads_repeat_what_may_change(void **state)
+TEST(reads_repeat_what_may_change)
 {
-    (void)state;
     assert_int_equal(retry_verdict(STATUS_UNKNOWN, true), VERDICT_ROUTE);
     assert_int_equal(retry_verdict(STATUS_CONNECTION, true), VERDICT_ROUTE);
     assert_int_equal(retry_verdict(STATUS_INVALID, true), VERDICT_DONE);
@@ -38,12 +32,11 @@ static void reads_repeat_what_may_change(void **state)
 }
 
 /* Broken: all clients would come back at the same moment, or too often. */
-static void pauses_grow_and_differ(void **state)
+TEST(pauses_grow_and_differ)
 {
     struct rng rng;
     bool differ = false;
 
-    (void)state;
     rng_init(&rng, 1);
     for (unsigned attempt = 1; attempt <= 20; attempt++) {
         uint64_t full = 4u << (attempt - 1 < 7 ? attempt - 1 : 7);
@@ -58,24 +51,12 @@ static void pauses_grow_and_differ(void **state)
     assert_in_range(retry_pause(0, &rng).ms, 2, 4);
 }
 
-static void eager_pauses_grow_only_after_an_election(void **state)
+TEST(eager_pauses_grow_only_after_an_election)
 {
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 1);
     for (unsigned attempt = 4; attempt <= 18; attempt++)
         assert_in_range(retry_pause_eager(attempt, &rng).ms, 16, 32);
     assert_in_range(retry_pause_eager(22, &rng).ms, 256, 512);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_safe_statuses_repeat_a_write),
-        cmocka_unit_test(reads_repeat_what_may_change),
-        cmocka_unit_test(pauses_grow_and_differ),
-        cmocka_unit_test(eager_pauses_grow_only_after_an_election),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

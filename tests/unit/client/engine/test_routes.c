@@ -1,11 +1,8 @@
 /* test_routes.c - slots to nodes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/routes.h"
 #include "proto/op/keyspace.h"
@@ -28,12 +25,11 @@ static void end(struct routes *r)
 }
 
 /* Broken: requests would go to nodes that do not keep the key. */
-static void candidates_are_the_replicas_of_the_slots_group(void **state)
+TEST(candidates_are_the_replicas_of_the_slots_group)
 {
     struct routes *r = begin();
     uint16_t out[REPLICA_COUNT_MAX];
 
-    (void)state;
     for (unsigned s = 0; s < SLOT_COUNT; s += 97)
         for (unsigned turn = 0; turn < 4; turn++) {
             const struct map_group *g =
@@ -51,7 +47,7 @@ static void candidates_are_the_replicas_of_the_slots_group(void **state)
 }
 
 /* Broken: every request would go to a follower first. */
-static void the_leader_comes_first_when_it_is_wanted(void **state)
+TEST(the_leader_comes_first_when_it_is_wanted)
 {
     struct routes *r = begin();
     uint32_t group = r->map->owner[5];
@@ -59,7 +55,6 @@ static void the_leader_comes_first_when_it_is_wanted(void **state)
     uint16_t out[REPLICA_COUNT_MAX];
     unsigned first = 0;
 
-    (void)state;
     assert_false(routes_leader_known(r, 5));
     assert_true(routes_set_leader(r, group, leader));
     assert_true(routes_leader_known(r, 5));
@@ -76,11 +71,10 @@ static void the_leader_comes_first_when_it_is_wanted(void **state)
 }
 
 /* Broken: hints of a newer map would point to nowhere. */
-static void unknown_groups_and_nodes_ask_for_a_map(void **state)
+TEST(unknown_groups_and_nodes_ask_for_a_map)
 {
     struct routes *r = begin();
 
-    (void)state;
     assert_false(routes_set_leader(r, 99, 1));
     assert_false(routes_set_leader(r, 1, 99));
     routes_release(r);
@@ -90,7 +84,7 @@ static void unknown_groups_and_nodes_ask_for_a_map(void **state)
 
 /* Broken: an old map that arrives late would undo a newer one; or a new map
  * would forget all leaders. */
-static void only_newer_maps_are_taken_and_leaders_stay(void **state)
+TEST(only_newer_maps_are_taken_and_leaders_stay)
 {
     struct routes *r = begin();
     struct cluster_map *newer = map_copy(r->map), *old = map_copy(r->map);
@@ -98,7 +92,6 @@ static void only_newer_maps_are_taken_and_leaders_stay(void **state)
     const struct map_group *g = map_group_find(r->map, group);
     struct map_group *changed;
 
-    (void)state;
     assert_int_not_equal(group, gone);
     assert_true(routes_set_leader(r, group, g->replicas[1].node));
     assert_true(routes_set_leader(
@@ -116,7 +109,7 @@ static void only_newer_maps_are_taken_and_leaders_stay(void **state)
 
 /* Broken: a node that has joined or left would move the leaders that are known
  * to their neighbours in the list. */
-static void leaders_stay_when_other_nodes_leave(void **state)
+TEST(leaders_stay_when_other_nodes_leave)
 {
     struct routes *r = begin();
     struct cluster_map *newer = map_copy(r->map);
@@ -124,7 +117,6 @@ static void leaders_stay_when_other_nodes_leave(void **state)
     const struct map_group *g = map_group_find(r->map, group);
     uint16_t out[REPLICA_COUNT_MAX];
 
-    (void)state;
     leader = g->replicas[g->replicas[0].node == gone].node;
     assert_true(routes_set_leader(r, group, leader));
     newer->epoch++;
@@ -144,7 +136,7 @@ static void leaders_stay_when_other_nodes_leave(void **state)
 }
 
 /* Broken: keys that live together would be looked for all over the cluster. */
-static void a_keyspace_may_have_one_slot(void **state)
+TEST(a_keyspace_may_have_one_slot)
 {
     const struct keyspace_change c = {.action = KEYSPACE_CREATE,
                                       .set = KEYSPACE_SET_TOGETHER};
@@ -153,7 +145,6 @@ static void a_keyspace_may_have_one_slot(void **state)
     struct slice db1 = slice_str("db1"), foo = slice_str("foo");
     uint32_t id;
 
-    (void)state;
     assert_int_equal(routes_home(r, db1), -1);
     assert_int_equal(routes_slot(r, db1, foo), slot_of(foo));
     assert_int_equal(keyspace_apply(map, db1, &c, &id), STATUS_OK);
@@ -167,13 +158,12 @@ static void a_keyspace_may_have_one_slot(void **state)
 
 /* Broken: a slot that has moved is looked for at its old group until the map
  * follows; or for ever where a hint said, although it has gone on. */
-static void a_slots_new_group_counts_until_a_newer_map(void **state)
+TEST(a_slots_new_group_counts_until_a_newer_map)
 {
     struct routes *r = begin();
     uint32_t old = r->map->owner[5], other = old % 10 + 1;
     struct cluster_map *map = map_copy(r->map);
 
-    (void)state;
     routes_set_owner(r, 5, other);
     assert_int_equal(r->map->groups[r->group_at[5]].id, other);
     assert_int_equal(r->map->groups[r->group_at[6]].id, r->map->owner[6]);
@@ -183,18 +173,4 @@ static void a_slots_new_group_counts_until_a_newer_map(void **state)
     assert_true(routes_set_map(r, map));
     assert_int_equal(r->map->groups[r->group_at[5]].id, old);
     end(r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(candidates_are_the_replicas_of_the_slots_group),
-        cmocka_unit_test(the_leader_comes_first_when_it_is_wanted),
-        cmocka_unit_test(unknown_groups_and_nodes_ask_for_a_map),
-        cmocka_unit_test(only_newer_maps_are_taken_and_leaders_stay),
-        cmocka_unit_test(leaders_stay_when_other_nodes_leave),
-        cmocka_unit_test(a_keyspace_may_have_one_slot),
-        cmocka_unit_test(a_slots_new_group_counts_until_a_newer_map),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_settle.c - what was given up never comes behind a later write. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/engine/engine.h"
 #include "client/operate.h"
@@ -58,14 +55,13 @@ static void wakes_up(struct fixture *t, struct fake_node *n, const char *key)
 /* Broken: an acknowledged value would be overwritten, for good, by an older one
  * of the same client; here with an older write of it still under way, which
  * keeps the group from refusing what is below it. */
-static void a_late_copy_does_not_undo_a_later_write(void **state)
+TEST(a_late_copy_does_not_undo_a_later_write)
 {
     struct fixture *t = begin_once(3);
     struct fake_node *asleep;
     struct answer older;
     unsigned n;
 
-    (void)state;
     assert_int_equal(set(t, "{k}", "zero").status, COAT_OK);
     n = fake_leader(&t->f, "{k}")->requests;
     fake_leader(&t->f, "{k}")->mode = FAKE_HOLD;
@@ -87,12 +83,11 @@ static void a_late_copy_does_not_undo_a_later_write(void **state)
 
 /* Broken: what was executed after all would be taken for void, or the other way
  * round. */
-static void what_was_executed_stays_executed(void **state)
+TEST(what_was_executed_stays_executed)
 {
     struct fixture *t = begin_once(3);
     struct fake_node *n = falls_asleep(t, "k");
 
-    (void)state;
     wakes_up(t, n, "k"); /* before anything else is written */
     assert_string_equal(fake_value(&t->f, "k"), "given up");
     assert_int_equal(set_within(t, "k", "later", NULL), COAT_OK);
@@ -102,13 +97,12 @@ static void what_was_executed_stays_executed(void **state)
 
 /* Broken: behind a write that was given up a client would stand still, or send
  * what nobody could tell from its copies. */
-static void a_write_that_waits_ends_as_not_executed(void **state)
+TEST(a_write_that_waits_ends_as_not_executed)
 {
     struct fixture *t = begin_once(3);
     struct answer a, b;
     unsigned n;
 
-    (void)state;
     assert_int_equal(set(t, "k", "first").status, COAT_OK);
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].mode = FAKE_SILENT;
@@ -131,7 +125,7 @@ static void a_write_that_waits_ends_as_not_executed(void **state)
 
 /* Broken: after an outage each of thousands of writes would cost another
  * request before its key could be written again. */
-static void one_answer_settles_all_that_is_older(void **state)
+TEST(one_answer_settles_all_that_is_older)
 {
     enum { WRITES = 200 };
     struct fixture *t = begin_once(1);
@@ -139,7 +133,6 @@ static void one_answer_settles_all_that_is_older(void **state)
     struct fake_node *n = &t->f.nodes[0];
     unsigned before;
 
-    (void)state;
     assert_int_equal(set(t, "{k}", "first").status, COAT_OK);
     n->mode = FAKE_SILENT;
     for (unsigned i = 0; i < WRITES; i++) {
@@ -163,14 +156,13 @@ static void one_answer_settles_all_that_is_older(void **state)
 
 /* Broken: what one group was told would count for another, which then executes
  * a late copy. The client hears of both moves afterwards. */
-static void an_answer_about_another_slot_settles_nothing(void **state)
+TEST(an_answer_about_another_slot_settles_nothing)
 {
     struct fixture *t = begin_once(1);
     struct fake_node *n = &t->f.nodes[0];
     unsigned group = fake_group(&t->f, "k"), i = 0;
     char other[16];
 
-    (void)state;
     do
         snprintf(other, sizeof other, "k%u", i++);
     while (fake_group(&t->f, other) != group);
@@ -192,14 +184,13 @@ static void an_answer_about_another_slot_settles_nothing(void **state)
 }
 
 /* Broken: a transaction would come late over a key that is not its first. */
-static void all_keys_of_a_transaction_are_settled(void **state)
+TEST(all_keys_of_a_transaction_are_settled)
 {
     struct fixture *t = begin_once(1);
     struct coat_transaction *x = coat_transaction_new();
     struct answer a = {0};
     unsigned before;
 
-    (void)state;
     assert_int_equal(set(t, "a", "first").status, COAT_OK);
     coat_transaction_set(x, COAT_STR("a"), COAT_STR("1"), NULL);
     coat_transaction_set(x, COAT_STR("b"), COAT_STR("2"), NULL);
@@ -217,14 +208,13 @@ static void all_keys_of_a_transaction_are_settled(void **state)
 
 /* Broken: a late copy would undo what a transaction has written under a key
  * that is not its first. */
-static void a_transaction_waits_for_all_of_its_keys(void **state)
+TEST(a_transaction_waits_for_all_of_its_keys)
 {
     struct fixture *t = begin_once(1);
     struct coat_transaction *x = coat_transaction_new();
     struct answer a = {0};
     unsigned before;
 
-    (void)state;
     assert_int_equal(set(t, "a", "first").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_SILENT;
     assert_int_equal(set_within(t, "b", "given up", &brief), COAT_UNKNOWN);
@@ -243,14 +233,13 @@ static void a_transaction_waits_for_all_of_its_keys(void **state)
 
 /* Broken: a program that goes on through an outage would hold ever more, or be
  * refused for good. */
-static void what_is_unsettled_is_bounded_and_makes_room(void **state)
+TEST(what_is_unsettled_is_bounded_and_makes_room)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t = calloc(1, sizeof *t);
     struct answer a[8];
     enum coat_status rv = COAT_BUSY;
 
-    (void)state;
     o.requests_max = 8;
     start(t, 1, o);
     assert_int_equal(set(t, "k", "first").status, COAT_OK);
@@ -276,7 +265,7 @@ static void what_is_unsettled_is_bounded_and_makes_room(void **state)
 }
 
 /* Broken: after an outage room would come back by one slot in a second. */
-static void room_is_made_in_all_slots_once_the_group_answers(void **state)
+TEST(room_is_made_in_all_slots_once_the_group_answers)
 {
     enum { WRITES = 16 };
     struct coat_options o = COAT_OPTIONS;
@@ -284,7 +273,6 @@ static void room_is_made_in_all_slots_once_the_group_answers(void **state)
     struct answer a[WRITES];
     char key[16];
 
-    (void)state;
     o.requests_max = WRITES;
     start(t, 1, o);
     assert_int_equal(set(t, "k", "first").status, COAT_OK);
@@ -309,14 +297,13 @@ static void room_is_made_in_all_slots_once_the_group_answers(void **state)
 
 /* Broken: a group that is stuck would keep all others from forgetting results,
  * until they refuse the client. */
-static void each_group_knows_the_client_by_another_name(void **state)
+TEST(each_group_knows_the_client_by_another_name)
 {
     struct fixture *t = begin_once(1);
     struct answer stuck;
     unsigned other = 0;
     char key[16] = "k";
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     t->f.nodes[0].mode = FAKE_HOLD;
     start_set(t, "k", "stuck", NULL, &stuck);
@@ -424,9 +411,8 @@ static void lose_answers(unsigned mask, bool broken)
 
 /* Broken: a write that was refused would be sent again behind a later one that
  * was executed unheard; or one would fail that nothing has overtaken. */
-static void lost_writes_keep_their_order_whichever_were_executed(void **state)
+TEST(lost_writes_keep_their_order_whichever_were_executed)
 {
-    (void)state;
     for (unsigned mask = 0; mask < 8; mask++) {
         lose_answers(mask, true);
         lose_answers(mask, false);
@@ -434,13 +420,12 @@ static void lost_writes_keep_their_order_whichever_were_executed(void **state)
 }
 
 /* Broken: the same, though the refusal of the first has come. */
-static void a_refused_write_does_not_follow_a_lost_one(void **state)
+TEST(a_refused_write_does_not_follow_a_lost_one)
 {
     struct fixture *t = begin_patient();
     struct fake_node *n = fake_leader(&t->f, "k");
     struct answer a, b;
 
-    (void)state;
     start_append(t, "a", NULL, &a);
     start_append(t, "b", NULL, &b);
     (void)executes(t, 2, 2);
@@ -458,13 +443,12 @@ static void a_refused_write_does_not_follow_a_lost_one(void **state)
 }
 
 /* Broken: the same, when the later one is answered and the first is not. */
-static void a_silent_write_does_not_follow_an_answered_one(void **state)
+TEST(a_silent_write_does_not_follow_an_answered_one)
 {
     struct fixture *t = begin_patient();
     struct fake_node *n;
     struct answer a, b;
 
-    (void)state;
     start_append(t, "a", NULL, &a);
     start_append(t, "b", NULL, &b);
     n = executes(t, 2, 2);
@@ -481,14 +465,13 @@ static void a_silent_write_does_not_follow_an_answered_one(void **state)
 }
 
 /* Broken: the same, when the time of the later one is over first. */
-static void a_write_does_not_follow_one_that_was_given_up(void **state)
+TEST(a_write_does_not_follow_one_that_was_given_up)
 {
     const struct coat_call shorter = {.timeout = 60000};
     struct fixture *t = begin_patient();
     const struct outcome over = {.status = STATUS_TIMEOUT};
     struct answer a, b;
 
-    (void)state;
     start_append(t, "a", NULL, &a);
     start_append(t, "b", &shorter, &b);
     (void)executes(t, 2, 2);
@@ -503,7 +486,7 @@ static void a_write_does_not_follow_one_that_was_given_up(void **state)
 
 /* Broken: a write whose condition did not hold, or that found nothing, would
  * be an error after each failover if a later one was executed. */
-static void a_first_result_is_not_taken_for_that_of_a_void(void **state)
+TEST(a_first_result_is_not_taken_for_that_of_a_void)
 {
     const struct operation ops[] = {
         {.op = OP_SET, .key = slice_str("k"), .flags = OPERATION_IF_ABSENT},
@@ -515,7 +498,6 @@ static void a_first_result_is_not_taken_for_that_of_a_void(void **state)
     static const enum coat_status ends[] = {COAT_NOT_MET, COAT_OK,
                                             COAT_NOT_FOUND, COAT_OK};
 
-    (void)state;
     for (unsigned done = 0; done <= 4; done++) {
         struct fixture *t = begin_patient();
         struct answer a[4] = {0};
@@ -535,13 +517,12 @@ static void a_first_result_is_not_taken_for_that_of_a_void(void **state)
 
 /* Broken: the late answer to a first copy, which has found the void's result,
  * would be taken for the answer to the write that was sent anew. */
-static void a_write_that_begins_anew_has_another_call(void **state)
+TEST(a_write_that_begins_anew_has_another_call)
 {
     struct fixture *t = begin_patient();
     struct fake_node *n = fake_leader(&t->f, "k");
     struct answer a, b;
 
-    (void)state;
     start_append(t, "a", NULL, &a);
     start_append(t, "b", NULL, &b);
     while (n->n_held < 2)
@@ -569,7 +550,7 @@ static void a_write_that_begins_anew_has_another_call(void **state)
 }
 
 /* Broken: after a failover a long pipeline would go one write at a time. */
-static void the_voids_of_a_pipeline_go_together(void **state)
+TEST(the_voids_of_a_pipeline_go_together)
 {
     enum { WRITES = 500 };
     struct fixture *t = begin_patient();
@@ -577,7 +558,6 @@ static void the_voids_of_a_pipeline_go_together(void **state)
     struct fake_node *next;
     char value[16];
 
-    (void)state;
     for (unsigned i = 0; i < WRITES; i++) {
         snprintf(value, sizeof value, "%u", i);
         start_set(t, "k", value, NULL, &a[i]);
@@ -602,29 +582,4 @@ static void the_voids_of_a_pipeline_go_together(void **state)
     }
     free(a);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_late_copy_does_not_undo_a_later_write),
-        cmocka_unit_test(what_was_executed_stays_executed),
-        cmocka_unit_test(a_write_that_waits_ends_as_not_executed),
-        cmocka_unit_test(one_answer_settles_all_that_is_older),
-        cmocka_unit_test(an_answer_about_another_slot_settles_nothing),
-        cmocka_unit_test(all_keys_of_a_transaction_are_settled),
-        cmocka_unit_test(a_transaction_waits_for_all_of_its_keys),
-        cmocka_unit_test(what_is_unsettled_is_bounded_and_makes_room),
-        cmocka_unit_test(room_is_made_in_all_slots_once_the_group_answers),
-        cmocka_unit_test(each_group_knows_the_client_by_another_name),
-        cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
-        cmocka_unit_test(a_refused_write_does_not_follow_a_lost_one),
-        cmocka_unit_test(a_silent_write_does_not_follow_an_answered_one),
-        cmocka_unit_test(a_write_does_not_follow_one_that_was_given_up),
-        cmocka_unit_test(a_first_result_is_not_taken_for_that_of_a_void),
-        cmocka_unit_test(a_write_that_begins_anew_has_another_call),
-        cmocka_unit_test(the_voids_of_a_pipeline_go_together),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,7 +24,7 @@ static void watch_key(unsigned progress)
     pass(100);
 }
 
-static void an_idle_watch_wakes_only_to_probe(void **state UNUSED)
+DRIVEN_TEST(an_idle_watch_wakes_only_to_probe)
 {
     watch_key(0);
     leader->probes = 0;
@@ -33,28 +33,6 @@ static void an_idle_watch_wakes_only_to_probe(void **state UNUSED)
     coat_watch_stop(watch);
     pass(20);
     assert_int_equal(coat_loop_timeout(loop), -1);
-}
-
-static void progress_marks_replace_probes(void **state UNUSED)
-{
-    watch_key(0);
-    t->f.marks = true;
-    leader->probes = wakeups = progress_events = 0;
-    for (unsigned i = 0; i < 30; i++) {
-        fake_change(&t->f, "other", "1");
-        pass(t->f.watches[0].progress_ms);
-    }
-    assert_int_equal(leader->probes, 0);
-    assert_in_range(wakeups, 30, 33);
-    assert_int_equal(progress_events, 10);
-}
-
-static void only_one_watch_asks_for_extra_marks(void **state UNUSED)
-{
-    watch_key(0);
-    watch_key(0);
-    assert_int_equal(t->f.watches[0].progress_ms, 330);
-    assert_int_equal(t->f.watches[1].progress_ms, 1000);
 }
 
 static void stop_leader(void)
@@ -83,19 +61,41 @@ static uint64_t failover_ms(bool sleeps, unsigned phase)
     return took;
 }
 
-static void sleeping_does_not_delay_a_failover(void **state UNUSED)
+TEST(sleeping_does_not_delay_a_failover)
 {
     for (unsigned phase = 0; phase < 500; phase += 73)
         assert_in_range(failover_ms(true, phase), 1, failover_ms(false, phase));
 }
 
-static void a_silent_leader_is_left_in_half_a_second(void **state UNUSED)
+TEST(a_silent_leader_is_left_in_half_a_second)
 {
     for (unsigned phase = 0; phase < 400; phase += 20)
         assert_in_range(failover_ms(true, phase), 1, 500);
 }
 
-static void it_sleeps_again_while_a_node_stays_silent(void **state UNUSED)
+DRIVEN_TEST(progress_marks_replace_probes)
+{
+    watch_key(0);
+    t->f.marks = true;
+    leader->probes = wakeups = progress_events = 0;
+    for (unsigned i = 0; i < 30; i++) {
+        fake_change(&t->f, "other", "1");
+        pass(t->f.watches[0].progress_ms);
+    }
+    assert_int_equal(leader->probes, 0);
+    assert_in_range(wakeups, 30, 33);
+    assert_int_equal(progress_events, 10);
+}
+
+DRIVEN_TEST(only_one_watch_asks_for_extra_marks)
+{
+    watch_key(0);
+    watch_key(0);
+    assert_int_equal(t->f.watches[0].progress_ms, 330);
+    assert_int_equal(t->f.watches[1].progress_ms, 1000);
+}
+
+DRIVEN_TEST(it_sleeps_again_while_a_node_stays_silent)
 {
     watch_key(0);
     stop_leader();
@@ -106,7 +106,7 @@ static void it_sleeps_again_while_a_node_stays_silent(void **state UNUSED)
 
 /* Checks that a watch is renewed about 4 s after its last progress message.
  * Fake nodes answer probes, but send no such messages. */
-static void missing_progress_is_noticed_on_time(void **state UNUSED)
+DRIVEN_TEST(missing_progress_is_noticed_on_time)
 {
     watch_key(0);
     pass(3850);
@@ -115,7 +115,7 @@ static void missing_progress_is_noticed_on_time(void **state UNUSED)
     assert_int_equal(leader->cancels, 1);
 }
 
-static void a_stalled_program_blames_no_node(void **state UNUSED)
+DRIVEN_TEST(a_stalled_program_blames_no_node)
 {
     watch_key(0);
     clock_ms += 60000;
@@ -123,7 +123,7 @@ static void a_stalled_program_blames_no_node(void **state UNUSED)
     assert_int_equal(leader->cancels, 0);
 }
 
-static void an_ended_request_is_repeated_promptly(void **state UNUSED)
+DRIVEN_TEST(an_ended_request_is_repeated_promptly)
 {
     watch_key(60000);
     fake_end_watches(&t->f, fake_group(&t->f, "k"), STATUS_CANCELLED);
@@ -134,7 +134,7 @@ static void an_ended_request_is_repeated_promptly(void **state UNUSED)
     UNTIL(changes);
 }
 
-static void a_new_request_expires_on_time(void **state UNUSED)
+DRIVEN_TEST(a_new_request_expires_on_time)
 {
     const struct coat_call how = {.timeout = 50};
     struct answer a = {0};
@@ -146,7 +146,7 @@ static void a_new_request_expires_on_time(void **state UNUSED)
     assert_int_equal(a.status, COAT_TIMEOUT);
 }
 
-static void a_paused_watch_sleeps_until_resumed(void **state UNUSED)
+DRIVEN_TEST(a_paused_watch_sleeps_until_resumed)
 {
     watch_key(60000);
     coat_watch_pause(watch);
@@ -163,7 +163,7 @@ static void on_entry(const struct coat_entry *entry UNUSED, void *seen)
     mark(seen);
 }
 
-static void a_paused_scan_sleeps_until_resumed(void **state UNUSED)
+DRIVEN_TEST(a_paused_scan_sleeps_until_resumed)
 {
     struct coat_scan *scan;
     bool seen = false;
@@ -176,24 +176,4 @@ static void a_paused_scan_sleeps_until_resumed(void **state UNUSED)
     coat_scan_resume(scan);
     pass(1);
     assert_true(seen);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        DRIVEN(an_idle_watch_wakes_only_to_probe),
-        cmocka_unit_test(sleeping_does_not_delay_a_failover),
-        cmocka_unit_test(a_silent_leader_is_left_in_half_a_second),
-        DRIVEN(progress_marks_replace_probes),
-        DRIVEN(only_one_watch_asks_for_extra_marks),
-        DRIVEN(it_sleeps_again_while_a_node_stays_silent),
-        DRIVEN(missing_progress_is_noticed_on_time),
-        DRIVEN(a_stalled_program_blames_no_node),
-        DRIVEN(an_ended_request_is_repeated_promptly),
-        DRIVEN(a_new_request_expires_on_time),
-        DRIVEN(a_paused_watch_sleeps_until_resumed),
-        DRIVEN(a_paused_scan_sleeps_until_resumed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

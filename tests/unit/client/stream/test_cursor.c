@@ -1,21 +1,17 @@
 /* test_cursor.c - cursors come back, and only where they belong. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/stream/cursor.h"
 #include "proto/base/rng.h"
 
-static void every_body_comes_back(void **state)
+TEST(every_body_comes_back)
 {
     struct rng rng;
     uint8_t body[70];
     struct buf out = {0};
 
-    (void)state;
     rng_init(&rng, 3);
     for (size_t n = 0; n <= sizeof body; n++) {
         char *text;
@@ -34,12 +30,11 @@ static void every_body_comes_back(void **state)
 }
 
 /* A cursor that goes on in the wrong place is worse than none. */
-static void what_is_foreign_or_damaged_is_refused(void **state)
+TEST(what_is_foreign_or_damaged_is_refused)
 {
     char *text = cursor_text(CURSOR_SCAN, 77, slice_str("key"));
     struct buf out = {0};
 
-    (void)state;
     assert_int_equal(cursor_parse(text, CURSOR_SCAN, 78, &out),
                      STATUS_BAD_CURSOR);
     assert_int_equal(cursor_parse(text, CURSOR_WATCH, 77, &out),
@@ -63,14 +58,13 @@ static void what_is_foreign_or_damaged_is_refused(void **state)
     buf_release(&out);
 }
 
-static void parts_of_an_identity_do_not_run_together(void **state)
+TEST(parts_of_an_identity_do_not_run_together)
 {
     uint32_t a = cursor_identity(cursor_identity(1, slice_str("ab")),
                                  slice_str("c"));
     uint32_t b = cursor_identity(cursor_identity(1, slice_str("a")),
                                  slice_str("bc"));
 
-    (void)state;
     assert_int_not_equal(a, b);
 }
 
@@ -100,7 +94,7 @@ static size_t round_trip(const struct buf *rows, bool packed,
     return length;
 }
 
-static void packed_rows_are_short_and_come_back(void **state UNUSED)
+TEST(packed_rows_are_short_and_come_back)
 {
     struct buf rows = {0};
     char *text;
@@ -121,7 +115,7 @@ static void packed_rows_are_short_and_come_back(void **state UNUSED)
 
 /* Breaks if an anchor makes a cursor longer than the released plain format, for
  * which programs may have sized their buffers. */
-static void anchored_rows_are_short_and_come_back(void **state UNUSED)
+TEST(anchored_rows_are_short_and_come_back)
 {
     const uint64_t high = UINT64_C(1) << 54, end = UINT64_C(1) << 37 | 1023;
     struct cursor_row row = {.group = 1000, .count = 5000, .version = high,
@@ -140,16 +134,4 @@ static void anchored_rows_are_short_and_come_back(void **state UNUSED)
                                               .anchor = {end, group}});
     assert_int_equal(round_trip(&rows, true, CURSOR_WATCH_ANCHORED), 12 * 1025);
     buf_release(&rows);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_body_comes_back),
-        cmocka_unit_test(what_is_foreign_or_damaged_is_refused),
-        cmocka_unit_test(parts_of_an_identity_do_not_run_together),
-        cmocka_unit_test(packed_rows_are_short_and_come_back),
-        cmocka_unit_test(anchored_rows_are_short_and_come_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

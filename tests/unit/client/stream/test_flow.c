@@ -33,12 +33,11 @@ static void open_probe(struct probe *p, struct coat_client *c)
 }
 
 /* Broken: a tick walks over a flow that another one has ended. */
-static void one_may_end_another_in_its_tick(void **state)
+TEST(one_may_end_another_in_its_tick)
 {
     struct fixture *t = begin(1);
     struct probe a, b, c;
 
-    (void)state;
     open_probe(&a, t->c);
     open_probe(&b, t->c);
     open_probe(&c, t->c); /* the newest ticks first */
@@ -52,14 +51,13 @@ static void one_may_end_another_in_its_tick(void **state)
     assert_int_equal(c.closes, 1);
 }
 
-static void a_closed_client_takes_none(void **state)
+TEST(a_closed_client_takes_none)
 {
     struct fixture *t = begin(1);
     struct probe p = {0};
     bool closed = false;
     uint64_t id;
 
-    (void)state;
     coat_client_close(t->c, mark, &closed);
     assert_int_equal(flow_open(&p.flow, t->c), STATUS_CLOSED);
     assert_int_equal(flow_submit(t->c, REQUEST_SCAN, 0, 0,
@@ -71,7 +69,7 @@ static void a_closed_client_takes_none(void **state)
     stop(t);
 }
 
-static void a_forgotten_request_answers_nobody(void **state)
+TEST(a_forgotten_request_answers_nobody)
 {
     struct fixture *t = begin(1);
     const struct operate_request m = {
@@ -81,7 +79,6 @@ static void a_forgotten_request_answers_nobody(void **state)
     struct answer a = {0};
     uint64_t id;
 
-    (void)state;
     operate_request_encode(&m, &payload);
     assert_int_equal(flow_submit(t->c, REQUEST_OPERATE, 0, 0,
                                  CONSISTENCY_LINEARIZABLE, buf_slice(&payload),
@@ -97,11 +94,10 @@ static void a_forgotten_request_answers_nobody(void **state)
     assert_false(a.done);
 }
 
-static void a_group_is_found_by_one_of_its_slots(void **state)
+TEST(a_group_is_found_by_one_of_its_slots)
 {
     struct fixture *t = begin(2);
 
-    (void)state;
     assert_int_equal(flow_slot_of(t->c, 1), -1); /* no map yet */
     assert_int_equal(get(t, "key").status, COAT_NOT_FOUND);
     for (uint32_t g = 1; g <= 8; g++) {
@@ -110,15 +106,4 @@ static void a_group_is_found_by_one_of_its_slots(void **state)
     }
     assert_int_equal(flow_slot_of(t->c, 0), -1);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_may_end_another_in_its_tick),
-        cmocka_unit_test(a_closed_client_takes_none),
-        cmocka_unit_test(a_forgotten_request_answers_nobody),
-        cmocka_unit_test(a_group_is_found_by_one_of_its_slots),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

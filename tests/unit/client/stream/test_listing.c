@@ -80,7 +80,7 @@ static void run(struct fixture *t, struct coat_scan_options o, struct listed *l)
     run_until(&t->loop, &l->done);
 }
 
-static void the_client_skips_prefixes_below_level_7(void **state UNUSED)
+TEST(the_client_skips_prefixes_below_level_7)
 {
     for (unsigned flags = 0; flags <= COAT_REVERSE; flags++) {
         struct fixture *t = begin_filled();
@@ -93,7 +93,7 @@ static void the_client_skips_prefixes_below_level_7(void **state UNUSED)
     }
 }
 
-static void a_slot_move_repeats_and_hides_no_prefix(void **state UNUSED)
+TEST(a_slot_move_repeats_and_hides_no_prefix)
 {
     for (unsigned flags = 0; flags <= COAT_REVERSE; flags++) {
         struct fixture *t = begin_filled();
@@ -106,7 +106,7 @@ static void a_slot_move_repeats_and_hides_no_prefix(void **state UNUSED)
 }
 
 /* At level 7 the client does not skip, so pages also end inside a prefix. */
-static void a_spent_budget_still_makes_progress(void **state UNUSED)
+TEST(a_spent_budget_still_makes_progress)
 {
     for (unsigned i = 0; i < 24; i++) {
         struct fixture *t = begin_filled();
@@ -127,7 +127,7 @@ static void a_spent_budget_still_makes_progress(void **state UNUSED)
     }
 }
 
-static void a_running_client_notices_level_7(void **state UNUSED)
+TEST(a_running_client_notices_level_7)
 {
     struct fixture *t = begin_filled();
 
@@ -147,7 +147,7 @@ static void a_running_client_notices_level_7(void **state UNUSED)
 }
 
 /* Otherwise a key that is named like a common prefix would be deleted. */
-static void counting_and_deleting_refuse_a_delimiter(void **state UNUSED)
+TEST(counting_and_deleting_refuse_a_delimiter)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = options_of(0, 0);
@@ -157,7 +157,7 @@ static void counting_and_deleting_refuse_a_delimiter(void **state UNUSED)
     stop(t);
 }
 
-static void a_cursor_cannot_widen_the_range(void **state UNUSED)
+TEST(a_cursor_cannot_widen_the_range)
 {
     static const char *const outside[2][2] = {{"a", "a:"}, {"d", "d:"}};
     struct fixture *t = begin_filled();
@@ -178,17 +178,4 @@ static void a_cursor_cannot_widen_the_range(void **state UNUSED)
         free(cursor);
     }
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_client_skips_prefixes_below_level_7),
-        cmocka_unit_test(a_slot_move_repeats_and_hides_no_prefix),
-        cmocka_unit_test(a_spent_budget_still_makes_progress),
-        cmocka_unit_test(a_running_client_notices_level_7),
-        cmocka_unit_test(counting_and_deleting_refuse_a_delimiter),
-        cmocka_unit_test(a_cursor_cannot_widen_the_range),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_merge.c - many sorted sources become one. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/stream/merge.h"
 #include "proto/base/rng.h"
@@ -23,11 +20,10 @@ static int backwards(const void *a, const void *b)
     return memcmp(b, a, 2);
 }
 
-static void everything_comes_once_and_in_order(void **state)
+TEST(everything_comes_once_and_in_order)
 {
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 1);
     for (unsigned round = 0; round < 40; round++) {
         bool reverse = round % 2;
@@ -58,12 +54,4 @@ static void everything_comes_once_and_in_order(void **state)
         assert_int_equal(seen, total);
         merge_release(&m);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everything_comes_once_and_in_order),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -93,11 +93,10 @@ static void check(const struct seen *s, unsigned from, unsigned to,
     }
 }
 
-static void groups_are_merged_in_key_order_whatever_the_page(void **state)
+TEST(groups_are_merged_in_key_order_whatever_the_page)
 {
     static const unsigned pages[] = {0, 1, 3, 7};
 
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         struct fixture *t = begin_filled();
         struct coat_scan_options o = COAT_SCAN_OPTIONS;
@@ -112,13 +111,12 @@ static void groups_are_merged_in_key_order_whatever_the_page(void **state)
     }
 }
 
-static void ranges_prefixes_and_limits_cut_it(void **state)
+TEST(ranges_prefixes_and_limits_cut_it)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct seen *s;
 
-    (void)state;
     o.begin = COAT_STR("k020");
     o.end = COAT_STR("k040");
     s = run(t, &o);
@@ -141,14 +139,13 @@ static void ranges_prefixes_and_limits_cut_it(void **state)
 }
 
 /* Would break: every group reads as many entries as the whole scan returns. */
-static void groups_share_the_limit(void **state)
+TEST(groups_share_the_limit)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     unsigned entries = 0;
     struct seen *s;
 
-    (void)state;
     o.limit = 20;
     s = run(t, &o);
     check(s, 0, 20, false);
@@ -159,14 +156,13 @@ static void groups_share_the_limit(void **state)
     stop(t);
 }
 
-static void a_group_with_all_keys_needs_one_more_page(void **state)
+TEST(a_group_with_all_keys_needs_one_more_page)
 {
     struct fixture *t = begin(3);
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     unsigned pages = 0;
     struct seen *s;
 
-    (void)state;
     for (unsigned i = 0; i < KEYS; i++) {
         char key[16];
         snprintf(key, sizeof key, "{a}%03u", i);
@@ -184,14 +180,13 @@ static void a_group_with_all_keys_needs_one_more_page(void **state)
 }
 
 /* While it is paused nothing comes; behind a pause nothing is missing. */
-static void a_paused_scan_waits(void **state)
+TEST(a_paused_scan_waits)
 {
     struct fixture *t = begin_filled();
     struct seen *s = calloc(1, sizeof *s);
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     unsigned rounds = 0;
 
-    (void)state;
     o.page_keys = 2;
     s->pause_each = 10;
     start_scan(t, &o, s);
@@ -208,13 +203,12 @@ static void a_paused_scan_waits(void **state)
     stop(t);
 }
 
-static void a_cancelled_scan_says_nothing_more(void **state)
+TEST(a_cancelled_scan_says_nothing_more)
 {
     struct fixture *t = begin_filled();
     struct seen *s = calloc(1, sizeof *s);
     struct answer a;
 
-    (void)state;
     s->cancel_at = 5;
     start_scan(t, NULL, s);
     run_until(&t->loop, &s->done);
@@ -231,9 +225,8 @@ static void a_cancelled_scan_says_nothing_more(void **state)
 }
 
 /* With a limit the end is a place to go on from; in another client too. */
-static void a_cursor_goes_on_behind_the_last_entry(void **state)
+TEST(a_cursor_goes_on_behind_the_last_entry)
 {
-    (void)state;
     for (unsigned reverse = 0; reverse < 2; reverse++) {
         struct fixture *t = begin_filled();
         struct coat_scan_options o = COAT_SCAN_OPTIONS;
@@ -263,14 +256,13 @@ static void a_cursor_goes_on_behind_the_last_entry(void **state)
     }
 }
 
-static void a_cursor_of_another_scan_is_refused(void **state)
+TEST(a_cursor_of_another_scan_is_refused)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
     struct coat_scan *scan;
 
-    (void)state;
     s->want_cursor = true;
     start_scan(t, &o, s);
     run_until(&t->loop, &s->done);
@@ -304,13 +296,12 @@ static void a_cursor_of_another_scan_is_refused(void **state)
 }
 
 /* Leaders change and connections break while pages are under way. */
-static void it_survives_changes_of_leaders(void **state)
+TEST(it_survives_changes_of_leaders)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     o.page_keys = 2;
     o.timeout = 20000;
     s->pause_each = 9;
@@ -330,12 +321,11 @@ static void it_survives_changes_of_leaders(void **state)
     stop(t);
 }
 
-static void an_error_that_stays_ends_it(void **state)
+TEST(an_error_that_stays_ends_it)
 {
     struct fixture *t = begin_filled();
     struct seen *s;
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         t->f.nodes[i].mode = FAKE_REFUSE;
         t->f.nodes[i].refusal = STATUS_NO_KEYSPACE;
@@ -349,12 +339,11 @@ static void an_error_that_stays_ends_it(void **state)
 }
 
 /* Broken: who has been idle while a group was removed cannot scan. */
-static void a_group_that_nobody_knows_is_looked_for_in_a_newer_map(void **state)
+TEST(a_group_that_nobody_knows_is_looked_for_in_a_newer_map)
 {
     struct fixture *t = begin_filled();
     struct seen *s;
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         t->f.nodes[i].mode = FAKE_REFUSE;
         t->f.nodes[i].refusal = STATUS_INVALID;
@@ -366,12 +355,11 @@ static void a_group_that_nobody_knows_is_looked_for_in_a_newer_map(void **state)
     stop(t);
 }
 
-static void closing_the_client_ends_it(void **state)
+TEST(closing_the_client_ends_it)
 {
     struct fixture *t = begin_filled();
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     s->pause_each = 1;
     start_scan(t, NULL, s);
     while (!s->n)
@@ -383,14 +371,13 @@ static void closing_the_client_ends_it(void **state)
 }
 
 /* A tag is enough to ask one group only. */
-static void a_tag_scans_its_group_alone(void **state)
+TEST(a_tag_scans_its_group_alone)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct seen *s;
     unsigned want = 0;
 
-    (void)state;
     o.tag = COAT_STR("k007");
     s = run(t, &o);
     for (unsigned i = 0; i < KEYS; i++) {
@@ -404,13 +391,12 @@ static void a_tag_scans_its_group_alone(void **state)
 }
 
 /* Where keys live together a tag leaves nothing out. */
-static void keys_that_live_together_have_any_tag(void **state)
+TEST(keys_that_live_together_have_any_tag)
 {
     struct coat_options its = COAT_OPTIONS;
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct fixture *t;
 
-    (void)state;
     its.keyspace = "db1";
     t = begin_with(3, its);
     fake_together(&t->f, "db1");
@@ -431,13 +417,12 @@ static void keys_that_live_together_have_any_tag(void **state)
 }
 
 /* Broken: whoever has the map of before would be told that there is nothing. */
-static void a_keyspace_that_was_made_anew_is_found(void **state)
+TEST(a_keyspace_that_was_made_anew_is_found)
 {
     struct coat_options its = COAT_OPTIONS;
     struct fixture *t;
     struct seen *s;
 
-    (void)state;
     its.keyspace = "db1";
     t = begin_with(3, its);
     fake_together(&t->f, "db1");
@@ -452,9 +437,8 @@ static void a_keyspace_that_was_made_anew_is_found(void **state)
 
 /* Would break: what moves while a scan, a dump or a count goes on is in none of
  * the pages, and nobody hears of it. */
-static void slots_that_move_meanwhile_hide_no_key(void **state)
+TEST(slots_that_move_meanwhile_hide_no_key)
 {
-    (void)state;
     for (unsigned to = 1; to <= 2; to++) {
         struct fixture *t = begin_filled();
         struct seen *s = calloc(1, sizeof *s);
@@ -483,12 +467,11 @@ static void slots_that_move_meanwhile_hide_no_key(void **state)
 }
 
 /* Broken: a program would wait for `cluster init`, not ask for a password. */
-static void a_missing_login_is_called_so(void **state)
+TEST(a_missing_login_is_called_so)
 {
     struct fixture *t = begin(1);
     struct seen *s;
 
-    (void)state;
     t->f.nodes[0].wants_login = true;
     s = run(t, NULL);
     assert_int_equal(s->status, COAT_UNAUTHENTICATED);
@@ -525,24 +508,22 @@ static struct fixture *begin_behind(void)
 }
 
 /* Broken: a service that only scans would never see a new group's keys. */
-static void a_stale_scan_finds_a_group_that_its_map_does_not(void **state)
+TEST(a_stale_scan_finds_a_group_that_its_map_does_not)
 {
     struct fixture *t = begin_behind();
     struct seen *s = run_stale(t);
 
-    (void)state;
     check(s, 0, KEYS, false);
     free(s);
     stop(t);
 }
 
 /* Broken: what is to work while much is down would wait for a better map. */
-static void a_stale_scan_takes_what_it_gets_in_the_end(void **state)
+TEST(a_stale_scan_takes_what_it_gets_in_the_end)
 {
     struct fixture *t = begin_behind();
     struct seen *s;
 
-    (void)state;
     t->f.map->epoch--; /* no node has a newer one */
     s = run_stale(t);
     assert_int_equal(s->status, COAT_OK);
@@ -553,13 +534,12 @@ static void a_stale_scan_takes_what_it_gets_in_the_end(void **state)
 
 /* Broken: nodes that do not know a group yet would make it wait for a map each
  * time, and blind for groups that it does not know. */
-static void a_node_without_the_group_costs_a_stale_scan_no_try(void **state)
+TEST(a_node_without_the_group_costs_a_stale_scan_no_try)
 {
     struct fixture *t = begin_filled();
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         t->f.nodes[i].mode = FAKE_REFUSE;
         t->f.nodes[i].refusal = STATUS_INVALID;
@@ -577,12 +557,11 @@ static void a_node_without_the_group_costs_a_stale_scan_no_try(void **state)
 }
 
 /* Broken: it would end OK with keys of two clusters. */
-static void it_ends_when_the_client_goes_to_another_cluster(void **state)
+TEST(it_ends_when_the_client_goes_to_another_cluster)
 {
     struct fixture *t = begin_filled();
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     s->pause_each = 1;
     start_scan(t, NULL, s);
     while (!s->n)
@@ -603,12 +582,11 @@ static void it_ends_when_the_client_goes_to_another_cluster(void **state)
 }
 
 /* Broken: its first pages would time out in the loop's first turn. */
-static void a_scan_works_after_a_quiet_period(void **state)
+TEST(a_scan_works_after_a_quiet_period)
 {
     struct fixture *t = begin(1);
     struct seen s = {0};
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK);
     stay_quiet(t);
     assert_int_equal(coat_scan_start(t->c, NULL, on_entry, on_end, &s, &s.scan),
@@ -617,34 +595,4 @@ static void a_scan_works_after_a_quiet_period(void **state)
     assert_int_equal(s.status, COAT_OK);
     assert_int_equal(s.n, 1);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(groups_are_merged_in_key_order_whatever_the_page),
-        cmocka_unit_test(ranges_prefixes_and_limits_cut_it),
-        cmocka_unit_test(groups_share_the_limit),
-        cmocka_unit_test(a_group_with_all_keys_needs_one_more_page),
-        cmocka_unit_test(a_paused_scan_waits),
-        cmocka_unit_test(a_cancelled_scan_says_nothing_more),
-        cmocka_unit_test(a_cursor_goes_on_behind_the_last_entry),
-        cmocka_unit_test(a_cursor_of_another_scan_is_refused),
-        cmocka_unit_test(it_survives_changes_of_leaders),
-        cmocka_unit_test(an_error_that_stays_ends_it),
-        cmocka_unit_test(
-            a_group_that_nobody_knows_is_looked_for_in_a_newer_map),
-        cmocka_unit_test(closing_the_client_ends_it),
-        cmocka_unit_test(a_tag_scans_its_group_alone),
-        cmocka_unit_test(keys_that_live_together_have_any_tag),
-        cmocka_unit_test(a_keyspace_that_was_made_anew_is_found),
-        cmocka_unit_test(slots_that_move_meanwhile_hide_no_key),
-        cmocka_unit_test(a_missing_login_is_called_so),
-        cmocka_unit_test(a_stale_scan_finds_a_group_that_its_map_does_not),
-        cmocka_unit_test(a_stale_scan_takes_what_it_gets_in_the_end),
-        cmocka_unit_test(a_node_without_the_group_costs_a_stale_scan_no_try),
-        cmocka_unit_test(it_ends_when_the_client_goes_to_another_cluster),
-        cmocka_unit_test(a_scan_works_after_a_quiet_period),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

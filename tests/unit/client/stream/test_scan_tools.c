@@ -40,12 +40,11 @@ static struct counted count(struct fixture *t, struct coat_scan_options *o)
     return c;
 }
 
-static void counting_adds_up_the_pages_of_all_groups(void **state)
+TEST(counting_adds_up_the_pages_of_all_groups)
 {
     struct fixture *t = begin(3);
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
 
-    (void)state;
     fill(&t->f);
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].page_keys = 4;
@@ -71,12 +70,11 @@ static struct counted delete_range(struct fixture *t, const char *prefix,
     return c;
 }
 
-static void a_dry_run_only_counts(void **state)
+TEST(a_dry_run_only_counts)
 {
     struct fixture *t = begin(3);
     unsigned log;
 
-    (void)state;
     fill(&t->f);
     log = t->f.n_log;
     assert_int_equal(delete_range(t, "k01", 1, 0).count, 10);
@@ -90,12 +88,11 @@ static void a_dry_run_only_counts(void **state)
 }
 
 /* The client's own bound on requests must not lose keys. */
-static void deletes_wait_for_room(void **state)
+TEST(deletes_wait_for_room)
 {
     struct coat_options o = COAT_OPTIONS;
     struct fixture *t;
 
-    (void)state;
     o.requests_max = 12;
     t = begin_with(3, o);
     fill(&t->f);
@@ -104,13 +101,12 @@ static void deletes_wait_for_room(void **state)
     stop(t);
 }
 
-static void a_delete_that_fails_ends_it_with_what_was_done(void **state)
+TEST(a_delete_that_fails_ends_it_with_what_was_done)
 {
     struct fixture *t = begin(1);
     struct counted c = {0};
     struct coat_scan_options o = COAT_SCAN_OPTIONS;
 
-    (void)state;
     fill(&t->f);
     t->f.nodes[0].refusal = STATUS_DENIED;
     assert_int_equal(coat_delete_range(t->c, &o, 0, on_count, &c), COAT_OK);
@@ -129,7 +125,7 @@ static void a_delete_that_fails_ends_it_with_what_was_done(void **state)
     stop(t);
 }
 
-static void a_session_scans_counts_and_deletes(void **state)
+TEST(a_session_scans_counts_and_deletes)
 {
     struct fake_cluster *f = calloc(1, sizeof *f);
     struct coat_options options = COAT_OPTIONS;
@@ -141,7 +137,6 @@ static void a_session_scans_counts_and_deletes(void **state)
     uv_loop_t loop;
     uint64_t n;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     fake_cluster_init(f, &loop, 3, 8);
     fill(f);
@@ -173,16 +168,4 @@ static void a_session_scans_counts_and_deletes(void **state)
     fake_thread_stop(f);
     assert_int_equal(uv_loop_close(&loop), 0);
     free(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(counting_adds_up_the_pages_of_all_groups),
-        cmocka_unit_test(a_dry_run_only_counts),
-        cmocka_unit_test(deletes_wait_for_room),
-        cmocka_unit_test(a_delete_that_fails_ends_it_with_what_was_done),
-        cmocka_unit_test(a_session_scans_counts_and_deletes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

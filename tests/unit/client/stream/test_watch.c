@@ -92,12 +92,11 @@ static void check(const struct fixture *t, const struct seen *s,
     }
 }
 
-static void changes_of_all_groups_are_told(void **state)
+TEST(changes_of_all_groups_are_told)
 {
     struct fixture *t = begin(3);
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     s->want = 50;
     start_watch(t, NULL, s);
     put(t, 0, 50);
@@ -111,12 +110,11 @@ static void changes_of_all_groups_are_told(void **state)
 
 /* Leaders change and connections break between any two parts; a transaction
  * may have been told in half. Broken: an event comes twice, or never. */
-static void nothing_is_lost_or_told_twice_when_leaders_change(void **state)
+TEST(nothing_is_lost_or_told_twice_when_leaders_change)
 {
     struct fixture *t = begin(3);
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].part_events = 2;
     t->f.changes_per_version = 3;
@@ -143,13 +141,11 @@ static void nothing_is_lost_or_told_twice_when_leaders_change(void **state)
 
 /* Broken: a watch that is asked anew while it still passes over what it has
  * told before would forget how much that was, and tell some of it again. */
-static void what_was_told_is_known_however_often_it_is_asked_anew(
-    void **state)
+TEST(what_was_told_is_known_however_often_it_is_asked_anew)
 {
     struct strand x = {.place.version = 5, .skip_version = 6, .skip = 3};
     uint32_t count;
 
-    (void)state;
     assert_int_equal(strand_rest(&x, &count), 6);
     assert_int_equal(count, 3);
     x.in_progress = 6;
@@ -168,14 +164,13 @@ static void what_was_told_is_known_however_often_it_is_asked_anew(
     assert_int_equal(strand_rest(&x, &count), 0); /* it is complete */
 }
 
-static void a_cursor_goes_on_behind_the_last_event(void **state)
+TEST(a_cursor_goes_on_behind_the_last_event)
 {
     struct fixture *t = begin(3);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
     char *cursor;
 
-    (void)state;
     t->f.changes_per_version = 4;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].part_events = 3;
@@ -199,7 +194,7 @@ static void a_cursor_goes_on_behind_the_last_event(void **state)
     stop(t);
 }
 
-static void foreign_cursors_and_wrong_options_are_refused(void **state)
+TEST(foreign_cursors_and_wrong_options_are_refused)
 {
     struct fixture *t = begin(1);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
@@ -207,7 +202,6 @@ static void foreign_cursors_and_wrong_options_are_refused(void **state)
     struct coat_watch *w;
     char *cursor;
 
-    (void)state;
     start_watch(t, &o, s);
     cursor = coat_watch_cursor(s->watch);
     o.cursor = cursor;
@@ -237,12 +231,11 @@ static void foreign_cursors_and_wrong_options_are_refused(void **state)
     stop(t);
 }
 
-static void compacted_ends_it(void **state)
+TEST(compacted_ends_it)
 {
     struct fixture *t = begin(3);
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     start_watch(t, NULL, s);
     fake_end_watches(&t->f, 1, STATUS_COMPACTED);
     run_until(&t->loop, &s->done);
@@ -253,13 +246,12 @@ static void compacted_ends_it(void **state)
 
 /* Broken: who watches more than one node serves would wait for ever, and not
  * know why. */
-static void a_node_that_serves_no_more_watches_is_told(void **state)
+TEST(a_node_that_serves_no_more_watches_is_told)
 {
     struct coat_options o = COAT_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
     struct fixture *t;
 
-    (void)state;
     o.timeout = 1000; /* enough to be told in */
     t = begin_with(1, o);
     t->f.nodes[0].no_more_watches = true;
@@ -274,14 +266,13 @@ static void a_node_that_serves_no_more_watches_is_told(void **state)
 }
 
 /* A node that says nothing any more, not even that it is idle, is left. */
-static void a_silent_node_is_asked_anew(void **state)
+TEST(a_silent_node_is_asked_anew)
 {
     struct fixture *t = begin(1);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
     unsigned asked;
 
-    (void)state;
     o.progress = 100;
     start_watch(t, &o, s);
     asked = t->f.nodes[0].watches;
@@ -296,13 +287,12 @@ static void a_silent_node_is_asked_anew(void **state)
 
 /* A leader that is stopped keeps its connections and is deposed without knowing
  * it. Broken: it would be asked again and again until it wakes. */
-static void a_frozen_leader_is_left_for_its_successor(void **state)
+TEST(a_frozen_leader_is_left_for_its_successor)
 {
     struct fixture *t = begin(3);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     o.progress = 100;
     s->want = 20;
     start_watch(t, &o, s);
@@ -319,12 +309,11 @@ static void a_frozen_leader_is_left_for_its_successor(void **state)
     stop(t);
 }
 
-static void closing_the_client_ends_it(void **state)
+TEST(closing_the_client_ends_it)
 {
     struct fixture *t = begin(2);
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     start_watch(t, NULL, s);
     stop(t);
     assert_true(s->done);
@@ -334,13 +323,12 @@ static void closing_the_client_ends_it(void **state)
 
 /* Broken: a watch of one key would be told nothing for ever, by the group that
  * has its own slot; the keyspace is younger than the client's map. */
-static void a_key_that_lives_with_others_is_watched_where_it_is(void **state)
+TEST(a_key_that_lives_with_others_is_watched_where_it_is)
 {
     struct fixture *t = begin(3);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     assert_int_equal(set(t, "k", "v").status, COAT_OK); /* it has a map */
     fake_together(&t->f, "db1");
     o.keyspace = "db1";
@@ -358,13 +346,12 @@ static void a_key_that_lives_with_others_is_watched_where_it_is(void **state)
 
 /* Broken: whoever has the map of before would wait for changes in a group that
  * the keyspace has left, and be told nothing for ever. */
-static void a_keyspace_that_was_made_anew_is_watched(void **state)
+TEST(a_keyspace_that_was_made_anew_is_watched)
 {
     struct coat_options its = COAT_OPTIONS;
     struct fixture *t;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     its.keyspace = "db1";
     t = begin_with(3, its);
     fake_together(&t->f, "db1");
@@ -383,13 +370,12 @@ static void a_keyspace_that_was_made_anew_is_watched(void **state)
 
 /* Broken: who started before `cluster init` could never watch a key of a
  * keyspace that is younger than his map. */
-static void a_map_that_was_denied_before_does_not_end_it(void **state)
+TEST(a_map_that_was_denied_before_does_not_end_it)
 {
     struct fixture *t = begin(1);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     t->f.nodes[0].not_initialised = true;
     assert_int_equal(set(t, "k", "v").status, COAT_NOT_INITIALISED);
     t->f.nodes[0].not_initialised = false;
@@ -409,12 +395,11 @@ static void a_map_that_was_denied_before_does_not_end_it(void **state)
 }
 
 /* Broken: a program would wait for `cluster init`, not ask for a password. */
-static void a_missing_login_is_called_so(void **state)
+TEST(a_missing_login_is_called_so)
 {
     struct fixture *t = begin(1);
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     t->f.nodes[0].wants_login = true;
     assert_int_equal(coat_watch_start(t->c, NULL, on_event, on_end, s, NULL),
                      COAT_OK);
@@ -426,14 +411,13 @@ static void a_missing_login_is_called_so(void **state)
 
 /* Broken: one whose token is revoked would be silent, and go on guessing; or a
  * node that lags would end it. */
-static void a_login_that_is_refused_ends_it_after_a_few_tries(void **state)
+TEST(a_login_that_is_refused_ends_it_after_a_few_tries)
 {
     struct fixture *t = begin(1);
     struct fake_node *n = &t->f.nodes[0];
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     o.key = COAT_STR("k");
     n->strangers = 1;
     start_watch(t, &o, s);
@@ -463,9 +447,8 @@ static void watch_in_haste(struct fixture *t, struct seen *s)
 }
 
 /* Broken: a node that was made blank, or lags with its users, would end it. */
-static void one_node_that_refuses_the_login_does_not_end_it(void **state)
+TEST(one_node_that_refuses_the_login_does_not_end_it)
 {
-    (void)state;
     for (unsigned leads = 0; leads < 2; leads++) {
         struct fixture *t = begin(3);
         struct seen *s = calloc(1, sizeof *s);
@@ -482,9 +465,8 @@ static void one_node_that_refuses_the_login_does_not_end_it(void **state)
 }
 
 /* Broken: it would go on guessing, at all nodes or at the one that is left. */
-static void a_login_that_nobody_takes_ends_it(void **state)
+TEST(a_login_that_nobody_takes_ends_it)
 {
-    (void)state;
     for (unsigned up = 1; up <= 3; up += 2) {
         struct fixture *t = begin(3);
         struct seen *s = calloc(1, sizeof *s);
@@ -507,12 +489,11 @@ static void a_login_that_nobody_takes_ends_it(void **state)
 }
 
 /* Broken: a copy would go on with the changes of a restored cluster. */
-static void it_ends_when_the_client_goes_to_another_cluster(void **state)
+TEST(it_ends_when_the_client_goes_to_another_cluster)
 {
     struct fixture *t = begin(1);
     struct seen *s = calloc(1, sizeof *s);
 
-    (void)state;
     start_watch(t, NULL, s);
     t->f.map->cluster[0]++;
     for (unsigned i = 0; i < t->f.n_nodes; i++)
@@ -527,29 +508,4 @@ static void it_ends_when_the_client_goes_to_another_cluster(void **state)
     assert_int_equal(s->status, COAT_COMPACTED);
     free(s);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(changes_of_all_groups_are_told),
-        cmocka_unit_test(nothing_is_lost_or_told_twice_when_leaders_change),
-        cmocka_unit_test(what_was_told_is_known_however_often_it_is_asked_anew),
-        cmocka_unit_test(a_cursor_goes_on_behind_the_last_event),
-        cmocka_unit_test(foreign_cursors_and_wrong_options_are_refused),
-        cmocka_unit_test(compacted_ends_it),
-        cmocka_unit_test(a_node_that_serves_no_more_watches_is_told),
-        cmocka_unit_test(a_silent_node_is_asked_anew),
-        cmocka_unit_test(a_frozen_leader_is_left_for_its_successor),
-        cmocka_unit_test(closing_the_client_ends_it),
-        cmocka_unit_test(a_key_that_lives_with_others_is_watched_where_it_is),
-        cmocka_unit_test(a_keyspace_that_was_made_anew_is_watched),
-        cmocka_unit_test(a_map_that_was_denied_before_does_not_end_it),
-        cmocka_unit_test(a_missing_login_is_called_so),
-        cmocka_unit_test(a_login_that_is_refused_ends_it_after_a_few_tries),
-        cmocka_unit_test(one_node_that_refuses_the_login_does_not_end_it),
-        cmocka_unit_test(a_login_that_nobody_takes_ends_it),
-        cmocka_unit_test(it_ends_when_the_client_goes_to_another_cluster),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static void expect_compacted(struct fixture *t)
     assert_false(consumer.changed);
 }
 
-static void a_rollback_ends_a_watch_and_its_cursor(void **state UNUSED)
+TEST(a_rollback_ends_a_watch_and_its_cursor)
 {
     struct fixture *t = begin(1);
     char *cursor;
@@ -75,7 +75,7 @@ static char *cursor_between_groups(struct fixture *t, unsigned to)
 }
 
 /* Breaks if the watch waits forever in a group that does not have its key. */
-static void an_undone_move_is_detected(void **state UNUSED)
+TEST(an_undone_move_is_detected)
 {
     struct fixture *t = begin(1);
     const unsigned to = fake_group(&t->f, "k") == 1 ? 2 : 1;
@@ -97,13 +97,4 @@ static void an_undone_move_is_detected(void **state UNUSED)
     expect_compacted(t);
     free(cursor);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_rollback_ends_a_watch_and_its_cursor),
-        cmocka_unit_test(an_undone_move_is_detected),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

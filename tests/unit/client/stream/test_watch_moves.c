@@ -1,11 +1,6 @@
 /* test_watch_moves.c - how a watch's per-group positions change at the markers
  * of a slot move. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/stream/watch_moves.h"
 
@@ -30,11 +25,12 @@ static int begin(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, NULL)
+
 /* Breaks if a key's changes in the new group are delivered before its earlier
  * changes in the old group. */
-static void the_new_group_waits_for_the_old_one(void **state)
+FIXTURE_TEST(the_new_group_waits_for_the_old_one)
 {
-    (void)state;
     assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     assert_true(new.anew);
@@ -52,9 +48,8 @@ static void the_new_group_waits_for_the_old_one(void **state)
     assert_int_equal(new.version, taken.at);
 }
 
-static void a_new_group_gets_a_position(void **state)
+FIXTURE_TEST(a_new_group_gets_a_position)
 {
-    (void)state;
     assert_int_equal(watch_moves_mark(places, 1, false, &old, &given, &opened),
                      STATUS_OK);
     assert_int_equal(opened.group, NEW);
@@ -68,9 +63,8 @@ static void a_new_group_gets_a_position(void **state)
 
 /* Breaks if a watch silently misses changes when it began after the move in the
  * new group, but before the move in the old group. */
-static void a_start_during_a_move_is_detected(void **state)
+FIXTURE_TEST(a_start_during_a_move_is_detected)
 {
-    (void)state;
     old.began = 50;
     new.began = 130;
     assert_int_equal(watch_moves_mark(places, 2, false, &old, &given, &opened),
@@ -83,14 +77,13 @@ static void a_start_during_a_move_is_detected(void **state)
 
 /* An empty group receives slots from two groups. Breaks if a watch that sees
  * the later move first misses changes to the slots of the earlier move. */
-static void a_position_opened_too_late_is_rewound(void **state)
+FIXTURE_TEST(a_position_opened_too_late_is_rewound)
 {
     const struct watch_mark later = {.kind = CHANGE_GIVEN, .at = 320,
                                      .last = 300, .first = 310, .other = NEW};
     struct place third = place_at(3, 250), made;
     struct place *const all[] = {&old, &new, &third};
 
-    (void)state;
     third.anew = false;
     new.group = 9; /* no position exists for group NEW */
     assert_int_equal(watch_moves_mark(all, 3, false, &third, &later, &opened),
@@ -113,9 +106,8 @@ static void a_position_opened_too_late_is_rewound(void **state)
     assert_int_equal(new.version, 315);
 }
 
-static void a_watch_of_one_slot_goes_along(void **state)
+FIXTURE_TEST(a_watch_of_one_slot_goes_along)
 {
-    (void)state;
     assert_int_equal(watch_moves_mark(places, 1, true, &old, &given, &opened),
                      STATUS_OK);
     assert_true(old.anew);
@@ -135,9 +127,8 @@ static void a_watch_of_one_slot_goes_along(void **state)
     assert_int_equal(new.version, 60);
 }
 
-static void an_ended_position_blocks_no_other(void **state)
+FIXTURE_TEST(an_ended_position_blocks_no_other)
 {
-    (void)state;
     assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     old.over = true;
@@ -147,7 +138,7 @@ static void an_ended_position_blocks_no_other(void **state)
 
 /* Breaks if the watch silently continues although it missed changes: an empty
  * group received slots, changed keys, passed the slots on and was removed. */
-static void a_group_that_has_had_slots_again_is_needed(void **state)
+FIXTURE_TEST(a_group_that_has_had_slots_again_is_needed)
 {
     for (unsigned over = 0; over < 2; over++) {
         enum status want = over ? STATUS_COMPACTED : STATUS_OK;
@@ -172,21 +163,4 @@ static void a_group_that_has_had_slots_again_is_needed(void **state)
     assert_int_equal(watch_moves_mark(places, 2, false, &new, &taken, &opened),
                      STATUS_OK);
     assert_true(old.empty);
-}
-
-#define TEST(f) cmocka_unit_test_setup(f, begin)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(the_new_group_waits_for_the_old_one),
-        TEST(a_new_group_gets_a_position),
-        TEST(a_start_during_a_move_is_detected),
-        TEST(a_position_opened_too_late_is_rewound),
-        TEST(a_watch_of_one_slot_goes_along),
-        TEST(an_ended_position_blocks_no_other),
-        TEST(a_group_that_has_had_slots_again_is_needed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -89,7 +89,7 @@ static void read_all(struct consumer *c)
     }
 }
 
-static void a_pause_in_the_callback_holds_the_next_event(void **state UNUSED)
+TEST(a_pause_in_the_callback_holds_the_next_event)
 {
     struct consumer c;
 
@@ -102,7 +102,7 @@ static void a_pause_in_the_callback_holds_the_next_event(void **state UNUSED)
     stop(c.t);
 }
 
-static void a_watch_can_be_paused_before_it_is_ready(void **state UNUSED)
+TEST(a_watch_can_be_paused_before_it_is_ready)
 {
     struct consumer c;
 
@@ -118,7 +118,7 @@ static void a_watch_can_be_paused_before_it_is_ready(void **state UNUSED)
 
 /* Checks that a paused watch with a full buffer cancels its request, and
  * fetches the remaining events once it is resumed. */
-static void the_buffer_is_bounded_and_nothing_is_lost(void **state UNUSED)
+TEST(the_buffer_is_bounded_and_nothing_is_lost)
 {
     struct consumer c;
 
@@ -135,7 +135,7 @@ static void the_buffer_is_bounded_and_nothing_is_lost(void **state UNUSED)
 
 /* Checks that no event is lost or repeated if the leader changes while the
  * watch is paused in the middle of a transaction. */
-static void a_leader_can_change_during_a_pause(void **state UNUSED)
+TEST(a_leader_can_change_during_a_pause)
 {
     struct consumer c;
     unsigned group, leader;
@@ -156,7 +156,7 @@ static void a_leader_can_change_during_a_pause(void **state UNUSED)
 
 /* Breaks if a paused watch ends early, so that the program resumes a freed
  * watch. */
-static void a_failure_follows_the_buffered_events(void **state UNUSED)
+TEST(a_failure_follows_the_buffered_events)
 {
     struct consumer c;
 
@@ -173,7 +173,7 @@ static void a_failure_follows_the_buffered_events(void **state UNUSED)
     stop(c.t);
 }
 
-static void a_paused_watch_can_be_stopped(void **state UNUSED)
+TEST(a_paused_watch_can_be_stopped)
 {
     struct consumer c;
 
@@ -186,7 +186,7 @@ static void a_paused_watch_can_be_stopped(void **state UNUSED)
     assert_false(c.done);
 }
 
-static void closing_the_client_ends_a_paused_watch(void **state UNUSED)
+TEST(closing_the_client_ends_a_paused_watch)
 {
     struct consumer c;
 
@@ -196,18 +196,4 @@ static void closing_the_client_ends_a_paused_watch(void **state UNUSED)
     stop(c.t);
     assert_int_equal(c.status, COAT_CANCELLED);
     assert_int_equal(c.n, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pause_in_the_callback_holds_the_next_event),
-        cmocka_unit_test(a_watch_can_be_paused_before_it_is_ready),
-        cmocka_unit_test(the_buffer_is_bounded_and_nothing_is_lost),
-        cmocka_unit_test(a_leader_can_change_during_a_pause),
-        cmocka_unit_test(a_failure_follows_the_buffered_events),
-        cmocka_unit_test(a_paused_watch_can_be_stopped),
-        cmocka_unit_test(closing_the_client_ends_a_paused_watch),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

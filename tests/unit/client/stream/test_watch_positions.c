@@ -125,9 +125,8 @@ static void empty_the_last_group(struct fixture *t)
 
 /* Breaks if a change is delivered twice, never, or before an earlier change to
  * the same key in another group. */
-static void all_keys_are_followed_wherever_they_go(void **state)
+TEST(all_keys_are_followed_wherever_they_go)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 2; seed++) {
         struct fixture *t = begin(3);
         t->f.marks = seed % 2;
@@ -137,9 +136,8 @@ static void all_keys_are_followed_wherever_they_go(void **state)
     }
 }
 
-static void one_key_is_followed_wherever_it_goes(void **state)
+TEST(one_key_is_followed_wherever_it_goes)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 2; seed++) {
         struct fixture *t = begin(3);
         struct coat_watch_options o = COAT_WATCH_OPTIONS;
@@ -151,14 +149,13 @@ static void one_key_is_followed_wherever_it_goes(void **state)
 
 /* Breaks if a watch from a given version misses changes made between that
  * version and the key's move. */
-static void an_old_start_version_finds_the_former_group(void **state)
+TEST(an_old_start_version_finds_the_former_group)
 {
     struct fixture *t = begin(1);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
     struct mirror m = {.told = {1}};
     unsigned last[KEYS] = {0}, to;
 
-    (void)state;
     change(t, 0, last);
     change(t, 0, last);
     to = fake_group(&t->f, "k0") == 1 ? 2 : 1;
@@ -190,13 +187,12 @@ static bool misses_a_group(const struct coat_watch *w)
 }
 
 /* Breaks if a client that was idle while a group was removed cannot watch. */
-static void a_group_that_went_before_it_began_is_not_waited_for(void **state)
+TEST(a_group_that_went_before_it_began_is_not_waited_for)
 {
     struct fixture *t = begin(1);
     struct mirror m = {0};
     unsigned last[KEYS] = {0};
 
-    (void)state;
     assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* fetches the map */
     remove_the_last_group(t);
     assert_int_equal(
@@ -221,13 +217,12 @@ static bool has_let_a_group_go(const struct coat_watch *w)
 
 /* Breaks if a watch that began between a group's last move and its removal ends
  * with COMPACTED. */
-static void a_group_without_slots_may_go(void **state)
+TEST(a_group_without_slots_may_go)
 {
     struct fixture *t = begin(1);
     struct mirror m = {0};
     unsigned last[KEYS] = {0};
 
-    (void)state;
     assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* fetches the map */
     empty_the_last_group(t);
     watch(t, NULL, &m);
@@ -245,7 +240,7 @@ static void a_group_without_slots_may_go(void **state)
 
 /* A client with a stale map resumes a cursor that includes a new group. Breaks
  * if the watch ends with COMPACTED when that group receives slots. */
-static void a_group_that_is_younger_than_the_map_is_not_let_go(void **state)
+TEST(a_group_that_is_younger_than_the_map_is_not_let_go)
 {
     struct fixture *t = begin(1);
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
@@ -254,7 +249,6 @@ static void a_group_that_is_younger_than_the_map_is_not_let_go(void **state)
     struct cluster_map *old;
     char *cursor;
 
-    (void)state;
     assert_int_equal(get(t, "k").status, COAT_NOT_FOUND); /* fetches the map */
     empty_the_last_group(t);
     watch(t, NULL, &m);
@@ -307,23 +301,8 @@ static void pass_through_a_new_group(uint64_t stream_ms)
     stop(t);
 }
 
-static void a_new_group_is_read_in_order(void **state UNUSED)
+TEST(a_new_group_is_read_in_order)
 {
     pass_through_a_new_group(0);
     pass_through_a_new_group(1000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_keys_are_followed_wherever_they_go),
-        cmocka_unit_test(one_key_is_followed_wherever_it_goes),
-        cmocka_unit_test(an_old_start_version_finds_the_former_group),
-        cmocka_unit_test(a_group_that_went_before_it_began_is_not_waited_for),
-        cmocka_unit_test(a_group_without_slots_may_go),
-        cmocka_unit_test(a_group_that_is_younger_than_the_map_is_not_let_go),
-        cmocka_unit_test(a_new_group_is_read_in_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

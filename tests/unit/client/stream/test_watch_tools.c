@@ -36,14 +36,13 @@ static void close_rig(struct rig *r)
 }
 
 /* What is written when coat_watch_open has returned is told. */
-static void what_is_written_behind_open_is_told(void **state)
+TEST(what_is_written_behind_open_is_told)
 {
     struct rig *r = open_rig();
     struct coat_watch *w;
     struct coat_event e;
     char *cursor;
 
-    (void)state;
     assert_int_equal(coat_watch_open(r->s, NULL, &w), COAT_OK);
     assert_int_equal(coat_watch_next(w, 20, &e), COAT_TIMEOUT);
     for (unsigned i = 0; i < 10; i++) {
@@ -68,7 +67,7 @@ static void what_is_written_behind_open_is_told(void **state)
 
 /* Broken: a copy that is kept by a watch could not know that it has what its
  * own program has just written, nor that nothing has changed since. */
-static void progress_is_told_to_who_asks(void **state)
+TEST(progress_is_told_to_who_asks)
 {
     struct rig *r = open_rig();
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
@@ -76,7 +75,6 @@ static void progress_is_told_to_who_asks(void **state)
     struct coat_watch *w;
     struct coat_event e;
 
-    (void)state;
     fake_thread_pause(&r->f);
     r->f.marks = true;
     fake_thread_start(&r->f);
@@ -99,7 +97,7 @@ static void progress_is_told_to_who_asks(void **state)
 }
 
 /* Broken: a child would wait for ever, or read what is its parent's. */
-static void in_a_forked_child_they_are_closed(void **state)
+TEST(in_a_forked_child_they_are_closed)
 {
     struct rig *r = open_rig();
     struct coat_bytes key = COAT_STR("k");
@@ -112,7 +110,6 @@ static void in_a_forked_child_they_are_closed(void **state)
     int status;
     pid_t pid;
 
-    (void)state;
     assert_int_equal(coat_set_wait(r->s, key, key, NULL, NULL), COAT_OK);
     assert_int_equal(coat_watch_open(r->s, NULL, &w), COAT_OK);
     assert_int_equal(coat_scan_open(r->s, NULL, &s), COAT_OK);
@@ -142,7 +139,7 @@ static void in_a_forked_child_they_are_closed(void **state)
 }
 
 /* What came before it was asked to go on is there at once. */
-static void a_cursor_survives_its_session(void **state)
+TEST(a_cursor_survives_its_session)
 {
     struct rig *r = open_rig();
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
@@ -150,7 +147,6 @@ static void a_cursor_survives_its_session(void **state)
     struct coat_event e;
     char *cursor;
 
-    (void)state;
     o.key = COAT_STR("only");
     assert_int_equal(coat_watch_open(r->s, &o, &w), COAT_OK);
     cursor = coat_watch_cursor(w);
@@ -177,7 +173,7 @@ static void a_cursor_survives_its_session(void **state)
 
 /* Broken: who asks what was there before could not tell nothing from a value,
  * nor from one that is not told. */
-static void what_was_before_is_told_to_who_asks(void **state)
+TEST(what_was_before_is_told_to_who_asks)
 {
     static const char *const values[] = {"one", "LARGE", "three"};
     static const enum coat_before before[] = {
@@ -187,7 +183,6 @@ static void what_was_before_is_told_to_who_asks(void **state)
     struct coat_watch *w;
     struct coat_event e;
 
-    (void)state;
     o.flags = COAT_WATCH_PREVIOUS;
     assert_int_equal(coat_watch_open(r->s, &o, &w), COAT_OK);
     for (unsigned i = 0; i < 3; i++) {
@@ -202,16 +197,4 @@ static void what_was_before_is_told_to_who_asks(void **state)
     }
     coat_watch_close(w);
     close_rig(r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_behind_open_is_told),
-        cmocka_unit_test(progress_is_told_to_who_asks),
-        cmocka_unit_test(in_a_forked_child_they_are_closed),
-        cmocka_unit_test(a_cursor_survives_its_session),
-        cmocka_unit_test(what_was_before_is_told_to_who_asks),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

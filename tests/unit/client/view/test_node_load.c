@@ -1,15 +1,12 @@
 /* test_node_load.c - rates from two samples. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/view/node_load.h"
 
 /* Would break: `top` shows totals as rates, or nonsense after a restart. */
-static void rates_cover_the_time_between_the_samples(void **state UNUSED)
+TEST(rates_cover_the_time_between_the_samples)
 {
     struct keyspace_requests was[] = {{slice_str("a"), 500}};
     struct keyspace_requests is[] = {{slice_str("a"), 520},
@@ -48,7 +45,7 @@ static void rates_cover_the_time_between_the_samples(void **state UNUSED)
 }
 
 /* Would break: charts average percentiles, or count a restarted node. */
-static void the_cluster_merges_the_histograms_of_its_nodes(void **state UNUSED)
+TEST(the_cluster_merges_the_histograms_of_its_nodes)
 {
     struct node_activity was[] = {
         {.node = 1}, {.node = 2}, {.node = 3, .activity.uptime_us = 9}};
@@ -65,14 +62,4 @@ static void the_cluster_merges_the_histograms_of_its_nodes(void **state UNUSED)
     assert_int_equal((int)l.writes, 0);
     assert_in_range((unsigned)l.read.p50_us, 1, 65);
     assert_in_range((unsigned)l.read.p99_us, 1048, 2097);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rates_cover_the_time_between_the_samples),
-        cmocka_unit_test(the_cluster_merges_the_histograms_of_its_nodes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

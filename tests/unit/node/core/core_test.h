@@ -2,14 +2,10 @@
 #ifndef TESTS_UNIT_NODE_CORE_CORE_TEST_H
 #define TESTS_UNIT_NODE_CORE_CORE_TEST_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/bytes.h"
 

@@ -66,8 +66,7 @@ static inline int scripting_end(void **state UNUSED)
     return 0;
 }
 
-#define SCRIPTING_TEST(f)                                                      \
-    cmocka_unit_test_setup_teardown(f, scripting_start, scripting_end)
+#define SCRIPTING_TEST(f) TEST_WITH(f, scripting_start, scripting_end)
 
 /* Sends `o` on connection `conn` (a small number). `session` may be NULL. */
 static inline struct told *ask(struct sim_node *n, unsigned conn,

@@ -74,13 +74,12 @@ static bool is_answered(struct trial *x, void *arg)
 
 /* Would break: a group accepts writes while a backup opens its views of the
  * other groups, so the backup has a later write but lacks an earlier one. */
-static void nothing_is_written_until_the_release(void **state)
+TEST(nothing_is_written_until_the_release)
 {
     struct operation get = {.op = OP_GET};
     struct sim_node *leader;
     size_t write;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     get.key = slice_str(t.clients.keys[0]);
@@ -101,12 +100,11 @@ static void nothing_is_written_until_the_release(void **state)
 
 /* Would break: a crashed backup pauses writes forever; or a backup passes as
  * consistent although its pause timed out. */
-static void a_hold_ends_by_itself_and_says_so(void **state)
+TEST(a_hold_ends_by_itself_and_says_so)
 {
     struct sim_node *leader;
     size_t write;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     hold(leader, 7);
@@ -140,12 +138,11 @@ static void is_written_soon(struct sim_node *leader)
 
 /* Would break: a backup's request to pause writes is refused but pauses them
  * anyway, and no release follows. */
-static void a_hold_that_is_refused_holds_nothing(void **state)
+TEST(a_hold_that_is_refused_holds_nothing)
 {
     struct sim_node *leader;
     size_t write;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     t.c.views_busy = true;
@@ -169,11 +166,10 @@ static void a_hold_that_is_refused_holds_nothing(void **state)
 
 /* Would break: an isolated leader assures a backup that writes stayed paused,
  * although the group may have a new leader. */
-static void an_isolated_leader_confirms_no_hold(void **state)
+TEST(an_isolated_leader_confirms_no_hold)
 {
     struct sim_node *leader;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     hold(leader, 7);
@@ -181,16 +177,4 @@ static void an_isolated_leader_confirms_no_hold(void **state)
     assert_int_not_equal(ask(leader, BACKUP_RELEASE, 7)->status, STATUS_OK);
     trial_isolate(&t, leader, false);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_is_written_until_the_release),
-        cmocka_unit_test(a_hold_ends_by_itself_and_says_so),
-        cmocka_unit_test(a_hold_that_is_refused_holds_nothing),
-        cmocka_unit_test(an_isolated_leader_confirms_no_hold),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

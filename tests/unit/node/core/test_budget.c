@@ -1,10 +1,5 @@
 /* test_budget.c - bounds that follow the memory limit. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/core/budget.h"
 #include "node/core/shard.h"
@@ -23,11 +18,10 @@ static uint64_t total(uint64_t spare, unsigned loops)
     return sum;
 }
 
-static void without_a_limit_the_defaults_apply(void **state)
+TEST(without_a_limit_the_defaults_apply)
 {
     struct shard_options o = {0};
 
-    (void)state;
     assert_false(budgets_are_reduced());
     budgets_fit(UINT64_MAX, 64);
     assert_false(budgets_are_reduced());
@@ -37,9 +31,8 @@ static void without_a_limit_the_defaults_apply(void **state)
     assert_int_equal(o.forwards_max, 65536);
 }
 
-static void budgets_grow_by_the_spare_memory(void **state)
+TEST(budgets_grow_by_the_spare_memory)
 {
-    (void)state;
     for (unsigned loops = 1; loops <= 8; loops++)
         for (uint64_t spare = MIB; spare < 3000 * MIB; spare *= 3) {
             uint64_t floors = total(0, loops);
@@ -50,11 +43,10 @@ static void budgets_grow_by_the_spare_memory(void **state)
 
 /* Would break: a bound that affects how entries are applied depends on the
  * node's memory limit, so replicas diverge. */
-static void replicated_bounds_do_not_change(void **state)
+TEST(replicated_bounds_do_not_change)
 {
     struct shard_options small = {0}, large = {0};
 
-    (void)state;
     budgets_fit(0, 1);
     shard_options_complete(&small);
     budgets_fit(UINT64_MAX, 1);
@@ -62,15 +54,4 @@ static void replicated_bounds_do_not_change(void **state)
     assert_true(small.tail_bytes_max < large.tail_bytes_max);
     assert_int_equal(small.view_bytes_max, large.view_bytes_max);
     assert_int_equal(small.entry_bytes_max, large.entry_bytes_max);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_a_limit_the_defaults_apply),
-        cmocka_unit_test(budgets_grow_by_the_spare_memory),
-        cmocka_unit_test(replicated_bounds_do_not_change),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

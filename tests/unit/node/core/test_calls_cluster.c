@@ -48,9 +48,26 @@ static int64_t ask_number(struct sim_node *n, const char *line)
     return integer_of(ask_op(n, "", typed_call(line, &room), NULL));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, end)
+
+FIXTURE_TEST(new_options_wait_for_their_level)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+
+    o.level = LEVEL_OF_CALLS;
+    leader = begin(o);
+    assert_int_equal(ask_once(leader, "SET k a")->status, STATUS_OK);
+    assert_int_equal(ask_once(leader, "SET k bb IFEQ a")->status,
+                     STATUS_WRONG_VERSION);
+    assert_int_equal(ask_once(leader, "DELIFEQ k a")->status,
+                     STATUS_WRONG_VERSION);
+    assert_int_equal(ask_number(leader, "STRLEN k"), 1);
+}
+
 /* Commands such as RPUSH are refused until the feature level allows them, since
  * replicas of an earlier release could not apply their entries. */
-static void calls_wait_for_their_level(void **state UNUSED)
+FIXTURE_TEST(calls_wait_for_their_level)
 {
     struct cluster_options o = trial_three();
     const struct reply *r;
@@ -61,7 +78,7 @@ static void calls_wait_for_their_level(void **state UNUSED)
     assert_non_null(strstr(r->detail, "upgrade all nodes"));
 }
 
-static void a_full_disk_lets_pops_go_on(void **state UNUSED)
+FIXTURE_TEST(a_full_disk_lets_pops_go_on)
 {
     struct sim_node *leader = begin(trial_three());
 
@@ -75,7 +92,7 @@ static void a_full_disk_lets_pops_go_on(void **state UNUSED)
 
 /* A pipelined read sees the preceding write of its connection, even if that
  * write is so large that it is forwarded in parts. */
-static void a_read_sees_the_large_call_before_it(void **state UNUSED)
+FIXTURE_TEST(a_read_sees_the_large_call_before_it)
 {
     static char line[8 + 2 * 3000] = "RPUSH k";
     struct cluster_options o = trial_three();
@@ -96,7 +113,7 @@ static void a_read_sees_the_large_call_before_it(void **state UNUSED)
 
 /* Applying an entry pauses while uncached records are fetched. The commands
  * that have already run must keep their results meanwhile. */
-static void results_outlast_the_rounds_of_their_entry(void **state UNUSED)
+FIXTURE_TEST(results_outlast_the_rounds_of_their_entry)
 {
     struct sim_node *leader = begin(trial_three());
     struct operation o;
@@ -112,32 +129,4 @@ static void results_outlast_the_rounds_of_their_entry(void **state UNUSED)
         assert_int_equal(trial_past(&t, set)->status, STATUS_OK);
     }
     trial_converge(&t);
-}
-
-static void new_options_wait_for_their_level(void **state UNUSED)
-{
-    struct cluster_options o = trial_three();
-    struct sim_node *leader;
-
-    o.level = LEVEL_OF_CALLS;
-    leader = begin(o);
-    assert_int_equal(ask_once(leader, "SET k a")->status, STATUS_OK);
-    assert_int_equal(ask_once(leader, "SET k bb IFEQ a")->status,
-                     STATUS_WRONG_VERSION);
-    assert_int_equal(ask_once(leader, "DELIFEQ k a")->status,
-                     STATUS_WRONG_VERSION);
-    assert_int_equal(ask_number(leader, "STRLEN k"), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(new_options_wait_for_their_level, end),
-        cmocka_unit_test_teardown(calls_wait_for_their_level, end),
-        cmocka_unit_test_teardown(a_full_disk_lets_pops_go_on, end),
-        cmocka_unit_test_teardown(a_read_sees_the_large_call_before_it, end),
-        cmocka_unit_test_teardown(results_outlast_the_rounds_of_their_entry,
-                                  end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

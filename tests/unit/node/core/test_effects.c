@@ -5,11 +5,10 @@
 
 /* The order is the contract; what is left of an earlier effect would be taken
  * for this one's. */
-static void effects_are_zeroed_and_keep_their_order(void **state)
+TEST(effects_are_zeroed_and_keep_their_order)
 {
     struct effects fx = {0};
 
-    (void)state;
     for (unsigned round = 0; round < 2; round++) {
         for (unsigned i = 0; i < 500; i++) {
             struct effect *e = effects_add(&fx, EFFECT_READ, i);
@@ -24,13 +23,4 @@ static void effects_are_zeroed_and_keep_their_order(void **state)
     }
     effects_release(&fx);
     assert_null(fx.v);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(effects_are_zeroed_and_keep_their_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

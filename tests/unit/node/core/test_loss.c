@@ -43,12 +43,11 @@ static struct sim_node *follows(const struct sim_node *not)
 
 /* Leaders remember what a replica had: one that has less is not brought up by
  * the usual way, and nobody elects another leader for it. */
-static void who_has_forgotten_is_brought_up_by_its_leader(void **state)
+TEST(who_has_forgotten_is_brought_up_by_its_leader)
 {
     struct sim_node *n = begin();
     struct backup *copy;
 
-    (void)state;
     write_some(3);
     copy = backup_take(n);
     write_some(5);
@@ -65,12 +64,11 @@ static void who_has_forgotten_is_brought_up_by_its_leader(void **state)
 
 /* Others have met a later boot than the copy's: it is never talked to again,
  * however often it is started (network.c fails if it is). */
-static void an_older_copy_is_never_talked_to(void **state)
+TEST(an_older_copy_is_never_talked_to)
 {
     struct sim_node *n = begin();
     struct backup *copy = backup_take(n);
 
-    (void)state;
     assert_false(backup_outlived(&t.c, n, copy));
     start_crash(&t.c, n);
     start_node(&t.c, n);
@@ -92,9 +90,8 @@ static void an_older_copy_is_never_talked_to(void **state)
 
 /* A newest file without its end, or that cannot be read, is no short log: the
  * replicas stay out, and whoever has the entries elects a leader. */
-static void a_log_without_its_end_takes_no_part(void **state)
+TEST(a_log_without_its_end_takes_no_part)
 {
-    (void)state;
     for (unsigned i = 0; i < 8; i++) {
         struct sim_node *n = begin();
         struct rng rng;
@@ -109,15 +106,4 @@ static void a_log_without_its_end_takes_no_part(void **state)
         write_some(2);
         trial_release(&t);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_has_forgotten_is_brought_up_by_its_leader),
-        cmocka_unit_test(an_older_copy_is_never_talked_to),
-        cmocka_unit_test(a_log_without_its_end_takes_no_part),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -307,11 +307,10 @@ static int64_t stored(const char *key)
     return number(v.bytes);
 }
 
-static void sums_are_exact_after_every_storm(void **state)
+TEST(sums_are_exact_after_every_storm)
 {
     uint64_t all = 0, seen = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         uint64_t end;
         begin(seed);
@@ -336,13 +335,4 @@ static void sums_are_exact_after_every_storm(void **state)
                   (unsigned long long)all, (unsigned long long)seen,
                   (unsigned long long)retries);
     assert_true(all > 2000 && seen > 500 && retries > 500);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sums_are_exact_after_every_storm),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

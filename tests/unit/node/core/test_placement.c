@@ -49,9 +49,33 @@ static void ask_all(const struct row *rows, size_t n)
     }
 }
 
+/* Would break: a damaged replica's files are deleted before the group has a
+ * replacement, or never. */
+TEST(a_group_is_incomplete_until_all_vote)
+{
+    struct cluster_map *map = map_with(-1);
+    struct map_group *g = &map->groups[1];
+
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        g->replicas[i].state = REPLICA_ACTIVE;
+    assert_true(placement_lacks(map, GROUP));
+    /* No node is left for a third replica. */
+    map->nodes[0].state = NODE_LEAVING;
+    assert_false(placement_lacks(map, GROUP));
+    map_free(map);
+    map = map_with(REPLICA_CREATING);
+    g = &map->groups[1];
+    assert_true(placement_lacks(map, GROUP));
+    for (unsigned i = 0; i < g->n_replicas; i++)
+        g->replicas[i].state = REPLICA_ACTIVE;
+    assert_false(placement_lacks(map, GROUP));
+    assert_false(placement_lacks(map, 77));
+    map_free(map);
+}
+
 /* Would break: a node does not create a newly assigned replica; or a replica
  * that lost its data is recreated empty and votes. */
-static void a_replica_begins_empty_once(void **state)
+TEST(a_replica_begins_empty_once)
 {
     static const struct row rows[] = {
         {REPLICA_CREATING, {0}, PLACEMENT_EMPTY},
@@ -75,13 +99,12 @@ static void a_replica_begins_empty_once(void **state)
         {-1, {0}, PLACEMENT_NONE},
     };
 
-    (void)state;
     ask_all(rows, ARRAY_LEN(rows));
 }
 
 /* Would break: an earlier replica's data is used under a new ID, or data is
  * deleted because of a map that predates it. */
-static void an_earlier_replicas_data_goes(void **state)
+TEST(an_earlier_replicas_data_goes)
 {
     static const struct row rows[] = {
         {REPLICA_ACTIVE,
@@ -101,13 +124,12 @@ static void an_earlier_replicas_data_goes(void **state)
          PLACEMENT_LATER},
     };
 
-    (void)state;
     ask_all(rows, ARRAY_LEN(rows));
 }
 
 /* Would break: a group's last copy is deleted as outdated, because recoveries
  * changed its replica ID twice and its node missed the first change. */
-static void data_stays_where_a_replica_goes_on_alone(void **state)
+TEST(data_stays_where_a_replica_goes_on_alone)
 {
     struct cluster_map *map = map_with(REPLICA_ACTIVE);
     struct map_group *g = &map->groups[1];
@@ -115,7 +137,6 @@ static void data_stays_where_a_replica_goes_on_alone(void **state)
                           .store = true, .log = PLACED_LOG_FILLED};
     struct map_replica *other = &g->replicas[g->replicas[0].node == NODE];
 
-    (void)state;
     for (unsigned i = 0; i < g->n_replicas; i++)
         if (g->replicas[i].node == NODE)
             g->replicas[i].was = 69;
@@ -131,7 +152,7 @@ static void data_stays_where_a_replica_goes_on_alone(void **state)
 
 /* Earlier releases stored no replica ID. Their data belongs to a replica that
  * already existed then, never to a joining one. */
-static void data_without_an_id_is_that_of_an_old_row(void **state)
+TEST(data_without_an_id_is_that_of_an_old_row)
 {
     static const struct row rows[] = {
         {REPLICA_ACTIVE, {.store = true, .log = PLACED_LOG_FILLED},
@@ -141,60 +162,19 @@ static void data_without_an_id_is_that_of_an_old_row(void **state)
         {-1, {.store = true, .log = PLACED_LOG_FILLED}, PLACEMENT_LATER},
     };
 
-    (void)state;
     ask_all(rows, ARRAY_LEN(rows));
 }
 
 /* Would break: a replica that voted before it had any data votes twice in one
  * term. */
-static void an_empty_replica_keeps_term_and_vote(void **state)
+TEST(an_empty_replica_keeps_term_and_vote)
 {
     struct replica_restore r;
 
-    (void)state;
     placement_restore(&r, GROUP, 70, 5, 68);
     assert_true(r.empty);
     assert_int_equal(r.replica, 70);
     assert_int_equal(r.raft.term, 5);
     assert_int_equal(r.raft.vote, 68);
     assert_int_equal(r.raft.snapshot.index, 0);
-}
-
-/* Would break: a damaged replica's files are deleted before the group has a
- * replacement, or never. */
-static void a_group_is_incomplete_until_all_vote(void **state)
-{
-    struct cluster_map *map = map_with(-1);
-    struct map_group *g = &map->groups[1];
-
-    (void)state;
-    for (unsigned i = 0; i < g->n_replicas; i++)
-        g->replicas[i].state = REPLICA_ACTIVE;
-    assert_true(placement_lacks(map, GROUP));
-    /* No node is left for a third replica. */
-    map->nodes[0].state = NODE_LEAVING;
-    assert_false(placement_lacks(map, GROUP));
-    map_free(map);
-    map = map_with(REPLICA_CREATING);
-    g = &map->groups[1];
-    assert_true(placement_lacks(map, GROUP));
-    for (unsigned i = 0; i < g->n_replicas; i++)
-        g->replicas[i].state = REPLICA_ACTIVE;
-    assert_false(placement_lacks(map, GROUP));
-    assert_false(placement_lacks(map, 77));
-    map_free(map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_is_incomplete_until_all_vote),
-        cmocka_unit_test(a_replica_begins_empty_once),
-        cmocka_unit_test(an_earlier_replicas_data_goes),
-        cmocka_unit_test(data_stays_where_a_replica_goes_on_alone),
-        cmocka_unit_test(data_without_an_id_is_that_of_an_old_row),
-        cmocka_unit_test(an_empty_replica_keeps_term_and_vote),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -98,13 +98,12 @@ static bool has_caught_up(struct trial *x, void *node)
 }
 
 /* Would break: a fourth machine could not take over a replica. */
-static void a_row_makes_a_replica_that_gets_a_snapshot_and_votes(void **state)
+TEST(a_row_makes_a_replica_that_gets_a_snapshot_and_votes)
 {
     struct sim_node *n, *leader;
     struct replica *r;
     uint64_t id;
 
-    (void)state;
     begin(1);
     n = node_without(1);
     id = add_row(n);
@@ -125,11 +124,10 @@ static void a_row_makes_a_replica_that_gets_a_snapshot_and_votes(void **state)
 
 /* Would break: a removed replica stays on disk, or pins the log forever; or a
  * new replica inherits the old one's data. */
-static void a_row_that_goes_takes_the_replica_with_it(void **state)
+TEST(a_row_that_goes_takes_the_replica_with_it)
 {
     struct wal_group_info info;
 
-    (void)state;
     for (unsigned loops = 1; loops <= 3; loops += 2) {
         struct sim_node *leader, *n;
         struct replica *r;
@@ -162,9 +160,8 @@ static void a_row_that_goes_takes_the_replica_with_it(void **state)
 
 /* Would break: a node that was down while its replica changed votes with the
  * old data; or a crash prevents the change from completing. */
-static void a_stop_on_the_way_is_made_up_for(void **state)
+TEST(a_stop_on_the_way_is_made_up_for)
 {
-    (void)state;
     for (unsigned effect = 0; effect < 12; effect++) {
         struct sim_node *n;
         uint64_t id;
@@ -188,15 +185,4 @@ static void a_stop_on_the_way_is_made_up_for(void **state)
         trial_judge(&t);
         trial_release(&t);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_row_makes_a_replica_that_gets_a_snapshot_and_votes),
-        cmocka_unit_test(a_row_that_goes_takes_the_replica_with_it),
-        cmocka_unit_test(a_stop_on_the_way_is_made_up_for),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

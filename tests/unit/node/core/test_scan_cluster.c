@@ -113,11 +113,10 @@ static uint64_t found(struct sim_node *n, unsigned flags)
 }
 
 /* Whom one asks does not matter; what was written before is in the page. */
-static void any_node_answers_with_what_was_written_before(void **state)
+TEST(any_node_answers_with_what_was_written_before)
 {
     struct cluster_options o = trial_three();
 
-    (void)state;
     o.groups = 2;
     o.loops = 2;
     start(&o);
@@ -135,14 +134,13 @@ static void any_node_answers_with_what_was_written_before(void **state)
 }
 
 /* A page of an old leader would lack what the new one has acknowledged. */
-static void an_isolated_leader_gives_no_page(void **state)
+TEST(an_isolated_leader_gives_no_page)
 {
     struct cluster_options o = trial_three();
     struct scan s = {.group = 1};
     struct scan_page p;
     struct sim_node *old;
 
-    (void)state;
     start(&o);
     old = trial_elect(&t, 1);
     trial_isolate(&t, old, true);
@@ -153,13 +151,12 @@ static void an_isolated_leader_gives_no_page(void **state)
     stop();
 }
 
-static void nonsense_is_refused_where_it_arrives(void **state)
+TEST(nonsense_is_refused_where_it_arrives)
 {
     struct cluster_options o = trial_three();
     struct scan s = {.group = 900};
     struct scan_page p;
 
-    (void)state;
     start(&o);
     assert_int_equal(scan(&t.c.nodes[0], &s, &p), STATUS_INVALID);
     s = (struct scan){.key = slice_str("")};
@@ -170,13 +167,12 @@ static void nonsense_is_refused_where_it_arrives(void **state)
 }
 
 /* Pages are up to 1 MiB: a node holds only so many. */
-static void too_many_at_once_are_told_busy(void **state)
+TEST(too_many_at_once_are_told_busy)
 {
     struct cluster_options o = trial_three();
     struct scan s = {.group = 1};
     struct sim_node *leader;
 
-    (void)state;
     start(&o);
     leader = trial_elect(&t, 1);
     t.c.store_max = 50;
@@ -189,9 +185,8 @@ static void too_many_at_once_are_told_busy(void **state)
 }
 
 /* Whatever happens: each is answered once, and nothing is left behind. */
-static void scans_survive_a_storm(void **state)
+TEST(scans_survive_a_storm)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         struct cluster_options o = trial_three();
         struct scan s = {.group = 1};
@@ -217,16 +212,4 @@ static void scans_survive_a_storm(void **state)
         trial_run(&t, 6000);
         stop();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_node_answers_with_what_was_written_before),
-        cmocka_unit_test(an_isolated_leader_gives_no_page),
-        cmocka_unit_test(nonsense_is_refused_where_it_arrives),
-        cmocka_unit_test(too_many_at_once_are_told_busy),
-        cmocka_unit_test(scans_survive_a_storm),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

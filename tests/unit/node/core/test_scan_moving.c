@@ -79,12 +79,11 @@ static void move(uint32_t from, uint32_t to)
 }
 
 /* Would break: a key is missed in both groups, or read in both. */
-static void each_key_is_read_once(void **state)
+TEST(each_key_is_read_once)
 {
     struct cluster_options o = trial_three();
     unsigned whole = 0;
 
-    (void)state;
     o.groups = GROUPS;
     trial_start(&t, &o);
     asking_begin(&t);
@@ -112,13 +111,4 @@ static void each_key_is_read_once(void **state)
     assert_true(whole >= MOVES);
     trial_release(&t);
     asking_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_key_is_read_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

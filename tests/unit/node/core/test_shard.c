@@ -13,12 +13,11 @@ static bool led_by_another(struct trial *x, void *arg)
 }
 
 /* A leader that cannot write keeps everybody waiting. */
-static void a_hanging_disk_gives_leaderships_away(void **state)
+TEST(a_hanging_disk_gives_leaderships_away)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     leader->slow_disk_until = t.c.now + 20000;
@@ -35,14 +34,13 @@ static void a_hanging_disk_gives_leaderships_away(void **state)
 }
 
 /* Stopping on purpose must not cost an election timeout. */
-static void stopping_hands_over_first(void **state)
+TEST(stopping_hands_over_first)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     struct event e = {.type = EVENT_STOP};
     uint64_t begun;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     begun = t.c.now;
@@ -66,12 +64,11 @@ static bool led_by(struct trial *x, void *arg)
 }
 
 /* Else one node would lead everything after a rolling restart. */
-static void leadership_returns_to_the_preferred_replica(void **state)
+TEST(leadership_returns_to_the_preferred_replica)
 {
     struct cluster_options o = trial_three();
     struct sim_node *preferred;
 
-    (void)state;
     trial_start(&t, &o);
     preferred = cluster_node(
         &t.c, map_group_find(t.c.initial, 1)->replicas[0].node);
@@ -94,13 +91,12 @@ static bool has_all(struct trial *x, void *arg)
 
 /* No replica can read its log back, and none has it in memory: whoever leads,
  * a follower that lacks entries has to be brought up by a snapshot. */
-static void a_log_that_cannot_be_read_stops_no_follower(void **state)
+TEST(a_log_that_cannot_be_read_stops_no_follower)
 {
     struct cluster_options o = trial_three();
     struct sim_node *late;
     unsigned installs;
 
-    (void)state;
     o.trailing = 1000; /* no flush brings a snapshot by itself */
     trial_start(&t, &o);
     for (unsigned i = 0; i < o.nodes; i++)
@@ -128,11 +124,10 @@ static void count_turns(void *arg UNUSED, struct sim_loop *l UNUSED)
 }
 
 /* A node with nothing to do must leave the processor alone. */
-static void an_idle_cluster_hardly_wakes(void **state)
+TEST(an_idle_cluster_hardly_wakes)
 {
     struct cluster_options o = trial_three();
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     turns = 0;
@@ -191,12 +186,11 @@ static unsigned sweep(struct shard *s, struct effects *fx, unsigned times,
 }
 
 /* Would break: those behind the first part would never begin again. */
-static void chores_come_to_each_of_many_replicas(void **state)
+TEST(chores_come_to_each_of_many_replicas)
 {
     struct effects fx = {0};
     struct shard *s = many_replicas(&fx);
 
-    (void)state;
     for (unsigned i = 0; i < MANY; i++) {
         s->replicas[i]->mode = REPLICA_FAILED;
         s->replicas[i]->restart_at = s->now;
@@ -209,12 +203,11 @@ static void chores_come_to_each_of_many_replicas(void **state)
 
 /* The more groups, the less one flush gives back: they must not come more
  * seldom as well, nor wait for one that cannot be flushed. */
-static void many_replicas_are_flushed_until_it_is_enough(void **state)
+TEST(many_replicas_are_flushed_until_it_is_enough)
 {
     struct effects fx = {0};
     struct shard *s = many_replicas(&fx);
 
-    (void)state;
     for (unsigned i = 0; i < MANY; i++) {
         s->replicas[i]->applied = 5;
         s->replicas[i]->unflushed_bytes = 100;
@@ -228,12 +221,11 @@ static void many_replicas_are_flushed_until_it_is_enough(void **state)
 }
 
 /* Would break: shard_find() would give what was freed. */
-static void a_dropped_replica_is_not_found(void **state)
+TEST(a_dropped_replica_is_not_found)
 {
     struct effects fx = {0};
     struct shard *s = many_replicas(&fx);
 
-    (void)state;
     sweep(s, &fx, 2, EFFECT_DROPPED);
     for (uint32_t g = 2; g <= MANY; g++)
         shard_replica_drop(s, s->now, g, &fx);
@@ -245,20 +237,4 @@ static void a_dropped_replica_is_not_found(void **state)
     assert_int_equal(s->chores_at, 0);
     shard_free(s);
     effects_release(&fx);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hanging_disk_gives_leaderships_away),
-        cmocka_unit_test(stopping_hands_over_first),
-        cmocka_unit_test(leadership_returns_to_the_preferred_replica),
-        cmocka_unit_test(a_log_that_cannot_be_read_stops_no_follower),
-        cmocka_unit_test(an_idle_cluster_hardly_wakes),
-        cmocka_unit_test(chores_come_to_each_of_many_replicas),
-        cmocka_unit_test(many_replicas_are_flushed_until_it_is_enough),
-        cmocka_unit_test(a_dropped_replica_is_not_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,15 +11,30 @@
 
 enum { SEEDS = 30 };
 
+/* Without that no failure could be looked at twice. */
+TEST(one_seed_does_the_same_twice)
+{
+    static struct trial t;
+    uint64_t hash[2];
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct course x = course_of(77);
+        x.rounds = 1;
+        course_run(&t, &x);
+        hash[i] = t.c.hash;
+        trial_release(&t);
+    }
+    assert_true(hash[0] == hash[1]);
+}
+
 /* Acknowledged writes stay, reads do not go back, all are answered once,
  * replicas stay equal, the cluster serves again: whatever happens. */
-static void clusters_survive_storms(void **state)
+TEST(clusters_survive_storms)
 {
     static struct trial t;
     unsigned installs = 0, log_reads = 0, stops = 0, quarantines = 0;
     uint64_t ok = 0, unknown = 0, refused = 0, promises = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
         struct course x = course_of(seed);
         x.rounds = 1;
@@ -49,31 +64,13 @@ static void clusters_survive_storms(void **state)
     assert_true(ok > refused / 2);
 }
 
-/* Without that no failure could be looked at twice. */
-static void one_seed_does_the_same_twice(void **state)
-{
-    static struct trial t;
-    uint64_t hash[2];
-
-    (void)state;
-    for (unsigned i = 0; i < 2; i++) {
-        struct course x = course_of(77);
-        x.rounds = 1;
-        course_run(&t, &x);
-        hash[i] = t.c.hash;
-        trial_release(&t);
-    }
-    assert_true(hash[0] == hash[1]);
-}
-
 /* L25: two of three replicas were left, one with the longer log, the other with
  * the higher term: nobody was ever elected. */
-static void who_is_behind_in_terms_is_elected_all_the_same(void **state)
+TEST(who_is_behind_in_terms_is_elected_all_the_same)
 {
     static const uint64_t seeds[] = {250, 264};
     static struct trial t;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(seeds); i++) {
         struct course x = course_of(seeds[i]);
         course_run(&t, &x);
@@ -83,24 +80,11 @@ static void who_is_behind_in_terms_is_elected_all_the_same(void **state)
 
 /* A leader sends one store at a time. To a quarantined replica, which never
  * asks for it, that took a minute, while another one waited for its own. */
-static void a_replica_that_never_asks_holds_up_nobody(void **state)
+TEST(a_replica_that_never_asks_holds_up_nobody)
 {
     static struct trial t;
     struct course x = course_of(2002962);
 
-    (void)state;
     course_run(&t, &x);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest all[] = {
-        cmocka_unit_test(one_seed_does_the_same_twice),
-        cmocka_unit_test(clusters_survive_storms),
-        cmocka_unit_test(who_is_behind_in_terms_is_elected_all_the_same),
-        cmocka_unit_test(a_replica_that_never_asks_holds_up_nobody),
-    };
-
-    return cmocka_run_group_tests(all, NULL, NULL);
 }

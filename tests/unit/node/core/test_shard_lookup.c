@@ -34,13 +34,12 @@ static struct shard *shard_of(const uint32_t *groups, unsigned n,
 
 /* Would break: a replica that is added later, for a group with a lower number,
  * would hide others. */
-static void replicas_are_found_in_whatever_order_they_came(void **state)
+TEST(replicas_are_found_in_whatever_order_they_came)
 {
     static const uint32_t groups[] = {4, 9, 0, 7, 2};
     struct effects fx = {0};
     struct shard *s = shard_of(groups, ARRAY_LEN(groups), &fx);
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(groups); i++) {
         const struct replica *r = shard_find(s, groups[i]);
         assert_non_null(r);
@@ -58,13 +57,12 @@ static void replicas_are_found_in_whatever_order_they_came(void **state)
 
 /* A shard falls back on the leader that peers reported (`hints`) if it has no
  * replica of the group, or if its replica knows no leader. */
-static void leaders_are_known_from_hints(void **state)
+TEST(leaders_are_known_from_hints)
 {
     static const uint32_t groups[] = {1};
     struct effects fx = {0};
     struct shard *s = shard_of(groups, 1, &fx);
 
-    (void)state;
     assert_int_equal(shard_leader_node(s, 1), 0);
     s->hints[1] = s->hints[2] = (struct leader_hint){.node = 3, .term = 5};
     assert_int_equal(shard_leader_node(s, 1), 3);
@@ -78,7 +76,7 @@ static void leaders_are_known_from_hints(void **state)
 
 /* Would break: after many groups were added and removed, group IDs exceed the
  * array sizes and leader lookups fail. */
-static void leaders_are_known_whatever_their_groups_ids(void **state)
+TEST(leaders_are_known_whatever_their_groups_ids)
 {
     const struct map_node node = {.id = 1, .directory = {1},
                                   .client_address = "a:1",
@@ -91,7 +89,6 @@ static void leaders_are_known_whatever_their_groups_ids(void **state)
     struct cluster_map *map;
     struct shard *s;
 
-    (void)state;
     assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
     map->groups[4].id = 5000;
     for (unsigned i = 0; i < SLOT_COUNT; i++)
@@ -122,14 +119,13 @@ static void leaders_are_known_whatever_their_groups_ids(void **state)
 
 /* Would break: marking a replica dirty twice corrupts the shard's dirty
  * list. */
-static void a_replica_is_marked_once(void **state)
+TEST(a_replica_is_marked_once)
 {
     static const uint32_t groups[] = {1, 2};
     struct effects fx = {0};
     struct shard *s = shard_of(groups, 2, &fx);
     struct replica *first = shard_find(s, 1), *second = shard_find(s, 2);
 
-    (void)state;
     shard_mark(s, first);
     shard_mark(s, second);
     shard_mark(s, first);
@@ -138,16 +134,4 @@ static void a_replica_is_marked_once(void **state)
     assert_null(first->dirty_next);
     shard_free(s);
     effects_release(&fx);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(replicas_are_found_in_whatever_order_they_came),
-        cmocka_unit_test(leaders_are_known_from_hints),
-        cmocka_unit_test(leaders_are_known_whatever_their_groups_ids),
-        cmocka_unit_test(a_replica_is_marked_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

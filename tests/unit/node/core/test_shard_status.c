@@ -11,14 +11,13 @@ static bool role_is(const struct replica_status *s, const char *role)
 }
 
 /* Operators and doors decide by this: one leader, and all agree who. */
-static void everybody_names_the_same_leader(void **state)
+TEST(everybody_names_the_same_leader)
 {
     struct cluster_options o = trial_three();
     struct replica_status s[4];
     uint32_t leader;
     unsigned leaders = 0;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     leader = trial_elect(&t, 1)->id;
@@ -53,14 +52,13 @@ static void everybody_names_the_same_leader(void **state)
     trial_release(&t);
 }
 
-static void a_lost_peer_shows_in_the_answers(void **state)
+TEST(a_lost_peer_shows_in_the_answers)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *lost;
     struct replica_status s[4];
     uint32_t up[4];
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     leader = trial_elect(&t, 1);
@@ -83,13 +81,12 @@ static void a_lost_peer_shows_in_the_answers(void **state)
 
 /* Broken: of a follower that is down since before the election it would be
  * said that it lacks the whole log. */
-static void a_new_leader_does_not_know_who_is_down(void **state)
+TEST(a_new_leader_does_not_know_who_is_down)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *lost;
     struct replica_status s[4];
 
-    (void)state;
     trial_start(&t, &o);
     lost = trial_elect(&t, 1);
     start_crash(&t.c, lost);
@@ -111,11 +108,10 @@ static void a_new_leader_does_not_know_who_is_down(void **state)
 
 /* Broken: a node with several shards would tell the memory of the last one, or
  * a follower none. */
-static void every_shard_adds_its_memory_to_the_sum(void **state)
+TEST(every_shard_adds_its_memory_to_the_sum)
 {
     struct cluster_options o = trial_three();
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     assert_int_equal(
@@ -140,29 +136,15 @@ static void every_shard_adds_its_memory_to_the_sum(void **state)
 }
 
 /* A group that is not here is asked about, too. */
-static void unknown_groups_have_no_leader_and_no_reason(void **state)
+TEST(unknown_groups_have_no_leader_and_no_reason)
 {
     struct cluster_options o = trial_three();
     struct shard *x;
 
-    (void)state;
     trial_start(&t, &o);
     x = t.c.nodes[0].loops[0].shard;
     assert_int_equal(shard_leader_node(x, 900), 0);
     assert_int_equal(shard_leader_node(x, UINT32_MAX), 0);
     assert_null(shard_replica_reason(x, 900));
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(everybody_names_the_same_leader),
-        cmocka_unit_test(a_lost_peer_shows_in_the_answers),
-        cmocka_unit_test(a_new_leader_does_not_know_who_is_down),
-        cmocka_unit_test(every_shard_adds_its_memory_to_the_sum),
-        cmocka_unit_test(unknown_groups_have_no_leader_and_no_reason),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,11 +34,10 @@ static void assert_right(uint64_t stamp)
 }
 
 /* One node a year off in either direction, leading or not. */
-static void a_wrong_clock_of_three_is_outvoted(void **state)
+TEST(a_wrong_clock_of_three_is_outvoted)
 {
     const int64_t skews[] = {YEAR_MS, -900000, 400, -400};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(skews); i++)
         for (unsigned who = 0; who < 3; who++) {
             struct cluster_options o = trial_three();
@@ -56,12 +55,11 @@ static void a_wrong_clock_of_three_is_outvoted(void **state)
 
 /* A dead node's clock still counts: else the two that are left would have to
  * guess which of them is right. */
-static void a_dead_node_still_votes_on_the_time(void **state)
+TEST(a_dead_node_still_votes_on_the_time)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *good;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     good = trial_other(&t, leader);
@@ -75,13 +73,12 @@ static void a_dead_node_still_votes_on_the_time(void **state)
 
 /* The majority's clocks are set back: the clock goes on at half speed, and is
  * right again when they have caught up. */
-static void set_back_by_a_majority_it_goes_on(void **state)
+TEST(set_back_by_a_majority_it_goes_on)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
     uint64_t first, second;
 
-    (void)state;
     trial_start(&t, &o);
     n = trial_elect(&t, 1);
     trial_run(&t, 3000);
@@ -99,12 +96,11 @@ static void set_back_by_a_majority_it_goes_on(void **state)
 
 /* Clocks jump to and fro, leaders come and go: stamps only grow, and with one
  * clock wrong at a time they are right. */
-static void changes_of_leader_do_not_disturb_it(void **state)
+TEST(changes_of_leader_do_not_disturb_it)
 {
     struct cluster_options o = trial_three();
     uint64_t last = 0;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 3000);
     for (unsigned round = 0; round < 12; round++) {
@@ -127,13 +123,12 @@ static void changes_of_leader_do_not_disturb_it(void **state)
 }
 
 /* Alone there is nobody to ask: a jump is followed slowly, and told. */
-static void a_sole_voter_says_that_its_clock_jumped(void **state)
+TEST(a_sole_voter_says_that_its_clock_jumped)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
     uint64_t first;
 
-    (void)state;
     o.nodes = 1;
     o.replicas = 1;
     trial_start(&t, &o);
@@ -153,11 +148,10 @@ static void a_sole_voter_says_that_its_clock_jumped(void **state)
 }
 
 /* Doors tell clients a clock that no single node can spoil. */
-static void a_node_tells_the_clusters_clock(void **state)
+TEST(a_node_tells_the_clusters_clock)
 {
     struct cluster_options o = trial_three();
 
-    (void)state;
     trial_start(&t, &o);
     t.c.nodes[1].wall_skew_ms = YEAR_MS;
     trial_run(&t, 4000);
@@ -188,7 +182,7 @@ static void replace_wrong_machine(unsigned times)
 }
 
 /* Would break: one wrong clock forms a majority, and all keys expire. */
-static void a_replaced_machine_votes_once_on_the_time(void **state UNUSED)
+TEST(a_replaced_machine_votes_once_on_the_time)
 {
     for (unsigned times = 1; times <= 2; times++) {
         struct map_change move = {.kind = MAP_REPLICA_LEAVE, .group = 1,
@@ -209,7 +203,7 @@ static void a_replaced_machine_votes_once_on_the_time(void **state UNUSED)
 }
 
 /* Would break: the cached median misses a change of some node's clock. */
-static void the_median_follows_every_clock(void **state UNUSED)
+TEST(the_median_follows_every_clock)
 {
     for (unsigned nodes = 1; nodes <= 6; nodes++) {
         struct shard *s = xcalloc(1, sizeof *s);
@@ -233,20 +227,4 @@ static void the_median_follows_every_clock(void **state UNUSED)
         peers_release(s);
         free(s);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wrong_clock_of_three_is_outvoted),
-        cmocka_unit_test(a_dead_node_still_votes_on_the_time),
-        cmocka_unit_test(set_back_by_a_majority_it_goes_on),
-        cmocka_unit_test(changes_of_leader_do_not_disturb_it),
-        cmocka_unit_test(a_sole_voter_says_that_its_clock_jumped),
-        cmocka_unit_test(a_node_tells_the_clusters_clock),
-        cmocka_unit_test(a_replaced_machine_votes_once_on_the_time),
-        cmocka_unit_test(the_median_follows_every_clock),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,13 +48,12 @@ static struct sim_node *begin(void)
 
 /* Would break: a node that is cut off would look ready, and an operator would
  * restart the next one. */
-static void an_isolated_node_is_not_ready(void **state)
+TEST(an_isolated_node_is_not_ready)
 {
     struct sim_node *was = begin(), *other = trial_other(&t, was);
     uint64_t changes = vitals_of(other).counts.leader_changes;
     struct shard_vitals v;
 
-    (void)state;
     trial_isolate(&t, was, true);
     for (unsigned i = 0; i < 80; i++) { /* check throughout the election */
         trial_run(&t, 100);
@@ -87,12 +86,11 @@ static bool is_behind(struct trial *unused, void *node)
 
 /* Would break: a restarted node reports ready as soon as it knows its leader,
  * although it lacks most of the log. */
-static void a_restarted_node_lags_until_it_has_the_log(void **state)
+TEST(a_restarted_node_lags_until_it_has_the_log)
 {
     enum { WRITES = VITALS_LAG_ENTRIES + 50 };
     struct sim_node *leader = begin(), *away = trial_other(&t, leader);
 
-    (void)state;
     start_crash(&t.c, away);
     trial_run(&t, 3000);
     for (unsigned i = 0; i < WRITES; i++)
@@ -110,13 +108,12 @@ static void a_restarted_node_lags_until_it_has_the_log(void **state)
 
 /* Would break: commits or ReadIndex rounds are counted twice, never, or from an
  * unset timestamp. The simulator sets no timestamps, so durations are 0. */
-static void commits_and_read_rounds_are_timed_once(void **state)
+TEST(commits_and_read_rounds_are_timed_once)
 {
     struct sim_node *leader = begin();
     struct shard *s = leader->loops[0].shard;
     struct shard_counts before = vitals_of(leader).counts, after;
 
-    (void)state;
     vitals_stamp(s, 77777);
     assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
     assert_int_equal(trial_answer(&t, leader, OP_GET, 0)->status, STATUS_OK);
@@ -146,14 +143,13 @@ static void lock_slot(struct sim_node *n, uint32_t keyspace, uint64_t age_ms)
 /* Would break: a large transaction or an isolated follower raises the alarm for
  * stuck slot locks; the alarm names the wrong lock holder; or the status lists
  * unboundedly many locks, or omits the oldest. */
-static void leaders_count_locks_and_name_the_oldest(void **state)
+TEST(leaders_count_locks_and_name_the_oldest)
 {
     struct sim_node *leader, *follower;
     const struct lock_status *listed;
     struct shard_vitals v;
     struct buf all = {0};
 
-    (void)state;
     begin();
     trial_run(&t, VITALS_LOCK_MS);
     leader = trial_elect(&t, 1);
@@ -183,7 +179,7 @@ static void leaders_count_locks_and_name_the_oldest(void **state)
     trial_release(&t);
 }
 
-static void the_leader_reports_a_large_group(void **state UNUSED)
+TEST(the_leader_reports_a_large_group)
 {
     struct sim_node *leader;
 
@@ -194,16 +190,4 @@ static void the_leader_reports_a_large_group(void **state UNUSED)
         assert_int_equal(vitals_of(leader).large.n, gib - 50);
     }
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_isolated_node_is_not_ready),
-        cmocka_unit_test(a_restarted_node_lags_until_it_has_the_log),
-        cmocka_unit_test(commits_and_read_rounds_are_timed_once),
-        cmocka_unit_test(leaders_count_locks_and_name_the_oldest),
-        cmocka_unit_test(the_leader_reports_a_large_group),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_audit.c - what the audit log contains and omits. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -28,7 +23,7 @@ static struct audit *begin(void)
 }
 
 /* Breaks if one client can flood the log, or its refusals are not counted. */
-static void equal_refusals_are_counted(void **state UNUSED)
+TEST(equal_refusals_are_counted)
 {
     struct refusal r = {REFUSAL_KEY, slice_str("anna"), "127.0.0.1:5", "GET",
                         "read"};
@@ -51,7 +46,7 @@ static void equal_refusals_are_counted(void **state UNUSED)
 
 /* Breaks if memory grows with the number of distinct refusals, or an evicted
  * entry's count is lost. */
-static void the_latest_kinds_are_kept(void **state UNUSED)
+TEST(the_latest_kinds_are_kept)
 {
     static struct audit_entry entries[AUDIT_KEPT];
     struct refusal r = {REFUSAL_LOGIN, {0}, "127.0.0.1:5", "AUTH", "secret"};
@@ -74,7 +69,7 @@ static void the_latest_kinds_are_kept(void **state UNUSED)
 }
 
 /* Breaks if a user name can inject a log line, or a key appears in the log. */
-static void names_are_one_word_and_keys_are_not_there(void **state UNUSED)
+TEST(names_are_one_word_and_keys_are_not_there)
 {
     const struct operation o = {.op = OP_TRANSACT, .key = slice_str("key")};
     struct audit *a = begin();
@@ -90,15 +85,4 @@ static void names_are_one_word_and_keys_are_not_there(void **state UNUSED)
     audit_request(slice_str("anna"), "-", 1, &o);
     assert_int_equal(lines, 2);
     audit_free(a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(equal_refusals_are_counted),
-        cmocka_unit_test(the_latest_kinds_are_kept),
-        cmocka_unit_test(names_are_one_word_and_keys_are_not_there),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -75,7 +75,7 @@ static enum status try(struct ask *a, uint16_t type)
 }
 
 /* Breaks if any message type, including a future one, needs no permission. */
-static void every_message_needs_its_right(void **state UNUSED)
+TEST(every_message_needs_its_right)
 {
     struct ask stranger, nobody;
 
@@ -102,7 +102,7 @@ static void expect_end(struct ask *a)
 
 /* Breaks if a revoked permission still works, or revoking it disconnects other
  * users. */
-static void rights_change_under_a_connection(void **state UNUSED)
+TEST(rights_change_under_a_connection)
 {
     struct ask bob, anna;
 
@@ -137,7 +137,7 @@ static void begin_watch(struct ask *a, const char *prefix)
 
 /* Breaks if a watch outlives its permission, or ends when its user gains
  * permissions. */
-static void a_watch_ends_with_its_right(void **state UNUSED)
+TEST(a_watch_ends_with_its_right)
 {
     struct ask a;
 
@@ -156,7 +156,7 @@ static void a_watch_ends_with_its_right(void **state UNUSED)
 
 /* Breaks if permissions for a dropped keyspace apply to a new one with the same
  * name. */
-static void a_rule_ends_with_its_keyspace(void **state UNUSED)
+TEST(a_rule_ends_with_its_keyspace)
 {
     MUST(ADMIN("keyspace", "create", "carts"));
     MUST(ADMIN("role", "add", "carts", "--read-write", "carts"));
@@ -173,7 +173,7 @@ static void a_rule_ends_with_its_keyspace(void **state UNUSED)
 
 /* Breaks if an unauthenticated connection can make a node buffer 16 MiB, or a
  * user cannot pipeline a large request after the login. */
-static void only_users_send_what_is_large(void **state UNUSED)
+TEST(only_users_send_what_is_large)
 {
     static char large[2 * STRANGER_BYTES_MAX];
     const struct set_request m = {.key = slice_str("a:large"),
@@ -201,7 +201,7 @@ static void only_users_send_what_is_large(void **state UNUSED)
 }
 
 /* Breaks if unauthenticated clients can hold all connections. */
-static void of_too_many_strangers_the_oldest_go(void **state UNUSED)
+TEST(of_too_many_strangers_the_oldest_go)
 {
     struct ask a[12], user;
 
@@ -223,16 +223,4 @@ static void of_too_many_strangers_the_oldest_go(void **state UNUSED)
     ask_close(&user);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_message_needs_its_right),
-        cmocka_unit_test(rights_change_under_a_connection),
-        cmocka_unit_test(a_watch_ends_with_its_right),
-        cmocka_unit_test(a_rule_ends_with_its_keyspace),
-        cmocka_unit_test(only_users_send_what_is_large),
-        cmocka_unit_test(of_too_many_strangers_the_oldest_go),
-    };
-
-    return cmocka_run_group_tests(tests, start_with_users, stop_with_users);
-}
+TEST_GROUP(start_with_users, stop_with_users)

@@ -79,7 +79,7 @@ static void must_retry_once(const struct frontend *door)
     assert_int_equal(staged.asked, 2);
 }
 
-static void a_blocked_client_renews_its_wait(void **state UNUSED)
+ANSWERING_TEST(a_blocked_client_renews_its_wait)
 {
     const uint8_t none = ANSWER_NO_ARRAY;
 
@@ -90,7 +90,7 @@ static void a_blocked_client_renews_its_wait(void **state UNUSED)
     must_retry_once(&redis_frontend);
 }
 
-static void notifications_are_requested_again(void **state UNUSED)
+ANSWERING_TEST(notifications_are_requested_again)
 {
     assert_begins("subscribe __keyspace@0__:b");
     staged.map.notify = NOTIFY_KEYSPACE | NOTIFY_STRING;
@@ -98,7 +98,7 @@ static void notifications_are_requested_again(void **state UNUSED)
     must_retry_once(&redis_frontend);
 }
 
-static void an_idempotent_write_is_resent(void **state UNUSED)
+ANSWERING_TEST(an_idempotent_write_is_resent)
 {
     static struct http_server server = {.l = &staged.loop};
     static struct exchange x = {.server = &server};
@@ -112,7 +112,7 @@ static void an_idempotent_write_is_resent(void **state UNUSED)
     submissions_release(&staged.loop);
 }
 
-static void a_watch_relayed_to_the_former_leader_ends(void **state UNUSED)
+ANSWERING_TEST(a_watch_relayed_to_the_former_leader_ends)
 {
     static struct native d = {.l = &staged.loop, .count = 1};
     static struct client c = {.native = &d, .watches = 1}, *clients[] = {&c};
@@ -129,16 +129,4 @@ static void a_watch_relayed_to_the_former_leader_ends(void **state UNUSED)
     turn(&native_frontend, true);
     assert_int_equal(native_error, STATUS_NOT_LEADER);
     calls_release(&d.relayed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANSWERING(a_blocked_client_renews_its_wait),
-        ANSWERING(notifications_are_requested_again),
-        ANSWERING(an_idempotent_write_is_resent),
-        ANSWERING(a_watch_relayed_to_the_former_leader_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_health.c - each problem in a node's vitals raises exactly one alarm. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "node/front/health.h"
@@ -42,10 +38,30 @@ static void must_raise(enum alarm alarm, const char *detail)
     assert_int_equal(health_alarms(&h, on), 0);
 }
 
-/* Would break: an operator would be sent to the wrong group or node. */
-static void alarms_of_the_cluster_name_what_is_wrong(void **state)
+static bool serves(void)
 {
-    (void)state;
+    health_evaluate(&v, &h);
+    be_well();
+    return !h.not_serving[0];
+}
+
+TEST(a_hung_disk_fails_both_probes_but_a_slow_one_neither)
+{
+    be_well();
+    v.shards.leading.reason = NOT_LEADING_DISK_HUNG;
+    assert_false(serves());
+    assert_string_equal(h.unready, "its disk hangs");
+    v.shards.leading =
+        (struct leading_vitals){NOT_LEADING_SLOW_DISK, 20000, 500, 0};
+    assert_true(serves());
+    assert_string_equal(h.unready, "");
+    assert_string_equal(h.not_leading_detail,
+                        "it has slow disk syncs (20 ms; other nodes: 0.5 ms)");
+}
+
+/* Would break: an operator would be sent to the wrong group or node. */
+TEST(alarms_of_the_cluster_name_what_is_wrong)
+{
     be_well();
     v.shards.leaderless = (struct troubled){3, 5};
     must_raise(ALARM_NO_LEADER, "group 5 has no leader (and 2 more)");
@@ -105,12 +121,31 @@ static void alarms_of_the_cluster_name_what_is_wrong(void **state)
     must_raise(ALARM_NODE_DOWN, "node 2 is unreachable (and 1 more)");
 }
 
+TEST(each_condition_of_an_agent_has_an_alarm)
+{
+    be_well();
+    v.shards.history.archive.hosts[AGENT_MISPLACED][0] = 'h';
+    must_raise(ALARM_ARCHIVE_MISPLACED,
+               "the agent on h finds no archive, or only a stale copy");
+    v.shards.history.archive.hosts[AGENT_CONTESTED][0] = 'h';
+    must_raise(ALARM_ARCHIVE_CONTESTED,
+               "the agent on h finds a timeline of a copy of this cluster");
+    v.shards.history.archive.hosts[AGENT_BASE_FAILING][0] = 'h';
+    must_raise(ALARM_ARCHIVE_BASE_FAILING,
+               "the agent on h fails to take a base");
+    v.shards.history.archive.hosts[AGENT_PRUNE_FAILING][0] = 'h';
+    must_raise(ALARM_ARCHIVE_PRUNE_FAILING,
+               "the agent on h fails to delete what has expired");
+    v.shards.history.archive.hosts[AGENT_KEEP_PENDING][0] = 'h';
+    must_raise(ALARM_ARCHIVE_KEEP_PENDING,
+               "the agent on h will shorten the retention");
+}
+
 /* Would break: half an upgrade would go unnoticed. */
-static void versions_are_mixed_by_a_node_or_by_the_map(void **state)
+TEST(versions_are_mixed_by_a_node_or_by_the_map)
 {
     char text[HEALTH_TEXT_SIZE];
 
-    (void)state;
     be_well();
     v.peers[1].level = 1;
     snprintf(text, sizeof text,
@@ -126,9 +161,8 @@ static void versions_are_mixed_by_a_node_or_by_the_map(void **state)
 
 /* Breaks if a host problem raises no alarm, or makes the node unready although
  * a restart would not help. */
-static void alarms_of_the_machine_leave_the_node_ready(void **state)
+TEST(alarms_of_the_machine_leave_the_node_ready)
 {
-    (void)state;
     be_well();
     v.disk_low = true;
     v.disk_free = 3 << 20;
@@ -160,9 +194,8 @@ static void with_certificates(int64_t own_days, int64_t authority_days)
 }
 
 /* Breaks if certificates expire without advance warning. */
-static void alarms_of_security_come_in_time(void **state)
+TEST(alarms_of_security_come_in_time)
 {
-    (void)state;
     be_well();
     with_certificates(21, 3650);
     must_raise(ALARM_CERTIFICATE_EXPIRING,
@@ -192,9 +225,8 @@ static void alarms_of_security_come_in_time(void **state)
 }
 
 /* Breaks if an uninitialized or stopping node reports ready. */
-static void only_who_serves_and_follows_is_ready(void **state)
+TEST(only_who_serves_and_follows_is_ready)
 {
-    (void)state;
     be_well();
     for (unsigned i = 0; i < CONDITIONS; i++) {
         v.condition = (enum node_condition)i;
@@ -210,7 +242,7 @@ static void only_who_serves_and_follows_is_ready(void **state)
 
 /* Would break: a cluster one failure away from a loss, or one whose keys expire
  * early, would look healthy. */
-static void dangerous_states_raise_alarms(void **state UNUSED)
+TEST(dangerous_states_raise_alarms)
 {
     be_well();
     v.shards.thin = (struct troubled){1, 4};
@@ -236,18 +268,10 @@ static void dangerous_states_raise_alarms(void **state UNUSED)
     assert_string_equal(h.alarms[ALARM_LOG_DROPPED], "");
 }
 
-static bool serves(void)
-{
-    health_evaluate(&v, &h);
-    be_well();
-    return !h.not_serving[0];
-}
-
 /* Would break: an election would take all nodes out of a load balancer, or a
  * node that can answer nothing would stay in. */
-static void serving_does_not_depend_on_local_replicas(void **state)
+TEST(serving_does_not_depend_on_local_replicas)
 {
-    (void)state;
     be_well();
     v.shards.unready = v.shards.leaderless = (struct troubled){3, 0};
     v.shards.unready_why = "has no leader";
@@ -263,55 +287,4 @@ static void serving_does_not_depend_on_local_replicas(void **state)
     assert_false(serves());
     v.users_unknown = true;
     assert_false(serves());
-}
-
-static void a_hung_disk_fails_both_probes_but_a_slow_one_neither(void **state)
-{
-    (void)state;
-    be_well();
-    v.shards.leading.reason = NOT_LEADING_DISK_HUNG;
-    assert_false(serves());
-    assert_string_equal(h.unready, "its disk hangs");
-    v.shards.leading =
-        (struct leading_vitals){NOT_LEADING_SLOW_DISK, 20000, 500, 0};
-    assert_true(serves());
-    assert_string_equal(h.unready, "");
-    assert_string_equal(h.not_leading_detail,
-                        "it has slow disk syncs (20 ms; other nodes: 0.5 ms)");
-}
-
-static void each_condition_of_an_agent_has_an_alarm(void **state UNUSED)
-{
-    be_well();
-    v.shards.history.archive.hosts[AGENT_MISPLACED][0] = 'h';
-    must_raise(ALARM_ARCHIVE_MISPLACED,
-               "the agent on h finds no archive, or only a stale copy");
-    v.shards.history.archive.hosts[AGENT_CONTESTED][0] = 'h';
-    must_raise(ALARM_ARCHIVE_CONTESTED,
-               "the agent on h finds a timeline of a copy of this cluster");
-    v.shards.history.archive.hosts[AGENT_BASE_FAILING][0] = 'h';
-    must_raise(ALARM_ARCHIVE_BASE_FAILING,
-               "the agent on h fails to take a base");
-    v.shards.history.archive.hosts[AGENT_PRUNE_FAILING][0] = 'h';
-    must_raise(ALARM_ARCHIVE_PRUNE_FAILING,
-               "the agent on h fails to delete what has expired");
-    v.shards.history.archive.hosts[AGENT_KEEP_PENDING][0] = 'h';
-    must_raise(ALARM_ARCHIVE_KEEP_PENDING,
-               "the agent on h will shorten the retention");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hung_disk_fails_both_probes_but_a_slow_one_neither),
-        cmocka_unit_test(alarms_of_the_cluster_name_what_is_wrong),
-        cmocka_unit_test(each_condition_of_an_agent_has_an_alarm),
-        cmocka_unit_test(versions_are_mixed_by_a_node_or_by_the_map),
-        cmocka_unit_test(alarms_of_the_machine_leave_the_node_ready),
-        cmocka_unit_test(alarms_of_security_come_in_time),
-        cmocka_unit_test(only_who_serves_and_follows_is_ready),
-        cmocka_unit_test(dangerous_states_raise_alarms),
-        cmocka_unit_test(serving_does_not_depend_on_local_replicas),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

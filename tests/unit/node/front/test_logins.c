@@ -18,7 +18,7 @@ static bool is_refused(struct ask *a, const char *user, const char *secret,
 
 /* Breaks if a reply reveals which users exist, a failed login changes the
  * current user, or a password typed as a user name is logged. */
-static void wrong_logins_change_nothing(void **state UNUSED)
+TEST(wrong_logins_change_nothing)
 {
     char large[ACCESS_PASSWORD_MAX + 2] = "";
     struct ask a;
@@ -40,7 +40,7 @@ static void wrong_logins_change_nothing(void **state UNUSED)
 }
 
 /* Breaks if a request pipelined after a login runs as the previous user. */
-static void logins_in_a_pipeline_keep_their_order(void **state UNUSED)
+TEST(logins_in_a_pipeline_keep_their_order)
 {
     struct ask a;
 
@@ -58,7 +58,7 @@ static void logins_in_a_pipeline_keep_their_order(void **state UNUSED)
 
 /* Breaks if clients that reconnect together get BUSY, or one disconnect cancels
  * the password hash that the others wait for. */
-static void many_with_one_password_wait_for_one_hash(void **state UNUSED)
+TEST(many_with_one_password_wait_for_one_hash)
 {
     static struct ask a[4 * LOGINS_WAITING_MAX];
 
@@ -75,7 +75,7 @@ static void many_with_one_password_wait_for_one_hash(void **state UNUSED)
 }
 
 /* Breaks if a cached password still works after it was changed. */
-static void what_is_remembered_ends_with_the_password(void **state UNUSED)
+TEST(what_is_remembered_ends_with_the_password)
 {
     const char *other = path_of(socket_folder, "other");
     struct ask a;
@@ -101,7 +101,7 @@ static void token_of(const char *label, const char *ttl, char *token)
 
 /* Breaks if a revoked or expired token still works, or a token works for
  * another user. */
-static void a_token_ends_with_its_connections(void **state UNUSED)
+TEST(a_token_ends_with_its_connections)
 {
     char token[69];
     struct ask a;
@@ -126,7 +126,7 @@ static void a_token_ends_with_its_connections(void **state UNUSED)
 }
 
 /* Breaks if password guesses are not throttled, or lock out other users. */
-static void who_guesses_is_slowed_down(void **state UNUSED)
+TEST(who_guesses_is_slowed_down)
 {
     static struct ask a[4 * LOGINS_WAITING_MAX];
     struct ask user;
@@ -149,16 +149,4 @@ static void who_guesses_is_slowed_down(void **state UNUSED)
     ask_close(&user);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wrong_logins_change_nothing),
-        cmocka_unit_test(logins_in_a_pipeline_keep_their_order),
-        cmocka_unit_test(many_with_one_password_wait_for_one_hash),
-        cmocka_unit_test(what_is_remembered_ends_with_the_password),
-        cmocka_unit_test(a_token_ends_with_its_connections),
-        cmocka_unit_test(who_guesses_is_slowed_down),
-    };
-
-    return cmocka_run_group_tests(tests, start_with_users, stop_with_users);
-}
+TEST_GROUP(start_with_users, stop_with_users)

@@ -1,10 +1,5 @@
 /* test_throttle.c - only clients that guess passwords are throttled. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <string.h>
 
@@ -21,7 +16,7 @@ static instant after(uint64_t ms)
 
 /* Breaks if a typo is throttled, guessing is not, or the penalty period grows
  * without limit. */
-static void five_misses_make_a_suspect_for_a_while(void **state UNUSED)
+TEST(five_misses_make_a_suspect_for_a_while)
 {
     memset(&t, 0, sizeof t);
     assert_true(throttle_is_clear(&t, begin));
@@ -43,7 +38,7 @@ static void five_misses_make_a_suspect_for_a_while(void **state UNUSED)
 }
 
 /* Breaks if single failures under many names evict a throttled entry. */
-static void the_harmless_make_room_first(void **state UNUSED)
+TEST(the_harmless_make_room_first)
 {
     memset(&t, 0, sizeof t);
     for (unsigned i = 0; i < 5; i++)
@@ -64,7 +59,7 @@ static bool same(const char *a, const char *b)
 /* Breaks if changing the port, or the address within an IPv6 network, evades
  * throttling, or all IPv4 addresses count as one network. The addresses are
  * only parsed, never dialled. */
-static void an_address_is_a_host_or_a_network(void **state UNUSED)
+TEST(an_address_is_a_host_or_a_network)
 {
     assert_true(same("192.0.2.1:5", "192.0.2.1:6"));
     assert_false(same("192.0.2.1:5", "192.0.2.2:5"));
@@ -72,15 +67,4 @@ static void an_address_is_a_host_or_a_network(void **state UNUSED)
     assert_false(same("[2001:db8::1]:5", "[2001:db8:0:1::1]:5"));
     assert_true(same("[::ffff:192.0.2.1]:5", "192.0.2.1:6"));
     assert_true(same("admin-socket", "-"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(five_misses_make_a_suspect_for_a_while),
-        cmocka_unit_test(the_harmless_make_room_first),
-        cmocka_unit_test(an_address_is_a_host_or_a_network),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,7 +37,7 @@ static inline int rig_teardown(void **state)
     return 0;
 }
 
-#define RIG_TEST(f) cmocka_unit_test_setup_teardown(f, rig_setup, rig_teardown)
+#define RIG_TEST(f) TEST_WITH(f, rig_setup, rig_teardown)
 
 static inline void rig_call(struct rig *r, const char *line)
 {

@@ -27,7 +27,26 @@ static void limit(struct rig *r, struct keyspace_limits l)
     buf_release(&value);
 }
 
-static void a_tree_is_buried_wherever_its_header_goes(void **state)
+/* Would break: a replica executes a SET that release 0.2.0 has logged and
+ * rejected, or takes the value to compare with for an option. */
+RIG_TEST(newer_conditions_go_by_the_level_of_the_entry)
+{
+    struct rig *r = *state;
+
+    limit(r, (struct keyspace_limits){.flags = KEYSPACE_UNCOUNTED,
+                                      .default_ttl_ms = 50});
+    for (r->level = 6; r->level < 8; r->level++) {
+        says("SET k v IFNE KEEPTTL", "-ERR syntax error");
+        says("SET k v IFDNE IFEQ", "-ERR syntax error");
+        says("SET k v EX 0 IFDEQ x", "-ERR syntax error");
+        says("SET k v IFEQ IFNE", "null");
+    }
+    rig_exec(r, (struct exec){0},
+             "SET k v IFNE KEEPTTL; PTTL k; INCREX n; PTTL n");
+    assert_string_equal(rig_ends(r), "[+OK 50 [1 1] -1]");
+}
+
+RIG_TEST(a_tree_is_buried_wherever_its_header_goes)
 {
     struct rig *r = *state;
 
@@ -57,7 +76,7 @@ static void a_tree_is_buried_wherever_its_header_goes(void **state)
     assert_int_equal(rig_lines(r), 0);
 }
 
-static void ids_of_trees_survive_a_restart(void **state)
+RIG_TEST(ids_of_trees_survive_a_restart)
 {
     struct rig *r = *state;
     struct write_set kept = {0};
@@ -71,7 +90,7 @@ static void ids_of_trees_survive_a_restart(void **state)
     assert_int_equal(r->m.trees, 2);
 }
 
-static void values_of_a_collection_are_the_wrong_type(void **state)
+RIG_TEST(values_of_a_collection_are_the_wrong_type)
 {
     struct rig *r = *state;
 
@@ -97,7 +116,7 @@ static void values_of_a_collection_are_the_wrong_type(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_DEAD), 0);
 }
 
-static void changes_have_key_events(void **state)
+RIG_TEST(changes_have_key_events)
 {
     struct rig *r = *state;
     struct change last;
@@ -123,7 +142,7 @@ static void changes_have_key_events(void **state)
     assert_slice(last.value, "older");
 }
 
-static void quotas_count_elements(void **state)
+RIG_TEST(quotas_count_elements)
 {
     struct rig *r = *state;
     const struct group_keyspace *g;
@@ -142,7 +161,7 @@ static void quotas_count_elements(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_DEAD), 1);
 }
 
-static void a_default_ttl_is_for_what_is_set_or_made(void **state)
+RIG_TEST(a_default_ttl_is_for_what_is_set_or_made)
 {
     struct rig *r = *state;
 
@@ -162,7 +181,7 @@ static void a_default_ttl_is_for_what_is_set_or_made(void **state)
 
 /* Would break: one command exhausts every replica's memory or blocks its event
  * loop for minutes, again after each restart. */
-static void absent_keys_and_computing_count_too(void **state)
+RIG_TEST(absent_keys_and_computing_count_too)
 {
     struct rig *r = *state;
     struct buf b = {0};
@@ -181,7 +200,7 @@ static void absent_keys_and_computing_count_too(void **state)
     buf_release(&b);
 }
 
-static void too_many_pages_leave_nothing(void **state)
+RIG_TEST(too_many_pages_leave_nothing)
 {
     struct rig *r = *state;
     unsigned rows;
@@ -198,7 +217,7 @@ static void too_many_pages_leave_nothing(void **state)
     says("COPY k c", "1");
 }
 
-static void an_entry_that_has_done_enough_is_busy(void **state)
+RIG_TEST(an_entry_that_has_done_enough_is_busy)
 {
     struct rig *r = *state;
 
@@ -207,40 +226,4 @@ static void an_entry_that_has_done_enough_is_busy(void **state)
         rig_call(r, "SETRANGE k 0 x");
     assert_string_equal(rig_ends(r), "16000001");
     assert_string_equal(rig_said(r, 7), "!BUSY");
-}
-
-/* Would break: a replica executes a SET that release 0.2.0 has logged and
- * rejected, or takes the value to compare with for an option. */
-static void newer_conditions_go_by_the_level_of_the_entry(void **state)
-{
-    struct rig *r = *state;
-
-    limit(r, (struct keyspace_limits){.flags = KEYSPACE_UNCOUNTED,
-                                      .default_ttl_ms = 50});
-    for (r->level = 6; r->level < 8; r->level++) {
-        says("SET k v IFNE KEEPTTL", "-ERR syntax error");
-        says("SET k v IFDNE IFEQ", "-ERR syntax error");
-        says("SET k v EX 0 IFDEQ x", "-ERR syntax error");
-        says("SET k v IFEQ IFNE", "null");
-    }
-    rig_exec(r, (struct exec){0},
-             "SET k v IFNE KEEPTTL; PTTL k; INCREX n; PTTL n");
-    assert_string_equal(rig_ends(r), "[+OK 50 [1 1] -1]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(newer_conditions_go_by_the_level_of_the_entry),
-        RIG_TEST(a_tree_is_buried_wherever_its_header_goes),
-        RIG_TEST(ids_of_trees_survive_a_restart),
-        RIG_TEST(values_of_a_collection_are_the_wrong_type),
-        RIG_TEST(changes_have_key_events),
-        RIG_TEST(quotas_count_elements),
-        RIG_TEST(a_default_ttl_is_for_what_is_set_or_made),
-        RIG_TEST(absent_keys_and_computing_count_too),
-        RIG_TEST(too_many_pages_leave_nothing),
-        RIG_TEST(an_entry_that_has_done_enough_is_busy),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

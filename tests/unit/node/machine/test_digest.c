@@ -42,12 +42,11 @@ static uint64_t all_of(const struct row *v, unsigned n, size_t bytes_max,
 
 /* Would break: a missing, extra or altered record goes unnoticed, for example
  * at the boundary between two digested ranges. */
-static void every_difference_is_seen(void **state)
+TEST(every_difference_is_seen)
 {
     static const size_t sizes[] = {1, 100, 150, 1000};
     unsigned pieces;
 
-    (void)state;
     for (unsigned s = 0; s < ARRAY_LEN(sizes); s++) {
         uint64_t want = all_of(rows, ROWS, sizes[s], &pieces);
         assert_int_equal(pieces == 1, sizes[s] == 1000);
@@ -84,25 +83,14 @@ static uint64_t of_record(struct group_record record)
 
 /* Would break: the digest covers the release's own format level, so healthy
  * replicas quarantine each other during an upgrade. */
-static void a_programs_own_level_is_no_difference(void **state)
+TEST(a_programs_own_level_is_no_difference)
 {
     struct group_record r = {.applied_index = 7, .applied_term = 2,
                              .clock_ms = 5, .format_level = 1};
     struct group_record newer = r, later = r;
 
-    (void)state;
     newer.format_level = 2;
     later.clock_ms = 6;
     assert_int_equal(of_record(r), of_record(newer));
     assert_int_not_equal(of_record(r), of_record(later));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_difference_is_seen),
-        cmocka_unit_test(a_programs_own_level_is_no_difference),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -26,7 +26,7 @@ static struct slice write_string(struct rig *r, unsigned level)
     return mem_row_value(mem_table_get(&r->store, slice_of("d\0\0\0\0k", 6)));
 }
 
-static void the_flat_record_equals_that_of_level_6(void **state UNUSED)
+TEST(the_flat_record_equals_that_of_level_6)
 {
     static struct rig old, r;
     static const size_t wants[] = {LAYOUT_VALUE_HEADER_BYTES, 23, SIZE_MAX};
@@ -50,13 +50,4 @@ static void the_flat_record_equals_that_of_level_6(void **state UNUSED)
     assert_null(got);
     rig_release(&old);
     rig_release(&r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_flat_record_equals_that_of_level_6),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

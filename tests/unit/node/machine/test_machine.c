@@ -133,7 +133,7 @@ static bool has(const struct replica *r, const char *key, const char *value,
 
 /* ---- tests ---- */
 
-static void a_set_is_stored_under_its_version(void **state)
+TEST(a_set_is_stored_under_its_version)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct replica r;
@@ -142,7 +142,6 @@ static void a_set_is_stored_under_its_version(void **state)
     struct result results[2];
     char key[16];
 
-    (void)state;
     replica_new(&r, 1, map, 1);
     owned_key(map, 1, 0, key, sizeof key);
     add(&e, OP_SET, key, slice_str("one"));
@@ -161,7 +160,7 @@ static void a_set_is_stored_under_its_version(void **state)
 }
 
 /* Two owners of one key would be two truths. */
-static void a_slot_of_another_group_is_refused(void **state)
+TEST(a_slot_of_another_group_is_refused)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct replica r;
@@ -171,7 +170,6 @@ static void a_slot_of_another_group_is_refused(void **state)
     uint64_t before;
     char key[16];
 
-    (void)state;
     replica_new(&r, 1, map, 1);
     before = r.store.digest;
     owned_key(map, 2, 0, key, sizeof key);
@@ -189,7 +187,7 @@ static void a_slot_of_another_group_is_refused(void **state)
 }
 
 /* All in one step: the store knows nothing of it yet. */
-static void deletes_see_what_was_done_before_in_the_step(void **state)
+TEST(deletes_see_what_was_done_before_in_the_step)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct replica r;
@@ -198,7 +196,6 @@ static void deletes_see_what_was_done_before_in_the_step(void **state)
     struct result results[6];
     char old[16], new[16], never[16];
 
-    (void)state;
     replica_new(&r, 1, map, 1);
     owned_key(map, 1, 0, old, sizeof old);
     owned_key(map, 1, 1, new, sizeof new);
@@ -255,14 +252,13 @@ static enum status needs(struct replica *r, enum op op, const char *key,
 
 /* A replica that skipped what it does not know would differ from then on: it
  * stops instead, before anything of the entry is written. */
-static void unknown_commands_and_levels_are_refused_whole(void **state)
+TEST(unknown_commands_and_levels_are_refused_whole)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct replica data, meta;
     struct machine_step step;
     struct entry e = {0};
 
-    (void)state;
     replica_new(&data, 1, map, 1);
     replica_new(&meta, 0, map, 1);
     assert_int_equal(needs(&data, OP_SET, "k", COMMAND_LEVEL), STATUS_OK);
@@ -293,14 +289,13 @@ static void unknown_commands_and_levels_are_refused_whole(void **state)
 
 /* One replica applies entry by entry, the other several at once, with other
  * hash seeds: the same writes in the end, and versions that only grow. */
-static void two_replicas_fed_the_same_are_the_same(void **state)
+TEST(two_replicas_fed_the_same_are_the_same)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct replica a, b;
     struct rng rng;
     uint64_t index = 2, version = 0;
 
-    (void)state;
     replica_new(&a, 1, map, 11);
     replica_new(&b, 1, map, 22);
     assert_int_equal(a.store.digest, b.store.digest);
@@ -365,13 +360,12 @@ static enum status update(struct replica *r, uint64_t index,
 
 /* The map is the meta group's state: changed by its log alone, stored with it,
  * published only when it differs. */
-static void the_meta_group_keeps_the_map(void **state)
+TEST(the_meta_group_keeps_the_map)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3), *stored;
     struct replica r;
     struct map_node node = *map_node_find(map, 2);
 
-    (void)state;
     replica_new(&r, 0, map, 1);
     assert_int_equal(update(&r, 2, &node), STATUS_OK);
     assert_false(r.step.map_changed); /* the same as before */
@@ -398,7 +392,7 @@ static void the_meta_group_keeps_the_map(void **state)
     map_free(map);
 }
 
-static void the_state_loads_from_its_records(void **state)
+TEST(the_state_loads_from_its_records)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct replica r;
@@ -406,7 +400,6 @@ static void the_state_loads_from_its_records(void **state)
     struct slice slots, stored;
     struct buf bad = {0};
 
-    (void)state;
     replica_new(&r, 0, map, 1);
     replica_free(&r);
     replica_new(&r, 2, map, 1);
@@ -440,19 +433,4 @@ static void the_state_loads_from_its_records(void **state)
     replica_free(&r);
     buf_release(&bad);
     map_free(map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_set_is_stored_under_its_version),
-        cmocka_unit_test(a_slot_of_another_group_is_refused),
-        cmocka_unit_test(deletes_see_what_was_done_before_in_the_step),
-        cmocka_unit_test(unknown_commands_and_levels_are_refused_whole),
-        cmocka_unit_test(two_replicas_fed_the_same_are_the_same),
-        cmocka_unit_test(the_meta_group_keeps_the_map),
-        cmocka_unit_test(the_state_loads_from_its_records),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

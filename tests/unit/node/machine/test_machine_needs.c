@@ -309,9 +309,8 @@ static void storm(uint64_t seed)
 }
 
 /* Broken: two replicas of one log would differ, for ever. */
-static void steps_and_hints_change_nothing(void **state)
+TEST(steps_and_hints_change_nothing)
 {
-    (void)state;
     for (unsigned i = 0; i < KEYS; i++)
         snprintf(names[i], sizeof names[i], "key %u", i);
     for (size_t i = 0; i < sizeof text; i++)
@@ -322,7 +321,7 @@ static void steps_and_hints_change_nothing(void **state)
 
 /* Broken: a replica that looks in vain at what a plain set overwrites would cut
  * off another command's value, and differ from those that do not look. */
-static void looking_in_vain_cuts_nothing_off(void **state)
+TEST(looking_in_vain_cuts_nothing_off)
 {
     struct rig r;
     struct operation fill = {.op = OP_SET,
@@ -334,7 +333,6 @@ static void looking_in_vain_cuts_nothing_off(void **state)
         rig_op(OP_APPEND, "key 0", "v", 0),
     };
 
-    (void)state;
     for (unsigned vain = 0; vain < 2; vain++) {
         for (unsigned n = 3; n <= ARRAY_LEN(o); n++) {
             rig_init(&r, 3);
@@ -376,7 +374,7 @@ static bool starts_walk(struct rig *r, struct operation o)
 
 /* Would break: new keys and EXPIRE make the leader read all records, although
  * they leave no stale line; or those that a SET leaves are never removed. */
-static void only_overwritten_deadlines_start_a_walk(void **state UNUSED)
+TEST(only_overwritten_deadlines_start_a_walk)
 {
     const struct operation set = {.op = OP_SET, .flags = OPERATION_TTL,
                                   .expire = 100000};
@@ -395,7 +393,7 @@ static void only_overwritten_deadlines_start_a_walk(void **state UNUSED)
 }
 
 /* Broken: every conditional write would drag its value through memory. */
-static void only_what_matters_is_fetched(void **state)
+TEST(only_what_matters_is_fetched)
 {
     struct rig r;
     struct operation o[] = {
@@ -410,7 +408,6 @@ static void only_what_matters_is_fetched(void **state)
     static const uint32_t want[] = {20, 30, VIEW_WHOLE, 20, 84, VIEW_WHOLE,
                                     20 | FETCH_SMALL};
 
-    (void)state;
     rig_init(&r, 3);
     o[1].if_value = slice_str("ten bytes.");
     for (unsigned i = 0; i < ARRAY_LEN(o); i++)
@@ -423,16 +420,4 @@ static void only_what_matters_is_fetched(void **state)
         assert_int_equal(view_keys(&r.step.view)[i].data[5], '0' + i);
     }
     rig_release(&r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(steps_and_hints_change_nothing),
-        cmocka_unit_test(looking_in_vain_cuts_nothing_off),
-        cmocka_unit_test(only_overwritten_deadlines_start_a_walk),
-        cmocka_unit_test(only_what_matters_is_fetched),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,13 @@
 /* test_operations.c - the protocol's and the state machine's operation tables
  * agree. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/operations.h"
 
 /* Would break: an operation that frontends accept stops all replicas, or has no
  * apply function. */
-static void every_operation_is_implemented(void **state)
+TEST(every_operation_is_implemented)
 {
-    (void)state;
     for (enum op op = 1; op <= OP_LAST; op++) {
         const struct machine_operation *row = machine_operation(op);
         bool client = operation_is(op, KIND_CLIENT);
@@ -28,13 +23,4 @@ static void every_operation_is_implemented(void **state)
         assert_int_equal(row->scope, OF_KEY);
         assert_non_null(row->need);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_operation_is_implemented),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

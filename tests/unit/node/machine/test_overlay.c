@@ -37,7 +37,9 @@ static void assert_has(struct overlay_row *page, const char *text)
     assert_slice(r.bytes, text);
 }
 
-static void a_call_is_taken_back_inside_of_its_command(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_call_is_taken_back_inside_of_its_command)
 {
     struct overlay_row *page = overlay_row(d, slice_str("t1"));
     size_t command, call;
@@ -82,7 +84,7 @@ static void change_somehow(struct overlay_row *page, struct model *m,
 
 /* Would break: a command that fails or waits for a fetch leaves an in-place
  * page edit behind, on only one replica. */
-static void patches_are_taken_back_like_writes(void **state UNUSED)
+FIXTURE_TEST(patches_are_taken_back_like_writes)
 {
     struct overlay_row *page = overlay_row(d, slice_str("t1"));
     struct model m = {"stored"};
@@ -120,7 +122,7 @@ static void patches_are_taken_back_like_writes(void **state UNUSED)
 
 /* Would break: each command copies the root page to update a count in it; or a
  * command with a million members keeps a million undo records. */
-static void a_patch_makes_no_copy_unless_it_is_one_of_many(void **state UNUSED)
+FIXTURE_TEST(a_patch_makes_no_copy_unless_it_is_one_of_many)
 {
     struct overlay_row *page = overlay_row(d, slice_str("t1"));
     const uint8_t *first;
@@ -138,7 +140,7 @@ static void a_patch_makes_no_copy_unless_it_is_one_of_many(void **state UNUSED)
     assert_has(page, "root");
 }
 
-static void a_page_enters_the_set_once(void **state UNUSED)
+FIXTURE_TEST(a_page_enters_the_set_once)
 {
     struct overlay_row *page = overlay_row(d, slice_str("t1"));
 
@@ -154,7 +156,7 @@ static void a_page_enters_the_set_once(void **state UNUSED)
     assert_has(page, "root");
 }
 
-static void a_truncated_record_is_fetched_again(void **state UNUSED)
+FIXTURE_TEST(a_truncated_record_is_fetched_again)
 {
     struct overlay_row *page = overlay_row(d, slice_str("t1"));
     struct fetched f = {true, 5, slice_str("wh")};
@@ -174,18 +176,4 @@ static void a_truncated_record_is_fetched_again(void **state UNUSED)
     page = overlay_row(d, slice_str("d0000key"));
     assert_int_equal(overlay_read(d, page, VIEW_WHOLE, &r), STATUS_INCOMPLETE);
     assert_int_equal(overlay_fill(d, &f), STATUS_CORRUPT);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_call_is_taken_back_inside_of_its_command),
-        TEST(patches_are_taken_back_like_writes),
-        TEST(a_patch_makes_no_copy_unless_it_is_one_of_many),
-        TEST(a_page_enters_the_set_once),
-        TEST(a_truncated_record_is_fetched_again),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

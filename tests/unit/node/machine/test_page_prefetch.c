@@ -103,7 +103,7 @@ static void fill(struct rig *r, const char *before, bool scored,
 
 /* Would break: the wrong pages are prefetched, or only one at a time. Replies
  * would not reveal this. */
-static void prefetch_finds_what_calls_read(void **state)
+RIG_TEST(prefetch_finds_what_calls_read)
 {
     static const struct {
         const char *before, *behind;
@@ -135,7 +135,7 @@ static void apply_round(struct rig *r, enum op op, struct buf *value)
     buf_release(value);
 }
 
-static void prefetch_covers_the_calls_of_a_commit(void **state)
+RIG_TEST(prefetch_covers_the_calls_of_a_commit)
 {
     const struct round_id round = {1, 1};
     struct buf value = {0}, room = {0};
@@ -163,7 +163,7 @@ static void prefetch_covers_the_calls_of_a_commit(void **state)
 }
 
 /* Would break: trees are traversed twice where prefetching gains nothing. */
-static void prefetch_skips_small_trees_and_single_calls(void **state)
+RIG_TEST(prefetch_skips_small_trees_and_single_calls)
 {
     struct rig *r = *state;
 
@@ -178,7 +178,7 @@ static void prefetch_skips_small_trees_and_single_calls(void **state)
 
 /* Would break: a damaged page, which a call would merely report, crashes the
  * prefetcher. */
-static void damage_changes_no_answer(void **state)
+RIG_TEST(damage_changes_no_answer)
 {
     struct rig *r = *state;
     struct rng g = {7};
@@ -198,7 +198,7 @@ static void damage_changes_no_answer(void **state)
 
 /* The prefetcher keeps only a prefix of the arguments, so they may end
  * anywhere. */
-static void arguments_may_be_truncated_or_too_many(void **state)
+RIG_TEST(arguments_may_be_truncated_or_too_many)
 {
     struct rig *r = *state;
     struct page_prefetch s = {0};
@@ -219,17 +219,4 @@ static void arguments_may_be_truncated_or_too_many(void **state)
     end_loans();
     page_prefetch_release(&s);
     buf_release(&room);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(prefetch_finds_what_calls_read),
-        RIG_TEST(prefetch_covers_the_calls_of_a_commit),
-        RIG_TEST(prefetch_skips_small_trees_and_single_calls),
-        RIG_TEST(damage_changes_no_answer),
-        RIG_TEST(arguments_may_be_truncated_or_too_many),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 static const uint8_t body[] = {[0] = 9,     [8] = 5,  [16] = 0x20,
                                [17] = 0x4e, [24] = 5, [28] = 0x12};
 
-static void the_format_is_fixed_and_checked(void **state UNUSED)
+TEST(the_format_is_fixed_and_checked)
 {
     static const struct {
         uint8_t at, value;
@@ -47,7 +47,7 @@ static enum status read_page(void *arg, uint64_t tree UNUSED,
     return from->status;
 }
 
-static void holes_are_zero_but_lost_pages_are_damage(void **state UNUSED)
+TEST(holes_are_zero_but_lost_pages_are_damage)
 {
     static uint8_t out[30000];
     struct source good = {STATUS_OK, 2}, cold = {STATUS_INCOMPLETE};
@@ -67,14 +67,4 @@ static void holes_are_zero_but_lost_pages_are_damage(void **state UNUSED)
         assert_int_equal(
             paged_string_read(&s, 0, s.size, out, read_page, &bad[i]),
             STATUS_CORRUPT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_format_is_fixed_and_checked),
-        cmocka_unit_test(holes_are_zero_but_lost_pages_are_damage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

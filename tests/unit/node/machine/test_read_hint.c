@@ -1,9 +1,5 @@
 /* test_read_hint.c - which keys to prefetch, judging by an entry alone. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/machine.h"
 
@@ -49,7 +45,7 @@ static void must_name(struct slice entry, const char *want)
 
 /* Would break: a bulk load reads a block for each key, or increments wait for
  * the disk one at a time. */
-static void only_needed_keys_are_prefetched(void **state)
+TEST(only_needed_keys_are_prefetched)
 {
     const struct operation v[] = {
         op(OP_SET, "a", 0),
@@ -62,21 +58,19 @@ static void only_needed_keys_are_prefetched(void **state)
     };
     struct buf entry = entry_of(v, ARRAY_LEN(v));
 
-    (void)state;
     must_name(buf_slice(&entry), "bcdf");
     buf_release(&entry);
 }
 
 /* Either branch may run, so both are prefetched. A truncated transaction yields
  * only its complete keys. */
-static void a_transaction_names_compares_and_both_branches(void **state)
+TEST(a_transaction_names_compares_and_both_branches)
 {
     const struct operation inside[] = {
         op(OP_GET, "b", 0), op(OP_SET, "c", 0), op(OP_INCR, "d", 0)};
     struct operation whole = op(OP_TRANSACT, "a", 0);
     struct buf bytes = {0}, entry;
 
-    (void)state;
     transaction_begin(&bytes, 1, 2, 1);
     transaction_compare_encode(
         &bytes, &(struct compare){COMPARE_VERSION, RELATION_EQUAL,
@@ -100,26 +94,14 @@ static void a_transaction_names_compares_and_both_branches(void **state)
 }
 
 /* Prefetching runs before the entry has been validated. */
-static void a_malformed_entry_prefetches_nothing(void **state)
+TEST(a_malformed_entry_prefetches_nothing)
 {
     struct operation o = op(OP_INCR, "a", 0);
     struct buf entry = entry_of(&o, 1);
 
-    (void)state;
     for (size_t size = 0; size < entry.size; size++)
         must_name(slice_of(entry.data, size), "");
     entry.data[0] = COMMAND_LEVEL + 100;
     must_name(buf_slice(&entry), "");
     buf_release(&entry);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_needed_keys_are_prefetched),
-        cmocka_unit_test(a_transaction_names_compares_and_both_branches),
-        cmocka_unit_test(a_malformed_entry_prefetches_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -22,7 +22,7 @@ static void fill(struct rig *r, const char *begin, const char *middle)
     }
 }
 
-static void a_list_loses_both_ends_in_one_change(void **state)
+RIG_TEST(a_list_loses_both_ends_in_one_change)
 {
     struct rig *r = *state;
 
@@ -81,7 +81,7 @@ static void remove_in_used_pages(struct rig *r, bool one_step)
 /* Replicas must charge a removal the same bytes and work, whatever they have
  * cached. These sums decide whether it gets TOO_LARGE, and later commands of
  * the entry BUSY. */
-static void replicas_count_the_same(void **state)
+RIG_TEST(replicas_count_the_same)
 {
     struct rig *cold = *state;
 
@@ -139,7 +139,7 @@ static enum status remove_after(struct rig *r, uint64_t more)
     return r->results[0].status;
 }
 
-static void steps_share_the_bytes_of_their_command(void **state)
+RIG_TEST(steps_share_the_bytes_of_their_command)
 {
     struct rig *r = *state;
     uint64_t room;
@@ -159,7 +159,7 @@ static void steps_share_the_bytes_of_their_command(void **state)
 /* A large range is still removed in steps if the few members that stay are too
  * long to copy to a new tree, although the average member size suggests
  * otherwise. */
-static void long_members_that_stay_do_not_prevent_steps(void **state)
+RIG_TEST(long_members_that_stay_do_not_prevent_steps)
 {
     struct rig *r = *state;
 
@@ -171,7 +171,7 @@ static void long_members_that_stay_do_not_prevent_steps(void **state)
     says("ZCARD k", "1001");
 }
 
-static void a_stream_keeps_its_other_groups(void **state)
+RIG_TEST(a_stream_keeps_its_other_groups)
 {
     struct rig *r = *state;
 
@@ -192,7 +192,7 @@ static void a_stream_keeps_its_other_groups(void **state)
     says("XGROUP DELCONSUMER k c x", "4");
 }
 
-static void a_keyspace_counts_what_stays(void **state)
+RIG_TEST(a_keyspace_counts_what_stays)
 {
     const struct keyspace_limits limits = {.changed = 1, .bytes_max = 400000};
     struct rig *r = *state;
@@ -213,7 +213,7 @@ static void a_keyspace_counts_what_stays(void **state)
 
 /* A failed transaction restores the pages that its LTRIM freed, so that later
  * commands of the same entry can read them. */
-static void a_failed_transaction_removes_nothing(void **state)
+RIG_TEST(a_failed_transaction_removes_nothing)
 {
     struct rig *r = *state;
 
@@ -225,18 +225,4 @@ static void a_failed_transaction_removes_nothing(void **state)
     rig_ends(r);
     assert_string_equal(rig_said(r, 1), "!TOO_LARGE");
     assert_string_equal(rig_said(r, 2), "[0 31999]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(a_list_loses_both_ends_in_one_change),
-        RIG_TEST(replicas_count_the_same),
-        RIG_TEST(steps_share_the_bytes_of_their_command),
-        RIG_TEST(long_members_that_stay_do_not_prevent_steps),
-        RIG_TEST(a_stream_keeps_its_other_groups),
-        RIG_TEST(a_keyspace_counts_what_stays),
-        RIG_TEST(a_failed_transaction_removes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

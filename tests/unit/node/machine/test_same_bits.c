@@ -1,12 +1,8 @@
 /* test_same_bits.c - logged commands with floating point give the same bits on
  * every processor. The checksums were taken on x86-64; tests/arm64 runs this on
  * arm64. A changed checksum means that replicas would diverge. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -69,7 +65,7 @@ static uint32_t checksum(struct caller *c, const char *commands)
 }
 
 /* Would break with long double, which has 113 bits on arm64. */
-static void increments_have_fixed_bits(void **state)
+CALLER_TEST(increments_have_fixed_bits)
 {
     const char *commands = "set s ?;incrbyfloat s ?;incrbyfloat s #;"
                            "hset h f ?;hincrbyfloat h f ?;hincrbyfloat h f #;";
@@ -78,7 +74,7 @@ static void increments_have_fixed_bits(void **state)
 }
 
 /* Would break if a NaN were stored, or if names were compared as char. */
-static void scores_have_fixed_bits(void **state)
+CALLER_TEST(scores_have_fixed_bits)
 {
     const char *commands =
         "zadd a ? @;zadd b ? @;zincrby a ? @;zcount a ? (?;"
@@ -91,7 +87,7 @@ static void scores_have_fixed_bits(void **state)
 }
 
 /* Would break with a fused multiply-add, or with a cast out of range. */
-static void positions_and_distances_have_fixed_bits(void **state)
+CALLER_TEST(positions_and_distances_have_fixed_bits)
 {
     const char *commands =
         "geoadd g ? ? @ # # @;zadd g ? odd;geopos g @ odd;geohash g @ odd;"
@@ -104,7 +100,7 @@ static void positions_and_distances_have_fixed_bits(void **state)
     assert_int_equal(checksum(*state, commands), 0xa4d0ad50);
 }
 
-static void documents_have_fixed_bits(void **state)
+CALLER_TEST(documents_have_fixed_bits)
 {
     const char *commands = "json.set j . [#,?,7];json.numincrby j * ?;"
                            "json.nummultby j * ?;json.get j;";
@@ -112,22 +108,9 @@ static void documents_have_fixed_bits(void **state)
     assert_int_equal(checksum(*state, commands), 0xa779eafc);
 }
 
-static void hyperloglogs_have_fixed_bits(void **state)
+CALLER_TEST(hyperloglogs_have_fixed_bits)
 {
     const char *commands = "pfadd p $ $ $ $ $ $ $ $;pfcount p;get p;";
 
     assert_int_equal(checksum(*state, commands), 0x1fc74e70);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(increments_have_fixed_bits),
-        CALLER_TEST(scores_have_fixed_bits),
-        CALLER_TEST(positions_and_distances_have_fixed_bits),
-        CALLER_TEST(documents_have_fixed_bits),
-        CALLER_TEST(hyperloglogs_have_fixed_bits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

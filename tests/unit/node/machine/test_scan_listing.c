@@ -1,9 +1,5 @@
 /* test_scan_listing.c - pages with a delimiter, and the seeks they need. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/scan_run.h"
 #include "proto/slot.h"
@@ -103,7 +99,7 @@ static struct table list(struct table t, unsigned flags)
     return t;
 }
 
-static void a_large_prefix_costs_one_seek(void **state UNUSED)
+TEST(a_large_prefix_costs_one_seek)
 {
     for (unsigned flags = 0; flags <= SCAN_REVERSE; flags++) {
         struct table t =
@@ -114,7 +110,7 @@ static void a_large_prefix_costs_one_seek(void **state UNUSED)
     }
 }
 
-static void a_small_prefix_costs_no_seek(void **state UNUSED)
+TEST(a_small_prefix_costs_no_seek)
 {
     for (unsigned flags = 0; flags <= SCAN_REVERSE; flags++) {
         struct table t = list((struct table){.keys = 60000, .width = 3}, flags);
@@ -123,7 +119,7 @@ static void a_small_prefix_costs_no_seek(void **state UNUSED)
     }
 }
 
-static void a_page_never_ends_inside_a_listed_prefix(void **state UNUSED)
+TEST(a_page_never_ends_inside_a_listed_prefix)
 {
     for (int n = 1; n < 20; n++) {
         struct table t = {.keys = 1000, .width = 100, .stop_after = n};
@@ -133,7 +129,7 @@ static void a_page_never_ends_inside_a_listed_prefix(void **state UNUSED)
 }
 
 /* Keys stay in the store for a while after they expire or their slot moves. */
-static void only_a_live_owned_key_makes_a_prefix(void **state UNUSED)
+TEST(only_a_live_owned_key_makes_a_prefix)
 {
     for (unsigned flags = 0; flags <= SCAN_REVERSE; flags++) {
         struct table t = {.keys = 1000, .width = 100, .expired = 299};
@@ -143,7 +139,7 @@ static void only_a_live_owned_key_makes_a_prefix(void **state UNUSED)
     }
 }
 
-static void malformed_listings_are_refused(void **state UNUSED)
+TEST(malformed_listings_are_refused)
 {
     uint8_t delimiter[SCAN_DELIMITER_BYTES_MAX + 1] = {0};
     struct scan s = {.group = 1, .flags = SCAN_LISTING}, out;
@@ -160,16 +156,4 @@ static void malformed_listings_are_refused(void **state UNUSED)
     b.data[0] |= SCAN_COUNT_ONLY;
     assert_int_equal(scan_decode(buf_slice(&b), &out), STATUS_INVALID);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_prefix_costs_one_seek),
-        cmocka_unit_test(a_small_prefix_costs_no_seek),
-        cmocka_unit_test(a_page_never_ends_inside_a_listed_prefix),
-        cmocka_unit_test(only_a_live_owned_key_makes_a_prefix),
-        cmocka_unit_test(malformed_listings_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

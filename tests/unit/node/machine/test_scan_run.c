@@ -1,12 +1,9 @@
 /* test_scan_run.c - pages made from a walk, against a sorted model. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/machine/scan_run.h"
 #include "proto/base/glob.h"
@@ -201,13 +198,12 @@ static void follow(struct scan s, uint64_t work_max)
 
 /* Every way to cut a scan into pages gives the same keys in the same order:
  * limits, work, time. Broken: keys come twice, or never. */
-static void pages_together_are_the_sorted_model(void **state)
+TEST(pages_together_are_the_sorted_model)
 {
     static const char *const bounds[] = {"", "a", "bx", "b", "cz100", "zz"};
     static const char *const patterns[] = {"", "", "*x*", "b*", "c?0[0-4]*",
                                            "nothing*", "bz*"};
 
-    (void)state;
     for (unsigned i = 0; i < 3000; i++) {
         struct scan s = {
             .group = GROUP,
@@ -224,13 +220,12 @@ static void pages_together_are_the_sorted_model(void **state)
 }
 
 /* A record of 16 MiB must come although a page is smaller. */
-static void one_record_always_fits(void **state)
+TEST(one_record_always_fits)
 {
     struct scan s = {.group = GROUP, .bytes_max = 1};
     struct buf page = {0};
     struct scan_page p;
 
-    (void)state;
     do
         one_page(&s, SCAN_WORK_MAX, &page);
     while (scan_page_decode(buf_slice(&page), &p) == STATUS_OK && !p.records);
@@ -239,14 +234,13 @@ static void one_record_always_fits(void **state)
 }
 
 /* A damaged record ends the replica, not in a page that lacks it. */
-static void damage_gives_no_page(void **state)
+TEST(damage_gives_no_page)
 {
     struct group_record record = {.clock_ms = CLOCK};
     struct buf request = {0}, out = {0};
     struct scan s = {.group = GROUP};
     struct scan_run run;
 
-    (void)state;
     scan_encode(&s, &request);
     buf_append(&out, "head", 4);
     assert_int_equal(scan_run_begin(&run, GROUP, KEYSPACE,
@@ -268,7 +262,7 @@ static void damage_gives_no_page(void **state)
     buf_release(&out);
 }
 
-static void a_foreign_tag_is_moved_and_no_group_has_no_keys(void **state)
+TEST(a_foreign_tag_is_moved_and_no_group_has_no_keys)
 {
     struct group_record record = {.clock_ms = CLOCK};
     struct buf request = {0}, out = {0};
@@ -276,7 +270,6 @@ static void a_foreign_tag_is_moved_and_no_group_has_no_keys(void **state)
     char key[20];
     struct scan_run run;
 
-    (void)state;
     for (unsigned i = 0;; i++) {
         snprintf(key, sizeof key, "k%u", i);
         if (!owned(key))
@@ -299,7 +292,7 @@ static void a_foreign_tag_is_moved_and_no_group_has_no_keys(void **state)
 
 /* Broken: a program would take a collection's inside for a value; or one that
  * knows no types would find the page malformed. */
-static void a_collection_has_a_type_and_no_value(void **state)
+TEST(a_collection_has_a_type_and_no_value)
 {
     const struct layout_value v = {.type = LAYOUT_TYPE_ZSET};
     struct buf page = {0};
@@ -307,7 +300,6 @@ static void a_collection_has_a_type_and_no_value(void **state)
     struct scan_page p;
     struct row *r = rows;
 
-    (void)state;
     while (r->expire_at || !owned(r->key))
         r++;
     layout_value_header(r->store_value.data, &v);
@@ -327,14 +319,4 @@ static void a_collection_has_a_type_and_no_value(void **state)
     buf_release(&page);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pages_together_are_the_sorted_model),
-        cmocka_unit_test(one_record_always_fits),
-        cmocka_unit_test(damage_gives_no_page),
-        cmocka_unit_test(a_foreign_tag_is_moved_and_no_group_has_no_keys),
-        cmocka_unit_test(a_collection_has_a_type_and_no_value),
-    };
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_GROUP(setup, teardown)

@@ -26,12 +26,11 @@ static struct slice kept(const struct view *v, const char *key)
 }
 
 /* FETCH answers by position: each key once, in the order of naming. */
-static void keys_are_named_once_and_in_order(void **state)
+TEST(keys_are_named_once_and_in_order)
 {
     struct view v;
     const struct slice *keys;
 
-    (void)state;
     view_init(&v, 1);
     assert_true(view_empty(&v));
     view_need(&v, slice_str("b"), 5);
@@ -49,14 +48,13 @@ static void keys_are_named_once_and_in_order(void **state)
     view_release(&v);
 }
 
-static void what_was_fetched_is_found_by_key(void **state)
+TEST(what_was_fetched_is_found_by_key)
 {
     enum { N = 1000 };
     struct view v;
     struct fetched got[N] = {0};
     char text[16];
 
-    (void)state;
     view_init(&v, 42);
     for (unsigned i = 0; i < N; i++) {
         view_need(&v, key_of(text, sizeof text, i), VIEW_WHOLE);
@@ -81,12 +79,11 @@ static void what_was_fetched_is_found_by_key(void **state)
 }
 
 /* The shell may give more than was asked for; less means that it is cut. */
-static void no_more_is_kept_than_was_wanted(void **state)
+TEST(no_more_is_kept_than_was_wanted)
 {
     struct view v;
     struct fetched got[4];
 
-    (void)state;
     view_init(&v, 1);
     view_need(&v, slice_str("long"), 4);
     view_need(&v, slice_str("short"), 100);
@@ -113,12 +110,11 @@ static void no_more_is_kept_than_was_wanted(void **state)
 }
 
 /* A key of the last step would be found present without being fetched. */
-static void a_cleared_view_knows_nothing(void **state)
+TEST(a_cleared_view_knows_nothing)
 {
     struct view v;
     struct fetched present = found("here"), absent = {0};
 
-    (void)state;
     view_init(&v, 1);
     view_clear(&v); /* legal before anything was named */
     for (unsigned round = 0; round < 3; round++) {
@@ -136,12 +132,11 @@ static void a_cleared_view_knows_nothing(void **state)
 }
 
 /* Broken: a watch that asks for old values could make commands fail. */
-static void a_wish_takes_nothing_from_a_need(void **state)
+TEST(a_wish_takes_nothing_from_a_need)
 {
     struct view v;
     struct fetched got[4];
 
-    (void)state;
     view_init(&v, 7);
     view_wish(&v, slice_str("only wished"), 4);
     view_need(&v, slice_str("both"), 2);
@@ -186,13 +181,12 @@ static void a_wish_takes_nothing_from_a_need(void **state)
 
 /* Broken: replicas that look at other keys for themselves would cut off the
  * records of different commands. */
-static void a_look_gives_no_place_in_the_order(void **state)
+TEST(a_look_gives_no_place_in_the_order)
 {
     static const char *const order[] = {"first", "looked at", "late wish",
                                         "only looked at"};
     struct view v;
 
-    (void)state;
     view_init(&v, 7);
     view_look(&v, slice_str("only looked at"), 2);
     view_look(&v, slice_str("looked at"), 2);
@@ -203,18 +197,4 @@ static void a_look_gives_no_place_in_the_order(void **state)
         assert_slice(view_keys(&v)[i], order[i]);
     assert_int_equal(v.asked, 4);
     view_release(&v);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_are_named_once_and_in_order),
-        cmocka_unit_test(what_was_fetched_is_found_by_key),
-        cmocka_unit_test(no_more_is_kept_than_was_wanted),
-        cmocka_unit_test(a_cleared_view_knows_nothing),
-        cmocka_unit_test(a_wish_takes_nothing_from_a_need),
-        cmocka_unit_test(a_look_gives_no_place_in_the_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,12 +2,7 @@
 #ifndef TESTS_UNIT_NODE_SCRIPT_SCRIPT_TEST_H
 #define TESTS_UNIT_NODE_SCRIPT_SCRIPT_TEST_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/script/lua_rig.h"
 
@@ -25,8 +20,7 @@ static inline int lua_rig_teardown(void **state UNUSED)
     return 0;
 }
 
-#define LUA_RIG_TEST(f)                                                        \
-    cmocka_unit_test_setup_teardown(f, lua_rig_setup, lua_rig_teardown)
+#define LUA_RIG_TEST(f) TEST_WITH(f, lua_rig_setup, lua_rig_teardown)
 
 #define SAYS(source, expected)                                                 \
     assert_string_equal(lua_rig_eval(t, source), expected)

@@ -3,7 +3,16 @@
 
 #include <stdio.h>
 
-static void nothing_leads_out(void **state UNUSED)
+LUA_RIG_TEST(os_has_only_a_clock_that_advances)
+{
+    SAYS("return {next(os), next(os, 'clock')}", "['clock']");
+    fails("os.clock = nil", "readonly table");
+    t->reads_per_ms = 1;
+    SAYS("local start = os.clock() while os.clock() - start < 1 do end "
+         "return os.clock() - start", "1");
+}
+
+LUA_RIG_TEST(nothing_leads_out)
 {
     SAYS("local all = {} for _, name in ipairs{'io', 'debug', 'require', "
          "'package', 'module', 'dofile', 'loadfile', 'print', 'newproxy'} do "
@@ -16,7 +25,7 @@ static void nothing_leads_out(void **state UNUSED)
          "return load(function() return table.remove(code) end)()", "4");
 }
 
-static void errors_are_caught_as_in_redis(void **state UNUSED)
+LUA_RIG_TEST(errors_are_caught_as_in_redis)
 {
     SAYS("return {pcall(redis.call, 'nothing')}",
          "[null 'ERR Unknown Redis command called from script']");
@@ -25,7 +34,7 @@ static void errors_are_caught_as_in_redis(void **state UNUSED)
          "function(e) return e .. 'b' end)}", "[null 'ab']");
 }
 
-static void tables_work_as_ever(void **state UNUSED)
+LUA_RIG_TEST(tables_work_as_ever)
 {
     SAYS("local a = {3, 1} table.insert(a, 2) table.insert(a, 1, 4) "
          "return {table.remove(a, 2), table.remove(a), a, table.remove({})}",
@@ -39,14 +48,14 @@ static void tables_work_as_ever(void **state UNUSED)
          "['ababab' '' '']");
 }
 
-static void foreach_sees_what_a_library_has(void **state UNUSED)
+LUA_RIG_TEST(foreach_sees_what_a_library_has)
 {
     SAYS("return table.foreach(string, function(name, f) "
          "if f == string.upper then return name end end)", "'upper'");
 }
 
 /* Would break: each of these calls takes minutes or overflows a buffer. */
-static void extreme_arguments_do_no_harm(void **state UNUSED)
+LUA_RIG_TEST(extreme_arguments_do_no_harm)
 {
     times_out("table.insert({}, -2^31, 1)");
     times_out("local a = {1, 2, 3, 4} for i = 29, 2, -1 do a[2^i] = 1 end "
@@ -56,7 +65,7 @@ static void extreme_arguments_do_no_harm(void **state UNUSED)
          "['0000FFFF' 'ff' '00000001']");
 }
 
-static void random_numbers_differ_unless_seeded(void **state UNUSED)
+LUA_RIG_TEST(random_numbers_differ_unless_seeded)
 {
     char first[64];
 
@@ -66,28 +75,4 @@ static void random_numbers_differ_unless_seeded(void **state UNUSED)
     SAYS("math.randomseed(0) return {math.random(100), math.random(5, 5)}",
          "[18 5]");
     fails("math.random(0)", "interval is empty");
-}
-
-static void os_has_only_a_clock_that_advances(void **state UNUSED)
-{
-    SAYS("return {next(os), next(os, 'clock')}", "['clock']");
-    fails("os.clock = nil", "readonly table");
-    t->reads_per_ms = 1;
-    SAYS("local start = os.clock() while os.clock() - start < 1 do end "
-         "return os.clock() - start", "1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(os_has_only_a_clock_that_advances),
-        LUA_RIG_TEST(nothing_leads_out),
-        LUA_RIG_TEST(errors_are_caught_as_in_redis),
-        LUA_RIG_TEST(tables_work_as_ever),
-        LUA_RIG_TEST(foreach_sees_what_a_library_has),
-        LUA_RIG_TEST(extreme_arguments_do_no_harm),
-        LUA_RIG_TEST(random_numbers_differ_unless_seeded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static void keys_and_arguments_are_its_own(void **state UNUSED)
+LUA_RIG_TEST(keys_and_arguments_are_its_own)
 {
     lua_rig_script(t, "return {KEYS, ARGV}", "2 a b c");
     lua_rig_script(t, "KEYS[1] = 1; return {KEYS, ARGV}", "0 d");
@@ -14,7 +14,7 @@ static void keys_and_arguments_are_its_own(void **state UNUSED)
                         "[['a' 'b'] ['c']] [[1] ['d']] [[] []]");
 }
 
-static void errors_are_worded_as_by_redis(void **state UNUSED)
+LUA_RIG_TEST(errors_are_worded_as_by_redis)
 {
     SAYS("return x", "-ERR user_script:1: Script attempted to access "
                      "nonexistent global variable 'x' script: "
@@ -34,7 +34,7 @@ static void errors_are_worded_as_by_redis(void **state UNUSED)
     fails("\033Lua", "byte code cannot be loaded");
 }
 
-static void the_first_line_says_whether_it_writes(void **state UNUSED)
+LUA_RIG_TEST(the_first_line_says_whether_it_writes)
 {
     fails("#!lua flags=no-writes\nredis.call('del', 'k')", "read-only scripts");
     fails("#!lua\nerror('x')", "user_script:2: x");
@@ -50,7 +50,7 @@ static void the_first_line_says_whether_it_writes(void **state UNUSED)
 
 /* Would break: a client that generates a new script per request exhausts
  * memory. */
-static void many_scripts_are_forgotten(void **state UNUSED)
+LUA_RIG_TEST(many_scripts_are_forgotten)
 {
     char source[32], answer[16];
 
@@ -61,16 +61,4 @@ static void many_scripts_are_forgotten(void **state UNUSED)
     }
     assert_in_range(strtol(lua_rig_eval(t, "collectgarbage() return gcinfo()"),
                            NULL, 10), 1, 1024);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(keys_and_arguments_are_its_own),
-        LUA_RIG_TEST(errors_are_worded_as_by_redis),
-        LUA_RIG_TEST(the_first_line_says_whether_it_writes),
-        LUA_RIG_TEST(many_scripts_are_forgotten),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

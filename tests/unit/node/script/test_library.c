@@ -12,7 +12,7 @@ static const char *load(const char *body)
 }
 
 /* Would break: a function reads another user's arguments. */
-static void functions_get_their_own_arguments_only(void **state UNUSED)
+LUA_RIG_TEST(functions_get_their_own_arguments_only)
 {
     load("server.register_function('Both', function(...) return {...} end) "
          "redis.register_function('old', function() return ARGV end)");
@@ -25,7 +25,7 @@ static void functions_get_their_own_arguments_only(void **state UNUSED)
 }
 
 /* Would break: each call compiles its library, or old code stays in use. */
-static void a_library_runs_once_for_each_version(void **state UNUSED)
+LUA_RIG_TEST(a_library_runs_once_for_each_version)
 {
     static const char counter[] = "local n = 0 server.register_function('f', "
                                   "function() n = n + 1 return n end)";
@@ -38,7 +38,7 @@ static void a_library_runs_once_for_each_version(void **state UNUSED)
 }
 
 /* Would break: loading writes keys, or leaves scripts without their globals. */
-static void loading_sees_only_the_means_to_register(void **state UNUSED)
+LUA_RIG_TEST(loading_sees_only_the_means_to_register)
 {
     assert_has(load("server.call('set', 'k', 1)"), "variable 'call'");
     assert_has(load("local m = math"), "variable 'math'");
@@ -50,7 +50,7 @@ static void loading_sees_only_the_means_to_register(void **state UNUSED)
     assert_has(FCALL("f", "0"), "can only be called on FUNCTION LOAD");
 }
 
-static void bad_registrations_are_refused(void **state UNUSED)
+LUA_RIG_TEST(bad_registrations_are_refused)
 {
     static const char *const cases[][2] = {
         {"r('a-b', r)", "-ERR Function names can only contain"},
@@ -76,7 +76,7 @@ static void bad_registrations_are_refused(void **state UNUSED)
     SAYS("return math.abs(-1)", "1");
 }
 
-static void only_no_writes_functions_are_read_only(void **state UNUSED)
+LUA_RIG_TEST(only_no_writes_functions_are_read_only)
 {
     load("local function f() return server.call('incr', 'k') end "
          "server.register_function('writes', f) server.register_function{"
@@ -88,23 +88,9 @@ static void only_no_writes_functions_are_read_only(void **state UNUSED)
 }
 
 /* Would break: a node that cannot read the libraries says "not found". */
-static void without_the_libraries_a_call_is_refused(void **state UNUSED)
+LUA_RIG_TEST(without_the_libraries_a_call_is_refused)
 {
     lua_rig_script(t, "return 1", "0");
     lua_rig_script(t, "f", "0")->argument |= EVAL_FUNCTION;
     assert_string_equal(lua_rig_run(t), "1!UNAVAILABLE");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(functions_get_their_own_arguments_only),
-        LUA_RIG_TEST(a_library_runs_once_for_each_version),
-        LUA_RIG_TEST(loading_sees_only_the_means_to_register),
-        LUA_RIG_TEST(bad_registrations_are_refused),
-        LUA_RIG_TEST(only_no_writes_functions_are_read_only),
-        LUA_RIG_TEST(without_the_libraries_a_call_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

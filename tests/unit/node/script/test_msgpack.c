@@ -5,7 +5,7 @@
     "return (cmsgpack.pack(" values "):gsub('.', function(c) "                 \
     "return ('%02x'):format(c:byte()) end))"
 
-static void values_take_their_shortest_form(void **state UNUSED)
+LUA_RIG_TEST(values_take_their_shortest_form)
 {
     SAYS(HEX("0, 127, 128, 256, 65536, 2^32"),
          "'007fcc80cd0100ce00010000cf0000000100000000'");
@@ -16,7 +16,7 @@ static void values_take_their_shortest_form(void **state UNUSED)
          "'c0c3c2a16190910181a16101810201c0'");
 }
 
-static void what_is_packed_comes_back(void **state UNUSED)
+LUA_RIG_TEST(what_is_packed_comes_back)
 {
     SAYS("for _, n in ipairs{0, 15, 16, 31, 32, 255, 256, 65535, 65536} do "
          "local a, m = {}, {} for i = 1, n do a[i] = -i; m[-i] = i / 4 end "
@@ -27,7 +27,7 @@ static void what_is_packed_comes_back(void **state UNUSED)
     SAYS("return {cmsgpack.unpack_limit('\\1\\2\\3', 5, 1)}", "[-1 2 3]");
 }
 
-static void bad_input_is_named(void **state UNUSED)
+LUA_RIG_TEST(bad_input_is_named)
 {
     fails("cmsgpack.pack()", "needs input");
     fails("cmsgpack.unpack('\\221\\255\\255\\255\\255')", "Missing bytes");
@@ -36,15 +36,4 @@ static void bad_input_is_named(void **state UNUSED)
     fails("cmsgpack.unpack(('\\1'):rep(1e4))", "too many return values");
     fails("cmsgpack.unpack_one('a', 2)", "greater than input length");
     times_out("local a = {} for i = 1, 9 do a[i] = a end cmsgpack.pack(a)");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(values_take_their_shortest_form),
-        LUA_RIG_TEST(what_is_packed_comes_back),
-        LUA_RIG_TEST(bad_input_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,7 @@
  * against Redis. */
 #include "tests/unit/node/script/script_test.h"
 
-static void patterns_find_and_capture(void **state UNUSED)
+LUA_RIG_TEST(patterns_find_and_capture)
 {
     SAYS("return {('a.b'):find('.', 1, true)}", "[2 2]");
     SAYS("return {('key:12'):find('(%a+):()(%d*)$')}", "[1 6 'key' 5 '12']");
@@ -15,7 +15,7 @@ static void patterns_find_and_capture(void **state UNUSED)
          "a[#a + 1] = k .. v end return a", "['a1' 'b2']");
 }
 
-static void matches_are_replaced(void **state UNUSED)
+LUA_RIG_TEST(matches_are_replaced)
 {
     SAYS("return {('ab'):gsub('', '-')}", "['-a-b-' 3]");
     SAYS("return {('a b c'):gsub('(%w)', '%0%1%%', 2)}", "['aa% bb% c' 2]");
@@ -25,7 +25,7 @@ static void matches_are_replaced(void **state UNUSED)
     fails("return ('a'):gsub('a', {a = {}})", "invalid replacement value");
 }
 
-static void faults_of_a_pattern_are_named(void **state UNUSED)
+LUA_RIG_TEST(faults_of_a_pattern_are_named)
 {
     fails("return ('a'):find('[a')", "missing ']'");
     fails("return ('a'):find('a%')", "ends with '%'");
@@ -35,22 +35,10 @@ static void faults_of_a_pattern_are_named(void **state UNUSED)
 }
 
 /* Would break: a pattern blocks a thread forever or overflows the stack. */
-static void no_pattern_outlasts_the_limits(void **state UNUSED)
+LUA_RIG_TEST(no_pattern_outlasts_the_limits)
 {
     times_out("return ('a'):rep(99):find(('a*'):rep(20) .. 'b')");
     times_out("return ('('):rep(1e6):find('%b()')");
     times_out("return ('a'):rep(1e5):gsub('()', ('%0'):rep(1e5))");
     fails("return ('a'):rep(3e5):find(('.?'):rep(3e5))", "too complex");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(patterns_find_and_capture),
-        LUA_RIG_TEST(matches_are_replaced),
-        LUA_RIG_TEST(faults_of_a_pattern_are_named),
-        LUA_RIG_TEST(no_pattern_outlasts_the_limits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

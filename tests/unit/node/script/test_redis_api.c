@@ -5,7 +5,7 @@
 
 #include "proto/base/log.h"
 
-static void arguments_are_strings_and_numbers(void **state UNUSED)
+LUA_RIG_TEST(arguments_are_strings_and_numbers)
 {
     SAYS("return {redis.call('echo', 2^53 - 1), redis.call('echo', 0.1)}",
          "['9007199254740991' '0.10000000000000001']");
@@ -15,14 +15,14 @@ static void arguments_are_strings_and_numbers(void **state UNUSED)
 }
 
 /* As in Redis, an error does not roll back a script's earlier writes. */
-static void what_was_written_before_an_error_stays(void **state UNUSED)
+LUA_RIG_TEST(what_was_written_before_an_error_stays)
 {
     fails("redis.call('set', 'k', 'v') redis.call('incr', 'k') "
           "redis.call('del', 'k')", "-ERR value is not an integer");
     SAYS("return redis.call('get', 'k')", "'v'");
 }
 
-static void helpers_answer_as_in_redis(void **state UNUSED)
+LUA_RIG_TEST(helpers_answer_as_in_redis)
 {
     SAYS("return {redis.error_reply('-A b'), redis.error_reply('word'), "
          "redis.status_reply('s'), redis.status_reply(1)}",
@@ -45,7 +45,7 @@ static void keep_line(enum log_level level UNUSED, const char *line)
 }
 
 /* Would break: a script can forge lines in the audit log. */
-static void a_line_of_the_log_stays_one(void **state UNUSED)
+LUA_RIG_TEST(a_line_of_the_log_stays_one)
 {
     log_set(keep_line, LOG_LEVEL_INFO);
     SAYS("redis.log(redis.LOG_WARNING, 'a\"\\nb', 1, ('x'):rep(999))", "null");
@@ -53,16 +53,4 @@ static void a_line_of_the_log_stays_one(void **state UNUSED)
     assert_has(logged, "script_says text=\"a??b 1 xxx");
     assert_has(logged, "xxx\"");
     fails("redis.log(9, 'a')", "Invalid debug level");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(arguments_are_strings_and_numbers),
-        LUA_RIG_TEST(what_was_written_before_an_error_stays),
-        LUA_RIG_TEST(helpers_answer_as_in_redis),
-        LUA_RIG_TEST(a_line_of_the_log_stays_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-static void nothing_keeps_a_script_alive(void **state UNUSED)
+LUA_RIG_TEST(nothing_keeps_a_script_alive)
 {
     times_out("while true do end");
     times_out("local function f() while true do pcall(f) end end f()");
@@ -51,7 +51,7 @@ static uint64_t limit_checks(const char *statement, bool wordy)
 
 /* Would break: with strings whose Lua hashes collide, one call takes many
  * seconds despite the time limit and SCRIPT KILL. */
-static void many_strings_in_one_call_are_no_way_round(void **state UNUSED)
+LUA_RIG_TEST(many_strings_in_one_call_are_no_way_round)
 {
     static const char *const calls[] = {
         "redis.call('lrange', 'l', 0, -1)",
@@ -76,7 +76,7 @@ static void many_strings_in_one_call_are_no_way_round(void **state UNUSED)
     times_out("pcall(redis.call, 'lrange', 'l', 0, -1)");
 }
 
-static void garbage_does_not_count_in_coroutines(void **state UNUSED)
+LUA_RIG_TEST(garbage_does_not_count_in_coroutines)
 {
     SAYS("return coroutine.wrap(function() local s, t = ('x'):rep(4e6) "
          "for i = 1, 40 do t = s .. i end return #t end)()", "4000002");
@@ -95,7 +95,7 @@ static void garbage_does_not_count_in_coroutines(void **state UNUSED)
          "for i = 1, 40 do t = s .. i end return #t", "4000002");
 }
 
-static void memory_ends_a_script_whatever_it_catches(void **state UNUSED)
+LUA_RIG_TEST(memory_ends_a_script_whatever_it_catches)
 {
     fails("local s = 'x' while true do s = s .. s end", "at 64 MiB");
     fails("pcall(string.rep, 'x', 1e9) return 1", "at 64 MiB");
@@ -113,7 +113,7 @@ static void memory_ends_a_script_whatever_it_catches(void **state UNUSED)
 }
 
 /* Would break: one user's script changes what another's does. */
-static void libraries_cannot_be_changed(void **state UNUSED)
+LUA_RIG_TEST(libraries_cannot_be_changed)
 {
     static const char *const tries[] = {
         "x = 1", "redis = 1", "redis.call = 1", "string.len = 1",
@@ -134,13 +134,13 @@ static void libraries_cannot_be_changed(void **state UNUSED)
          "next(bit) ~= nil}", "[1 3 1]");
 }
 
-static void the_metatable_of_strings_can_be_read(void **state UNUSED)
+LUA_RIG_TEST(the_metatable_of_strings_can_be_read)
 {
     SAYS("local m = getmetatable('') "
          "return {m.__index.upper('a'), m.__index == string}", "['A' 1]");
 }
 
-static void what_a_script_sets_ends_with_it(void **state UNUSED)
+LUA_RIG_TEST(what_a_script_sets_ends_with_it)
 {
     for (unsigned i = 0; i < 2; i++)
         SAYS("local n, set = #KEYS, setfenv; set(0, {}) set(1, {}) return n",
@@ -148,19 +148,4 @@ static void what_a_script_sets_ends_with_it(void **state UNUSED)
     SAYS("return loadstring('return #ARGV')()", "0");
     SAYS("collectgarbage('setpause', 1000) redis.setresp(3)", "null");
     SAYS("return {collectgarbage('setpause', 200), true}", "[200 1]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(nothing_keeps_a_script_alive),
-        LUA_RIG_TEST(many_strings_in_one_call_are_no_way_round),
-        LUA_RIG_TEST(garbage_does_not_count_in_coroutines),
-        LUA_RIG_TEST(memory_ends_a_script_whatever_it_catches),
-        LUA_RIG_TEST(libraries_cannot_be_changed),
-        LUA_RIG_TEST(the_metatable_of_strings_can_be_read),
-        LUA_RIG_TEST(what_a_script_sets_ends_with_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

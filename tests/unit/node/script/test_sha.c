@@ -4,7 +4,7 @@
 #include "node/script/sha.h"
 
 /* The test vector is the first example of FIPS 180. */
-static void a_name_is_the_sha1_in_small_letters(void **state UNUSED)
+LUA_RIG_TEST(a_name_is_the_sha1_in_small_letters)
 {
     char made[EVAL_SHA_BYTES], typed[EVAL_SHA_BYTES];
 
@@ -14,13 +14,4 @@ static void a_name_is_the_sha1_in_small_letters(void **state UNUSED)
         slice_str("A9993E364706816ABA3E25717850C26C9CD0D89D"), typed));
     assert_memory_equal(made, typed, sizeof made);
     assert_false(sha_normalize(slice_str("a9993e"), typed));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(a_name_is_the_sha1_in_small_letters),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 
 #include "node/script/shebang.h"
 
-static void flags_are_known(void **state UNUSED)
+LUA_RIG_TEST(flags_are_known)
 {
     struct shebang s;
 
@@ -17,21 +17,11 @@ static void flags_are_known(void **state UNUSED)
     assert_true(s.no_writes);
 }
 
-static void faults_are_named(void **state UNUSED)
+LUA_RIG_TEST(faults_are_named)
 {
     SAYS("#!lua", "-ERR Invalid script shebang");
     SAYS("#!js\n", "-ERR Unexpected engine in script shebang: #!js");
     SAYS("#!lua a=b\n", "-ERR Unknown lua shebang option: a=b");
     SAYS("#!lua flags=no-cluster,x\n",
          "-ERR Unexpected flag in script shebang: x");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(flags_are_known),
-        LUA_RIG_TEST(faults_are_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,24 @@
 
 #include "node/script/sources.h"
 
-static void the_one_that_was_not_used_goes(void **state UNUSED)
+/* Would break: the lookup of a script by its text returns another script's SHA,
+ * or uses a script that was freed. */
+LUA_RIG_TEST(a_source_always_gets_its_own_sha)
+{
+    struct sources *s = sources_new(12000);
+    char got[EVAL_SHA_BYTES], wanted[EVAL_SHA_BYTES];
+
+    for (uint32_t i = 0; i < 20000; i++) {
+        uint32_t text = i / 2 % 5000;
+        sources_add(s, slice_of(&text, sizeof text), got);
+        sha_of(slice_of(&text, sizeof text), wanted);
+        assert_memory_equal(got, wanted, sizeof got);
+        assert_true(sources_find(s, got, NULL));
+    }
+    sources_free(s);
+}
+
+LUA_RIG_TEST(the_one_that_was_not_used_goes)
 {
     static const char *const texts[] = {"aa", "bb", "cc", "dd", "ee", "long"};
     struct sources *s = sources_new(8);
@@ -26,31 +43,4 @@ static void the_one_that_was_not_used_goes(void **state UNUSED)
     assert_false(sources_find(s, sha[0], NULL));
     sources_free(s);
     buf_release(&found);
-}
-
-/* Would break: the lookup of a script by its text returns another script's SHA,
- * or uses a script that was freed. */
-static void a_source_always_gets_its_own_sha(void **state UNUSED)
-{
-    struct sources *s = sources_new(12000);
-    char got[EVAL_SHA_BYTES], wanted[EVAL_SHA_BYTES];
-
-    for (uint32_t i = 0; i < 20000; i++) {
-        uint32_t text = i / 2 % 5000;
-        sources_add(s, slice_of(&text, sizeof text), got);
-        sha_of(slice_of(&text, sizeof text), wanted);
-        assert_memory_equal(got, wanted, sizeof got);
-        assert_true(sources_find(s, got, NULL));
-    }
-    sources_free(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(a_source_always_gets_its_own_sha),
-        LUA_RIG_TEST(the_one_that_was_not_used_goes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

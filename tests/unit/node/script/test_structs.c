@@ -1,7 +1,7 @@
 /* test_structs.c - the `struct` library of Lua scripts. */
 #include "tests/unit/node/script/script_test.h"
 
-static void fields_are_laid_out_by_the_format(void **state UNUSED)
+LUA_RIG_TEST(fields_are_laid_out_by_the_format)
 {
     SAYS("return {struct.pack('>H<Hbxi3', 258, 258, -1, -2):byte(1, -1)}",
          "[1 2 2 1 255 0 254 255 255]");
@@ -9,7 +9,7 @@ static void fields_are_laid_out_by_the_format(void **state UNUSED)
          "#struct.pack('!bsc2c0l', 1, 'a', 'bcd', 'ef', 1)}", "[5 8 10 16]");
 }
 
-static void what_is_packed_comes_back(void **state UNUSED)
+LUA_RIG_TEST(what_is_packed_comes_back)
 {
     SAYS("local f = '>bBi3Lfds' return {struct.unpack(f, "
          "struct.pack(f, -1, -1, -5, 2^40, 2, 3, 'ab'))}",
@@ -17,7 +17,7 @@ static void what_is_packed_comes_back(void **state UNUSED)
     SAYS("return {struct.unpack('Bc0', 'x\\2abc', 2)}", "['ab' 5]");
 }
 
-static void bad_input_is_named(void **state UNUSED)
+LUA_RIG_TEST(bad_input_is_named)
 {
     fails("struct.pack('q', 1)", "invalid format option 'q'");
     fails("struct.pack('i33', 1)", "larger than limit");
@@ -30,15 +30,4 @@ static void bad_input_is_named(void **state UNUSED)
     fails("struct.unpack('c0', '1')", "needs a previous size");
     fails("struct.unpack('s', 'abc')", "unfinished string");
     fails("struct.size('s')", "no fixed size");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(fields_are_laid_out_by_the_format),
-        LUA_RIG_TEST(what_is_packed_comes_back),
-        LUA_RIG_TEST(bad_input_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

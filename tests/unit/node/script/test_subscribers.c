@@ -1,10 +1,5 @@
 /* test_subscribers.c - a node's copy of the subscription counts. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -55,8 +50,10 @@ static bool is_routed(const char *channel)
     return gets;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a node or a pattern is left out, or a dead node counts forever. */
-static void counts_add_up_over_nodes_and_patterns(void **state UNUSED)
+FIXTURE_TEST(counts_add_up_over_nodes_and_patterns)
 {
     assert_true(report(1, SUBSCRIBERS_SNAPSHOT, 7, "news", 2));
     assert_true(report(2, SUBSCRIBERS_SNAPSHOT, 1, "n*", 3));
@@ -74,7 +71,7 @@ static void counts_add_up_over_nodes_and_patterns(void **state UNUSED)
 }
 
 /* Breaks if a lost or damaged report leaves wrong counts for good. */
-static void a_gap_needs_a_snapshot(void **state UNUSED)
+FIXTURE_TEST(a_gap_needs_a_snapshot)
 {
     struct buf b = {0};
 
@@ -93,7 +90,7 @@ static void a_gap_needs_a_snapshot(void **state UNUSED)
 }
 
 /* Breaks if memory or matching is unbounded, or a bound hides a listener. */
-static void beyond_a_bound_somebody_may_listen(void **state UNUSED)
+FIXTURE_TEST(beyond_a_bound_somebody_may_listen)
 {
     char name[16];
 
@@ -109,17 +106,4 @@ static void beyond_a_bound_somebody_may_listen(void **state UNUSED)
         assert_true(report(1, SUBSCRIBERS_SNAPSHOT, 0, "a", 1));
         assert_int_equal(count("other"), 0);
     }
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(counts_add_up_over_nodes_and_patterns),
-        TEST(a_gap_needs_a_snapshot),
-        TEST(beyond_a_bound_somebody_may_listen),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-static void values_become_answers(void **state UNUSED)
+LUA_RIG_TEST(values_become_answers)
 {
     SAYS("return {1.9, -1.9, 'a', true, false, {}, {1, nil, 3}, type}",
          "[1 -1 'a' 1 null [] [1] null]");
@@ -16,7 +16,7 @@ static void values_become_answers(void **state UNUSED)
     SAYS("return setmetatable({}, {__index = error})", "[]");
 }
 
-static void answers_become_values_by_the_protocol(void **state UNUSED)
+LUA_RIG_TEST(answers_become_values_by_the_protocol)
 {
     static const char calls[] =
         "return {redis.call('zscore', 'z', 'a'), redis.call('hgetall', 'h'), "
@@ -33,21 +33,10 @@ static void answers_become_values_by_the_protocol(void **state UNUSED)
     SAYS(source, "[0.5d map['f' 'v'] set['m'] [['a' 0.5d]]]");
 }
 
-static void no_answer_is_endless(void **state UNUSED)
+LUA_RIG_TEST(no_answer_is_endless)
 {
     assert_has(lua_rig_eval(t, "local a = {} a[1] = a return a"),
                "[[-ERR reached lua stack limit]]");
     fails("local a = ('x'):rep(1e4) for i = 1, 60 do a = {a, a} end return a",
           "too much at once");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(values_become_answers),
-        LUA_RIG_TEST(answers_become_values_by_the_protocol),
-        LUA_RIG_TEST(no_answer_is_endless),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

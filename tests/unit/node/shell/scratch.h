@@ -3,13 +3,9 @@
 #ifndef TESTS_UNIT_NODE_SHELL_SCRATCH_H
 #define TESTS_UNIT_NODE_SHELL_SCRATCH_H
 
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdbool.h>
-#include <stddef.h>
-#include <stdint.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/bytes.h"
 

@@ -1,11 +1,7 @@
 /* test_background.c - low-priority jobs on real worker threads. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdatomic.h>
-#include <stddef.h>
-#include <stdint.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/background.h"
 #include "proto/base/macros.h"
@@ -38,7 +34,7 @@ static void done(struct background_job *e UNUSED)
 
 /* Breaks if a snapshot occupies all workers and delays reads, or queued jobs
  * never run. */
-static void few_run_at_once_and_none_is_forgotten(void **state UNUSED)
+TEST(few_run_at_once_and_none_is_forgotten)
 {
     static struct job jobs[MANY];
     struct rate_limit pace = {0};
@@ -66,7 +62,7 @@ static void few_run_at_once_and_none_is_forgotten(void **state UNUSED)
 }
 
 /* Breaks if a job that the rate limit delays never starts. */
-static void throttled_jobs_run_later(void **state UNUSED)
+TEST(throttled_jobs_run_later)
 {
     static struct job jobs[4];
     struct rate_limit pace = {.rate = 1000000};
@@ -92,14 +88,4 @@ static void throttled_jobs_run_later(void **state UNUSED)
     uv_close((uv_handle_t *)&b.timer, NULL);
     uv_run(&uv, UV_RUN_DEFAULT);
     assert_int_equal(uv_loop_close(&uv), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(few_run_at_once_and_none_is_forgotten),
-        cmocka_unit_test(throttled_jobs_run_later),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

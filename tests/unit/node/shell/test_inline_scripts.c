@@ -65,7 +65,7 @@ static void is_aborted_even_if_caught(const char *source)
 
 /* Would break: a script stalls the event loop in one uninterruptible step; or
  * it fails on the loop's tighter limits instead of moving to a thread. */
-static void what_may_take_long_is_left_to_a_thread(void **state UNUSED)
+LUA_RIG_TEST(what_may_take_long_is_left_to_a_thread)
 {
     static const char *const sources[] = {
         "redis.pcall('get', 'D')",
@@ -97,7 +97,7 @@ static void what_may_take_long_is_left_to_a_thread(void **state UNUSED)
     inline_scripts_free(s);
 }
 
-static void some_batches_are_not_tried(void **state UNUSED)
+LUA_RIG_TEST(some_batches_are_not_tried)
 {
     static char large[SCRIPT_CONTEXT_LOOP_BYTES + 1];
 
@@ -120,7 +120,7 @@ static void count_line(enum log_level level UNUSED, const char *line UNUSED)
 
 /* Would break: scripts that are aborted on the event loop and rerun on a thread
  * write, publish or log twice. */
-static void an_aborted_batch_leaves_nothing(void **state UNUSED)
+LUA_RIG_TEST(an_aborted_batch_leaves_nothing)
 {
     static const char add[] =
         "redis.call('publish', 'c', 'm') return redis.call('incr', 'n')";
@@ -139,14 +139,14 @@ static void an_aborted_batch_leaves_nothing(void **state UNUSED)
     inline_scripts_free(s);
 }
 
-static void time_without_the_processor_does_not_count(void **state UNUSED)
+LUA_RIG_TEST(time_without_the_processor_does_not_count)
 {
     s = inline_scripts_new(SHORT_US);
     assert_int_equal(run("return type(redis.call('get', 'Z'))"), INLINE_DONE);
     inline_scripts_free(s);
 }
 
-static void wasted_time_is_bounded(void **state UNUSED)
+LUA_RIG_TEST(wasted_time_is_bounded)
 {
     s = inline_scripts_new(SHORT_US);
     assert_int_equal(run(endless), INLINE_ABORTED);
@@ -172,17 +172,4 @@ static void wasted_time_is_bounded(void **state UNUSED)
     assert_int_equal(run_batch(), INLINE_SKIPPED);
     assert_int_equal(run(endless), INLINE_ABORTED);
     inline_scripts_free(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(what_may_take_long_is_left_to_a_thread),
-        LUA_RIG_TEST(some_batches_are_not_tried),
-        LUA_RIG_TEST(an_aborted_batch_leaves_nothing),
-        LUA_RIG_TEST(time_without_the_processor_does_not_count),
-        LUA_RIG_TEST(wasted_time_is_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,7 @@
 
 /* Would break: a node runs its cached function libraries after they have
  * changed, or mistakes a client's key "functions" for them. */
-static void the_copy_follows_every_change(void **state UNUSED)
+TEST(the_copy_follows_every_change)
 {
     int admin = talk_open(), user = talk_open();
     char command[200], reply[16];
@@ -28,11 +28,4 @@ static void the_copy_follows_every_change(void **state UNUSED)
     talk_close(user);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_copy_follows_every_change),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -35,10 +35,12 @@ static const char *key_of(unsigned i)
     return key;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a request for a group of another loop than the one that took
  * the connection. The kernel spreads connections over the loops, so of many
  * some come to each. */
-static void every_connection_reaches_the_groups_of_all_loops(void **state)
+FIXTURE_TEST(every_connection_reaches_the_groups_of_all_loops)
 {
     struct daemon *d = *state;
     struct ask conns[CONNS];
@@ -60,7 +62,7 @@ static void every_connection_reaches_the_groups_of_all_loops(void **state)
 
 /* Would break: a group moves to another loop when --threads changes; its store
  * and its part of the one log have to come along. */
-static void number_of_loops_may_change_between_starts(void **state)
+FIXTURE_TEST(number_of_loops_may_change_between_starts)
 {
     static const char *const threads[] = {"1", "4", "2", "8", "1"};
     struct daemon *d = *state;
@@ -88,7 +90,7 @@ static void number_of_loops_may_change_between_starts(void **state)
 
 /* Would break: what was answered by one loop and not yet synced by another,
  * which has the log. */
-static void answered_writes_of_all_loops_survive_a_kill(void **state)
+FIXTURE_TEST(answered_writes_of_all_loops_survive_a_kill)
 {
     enum { WRITES = 300 };
     struct daemon *d = *state;
@@ -138,37 +140,10 @@ static void answered_writes_of_all_loops_survive_a_kill(void **state)
     daemon_stop(d);
 }
 
-/* Would break: a stop that waits for a loop that waits for another; a blank
- * node, whose other loops have nothing to hand over. */
-static void all_loops_stop_also_when_blank_or_busy(void **state)
-{
-    struct daemon *d = *state;
-    struct ask conns[CONNS];
-    struct buf b = {0};
-    struct set_request q = {.key = slice_str("k"), .value = slice_str("v")};
-
-    use_threads(d, "5");
-    daemon_start(d);
-    daemon_stop(d);
-    daemon_start(d);
-    daemon_init(d, "6");
-    set_request_encode(&q, &b);
-    for (unsigned c = 0; c < CONNS; c++) {
-        ask_open(&conns[c], d->port);
-        for (unsigned i = 0; i < 100; i++)
-            ask_send(&conns[c], FRAME_REQUEST, MESSAGE_SET, i,
-                     buf_slice(&b));
-    }
-    daemon_stop(d);
-    for (unsigned c = 0; c < CONNS; c++)
-        ask_close(&conns[c]);
-    buf_release(&b);
-}
-
 /* Would break: large values that come from another loop than the client's
  * cannot be held back there; they must not cut him off, nor fill the memory:
  * what finds no room is BUSY, and can be asked for again. */
-static void large_values_from_other_loops_are_bounded(void **state)
+FIXTURE_TEST(large_values_from_other_loops_are_bounded)
 {
     enum { MANY = 100, SIZE = 1 << 20, FEW = 4 };
     struct daemon *d = *state;
@@ -210,15 +185,29 @@ static void large_values_from_other_loops_are_bounded(void **state)
     daemon_stop(d);
 }
 
-int main(void)
+/* Would break: a stop that waits for a loop that waits for another; a blank
+ * node, whose other loops have nothing to hand over. */
+FIXTURE_TEST(all_loops_stop_also_when_blank_or_busy)
 {
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(every_connection_reaches_the_groups_of_all_loops),
-        T(number_of_loops_may_change_between_starts),
-        T(answered_writes_of_all_loops_survive_a_kill),
-        T(large_values_from_other_loops_are_bounded),
-        T(all_loops_stop_also_when_blank_or_busy),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    struct daemon *d = *state;
+    struct ask conns[CONNS];
+    struct buf b = {0};
+    struct set_request q = {.key = slice_str("k"), .value = slice_str("v")};
+
+    use_threads(d, "5");
+    daemon_start(d);
+    daemon_stop(d);
+    daemon_start(d);
+    daemon_init(d, "6");
+    set_request_encode(&q, &b);
+    for (unsigned c = 0; c < CONNS; c++) {
+        ask_open(&conns[c], d->port);
+        for (unsigned i = 0; i < 100; i++)
+            ask_send(&conns[c], FRAME_REQUEST, MESSAGE_SET, i,
+                     buf_slice(&b));
+    }
+    daemon_stop(d);
+    for (unsigned c = 0; c < CONNS; c++)
+        ask_close(&conns[c]);
+    buf_release(&b);
 }

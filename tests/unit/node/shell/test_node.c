@@ -49,8 +49,10 @@ static void must_run(struct daemon *d, const char *command, const char *key,
         fail_msg("%s %s: exit code %d: %s", command, key, code, out);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: the first thing everybody tries. */
-static void data_survives_a_stop_and_a_kill(void **state)
+FIXTURE_TEST(data_survives_a_stop_and_a_kill)
 {
     struct daemon *d = *state;
     char out[512];
@@ -88,7 +90,7 @@ static void data_survives_a_stop_and_a_kill(void **state)
 /* Would break: a write that was answered while the process died. Each round
  * sends many writes without waiting, takes some answers, and kills; every one
  * that was answered must be there, and each round's restart works. */
-static void answered_writes_survive_kills_amid_writes(void **state)
+FIXTURE_TEST(answered_writes_survive_kills_amid_writes)
 {
     enum { ROUNDS = 6, WRITES = 400 };
     static bool acknowledged[ROUNDS][WRITES];
@@ -138,7 +140,7 @@ static void answered_writes_survive_kills_amid_writes(void **state)
 }
 
 /* Would break: values that take many segments' bytes, and their recovery. */
-static void largest_value_survives_a_kill(void **state)
+FIXTURE_TEST(largest_value_survives_a_kill)
 {
     struct daemon *d = *state;
     struct get_request q = {.key = slice_str("large")};
@@ -173,7 +175,7 @@ static void largest_value_survives_a_kill(void **state)
 
 /* Would break: a sole voter that waits for others' votes never serves again;
  * one that votes anew in its old term would be two leaders of it. */
-static void sole_voter_leads_again_in_a_higher_term(void **state)
+FIXTURE_TEST(sole_voter_leads_again_in_a_higher_term)
 {
     struct daemon *d = *state;
     uint64_t term = 0;
@@ -204,7 +206,7 @@ static void sole_voter_leads_again_in_a_higher_term(void **state)
 }
 
 /* Would break: an init system would count a blank node's stop as a crash. */
-static void blank_node_stops_at_once_by_either_signal(void **state)
+FIXTURE_TEST(blank_node_stops_at_once_by_either_signal)
 {
     struct daemon *d = *state;
 
@@ -218,7 +220,7 @@ static void blank_node_stops_at_once_by_either_signal(void **state)
 
 /* Would break: a client that holds its connection open would hold up a stop,
  * and with it every rolling restart. */
-static void open_connections_do_not_hold_up_a_stop(void **state)
+FIXTURE_TEST(open_connections_do_not_hold_up_a_stop)
 {
     struct daemon *d = *state;
     struct ask idle, half;
@@ -238,7 +240,7 @@ static void open_connections_do_not_hold_up_a_stop(void **state)
 
 /* Would break: two daemons on one directory or one port, by mistake of who
  * starts them; the error has to say which it was. */
-static void second_daemon_is_refused_and_told_why(void **state)
+FIXTURE_TEST(second_daemon_is_refused_and_told_why)
 {
     struct daemon *d = *state, *other = daemon_new();
     char data[sizeof d->data], text[32];
@@ -260,7 +262,7 @@ static void second_daemon_is_refused_and_told_why(void **state)
 }
 
 /* Broken: one flipped bit in a small file would keep a whole node out. */
-static void damaged_small_files_heal(void **state)
+FIXTURE_TEST(damaged_small_files_heal)
 {
     static const struct {
         const char *file;
@@ -282,20 +284,4 @@ static void damaged_small_files_heal(void **state)
     ask_get(&a, "a", "1");
     ask_close(&a);
     daemon_stop(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(data_survives_a_stop_and_a_kill),
-        T(answered_writes_survive_kills_amid_writes),
-        T(largest_value_survives_a_kill),
-        T(sole_voter_leads_again_in_a_higher_term),
-        T(blank_node_stops_at_once_by_either_signal),
-        T(open_connections_do_not_hold_up_a_stop),
-        T(second_daemon_is_refused_and_told_why),
-        T(damaged_small_files_heal),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

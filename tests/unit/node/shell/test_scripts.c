@@ -12,12 +12,11 @@ static bool has_answer(int fd)
 
 /* Breaks if endless scripts occupy all threads, or SCRIPT KILL misses a script
  * that waits for a thread. */
-static void slow_scripts_hold_up_only_their_like(void **state)
+TEST(slow_scripts_hold_up_only_their_like)
 {
     int stuck[SCRIPTS_THREADS + 1], fd = talk_open();
     char reply[128];
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(stuck); i++) {
         stuck[i] = talk_open();
         talk_send(stuck[i], "eval 'while true do end' 1 k\r\n");
@@ -37,11 +36,4 @@ static void slow_scripts_hold_up_only_their_like(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slow_scripts_hold_up_only_their_like),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

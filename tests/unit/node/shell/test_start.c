@@ -91,9 +91,11 @@ static void must_serve_without(struct daemon *d, uint32_t broken,
     daemon_stop(d);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: an ACTIVE replica whose data is gone, made anew and empty, would
  * vote as if it had never promised anything. */
-static void missing_store_is_lost_and_never_made_again(void **state)
+FIXTURE_TEST(missing_store_is_lost_and_never_made_again)
 {
     struct daemon *d = *state;
 
@@ -107,7 +109,7 @@ static void missing_store_is_lost_and_never_made_again(void **state)
 
 /* Would break: a damaged CURRENT would cost an intact store; a missing store
  * would be taken for a replica that never was, or keep the others out. */
-static void current_is_rebuilt_only_for_a_store(void **state)
+FIXTURE_TEST(current_is_rebuilt_only_for_a_store)
 {
     struct daemon *d = *state;
 
@@ -124,7 +126,7 @@ static void current_is_rebuilt_only_for_a_store(void **state)
 
 /* Would break: a whole store that cannot be opened just now is given up as
  * damaged. Here another program has it; no space: test_disk_full.py. */
-static void store_that_cannot_be_had_now_ends_the_start(void **state)
+FIXTURE_TEST(store_that_cannot_be_had_now_ends_the_start)
 {
     struct daemon *d = *state;
     struct flock whole = {.l_type = F_WRLCK};
@@ -151,7 +153,7 @@ static void store_that_cannot_be_had_now_ends_the_start(void **state)
 /* Would break: a store from an old backup, behind what the log still has,
  * would lose acknowledged writes without a word. Here the whole log is gone:
  * every replica has lost its votes, and none may serve. */
-static void missing_log_stops_every_replica(void **state)
+FIXTURE_TEST(missing_log_stops_every_replica)
 {
     struct daemon *d = *state;
     struct node_status s;
@@ -179,7 +181,7 @@ static void missing_log_stops_every_replica(void **state)
 
 /* Would break: a log put back from an older copy, behind what its stores have
  * applied: the votes and entries since then are gone without a trace in it. */
-static void older_log_than_its_stores_stops_every_replica(void **state)
+FIXTURE_TEST(older_log_than_its_stores_stops_every_replica)
 {
     struct daemon *d = *state;
     char kept[64], name[64];
@@ -216,7 +218,7 @@ static void older_log_than_its_stores_stops_every_replica(void **state)
 
 /* Would break: a stop between a snapshot's CURRENT and the log's RESET. The
  * store is the truth then: the group's entries go, its term and vote stay. */
-static void switched_store_without_its_reset_is_finished(void **state)
+FIXTURE_TEST(switched_store_without_its_reset_is_finished)
 {
     struct daemon *d = *state;
     const char *current;
@@ -254,7 +256,7 @@ static void switched_store_without_its_reset_is_finished(void **state)
 
 /* Would break: what a stop in the middle of a snapshot left would fill the
  * disk; the store in use would go with it. */
-static void leftover_stores_are_removed_at_start(void **state)
+FIXTURE_TEST(leftover_stores_are_removed_at_start)
 {
     struct daemon *d = *state;
     struct ask a;
@@ -275,19 +277,4 @@ static void leftover_stores_are_removed_at_start(void **state)
     assert_true(file_exists(path_of(d->data, "groups/1/store-0")));
     ask_close(&a);
     daemon_stop(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(missing_store_is_lost_and_never_made_again),
-        T(current_is_rebuilt_only_for_a_store),
-        T(store_that_cannot_be_had_now_ends_the_start),
-        T(missing_log_stops_every_replica),
-        T(older_log_than_its_stores_stops_every_replica),
-        T(switched_store_without_its_reset_is_finished),
-        T(leftover_stores_are_removed_at_start),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,9 +63,8 @@ static void must_complete(struct daemon *d, struct ask *a,
 }
 
 /* Would break: cluster init repeated after a node fell out between steps. */
-static void kill_after_any_step_can_be_repeated(void **state)
+TEST(kill_after_any_step_can_be_repeated)
 {
-    (void)state;
     for (int last = INIT_ACCEPT; last <= INIT_ACTIVATE; last++) {
         struct daemon *d = daemon_new();
         struct cluster_map *map;
@@ -93,7 +92,7 @@ static void wait_for_file(struct daemon *d, struct ask *a, const char *name)
 /* Would break: a kill in the middle of CREATE: between two stores, between a
  * store and its CURRENT, between the stores and the log, in the middle of
  * making the log's files, and between the log and the identity. */
-static void kill_amid_create_can_be_repeated(void **state)
+TEST(kill_amid_create_can_be_repeated)
 {
     static const char *const moments[] = {
         "groups/0/store-0",
@@ -109,7 +108,6 @@ static void kill_amid_create_can_be_repeated(void **state)
 
     unsigned amid = 0;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(moments); i++) {
         struct daemon *d = daemon_new();
         struct cluster_map *map;
@@ -136,7 +134,7 @@ static void kill_amid_create_can_be_repeated(void **state)
 /* Would break: whatever the moments above do not name. Kills come at random
  * times, through all three steps, until one try came through; the seed is
  * printed. Time is only when the kill comes, never what is expected. */
-static void kills_at_random_times_can_always_be_repeated(void **state)
+TEST_WITH(kills_at_random_times_can_always_be_repeated, setup, teardown)
 {
     struct daemon *d = *state;
     struct cluster_map *map;
@@ -179,8 +177,8 @@ static void kills_at_random_times_can_always_be_repeated(void **state)
 
 /* Would break: an init with more groups than the node may have files for would
  * be accepted, end the daemon in its last step, and each start after it. */
-static void groups_without_files_are_refused_before_anything_is_kept(
-    void **state)
+TEST_WITH(groups_without_files_are_refused_before_anything_is_kept,
+          setup, teardown)
 {
     struct daemon *d = *state;
     char out[1024];
@@ -206,18 +204,4 @@ static void groups_without_files_are_refused_before_anything_is_kept(
     ask_get(&a, "a", "1");
     ask_close(&a);
     daemon_stop(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(kill_after_any_step_can_be_repeated),
-        cmocka_unit_test(kill_amid_create_can_be_repeated),
-        cmocka_unit_test_setup_teardown(
-            kills_at_random_times_can_always_be_repeated, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            groups_without_files_are_refused_before_anything_is_kept, setup,
-            teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -64,10 +64,12 @@ static void must_be_whole(struct daemon *d)
     daemon_stop(d);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: on a slow disk a stop would free what workers still read from,
  * and crash; or wait for all of them, for minutes. Each read takes longer than
  * a stop may, so it has waited for none. */
-static void a_stop_does_not_wait_for_workers_that_read(void **state)
+FIXTURE_TEST(a_stop_does_not_wait_for_workers_that_read)
 {
     enum { SCANS = 40 };
     struct daemon *d = *state;
@@ -87,7 +89,7 @@ static void a_stop_does_not_wait_for_workers_that_read(void **state)
 
 /* Would break: a disk that hangs would keep the process for ever, until
  * somebody kills it. */
-static void a_stop_ends_though_the_disk_does_not(void **state)
+FIXTURE_TEST(a_stop_ends_though_the_disk_does_not)
 {
     struct daemon *d = *state;
 
@@ -99,7 +101,7 @@ static void a_stop_ends_though_the_disk_does_not(void **state)
 
 /* Would break: what a client has sent before the stop, and the node has carried
  * out, would get no answer. */
-static void replies_leave_before_the_end(void **state)
+FIXTURE_TEST(replies_leave_before_the_end)
 {
     struct daemon *d = *state;
     struct buf value = {0};
@@ -125,15 +127,4 @@ static void replies_leave_before_the_end(void **state)
     assert_int_equal(daemon_ended(d), 0);
     ask_close(&a);
     buf_release(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_stop_does_not_wait_for_workers_that_read),
-        T(a_stop_ends_though_the_disk_does_not),
-        T(replies_leave_before_the_end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -67,9 +67,11 @@ static const char *hear_after_the_start(struct manager *m)
     return m->told;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if `systemctl start` or `reload` never gets the notification it waits
  * for, or SIGHUP terminates the node. */
-static void a_daemon_tells_its_start_a_reload_and_its_end(void **state)
+FIXTURE_TEST(a_daemon_tells_its_start_a_reload_and_its_end)
 {
     struct manager *m = *state;
 
@@ -92,7 +94,7 @@ static void *hear_until_ready(void *manager)
 
 /* Breaks if systemd kills a node during a long replay, the status stays
  * "reading", or a stopping node reports ready. */
-static void a_start_asks_for_time_until_it_is_over(void **state)
+FIXTURE_TEST(a_start_asks_for_time_until_it_is_over)
 {
     struct manager *m = *state;
     pthread_t hearer;
@@ -117,12 +119,11 @@ static void a_start_asks_for_time_until_it_is_over(void **state)
 }
 
 /* Breaks if bad quoting makes the drop-in name the wrong directory. */
-static void a_drop_in_quotes_its_path(void **state)
+FIXTURE_TEST(a_drop_in_quotes_its_path)
 {
     char text[256] = "";
     FILE *f = fmemopen(text, sizeof text, "w");
 
-    (void)state;
     systemd_write_drop_in("/a b/5%\"\\", f);
     fclose(f);
     assert_string_equal(text, "[Unit]\n"
@@ -133,7 +134,7 @@ static void a_drop_in_quotes_its_path(void **state)
 
 /* Breaks if the service refuses to start although its directory is writable.
  * The read-only case needs a real unit; see tests/packages. */
-static void a_directory_that_can_be_written_needs_no_drop_in(void **state)
+FIXTURE_TEST(a_directory_that_can_be_written_needs_no_drop_in)
 {
     struct manager *m = *state;
     char deep[SCRATCH_PATH + 16];
@@ -142,18 +143,4 @@ static void a_directory_that_can_be_written_needs_no_drop_in(void **state)
     assert_false(systemd_lacks_directory(m->d->root, stderr));
     assert_false(systemd_lacks_directory(deep, stderr));
     assert_false(systemd_lacks_directory("/dev/null/below", stderr));
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_daemon_tells_its_start_a_reload_and_its_end),
-        TEST(a_start_asks_for_time_until_it_is_over),
-        TEST(a_drop_in_quotes_its_path),
-        TEST(a_directory_that_can_be_written_needs_no_drop_in),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,8 @@
 /* test_turns.c - turns come behind the poll, whatever fired before it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/turns.h"
 
@@ -79,14 +75,14 @@ static void run_until_a_turn(void)
     uv_run(&x.uv, UV_RUN_DEFAULT);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Broken: a leader that was held up for longer than its election timeout steps
  * down with its followers' answers unread (L22). */
-static void what_lies_in_the_sockets_is_read_before_a_turn_that_is_late(
-    void **state)
+FIXTURE_TEST(what_lies_in_the_sockets_is_read_before_a_turn_that_is_late)
 {
     uint64_t begin;
 
-    (void)state;
     turns_within(&x.turns, 1);
     assert_int_equal(write(x.ends[1], "a", 1), 1);
     begin = uv_hrtime();
@@ -96,17 +92,15 @@ static void what_lies_in_the_sockets_is_read_before_a_turn_that_is_late(
     assert_string_equal(x.seen, "rt");
 }
 
-static void a_turn_that_was_set_comes_without_traffic(void **state)
+FIXTURE_TEST(a_turn_that_was_set_comes_without_traffic)
 {
-    (void)state;
     turns_within(&x.turns, 1);
     run_until_a_turn();
     assert_string_equal(x.seen, "t");
 }
 
-static void what_was_read_has_its_turn_at_once(void **state)
+FIXTURE_TEST(what_was_read_has_its_turn_at_once)
 {
-    (void)state;
     turns_within(&x.turns, 3600000);
     assert_int_equal(write(x.ends[1], "a", 1), 1);
     run_until_a_turn();
@@ -114,9 +108,8 @@ static void what_was_read_has_its_turn_at_once(void **state)
 }
 
 /* Broken: an idle daemon would spin, or wake for nothing. */
-static void without_traffic_and_a_time_the_loop_sleeps(void **state)
+FIXTURE_TEST(without_traffic_and_a_time_the_loop_sleeps)
 {
-    (void)state;
     turns_within(&x.turns, 0);
     run_until_a_turn(); /* which sets the next one */
     turns_within(&x.turns, 3600000);
@@ -125,18 +118,4 @@ static void without_traffic_and_a_time_the_loop_sleeps(void **state)
     assert_int_equal(uv_backend_timeout(&x.uv), 0);
     turns_unset(&x.turns);
     assert_int_equal(uv_backend_timeout(&x.uv), -1);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(what_lies_in_the_sockets_is_read_before_a_turn_that_is_late),
-        CASE(a_turn_that_was_set_comes_without_traffic),
-        CASE(what_was_read_has_its_turn_at_once),
-        CASE(without_traffic_and_a_time_the_loop_sleeps),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

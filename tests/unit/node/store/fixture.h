@@ -2,13 +2,9 @@
 #ifndef TESTS_UNIT_NODE_STORE_FIXTURE_H
 #define TESTS_UNIT_NODE_STORE_FIXTURE_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <sys/types.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/store/store.h"
 #include "node/store/store_view.h"

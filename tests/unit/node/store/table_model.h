@@ -2,12 +2,8 @@
 #ifndef TESTS_UNIT_NODE_STORE_TABLE_MODEL_H
 #define TESTS_UNIT_NODE_STORE_TABLE_MODEL_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,11 +1,6 @@
 /* test_key_estimate.c - estimating the number of keys across writes and
  * deletes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/store/key_estimate.h"
 #include "node/store/layout.h"
@@ -65,11 +60,10 @@ static void assert_about(uint64_t got, uint64_t want)
 }
 
 /* Breaks if overwrites count as new keys. */
-static void few_keys_are_counted_exactly(void **state)
+TEST(few_keys_are_counted_exactly)
 {
     struct key_estimate t;
 
-    (void)state;
     key_estimate_init(&t, 1, false);
     for (int round = 0; round < 5; round++)
         put_some(&t, FIRST, 0, KEY_ESTIMATE_MAX);
@@ -88,11 +82,10 @@ static void few_keys_are_counted_exactly(void **state)
     key_estimate_release(&t);
 }
 
-static void many_keys_are_counted_about_right(void **state)
+TEST(many_keys_are_counted_about_right)
 {
     struct key_estimate t;
 
-    (void)state;
     key_estimate_init(&t, 1, false);
     put_some(&t, FIRST, 0, 300000);
     put_some(&t, SECOND, 0, 100000);
@@ -111,11 +104,10 @@ static void many_keys_are_counted_about_right(void **state)
 }
 
 /* Merges a scan of an earlier state with the changes made since. */
-static void a_walk_completes_a_partial_estimate(void **state)
+TEST(a_walk_completes_a_partial_estimate)
 {
     struct key_estimate t, walked;
 
-    (void)state;
     key_estimate_init(&t, 1, true);
     key_estimate_init(&walked, 1, false);
     put_some(&walked, FIRST, 0, 1000);
@@ -138,12 +130,11 @@ static void a_walk_completes_a_partial_estimate(void **state)
     key_estimate_release(&walked);
 }
 
-static void an_estimate_reads_back(void **state)
+TEST(an_estimate_reads_back)
 {
     struct key_estimate t, again;
     struct buf b = {0};
 
-    (void)state;
     key_estimate_init(&t, 5, false);
     put_some(&t, FIRST, 0, 9000);
     key_estimate_encode(&t, &b);
@@ -172,7 +163,7 @@ static void an_estimate_reads_back(void **state)
 
 /* Breaks if INFO reports wrong `expires` or `avg_ttl`, before or after a
  * restart. */
-static void deadlines_follow_the_last_write(void **state UNUSED)
+TEST(deadlines_follow_the_last_write)
 {
     struct key_estimate t, again;
     struct buf b = {0};
@@ -193,9 +184,32 @@ static void deadlines_follow_the_last_write(void **state UNUSED)
     key_estimate_release(&again);
 }
 
+/* Breaks if INFO reports wrong `keys_with_volatile_items`, before or after a
+ * restart. */
+TEST(hashes_with_field_deadlines_are_counted)
+{
+    const struct layout_value v = {.type = LAYOUT_TYPE_HASH,
+                                   .flags = LAYOUT_FIELD_DEADLINES};
+    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
+    struct key_estimate t, again;
+    struct buf b = {0};
+
+    layout_value_header(header, &v);
+    key_estimate_init(&t, 1, false);
+    for (unsigned i = 0; i < 3; i++)
+        key_estimate_put(&t, key_of(FIRST, i), slice_of(header, sizeof header));
+    put(&t, key_of(FIRST, 0), 0);
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_int_equal(counts_in(&again, FIRST).with_field_deadlines, 2);
+    buf_release(&b);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
+}
+
 /* Would break: after an upgrade, INFO reports too few keys, or never counts
  * those with deadlines. */
-static void format_1_counts_until_a_walk_adds_deadlines(void **state UNUSED)
+TEST(format_1_counts_until_a_walk_adds_deadlines)
 {
     enum { HEADER = 18, KEY = 26, OLD_KEY = 12 };
     struct key_estimate t, walked;
@@ -227,7 +241,7 @@ static void format_1_counts_until_a_walk_adds_deadlines(void **state UNUSED)
 }
 
 /* Breaks if RANDOMKEY finds no key after an upgrade or a restart. */
-static void format_2_gets_its_names_from_a_walk(void **state UNUSED)
+TEST(format_2_gets_its_names_from_a_walk)
 {
     struct key_estimate t, walked;
     struct buf b = {0}, name = {0};
@@ -255,43 +269,4 @@ static void format_2_gets_its_names_from_a_walk(void **state UNUSED)
     buf_release(&name);
     key_estimate_release(&t);
     key_estimate_release(&walked);
-}
-
-/* Breaks if INFO reports wrong `keys_with_volatile_items`, before or after a
- * restart. */
-static void hashes_with_field_deadlines_are_counted(void **state UNUSED)
-{
-    const struct layout_value v = {.type = LAYOUT_TYPE_HASH,
-                                   .flags = LAYOUT_FIELD_DEADLINES};
-    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
-    struct key_estimate t, again;
-    struct buf b = {0};
-
-    layout_value_header(header, &v);
-    key_estimate_init(&t, 1, false);
-    for (unsigned i = 0; i < 3; i++)
-        key_estimate_put(&t, key_of(FIRST, i), slice_of(header, sizeof header));
-    put(&t, key_of(FIRST, 0), 0);
-    key_estimate_encode(&t, &b);
-    key_estimate_decode(&again, buf_slice(&b), 1);
-    assert_int_equal(counts_in(&again, FIRST).with_field_deadlines, 2);
-    buf_release(&b);
-    key_estimate_release(&t);
-    key_estimate_release(&again);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(few_keys_are_counted_exactly),
-        cmocka_unit_test(many_keys_are_counted_about_right),
-        cmocka_unit_test(a_walk_completes_a_partial_estimate),
-        cmocka_unit_test(an_estimate_reads_back),
-        cmocka_unit_test(deadlines_follow_the_last_write),
-        cmocka_unit_test(hashes_with_field_deadlines_are_counted),
-        cmocka_unit_test(format_1_counts_until_a_walk_adds_deadlines),
-        cmocka_unit_test(format_2_gets_its_names_from_a_walk),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

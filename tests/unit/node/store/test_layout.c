@@ -9,11 +9,10 @@ static struct slice data_key(uint8_t *at, uint32_t keyspace, const char *key)
 }
 
 /* A little-endian keyspace would mix keyspaces 255 and 256 in scans. */
-static void data_keys_sort_by_keyspace_then_key(void **state)
+TEST(data_keys_sort_by_keyspace_then_key)
 {
     uint8_t a[32], b[32], c[32], d[32];
 
-    (void)state;
     assert_true(slice_compare(data_key(a, 255, "zz"), data_key(b, 256, "a")) <
                 0);
     assert_true(slice_compare(data_key(b, 256, "a"), data_key(c, 256, "aa")) <
@@ -23,13 +22,12 @@ static void data_keys_sort_by_keyspace_then_key(void **state)
 }
 
 /* What is written as a key has to come back, or a scan returns wrong keys. */
-static void data_key_round_trip(void **state)
+TEST(data_key_round_trip)
 {
     struct buf out = {0};
     struct slice user;
     uint32_t keyspace;
 
-    (void)state;
     layout_data_key_append(&out, 0x01020304, slice_of("k\0y", 3));
     assert_int_equal(out.size, 8);
     assert_memory_equal(out.data, "d\1\2\3\4k\0y", 8);
@@ -42,14 +40,13 @@ static void data_key_round_trip(void **state)
 
 /* A key of another kind or a bare prefix taken as data would be shown to a
  * user. */
-static void data_key_parse_refuses_what_is_none(void **state)
+TEST(data_key_parse_refuses_what_is_none)
 {
     enum { TOO_LONG = LAYOUT_DATA_PREFIX_BYTES + KEY_BYTES_MAX + 1 };
     static uint8_t long_key[TOO_LONG] = {'d'};
     struct slice user;
     uint32_t ks;
 
-    (void)state;
     assert_int_equal(layout_data_key_parse(slice_of("", 0), &ks, &user),
                      STATUS_CORRUPT);
     assert_int_equal(layout_data_key_parse(slice_of("d\0\0\0\0", 5), &ks,
@@ -64,12 +61,11 @@ static void data_key_parse_refuses_what_is_none(void **state)
 }
 
 /* A wrong end would cut off a keyspace's last keys or show the next one's. */
-static void keyspace_end_is_just_above_its_last_key(void **state)
+TEST(keyspace_end_is_just_above_its_last_key)
 {
     uint8_t last[64], next[64];
     struct buf end = {0};
 
-    (void)state;
     layout_keyspace_end(&end, 7);
     assert_true(slice_compare(data_key(last, 7, "\xff\xff\xff"),
                               buf_slice(&end)) < 0);
@@ -84,9 +80,8 @@ static void keyspace_end_is_just_above_its_last_key(void **state)
 }
 
 /* Two kinds under one key would overwrite each other. */
-static void single_keys_are_distinct_letters(void **state)
+TEST(single_keys_are_distinct_letters)
 {
-    (void)state;
     assert_true(slice_equal(layout_single_key(LAYOUT_GROUP),
                             slice_of("g", 1)));
     assert_true(slice_equal(layout_single_key(LAYOUT_MAP), slice_of("m", 1)));
@@ -97,7 +92,7 @@ static void single_keys_are_distinct_letters(void **state)
 }
 
 /* The format is on disk: a moved field would misread every old value. */
-static void value_header_is_byte_exact(void **state)
+TEST(value_header_is_byte_exact)
 {
     struct layout_value v = {.flags = 0x0302,
                              .version = 0x0b0a090807060504,
@@ -105,7 +100,6 @@ static void value_header_is_byte_exact(void **state)
     uint8_t raw[LAYOUT_VALUE_HEADER_BYTES + 2];
     struct layout_value back;
 
-    (void)state;
     layout_value_header(raw, &v);
     raw[20] = 'h';
     raw[21] = 'i';
@@ -148,12 +142,11 @@ static const struct group_record sample = {
 
 /* A field that is lost makes a restarted replica continue from a wrong
  * place. */
-static void group_record_round_trip(void **state)
+TEST(group_record_round_trip)
 {
     struct group_record r = sample, back;
     struct buf out = {0};
 
-    (void)state;
     r.members = slice_str("three members");
     group_record_encode(&r, &out);
     assert_int_equal(out.size, group_record_bytes(&r));
@@ -169,12 +162,11 @@ static void group_record_round_trip(void **state)
 
 /* Any damage has to be seen: a record taken for good skips or repeats
  * entries. */
-static void group_record_any_flipped_bit_is_refused(void **state)
+TEST(group_record_any_flipped_bit_is_refused)
 {
     struct group_record r = sample, back;
     struct buf out = {0};
 
-    (void)state;
     r.members = slice_str("abc");
     group_record_encode(&r, &out);
     for (size_t bit = 0; bit < out.size * 8; bit++) {
@@ -196,13 +188,12 @@ static void group_record_any_flipped_bit_is_refused(void **state)
 }
 
 /* The bound itself is legal; members beyond it come only from damage. */
-static void group_record_members_are_bounded(void **state)
+TEST(group_record_members_are_bounded)
 {
     static uint8_t members[LAYOUT_MEMBERS_BYTES_MAX];
     struct group_record r = sample, back;
     struct buf out = {0};
 
-    (void)state;
     r.members = slice_of(members, sizeof members);
     group_record_encode(&r, &out);
     assert_int_equal(group_record_decode(buf_slice(&out), &back), STATUS_OK);
@@ -212,21 +203,4 @@ static void group_record_members_are_bounded(void **state)
     assert_int_equal(group_record_decode(buf_slice(&out), &back),
                      STATUS_CORRUPT);
     buf_release(&out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(data_keys_sort_by_keyspace_then_key),
-        cmocka_unit_test(data_key_round_trip),
-        cmocka_unit_test(data_key_parse_refuses_what_is_none),
-        cmocka_unit_test(keyspace_end_is_just_above_its_last_key),
-        cmocka_unit_test(single_keys_are_distinct_letters),
-        cmocka_unit_test(value_header_is_byte_exact),
-        cmocka_unit_test(group_record_round_trip),
-        cmocka_unit_test(group_record_any_flipped_bit_is_refused),
-        cmocka_unit_test(group_record_members_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

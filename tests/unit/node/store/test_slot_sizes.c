@@ -58,7 +58,7 @@ static unsigned mib_of(const struct large_slots *large, uint16_t slot)
 
 /* Breaks if a database, a hash tag or a collection is missed, or if ordinary
  * keys count as a large slot. */
-static void each_kind_is_found(void **state)
+TEST_WITH(each_kind_is_found, fixture_setup, fixture_teardown)
 {
     const uint32_t database = KEYSPACE_TOGETHER | 64;
     struct fixture *f = *state;
@@ -84,14 +84,4 @@ static void each_kind_is_found(void **state)
     assert_int_equal(mib_of(&large, slot_of(slice_str("tag"))), 2);
     assert_int_equal(mib_of(&large, slot_of(slice_str("list"))), 2);
     assert_int_equal(mib_of(&large, slot_in(database, slice_str(""))), 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_kind_is_found, fixture_setup,
-                                        fixture_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

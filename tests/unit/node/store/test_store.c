@@ -15,13 +15,12 @@ static enum status open_mode(struct fixture *f, enum store_mode mode,
 
 /* An ACTIVE replica that is missing must be reported lost, not recreated
  * empty; a CREATING one must not take over an old store. */
-static void open_modes_never_create_or_reuse_by_accident(void **state)
+TEST(open_modes_never_create_or_reuse_by_accident)
 {
     struct fixture f;
     struct store *s;
     char error[256] = "";
 
-    (void)state;
     fixture_init(&f, NULL);
     assert_int_equal(open_mode(&f, STORE_OPEN, &s, error, sizeof error),
                      STATUS_NOT_FOUND);
@@ -41,8 +40,10 @@ static void open_modes_never_create_or_reuse_by_accident(void **state)
     fixture_release(&f);
 }
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* Two processes in one directory would destroy it. */
-static void a_second_open_is_busy(void **state)
+STORE_TEST(a_second_open_is_busy)
 {
     struct fixture *f = *state;
     struct store *s;
@@ -56,7 +57,7 @@ static void a_second_open_is_busy(void **state)
 
 /* Tables without CURRENT are damage: creating a new store over them would
  * lose acknowledged data without a word. */
-static void tables_without_current_are_not_created_over(void **state)
+STORE_TEST(tables_without_current_are_not_created_over)
 {
     struct fixture *f = *state;
     char path[320];
@@ -76,7 +77,7 @@ static void tables_without_current_are_not_created_over(void **state)
 
 /* A disk that cannot say whether there is a store must not get a new one over
  * the old one's tables. */
-static void a_folder_that_cannot_be_read_is_not_empty(void **state)
+STORE_TEST(a_folder_that_cannot_be_read_is_not_empty)
 {
     struct fixture *f = *state;
     char path[320], error[400];
@@ -101,7 +102,7 @@ static void a_folder_that_cannot_be_read_is_not_empty(void **state)
 }
 
 /* A damaged manifest has to quarantine the replica. */
-static void a_store_with_a_damaged_manifest_is_corrupt(void **state)
+STORE_TEST(a_store_with_a_damaged_manifest_is_corrupt)
 {
     struct fixture *f = *state;
     char path[320];
@@ -120,7 +121,7 @@ static void a_store_with_a_damaged_manifest_is_corrupt(void **state)
 }
 
 /* Put, delete and range delete in one set: the later record wins. */
-static void a_write_set_is_applied_in_order(void **state)
+STORE_TEST(a_write_set_is_applied_in_order)
 {
     struct fixture *f = *state;
     struct write_set w = {0};
@@ -145,7 +146,7 @@ static void a_write_set_is_applied_in_order(void **state)
 }
 
 /* The largest key and value that the doors let through have to fit. */
-static void the_largest_record_is_stored(void **state)
+STORE_TEST(the_largest_record_is_stored)
 {
     struct fixture *f = *state;
     uint8_t *key = xcalloc(1, LAYOUT_KEY_BYTES_MAX);
@@ -173,7 +174,7 @@ static void the_largest_record_is_stored(void **state)
 
 /* close() is a crash to the data: no flush may sneak in, or a failed replica
  * could write after it was given up. */
-static void closing_does_not_flush(void **state)
+STORE_TEST(closing_does_not_flush)
 {
     struct fixture *f = *state;
 
@@ -192,13 +193,12 @@ static void count_closed(void *arg)
 
 /* The node deletes the directory when on_closed comes: too early would delete
  * under a reader. */
-static void on_closed_comes_with_the_last_reference(void **state)
+TEST(on_closed_comes_with_the_last_reference)
 {
     struct fixture f;
     unsigned closed = 0;
     struct store *s;
 
-    (void)state;
     fixture_init(&f, NULL);
     struct store_options options = {.dir = f.dir, .mode = STORE_CREATE,
                                     .tag = 9, .on_closed = count_closed,
@@ -218,7 +218,7 @@ static void on_closed_comes_with_the_last_reference(void **state)
 
 /* A removed replica gives its space back; an open one must not be removed, and
  * foreign files are not ours to delete. */
-static void destroy_removes_closed_stores_only(void **state)
+STORE_TEST(destroy_removes_closed_stores_only)
 {
     struct fixture *f = *state;
     char path[320], error[256] = "";
@@ -240,25 +240,4 @@ static void destroy_removes_closed_stores_only(void **state)
     assert_int_equal(store_destroy(f->dir, NULL, 0), STATUS_OK);
     assert_int_equal(access(f->dir, F_OK), -1);
     assert_int_equal(store_destroy(f->dir, NULL, 0), STATUS_OK);
-}
-
-#define WITH_STORE(t)                                                          \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(open_modes_never_create_or_reuse_by_accident),
-        WITH_STORE(a_second_open_is_busy),
-        WITH_STORE(tables_without_current_are_not_created_over),
-        WITH_STORE(a_folder_that_cannot_be_read_is_not_empty),
-        WITH_STORE(a_store_with_a_damaged_manifest_is_corrupt),
-        WITH_STORE(a_write_set_is_applied_in_order),
-        WITH_STORE(the_largest_record_is_stored),
-        WITH_STORE(closing_does_not_flush),
-        cmocka_unit_test(on_closed_comes_with_the_last_reference),
-        WITH_STORE(destroy_removes_closed_stores_only),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -45,8 +45,48 @@ static int with_letters(void **state)
     return 0;
 }
 
+static enum status walk_to(struct store *s, const char *upper,
+                           enum store_tier tier)
+{
+    struct store_iter *it = iter(s, "k", upper, tier);
+    enum status st;
+
+    for (store_iter_first(it); store_iter_valid(it);)
+        store_iter_next(it);
+    st = store_iter_status(it);
+    store_iter_free(it);
+    return st;
+}
+
+/* Breaks if tombstones, in memory or in files, can hold up an event loop. */
+TEST_WITH(a_cache_only_walk_passes_few_tombstones,
+          fixture_setup, fixture_teardown)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    struct store_view *old;
+    char key[16];
+
+    put_many(s, "k", 400);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    old = store_view_take(s); /* keeps compactions from dropping them */
+    for (unsigned i = 0; i < 400; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        if (i % 10)
+            del(s, key);
+    }
+    for (int flushed = 0; flushed < 2; flushed++) {
+        assert_int_equal(walk_to(s, "l", STORE_ANY), STATUS_OK);
+        assert_int_equal(walk_to(s, "k0100", STORE_CACHE_ONLY), STATUS_OK);
+        assert_int_equal(walk_to(s, "l", STORE_CACHE_ONLY), STATUS_INCOMPLETE);
+        assert_int_equal(store_flush_wait(s), STATUS_OK);
+    }
+    store_view_unref(old);
+}
+
+#define LETTERS_TEST(f) TEST_WITH(f, with_letters, fixture_teardown)
+
 /* Memtable and tables have to be merged in order. */
-static void walks_everything_in_both_directions(void **state)
+LETTERS_TEST(walks_everything_in_both_directions)
 {
     static const char *const keys[] = {"a", "b", "c", "cc", "d"};
     struct fixture *f = *state;
@@ -66,7 +106,7 @@ static void walks_everything_in_both_directions(void **state)
 }
 
 /* A bound off by one shows a key of another keyspace or hides the last one. */
-static void bounds_are_inclusive_below_and_exclusive_above(void **state)
+LETTERS_TEST(bounds_are_inclusive_below_and_exclusive_above)
 {
     struct fixture *f = *state;
     struct store_iter *it = iter(f->store, "b", "cc", STORE_ANY);
@@ -90,7 +130,7 @@ static void bounds_are_inclusive_below_and_exclusive_above(void **state)
 }
 
 /* Seeks land on the key, on its neighbour, or within the bounds. */
-static void seeks_find_the_nearest_key_within_bounds(void **state)
+LETTERS_TEST(seeks_find_the_nearest_key_within_bounds)
 {
     struct fixture *f = *state;
     struct store_iter *it = iter(f->store, "b", "d", STORE_ANY);
@@ -115,7 +155,7 @@ static void seeks_find_the_nearest_key_within_bounds(void **state)
 }
 
 /* A scan pages through a state; writes between pages must not show. */
-static void an_iterator_does_not_see_later_writes(void **state)
+LETTERS_TEST(an_iterator_does_not_see_later_writes)
 {
     struct fixture *f = *state;
     struct store_iter *it = iter(f->store, "", "", STORE_ANY);
@@ -132,7 +172,7 @@ static void an_iterator_does_not_see_later_writes(void **state)
 
 /* On a loop a scan must stop with INCOMPLETE where the disk would be needed:
  * an OK there would cut the answer short. */
-static void a_cold_scan_is_incomplete_not_empty(void **state)
+LETTERS_TEST(a_cold_scan_is_incomplete_not_empty)
 {
     struct fixture *f = *state;
     struct store_iter *it;
@@ -154,59 +194,4 @@ static void a_cold_scan_is_incomplete_not_empty(void **state)
     assert_int_equal(store_iter_status(it), STATUS_OK);
     assert_int_equal(n, 100);
     store_iter_free(it);
-}
-
-static enum status walk_to(struct store *s, const char *upper,
-                           enum store_tier tier)
-{
-    struct store_iter *it = iter(s, "k", upper, tier);
-    enum status st;
-
-    for (store_iter_first(it); store_iter_valid(it);)
-        store_iter_next(it);
-    st = store_iter_status(it);
-    store_iter_free(it);
-    return st;
-}
-
-/* Breaks if tombstones, in memory or in files, can hold up an event loop. */
-static void a_cache_only_walk_passes_few_tombstones(void **state)
-{
-    struct store *s = ((struct fixture *)*state)->store;
-    struct store_view *old;
-    char key[16];
-
-    put_many(s, "k", 400);
-    assert_int_equal(store_flush_wait(s), STATUS_OK);
-    old = store_view_take(s); /* keeps compactions from dropping them */
-    for (unsigned i = 0; i < 400; i++) {
-        snprintf(key, sizeof key, "k%04u", i);
-        if (i % 10)
-            del(s, key);
-    }
-    for (int flushed = 0; flushed < 2; flushed++) {
-        assert_int_equal(walk_to(s, "l", STORE_ANY), STATUS_OK);
-        assert_int_equal(walk_to(s, "k0100", STORE_CACHE_ONLY), STATUS_OK);
-        assert_int_equal(walk_to(s, "l", STORE_CACHE_ONLY), STATUS_INCOMPLETE);
-        assert_int_equal(store_flush_wait(s), STATUS_OK);
-    }
-    store_view_unref(old);
-}
-
-#define WITH_LETTERS(t)                                                        \
-    cmocka_unit_test_setup_teardown(t, with_letters, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_cache_only_walk_passes_few_tombstones,
-                                        fixture_setup, fixture_teardown),
-        WITH_LETTERS(walks_everything_in_both_directions),
-        WITH_LETTERS(bounds_are_inclusive_below_and_exclusive_above),
-        WITH_LETTERS(seeks_find_the_nearest_key_within_bounds),
-        WITH_LETTERS(an_iterator_does_not_see_later_writes),
-        WITH_LETTERS(a_cold_scan_is_incomplete_not_empty),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

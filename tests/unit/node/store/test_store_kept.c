@@ -3,7 +3,7 @@
 
 #include "node/store/store_kept.h"
 
-static void only_its_kinds_are_read(void **state)
+TEST_WITH(only_its_kinds_are_read, fixture_setup, fixture_teardown)
 {
     static const char *const want[] = {"h", "k1", "k2", "l", "r", "ra", "rz"};
     struct fixture *f = *state;
@@ -35,23 +35,11 @@ static void only_its_kinds_are_read(void **state)
     write_set_release(&set);
 }
 
-static void an_empty_store_has_none(void **state)
+TEST_WITH(an_empty_store_has_none, fixture_setup, fixture_teardown)
 {
     struct fixture *f = *state;
     struct write_set set = {0};
 
     assert_int_equal(store_kept(f->store, &set), STATUS_OK);
     assert_int_equal(set.count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(only_its_kinds_are_read,
-                                        fixture_setup, fixture_teardown),
-        cmocka_unit_test_setup_teardown(an_empty_store_has_none,
-                                        fixture_setup, fixture_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

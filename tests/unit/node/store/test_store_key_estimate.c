@@ -32,9 +32,11 @@ static uint64_t keys_in(struct store *s, uint32_t keyspace)
     return sum.keys;
 }
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* Breaks if deadline index entries, tombstones or overwritten versions count as
  * keys. */
-static void only_keys_count(void **state)
+STORE_TEST(only_keys_count)
 {
     struct fixture *f = *state;
 
@@ -54,9 +56,38 @@ static void only_keys_count(void **state)
     assert_int_equal(keys(f->store), 500);
 }
 
+/* Would break: RANDOMKEY returns only keys at or just after those in the
+ * store's key sample. */
+STORE_TEST(draws_reach_beyond_the_sample)
+{
+    enum { KEYS = 20000, DRAWS = 6000 };
+    static bool seen[KEYS];
+    struct fixture *f = *state;
+    struct store_view *view;
+    struct buf name = {0};
+    struct rng rng = {1};
+    unsigned distinct = 0;
+
+    put_keys(f->store, KEYS);
+    put_many(f->store, "daaabx", 100);
+    view = store_view_take(f->store);
+    for (unsigned i = 0; i < DRAWS; i++) {
+        unsigned long number;
+        store_draw_key(view, 0x61616161, 0, (uint32_t)rng_next(&rng), &name);
+        buf_u8(&name, 0);
+        assert_int_not_equal(name.data[0], 'x');
+        number = strtoul((const char *)name.data + 1, NULL, 10);
+        distinct += !seen[number];
+        seen[number] = true;
+    }
+    assert_true(distinct > KEY_ESTIMATE_MAX);
+    store_view_unref(view);
+    buf_release(&name);
+}
+
 /* The store recounts if its files have no usable estimate, as with an earlier
  * release, and after a range delete. */
-static void what_is_not_known_is_counted(void **state)
+STORE_TEST(what_is_not_known_is_counted)
 {
     struct fixture *f = *state;
     struct slice key = store_estimate_key();
@@ -86,7 +117,7 @@ static void what_is_not_known_is_counted(void **state)
 
 /* Breaks if an interrupted recount forgets earlier deletes, so that the stored
  * count stays too high. */
-static void a_walk_that_is_stopped_leaves_no_old_number(void **state)
+STORE_TEST(a_walk_that_is_stopped_leaves_no_old_number)
 {
     struct fixture *f = *state;
     char key[32];
@@ -102,48 +133,4 @@ static void a_walk_that_is_stopped_leaves_no_old_number(void **state)
     assert_int_equal(store_flush_wait(f->store), STATUS_OK);
     fixture_reopen(f);
     assert_int_equal(keys(f->store), 0);
-}
-
-/* Would break: RANDOMKEY returns only keys at or just after those in the
- * store's key sample. */
-static void draws_reach_beyond_the_sample(void **state)
-{
-    enum { KEYS = 20000, DRAWS = 6000 };
-    static bool seen[KEYS];
-    struct fixture *f = *state;
-    struct store_view *view;
-    struct buf name = {0};
-    struct rng rng = {1};
-    unsigned distinct = 0;
-
-    put_keys(f->store, KEYS);
-    put_many(f->store, "daaabx", 100);
-    view = store_view_take(f->store);
-    for (unsigned i = 0; i < DRAWS; i++) {
-        unsigned long number;
-        store_draw_key(view, 0x61616161, 0, (uint32_t)rng_next(&rng), &name);
-        buf_u8(&name, 0);
-        assert_int_not_equal(name.data[0], 'x');
-        number = strtoul((const char *)name.data + 1, NULL, 10);
-        distinct += !seen[number];
-        seen[number] = true;
-    }
-    assert_true(distinct > KEY_ESTIMATE_MAX);
-    store_view_unref(view);
-    buf_release(&name);
-}
-
-#define WITH_STORE(t)                                                          \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(only_keys_count),
-        WITH_STORE(draws_reach_beyond_the_sample),
-        WITH_STORE(what_is_not_known_is_counted),
-        WITH_STORE(a_walk_that_is_stopped_leaves_no_old_number),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

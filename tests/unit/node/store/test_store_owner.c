@@ -269,18 +269,8 @@ static void run(uint64_t seed, uint64_t row_cache_bytes)
 
 /* Breaks if a stale row is read, which violates linearizability or makes
  * replicas diverge. Runs with a cache for all rows, and with a smaller one. */
-static void the_owner_reads_what_was_applied_last(void **state)
+TEST(the_owner_reads_what_was_applied_last)
 {
-    (void)state;
     run(1, 0);
     run(2, (uint64_t)600 * 1024);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_owner_reads_what_was_applied_last),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -78,8 +78,10 @@ static void add_random(struct write_set *w, struct rng *rng, uint32_t *marks,
     memset(marks + page, 0, (end - page) * sizeof *marks);
 }
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* Breaks if a read, a backup or a restart misses an acknowledged change. */
-static void random_histories_agree_with_an_array(void **state)
+STORE_TEST(random_histories_agree_with_an_array)
 {
     struct fixture *f = *state;
     uint32_t now[PAGES] = {0}, seen[PAGES], flushed[PAGES] = {0}, mark = 0;
@@ -115,43 +117,9 @@ static void random_histories_agree_with_an_array(void **state)
     store_view_unref(view);
 }
 
-/* A view taken for only some keys shows their pages as they were at that time.
- * A worker that fetched a stale page would make its replica diverge. */
-static void views_for_some_keys_agree_with_an_array(void **state)
-{
-    struct fixture *f = *state;
-    uint32_t now[PAGES] = {0}, mark = 0;
-    struct rng rng;
-
-    rng_init(&rng, 4);
-    for (unsigned round = 1; round <= 4000; round++) {
-        uint32_t page = (uint32_t)rng_below(&rng, PAGES - 1);
-        const uint32_t seen[] = {now[page], now[page + 1]};
-        const struct slice keys[] = {key(page), key(page + 1)};
-        struct store_view *view = store_view_take_for(f->store, keys, 2);
-        struct write_set w = {0};
-
-        if (round % 50 == 0) { /* also take a full view of the same state */
-            struct store_view *whole = store_view_take(f->store);
-            assert_all(f->store, whole, now);
-            store_view_unref(whole);
-        }
-        for (uint64_t n = rng_below(&rng, 8); n; n--)
-            add_random(&w, &rng, now, ++mark);
-        apply(f->store, &w);
-        if (round % 700 == 0 && !store_flush_busy(f->store))
-            assert_int_equal(store_flush_begin(f->store), STATUS_OK);
-        assert_int_equal(mark_of(f->store, view, page), seen[0]);
-        assert_int_equal(mark_of(f->store, view, page + 1), seen[1]);
-        store_view_unref(view);
-    }
-    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
-    assert_all(f->store, NULL, now);
-}
-
 /* Breaks if peeking at the caches misses a cached page, returns the wrong page,
  * or reads files. */
-static void a_glimpse_shows_what_the_caches_have(void **state)
+STORE_TEST(a_glimpse_shows_what_the_caches_have)
 {
     struct fixture *f = *state;
     uint8_t room[PAGES][LAYOUT_PAGE_KEY_BYTES];
@@ -183,7 +151,58 @@ static void a_glimpse_shows_what_the_caches_have(void **state)
     assert_null(store_page(f->store, rows[0]));
 }
 
-static void a_page_is_not_copied(void **state)
+/* A view taken for only some keys shows their pages as they were at that time.
+ * A worker that fetched a stale page would make its replica diverge. */
+STORE_TEST(views_for_some_keys_agree_with_an_array)
+{
+    struct fixture *f = *state;
+    uint32_t now[PAGES] = {0}, mark = 0;
+    struct rng rng;
+
+    rng_init(&rng, 4);
+    for (unsigned round = 1; round <= 4000; round++) {
+        uint32_t page = (uint32_t)rng_below(&rng, PAGES - 1);
+        const uint32_t seen[] = {now[page], now[page + 1]};
+        const struct slice keys[] = {key(page), key(page + 1)};
+        struct store_view *view = store_view_take_for(f->store, keys, 2);
+        struct write_set w = {0};
+
+        if (round % 50 == 0) { /* also take a full view of the same state */
+            struct store_view *whole = store_view_take(f->store);
+            assert_all(f->store, whole, now);
+            store_view_unref(whole);
+        }
+        for (uint64_t n = rng_below(&rng, 8); n; n--)
+            add_random(&w, &rng, now, ++mark);
+        apply(f->store, &w);
+        if (round % 700 == 0 && !store_flush_busy(f->store))
+            assert_int_equal(store_flush_begin(f->store), STATUS_OK);
+        assert_int_equal(mark_of(f->store, view, page), seen[0]);
+        assert_int_equal(mark_of(f->store, view, page + 1), seen[1]);
+        store_view_unref(view);
+    }
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    assert_all(f->store, NULL, now);
+}
+
+/* Would break: a hot page fills the memtable, or causes early flushes. */
+STORE_TEST(images_of_a_page_overwrite_each_other)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+
+    for (unsigned i = 0; i < 1000; i++) {
+        struct blob *page = blob_new(KIB);
+        struct write_set w = {0};
+        memset(page->data, (int)i, KIB);
+        write_set_put_far(&w, slice_str("~image"), blob_slice(page), page);
+        blob_unref(page);
+        apply(s, &w);
+    }
+    assert_in_range(atomic_load(&s->table_bytes), KIB, 8 * KIB);
+    assert_in_range(atomic_load(&s->unflushed_bytes), 0, 64 * KIB);
+}
+
+STORE_TEST(a_page_is_not_copied)
 {
     struct store *s = ((struct fixture *)*state)->store;
     struct blob *page = blob_copy(slice_str("some page"));
@@ -204,7 +223,7 @@ static void a_page_is_not_copied(void **state)
 
 /* Breaks if a large sorted set is flushed over and over, or its dirty pages
  * grow without bound. */
-static void pages_count_for_the_node_alone(void **state UNUSED)
+TEST(pages_count_for_the_node_alone)
 {
     struct write_set w = {0};
     struct store_stats stats;
@@ -266,7 +285,7 @@ static uint32_t writes_until_flush(uint32_t pages, bool views)
 }
 
 /* Would break: a set that fits into memory is flushed over and over. */
-static void unflushed_pages_use_half_of_the_cache(void **state UNUSED)
+TEST(unflushed_pages_use_half_of_the_cache)
 {
     assert_int_equal(writes_until_flush(7000, false), 20000);
     assert_in_range(writes_until_flush(20000, false), 7000, 8192);
@@ -278,7 +297,7 @@ static void unflushed_pages_use_half_of_the_cache(void **state UNUSED)
 
 /* Would break: each view taken for a disk read copies all dirty pages to the
  * memtable, not only those that it needs. */
-static void a_view_for_some_keys_leaves_other_pages_dirty(void **state)
+STORE_TEST(a_view_for_some_keys_leaves_other_pages_dirty)
 {
     struct store *s = ((struct fixture *)*state)->store;
     struct write_set w = {0};
@@ -302,7 +321,7 @@ static void a_view_for_some_keys_leaves_other_pages_dirty(void **state)
 }
 
 /* Would break: idle groups keep the memory that a busy collection needs. */
-static void records_are_flushed_before_pages(void **state UNUSED)
+TEST(records_are_flushed_before_pages)
 {
     struct write_set w = {0};
     struct store_stats stats;
@@ -331,7 +350,7 @@ static void records_are_flushed_before_pages(void **state UNUSED)
 }
 
 /* Breaks if deleting a collection evicts unrelated keys from the row cache. */
-static void a_range_of_pages_leaves_other_rows(void **state)
+STORE_TEST(a_range_of_pages_leaves_other_rows)
 {
     struct store *s = ((struct fixture *)*state)->store;
     struct write_set w = {0};
@@ -341,42 +360,4 @@ static void a_range_of_pages_leaves_other_rows(void **state)
     write_set_delete_range(&w, key(0), key(UINT32_MAX));
     apply(s, &w);
     assert_int_equal(row_cache_count(s->rows), 1);
-}
-
-/* Would break: a hot page fills the memtable, or causes early flushes. */
-static void images_of_a_page_overwrite_each_other(void **state)
-{
-    struct store *s = ((struct fixture *)*state)->store;
-
-    for (unsigned i = 0; i < 1000; i++) {
-        struct blob *page = blob_new(KIB);
-        struct write_set w = {0};
-        memset(page->data, (int)i, KIB);
-        write_set_put_far(&w, slice_str("~image"), blob_slice(page), page);
-        blob_unref(page);
-        apply(s, &w);
-    }
-    assert_in_range(atomic_load(&s->table_bytes), KIB, 8 * KIB);
-    assert_in_range(atomic_load(&s->unflushed_bytes), 0, 64 * KIB);
-}
-
-#define WITH_STORE(t) \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(random_histories_agree_with_an_array),
-        WITH_STORE(a_glimpse_shows_what_the_caches_have),
-        WITH_STORE(views_for_some_keys_agree_with_an_array),
-        WITH_STORE(images_of_a_page_overwrite_each_other),
-        WITH_STORE(a_page_is_not_copied),
-        cmocka_unit_test(pages_count_for_the_node_alone),
-        cmocka_unit_test(unflushed_pages_use_half_of_the_cache),
-        WITH_STORE(a_view_for_some_keys_leaves_other_pages_dirty),
-        cmocka_unit_test(records_are_flushed_before_pages),
-        WITH_STORE(a_range_of_pages_leaves_other_rows),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -91,8 +91,10 @@ static enum status scan(struct store_view *v, enum store_tier tier, bool back)
     return st;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: each miss reads the table's whole index and filter. */
-static void a_cold_get_reads_a_few_small_blocks(void **state UNUSED)
+FIXTURE_TEST(a_cold_get_reads_a_few_small_blocks)
 {
     for (unsigned i = 0; i < KEYS; i += STEP) {
         empty_cache();
@@ -102,7 +104,7 @@ static void a_cold_get_reads_a_few_small_blocks(void **state UNUSED)
 }
 
 /* Would break: an event loop waits for the disk, or a key seems absent. */
-static void a_cache_only_read_loads_no_partition(void **state UNUSED)
+FIXTURE_TEST(a_cache_only_read_loads_no_partition)
 {
     struct store_view *v = store_view_take(f.store);
     size_t cached;
@@ -169,7 +171,7 @@ static bool reads_report_damage(void)
 
 /* Would break: keys vanish, or a snapshot spreads a table that cannot be
  * opened. A table has its data first, then its filter, then its index. */
-static void a_damaged_partition_is_noticed(void **state UNUSED)
+FIXTURE_TEST(a_damaged_partition_is_noticed)
 {
     const uint64_t filter = table_property("data block size");
     const uint64_t index = filter + table_property("filter block size");
@@ -191,15 +193,4 @@ static void a_damaged_partition_is_noticed(void **state UNUSED)
         flip_bit(path, (off_t)places[i]);
     }
     assert_int_equal(scrub(dir), STATUS_OK);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_cold_get_reads_a_few_small_blocks),
-        T(a_cache_only_read_loads_no_partition),
-        T(a_damaged_partition_is_noticed),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,7 +42,9 @@ static unsigned load(struct store *s)
     return n;
 }
 
-static void enough_misses_bring_all_in_piece_by_piece(void **state)
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
+STORE_TEST(enough_misses_bring_all_in_piece_by_piece)
 {
     struct fixture *f = *state;
 
@@ -56,7 +58,7 @@ static void enough_misses_bring_all_in_piece_by_piece(void **state)
 }
 
 /* Breaks if records that a worker preloads from the files hide newer writes. */
-static void a_piece_does_not_bring_back_what_was_changed(void **state)
+STORE_TEST(a_piece_does_not_bring_back_what_was_changed)
 {
     struct store *s = ((struct fixture *)*state)->store;
 
@@ -77,7 +79,7 @@ static void a_piece_does_not_bring_back_what_was_changed(void **state)
 
 /* Breaks if preloaded records hide a newer write that has already left the
  * memtable. */
-static void a_piece_from_before_a_flush_is_dropped(void **state)
+STORE_TEST(a_piece_from_before_a_flush_is_dropped)
 {
     struct store *s = ((struct fixture *)*state)->store;
 
@@ -91,7 +93,7 @@ static void a_piece_from_before_a_flush_is_dropped(void **state)
 }
 
 /* Breaks if the head that points to a large value is cached as the value. */
-static void only_small_values_of_users_are_loaded(void **state)
+STORE_TEST(only_small_values_of_users_are_loaded)
 {
     static char large[2 * ROW_BYTES_MAX];
     struct store *s = ((struct fixture *)*state)->store;
@@ -108,12 +110,11 @@ static void only_small_values_of_users_are_loaded(void **state)
 }
 
 /* Breaks if preloaded rows evict rows that clients have read. */
-static void loading_ends_where_the_room_does(void **state)
+TEST(loading_ends_where_the_room_does)
 {
     struct store_env_options o = {.row_cache_bytes = 2 * (uint64_t)MIB};
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &o);
     fixture_open(&f);
     fill_and_miss(f.store, MISSES);
@@ -126,7 +127,7 @@ static void loading_ends_where_the_room_does(void **state)
 }
 
 /* Simulates a snapshot replacing the store while a worker reads. */
-static void a_piece_may_end_after_its_store_is_closed(void **state)
+STORE_TEST(a_piece_may_end_after_its_store_is_closed)
 {
     struct fixture *f = *state;
     struct store *s = store_ref(f->store);
@@ -139,21 +140,4 @@ static void a_piece_may_end_after_its_store_is_closed(void **state)
     store_preload_end(s);
     store_unref(s);
     assert_int_equal(store_env_open_count(f->env), 0);
-}
-
-#define WITH_STORE(t) \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(enough_misses_bring_all_in_piece_by_piece),
-        WITH_STORE(a_piece_does_not_bring_back_what_was_changed),
-        WITH_STORE(a_piece_from_before_a_flush_is_dropped),
-        WITH_STORE(only_small_values_of_users_are_loaded),
-        cmocka_unit_test(loading_ends_where_the_room_does),
-        WITH_STORE(a_piece_may_end_after_its_store_is_closed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

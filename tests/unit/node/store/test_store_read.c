@@ -3,9 +3,11 @@
 
 #include <stdio.h>
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* The loop reads with CACHE_ONLY: it must say INCOMPLETE instead of waiting,
  * never "not found", and find what a worker brought into the cache. */
-static void a_cold_key_is_incomplete_until_read_from_disk(void **state)
+STORE_TEST(a_cold_key_is_incomplete_until_read_from_disk)
 {
     struct fixture *f = *state;
     struct slice key = slice_str("k0007");
@@ -30,7 +32,7 @@ static void a_cold_key_is_incomplete_until_read_from_disk(void **state)
 
 /* Answers must stand at their own keys, whatever order the keys have and
  * however many there are. */
-static void multi_get_answers_each_key(void **state)
+STORE_TEST(multi_get_answers_each_key)
 {
     enum { N = 150 };
     struct fixture *f = *state;
@@ -66,7 +68,7 @@ static void multi_get_answers_each_key(void **state)
 
 /* As for one key: cold ones are INCOMPLETE each, and so is the sum. RocksDB's
  * own batched read waits for the disk here, on a loop. */
-static void multi_get_is_incomplete_where_a_key_is_cold(void **state)
+STORE_TEST(multi_get_is_incomplete_where_a_key_is_cold)
 {
     struct fixture *f = *state;
     struct slice keys[] = {slice_str("hot"), slice_str("k0001")};
@@ -87,7 +89,7 @@ static void multi_get_is_incomplete_where_a_key_is_cold(void **state)
 }
 
 /* Where to continue after a restart: absent, right, or known as damaged. */
-static void the_group_record_is_read_and_checked(void **state)
+STORE_TEST(the_group_record_is_read_and_checked)
 {
     struct fixture *f = *state;
     struct group_record r;
@@ -109,7 +111,7 @@ static void the_group_record_is_read_and_checked(void **state)
 
 /* A value that is held must not change or vanish, whatever happens to the
  * table that it lies in. */
-static void a_held_value_survives_writes_and_flushes(void **state)
+STORE_TEST(a_held_value_survives_writes_and_flushes)
 {
     struct fixture *f = *state;
     struct store_value v;
@@ -128,7 +130,7 @@ static void a_held_value_survives_writes_and_flushes(void **state)
 }
 
 /* What a younger layer deleted must not be found in an older one. */
-static void deletes_hide_what_lies_below(void **state)
+STORE_TEST(deletes_hide_what_lies_below)
 {
     struct fixture *f = *state;
 
@@ -154,7 +156,7 @@ static void deletes_hide_what_lies_below(void **state)
 
 /* A key in the row cache that is written, deleted, or in a deleted range: the
  * old value would come back as soon as the table that hides it is flushed. */
-static void the_row_cache_forgets_what_is_written(void **state)
+STORE_TEST(the_row_cache_forgets_what_is_written)
 {
     struct fixture *f = *state;
     struct store_env_stats stats;
@@ -189,7 +191,7 @@ static void the_row_cache_forgets_what_is_written(void **state)
 
 /* A worker's answer comes back when the key has been written meanwhile, and
  * perhaps flushed: it was right for its view only. */
-static void a_workers_value_is_kept_only_while_it_is_true(void **state)
+STORE_TEST(a_workers_value_is_kept_only_while_it_is_true)
 {
     struct fixture *f = *state;
     struct slice k = slice_str("k"), old = slice_str("old");
@@ -217,7 +219,7 @@ static void a_workers_value_is_kept_only_while_it_is_true(void **state)
 }
 
 /* Once it is kept no disk is needed. */
-static void a_kept_value_is_read_from_memory(void **state)
+STORE_TEST(a_kept_value_is_read_from_memory)
 {
     struct fixture *f = *state;
     struct slice k = slice_str("k0007");
@@ -250,7 +252,7 @@ static enum status get_as(struct store *s, const char *key,
 
 /* What was read once, or missed once, costs one look into a hash from then on,
  * also after a flush. */
-static void the_own_tier_knows_tables_and_rows(void **state)
+STORE_TEST(the_own_tier_knows_tables_and_rows)
 {
     struct fixture *f = *state;
 
@@ -271,7 +273,7 @@ static void the_own_tier_knows_tables_and_rows(void **state)
 }
 
 /* A loop would wait for 16 MiB. */
-static void the_small_tier_reads_no_large_value_from_disk(void **state)
+STORE_TEST(the_small_tier_reads_no_large_value_from_disk)
 {
     static uint8_t large[100000];
     struct fixture *f = *state;
@@ -292,26 +294,4 @@ static void the_small_tier_reads_no_large_value_from_disk(void **state)
     assert_int_equal(get_as(f->store, "d-large", STORE_SMALL),
                      STATUS_INCOMPLETE);
     assert_int_equal(get_as(f->store, "d-large", STORE_ANY), STATUS_OK);
-}
-
-#define WITH_STORE(t)                                                          \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(a_cold_key_is_incomplete_until_read_from_disk),
-        WITH_STORE(multi_get_answers_each_key),
-        WITH_STORE(multi_get_is_incomplete_where_a_key_is_cold),
-        WITH_STORE(the_group_record_is_read_and_checked),
-        WITH_STORE(a_held_value_survives_writes_and_flushes),
-        WITH_STORE(deletes_hide_what_lies_below),
-        WITH_STORE(the_row_cache_forgets_what_is_written),
-        WITH_STORE(a_workers_value_is_kept_only_while_it_is_true),
-        WITH_STORE(a_kept_value_is_read_from_memory),
-        WITH_STORE(the_own_tier_knows_tables_and_rows),
-        WITH_STORE(the_small_tier_reads_no_large_value_from_disk),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,8 +74,10 @@ static enum status scrub(size_t bytes, unsigned *calls)
     return st;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if scrubbing a large store occupies a worker without a break. */
-static void a_sound_store_is_read_in_pieces(void **state UNUSED)
+FIXTURE_TEST(a_sound_store_is_read_in_pieces)
 {
     unsigned calls;
 
@@ -89,7 +91,7 @@ static void a_sound_store_is_read_in_pieces(void **state UNUSED)
 
 /* Breaks if damage in a shadowed or cached block is sent to a new replica and
  * halts its compactions. */
-static void damage_in_any_block_is_found(void **state UNUSED)
+FIXTURE_TEST(damage_in_any_block_is_found)
 {
     struct store_view *v = store_view_take(f.store);
     struct store_value value = {0};
@@ -112,7 +114,7 @@ static void damage_in_any_block_is_found(void **state UNUSED)
     assert_int_equal(scrub(SIZE_MAX, NULL), STATUS_OK);
 }
 
-static void a_table_that_is_cut_or_missing_is_damage(void **state UNUSED)
+FIXTURE_TEST(a_table_that_is_cut_or_missing_is_damage)
 {
     assert_int_equal(truncate(tables[1], 10 << 10), 0);
     assert_int_equal(scrub(SIZE_MAX, NULL), STATUS_CORRUPT);
@@ -122,7 +124,7 @@ static void a_table_that_is_cut_or_missing_is_damage(void **state UNUSED)
 
 /* Breaks if running out of file descriptors counts as damage, so that leaders
  * step down and later send unchecked files. */
-static void a_shortage_of_files_is_no_damage(void **state UNUSED)
+FIXTURE_TEST(a_shortage_of_files_is_no_damage)
 {
     enum status st = STATUS_BUSY;
     struct rlimit usual;
@@ -138,16 +140,4 @@ static void a_shortage_of_files_is_no_damage(void **state UNUSED)
     }
     assert_int_equal(st, STATUS_OK);
     assert_true(limit > n_tables);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_sound_store_is_read_in_pieces),
-        T(damage_in_any_block_is_found),
-        T(a_table_that_is_cut_or_missing_is_damage),
-        T(a_shortage_of_files_is_no_damage),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,8 +23,10 @@ static void del_once(struct store *s, const char *key)
     write_set_release(&w);
 }
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* Breaks if a get, a scan or a restart misses an acknowledged write. */
-static void what_is_put_off_is_seen_by_all(void **state)
+STORE_TEST(what_is_put_off_is_seen_by_all)
 {
     struct fixture *f = *state;
     struct store *s = filled(state);
@@ -46,7 +48,7 @@ static void what_is_put_off_is_seen_by_all(void **state)
     expect(f->store, NULL, "k0007", NULL);
 }
 
-static void a_large_set_does_not_overtake_small_ones(void **state)
+STORE_TEST(a_large_set_does_not_overtake_small_ones)
 {
     struct store *s = filled(state);
 
@@ -67,7 +69,7 @@ static void a_large_set_does_not_overtake_small_ones(void **state)
 /* Of several deferred writes of the group record (key "g", with the applied
  * index), only the last reaches the memtable. It must not override a later
  * delete. */
-static void the_last_word_about_the_group_record_counts(void **state)
+STORE_TEST(the_last_word_about_the_group_record_counts)
 {
     struct store *s = filled(state);
     struct group_record r;
@@ -95,7 +97,7 @@ static void the_last_word_about_the_group_record_counts(void **state)
 
 /* Budgets count only memtables, so deferred writes must stay small. An empty
  * memtable must mean that there is nothing to flush. */
-static void little_is_put_off(void **state)
+STORE_TEST(little_is_put_off)
 {
     struct fixture *f = *state;
     struct store *s = f->store;
@@ -112,7 +114,7 @@ static void little_is_put_off(void **state)
 }
 
 /* Breaks if a deleted session reappears after a restart. */
-static void what_is_deleted_once_is_gone_wherever_it_was(void **state)
+STORE_TEST(what_is_deleted_once_is_gone_wherever_it_was)
 {
     struct fixture *f = *state;
     const char *const keys[] = {"r-file", "r-flushing", "r-table"};
@@ -136,7 +138,7 @@ static void what_is_deleted_once_is_gone_wherever_it_was(void **state)
 
 /* A value that a worker read must not be cached if its key was deleted
  * meanwhile, even by a single delete, which leaves no tombstone. */
-static void what_is_deleted_once_is_not_kept_for_a_worker(void **state)
+STORE_TEST(what_is_deleted_once_is_not_kept_for_a_worker)
 {
     struct store *s = filled(state);
     struct store_view *v;
@@ -151,7 +153,7 @@ static void what_is_deleted_once_is_not_kept_for_a_worker(void **state)
 
 /* Breaks if the flush fails forever because RocksDB refuses to write an empty
  * file. */
-static void a_table_of_which_nothing_is_left_is_flushed(void **state)
+STORE_TEST(a_table_of_which_nothing_is_left_is_flushed)
 {
     struct fixture *f = *state;
 
@@ -160,22 +162,4 @@ static void a_table_of_which_nothing_is_left_is_flushed(void **state)
         del_once(f->store, i ? "r1" : "r0");
         assert_int_equal(store_flush_wait(f->store), STATUS_OK);
     }
-}
-
-#define WITH_STORE(t) \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(what_is_put_off_is_seen_by_all),
-        WITH_STORE(a_large_set_does_not_overtake_small_ones),
-        WITH_STORE(the_last_word_about_the_group_record_counts),
-        WITH_STORE(little_is_put_off),
-        WITH_STORE(what_is_deleted_once_is_gone_wherever_it_was),
-        WITH_STORE(what_is_deleted_once_is_not_kept_for_a_worker),
-        WITH_STORE(a_table_of_which_nothing_is_left_is_flushed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,13 +16,12 @@ static void expect_next(const struct write_set *w, size_t *at,
 }
 
 /* The later of two writes to a key wins only if order is kept. */
-static void records_come_back_in_order(void **state)
+TEST(records_come_back_in_order)
 {
     struct write_set w = {0};
     struct write_record r;
     size_t at = 0;
 
-    (void)state;
     assert_false(write_set_next(&w, &at, &r));
     write_set_put(&w, slice_str("k"), slice_str("v"));
     write_set_delete(&w, slice_str("k"));
@@ -43,14 +42,13 @@ static void records_come_back_in_order(void **state)
 
 /* A large value is not copied, and is there as long as a set names it, whoever
  * else has let it go. */
-static void a_far_value_is_shared(void **state)
+TEST(a_far_value_is_shared)
 {
     struct blob *memory = blob_copy(slice_str("not far away"));
     struct write_set w = {0}, more = {0};
     struct write_record r;
     size_t at = 0;
 
-    (void)state;
     write_set_put(&w, slice_str("a"), slice_str("near"));
     write_set_put_far(&w, slice_str("b"), slice_of(memory->data + 4, 8),
                       memory);
@@ -79,87 +77,8 @@ static void a_far_value_is_shared(void **state)
     write_set_release(&more);
 }
 
-/* RocksDB refuses a batch with an inverted range: one bad range would fail
- * the whole apply. */
-static void empty_and_inverted_ranges_add_nothing(void **state)
-{
-    struct write_set w = {0};
-
-    (void)state;
-    write_set_delete_range(&w, slice_str("b"), slice_str("b"));
-    write_set_delete_range(&w, slice_str("c"), slice_str("b"));
-    assert_int_equal(write_set_count(&w), 0);
-    assert_int_equal(write_set_bytes(&w), 0);
-    write_set_release(&w);
-}
-
-/* A malloc per entry is what the reuse is for. */
-static void clear_keeps_usual_memory_and_drops_huge(void **state)
-{
-    static uint8_t huge[2 * 1024 * 1024];
-    struct write_set w = {0};
-    const uint8_t *place;
-
-    (void)state;
-    write_set_put(&w, slice_str("k"), slice_of(huge, 1000));
-    place = w.records.data;
-    write_set_clear(&w);
-    assert_int_equal(write_set_count(&w), 0);
-    assert_int_equal(write_set_bytes(&w), 0);
-    write_set_put(&w, slice_str("k"), slice_of(huge, 1000));
-    assert_ptr_equal(w.records.data, place);
-    write_set_put(&w, slice_str("k"), slice_of(huge, sizeof huge));
-    write_set_clear(&w);
-    assert_int_equal(w.records.cap, 0);
-    write_set_release(&w);
-}
-
-/* Several entries' sets may become one batch; none may get lost. */
-static void append_keeps_both(void **state)
-{
-    struct write_set a = {0}, b = {0}, none = {0};
-    size_t at = 0;
-
-    (void)state;
-    write_set_put(&a, slice_str("1"), slice_str("one"));
-    write_set_put(&b, slice_str("2"), slice_str("two"));
-    write_set_delete(&b, slice_str("3"));
-    write_set_append(&a, &b);
-    write_set_append(&a, &none);
-    assert_int_equal(write_set_count(&a), 3);
-    expect_next(&a, &at, WRITE_PUT, "1", "one");
-    expect_next(&a, &at, WRITE_PUT, "2", "two");
-    expect_next(&a, &at, WRITE_DELETE, "3", "");
-    write_set_release(&a);
-    write_set_release(&b);
-}
-
-/* To all but the table it is a delete; and no other delete becomes one. */
-static void a_delete_once_is_a_delete_with_a_mark(void **state)
-{
-    struct write_set w = {0}, copy = {0};
-    struct write_record r;
-    size_t at = 0;
-
-    (void)state;
-    write_set_delete(&w, slice_str("k"));
-    write_set_delete_once(&w, slice_str("k"));
-    write_set_delete(&w, slice_str("k"));
-    write_set_append(&copy, &w);
-    for (unsigned i = 0; i < 3; i++) {
-        assert_true(write_set_next(&copy, &at, &r));
-        assert_int_equal(r.op, WRITE_DELETE);
-        assert_true(slice_equal(r.key, slice_str("k")));
-        assert_null(r.memory);
-        assert_int_equal(r.once, i == 1);
-    }
-    assert_false(write_set_next(&copy, &at, &r));
-    write_set_release(&w);
-    write_set_release(&copy);
-}
-
 /* A group that has gone quiet would keep the pages of its last step. */
-static void what_is_done_lets_its_pages_go(void **state UNUSED)
+TEST(what_is_done_lets_its_pages_go)
 {
     struct blob *page = blob_copy(slice_str("page"));
     struct blob *value = blob_copy(slice_str("value"));
@@ -179,17 +98,77 @@ static void what_is_done_lets_its_pages_go(void **state UNUSED)
     blob_unref(value);
 }
 
-int main(void)
+/* RocksDB refuses a batch with an inverted range: one bad range would fail
+ * the whole apply. */
+TEST(empty_and_inverted_ranges_add_nothing)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(records_come_back_in_order),
-        cmocka_unit_test(a_far_value_is_shared),
-        cmocka_unit_test(what_is_done_lets_its_pages_go),
-        cmocka_unit_test(empty_and_inverted_ranges_add_nothing),
-        cmocka_unit_test(clear_keeps_usual_memory_and_drops_huge),
-        cmocka_unit_test(append_keeps_both),
-        cmocka_unit_test(a_delete_once_is_a_delete_with_a_mark),
-    };
+    struct write_set w = {0};
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    write_set_delete_range(&w, slice_str("b"), slice_str("b"));
+    write_set_delete_range(&w, slice_str("c"), slice_str("b"));
+    assert_int_equal(write_set_count(&w), 0);
+    assert_int_equal(write_set_bytes(&w), 0);
+    write_set_release(&w);
+}
+
+/* A malloc per entry is what the reuse is for. */
+TEST(clear_keeps_usual_memory_and_drops_huge)
+{
+    static uint8_t huge[2 * 1024 * 1024];
+    struct write_set w = {0};
+    const uint8_t *place;
+
+    write_set_put(&w, slice_str("k"), slice_of(huge, 1000));
+    place = w.records.data;
+    write_set_clear(&w);
+    assert_int_equal(write_set_count(&w), 0);
+    assert_int_equal(write_set_bytes(&w), 0);
+    write_set_put(&w, slice_str("k"), slice_of(huge, 1000));
+    assert_ptr_equal(w.records.data, place);
+    write_set_put(&w, slice_str("k"), slice_of(huge, sizeof huge));
+    write_set_clear(&w);
+    assert_int_equal(w.records.cap, 0);
+    write_set_release(&w);
+}
+
+/* Several entries' sets may become one batch; none may get lost. */
+TEST(append_keeps_both)
+{
+    struct write_set a = {0}, b = {0}, none = {0};
+    size_t at = 0;
+
+    write_set_put(&a, slice_str("1"), slice_str("one"));
+    write_set_put(&b, slice_str("2"), slice_str("two"));
+    write_set_delete(&b, slice_str("3"));
+    write_set_append(&a, &b);
+    write_set_append(&a, &none);
+    assert_int_equal(write_set_count(&a), 3);
+    expect_next(&a, &at, WRITE_PUT, "1", "one");
+    expect_next(&a, &at, WRITE_PUT, "2", "two");
+    expect_next(&a, &at, WRITE_DELETE, "3", "");
+    write_set_release(&a);
+    write_set_release(&b);
+}
+
+/* To all but the table it is a delete; and no other delete becomes one. */
+TEST(a_delete_once_is_a_delete_with_a_mark)
+{
+    struct write_set w = {0}, copy = {0};
+    struct write_record r;
+    size_t at = 0;
+
+    write_set_delete(&w, slice_str("k"));
+    write_set_delete_once(&w, slice_str("k"));
+    write_set_delete(&w, slice_str("k"));
+    write_set_append(&copy, &w);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(write_set_next(&copy, &at, &r));
+        assert_int_equal(r.op, WRITE_DELETE);
+        assert_true(slice_equal(r.key, slice_str("k")));
+        assert_null(r.memory);
+        assert_int_equal(r.once, i == 1);
+    }
+    assert_false(write_set_next(&copy, &at, &r));
+    write_set_release(&w);
+    write_set_release(&copy);
 }

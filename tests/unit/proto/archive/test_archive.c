@@ -1,9 +1,5 @@
 /* test_archive.c - the encodings of an agent's requests and their replies. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/archive/archive.h"
 
@@ -23,7 +19,7 @@ static enum status check(struct archive_request a)
 
 /* Would break: a request reaches the wrong kind of group, or sets an interval
  * at which the cluster does nothing but cuts. */
-static void requests_out_of_range_are_invalid(void **state UNUSED)
+TEST(requests_out_of_range_are_invalid)
 {
     static const struct archive_request bad[] = {
         {.kind = 0},
@@ -46,7 +42,7 @@ static void requests_out_of_range_are_invalid(void **state UNUSED)
 }
 
 /* Would break: two fields of the status trade places. */
-static void a_status_survives_encoding(void **state UNUSED)
+TEST(a_status_survives_encoding)
 {
     static const struct archive_status sent = {
         1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16,
@@ -64,7 +60,7 @@ static void a_status_survives_encoding(void **state UNUSED)
 }
 
 /* Would break: an agent ships one group's changes twice. */
-static void a_cut_lists_each_group_once(void **state UNUSED)
+TEST(a_cut_lists_each_group_once)
 {
     for (uint32_t second = 1; second <= 3; second++) {
         const uint32_t groups[] = {2, second};
@@ -77,15 +73,4 @@ static void a_cut_lists_each_group_once(void **state UNUSED)
                          second > 2 ? STATUS_OK : STATUS_BAD_MESSAGE);
         buf_release(&bytes);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_out_of_range_are_invalid),
-        cmocka_unit_test(a_status_survives_encoding),
-        cmocka_unit_test(a_cut_lists_each_group_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_archive_file.c - the names and formats of an archive's files. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/archive/archive_file.h"
 #include "proto/backup/copy_item.h"
@@ -30,7 +25,7 @@ static struct buf random_item(size_t size)
 }
 
 /* Random bytes grow when they are deflated. */
-static void a_log_file_round_trips_at_any_size(void **state UNUSED)
+TEST(a_log_file_round_trips_at_any_size)
 {
     for (size_t size = 0; size < 8 << 20; size = size * 7 + 24) {
         struct buf in = size ? random_item(size) : (struct buf){0};
@@ -51,7 +46,7 @@ static void a_log_file_round_trips_at_any_size(void **state UNUSED)
     }
 }
 
-static void damage_and_misplaced_parts_are_detected(void **state UNUSED)
+TEST(damage_and_misplaced_parts_are_detected)
 {
     struct buf items = random_item(40), file = {0};
     struct archive_log other = header;
@@ -83,7 +78,7 @@ static void damage_and_misplaced_parts_are_detected(void **state UNUSED)
 }
 
 /* Pruning deletes what these functions accept. */
-static void only_our_own_names_parse(void **state UNUSED)
+TEST(only_our_own_names_parse)
 {
     uint64_t number, part;
     uint32_t tag;
@@ -103,15 +98,4 @@ static void only_our_own_names_parse(void **state UNUSED)
     assert_true(number == 5 && tag == 255);
     assert_false(
         archive_parse_base("base-000000000005-000000ff.ok", &number, &tag));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_log_file_round_trips_at_any_size),
-        cmocka_unit_test(damage_and_misplaced_parts_are_detected),
-        cmocka_unit_test(only_our_own_names_parse),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

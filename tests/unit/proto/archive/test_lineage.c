@@ -1,10 +1,5 @@
 /* test_lineage.c - owners of an archive, and a standby's way through it. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/archive/lineage.h"
 
@@ -76,7 +71,21 @@ static uint64_t next_generation(uint8_t id, uint64_t known, uint32_t level)
     return lineage_next_marker(&lineage, cluster, known, level).generation;
 }
 
-static void rival_promotions_leave_one_primary(void **state UNUSED)
+static int setup(void **state UNUSED)
+{
+    add(1, 0, EAST, 0, 1);
+    return 0;
+}
+
+static int teardown(void **state UNUSED)
+{
+    lineage_release(&lineage);
+    return 0;
+}
+
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(rival_promotions_leave_one_primary)
 {
     lineage_add_marker(&lineage, "000009-notes");
     assert_false(is_deposed(0, EAST));
@@ -93,7 +102,7 @@ static void rival_promotions_leave_one_primary(void **state UNUSED)
 }
 
 /* North was promoted without the archive, and its ID would win a tie. */
-static void the_first_to_reach_the_archive_wins(void **state UNUSED)
+FIXTURE_TEST(the_first_to_reach_the_archive_wins)
 {
     const struct archive_marker west = {1, {WEST}};
 
@@ -104,7 +113,7 @@ static void the_first_to_reach_the_archive_wins(void **state UNUSED)
     assert_true(is_deposed(1, NORTH));
 }
 
-static void a_standby_never_passes_a_parent_cut(void **state UNUSED)
+FIXTURE_TEST(a_standby_never_passes_a_parent_cut)
 {
     assert_int_equal(north_at(1, 5, LINEAGE_APPLY).last, UINT64_MAX);
     mark(1, WEST);
@@ -121,7 +130,7 @@ static void a_standby_never_passes_a_parent_cut(void **state UNUSED)
     north_at(3, 11, LINEAGE_APPLY);
 }
 
-static void a_standby_leaves_a_child_without_changes(void **state UNUSED)
+FIXTURE_TEST(a_standby_leaves_a_child_without_changes)
 {
     add(2, 1, WEST, 1, 10);
     add(3, 2, EAST, 1, 10);
@@ -130,7 +139,7 @@ static void a_standby_leaves_a_child_without_changes(void **state UNUSED)
     north_at(2, 11, LINEAGE_FORK);
 }
 
-static void an_old_primarys_timeline_is_ignored(void **state UNUSED)
+FIXTURE_TEST(an_old_primarys_timeline_is_ignored)
 {
     add(3, 0, EAST, 0, 50);
     assert_int_equal(north_at(1, 5, LINEAGE_FORK).last, UINT64_MAX);
@@ -139,39 +148,11 @@ static void an_old_primarys_timeline_is_ignored(void **state UNUSED)
 }
 
 /* Otherwise a promotion would lose archived changes from before the gap. */
-static void a_standby_follows_switches_up_to_a_gap(void **state UNUSED)
+FIXTURE_TEST(a_standby_follows_switches_up_to_a_gap)
 {
     add(2, 1, WEST, 1, 10);
     add(3, 1, WEST, 0, 50);
     assert_int_equal(north_at(1, 5, LINEAGE_APPLY).last, 10);
     must_jump(1, 10, 2);
     assert_int_equal(north_at(2, 10, LINEAGE_FORK).last, UINT64_MAX);
-}
-
-static int setup(void **state UNUSED)
-{
-    add(1, 0, EAST, 0, 1);
-    return 0;
-}
-
-static int teardown(void **state UNUSED)
-{
-    lineage_release(&lineage);
-    return 0;
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(rival_promotions_leave_one_primary),
-        TEST(the_first_to_reach_the_archive_wins),
-        TEST(a_standby_never_passes_a_parent_cut),
-        TEST(a_standby_leaves_a_child_without_changes),
-        TEST(an_old_primarys_timeline_is_ignored),
-        TEST(a_standby_follows_switches_up_to_a_gap),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_notice.c - an agent's conditions last while it repeats them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/archive/notice.h"
 
@@ -26,7 +21,7 @@ static const char *misplaced(uint64_t ms)
     return notice_board_host(&board, AGENT_MISPLACED, (instant){ms});
 }
 
-static void only_its_agent_or_silence_ends_a_condition(void **state UNUSED)
+TEST(only_its_agent_or_silence_ends_a_condition)
 {
     post((struct agent_notice){1, 0, 1 << AGENT_MISPLACED, "spare"});
     post((struct agent_notice){2, 77, 0, "active"});
@@ -37,7 +32,7 @@ static void only_its_agent_or_silence_ends_a_condition(void **state UNUSED)
     assert_int_equal(board.base_ms, 77);
 }
 
-static void any_host_name_becomes_printable(void **state UNUSED)
+TEST(any_host_name_becomes_printable)
 {
     struct agent_notice n = {.conditions = UINT32_MAX};
 
@@ -46,14 +41,4 @@ static void any_host_name_becomes_printable(void **state UNUSED)
     memset(n.host, '\n', sizeof n.host);
     post(n);
     assert_int_equal(strspn(misplaced(0), "?"), NOTICE_HOST_BYTES - 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_its_agent_or_silence_ends_a_condition),
-        cmocka_unit_test(any_host_name_becomes_printable),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

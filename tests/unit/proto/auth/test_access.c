@@ -1,10 +1,5 @@
 /* test_access.c - the user document's encoding, limits and changes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -30,7 +25,7 @@ static void refused(enum status st, enum status wanted, const char *words)
 }
 
 /* Breaks if a newer release cannot read existing stores and backups. */
-static void the_encoding_is_stable(void **state UNUSED)
+TEST(the_encoding_is_stable)
 {
     static const char bytes[] =
         "\1\1\0\0\1\0\1\0\2\0\0\0\0\0\0\0"
@@ -47,7 +42,7 @@ static void the_encoding_is_stable(void **state UNUSED)
 }
 
 /* Breaks if a truncated document is accepted, with fewer users. */
-static void truncated_or_newer_input_is_refused(void **state UNUSED)
+TEST(truncated_or_newer_input_is_refused)
 {
     struct buf d = with_admin();
     struct access a;
@@ -68,7 +63,7 @@ static void truncated_or_newer_input_is_refused(void **state UNUSED)
 }
 
 /* Breaks if a user name can forge a log line. */
-static void names_and_passwords_have_their_form(void **state UNUSED)
+TEST(names_and_passwords_have_their_form)
 {
     static char many[1 << 20];
     const struct slice bad[] = {slice_of("", 0), slice_of("a\0b", 3),
@@ -90,7 +85,7 @@ static void names_and_passwords_have_their_form(void **state UNUSED)
 }
 
 /* Breaks if a hash with a higher cost can exhaust a node's memory. */
-static void secrets_are_of_the_known_kinds(void **state UNUSED)
+TEST(secrets_are_of_the_known_kinds)
 {
     const struct access_secret token = {SECRET_TOKEN, 5, slice_str("ci"),
                                         slice_of(digest, sizeof digest)};
@@ -110,7 +105,7 @@ static void secrets_are_of_the_known_kinds(void **state UNUSED)
 }
 
 /* Breaks if a change can leave no admin to manage users. */
-static void an_enabled_admin_always_stays(void **state UNUSED)
+TEST(an_enabled_admin_always_stays)
 {
     struct access_user off = sample_user("root", "admin");
     struct buf d = {0};
@@ -134,7 +129,7 @@ static void an_enabled_admin_always_stays(void **state UNUSED)
 }
 
 /* Breaks if users inherit the rights of a new role that reuses a name. */
-static void a_role_stays_while_it_is_used(void **state UNUSED)
+TEST(a_role_stays_while_it_is_used)
 {
     struct buf d = with_admin();
 
@@ -167,7 +162,7 @@ static uint64_t created(const struct buf *d, const char *name)
 
 /* Breaks if a delayed duplicate undoes a newer change, or a removed user's
  * connection is valid for a new user with the same name. */
-static void changes_are_for_one_epoch(void **state UNUSED)
+TEST(changes_are_for_one_epoch)
 {
     const struct access_change late = {ACCESS_USER_REMOVE, 1,
                                        slice_str("anna")};
@@ -189,7 +184,7 @@ static void changes_are_for_one_epoch(void **state UNUSED)
 }
 
 /* Breaks if the document grows until no node can send it. */
-static void nothing_grows_without_bound(void **state UNUSED)
+TEST(nothing_grows_without_bound)
 {
     static char names[ACCESS_USERS_MAX][8];
     struct access a = {.epoch = 1, .guarded = true,
@@ -221,20 +216,4 @@ static void nothing_grows_without_bound(void **state UNUSED)
     access_release(&a);
     buf_release(&d);
     buf_release(&row);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_encoding_is_stable),
-        cmocka_unit_test(truncated_or_newer_input_is_refused),
-        cmocka_unit_test(names_and_passwords_have_their_form),
-        cmocka_unit_test(secrets_are_of_the_known_kinds),
-        cmocka_unit_test(an_enabled_admin_always_stays),
-        cmocka_unit_test(a_role_stays_while_it_is_used),
-        cmocka_unit_test(changes_are_for_one_epoch),
-        cmocka_unit_test(nothing_grows_without_bound),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_channel_rules.c - a user's channel patterns. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
@@ -40,7 +35,7 @@ static int tear_down(void **state UNUSED)
 }
 
 /* Breaks if a pattern counts as a right on keys, or needs a new format. */
-static void patterns_only_restrict(void **state UNUSED)
+TEST(patterns_only_restrict)
 {
     assert_true(channel_rules_allow(user, slice_str("news:a"), false));
     assert_false(channel_rules_allow(user, slice_str("news"), false));
@@ -51,7 +46,7 @@ static void patterns_only_restrict(void **state UNUSED)
 }
 
 /* Breaks if a transaction on the native port can publish anywhere. */
-static void messages_of_transactions_are_checked(void **state UNUSED)
+TEST(messages_of_transactions_are_checked)
 {
     struct buf calls = {0}, value = {0};
 
@@ -104,20 +99,11 @@ static bool script_may_publish(unsigned level, const char *channel)
 }
 
 /* Breaks if a level 7 leader gets patterns, or lets the script publish. */
-static void scripts_carry_patterns_from_level_8(void **state UNUSED)
+TEST(scripts_carry_patterns_from_level_8)
 {
     assert_true(script_may_publish(8, "news:a"));
     assert_false(script_may_publish(8, "payroll"));
     assert_false(script_may_publish(7, "payroll"));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(patterns_only_restrict),
-        cmocka_unit_test(messages_of_transactions_are_checked),
-        cmocka_unit_test(scripts_carry_patterns_from_level_8),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
-}
+TEST_GROUP(set_up, tear_down)

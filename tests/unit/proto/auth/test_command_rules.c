@@ -1,10 +1,5 @@
 /* test_command_rules.c - lists of command rules, and the table of commands. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/auth/command_rules.h"
 
@@ -16,7 +11,7 @@ static bool denies(const char *list, const char *name, const char *sub)
                            command_row_find(slice_str(name), slice_str(sub)));
 }
 
-static void the_last_matching_rule_decides(void **state UNUSED)
+TEST(the_last_matching_rule_decides)
 {
     assert_true(denies("-@dangerous +info", "FlushAll", "async"));
     assert_false(denies("-@dangerous +info", "info", ""));
@@ -30,7 +25,7 @@ static void the_last_matching_rule_decides(void **state UNUSED)
 
 /* Breaks if the table is not sorted, if a row escapes -@all, or if scripts,
  * which match rule by rule, disagree with the frontends' sets. */
-static void every_row_is_found_and_denied(void **state UNUSED)
+TEST(every_row_is_found_and_denied)
 {
     for (unsigned i = 0; i < command_table_rows; i++) {
         struct command_set set;
@@ -48,7 +43,7 @@ static void every_row_is_found_and_denied(void **state UNUSED)
     }
 }
 
-static void bad_and_excess_rules_are_refused(void **state UNUSED)
+TEST(bad_and_excess_rules_are_refused)
 {
     static const char *const bad[] = {"get", "-", "-get ", " -get", "-a  -b",
                                       "-\xff"};
@@ -68,15 +63,4 @@ static void bad_and_excess_rules_are_refused(void **state UNUSED)
     buf_u8(&list, 'x');
     assert_false(command_rules_valid(buf_slice(&list)));
     buf_release(&list);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_matching_rule_decides),
-        cmocka_unit_test(every_row_is_found_and_denied),
-        cmocka_unit_test(bad_and_excess_rules_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_denials.c - command rules of users and roles, applied to operations. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
@@ -36,7 +31,7 @@ static struct rights *table_of(const char *own, const char *of_role)
 }
 
 /* Breaks if one list lifts a denial of another, in or outside a script. */
-static void any_list_can_deny(void **state UNUSED)
+TEST(any_list_can_deny)
 {
     static const char *const names[] = {"keys", "get", "info", "set"};
     struct rights *t = table_of("+keys -get", "-@dangerous +info +get");
@@ -61,7 +56,7 @@ static void any_list_can_deny(void **state UNUSED)
 
 /* Breaks if a transaction hides a denied operation, or if a user cannot cancel
  * an abandoned write, which would block its later writes. */
-static void transactions_are_checked_but_voids_pass(void **state UNUSED)
+TEST(transactions_are_checked_but_voids_pass)
 {
     struct rights *t = table_of("", "-@all +set");
     const struct holder *h = rights_holder(t, slice_str("u"));
@@ -85,14 +80,4 @@ static void transactions_are_checked_but_voids_pass(void **state UNUSED)
     assert_string_equal(denials_operation(h, &set), "get");
     buf_release(&room);
     rights_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_list_can_deny),
-        cmocka_unit_test(transactions_are_checked_but_voids_pass),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* test_login.c - login messages, and which connections must log in. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/auth/login.h"
 
 /* Breaks if clients generated from client.proto cannot log in. */
-static void messages_are_as_client_proto_says(void **state UNUSED)
+TEST(messages_are_as_client_proto_says)
 {
     struct auth_request q = {slice_str("al"), slice_str("pw")};
     struct auth_reply r = {STATUS_UNAUTHENTICATED, slice_str("d"),
@@ -35,7 +30,7 @@ static void messages_are_as_client_proto_says(void **state UNUSED)
 
 /* Breaks if an upgrade locks out existing clients, or a TLS cluster is open to
  * all until its first user is added. */
-static void without_users_only_tls_keeps_others_out(void **state UNUSED)
+TEST(without_users_only_tls_keeps_others_out)
 {
     struct arrival a = {0};
 
@@ -53,7 +48,7 @@ static void without_users_only_tls_keeps_others_out(void **state UNUSED)
 }
 
 /* Breaks if loopback, or `insecure`, is a way around the login. */
-static void with_users_everybody_logs_in(void **state UNUSED)
+TEST(with_users_everybody_logs_in)
 {
     for (unsigned i = 0; i < 8; i++) {
         struct arrival a = {.loopback = i & 1, .encrypted = i & 2,
@@ -68,15 +63,4 @@ static void with_users_everybody_logs_in(void **state UNUSED)
         a.owner = true;
         assert_int_equal(login_entry(&a, true), ENTRY_ALL);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_are_as_client_proto_says),
-        cmocka_unit_test(without_users_only_tls_keeps_others_out),
-        cmocka_unit_test(with_users_everybody_logs_in),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

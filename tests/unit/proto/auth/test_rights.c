@@ -1,10 +1,6 @@
 /* test_rights.c - compares the rights table with a linear scan of the rules. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "proto/auth/rights.h"
@@ -97,7 +93,7 @@ static bool naively(const struct drawn *d, unsigned right, uint64_t keyspace,
 
 /* Breaks if the table allows a key that no rule grants, or denies a granted
  * key. */
-static void the_table_matches_the_rules(void **state UNUSED)
+TEST(the_table_matches_the_rules)
 {
     unsigned allowed = 0, ranges = 0;
     struct drawn d;
@@ -129,7 +125,7 @@ static void the_table_matches_the_rules(void **state UNUSED)
 
 /* Breaks if a user limited to some keyspaces can create others with a
  * script. */
-static void a_first_script_needs_a_rule_for_every_keyspace(void **state UNUSED)
+TEST(a_first_script_needs_a_rule_for_every_keyspace)
 {
     unsigned allowed = 0;
     struct drawn d;
@@ -169,7 +165,7 @@ static struct slice draw_long(struct rng *rng, uint8_t *at, unsigned first,
 
 /* Breaks if prefixes that differ only after the eighth byte are confused, or a
  * key matches without the prefix common to all rules. */
-static void long_prefixes_are_told_apart(void **state UNUSED)
+TEST(long_prefixes_are_told_apart)
 {
     unsigned allowed = 0;
     struct rng rng;
@@ -203,7 +199,7 @@ static void long_prefixes_are_told_apart(void **state UNUSED)
 
 /* Breaks if users with similar roles share rules, or users lose their rules
  * once the table reaches its limit of merged sets. */
-static void users_keep_their_roles_at_any_scale(void **state UNUSED)
+TEST(users_keep_their_roles_at_any_scale)
 {
     enum { KINDS = 9, USERS = 600 };
     static const char names[] = "abcdefghi";
@@ -248,7 +244,7 @@ static void users_keep_their_roles_at_any_scale(void **state UNUSED)
 }
 
 /* Breaks if a watch continues after its user has lost read access. */
-static void lost_read_access_is_detected(void **state UNUSED)
+TEST(lost_read_access_is_detected)
 {
     unsigned kept = 0;
     struct drawn a, b;
@@ -276,17 +272,4 @@ static void lost_read_access_is_detected(void **state UNUSED)
         rights_free(b.table);
     }
     assert_in_range(kept, 10, TABLES / 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_table_matches_the_rules),
-        cmocka_unit_test(a_first_script_needs_a_rule_for_every_keyspace),
-        cmocka_unit_test(long_prefixes_are_told_apart),
-        cmocka_unit_test(users_keep_their_roles_at_any_scale),
-        cmocka_unit_test(lost_read_access_is_detected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_rights_required.c - which rights each operation needs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "proto/auth/rights.h"
@@ -61,7 +57,7 @@ static enum lack anna(enum op op, const char *key, const char *value,
 }
 
 /* Breaks if a new operation is allowed to all users by default. */
-static void without_rights_nothing_is_allowed(void **state UNUSED)
+TEST(without_rights_nothing_is_allowed)
 {
     for (unsigned op = 0; op <= OP_LAST + 1; op++) {
         assert_int_equal(lack("nobody", op, "k", slice_str("v"), 0) ==
@@ -72,7 +68,7 @@ static void without_rights_nothing_is_allowed(void **state UNUSED)
 }
 
 /* Breaks if a write-only user can read by requesting the previous value. */
-static void revealing_a_value_needs_read(void **state UNUSED)
+TEST(revealing_a_value_needs_read)
 {
     assert_int_equal(anna(OP_SET, "w", "", OPERATION_IF_VERSION), LACK_NOTHING);
     assert_int_equal(anna(OP_SET, "r", "", 0), LACK_WRITE);
@@ -97,7 +93,7 @@ static void revealing_a_value_needs_read(void **state UNUSED)
 
 /* Breaks if rights are checked only for a Redis command's first key, or only
  * for the key that routes it. */
-static void each_key_of_a_call_counts(void **state UNUSED)
+TEST(each_key_of_a_call_counts)
 {
     static const struct {
         const char *line;
@@ -150,7 +146,7 @@ static enum lack transact(enum operation_compare what, const char *compared,
 
 /* Breaks if a transaction routed by a permitted key can access forbidden
  * keys. */
-static void each_key_of_a_transaction_counts(void **state UNUSED)
+TEST(each_key_of_a_transaction_counts)
 {
     assert_int_equal(transact(COMPARE_VALUE, "r", "w", 0), LACK_NOTHING);
     assert_int_equal(transact(COMPARE_VALUE, "r", "x", 0), LACK_WRITE);
@@ -177,7 +173,7 @@ static enum lack scan(const char *begin, const char *end, const char *pattern)
 }
 
 /* Breaks if a scan can extend past the permitted prefix. */
-static void a_range_or_a_pattern_keeps_a_scan_in(void **state UNUSED)
+TEST(a_range_or_a_pattern_keeps_a_scan_in)
 {
     assert_int_equal(scan("r1", "s", ""), LACK_NOTHING);
     assert_int_equal(scan("r1", "s0", ""), LACK_RANGE);
@@ -201,7 +197,7 @@ static enum lack otto(enum map_change_kind kind, uint64_t value)
 
 /* Breaks if an operator can obtain data through a backup or by adding a
  * replica. */
-static void an_operator_gets_no_data(void **state UNUSED)
+TEST(an_operator_gets_no_data)
 {
     const struct slice none = slice_of("", 0);
 
@@ -218,16 +214,4 @@ static void an_operator_gets_no_data(void **state UNUSED)
     assert_int_equal(lack("backup", OP_RESTORE, "-", none, 0), LACK_ADMIN);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_rights_nothing_is_allowed),
-        cmocka_unit_test(revealing_a_value_needs_read),
-        cmocka_unit_test(each_key_of_a_call_counts),
-        cmocka_unit_test(each_key_of_a_transaction_counts),
-        cmocka_unit_test(a_range_or_a_pattern_keeps_a_scan_in),
-        cmocka_unit_test(an_operator_gets_no_data),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_GROUP(setup, teardown)

@@ -1,15 +1,10 @@
 /* test_backup.c - the encoding of backup requests and replies. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/backup/backup.h"
 
 /* Breaks if a backup reads from the wrong position or store snapshot. */
-static void requests_round_trip(void **state)
+TEST(requests_round_trip)
 {
     const struct backup_request in = {.what = BACKUP_PAGE, .group = 9,
                                       .view = 1ull << 40, .known = 77,
@@ -17,7 +12,6 @@ static void requests_round_trip(void **state)
     struct backup_request out;
     struct buf b = {0};
 
-    (void)state;
     backup_request_encode(&in, &b);
     assert_int_equal(b.size, BACKUP_REQUEST_BYTES + 5);
     assert_int_equal(backup_request_decode(buf_slice(&b), &out), STATUS_OK);
@@ -45,7 +39,7 @@ static void requests_round_trip(void **state)
 }
 
 /* Breaks if slots are missed, or backed up twice. */
-static void replies_round_trip(void **state)
+TEST(replies_round_trip)
 {
     struct backup_view in = {.id = 5, .version = 6, .clock = 7, .keys = 8}, out;
     uint8_t page[BACKUP_PAGE_HEAD_BYTES + 3] = {0};
@@ -53,7 +47,6 @@ static void replies_round_trip(void **state)
     struct slice items;
     unsigned flags;
 
-    (void)state;
     slot_set_add(&in.slots, 16383);
     backup_view_encode(&in, &b);
     assert_int_equal(backup_view_decode(buf_slice(&b), &out), STATUS_OK);
@@ -71,14 +64,4 @@ static void replies_round_trip(void **state)
     assert_int_equal(backup_page_decode(slice_of(page, sizeof page), &flags,
                                         &items), STATUS_BAD_MESSAGE);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_round_trip),
-        cmocka_unit_test(replies_round_trip),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

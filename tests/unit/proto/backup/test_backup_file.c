@@ -1,10 +1,5 @@
 /* test_backup_file.c - manifests and chunks of backups. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"
@@ -22,7 +17,7 @@ static struct slice items_of(struct buf *b, size_t value)
 }
 
 /* Breaks if corruption in any byte of a chunk goes undetected. */
-static void any_flipped_bit_of_a_chunk_is_found(void **state)
+TEST(any_flipped_bit_of_a_chunk_is_found)
 {
     struct backup_chunk c = {.group = 4, .number = 2,
                              .flags = BACKUP_CHUNK_LAST}, out;
@@ -31,7 +26,6 @@ static void any_flipped_bit_of_a_chunk_is_found(void **state)
     struct buf b = {0};
     struct slice items = items_of(&b, 30);
 
-    (void)state;
     memset(c.id, 7, sizeof c.id);
     backup_chunk_head(&c, items, head);
     assert_int_equal(backup_chunk_decode(whole, &out), STATUS_OK);
@@ -87,13 +81,12 @@ static enum status read(const struct buf *b, struct backup_manifest *m,
 }
 
 /* Breaks if a restored cluster lacks a keyspace or its limits. */
-static void manifests_round_trip(void **state)
+TEST(manifests_round_trip)
 {
     struct backup_manifest in = sample(), out;
     struct buf b = {0};
     uint32_t format;
 
-    (void)state;
     backup_manifest_encode(&in, &b);
     assert_int_equal(read(&b, &out, &format), STATUS_OK);
     assert_int_equal(format, BACKUP_FORMAT);
@@ -122,13 +115,12 @@ static void manifests_round_trip(void **state)
 }
 
 /* Breaks if a backup with missing slots is accepted as complete. */
-static void every_slot_is_there_once(void **state)
+TEST(every_slot_is_there_once)
 {
     struct backup_manifest in = sample(), out;
     struct buf b = {0};
     uint32_t format;
 
-    (void)state;
     slot_set_add(&in.groups[0].slots, 1); /* the other group owns it too */
     backup_manifest_encode(&in, &b);
     assert_int_equal(read(&b, &out, &format), STATUS_CORRUPT);
@@ -143,29 +135,16 @@ static void every_slot_is_there_once(void **state)
 
 /* Breaks if a newer format is reported as corruption instead of by its
  * version. */
-static void a_newer_format_is_named(void **state)
+TEST(a_newer_format_is_named)
 {
     struct backup_manifest in = sample(), out;
     struct buf b = {0};
     uint32_t format;
 
-    (void)state;
     backup_manifest_encode(&in, &b);
     put_u32(b.data + 16, BACKUP_FORMAT + 7);
     assert_int_equal(read(&b, &out, &format), STATUS_WRONG_VERSION);
     assert_int_equal(format, BACKUP_FORMAT + 7);
     backup_manifest_release(&in);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_flipped_bit_of_a_chunk_is_found),
-        cmocka_unit_test(manifests_round_trip),
-        cmocka_unit_test(every_slot_is_there_once),
-        cmocka_unit_test(a_newer_format_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_copy_item.c - the encoding and slot ownership of copied records. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/backup/copy_item.h"
 #include "proto/slot.h"
@@ -17,13 +12,12 @@ static struct copy_item item(enum copy_kind kind, struct slice key)
 }
 
 /* Breaks if a record changes in transit. */
-static void items_round_trip(void **state)
+TEST(items_round_trip)
 {
     struct copy_item in[COPY_KIND_LAST], out;
     struct buf b = {0}, at = {0};
     struct reader r;
 
-    (void)state;
     for (unsigned i = 0; i < COPY_KIND_LAST; i++) {
         in[i] = item((enum copy_kind)(i + 1), slice_of(data_key, 5 + i % 4));
         copy_item_append(&in[i], &b);
@@ -66,7 +60,7 @@ static void assert_owner(struct copy_item i, enum copy_owner want)
 }
 
 /* Breaks if a key is restored to a group that does not own its slot. */
-static void keys_have_their_slots(void **state)
+TEST(keys_have_their_slots)
 {
     uint8_t fence[sizeof data_key];
     struct slice key = slice_of(data_key, sizeof data_key);
@@ -75,7 +69,6 @@ static void keys_have_their_slots(void **state)
     uint32_t keyspace;
     uint16_t slot;
 
-    (void)state;
     memcpy(fence, data_key, sizeof fence);
     fence[0] = 'f';
     assert_owner(item(COPY_RECORD, key), COPY_OF_SLOT);
@@ -90,14 +83,4 @@ static void keys_have_their_slots(void **state)
     assert_true(copy_item_is_data(&cut));
     cut.key = slice_of(fence, sizeof fence);
     assert_false(copy_item_is_data(&cut));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(items_round_trip),
-        cmocka_unit_test(keys_have_their_slots),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

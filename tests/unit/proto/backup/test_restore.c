@@ -1,16 +1,11 @@
 /* test_restore.c - the encoding of restore requests and replies. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/backup/restore.h"
 
 /* Breaks if records are restored at the wrong position or with lower
  * versions. */
-static void steps_round_trip(void **state)
+TEST(steps_round_trip)
 {
     const struct restore_request in = {.what = RESTORE_PAGE, .group = 3,
                                        .version = 1ull << 50, .clock = 4,
@@ -20,7 +15,6 @@ static void steps_round_trip(void **state)
     struct restore_request out;
     struct buf b = {0};
 
-    (void)state;
     restore_request_encode(&in, &b);
     assert_int_equal(restore_request_decode(buf_slice(&b), &out), STATUS_OK);
     assert_int_equal(out.what, in.what);
@@ -44,13 +38,12 @@ static void steps_round_trip(void **state)
 }
 
 /* Breaks if a resumed restore skips records. */
-static void states_round_trip(void **state)
+TEST(states_round_trip)
 {
     const struct restore_state in = {RESTORE_COPYING, slice_str("place")};
     struct restore_state out;
     struct buf b = {0};
 
-    (void)state;
     restore_state_encode(&in, &b);
     assert_int_equal(restore_state_decode(buf_slice(&b), &out), STATUS_OK);
     assert_int_equal(out.phase, RESTORE_COPYING);
@@ -65,7 +58,7 @@ static void states_round_trip(void **state)
 
 /* Breaks if a restored cluster reissues the fencing tokens of an earlier
  * restore. */
-static void each_restore_begins_above_the_earlier_ones(void **state UNUSED)
+TEST(each_restore_begins_above_the_earlier_ones)
 {
     const uint64_t taken = UINT64_C(1800000000000), hour = 3600000;
     const uint64_t in_an_hour = UINT64_C(1) << 40;
@@ -78,15 +71,4 @@ static void each_restore_begins_above_the_earlier_ones(void **state UNUSED)
                 first + in_an_hour); /* from an older backup */
     /* Versions must still grow if the current time reads as 0. */
     assert_true(restore_version(first, taken + hour, 0) > first);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(steps_round_trip),
-        cmocka_unit_test(states_round_trip),
-        cmocka_unit_test(each_restore_begins_above_the_earlier_ones),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_restore_split.c - pages of a backup and of many log files. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/backup/restore_split.h"
 
@@ -89,7 +84,7 @@ static void release(struct group *g)
     buf_release(&g->items);
 }
 
-static void small_files_share_a_page(void **state UNUSED)
+TEST(small_files_share_a_page)
 {
     struct group groups[2] = {{.pages_max = 1}, {.pages_max = 1}};
 
@@ -103,7 +98,7 @@ static void small_files_share_a_page(void **state UNUSED)
     }
 }
 
-static void interruptions_repeat_and_skip_nothing(void **state UNUSED)
+TEST(interruptions_repeat_and_skip_nothing)
 {
     struct group whole[2] = {{.pages_max = 1}, {.pages_max = 1}};
     struct group resumed[2] = {0};
@@ -121,14 +116,4 @@ static void interruptions_repeat_and_skip_nothing(void **state UNUSED)
         release(&whole[i]);
         release(&resumed[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(small_files_share_a_page),
-        cmocka_unit_test(interruptions_repeat_and_skip_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,21 +1,17 @@
 /* test_arena.c - bump allocation. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/arena.h"
 
 /* Broken: each small message would cost a malloc. */
-static void small_things_come_from_the_callers_block(void **state)
+TEST(small_things_come_from_the_callers_block)
 {
     uint8_t first[256];
     struct arena a;
     uint8_t *p;
 
-    (void)state;
     arena_init(&a, first, sizeof first, 1000);
     p = arena_alloc(&a, 100);
     assert_true(p >= first && p + 100 <= first + sizeof first);
@@ -24,13 +20,12 @@ static void small_things_come_from_the_callers_block(void **state)
 }
 
 /* Broken: two objects would share memory, or be misaligned. */
-static void allocations_are_aligned_and_do_not_overlap(void **state)
+TEST(allocations_are_aligned_and_do_not_overlap)
 {
     uint8_t first[100];
     uint8_t *p[200];
     struct arena a;
 
-    (void)state;
     arena_init(&a, first + 1, sizeof first - 1, 1 << 20);
     for (unsigned i = 0; i < 200; i++) {
         p[i] = arena_alloc(&a, i);
@@ -44,11 +39,10 @@ static void allocations_are_aligned_and_do_not_overlap(void **state)
 }
 
 /* Broken: a peer's message could make us allocate without end. */
-static void nothing_is_given_beyond_the_limit(void **state)
+TEST(nothing_is_given_beyond_the_limit)
 {
     struct arena a;
 
-    (void)state;
     arena_init(&a, NULL, 0, 100);
     assert_non_null(arena_alloc(&a, 60));
     assert_null(arena_alloc(&a, 41));
@@ -62,23 +56,11 @@ static void nothing_is_given_beyond_the_limit(void **state)
 }
 
 /* Broken: an empty list would look like running out of memory. */
-static void nothing_at_all_is_still_something(void **state)
+TEST(nothing_at_all_is_still_something)
 {
     struct arena a;
 
-    (void)state;
     arena_init(&a, NULL, 0, 100);
     assert_non_null(arena_alloc(&a, 0));
     arena_release(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(small_things_come_from_the_callers_block),
-        cmocka_unit_test(allocations_are_aligned_and_do_not_overlap),
-        cmocka_unit_test(nothing_is_given_beyond_the_limit),
-        cmocka_unit_test(nothing_at_all_is_still_something),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* test_bytes.c - slices, buffers and the bounds-checked reader. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/bytes.h"
 
 /* Broken: keys would be listed in another order than the store keeps them. */
-static void slices_sort_by_byte_and_prefix_first(void **state)
+TEST(slices_sort_by_byte_and_prefix_first)
 {
-    (void)state;
     assert_true(slice_compare(slice_str("a"), slice_str("b")) < 0);
     assert_true(slice_compare(slice_str("a"), slice_str("ab")) < 0);
     assert_true(slice_compare(slice_str("b"), slice_str("ab")) > 0);
@@ -21,9 +16,8 @@ static void slices_sort_by_byte_and_prefix_first(void **state)
 }
 
 /* Broken: a key with a NUL would equal another one. */
-static void slices_are_equal_by_all_their_bytes(void **state)
+TEST(slices_are_equal_by_all_their_bytes)
 {
-    (void)state;
     assert_true(slice_equal(slice_of("a\0b", 3), slice_of("a\0b", 3)));
     assert_false(slice_equal(slice_of("a\0b", 3), slice_of("a\0c", 3)));
     assert_false(slice_equal(slice_str("a"), slice_str("ab")));
@@ -31,11 +25,10 @@ static void slices_are_equal_by_all_their_bytes(void **state)
 }
 
 /* Broken: what was buffered before growth would be lost or moved. */
-static void a_buffer_keeps_its_bytes_while_it_grows(void **state)
+TEST(a_buffer_keeps_its_bytes_while_it_grows)
 {
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 10000; i++)
         buf_u8(&b, (uint8_t)i);
     assert_int_equal(b.size, 10000);
@@ -46,11 +39,10 @@ static void a_buffer_keeps_its_bytes_while_it_grows(void **state)
 }
 
 /* Broken: half-sent output would be sent again, or skipped. */
-static void consuming_drops_the_first_bytes_only(void **state)
+TEST(consuming_drops_the_first_bytes_only)
 {
     struct buf b = {0};
 
-    (void)state;
     buf_append(&b, "hello world", 11);
     buf_consume(&b, 6);
     assert_true(slice_equal(buf_slice(&b), slice_str("world")));
@@ -62,11 +54,10 @@ static void consuming_drops_the_first_bytes_only(void **state)
 }
 
 /* Broken: reserving would count bytes nobody wrote. */
-static void reserving_does_not_change_the_size(void **state)
+TEST(reserving_does_not_change_the_size)
 {
     struct buf b = {0};
 
-    (void)state;
     assert_non_null(buf_reserve(&b, 1000));
     assert_int_equal(b.size, 0);
     assert_true(b.cap >= 1000);
@@ -74,12 +65,11 @@ static void reserving_does_not_change_the_size(void **state)
 }
 
 /* Broken: records would read back as other numbers. */
-static void integers_read_back_as_they_were_written(void **state)
+TEST(integers_read_back_as_they_were_written)
 {
     struct buf b = {0};
     struct reader r;
 
-    (void)state;
     buf_u8(&b, 0xab);
     buf_u16(&b, 0x1234);
     buf_u32(&b, 0x12345678);
@@ -96,11 +86,10 @@ static void integers_read_back_as_they_were_written(void **state)
 }
 
 /* Broken: a damaged length would let a decoder read behind its bytes. */
-static void a_reader_past_the_end_gives_zeroes_and_stays_failed(void **state)
+TEST(a_reader_past_the_end_gives_zeroes_and_stays_failed)
 {
     struct reader r = reader_of(slice_of("\x01\x02\x03", 3));
 
-    (void)state;
     assert_int_equal(reader_u32(&r), 0);
     assert_true(r.failed);
     assert_int_equal(reader_u8(&r), 0);
@@ -110,11 +99,10 @@ static void a_reader_past_the_end_gives_zeroes_and_stays_failed(void **state)
 }
 
 /* Broken: store keys would not sort by number. */
-static void big_endian_integers_sort_as_numbers(void **state)
+TEST(big_endian_integers_sort_as_numbers)
 {
     uint8_t a[8], b[8];
 
-    (void)state;
     put_be64(a, 0x00ff);
     put_be64(b, 0x0100);
     assert_true(memcmp(a, b, 8) < 0);
@@ -125,29 +113,12 @@ static void big_endian_integers_sort_as_numbers(void **state)
 }
 
 /* Broken: clang's UBSan ends the program at NULL + 0. */
-static void a_slice_without_memory_is_read_as_empty(void **state)
+TEST(a_slice_without_memory_is_read_as_empty)
 {
     struct reader r = reader_of((struct slice){0});
 
-    (void)state;
     assert_int_equal(reader_bytes(&r, 0).size, 0);
     assert_false(r.failed);
     assert_int_equal(reader_u8(&r), 0);
     assert_true(r.failed);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slices_sort_by_byte_and_prefix_first),
-        cmocka_unit_test(slices_are_equal_by_all_their_bytes),
-        cmocka_unit_test(a_buffer_keeps_its_bytes_while_it_grows),
-        cmocka_unit_test(consuming_drops_the_first_bytes_only),
-        cmocka_unit_test(reserving_does_not_change_the_size),
-        cmocka_unit_test(integers_read_back_as_they_were_written),
-        cmocka_unit_test(a_reader_past_the_end_gives_zeroes_and_stays_failed),
-        cmocka_unit_test(big_endian_integers_sort_as_numbers),
-        cmocka_unit_test(a_slice_without_memory_is_read_as_empty),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

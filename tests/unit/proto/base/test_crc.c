@@ -1,21 +1,17 @@
 /* test_crc.c - checksums against published vectors. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/crc.h"
 #include "proto/base/rng.h"
 #include "proto/rdb/rdb_io.h"
 
 /* RFC 3720, B.4. Broken: frames and logs of other builds would be refused. */
-static void crc32c_gives_the_published_values(void **state)
+TEST(crc32c_gives_the_published_values)
 {
     uint8_t bytes[32];
 
-    (void)state;
     assert_true(crc32c(0, "123456789", 9) == 0xe3069283u);
     memset(bytes, 0, sizeof bytes);
     assert_true(crc32c(0, bytes, sizeof bytes) == 0x8a9136aau);
@@ -31,12 +27,11 @@ static void crc32c_gives_the_published_values(void **state)
 }
 
 /* Broken: a checksum over header and payload would differ from one in a go. */
-static void crc32c_continues_over_any_split(void **state)
+TEST(crc32c_continues_over_any_split)
 {
     uint8_t bytes[300];
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 1);
     for (unsigned i = 0; i < sizeof bytes; i++)
         bytes[i] = (uint8_t)rng_next(&rng);
@@ -55,12 +50,11 @@ static uint64_t add_byte(uint64_t crc, uint64_t polynomial, uint8_t byte)
 }
 
 /* For long inputs, ISA-L has different code for each kind of processor. */
-static void long_and_unaligned_inputs_follow_the_definition(void **state)
+TEST(long_and_unaligned_inputs_follow_the_definition)
 {
     uint8_t bytes[5000];
     struct rng rng = {3};
 
-    (void)state;
     for (size_t i = 0; i < sizeof bytes; i++)
         bytes[i] = (uint8_t)rng_next(&rng);
     for (size_t offset = 0; offset < 16; offset += 5) {
@@ -89,12 +83,11 @@ static uint16_t crc16_slow(const uint8_t *p, size_t n)
 }
 
 /* Broken: Redis Cluster clients would go to the wrong node. */
-static void crc16_is_the_one_of_the_redis_cluster_specification(void **state)
+TEST(crc16_is_the_one_of_the_redis_cluster_specification)
 {
     uint8_t bytes[64];
     struct rng rng;
 
-    (void)state;
     assert_int_equal(crc16("123456789", 9), 0x31c3);
     assert_int_equal(crc16("", 0), 0);
     rng_init(&rng, 2);
@@ -104,15 +97,4 @@ static void crc16_is_the_one_of_the_redis_cluster_specification(void **state)
             bytes[i] = (uint8_t)rng_next(&rng);
         assert_int_equal(crc16(bytes, size), crc16_slow(bytes, size));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(crc32c_gives_the_published_values),
-        cmocka_unit_test(crc32c_continues_over_any_split),
-        cmocka_unit_test(long_and_unaligned_inputs_follow_the_definition),
-        cmocka_unit_test(crc16_is_the_one_of_the_redis_cluster_specification),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

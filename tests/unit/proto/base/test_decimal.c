@@ -1,11 +1,8 @@
 /* test_decimal.c - which texts are numbers, and their order. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/decimal.h"
 #include "proto/base/rng.h"
@@ -19,7 +16,7 @@ static int order(const char *a, const char *b)
     return (there > 0) - (there < 0);
 }
 
-static void what_is_a_number(void **state)
+TEST(what_is_a_number)
 {
     static const char *const good[] = {"0", "-5", "+5", "007", "2.5", ".5",
                                        "5.", "1e6", "1E-6", "-1.5e+300",
@@ -29,7 +26,6 @@ static void what_is_a_number(void **state)
                                       "1.2.3", "--1", "1e1.5", "10a"};
     char longest[NUMBER_TEXT_MAX + 2];
 
-    (void)state;
     for (unsigned i = 0; i < sizeof good / sizeof *good; i++)
         assert_true(decimal_is(slice_str(good[i])));
     for (unsigned i = 0; i < sizeof bad / sizeof *bad; i++)
@@ -41,7 +37,7 @@ static void what_is_a_number(void **state)
 }
 
 /* Breaks if numbers are compared as text, so that "10" sorts before "9". */
-static void numbers_have_their_order(void **state)
+TEST(numbers_have_their_order)
 {
     static const char *const sorted[] = {
         "-1e99999999999999999999", "-1e30", "-9223372036854775808",
@@ -56,7 +52,6 @@ static void numbers_have_their_order(void **state)
         {"0.0012", "12e-4"}, {"1200", "0.12e+4"}, {"-1e2", "-100."}};
     unsigned n = sizeof sorted / sizeof *sorted;
 
-    (void)state;
     for (unsigned i = 0; i < n; i++)
         for (unsigned k = 0; k < n; k++)
             assert_int_equal(order(sorted[i], sorted[k]), (i > k) - (i < k));
@@ -88,11 +83,10 @@ static void write_somehow(struct rng *rng, int64_t m, unsigned places,
 }
 
 /* The order must match that of integers, whatever the notation. */
-static void every_way_to_write_a_number_is_that_number(void **state)
+TEST(every_way_to_write_a_number_is_that_number)
 {
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 7);
     for (unsigned i = 0; i < 200000; i++) {
         int64_t a = (int64_t)rng_below(&rng, 2000) - 1000;
@@ -117,7 +111,7 @@ static void must_write(int64_t v)
 }
 
 /* Replicas of earlier releases store the text that snprintf() gives. */
-static void integers_are_written_as_by_printf(void **state UNUSED)
+TEST(integers_are_written_as_by_printf)
 {
     must_write(INT64_MIN);
     must_write(INT64_MAX);
@@ -126,16 +120,4 @@ static void integers_are_written_as_by_printf(void **state UNUSED)
             must_write(v);
             must_write(-v);
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_a_number),
-        cmocka_unit_test(numbers_have_their_order),
-        cmocka_unit_test(every_way_to_write_a_number_is_that_number),
-        cmocka_unit_test(integers_are_written_as_by_printf),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

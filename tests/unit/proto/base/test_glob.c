@@ -1,11 +1,8 @@
 /* test_glob.c - patterns against keys. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/glob.h"
 #include "proto/base/rng.h"
@@ -26,9 +23,8 @@ static bool match_by_steps(const char *pattern, const char *key)
     return v == GLOB_YES;
 }
 
-static void wildcards_sets_and_escapes(void **state)
+TEST(wildcards_sets_and_escapes)
 {
-    (void)state;
     assert_true(match("*", ""));
     assert_true(match("", ""));
     assert_false(match("", "a"));
@@ -54,7 +50,7 @@ static void wildcards_sets_and_escapes(void **state)
 
 /* Broken: `scan '[a'` would find keys that nobody asked for; or a good pattern
  * would be refused. */
-static void a_set_that_is_not_closed_is_told(void **state)
+TEST(a_set_that_is_not_closed_is_told)
 {
     static const char *const good[] = {"",   "a*",     "[ab]",  "[]",
                                        "]",  "[^]",    "[[]",   "\\[a",
@@ -62,7 +58,6 @@ static void a_set_that_is_not_closed_is_told(void **state)
     static const char *const bad[] = {"[",     "[a",      "x[a-",   "[a\\]",
                                       "[ab\\", "[a]*[b", "\\\\[a", "[^"};
 
-    (void)state;
     for (unsigned i = 0; i < sizeof good / sizeof *good; i++)
         if (glob_check(slice_str(good[i])))
             fail_msg("%s is good", good[i]);
@@ -82,12 +77,11 @@ static bool slow(const char *p, const char *k)
 }
 
 /* Giving bytes back only to the last * is enough. Broken: matches are lost. */
-static void it_agrees_with_trying_every_split(void **state)
+TEST(it_agrees_with_trying_every_split)
 {
     struct rng rng;
     char pattern[10], key[12];
 
-    (void)state;
     rng_init(&rng, 7);
     for (unsigned i = 0; i < 200000; i++) {
         size_t np = rng_below(&rng, sizeof pattern);
@@ -106,11 +100,10 @@ static void it_agrees_with_trying_every_split(void **state)
 
 /* The classic trap: a*a*a*...b against aaaa...: exponential when every * is
  * tried anew. */
-static void many_stars_cost_no_more_than_the_product(void **state)
+TEST(many_stars_cost_no_more_than_the_product)
 {
     char pattern[201], key[20001];
 
-    (void)state;
     for (unsigned i = 0; i < 200; i++)
         pattern[i] = i % 2 ? '*' : 'a';
     pattern[199] = 'b';
@@ -120,7 +113,7 @@ static void many_stars_cost_no_more_than_the_product(void **state)
     assert_false(match(pattern, key));
 }
 
-static void the_prefix_is_what_stands_before_a_wildcard(void **state)
+TEST(the_prefix_is_what_stands_before_a_wildcard)
 {
     static const struct {
         const char *pattern, *prefix;
@@ -128,23 +121,10 @@ static void the_prefix_is_what_stands_before_a_wildcard(void **state)
                  {"plain", "plain"},  {"x[ab]", "x"}, {"a\\", "a\\"}};
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < sizeof cases / sizeof *cases; i++) {
         buf_clear(&b);
         glob_prefix(slice_str(cases[i].pattern), &b);
         assert_true(slice_equal(buf_slice(&b), slice_str(cases[i].prefix)));
     }
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(wildcards_sets_and_escapes),
-        cmocka_unit_test(a_set_that_is_not_closed_is_told),
-        cmocka_unit_test(it_agrees_with_trying_every_split),
-        cmocka_unit_test(many_stars_cost_no_more_than_the_product),
-        cmocka_unit_test(the_prefix_is_what_stands_before_a_wildcard),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_hash_table.c - the intrusive hash table. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/hash_table.h"
 #include "proto/base/macros.h"
@@ -31,7 +27,7 @@ static unsigned found(const struct hash_table *h, uint64_t hash)
 }
 
 /* Breaks if resizing loses an item, or an emptied table keeps its memory. */
-static void all_are_found_while_it_grows_and_shrinks(void **state UNUSED)
+TEST(all_are_found_while_it_grows_and_shrinks)
 {
     struct hash_table h = {0};
 
@@ -48,12 +44,4 @@ static void all_are_found_while_it_grows_and_shrinks(void **state UNUSED)
         assert_in_range(h.n_buckets, 0, 8 * h.count + 16);
     }
     assert_null(h.buckets);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_are_found_while_it_grows_and_shrinks),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

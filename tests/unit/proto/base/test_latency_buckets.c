@@ -1,19 +1,13 @@
 /* test_latency_buckets.c - the power-of-two latency histogram. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/latency_buckets.h"
 
 /* Breaks if a latency near a boundary is counted in the wrong bucket. */
-static void a_time_falls_into_the_first_bucket_that_holds_it(void **state)
+TEST(a_time_falls_into_the_first_bucket_that_holds_it)
 {
     struct latency_buckets d = {0}, sum = {0};
 
-    (void)state;
     latency_buckets_add(&d, 0);
     latency_buckets_add(&d, UINT32_MAX);
     assert_int_equal(d.sum_us, UINT32_MAX);
@@ -28,12 +22,4 @@ static void a_time_falls_into_the_first_bucket_that_holds_it(void **state)
     assert_int_equal(sum.sum_us, 2 * d.sum_us);
     for (unsigned i = 0; i <= LATENCY_BUCKETS_ENDS; i++)
         assert_int_equal(sum.buckets[i], 4);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_time_falls_into_the_first_bucket_that_holds_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_log.c - log lines and their levels. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/log.h"
 
@@ -19,18 +16,16 @@ static void sink(enum log_level level, const char *line)
 }
 
 /* Broken: whoever reads the log by event name would not find it. */
-static void a_line_is_the_event_and_then_its_fields(void **state)
+TEST(a_line_is_the_event_and_then_its_fields)
 {
-    (void)state;
     log_set(sink, LOG_LEVEL_INFO);
     log_warn("group_leader", "group=%u term=%u", 7u, 3u);
     assert_string_equal(last, "2 group_leader group=7 term=3");
 }
 
 /* Broken: debugging lines would flood production. */
-static void lines_below_the_level_are_dropped(void **state)
+TEST(lines_below_the_level_are_dropped)
 {
-    (void)state;
     log_set(sink, LOG_LEVEL_WARN);
     lines = 0;
     log_debug("a", "x=%d", 1);
@@ -44,11 +39,10 @@ static void lines_below_the_level_are_dropped(void **state)
 }
 
 /* Broken: a long name would overrun the line's memory. */
-static void a_line_too_long_is_cut(void **state)
+TEST(a_line_too_long_is_cut)
 {
     char text[3000];
 
-    (void)state;
     memset(text, 'x', sizeof text - 1);
     text[sizeof text - 1] = 0;
     log_set(sink, LOG_LEVEL_INFO);
@@ -57,14 +51,4 @@ static void a_line_too_long_is_cut(void **state)
     lines = 0;
     log_info(text, "%s", "");
     assert_int_equal(lines, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_line_is_the_event_and_then_its_fields),
-        cmocka_unit_test(lines_below_the_level_are_dropped),
-        cmocka_unit_test(a_line_too_long_is_cut),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_status.c - the one list of outcomes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
@@ -16,9 +13,8 @@ static const enum status all[] = {
 };
 
 /* Broken: two outcomes would be one on the wire. */
-static void every_status_has_its_own_number_and_name(void **state)
+TEST(every_status_has_its_own_number_and_name)
 {
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(all); i++) {
         assert_true(status_known(all[i]));
         assert_true(status_text(all[i])[0]);
@@ -30,9 +26,8 @@ static void every_status_has_its_own_number_and_name(void **state)
 }
 
 /* Broken: old clients would take one outcome for another. */
-static void numbers_on_the_wire_never_change(void **state)
+TEST(numbers_on_the_wire_never_change)
 {
-    (void)state;
     assert_int_equal(STATUS_OK, 0);
     assert_int_equal(STATUS_NOT_FOUND, 1);
     assert_int_equal(STATUS_KEY_EMPTY, 4);
@@ -43,9 +38,8 @@ static void numbers_on_the_wire_never_change(void **state)
 }
 
 /* Broken: a write that may have been executed would be executed twice. */
-static void what_we_do_not_know_is_never_safe_to_repeat(void **state)
+TEST(what_we_do_not_know_is_never_safe_to_repeat)
 {
-    (void)state;
     assert_int_equal(status_retry(STATUS_UNKNOWN), RETRY_UNSAFE);
     assert_int_equal(status_retry((enum status)9999), RETRY_UNSAFE);
     assert_int_equal(status_retry(STATUS_OK), RETRY_NO);
@@ -53,14 +47,4 @@ static void what_we_do_not_know_is_never_safe_to_repeat(void **state)
     assert_false(status_known(9999));
     assert_string_equal(status_name((enum status)9999), "UNLISTED");
     assert_string_equal(status_text((enum status)9999), "unlisted status");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_status_has_its_own_number_and_name),
-        cmocka_unit_test(numbers_on_the_wire_never_change),
-        cmocka_unit_test(what_we_do_not_know_is_never_safe_to_repeat),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

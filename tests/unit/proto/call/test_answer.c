@@ -1,15 +1,11 @@
 /* test_answer.c - answers are read as they were written, or refused. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <math.h>
 #include "proto/call/answer.h"
 
 /* Breaks if a truncated answer, or one with trailing bytes, is accepted. */
-static void incomplete_answers_are_rejected(void **state UNUSED)
+TEST(incomplete_answers_are_rejected)
 {
     struct answer_item item;
     struct buf b = {0};
@@ -39,7 +35,7 @@ static void incomplete_answers_are_rejected(void **state UNUSED)
 
 /* Breaks if deep nesting can overflow the stack of code that walks an
  * answer. */
-static void depth_is_bounded(void **state UNUSED)
+TEST(depth_is_bounded)
 {
     for (unsigned depth = ANSWER_DEPTH_MAX; depth < ANSWER_DEPTH_MAX + 2;
          depth++) {
@@ -54,7 +50,7 @@ static void depth_is_bounded(void **state UNUSED)
 }
 
 /* Breaks if formatting a score loses precision. */
-static void doubles_are_written_as_redis_does(void **state UNUSED)
+TEST(doubles_are_written_as_redis_does)
 {
     char text[ANSWER_DOUBLE_SIZE];
 
@@ -66,15 +62,4 @@ static void doubles_are_written_as_redis_does(void **state UNUSED)
     assert_string_equal(text, "-0");
     answer_double_text(1e17, text);
     assert_string_equal(text, "1e+17");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(incomplete_answers_are_rejected),
-        cmocka_unit_test(depth_is_bounded),
-        cmocka_unit_test(doubles_are_written_as_redis_does),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

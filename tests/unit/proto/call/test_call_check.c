@@ -1,11 +1,7 @@
 /* test_call_check.c - validation and classification of calls. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/call/answer.h"
 #include "proto/call/call_check.h"
@@ -28,7 +24,30 @@ static struct operation list(const char *lines)
     return typed_exec((struct exec){0}, lines, &room);
 }
 
-static void every_key_is_validated(void **state UNUSED)
+static bool branches_add(enum op then, enum op otherwise)
+{
+    struct operation o = {.op = then, .key = slice_str("k")};
+
+    buf_clear(&room);
+    transaction_begin(&room, 0, 1, 1);
+    operation_encode(&o, &room);
+    o.op = otherwise;
+    operation_encode(&o, &room);
+    o.op = OP_TRANSACT;
+    o.value = buf_slice(&room);
+    return operation_adds(&o);
+}
+
+/* Breaks if a transaction that only deletes counts as adding data. FLUSHDB uses
+ * such transactions, and must work on a full disk. */
+TEST(a_transaction_adds_if_either_branch_does)
+{
+    assert_false(branches_add(OP_DELETE, OP_GET));
+    assert_true(branches_add(OP_DELETE, OP_SET));
+    assert_true(branches_add(OP_INCR, OP_DELETE));
+}
+
+TEST(every_key_is_validated)
 {
     static char line[KEY_BYTES_MAX + 16] = "COPY a ";
     struct operation o = call("SMOVE a b m");
@@ -48,7 +67,7 @@ static void every_key_is_validated(void **state UNUSED)
     assert_int_equal(checked(call(line)), STATUS_KEY_TOO_LARGE);
 }
 
-static void malformed_calls_are_refused(void **state UNUSED)
+TEST(malformed_calls_are_refused)
 {
     struct operation o = call("HSET k f v");
     struct exec e = {.answer = slice_of((uint8_t[]){ANSWER_INTEGER}, 1)};
@@ -74,7 +93,7 @@ static enum status flagged(const char *line, uint32_t flags)
 }
 
 /* Breaks if a flag reaches an older replica, or a coordinator ignores it. */
-static void only_calls_on_one_document_take_conditions(void **state UNUSED)
+TEST(only_calls_on_one_document_take_conditions)
 {
     const uint32_t both = OPERATION_IF_VERSION | OPERATION_TTL;
     const char *set = "JSON.SET k $ 1";
@@ -92,7 +111,7 @@ static void only_calls_on_one_document_take_conditions(void **state UNUSED)
 
 /* Breaks if deletes are refused on a full disk, so that no space can be
  * freed. */
-static void pops_and_deletes_add_nothing(void **state UNUSED)
+TEST(pops_and_deletes_add_nothing)
 {
     struct operation o = call("LPOP k");
 
@@ -106,7 +125,7 @@ static void pops_and_deletes_add_nothing(void **state UNUSED)
     assert_true(operation_adds(&(struct operation){.op = OP_SET}));
 }
 
-static void many_random_picks_are_slow(void **state UNUSED)
+TEST(many_random_picks_are_slow)
 {
     struct operation o = call("SRANDMEMBER k -100000");
 
@@ -115,7 +134,7 @@ static void many_random_picks_are_slow(void **state UNUSED)
     assert_false(call_may_be_long(&o));
 }
 
-static void long_patterns_and_many_sources_are_slow(void **state UNUSED)
+TEST(long_patterns_and_many_sources_are_slow)
 {
     char text[300] = "SSCAN k 0 MATCH ";
     struct operation o = call("SSCAN k 0 MATCH user:* COUNT 100");
@@ -131,7 +150,7 @@ static void long_patterns_and_many_sources_are_slow(void **state UNUSED)
 }
 
 /* Breaks if a script can stall its event loop with a slow STORE command. */
-static void stores_from_many_sources_are_slow(void **state UNUSED)
+TEST(stores_from_many_sources_are_slow)
 {
     static const char *const commands[] = {
         "SINTERSTORE d",    "SUNIONSTORE d",   "SDIFFSTORE d",
@@ -152,43 +171,10 @@ static void stores_from_many_sources_are_slow(void **state UNUSED)
     assert_true(call_may_be_long(&o));
 }
 
-static bool branches_add(enum op then, enum op otherwise)
+static int release_all(void **state UNUSED)
 {
-    struct operation o = {.op = then, .key = slice_str("k")};
-
-    buf_clear(&room);
-    transaction_begin(&room, 0, 1, 1);
-    operation_encode(&o, &room);
-    o.op = otherwise;
-    operation_encode(&o, &room);
-    o.op = OP_TRANSACT;
-    o.value = buf_slice(&room);
-    return operation_adds(&o);
-}
-
-/* Breaks if a transaction that only deletes counts as adding data. FLUSHDB uses
- * such transactions, and must work on a full disk. */
-static void a_transaction_adds_if_either_branch_does(void **state UNUSED)
-{
-    assert_false(branches_add(OP_DELETE, OP_GET));
-    assert_true(branches_add(OP_DELETE, OP_SET));
-    assert_true(branches_add(OP_INCR, OP_DELETE));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_transaction_adds_if_either_branch_does),
-        cmocka_unit_test(every_key_is_validated),
-        cmocka_unit_test(malformed_calls_are_refused),
-        cmocka_unit_test(only_calls_on_one_document_take_conditions),
-        cmocka_unit_test(pops_and_deletes_add_nothing),
-        cmocka_unit_test(many_random_picks_are_slow),
-        cmocka_unit_test(long_patterns_and_many_sources_are_slow),
-        cmocka_unit_test(stores_from_many_sources_are_slow),
-    };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
-
     buf_release(&room);
-    return failed;
+    return 0;
 }
+
+TEST_GROUP(NULL, release_all)

@@ -1,10 +1,5 @@
 /* test_call_keys.c - enumerating the keys of calls. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/call/call_keys.h"
 #include "tests/unit/proto/call_sample.h"
@@ -28,7 +23,7 @@ static void names(struct operation o, const char *keys)
 
 /* Breaks if a retried write can be ordered after a later command that reads its
  * key. */
-static void each_key_is_visited(void **state UNUSED)
+TEST(each_key_is_visited)
 {
     struct buf room = {0};
 
@@ -39,13 +34,4 @@ static void each_key_is_visited(void **state UNUSED)
     names(sample_exec("w", "get a", "lmove b c left left", &room), "wabc");
     names(sample_exec("w", "get !", "get b", &room), "w!");
     buf_release(&room);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_key_is_visited),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

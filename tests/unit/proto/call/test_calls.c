@@ -1,9 +1,5 @@
 /* test_calls.c - the call table, key positions and call encoding. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include "proto/call/calls.h"
@@ -41,7 +37,7 @@ static void has_keys(const char *line, const char *expected)
 }
 
 /* Breaks if a user can read or write a key without permission. */
-static void keys_and_their_use_are_found(void **state UNUSED)
+TEST(keys_and_their_use_are_found)
 {
     struct call_words w = typed("SORT a BY nosort GET # GET w*");
 
@@ -81,7 +77,7 @@ static void keys_and_their_use_are_found(void **state UNUSED)
 }
 
 /* Breaks if looking up a command by number or name finds another command. */
-static void rows_are_found(void **state UNUSED)
+TEST(rows_are_found)
 {
     for (unsigned number = 1; number < CALL_NEXT; number++) {
         const struct call_kind *k = call_kind(number);
@@ -96,7 +92,7 @@ static void rows_are_found(void **state UNUSED)
 
 /* Breaks if a read-only operation can write, or a handler reads missing
  * arguments. */
-static void arguments_round_trip(void **state UNUSED)
+TEST(arguments_round_trip)
 {
     struct call_words w = typed("lmpop 1 k LEFT"), again;
     struct buf value = {0}, room = {0};
@@ -122,7 +118,7 @@ static void arguments_round_trip(void **state UNUSED)
 
 /* Breaks if an integer argument with bad syntax or beyond 64 bits is accepted.
  */
-static void integers_are_strict(void **state UNUSED)
+TEST(integers_are_strict)
 {
     static const char *const wrong[] = {
         "", "-", "-0", "01", "+1", "1 ", "9223372036854775808",
@@ -136,7 +132,7 @@ static void integers_are_strict(void **state UNUSED)
 }
 
 /* Breaks if two releases disagree on which calls a cluster may use. */
-static void released_calls_keep_their_level(void **state UNUSED)
+TEST(released_calls_keep_their_level)
 {
     assert_int_equal(CALL_XACKDEL, 191);
     for (unsigned number = 1; number <= CALL_XACKDEL; number++)
@@ -145,23 +141,9 @@ static void released_calls_keep_their_level(void **state UNUSED)
 }
 
 /* Breaks if a new call can reach a replica of an earlier release. */
-static void later_calls_need_later_levels(void **state UNUSED)
+TEST(later_calls_need_later_levels)
 {
     for (unsigned number = CALL_XACKDEL + 1; number < CALL_NEXT; number++)
         assert_int_equal(call_kind_level(call_kind(number)),
                          number <= CALL_BF_DEBUG ? 8 : 9);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_and_their_use_are_found),
-        cmocka_unit_test(rows_are_found),
-        cmocka_unit_test(arguments_round_trip),
-        cmocka_unit_test(integers_are_strict),
-        cmocka_unit_test(released_calls_keep_their_level),
-        cmocka_unit_test(later_calls_need_later_levels),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

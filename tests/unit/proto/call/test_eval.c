@@ -1,10 +1,5 @@
 /* test_eval.c - scripts as operations. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/call/eval.h"
 #include "proto/codec/codec.h"
@@ -27,7 +22,7 @@ static bool note(void *arg UNUSED, struct slice key)
     return true;
 }
 
-static void the_first_valid_key_routes(void **state UNUSED)
+TEST(the_first_valid_key_routes)
 {
     struct operation o;
     struct eval e;
@@ -47,7 +42,7 @@ static void the_first_valid_key_routes(void **state UNUSED)
     assert_non_null(strstr(encode("x", &o), "not an integer"));
 }
 
-static void malformed_scripts_are_refused(void **state UNUSED)
+TEST(malformed_scripts_are_refused)
 {
     struct operation o, cut;
 
@@ -61,7 +56,7 @@ static void malformed_scripts_are_refused(void **state UNUSED)
 }
 
 /* Breaks if a client can attach its own key permissions to a script. */
-static void grants_are_replaced(void **state UNUSED)
+TEST(grants_are_replaced)
 {
     struct buf own = {0}, given = {0};
     struct operation o;
@@ -81,7 +76,7 @@ static void grants_are_replaced(void **state UNUSED)
 }
 
 /* Breaks if any native client can read the loaded scripts. */
-static void no_native_client_reaches_the_script_store(void **state UNUSED)
+TEST(no_native_client_reaches_the_script_store)
 {
     const struct slice sha = slice_str("sha");
     struct operate_request m = {0};
@@ -95,16 +90,4 @@ static void no_native_client_reaches_the_script_store(void **state UNUSED)
     assert_int_equal(operate_request_decode(buf_slice(&bytes), &m, &why),
                      STATUS_INVALID);
     buf_release(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_valid_key_routes),
-        cmocka_unit_test(malformed_scripts_are_refused),
-        cmocka_unit_test(grants_are_replaced),
-        cmocka_unit_test(no_native_client_reaches_the_script_store),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

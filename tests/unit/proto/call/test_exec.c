@@ -1,15 +1,11 @@
 /* test_exec.c - the encoding of a MULTI/EXEC transaction. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/call/exec.h"
 
 /* Breaks if decoding loses a watched key, a command or the reply, or accepts
  * truncated input. */
-static void it_reads_back_whole_or_not_at_all(void **state UNUSED)
+TEST(it_reads_back_whole_or_not_at_all)
 {
     struct exec_check check = {slice_str("k"), 7, 9};
     struct operation call = {.op = OP_CALL, .key = slice_str("k")};
@@ -40,13 +36,4 @@ static void it_reads_back_whole_or_not_at_all(void **state UNUSED)
     buf_release(&checks);
     buf_release(&calls);
     buf_release(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_reads_back_whole_or_not_at_all),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

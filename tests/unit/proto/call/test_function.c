@@ -1,16 +1,11 @@
 /* test_function.c - FCALL and FUNCTION as operations. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/call/function.h"
 
 /* Breaks if a library change needs only read rights, or a coordinator treats it
  * as a script. */
-static void a_request_cannot_pass_for_another_kind(void **state UNUSED)
+TEST(a_request_cannot_pass_for_another_kind)
 {
     const struct slice words[] = {slice_str("Flush")};
     struct buf value = {0};
@@ -33,7 +28,7 @@ static void a_request_cannot_pass_for_another_kind(void **state UNUSED)
 
 /* Would break: an FCALL, or a script whose reads are tracked, is given too low
  * a feature level, and so reaches a node that is too old to run it. */
-static void a_call_is_found_inside_a_transaction(void **state UNUSED)
+TEST(a_call_is_found_inside_a_transaction)
 {
     const struct slice words[] = {slice_str("f"), slice_str("0")};
     struct buf value = {0}, steps = {0}, all = {0};
@@ -55,14 +50,4 @@ static void a_call_is_found_inside_a_transaction(void **state UNUSED)
     buf_release(&value);
     buf_release(&steps);
     buf_release(&all);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_cannot_pass_for_another_kind),
-        cmocka_unit_test(a_call_is_found_inside_a_transaction),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,14 @@
 /* test_score_text.c - the text of scores. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/call/score_text.h"
 
 /* Breaks if the format changes, on which clients and cached replies depend. */
-static void only_extremes_have_an_exponent(void **state UNUSED)
+TEST(only_extremes_have_an_exponent)
 {
     static const char *const texts[] = {
         "0", "-0", "inf", "-inf", "19.99", "-4.7", "0.30000000000000004",
@@ -32,7 +28,7 @@ static void only_extremes_have_an_exponent(void **state UNUSED)
 }
 
 /* Breaks if a score changes when it is formatted and parsed again. */
-static void every_magnitude_reads_back(void **state UNUSED)
+TEST(every_magnitude_reads_back)
 {
     char text[ANSWER_DOUBLE_SIZE];
     struct rng rng = {1};
@@ -47,7 +43,7 @@ static void every_magnitude_reads_back(void **state UNUSED)
 }
 
 /* Breaks if a score is printed with digits that the client never sent. */
-static void prices_come_back_as_written(void **state UNUSED)
+TEST(prices_come_back_as_written)
 {
     char text[ANSWER_DOUBLE_SIZE], price[ANSWER_DOUBLE_SIZE];
 
@@ -56,15 +52,4 @@ static void prices_come_back_as_written(void **state UNUSED)
         score_text(strtod(price, NULL), text);
         assert_string_equal(text, price);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_extremes_have_an_exponent),
-        cmocka_unit_test(every_magnitude_reads_back),
-        cmocka_unit_test(prices_come_back_as_written),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

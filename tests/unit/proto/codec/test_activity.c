@@ -1,9 +1,5 @@
 /* test_activity.c - the activity messages, against the generated code. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/client.pb-c.h"
 #include "proto/codec/activity.h"
@@ -36,7 +32,7 @@ static void encode_example(struct buf *out)
 }
 
 /* Breaks if clients generated from client.proto cannot decode the reply. */
-static void the_bytes_are_those_of_client_proto(void **state UNUSED)
+TEST(the_bytes_are_those_of_client_proto)
 {
     struct buf b = {0};
     Coat__Wire__ActivityReply *m;
@@ -68,7 +64,7 @@ static void the_bytes_are_those_of_client_proto(void **state UNUSED)
 }
 
 /* Breaks if a truncated reply is accepted as complete. */
-static void a_reply_reads_back_unless_it_is_cut(void **state UNUSED)
+TEST(a_reply_reads_back_unless_it_is_cut)
 {
     struct buf b = {0}, again = {0};
     struct slow_request r;
@@ -89,14 +85,4 @@ static void a_reply_reads_back_unless_it_is_cut(void **state UNUSED)
     assert_int_equal(activity_decode(slice_of("", 0), &a), STATUS_BAD_MESSAGE);
     buf_release(&b);
     buf_release(&again);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_bytes_are_those_of_client_proto),
-        cmocka_unit_test(a_reply_reads_back_unless_it_is_cut),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

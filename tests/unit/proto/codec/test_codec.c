@@ -1,18 +1,14 @@
 /* test_codec.c - checks of requests; a node's status to bytes and back. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/codec/codec.h"
 #include "proto/limits.h"
 
 /* Broken: a name could break logs, paths or the command line. */
-static void keyspace_names_are_letters_digits_and_three_signs(void **state)
+TEST(keyspace_names_are_letters_digits_and_three_signs)
 {
-    (void)state;
     assert_int_equal(keyspace_check(slice_str("")), STATUS_OK);
     assert_int_equal(keyspace_check(slice_str("aZ09._-")), STATUS_OK);
     assert_int_equal(keyspace_check(slice_str("a b")), STATUS_INVALID);
@@ -84,14 +80,13 @@ static void assert_replica(const struct replica_status *a,
 }
 
 /* Broken: operators would see numbers that are not there. */
-static void a_status_reads_back_whole(void **state)
+TEST(a_status_reads_back_whole)
 {
     const struct slice notes[] = {slice_str("n1"), slice_str("")};
     struct status_reply m = sample(notes), out;
     struct buf b = {0};
     struct arena arena;
 
-    (void)state;
     arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
     status_reply_encode(&m, &b);
     assert_int_equal(status_reply_decode(buf_slice(&b), &arena, &out),
@@ -130,13 +125,12 @@ static void a_status_reads_back_whole(void **state)
 }
 
 /* Broken: a node without a cluster could not answer. */
-static void a_status_without_node_or_lists_reads_back(void **state)
+TEST(a_status_without_node_or_lists_reads_back)
 {
     struct status_reply m = {.status = STATUS_BUSY}, out;
     struct buf b = {0};
     struct arena arena;
 
-    (void)state;
     arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
     status_reply_encode(&m, &b);
     assert_int_equal(status_reply_decode(buf_slice(&b), &arena, &out),
@@ -160,14 +154,13 @@ static void a_status_without_node_or_lists_reads_back(void **state)
 }
 
 /* Broken: a peer could crash us, or make us allocate without end. */
-static void cut_or_oversized_status_is_refused(void **state)
+TEST(cut_or_oversized_status_is_refused)
 {
     const struct slice notes[] = {slice_str("n1"), slice_str("")};
     struct status_reply m = sample(notes), out;
     struct buf b = {0};
     struct arena arena;
 
-    (void)state;
     status_reply_encode(&m, &b);
     for (size_t n = 0; n < b.size; n++) {
         arena_init(&arena, NULL, 0, ARENA_STATUS_MAX);
@@ -195,7 +188,7 @@ static void cut_or_oversized_status_is_refused(void **state)
 
 /* Broken: an earlier release is asked in other bytes than it knows, or the
  * groups of the largest cluster do not fit. */
-static void a_status_request_reads_back(void **state UNUSED)
+TEST(a_status_request_reads_back)
 {
     static uint32_t groups[GROUP_COUNT_MAX + 2];
     struct status_request m = {0}, out;
@@ -225,16 +218,4 @@ static void a_status_request_reads_back(void **state UNUSED)
         arena_release(&arena);
     }
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keyspace_names_are_letters_digits_and_three_signs),
-        cmocka_unit_test(a_status_reads_back_whole),
-        cmocka_unit_test(a_status_without_node_or_lists_reads_back),
-        cmocka_unit_test(cut_or_oversized_status_is_refused),
-        cmocka_unit_test(a_status_request_reads_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_codec_fast.c - the hand-written codec against protobuf-c. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/limits.h"
@@ -83,11 +80,10 @@ static void assert_robust(struct buf *b)
 }
 
 /* Broken: another implementation of the protocol would not understand ours. */
-static void requests_are_the_bytes_of_protobuf_c(void **state)
+TEST(requests_are_the_bytes_of_protobuf_c)
 {
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 500; i++) {
         struct set_request set = {some(64), some(300), some(2000)};
         struct get_request get = {set.keyspace, set.key,
@@ -124,11 +120,10 @@ static void requests_are_the_bytes_of_protobuf_c(void **state)
 }
 
 /* Broken: as above, for the answers. */
-static void replies_are_the_bytes_of_protobuf_c(void **state)
+TEST(replies_are_the_bytes_of_protobuf_c)
 {
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 500; i++) {
         enum status status = (enum status)rng_below(&rng, 3);
         uint64_t version = rng_next(&rng) >> rng_below(&rng, 64);
@@ -175,7 +170,7 @@ static void replies_are_the_bytes_of_protobuf_c(void **state)
 }
 
 /* Broken: what one side wrote the other would read differently. */
-static void an_error_reply_reads_back(void **state)
+TEST(an_error_reply_reads_back)
 {
     struct error_reply m = {STATUS_BAD_MESSAGE,
                             {7, 2, slice_str("h:1"), 9},
@@ -183,7 +178,6 @@ static void an_error_reply_reads_back(void **state)
     struct error_reply out;
     struct buf b = {0};
 
-    (void)state;
     error_reply_encode(&m, &b);
     assert_int_equal(error_reply_decode(buf_slice(&b), &out), STATUS_OK);
     assert_int_equal(out.status, STATUS_BAD_MESSAGE);
@@ -211,9 +205,8 @@ static enum status set_status(size_t keyspace, size_t key, size_t value)
 }
 
 /* Broken: the user is told the wrong thing, or a limit does not hold. */
-static void limits_give_their_own_status(void **state)
+TEST(limits_give_their_own_status)
 {
-    (void)state;
     assert_int_equal(set_status(0, 1, 0), STATUS_OK);
     assert_int_equal(set_status(0, 0, 0), STATUS_KEY_EMPTY);
     assert_int_equal(set_status(0, KEY_BYTES_MAX, 0), STATUS_OK);
@@ -234,9 +227,8 @@ static void assert_get(const char *what, size_t size, enum status want)
 }
 
 /* Broken: a newer client's field would make us refuse it. */
-static void unknown_fields_are_skipped(void **state)
+TEST(unknown_fields_are_skipped)
 {
-    (void)state;
     assert_get("\x12\x01k", 3, STATUS_OK);
     assert_get("\x12\x01k\x78\x05", 5, STATUS_OK);             /* varint */
     assert_get("\x12\x01k\x7a\x02xx", 7, STATUS_OK);           /* bytes */
@@ -245,9 +237,8 @@ static void unknown_fields_are_skipped(void **state)
 }
 
 /* Broken: malformed bytes would be taken for a request. */
-static void malformed_requests_are_refused(void **state)
+TEST(malformed_requests_are_refused)
 {
-    (void)state;
     assert_get("", 0, STATUS_BAD_MESSAGE);             /* no key */
     assert_get("\x12\x05k", 3, STATUS_BAD_MESSAGE);    /* key cut off */
     assert_get("\x10\x01", 2, STATUS_BAD_MESSAGE);     /* key is a number */
@@ -259,15 +250,4 @@ static void malformed_requests_are_refused(void **state)
                STATUS_BAD_MESSAGE);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_are_the_bytes_of_protobuf_c),
-        cmocka_unit_test(replies_are_the_bytes_of_protobuf_c),
-        cmocka_unit_test(an_error_reply_reads_back),
-        cmocka_unit_test(limits_give_their_own_status),
-        cmocka_unit_test(unknown_fields_are_skipped),
-        cmocka_unit_test(malformed_requests_are_refused),
-    };
-    return cmocka_run_group_tests(tests, setup, NULL);
-}
+TEST_GROUP(setup, NULL)

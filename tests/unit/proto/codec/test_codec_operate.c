@@ -1,10 +1,7 @@
 /* test_codec_operate.c - OperateRequest and OperateReply against protobuf-c. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/proto/codec_differential.h"
 #include "tests/unit/proto/operation_sample.h"
@@ -52,11 +49,10 @@ static void assert_robust(struct buf *b)
 
 /* Broken: another implementation of the protocol would not understand ours, or
  * an operation, its keyspace or its session would be lost on the way. */
-static void a_request_is_the_bytes_of_protobuf_c(void **state)
+TEST(a_request_is_the_bytes_of_protobuf_c)
 {
     struct buf b = {0}, operation = {0}, session = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 300; i++) {
         struct operate_request m = {.operation = sample_set(&rng)}, got;
         Coat__Wire__OperateRequest theirs =
@@ -99,11 +95,10 @@ static void a_request_is_the_bytes_of_protobuf_c(void **state)
 }
 
 /* Broken: as above, for the answers. */
-static void a_reply_is_the_bytes_of_protobuf_c(void **state)
+TEST(a_reply_is_the_bytes_of_protobuf_c)
 {
     struct buf b = {0}, reply = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 300; i++) {
         struct operate_reply m = {
             .reply = {.status = (enum status)(i % 44),
@@ -161,13 +156,12 @@ static enum status decode(const struct operate_request *m, const char **why)
 }
 
 /* Broken: a door would let through what the core counts on never to see. */
-static void what_clients_may_not_ask_is_refused_with_a_reason(void **state)
+TEST(what_clients_may_not_ask_is_refused_with_a_reason)
 {
     struct operate_request m = {.operation = {.op = OP_GET,
                                               .key = slice_str("k")}};
     const char *why;
 
-    (void)state;
     assert_int_equal(decode(&m, &why), STATUS_OK);
     m.session.sequence = 1;
     assert_int_equal(decode(&m, &why), STATUS_INVALID);
@@ -188,12 +182,4 @@ static void what_clients_may_not_ask_is_refused_with_a_reason(void **state)
     assert_int_equal(decode(&m, &why), STATUS_INVALID);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_is_the_bytes_of_protobuf_c),
-        cmocka_unit_test(a_reply_is_the_bytes_of_protobuf_c),
-        cmocka_unit_test(what_clients_may_not_ask_is_refused_with_a_reason),
-    };
-    return cmocka_run_group_tests(tests, setup, NULL);
-}
+TEST_GROUP(setup, NULL)

@@ -1,15 +1,11 @@
 /* test_codec_plan.c - the cluster's plan as a message. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/codec/plan_reply.h"
 
-static void a_plan_round_trips(void **state)
+TEST(a_plan_round_trips)
 {
     const struct plan_line a = {.kind = PLAN_LINE_NOW, .node = 5, .group = 0,
                                 .replica = 41, .bytes = UINT64_C(5) << 30};
@@ -18,7 +14,6 @@ static void a_plan_round_trips(void **state)
     struct plan_reply m = {.epoch = 9, .paused = true}, got;
     struct buf bytes = {0};
 
-    (void)state;
     plan_reply_add(&m, &a, "replica %d", 41);
     plan_reply_add(&m, &b, "%s", "silent");
     plan_reply_encode(&m, &bytes);
@@ -40,13 +35,12 @@ static void a_plan_round_trips(void **state)
 }
 
 /* Breaks if a large plan takes unbounded memory, or is truncated silently. */
-static void a_long_plan_is_cut_and_says_so(void **state)
+TEST(a_long_plan_is_cut_and_says_so)
 {
     const struct plan_line at = {.kind = PLAN_LINE_NEXT};
     struct plan_reply m = {0}, got;
     struct buf bytes = {0};
 
-    (void)state;
     for (unsigned i = 0; i < PLAN_LINES_MAX + 5; i++)
         plan_reply_add(&m, &at, "%u", i);
     assert_int_equal(m.n, PLAN_LINES_MAX);
@@ -59,14 +53,4 @@ static void a_long_plan_is_cut_and_says_so(void **state)
     plan_reply_release(&got);
     plan_reply_release(&m);
     buf_release(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_plan_round_trips),
-        cmocka_unit_test(a_long_plan_is_cut_and_says_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,22 +1,18 @@
 /* test_codec_stream.c - envelopes of scans and watches against protobuf-c. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/proto/codec_differential.h"
 
-static void a_request_is_what_protobuf_writes(void **state)
+TEST(a_request_is_what_protobuf_writes)
 {
     Coat__Wire__ScanRequest m = COAT__WIRE__SCAN_REQUEST__INIT;
     struct stream_request r = {slice_str("users"), slice_str("body")}, out;
     struct buf b = {0};
     uint8_t packed[100];
 
-    (void)state;
     m.keyspace = (char *)"users";
     m.scan.data = (uint8_t *)"body";
     m.scan.len = 4;
@@ -31,7 +27,7 @@ static void a_request_is_what_protobuf_writes(void **state)
     buf_release(&b);
 }
 
-static void a_reply_is_what_protobuf_writes(void **state)
+TEST(a_reply_is_what_protobuf_writes)
 {
     Coat__Wire__ScanReply m = COAT__WIRE__SCAN_REPLY__INIT;
     struct scan_reply r = {.page = slice_str("page"),
@@ -42,7 +38,6 @@ static void a_reply_is_what_protobuf_writes(void **state)
     struct buf b = {0};
     uint8_t packed[100];
 
-    (void)state;
     m.has_page = true;
     m.page.data = (uint8_t *)"page";
     m.page.len = 4;
@@ -61,14 +56,13 @@ static void a_reply_is_what_protobuf_writes(void **state)
     buf_release(&b);
 }
 
-static void what_is_missing_or_wrong_is_refused(void **state)
+TEST(what_is_missing_or_wrong_is_refused)
 {
     struct stream_request r = {slice_str("no such name!"), slice_str("x")};
     struct scan_reply reply;
     struct stream_request out;
     struct buf b = {0};
 
-    (void)state;
     assert_int_equal(stream_request_decode(slice_str(""), &out),
                      STATUS_BAD_MESSAGE);
     assert_int_equal(scan_reply_decode(slice_str(""), &reply),
@@ -77,14 +71,4 @@ static void what_is_missing_or_wrong_is_refused(void **state)
     assert_int_equal(stream_request_decode(buf_slice(&b), &out),
                      STATUS_INVALID);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_is_what_protobuf_writes),
-        cmocka_unit_test(a_reply_is_what_protobuf_writes),
-        cmocka_unit_test(what_is_missing_or_wrong_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

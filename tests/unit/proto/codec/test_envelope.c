@@ -1,11 +1,8 @@
 /* test_envelope.c - the envelopes of map and init. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/client.pb-c.h"
 #include "proto/codec/codec.h"
@@ -28,7 +25,7 @@ static struct buf map_bytes(void)
 }
 
 /* Broken: protobuf-c on the other side would not see the map inside. */
-static void a_map_reply_is_what_protobuf_c_reads(void **state)
+TEST(a_map_reply_is_what_protobuf_c_reads)
 {
     struct buf map = map_bytes(), b = {0};
     const struct group_leader leaders[] = {{0, 1}, {300, 0}};
@@ -36,7 +33,6 @@ static void a_map_reply_is_what_protobuf_c_reads(void **state)
                           slice_str("x"), 1700000000123};
     Coat__Wire__MapReply *theirs;
 
-    (void)state;
     map_reply_encode(&m, &b);
     theirs = coat__wire__map_reply__unpack(NULL, b.size, b.data);
     assert_non_null(theirs);
@@ -53,7 +49,7 @@ static void a_map_reply_is_what_protobuf_c_reads(void **state)
 }
 
 /* Broken: clients would not find the leaders. */
-static void a_map_reply_reads_back(void **state)
+TEST(a_map_reply_reads_back)
 {
     const struct group_leader leaders[] = {{0, 1}, {300, 7}};
     struct map_reply m = {STATUS_OK, slice_str("map"), leaders, 2,
@@ -62,7 +58,6 @@ static void a_map_reply_reads_back(void **state)
     struct buf b = {0};
     struct arena arena;
 
-    (void)state;
     arena_init(&arena, NULL, 0, 4096);
     map_reply_encode(&m, &b);
     assert_int_equal(map_reply_decode(buf_slice(&b), &arena, &out), STATUS_OK);
@@ -91,11 +86,10 @@ static enum status reply_status(const char *bytes, size_t size)
 }
 
 /* Broken: a damaged answer would become a leader that does not exist. */
-static void malformed_map_replies_are_refused(void **state)
+TEST(malformed_map_replies_are_refused)
 {
     struct buf b = {0};
 
-    (void)state;
     assert_int_equal(reply_status("\x08\x00", 2), STATUS_OK);
     assert_int_equal(reply_status("", 0), STATUS_BAD_MESSAGE);
     assert_int_equal(reply_status("\x08\x00\x1a\x02\x08\x01", 6),
@@ -112,14 +106,13 @@ static void malformed_map_replies_are_refused(void **state)
 }
 
 /* Broken: cluster init would do another step, or with another map. */
-static void init_messages_read_back(void **state)
+TEST(init_messages_read_back)
 {
     struct init_request request = {INIT_ACTIVATE, slice_str("map")}, in;
     struct init_reply reply = {STATUS_WRONG_CLUSTER, slice_str("why"),
                                slice_str("other")}, out;
     struct buf b = {0};
 
-    (void)state;
     init_request_encode(&request, &b);
     assert_int_equal(init_request_decode(buf_slice(&b), &in), STATUS_OK);
     assert_int_equal(in.step, INIT_ACTIVATE);
@@ -134,11 +127,10 @@ static void init_messages_read_back(void **state)
 }
 
 /* Broken: an unknown step of a newer client would be taken for another. */
-static void init_requests_are_checked(void **state)
+TEST(init_requests_are_checked)
 {
     struct init_request in;
 
-    (void)state;
     assert_int_equal(init_request_decode(slice_of("\x08\x07\x12\x00", 4), &in),
                      STATUS_INVALID);
     assert_int_equal(init_request_decode(slice_of("\x08\x01", 2), &in),
@@ -148,12 +140,11 @@ static void init_requests_are_checked(void **state)
 }
 
 /* Broken: nodes would send the whole map with every question. */
-static void a_map_request_carries_the_known_epoch(void **state)
+TEST(a_map_request_carries_the_known_epoch)
 {
     struct map_request m = {UINT64_MAX}, out;
     struct buf b = {0};
 
-    (void)state;
     map_request_encode(&m, &b);
     assert_int_equal(map_request_decode(buf_slice(&b), &out), STATUS_OK);
     assert_true(out.epoch_known == UINT64_MAX);
@@ -170,17 +161,4 @@ static void a_map_request_carries_the_known_epoch(void **state)
     assert_int_equal(map_request_decode(slice_str("\x08"), &out),
                      STATUS_BAD_MESSAGE);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_map_reply_is_what_protobuf_c_reads),
-        cmocka_unit_test(a_map_reply_reads_back),
-        cmocka_unit_test(malformed_map_replies_are_refused),
-        cmocka_unit_test(init_messages_read_back),
-        cmocka_unit_test(init_requests_are_checked),
-        cmocka_unit_test(a_map_request_carries_the_known_epoch),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

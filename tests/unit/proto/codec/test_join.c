@@ -1,11 +1,7 @@
 /* test_join.c - join messages, and admission checks against the map. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/codec/join.h"
 #include "tests/unit/proto/map_sample.h"
@@ -20,7 +16,64 @@ static struct join_request sample(uint32_t node)
     return q;
 }
 
-static void messages_round_trip(void **state)
+TEST(a_former_self_is_found_by_name_or_address)
+{
+    struct map_node nodes[] = {sample_node(1), sample_node(2)};
+    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6};
+    struct join_request q = sample(9);
+    char why[JOIN_WHY_SIZE];
+
+    nodes[0].name[0] = q.row.name[0] = 'a';
+    nodes[1].name[0] = 'b';
+    assert_null(join_former_self(&map, &q));
+    q.by_name = true;
+    assert_ptr_equal(join_former_self(&map, &q), &nodes[0]);
+    assert_int_equal(join_check(&map, &q, false, why), STATUS_EXISTS);
+    q.replace = true;
+    assert_int_equal(join_check(&map, &q, false, why), STATUS_OK);
+    map.level = 5;
+    assert_int_equal(join_check(&map, &q, false, why), STATUS_WRONG_VERSION);
+    nodes[0].state = NODE_LEAVING;
+    assert_null(join_former_self(&map, &q));
+    memcpy(q.row.peer_address, nodes[1].peer_address, ADDRESS_MAX);
+    assert_null(join_former_self(&map, &q)); /* same address, other name */
+    nodes[1].name[0] = 0;
+    assert_ptr_equal(join_former_self(&map, &q), &nodes[1]);
+}
+
+static void must_say(const struct cluster_map *map,
+                     const struct join_request *q, bool outgrown,
+                     enum status st, const char *part)
+{
+    char why[JOIN_WHY_SIZE];
+
+    assert_int_equal(join_check(map, q, outgrown, why), st);
+    if (!strstr(why, part))
+        fail_msg("'%s' is not in '%s'", part, why);
+}
+
+TEST(a_silent_node_without_data_may_return_elsewhere)
+{
+    struct map_node nodes[] = {sample_node(1), sample_node(2)};
+    struct map_group group = {
+        .n_replicas = 1, .replicas = {{.node = 2, .state = REPLICA_CREATING}}};
+    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6,
+                              .groups = &group, .n_groups = 1};
+    struct join_request q = sample(2);
+
+    memcpy(q.row.peer_address, nodes[0].peer_address, ADDRESS_MAX);
+    must_say(&map, &q, false, STATUS_EXISTS, "marked as silent");
+    nodes[1].silent_since = 1;
+    must_say(&map, &q, false, STATUS_OK, "");
+    assert_ptr_equal(join_known(&map, &q), &nodes[1]);
+    nodes[1].lost = true;
+    assert_null(join_known(&map, &q));
+    nodes[1].lost = false;
+    group.replicas[0].state = REPLICA_ACTIVE;
+    must_say(&map, &q, false, STATUS_EXISTS, "is a copy");
+}
+
+TEST(messages_round_trip)
 {
     struct invite i = {.cluster = {1, 2}, .members = slice_str("a:1,b:2"),
                        .zone = "rack-7", .weight = 300, .place_of = 4}, i2;
@@ -30,7 +83,6 @@ static void messages_round_trip(void **state)
                            .map = slice_str("map")}, r2;
     struct buf b = {0};
 
-    (void)state;
     invite_encode(&i, &b);
     assert_int_equal(invite_decode(buf_slice(&b), &i2), STATUS_OK);
     assert_memory_equal(i2.cluster, i.cluster, ID_BYTES);
@@ -62,13 +114,12 @@ static void messages_round_trip(void **state)
 }
 
 /* Would break: a name or weight that map_check() refuses would be proposed. */
-static void bad_zones_and_weights_are_refused(void **state)
+TEST(bad_zones_and_weights_are_refused)
 {
     struct invite i = {.members = slice_str("a:1"), .zone = "rack 7"};
     struct join_request q = sample(9);
     struct buf b = {0};
 
-    (void)state;
     invite_encode(&i, &b);
     assert_int_equal(invite_decode(buf_slice(&b), &i), STATUS_INVALID);
     assert_int_equal(invite_decode(slice_of(b.data, b.size - 1), &i),
@@ -86,23 +137,11 @@ static void bad_zones_and_weights_are_refused(void **state)
     buf_release(&b);
 }
 
-static void must_say(const struct cluster_map *map,
-                     const struct join_request *q, bool outgrown,
-                     enum status st, const char *part)
-{
-    char why[JOIN_WHY_SIZE];
-
-    assert_int_equal(join_check(map, q, outgrown, why), st);
-    if (!strstr(why, part))
-        fail_msg("'%s' is not in '%s'", part, why);
-}
-
-static void a_refusal_names_the_cause_and_what_helps(void **state)
+TEST(a_refusal_names_the_cause_and_what_helps)
 {
     struct cluster_map *map = sample_map(3, 4, 3);
     struct join_request q = sample(9);
 
-    (void)state;
     must_say(map, &q, false, STATUS_OK, "");
     must_say(map, &q, true, STATUS_WRONG_VERSION, "too old");
     map->level = 1;
@@ -121,77 +160,15 @@ static void a_refusal_names_the_cause_and_what_helps(void **state)
 }
 
 /* Breaks if a node that retries its join is treated as a new node. */
-static void a_known_directory_keeps_its_node_id(void **state)
+TEST(a_known_directory_keeps_its_node_id)
 {
     struct cluster_map *map = sample_map(3, 4, 3);
     struct join_request q = sample(2);
 
-    (void)state;
     must_say(map, &q, false, STATUS_OK, "");
     assert_int_equal(join_known(map, &q)->id, 2);
     q.row.client_address[0] = 'x'; /* a second daemon with that directory */
     must_say(map, &q, false, STATUS_EXISTS, "is a copy of that of node 2");
     assert_null(join_known(map, &q));
     map_free(map);
-}
-
-static void a_silent_node_without_data_may_return_elsewhere(void **state)
-{
-    struct map_node nodes[] = {sample_node(1), sample_node(2)};
-    struct map_group group = {
-        .n_replicas = 1, .replicas = {{.node = 2, .state = REPLICA_CREATING}}};
-    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6,
-                              .groups = &group, .n_groups = 1};
-    struct join_request q = sample(2);
-
-    (void)state;
-    memcpy(q.row.peer_address, nodes[0].peer_address, ADDRESS_MAX);
-    must_say(&map, &q, false, STATUS_EXISTS, "marked as silent");
-    nodes[1].silent_since = 1;
-    must_say(&map, &q, false, STATUS_OK, "");
-    assert_ptr_equal(join_known(&map, &q), &nodes[1]);
-    nodes[1].lost = true;
-    assert_null(join_known(&map, &q));
-    nodes[1].lost = false;
-    group.replicas[0].state = REPLICA_ACTIVE;
-    must_say(&map, &q, false, STATUS_EXISTS, "is a copy");
-}
-
-static void a_former_self_is_found_by_name_or_address(void **state)
-{
-    struct map_node nodes[] = {sample_node(1), sample_node(2)};
-    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6};
-    struct join_request q = sample(9);
-    char why[JOIN_WHY_SIZE];
-
-    (void)state;
-    nodes[0].name[0] = q.row.name[0] = 'a';
-    nodes[1].name[0] = 'b';
-    assert_null(join_former_self(&map, &q));
-    q.by_name = true;
-    assert_ptr_equal(join_former_self(&map, &q), &nodes[0]);
-    assert_int_equal(join_check(&map, &q, false, why), STATUS_EXISTS);
-    q.replace = true;
-    assert_int_equal(join_check(&map, &q, false, why), STATUS_OK);
-    map.level = 5;
-    assert_int_equal(join_check(&map, &q, false, why), STATUS_WRONG_VERSION);
-    nodes[0].state = NODE_LEAVING;
-    assert_null(join_former_self(&map, &q));
-    memcpy(q.row.peer_address, nodes[1].peer_address, ADDRESS_MAX);
-    assert_null(join_former_self(&map, &q)); /* same address, other name */
-    nodes[1].name[0] = 0;
-    assert_ptr_equal(join_former_self(&map, &q), &nodes[1]);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_former_self_is_found_by_name_or_address),
-        cmocka_unit_test(a_silent_node_without_data_may_return_elsewhere),
-        cmocka_unit_test(messages_round_trip),
-        cmocka_unit_test(bad_zones_and_weights_are_refused),
-        cmocka_unit_test(a_refusal_names_the_cause_and_what_helps),
-        cmocka_unit_test(a_known_directory_keeps_its_node_id),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

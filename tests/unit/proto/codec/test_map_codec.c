@@ -1,10 +1,7 @@
 /* test_map_codec.c - the cluster map as bytes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/client.pb-c.h"
@@ -20,11 +17,10 @@ static struct buf encoded(const struct cluster_map *m)
 }
 
 /* Broken: nodes would disagree about the cluster. */
-static void a_map_reads_back_and_gives_the_same_bytes(void **state)
+TEST(a_map_reads_back_and_gives_the_same_bytes)
 {
     static const unsigned sizes[][3] = {{1, 1, 1}, {3, 48, 3}, {9, 1024, 7}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
         struct cluster_map *m =
             sample_map(sizes[i][0], sizes[i][1], sizes[i][2]), *out;
@@ -51,13 +47,12 @@ static void a_map_reads_back_and_gives_the_same_bytes(void **state)
 }
 
 /* Broken: a hostile or damaged map would crash or be believed. */
-static void damaged_bytes_give_an_error_or_a_valid_map(void **state)
+TEST(damaged_bytes_give_an_error_or_a_valid_map)
 {
     struct cluster_map *m = sample_map(3, 6, 3), *out;
     struct buf b = encoded(m);
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 3);
     for (unsigned i = 0; i < 2000; i++) {
         uint8_t *copy = xmalloc(b.size);
@@ -90,7 +85,7 @@ static enum status repacked(const Coat__Wire__ClusterMap *m)
 }
 
 /* Broken: a slot would have no owner, or two. */
-static void slots_have_to_be_covered_exactly_once(void **state)
+TEST(slots_have_to_be_covered_exactly_once)
 {
     struct cluster_map *m = sample_map(3, 6, 3);
     struct buf b = encoded(m);
@@ -98,7 +93,6 @@ static void slots_have_to_be_covered_exactly_once(void **state)
         coat__wire__cluster_map__unpack(NULL, b.size, b.data);
     Coat__Wire__SlotRange *r;
 
-    (void)state;
     assert_non_null(w);
     r = w->slots[1];
     assert_int_equal(repacked(w), STATUS_OK);
@@ -120,7 +114,7 @@ static void slots_have_to_be_covered_exactly_once(void **state)
 }
 
 /* Broken: a longer id or address would overrun its memory. */
-static void sizes_inside_are_checked(void **state)
+TEST(sizes_inside_are_checked)
 {
     struct cluster_map *m = sample_map(3, 6, 3);
     struct buf b = encoded(m);
@@ -128,7 +122,6 @@ static void sizes_inside_are_checked(void **state)
         coat__wire__cluster_map__unpack(NULL, b.size, b.data);
     char *address, text[400];
 
-    (void)state;
     assert_non_null(w);
     address = w->nodes[0]->client_address;
     w->cluster.len--;
@@ -156,12 +149,11 @@ static void sizes_inside_are_checked(void **state)
 }
 
 /* Broken: a node's new addresses would not survive the log. */
-static void a_node_reads_back(void **state)
+TEST(a_node_reads_back)
 {
     struct map_node n = sample_node(7), out;
     struct buf b = {0};
 
-    (void)state;
     map_node_encode(&n, &b);
     assert_int_equal(map_node_decode(buf_slice(&b), &out), STATUS_OK);
     assert_memory_equal(&out, &n, sizeof n);
@@ -172,7 +164,7 @@ static void a_node_reads_back(void **state)
 
 /* Broken: a program that is linked with an earlier library would refuse every
  * map, as it finds an id that was not given yet. */
-static void earlier_clients_find_a_map_that_they_understand(void **state)
+TEST(earlier_clients_find_a_map_that_they_understand)
 {
     struct cluster_map *m = sample_map(3, 4, 3), *out;
     struct keyspace_change c = {.action = KEYSPACE_CREATE};
@@ -180,7 +172,6 @@ static void earlier_clients_find_a_map_that_they_understand(void **state)
     struct buf b = {0};
     uint32_t id;
 
-    (void)state;
     assert_int_equal(keyspace_apply(m, slice_str("carts"), &c, &id),
                      STATUS_OK);
     c.set = KEYSPACE_SET_TOGETHER;
@@ -211,17 +202,4 @@ static void earlier_clients_find_a_map_that_they_understand(void **state)
     buf_release(&b);
     map_free(m);
     map_free(out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_map_reads_back_and_gives_the_same_bytes),
-        cmocka_unit_test(damaged_bytes_give_an_error_or_a_valid_map),
-        cmocka_unit_test(slots_have_to_be_covered_exactly_once),
-        cmocka_unit_test(sizes_inside_are_checked),
-        cmocka_unit_test(a_node_reads_back),
-        cmocka_unit_test(earlier_clients_find_a_map_that_they_understand),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_slot_ranges.c - slot ranges as bytes, compared with protobuf-c. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/client.pb-c.h"
 #include "proto/codec/slot_ranges.h"
@@ -35,9 +32,8 @@ static void must_match_protobuf_c(const struct cluster_map *m)
 }
 
 /* Would break: replicas of two releases store different bytes for one map. */
-static void the_bytes_are_those_of_protobuf_c(void **state)
+TEST(the_bytes_are_those_of_protobuf_c)
 {
-    (void)state;
     for (unsigned groups = 1; groups <= 256; groups *= 4) {
         struct cluster_map *m = sample_map(3, groups, 3);
         must_match_protobuf_c(m);
@@ -64,17 +60,15 @@ static bool gives_all_to_7(const char *bytes, size_t size)
 #define GROUP "\x18\x07"
 
 /* Would break: a later release cannot add a field to a range. */
-static void fields_may_be_unknown_or_in_any_order(void **state)
+TEST(fields_may_be_unknown_or_in_any_order)
 {
-    (void)state;
     assert_true(ACCEPTED("\x2a\x07" FIRST LAST GROUP));
     assert_true(ACCEPTED("\x2a\x09" GROUP "\x22\x00" LAST FIRST));
 }
 
 /* Breaks if a damaged map is accepted, or overruns the owner array. */
-static void malformed_ranges_are_refused(void **state)
+TEST(malformed_ranges_are_refused)
 {
-    (void)state;
     assert_false(ACCEPTED(""));
     assert_false(ACCEPTED("\x2a\x05" LAST GROUP));
     /* The range's first slot has the wrong protobuf wire type. */
@@ -83,14 +77,4 @@ static void malformed_ranges_are_refused(void **state)
     assert_false(ACCEPTED("\x2a\x08" FIRST LAST GROUP "\x20"));
     assert_false(ACCEPTED("\x2a\x07" FIRST LAST GROUP "\x30"));
     assert_false(ACCEPTED("\x22\x07" FIRST LAST GROUP "\x28\x00"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_bytes_are_those_of_protobuf_c),
-        cmocka_unit_test(fields_may_be_unknown_or_in_any_order),
-        cmocka_unit_test(malformed_ranges_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,12 @@
 /* test_top.c - merging, trimming and hiding the rows of a TopReport. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/codec/activity.h"
 #include "proto/codec/top.h"
 
 /* Would break: two long keys with one prefix, or one name in two keyspaces,
  * become one row; a key whose slot has just moved becomes two. */
-static void only_rows_of_one_subject_merge(void **state UNUSED)
+TEST(only_rows_of_one_subject_merge)
 {
     const struct slice k = slice_str("k");
     const struct top_row rows[] = {
@@ -32,7 +28,7 @@ static void only_rows_of_one_subject_merge(void **state UNUSED)
 }
 
 /* Would break: a node omits the rows with few requests and many bytes. */
-static void trimming_keeps_the_first_of_both_orders(void **state UNUSED)
+TEST(trimming_keeps_the_first_of_both_orders)
 {
     struct top_report t = {0};
 
@@ -47,7 +43,7 @@ static void trimming_keeps_the_first_of_both_orders(void **state UNUSED)
 }
 
 /* Would break: a hidden key can be guessed from its size and checksum. */
-static void a_hidden_key_keeps_only_its_slot(void **state UNUSED)
+TEST(a_hidden_key_keeps_only_its_slot)
 {
     struct buf top = {0}, reply = {0}, copy = {0};
     struct activity a = {.node = 7, .has_top = true};
@@ -73,15 +69,4 @@ static void a_hidden_key_keeps_only_its_slot(void **state UNUSED)
     buf_release(&top);
     buf_release(&reply);
     buf_release(&copy);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_rows_of_one_subject_merge),
-        cmocka_unit_test(trimming_keeps_the_first_of_both_orders),
-        cmocka_unit_test(a_hidden_key_keeps_only_its_slot),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

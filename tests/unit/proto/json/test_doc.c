@@ -1,10 +1,6 @@
 /* test_doc.c - parsing, formatting and comparing documents. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "proto/json/doc_edit.h"
@@ -24,9 +20,10 @@ static const char *parsed(const char *text)
         out[p.value.size] = 0;
     return out;
 }
+
 #define assert_parsed(text, to) assert_string_equal(parsed(text), to)
 
-static void order_and_digits_are_kept(void **state UNUSED)
+TEST(order_and_digits_are_kept)
 {
     assert_parsed(" { \"z\" : [ 1.0 ,\n-0, 1E+2 ] , \"a\" : { } }\t",
                   "{\"z\":[1.0,-0,1E+2],\"a\":{}}");
@@ -36,7 +33,7 @@ static void order_and_digits_are_kept(void **state UNUSED)
 
 /* Would break: a document that grew by edits is dumped, but cannot be loaded.
  * The largest one gets a budget of eight times its size. */
-static void large_numbers_cost_no_more_than_others(void **state UNUSED)
+TEST(large_numbers_cost_no_more_than_others)
 {
     struct slice text = slice_str("[1e300,-1e300,1.7976931348623157e308]");
     uint8_t room[64];
@@ -45,7 +42,7 @@ static void large_numbers_cost_no_more_than_others(void **state UNUSED)
         doc_parse(&(struct doc_budget){8 * text.size}, text, room).error);
 }
 
-static void equal_strings_have_equal_bytes(void **state UNUSED)
+TEST(equal_strings_have_equal_bytes)
 {
     assert_parsed("\"\\u0041\\/\\u00e9\\ud83d\\ude00\"", "\"A/é😀\"");
     assert_parsed("\"12345678\\u000A\\u001F\\u0000\\u0022\\\\\"",
@@ -54,7 +51,7 @@ static void equal_strings_have_equal_bytes(void **state UNUSED)
                   "{\"a\":[3],\"b\":{\"x\":22}}");
 }
 
-static void errors_have_a_position(void **state UNUSED)
+TEST(errors_have_a_position)
 {
     char deep[2 * DOC_DEPTH_MAX + 2] = "";
 
@@ -85,7 +82,7 @@ static void assert_text(struct buf *out, const char *expected)
     buf_release(out);
 }
 
-static void formatting_leaves_strings_alone(void **state UNUSED)
+TEST(formatting_leaves_strings_alone)
 {
     const struct doc_style style = {slice_str(">"), slice_str("|"),
                                     slice_str("_")};
@@ -98,7 +95,7 @@ static void formatting_leaves_strings_alone(void **state UNUSED)
     assert_text(&out, "{|>\"a:\":_[|>>1,|>>\"\\\",]\",|>>{}|>]|}");
 }
 
-static void values_are_compared_exactly(void **state UNUSED)
+TEST(values_are_compared_exactly)
 {
     struct slice x = slice_str("{\"a\":[3],\"b\":null}");
     struct slice y = slice_str("{\"b\":null,\"a\":[3.0]}");
@@ -111,26 +108,11 @@ static void values_are_compared_exactly(void **state UNUSED)
                 0);
 }
 
-static void a_merge_keeps_the_order(void **state UNUSED)
+TEST(a_merge_keeps_the_order)
 {
     struct buf out = {0};
 
     doc_merge(&plenty, slice_str("{\"z\":1,\"y\":2,\"x\":[3]}"),
               slice_str("{\"n\":4,\"x\":{\"a\":null},\"y\":null}"), &out);
     assert_text(&out, "{\"z\":1,\"x\":{},\"n\":4}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(order_and_digits_are_kept),
-        cmocka_unit_test(large_numbers_cost_no_more_than_others),
-        cmocka_unit_test(equal_strings_have_equal_bytes),
-        cmocka_unit_test(errors_have_a_position),
-        cmocka_unit_test(formatting_leaves_strings_alone),
-        cmocka_unit_test(values_are_compared_exactly),
-        cmocka_unit_test(a_merge_keeps_the_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_jsonpath.c - parsing and evaluating paths. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "proto/json/jsonpath.h"
@@ -38,9 +34,10 @@ static const char *selected(const char *text)
     buf_release(&found);
     return out;
 }
+
 #define assert_selects(path, text) assert_string_equal(selected(path), text)
 
-static void selectors_keep_their_order(void **state UNUSED)
+TEST(selectors_keep_their_order)
 {
     assert_selects("$.n[ -1, 0,0, 5, -6 ]", "4 0 0 ");
     assert_selects("$.n[1:-1]", "1 2 3 ");
@@ -51,7 +48,7 @@ static void selectors_keep_their_order(void **state UNUSED)
     assert_selects("$['it\\'s',\"\\u0070\",0]", "6 20.0 ");
 }
 
-static void paths_of_redis_work(void **state UNUSED)
+TEST(paths_of_redis_work)
 {
     assert_selects("$.a-b:1", "5 ");
     assert_selects("$.n.[1]", "1 ");
@@ -61,7 +58,7 @@ static void paths_of_redis_work(void **state UNUSED)
     assert_selects("$ref", "7 ");
 }
 
-static void filters_distinguish_null_from_absent(void **state UNUSED)
+TEST(filters_distinguish_null_from_absent)
 {
     assert_selects("$.o[?@.t==null]", "{\"t\":null} ");
     assert_selects("$.o[?!@.t].p", "20 ");
@@ -72,7 +69,7 @@ static void filters_distinguish_null_from_absent(void **state UNUSED)
     assert_selects("$[?@[?@.p<=1e1]][1].p", "20 ");
 }
 
-static void errors_have_a_position(void **state UNUSED)
+TEST(errors_have_a_position)
 {
     char text[JSONPATH_BYTES_MAX + 2] = "$[?";
 
@@ -91,16 +88,4 @@ static void errors_have_a_position(void **state UNUSED)
     assert_selects(text, "67: nested more than 64 levels deep");
     text[JSONPATH_BYTES_MAX] = '(';
     assert_selects(text, "4096: a path has at most 4096 bytes");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(selectors_keep_their_order),
-        cmocka_unit_test(paths_of_redis_work),
-        cmocka_unit_test(filters_distinguish_null_from_absent),
-        cmocka_unit_test(errors_have_a_position),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_claims.c - slot ownership after groups have been rolled back. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/map/claims.h"
@@ -25,12 +21,11 @@ static struct claims_summary said;
 
 /* Breaks if a former owner regains a slot, losing later writes, or two groups
  * get it. Uses random move histories and rollback points. */
-static void the_later_owner_has_it(void **state)
+TEST(the_later_owner_has_it)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 5);
     for (unsigned round = 0; round < 2000; round++) {
         uint64_t at[GROUPS];
@@ -80,11 +75,10 @@ static void the_later_owner_has_it(void **state)
     map_free(map);
 }
 
-static void an_unclaimed_slot_goes_to_the_move_target(void **state)
+TEST(an_unclaimed_slot_goes_to_the_move_target)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
 
-    (void)state;
     memset(v, 0, sizeof v);
     for (unsigned g = 0; g < GROUPS; g++)
         v[g] = (struct claim){.group = g + 1, .version = 10};
@@ -107,11 +101,10 @@ static void an_unclaimed_slot_goes_to_the_move_target(void **state)
 
 /* Breaks if slots stay with a group that is gone, or intact slots change
  * owner. */
-static void slots_of_a_lost_group_are_reassigned(void **state)
+TEST(slots_of_a_lost_group_are_reassigned)
 {
     struct cluster_map *map = sample_map(3, GROUPS, 3);
 
-    (void)state;
     for (unsigned g = 0; g < GROUPS; g++)
         v[g] = (struct claim){.group = g + 1, .version = 10};
     for (unsigned s = 0; s < SLOT_COUNT; s++)
@@ -127,13 +120,12 @@ static void slots_of_a_lost_group_are_reassigned(void **state)
     map_free(map);
 }
 
-static void a_claim_reads_back(void **state)
+TEST(a_claim_reads_back)
 {
     struct claim c = {.group = 3, .version = 1, .move = 2, .other = 4,
                       .frozen = 5, .sent = true}, out;
     struct buf b = {0};
 
-    (void)state;
     slot_set_add(&c.owned, 17);
     slot_set_add(&c.moving, 16383);
     claim_encode(&c, &b);
@@ -146,16 +138,4 @@ static void a_claim_reads_back(void **state)
         assert_int_equal(claim_decode(slice_of(b.data, n), &out),
                          STATUS_BAD_MESSAGE);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_later_owner_has_it),
-        cmocka_unit_test(an_unclaimed_slot_goes_to_the_move_target),
-        cmocka_unit_test(slots_of_a_lost_group_are_reassigned),
-        cmocka_unit_test(a_claim_reads_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_founding.c - concurrent attempts to found a cluster form exactly one. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/map/founding.h"
 #include "tests/unit/proto/map_sample.h"
@@ -137,9 +133,8 @@ static bool needs_replacement(const struct world *w)
     return false;
 }
 
-static void random_interleavings_form_one_cluster(void **state)
+TEST(random_interleavings_form_one_cluster)
 {
-    (void)state;
     for (unsigned seed = 0; seed < SEEDS; seed++) {
         struct world *w = world_new(seed, 1 + seed % NODES);
         for (unsigned turns = below(w, 100); turns--;) {
@@ -160,11 +155,10 @@ static void random_interleavings_form_one_cluster(void **state)
 
 /* Breaks if nodes that accepted different initial maps never form a cluster.
  * Concurrent inits of an earlier release could leave that state. */
-static void founders_with_different_maps_start_over(void **state)
+TEST(founders_with_different_maps_start_over)
 {
     struct world *w = world_new(1, 3);
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++)
         deliver(&w->nodes[i], INIT_ACCEPT, new_map(w, w->nodes, 3));
     finish(w);
@@ -172,11 +166,10 @@ static void founders_with_different_maps_start_over(void **state)
     world_free(w);
 }
 
-static void an_incomplete_survey_changes_nothing(void **state)
+TEST(an_incomplete_survey_changes_nothing)
 {
     struct world *w = world_new(1, 3);
 
-    (void)state;
     deliver(&w->nodes[0], INIT_ACCEPT, new_map(w, w->nodes, 3));
     assert_int_equal(founding_next(w->nodes, 2, true).verdict,
                      FOUNDING_BAD_LIST);
@@ -186,14 +179,13 @@ static void an_incomplete_survey_changes_nothing(void **state)
     world_free(w);
 }
 
-static void founders_must_agree_and_be_ready(void **state)
+TEST(founders_must_agree_and_be_ready)
 {
     struct world *w = world_new(1, 3);
     struct founder *v = w->nodes, swapped[] = {v[1], v[0]};
     const struct map_plan usual = {0}, four = {.data_groups = 4};
     char why[FOUNDING_WHY_SIZE];
 
-    (void)state;
     founding_describe(v, 2, &usual, false, v[0].plan);
     founding_describe(swapped, 2, &four, false, v[1].plan);
     v[0].ready = true;
@@ -205,15 +197,4 @@ static void founders_must_agree_and_be_ready(void **state)
     founding_describe(v, 2, &usual, true, v[1].plan);
     assert_false(founding_agreed(v, 2, v[0].plan, why));
     world_free(w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(random_interleavings_form_one_cluster),
-        cmocka_unit_test(founders_with_different_maps_start_over),
-        cmocka_unit_test(an_incomplete_survey_changes_nothing),
-        cmocka_unit_test(founders_must_agree_and_be_ready),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

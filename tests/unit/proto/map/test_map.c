@@ -1,19 +1,15 @@
 /* test_map.c - checking, looking up and changing a cluster map. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/proto/map_sample.h"
 
 /* Broken: a reader of the old map would see the new one's changes. */
-static void a_copy_is_independent(void **state)
+TEST(a_copy_is_independent)
 {
     struct cluster_map *m = sample_map(3, 4, 3), *c = map_copy(m);
 
-    (void)state;
     c->nodes[0].id = 99;
     c->groups[1].replicas[0].id = 77;
     c->keyspaces[0].id = 5;
@@ -28,13 +24,12 @@ static void a_copy_is_independent(void **state)
 }
 
 /* Broken: requests would be routed nowhere, or to the wrong place. */
-static void lookups_find_what_is_there_and_nothing_else(void **state)
+TEST(lookups_find_what_is_there_and_nothing_else)
 {
     struct cluster_map *m = sample_map(5, 9, 3);
     struct map_node n3 = sample_node(3);
     const struct map_group *g;
 
-    (void)state;
     for (uint32_t i = 1; i <= 5; i++)
         assert_int_equal(map_node_find(m, i)->id, i);
     assert_null(map_node_find(m, 0));
@@ -57,12 +52,11 @@ static void lookups_find_what_is_there_and_nothing_else(void **state)
 }
 
 /* Broken: shares shown to operators would not add up. */
-static void slots_of_all_groups_add_up(void **state)
+TEST(slots_of_all_groups_add_up)
 {
     struct cluster_map *m = sample_map(3, 5, 3);
     unsigned sum = 0;
 
-    (void)state;
     assert_int_equal(map_slots_of(m, 0), 0);
     for (uint32_t g = 1; g <= 5; g++)
         sum += map_slots_of(m, g);
@@ -109,9 +103,8 @@ static void damage(struct cluster_map *m, unsigned what)
 }
 
 /* Broken: a damaged or hostile map would be believed. */
-static void every_broken_invariant_is_seen(void **state)
+TEST(every_broken_invariant_is_seen)
 {
-    (void)state;
     for (unsigned what = 0; what <= 26; what++) {
         struct cluster_map *m = sample_map(3, 4, 3);
         const char *why = NULL;
@@ -124,12 +117,11 @@ static void every_broken_invariant_is_seen(void **state)
 
 /* Broken: who has a thousand keyspaces would find another one than he means, or
  * one that is being dropped. */
-static void a_copy_finds_keyspaces_by_their_names(void **state)
+TEST(a_copy_finds_keyspaces_by_their_names)
 {
     struct cluster_map *m = sample_map(1, 1, 1), *c;
     char name[16];
 
-    (void)state;
     m->keyspaces = xrealloc(m->keyspaces,
                             KEYSPACE_COUNT_MAX * sizeof *m->keyspaces);
     for (uint32_t id = 1; id < KEYSPACE_COUNT_MAX; id++) {
@@ -153,11 +145,10 @@ static void a_copy_finds_keyspaces_by_their_names(void **state)
 }
 
 /* Broken: two keyspaces would share a name or an id. */
-static void keyspaces_are_unique(void **state)
+TEST(keyspaces_are_unique)
 {
     struct cluster_map *m = sample_map(1, 1, 1);
 
-    (void)state;
     m->keyspaces = xrealloc(m->keyspaces, 2 * sizeof *m->keyspaces);
     m->n_keyspaces = 2;
     m->next_keyspace = 5;
@@ -176,11 +167,10 @@ static void keyspaces_are_unique(void **state)
 }
 
 /* Broken: repeating cluster init would make a new epoch each time. */
-static void activating_counts_once(void **state)
+TEST(activating_counts_once)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
 
-    (void)state;
     map_activate(m);
     assert_int_equal(m->epoch, 2);
     for (unsigned g = 0; g < m->n_groups; g++)
@@ -191,12 +181,11 @@ static void activating_counts_once(void **state)
     map_free(m);
 }
 
-static void a_node_takes_addresses_over_from_level_6_on(void **state)
+TEST(a_node_takes_addresses_over_from_level_6_on)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_node n = sample_node(2);
 
-    (void)state;
     strcpy(m->nodes[0].redis_address, "host1:6379");
     strcpy(n.client_address, "host1:7410");
     strcpy(n.peer_address, "host3:7411");
@@ -216,12 +205,11 @@ static void a_node_takes_addresses_over_from_level_6_on(void **state)
 }
 
 /* Broken: a renumbered host would be lost, or a stranger could take over. */
-static void a_node_changes_its_addresses_only_with_its_directory(void **state)
+TEST(a_node_changes_its_addresses_only_with_its_directory)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_node n = sample_node(2);
 
-    (void)state;
     assert_int_equal(map_node_update(m, &n), STATUS_OK);
     assert_int_equal(m->epoch, 1); /* nothing changed */
     strcpy(n.client_address, "new:1");
@@ -240,20 +228,4 @@ static void a_node_changes_its_addresses_only_with_its_directory(void **state)
     assert_int_equal(m->epoch, 2);
     assert_int_equal(map_check(m, NULL), STATUS_OK);
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_copy_is_independent),
-        cmocka_unit_test(lookups_find_what_is_there_and_nothing_else),
-        cmocka_unit_test(slots_of_all_groups_add_up),
-        cmocka_unit_test(every_broken_invariant_is_seen),
-        cmocka_unit_test(a_copy_finds_keyspaces_by_their_names),
-        cmocka_unit_test(keyspaces_are_unique),
-        cmocka_unit_test(activating_counts_once),
-        cmocka_unit_test(a_node_takes_addresses_over_from_level_6_on),
-        cmocka_unit_test(a_node_changes_its_addresses_only_with_its_directory),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

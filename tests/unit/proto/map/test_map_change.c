@@ -1,11 +1,7 @@
 /* test_map_change.c - adding and removing nodes and replicas in the map. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/map/map_change.h"
@@ -27,14 +23,13 @@ static struct map_change about(enum map_change_kind kind, uint32_t node,
                                .replica = replica, .value = value};
 }
 
-static void a_node_joins_once_and_gets_its_id_again(void **state)
+TEST(a_node_joins_once_and_gets_its_id_again)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
     uint64_t id, epoch = m->epoch;
     const char *why;
 
-    (void)state;
     assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
     assert_int_equal(id, 4);
     assert_int_equal(m->epoch, epoch + 1);
@@ -55,15 +50,78 @@ static void a_node_joins_once_and_gets_its_id_again(void **state)
     map_free(m);
 }
 
+/* Would break: replicas of an earlier release drop names, and would have
+ * another map than the others. */
+TEST(names_wait_for_their_level_and_then_stay)
+{
+    struct cluster_map *m = sample_map(3, 4, 3), *back;
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    struct map_node second = *map_node_find(m, 2);
+    struct buf bytes = {0};
+    uint64_t epoch;
+
+    m->level = LEVEL_OF_NAMES - 1;
+    memcpy(c.row.name, "n4", 3);
+    memcpy(second.name, "n2", 3);
+    assert_int_equal(apply(m, c), STATUS_OK);
+    epoch = m->epoch;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(m->epoch, epoch);
+    assert_string_equal(map_node_find(m, 2)->name, "");
+    assert_string_equal(map_node_find(m, 4)->name, "");
+    m->level = LEVEL_OF_NAMES;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(m->epoch, epoch + 1);
+    second.name[0] = 0; /* restarted at a new address, without TLS */
+    memcpy(second.peer_address, "new:1", 6);
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_string_equal(map_node_find(back, 2)->name, "n2");
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
+/* Breaks if replicas of two releases have different maps, or a node requests an
+ * update forever, or fails to request it after the upgrade. */
+TEST(the_cluster_port_waits_for_its_level)
+{
+    struct cluster_map *m = sample_map(3, 4, 3), *back;
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    struct map_node second = *map_node_find(m, 2);
+    struct buf bytes = {0};
+
+    m->level = LEVEL_OF_CLUSTER_PORT - 1;
+    memcpy(c.row.redis_cluster_address, "n4:4", 5);
+    memcpy(second.redis_cluster_address, "n2:4", 5);
+    assert_int_equal(apply(m, c), STATUS_OK);
+    assert_false(map_node_is_outdated(m, map_node_find(m, 2), &second));
+    memcpy(second.peer_address, "new:1", 6);
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_string_equal(map_node_find(m, 2)->redis_cluster_address, "");
+    assert_string_equal(map_node_find(m, 4)->redis_cluster_address, "");
+    m->level = LEVEL_OF_CLUSTER_PORT;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_string_equal(map_node_find(back, 2)->redis_cluster_address, "n2:4");
+    second.redis_cluster_address[0] = 0; /* restarted without the port */
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_string_equal(map_node_find(m, 2)->redis_cluster_address, "");
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
 /* Breaks if a machine with a new disk cannot rejoin at its address until its
  * old replicas have moved, for which a three-node cluster has no room. */
-static void a_replacement_takes_over_the_address(void **state)
+TEST(a_replacement_takes_over_the_address)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(2)};
     uint64_t id;
 
-    (void)state;
     c.row.directory[7]++;
     assert_int_equal(apply(m, c), STATUS_EXISTS);
     c.node = 3; /* the address belongs to node 2 */
@@ -84,12 +142,11 @@ static void a_replacement_takes_over_the_address(void **state)
     map_free(m);
 }
 
-static void a_change_planned_for_another_map_is_refused(void **state)
+TEST(a_change_planned_for_another_map_is_refused)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_change c = about(MAP_PAUSE, 0, 0, 0, 1);
 
-    (void)state;
     c.epoch = m->epoch;
     assert_int_equal(apply(m, c), STATUS_OK);
     assert_true(m->paused);
@@ -99,14 +156,13 @@ static void a_change_planned_for_another_map_is_refused(void **state)
     map_free(m);
 }
 
-static void a_replica_leaves_before_its_row_goes(void **state)
+TEST(a_replica_leaves_before_its_row_goes)
 {
     struct cluster_map *m = sample_map(4, 4, 3);
     const struct map_group *g = map_group_find(m, 2);
     struct map_replica old = g->replicas[0];
     uint32_t heir = 1;
 
-    (void)state;
     while (map_replica_on(g, heir))
         heir++;
     assert_int_equal(
@@ -130,12 +186,11 @@ static void a_replica_leaves_before_its_row_goes(void **state)
     map_free(m);
 }
 
-static void the_last_replica_needs_a_replacement(void **state)
+TEST(the_last_replica_needs_a_replacement)
 {
     struct cluster_map *m = sample_map(2, 1, 1);
     struct map_replica r = map_group_find(m, 1)->replicas[0];
 
-    (void)state;
     assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, 0, 1, r.id, 0)),
                      STATUS_INVALID);
     assert_int_equal(
@@ -145,11 +200,10 @@ static void the_last_replica_needs_a_replacement(void **state)
 
 /* Breaks if a cluster of one node that was upgraded never has more than one
  * copy of its data, however many nodes join. */
-static void groups_of_level_1_want_three(void **state)
+TEST(groups_of_level_1_want_three)
 {
     struct cluster_map *m = sample_map(1, 1, 1);
 
-    (void)state;
     m->level = 1;
     assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 2)), STATUS_OK);
     assert_int_equal(m->groups[1].wanted, 3);
@@ -162,11 +216,10 @@ static void groups_of_level_1_want_three(void **state)
     map_free(m);
 }
 
-static void levels_only_grow_up_to_what_is_known(void **state)
+TEST(levels_only_grow_up_to_what_is_known)
 {
     struct cluster_map *m = sample_map(3, 1, 3);
 
-    (void)state;
     m->level = 1;
     assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, FEATURE_LEVEL + 1)),
                      STATUS_INVALID);
@@ -176,12 +229,11 @@ static void levels_only_grow_up_to_what_is_known(void **state)
     map_free(m);
 }
 
-static void copies_have_a_bound_and_read_back(void **state)
+TEST(copies_have_a_bound_and_read_back)
 {
     struct cluster_map *m = sample_map(3, 1, 3), *back;
     struct buf bytes = {0};
 
-    (void)state;
     assert_int_equal(m->copies, COPIES_USUAL);
     /* The setting needs feature level 3: nodes of level 2 do not know it. */
     assert_int_equal(map_change_level(MAP_COPIES), 3);
@@ -198,7 +250,7 @@ static void copies_have_a_bound_and_read_back(void **state)
 
 /* Breaks if a restored keyspace gets another id than its keys have, its id is
  * reused, or a live cluster accepts the change. */
-static void keyspaces_of_a_backup_keep_their_ids(void **state)
+TEST(keyspaces_of_a_backup_keep_their_ids)
 {
     struct cluster_map *m = sample_map(3, 1, 3), *back;
     struct map_change c = {.kind = MAP_RESTORE_KEYSPACE,
@@ -207,7 +259,6 @@ static void keyspaces_of_a_backup_keep_their_ids(void **state)
     struct map_change read;
     struct buf bytes = {0};
 
-    (void)state;
     map_change_encode(&c, &bytes);
     assert_int_equal(map_change_decode(buf_slice(&bytes), &read), STATUS_OK);
     assert_int_equal(read.keyspace.id, 7);
@@ -241,7 +292,7 @@ static void keyspaces_of_a_backup_keep_their_ids(void **state)
 
 /* Breaks if two backups can be mixed, or slots can move during a restore and
  * end up without their keys. */
-static void a_restore_excludes_other_backups_and_moves(void **state)
+TEST(a_restore_excludes_other_backups_and_moves)
 {
     struct cluster_map *m = sample_map(3, 2, 3), *back;
     struct map_change begin = {.kind = MAP_RESTORE_BEGIN, .value = 77};
@@ -253,7 +304,6 @@ static void a_restore_excludes_other_backups_and_moves(void **state)
     };
     struct buf bytes = {0};
 
-    (void)state;
     slot_set_add(&moves[3].slots, 0);
     m->restoring = true;
     assert_int_equal(apply(m, begin), STATUS_OK);
@@ -296,12 +346,11 @@ static struct map_change any(struct rng *g, const struct cluster_map *m)
 }
 
 /* Applies random changes, passing each through the codec as the log does. */
-static void random_changes_keep_the_map_valid(void **state)
+TEST(random_changes_keep_the_map_valid)
 {
     struct rng g;
     unsigned taken = 0;
 
-    (void)state;
     rng_init(&g, 3);
     for (unsigned run = 0; run < 10; run++) {
         struct cluster_map *m = sample_map(1 + (unsigned)rng_below(&g, 6),
@@ -333,14 +382,13 @@ static void random_changes_keep_the_map_valid(void **state)
     assert_true(taken > 200);
 }
 
-static void a_replica_stays_if_its_replacement_leaves(void **state)
+TEST(a_replica_stays_if_its_replacement_leaves)
 {
     struct cluster_map *m = sample_map(4, 4, 3);
     const struct map_group *g = map_group_find(m, 2);
     uint64_t old = g->replicas[0].id, made;
     uint32_t heir = 1;
 
-    (void)state;
     while (map_replica_on(g, heir))
         heir++;
     assert_int_equal(apply(m, about(MAP_REPLICA_LEAVE, heir, 2, old, 0)),
@@ -358,79 +406,13 @@ static void a_replica_stays_if_its_replacement_leaves(void **state)
     map_free(m);
 }
 
-/* Would break: replicas of an earlier release drop names, and would have
- * another map than the others. */
-static void names_wait_for_their_level_and_then_stay(void **state)
-{
-    struct cluster_map *m = sample_map(3, 4, 3), *back;
-    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
-    struct map_node second = *map_node_find(m, 2);
-    struct buf bytes = {0};
-    uint64_t epoch;
-
-    (void)state;
-    m->level = LEVEL_OF_NAMES - 1;
-    memcpy(c.row.name, "n4", 3);
-    memcpy(second.name, "n2", 3);
-    assert_int_equal(apply(m, c), STATUS_OK);
-    epoch = m->epoch;
-    assert_int_equal(map_node_update(m, &second), STATUS_OK);
-    assert_int_equal(m->epoch, epoch);
-    assert_string_equal(map_node_find(m, 2)->name, "");
-    assert_string_equal(map_node_find(m, 4)->name, "");
-    m->level = LEVEL_OF_NAMES;
-    assert_int_equal(map_node_update(m, &second), STATUS_OK);
-    assert_int_equal(m->epoch, epoch + 1);
-    second.name[0] = 0; /* restarted at a new address, without TLS */
-    memcpy(second.peer_address, "new:1", 6);
-    assert_int_equal(map_node_update(m, &second), STATUS_OK);
-    map_encode(m, &bytes);
-    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
-    assert_string_equal(map_node_find(back, 2)->name, "n2");
-    buf_release(&bytes);
-    map_free(back);
-    map_free(m);
-}
-
-/* Breaks if replicas of two releases have different maps, or a node requests an
- * update forever, or fails to request it after the upgrade. */
-static void the_cluster_port_waits_for_its_level(void **state UNUSED)
-{
-    struct cluster_map *m = sample_map(3, 4, 3), *back;
-    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
-    struct map_node second = *map_node_find(m, 2);
-    struct buf bytes = {0};
-
-    m->level = LEVEL_OF_CLUSTER_PORT - 1;
-    memcpy(c.row.redis_cluster_address, "n4:4", 5);
-    memcpy(second.redis_cluster_address, "n2:4", 5);
-    assert_int_equal(apply(m, c), STATUS_OK);
-    assert_false(map_node_is_outdated(m, map_node_find(m, 2), &second));
-    memcpy(second.peer_address, "new:1", 6);
-    assert_int_equal(map_node_update(m, &second), STATUS_OK);
-    assert_string_equal(map_node_find(m, 2)->redis_cluster_address, "");
-    assert_string_equal(map_node_find(m, 4)->redis_cluster_address, "");
-    m->level = LEVEL_OF_CLUSTER_PORT;
-    assert_int_equal(map_node_update(m, &second), STATUS_OK);
-    map_encode(m, &bytes);
-    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
-    assert_string_equal(map_node_find(back, 2)->redis_cluster_address, "n2:4");
-    second.redis_cluster_address[0] = 0; /* restarted without the port */
-    assert_int_equal(map_node_update(m, &second), STATUS_OK);
-    assert_string_equal(map_node_find(m, 2)->redis_cluster_address, "");
-    buf_release(&bytes);
-    map_free(back);
-    map_free(m);
-}
-
 /* Would break: a node without data would count as a member again. */
-static void lost_and_replaced_nodes_cannot_be_kept(void **state)
+TEST(lost_and_replaced_nodes_cannot_be_kept)
 {
     struct cluster_map *m = sample_map(4, 1, 3);
     struct map_change add = {.kind = MAP_NODE_ADD, .node = 2,
                              .row = sample_node(2)};
 
-    (void)state;
     add.row.directory[7]++;
     m->nodes[0].lost = true;
     m->nodes[0].state = NODE_LEAVING;
@@ -447,27 +429,4 @@ static void lost_and_replaced_nodes_cannot_be_kept(void **state)
                          n < 4 ? NODE_LEAVING : NODE_SERVING);
     }
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_joins_once_and_gets_its_id_again),
-        cmocka_unit_test(names_wait_for_their_level_and_then_stay),
-        cmocka_unit_test(the_cluster_port_waits_for_its_level),
-        cmocka_unit_test(a_replacement_takes_over_the_address),
-        cmocka_unit_test(a_change_planned_for_another_map_is_refused),
-        cmocka_unit_test(a_replica_leaves_before_its_row_goes),
-        cmocka_unit_test(the_last_replica_needs_a_replacement),
-        cmocka_unit_test(groups_of_level_1_want_three),
-        cmocka_unit_test(levels_only_grow_up_to_what_is_known),
-        cmocka_unit_test(copies_have_a_bound_and_read_back),
-        cmocka_unit_test(keyspaces_of_a_backup_keep_their_ids),
-        cmocka_unit_test(a_restore_excludes_other_backups_and_moves),
-        cmocka_unit_test(random_changes_keep_the_map_valid),
-        cmocka_unit_test(a_replica_stays_if_its_replacement_leaves),
-        cmocka_unit_test(lost_and_replaced_nodes_cannot_be_kept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_map_group.c - adding and removing groups in the cluster map. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/map/map_group.h"
@@ -73,12 +69,11 @@ static void give(struct cluster_map *m, uint32_t from, uint32_t to)
 
 /* Breaks if a group gets slots before it tolerates a failure, or is removed
  * while it owns slots. */
-static void a_group_is_added_and_removed(void **state)
+TEST(a_group_is_added_and_removed)
 {
     struct cluster_map *m = begin(2);
     struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 3};
 
-    (void)state;
     assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 0), STATUS_OK);
     assert_int_equal(id, 3);
     assert_int_equal(group(m, 3)->state, GROUP_BORN);
@@ -115,11 +110,10 @@ static void a_group_is_added_and_removed(void **state)
 }
 
 /* Breaks if the last serving group or the meta group can be removed. */
-static void required_groups_cannot_leave(void **state)
+TEST(required_groups_cannot_leave)
 {
     struct cluster_map *m = begin(2);
 
-    (void)state;
     assert_int_equal(apply(m, MAP_GROUP_LEAVE, 0, 0), STATUS_INVALID);
     assert_int_equal(apply(m, MAP_GROUP_WEIGHT, 0, 7), STATUS_INVALID);
     assert_int_equal(apply(m, MAP_GROUP_LEAVE, 9, 0), STATUS_NOT_FOUND);
@@ -133,13 +127,12 @@ static void required_groups_cannot_leave(void **state)
 
 /* Breaks if a group's removal cannot be cancelled, or its slots keep
  * leaving. */
-static void keeping_a_group_cancels_its_moves(void **state)
+TEST(keeping_a_group_cancels_its_moves)
 {
     struct cluster_map *m = begin(3);
     struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
     unsigned s = 0;
 
-    (void)state;
     while (m->owner[s] != 1)
         s++;
     slot_set_add(&c.slots, s);
@@ -166,13 +159,12 @@ static void keeping_a_group_cancels_its_moves(void **state)
 /* Breaks if a group whose removal is cancelled counts as not yet serving. A
  * move that was cancelled too late would give it slots, which makes the map
  * invalid. */
-static void a_kept_group_may_receive_slots(void **state)
+TEST(a_kept_group_may_receive_slots)
 {
     struct cluster_map *m = begin(2);
     struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 3};
     unsigned s = 0;
 
-    (void)state;
     assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 0), STATUS_OK);
     group(m, 3)->replicas[0].state = REPLICA_ACTIVE;
     assert_int_equal(apply(m, MAP_GROUP_SERVES, 3, 0), STATUS_OK);
@@ -191,12 +183,11 @@ static void a_kept_group_may_receive_slots(void **state)
 
 /* Breaks if group ids run out, or two are equal modulo GROUP_COUNT_MAX, so that
  * SCAN cursors cannot tell their groups apart. */
-static void ids_grow_for_ever(void **state)
+TEST(ids_grow_for_ever)
 {
     struct cluster_map *m = begin(3);
     uint64_t last = 3;
 
-    (void)state;
     for (unsigned i = 0; i < 1500; i++) {
         const struct map_change add = {.kind = MAP_GROUP_ADD};
         struct map_change leave = {.kind = MAP_GROUP_LEAVE};
@@ -216,12 +207,11 @@ static void ids_grow_for_ever(void **state)
 }
 
 /* Breaks if some order of commands leaves a map that nodes refuse. */
-static void random_group_changes_keep_the_map_valid(void **state)
+TEST(random_group_changes_keep_the_map_valid)
 {
     struct rng rng = {7};
     struct cluster_map *m = begin(3);
 
-    (void)state;
     for (unsigned i = 0; i < 300; i++) {
         uint32_t one = m->groups[rng_below(&rng, m->n_groups)].id;
         enum map_change_kind kind =
@@ -236,18 +226,4 @@ static void random_group_changes_keep_the_map_valid(void **state)
                     rng_below(&rng, 1100));
     }
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_is_added_and_removed),
-        cmocka_unit_test(required_groups_cannot_leave),
-        cmocka_unit_test(keeping_a_group_cancels_its_moves),
-        cmocka_unit_test(a_kept_group_may_receive_slots),
-        cmocka_unit_test(ids_grow_for_ever),
-        cmocka_unit_test(random_group_changes_keep_the_map_valid),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

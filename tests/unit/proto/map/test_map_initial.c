@@ -1,20 +1,15 @@
 /* test_map_initial.c - how a new cluster is laid out. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/levels.h"
 #include "tests/unit/proto/map_sample.h"
 #include "tests/unit/proto/map_scatter.h"
 
 /* Broken: a fresh cluster would start with an invalid map. */
-static void every_plan_in_range_gives_a_valid_map(void **state)
+TEST(every_plan_in_range_gives_a_valid_map)
 {
     const char *why;
 
-    (void)state;
     for (unsigned nodes = 1; nodes <= 9; nodes++)
         for (unsigned groups = 1; groups <= 40; groups += 13)
             for (unsigned r = 0; r <= MIN_OF(nodes, 7u); r++) {
@@ -31,11 +26,10 @@ static void every_plan_in_range_gives_a_valid_map(void **state)
 }
 
 /* Broken: the cluster's own memory would survive fewer losses than its data. */
-static void the_meta_group_has_three_or_five_replicas(void **state)
+TEST(the_meta_group_has_three_or_five_replicas)
 {
     static const unsigned want[] = {0, 1, 2, 3, 3, 5, 5, 5};
 
-    (void)state;
     for (unsigned nodes = 1; nodes <= 7; nodes++) {
         struct cluster_map *m = sample_map(nodes, 4, 1);
         assert_int_equal(m->groups[0].id, 0);
@@ -45,9 +39,8 @@ static void the_meta_group_has_three_or_five_replicas(void **state)
 }
 
 /* Broken: one node would do more work than another from the first day. */
-static void leaders_and_replicas_are_spread_evenly(void **state)
+TEST(leaders_and_replicas_are_spread_evenly)
 {
-    (void)state;
     for (unsigned nodes = 1; nodes <= 8; nodes++) {
         struct cluster_map *m = sample_map(nodes, 6 * nodes, 0);
         unsigned leads[9] = {0}, has[9] = {0};
@@ -65,12 +58,11 @@ static void leaders_and_replicas_are_spread_evenly(void **state)
 }
 
 /* Broken: when a node dies, one other would take all of its load. */
-static void the_heirs_of_a_node_are_several(void **state)
+TEST(the_heirs_of_a_node_are_several)
 {
     struct cluster_map *m = sample_map(5, 20, 3);
     unsigned heir[6] = {0};
 
-    (void)state;
     for (unsigned g = 1; g < m->n_groups; g++)
         if (m->groups[g].replicas[0].node == 1)
             heir[m->groups[g].replicas[1].node]++;
@@ -80,12 +72,11 @@ static void the_heirs_of_a_node_are_several(void **state)
 }
 
 /* Broken: a replica would start although its node has not created it. */
-static void replicas_are_new_and_bound_to_their_directory(void **state)
+TEST(replicas_are_new_and_bound_to_their_directory)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     uint64_t next = 1;
 
-    (void)state;
     for (unsigned g = 0; g < m->n_groups; g++)
         for (unsigned k = 0; k < m->groups[g].n_replicas; k++) {
             const struct map_replica *r = &m->groups[g].replicas[k];
@@ -110,14 +101,13 @@ static const char *refusal(struct map_plan *plan)
 }
 
 /* Broken: an impossible wish would give a cluster that cannot work. */
-static void impossible_plans_are_refused_with_a_reason(void **state)
+TEST(impossible_plans_are_refused_with_a_reason)
 {
     struct map_node n[2] = {sample_node(1), sample_node(2)};
     struct map_plan good = {.cluster = {1}, .nodes = n, .n_nodes = 2,
                             .data_groups = 1};
     struct map_plan p = good;
 
-    (void)state;
     p.data_groups = 0;
     assert_non_null(refusal(&p));
     p.data_groups = GROUP_COUNT_MAX + 1;
@@ -144,7 +134,7 @@ static void impossible_plans_are_refused_with_a_reason(void **state)
 }
 
 /* Breaks if the table is large, or if founders of two releases disagree. */
-static void groups_get_arcs_from_level_8(void **state UNUSED)
+TEST(groups_get_arcs_from_level_8)
 {
     const struct map_node node = sample_node(1);
     const struct map_plan plan = {.cluster = {1}, .nodes = &node, .n_nodes = 1,
@@ -159,18 +149,4 @@ static void groups_get_arcs_from_level_8(void **state UNUSED)
     assert_memory_equal(m->owner, old->owner, sizeof m->owner);
     map_free(old);
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_plan_in_range_gives_a_valid_map),
-        cmocka_unit_test(the_meta_group_has_three_or_five_replicas),
-        cmocka_unit_test(leaders_and_replicas_are_spread_evenly),
-        cmocka_unit_test(the_heirs_of_a_node_are_several),
-        cmocka_unit_test(replicas_are_new_and_bound_to_their_directory),
-        cmocka_unit_test(impossible_plans_are_refused_with_a_reason),
-        cmocka_unit_test(groups_get_arcs_from_level_8),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

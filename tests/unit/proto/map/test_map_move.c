@@ -1,11 +1,7 @@
 /* test_map_move.c - the life cycle of slot moves in the cluster map. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/map/map_move.h"
@@ -48,14 +44,13 @@ static struct map_change move_of(const struct cluster_map *m, uint32_t from,
 
 /* Breaks if a step that is repeated makes a second move, or the map gives slots
  * to a group that has not taken them. */
-static void a_move_is_wanted_taken_and_over(void **state)
+TEST(a_move_is_wanted_taken_and_over)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_change c = move_of(m, 1, 2, 100);
     uint64_t epoch = m->epoch;
     unsigned had = map_slots_of(m, 2);
 
-    (void)state;
     assert_int_equal(apply(m, c), STATUS_OK);
     assert_int_equal(id, 1);
     assert_int_equal(apply(m, c), STATUS_OK);
@@ -77,12 +72,11 @@ static void a_move_is_wanted_taken_and_over(void **state)
     map_free(m);
 }
 
-static void invalid_moves_are_refused(void **state)
+TEST(invalid_moves_are_refused)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     struct map_change c = move_of(m, 1, 2, 10), d = c;
 
-    (void)state;
     c.to = 1;
     assert_int_equal(apply(m, c), STATUS_INVALID);
     c.to = 9;
@@ -104,11 +98,10 @@ static void invalid_moves_are_refused(void **state)
 
 /* Breaks if two moves of one group deadlock, or a later move overtakes and
  * blocks an earlier move. */
-static void moves_of_a_group_follow_each_other(void **state)
+TEST(moves_of_a_group_follow_each_other)
 {
     struct cluster_map *m = sample_map(3, 6, 3);
 
-    (void)state;
     assert_int_equal(apply(m, move_of(m, 1, 2, 10)), STATUS_OK);
     assert_int_equal(apply(m, move_of(m, 3, 1, 10)), STATUS_OK);
     assert_int_equal(apply(m, move_of(m, 4, 3, 10)), STATUS_OK);
@@ -132,12 +125,11 @@ static void moves_of_a_group_follow_each_other(void **state)
 
 /* Breaks if a late cancellation undoes a takeover that the target has
  * logged. */
-static void a_takeover_overrides_cancellation(void **state)
+TEST(a_takeover_overrides_cancellation)
 {
     struct cluster_map *m = sample_map(3, 4, 3);
     unsigned had = map_slots_of(m, 2);
 
-    (void)state;
     assert_int_equal(apply(m, move_of(m, 1, 2, 10)), STATUS_OK);
     assert_int_equal(about(m, MAP_MOVE_CANCEL, 1), STATUS_OK);
     assert_int_equal(about(m, MAP_MOVE_TAKEN, 1), STATUS_OK);
@@ -147,14 +139,13 @@ static void a_takeover_overrides_cancellation(void **state)
 }
 
 /* Breaks if moves change when the map is sent to a node or stored. */
-static void moves_travel_and_are_stored(void **state)
+TEST(moves_travel_and_are_stored)
 {
     struct cluster_map *m = sample_map(3, 4, 3), *got;
     struct map_change c = move_of(m, 1, 2, 700), d;
     struct buf b = {0}, again = {0};
     size_t plain;
 
-    (void)state;
     map_encode(m, &b);
     plain = b.size;
     map_change_encode(&c, &again);
@@ -181,12 +172,11 @@ static void moves_travel_and_are_stored(void **state)
 }
 
 /* Breaks if some sequence of changes produces an invalid map. */
-static void any_changes_leave_a_valid_map(void **state)
+TEST(any_changes_leave_a_valid_map)
 {
     struct cluster_map *m = sample_map(3, 8, 3);
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 5);
     for (unsigned i = 0; i < 600; i++) {
         uint32_t from = 1 + (uint32_t)rng_below(&rng, 8);
@@ -201,18 +191,4 @@ static void any_changes_leave_a_valid_map(void **state)
     }
     assert_in_range(m->next_move, 50, 600);
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_move_is_wanted_taken_and_over),
-        cmocka_unit_test(invalid_moves_are_refused),
-        cmocka_unit_test(moves_of_a_group_follow_each_other),
-        cmocka_unit_test(a_takeover_overrides_cancellation),
-        cmocka_unit_test(moves_travel_and_are_stored),
-        cmocka_unit_test(any_changes_leave_a_valid_map),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_map_recover.c - map changes after the loss of a majority. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/map/map_recover.h"
 #include "tests/unit/proto/map_sample.h"
@@ -48,15 +44,27 @@ static void assert_reads_back(const struct cluster_map *m)
     buf_release(&b);
 }
 
+/* Breaks if a group that has lost a recovery's entry repeats its versions. */
+TEST(a_recovery_starts_above_the_previous_one)
+{
+    struct cluster_map *map = sample_map(3, 2, 3);
+    const struct map_change c = {.kind = (int)MAP_GROUP_SETTLE, .group = 2,
+                                 .value = 5000};
+
+    assert_int_equal(map_recover_floor(map), 0);
+    assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
+    assert_int_equal(map_recover_floor(map), 5000 + VERSION_LEAP);
+    map_free(map);
+}
+
 /* Breaks if a retried step creates a second replica, or the recovered replica
  * keeps its old id. */
-static void each_step_may_be_repeated(void **state)
+TEST(each_step_may_be_repeated)
 {
     struct cluster_map *m = sample_map(3, 2, 3);
     uint64_t old = m->groups[1].replicas[1].id, next = m->next_replica;
     uint64_t epoch;
 
-    (void)state;
     assert_int_equal(apply(m, MAP_GROUP_ALONE, 0, 1, old), STATUS_INVALID);
     for (unsigned i = 0; i < 2; i++) {
         assert_int_equal(apply(m, MAP_NODE_LOST, 2, 0, 0), STATUS_OK);
@@ -83,36 +91,15 @@ static void each_step_may_be_repeated(void **state)
     map_free(m);
 }
 
-/* Breaks if an id that the lost majority assigned is reused. */
-static void numbers_leap_beyond_what_was_lost(void **state)
-{
-    struct cluster_map *m = sample_map(3, 2, 3), *before = map_copy(m);
-
-    (void)state;
-    m->level = 1;
-    map_recover_leap(m);
-    assert_true(m->epoch >= before->epoch + MAP_LEAP);
-    assert_true(m->next_replica > before->next_replica + 1000);
-    assert_true(m->next_move > before->next_move + 1000);
-    assert_true(m->next_node > before->next_node);
-    assert_true(m->next_group > before->next_group);
-    assert_true(m->next_keyspace > before->next_keyspace);
-    assert_int_equal(m->level, 3);
-    assert_reads_back(m);
-    map_free(m);
-    map_free(before);
-}
-
 /* Breaks if a group serves before slot ownership is resolved, or continues a
  * move whose outcome is unknown. */
-static void slots_are_assigned_before_serving(void **state)
+TEST(slots_are_assigned_before_serving)
 {
     struct cluster_map *m = sample_map(3, 3, 3);
     struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
     uint64_t old = m->groups[1].replicas[0].id;
     unsigned slot = 0;
 
-    (void)state;
     while (m->owner[slot] != 1)
         slot++;
     slot_set_add(&c.slots, slot);
@@ -152,13 +139,12 @@ static void slots_are_assigned_before_serving(void **state)
 
 /* Breaks if the map becomes invalid when a recovery assigns slots to a group
  * that the outdated map still lists as being created. */
-static void a_new_group_may_have_slots(void **state)
+TEST(a_new_group_may_have_slots)
 {
     struct cluster_map *m = sample_map(3, 2, 3);
     struct map_change c = {.kind = MAP_GROUP_ADD};
     const struct map_group *g;
 
-    (void)state;
     assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
     c.kind = (enum map_change_kind)MAP_GROUP_SLOTS;
     c.group = (uint32_t)id;
@@ -171,15 +157,33 @@ static void a_new_group_may_have_slots(void **state)
     map_free(m);
 }
 
+/* Breaks if an id that the lost majority assigned is reused. */
+TEST(numbers_leap_beyond_what_was_lost)
+{
+    struct cluster_map *m = sample_map(3, 2, 3), *before = map_copy(m);
+
+    m->level = 1;
+    map_recover_leap(m);
+    assert_true(m->epoch >= before->epoch + MAP_LEAP);
+    assert_true(m->next_replica > before->next_replica + 1000);
+    assert_true(m->next_move > before->next_move + 1000);
+    assert_true(m->next_node > before->next_node);
+    assert_true(m->next_group > before->next_group);
+    assert_true(m->next_keyspace > before->next_keyspace);
+    assert_int_equal(m->level, 3);
+    assert_reads_back(m);
+    map_free(m);
+    map_free(before);
+}
+
 /* Breaks if a disputed slot can move before its owner is decided. */
-static void no_slot_moves_during_recovery(void **state)
+TEST(no_slot_moves_during_recovery)
 {
     struct cluster_map *m = sample_map(3, 2, 3);
     struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
     uint64_t old = m->groups[1].replicas[0].id;
     unsigned slot = 0;
 
-    (void)state;
     while (m->owner[slot] != 1)
         slot++;
     slot_set_add(&c.slots, slot);
@@ -190,31 +194,4 @@ static void no_slot_moves_during_recovery(void **state)
     assert_int_equal(apply(m, MAP_GROUP_SETTLE, 0, 1, 0), STATUS_OK);
     assert_int_equal(map_change_apply(m, &c, &id, &why), STATUS_OK);
     map_free(m);
-}
-
-/* Breaks if a group that has lost a recovery's entry repeats its versions. */
-static void a_recovery_starts_above_the_previous_one(void **state UNUSED)
-{
-    struct cluster_map *map = sample_map(3, 2, 3);
-    const struct map_change c = {.kind = (int)MAP_GROUP_SETTLE, .group = 2,
-                                 .value = 5000};
-
-    assert_int_equal(map_recover_floor(map), 0);
-    assert_int_equal(map_change_apply(map, &c, NULL, NULL), STATUS_OK);
-    assert_int_equal(map_recover_floor(map), 5000 + VERSION_LEAP);
-    map_free(map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_recovery_starts_above_the_previous_one),
-        cmocka_unit_test(each_step_may_be_repeated),
-        cmocka_unit_test(slots_are_assigned_before_serving),
-        cmocka_unit_test(a_new_group_may_have_slots),
-        cmocka_unit_test(numbers_leap_beyond_what_was_lost),
-        cmocka_unit_test(no_slot_moves_during_recovery),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* test_map_zones.c - zones and weights in the first map, and the zones that a
  * group depends on. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/map/map_change.h"
 #include "proto/map/map_zones.h"
@@ -34,7 +29,7 @@ static struct cluster_map *founded(const char *zones, unsigned groups,
 }
 
 /* Would break: a new cluster in three zones would depend on one of them. */
-static void the_first_map_survives_any_zone(void **state)
+TEST(the_first_map_survives_any_zone)
 {
     static const struct {
         const char *zones;
@@ -42,7 +37,6 @@ static void the_first_map_survives_any_zone(void **state)
     } cases[] = {{"abc", 3},   {"aabc", 3},  {"aaabc", 3},    {"bcaaaaaa", 3},
                  {"aabbc", 5}, {"aaabcd", 5}, {"aaabbbccc", 5}, {"abcde", 5}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         struct cluster_map *m = founded(cases[i].zones, 13, 1000);
         assert_int_equal(m->groups[0].n_replicas, cases[i].meta);
@@ -53,11 +47,10 @@ static void the_first_map_survives_any_zone(void **state)
 }
 
 /* Would break: a new cluster would begin by moving many replicas. */
-static void the_first_map_follows_weights(void **state)
+TEST(the_first_map_follows_weights)
 {
     struct cluster_map *m = founded("-------", 79, 200);
 
-    (void)state;
     for (uint32_t node = 1; node <= 7; node++) {
         unsigned has = 0, leads = 0, shares = node == 1 ? 2 : 1;
         for (unsigned g = 0; g < m->n_groups; g++) {
@@ -73,12 +66,11 @@ static void the_first_map_follows_weights(void **state)
 /* Would break: the meta group shrinks from five voters to three without gaining
  * zone tolerance; or it shrinks at feature level 5, where an older release
  * would grow it again. */
-static void the_meta_group_shrinks_only_if_it_helps(void **state)
+TEST(the_meta_group_shrinks_only_if_it_helps)
 {
     struct cluster_map *two = founded("aaaab", 1, 0);
     struct cluster_map *three = founded("aaabbc", 1, 0);
 
-    (void)state;
     assert_int_equal(map_meta_voters(two), 5);
     assert_int_equal(map_meta_voters(three), 5);
     three->nodes[3].state = NODE_LEAVING;
@@ -90,12 +82,11 @@ static void the_meta_group_shrinks_only_if_it_helps(void **state)
 }
 
 /* Breaks if two zones count as safe, or a cluster without zones as unsafe. */
-static void the_critical_zone_is_named(void **state)
+TEST(the_critical_zone_is_named)
 {
     static const char *const cases[][2] = {
         {"---", NULL}, {"aaa", NULL}, {"abb", "b"}, {"a--", ""}, {"ab", "a"}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         struct cluster_map *m = founded(cases[i][0], 1, 0);
         const char *zone = map_critical_zone(m, &m->groups[1]);
@@ -109,7 +100,7 @@ static void the_critical_zone_is_named(void **state)
 
 /* Breaks if moving a replica within a zone raises the alarm that the group
  * depends on that zone. */
-static void a_moving_replica_counts_once(void **state)
+TEST(a_moving_replica_counts_once)
 {
     struct cluster_map *m = founded("aabc", 1, 0);
     const struct map_group *g = &m->groups[1];
@@ -118,23 +109,10 @@ static void a_moving_replica_counts_once(void **state)
                            .replica = map_replica_on(g, from)->id,
                            .node = 3 - from};
 
-    (void)state;
     assert_int_equal(map_change_apply(m, &c, &c.replica, NULL), STATUS_OK);
     assert_null(map_critical_zone(m, g));
     c.kind = MAP_REPLICA_ACTIVE;
     assert_int_equal(map_change_apply(m, &c, NULL, NULL), STATUS_OK);
     assert_null(map_critical_zone(m, g));
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_first_map_survives_any_zone),
-        cmocka_unit_test(the_first_map_follows_weights),
-        cmocka_unit_test(the_meta_group_shrinks_only_if_it_helps),
-        cmocka_unit_test(the_critical_zone_is_named),
-        cmocka_unit_test(a_moving_replica_counts_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

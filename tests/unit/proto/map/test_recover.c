@@ -1,11 +1,7 @@
 /* test_recover.c - assessing groups that have lost their majority. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/map/recover.h"
@@ -92,9 +88,8 @@ static void assert_refused(const char *part)
 
 /* Breaks if a group with a majority is recovered, or a group without one is
  * not. */
-static void a_majority_is_left_or_not(void **state)
+TEST(a_majority_is_left_or_not)
 {
-    (void)state;
     begin(3, 1);
     assert_true(recover_possible(&c.q, &c.why));
     assert_int_equal(look(1).state, RECOVER_FINE);
@@ -131,9 +126,8 @@ static void salvaged(uint32_t node, uint64_t last)
 
 /* Breaks if a quarantined replica's data is ignored, or its loss is
  * understated. */
-static void the_best_damaged_replica_continues(void **state)
+TEST(the_best_damaged_replica_continues)
 {
-    (void)state;
     begin(3, 0);
     map_activate(c.map);
     salvaged(1, 100);
@@ -159,9 +153,8 @@ static void the_best_damaged_replica_continues(void **state)
 
 /* Breaks if a second run recovers an already recovered group, or considers it
  * gone. */
-static void a_recovered_replica_is_a_majority(void **state)
+TEST(a_recovered_replica_is_a_majority)
 {
-    (void)state;
     begin(3, 2);
     replica(1, 1)->role = slice_str("sealed");
     assert_int_equal(look(1).state, RECOVER_LOST);
@@ -173,11 +166,10 @@ static void a_recovered_replica_is_a_majority(void **state)
 }
 
 /* Breaks if writes are thrown away that a survivor has. */
-static void the_latest_log_is_chosen(void **state)
+TEST(the_latest_log_is_chosen)
 {
     struct recover_group g;
 
-    (void)state;
     begin(5, 3);
     replica(1, 0)->last_index = 900; /* a longer log, but an earlier term */
     replica(1, 0)->last_term = 3;
@@ -193,11 +185,10 @@ static void the_latest_log_is_chosen(void **state)
 }
 
 /* Breaks if the report guarantees writes that may be missing. */
-static void only_known_commits_are_guaranteed(void **state)
+TEST(only_known_commits_are_guaranteed)
 {
     struct recover_group g;
 
-    (void)state;
     begin(5, 3);
     replica(1, 0)->last_index = 120;
     replica(1, 0)->applied_index = 90;
@@ -216,11 +207,10 @@ static void only_known_commits_are_guaranteed(void **state)
 }
 
 /* Breaks if both halves of a partitioned cluster can continue. */
-static void a_reachable_node_is_not_lost(void **state)
+TEST(a_reachable_node_is_not_lost)
 {
     static const uint32_t peers[] = {2, 3};
 
-    (void)state;
     begin(3, 2);
     c.told[1].answered = true;
     assert_refused("node 2 (host2:7410) is not lost: it answers\n");
@@ -236,9 +226,8 @@ static void a_reachable_node_is_not_lost(void **state)
 
 /* Breaks if a node with newer data is ignored because it is temporarily
  * down. */
-static void all_others_have_to_answer(void **state)
+TEST(all_others_have_to_answer)
 {
-    (void)state;
     begin(3, 2);
     c.q.n_lost = 1; /* declare only node 3 lost */
     assert_refused("node 2 (host2:7410) does not answer");
@@ -261,13 +250,12 @@ static void all_others_have_to_answer(void **state)
 }
 
 /* Random status reports must give a consistent result. */
-static void random_reports_are_tolerated(void **state)
+TEST(random_reports_are_tolerated)
 {
     static const char *const roles[] = {"leader", "follower", "lost", "", "x",
                                         "learner", "installing", "rebuilding"};
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 7);
     for (unsigned n = 0; n < 200; n++) {
         begin(1 + (unsigned)rng_below(&rng, NODES_MAX), 0);
@@ -298,11 +286,10 @@ static void random_reports_are_tolerated(void **state)
 
 /* Breaks if a group is dropped although a surviving node has its data, such as
  * a replica whose recovery has just begun. */
-static void a_replica_that_may_have_data_is_awaited(void **state)
+TEST(a_replica_that_may_have_data_is_awaited)
 {
     struct map_group *g;
 
-    (void)state;
     begin(3, 2);
     g = &c.map->groups[1];
     replica(1, 1)->role = slice_str("failed");
@@ -338,14 +325,13 @@ static struct claims_summary foresee(const struct claim v[2])
 
 /* Breaks if the report warns only of recent writes although old keys will be
  * lost. */
-static void loss_from_a_move_is_predicted(void **state)
+TEST(loss_from_a_move_is_predicted)
 {
     static struct claim v[2] = {{.group = 1, .version = 9},
                                 {.group = 2, .version = 9}};
     struct claims_summary said;
     unsigned slot = 0;
 
-    (void)state;
     begin(3, 2);
     assert_false(recover_predict(&c.q, &said));
     while (c.map->owner[slot] != 2)
@@ -375,7 +361,7 @@ static void loss_from_a_move_is_predicted(void **state)
 
 /* Breaks if the last intact store is discarded, or the report guarantees writes
  * that only the damaged store has. */
-static void a_damaged_store_is_passed_over(void **state UNUSED)
+TEST(a_damaged_store_is_passed_over)
 {
     struct recover_store stores[2];
 
@@ -408,7 +394,7 @@ static void a_damaged_store_is_passed_over(void **state UNUSED)
 }
 
 /* Breaks if recovery spends hours inspecting irrelevant stores. */
-static void only_candidate_stores_are_inspected(void **state UNUSED)
+TEST(only_candidate_stores_are_inspected)
 {
     struct recover_store *v;
     unsigned n;
@@ -435,7 +421,7 @@ static void only_candidate_stores_are_inspected(void **state UNUSED)
 
 /* Breaks if an unreadable store counts as intact, or a node of an older
  * release, which cannot inspect, loses its last writes. */
-static void stores_have_an_order(void **state UNUSED)
+TEST(stores_have_an_order)
 {
     static const enum inspection order[] = {
         INSPECTION_SOUND, INSPECTION_NONE, INSPECTION_FAILED,
@@ -468,7 +454,7 @@ static bool is_worse_than(struct recover_group before)
 
 /* Breaks if recovery loses more than it reported, because a replica changed
  * after the report. Here the nodes report damage without an inspection. */
-static void a_worse_outcome_is_detected(void **state UNUSED)
+TEST(a_worse_outcome_is_detected)
 {
     struct recover_group told;
 
@@ -487,26 +473,4 @@ static void a_worse_outcome_is_detected(void **state UNUSED)
     replica(1, 1)->last_index = replica(2, 1)->last_index = 100;
     assert_true(is_worse_than(told));
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_majority_is_left_or_not),
-        cmocka_unit_test(the_best_damaged_replica_continues),
-        cmocka_unit_test(a_recovered_replica_is_a_majority),
-        cmocka_unit_test(the_latest_log_is_chosen),
-        cmocka_unit_test(only_known_commits_are_guaranteed),
-        cmocka_unit_test(a_reachable_node_is_not_lost),
-        cmocka_unit_test(all_others_have_to_answer),
-        cmocka_unit_test(random_reports_are_tolerated),
-        cmocka_unit_test(a_replica_that_may_have_data_is_awaited),
-        cmocka_unit_test(loss_from_a_move_is_predicted),
-        cmocka_unit_test(a_damaged_store_is_passed_over),
-        cmocka_unit_test(only_candidate_stores_are_inspected),
-        cmocka_unit_test(stores_have_an_order),
-        cmocka_unit_test(a_worse_outcome_is_detected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

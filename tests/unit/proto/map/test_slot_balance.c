@@ -1,11 +1,7 @@
 /* test_slot_balance.c - rebalancing moves only the slots that it must. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "proto/map/map_group.h"
@@ -71,7 +67,7 @@ static void resize(struct cluster_map *m, struct rng *rng, bool weighted)
 
 /* Breaks if this is not consistent hashing: a new group takes only its share,
  * and a removed one gives only its own slots. */
-static void resizes_move_only_the_changed_shares(void **state UNUSED)
+TEST(resizes_move_only_the_changed_shares)
 {
     for (unsigned seed = 0; seed < 30; seed++) {
         struct cluster_map *m = sample_map(1, 2 + seed, 0);
@@ -85,7 +81,7 @@ static void resizes_move_only_the_changed_shares(void **state UNUSED)
     }
 }
 
-static void ten_resizes_keep_the_table_small_and_even(void **state UNUSED)
+TEST(ten_resizes_keep_the_table_small_and_even)
 {
     for (unsigned seed = 0; seed < 40; seed++) {
         struct cluster_map *m = sample_map(1, 6 + seed % 4 * 6, 0);
@@ -105,7 +101,7 @@ static void ten_resizes_keep_the_table_small_and_even(void **state UNUSED)
 }
 
 /* Breaks if rebalancing never converges after manual slot moves. */
-static void any_assignment_converges(void **state UNUSED)
+TEST(any_assignment_converges)
 {
     for (unsigned n = 1; n < 30; n++) {
         struct cluster_map *m = sample_map(1, n, 0);
@@ -129,7 +125,7 @@ static void any_assignment_converges(void **state UNUSED)
 }
 
 /* Breaks if compaction reorders the arcs to repair a few stray slots. */
-static void compaction_keeps_arcs_where_they_are(void **state UNUSED)
+TEST(compaction_keeps_arcs_where_they_are)
 {
     static uint16_t wanted[SLOT_COUNT];
     struct cluster_map *m = sample_map(1, 8, 0);
@@ -143,16 +139,4 @@ static void compaction_keeps_arcs_where_they_are(void **state UNUSED)
         assert_int_equal(wanted[s], 8 - s / 2048);
     free(b);
     map_free(m);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(resizes_move_only_the_changed_shares),
-        cmocka_unit_test(ten_resizes_keep_the_table_small_and_even),
-        cmocka_unit_test(any_assignment_converges),
-        cmocka_unit_test(compaction_keeps_arcs_where_they_are),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

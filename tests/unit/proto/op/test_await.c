@@ -1,10 +1,6 @@
 /* test_await.c - the encoding of requests to wait for keys, and of key
  * events. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/op/await.h"
 
@@ -17,7 +13,7 @@ static enum status through(struct await a, struct await *back)
 }
 
 /* Breaks if nodes of two releases read each other's waits differently. */
-static void a_wait_has_a_stable_encoding(void **state UNUSED)
+TEST(a_wait_has_a_stable_encoding)
 {
     const struct await a = {.kind = AWAIT_ELEMENTS, .id = 9, .type = 4,
                             .key = slice_str("jobs"), .takes = 2, .since = 5,
@@ -37,7 +33,7 @@ static void a_wait_has_a_stable_encoding(void **state UNUSED)
 }
 
 /* Breaks if a leader accepts a wait without a key, or on the meta group. */
-static void a_wait_names_a_key_or_a_group(void **state UNUSED)
+TEST(a_wait_names_a_key_or_a_group)
 {
     const struct slice k = slice_str("k");
     const struct await wrong[] = {
@@ -67,7 +63,7 @@ static void a_wait_names_a_key_or_a_group(void **state UNUSED)
 
 /* Breaks if the events of a truncated reply are delivered, and repeated on
  * retry. */
-static void truncated_key_events_are_refused(void **state UNUSED)
+TEST(truncated_key_events_are_refused)
 {
     struct buf b = {0};
     struct key_event_row row;
@@ -93,7 +89,7 @@ static void truncated_key_events_are_refused(void **state UNUSED)
 
 /* Breaks if a wait request with a truncated key or too many keys is
  * accepted. */
-static void a_batch_is_whole_and_bounded(void **state UNUSED)
+TEST(a_batch_is_whole_and_bounded)
 {
     struct await a = {.kind = AWAIT_CHANGE, .key = slice_str("k")};
     struct buf value = {0};
@@ -108,15 +104,4 @@ static void a_batch_is_whole_and_bounded(void **state UNUSED)
         assert_int_equal(await_decode(&o, &a), STATUS_BAD_MESSAGE);
     }
     buf_release(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wait_has_a_stable_encoding),
-        cmocka_unit_test(a_wait_names_a_key_or_a_group),
-        cmocka_unit_test(truncated_key_events_are_refused),
-        cmocka_unit_test(a_batch_is_whole_and_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,12 @@
 /* test_key_filter.c - sets of key prefixes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
 #include "proto/op/key_filter.h"
 
 /* Breaks if the keyspace or the prefix is ignored. */
-static void a_key_needs_the_keyspace_and_the_prefix(void **state UNUSED)
+TEST(a_key_needs_the_keyspace_and_the_prefix)
 {
     struct buf f = {0};
 
@@ -26,7 +21,7 @@ static void a_key_needs_the_keyspace_and_the_prefix(void **state UNUSED)
 }
 
 /* Breaks if a full filter loses a prefix, or grows beyond its limit. */
-static void a_full_filter_matches_more(void **state UNUSED)
+TEST(a_full_filter_matches_more)
 {
     char key[64];
 
@@ -40,14 +35,4 @@ static void a_full_filter_matches_more(void **state UNUSED)
         }
         buf_release(&f);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_needs_the_keyspace_and_the_prefix),
-        cmocka_unit_test(a_full_filter_matches_more),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,8 @@
 /* test_keyspace.c - keyspaces come, change and go in the map. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/archive/archive.h"
 #include "proto/levels.h"
@@ -68,11 +65,12 @@ static enum status purged(uint32_t keyspace, uint32_t group)
     return keyspace_apply(m, slice_str("x"), &c, &id);
 }
 
-static void creating_twice_changes_nothing(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
+FIXTURE_TEST(creating_twice_changes_nothing)
 {
     uint64_t epoch = m->epoch;
 
-    (void)state;
     assert_int_equal(change("carts", KEYSPACE_CREATE, 7, 100, 0, 5000),
                      STATUS_OK);
     assert_int_equal(id, 1);
@@ -89,11 +87,10 @@ static void creating_twice_changes_nothing(void **state)
     assert_null(map_keyspace_find(m, 2));
 }
 
-static void bad_names_and_too_many_are_refused(void **state)
+FIXTURE_TEST(bad_names_and_too_many_are_refused)
 {
     char name[KEYSPACE_NAME_MAX + 2];
 
-    (void)state;
     assert_int_equal(change("a b", KEYSPACE_CREATE, 0, 0, 0, 0),
                      STATUS_INVALID);
     assert_int_equal(change("", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_INVALID);
@@ -113,9 +110,8 @@ static void bad_names_and_too_many_are_refused(void **state)
 }
 
 /* Nobody has counted the keys of a keyspace that was created without limits. */
-static void limits_change_only_where_keys_are_counted(void **state)
+FIXTURE_TEST(limits_change_only_where_keys_are_counted)
 {
-    (void)state;
     m->level = LEVEL_OF_EVICTION - 1;
     assert_int_equal(change("free", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
     assert_int_equal(change("free", KEYSPACE_ALTER, KEYSPACE_SET_KEYS, 5, 0,
@@ -136,7 +132,7 @@ static void limits_change_only_where_keys_are_counted(void **state)
                      STATUS_NO_KEYSPACE);
 }
 
-static void eviction_needs_its_level_and_a_limit(void **state UNUSED)
+FIXTURE_TEST(eviction_needs_its_level_and_a_limit)
 {
     const uint32_t set = KEYSPACE_SET_KEYS | KEYSPACE_SET_EVICT_OLDEST;
 
@@ -157,9 +153,8 @@ static void eviction_needs_its_level_and_a_limit(void **state UNUSED)
 
 /* Its name is free at once; its id is never given again; the map remembers it
  * until every group has removed the data. */
-static void a_dropped_keyspace_is_forgotten_when_all_have_purged(void **state)
+FIXTURE_TEST(a_dropped_keyspace_is_forgotten_when_all_have_purged)
 {
-    (void)state;
     assert_int_equal(change("a", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
     assert_int_equal(change("a", KEYSPACE_DROP, 0, 0, 0, 0), STATUS_OK);
     assert_null(map_keyspace_named(m, slice_str("a")));
@@ -191,11 +186,10 @@ static uint32_t together(const char *name)
 }
 
 /* Several nodes make a database at once; somebody had made one by hand. */
-static void keys_live_together_or_not_for_ever(void **state)
+FIXTURE_TEST(keys_live_together_or_not_for_ever)
 {
     uint32_t first = together("db1");
 
-    (void)state;
     assert_int_equal(together("db1"), first);
     assert_int_equal(change("db1", KEYSPACE_CREATE, 0, 0, 0, 0),
                      STATUS_EXISTS);
@@ -210,12 +204,11 @@ static void keys_live_together_or_not_for_ever(void **state)
 }
 
 /* Broken: one group would have all databases, and the others nothing to do. */
-static void those_that_live_together_are_in_different_groups(void **state)
+FIXTURE_TEST(those_that_live_together_are_in_different_groups)
 {
     unsigned nodes[4] = {0}, have[17] = {0};
     char name[16];
 
-    (void)state;
     map_free(m);
     m = sample_map(3, 16, 3);
     for (unsigned i = 1; i < 16; i++) {
@@ -230,15 +223,36 @@ static void those_that_live_together_are_in_different_groups(void **state)
     }
 }
 
-static void default_stays(void **state)
+FIXTURE_TEST(the_default_keyspace_stays)
 {
-    (void)state;
     assert_int_equal(change("default", KEYSPACE_DROP, 0, 0, 0, 0),
                      STATUS_INVALID);
     assert_int_equal(change("nobody", KEYSPACE_DROP, 0, 0, 0, 0),
                      STATUS_NO_KEYSPACE);
     assert_int_equal(change("default", KEYSPACE_ALTER, KEYSPACE_SET_TTL, 0, 0,
                             60000), STATUS_OK);
+}
+
+FIXTURE_TEST(a_stream_needs_its_level_and_a_valid_retention)
+{
+    struct keyspace_change c = {.action = KEYSPACE_CREATE,
+                                .set = KEYSPACE_SET_STREAM, .stream_ms = 1000};
+    const struct slice name = slice_str("orders");
+    struct buf bytes = {0};
+
+    m->level = LEVEL_OF_CHANGE_STREAMS - 1;
+    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_WRONG_VERSION);
+    m->level++;
+    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_OK);
+    assert_int_equal(map_keyspace_find(m, id)->altered, m->epoch);
+    assert_int_equal(change("orders", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
+    c.stream_ms = 0;
+    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_EXISTS);
+    c.stream_ms = 999;
+    keyspace_change_encode(&c, &bytes);
+    assert_int_equal(keyspace_change_decode(buf_slice(&bytes), true, &c),
+                     STATUS_INVALID);
+    buf_release(&bytes);
 }
 
 static bool is_atomic(const char *name)
@@ -254,7 +268,7 @@ static enum status with(const char *name, enum keyspace_action action,
 
 /* Broken: a script that creates its keyspace at every start fails, or resets
  * the operator's choice. */
-static void new_keyspaces_are_atomic_until_altered(void **state UNUSED)
+FIXTURE_TEST(new_keyspaces_are_atomic_until_altered)
 {
     uint64_t epoch;
 
@@ -285,7 +299,7 @@ static void new_keyspaces_are_atomic_until_altered(void **state UNUSED)
 
 /* Broken: replicas of two releases have different maps, or an upgrade slows a
  * running program down. */
-static void below_its_level_nothing_is_atomic(void **state UNUSED)
+FIXTURE_TEST(below_its_level_nothing_is_atomic)
 {
     const struct map_keyspace saved = {.id = 7, .name = "r", .atomic = true};
     bool same;
@@ -309,11 +323,10 @@ static void below_its_level_nothing_is_atomic(void **state UNUSED)
     assert_true(is_atomic("old") && is_atomic("r") && !same);
 }
 
-static void only_some_are_dropped_at_the_same_time(void **state)
+FIXTURE_TEST(only_some_are_dropped_at_the_same_time)
 {
     char name[16];
 
-    (void)state;
     for (unsigned i = 0; i <= KEYSPACE_DROPPING_MAX; i++) {
         snprintf(name, sizeof name, "k%u", i);
         assert_int_equal(change(name, KEYSPACE_CREATE, 0, 0, 0, 0),
@@ -325,14 +338,13 @@ static void only_some_are_dropped_at_the_same_time(void **state)
 
 /* Broken: a keyspace is being dropped for ever, as all others have purged it
  * and the group that has not is no more. */
-static void who_leaves_the_map_holds_up_no_drop(void **state)
+FIXTURE_TEST(who_leaves_the_map_holds_up_no_drop)
 {
     struct map_change add = {.kind = MAP_GROUP_ADD}, leave = {
         .kind = MAP_GROUP_LEAVE};
     uint64_t group;
     uint32_t keyspace;
 
-    (void)state;
     assert_int_equal(map_change_apply(m, &add, &group, NULL), STATUS_OK);
     leave.group = (uint32_t)group;
     assert_int_equal(change("k", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
@@ -346,12 +358,11 @@ static void who_leaves_the_map_holds_up_no_drop(void **state)
     assert_int_equal(m->n_purged, 0);
 }
 
-static void changes_read_back_as_written(void **state)
+FIXTURE_TEST(changes_read_back_as_written)
 {
     struct keyspace_change c = {KEYSPACE_PURGED, 7, 1, 2, 3, 4, 5}, got;
     struct buf b = {0};
 
-    (void)state;
     keyspace_change_encode(&c, &b);
     assert_int_equal(keyspace_change_decode(buf_slice(&b), false, &got),
                      STATUS_OK);
@@ -376,33 +387,8 @@ static void changes_read_back_as_written(void **state)
     buf_release(&b);
 }
 
-static void a_stream_needs_its_level_and_a_valid_retention(void **state)
-{
-    struct keyspace_change c = {.action = KEYSPACE_CREATE,
-                                .set = KEYSPACE_SET_STREAM, .stream_ms = 1000};
-    const struct slice name = slice_str("orders");
-    struct buf bytes = {0};
-
-    (void)state;
-    m->level = LEVEL_OF_CHANGE_STREAMS - 1;
-    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_WRONG_VERSION);
-    m->level++;
-    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_OK);
-    assert_int_equal(map_keyspace_find(m, id)->altered, m->epoch);
-    assert_int_equal(change("orders", KEYSPACE_CREATE, 0, 0, 0, 0), STATUS_OK);
-    c.stream_ms = 0;
-    assert_int_equal(keyspace_apply(m, name, &c, &id), STATUS_EXISTS);
-    c.stream_ms = 999;
-    keyspace_change_encode(&c, &bytes);
-    assert_int_equal(keyspace_change_decode(buf_slice(&bytes), true, &c),
-                     STATUS_INVALID);
-    buf_release(&bytes);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, begin, end)
-
 /* Would break: replicas of 0.2.0 diverge, or it cannot read an archive. */
-static void unused_is_oldest_below_its_level(void **state UNUSED)
+FIXTURE_TEST(unused_is_oldest_below_its_level)
 {
     const struct map_keyspace saved = {.id = 7, .name = "r", .counted = true,
                                        .keys_max = 9, .evict = EVICT_UNUSED};
@@ -430,7 +416,7 @@ static void unused_is_oldest_below_its_level(void **state UNUSED)
 
 /* Breaks if a few groups coordinate all keyspaces, or if a replica picks other
  * ids than release 0.2.0 before the upgrade. */
-static void coordinators_are_in_different_groups(void **state UNUSED)
+TEST(coordinators_are_in_different_groups)
 {
     for (unsigned level = LEVEL_OF_ARCS - 1; level <= LEVEL_OF_ARCS; level++) {
         unsigned have[13] = {0};
@@ -449,28 +435,4 @@ static void coordinators_are_in_different_groups(void **state UNUSED)
         }
         end(NULL);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(creating_twice_changes_nothing),
-        CASE(bad_names_and_too_many_are_refused),
-        CASE(limits_change_only_where_keys_are_counted),
-        CASE(eviction_needs_its_level_and_a_limit),
-        CASE(a_dropped_keyspace_is_forgotten_when_all_have_purged),
-        CASE(keys_live_together_or_not_for_ever),
-        CASE(those_that_live_together_are_in_different_groups),
-        CASE(default_stays),
-        CASE(a_stream_needs_its_level_and_a_valid_retention),
-        CASE(new_keyspaces_are_atomic_until_altered),
-        CASE(below_its_level_nothing_is_atomic),
-        CASE(only_some_are_dropped_at_the_same_time),
-        CASE(who_leaves_the_map_holds_up_no_drop),
-        CASE(changes_read_back_as_written),
-        CASE(unused_is_oldest_below_its_level),
-        cmocka_unit_test(coordinators_are_in_different_groups),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_operation.c - operations, transactions, replies, sessions as bytes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "tests/unit/proto/operation_sample.h"
 
@@ -30,11 +27,10 @@ static uint8_t *tight(struct slice s, size_t n)
 }
 
 /* Broken: a node would execute something else than the client asked for. */
-static void an_operation_reads_back_as_it_was_written(void **state)
+TEST(an_operation_reads_back_as_it_was_written)
 {
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 2000; i++) {
         struct operation o = sample_operation(&rng), got;
         struct reader r;
@@ -50,11 +46,10 @@ static void an_operation_reads_back_as_it_was_written(void **state)
 }
 
 /* Broken: a cut frame would be read behind its end, or half of it executed. */
-static void an_operation_cut_anywhere_is_refused(void **state)
+TEST(an_operation_cut_anywhere_is_refused)
 {
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 50; i++) {
         struct operation o = sample_operation(&rng), got;
         buf_clear(&b);
@@ -87,9 +82,8 @@ static enum status damaged(size_t at, uint8_t byte)
 }
 
 /* Broken: an operation of a newer program would be taken for one we know. */
-static void what_is_unknown_is_refused(void **state)
+TEST(what_is_unknown_is_refused)
 {
-    (void)state;
     assert_int_equal(damaged(0, OP_SET), STATUS_OK);
     assert_int_equal(damaged(0, 0), STATUS_BAD_MESSAGE);
     assert_int_equal(damaged(0, OP_LAST + 1), STATUS_BAD_MESSAGE);
@@ -123,14 +117,13 @@ static void sample_transaction(struct buf *b, struct compare *c,
 }
 
 /* Broken: the wrong compares would decide, or the wrong list run. */
-static void a_transaction_reads_back_in_its_order(void **state)
+TEST(a_transaction_reads_back_in_its_order)
 {
     struct buf b = {0};
     struct compare c[2], got_c;
     struct operation ops[3], got_o;
     struct transaction t;
 
-    (void)state;
     for (unsigned i = 0; i < 200; i++) {
         sample_transaction(&b, c, ops);
         assert_int_equal(transaction_decode(buf_slice(&b), &t), STATUS_OK);
@@ -157,13 +150,12 @@ static void a_transaction_reads_back_in_its_order(void **state)
 }
 
 /* Broken: a list's end would be read from somewhere else. */
-static void a_transaction_cut_anywhere_is_refused(void **state)
+TEST(a_transaction_cut_anywhere_is_refused)
 {
     struct buf b = {0};
     struct compare c[2];
     struct operation ops[3], o;
 
-    (void)state;
     sample_transaction(&b, c, ops);
     for (size_t n = 0; n < b.size; n++) {
         uint8_t *copy = tight(buf_slice(&b), n);
@@ -178,12 +170,11 @@ static void a_transaction_cut_anywhere_is_refused(void **state)
 }
 
 /* Broken: one command would keep every replica busy for long. */
-static void a_transaction_of_too_many_is_refused(void **state)
+TEST(a_transaction_of_too_many_is_refused)
 {
     struct buf b = {0};
     struct transaction t;
 
-    (void)state;
     transaction_begin(&b, 0, 100, 28);
     assert_int_equal(transaction_decode(buf_slice(&b), &t), STATUS_OK);
     put_u16(b.data + 4, 29);
@@ -196,11 +187,10 @@ static void a_transaction_of_too_many_is_refused(void **state)
 }
 
 /* Broken: clients would be told something else, or an empty value for none. */
-static void a_reply_reads_back_as_it_was_written(void **state)
+TEST(a_reply_reads_back_as_it_was_written)
 {
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 500; i++) {
         struct operation_reply m = {
             .status = (enum status)rng_below(&rng, 50),
@@ -238,13 +228,12 @@ static void a_reply_reads_back_as_it_was_written(void **state)
 }
 
 /* Broken: a retry would be taken for another client's, or for a new write. */
-static void a_session_reads_back_as_it_was_written(void **state)
+TEST(a_session_reads_back_as_it_was_written)
 {
     struct session s = {.sequence = 9, .acknowledged = 7, .not_after = 1234},
                    got;
     struct buf b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < sizeof s.client; i++)
         s.client[i] = (uint8_t)(i + 1);
     session_encode(&s, &b);
@@ -267,17 +256,4 @@ static void a_session_reads_back_as_it_was_written(void **state)
     buf_release(&b);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_operation_reads_back_as_it_was_written),
-        cmocka_unit_test(an_operation_cut_anywhere_is_refused),
-        cmocka_unit_test(what_is_unknown_is_refused),
-        cmocka_unit_test(a_transaction_reads_back_in_its_order),
-        cmocka_unit_test(a_transaction_cut_anywhere_is_refused),
-        cmocka_unit_test(a_transaction_of_too_many_is_refused),
-        cmocka_unit_test(a_reply_reads_back_as_it_was_written),
-        cmocka_unit_test(a_session_reads_back_as_it_was_written),
-    };
-    return cmocka_run_group_tests(tests, setup, NULL);
-}
+TEST_GROUP(setup, NULL)

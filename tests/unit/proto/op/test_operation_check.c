@@ -1,9 +1,5 @@
 /* test_operation_check.c - what clients may ask for, and what they are told. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/op/operation.h"
 
@@ -37,9 +33,8 @@ static uint64_t bits(double d)
 }
 
 /* Broken: an honest client would be refused. */
-static void what_is_described_is_accepted(void **state)
+TEST(what_is_described_is_accepted)
 {
-    (void)state;
     assert_int_equal(flags(OP_GET, OPERATION_META | OPERATION_STALE),
                      STATUS_OK);
     assert_int_equal(flags(OP_SET, OPERATION_IF_ABSENT | OPERATION_TTL),
@@ -72,7 +67,7 @@ static void what_is_described_is_accepted(void **state)
 }
 
 /* Broken: what can never succeed would be executed in vain, or do harm. */
-static void what_makes_no_sense_is_invalid(void **state)
+TEST(what_makes_no_sense_is_invalid)
 {
     static const struct {
         enum op op;
@@ -99,7 +94,6 @@ static void what_makes_no_sense_is_invalid(void **state)
         {OP_TRANSACT, OPERATION_IF_PRESENT},
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++)
         assert_int_equal(flags(bad[i].op, bad[i].flags), STATUS_INVALID);
     assert_int_equal(check((struct operation){
@@ -126,11 +120,10 @@ static void what_makes_no_sense_is_invalid(void **state)
 }
 
 /* Broken: a client could have the node do what only nodes may. */
-static void internal_operations_are_refused(void **state)
+TEST(internal_operations_are_refused)
 {
     unsigned refused = 0;
 
-    (void)state;
     for (enum op op = 1; op <= OP_LAST; op++) {
         if (operation_is(op, KIND_CLIENT))
             continue;
@@ -145,9 +138,8 @@ static void internal_operations_are_refused(void **state)
 
 /* Broken: a flag that nobody looks at is taken, and means something in a later
  * release. */
-static void only_flags_of_the_row_are_taken(void **state)
+TEST(only_flags_of_the_row_are_taken)
 {
-    (void)state;
     for (enum op op = 1; op <= OP_LAST; op++) {
         assert_non_null(operation_kind(op)->name); /* numbers have no gap */
         for (uint32_t f = 1; f < OPERATION_FLAGS_ALL; f <<= 1)
@@ -158,12 +150,11 @@ static void only_flags_of_the_row_are_taken(void **state)
 }
 
 /* Broken: a limit does not hold, or the user is told the wrong one. */
-static void limits_give_their_own_status(void **state)
+TEST(limits_give_their_own_status)
 {
     static uint8_t large[VALUE_BYTES_MAX + 1];
     struct operation o = {.op = OP_SET, .key = slice_of(large, 0)};
 
-    (void)state;
     assert_int_equal(check(o), STATUS_KEY_EMPTY);
     o.key = slice_of(large, KEY_BYTES_MAX);
     assert_int_equal(check(o), STATUS_OK);
@@ -223,14 +214,13 @@ static enum status transaction(const struct compare *c,
 }
 
 /* Broken: what no door lets through alone would pass inside a transaction. */
-static void a_transaction_is_checked_inside(void **state)
+TEST(a_transaction_is_checked_inside)
 {
     static uint8_t large[TRANSACT_BYTES_MAX + 1];
     struct compare c = {COMPARE_VERSION, RELATION_EQUAL, slice_str("a"), 0,
                         slice_str("")};
     struct operation o = {.op = OP_SET, .key = slice_str("b")};
 
-    (void)state;
     assert_int_equal(transaction(&c, &o, 0), STATUS_OK);
     assert_int_equal(transaction(&c, NULL, 0), STATUS_OK);
     assert_int_equal(transaction(NULL, NULL, 0), STATUS_INVALID);
@@ -262,17 +252,4 @@ static void a_transaction_is_checked_inside(void **state)
                      STATUS_TOO_LARGE);
     assert_int_equal(check((struct operation){.op = OP_TRANSACT}),
                      STATUS_BAD_MESSAGE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_described_is_accepted),
-        cmocka_unit_test(what_makes_no_sense_is_invalid),
-        cmocka_unit_test(internal_operations_are_refused),
-        cmocka_unit_test(only_flags_of_the_row_are_taken),
-        cmocka_unit_test(limits_give_their_own_status),
-        cmocka_unit_test(a_transaction_is_checked_inside),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

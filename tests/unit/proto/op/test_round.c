@@ -1,10 +1,6 @@
 /* test_round.c - the encoding of cross-group transactions, and absence
  * tokens. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/op/absence.h"
 #include "proto/op/round.h"
@@ -24,7 +20,7 @@ static int release(void **state UNUSED)
     return 0;
 }
 
-static void a_round_is_needed_for_keys_of_several_groups(void **state UNUSED)
+TEST(a_round_is_needed_for_keys_of_several_groups)
 {
     static uint32_t owner[SLOT_COUNT];
     struct operation o = typed_call("mset {a}1 b {a}2 c", &room);
@@ -52,7 +48,7 @@ static enum status ask_for(struct slice name, struct lock_request *out)
     return lock_request_decode(buf_slice(&b), out);
 }
 
-static void a_lock_names_records_and_their_keys(void **state UNUSED)
+TEST(a_lock_names_records_and_their_keys)
 {
     const struct {
         struct slice name;
@@ -85,7 +81,7 @@ static void a_lock_names_records_and_their_keys(void **state UNUSED)
 
 /* Breaks if a transaction's lock request can read internal records, such as
  * sessions or users, or past the end of a record name. */
-static void other_names_are_refused(void **state UNUSED)
+TEST(other_names_are_refused)
 {
     const struct slice bad[] = {
         BYTES(""), BYTES("a"), BYTES("d\0\0\0"), BYTES("t\0\0\0\0" TOKEN),
@@ -109,7 +105,7 @@ static bool is_record(struct slice bytes, struct lock_record *out)
     return lock_record_read(&r, out);
 }
 
-static void records_and_grants_come_back(void **state UNUSED)
+TEST(records_and_grants_come_back)
 {
     struct operation_reply reply = {0};
     struct lock_record record;
@@ -135,7 +131,7 @@ static void records_and_grants_come_back(void **state UNUSED)
     assert_true(g.overdrawn && !g.disk_full);
 }
 
-static void a_prepare_has_a_round_and_slots(void **state UNUSED)
+TEST(a_prepare_has_a_round_and_slots)
 {
     struct slot_set slots = {0}, back;
     struct round_id id;
@@ -167,7 +163,7 @@ static enum status checked(struct commit c, struct operation inside)
         &(struct operation){.op = OP_COMMIT, .value = buf_slice(&b)}, &why);
 }
 
-static void a_commit_has_only_calls_and_fences(void **state UNUSED)
+TEST(a_commit_has_only_calls_and_fences)
 {
     const struct operation call = typed_call("set k v", &room);
     struct operation get = {.op = OP_GET, .key = BYTES("k")};
@@ -187,7 +183,7 @@ static void a_commit_has_only_calls_and_fences(void **state UNUSED)
                      STATUS_BAD_MESSAGE);
 }
 
-static void a_decision_keeps_the_executed_segments(void **state UNUSED)
+TEST(a_decision_keeps_the_executed_segments)
 {
     static const uint8_t header[COMMIT_HEADER_BYTES];
     struct decision d = {
@@ -207,7 +203,7 @@ static void a_decision_keeps_the_executed_segments(void **state UNUSED)
     assert_true(slice_equal(buf_slice(&room), BYTES("xy" "xy" "xyz")));
 }
 
-static void absence_holds_only_at_the_same_leader(void **state UNUSED)
+TEST(absence_holds_only_at_the_same_leader)
 {
     const uint64_t loop = UINT64_C(1) << ABSENCE_NUMBER_BITS, now = loop + 5;
     struct operation_reply r = {.status = STATUS_NOT_FOUND, .argument = now};
@@ -228,18 +224,4 @@ static void absence_holds_only_at_the_same_leader(void **state UNUSED)
     assert_false(key_state_holds(there, &r));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_round_is_needed_for_keys_of_several_groups),
-        cmocka_unit_test(a_lock_names_records_and_their_keys),
-        cmocka_unit_test(other_names_are_refused),
-        cmocka_unit_test(records_and_grants_come_back),
-        cmocka_unit_test(a_prepare_has_a_round_and_slots),
-        cmocka_unit_test(a_commit_has_only_calls_and_fences),
-        cmocka_unit_test(a_decision_keeps_the_executed_segments),
-        cmocka_unit_test(absence_holds_only_at_the_same_leader),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, release);
-}
+TEST_GROUP(NULL, release)

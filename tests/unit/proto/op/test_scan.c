@@ -1,15 +1,12 @@
 /* test_scan.c - requests for a page, and pages, as bytes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/op/scan.h"
 
-static void a_request_comes_back_as_it_was(void **state)
+TEST(a_request_comes_back_as_it_was)
 {
     struct scan s = {
         .group = 3,
@@ -24,7 +21,6 @@ static void a_request_comes_back_as_it_was(void **state)
     struct scan out;
     struct buf b = {0};
 
-    (void)state;
     scan_encode(&s, &b);
     assert_int_equal(scan_decode(buf_slice(&b), &out), STATUS_OK);
     assert_int_equal(out.group, 3);
@@ -57,11 +53,10 @@ static enum status checked(const struct scan *s)
     return st;
 }
 
-static void what_is_out_of_range_is_refused(void **state)
+TEST(what_is_out_of_range_is_refused)
 {
     static uint8_t much[SCAN_BOUND_BYTES_MAX + 1];
 
-    (void)state;
     assert_int_equal(checked(&(struct scan){.group = 1}), STATUS_OK);
     assert_int_equal(checked(&(struct scan){.key = slice_str("k")}),
                      STATUS_OK);
@@ -84,11 +79,10 @@ static void what_is_out_of_range_is_refused(void **state)
         STATUS_INVALID);
 }
 
-static void the_end_of_a_prefix_is_above_all_its_keys(void **state)
+TEST(the_end_of_a_prefix_is_above_all_its_keys)
 {
     struct buf b = {0};
 
-    (void)state;
     scan_prefix_end(slice_str("ab"), &b);
     assert_true(slice_equal(buf_slice(&b), slice_str("ac")));
     buf_clear(&b);
@@ -117,9 +111,8 @@ static void write_page(struct buf *b, bool values)
         .ownership = 13, .next = slice_str("bc")});
 }
 
-static void a_page_comes_back_as_it_was(void **state)
+TEST(a_page_comes_back_as_it_was)
 {
-    (void)state;
     for (unsigned values = 0; values < 2; values++) {
         struct buf b = {0};
         struct scan_page p;
@@ -151,11 +144,10 @@ static void a_page_comes_back_as_it_was(void **state)
 }
 
 /* A page from a node of another mind must not make us read behind it. */
-static void a_cut_page_is_noticed(void **state)
+TEST(a_cut_page_is_noticed)
 {
     struct buf b = {0};
 
-    (void)state;
     write_page(&b, true);
     for (size_t n = 0; n < b.size; n++) {
         struct scan_page p;
@@ -172,11 +164,10 @@ static void a_cut_page_is_noticed(void **state)
 }
 
 /* Broken: two groups that own a slot, or none, would look like one. */
-static void ownership_tells_sets_of_slots_apart(void **state)
+TEST(ownership_tells_sets_of_slots_apart)
 {
     uint64_t all = 0;
 
-    (void)state;
     for (unsigned s = 0; s < SLOT_COUNT; s++) {
         uint64_t one = scan_ownership_of((uint16_t)s);
         assert_true(one != 0);
@@ -186,25 +177,11 @@ static void ownership_tells_sets_of_slots_apart(void **state)
     assert_true(scan_ownership_of(1) != scan_ownership_of(2));
 }
 
-static void a_type_is_known_by_its_name_in_any_case(void **state UNUSED)
+TEST(a_type_is_known_by_its_name_in_any_case)
 {
     assert_true(scan_type_is(0, slice_str("string")));
     assert_true(scan_type_is(0, slice_str("STRing")));
     assert_false(scan_type_is(0, slice_str("strin")));
     assert_false(scan_type_is(0, slice_of("string", sizeof "string")));
     assert_false(scan_type_is(0, slice_str("")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_comes_back_as_it_was),
-        cmocka_unit_test(what_is_out_of_range_is_refused),
-        cmocka_unit_test(the_end_of_a_prefix_is_above_all_its_keys),
-        cmocka_unit_test(a_page_comes_back_as_it_was),
-        cmocka_unit_test(a_cut_page_is_noticed),
-        cmocka_unit_test(ownership_tells_sets_of_slots_apart),
-        cmocka_unit_test(a_type_is_known_by_its_name_in_any_case),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

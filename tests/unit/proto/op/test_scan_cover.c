@@ -1,22 +1,16 @@
 /* test_scan_cover.c - checking that scan pages cover every slot once. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/op/scan.h"
 #include "proto/op/scan_cover.h"
 
 /* Breaks if a scan misses a slot that moved between groups. */
-static void every_slot_has_one_owner(void **state)
+TEST(every_slot_has_one_owner)
 {
     uint64_t one = scan_ownership_of(5), rest = scan_ownership_all() ^ one;
     struct scan_cover c = {0};
     struct scan_owner a = {0}, b = {0};
 
-    (void)state;
     scan_cover_page(&c, &a, one);
     assert_false(scan_cover_whole(&c));
     scan_cover_page(&c, &b, rest);
@@ -30,13 +24,4 @@ static void every_slot_has_one_owner(void **state)
     scan_cover_page(&c, &a, one);
     scan_cover_page(&c, &b, rest ^ one); /* both groups report slot 5 */
     assert_false(scan_cover_whole(&c));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_slot_has_one_owner),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,12 @@
 /* test_watch.c - watch requests and parts as bytes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/op/watch.h"
 
-static void a_request_comes_back_as_it_was(void **state)
+TEST(a_request_comes_back_as_it_was)
 {
     struct watch_request m = {.group = 2, .flags = WATCH_PREVIOUS,
                               .kind = WATCH_RANGE, .begin = slice_str("a"),
@@ -18,7 +15,6 @@ static void a_request_comes_back_as_it_was(void **state)
     struct watch_request out;
     struct buf b = {0};
 
-    (void)state;
     watch_encode(&m, &b);
     assert_int_equal(watch_decode(buf_slice(&b), &out), STATUS_OK);
     assert_int_equal(out.group, 2);
@@ -48,14 +44,13 @@ static enum status checked(struct watch_request m)
     return st;
 }
 
-static void what_is_out_of_range_is_refused(void **state)
+TEST(what_is_out_of_range_is_refused)
 {
     static uint8_t much[KEY_BYTES_MAX + 2];
     struct watch_request ok = {.group = 1, .kind = WATCH_KEY,
                                .begin = slice_str("k")};
     struct watch_request m;
 
-    (void)state;
     assert_int_equal(checked(ok), STATUS_OK);
     m = ok, m.group = 0;
     assert_int_equal(checked(m), STATUS_INVALID);
@@ -94,13 +89,12 @@ static void write_part(struct buf *b)
     watch_part_end(b, begun, 6, 1000, 2);
 }
 
-static void a_part_comes_back_as_it_was(void **state)
+TEST(a_part_comes_back_as_it_was)
 {
     struct buf b = {0};
     struct watch_part p;
     struct watch_event e;
 
-    (void)state;
     write_part(&b);
     assert_int_equal(watch_part_decode(buf_slice(&b), &p), STATUS_OK);
     assert_int_equal(p.through, 6);
@@ -121,11 +115,10 @@ static void a_part_comes_back_as_it_was(void **state)
     buf_release(&b);
 }
 
-static void a_cut_part_is_noticed(void **state)
+TEST(a_cut_part_is_noticed)
 {
     struct buf b = {0};
 
-    (void)state;
     write_part(&b);
     for (size_t n = 0; n < b.size; n++) {
         struct watch_part p;
@@ -142,7 +135,7 @@ static void a_cut_part_is_noticed(void **state)
 
 /* Would break: a watch does not learn where its keys went, or takes a key for a
  * mark. */
-static void marks_have_no_key(void **state)
+TEST(marks_have_no_key)
 {
     const struct watch_mark m = {.kind = CHANGE_TAKEN, .at = 9, .last = 5,
                                  .first = 8, .other = 3, .left = 100};
@@ -152,7 +145,6 @@ static void marks_have_no_key(void **state)
     struct watch_part p;
     struct watch_mark got;
 
-    (void)state;
     watch_mark_encode(&m, &value);
     e.value = buf_slice(&value);
     watch_event_encode(&e, &b);
@@ -176,16 +168,4 @@ static void marks_have_no_key(void **state)
     assert_true(p.rows.failed);
     buf_release(&b);
     buf_release(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_comes_back_as_it_was),
-        cmocka_unit_test(what_is_out_of_range_is_refused),
-        cmocka_unit_test(a_part_comes_back_as_it_was),
-        cmocka_unit_test(a_cut_part_is_noticed),
-        cmocka_unit_test(marks_have_no_key),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

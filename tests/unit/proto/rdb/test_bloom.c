@@ -1,10 +1,5 @@
 /* test_bloom.c - the layers of a Bloom filter, and its header. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/crc.h"
 #include "proto/rdb/bloom.h"
@@ -20,7 +15,7 @@ static struct bloom three_layers(void)
 }
 
 /* The numbers are from an RDB file of Redis 8.8. */
-static void layers_are_those_of_redis(void **state UNUSED)
+TEST(layers_are_those_of_redis)
 {
     static const uint64_t rows[][3] = {{1152, 8, 0x40260e35b22f86e9},
                                        {2496, 9, 0x4028f0de9ed4f74a},
@@ -36,7 +31,7 @@ static void layers_are_those_of_redis(void **state UNUSED)
 }
 
 /* A changed checksum means that replicas would diverge. */
-static void every_error_rate_gives_the_same_bits(void **state UNUSED)
+TEST(every_error_rate_gives_the_same_bits)
 {
     struct buf all = {0};
     double error = 0.99;
@@ -56,7 +51,7 @@ static void every_error_rate_gives_the_same_bits(void **state UNUSED)
     (b = three_layers(), (change), assert_non_null(bloom_check(&b)))
 
 /* Breaks if a header can cause a division by zero, an overflow or a stall. */
-static void impossible_descriptions_are_refused(void **state UNUSED)
+TEST(impossible_descriptions_are_refused)
 {
     struct bloom b;
 
@@ -80,7 +75,7 @@ static void impossible_descriptions_are_refused(void **state UNUSED)
 }
 
 /* Breaks if a filter that was accepted becomes unreadable when it grows. */
-static void any_accepted_header_stays_valid(void **state UNUSED)
+TEST(any_accepted_header_stays_valid)
 {
     struct bloom b = three_layers();
     struct buf h = {0};
@@ -96,7 +91,7 @@ static void any_accepted_header_stays_valid(void **state UNUSED)
     buf_release(&h);
 }
 
-static void a_chunk_lies_within_one_layer(void **state UNUSED)
+TEST(a_chunk_lies_within_one_layer)
 {
     static const int64_t outside[] = {INT64_MIN, 0, 8, 146, 1154, INT64_MAX};
     struct bloom b = three_layers();
@@ -107,17 +102,4 @@ static void a_chunk_lies_within_one_layer(void **state UNUSED)
     assert_true(bloom_chunk_offset(&b, 1153, 8, &offset));
     for (size_t i = 0; i < ARRAY_LEN(outside); i++)
         assert_false(bloom_chunk_offset(&b, outside[i], 8, &offset));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(layers_are_those_of_redis),
-        cmocka_unit_test(every_error_rate_gives_the_same_bits),
-        cmocka_unit_test(impossible_descriptions_are_refused),
-        cmocka_unit_test(any_accepted_header_stays_valid),
-        cmocka_unit_test(a_chunk_lies_within_one_layer),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,8 @@
 /* test_rdb.c - values, files and payloads. What current servers write is tested
  * with those servers, in tests/system/backups/test_rdb.py. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/rdb/rdb_file.h"
 #include "proto/rdb/rdb_pack.h"
@@ -43,7 +39,7 @@ static const char *value(unsigned version, struct slice bytes)
     return ok ? seen : p.in.error;
 }
 
-static void encodings_of_old_servers_are_read(void **state UNUSED)
+TEST(encodings_of_old_servers_are_read)
 {
     /* A zipmap, whose value has two unused bytes. */
     assert_string_equal(value(3, BYTES("\11\12\1\1f\2\2vw..\xff")),
@@ -58,7 +54,7 @@ static void encodings_of_old_servers_are_read(void **state UNUSED)
 }
 
 /* Breaks if type 22 from Redis is parsed in Valkey's format, or the reverse. */
-static void redis_and_valkey_differ_in_field_deadlines(void **state UNUSED)
+TEST(redis_and_valkey_differ_in_field_deadlines)
 {
     assert_string_equal(value(12, BYTES("\26\1\11\1f\1v")), "f=v/0@9 ");
     assert_string_equal(value(80, BYTES("\26\1\1f\1v\11\0\0\0\0\0\0\0")),
@@ -68,7 +64,7 @@ static void redis_and_valkey_differ_in_field_deadlines(void **state UNUSED)
     assert_non_null(strstr(value(80, BYTES("\30" ZEROS "\0")), "unknown"));
 }
 
-static void damaged_values_are_refused(void **state UNUSED)
+TEST(damaged_values_are_refused)
 {
     assert_non_null(strstr(value(9, BYTES("\3\1\1a\xfd")), "not a number"));
     assert_non_null(strstr(value(9, BYTES("\3\1\1a\0021x")), "not a number"));
@@ -85,7 +81,7 @@ static void damaged_values_are_refused(void **state UNUSED)
 
 /* Round-trips listpack items of many sizes. At 16,383 bytes, an item's trailing
  * length has two possible encodings, and both must be read. */
-static void listpack_items_of_any_size_are_read_back(void **state UNUSED)
+TEST(listpack_items_of_any_size_are_read_back)
 {
     static uint8_t text[16390];
     struct buf items = {0}, out = {0}, scratch = {0};
@@ -134,7 +130,7 @@ static unsigned stream_version(const struct rdb_item *items, size_t n)
     return version;
 }
 
-static void a_stream_gets_the_oldest_format_that_holds_it(void **state UNUSED)
+TEST(a_stream_gets_the_oldest_format_that_holds_it)
 {
     const struct slice fields = BYTES("\1\0\0\0f\1\0\0\0v");
     struct rdb_item items[] = {
@@ -177,7 +173,7 @@ static const char *file(struct slice bytes)
     return f.parser.in.error ? f.parser.in.error : seen;
 }
 
-static void a_file_has_hints_and_deadlines_between_keys(void **state UNUSED)
+TEST(a_file_has_hints_and_deadlines_between_keys)
 {
     assert_string_equal(
         file(BYTES("REDIS0003\xfe\2\xfd\7\0\0\0\0\1a\1v\0\1b\1v\xff")),
@@ -193,7 +189,7 @@ static void a_file_has_hints_and_deadlines_between_keys(void **state UNUSED)
         "0:@0! 0:a@0! 0:b@0 ");
 }
 
-static void the_end_of_a_file_is_verified(void **state UNUSED)
+TEST(the_end_of_a_file_is_verified)
 {
     assert_ptr_equal(file(BYTES("REDIS0009\0\1a\1v")), rdb_truncated);
     assert_non_null(strstr(file(BYTES("REDIS0009\xff" "12345678")), "checks"));
@@ -209,7 +205,7 @@ static void the_end_of_a_file_is_verified(void **state UNUSED)
 #define PACK_A_B "\15\15\0\0\0\2\0\201a\2\201b\2\xff"
 #define PACK_7_X_5 "\16\16\0\0\0\3\0\7\1\201x\2\5\1\xff"
 
-static void hashes_take_their_fields_from_templates(void **state UNUSED)
+TEST(hashes_take_their_fields_from_templates)
 {
     const char *const hash = "a=x/0@0 b=5/0@0 ";
 
@@ -227,7 +223,7 @@ static void hashes_take_their_fields_from_templates(void **state UNUSED)
         file(BYTES("REDIS0015\xf2\7\1\1f\xf2\7\1\1g\40\1r\7\1v")), "same ID"));
 }
 
-static void what_is_unknown_is_named(void **state UNUSED)
+TEST(what_is_unknown_is_named)
 {
     assert_non_null(strstr(file(BYTES("REDIS0016")), "version 16 "));
     assert_non_null(strstr(file(BYTES("REDIS0015\xf1")), "opcode 241 "));
@@ -237,21 +233,4 @@ static void what_is_unknown_is_named(void **state UNUSED)
      * rejected. */
     assert_string_equal(file(BYTES("REDIS0012\171\1\153\1\0\1a\1v\xff" ZEROS)),
                         "0:a@0 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(encodings_of_old_servers_are_read),
-        cmocka_unit_test(redis_and_valkey_differ_in_field_deadlines),
-        cmocka_unit_test(damaged_values_are_refused),
-        cmocka_unit_test(listpack_items_of_any_size_are_read_back),
-        cmocka_unit_test(a_stream_gets_the_oldest_format_that_holds_it),
-        cmocka_unit_test(a_file_has_hints_and_deadlines_between_keys),
-        cmocka_unit_test(the_end_of_a_file_is_verified),
-        cmocka_unit_test(hashes_take_their_fields_from_templates),
-        cmocka_unit_test(what_is_unknown_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

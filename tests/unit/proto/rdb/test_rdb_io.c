@@ -1,10 +1,5 @@
 /* test_rdb_io.c - lengths, strings and footers of the RDB format. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/rdb/rdb_io.h"
 
@@ -41,7 +36,7 @@ static void must_read(struct slice bytes, const char *text, const char *error)
     buf_release(&scratch);
 }
 
-static void every_encoding_of_a_string_is_read(void **state UNUSED)
+TEST(every_encoding_of_a_string_is_read)
 {
     must_read(BYTES("\0"), "", NULL);
     must_read(BYTES("\2hi"), "hi", NULL);
@@ -52,7 +47,7 @@ static void every_encoding_of_a_string_is_read(void **state UNUSED)
 }
 
 /* Breaks if a forged length allocates memory, or reads outside the input. */
-static void a_damaged_string_is_refused(void **state UNUSED)
+TEST(a_damaged_string_is_refused)
 {
     must_read(BYTES("\3hi"), "", "ends");
     must_read(BYTES("\x81\x7f\0\0\0\0\0\0\0x"), "", "ends");
@@ -63,7 +58,7 @@ static void a_damaged_string_is_refused(void **state UNUSED)
     must_read(BYTES("\xc3\6\15\1xy\xe0\1\1"), "", "damaged");
 }
 
-static void compressed_strings_share_one_budget(void **state UNUSED)
+TEST(compressed_strings_share_one_budget)
 {
     struct rdb_in in =
         rdb_in_of(BYTES("\xc3\6\14\1xy\xe0\1\1\xc3\6\14\1xy\xe0\1\1"));
@@ -75,7 +70,7 @@ static void compressed_strings_share_one_budget(void **state UNUSED)
     buf_release(&scratch);
 }
 
-static void lengths_are_read_back(void **state UNUSED)
+TEST(lengths_are_read_back)
 {
     struct buf out = {0};
     struct rdb_in in;
@@ -93,7 +88,7 @@ static void lengths_are_read_back(void **state UNUSED)
     buf_release(&out);
 }
 
-static void a_payload_has_a_version_and_a_checksum(void **state UNUSED)
+TEST(a_payload_has_a_version_and_a_checksum)
 {
     struct buf out = {0};
     struct slice body;
@@ -111,17 +106,4 @@ static void a_payload_has_a_version_and_a_checksum(void **state UNUSED)
     rdb_payload_finish(&out, 0, 79);
     assert_false(rdb_payload_open(buf_slice(&out), &body, &version));
     buf_release(&out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_encoding_of_a_string_is_read),
-        cmocka_unit_test(a_damaged_string_is_refused),
-        cmocka_unit_test(compressed_strings_share_one_budget),
-        cmocka_unit_test(lengths_are_read_back),
-        cmocka_unit_test(a_payload_has_a_version_and_a_checksum),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

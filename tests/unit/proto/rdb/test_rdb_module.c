@@ -1,11 +1,7 @@
 /* test_rdb_module.c - documents and filters in the RDB format. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_file.h"
@@ -59,7 +55,7 @@ static const char *cbor(const char *hex, size_t n)
     return text;
 }
 
-static void cbor_becomes_json(void **state UNUSED)
+TEST(cbor_becomes_json)
 {
     static const char *const cases[][2] = {
         {"1bffffffffffffffff", "18446744073709551615"},
@@ -81,7 +77,7 @@ static void cbor_becomes_json(void **state UNUSED)
         assert_string_equal(cbor(cases[i][0], 1), cases[i][1]);
 }
 
-static void other_cbor_is_refused(void **state UNUSED)
+TEST(other_cbor_is_refused)
 {
     static const char *const damaged[] = {
         "", "0000", "f97e00", "f7", "4100", "9fff", "6261", "d8454100",
@@ -95,7 +91,7 @@ static void other_cbor_is_refused(void **state UNUSED)
     assert_non_null(strstr(cbor("82fa7f7fffff", 9), "too much work"));
 }
 
-static void other_variants_are_named(void **state UNUSED)
+TEST(other_variants_are_named)
 {
     struct buf header = {0}, out = {0};
     struct bloom b;
@@ -117,7 +113,7 @@ static void other_variants_are_named(void **state UNUSED)
 }
 
 /* Would break: an unused module's counters make `load` refuse a file. */
-static void empty_module_data_is_ignored(void **state UNUSED)
+TEST(empty_module_data_is_ignored)
 {
     struct rdb_file f = {.parser.in = rdb_in_of(BYTES(
                              "REDIS0004\xf7\1\2\2\2\0\0\xf7\1\2\2\2\1\0\xff"))};
@@ -135,7 +131,7 @@ static void collect(void *arg, struct slice piece)
 }
 
 /* Would break: a copy reaches back into a piece that was already dropped. */
-static void compressed_strings_are_read_in_pieces(void **state UNUSED)
+TEST(compressed_strings_are_read_in_pieces)
 {
     enum { WINDOW = 8192, COPIES = 4000, SIZE = WINDOW + COPIES * 264 };
     struct buf lzf = {0}, scratch = {0}, all = {0};
@@ -157,17 +153,4 @@ static void compressed_strings_are_read_in_pieces(void **state UNUSED)
     buf_release(&lzf);
     buf_release(&scratch);
     buf_release(&all);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(cbor_becomes_json),
-        cmocka_unit_test(other_cbor_is_refused),
-        cmocka_unit_test(other_variants_are_named),
-        cmocka_unit_test(empty_module_data_is_ignored),
-        cmocka_unit_test(compressed_strings_are_read_in_pieces),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,12 +2,7 @@
 #ifndef TESTS_UNIT_PROTO_STANDBY_STATUSES_H
 #define TESTS_UNIT_PROTO_STANDBY_STATUSES_H
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/standby/standby.h"
 

@@ -24,7 +24,9 @@ static void after(uint64_t ms, enum standby_condition condition,
     assert_true(d.advice || condition == STANDBY_HEALTHY);
 }
 
-static void a_late_standby_names_the_cause(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, NULL)
+
+FIXTURE_TEST(a_late_standby_names_the_cause)
 {
     after(32000, STANDBY_HEALTHY, "following");
     after(1, STANDBY_BEHIND, "nothing newer");
@@ -34,14 +36,14 @@ static void a_late_standby_names_the_cause(void **state UNUSED)
     after(0, STANDBY_BEHIND, "no agent");
 }
 
-static void a_clock_that_is_ahead_hides_no_lag(void **state UNUSED)
+FIXTURE_TEST(a_clock_that_is_ahead_hides_no_lag)
 {
     west.state.position.cut.time_ms += 3600000;
     after(40000, STANDBY_BEHIND, "nothing newer");
     assert_int_equal(standby_diagnose(&west).lag_ms, 40000);
 }
 
-static void lasting_trouble_is_an_alarm_at_once(void **state UNUSED)
+FIXTURE_TEST(lasting_trouble_is_an_alarm_at_once)
 {
     snprintf(west.state.text, sizeof west.state.text, "log/7");
     while (++west.state.trouble < STANDBY_TROUBLE_FORK)
@@ -51,7 +53,7 @@ static void lasting_trouble_is_an_alarm_at_once(void **state UNUSED)
         after(0, STANDBY_STOPPED, ": log/7");
 }
 
-static void loading_may_take_any_time(void **state UNUSED)
+FIXTURE_TEST(loading_may_take_any_time)
 {
     west.loading = true;
     after(3600000, STANDBY_HEALTHY, "loading");
@@ -59,7 +61,7 @@ static void loading_may_take_any_time(void **state UNUSED)
     after(0, STANDBY_BEHIND, "no agent");
 }
 
-static void an_unfinished_change_is_an_alarm(void **state UNUSED)
+FIXTURE_TEST(an_unfinished_change_is_an_alarm)
 {
     set_role(&west, CLUSTER_STANDBY);
     west.state.final_cut = cut(100);
@@ -74,19 +76,4 @@ static void an_unfinished_change_is_an_alarm(void **state UNUSED)
     west.state.draining = false;
     set_role(&west, CLUSTER_DEPOSED);
     after(0, STANDBY_DEPOSED, "another cluster");
-}
-
-#define TEST(f) cmocka_unit_test_setup(f, setup)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_late_standby_names_the_cause),
-        TEST(a_clock_that_is_ahead_hides_no_lag),
-        TEST(lasting_trouble_is_an_alarm_at_once),
-        TEST(loading_may_take_any_time),
-        TEST(an_unfinished_change_is_an_alarm),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

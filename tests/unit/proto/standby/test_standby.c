@@ -1,17 +1,10 @@
 /* test_standby.c - the encodings of a standby's requests, status and role. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/standby/standby.h"
 #include "tests/unit/proto/map_sample.h"
 
-#define TEST cmocka_unit_test
-
-static void a_request_survives_encoding(void **state UNUSED)
+TEST(a_request_survives_encoding)
 {
     static const struct standby_request r = {
         .kind = STANDBY_BEGIN, .epoch = 1, .agent = 2, .generation = 3,
@@ -32,7 +25,7 @@ static void a_request_survives_encoding(void **state UNUSED)
     buf_release(&b);
 }
 
-static void incomplete_requests_are_invalid(void **state UNUSED)
+TEST(incomplete_requests_are_invalid)
 {
     static const struct standby_request bad[] = {
         {.kind = STANDBY_KIND_LAST + 1},
@@ -54,7 +47,7 @@ static void incomplete_requests_are_invalid(void **state UNUSED)
     }
 }
 
-static void a_status_survives_encoding(void **state UNUSED)
+TEST(a_status_survives_encoding)
 {
     static const struct standby_status s = {
         .cluster = {1}, .role = {CLUSTER_DEPOSED, 2, 3, 4, 5, 6, {7}},
@@ -77,7 +70,7 @@ static void a_status_survives_encoding(void **state UNUSED)
 }
 
 /* Would break: a node of an earlier release takes a standby for a primary. */
-static void a_new_standby_needs_level_7(void **state UNUSED)
+TEST(a_new_standby_needs_level_7)
 {
     struct cluster_map *sample = sample_map(3, 2, 3), *map, *decoded;
     struct map_plan plan = {.cluster = {1}, .nodes = sample->nodes,
@@ -96,16 +89,4 @@ static void a_new_standby_needs_level_7(void **state UNUSED)
     map_free(decoded);
     map_free(map);
     map_free(sample);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_request_survives_encoding),
-        TEST(incomplete_requests_are_invalid),
-        TEST(a_status_survives_encoding),
-        TEST(a_new_standby_needs_level_7),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_base64.c - base64 and its variants. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/text/base64.h"
 
@@ -29,9 +24,8 @@ static void round_trip(const char *bytes, unsigned flags, const char *text)
 }
 
 /* Would break: existing dumps and cursors could no longer be read. */
-static void both_alphabets_round_trip(void **state)
+TEST(both_alphabets_round_trip)
 {
-    (void)state;
     round_trip("", 0, "");
     round_trip("abc", 0, "YWJj");
     round_trip("abc\xff", 0, "YWJj/w==");
@@ -41,14 +35,13 @@ static void both_alphabets_round_trip(void **state)
 }
 
 /* Would break: a malformed argument would be stored in part. */
-static void malformed_text_appends_nothing(void **state)
+TEST(malformed_text_appends_nothing)
 {
     static const char *const bad[] = {"YWJj!", "YQ",    "YQ=",  "YQ===",
                                       "A===",  "YWJj=", "Y=Q=", "-_8="};
     const unsigned lenient = BASE64_SKIP_SPACE | BASE64_ANY_PAD_BITS;
     struct buf out = {0};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++)
         decodes(bad[i], lenient, NULL);
     assert_false(base64_decode(slice_of("YWJj\0", 5), lenient, &out));
@@ -58,21 +51,10 @@ static void malformed_text_appends_nothing(void **state)
 }
 
 /* Would break: HTTP or `load` would accept a different set of texts. */
-static void each_flag_relaxes_one_rule(void **state)
+TEST(each_flag_relaxes_one_rule)
 {
-    (void)state;
     decodes(" Y\r\nQ= =\t", BASE64_SKIP_SPACE, "a");
     decodes("YQ==\n", BASE64_ANY_PAD_BITS, NULL);
     decodes("YR==", BASE64_ANY_PAD_BITS, "a");
     decodes("YR==", BASE64_SKIP_SPACE, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_alphabets_round_trip),
-        cmocka_unit_test(malformed_text_appends_nothing),
-        cmocka_unit_test(each_flag_relaxes_one_rule),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

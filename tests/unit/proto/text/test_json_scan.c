@@ -1,10 +1,5 @@
 /* test_json_scan.c - the tokens of JSON. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/text/json_scan.h"
 
@@ -29,9 +24,8 @@ static void string(const char *text, enum json_scan_result result, size_t end,
 }
 
 /* Would break: a number would be truncated, or a malformed one accepted. */
-static void numbers_follow_the_grammar(void **state)
+TEST(numbers_follow_the_grammar)
 {
-    (void)state;
     number(" \t\r\n-10.5E+3,", true, 12);
     number("01", true, 1);
     number("+1", false, 0);
@@ -40,31 +34,19 @@ static void numbers_follow_the_grammar(void **state)
 }
 
 /* Would break: a key with escapes would be stored under another name. */
-static void escapes_are_decoded(void **state)
+TEST(escapes_are_decoded)
 {
-    (void)state;
     string("a\\n\\\"\\u00E9\",", JSON_SCAN_OK, 12, "a\n\"\xc3\xa9");
     string("\\ud83d\\ude00\"", JSON_SCAN_OK, 13, "\xf0\x9f\x98\x80");
     string("\\ud83d\\u0078\"", JSON_SCAN_REPLACED, 13, "\xef\xbf\xbdx");
 }
 
 /* Would break: an error message would have the wrong cause or offset. */
-static void malformed_strings_report_their_error(void **state)
+TEST(malformed_strings_report_their_error)
 {
-    (void)state;
     string("\xff\"", JSON_SCAN_NOT_UTF8, 1, NULL);
     string("a\\", JSON_SCAN_BAD_ESCAPE, 1, NULL);
     string("\\u12g4\"", JSON_SCAN_BAD_ESCAPE, 4, NULL);
     string("a\n\"", JSON_SCAN_UNTERMINATED, 1, NULL);
     string("ab", JSON_SCAN_UNTERMINATED, 2, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_follow_the_grammar),
-        cmocka_unit_test(escapes_are_decoded),
-        cmocka_unit_test(malformed_strings_report_their_error),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,7 @@
 /* test_batch.c - building one batch. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/wal/batch.h"
 
@@ -27,10 +25,9 @@ static struct wal_header closed(const struct wal_batch *b)
 
 /* A closed batch is what recovery accepts; rows beyond the header's are
  * covered by their own checksum. */
-static void closed_batch_is_whole(void **state)
+TEST(closed_batch_is_whole)
 {
     uint64_t key = wal_key(log_id);
-    (void)state;
 
     for (uint32_t groups = 0; groups < 600; groups += groups < 60 ? 1 : 97) {
         struct wal_batch *b = wal_batch_new(NULL, 3, 8192, 12);
@@ -68,14 +65,13 @@ static void closed_batch_is_whole(void **state)
 
 /* A header of one attempt with records of another must not fit, though each
  * record is good by itself. */
-static void header_and_records_belong_together(void **state)
+TEST(header_and_records_belong_together)
 {
     uint64_t key = wal_key(log_id);
     struct wal_batch *a = wal_batch_new(NULL, 3, 0, 12);
     struct wal_batch *b = wal_batch_new(NULL, 3, 0, 12);
     struct wal_record x = vote(1), y = vote(2);
     struct wal_header h;
-    (void)state;
 
     wal_batch_add(a, &x, key);
     wal_batch_add(b, &y, key);
@@ -89,7 +85,7 @@ static void header_and_records_belong_together(void **state)
 }
 
 /* Memory is reused; nothing of its last use may reach the disk. */
-static void reused_memory_leaves_no_trace(void **state)
+TEST(reused_memory_leaves_no_trace)
 {
     uint64_t key = wal_key(log_id);
     uint8_t secret[20000];
@@ -98,7 +94,6 @@ static void reused_memory_leaves_no_trace(void **state)
                              .data = {secret, sizeof secret}};
     struct wal_record small = vote(1);
     struct wal_batch *b = wal_batch_new(NULL, 3, 0, 12);
-    (void)state;
 
     memset(secret, 0x5e, sizeof secret);
     wal_batch_add(b, &big, key);
@@ -114,14 +109,4 @@ static void reused_memory_leaves_no_trace(void **state)
         assert_int_equal(b->data[i], 0);
     wal_batch_free(b);
     wal_batch_free(NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(closed_batch_is_whole),
-        cmocka_unit_test(header_and_records_belong_together),
-        cmocka_unit_test(reused_memory_leaves_no_trace),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

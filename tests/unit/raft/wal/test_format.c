@@ -1,9 +1,7 @@
 /* test_format.c - the bytes of headers and records. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/crc.h"
 #include "raft/wal/format.h"
@@ -35,11 +33,10 @@ static enum wal_header_kind decode(const uint8_t *at, struct wal_header *h)
 
 /* Every field comes back; a field that does not would be read as zero at the
  * next start. */
-static void header_comes_back_as_written(void **state)
+TEST(header_comes_back_as_written)
 {
     uint8_t at[WAL_HEADER_BYTES] = {0};
     struct wal_header h = a_header(), got;
-    (void)state;
 
     wal_row_encode(at + wal_row_at(0, h.body), (struct wal_row){5, 77});
     wal_header_encode(at, &h);
@@ -60,11 +57,10 @@ static void header_comes_back_as_written(void **state)
 }
 
 /* Any single wrong bit must be seen: rows are covered, too. */
-static void header_with_any_flipped_bit_is_refused(void **state)
+TEST(header_with_any_flipped_bit_is_refused)
 {
     uint8_t at[WAL_HEADER_BYTES] = {0};
     struct wal_header h = a_header(), got;
-    (void)state;
 
     wal_header_encode(at, &h);
     for (unsigned bit = 0; bit < WAL_HEADER_BYTES * 8; bit++) {
@@ -78,11 +74,10 @@ static void header_with_any_flipped_bit_is_refused(void **state)
 
 /* A newer program's segment is not damage: recovery must refuse the log, not
  * cut it. */
-static void header_of_a_newer_level_is_told_apart(void **state)
+TEST(header_of_a_newer_level_is_told_apart)
 {
     uint8_t at[WAL_HEADER_BYTES] = {0};
     struct wal_header h = a_header(), got;
-    (void)state;
 
     wal_header_encode(at, &h);
     put_u32(at + 4, WAL_FORMAT_LEVEL + 1);
@@ -91,11 +86,10 @@ static void header_of_a_newer_level_is_told_apart(void **state)
 }
 
 /* Numbers that do not fit each other would make readers run out of bounds. */
-static void header_with_impossible_numbers_is_refused(void **state)
+TEST(header_with_impossible_numbers_is_refused)
 {
     uint8_t at[WAL_HEADER_BYTES] = {0};
     struct wal_header got, h[8];
-    (void)state;
 
     for (unsigned i = 0; i < 8; i++)
         h[i] = a_header();
@@ -133,13 +127,12 @@ static struct wal_record an_entry(const char *data)
     };
 }
 
-static void record_comes_back_as_written(void **state)
+TEST(record_comes_back_as_written)
 {
     uint8_t at[64];
     struct wal_record r = an_entry("hello"), got;
     uint64_t key = wal_key(log_id);
     uint32_t crc, stored;
-    (void)state;
 
     r.flags = WAL_RECORD_REWRITTEN;
     crc = wal_record_encode(at, &r, key, 7, 4608);
@@ -159,7 +152,7 @@ static void record_comes_back_as_written(void **state)
 
 /* A record is good in its place only: elsewhere it is a stale or misdirected
  * copy, and believing it would bring back the past. */
-static void record_is_good_in_its_own_place_only(void **state)
+TEST(record_is_good_in_its_own_place_only)
 {
     static const uint8_t other[WAL_LOG_ID_BYTES] = "formats of a loG";
     uint8_t at[48];
@@ -167,7 +160,6 @@ static void record_is_good_in_its_own_place_only(void **state)
     uint64_t key = wal_key(log_id);
     struct slice s = slice_of(at, sizeof at);
     uint32_t crc;
-    (void)state;
 
     wal_record_encode(at, &r, key, 7, 4608);
     assert_int_equal(wal_record_decode(s, key, 8, 4608, &got, &crc), 0);
@@ -186,7 +178,7 @@ static void record_is_good_in_its_own_place_only(void **state)
 
 /* What we never write is not believed even with a right checksum: replaying
  * it could wrap an index or read behind the data. */
-static void records_that_say_nonsense_are_refused(void **state)
+TEST(records_that_say_nonsense_are_refused)
 {
     static const struct wal_record bad[] = {
         {.kind = 0},
@@ -219,7 +211,6 @@ static void records_that_say_nonsense_are_refused(void **state)
         {.kind = WAL_FOOT},
     };
     uint8_t at[64];
-    (void)state;
 
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         struct wal_record got;
@@ -231,12 +222,11 @@ static void records_that_say_nonsense_are_refused(void **state)
 }
 
 /* Fewer bytes than a record has: read on, and it would be out of bounds. */
-static void a_cut_record_is_refused(void **state)
+TEST(a_cut_record_is_refused)
 {
     struct wal_record r = {.kind = WAL_VOTE, .term = 1}, got;
     uint8_t at[WAL_RECORD_BYTES];
     uint32_t crc;
-    (void)state;
 
     wal_record_encode(at, &r, 1, 1, 0);
     for (size_t n = 0; n < sizeof at; n++) {
@@ -247,13 +237,12 @@ static void a_cut_record_is_refused(void **state)
 }
 
 /* Each record is good, and one is missing: the header counts them. */
-static void a_body_with_another_number_of_records_is_refused(void **state)
+TEST(a_body_with_another_number_of_records_is_refused)
 {
     struct wal_record r = {.kind = WAL_VOTE, .term = 1};
     uint8_t at[WAL_BLOCK] = {0};
     struct wal_header h = a_header();
     uint32_t crc;
-    (void)state;
 
     h.groups = 0;
     h.body = WAL_RECORD_BYTES;
@@ -270,12 +259,11 @@ static void a_body_with_another_number_of_records_is_refused(void **state)
 }
 
 /* A vote may be any number: replica ids are not bounded by us. */
-static void votes_may_be_any_number(void **state)
+TEST(votes_may_be_any_number)
 {
     struct wal_record r = {.kind = WAL_VOTE, .index = UINT64_MAX}, got;
     uint8_t at[WAL_RECORD_BYTES];
     uint32_t crc;
-    (void)state;
 
     wal_record_encode(at, &r, 1, 1, 0);
     assert_int_equal(
@@ -284,13 +272,12 @@ static void votes_may_be_any_number(void **state)
     assert_true(got.index == UINT64_MAX);
 }
 
-static void state_and_foot_come_back_as_written(void **state)
+TEST(state_and_foot_come_back_as_written)
 {
     struct wal_state s = {1, 2, 3, 4, 5, 6, 7, 8, 9, "install id here", true};
     struct wal_foot f = {10, 20, 11}, foot;
     uint8_t at[WAL_STATE_BYTES];
     struct wal_state got;
-    (void)state;
 
     wal_state_encode(at, &s);
     wal_state_decode(at, &got);
@@ -306,22 +293,4 @@ static void state_and_foot_come_back_as_written(void **state)
     assert_int_equal(foot.first, 10);
     assert_int_equal(foot.last, 20);
     assert_int_equal(foot.count, 11);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(header_comes_back_as_written),
-        cmocka_unit_test(header_with_any_flipped_bit_is_refused),
-        cmocka_unit_test(header_of_a_newer_level_is_told_apart),
-        cmocka_unit_test(header_with_impossible_numbers_is_refused),
-        cmocka_unit_test(record_comes_back_as_written),
-        cmocka_unit_test(record_is_good_in_its_own_place_only),
-        cmocka_unit_test(records_that_say_nonsense_are_refused),
-        cmocka_unit_test(a_cut_record_is_refused),
-        cmocka_unit_test(a_body_with_another_number_of_records_is_refused),
-        cmocka_unit_test(votes_may_be_any_number),
-        cmocka_unit_test(state_and_foot_come_back_as_written),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

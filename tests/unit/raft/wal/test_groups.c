@@ -1,10 +1,5 @@
 /* test_groups.c - the table of groups. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "raft/wal/groups.h"
@@ -13,13 +8,12 @@ enum { IDS = 300 };
 
 /* Adding and removing in random order: removal must not cut the chain of
  * those that collided, or a group's votes would vanish. */
-static void groups_are_found_until_removed(void **state)
+TEST(groups_are_found_until_removed)
 {
     struct wal_groups t = {0};
     bool here[IDS] = {false};
     unsigned count = 0;
     struct rng rng;
-    (void)state;
 
     assert_null(wal_groups_find(&t, 1));
     rng_init(&rng, 2);
@@ -44,12 +38,11 @@ static void groups_are_found_until_removed(void **state)
     wal_groups_release(&t);
 }
 
-static void iteration_visits_each_group_once(void **state)
+TEST(iteration_visits_each_group_once)
 {
     struct wal_groups t = {0};
     unsigned seen[100] = {0};
     struct wal_group *g;
-    (void)state;
 
     for (uint32_t i = 0; i < 100; i++)
         wal_groups_add(&t, i);
@@ -61,12 +54,11 @@ static void iteration_visits_each_group_once(void **state)
 }
 
 /* An opening is all that is left of a group whose segments are gone. */
-static void state_says_all_that_an_opening_must(void **state)
+TEST(state_says_all_that_an_opening_must)
 {
     struct wal_groups t = {0};
     struct wal_group *g = wal_groups_add(&t, 4);
     struct wal_state s;
-    (void)state;
 
     g->term = 9;
     g->vote = 2;
@@ -96,14 +88,4 @@ static void state_says_all_that_an_opening_must(void **state)
     assert_int_equal(wal_group_term(g, 10), 5);
     assert_int_equal(wal_group_term(g, 11), 8);
     wal_groups_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(groups_are_found_until_removed),
-        cmocka_unit_test(iteration_visits_each_group_once),
-        cmocka_unit_test(state_says_all_that_an_opening_must),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_index.c - the ring of a group's entries. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
 #include "raft/wal/index.h"
@@ -17,12 +12,11 @@ static struct wal_slot slot(uint64_t index)
 
 /* Pushes and pops at both ends in random order, so that the ring wraps, grows
  * and shrinks at every phase: each entry stays where its index says. */
-static void entries_stay_at_their_index(void **state)
+TEST(entries_stay_at_their_index)
 {
     struct wal_index x = {.first = 5};
     uint64_t first = 5, next = 5;
     struct rng rng;
-    (void)state;
 
     rng_init(&rng, 1);
     for (unsigned round = 0; round < 40; round++) {
@@ -53,10 +47,9 @@ static void entries_stay_at_their_index(void **state)
 }
 
 /* Memory follows what is held: a burst must not keep its memory. */
-static void memory_goes_back_when_entries_go(void **state)
+TEST(memory_goes_back_when_entries_go)
 {
     struct wal_index x = {.first = 1};
-    (void)state;
 
     for (uint64_t i = 1; i <= 100000; i++)
         wal_index_push(&x, slot(i));
@@ -71,10 +64,9 @@ static void memory_goes_back_when_entries_go(void **state)
 }
 
 /* Recovery makes holes in front for copies whose originals are gone. */
-static void holes_can_be_made_in_front(void **state)
+TEST(holes_can_be_made_in_front)
 {
     struct wal_index x = {.first = 401};
-    (void)state;
 
     wal_index_extend_front(&x, 381);
     assert_int_equal(x.count, 20);
@@ -87,14 +79,4 @@ static void holes_can_be_made_in_front(void **state)
         assert_int_equal(wal_index_at(&x, i)->segment, 0);
     assert_int_equal(wal_index_at(&x, 401)->offset, 401);
     wal_index_release(&x);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(entries_stay_at_their_index),
-        cmocka_unit_test(memory_goes_back_when_entries_go),
-        cmocka_unit_test(holes_can_be_made_in_front),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,13 @@
 /* test_pins.c - who keeps the oldest segment, and how it is let go. */
 #include "raft/wal/format.h"
 #include "tests/unit/raft/wal/one_log.h"
+#include "tests/unit/test.h"
+
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
 
 /* What pins the oldest segment is named, so that its owner can flush; after a
  * copy forward nothing pins it. */
-static void pinning_group_is_named_and_can_be_moved(void **state)
+FIXTURE_TEST(pinning_group_is_named_and_can_be_moved)
 {
     uint8_t data[9000] = {0};
     struct wal_entry big = {1, 1, slice_of(data, sizeof data)};
@@ -12,7 +15,6 @@ static void pinning_group_is_named_and_can_be_moved(void **state)
     struct wal_recovered *found;
     uint32_t group;
     uint64_t index;
-    (void)state;
 
     wal_reset(wal, 8, 0, 0, no_install, at_us(0));
     wal_reset(wal, 9, 0, 0, no_install, at_us(0));
@@ -50,10 +52,9 @@ static void pinning_group_is_named_and_can_be_moved(void **state)
 
 /* Would break: a legal load that leaves very many entries behind one that pins
  * the oldest segment would end the node when that is to be copied. */
-static void what_lies_too_far_behind_is_not_copied(void **state)
+FIXTURE_TEST(what_lies_too_far_behind_is_not_copied)
 {
     struct wal_entry e = entry(1, "x");
-    (void)state;
 
     wal_free(wal);
     options.rewrite_max = 4;
@@ -73,14 +74,13 @@ static void what_lies_too_far_behind_is_not_copied(void **state)
 
 /* Would break: where many groups keep a full disk's log, each would be found
  * only when the one before it has let go. */
-static void all_who_pin_are_named(void **state)
+FIXTURE_TEST(all_who_pin_are_named)
 {
     static uint8_t data[9000];
     struct wal_entry big = {1, 1, slice_of(data, sizeof data)};
     struct wal_entry e = entry(1, "idle");
     uint32_t at = 0, group, sum = 0;
     uint64_t index;
-    (void)state;
 
     for (uint32_t g = 1; g <= 9; g++) {
         wal_reset(wal, g, 0, 0, no_install, at_us(0));
@@ -100,16 +100,4 @@ static void all_who_pin_are_named(void **state)
     assert_true(wal_pinning_next(wal, &at, &group, &index));
     assert_int_equal(group, 9);
     assert_int_equal(index, 2);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(pinning_group_is_named_and_can_be_moved),
-        TEST(what_lies_too_far_behind_is_not_copied),
-        TEST(all_who_pin_are_named),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,8 @@
 /* test_recovery_crafted.c - segments that no log of ours leaves, or hardly
  * ever: made by hand, or by several faults at once. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/wal/batch.h"
 #include "raft/wal/replay.h"
@@ -36,15 +34,15 @@ static uint8_t *without_opening(uint64_t segment, uint64_t number)
     return bytes;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, story_setup, story_teardown)
+
 /* Broken: a segment that says nothing of what was before it would pass for the
  * beginning of everything, and groups of freed segments for new ones. */
-static void segments_that_begin_without_an_opening_are_no_beginning(
-    void **state)
+FIXTURE_TEST(segments_that_begin_without_an_opening_are_no_beginning)
 {
     uint8_t *first = without_opening(1, 5), *second = without_opening(2, 6);
     struct wal_recovery *r = wal_recovery_new(&options);
     struct wal_recovered *found;
-    (void)state;
 
     assert_int_equal(wal_recovery_segment(
                          r, 2, slice_of(second, options.segment_bytes)),
@@ -62,10 +60,9 @@ static void segments_that_begin_without_an_opening_are_no_beginning(
 }
 
 /* Broken: a log of one file, none made ahead, could not be read. */
-static void the_only_file_may_be_the_one_in_use(void **state)
+FIXTURE_TEST(the_only_file_may_be_the_one_in_use)
 {
     struct wal_recovered *found;
-    (void)state;
 
     story_create(1);
     story_append_alone(1, 100);
@@ -81,11 +78,10 @@ static void the_only_file_may_be_the_one_in_use(void **state)
 }
 
 /* Broken: many segments of a long log would run over the list of files. */
-static void many_files_are_read(void **state)
+FIXTURE_TEST(many_files_are_read)
 {
     struct wal_recovered *found;
     uint64_t last;
-    (void)state;
 
     story_create(1);
     story_fill_to(1, 70);
@@ -101,10 +97,9 @@ static void many_files_are_read(void **state)
 
 /* Broken: the opening that is lost would be taken for the only loss, though a
  * whole segment is gone before it. */
-static void a_lost_opening_behind_a_lost_segment_excuses_nothing(void **state)
+FIXTURE_TEST(a_lost_opening_behind_a_lost_segment_excuses_nothing)
 {
     struct wal_recovered *found;
-    (void)state;
 
     story_create(1);
     story_create(2);
@@ -121,11 +116,10 @@ static void a_lost_opening_behind_a_lost_segment_excuses_nothing(void **state)
 
 /* Broken: the newest segment, whose opening is lost and whose only other batch
  * never was finished, would count as a segment that lost its content. */
-static void a_torn_batch_behind_a_lost_opening_is_only_torn(void **state)
+FIXTURE_TEST(a_torn_batch_behind_a_lost_opening_is_only_torn)
 {
     struct wal_recovered *found;
     unsigned b;
-    (void)state;
 
     story_create(1);
     story_append_alone(1, 100);
@@ -144,27 +138,10 @@ static void a_torn_batch_behind_a_lost_opening_is_only_torn(void **state)
 }
 
 /* Broken: a new kind of damage would print what lies behind the texts. */
-static void every_kind_of_damage_has_a_text(void **state)
+FIXTURE_TEST(every_kind_of_damage_has_a_text)
 {
-    (void)state;
     for (int kind = WAL_DAMAGE_TORN; kind <= WAL_DAMAGE_ORDER; kind++)
         assert_string_not_equal(wal_damage_text((enum wal_damage_kind)kind),
                                 "unknown");
     assert_string_equal(wal_damage_text((enum wal_damage_kind)99), "unknown");
-}
-
-#define TEST(f)                                                                \
-    cmocka_unit_test_setup_teardown(f, story_setup, story_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(segments_that_begin_without_an_opening_are_no_beginning),
-        TEST(the_only_file_may_be_the_one_in_use),
-        TEST(many_files_are_read),
-        TEST(a_lost_opening_behind_a_lost_segment_excuses_nothing),
-        TEST(a_torn_batch_behind_a_lost_opening_is_only_torn),
-        TEST(every_kind_of_damage_has_a_text),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,19 +1,18 @@
 /* test_recovery_segments.c - lost, blank, recycled, torn segments. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/wal/format.h"
 #include "tests/unit/raft/wal/story.h"
 
+#define FIXTURE_TEST(f) TEST_WITH(f, story_setup, story_teardown)
+
 /* An opening says nothing new while the older segments are there. */
-static void lost_opening_loses_nothing(void **state)
+FIXTURE_TEST(lost_opening_loses_nothing)
 {
     struct wal_recovered *found;
     uint64_t last;
-    (void)state;
 
     story_create(1);
     story_create(2);
@@ -37,11 +36,10 @@ static void lost_opening_loses_nothing(void **state)
 
 /* With the opening, the batch behind it is lost as well: that one did say
  * something new. */
-static void more_than_the_opening_lost_is_a_loss(void **state)
+FIXTURE_TEST(more_than_the_opening_lost_is_a_loss)
 {
     struct wal_recovered *found;
     unsigned b;
-    (void)state;
 
     story_create(1);
     story_create(2);
@@ -63,10 +61,9 @@ static void more_than_the_opening_lost_is_a_loss(void **state)
 
 /* The oldest opening is all there is of freed segments: without it nothing
  * before the next opening is certain, with that everything behind it is. */
-static void lost_oldest_opening_is_made_up_by_the_next(void **state)
+FIXTURE_TEST(lost_oldest_opening_is_made_up_by_the_next)
 {
     struct wal_recovered *found;
-    (void)state;
 
     story_create(1);
     story_create(2);
@@ -106,11 +103,10 @@ static void lost_oldest_opening_is_made_up_by_the_next(void **state)
 }
 
 /* A segment lost in the middle: who proves itself whole stays. */
-static void lost_segment_is_noticed(void **state)
+FIXTURE_TEST(lost_segment_is_noticed)
 {
     struct wal_recovered *found;
     uint64_t last;
-    (void)state;
 
     story_create(1);
     story_create(2);
@@ -141,10 +137,9 @@ static void lost_segment_is_noticed(void **state)
 }
 
 /* The newest segment with content is gone: the files made behind it tell. */
-static void lost_newest_segment_is_noticed(void **state)
+FIXTURE_TEST(lost_newest_segment_is_noticed)
 {
     struct wal_recovered *found;
-    (void)state;
 
     story_create(1);
     story_fill_to(1, 2);
@@ -167,10 +162,9 @@ static void lost_newest_segment_is_noticed(void **state)
 }
 
 /* All content is gone, and only blank files remain. */
-static void lost_log_is_noticed(void **state)
+FIXTURE_TEST(lost_log_is_noticed)
 {
     struct wal_recovered *found;
-    (void)state;
 
     story_create(1);
     story_flush();
@@ -187,10 +181,9 @@ static void lost_log_is_noticed(void **state)
 }
 
 /* Zeros where a segment was: the numbers of the next one tell. */
-static void wiped_segment_is_noticed(void **state)
+FIXTURE_TEST(wiped_segment_is_noticed)
 {
     struct wal_recovered *found;
-    (void)state;
 
     story_create(1);
     story_create(2);
@@ -207,12 +200,11 @@ static void wiped_segment_is_noticed(void **state)
 
 /* A file made ahead, recycled with all its old batches in it, is blank: its
  * old life must not be read as the log's end. */
-static void recycled_file_is_blank(void **state)
+FIXTURE_TEST(recycled_file_is_blank)
 {
     struct wal_recovered *found;
     struct disk_file *f;
     uint64_t last;
-    (void)state;
 
     story_create(1);
     story_fill_to(1, 2);
@@ -238,12 +230,11 @@ static void recycled_file_is_blank(void **state)
 
 /* An opening that a crash cut: its segment is used again from its start, and
  * what its header says still protects the segment before. */
-static void torn_opening_is_written_again(void **state)
+FIXTURE_TEST(torn_opening_is_written_again)
 {
     struct wal_recovered *found;
     struct wal_effect e;
     unsigned b;
-    (void)state;
 
     for (uint32_t g = 1; g <= 40; g++)
         story_create(g);
@@ -288,11 +279,10 @@ static void torn_opening_is_written_again(void **state)
 
 /* Files of another size (the option changed) cannot be used: they and those
  * behind them go, so that ids stay consecutive. */
-static void unusable_blank_files_are_removed(void **state)
+FIXTURE_TEST(unusable_blank_files_are_removed)
 {
     struct wal_recovered *found;
     struct disk_file *f;
-    (void)state;
 
     story_create(1);
     story_flush();
@@ -313,11 +303,10 @@ static void unusable_blank_files_are_removed(void **state)
 }
 
 /* Segments of another size are read, and removed instead of recycled. */
-static void changed_segment_size_is_survived(void **state)
+FIXTURE_TEST(changed_segment_size_is_survived)
 {
     struct wal_recovered *found;
     uint64_t last;
-    (void)state;
 
     story_create(1);
     story_fill_to(1, 3);
@@ -335,25 +324,4 @@ static void changed_segment_size_is_survived(void **state)
     assert_int_equal(found->n_damage, 0);
     assert_int_equal(last_of(found, 1), last + 1);
     wal_recovered_free(found);
-}
-
-#define TEST(f)                                                        \
-    cmocka_unit_test_setup_teardown(f, story_setup, story_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(lost_opening_loses_nothing),
-        TEST(more_than_the_opening_lost_is_a_loss),
-        TEST(lost_oldest_opening_is_made_up_by_the_next),
-        TEST(lost_segment_is_noticed),
-        TEST(lost_newest_segment_is_noticed),
-        TEST(lost_log_is_noticed),
-        TEST(wiped_segment_is_noticed),
-        TEST(recycled_file_is_blank),
-        TEST(torn_opening_is_written_again),
-        TEST(unusable_blank_files_are_removed),
-        TEST(changed_segment_size_is_survived),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

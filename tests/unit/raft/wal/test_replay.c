@@ -2,11 +2,9 @@
  *
  * Batches are made by hand here, also such as no log of ours writes: their
  * checksums are right, so only the rules of replaying stand against them. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/wal/batch.h"
 #include "raft/wal/replay.h"
@@ -171,9 +169,10 @@ static void bad(void)
     assert_int_equal(group()->log.count, 0);
 }
 
-static void entries_follow_what_the_opening_says(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(entries_follow_what_the_opening_says)
 {
-    (void)state;
     start();
     one(900, entry(401, 4, 3));
     one(1002, entry(402, 4, 4));
@@ -182,9 +181,8 @@ static void entries_follow_what_the_opening_says(void **state)
 
 /* Truncating into what is in freed segments: they were never released, so new
  * entries or copies take their place. */
-static void truncation_reaches_below_the_opening(void **state)
+FIXTURE_TEST(truncation_reaches_below_the_opening)
 {
-    (void)state;
     start();
     one(900, cut(390, 2));
     one(1002, entry(390, 4, 2));
@@ -193,9 +191,8 @@ static void truncation_reaches_below_the_opening(void **state)
 
 /* Copies bring the originals of freed segments back, in any order, and what
  * lies before a hole is dropped: the store has it, or the owner sees. */
-static void copies_fill_what_is_gone(void **state)
+FIXTURE_TEST(copies_fill_what_is_gone)
 {
-    (void)state;
     start();
     one(900, copy(399, 3, 2));
     one(1002, copy(398, 2, 2));
@@ -206,9 +203,8 @@ static void copies_fill_what_is_gone(void **state)
 }
 
 /* A truncation that ends in a hole still names the term before the next. */
-static void truncation_into_a_hole_names_the_term(void **state)
+FIXTURE_TEST(truncation_into_a_hole_names_the_term)
 {
-    (void)state;
     start();
     one(900, copy(385, 2, 2));
     one(1002, cut(392, 2));
@@ -216,9 +212,8 @@ static void truncation_into_a_hole_names_the_term(void **state)
     whole(392, 392, 2);
 }
 
-static void copy_moves_a_known_entry(void **state)
+FIXTURE_TEST(copy_moves_a_known_entry)
 {
-    (void)state;
     start();
     one(900, entry(401, 4, 3));
     one(1002, copy(401, 4, 3));
@@ -228,7 +223,7 @@ static void copy_moves_a_known_entry(void **state)
 }
 
 /* Everything that no log of ours says quarantines: better none than wrong. */
-static void contradictions_quarantine(void **state)
+FIXTURE_TEST(contradictions_quarantine_the_group)
 {
     const struct {
         struct wal_record first, second;
@@ -248,7 +243,6 @@ static void contradictions_quarantine(void **state)
         {reset(500, 5), copy(499, 5, 5)},      /* before the reset */
         {reset(500, 5), cut(490, 5)},
     };
-    (void)state;
 
     for (unsigned i = 0; i < ARRAY_LEN(lies); i++) {
         teardown(NULL);
@@ -265,10 +259,9 @@ static void contradictions_quarantine(void **state)
 }
 
 /* The size of a hole is bounded: a forged index must not take all memory. */
-static void copies_far_back_are_refused(void **state)
+FIXTURE_TEST(copies_far_back_are_refused)
 {
     struct wal_state s = usual();
-    (void)state;
 
     number = 1000;
     s.last = WAL_NUMBER_MAX - 10;
@@ -278,10 +271,9 @@ static void copies_far_back_are_refused(void **state)
 }
 
 /* A record of a group that the header does not name, known or not. */
-static void unnamed_records_quarantine(void **state)
+FIXTURE_TEST(unnamed_records_quarantine)
 {
     struct wal_record r = vote(9);
-    (void)state;
 
     start();
     begin();
@@ -295,9 +287,8 @@ static void unnamed_records_quarantine(void **state)
 }
 
 /* An opening that disagrees with the records before it, or with itself. */
-static void disagreeing_openings_quarantine(void **state)
+FIXTURE_TEST(disagreeing_openings_quarantine)
 {
-    (void)state;
     for (unsigned i = 0; i < 12; i++) {
         struct wal_state s = usual();
         teardown(NULL);
@@ -325,9 +316,8 @@ static void disagreeing_openings_quarantine(void **state)
 
 /* A row that names another batch than the last one seen: records are missing,
  * and what was seen before may be out of date. */
-static void broken_sequence_is_a_gap(void **state)
+FIXTURE_TEST(broken_sequence_is_a_gap)
 {
-    (void)state;
     start();
     one(900, entry(401, 4, 3));
     one(999, entry(402, 4, 4));
@@ -337,10 +327,9 @@ static void broken_sequence_is_a_gap(void **state)
 }
 
 /* Behind a gap anything may come next; the following opening decides. */
-static void opening_heals_what_follows_a_gap(void **state)
+FIXTURE_TEST(opening_heals_what_follows_a_gap)
 {
     struct wal_state s = usual();
-    (void)state;
 
     start();
     one(999, entry(450, 5, 5));      /* far ahead: begins anew */
@@ -360,10 +349,9 @@ static void opening_heals_what_follows_a_gap(void **state)
 
 /* Entries that were seen behind a gap stay only if the opening ends the log
  * where they end, and has not reset it there. */
-static void opening_that_ends_elsewhere_drops_what_follows_a_gap(void **state)
+FIXTURE_TEST(opening_that_ends_elsewhere_drops_what_follows_a_gap)
 {
     struct wal_state s = usual();
-    (void)state;
 
     start();
     one(999, entry(450, 5, 5));
@@ -375,10 +363,9 @@ static void opening_that_ends_elsewhere_drops_what_follows_a_gap(void **state)
     whole(456, 455, 6);
 }
 
-static void opening_with_a_reset_drops_what_follows_a_gap(void **state)
+FIXTURE_TEST(opening_with_a_reset_drops_what_follows_a_gap)
 {
     struct wal_state s = usual();
-    (void)state;
 
     start();
     one(999, entry(450, 5, 5));
@@ -391,10 +378,9 @@ static void opening_with_a_reset_drops_what_follows_a_gap(void **state)
 }
 
 /* What an opening says of a quarantined group is checked like the rest. */
-static void quarantine_with_impossible_numbers_is_a_contradiction(void **state)
+FIXTURE_TEST(quarantine_with_impossible_numbers_is_a_contradiction)
 {
     struct wal_state s = usual();
-    (void)state;
 
     number = 1000;
     s.quarantined = true;
@@ -405,10 +391,9 @@ static void quarantine_with_impossible_numbers_is_a_contradiction(void **state)
 }
 
 /* The first reason stays: a second one would hide what really happened. */
-static void quarantine_keeps_its_first_reason(void **state)
+FIXTURE_TEST(quarantine_keeps_its_first_reason)
 {
     const char *reason;
-    (void)state;
 
     start();
     one(900, entry(403, 4, 3)); /* leaves a hole */
@@ -419,9 +404,8 @@ static void quarantine_keeps_its_first_reason(void **state)
     assert_ptr_equal(group()->reason, reason);
 }
 
-static void truncation_behind_a_gap_begins_anew(void **state)
+FIXTURE_TEST(truncation_behind_a_gap_begins_anew)
 {
-    (void)state;
     start();
     one(999, cut(500, 7));
     assert_int_equal(wal_group_last(group()), 499);
@@ -435,10 +419,9 @@ static void truncation_behind_a_gap_begins_anew(void **state)
 
 /* The opening names a batch that was not seen: what was seen since the first
  * gap may be out of date as well. */
-static void second_gap_drops_what_the_first_left(void **state)
+FIXTURE_TEST(second_gap_drops_what_the_first_left)
 {
     struct wal_state s = usual();
-    (void)state;
 
     start();
     one(999, entry(401, 4, 3));
@@ -452,9 +435,8 @@ static void second_gap_drops_what_the_first_left(void **state)
 }
 
 /* A damaged batch names its groups, known or not. */
-static void damaged_batch_breaks_the_named_groups(void **state)
+FIXTURE_TEST(damaged_batch_breaks_the_named_groups)
 {
-    (void)state;
     start();
     begin();
     name(1, 900);
@@ -470,9 +452,8 @@ static void damaged_batch_breaks_the_named_groups(void **state)
 
 /* A group that an opening does not list is gone; without any damage that
  * would explain it, this is said. */
-static void unlisted_group_is_gone(void **state)
+FIXTURE_TEST(unlisted_group_is_gone)
 {
-    (void)state;
     start();
     begin();
     batch->flags = WAL_BATCH_OPENING;
@@ -482,9 +463,8 @@ static void unlisted_group_is_gone(void **state)
 }
 
 /* Damage that is known already explains it: it is told once. */
-static void unlisted_group_behind_damage_is_not_told_twice(void **state)
+FIXTURE_TEST(unlisted_group_behind_damage_is_not_told_twice)
 {
-    (void)state;
     start();
     wal_replay_note(&replay, WAL_DAMAGE_BODY, 1, 0, 0);
     begin();
@@ -495,10 +475,9 @@ static void unlisted_group_behind_damage_is_not_told_twice(void **state)
 }
 
 /* Quarantine ends with the replica, not before. */
-static void quarantine_ends_with_forget(void **state)
+FIXTURE_TEST(quarantine_ends_with_forget)
 {
     struct wal_state s = usual();
-    (void)state;
 
     number = 1000;
     s.quarantined = true;
@@ -518,18 +497,16 @@ static void quarantine_ends_with_forget(void **state)
 }
 
 /* Not proven whole after a loss. */
-static void unproven_group_is_quarantined(void **state)
+FIXTURE_TEST(unproven_group_is_quarantined)
 {
-    (void)state;
     start();
     wal_replay_lost(&replay, 1002);
     number++;
     bad();
 }
 
-static void proven_group_is_not(void **state)
+FIXTURE_TEST(proven_group_is_not)
 {
-    (void)state;
     start();
     wal_replay_lost(&replay, 1002);
     number++;
@@ -538,45 +515,11 @@ static void proven_group_is_not(void **state)
 }
 
 /* The list of damage is bounded. */
-static void damage_list_is_bounded(void **state)
+FIXTURE_TEST(damage_list_is_bounded)
 {
-    (void)state;
     for (unsigned i = 0; i < WAL_DAMAGE_MAX + 10; i++)
         wal_replay_note(&replay, WAL_DAMAGE_BODY, i, 0, 0);
     assert_int_equal(replay.n_damage, WAL_DAMAGE_MAX);
     assert_int_equal(replay.damage[WAL_DAMAGE_MAX - 1].segment,
                      WAL_DAMAGE_MAX - 1);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(entries_follow_what_the_opening_says),
-        TEST(truncation_reaches_below_the_opening),
-        TEST(copies_fill_what_is_gone),
-        TEST(truncation_into_a_hole_names_the_term),
-        TEST(copy_moves_a_known_entry),
-        TEST(contradictions_quarantine),
-        TEST(copies_far_back_are_refused),
-        TEST(unnamed_records_quarantine),
-        TEST(disagreeing_openings_quarantine),
-        TEST(broken_sequence_is_a_gap),
-        TEST(opening_heals_what_follows_a_gap),
-        TEST(opening_that_ends_elsewhere_drops_what_follows_a_gap),
-        TEST(opening_with_a_reset_drops_what_follows_a_gap),
-        TEST(quarantine_with_impossible_numbers_is_a_contradiction),
-        TEST(quarantine_keeps_its_first_reason),
-        TEST(truncation_behind_a_gap_begins_anew),
-        TEST(second_gap_drops_what_the_first_left),
-        TEST(damaged_batch_breaks_the_named_groups),
-        TEST(unlisted_group_is_gone),
-        TEST(unlisted_group_behind_damage_is_not_told_twice),
-        TEST(quarantine_ends_with_forget),
-        TEST(unproven_group_is_quarantined),
-        TEST(proven_group_is_not),
-        TEST(damage_list_is_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

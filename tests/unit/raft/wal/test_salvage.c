@@ -1,10 +1,5 @@
 /* test_salvage.c - which entries of a damaged log continue a store. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/wal/salvage.h"
 #include "tests/unit/raft/wal/story.h"
@@ -44,9 +39,11 @@ static void must_end(struct wal_salvage *s, uint64_t last, uint64_t lost)
     wal_salvage_free(s);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, story_teardown)
+
 /* Breaks if a header, another group's record or an entry that the store has
  * costs anything, or if a hole is skipped. */
-static void only_a_needed_record_ends_the_log(void **state UNUSED)
+FIXTURE_TEST(only_a_needed_record_ends_the_log)
 {
     spoil_header(batch_of[2]);
     spoil_body(batch_of[4]);
@@ -57,7 +54,7 @@ static void only_a_needed_record_ends_the_log(void **state UNUSED)
 }
 
 /* Breaks if entries that a leader has replaced come back. */
-static void replaced_entries_stay_replaced(void **state UNUSED)
+FIXTURE_TEST(replaced_entries_stay_replaced)
 {
     unsigned truncation = batches;
 
@@ -73,7 +70,7 @@ static void replaced_entries_stay_replaced(void **state UNUSED)
 }
 
 /* Breaks if the log stays quarantined, or a saved salvage is misread. */
-static void a_saved_salvage_becomes_the_log(void **state UNUSED)
+FIXTURE_TEST(a_saved_salvage_becomes_the_log)
 {
     struct wal_recovered *found;
     struct wal_salvage *s;
@@ -98,17 +95,4 @@ static void a_saved_salvage_becomes_the_log(void **state UNUSED)
     wal_recovered_free(found);
     must_end(s, 4, 2);
     buf_release(&saved);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, story_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_a_needed_record_ends_the_log),
-        TEST(replaced_entries_stay_replaced),
-        TEST(a_saved_salvage_becomes_the_log),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,6 +1,7 @@
 /* test_scrub.c - checking complete segments. */
 #include "raft/wal/batch.h"
 #include "tests/unit/raft/wal/one_log.h"
+#include "tests/unit/test.h"
 
 static int begin(void **state)
 {
@@ -47,14 +48,15 @@ static enum status scrub(const struct wal_segment_info *s, uint32_t *bad)
     return scrub_bytes(s, slice_of(f->bytes, f->size), bad);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, teardown)
+
 /* All complete segments are listed, in order, and are good; the one being
  * written is not listed. */
-static void complete_segments_are_listed_and_good(void **state)
+FIXTURE_TEST(complete_segments_are_listed_and_good)
 {
     struct wal_segment_info s = {0};
     unsigned n = 0;
     uint32_t bad;
-    (void)state;
 
     assert_false(wal_segment_next(wal, 0, &s));
     fill(60);
@@ -69,12 +71,11 @@ static void complete_segments_are_listed_and_good(void **state)
 }
 
 /* Any damage is found, and its place is the batch that holds it. */
-static void damage_is_found_with_its_place(void **state)
+FIXTURE_TEST(damage_is_found_with_its_place)
 {
     struct wal_segment_info s;
     uint8_t *bytes;
     uint32_t bad;
-    (void)state;
 
     fill(60);
     assert_true(wal_segment_next(wal, 1, &s));
@@ -99,11 +100,10 @@ static void damage_is_found_with_its_place(void **state)
 }
 
 /* A segment that a crash ended has no footer; it is good up to its end. */
-static void segment_without_footer_is_checked_to_its_end(void **state)
+FIXTURE_TEST(segment_without_footer_is_checked_to_its_end)
 {
     struct wal_segment_info s;
     uint32_t bad;
-    (void)state;
 
     fill(5);
     wal_free(wal);
@@ -121,7 +121,7 @@ static void segment_without_footer_is_checked_to_its_end(void **state)
 
 /* A batch written in place of another, with good checksums, is found by its
  * number, and a footer that does not fit the entries by its counts. */
-static void wrong_but_intact_batches_are_found(void **state)
+FIXTURE_TEST(wrong_but_intact_batches_are_found)
 {
     uint64_t key = wal_key(options.log_id);
     uint8_t foot[WAL_FOOT_BYTES];
@@ -133,7 +133,6 @@ static void wrong_but_intact_batches_are_found(void **state)
     struct wal_segment_info s = {.segment = 9, .end = 2 * WAL_BLOCK,
                                  .sealed = true};
     uint32_t bad;
-    (void)state;
 
     for (unsigned i = 0; i < 5; i++) {
         struct wal_foot f = {1, 1, 1};
@@ -157,17 +156,4 @@ static void wrong_but_intact_batches_are_found(void **state)
         wal_batch_free(a);
         wal_batch_free(b);
     }
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, begin, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(complete_segments_are_listed_and_good),
-        TEST(damage_is_found_with_its_place),
-        TEST(segment_without_footer_is_checked_to_its_end),
-        TEST(wrong_but_intact_batches_are_found),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

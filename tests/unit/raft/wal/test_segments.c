@@ -1,19 +1,13 @@
 /* test_segments.c - which segments are needed. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "raft/wal/segments.h"
 
 /* The oldest segment with a live entry, never the newest too early: entries
  * still come into that one. */
-static void needed_is_the_oldest_with_entries(void **state)
+TEST(needed_is_the_oldest_with_entries)
 {
     struct wal_segments s = {.first = 5};
-    (void)state;
 
     for (unsigned i = 0; i < 40; i++)
         wal_segments_push(&s, 100);
@@ -36,10 +30,9 @@ static void needed_is_the_oldest_with_entries(void **state)
     wal_segments_release(&s);
 }
 
-static void only_ids_in_range_are_found(void **state)
+TEST(only_ids_in_range_are_found)
 {
     struct wal_segments s = {.first = 5};
-    (void)state;
 
     assert_null(wal_segments_at(&s, 5));
     wal_segments_push(&s, 1);
@@ -51,13 +44,4 @@ static void only_ids_in_range_are_found(void **state)
     wal_segments_push(&s, 2);
     assert_int_equal(wal_segments_at(&s, 6)->size, 2);
     wal_segments_release(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(needed_is_the_oldest_with_entries),
-        cmocka_unit_test(only_ids_in_range_are_found),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

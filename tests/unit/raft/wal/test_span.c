@@ -1,6 +1,7 @@
 /* test_span.c - reading old entries back. */
 #include "raft/wal/format.h"
 #include "tests/unit/raft/wal/one_log.h"
+#include "tests/unit/test.h"
 
 static uint8_t buffer[1 << 20];
 
@@ -48,11 +49,12 @@ static void check(const struct wal_span *s, uint32_t size)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, teardown)
+
 /* Small entries of one group in one batch are one read. */
-static void neighbours_are_one_range(void **state)
+FIXTURE_TEST(neighbours_are_one_range)
 {
     struct wal_span s;
-    (void)state;
 
     for (unsigned i = 0; i < 100; i++)
         append(1, 20);
@@ -68,11 +70,10 @@ static void neighbours_are_one_range(void **state)
 
 /* Entries far apart are read by ranges, as many as a span has; the next span
  * goes on behind. */
-static void scattered_entries_are_several_ranges(void **state)
+FIXTURE_TEST(scattered_entries_are_several_ranges)
 {
     struct wal_span s;
     uint64_t index = 1;
-    (void)state;
 
     for (unsigned i = 0; i < 20; i++) {
         append(1, 100);
@@ -91,10 +92,9 @@ static void scattered_entries_are_several_ranges(void **state)
 }
 
 /* The limit bounds memory, but one entry always comes, however large. */
-static void limit_bounds_the_bytes_but_not_the_first(void **state)
+FIXTURE_TEST(limit_bounds_the_bytes_but_not_the_first)
 {
     struct wal_span s;
-    (void)state;
 
     for (unsigned i = 0; i < 10; i++)
         append(1, 5000);
@@ -108,10 +108,9 @@ static void limit_bounds_the_bytes_but_not_the_first(void **state)
 }
 
 /* What is not on disk must not be read from there. */
-static void only_durable_entries_are_found(void **state)
+FIXTURE_TEST(only_durable_entries_are_found)
 {
     struct wal_span s;
-    (void)state;
 
     assert_int_equal(wal_find(wal, 3, 1, 100, &s), STATUS_NOT_FOUND);
     append(1, 20);
@@ -134,12 +133,11 @@ static void only_durable_entries_are_found(void **state)
 
 /* Wrong bytes are said to be wrong: damage, and a segment that was recycled
  * between finding and reading. */
-static void damaged_or_recycled_bytes_are_refused(void **state)
+FIXTURE_TEST(damaged_or_recycled_bytes_are_refused)
 {
     struct wal_entry out[WAL_SPAN_ENTRIES];
     struct wal_span s, other;
     struct slice bytes;
-    (void)state;
 
     for (unsigned i = 0; i < 4; i++)
         append(1, 33);
@@ -179,12 +177,11 @@ static void damaged_or_recycled_bytes_are_refused(void **state)
 }
 
 /* A copy forward is read from its new place, once that is durable. */
-static void copies_are_read_where_they_are_now(void **state)
+FIXTURE_TEST(copies_are_read_where_they_are_now)
 {
     uint8_t data[20] = {0};
     struct wal_entry e = {1, 5, slice_of(data, sizeof data)};
     struct wal_span s;
-    (void)state;
 
     memset(data, 1, sizeof data);
     append(1, 20);
@@ -199,19 +196,4 @@ static void copies_are_read_where_they_are_now(void **state)
     assert_int_equal(s.count, 3);
     assert_int_equal(s.ranges, 2);
     check(&s, 20);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, begin, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(neighbours_are_one_range),
-        TEST(scattered_entries_are_several_ranges),
-        TEST(limit_bounds_the_bytes_but_not_the_first),
-        TEST(only_durable_entries_are_found),
-        TEST(damaged_or_recycled_bytes_are_refused),
-        TEST(copies_are_read_where_they_are_now),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,15 @@
 /* test_wal.c - making records: tickets, getters, segment switches. */
 #include "raft/wal/format.h"
 #include "tests/unit/raft/wal/one_log.h"
+#include "tests/unit/test.h"
+
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
 
 /* Tickets grow over all groups: one number says what is durable. */
-static void tickets_grow_over_all_groups(void **state)
+FIXTURE_TEST(tickets_grow_over_all_groups)
 {
     struct wal_entry e = entry(1, "x");
     uint64_t t[6];
-    (void)state;
 
     t[0] = wal_reset(wal, 1, 0, 0, no_install, at_us(0));
     t[1] = wal_reset(wal, 2, 0, 0, no_install, at_us(0));
@@ -23,12 +25,11 @@ static void tickets_grow_over_all_groups(void **state)
 }
 
 /* What the log says about a group is what was done to it, at once. */
-static void group_is_what_was_done_to_it(void **state)
+FIXTURE_TEST(group_is_what_was_done_to_it)
 {
     struct wal_entry e[3] = {entry(2, "a"), entry(2, ""), entry(3, "c")};
     uint8_t install[WAL_INSTALL_ID_BYTES] = "an installation";
     struct wal_group_info i;
-    (void)state;
 
     assert_false(wal_group(wal, 1, &i));
     wal_reset(wal, 1, 10, 2, install, at_us(0));
@@ -67,12 +68,11 @@ static void group_is_what_was_done_to_it(void **state)
 
 /* A reset keeps term and vote: voting twice in a term after an installed
  * snapshot would elect two leaders. */
-static void reset_keeps_term_and_vote(void **state)
+FIXTURE_TEST(reset_keeps_term_and_vote)
 {
     struct wal_entry e = entry(4, "x");
     struct wal_recovered *found;
     const struct wal_recovered_group *g;
-    (void)state;
 
     wal_reset(wal, 1, 0, 0, no_install, at_us(0));
     wal_vote(wal, 1, 4, 2, at_us(0));
@@ -90,12 +90,11 @@ static void reset_keeps_term_and_vote(void **state)
 }
 
 /* A replica removed and created again must not inherit anything. */
-static void recreated_group_is_new(void **state)
+FIXTURE_TEST(recreated_group_is_new)
 {
     struct wal_recovered *found;
     const struct wal_recovered_group *g;
     struct wal_entry e = entry(4, "x");
-    (void)state;
 
     wal_reset(wal, 1, 0, 0, no_install, at_us(0));
     wal_vote(wal, 1, 4, 2, at_us(0));
@@ -115,7 +114,7 @@ static void recreated_group_is_new(void **state)
 
 /* The largest entry fits the usual segment with room to spare for hundreds of
  * groups' states. */
-static void largest_entry_is_one_batch(void **state)
+FIXTURE_TEST(largest_entry_is_one_batch)
 {
     static const uint8_t id[WAL_LOG_ID_BYTES] = "large";
     struct wal_options big = wal_options_default(id);
@@ -123,7 +122,6 @@ static void largest_entry_is_one_batch(void **state)
     struct wal_entry e = {1, 1, slice_of(data, WAL_ENTRY_BYTES_MAX)};
     struct wal_recovered *found;
     struct wal_entry got;
-    (void)state;
 
     memset(data, 0x42, WAL_ENTRY_BYTES_MAX);
     wal_free(wal);
@@ -150,11 +148,10 @@ static void largest_entry_is_one_batch(void **state)
 
 /* A batch that is full is closed, though nothing was written yet: batches stay
  * bounded while a write takes long. */
-static void full_batch_is_closed(void **state)
+FIXTURE_TEST(full_batch_is_closed)
 {
     uint8_t data[5000] = {0};
     struct wal_entry e = {1, 1, slice_of(data, sizeof data)};
-    (void)state;
 
     wal_reset(wal, 1, 0, 0, no_install, at_us(0));
     disk.hold_writes = true;
@@ -170,13 +167,12 @@ static void full_batch_is_closed(void **state)
 }
 
 /* Votes outlive the segments they were written in: openings restate them. */
-static void votes_survive_their_segment(void **state)
+FIXTURE_TEST(votes_survive_their_segment)
 {
     uint8_t data[9000] = {0};
     struct wal_entry big = {1, 1, slice_of(data, sizeof data)};
     struct wal_recovered *found;
     const struct wal_recovered_group *g;
-    (void)state;
 
     wal_reset(wal, 8, 0, 0, no_install, at_us(0));
     wal_reset(wal, 9, 33, 5, (const uint8_t *)"the install id..", at_us(0));
@@ -196,20 +192,4 @@ static void votes_survive_their_segment(void **state)
     assert_int_equal(g->reset_index, 33);
     assert_memory_equal(g->install_id, "the install id..", 16);
     wal_recovered_free(found);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(tickets_grow_over_all_groups),
-        TEST(group_is_what_was_done_to_it),
-        TEST(reset_keeps_term_and_vote),
-        TEST(recreated_group_is_new),
-        TEST(largest_entry_is_one_batch),
-        TEST(full_batch_is_closed),
-        TEST(votes_survive_their_segment),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,13 +1,9 @@
 /* test_address.c - reading and writing of addresses. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/net/address.h"
 
-static void good_addresses_are_read_and_written_back(void **state)
+TEST(good_addresses_are_read_and_written_back)
 {
     static const struct {
         const char *text, *host;
@@ -27,7 +23,6 @@ static void good_addresses_are_read_and_written_back(void **state)
     char error[ADDRESS_ERROR_SIZE], text[ADDRESS_MAX + 1];
     struct address a;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         assert_int_equal(address_parse(slice_str(cases[i].text), 99, &a, error),
                          STATUS_OK);
@@ -39,7 +34,7 @@ static void good_addresses_are_read_and_written_back(void **state)
 }
 
 /* Each mistake is named: "invalid address" helps nobody find it. */
-static void mistakes_are_named(void **state)
+TEST(mistakes_are_named)
 {
     static const char *const cases[][2] = {
         {"", "'': the address is empty"},
@@ -68,7 +63,6 @@ static void mistakes_are_named(void **state)
     char error[ADDRESS_ERROR_SIZE];
     struct address a = {.host = "untouched", .port = 5};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         assert_int_equal(address_parse(slice_str(cases[i][0]), 99, &a, error),
                          STATUS_INVALID);
@@ -82,12 +76,11 @@ static void mistakes_are_named(void **state)
 
 /* What is read must fit when it is written back, brackets and port included;
  * and an error about a very long text must fit its buffer. */
-static void too_long_a_host_is_refused_and_shown_shortened(void **state)
+TEST(too_long_a_host_is_refused_and_shown_shortened)
 {
     char text[1000], back[ADDRESS_MAX + 1], error[ADDRESS_ERROR_SIZE];
     struct address a;
 
-    (void)state;
     memset(text, 'h', sizeof text);
     assert_int_equal(
         address_parse(slice_of(text, ADDRESS_MAX - 7), 65535, &a, error),
@@ -104,24 +97,22 @@ static void too_long_a_host_is_refused_and_shown_shortened(void **state)
 }
 
 /* Error texts go to terminals and logs: no raw bytes of the input. */
-static void control_characters_are_not_repeated(void **state)
+TEST(control_characters_are_not_repeated)
 {
     char error[ADDRESS_ERROR_SIZE];
     struct address a;
 
-    (void)state;
     assert_int_equal(address_parse(slice_of("a\x1b[2J\0:1", 8), 1, &a, error),
                      STATUS_INVALID);
     assert_memory_equal(error, "'a?[2J?:1'", 10);
 }
 
-static void lists_are_split_at_commas(void **state)
+TEST(lists_are_split_at_commas)
 {
     char error[ADDRESS_ERROR_SIZE];
     struct address a[3];
     unsigned n = 0;
 
-    (void)state;
     assert_int_equal(
         address_parse_list(slice_str("a:1, b:2 ,[::1]"), 3, a, 3, &n, error),
         STATUS_OK);
@@ -133,7 +124,7 @@ static void lists_are_split_at_commas(void **state)
     assert_int_equal(a[2].port, 3);
 }
 
-static void a_bad_list_says_which_part_is_bad(void **state)
+TEST(a_bad_list_says_which_part_is_bad)
 {
     static const char *const cases[][2] = {
         {"", "'': the address is empty"},
@@ -148,7 +139,6 @@ static void a_bad_list_says_which_part_is_bad(void **state)
     struct address a[3];
     unsigned n = 77;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         assert_int_equal(
             address_parse_list(slice_str(cases[i][0]), 9, a, 3, &n, error),
@@ -158,11 +148,10 @@ static void a_bad_list_says_which_part_is_bad(void **state)
     assert_int_equal(n, 77);
 }
 
-static void addresses_are_equal_by_host_and_port(void **state)
+TEST(addresses_are_equal_by_host_and_port)
 {
     struct address a = {.host = "a", .port = 1}, b = a;
 
-    (void)state;
     assert_true(address_equal(&a, &b));
     b.port = 2;
     assert_false(address_equal(&a, &b));
@@ -171,9 +160,8 @@ static void addresses_are_equal_by_host_and_port(void **state)
     assert_false(address_equal(&a, &b));
 }
 
-static void a_host_is_told_from_an_address(void **state)
+TEST(a_host_is_told_from_an_address)
 {
-    (void)state;
     assert_true(address_is_host("db-1.example"));
     assert_true(address_is_host("10.0.0.1"));
     assert_true(address_is_host("fd00::1"));
@@ -182,19 +170,4 @@ static void a_host_is_told_from_an_address(void **state)
     assert_false(address_is_host("[::1]"));
     assert_false(address_is_host("a b"));
     assert_false(address_is_host("../a"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(good_addresses_are_read_and_written_back),
-        cmocka_unit_test(mistakes_are_named),
-        cmocka_unit_test(too_long_a_host_is_refused_and_shown_shortened),
-        cmocka_unit_test(control_characters_are_not_repeated),
-        cmocka_unit_test(lists_are_split_at_commas),
-        cmocka_unit_test(a_bad_list_says_which_part_is_bad),
-        cmocka_unit_test(addresses_are_equal_by_host_and_port),
-        cmocka_unit_test(a_host_is_told_from_an_address),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

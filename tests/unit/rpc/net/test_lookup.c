@@ -1,10 +1,6 @@
 /* test_lookup.c - name lookups, some of which hang, with a fake
  * getaddrinfo(). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <netdb.h>
 #include <sched.h>
@@ -46,13 +42,46 @@ static void until(uv_loop_t *loop, const struct asked *a)
         uv_run(loop, UV_RUN_ONCE);
 }
 
+/* Breaks if a forked child crashes or hangs in exit(), or cannot resolve
+ * names. Must run first: an exiting thread of another test could hold a
+ * sanitizer lock, which the forked child would never release. */
+TEST(a_forked_child_looks_up_and_exits)
+{
+    struct asked a, b;
+    uv_loop_t loop, own;
+    int status;
+    pid_t pid;
+
+    assert_int_equal(uv_loop_init(&loop), 0);
+    resolver_hold();
+    ask(&loop, &a, "hang-here");
+    while (!resolver_asked("hang-here"))
+        sched_yield();
+    pid = fork();
+    if (!pid) {
+#ifdef __SANITIZE_THREAD__
+        exit(0); /* the sanitizer allows no threads in such a child */
+#endif
+        if (uv_loop_init(&own))
+            _exit(2);
+        ask(&own, &b, "two");
+        until(&own, &b);
+        exit(b.found.n == 2 ? 0 : 3);
+    }
+    assert_int_equal(waitpid(pid, &status, 0), pid);
+    assert_int_equal(status, 0);
+    resolver_let_go();
+    until(&loop, &a);
+    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
+    assert_int_equal(uv_loop_close(&loop), 0);
+}
+
 /* Breaks if one unresponsive name server blocks all lookups. */
-static void hung_lookups_do_not_block_others(void **state)
+TEST(hung_lookups_do_not_block_others)
 {
     struct asked hang[8], good, again, bad;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     resolver_hold();
     for (unsigned i = 0; i < 8; i++) {
@@ -83,12 +112,11 @@ static void hung_lookups_do_not_block_others(void **state)
 }
 
 /* Breaks if closing a loop or exiting waits for a name server. */
-static void cancelling_does_not_wait(void **state)
+TEST(cancelling_does_not_wait)
 {
     struct asked a;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     resolver_hold();
     ask(&loop, &a, "hang-on");
@@ -100,7 +128,7 @@ static void cancelling_does_not_wait(void **state)
     resolver_let_go();
 }
 
-static void too_many_names_are_refused_by_name(void **state)
+TEST(too_many_names_are_refused_by_name)
 {
     static struct asked a[LOOKUP_NAMES_MAX];
     const char *why = NULL;
@@ -108,7 +136,6 @@ static void too_many_names_are_refused_by_name(void **state)
     uv_loop_t loop;
     struct lookup *l = NULL;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     resolver_hold();
     for (unsigned i = 0; i < LOOKUP_NAMES_MAX && !why; i++) {
@@ -125,51 +152,11 @@ static void too_many_names_are_refused_by_name(void **state)
     assert_int_equal(uv_loop_close(&loop), 0);
 }
 
-/* Breaks if a forked child crashes or hangs in exit(), or cannot resolve
- * names. */
-static void a_forked_child_looks_up_and_exits(void **state)
+static int set_deadline(void **state)
 {
-    struct asked a, b;
-    uv_loop_t loop, own;
-    int status;
-    pid_t pid;
-
     (void)state;
-    assert_int_equal(uv_loop_init(&loop), 0);
-    resolver_hold();
-    ask(&loop, &a, "hang-here");
-    while (!resolver_asked("hang-here"))
-        sched_yield();
-    pid = fork();
-    if (!pid) {
-#ifdef __SANITIZE_THREAD__
-        exit(0); /* the sanitizer allows no threads in such a child */
-#endif
-        if (uv_loop_init(&own))
-            _exit(2);
-        ask(&own, &b, "two");
-        until(&own, &b);
-        exit(b.found.n == 2 ? 0 : 3);
-    }
-    assert_int_equal(waitpid(pid, &status, 0), pid);
-    assert_int_equal(status, 0);
-    resolver_let_go();
-    until(&loop, &a);
-    assert_int_equal(uv_run(&loop, UV_RUN_DEFAULT), 0);
-    assert_int_equal(uv_loop_close(&loop), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        /* Must run first: an exiting thread of another test could hold a
-         * sanitizer lock, which the forked child would never release. */
-        cmocka_unit_test(a_forked_child_looks_up_and_exits),
-        cmocka_unit_test(hung_lookups_do_not_block_others),
-        cmocka_unit_test(cancelling_does_not_wait),
-        cmocka_unit_test(too_many_names_are_refused_by_name),
-    };
-
     alarm(60); /* fail instead of hanging */
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return 0;
 }
+
+TEST_GROUP(set_deadline, NULL)

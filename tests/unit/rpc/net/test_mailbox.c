@@ -1,9 +1,5 @@
 /* test_mailbox.c - letters between threads. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -48,12 +44,11 @@ static void on_letters(struct mailbox *m, struct letters *l, void *user)
     sort_in(user, l);
 }
 
-static void a_chain_gives_back_what_was_pushed(void **state)
+TEST(a_chain_gives_back_what_was_pushed)
 {
     struct letters l = {0};
     struct letter a, b;
 
-    (void)state;
     assert_null(letters_pop(&l));
     letters_push(&l, &a);
     letters_push(&l, &b);
@@ -67,14 +62,13 @@ static void a_chain_gives_back_what_was_pushed(void **state)
 }
 
 /* A wake-up is a system call and wakes a core: one for all that is there. */
-static void letters_of_one_turn_come_as_one_batch(void **state)
+TEST(letters_of_one_turn_come_as_one_batch)
 {
     struct note notes[3] = {{.number = 0}, {.number = 1}, {.number = 2}};
     struct inbox in = {0};
     struct mailbox *m;
     uv_loop_t loop;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     m = mailbox_new(&loop, 10, on_letters, &in);
     for (unsigned i = 0; i < 3; i++)
@@ -91,14 +85,13 @@ static void letters_of_one_turn_come_as_one_batch(void **state)
 }
 
 /* A single letter into an empty box, again and again: each has to wake. */
-static void one_letter_alone_wakes_the_loop(void **state)
+TEST(one_letter_alone_wakes_the_loop)
 {
     struct note note = {0};
     struct inbox in = {0};
     struct mailbox *m;
     uv_loop_t loop;
 
-    (void)state;
     alarm(60);
     assert_int_equal(uv_loop_init(&loop), 0);
     m = mailbox_new(&loop, 10, on_letters, &in);
@@ -114,13 +107,12 @@ static void one_letter_alone_wakes_the_loop(void **state)
     alarm(0);
 }
 
-static void a_full_mailbox_leaves_the_letters_with_the_sender(void **state)
+TEST(a_full_mailbox_leaves_the_letters_with_the_sender)
 {
     struct mailbox *m = mailbox_new_waiting(2);
     struct note notes[4] = {{.number = 0}, {.number = 1}};
     struct letters l = {0};
 
-    (void)state;
     assert_int_equal(mailbox_post_all(m, &l), STATUS_OK); /* nothing */
     assert_int_equal(mailbox_post(m, &notes[0].letter), STATUS_OK);
     letters_push(&l, &notes[1].letter);
@@ -144,13 +136,12 @@ static void a_full_mailbox_leaves_the_letters_with_the_sender(void **state)
 }
 
 /* Stopping a thread: it finishes what was posted, then sees the end. */
-static void closing_lets_the_rest_be_read(void **state)
+TEST(closing_lets_the_rest_be_read)
 {
     struct mailbox *m = mailbox_new_waiting(5);
     struct note a = {0}, b = {0};
     struct letters l;
 
-    (void)state;
     assert_int_equal(mailbox_post(m, &a.letter), STATUS_OK);
     mailbox_close(m);
     assert_int_equal(mailbox_post(m, &b.letter), STATUS_CLOSED);
@@ -195,7 +186,7 @@ static struct sender *start(struct mailbox *m, uv_thread_t *threads)
 }
 
 /* A lost wake-up would leave the loop asleep with letters in the box. */
-static void a_loop_gets_every_letter_of_many_threads(void **state)
+TEST(a_loop_gets_every_letter_of_many_threads)
 {
     uv_thread_t threads[SENDERS];
     struct inbox in = {0};
@@ -203,7 +194,6 @@ static void a_loop_gets_every_letter_of_many_threads(void **state)
     struct mailbox *m;
     uv_loop_t loop;
 
-    (void)state;
     alarm(60);
     assert_int_equal(uv_loop_init(&loop), 0);
     m = mailbox_new(&loop, SENDERS * EACH, on_letters, &in);
@@ -219,7 +209,7 @@ static void a_loop_gets_every_letter_of_many_threads(void **state)
     alarm(0);
 }
 
-static void a_waiting_thread_gets_every_letter_too(void **state)
+TEST(a_waiting_thread_gets_every_letter_too)
 {
     struct mailbox *m = mailbox_new_waiting(SENDERS * EACH);
     uv_thread_t threads[SENDERS];
@@ -227,7 +217,6 @@ static void a_waiting_thread_gets_every_letter_too(void **state)
     struct letters l;
     struct sender *s;
 
-    (void)state;
     alarm(60);
     s = start(m, threads);
     while (in.count < SENDERS * EACH) {
@@ -259,12 +248,11 @@ static int lowest_free_descriptor(void)
 
 /* Its sender may still be waking the receiver: with memory that was freed, or
  * a descriptor that is another file's by then. */
-static void a_mailbox_may_go_with_its_last_letter(void **state)
+TEST(a_mailbox_may_go_with_its_last_letter)
 {
     uv_loop_t loop;
     int lowest;
 
-    (void)state;
     alarm(60);
     assert_int_equal(uv_loop_init(&loop), 0);
     lowest = lowest_free_descriptor();
@@ -285,14 +273,13 @@ static void a_mailbox_may_go_with_its_last_letter(void **state)
     alarm(0);
 }
 
-static void without_a_descriptor_there_is_no_mailbox(void **state)
+TEST(without_a_descriptor_there_is_no_mailbox)
 {
     struct rlimit had, none;
     struct mailbox *m;
     uv_loop_t loop;
     int error;
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &had), 0);
     none = (struct rlimit){0, had.rlim_max};
@@ -303,20 +290,4 @@ static void without_a_descriptor_there_is_no_mailbox(void **state)
     assert_null(m);
     assert_int_equal(error, EMFILE);
     assert_int_equal(uv_loop_close(&loop), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_chain_gives_back_what_was_pushed),
-        cmocka_unit_test(letters_of_one_turn_come_as_one_batch),
-        cmocka_unit_test(one_letter_alone_wakes_the_loop),
-        cmocka_unit_test(a_full_mailbox_leaves_the_letters_with_the_sender),
-        cmocka_unit_test(closing_lets_the_rest_be_read),
-        cmocka_unit_test(a_loop_gets_every_letter_of_many_threads),
-        cmocka_unit_test(a_waiting_thread_gets_every_letter_too),
-        cmocka_unit_test(a_mailbox_may_go_with_its_last_letter),
-        cmocka_unit_test(without_a_descriptor_there_is_no_mailbox),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

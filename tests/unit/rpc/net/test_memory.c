@@ -1,10 +1,5 @@
 /* test_memory.c - streams that are connected in memory. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/net/memory.h"
 
@@ -109,7 +104,7 @@ static void send_large(void)
     assert_false(a.s->ops->write(a.s, slice_of(large + n, sizeof large - n)));
 }
 
-static void a_write_waits_for_its_reader(void **state UNUSED)
+TEST(a_write_waits_for_its_reader)
 {
     char peer[20];
 
@@ -130,7 +125,7 @@ static void a_write_waits_for_its_reader(void **state UNUSED)
     end();
 }
 
-static void buffered_bytes_outlive_the_writer(void **state UNUSED)
+TEST(buffered_bytes_outlive_the_writer)
 {
     begin();
     send_large();
@@ -145,7 +140,7 @@ static void buffered_bytes_outlive_the_writer(void **state UNUSED)
     end();
 }
 
-static void a_reader_may_close_in_its_callback(void **state UNUSED)
+TEST(a_reader_may_close_in_its_callback)
 {
     begin();
     b.closes = true;
@@ -159,15 +154,4 @@ static void a_reader_may_close_in_its_callback(void **state UNUSED)
     a.s->ops->close(a.s);
     run("!c", "c");
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_write_waits_for_its_reader),
-        cmocka_unit_test(buffered_bytes_outlive_the_writer),
-        cmocka_unit_test(a_reader_may_close_in_its_callback),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_nosigpipe.c - writes to a socket whose peer may be gone. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <signal.h>
 #include <stdlib.h>
@@ -73,13 +69,12 @@ static void wire_close(struct wire *w)
 }
 
 /* Breaks if a request larger than the socket buffer stalls or loses bytes. */
-static void a_large_write_completes(void **state)
+TEST(a_large_write_completes)
 {
     struct wire w;
     uint8_t *all = xmalloc(SIZE), *got = xmalloc(SIZE);
     size_t taken, read_so_far = 0;
 
-    (void)state;
     for (size_t i = 0; i < SIZE; i++)
         all[i] = (uint8_t)(i >> 9);
     wire_open(&w);
@@ -109,13 +104,12 @@ static void a_large_write_completes(void **state)
 }
 
 /* Breaks if SIGPIPE kills the client program when a node dies. */
-static void a_peer_that_is_gone_is_an_error_and_no_signal(void **state)
+TEST(a_peer_that_is_gone_is_an_error_and_no_signal)
 {
     struct wire w;
     uint8_t *all = xcalloc(1, SIZE);
     size_t taken;
 
-    (void)state;
     wire_open(&w);
     assert_int_equal(nosigpipe_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
     assert_int_equal(nosigpipe_send(&w.q, &w.tcp, slice_of(all, SIZE), on_sent),
@@ -130,13 +124,12 @@ static void a_peer_that_is_gone_is_an_error_and_no_signal(void **state)
     wire_close(&w);
 }
 
-static void stopping_a_write_skips_its_callback(void **state)
+TEST(stopping_a_write_skips_its_callback)
 {
     struct wire w;
     uint8_t *all = xcalloc(1, SIZE);
     size_t taken;
 
-    (void)state;
     wire_open(&w);
     assert_false(nosigpipe_stop(&w.q));
     assert_int_equal(nosigpipe_try(&w.tcp, slice_of(all, SIZE), &taken), 0);
@@ -146,14 +139,4 @@ static void stopping_a_write_skips_its_callback(void **state)
     free(all);
     wire_close(&w);
     assert_int_equal(w.sent, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_write_completes),
-        cmocka_unit_test(a_peer_that_is_gone_is_an_error_and_no_signal),
-        cmocka_unit_test(stopping_a_write_skips_its_callback),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_pipe.c - Unix domain sockets. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,7 +37,7 @@ static void end(void)
 
 /* Breaks if other local users can open the socket, or its owner is not
  * recognized. */
-static void the_socket_is_private_and_is_removed(void **state UNUSED)
+TEST(the_socket_is_private_and_is_removed)
 {
     struct pipe_listener *l;
     const char *why;
@@ -67,7 +62,7 @@ static void the_socket_is_private_and_is_removed(void **state UNUSED)
 
 /* Breaks if a killed node cannot restart, or a node deletes a live socket or a
  * file. */
-static void only_a_dead_socket_is_replaced(void **state UNUSED)
+TEST(only_a_dead_socket_is_replaced)
 {
     struct pipe_listener *l;
     char aside[64];
@@ -92,7 +87,7 @@ static void only_a_dead_socket_is_replaced(void **state UNUSED)
 }
 
 /* Breaks if an address in the cluster map can make nodes open local sockets. */
-static void only_endpoints_may_be_paths(void **state UNUSED)
+TEST(only_endpoints_may_be_paths)
 {
     struct slice text = slice_str("unix:/run/a:b");
     char back[ADDRESS_MAX + 1];
@@ -109,15 +104,4 @@ static void only_endpoints_may_be_paths(void **state UNUSED)
     assert_int_equal(address_parse_endpoints(slice_str("unix:7410"), a, 2, &n,
                                              error), STATUS_OK);
     assert_false(address_is_path(a));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_socket_is_private_and_is_removed),
-        cmocka_unit_test(only_a_dead_socket_is_replaced),
-        cmocka_unit_test(only_endpoints_may_be_paths),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

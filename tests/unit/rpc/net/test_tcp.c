@@ -1,9 +1,5 @@
 /* test_tcp.c - streams over TCP, straight through their operations. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -161,12 +157,11 @@ static void both_close(struct both *b)
     rules_end();
 }
 
-static void bytes_go_both_ways_and_the_end_is_told(void **state)
+TEST(bytes_go_both_ways_and_the_end_is_told)
 {
     struct both b;
     size_t taken = 0;
 
-    (void)state;
     both_open(&b);
     assert_int_equal(b.server.s->ops->read_start(b.server.s), STATUS_OK);
     assert_int_equal(b.server.s->ops->read_start(b.server.s), STATUS_OK);
@@ -193,12 +188,11 @@ static void bytes_go_both_ways_and_the_end_is_told(void **state)
 }
 
 /* Would break: libuv calls what stopping has made NULL. */
-static void who_has_no_space_may_stop_at_once(void **state)
+TEST(who_has_no_space_may_stop_at_once)
 {
     struct both b;
     size_t taken = 0;
 
-    (void)state;
     both_open(&b);
     b.server.stops = true;
     assert_int_equal(b.server.s->ops->read_start(b.server.s), STATUS_OK);
@@ -219,7 +213,7 @@ static void who_has_no_space_may_stop_at_once(void **state)
 
 /* A turn's output is one write: waiting for more (Nagle) would add a round
  * trip to every request. */
-static void small_writes_are_not_held_back(void **state)
+TEST(small_writes_are_not_held_back)
 {
     struct both b;
     int on = 0;
@@ -229,7 +223,6 @@ static void small_writes_are_not_held_back(void **state)
     struct sockaddr_in at;
     int fd = -1;
 
-    (void)state;
     both_open(&b);
     b.client.s->ops->peer(b.client.s, peer, sizeof peer);
     snprintf(expected, sizeof expected, "127.0.0.1:%u",
@@ -270,9 +263,8 @@ static int accepted_fd(const struct both *b)
 
 /* Would break: a client that merely does not read for a while would be cut off;
  * or a node whose machine is gone would count as connected for minutes. */
-static void only_who_always_reads_is_given_up_early(void **state)
+TEST(only_who_always_reads_is_given_up_early)
 {
-    (void)state;
     for (int reads = 0; reads < 2; reads++) {
         struct both b;
         unsigned ms = 1;
@@ -290,14 +282,13 @@ static void only_who_always_reads_is_given_up_early(void **state)
 }
 
 /* A full socket takes a part, says so, and the rest arrives by write. */
-static void what_is_not_taken_at_once_can_be_written(void **state)
+TEST(what_is_not_taken_at_once_can_be_written)
 {
     enum { SIZE = 8 << 20 };
     struct both b;
     uint8_t *all = xcalloc(1, SIZE);
     size_t taken = 0;
 
-    (void)state;
     both_open(&b);
     for (size_t i = 0; i < SIZE; i++)
         all[i] = (uint8_t)(i >> 10);
@@ -321,13 +312,12 @@ static void what_is_not_taken_at_once_can_be_written(void **state)
 
 /* Closing with a write under way: it is reported before the end, so that its
  * owner frees the bytes exactly once. */
-static void closing_reports_the_write_and_then_the_end(void **state)
+TEST(closing_reports_the_write_and_then_the_end)
 {
     enum { SIZE = 8 << 20 };
     struct both b;
     uint8_t *all = xcalloc(1, SIZE);
 
-    (void)state;
     both_open(&b);
     assert_int_equal(b.client.s->ops->write(b.client.s, slice_of(all, SIZE)),
                      STATUS_OK);
@@ -341,12 +331,11 @@ static void closing_reports_the_write_and_then_the_end(void **state)
     both_close(&b);
 }
 
-static void a_refused_connection_is_reported_from_the_loop(void **state)
+TEST(a_refused_connection_is_reported_from_the_loop)
 {
     struct both b;
     uint16_t port;
 
-    (void)state;
     both_open(&b);
     port = listener_address(b.listener)->port;
     listener_free(b.listener);
@@ -365,13 +354,12 @@ static void a_refused_connection_is_reported_from_the_loop(void **state)
 }
 
 /* Giving up early must not call back into what is gone. */
-static void closing_while_connecting_is_silent(void **state)
+TEST(closing_while_connecting_is_silent)
 {
     struct both b;
     struct end other = {0};
     struct stream *s;
 
-    (void)state;
     both_open(&b);
     s = dial(&b, listener_address(b.listener)->port);
     s->user = &other;
@@ -383,19 +371,4 @@ static void closing_while_connecting_is_silent(void **state)
     s->events = NULL; /* nobody is told: legal */
     s->ops->close(s);
     both_close(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(bytes_go_both_ways_and_the_end_is_told),
-        cmocka_unit_test(who_has_no_space_may_stop_at_once),
-        cmocka_unit_test(small_writes_are_not_held_back),
-        cmocka_unit_test(only_who_always_reads_is_given_up_early),
-        cmocka_unit_test(what_is_not_taken_at_once_can_be_written),
-        cmocka_unit_test(closing_reports_the_write_and_then_the_end),
-        cmocka_unit_test(a_refused_connection_is_reported_from_the_loop),
-        cmocka_unit_test(closing_while_connecting_is_silent),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

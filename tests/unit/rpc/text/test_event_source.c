@@ -1,10 +1,6 @@
 /* test_event_source.c - which clients get errors as events, and how. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "rpc/text/event_source.h"
@@ -36,7 +32,7 @@ static void must_get(const char *fields, bool browser, unsigned code,
 }
 
 /* Breaks if curl or fetch() would take an error for a success. */
-static void only_an_event_source_gets_events(void **state UNUSED)
+TEST(only_an_event_source_gets_events)
 {
     must_get("Last-Event-ID: a\r\n", true, 410, "");
     must_get(ACCEPT, false, 401, "");
@@ -46,7 +42,7 @@ static void only_an_event_source_gets_events(void **state UNUSED)
 }
 
 /* Breaks if a client reconnects forever, or misses a second reason. */
-static void a_failure_is_reported_once(void **state UNUSED)
+TEST(a_failure_is_reported_once)
 {
     must_get(ACCEPT "Last-Event-ID: a\r\n", false, 410,
              EVENT("failure", "410!a"));
@@ -56,21 +52,11 @@ static void a_failure_is_reported_once(void **state UNUSED)
 }
 
 /* Breaks if a restart or a rate limit makes a client give up. */
-static void a_temporary_error_keeps_the_id(void **state UNUSED)
+TEST(a_temporary_error_keeps_the_id)
 {
     static const unsigned codes[] = {429, 503, 504};
 
     for (unsigned i = 0; i < ARRAY_LEN(codes); i++)
         must_get(ACCEPT "Last-Event-ID: 4x0!\r\n", false, codes[i],
                  EVENT("interrupted", "4x0!"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_an_event_source_gets_events),
-        cmocka_unit_test(a_failure_is_reported_once),
-        cmocka_unit_test(a_temporary_error_keeps_the_id),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

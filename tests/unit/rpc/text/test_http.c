@@ -1,10 +1,6 @@
 /* test_http.c - parsing and rejecting requests, and writing responses. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -41,11 +37,10 @@ static void must_refuse(struct slice bytes, unsigned code, const char *why)
 }
 
 /* Would break: a probe, a scraper or a browser would not be understood. */
-static void a_request_is_taken_apart(void **state)
+TEST(a_request_is_taken_apart)
 {
     struct slice value;
 
-    (void)state;
     must_read("\r\nPOST /a%20b/%41?x=1&groups=2&flag HTTP/1.1\r\n"
               "hOsT: \t[::1]:7413 \r\nCookie: old=\xff\r\nEmpty:\r\n"
               "Content-Length: 003\r\n\r\n");
@@ -73,9 +68,8 @@ static void a_request_is_taken_apart(void **state)
 }
 
 /* Breaks if a client that waits for the connection to close hangs. */
-static void connection_close_is_recognized(void **state)
+TEST(connection_close_is_recognized)
 {
-    (void)state;
     must_read(GET "Connection: TE, Close\r\n\r\n");
     assert_true(r.last);
     must_read(GET "Connection: keep-alive\r\nX: close\r\n\r\n");
@@ -88,12 +82,11 @@ static void connection_close_is_recognized(void **state)
 }
 
 /* Breaks if the result depends on how TCP splits the request. */
-static void every_beginning_is_incomplete(void **state)
+TEST(every_beginning_is_incomplete)
 {
     static const char two[] = "\r\n" GET "Content-Length: 2\r\n\r\nab" GET;
     size_t whole = strlen(two) - strlen("ab" GET), size;
 
-    (void)state;
     for (size_t n = 1; n < whole; n++) {
         uint8_t *exact = memcpy(xmalloc(n), two, n);
         assert_int_equal(http_parse(slice_of(exact, n), large, &r, &size),
@@ -108,7 +101,7 @@ static void every_beginning_is_incomplete(void **state)
 
 /* Breaks if a malformed request is accepted, such as one that a proxy would
  * parse differently, or if the error omits the cause. */
-static void bad_requests_are_refused_with_their_cause(void **state)
+TEST(bad_requests_are_refused_with_their_cause)
 {
     static const struct {
         const char *text;
@@ -146,7 +139,6 @@ static void bad_requests_are_refused_with_their_cause(void **state)
         {GET "Expect: more\r\n\r\n", 417, "Expect"},
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
         must_refuse(slice_str(cases[i].text), cases[i].code, cases[i].why);
 }
@@ -165,12 +157,11 @@ static struct slice repeated(struct buf *b, const char *front, const char *part,
 
 /* Breaks if an endless request takes unbounded memory, or a request within the
  * documented limits is refused. */
-static void bounds_hold_to_the_byte(void **state)
+TEST(bounds_hold_to_the_byte)
 {
     size_t room = HTTP_HEAD_MAX - strlen(GET "X:\r\n\r\n");
     struct buf b = {0};
 
-    (void)state;
     must_read((const char *)repeated(&b, GET, "X:\r\n", 63, "\r\n").data);
     must_refuse(repeated(&b, GET, "X:\r\n", 64, ""), 431, "64 fields");
     must_refuse(repeated(&b, GET, "X: y\r\n", 10000, "\r\n"), 431, "64 fields");
@@ -192,14 +183,13 @@ static void bounds_hold_to_the_byte(void **state)
 
 /* Breaks if the longest key is refused, or a slow sender causes quadratic
  * parsing. */
-static void a_large_head_is_parsed_once_per_line(void **state)
+TEST(a_large_head_is_parsed_once_per_line)
 {
     struct buf b = {0};
     struct slice head =
         repeated(&b, "PUT /", "%00", 65535, " HTTP/1.0\r\n\r\n");
     unsigned parses = 0;
 
-    (void)state;
     large = true;
     for (size_t n = HTTP_HEAD_MAX; n < head.size; n++)
         parses += http_worth_parsing(slice_of(head.data, n + 1), n);
@@ -213,13 +203,12 @@ static void a_large_head_is_parsed_once_per_line(void **state)
 }
 
 /* Would break: a binary key would be altered, or be taken for a file name. */
-static void unusual_paths_are_only_available_raw(void **state)
+TEST(unusual_paths_are_only_available_raw)
 {
     static const char *const paths[] = {"/a/../b", "/%2e%2E%2fb", "/a/.",
                                         "/%00+%2F%ff"};
     struct buf b = {0}, key = {0};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(paths); i++) {
         must_read((const char *)repeated(&b, "DELETE ", paths[i], 1,
                                          " HTTP/1.0\r\n\r\n").data);
@@ -236,11 +225,10 @@ static void unusual_paths_are_only_available_raw(void **state)
 }
 
 /* Would break: another application's cookie would hide the session. */
-static void a_cookie_is_found_by_its_whole_name(void **state)
+TEST(a_cookie_is_found_by_its_whole_name)
 {
     struct slice value;
 
-    (void)state;
     must_read(GET "Cookie: ab=1; c\r\nX: b=1\r\nCookie: d=a=3; a=2=\r\n\r\n");
     assert_true(http_cookie(&r, "a", &value));
     assert_text(value, "2=");
@@ -259,12 +247,11 @@ static bool response_has(struct http_response x, const char *text)
 }
 
 /* Would break: a client would wait for a body that never comes. */
-static void streams_and_empty_responses_have_no_length(void **state)
+TEST(streams_and_empty_responses_have_no_length)
 {
     struct http_response x = {.code = 200, .streamed = true};
     struct buf out = {0};
 
-    (void)state;
     assert_true(response_has(x, "Transfer-Encoding: chunked"));
     assert_false(response_has(x, "Content-Length"));
     x.old = true;
@@ -277,7 +264,7 @@ static void streams_and_empty_responses_have_no_length(void **state)
 }
 
 /* Would break: a client would not find the end of a response. */
-static void a_response_tells_its_length(void **state)
+TEST(a_response_tells_its_length)
 {
     struct http_response x = {.code = 405, .fields = "Allow: GET\r\n",
                               .date = "D", .body = slice_str("no\n"),
@@ -289,7 +276,6 @@ static void a_response_tells_its_length(void **state)
         "Connection: close\r\nAllow: GET\r\n\r\n";
     struct buf out = {0};
 
-    (void)state;
     http_respond(&out, &x);
     assert_int_equal(out.size, strlen(head) + 3);
     assert_memory_equal(out.data + strlen(head), "no\n", 3);
@@ -298,21 +284,4 @@ static void a_response_tells_its_length(void **state)
     http_respond(&out, &x);
     assert_text(buf_slice(&out), head);
     buf_release(&out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_is_taken_apart),
-        cmocka_unit_test(connection_close_is_recognized),
-        cmocka_unit_test(every_beginning_is_incomplete),
-        cmocka_unit_test(bad_requests_are_refused_with_their_cause),
-        cmocka_unit_test(bounds_hold_to_the_byte),
-        cmocka_unit_test(a_large_head_is_parsed_once_per_line),
-        cmocka_unit_test(unusual_paths_are_only_available_raw),
-        cmocka_unit_test(a_cookie_is_found_by_its_whole_name),
-        cmocka_unit_test(streams_and_empty_responses_have_no_length),
-        cmocka_unit_test(a_response_tells_its_length),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_http_body.c - bodies with a length and in chunks. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/text/http_body.h"
 
@@ -31,9 +26,8 @@ static void check_splits(const struct http_request *r, const char *text)
 }
 
 /* Would break: a value would depend on how TCP splits it. */
-static void a_body_can_be_split_anywhere(void **state)
+TEST(a_body_can_be_split_anywhere)
 {
-    (void)state;
     check_splits(&(struct http_request){.length = 12}, "hello, worldnext");
     check_splits(&chunked, "c\r\nhello, world\r\n0\r\n\r\nnext");
     check_splits(&chunked, "02 ;a=\"b\"\r\nhe\r\nA\r\nllo, world\r\n00;z\r\n"
@@ -41,7 +35,7 @@ static void a_body_can_be_split_anywhere(void **state)
 }
 
 /* Would break: a proxy and the node could disagree on where a request ends. */
-static void malformed_chunks_are_rejected(void **state)
+TEST(malformed_chunks_are_rejected)
 {
     static const char *const bad[] = {
         "\r\n", "-1\r\n", " 1\r\n", "0x1\r\n", "1 1\r\n", "1\n", "1\rx",
@@ -49,7 +43,6 @@ static void malformed_chunks_are_rejected(void **state)
         "00000000000000001\r\n"};
     size_t taken;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         struct http_body b = http_body_begin(&chunked);
         assert_int_equal(http_body_read(&b, slice_str(bad[i]), NULL, &taken),
@@ -59,13 +52,12 @@ static void malformed_chunks_are_rejected(void **state)
 }
 
 /* Would break: a size would wrap around, or extensions would never end. */
-static void sizes_and_extensions_are_bounded(void **state)
+TEST(sizes_and_extensions_are_bounded)
 {
     struct slice huge = slice_str("1\r\na\r\nffffffffffffffff\r\n");
     struct http_body b = http_body_begin(&chunked);
     size_t taken;
 
-    (void)state;
     assert_int_equal(http_body_read(&b, huge, NULL, &taken), HTTP_INCOMPLETE);
     assert_true(b.announced > HTTP_LENGTH_MAX);
     b = http_body_begin(&chunked);
@@ -73,14 +65,4 @@ static void sizes_and_extensions_are_bounded(void **state)
         assert_int_equal(
             http_body_read(&b, slice_str("1;\r\na\r\n"), NULL, &taken),
             i < HTTP_BODY_EXTRAS_MAX ? HTTP_INCOMPLETE : HTTP_REFUSED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_body_can_be_split_anywhere),
-        cmocka_unit_test(malformed_chunks_are_rejected),
-        cmocka_unit_test(sizes_and_extensions_are_bounded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_resp.c - Redis commands out of a byte stream, however it is cut. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -39,11 +35,10 @@ static void must_fail(const char *text, const char *error)
 }
 
 /* Would break: the usual case. */
-static void a_command_is_an_array_of_bulk_strings(void **state)
+TEST(a_command_is_an_array_of_bulk_strings)
 {
     struct resp_parser p = {0};
 
-    (void)state;
     must_parse(&p,
                slice_str("*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5\r\na\r\nb\n\r\n"));
     assert_int_equal(p.n_args, 3);
@@ -55,14 +50,13 @@ static void a_command_is_an_array_of_bulk_strings(void **state)
 
 /* Would break: TCP cuts anywhere, between CR and LF too; and the read buffer
  * is another one each time. */
-static void every_split_point_gives_the_same_commands(void **state)
+TEST(every_split_point_gives_the_same_commands)
 {
     static const char text[] = "*2\r\n$3\r\nGET\r\n$12\r\nhello\r\nworld\r\n"
                                "set k \"v w\"\r\n*0\r\n\r\n*1\r\n$0\r\n\r\n";
     static const uint32_t counts[] = {2, 3, 0, 0, 1};
     enum { ALL = sizeof text - 1 };
 
-    (void)state;
     for (size_t a = 0; a <= ALL; a++)
         for (size_t b = a; b <= ALL; b++) {
             const size_t ends[] = {a, b, ALL};
@@ -102,13 +96,12 @@ static void every_split_point_gives_the_same_commands(void **state)
 
 /* Would break: a large value in pieces would be looked at again from its start
  * for each, or be asked for byte by byte. */
-static void an_incomplete_value_says_how_much_is_missing(void **state)
+TEST(an_incomplete_value_says_how_much_is_missing)
 {
     static const char head[] = "*2\r\n$3\r\nGET\r\n$1000000\r\n";
     struct resp_parser p = {0};
     size_t size = 0;
 
-    (void)state;
     assert_int_equal(resp_parse(&p, slice_str(head), &size), RESP_INCOMPLETE);
     assert_int_equal(size, strlen(head) + 1000000 + 2);
     assert_int_equal(p.at, strlen(head));
@@ -117,13 +110,12 @@ static void an_incomplete_value_says_how_much_is_missing(void **state)
 
 /* Would break: a line without an end, sent in small pieces, costs the square
  * of its length. */
-static void a_line_is_searched_once(void **state)
+TEST(a_line_is_searched_once)
 {
     char text[2000];
     struct resp_parser p = {0};
     size_t size = 0;
 
-    (void)state;
     memset(text, 'x', sizeof text);
     assert_int_equal(resp_parse(&p, slice_of(text, 1000), &size),
                      RESP_INCOMPLETE);
@@ -136,12 +128,11 @@ static void a_line_is_searched_once(void **state)
 }
 
 /* Would break: the same text held back by its owner and looked at again. */
-static void a_command_that_was_not_taken_is_given_again(void **state)
+TEST(a_command_that_was_not_taken_is_given_again)
 {
     struct slice text = slice_str("*2\r\n$3\r\nGET\r\n$1\r\nk\r\n");
     struct resp_parser p = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         must_parse(&p, text);
         assert_int_equal(p.n_args, 2);
@@ -151,7 +142,7 @@ static void a_command_that_was_not_taken_is_given_again(void **state)
 }
 
 /* Would break: people who type into a socket, and scripts of theirs. */
-static void lines_are_split_into_words_with_quotes(void **state)
+TEST(lines_are_split_into_words_with_quotes)
 {
     static const struct {
         const char *line;
@@ -174,7 +165,6 @@ static void lines_are_split_into_words_with_quotes(void **state)
     };
     struct resp_parser p = {0};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         must_parse(&p, slice_str(cases[i].line));
         assert_int_equal(p.n_args, cases[i].n);
@@ -185,9 +175,8 @@ static void lines_are_split_into_words_with_quotes(void **state)
 }
 
 /* Would break: clients tell what went wrong by these texts. */
-static void what_is_malformed_is_named_as_redis_does(void **state)
+TEST(what_is_malformed_is_named_as_redis_does)
 {
-    (void)state;
     must_fail("*x\r\n", "Protocol error: invalid multibulk length");
     must_fail("*01\r\n", "Protocol error: invalid multibulk length");
     must_fail("*2147483648\r\n", "Protocol error: invalid multibulk length");
@@ -206,7 +195,7 @@ static void what_is_malformed_is_named_as_redis_does(void **state)
 }
 
 /* Would break: the shortcut for small numbers accepts more than the parser. */
-static void small_numbers_are_checked_like_others(void **state UNUSED)
+TEST(small_numbers_are_checked_like_others)
 {
     static const char *const bad[] = {"", "01", "00", "+1", "1 ", "1\r", ":"};
     char text[1200];
@@ -228,7 +217,7 @@ static void small_numbers_are_checked_like_others(void **state UNUSED)
 }
 
 /* Would break: a client that never ends a line fills the node's memory. */
-static void lines_have_a_limit(void **state)
+TEST(lines_have_a_limit)
 {
     static const char *const begins[] = {"*", "*1\r\n$", "x"};
     static const char *const errors[] = {
@@ -237,7 +226,6 @@ static void lines_have_a_limit(void **state)
         "Protocol error: too big inline request"};
     char *text = xmalloc(RESP_LINE_MAX + 100);
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         for (unsigned ended = 0; ended < 2; ended++) {
             struct resp_parser p = {0};
@@ -291,7 +279,7 @@ static size_t step_over(struct resp_parser *p, struct slice bytes, size_t cut,
 
 /* Would break: a client that sends a value over the limit never learns it, and
  * sends it again and again; or what stands behind it is taken for a command. */
-static void what_is_over_a_limit_is_stepped_over(void **state)
+TEST(what_is_over_a_limit_is_stepped_over)
 {
     static const struct {
         const char *begin, *end, *error;
@@ -306,7 +294,6 @@ static void what_is_over_a_limit_is_stepped_over(void **state)
     };
     static const size_t cuts[] = {SIZE_MAX, 65536, 100003};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
         for (unsigned k = 0; k < ARRAY_LEN(cuts); k++) {
             struct resp_parser p = {0};
@@ -328,12 +315,11 @@ static void what_is_over_a_limit_is_stepped_over(void **state)
 }
 
 /* Would break: many arguments below every single limit, but not together. */
-static void a_command_has_a_limit_in_all(void **state)
+TEST(a_command_has_a_limit_in_all)
 {
     struct resp_parser p = {0};
     struct buf b = {0};
 
-    (void)state;
     buf_append(&b, "*3\r\n", 4);
     for (unsigned i = 0; i < 3; i++) {
         buf_append(&b, "$16777216\r\n", 11);
@@ -357,12 +343,11 @@ static void a_command_has_a_limit_in_all(void **state)
 
 /* Would break: what is wrong inside a refused command would be stepped over,
  * and the rest of the stream taken for something else. */
-static void a_refused_command_has_to_be_whole(void **state)
+TEST(a_refused_command_has_to_be_whole)
 {
     struct resp_parser p = {0};
     size_t size;
 
-    (void)state;
     assert_int_equal(resp_parse(&p, slice_str("*1048577\r\n"), &size),
                      RESP_SKIPPED);
     assert_int_equal(resp_parse(&p, slice_str("$1\r\nkXX"), &size),
@@ -378,13 +363,12 @@ static void a_refused_command_has_to_be_whole(void **state)
 }
 
 /* Would break: one MSET of a million keys, and its memory is kept for ever. */
-static void the_memory_of_a_large_command_is_given_back(void **state)
+TEST(the_memory_of_a_large_command_is_given_back)
 {
     struct resp_parser p = {0};
     struct buf b = {0};
     size_t size = 0;
 
-    (void)state;
     buf_append(&b, "*20000\r\n", 8);
     for (unsigned i = 0; i < 20000; i++)
         buf_append(&b, "$1\r\nk\r\n", 7);
@@ -397,7 +381,7 @@ static void the_memory_of_a_large_command_is_given_back(void **state)
 }
 
 /* Would break: INCR of " 1" or 1e3 counts on, where Redis refuses. */
-static void only_canonical_integers_are_integers(void **state)
+TEST(only_canonical_integers_are_integers)
 {
     static const struct {
         const char *text;
@@ -411,7 +395,6 @@ static void only_canonical_integers_are_integers(void **state)
         "99999999999999999999"};
     int64_t v;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(good); i++) {
         char text[RESP_INTEGER_SIZE];
         assert_true(resp_to_integer(slice_str(good[i].text), &v));
@@ -421,25 +404,4 @@ static void only_canonical_integers_are_integers(void **state)
     }
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++)
         assert_false(resp_to_integer(slice_str(bad[i]), &v));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_command_is_an_array_of_bulk_strings),
-        cmocka_unit_test(every_split_point_gives_the_same_commands),
-        cmocka_unit_test(an_incomplete_value_says_how_much_is_missing),
-        cmocka_unit_test(a_line_is_searched_once),
-        cmocka_unit_test(a_command_that_was_not_taken_is_given_again),
-        cmocka_unit_test(lines_are_split_into_words_with_quotes),
-        cmocka_unit_test(what_is_malformed_is_named_as_redis_does),
-        cmocka_unit_test(small_numbers_are_checked_like_others),
-        cmocka_unit_test(lines_have_a_limit),
-        cmocka_unit_test(what_is_over_a_limit_is_stepped_over),
-        cmocka_unit_test(a_command_has_a_limit_in_all),
-        cmocka_unit_test(a_refused_command_has_to_be_whole),
-        cmocka_unit_test(the_memory_of_a_large_command_is_given_back),
-        cmocka_unit_test(only_canonical_integers_are_integers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_resp_reply.c - replies as RESP2 and RESP3 write them. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/text/resp.h"
 
@@ -17,9 +13,8 @@
     } while (0)
 
 /* Would break: every client. */
-static void the_types_of_both_versions_are_written_alike(void **state)
+TEST(the_types_of_both_versions_are_written_alike)
 {
-    (void)state;
     MUST_WRITE(resp_simple(&out, "OK"), "+OK\r\n");
     MUST_WRITE(resp_integer(&out, 0), ":0\r\n");
     MUST_WRITE(resp_integer(&out, 1234), ":1234\r\n");
@@ -34,18 +29,16 @@ static void the_types_of_both_versions_are_written_alike(void **state)
 
 /* Would break: an error text with the client's own bytes in it would look like
  * a reply of its own. */
-static void an_error_is_one_line_whatever_is_in_it(void **state)
+TEST(an_error_is_one_line_whatever_is_in_it)
 {
-    (void)state;
     MUST_WRITE(resp_error(&out, slice_str("ERR no 'a\r\n+OK\r\n'")),
                "-ERR no 'a  +OK  '\r\n");
 }
 
 /* Would break: RESP2 clients meet types that they do not know, RESP3 clients
  * get lists where they expect maps. */
-static void each_version_has_its_own_types(void **state)
+TEST(each_version_has_its_own_types)
 {
-    (void)state;
     MUST_WRITE(resp_null(&out, 2), "$-1\r\n");
     MUST_WRITE(resp_null(&out, 3), "_\r\n");
     MUST_WRITE(resp_map(&out, 2, 3), "*6\r\n");
@@ -62,14 +55,4 @@ static void each_version_has_its_own_types(void **state)
     MUST_WRITE(resp_double(&out, 3, 1e308 * 10), ",inf\r\n");
     MUST_WRITE(resp_double(&out, 3, -1e308 * 10), ",-inf\r\n");
     MUST_WRITE(resp_double(&out, 3, 0), ",0\r\n");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_types_of_both_versions_are_written_alike),
-        cmocka_unit_test(an_error_is_one_line_whatever_is_in_it),
-        cmocka_unit_test(each_version_has_its_own_types),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

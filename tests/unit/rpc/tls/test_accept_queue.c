@@ -174,7 +174,9 @@ static struct dialer *ask(struct tls_dialling tls)
 
 /* ---- tests ---- */
 
-static void one_option_enables_tls(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(one_option_enables_tls)
 {
     listen_with((struct tls_accepting){s.server}, 10);
     dialer_free(ask((struct tls_dialling){s.client}));
@@ -184,7 +186,7 @@ static void one_option_enables_tls(void **state UNUSED)
     UNTIL(!listener_count(s.listener));
 }
 
-static void plain_bytes_get_a_plain_answer(void **state UNUSED)
+FIXTURE_TEST(plain_bytes_get_a_plain_answer)
 {
     static const char *const talks[][2] = {
         {"GET / HTTP/1.1\r\n\r\n", "HTTP/1.1 400 "},
@@ -209,7 +211,7 @@ static void plain_bytes_get_a_plain_answer(void **state UNUSED)
     assert_int_equal(listener_count(s.listener), 0);
 }
 
-static void a_port_that_allows_both_tells_them_apart(void **state UNUSED)
+FIXTURE_TEST(a_port_that_allows_both_tells_them_apart)
 {
     int pooled = raw_connect(
         listen_with((struct tls_accepting){s.server, .plain_too = true}, 10));
@@ -230,7 +232,7 @@ static void a_port_that_allows_both_tells_them_apart(void **state UNUSED)
     close(pooled);
 }
 
-static void a_dialer_goes_without_tls_only_if_it_may(void **state UNUSED)
+FIXTURE_TEST(a_dialer_goes_without_tls_only_if_it_may)
 {
     listen_with((struct tls_accepting){0}, 10);
     dialer_free(ask((struct tls_dialling){s.client}));
@@ -241,7 +243,7 @@ static void a_dialer_goes_without_tls_only_if_it_may(void **state UNUSED)
     assert_int_equal(s.answer, MESSAGE_GET + 1);
 }
 
-static void an_excess_client_is_refused_over_tls(void **state UNUSED)
+FIXTURE_TEST(an_excess_client_is_refused_over_tls)
 {
     struct dialer *first;
 
@@ -273,7 +275,7 @@ static void make_hello(struct buf *out)
 
 /* Breaks if the loop spends seconds on handshakes for clients that have given
  * up. */
-static void few_begin_in_a_turn_and_the_newest_first(void **state UNUSED)
+FIXTURE_TEST(few_begin_in_a_turn_and_the_newest_first)
 {
     enum { N = 5 * ACCEPT_QUEUE_PER_TURN };
     uint16_t port = listen_with((struct tls_accepting){s.server}, N);
@@ -307,7 +309,7 @@ static void few_begin_in_a_turn_and_the_newest_first(void **state UNUSED)
 
 /* Breaks if a busy node accepts only a few hundred clients a second, or
  * expensive signatures delay heartbeats. */
-static void the_handshake_rate_follows_their_cost(void **state UNUSED)
+FIXTURE_TEST(the_handshake_rate_follows_their_cost)
 {
     listen_with((struct tls_accepting){s.server}, 10);
     assert_int_equal(tls_hub_handshake_us(s.server), 0);
@@ -320,7 +322,7 @@ static void the_handshake_rate_follows_their_cost(void **state UNUSED)
     assert_int_equal(accept_queue_per_turn(1000000), ACCEPT_QUEUE_PER_TURN);
 }
 
-static void silence_and_half_a_hello_keep_nobody_out(void **state UNUSED)
+FIXTURE_TEST(silence_and_half_a_hello_keep_nobody_out)
 {
     uint16_t port = listen_with((struct tls_accepting){s.server}, 10);
     int silent = raw_connect(port), half = raw_connect(port);
@@ -340,21 +342,4 @@ static void silence_and_half_a_hello_keep_nobody_out(void **state UNUSED)
     close(silent);
     close(half);
     buf_release(&hello);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(one_option_enables_tls),
-        TEST(plain_bytes_get_a_plain_answer),
-        TEST(a_port_that_allows_both_tells_them_apart),
-        TEST(a_dialer_goes_without_tls_only_if_it_may),
-        TEST(an_excess_client_is_refused_over_tls),
-        TEST(few_begin_in_a_turn_and_the_newest_first),
-        TEST(the_handshake_rate_follows_their_cost),
-        TEST(silence_and_half_a_hello_keep_nobody_out),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

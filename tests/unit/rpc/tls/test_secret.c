@@ -1,10 +1,5 @@
 /* test_secret.c - passwords and tokens. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <time.h>
 
@@ -12,7 +7,7 @@
 
 /* Breaks if a wrong password matches, equal passwords have equal hashes, or the
  * user document rejects a generated hash. */
-static void a_hash_is_of_one_password(void **state UNUSED)
+TEST(a_hash_is_of_one_password)
 {
     struct access_secret s = {.kind = SECRET_PASSWORD};
     char hash[ACCESS_HASH_MAX + 1], again[ACCESS_HASH_MAX + 1];
@@ -45,7 +40,7 @@ static clock_t cost_of(const char *hash)
 
 /* Breaks if response time reveals which users exist. Compares CPU time with a
  * wide margin: skipping the hash is 10,000 times faster. */
-static void an_unknown_user_costs_a_hash(void **state UNUSED)
+TEST(an_unknown_user_costs_a_hash)
 {
     char hash[ACCESS_HASH_MAX + 1];
 
@@ -55,7 +50,7 @@ static void an_unknown_user_costs_a_hash(void **state UNUSED)
 
 /* Breaks if stored tokens stop working, or two different logins get the same
  * MAC. */
-static void digests_are_stable(void **state UNUSED)
+TEST(digests_are_stable)
 {
     uint8_t key[ACCESS_DIGEST_BYTES] = {1}, a[sizeof key], b[sizeof key];
     char text[SECRET_TOKEN_SIZE], other[SECRET_TOKEN_SIZE];
@@ -72,15 +67,4 @@ static void digests_are_stable(void **state UNUSED)
     secret_token(other);
     assert_int_equal(strlen(text), SECRET_TOKEN_SIZE - 1);
     assert_string_not_equal(text, other);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hash_is_of_one_password),
-        cmocka_unit_test(an_unknown_user_costs_a_hash),
-        cmocka_unit_test(digests_are_stable),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -75,8 +75,10 @@ static const struct stream_identity *peer_of(struct end *e)
 
 /* ---- data transfer ---- */
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a fragmented record or handshake is lost. */
-static void bytes_arrive_however_the_stream_is_cut(void **state UNUSED)
+FIXTURE_TEST(bytes_arrive_however_the_stream_is_cut)
 {
     static const size_t cuts[] = {1, 2, 5, 6, 100, 16384, 16406, 16407};
 
@@ -97,7 +99,7 @@ static void bytes_arrive_however_the_stream_is_cut(void **state UNUSED)
 
 /* Breaks if data is lost that arrives in the same read as the end of the
  * handshake. */
-static void bytes_right_behind_the_handshake_are_not_lost(void **state UNUSED)
+FIXTURE_TEST(bytes_right_behind_the_handshake_are_not_lost)
 {
     struct duplex *d = begin(TLS_PORT_NATIVE, NULL);
 
@@ -110,7 +112,7 @@ static void bytes_right_behind_the_handshake_are_not_lost(void **state UNUSED)
     duplex_free(d);
 }
 
-static void a_socket_that_takes_little_gets_all_in_the_end(void **state UNUSED)
+FIXTURE_TEST(a_socket_that_takes_little_gets_all_in_the_end)
 {
     struct duplex *d = begin(TLS_PORT_NATIVE, NULL);
     size_t unsent;
@@ -137,7 +139,7 @@ static void a_socket_that_takes_little_gets_all_in_the_end(void **state UNUSED)
 }
 
 /* Breaks if sending a log batch takes one system call per TLS record. */
-static void nodes_hand_several_records_down_at_once(void **state UNUSED)
+FIXTURE_TEST(nodes_hand_several_records_down_at_once)
 {
     struct duplex *d = begin(TLS_PORT_PEER, &node);
 
@@ -160,7 +162,7 @@ static void stop_reading(struct end *e)
 }
 
 /* Buffered data and the end of input must wait until reading resumes. */
-static void reading_may_stop_in_each_callback(void **state UNUSED)
+FIXTURE_TEST(reading_may_stop_in_each_callback)
 {
     struct duplex *d = connected(NULL);
 
@@ -192,7 +194,7 @@ static void have_no_time(struct end *e)
 
 /* A deferred read must be retried, because the loop's other connections wait
  * for it (conn_fairness.c). */
-static void a_deferred_read_is_retried(void **state UNUSED)
+FIXTURE_TEST(a_deferred_read_is_retried)
 {
     struct duplex *d = connected(NULL);
     unsigned asked;
@@ -215,7 +217,7 @@ static void a_deferred_read_is_retried(void **state UNUSED)
     duplex_free(d);
 }
 
-static void closing_is_legal_in_each_callback_and_state(void **state UNUSED)
+FIXTURE_TEST(closing_is_legal_in_each_callback_and_state)
 {
     for (unsigned turns = 0; turns < 12; turns++) {
         struct duplex *d = begin(TLS_PORT_NATIVE, NULL);
@@ -243,7 +245,7 @@ static void closing_is_legal_in_each_callback_and_state(void **state UNUSED)
     }
 }
 
-static void a_changed_byte_ends_the_stream(void **state UNUSED)
+FIXTURE_TEST(a_changed_byte_ends_the_stream)
 {
     struct duplex *d = connected(NULL);
 
@@ -260,7 +262,7 @@ static void a_changed_byte_ends_the_stream(void **state UNUSED)
 
 /* ---- peer identity ---- */
 
-static void each_end_knows_who_the_other_is(void **state UNUSED)
+FIXTURE_TEST(each_end_knows_who_the_other_is)
 {
     struct pki alice = pki_user(&ca, "alice"), n2 = pki_node(&ca, "n2");
     struct pki plain = pki_make((struct pki_options){&ca, .names = "DNS:n3"});
@@ -304,7 +306,7 @@ static void server_refuses(struct duplex *d, const char *why, const char *told)
     duplex_free(d);
 }
 
-static void the_peer_port_is_for_nodes_alone(void **state UNUSED)
+FIXTURE_TEST(the_peer_port_is_for_nodes_alone)
 {
     struct pki alice = pki_user(&ca, "alice"), other = pki_authority();
     struct pki plain = pki_make((struct pki_options){&ca, .names = "DNS:n2"});
@@ -321,7 +323,7 @@ static void the_peer_port_is_for_nodes_alone(void **state UNUSED)
                    "unknown CA");
 }
 
-static void a_bad_certificate_is_worse_than_none(void **state UNUSED)
+FIXTURE_TEST(a_bad_certificate_is_worse_than_none)
 {
     static const struct {
         struct pki_options wish;
@@ -344,7 +346,7 @@ static void a_bad_certificate_is_worse_than_none(void **state UNUSED)
 }
 
 /* Breaks if the CA for users can certify nodes, or the reverse. */
-static void only_the_authority_of_nodes_makes_nodes(void **state UNUSED)
+FIXTURE_TEST(only_the_authority_of_nodes_makes_nodes)
 {
     struct pki theirs = pki_authority(), claims = pki_node(&ca, "n2");
     struct pki own = pki_make(
@@ -386,7 +388,7 @@ static void client_refuses(const struct pki *server, const char *trusted,
     duplex_free(d);
 }
 
-static void a_dialer_verifies_the_name(void **state UNUSED)
+FIXTURE_TEST(a_dialer_verifies_the_name)
 {
     const struct tls_dialling n2 = {.whom = TLS_A_NODE, .name = "n2"};
     const struct tls_dialling any = {.whom = TLS_A_NODE};
@@ -407,7 +409,7 @@ static void a_dialer_verifies_the_name(void **state UNUSED)
     client_refuses(&orphan, old.cert, NULL, "an authority that expired on");
 }
 
-static void a_port_of_another_protocol_says_so(void **state UNUSED)
+FIXTURE_TEST(a_port_of_another_protocol_says_so)
 {
     for (unsigned port = TLS_PORT_REDIS; port <= TLS_PORT_HTTP; port++) {
         struct duplex *d = settled(begin((enum tls_port)port, NULL));
@@ -429,7 +431,7 @@ static void use(struct duplex *d, const struct pki *own, const char *trusted)
     duplex_settle(d);
 }
 
-static void streams_live_on_unless_their_peer_is_refused(void **state UNUSED)
+FIXTURE_TEST(streams_live_on_unless_their_peer_is_refused)
 {
     struct pki alice = pki_user(&ca, "alice"), bob = pki_user(&ca, "bob");
     struct pki next = pki_authority(), renewed = pki_node(&next, "n1");
@@ -459,7 +461,7 @@ static void streams_live_on_unless_their_peer_is_refused(void **state UNUSED)
 }
 
 /* Breaks if a revoked user is accepted again once that CRL has expired. */
-static void each_crl_of_an_authority_counts(void **state UNUSED)
+FIXTURE_TEST(each_crl_of_an_authority_counts)
 {
     struct pki alice = pki_user(&ca, "alice"), bob = pki_user(&ca, "bob");
     struct pki carol = pki_user(&ca, "carol");
@@ -476,29 +478,4 @@ static void each_crl_of_an_authority_counts(void **state UNUSED)
             says(d->server.why, "its certificate is revoked");
         duplex_free(d);
     }
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(bytes_arrive_however_the_stream_is_cut),
-        TEST(bytes_right_behind_the_handshake_are_not_lost),
-        TEST(a_socket_that_takes_little_gets_all_in_the_end),
-        TEST(nodes_hand_several_records_down_at_once),
-        TEST(reading_may_stop_in_each_callback),
-        TEST(a_deferred_read_is_retried),
-        TEST(closing_is_legal_in_each_callback_and_state),
-        TEST(a_changed_byte_ends_the_stream),
-        TEST(each_end_knows_who_the_other_is),
-        TEST(the_peer_port_is_for_nodes_alone),
-        TEST(a_bad_certificate_is_worse_than_none),
-        TEST(only_the_authority_of_nodes_makes_nodes),
-        TEST(a_dialer_verifies_the_name),
-        TEST(a_port_of_another_protocol_says_so),
-        TEST(streams_live_on_unless_their_peer_is_refused),
-        TEST(each_crl_of_an_authority_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

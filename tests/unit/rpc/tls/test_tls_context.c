@@ -63,7 +63,9 @@ static const char *first_bytes(const char *path, size_t less)
     return cut;
 }
 
-static void a_context_tells_its_names_and_dates(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_context_tells_its_names_and_dates)
 {
     struct pki between = pki_make(
         (struct pki_options){&ca, .authority = true, .ends = 50});
@@ -86,13 +88,13 @@ static void a_context_tells_its_names_and_dates(void **state UNUSED)
     tls_context_unref(c);
 }
 
-static void one_file_may_hold_certificate_and_key(void **state UNUSED)
+FIXTURE_TEST(one_file_may_hold_certificate_and_key)
 {
     node.cert = node.key = pki_both(node.key, node.cert);
     tls_context_unref(pki_node_context(&node, ca.cert));
 }
 
-static void unreadable_files_are_named(void **state UNUSED)
+FIXTURE_TEST(unreadable_files_are_named)
 {
     const char *empty = pki_file(slice_str(""));
     const char *large = pki_file(slice_str(""));
@@ -110,7 +112,7 @@ static void unreadable_files_are_named(void **state UNUSED)
 }
 
 /* A truncated CA bundle must fail even if its first certificate is intact. */
-static void truncated_pem_is_named(void **state UNUSED)
+FIXTURE_TEST(truncated_pem_is_named)
 {
     const char *two = pki_both(ca.cert, pki_authority().cert);
 
@@ -124,7 +126,7 @@ static void truncated_pem_is_named(void **state UNUSED)
     }
 }
 
-static void swapped_files_are_named(void **state UNUSED)
+FIXTURE_TEST(swapped_files_are_named)
 {
     struct pki other = pki_node(&ca, "n2");
 
@@ -134,7 +136,7 @@ static void swapped_files_are_named(void **state UNUSED)
     refused(node.cert, other.key, ca.cert, other.key, "key does not match");
 }
 
-static void unusable_keys_are_named(void **state UNUSED)
+FIXTURE_TEST(unusable_keys_are_named)
 {
     const char *locked = pki_encrypted_key(&node);
     struct pki weak = pki_make(
@@ -148,7 +150,7 @@ static void unusable_keys_are_named(void **state UNUSED)
     tls_context_unref(pki_node_context(&node, ca.cert));
 }
 
-static void certificates_that_others_would_refuse_are_named(void **state UNUSED)
+FIXTURE_TEST(certificates_that_others_would_refuse_are_named)
 {
     struct pki other = pki_authority();
     struct buf many = {0};
@@ -176,7 +178,7 @@ static void certificates_that_others_would_refuse_are_named(void **state UNUSED)
     buf_release(&many);
 }
 
-static void a_client_needs_less_but_all_of_that(void **state UNUSED)
+FIXTURE_TEST(a_client_needs_less_but_all_of_that)
 {
     struct pki old =
         pki_make((struct pki_options){&ca, .begins = -9, .ends = -2});
@@ -190,21 +192,4 @@ static void a_client_needs_less_but_all_of_that(void **state UNUSED)
     assert_null(
         tls_context_client(&(struct tls_files){old.cert, old.key}, error));
     names(error, old.cert, "expired on");
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_context_tells_its_names_and_dates),
-        TEST(one_file_may_hold_certificate_and_key),
-        TEST(unreadable_files_are_named),
-        TEST(truncated_pem_is_named),
-        TEST(swapped_files_are_named),
-        TEST(unusable_keys_are_named),
-        TEST(certificates_that_others_would_refuse_are_named),
-        TEST(a_client_needs_less_but_all_of_that),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

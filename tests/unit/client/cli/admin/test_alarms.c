@@ -12,7 +12,7 @@ static struct alarm_status alarm_of(const char *name, const char *severity,
 
 /* Breaks if advice is repeated for each node, critical alarms are listed last,
  * or an alarm from a later release is omitted. */
-static void alarms_are_shown_once_and_critical_ones_first(void **state)
+TEST(alarms_are_shown_once_and_critical_ones_first)
 {
     const struct alarm_status on[] = {alarm_of("later", "warning", "here"),
                                       alarm_of("lost", "critical", "group 2")};
@@ -22,7 +22,6 @@ static void alarms_are_shown_once_and_critical_ones_first(void **state)
     json_t *j, *nodes, *third;
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].health = &one;
     t->f.nodes[2].health = &both;
     fake_thread_start(&t->f);
@@ -49,12 +48,4 @@ static void alarms_are_shown_once_and_critical_ones_first(void **state)
     json_decref(j);
     free(r);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(alarms_are_shown_once_and_critical_ones_first),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

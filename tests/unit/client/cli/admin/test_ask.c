@@ -1,9 +1,5 @@
 /* test_ask.c - asking named nodes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/admin/ask.h"
 #include "client/engine/login.h"
@@ -11,12 +7,11 @@
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: a status would be shown for the wrong node, or for none. */
-static void each_answer_belongs_to_its_question(void **state)
+TEST(each_answer_belongs_to_its_question)
 {
     struct nodes *t = nodes_start(3);
     struct ask asks[3] = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         asks[i].address = *listener_address(t->f.nodes[2 - i].listener);
         asks[i].type = MESSAGE_STATUS;
@@ -46,13 +41,12 @@ static void count_told(unsigned ended, void *user)
 }
 
 /* Broken: who waits for a minute would see nothing move. */
-static void waiting_is_told(void **state)
+TEST(waiting_is_told)
 {
     struct nodes *t = nodes_prepare(2);
     struct ask asks[2] = {0};
     unsigned told = 0;
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++) {
         asks[i].address = *listener_address(t->f.nodes[i].listener);
         asks[i].type = MESSAGE_MAP;
@@ -68,12 +62,11 @@ static void waiting_is_told(void **state)
 }
 
 /* Broken: one dead or silent node would hide the others, or hang. */
-static void silence_and_absence_are_told_apart(void **state)
+TEST(silence_and_absence_are_told_apart)
 {
     struct nodes *t = nodes_prepare(3);
     struct ask asks[3] = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         asks[i].address = *listener_address(t->f.nodes[i].listener);
         asks[i].type = MESSAGE_MAP;
@@ -92,14 +85,13 @@ static void silence_and_absence_are_told_apart(void **state)
 
 /* Broken: another cluster of an earlier release would get the password, and
  * its denial would end the whole command. */
-static void a_node_that_names_no_cluster_gets_no_password(void **state)
+TEST(a_node_that_names_no_cluster_gets_no_password)
 {
     struct nodes *t = nodes_prepare(1);
     struct ask a = {.address = *listener_address(t->f.nodes->listener),
                     .type = MESSAGE_STATUS, .cluster = t->f.map->cluster,
                     .level = LEVEL_OF_RELAY, .node = 1};
 
-    (void)state;
     t->f.nodes->not_initialised = true;
     t->f.nodes->login = STATUS_UNAUTHENTICATED;
     fake_thread_start(&t->f);
@@ -113,15 +105,4 @@ static void a_node_that_names_no_cluster_gets_no_password(void **state)
     assert_false(a.sent);
     ask_login(&(struct login){0});
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_answer_belongs_to_its_question),
-        cmocka_unit_test(waiting_is_told),
-        cmocka_unit_test(silence_and_absence_are_told_apart),
-        cmocka_unit_test(a_node_that_names_no_cluster_gets_no_password),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

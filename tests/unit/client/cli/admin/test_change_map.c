@@ -47,15 +47,16 @@ static int pause_late(const struct cluster_map *map, struct map_change *c,
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a command fails with "busy" because of a concurrent command, or
  * undoes that command's change. */
-static void a_conflicting_change_is_planned_again(void **state)
+FIXTURE_TEST(a_conflicting_change_is_planned_again)
 {
     unsigned asked = 0;
     struct change_map m = {.what = "pause", .plan = pause_late, .user = &asked,
                            .change = {.kind = MAP_PAUSE}};
 
-    (void)state;
     assert_int_equal(change_map(&cli, &m), 0);
     assert_true(asked >= 2);
     assert_false(m.same);
@@ -63,15 +64,33 @@ static void a_conflicting_change_is_planned_again(void **state)
     assert_true(m.same);
 }
 
+/* Breaks if a user who replaces a wiped node while another node is down is
+ * advised to run `cluster init`. */
+FIXTURE_TEST(uninitialized_nodes_cause_no_init_hint)
+{
+    struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
+
+    fake_thread_pause(&t->f);
+    for (unsigned i = 0; i < t->f.n_nodes; i++) {
+        t->f.nodes[i].mode = FAKE_REFUSE;
+        t->f.nodes[i].refusal = STATUS_NOT_INITIALISED;
+        t->f.nodes[i].refusals = UINT32_MAX;
+    }
+    fake_thread_start(&t->f);
+    cli.timeout = 1000;
+    assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
+    fflush(cli.err);
+    assert_null(strstr(said, "cluster init"));
+}
+
 /* Breaks if the reason for a refusal is lost, or the exit code does not
  * distinguish a refusal from a wrong argument. */
-static void a_refusal_tells_its_reason_and_has_its_exit_code(void **state)
+FIXTURE_TEST(a_refusal_tells_its_reason_and_has_its_exit_code)
 {
     struct change_map m = {.what = "node drain 9",
                            .change = {.kind = MAP_NODE_STATE, .node = 9,
                                       .value = NODE_DRAINING}};
 
-    (void)state;
     assert_int_equal(change_map(&cli, &m), EXIT_NOT_FOUND);
     fflush(cli.err);
     assert_string_equal(said, "coatcheck: node drain 9: there is no such "
@@ -87,14 +106,13 @@ static void a_refusal_tells_its_reason_and_has_its_exit_code(void **state)
 
 /* Breaks if an unresponsive endpoint uses up the timeout, and the only
  * remaining attempt conflicts with a newer map. */
-static void a_mute_endpoint_leaves_time_to_look_again(void **state)
+FIXTURE_TEST(a_mute_endpoint_leaves_time_to_look_again)
 {
     unsigned asked = 0;
     struct change_map m = {.what = "pause", .plan = pause_late, .user = &asked,
                            .change = {.kind = MAP_PAUSE}};
     struct survey s;
 
-    (void)state;
     nodes_stop(t);
     t = nodes_prepare(3);
     t->f.nodes[t->f.leaders[0] - 1].map_silent = true;
@@ -108,11 +126,10 @@ static void a_mute_endpoint_leaves_time_to_look_again(void **state)
     survey_release(&s);
 }
 
-static void without_anybody_it_ends_in_time(void **state)
+FIXTURE_TEST(without_anybody_it_ends_in_time)
 {
     struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
 
-    (void)state;
     cli.endpoints = closed_port();
     cli.timeout = 300;
     assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
@@ -152,33 +169,30 @@ static void end_after_a_lost_answer(struct change_map *m)
 
 /* Breaks if the command wrongly reports that nothing was done, so that the user
  * makes the change twice. */
-static void refusals_after_a_lost_answer_leave_it_unknown(void **state)
+FIXTURE_TEST(refusals_after_a_lost_answer_leave_it_unknown)
 {
     struct change_map m = {.what = "pause",
                            .change = {.kind = MAP_PAUSE, .value = 1}};
 
-    (void)state;
     cli.timeout = 1500;
     end_after_a_lost_answer(&m);
 }
 
-static void silence_after_a_lost_answer_leaves_it_unknown(void **state)
+FIXTURE_TEST(silence_after_a_lost_answer_leaves_it_unknown)
 {
     struct change_map m = {.what = "pause", .plan = nobody_is_left,
                            .change = {.kind = MAP_PAUSE, .value = 1}};
 
-    (void)state;
     end_after_a_lost_answer(&m);
 }
 
 /* Breaks if a stopped node or a dry run turns a refusal into an unknown
  * outcome. */
-static void what_cannot_have_been_done_is_not_unknown(void **state)
+FIXTURE_TEST(what_cannot_have_been_done_is_not_unknown)
 {
     struct change_map m = {.what = "node drain 9",
                            .change = {.kind = MAP_NODE_STATE, .node = 9}};
 
-    (void)state;
     fake_thread_pause(&t->f);
     t->f.leaders[0] = 1;
     fake_stop(&t->f.nodes[0]);
@@ -193,41 +207,4 @@ static void what_cannot_have_been_done_is_not_unknown(void **state)
     fake_thread_start(&t->f);
     m.dry_run = true;
     assert_int_equal(change_map(&cli, &m), EXIT_REFUSED);
-}
-
-/* Breaks if a user who replaces a wiped node while another node is down is
- * advised to run `cluster init`. */
-static void uninitialized_nodes_cause_no_init_hint(void **state)
-{
-    struct change_map m = {.what = "pause", .change = {.kind = MAP_PAUSE}};
-
-    (void)state;
-    fake_thread_pause(&t->f);
-    for (unsigned i = 0; i < t->f.n_nodes; i++) {
-        t->f.nodes[i].mode = FAKE_REFUSE;
-        t->f.nodes[i].refusal = STATUS_NOT_INITIALISED;
-        t->f.nodes[i].refusals = UINT32_MAX;
-    }
-    fake_thread_start(&t->f);
-    cli.timeout = 1000;
-    assert_int_equal(change_map(&cli, &m), EXIT_UNAVAILABLE);
-    fflush(cli.err);
-    assert_null(strstr(said, "cluster init"));
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_conflicting_change_is_planned_again),
-        TEST(uninitialized_nodes_cause_no_init_hint),
-        TEST(a_refusal_tells_its_reason_and_has_its_exit_code),
-        TEST(a_mute_endpoint_leaves_time_to_look_again),
-        TEST(without_anybody_it_ends_in_time),
-        TEST(refusals_after_a_lost_answer_leave_it_unknown),
-        TEST(silence_after_a_lost_answer_leaves_it_unknown),
-        TEST(what_cannot_have_been_done_is_not_unknown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

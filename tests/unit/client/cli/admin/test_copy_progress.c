@@ -25,12 +25,11 @@ static const char *after(struct copy_progress *c, uint64_t now, uint64_t come,
 
 /* Breaks if the remaining time is wrong, or bytes copied before the first
  * sample count toward the rate. */
-static void rate_and_time_left_are_of_what_was_seen(void **state)
+TEST(rate_and_time_left_are_of_what_was_seen)
 {
     const uint64_t mib = 1 << 20;
     struct copy_progress c = {0};
 
-    (void)state;
     assert_string_equal(after(&c, 1000, 0, 0), "");
     assert_string_equal(after(&c, 2000, 1024 * mib, 1),
                         "group 4: 50% of 2.0 GiB");
@@ -45,13 +44,4 @@ static void rate_and_time_left_are_of_what_was_seen(void **state)
     assert_string_equal(after(&c, 6000, 0, 0), "");
     assert_true(c.rate == 0);
     copy_progress_release(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rate_and_time_left_are_of_what_was_seen),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,12 +32,11 @@ static uint64_t epoch_found(struct nodes *t, const struct cluster_map *known,
 
 /* Breaks if a partitioned node decides which keyspaces exist, or a hung node
  * blocks the lookup. */
-static void only_a_confirmed_map_is_accepted(void **state)
+TEST(only_a_confirmed_map_is_accepted)
 {
     struct nodes *t = nodes_prepare(3);
     struct cluster_map *old = map_copy(t->f.map);
 
-    (void)state;
     t->f.map->epoch++;
     t->f.nodes[0].map = old;
     says(&t->f.nodes[0], STATUS_UNAVAILABLE);
@@ -49,12 +48,11 @@ static void only_a_confirmed_map_is_accepted(void **state)
 
 /* Breaks if an unconfirmed map is accepted when there is no leader, or another
  * cluster's map is accepted. */
-static void other_maps_are_rejected(void **state)
+TEST(other_maps_are_rejected)
 {
     struct nodes *t = nodes_prepare(2);
     struct cluster_map *other = map_copy(t->f.map), *ours = map_copy(other);
 
-    (void)state;
     other->cluster[0] ^= 1;
     says(&t->f.nodes[0], STATUS_UNAVAILABLE);
     t->f.nodes[1].map = other;
@@ -62,14 +60,4 @@ static void other_maps_are_rejected(void **state)
     assert_int_equal(epoch_found(t, ours, 300), 0);
     map_free(other);
     map_free(ours);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_confirmed_map_is_accepted),
-        cmocka_unit_test(other_maps_are_rejected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

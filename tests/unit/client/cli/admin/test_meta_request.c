@@ -5,7 +5,7 @@
 #include "client/cli/admin/meta_request.h"
 
 /* Breaks if one stopped node makes a command fail. */
-static void an_endpoint_is_asked_when_one_is_away(void **state)
+TEST(an_endpoint_is_asked_when_one_is_away)
 {
     struct nodes *t = nodes_prepare(3);
     struct cli cli = {.endpoints = t->f.endpoints, .timeout = 1000,
@@ -14,7 +14,6 @@ static void an_endpoint_is_asked_when_one_is_away(void **state)
     struct survey s;
     unsigned away = t->f.leaders[0];
 
-    (void)state;
     fake_stop(&t->f.nodes[away - 1]);
     fake_thread_start(&t->f);
     assert_int_equal(survey_map(&cli, &s), 0);
@@ -23,13 +22,4 @@ static void an_endpoint_is_asked_when_one_is_away(void **state)
     buf_release(&a.value);
     survey_release(&s);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_endpoint_is_asked_when_one_is_away),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 
 /* Breaks if a dry run changes the map, or does not report that nothing
  * changed. */
-static void a_dry_run_shows_steps_and_changes_nothing(void **state)
+TEST(a_dry_run_shows_steps_and_changes_nothing)
 {
     struct nodes *t = nodes_start(3);
     char *out;
@@ -16,20 +16,10 @@ static void a_dry_run_shows_steps_and_changes_nothing(void **state)
     struct change_map dry = {.what = "pause", .dry_run = true,
                              .change = {.kind = MAP_PAUSE, .value = 1}};
 
-    (void)state;
     assert_int_equal(change_map(&cli, &dry), 0);
     fclose(cli.out);
     assert_has(out, "2 steps; nothing was changed\n");
     assert_false(t->f.map->paused);
     free(out);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_dry_run_shows_steps_and_changes_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

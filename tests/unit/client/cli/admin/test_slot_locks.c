@@ -26,13 +26,12 @@ static struct nodes *begin(uint32_t leader)
 
 /* Breaks if `status` does not show which slots are blocked and by which group,
  * or shows the brief locks of ordinary transactions. */
-static void status_shows_old_locks_and_their_coordinator(void **state)
+TEST(status_shows_old_locks_and_their_coordinator)
 {
     struct nodes *t = begin(1);
     json_t *j, *expected;
     struct run *r;
 
-    (void)state;
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "status");
     assert_has(r->out, "\nslots that transactions have locked:\nGROUP");
@@ -62,12 +61,11 @@ static void status_shows_old_locks_and_their_coordinator(void **state)
 
 /* Breaks if released locks are shown because a partitioned follower reports
  * them. */
-static void only_the_leaders_locks_count(void **state)
+TEST(only_the_leaders_locks_count)
 {
     struct nodes *t = begin(2);
     struct run *r;
 
-    (void)state;
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "status");
     assert_null(strstr(r->out, "locked"));
@@ -79,12 +77,11 @@ static void only_the_leaders_locks_count(void **state)
 }
 
 /* Breaks if a recovery leaves a transaction half applied without a warning. */
-static void recover_lists_the_survivors_locks_and_warns(void **state)
+TEST(recover_lists_the_survivors_locks_and_warns)
 {
     struct nodes *t = begin(2);
     struct run *r;
 
-    (void)state;
     t->f.map->level = t->f.nodes[0].level = LEVEL_OF_ROUNDS;
     fake_stop(&t->f.nodes[1]);
     fake_stop(&t->f.nodes[2]);
@@ -106,14 +103,4 @@ static void recover_lists_the_survivors_locks_and_warns(void **state)
     assert_null(strstr(r->out, "half applied"));
     free(r);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(status_shows_old_locks_and_their_coordinator),
-        cmocka_unit_test(only_the_leaders_locks_count),
-        cmocka_unit_test(recover_lists_the_survivors_locks_and_warns),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

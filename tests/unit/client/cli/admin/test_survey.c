@@ -1,9 +1,5 @@
 /* test_survey.c - the cluster's state from all its nodes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/admin/survey.h"
 #include "tests/unit/client/cli/run_cli.h"
@@ -15,13 +11,12 @@ static struct cli cli_for(const char *endpoints)
 }
 
 /* Broken: leaders, lags or replicas of a group would be wrong. */
-static void a_group_is_put_together_from_its_replicas(void **state)
+TEST(a_group_is_put_together_from_its_replicas)
 {
     struct nodes *t = nodes_start(3);
     struct cli cli = cli_for(t->f.endpoints);
     struct survey s;
 
-    (void)state;
     assert_int_equal(survey_map(&cli, &s), 0);
     survey_nodes(&cli, &s);
     assert_int_equal(s.n_nodes, 3);
@@ -44,13 +39,12 @@ static void a_group_is_put_together_from_its_replicas(void **state)
 }
 
 /* Broken: a dead node would be left out, or hide the others. */
-static void a_dead_node_is_listed_with_its_trouble(void **state)
+TEST(a_dead_node_is_listed_with_its_trouble)
 {
     struct nodes *t = nodes_prepare(3);
     struct cli cli = cli_for(t->f.endpoints);
     struct survey s;
 
-    (void)state;
     fake_stop(&t->f.nodes[1]);
     fake_thread_start(&t->f);
     assert_int_equal(survey_map(&cli, &s), 0);
@@ -65,13 +59,12 @@ static void a_dead_node_is_listed_with_its_trouble(void **state)
 }
 
 /* Broken: before cluster init one could not see the nodes at all. */
-static void without_a_map_the_endpoints_are_the_nodes(void **state)
+TEST(without_a_map_the_endpoints_are_the_nodes)
 {
     struct nodes *t = nodes_prepare(2);
     struct cli cli = cli_for(t->f.endpoints);
     struct survey s;
 
-    (void)state;
     t->f.nodes[0].not_initialised = t->f.nodes[1].not_initialised = true;
     fake_thread_start(&t->f);
     assert_int_equal(survey_map(&cli, &s), 0);
@@ -81,14 +74,4 @@ static void without_a_map_the_endpoints_are_the_nodes(void **state)
     assert_true(s.nodes[1].answered);
     survey_release(&s);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_is_put_together_from_its_replicas),
-        cmocka_unit_test(a_dead_node_is_listed_with_its_trouble),
-        cmocka_unit_test(without_a_map_the_endpoints_are_the_nodes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

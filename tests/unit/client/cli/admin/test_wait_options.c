@@ -27,11 +27,10 @@ static struct wait_options parsed(const char *option)
 
 /* Breaks if "--wait" without a duration times out immediately, or "--wait 3"
  * reads the node number as a duration. */
-static void the_wait_limit_is_optional(void **state)
+TEST(the_wait_limit_is_optional)
 {
     struct wait_options o = parsed("--wait");
 
-    (void)state;
     assert_true(o.wait && !o.ms && !o.dry_run);
     o = parsed("--wait=90s");
     assert_true(o.wait && o.ms == 90000);
@@ -41,22 +40,11 @@ static void the_wait_limit_is_optional(void **state)
     assert_true(!o.dry_run && !o.wait);
 }
 
-static void what_is_no_time_is_refused(void **state)
+TEST(what_is_no_time_is_refused)
 {
     struct run *r = RUN("replica", "move", "1", "2", "3", "--wait=soon");
 
-    (void)state;
     assert_int_equal(r->code, 2);
     assert_has(r->err, "90s, not 'soon'");
     free(r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_wait_limit_is_optional),
-        cmocka_unit_test(what_is_no_time_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,7 +40,7 @@ static struct said wait_at(struct nodes *t, const struct waiting *w,
 }
 
 /* Breaks if --wait ends early, never ends, or shows no progress. */
-static void a_terminal_sees_how_far_it_is(void **state)
+TEST(a_terminal_sees_how_far_it_is)
 {
     struct nodes *t = nodes_prepare(3);
     struct seen seen = {.of = 4};
@@ -48,7 +48,6 @@ static void a_terminal_sees_how_far_it_is(void **state)
                         .done = counts, .user = &seen};
     struct said s;
 
-    (void)state;
     t->f.nodes[1].install_of = 2000 << 20;
     fake_thread_start(&t->f);
     s = wait_at(t, &w, true, OUTPUT_TABLE);
@@ -67,7 +66,7 @@ static void a_terminal_sees_how_far_it_is(void **state)
     nodes_stop(t);
 }
 
-static void the_time_ends_it_and_what_is_left_is_said(void **state)
+TEST(the_time_ends_it_and_what_is_left_is_said)
 {
     struct nodes *t = nodes_start(3);
     struct seen seen = {.of = 1000000};
@@ -76,7 +75,6 @@ static void the_time_ends_it_and_what_is_left_is_said(void **state)
                         .user = &seen};
     struct said s;
 
-    (void)state;
     s = wait_at(t, &w, false, OUTPUT_TABLE);
     assert_int_equal(s.code, EXIT_UNAVAILABLE);
     assert_has(s.err, "coatcheck: node remove 3: stopped waiting; the change "
@@ -99,7 +97,7 @@ static bool leaves(const struct waiting_poll *l, void *user, unsigned *left)
 }
 
 /* Breaks if waiting fails when the endpoint is the node being removed. */
-static void the_node_that_was_asked_may_go(void **state)
+TEST(the_node_that_was_asked_may_go)
 {
     struct nodes *t = nodes_start(3);
     char endpoint[sizeof t->f.endpoints];
@@ -108,7 +106,6 @@ static void the_node_that_was_asked_may_go(void **state)
     struct cli cli = {.endpoints = endpoint, .timeout = 3000, .out = stdout,
                       .err = tmpfile()};
 
-    (void)state;
     snprintf(endpoint, sizeof endpoint, "%s", t->f.endpoints);
     assert_int_equal(wait_until(&cli, &w), 0);
     fclose(cli.err);
@@ -117,7 +114,7 @@ static void the_node_that_was_asked_may_go(void **state)
 
 /* Breaks if waiting for work that starts only after `resume` hangs or reports
  * success. */
-static void a_paused_cluster_is_not_waited_for(void **state)
+TEST(a_paused_cluster_is_not_waited_for)
 {
     struct nodes *t = nodes_prepare(3);
     struct seen seen = {.of = 1000000};
@@ -126,7 +123,6 @@ static void a_paused_cluster_is_not_waited_for(void **state)
                         .user = &seen};
     struct said s;
 
-    (void)state;
     t->f.map->paused = true;
     fake_thread_start(&t->f);
     s = wait_at(t, &w, false, OUTPUT_TABLE);
@@ -140,7 +136,7 @@ static void a_paused_cluster_is_not_waited_for(void **state)
 
 /* Breaks if Ctrl-C appears to cancel the removal, or the interrupted script
  * continues with the next node. */
-static void an_interrupt_ends_the_waiting_and_says_so(void **state)
+TEST(an_interrupt_ends_the_waiting_and_says_so)
 {
     struct nodes *t = nodes_prepare(3);
     char text[512] = {0};
@@ -149,7 +145,6 @@ static void an_interrupt_ends_the_waiting_and_says_so(void **state)
     pid_t child;
     ssize_t n;
 
-    (void)state;
     assert_int_equal(pipe(pipes), 0);
     child = fork();
     assert_true(child >= 0);
@@ -178,17 +173,4 @@ static void an_interrupt_ends_the_waiting_and_says_so(void **state)
                      "coatcheck: node remove 3: stopped waiting; the change "
                      "continues in the background: see `coatcheck plan`\n");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_terminal_sees_how_far_it_is),
-        cmocka_unit_test(the_time_ends_it_and_what_is_left_is_said),
-        cmocka_unit_test(the_node_that_was_asked_may_go),
-        cmocka_unit_test(a_paused_cluster_is_not_waited_for),
-        cmocka_unit_test(an_interrupt_ends_the_waiting_and_says_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,9 @@ static uint64_t find(uint64_t ms)
     return cut;
 }
 
-static void a_time_selects_the_last_cut_up_to_it(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, sample_begin, sample_end)
+
+FIXTURE_TEST(a_time_selects_the_last_cut_up_to_it)
 {
     sample_cuts(990, 1020);
     assert_int_equal(sample_load()->newest_ms, 0);
@@ -25,7 +27,7 @@ static void a_time_selects_the_last_cut_up_to_it(void **state UNUSED)
 }
 
 /* Breaks if a lost file hides earlier cuts, or is passed over in silence. */
-static void a_missing_file_matters_only_if_needed(void **state UNUSED)
+FIXTURE_TEST(a_missing_file_matters_only_if_needed)
 {
     sample_cuts(1, 20);
     sample_base(1);
@@ -41,7 +43,7 @@ static void a_missing_file_matters_only_if_needed(void **state UNUSED)
     }
 }
 
-static void a_pending_upload_differs_from_a_loss(void **state UNUSED)
+FIXTURE_TEST(a_pending_upload_differs_from_a_loss)
 {
     sample_base(1);
     sample_cuts(1, 9);
@@ -53,17 +55,4 @@ static void a_pending_upload_differs_from_a_loss(void **state UNUSED)
     sample_head(99);
     assert_int_equal(sample_load()->last, 99);
     must_say(sample.index.damage[0].text, "099 is missing");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_time_selects_the_last_cut_up_to_it),
-        TEST(a_missing_file_matters_only_if_needed),
-        TEST(a_pending_upload_differs_from_a_loss),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,7 +40,9 @@ static void two_bases(void)
     sample_head(20);
 }
 
-static void a_time_must_be_in_one_window(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, sample_begin, sample_end)
+
+FIXTURE_TEST(a_time_must_be_in_one_window)
 {
     must_refuse("latest", 0, "no complete base");
     two_bases();
@@ -62,112 +64,56 @@ static void a_time_must_be_in_one_window(void **state UNUSED)
     must_say(printed, "no timeline '3'");
 }
 
-/* Breaks if a base is used for a cut that precedes some of its records. */
-static void a_base_counts_from_its_exact_cut(void **state UNUSED)
+/* The clock jumps by 100 s after cut 20. */
+static void jump(uint64_t interval_ms)
 {
+    sample.interval_ms = interval_ms;
     two_bases();
-    assert_int_equal(make_plan("1700000011", NULL, 0), 11);
-    assert_int_equal(plan.base->record.first, 1);
-    assert_int_equal(make_plan("1700000012", NULL, 0), 12);
-    assert_int_equal(plan.base->record.first, 10);
-    assert_int_equal(plan.changes, 9);
+    sample.late_ms = 100000;
+    sample_cuts(21, 130);
 }
 
-static void an_older_base_replaces_a_damaged_one(void **state UNUSED)
+static void must_choose_quietly(const char *at, uint64_t cut)
 {
-    two_bases();
-    file_flip(path_of(sample_base_path(10), "group-1"), 60);
-    assert_int_equal(make_plan("latest", NULL, 0), 20);
-    assert_int_equal(plan.base->record.first, 1);
-    must_say(printed, "group-1");
-    unlink(sample_log_path(6));
-    must_refuse("latest", 0, "--at '2023-11-14 22:13:25.000 UTC'");
-    unlink(path_of(sample_base_path(1), "manifest"));
-    must_refuse("latest", 0, "no earlier moment");
+    assert_int_equal(make_plan(at, NULL, 0), cut);
+    assert_null(strstr(printed, "gap"));
 }
 
-static void damage_names_the_latest_reachable_time(void **state UNUSED)
+/* Breaks if a clock jump makes a restore return an old state in silence. */
+FIXTURE_TEST(a_time_in_a_gap_is_refused)
 {
-    two_bases();
-    unlink(sample_log_path(5));
-    assert_int_equal(make_plan("latest", NULL, 0), 20);
-    must_refuse("1700000008", 0, "005 is missing");
-    must_say(printed, "from 2023-11-14 22:13:32.000 UTC on");
-    sample_cut(5);
-    unlink(sample_log_path(20));
-    must_refuse("latest", 0, "--at '2023-11-14 22:13:39.000 UTC'");
-    unlink(sample_log_path(11)); /* the newer base never becomes exact */
-    must_refuse("latest", 0, "--at '2023-11-14 22:13:30.000 UTC'");
-    assert_int_equal(make_plan("2023-11-14 22:13:30.000 UTC", NULL, 0), 10);
+    jump(1000);
+    must_refuse("1700000022", 0, "between '2023-11-14 22:13:40.000 UTC' and "
+                                 "'2023-11-14 22:15:21.000 UTC'");
+    must_refuse("1700000120999", 0, "clock");
+    must_choose_quietly("1700000020900", 20);
+    must_choose_quietly("1700000121", 21);
+    must_choose_quietly("latest", 130);
 }
 
-static void a_ticket_keeps_the_cut_and_the_base(void **state UNUSED)
+/* Breaks if the time for which the clock stays ahead is overlooked. */
+FIXTURE_TEST(a_time_soon_after_a_gap_gets_a_warning)
 {
-    uint64_t ticket;
+    char at[24];
 
-    two_bases();
-    assert_int_equal(make_plan("2s ago", NULL, 0), 18);
-    ticket = plan.ticket;
-    sample_cuts(21, 30);
-    sample_base(15);
-    assert_int_equal(make_plan("2s ago", NULL, ticket), 18);
-    assert_int_equal(plan.base->record.first, 10);
-    assert_int_equal(make_plan("1700000018.5", NULL, ticket), 18);
-    assert_int_equal(plan.ticket, ticket);
-    must_refuse("3s ago", ticket, "--at '2023-11-14 22:13:38.000 UTC'");
-    must_refuse("latest", ticket, "another moment");
-    must_refuse("1700000019", ticket, "another moment");
-    must_refuse("2s ago", ticket | 1, "another backup");
-    unlink(path_of(sample_base_path(10), "group-1"));
-    must_refuse("2s ago", ticket, "cannot resume");
+    jump(1000);
+    for (unsigned cut = 21; cut <= 121; cut += 10) {
+        snprintf(at, sizeof at, "1700000%u500", 100 + cut);
+        assert_int_equal(make_plan(at, NULL, 0), cut);
+        must_say(printed, "soon after a gap");
+    }
+    must_choose_quietly("1700000222500", 122);
 }
 
-static void a_child_is_restored_without_a_base(void **state UNUSED)
+FIXTURE_TEST(a_long_interval_is_no_gap)
 {
-    two_bases();
-    sample_child(2, 20);
-    sample_child(3, 20);
-    sample_cuts(21, 22);
-    sample_child(4, 22);
-    assert_int_equal(make_plan("latest", "4", 0), 22);
-    assert_int_equal(make_plan("latest", "4", plan.ticket), 22);
-    sample.parts = 1;
-    sample_cuts(23, 24);
-    assert_int_equal(make_plan("1700000020", NULL, 0), 20);
-    assert_int_equal(make_plan("1700000020200", NULL, 0), 20);
-    assert_int_equal(make_plan("1700000020200", NULL, plan.ticket), 20);
-    assert_int_equal(make_plan("1700000022", NULL, 0), 22);
-    assert_int_equal(make_plan("latest", NULL, 0), 24);
-    assert_int_equal(plan.base->record.first, 10);
-    assert_null(strstr(printed, "warning"));
-}
-
-static void the_new_primary_has_precedence(void **state UNUSED)
-{
-    two_bases();
-    sample_child(2, 11);
-    sample_cuts(12, 15);
-    assert_int_equal(make_plan("latest", NULL, 0), 15);
-    assert_int_equal(plan.base->record.first, 1);
-    assert_int_equal(make_plan("1700000013", NULL, 0), 13);
-    assert_int_equal(plan.cut.id, sample.ids + 13);
-    assert_int_equal(make_plan("latest", "1", 0), 20);
-    assert_int_equal(make_plan("1700000018", NULL, 0), 18);
-    must_say(printed, "left behind");
-}
-
-static void a_child_of_another_cut_is_refused(void **state UNUSED)
-{
-    two_bases();
-    sample.ids++;
-    sample_child(2, 20);
-    sample_cuts(21, 22);
-    must_refuse("latest", 0, "021 does not belong");
+    jump(100000);
+    must_choose_quietly("1700000120500", 20);
 }
 
 /* Breaks if a copy of the cluster becomes `latest`, or if a rollback needs
  * --timeline because it starts at an old cut. */
-static void latest_is_not_guessed_if_two_timelines_grew(void **state UNUSED)
+FIXTURE_TEST(latest_is_not_guessed_if_two_timelines_grew)
 {
     sample_start(0);
     two_bases();
@@ -194,7 +140,7 @@ static void latest_is_not_guessed_if_two_timelines_grew(void **state UNUSED)
     assert_int_equal(make_plan("latest", NULL, 0), 45);
 }
 
-static void only_needed_files_must_be_readable(void **state UNUSED)
+FIXTURE_TEST(only_needed_files_must_be_readable)
 {
     two_bases();
     sample_unreadable(archive_name_in(sample.timeline.text, "timeline"));
@@ -208,7 +154,7 @@ static void only_needed_files_must_be_readable(void **state UNUSED)
 }
 
 /* Breaks if a file that is unreadable for a while yields an older state. */
-static void an_unreadable_timeline_is_not_passed_over(void **state UNUSED)
+FIXTURE_TEST(an_unreadable_timeline_is_not_passed_over)
 {
     two_bases();
     sample_child(2, 15);
@@ -224,73 +170,105 @@ static void an_unreadable_timeline_is_not_passed_over(void **state UNUSED)
     assert_int_equal(make_plan("latest", "1", 0), 20);
 }
 
-/* The clock jumps by 100 s after cut 20. */
-static void jump(uint64_t interval_ms)
+FIXTURE_TEST(a_child_is_restored_without_a_base)
 {
-    sample.interval_ms = interval_ms;
     two_bases();
-    sample.late_ms = 100000;
-    sample_cuts(21, 130);
+    sample_child(2, 20);
+    sample_child(3, 20);
+    sample_cuts(21, 22);
+    sample_child(4, 22);
+    assert_int_equal(make_plan("latest", "4", 0), 22);
+    assert_int_equal(make_plan("latest", "4", plan.ticket), 22);
+    sample.parts = 1;
+    sample_cuts(23, 24);
+    assert_int_equal(make_plan("1700000020", NULL, 0), 20);
+    assert_int_equal(make_plan("1700000020200", NULL, 0), 20);
+    assert_int_equal(make_plan("1700000020200", NULL, plan.ticket), 20);
+    assert_int_equal(make_plan("1700000022", NULL, 0), 22);
+    assert_int_equal(make_plan("latest", NULL, 0), 24);
+    assert_int_equal(plan.base->record.first, 10);
+    assert_null(strstr(printed, "warning"));
 }
 
-static void must_choose_quietly(const char *at, uint64_t cut)
+FIXTURE_TEST(the_new_primary_has_precedence)
 {
-    assert_int_equal(make_plan(at, NULL, 0), cut);
-    assert_null(strstr(printed, "gap"));
+    two_bases();
+    sample_child(2, 11);
+    sample_cuts(12, 15);
+    assert_int_equal(make_plan("latest", NULL, 0), 15);
+    assert_int_equal(plan.base->record.first, 1);
+    assert_int_equal(make_plan("1700000013", NULL, 0), 13);
+    assert_int_equal(plan.cut.id, sample.ids + 13);
+    assert_int_equal(make_plan("latest", "1", 0), 20);
+    assert_int_equal(make_plan("1700000018", NULL, 0), 18);
+    must_say(printed, "left behind");
 }
 
-/* Breaks if a clock jump makes a restore return an old state in silence. */
-static void a_time_in_a_gap_is_refused(void **state UNUSED)
+FIXTURE_TEST(a_child_of_another_cut_is_refused)
 {
-    jump(1000);
-    must_refuse("1700000022", 0, "between '2023-11-14 22:13:40.000 UTC' and "
-                                 "'2023-11-14 22:15:21.000 UTC'");
-    must_refuse("1700000120999", 0, "clock");
-    must_choose_quietly("1700000020900", 20);
-    must_choose_quietly("1700000121", 21);
-    must_choose_quietly("latest", 130);
+    two_bases();
+    sample.ids++;
+    sample_child(2, 20);
+    sample_cuts(21, 22);
+    must_refuse("latest", 0, "021 does not belong");
 }
 
-/* Breaks if the time for which the clock stays ahead is overlooked. */
-static void a_time_soon_after_a_gap_gets_a_warning(void **state UNUSED)
+/* Breaks if a base is used for a cut that precedes some of its records. */
+FIXTURE_TEST(a_base_counts_from_its_exact_cut)
 {
-    char at[24];
-
-    jump(1000);
-    for (unsigned cut = 21; cut <= 121; cut += 10) {
-        snprintf(at, sizeof at, "1700000%u500", 100 + cut);
-        assert_int_equal(make_plan(at, NULL, 0), cut);
-        must_say(printed, "soon after a gap");
-    }
-    must_choose_quietly("1700000222500", 122);
+    two_bases();
+    assert_int_equal(make_plan("1700000011", NULL, 0), 11);
+    assert_int_equal(plan.base->record.first, 1);
+    assert_int_equal(make_plan("1700000012", NULL, 0), 12);
+    assert_int_equal(plan.base->record.first, 10);
+    assert_int_equal(plan.changes, 9);
 }
 
-static void a_long_interval_is_no_gap(void **state UNUSED)
+FIXTURE_TEST(an_older_base_replaces_a_damaged_one)
 {
-    jump(100000);
-    must_choose_quietly("1700000120500", 20);
+    two_bases();
+    file_flip(path_of(sample_base_path(10), "group-1"), 60);
+    assert_int_equal(make_plan("latest", NULL, 0), 20);
+    assert_int_equal(plan.base->record.first, 1);
+    must_say(printed, "group-1");
+    unlink(sample_log_path(6));
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:25.000 UTC'");
+    unlink(path_of(sample_base_path(1), "manifest"));
+    must_refuse("latest", 0, "no earlier moment");
 }
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
-
-int main(void)
+FIXTURE_TEST(damage_names_the_latest_reachable_time)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(a_time_must_be_in_one_window),
-        TEST(a_time_in_a_gap_is_refused),
-        TEST(a_time_soon_after_a_gap_gets_a_warning),
-        TEST(a_long_interval_is_no_gap),
-        TEST(latest_is_not_guessed_if_two_timelines_grew),
-        TEST(only_needed_files_must_be_readable),
-        TEST(an_unreadable_timeline_is_not_passed_over),
-        TEST(a_child_is_restored_without_a_base),
-        TEST(the_new_primary_has_precedence),
-        TEST(a_child_of_another_cut_is_refused),
-        TEST(a_base_counts_from_its_exact_cut),
-        TEST(an_older_base_replaces_a_damaged_one),
-        TEST(damage_names_the_latest_reachable_time),
-        TEST(a_ticket_keeps_the_cut_and_the_base),
-    };
+    two_bases();
+    unlink(sample_log_path(5));
+    assert_int_equal(make_plan("latest", NULL, 0), 20);
+    must_refuse("1700000008", 0, "005 is missing");
+    must_say(printed, "from 2023-11-14 22:13:32.000 UTC on");
+    sample_cut(5);
+    unlink(sample_log_path(20));
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:39.000 UTC'");
+    unlink(sample_log_path(11)); /* the newer base never becomes exact */
+    must_refuse("latest", 0, "--at '2023-11-14 22:13:30.000 UTC'");
+    assert_int_equal(make_plan("2023-11-14 22:13:30.000 UTC", NULL, 0), 10);
+}
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+FIXTURE_TEST(a_ticket_keeps_the_cut_and_the_base)
+{
+    uint64_t ticket;
+
+    two_bases();
+    assert_int_equal(make_plan("2s ago", NULL, 0), 18);
+    ticket = plan.ticket;
+    sample_cuts(21, 30);
+    sample_base(15);
+    assert_int_equal(make_plan("2s ago", NULL, ticket), 18);
+    assert_int_equal(plan.base->record.first, 10);
+    assert_int_equal(make_plan("1700000018.5", NULL, ticket), 18);
+    assert_int_equal(plan.ticket, ticket);
+    must_refuse("3s ago", ticket, "--at '2023-11-14 22:13:38.000 UTC'");
+    must_refuse("latest", ticket, "another moment");
+    must_refuse("1700000019", ticket, "another moment");
+    must_refuse("2s ago", ticket | 1, "another backup");
+    unlink(path_of(sample_base_path(10), "group-1"));
+    must_refuse("2s ago", ticket, "cannot resume");
 }

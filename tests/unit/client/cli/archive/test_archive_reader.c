@@ -21,7 +21,7 @@ static uint64_t read_to(uint64_t last, enum archive_read expected)
     return complete;
 }
 
-static void parts_precede_their_log_file(void **state UNUSED)
+TEST_WITH(parts_precede_their_log_file, sample_begin, sample_end)
 {
     sample.parts = ARCHIVE_FETCHES_MAX + 1;
     sample_cuts(1, 3);
@@ -31,7 +31,7 @@ static void parts_precede_their_log_file(void **state UNUSED)
     must_say(sample.index.error.text, "002.7 is missing");
 }
 
-static void each_kind_of_damage_is_named(void **state UNUSED)
+TEST_WITH(each_kind_of_damage_is_named, sample_begin, sample_end)
 {
     sample_cuts(1, 80);
     assert_int_equal(read_to(80, ARCHIVE_READ_OK), 80);
@@ -47,16 +47,4 @@ static void each_kind_of_damage_is_named(void **state UNUSED)
     sample.ids -= 100;
     assert_int_equal(read_to(80, ARCHIVE_READ_DAMAGED), 9);
     must_say(sample.index.error.text, "010 does not belong");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(parts_precede_their_log_file),
-        TEST(each_kind_of_damage_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,9 @@ static int two_bases(void **state)
     return failed;
 }
 
-static void a_listing_warns_of_a_gap(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, two_bases, sample_end)
+
+FIXTURE_TEST(a_listing_warns_of_a_gap)
 {
     sample.late_ms = 3600000;
     sample_cuts(21, 22);
@@ -54,7 +56,7 @@ static void a_listing_warns_of_a_gap(void **state UNUSED)
              "is in a gap");
 }
 
-static void verify_names_every_bad_file_once(void **state UNUSED)
+FIXTURE_TEST(verify_names_every_bad_file_once)
 {
     must_verify(0, "intact: 2 bases and 20 log files");
     unlink(sample_log_path(6));
@@ -72,7 +74,43 @@ static void verify_names_every_bad_file_once(void **state UNUSED)
     must_say(printed, "--at '" AT "36.000 UTC'");
 }
 
-static void a_base_needs_its_files_and_its_log(void **state UNUSED)
+FIXTURE_TEST(verify_crosses_switches)
+{
+    sample_child(2, 20);
+    sample_child(3, 20);
+    sample_cuts(21, 25);
+    must_verify(0, "intact: 2 bases and 25 log files");
+    must_say(printed, "000003-00000000: restorable from " AT "40.000 UTC to " AT
+                      "45");
+    must_end(inspect_salvage(begin(), &sample.index, NULL), EXIT_NOT_FOUND,
+             "no changes");
+    sample_timeline(1);
+    unlink(sample_log_path(20));
+    must_verify(EXIT_REFUSED, "found 1 problem;");
+    must_say(printed, "--at '" AT "39");
+}
+
+FIXTURE_TEST(salvage_lists_lost_keys)
+{
+    sample_child(2, 17);
+    sample_cuts(18, 18);
+    must_end(inspect_timelines(begin(), &sample.index), 0, "promotion: 3;");
+    must_end(inspect_salvage(begin(), &sample.index, NULL), 0,
+             "put\tconflict\tdefault\tcut\n"
+             "delete\tconflict\tdefault\tgone\n"
+             "put\tconflict\tdefault\tk18\n"
+             "put\t-\tdefault\tk19\n"
+             "put\t-\tdefault\tk20\ntimeline");
+    must_end(inspect_salvage(begin(), &sample.index, "7"), EXIT_REFUSED,
+             "no timeline '7'");
+    sample_timeline(1);
+    unlink(sample_log_path(19));
+    must_end(inspect_salvage(begin(), &sample.index, "1"), EXIT_REFUSED,
+             "incomplete");
+    must_say(printed, "k20");
+}
+
+FIXTURE_TEST(a_base_needs_its_files_and_its_log)
 {
     unlink(sample_log_path(11));
     must_verify(EXIT_REFUSED, "--at '" AT "30.000 UTC'");
@@ -83,7 +121,7 @@ static void a_base_needs_its_files_and_its_log(void **state UNUSED)
     must_verify(EXIT_REFUSED, "from " AT "32.000 UTC to " AT "40.000");
 }
 
-static void concurrent_pruning_is_not_damage(void **state UNUSED)
+FIXTURE_TEST(concurrent_pruning_is_not_damage)
 {
     begin();
     unlink(sample_path(archive_base_record_name(sample.timeline.text, 1, 0)));
@@ -92,22 +130,7 @@ static void concurrent_pruning_is_not_damage(void **state UNUSED)
     must_end(inspect_verify(&cli, &sample.index), 0, "from " AT "32.000");
 }
 
-static void list_shows_the_cuts_near_a_time(void **state UNUSED)
-{
-    struct archive_index *x = &sample.index;
-
-    must_end(inspect_timelines(begin(), x), 0, AT "32.000 UTC  2 keys");
-    unlink(sample_log_path(8));
-    must_end(inspect_cuts(begin(), x, SAMPLE_TIME(8), 2000), 0, "8 is missing");
-    must_say(printed, AT "26");
-    must_say(printed, AT "30");
-    assert_null(strstr(printed, AT "25"));
-    assert_null(strstr(printed, AT "31"));
-    must_end(inspect_cuts(begin(), x, SAMPLE_TIME(30), 2000), EXIT_NOT_FOUND,
-             "no restore point near");
-}
-
-static void verify_continues_after_unreadable_files(void **state UNUSED)
+FIXTURE_TEST(verify_continues_after_unreadable_files)
 {
     sample_cuts(21, 35);
     sample_base(30);
@@ -117,7 +140,7 @@ static void verify_continues_after_unreadable_files(void **state UNUSED)
     must_say(printed, "from " AT "52.000 UTC to " AT "55.000");
 }
 
-static void list_helps_to_choose_a_timeline(void **state UNUSED)
+FIXTURE_TEST(list_helps_to_choose_a_timeline)
 {
     sample_timeline(2);
     sample_start(10);
@@ -130,7 +153,7 @@ static void list_helps_to_choose_a_timeline(void **state UNUSED)
 }
 
 /* A cut has 3 files, and takes a second. The bases are 9 seconds apart. */
-static void list_estimates_the_growth(void **state UNUSED)
+FIXTURE_TEST(list_estimates_the_growth)
 {
     static const char zeros[1000];
     struct archive_index *x = &sample.index;
@@ -158,6 +181,21 @@ static void list_estimates_the_growth(void **state UNUSED)
     assert_int_equal(g.full_bytes, 11 * 5000 + 90 * 1000);
 }
 
+FIXTURE_TEST(list_shows_the_cuts_near_a_time)
+{
+    struct archive_index *x = &sample.index;
+
+    must_end(inspect_timelines(begin(), x), 0, AT "32.000 UTC  2 keys");
+    unlink(sample_log_path(8));
+    must_end(inspect_cuts(begin(), x, SAMPLE_TIME(8), 2000), 0, "8 is missing");
+    must_say(printed, AT "26");
+    must_say(printed, AT "30");
+    assert_null(strstr(printed, AT "25"));
+    assert_null(strstr(printed, AT "31"));
+    must_end(inspect_cuts(begin(), x, SAMPLE_TIME(30), 2000), EXIT_NOT_FOUND,
+             "no restore point near");
+}
+
 /* Each digit is the square root of the deletes in one second. */
 static void must_find(const char *digits, size_t first, size_t end)
 {
@@ -174,7 +212,7 @@ static void must_find(const char *digits, size_t first, size_t end)
     assert_int_equal(burst.end, end);
 }
 
-static void a_burst_includes_its_first_deletes(void **state UNUSED)
+TEST(a_burst_includes_its_first_deletes)
 {
     must_find("", 0, 0);
     must_find("0000", 0, 0);
@@ -183,61 +221,4 @@ static void a_burst_includes_its_first_deletes(void **state UNUSED)
     must_find("08800000900", 1, 9);
     must_find("22229922", 3, 6);
     must_find("99000", 0, 2);
-}
-
-static void verify_crosses_switches(void **state UNUSED)
-{
-    sample_child(2, 20);
-    sample_child(3, 20);
-    sample_cuts(21, 25);
-    must_verify(0, "intact: 2 bases and 25 log files");
-    must_say(printed, "000003-00000000: restorable from " AT "40.000 UTC to " AT
-                      "45");
-    must_end(inspect_salvage(begin(), &sample.index, NULL), EXIT_NOT_FOUND,
-             "no changes");
-    sample_timeline(1);
-    unlink(sample_log_path(20));
-    must_verify(EXIT_REFUSED, "found 1 problem;");
-    must_say(printed, "--at '" AT "39");
-}
-
-static void salvage_lists_lost_keys(void **state UNUSED)
-{
-    sample_child(2, 17);
-    sample_cuts(18, 18);
-    must_end(inspect_timelines(begin(), &sample.index), 0, "promotion: 3;");
-    must_end(inspect_salvage(begin(), &sample.index, NULL), 0,
-             "put\tconflict\tdefault\tcut\n"
-             "delete\tconflict\tdefault\tgone\n"
-             "put\tconflict\tdefault\tk18\n"
-             "put\t-\tdefault\tk19\n"
-             "put\t-\tdefault\tk20\ntimeline");
-    must_end(inspect_salvage(begin(), &sample.index, "7"), EXIT_REFUSED,
-             "no timeline '7'");
-    sample_timeline(1);
-    unlink(sample_log_path(19));
-    must_end(inspect_salvage(begin(), &sample.index, "1"), EXIT_REFUSED,
-             "incomplete");
-    must_say(printed, "k20");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, two_bases, sample_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_listing_warns_of_a_gap),
-        TEST(verify_names_every_bad_file_once),
-        TEST(verify_crosses_switches),
-        TEST(salvage_lists_lost_keys),
-        TEST(a_base_needs_its_files_and_its_log),
-        TEST(concurrent_pruning_is_not_damage),
-        TEST(verify_continues_after_unreadable_files),
-        TEST(list_helps_to_choose_a_timeline),
-        TEST(list_estimates_the_growth),
-        TEST(list_shows_the_cuts_near_a_time),
-        cmocka_unit_test(a_burst_includes_its_first_deletes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,7 +32,7 @@ static void must_refuse(const char *text, const char *why)
     must_say(m.why, why);
 }
 
-static void all_forms_name_the_same_moment(void **state UNUSED)
+TEST(all_forms_name_the_same_moment)
 {
     static const struct {
         const char *text;
@@ -80,7 +80,7 @@ static void all_forms_name_the_same_moment(void **state UNUSED)
     assert_int_equal(parse_at("13:03 UTC", NOW + 10 * HOUR), AT_1403);
 }
 
-static void unclear_times_are_refused(void **state UNUSED)
+TEST(unclear_times_are_refused)
 {
     static const char *const texts[] = {
         "", "14", "1403", "14:3", "24:00", "14:60", "14:03:", "14:03pm", "10m",
@@ -99,7 +99,7 @@ static void unclear_times_are_refused(void **state UNUSED)
 }
 
 /* Breaks if an unknown or ambiguous zone is taken for some other one. */
-static void zones_are_known_or_refused(void **state UNUSED)
+TEST(zones_are_known_or_refused)
 {
     setenv("TZ", BERLIN, 1);
     assert_int_equal(parse("8:03 America/New_York"), AT_1403);
@@ -121,7 +121,7 @@ static void zones_are_known_or_refused(void **state UNUSED)
 }
 
 /* Breaks if a restore can silently be an hour off. */
-static void clock_changes_are_not_guessed(void **state UNUSED)
+TEST(clock_changes_are_not_guessed)
 {
     uint64_t noon;
 
@@ -135,7 +135,7 @@ static void clock_changes_are_not_guessed(void **state UNUSED)
     assert_int_equal(parse_at("yesterday 12:00", noon), noon - 25 * HOUR);
 }
 
-static void a_printed_time_parses_in_any_zone(void **state UNUSED)
+TEST(a_printed_time_parses_in_any_zone)
 {
     static const char *const zones[] = {BERLIN, "UTC0", "NST3:30", "<+14>-14"};
 
@@ -146,17 +146,4 @@ static void a_printed_time_parses_in_any_zone(void **state UNUSED)
         setenv("TZ", "EST5", 1);
         assert_int_equal(parse(printed.text), AT_1403 + 7);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_forms_name_the_same_moment),
-        cmocka_unit_test(unclear_times_are_refused),
-        cmocka_unit_test(zones_are_known_or_refused),
-        cmocka_unit_test(clock_changes_are_not_guessed),
-        cmocka_unit_test(a_printed_time_parses_in_any_zone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,7 +30,7 @@ static int64_t days_of(const X509 *cert)
            86400;
 }
 
-static void nodes_and_users_are_told_apart(void **state UNUSED)
+TEST(nodes_and_users_are_told_apart)
 {
     const char *const hosts[] = {"n1", "::1", "10.0.0.1"};
     struct cert_pair ca, node, user;
@@ -55,7 +55,7 @@ static void nodes_and_users_are_told_apart(void **state UNUSED)
     cert_pair_release(&user);
 }
 
-static void a_renewal_keeps_key_and_names(void **state UNUSED)
+TEST(a_renewal_keeps_key_and_names)
 {
     const char *const hosts[] = {"n1", "10.0.0.1"};
     const struct tls_demand demand = {.node = true, .name = "10.0.0.1"};
@@ -92,7 +92,8 @@ static unsigned mode_of(const char *path)
     return st.st_mode & 0777;
 }
 
-static void files_are_private_whole_and_not_overwritten(void **state)
+TEST_WITH(files_are_private_whole_and_not_overwritten,
+          scratch_setup, scratch_teardown)
 {
     const char *crt = path_of(*state, "crt"), *key = path_of(*state, "key");
     const char *link = path_of(*state, "link");
@@ -117,17 +118,4 @@ static void files_are_private_whole_and_not_overwritten(void **state)
     assert_int_equal(dir_count(*state, "key"), 1);
     cert_pair_release(&ca);
     cert_pair_release(&other);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nodes_and_users_are_told_apart),
-        cmocka_unit_test(a_renewal_keeps_key_and_names),
-        cmocka_unit_test_setup_teardown(
-            files_are_private_whole_and_not_overwritten, scratch_setup,
-            scratch_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,7 +19,9 @@ static int setup(void **state)
     return scratch_setup(state) || chdir(*state);
 }
 
-static void one_command_makes_authority_and_nodes(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, scratch_teardown)
+
+FIXTURE_TEST(one_command_makes_authority_and_nodes)
 {
     const struct tls_files f = {"certs/node-::1.crt", "certs/node-::1.key",
                                 "certs/ca.crt"};
@@ -38,7 +40,7 @@ static void one_command_makes_authority_and_nodes(void **state UNUSED)
          "certs/ca.crt");
 }
 
-static void nothing_is_overwritten_without_force(void **state UNUSED)
+FIXTURE_TEST(nothing_is_overwritten_without_force)
 {
     struct buf before = {0}, after = {0};
 
@@ -65,7 +67,7 @@ static void nothing_is_overwritten_without_force(void **state UNUSED)
     buf_release(&after);
 }
 
-static void mistakes_are_named(void **state UNUSED)
+FIXTURE_TEST(mistakes_are_named)
 {
     SAYS(2, "expected ca, node, user, show or renew\n", "cert");
     SAYS(2, "not 'make'", "cert", "make");
@@ -83,7 +85,7 @@ static void mistakes_are_named(void **state UNUSED)
 }
 
 /* A command with TLS options must never fall back to plaintext. */
-static void commands_that_ask_for_tls_get_it_or_fail(void **state UNUSED)
+FIXTURE_TEST(commands_that_ask_for_tls_get_it_or_fail)
 {
     struct nodes *t = nodes_start(1);
     const char *e = t->f.endpoints;
@@ -99,17 +101,4 @@ static void commands_that_ask_for_tls_get_it_or_fail(void **state UNUSED)
     SAYS(3, "it does not speak TLS",
          "-e", e, "lock", "--ca", "certs/ca.crt", "l");
     nodes_stop(t);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, scratch_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(one_command_makes_authority_and_nodes),
-        TEST(nothing_is_overwritten_without_force),
-        TEST(mistakes_are_named),
-        TEST(commands_that_ask_for_tls_get_it_or_fail),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

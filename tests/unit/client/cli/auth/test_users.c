@@ -15,7 +15,7 @@ static void fails(int got, int code, const char *words)
 
 /* Breaks if a password appears in `ps` or in an error message, or a script
  * hangs at a prompt. */
-static void a_password_is_never_an_argument(void **state UNUSED)
+TEST(a_password_is_never_an_argument)
 {
     assert_true(dup2(open("/dev/null", O_RDONLY), STDIN_FILENO) >= 0);
     FAILS(2, "cannot be an argument", CLI("--password", "sesame", "status"));
@@ -38,7 +38,7 @@ static void a_password_is_never_an_argument(void **state UNUSED)
 }
 
 /* Breaks if revoking a mistyped name appears to succeed. */
-static void roles_are_granted_and_revoked(void **state UNUSED)
+TEST(roles_are_granted_and_revoked)
 {
     MUST(AS("root", "role", "add", "r", "--read", "*/x\xff*", "--operate",
             "--write", "default"));
@@ -60,7 +60,7 @@ static void roles_are_granted_and_revoked(void **state UNUSED)
 
 /* Breaks if listings show secrets, ordinary users can manage themselves, or the
  * last admin can be removed. */
-static void users_and_tokens_are_listed(void **state UNUSED)
+TEST(users_and_tokens_are_listed)
 {
     MUST(ADMIN("user", "add", "app", "--no-password", "--role", "reader"));
     FAILS(0, "cct_", ADMIN("token", "create", "app", "ci", "--ttl", "1d"));
@@ -80,7 +80,7 @@ static void users_and_tokens_are_listed(void **state UNUSED)
 
 /* Breaks if commands request more keys than they need, and so fail for a user
  * who is limited to a prefix. */
-static void a_prefix_is_enough_for_its_keys(void **state UNUSED)
+TEST(a_prefix_is_enough_for_its_keys)
 {
     MUST(AS("root", "mset", "a", "x", "a;", "x"));
     MUST(AS("anna", "mset", "a:7", "x", "a:8", "x"));
@@ -96,7 +96,7 @@ static void a_prefix_is_enough_for_its_keys(void **state UNUSED)
 
 /* Breaks if a restored cluster needs no login, has different permissions, or
  * locks out the user who restored it. */
-static void a_backup_has_the_users(void **state UNUSED)
+TEST(a_backup_has_the_users)
 {
     struct daemon *first = node;
     char backup[SCRATCH_PATH + 8];
@@ -124,15 +124,4 @@ static void a_backup_has_the_users(void **state UNUSED)
     node = first;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_password_is_never_an_argument),
-        cmocka_unit_test(roles_are_granted_and_revoked),
-        cmocka_unit_test(users_and_tokens_are_listed),
-        cmocka_unit_test(a_prefix_is_enough_for_its_keys),
-        cmocka_unit_test(a_backup_has_the_users),
-    };
-
-    return cmocka_run_group_tests(tests, start_with_users, stop_with_users);
-}
+TEST_GROUP(start_with_users, stop_with_users)

@@ -98,8 +98,10 @@ static void count(uint64_t chunks, const char *damage, void *user)
     *(unsigned *)user += damage != NULL;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if a chain of backups restores old values or deleted keys. */
-static void the_newest_says_what_there_is(void **state)
+FIXTURE_TEST(the_newest_says_what_there_is)
 {
     const char *a = path_of(*state, "a"), *b = path_of(*state, "b");
     const char *c = path_of(*state, "c");
@@ -131,7 +133,7 @@ static void the_newest_says_what_there_is(void **state)
 
 /* Breaks if a backup that was moved with its base cannot be restored, or the
  * wrong base is used. */
-static void the_base_is_found_and_known(void **state)
+FIXTURE_TEST(the_base_is_found_and_known)
 {
     const char *old = path_of(*state, "old"), *other = path_of(*state, "other");
     const char *new = path_of(*state, "new"), *moved = path_of(*state, "moved");
@@ -191,7 +193,7 @@ static void add_tree(struct buf *out, uint8_t tree, uint8_t pages)
 }
 
 /* Breaks if an unchanged collection is restored without its pages. */
-static void a_tree_comes_from_the_backup_that_has_it(void **state)
+FIXTURE_TEST(a_tree_comes_from_the_backup_that_has_it)
 {
     static const uint8_t pages[3][3] = {{3, 2, 4}, {0, 5, 0}, {0, 0, 0}};
     const char *paths[3] = {path_of(*state, "a"), path_of(*state, "b"),
@@ -229,19 +231,4 @@ static void a_tree_comes_from_the_backup_that_has_it(void **state)
     backup_chain_close(&c);
     buf_release(&items);
     buf_release(&got);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_newest_says_what_there_is,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(the_base_is_found_and_known,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(
-            a_tree_comes_from_the_backup_that_has_it, scratch_setup,
-            scratch_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

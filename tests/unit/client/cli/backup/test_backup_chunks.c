@@ -69,7 +69,7 @@ static void must_read(const char *path, const char *damage)
 }
 
 /* Breaks if a backup is unreadable after `rclone copy` in either direction. */
-static void both_layouts_are_read_anywhere(void **state UNUSED)
+TEST(both_layouts_are_read_anywhere)
 {
     need_rclone();
     make("disk:split", NULL);
@@ -87,7 +87,7 @@ static void both_layouts_are_read_anywhere(void **state UNUSED)
 }
 
 /* Breaks if a backup succeeds although another one has deleted its files. */
-static void of_two_writers_only_one_succeeds(void **state UNUSED)
+TEST(of_two_writers_only_one_succeeds)
 {
     struct storage_error error;
     struct backup_dir first, second;
@@ -113,12 +113,4 @@ static int enter_scratch(void **state)
     return scratch_setup(state) || chdir(*state);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_layouts_are_read_anywhere),
-        cmocka_unit_test(of_two_writers_only_one_succeeds),
-    };
-
-    return cmocka_run_group_tests(tests, enter_scratch, scratch_teardown);
-}
+TEST_GROUP(enter_scratch, scratch_teardown)

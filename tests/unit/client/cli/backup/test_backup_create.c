@@ -50,8 +50,10 @@ static int take(struct backup_create *t, struct cli *cli, struct backup_dir *d,
     return backup_create(t);
 }
 
+#define SCRATCH_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if keys are missing or duplicated. */
-static void each_key_is_taken_once(void **state)
+SCRATCH_TEST(each_key_is_taken_once)
 {
     for (unsigned consistent = 0; consistent < 2; consistent++) {
         struct backup_create t = {.consistent = consistent,
@@ -78,7 +80,7 @@ static void each_key_is_taken_once(void **state)
 
 /* Breaks if a rate-limited backup fails, or the store snapshots that it reads
  * expire meanwhile. */
-static void a_rate_is_kept(void **state)
+SCRATCH_TEST(a_rate_is_kept)
 {
     struct backup_create t = {.rate = 100000};
     struct backup_dir d;
@@ -107,7 +109,7 @@ static int again_once(struct backup_create *t, bool partly)
 
 /* Breaks if the backup reads store snapshots that do not match its list of
  * keyspaces. */
-static void all_begin_again_if_asked(void **state)
+SCRATCH_TEST(all_begin_again_if_asked)
 {
     struct backup_create t = {.on_views = again_once};
     struct backup_dir d;
@@ -143,7 +145,7 @@ static int take_with(struct faults f, struct backup_create *t, const char *path)
 }
 
 /* Breaks if writers stay blocked until the backup's next attempt. */
-static void a_failed_try_releases_the_other_groups(void **state)
+SCRATCH_TEST(a_failed_try_releases_the_other_groups)
 {
     struct backup_create t = {.barrier_timeout = MS(30000)};
     const struct faults f = {.refused_holds = 3};
@@ -153,7 +155,7 @@ static void a_failed_try_releases_the_other_groups(void **state)
     assert_true(faults.sent[BACKUP_HOLD] >= 4);
 }
 
-static void a_failed_barrier_falls_back_only_if_allowed(void **state)
+SCRATCH_TEST(a_failed_barrier_falls_back_only_if_allowed)
 {
     struct backup_create strict = {0}, usual = {.may_fall_back = true};
     const struct faults f = {.refused_holds = 1};
@@ -165,7 +167,7 @@ static void a_failed_barrier_falls_back_only_if_allowed(void **state)
 }
 
 /* Breaks if a few leader changes make a default backup inconsistent. */
-static void a_lost_view_starts_all_groups_over(void **state)
+SCRATCH_TEST(a_lost_view_starts_all_groups_over)
 {
     struct backup_create t = {.barrier_timeout = MS(30000),
                               .may_fall_back = true};
@@ -175,7 +177,7 @@ static void a_lost_view_starts_all_groups_over(void **state)
     assert_true(t.consistent);
 }
 
-static void a_lost_view_falls_back_only_if_allowed(void **state)
+SCRATCH_TEST(a_lost_view_falls_back_only_if_allowed)
 {
     struct backup_create strict = {.barrier_timeout = MS(30000)};
     struct backup_create usual = strict;
@@ -191,23 +193,4 @@ static void a_lost_view_falls_back_only_if_allowed(void **state)
     assert_true(faults.sent[BACKUP_HOLD] >= 2);
 }
 
-#define WITH_SCRATCH(t)                                                        \
-    cmocka_unit_test_setup_teardown(t, scratch_setup, scratch_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(each_key_is_taken_once, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_rate_is_kept, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(all_begin_again_if_asked, scratch_setup,
-                                        scratch_teardown),
-        WITH_SCRATCH(a_failed_try_releases_the_other_groups),
-        WITH_SCRATCH(a_failed_barrier_falls_back_only_if_allowed),
-        WITH_SCRATCH(a_lost_view_starts_all_groups_over),
-        WITH_SCRATCH(a_lost_view_falls_back_only_if_allowed),
-    };
-
-    return cmocka_run_group_tests(tests, rig_start, stop_shared);
-}
+TEST_GROUP(rig_start, stop_shared)

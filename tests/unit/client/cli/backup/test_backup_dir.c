@@ -56,8 +56,10 @@ static enum backup_read read_first(const char *path, unsigned *good, char *why)
     return got;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if other users of the machine can read the data. */
-static void only_its_owner_reads_it(void **state)
+FIXTURE_TEST(only_its_owner_reads_it)
 {
     const char *path = path_of(*state, "b");
     char why[512];
@@ -72,7 +74,7 @@ static void only_its_owner_reads_it(void **state)
 }
 
 /* Breaks if a new backup overwrites an existing backup or unrelated files. */
-static void what_is_there_stays(void **state)
+FIXTURE_TEST(what_is_there_stays)
 {
     const char *path = path_of(*state, "b");
     struct backup_dir d;
@@ -97,7 +99,7 @@ static void what_is_there_stays(void **state)
 }
 
 /* Breaks if a user's files are mistaken for the leftovers of a backup. */
-static void names_that_look_like_its_own_stay(void **state)
+FIXTURE_TEST(names_that_look_like_its_own_stay)
 {
     static const char *const names[] = {
         "group-notes.txt", "group-1.jpg", "group-",   "group-0",
@@ -113,55 +115,6 @@ static void names_that_look_like_its_own_stay(void **state)
         assert_int_equal(dir_count(*state, "group"), 2);
         assert_int_equal(unlink(path_of(*state, names[i])), 0);
     }
-}
-
-/* Breaks if damage goes undetected, or the error does not identify the damaged
- * part. */
-static void damage_is_named(void **state)
-{
-    const char *path = path_of(*state, "b");
-    const char *file = path_of(path, "group-1");
-    char why[512];
-    unsigned good, all;
-
-    make(path);
-    assert_int_equal(read_first(path, &all, why), BACKUP_READ_END);
-    file_flip(file, (size_t)file_size(file) - 5);
-    assert_int_equal(read_first(path, &good, why), BACKUP_READ_DAMAGED);
-    assert_int_equal(good, all - 1);
-    must_say(why, "group-1: group 1, chunk");
-    must_say(why, "is damaged");
-    assert_int_equal(truncate(file, file_size(file) - 1), 0);
-    assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
-    must_say(why, "is truncated");
-    file_copy(path_of(path, "group-2"), file);
-    assert_int_equal(read_first(path, &good, why), BACKUP_READ_DAMAGED);
-    assert_int_equal(good, 0);
-    must_say(why, "belongs to another backup");
-    file_flip(file, 0);
-    assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
-    must_say(why, "group 1, chunk 1 of");
-    assert_int_equal(unlink(file), 0);
-    assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
-    must_say(why, "No such file");
-}
-
-/* Breaks if a manifest from a newer release is reported as damaged. */
-static void a_newer_format_is_told(void **state)
-{
-    const char *path = path_of(*state, "b");
-    struct backup_dir d;
-
-    make(path);
-    file_flip(path_of(path, "manifest"), 17); /* in the format number */
-    assert_false(backup_dir_open(&d, path));
-    must_say(d.why, "use a newer coatcheck");
-    backup_dir_close(&d);
-    file_flip(path_of(path, "manifest"), 17);
-    file_flip(path_of(path, "manifest"), 60);
-    assert_false(backup_dir_open(&d, path));
-    must_say(d.why, "is damaged");
-    backup_dir_close(&d);
 }
 
 static bool readdir_fails;
@@ -198,7 +151,7 @@ static void must_not_make(const char *path)
 
 /* Breaks if a finished backup is overwritten, or the files of an unfinished
  * backup end up in the next one. */
-static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
+FIXTURE_TEST(a_folder_that_cannot_be_listed_is_not_empty)
 {
     const char *path = path_of(*state, "b");
 
@@ -208,23 +161,51 @@ static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
     must_not_make(path);
 }
 
-int main(void)
+/* Breaks if damage goes undetected, or the error does not identify the damaged
+ * part. */
+FIXTURE_TEST(damage_is_named)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(only_its_owner_reads_it,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(what_is_there_stays, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(names_that_look_like_its_own_stay,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(
-            a_folder_that_cannot_be_listed_is_not_empty, scratch_setup,
-            scratch_teardown),
-        cmocka_unit_test_setup_teardown(damage_is_named, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_newer_format_is_told, scratch_setup,
-                                        scratch_teardown),
-    };
+    const char *path = path_of(*state, "b");
+    const char *file = path_of(path, "group-1");
+    char why[512];
+    unsigned good, all;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    make(path);
+    assert_int_equal(read_first(path, &all, why), BACKUP_READ_END);
+    file_flip(file, (size_t)file_size(file) - 5);
+    assert_int_equal(read_first(path, &good, why), BACKUP_READ_DAMAGED);
+    assert_int_equal(good, all - 1);
+    must_say(why, "group-1: group 1, chunk");
+    must_say(why, "is damaged");
+    assert_int_equal(truncate(file, file_size(file) - 1), 0);
+    assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
+    must_say(why, "is truncated");
+    file_copy(path_of(path, "group-2"), file);
+    assert_int_equal(read_first(path, &good, why), BACKUP_READ_DAMAGED);
+    assert_int_equal(good, 0);
+    must_say(why, "belongs to another backup");
+    file_flip(file, 0);
+    assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
+    must_say(why, "group 1, chunk 1 of");
+    assert_int_equal(unlink(file), 0);
+    assert_int_equal(read_first(path, &good, why), BACKUP_READ_LOST);
+    must_say(why, "No such file");
+}
+
+/* Breaks if a manifest from a newer release is reported as damaged. */
+FIXTURE_TEST(a_newer_format_is_told)
+{
+    const char *path = path_of(*state, "b");
+    struct backup_dir d;
+
+    make(path);
+    file_flip(path_of(path, "manifest"), 17); /* in the format number */
+    assert_false(backup_dir_open(&d, path));
+    must_say(d.why, "use a newer coatcheck");
+    backup_dir_close(&d);
+    file_flip(path_of(path, "manifest"), 17);
+    file_flip(path_of(path, "manifest"), 60);
+    assert_false(backup_dir_open(&d, path));
+    must_say(d.why, "is damaged");
+    backup_dir_close(&d);
 }

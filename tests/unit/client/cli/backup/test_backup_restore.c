@@ -88,7 +88,7 @@ static void wait_for_some(struct daemon *d)
 }
 
 /* Breaks if an interrupted restore starts over or skips records. */
-static void a_restore_resumes(void **state)
+TEST_WITH(a_restore_resumes, scratch_setup, scratch_teardown)
 {
     const char *path = path_of(*state, "b");
     struct daemon *d = rig_waiting("3");
@@ -112,7 +112,7 @@ static void a_restore_resumes(void **state)
 }
 
 /* Breaks if a cluster can hold parts of two different backups. */
-static void backups_do_not_mix(void **state)
+TEST_WITH(backups_do_not_mix, scratch_setup, scratch_teardown)
 {
     const char *path = path_of(*state, "b");
     struct daemon *d = rig_waiting("1");
@@ -136,16 +136,4 @@ static void backups_do_not_mix(void **state)
     ask_close(&a);
     buf_release(&items);
     rig_end(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_restore_resumes, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(backups_do_not_mix, scratch_setup,
-                                        scratch_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

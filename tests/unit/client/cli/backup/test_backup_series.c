@@ -43,8 +43,10 @@ static void must_remain(const char *parent, const char *times)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if old backups accumulate, or a needed backup is deleted. */
-static void only_old_backups_of_this_cluster_are_deleted(void **state)
+FIXTURE_TEST(only_old_backups_of_this_cluster_are_deleted)
 {
     assert_int_equal(take(*state, 2, 9), 0);
     for (unsigned ms = 3; ms <= 7; ms++)
@@ -58,7 +60,7 @@ static void only_old_backups_of_this_cluster_are_deleted(void **state)
 }
 
 /* Breaks if a scheduled backup deletes the files of a running restore. */
-static void a_backup_stays_while_it_is_read(void **state)
+FIXTURE_TEST(a_backup_stays_while_it_is_read)
 {
     struct backup_chain c;
 
@@ -73,7 +75,7 @@ static void a_backup_stays_while_it_is_read(void **state)
 }
 
 /* Breaks if damaged backups count toward retention and displace intact ones. */
-static void a_damaged_backup_is_discarded(void **state)
+FIXTURE_TEST(a_damaged_backup_is_discarded)
 {
     struct cli cli = {.out = stdout, .err = stderr};
     struct backup_series s;
@@ -87,19 +89,4 @@ static void a_damaged_backup_is_discarded(void **state)
         backup_series_close(&s);
         must_remain(*state, "1");
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            only_old_backups_of_this_cluster_are_deleted, scratch_setup,
-            scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_backup_stays_while_it_is_read,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_damaged_backup_is_discarded,
-                                        scratch_setup, scratch_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

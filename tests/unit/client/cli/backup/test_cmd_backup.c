@@ -7,8 +7,10 @@
 #include "client/cli/backup/backup_chain.h"
 #include "tests/unit/client/cli/backup_rig.h"
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if the output does not show whether a usable backup exists. */
-static void a_backup_is_made_and_verified(void **state)
+FIXTURE_TEST(a_backup_is_made_and_verified)
 {
     const char *path = path_of(*state, "b"), *more = path_of(*state, "more");
 
@@ -28,24 +30,8 @@ static void a_backup_is_made_and_verified(void **state)
     SAYS(shared, 4, "is damaged", "backup", "verify", more);
 }
 
-/* Breaks if a backup without options can hold half a transaction, or if an
- * incremental one takes its flag from its base. */
-static void a_backup_is_consistent_by_default(void **state)
-{
-    const char *base = path_of(*state, "b"), *more = path_of(*state, "more");
-
-    SAYS(shared, 2, "either", "backup", base, "--consistent",
-         "--no-consistent");
-    SAYS(shared, 0, "\"consistent\": false", "-o", "json", "backup", base,
-         "--no-consistent");
-    SAYS(shared, 0, "not consistent", "backup", "verify", base);
-    SAYS(shared, 0, "\"consistent\": true", "-o", "json", "backup", more,
-         "--base", base);
-    SAYS(shared, 0, "at one point in time", "backup", "verify", more);
-}
-
 /* Breaks if incremental backups succeed although they cannot be restored. */
-static void what_could_not_be_restored_is_not_made(void **state)
+FIXTURE_TEST(what_could_not_be_restored_is_not_made)
 {
     char base[PATH_MAX], next[PATH_MAX];
 
@@ -66,7 +52,7 @@ static void what_could_not_be_restored_is_not_made(void **state)
 
 /* Breaks if an archived backup and its base are rejected because newer backups
  * took their original paths. */
-static void a_base_is_found_beside_it(void **state)
+FIXTURE_TEST(a_base_is_found_beside_it)
 {
     const char *full = path_of(*state, "full"), *more = path_of(*state, "more");
     const char *old = path_of(*state, "old");
@@ -83,7 +69,7 @@ static void a_base_is_found_beside_it(void **state)
 /* Breaks if a backup succeeds but can never be opened, because the absolute
  * path of its base cannot be resolved. Here the path is too long; an ancestor
  * without search permission has the same effect. */
-static void a_base_without_a_path_is_refused(void **state)
+FIXTURE_TEST(a_base_without_a_path_is_refused)
 {
     const char *more = path_of(*state, "more");
     char deep[PATH_MAX], link[PATH_MAX], name[201] = "";
@@ -109,7 +95,7 @@ static void a_base_without_a_path_is_refused(void **state)
 }
 
 /* Breaks if a mistyped command leaves files behind. */
-static void what_is_wrong_is_said(void **state)
+FIXTURE_TEST(what_is_wrong_is_said)
 {
     const char *path = path_of(*state, "b");
 
@@ -126,22 +112,20 @@ static void what_is_wrong_is_said(void **state)
     assert_false(file_exists(path));
 }
 
-int main(void)
+/* Breaks if a backup without options can hold half a transaction, or if an
+ * incremental one takes its flag from its base. */
+FIXTURE_TEST(a_backup_is_consistent_by_default)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_backup_is_made_and_verified,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(what_could_not_be_restored_is_not_made,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_base_is_found_beside_it,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_base_without_a_path_is_refused,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(what_is_wrong_is_said, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_backup_is_consistent_by_default,
-                                        scratch_setup, scratch_teardown),
-    };
+    const char *base = path_of(*state, "b"), *more = path_of(*state, "more");
 
-    return cmocka_run_group_tests(tests, rig_start, stop_shared);
+    SAYS(shared, 2, "either", "backup", base, "--consistent",
+         "--no-consistent");
+    SAYS(shared, 0, "\"consistent\": false", "-o", "json", "backup", base,
+         "--no-consistent");
+    SAYS(shared, 0, "not consistent", "backup", "verify", base);
+    SAYS(shared, 0, "\"consistent\": true", "-o", "json", "backup", more,
+         "--base", base);
+    SAYS(shared, 0, "at one point in time", "backup", "verify", more);
 }
+
+TEST_GROUP(rig_start, stop_shared)

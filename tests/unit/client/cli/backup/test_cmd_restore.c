@@ -18,9 +18,11 @@ static void wait_for_reason(struct daemon *d)
     while (!strstr(said, "is waiting for `coatcheck restore`"));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if a backup cannot be restored, or the cluster serves clients before
  * it has its keys, so that an application recreates them. */
-static void a_new_cluster_gets_all(void **state)
+FIXTURE_TEST(a_new_cluster_gets_all)
 {
     const char *path = path_of(*state, "b");
     struct daemon *d;
@@ -48,7 +50,7 @@ static void a_new_cluster_gets_all(void **state)
 }
 
 /* Breaks if a partial backup is served as if it were complete. */
-static void a_damaged_one_changes_nothing(void **state)
+FIXTURE_TEST(a_damaged_one_changes_nothing)
 {
     const char *path = path_of(*state, "b"), *file = path_of(path, "group-1");
     struct daemon *d;
@@ -96,7 +98,7 @@ static void must_refuse(struct nodes *t, const char *path, const char *words)
 
 /* Breaks if the operator drops a conflicting keyspace, and the backup's
  * keyspace with the same ID is then restored empty. */
-static void a_cluster_that_has_given_an_id_is_refused(void **state)
+FIXTURE_TEST(a_cluster_that_has_given_an_id_is_refused)
 {
     const struct keyspace_change create = {.action = KEYSPACE_CREATE};
     const char *path = path_of(*state, "b");
@@ -117,7 +119,7 @@ static void a_cluster_that_has_given_an_id_is_refused(void **state)
 
 /* Breaks if a restore continues after `coatcheck recover`: partly restored
  * groups could report completion, and the cluster would start serving. */
-static void a_cluster_that_was_recovered_is_refused(void **state)
+FIXTURE_TEST(a_cluster_that_was_recovered_is_refused)
 {
     const char *path = path_of(*state, "b");
     struct nodes *t;
@@ -148,7 +150,7 @@ static void unlist(const char *path, const char *name, uint64_t recovered)
 }
 
 /* Breaks if a keyspace's keys are silently discarded. */
-static void keys_of_an_unlisted_keyspace_are_not_passed_over(void **state)
+FIXTURE_TEST(keys_of_an_unlisted_keyspace_are_not_passed_over)
 {
     char path[PATH_MAX];
     struct daemon *d = rig_waiting("1");
@@ -175,23 +177,4 @@ static void keys_of_an_unlisted_keyspace_are_not_passed_over(void **state)
     SAYS(shared, 0, "1 key in keyspaces that", "backup", "verify", path);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_new_cluster_gets_all, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_damaged_one_changes_nothing,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(
-            a_cluster_that_has_given_an_id_is_refused, scratch_setup,
-            scratch_teardown),
-        cmocka_unit_test_setup_teardown(
-            a_cluster_that_was_recovered_is_refused, scratch_setup,
-            scratch_teardown),
-        cmocka_unit_test_setup_teardown(
-            keys_of_an_unlisted_keyspace_are_not_passed_over, scratch_setup,
-            scratch_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, rig_start, stop_shared);
-}
+TEST_GROUP(rig_start, stop_shared)

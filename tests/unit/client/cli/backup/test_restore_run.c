@@ -46,9 +46,11 @@ static uint64_t version_of_a_write(struct daemon *d)
     return field ? strtoull(field + strcspn(field, "123456789"), NULL, 10) : 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, sample_begin, sample_end)
+
 /* Breaks if a repeated restore starts over, skips changes, or moves on to a
  * cut that was archived in the meantime. */
-static void an_interrupted_replay_resumes(void **state UNUSED)
+FIXTURE_TEST(an_interrupted_replay_resumes)
 {
     struct daemon *d = rig_waiting("2");
     struct restore_result result;
@@ -77,7 +79,7 @@ static void an_interrupted_replay_resumes(void **state UNUSED)
     rig_end(d);
 }
 
-static void a_refusal_leaves_the_cluster_unused(void **state UNUSED)
+FIXTURE_TEST(a_refusal_leaves_the_cluster_unused)
 {
     struct daemon *d = rig_waiting("1");
 
@@ -93,7 +95,7 @@ static void a_refusal_leaves_the_cluster_unused(void **state UNUSED)
     rig_end(d);
 }
 
-static void one_keyspace_can_be_restored_alone(void **state UNUSED)
+FIXTURE_TEST(one_keyspace_can_be_restored_alone)
 {
     struct restore_result result;
 
@@ -109,17 +111,4 @@ static void one_keyspace_can_be_restored_alone(void **state UNUSED)
         SAYS(d, 0, "0", "count");
         rig_end(d);
     }
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, sample_begin, sample_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(an_interrupted_replay_resumes),
-        TEST(a_refusal_leaves_the_cluster_unused),
-        TEST(one_keyspace_can_be_restored_alone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_cluster.c - cluster init: its steps, repeated and refused. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/cli/run_cli.h"
 
@@ -26,13 +22,12 @@ static void assert_steps(const struct fake_node *n, const char *steps)
 }
 
 /* Broken: replicas would be created before every node knows the cluster. */
-static void every_node_goes_through_the_three_steps(void **state)
+TEST(every_node_goes_through_the_three_steps)
 {
     struct nodes *t = blank(3);
     struct run *r;
     struct cluster_map *map;
 
-    (void)state;
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "cluster", "init", "--groups", "5");
     assert_int_equal(r->code, 0);
@@ -56,13 +51,12 @@ static void every_node_goes_through_the_three_steps(void **state)
 
 /* Broken: nodes that have room would have accepted a map that another one
  * cannot hold, and refuse every smaller one from then on. */
-static void a_node_without_room_stops_it_before_anything_is_kept(void **state)
+TEST(a_node_without_room_stops_it_before_anything_is_kept)
 {
     struct nodes *t = blank(3);
     struct run *r;
     char full[300];
 
-    (void)state;
     address_format(listener_address(t->f.nodes[2].listener), full);
     t->f.nodes[2].has_no_room = true;
     fake_thread_start(&t->f);
@@ -81,13 +75,12 @@ static void a_node_without_room_stops_it_before_anything_is_kept(void **state)
 }
 
 /* Broken: an interrupted init would make a second cluster. */
-static void an_interrupted_init_is_taken_up_again(void **state)
+TEST(an_interrupted_init_is_taken_up_again)
 {
     struct nodes *t = blank(3);
     struct buf first = {0};
     struct run *r;
 
-    (void)state;
     t->f.nodes[1].init_fails = true;
     fake_thread_start(&t->f);
     RUN_CODE(5, "-e", t->f.endpoints, "cluster", "init");
@@ -115,13 +108,12 @@ static void an_interrupted_init_is_taken_up_again(void **state)
 }
 
 /* Broken: a cluster would be made without a node that was named. */
-static void a_node_that_does_not_answer_stops_it(void **state)
+TEST(a_node_that_does_not_answer_stops_it)
 {
     struct nodes *t = blank(3);
     struct run *r;
     char dead[300];
 
-    (void)state;
     address_format(listener_address(t->f.nodes[1].listener), dead);
     fake_stop(&t->f.nodes[1]);
     fake_thread_start(&t->f);
@@ -136,13 +128,12 @@ static void a_node_that_does_not_answer_stops_it(void **state)
 }
 
 /* Broken: a node would be taken out of the cluster it belongs to. */
-static void nodes_of_two_clusters_are_refused_by_name(void **state)
+TEST(nodes_of_two_clusters_are_refused_by_name)
 {
     struct nodes *a = nodes_start(1), *b = nodes_prepare(1);
     char both[700];
     struct run *r;
 
-    (void)state;
     b->f.map->cluster[3]++;
     b->f.map->nodes[0].directory[5]++;
     fake_thread_start(&b->f);
@@ -160,13 +151,12 @@ static void nodes_of_two_clusters_are_refused_by_name(void **state)
 }
 
 /* Broken: one node named twice would become two in the map. */
-static void one_node_named_twice_is_refused(void **state)
+TEST(one_node_named_twice_is_refused)
 {
     struct nodes *t = blank(1);
     char twice[700];
     struct run *r;
 
-    (void)state;
     fake_thread_start(&t->f);
     snprintf(twice, sizeof twice, "%.300s,localhost:%u", t->f.endpoints,
              (unsigned)listener_address(t->f.nodes[0].listener)->port);
@@ -178,11 +168,10 @@ static void one_node_named_twice_is_refused(void **state)
 }
 
 /* Broken: more replicas than nodes would be promised. */
-static void impossible_wishes_are_refused(void **state)
+TEST(impossible_wishes_are_refused)
 {
     struct nodes *t = blank(3);
 
-    (void)state;
     fake_thread_start(&t->f);
     RUN_CODE(2, "-e", t->f.endpoints, "cluster", "init", "--replicas", "5");
     RUN_CODE(2, "-e", t->f.endpoints, "cluster", "init", "--groups", "0");
@@ -190,18 +179,4 @@ static void impossible_wishes_are_refused(void **state)
     RUN_CODE(2, "-e", t->f.endpoints, "cluster", "init", "x");
     assert_steps(&t->f.nodes[0], "");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_node_goes_through_the_three_steps),
-        cmocka_unit_test(a_node_without_room_stops_it_before_anything_is_kept),
-        cmocka_unit_test(an_interrupted_init_is_taken_up_again),
-        cmocka_unit_test(a_node_that_does_not_answer_stops_it),
-        cmocka_unit_test(nodes_of_two_clusters_are_refused_by_name),
-        cmocka_unit_test(one_node_named_twice_is_refused),
-        cmocka_unit_test(impossible_wishes_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

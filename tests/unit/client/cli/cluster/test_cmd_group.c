@@ -5,12 +5,11 @@ static const char *e; /* the endpoints */
 
 /* Breaks if a group created with one replica cannot get more, or a request for
  * more replicas than nodes is silently accepted. */
-static void a_group_gets_more_replicas_if_there_are_nodes(void **state)
+TEST(a_group_gets_more_replicas_if_there_are_nodes)
 {
     struct nodes *t = nodes_prepare(5);
     struct run *r;
 
-    (void)state;
     t->f.map->groups[1].wanted = 1;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
@@ -30,12 +29,11 @@ static void a_group_gets_more_replicas_if_there_are_nodes(void **state)
 
 /* Breaks if the command does not report its effects, or adds more groups than
  * requested. */
-static void groups_are_added_and_go(void **state)
+TEST(groups_are_added_and_go)
 {
     struct nodes *t = nodes_prepare(5);
     struct run *r;
 
-    (void)state;
     map_activate(t->f.map);
     fake_thread_start(&t->f);
     e = t->f.endpoints;
@@ -64,6 +62,23 @@ static void groups_are_added_and_go(void **state)
     nodes_stop(t);
 }
 
+TEST(nonsense_is_a_usage_error)
+{
+    e = closed_port();
+    EXPECT(2, "", "group");
+    EXPECT(2, "", "group", "replicas", "1");
+    EXPECT(2, "", "group", "replicas", "1", "2");
+    EXPECT(2, "", "group", "replicas", "0", "3");
+    EXPECT(2, "", "group", "replicas", "1", "3", "3");
+    EXPECT(2, "", "group", "members", "1", "3");
+    EXPECT(2, "", "group", "remove");
+    EXPECT(2, "", "group", "add", "0");
+    EXPECT(2, "", "group", "add", "--linger=1s");
+    EXPECT(2, "", "group", "remove", "1", "--linger=2d");
+    EXPECT(2, "", "group", "weight", "1", "1001");
+    EXPECT(2, "", "group", "list", "--wait");
+}
+
 /* Runs `group VERB A B --wait` against nodes that keep serving a stale map.
  * That map predates the command and the fifth group, so it shows no pending
  * work. */
@@ -84,9 +99,8 @@ static void wait_at_nodes_that_lag(const char *verb, const char *a,
 
 /* Breaks if --wait returns before anything has moved, so that a script stops
  * nodes too early. */
-static void a_map_from_before_the_change_ends_no_waiting(void **state)
+TEST(a_map_from_before_the_change_ends_no_waiting)
 {
-    (void)state;
     wait_at_nodes_that_lag("add", "1", NULL);
     wait_at_nodes_that_lag("remove", "1", NULL);
     wait_at_nodes_that_lag("weight", "1", "200");
@@ -134,11 +148,10 @@ static void refuse_the_third(struct fake_node *n,
 
 /* Breaks if a partial failure prints only the error, so that a retry adds five
  * groups in total instead of three. */
-static void an_add_that_fails_names_those_that_come(void **state)
+TEST(an_add_that_fails_names_those_that_come)
 {
     struct nodes *t = adding(refuse_the_third);
 
-    (void)state;
     fake_thread_start(&t->f);
     EXPECT(4, COMES(5) COMES(6), "group", "add", "3", "--wait");
     end_with(t, 6);
@@ -151,11 +164,10 @@ static void lose_the_answer(struct fake_node *n,
 }
 
 /* Breaks if an added group is not reported, or one group too many is added. */
-static void a_group_whose_answer_is_lost_is_named(void **state)
+TEST(a_group_whose_answer_is_lost_is_named)
 {
     struct nodes *t = adding(lose_the_answer);
 
-    (void)state;
     fake_thread_start(&t->f);
     EXPECT(0, COMES(5) COMES(6) COMES(7), "group", "add", "3");
     end_with(t, 7);
@@ -168,11 +180,10 @@ static void another_adds_too(struct fake_node *n,
 }
 
 /* Breaks if the command succeeds with fewer groups than requested. */
-static void groups_that_others_add_do_not_count(void **state)
+TEST(groups_that_others_add_do_not_count)
 {
     struct nodes *t = adding(NULL);
 
-    (void)state;
     t->f.stale = map_copy(t->f.map);
     t->f.stale_answers = 1;
     add_group(t->f.map);
@@ -219,11 +230,10 @@ static void recreate_first_group(struct fake_node *n,
 
 /* Breaks if the output names groups that another client added, which a script
  * might then reweight or remove. */
-static void wait_reports_only_its_own_groups(void **state)
+TEST(wait_reports_only_its_own_groups)
 {
     struct nodes *t = adding(all_are_placed);
 
-    (void)state;
     fake_thread_start(&t->f);
     EXPECT(0, HAS(5) HAS(7), "group", "add", "2", "--wait");
     end_with(t, 8);
@@ -231,38 +241,4 @@ static void wait_reports_only_its_own_groups(void **state)
     fake_thread_start(&t->f);
     EXPECT(0, HAS(8) HAS(7), "group", "add", "2", "--wait");
     end_with(t, 8);
-}
-
-static void nonsense_is_a_usage_error(void **state)
-{
-    (void)state;
-    e = closed_port();
-    EXPECT(2, "", "group");
-    EXPECT(2, "", "group", "replicas", "1");
-    EXPECT(2, "", "group", "replicas", "1", "2");
-    EXPECT(2, "", "group", "replicas", "0", "3");
-    EXPECT(2, "", "group", "replicas", "1", "3", "3");
-    EXPECT(2, "", "group", "members", "1", "3");
-    EXPECT(2, "", "group", "remove");
-    EXPECT(2, "", "group", "add", "0");
-    EXPECT(2, "", "group", "add", "--linger=1s");
-    EXPECT(2, "", "group", "remove", "1", "--linger=2d");
-    EXPECT(2, "", "group", "weight", "1", "1001");
-    EXPECT(2, "", "group", "list", "--wait");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_group_gets_more_replicas_if_there_are_nodes),
-        cmocka_unit_test(groups_are_added_and_go),
-        cmocka_unit_test(nonsense_is_a_usage_error),
-        cmocka_unit_test(a_map_from_before_the_change_ends_no_waiting),
-        cmocka_unit_test(an_add_that_fails_names_those_that_come),
-        cmocka_unit_test(a_group_whose_answer_is_lost_is_named),
-        cmocka_unit_test(groups_that_others_add_do_not_count),
-        cmocka_unit_test(wait_reports_only_its_own_groups),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,7 @@ static void must_fail(struct run *r, int code, const char *why)
 
 /* Breaks if a node fails the check because of another node, or an older release
  * that reports no health counts as ready. */
-static void only_the_endpoints_are_judged(void **state)
+TEST(only_the_endpoints_are_judged)
 {
     const struct node_health well = {0};
     const struct node_health behind = {slice_str("group 1 is behind")};
@@ -22,7 +22,6 @@ static void only_the_endpoints_are_judged(void **state)
     char nobody[32];
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].health = &well;
     t->f.nodes[1].health = &behind;
     fake_thread_start(&t->f);
@@ -48,7 +47,7 @@ static void only_the_endpoints_are_judged(void **state)
 
 /* Would break: --serving would fail for a lagging replica, or always pass for
  * an earlier release. */
-static void serving_falls_back_to_readiness(void **state)
+TEST(serving_falls_back_to_readiness)
 {
     const struct node_health health[] = {
         {slice_str("behind"), .has_serving = true},
@@ -57,7 +56,6 @@ static void serving_falls_back_to_readiness(void **state)
     struct nodes *t = nodes_prepare(3);
     const struct map_node *n = t->f.map->nodes;
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         t->f.nodes[i].health = &health[i];
     fake_thread_start(&t->f);
@@ -68,13 +66,4 @@ static void serving_falls_back_to_readiness(void **state)
               "is not serving: behind");
     RUN_CODE(2, "-e", t->f.endpoints, "health", "--serving", "--ready");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_endpoints_are_judged),
-        cmocka_unit_test(serving_falls_back_to_readiness),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

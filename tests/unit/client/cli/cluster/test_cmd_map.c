@@ -1,21 +1,16 @@
 /* test_cmd_map.c - the command map. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: an operator would not see where a group lives. */
-static void the_table_has_nodes_groups_and_shares(void **state)
+TEST(the_table_has_nodes_groups_and_shares)
 {
     struct nodes *t = nodes_start(3);
     struct run *r = RUN("-e", t->f.endpoints, "map");
 
-    (void)state;
     assert_int_equal(r->code, 0);
     for (unsigned i = 0; i < 3; i++)
         assert_has(r->out, t->f.map->nodes[i].client_address);
@@ -27,7 +22,7 @@ static void the_table_has_nodes_groups_and_shares(void **state)
 }
 
 /* Broken: a key's group could not be told from the output. */
-static void json_slots_are_those_of_the_map(void **state)
+TEST(json_slots_are_those_of_the_map)
 {
     struct nodes *t = nodes_start(3);
     struct run *r = RUN("-e", t->f.endpoints, "-o", "json", "map");
@@ -35,7 +30,6 @@ static void json_slots_are_those_of_the_map(void **state)
     unsigned next = 0;
     size_t i;
 
-    (void)state;
     slots = json_object_get(j, "slots");
     json_array_foreach(slots, i, range) {
         json_int_t first, last, group;
@@ -55,12 +49,11 @@ static void json_slots_are_those_of_the_map(void **state)
 }
 
 /* Broken: without a cluster it would crash or print an empty map. */
-static void without_a_cluster_it_says_so(void **state)
+TEST(without_a_cluster_it_says_so)
 {
     struct nodes *t = nodes_prepare(1);
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].not_initialised = true;
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "map");
@@ -68,14 +61,4 @@ static void without_a_cluster_it_says_so(void **state)
     assert_has(r->err, "cluster init");
     free(r);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_table_has_nodes_groups_and_shares),
-        cmocka_unit_test(json_slots_are_those_of_the_map),
-        cmocka_unit_test(without_a_cluster_it_says_so),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

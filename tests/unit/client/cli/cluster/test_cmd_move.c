@@ -17,12 +17,11 @@ static struct nodes *begin(void)
 }
 
 /* Breaks if a repeated command moves other slots or reports a failure. */
-static void slots_are_moved_by_their_numbers(void **state)
+TEST(slots_are_moved_by_their_numbers)
 {
     struct nodes *t = begin();
     struct run *r;
 
-    (void)state;
     for (unsigned i = 0; i < 2; i++)
         EXPECT(0, "move 1: moving 12 slots from group 1 to group 2\n", "move",
                "slots", "0-9,500,16383", "--to", "2",
@@ -58,12 +57,11 @@ static void slots_are_moved_by_their_numbers(void **state)
 }
 
 /* Breaks if a late cancel succeeds although the slots have moved. */
-static void a_cancel_that_comes_too_late_is_an_error(void **state)
+TEST(a_cancel_that_comes_too_late_is_an_error)
 {
     struct nodes *t = nodes_prepare(3);
     struct run *r;
 
-    (void)state;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
         t->f.map->owner[s] = 1;
     t->f.cancels_too_late = true;
@@ -81,13 +79,12 @@ static void a_cancel_that_comes_too_late_is_an_error(void **state)
 }
 
 /* Breaks if groups without slots stay empty. */
-static void a_rebalance_moves_what_is_missing_once(void **state)
+TEST(a_rebalance_moves_what_is_missing_once)
 {
     struct nodes *t = begin();
     struct run *r;
     unsigned moved = 0;
 
-    (void)state;
     r = RUN("-e", e, "rebalance");
     assert_int_equal(r->code, 0);
     assert_has(r->out, "from group 1 to group 2");
@@ -106,37 +103,11 @@ static void a_rebalance_moves_what_is_missing_once(void **state)
     nodes_stop(t);
 }
 
-static void lose_cancels(struct fake_node *n, const struct map_change *c)
-{
-    n->forgets = c->kind == MAP_MOVE_CANCEL;
-}
-
-/* Breaks if an executed cancel fails with "there is no such move", or a late
- * cancel reports success. */
-static void a_cancel_whose_answer_is_lost_is_judged_by_the_slots(void **state)
-{
-    struct nodes *t = begin();
-
-    (void)state;
-    RUN_CODE(0, "-e", e, "move", "slots", "7", "--to", "2");
-    RUN_CODE(0, "-e", e, "move", "slots", "8", "--to", "2");
-    fake_thread_pause(&t->f);
-    t->f.changed = lose_cancels;
-    fake_thread_start(&t->f);
-    EXPECT(0, "move 2 is cancelled\n", "move", "cancel", "2");
-    fake_thread_pause(&t->f);
-    t->f.cancels_too_late = true;
-    fake_thread_start(&t->f);
-    EXPECT(4, "", "move", "cancel", "1");
-    nodes_stop(t);
-}
-
-static void nonsense_is_a_usage_error(void **state)
+TEST(nonsense_is_a_usage_error)
 {
     static const char *const slots[] = {"x", "", "1-", "-1", "5-4", "16384",
                                         "1,", "1;2", "group=0", "group="};
 
-    (void)state;
     e = closed_port();
     for (unsigned i = 0; i < ARRAY_LEN(slots); i++)
         EXPECT(2, "", "move", "slots", slots[i], "--to", "2");
@@ -151,14 +122,37 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "rebalance", "1");
 }
 
+static void lose_cancels(struct fake_node *n, const struct map_change *c)
+{
+    n->forgets = c->kind == MAP_MOVE_CANCEL;
+}
+
+/* Breaks if an executed cancel fails with "there is no such move", or a late
+ * cancel reports success. */
+TEST(a_cancel_whose_answer_is_lost_is_judged_by_the_slots)
+{
+    struct nodes *t = begin();
+
+    RUN_CODE(0, "-e", e, "move", "slots", "7", "--to", "2");
+    RUN_CODE(0, "-e", e, "move", "slots", "8", "--to", "2");
+    fake_thread_pause(&t->f);
+    t->f.changed = lose_cancels;
+    fake_thread_start(&t->f);
+    EXPECT(0, "move 2 is cancelled\n", "move", "cancel", "2");
+    fake_thread_pause(&t->f);
+    t->f.cancels_too_late = true;
+    fake_thread_start(&t->f);
+    EXPECT(4, "", "move", "cancel", "1");
+    nodes_stop(t);
+}
+
 /* Breaks if the command trusts a partitioned node's stale map about slot owners
  * or the existence of a new group. */
-static void an_old_map_does_not_say_that_it_is_done(void **state)
+TEST(an_old_map_does_not_say_that_it_is_done)
 {
     struct nodes *t = begin();
     struct cluster_map *old;
 
-    (void)state;
     fake_thread_pause(&t->f);
     old = map_copy(t->f.map);
     old->n_groups--; /* lacks group 4 */
@@ -194,7 +188,7 @@ static void an_old_map_does_not_say_that_it_is_done(void **state)
 }
 
 /* Breaks if a compaction starts without its cost, or on --dry-run. */
-static void a_compaction_prints_its_cost_first(void **state UNUSED)
+TEST(a_compaction_prints_its_cost_first)
 {
     struct nodes *t = begin();
 
@@ -215,19 +209,4 @@ static void a_compaction_prints_its_cost_first(void **state UNUSED)
     EXPECT(2, "", "rebalance", "--stop");
     EXPECT(2, "", "rebalance", "--compact", "--stop", "--dry-run");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(slots_are_moved_by_their_numbers),
-        cmocka_unit_test(a_cancel_that_comes_too_late_is_an_error),
-        cmocka_unit_test(a_rebalance_moves_what_is_missing_once),
-        cmocka_unit_test(nonsense_is_a_usage_error),
-        cmocka_unit_test(a_cancel_whose_answer_is_lost_is_judged_by_the_slots),
-        cmocka_unit_test(an_old_map_does_not_say_that_it_is_done),
-        cmocka_unit_test(a_compaction_prints_its_cost_first),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

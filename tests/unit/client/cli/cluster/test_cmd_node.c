@@ -1,19 +1,14 @@
 /* test_cmd_node.c - the `node` command: its listing and its client-side checks.
  * For joining, see tests/unit/node/shell/peer/test_join.c. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/cli/run_cli.h"
 
-static void each_node_is_listed_with_what_it_does(void **state)
+TEST(each_node_is_listed_with_what_it_does)
 {
     struct nodes *t = nodes_prepare(3);
     struct run *r;
 
-    (void)state;
     t->f.map->nodes[1].state = NODE_DRAINING;
     t->f.map->nodes[1].weight = 250;
     memcpy(t->f.map->nodes[1].zone, "attic", 6);
@@ -34,7 +29,7 @@ static void each_node_is_listed_with_what_it_does(void **state)
     nodes_stop(t);
 }
 
-static void what_makes_no_sense_is_refused_by_name(void **state)
+TEST(what_makes_no_sense_is_refused_by_name)
 {
     static const struct {
         const char *args[5], *says;
@@ -56,7 +51,6 @@ static void what_makes_no_sense_is_refused_by_name(void **state)
         {{"node", "drain", "3", "--wait=soon"}, "90s"},
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         struct run *r = run_cli_input(NULL, 0, false, bad[i].args);
         if (r->code != 2)
@@ -68,12 +62,11 @@ static void what_makes_no_sense_is_refused_by_name(void **state)
 
 /* Breaks if a command fails when it is repeated after an interruption, or after
  * another operator has already run it. */
-static void removing_a_node_is_idempotent(void **state)
+TEST(removing_a_node_is_idempotent)
 {
     struct nodes *t = nodes_prepare(3);
     const char *e = t->f.endpoints;
 
-    (void)state;
     t->f.map->next_node = 9;
     t->f.map->nodes[2].state = NODE_LEAVING;
     t->f.map->nodes[2].heir = 7;
@@ -93,12 +86,11 @@ static void removing_a_node_is_idempotent(void **state)
 
 /* Breaks if draining a mistyped node number appears to succeed, or the last
  * node that can lead is drained. */
-static void what_could_not_end_well_is_refused(void **state)
+TEST(what_could_not_end_well_is_refused)
 {
     struct nodes *t = nodes_prepare(3);
     struct run *r;
 
-    (void)state;
     t->f.map->nodes[0].state = NODE_DRAINING;
     t->f.map->nodes[2].silent_since = 1;
     fake_thread_start(&t->f);
@@ -124,7 +116,7 @@ static void what_could_not_end_well_is_refused(void **state)
 
 /* Breaks if a map from before the node joined is taken as proof of its removal,
  * so that it is shut down while it still holds replicas. */
-static void a_map_from_before_a_node_came_ends_no_waiting(void **state)
+TEST(a_map_from_before_a_node_came_ends_no_waiting)
 {
     const struct map_change add = {
         .kind = MAP_NODE_ADD,
@@ -133,7 +125,6 @@ static void a_map_from_before_a_node_came_ends_no_waiting(void **state)
     struct nodes *t = nodes_prepare(3);
     const char *e = t->f.endpoints;
 
-    (void)state;
     t->f.stale = map_copy(t->f.map);
     assert_int_equal(map_change_apply(t->f.map, &add, NULL, NULL), STATUS_OK);
     t->f.changed = nodes_lag;
@@ -144,14 +135,13 @@ static void a_map_from_before_a_node_came_ends_no_waiting(void **state)
 
 /* Breaks if a new node that is in the map but was never invited stays
  * uninitialized when the command is repeated. */
-static void a_replacement_that_was_interrupted_is_finished(void **state)
+TEST(a_replacement_that_was_interrupted_is_finished)
 {
     struct nodes *t = nodes_prepare(4);
     struct map_node *old = &t->f.map->nodes[2];
     const char *e = t->f.endpoints;
     struct run *r;
 
-    (void)state;
     old->state = NODE_LEAVING;
     old->heir = 4;
     strcpy(old->client_address, "gone/3");
@@ -172,12 +162,11 @@ static void a_replacement_that_was_interrupted_is_finished(void **state)
 /* Breaks if `node replace` invites the uninitialized node before asking the
  * cluster for approval. Only that request checks that the groups have a
  * majority. */
-static void a_refused_replacement_sends_no_invitation(void **state)
+TEST(a_refused_replacement_sends_no_invitation)
 {
     struct nodes *t = nodes_prepare(3);
     const char *e = t->f.endpoints;
 
-    (void)state;
     t->f.nodes[2].not_initialised = true;
     for (unsigned i = 0; i < 3; i++) {
         t->f.nodes[i].mode = FAKE_REFUSE;
@@ -193,7 +182,7 @@ static void a_refused_replacement_sends_no_invitation(void **state)
 
 /* Breaks if a drain succeeds just after another node has failed, so that
  * stopping the drained node loses the majority. */
-static void a_drain_waits_for_a_majority_of_the_others(void **state)
+TEST(a_drain_waits_for_a_majority_of_the_others)
 {
     static const char *const why[] = {
         "because node 3 does not answer",
@@ -201,7 +190,6 @@ static void a_drain_waits_for_a_majority_of_the_others(void **state)
         "because node 3 has a replica that cannot vote",
         "because node 3 is stopping"};
 
-    (void)state;
     for (unsigned i = 0; i <= ARRAY_LEN(why); i++) {
         struct nodes *t = nodes_prepare(3);
         const char *e = t->f.endpoints;
@@ -229,13 +217,12 @@ static void a_drain_waits_for_a_majority_of_the_others(void **state)
 }
 
 /* Would break: a command would act on another node than the one meant. */
-static void nodes_are_found_by_name_and_as_self(void **state)
+TEST(nodes_are_found_by_name_and_as_self)
 {
     struct nodes *t = nodes_prepare(3);
     const char *e = t->f.endpoints;
     char third[ADDRESS_MAX + 1];
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         memcpy(t->f.map->nodes[i].name, i == 1 ? "db2" : "db1", 4);
     memcpy(third, t->f.map->nodes[2].client_address, sizeof third);
@@ -251,12 +238,11 @@ static void nodes_are_found_by_name_and_as_self(void **state)
 }
 
 /* Would break: a cancellation that came too late would look successful. */
-static void cancel_says_what_became_of_the_node(void **state)
+TEST(cancel_says_what_became_of_the_node)
 {
     struct nodes *t = nodes_prepare(3);
     const char *e = t->f.endpoints;
 
-    (void)state;
     t->f.map->next_node = 9;
     t->f.map->nodes[2].state = NODE_LEAVING;
     fake_thread_start(&t->f);
@@ -267,21 +253,4 @@ static void cancel_says_what_became_of_the_node(void **state)
     EXPECT(4, "", "node", "remove", "7", "--cancel");
     EXPECT(1, "", "node", "remove", "9", "--cancel");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_node_is_listed_with_what_it_does),
-        cmocka_unit_test(what_makes_no_sense_is_refused_by_name),
-        cmocka_unit_test(removing_a_node_is_idempotent),
-        cmocka_unit_test(what_could_not_end_well_is_refused),
-        cmocka_unit_test(a_map_from_before_a_node_came_ends_no_waiting),
-        cmocka_unit_test(a_replacement_that_was_interrupted_is_finished),
-        cmocka_unit_test(a_refused_replacement_sends_no_invitation),
-        cmocka_unit_test(a_drain_waits_for_a_majority_of_the_others),
-        cmocka_unit_test(nodes_are_found_by_name_and_as_self),
-        cmocka_unit_test(cancel_says_what_became_of_the_node),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

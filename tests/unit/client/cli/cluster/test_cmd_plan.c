@@ -3,12 +3,11 @@
 
 static const char *e; /* the endpoints */
 
-static void it_shows_what_the_cluster_tells(void **state)
+TEST(it_shows_what_the_cluster_tells)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "now      group 1: its new replica on node 5 gets the data\n"
               "next     node 2 leaves the cluster\n", "plan");
@@ -19,13 +18,4 @@ static void it_shows_what_the_cluster_tells(void **state)
     free(r);
     EXPECT(2, "", "plan", "b");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_shows_what_the_cluster_tells),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

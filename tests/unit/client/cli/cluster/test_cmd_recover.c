@@ -20,12 +20,11 @@ static struct nodes *begin(unsigned dead)
 
 /* Breaks if the report omits which writes may be lost, or the command changes
  * anything without --force. */
-static void it_says_what_is_left(void **state)
+TEST(it_says_what_is_left)
 {
     struct nodes *t = begin(2);
     struct run *r;
 
-    (void)state;
     r = RUN("-e", e, "recover", "--lost", "2,3");
     assert_int_equal(r->code, 0);
     assert_has(r->out,
@@ -54,12 +53,11 @@ static void it_says_what_is_left(void **state)
 
 /* Breaks if a cluster that would heal by itself is recovered and loses
  * writes. */
-static void a_cluster_that_can_go_on_is_left_alone(void **state)
+TEST(a_cluster_that_can_go_on_is_left_alone)
 {
     struct nodes *t = begin(1);
     struct run *r;
 
-    (void)state;
     r = RUN("-e", e, "recover", "--lost", "3");
     assert_int_equal(r->code, 4);
     assert_has(r->err, "there is nothing to do: every group has its majority");
@@ -73,11 +71,10 @@ static void a_cluster_that_can_go_on_is_left_alone(void **state)
 
 /* Breaks if groups start serving their slots with only part of the backup's
  * keys. */
-static void a_cluster_that_is_being_restored_is_refused(void **state)
+TEST(a_cluster_that_is_being_restored_is_refused)
 {
     struct nodes *t = begin(2);
 
-    (void)state;
     fake_thread_pause(&t->f);
     t->f.map->restoring = true;
     fake_thread_start(&t->f);
@@ -93,7 +90,7 @@ static void a_cluster_that_is_being_restored_is_refused(void **state)
 
 /* Breaks if a map change between the command's requests causes a refusal, or
  * if the command proceeds although it never gets the newest map. */
-static void a_changing_map_is_read_again(void **state UNUSED)
+TEST(a_changing_map_is_read_again)
 {
     struct nodes *t = begin(2);
     struct run *r;
@@ -110,6 +107,19 @@ static void a_changing_map_is_read_again(void **state UNUSED)
     assert_has(r->err, "has a newer cluster map");
     free(r);
     nodes_stop(t);
+}
+
+TEST(nonsense_is_a_usage_error)
+{
+    e = closed_port();
+    EXPECT(2, "", "recover", "2");
+    EXPECT(2, "", "recover", "--lost", "");
+    EXPECT(2, "", "recover", "--lost", "2,");
+    EXPECT(2, "", "recover", "--lost", "0");
+    EXPECT(2, "", "recover", "--lost", "-1");
+    EXPECT(2, "", "recover", "--lost", "2;3");
+    EXPECT(2, "", "recover", "--lost", "99999999999999999999");
+    EXPECT(3, "", "--timeout", "300", "recover", "--lost", "2");
 }
 
 /* The kind of map change whose reply is lost, and how often that change was
@@ -160,16 +170,14 @@ static void force_losing(unsigned kind, uint32_t node)
 
 /* Breaks if the map change that ends a group's recovery is applied twice, so
  * that the group forgets its side of a slot move that began in between. */
-static void a_group_settles_once_though_the_answer_is_lost(void **state)
+TEST(a_group_settles_once_though_the_answer_is_lost)
 {
-    (void)state;
     force_losing(MAP_GROUP_SETTLE, 1);
 }
 
 /* Breaks if a completed recovery fails with "there is no such group". */
-static void a_group_is_dropped_though_the_answer_is_lost(void **state)
+TEST(a_group_is_dropped_though_the_answer_is_lost)
 {
-    (void)state;
     force_losing(MAP_GROUP_DROP, 3);
 }
 
@@ -180,7 +188,7 @@ static void refuse_the_drop(struct fake_node *n, const struct map_change *c)
 }
 
 /* Breaks if an error in a late step hides which slots have lost their keys. */
-static void the_outcome_is_reported_despite_an_error(void **state UNUSED)
+TEST(the_outcome_is_reported_despite_an_error)
 {
     for (unsigned json = 0; json < 2; json++) {
         struct nodes *t = begin_with_one_replica(3);
@@ -195,34 +203,4 @@ static void the_outcome_is_reported_despite_an_error(void **state UNUSED)
         free(r);
         nodes_stop(t);
     }
-}
-
-static void nonsense_is_a_usage_error(void **state)
-{
-    (void)state;
-    e = closed_port();
-    EXPECT(2, "", "recover", "2");
-    EXPECT(2, "", "recover", "--lost", "");
-    EXPECT(2, "", "recover", "--lost", "2,");
-    EXPECT(2, "", "recover", "--lost", "0");
-    EXPECT(2, "", "recover", "--lost", "-1");
-    EXPECT(2, "", "recover", "--lost", "2;3");
-    EXPECT(2, "", "recover", "--lost", "99999999999999999999");
-    EXPECT(3, "", "--timeout", "300", "recover", "--lost", "2");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_says_what_is_left),
-        cmocka_unit_test(a_cluster_that_can_go_on_is_left_alone),
-        cmocka_unit_test(a_cluster_that_is_being_restored_is_refused),
-        cmocka_unit_test(a_changing_map_is_read_again),
-        cmocka_unit_test(nonsense_is_a_usage_error),
-        cmocka_unit_test(a_group_settles_once_though_the_answer_is_lost),
-        cmocka_unit_test(a_group_is_dropped_though_the_answer_is_lost),
-        cmocka_unit_test(the_outcome_is_reported_despite_an_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,13 +6,12 @@ static const char *e; /* the endpoints */
 
 /* Breaks if an operator cannot choose where a replica moves, or cannot repeat
  * the command after a lost reply. */
-static void a_replica_and_a_leader_move(void **state)
+TEST(a_replica_and_a_leader_move)
 {
     struct nodes *t = nodes_prepare(4);
     struct map_group *g = &t->f.map->groups[1];
     uint32_t from, to = 0;
 
-    (void)state;
     assert_int_equal(g->n_replicas, 3);
     from = g->replicas[1].node;
     for (uint32_t n = 1; n <= 4; n++)
@@ -35,9 +34,8 @@ static void a_replica_and_a_leader_move(void **state)
     nodes_stop(t);
 }
 
-static void nonsense_is_a_usage_error(void **state)
+TEST(nonsense_is_a_usage_error)
 {
-    (void)state;
     e = closed_port();
     EXPECT(2, "", "replica");
     EXPECT(2, "", "replica", "move", "1", "2");
@@ -50,7 +48,7 @@ static void nonsense_is_a_usage_error(void **state)
 
 /* Breaks if the command trusts a partitioned node's stale map about a replica's
  * location. */
-static void an_old_map_does_not_say_that_it_has_moved(void **state)
+TEST(an_old_map_does_not_say_that_it_has_moved)
 {
     struct nodes *t = nodes_prepare(4);
     struct cluster_map *old = map_copy(t->f.map);
@@ -58,7 +56,6 @@ static void an_old_map_does_not_say_that_it_has_moved(void **state)
     uint32_t was = g->replicas[2].node, is = 1;
     char from[16], to[16];
 
-    (void)state;
     while (map_replica_on(g, is))
         is++;
     g->replicas[2].node = is;
@@ -73,15 +70,4 @@ static void an_old_map_does_not_say_that_it_has_moved(void **state)
     assert_non_null(map_replica_on(&t->f.map->groups[1], was));
     nodes_stop(t);
     map_free(old);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_replica_and_a_leader_move),
-        cmocka_unit_test(nonsense_is_a_usage_error),
-        cmocka_unit_test(an_old_map_does_not_say_that_it_has_moved),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,11 +4,10 @@
 
 static const char *e; /* the endpoints */
 
-static void they_may_be_repeated(void **state)
+TEST(they_may_be_repeated)
 {
     struct nodes *t = nodes_start(3);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "paused\n", "pause");
     EXPECT(0, "already paused\n", "pause");
@@ -21,11 +20,10 @@ static void they_may_be_repeated(void **state)
 
 /* Breaks if the ten-minute delay before a silent node is replaced cannot be
  * changed, for example for a long repair. */
-static void a_silent_node_gets_the_time_that_is_set(void **state)
+TEST(a_silent_node_gets_the_time_that_is_set)
 {
     struct nodes *t = nodes_start(3);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "silent nodes are replaced after 10m\n", "replace-after");
     EXPECT(0, "silent nodes are replaced after 90m\n", "replace-after", "1.5h");
@@ -40,11 +38,10 @@ static void a_silent_node_gets_the_time_that_is_set(void **state)
 
 /* Breaks if copying cannot be sped up, or a mistyped limit is accepted and
  * saturates the network. */
-static void copy_limits_can_be_set(void **state)
+TEST(copy_limits_can_be_set)
 {
     struct nodes *t = nodes_start(3);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "2 replicas are copied at a time\n", "copies");
     EXPECT(0, "1 replica is copied at a time\n", "copies", "1");
@@ -68,7 +65,7 @@ static void copy_limits_can_be_set(void **state)
 
 /* Breaks if "off" only prints the setting, or "on" omits the warning about
  * stale data. */
-static void read_leases_go_on_and_off(void **state UNUSED)
+TEST(read_leases_go_on_and_off)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
@@ -86,16 +83,4 @@ static void read_leases_go_on_and_off(void **state UNUSED)
     EXPECT(0, "read leases are off\n", "read-leases", "off");
     assert_false(t->f.map->read_leases);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(they_may_be_repeated),
-        cmocka_unit_test(a_silent_node_gets_the_time_that_is_set),
-        cmocka_unit_test(copy_limits_can_be_set),
-        cmocka_unit_test(read_leases_go_on_and_off),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,21 +1,16 @@
 /* test_cmd_status.c - the command status. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: an operator would not see a node or a group. */
-static void tables_show_every_node_and_group(void **state)
+TEST(tables_show_every_node_and_group)
 {
     struct nodes *t = nodes_start(3);
     struct run *r = RUN("-e", t->f.endpoints, "status");
 
-    (void)state;
     assert_int_equal(r->code, 0);
     for (unsigned i = 0; i < 3; i++)
         assert_has(r->out, t->f.map->nodes[i].client_address);
@@ -28,13 +23,12 @@ static void tables_show_every_node_and_group(void **state)
 }
 
 /* Broken: scripts would read other names, or rounded numbers. */
-static void json_has_nodes_replicas_and_groups(void **state)
+TEST(json_has_nodes_replicas_and_groups)
 {
     struct nodes *t = nodes_start(3);
     struct run *r = RUN("-e", t->f.endpoints, "-o", "json", "status");
     json_t *j = json_loads(r->out, 0, NULL), *node, *replica;
 
-    (void)state;
     assert_non_null(j);
     assert_true(json_is_true(json_object_get(j, "healthy")));
     assert_int_equal(json_array_size(json_object_get(j, "nodes")), 3);
@@ -52,7 +46,7 @@ static void json_has_nodes_replicas_and_groups(void **state)
 
 /* Broken: parts would stand under each other's names, those of an earlier
  * program would look empty, or the rest would be negative. */
-static void memory_is_shown_by_what_holds_it(void **state)
+TEST(memory_is_shown_by_what_holds_it)
 {
     static const struct node_memory parts = {101, 102, 103, 104, 105, 106};
     struct nodes *t = nodes_prepare(3);
@@ -60,7 +54,6 @@ static void memory_is_shown_by_what_holds_it(void **state)
     const char *at;
     char text[16];
 
-    (void)state;
     t->f.nodes[0].memory = t->f.nodes[1].memory = &parts;
     t->f.nodes[0].resident_bytes = 621 + 107;
     t->f.nodes[1].resident_bytes = 600;
@@ -93,12 +86,11 @@ static void memory_is_shown_by_what_holds_it(void **state)
 }
 
 /* Broken: a replica that is copied for an hour looks the same all the time. */
-static void a_replica_that_gets_its_data_says_how_far_it_is(void **state)
+TEST(a_replica_that_gets_its_data_says_how_far_it_is)
 {
     struct nodes *t = nodes_prepare(3);
     struct run *r;
 
-    (void)state;
     t->f.nodes[1].install_of = 1000;
     t->f.nodes[1].looks = 4;
     fake_thread_start(&t->f);
@@ -114,12 +106,11 @@ static void a_replica_that_gets_its_data_says_how_far_it_is(void **state)
 
 /* Broken: behind an election a follower that has everything would look as if
  * it lacked the whole log. */
-static void a_lag_that_nobody_knows_is_not_a_number(void **state)
+TEST(a_lag_that_nobody_knows_is_not_a_number)
 {
     struct nodes *t = nodes_prepare(1);
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].hears_nobody = true;
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "status");
@@ -133,12 +124,11 @@ static void a_lag_that_nobody_knows_is_not_a_number(void **state)
 }
 
 /* Broken: a dead node would look alive, or hide the cluster. */
-static void a_dead_node_makes_it_unhealthy_not_invisible(void **state)
+TEST(a_dead_node_makes_it_unhealthy_not_invisible)
 {
     struct nodes *t = nodes_prepare(3);
     struct run *r;
 
-    (void)state;
     fake_stop(&t->f.nodes[1]);
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "status");
@@ -154,13 +144,12 @@ static void a_dead_node_makes_it_unhealthy_not_invisible(void **state)
 
 /* Broken: what nobody knows would look like a term or an index of 0, or each
  * node's trouble would stand in a paragraph of its own. */
-static void what_only_a_leader_knows_is_not_made_up(void **state)
+TEST(what_only_a_leader_knows_is_not_made_up)
 {
     struct nodes *t = nodes_prepare(3);
     struct run *r;
     const char *meta, *end;
 
-    (void)state;
     fake_stop(&t->f.nodes[0]); /* leads the meta group */
     fake_stop(&t->f.nodes[1]);
     fake_thread_start(&t->f);
@@ -179,12 +168,11 @@ static void what_only_a_leader_knows_is_not_made_up(void **state)
 }
 
 /* Broken: a fresh installation would not say what comes next. */
-static void blank_nodes_are_shown_with_what_to_do(void **state)
+TEST(blank_nodes_are_shown_with_what_to_do)
 {
     struct nodes *t = nodes_prepare(1);
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].not_initialised = true;
     fake_thread_start(&t->f);
     r = RUN("-e", t->f.endpoints, "status");
@@ -196,13 +184,12 @@ static void blank_nodes_are_shown_with_what_to_do(void **state)
 }
 
 /* Broken: "nobody there" would look like "all is well". */
-static void nobody_there_exits_with_3(void **state)
+TEST(nobody_there_exits_with_3)
 {
     struct nodes *t = nodes_start(1);
     char gone[300];
     struct run *r;
 
-    (void)state;
     snprintf(gone, sizeof gone, "%.290s", t->f.endpoints);
     nodes_stop(t);
     r = RUN("-e", gone, "--timeout", "500", "status");
@@ -213,9 +200,8 @@ static void nobody_there_exits_with_3(void **state)
 }
 
 /* Broken: a rolling restart goes on while the last node still catches up. */
-static void who_is_behind_makes_it_unhealthy(void **state)
+TEST(who_is_behind_makes_it_unhealthy)
 {
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct nodes *t = nodes_prepare(3);
         struct run *r;
@@ -232,12 +218,11 @@ static void who_is_behind_makes_it_unhealthy(void **state)
 
 /* Broken: leaders remember a restarted node as in step, and a rolling restart
  * stops the next one before it is back. A drained node is well. */
-static void who_has_reached_nobody_makes_it_unhealthy(void **state)
+TEST(who_has_reached_nobody_makes_it_unhealthy)
 {
     const struct node_health ready = {0};
     const struct node_health not = {.unready = slice_str("it is stopping")};
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++) {
         struct nodes *t = nodes_prepare(3);
         struct run *r;
@@ -250,22 +235,4 @@ static void who_has_reached_nobody_makes_it_unhealthy(void **state)
         free(r);
         nodes_stop(t);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tables_show_every_node_and_group),
-        cmocka_unit_test(json_has_nodes_replicas_and_groups),
-        cmocka_unit_test(memory_is_shown_by_what_holds_it),
-        cmocka_unit_test(a_replica_that_gets_its_data_says_how_far_it_is),
-        cmocka_unit_test(a_lag_that_nobody_knows_is_not_a_number),
-        cmocka_unit_test(a_dead_node_makes_it_unhealthy_not_invisible),
-        cmocka_unit_test(what_only_a_leader_knows_is_not_made_up),
-        cmocka_unit_test(blank_nodes_are_shown_with_what_to_do),
-        cmocka_unit_test(nobody_there_exits_with_3),
-        cmocka_unit_test(who_is_behind_makes_it_unhealthy),
-        cmocka_unit_test(who_has_reached_nobody_makes_it_unhealthy),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,11 +5,10 @@ static const char *e; /* the endpoints */
 
 /* Breaks if a repeated upgrade fails, or does not report that nothing
  * changed. */
-static void it_may_be_repeated(void **state)
+TEST(it_may_be_repeated)
 {
     struct nodes *t = nodes_prepare(3);
 
-    (void)state;
     t->f.map->level = 1;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
@@ -22,20 +21,9 @@ static void it_may_be_repeated(void **state)
     nodes_stop(t);
 }
 
-static void nonsense_is_a_usage_error(void **state)
+TEST(nonsense_is_a_usage_error)
 {
-    (void)state;
     e = closed_port();
     EXPECT(2, "", "upgrade", "3");
     EXPECT(3, "", "--timeout", "300", "upgrade");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_may_be_repeated),
-        cmocka_unit_test(nonsense_is_a_usage_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

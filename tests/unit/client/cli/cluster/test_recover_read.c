@@ -18,7 +18,7 @@ static struct nodes *begin(enum inspection found)
 
 /* Breaks if `recover` does not wait for the inspection, waits forever for an
  * earlier release, or reports an unread store as sound. */
-static void what_was_found_is_said(void **state UNUSED)
+TEST(what_was_found_is_said)
 {
     static const struct {
         enum inspection found;
@@ -47,7 +47,7 @@ static void what_was_found_is_said(void **state UNUSED)
 }
 
 /* Breaks if a hung disk prevents recovery. */
-static void inspection_can_be_skipped(void **state UNUSED)
+TEST(inspection_can_be_skipped)
 {
     struct nodes *t = begin(INSPECTION_PENDING);
     const char *e = t->f.endpoints;
@@ -60,13 +60,4 @@ static void inspection_can_be_skipped(void **state UNUSED)
     RUN_CODE(4, "-e", e, "recover", "--lost=3");
     RUN_CODE(2, "-e", e, "recover", "--lost=2,3", "--prefer=both");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_found_is_said),
-        cmocka_unit_test(inspection_can_be_skipped),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,25 +1,21 @@
 /* test_beside.c - what is remembered beside a file. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/cli/dump/beside.h"
 
-static void what_was_written_last_is_read(void **state)
+TEST(what_was_written_last_is_read)
 {
     char folder[] = "/tmp/coatcheck-beside-XXXXXX", file[100], text[100];
     char half[120];
     FILE *f;
 
-    (void)state;
     assert_non_null(mkdtemp(folder));
     snprintf(file, sizeof file, "%s/keys", folder);
     snprintf(half, sizeof half, "%s.loaded.new", file);
@@ -42,25 +38,14 @@ static void what_was_written_last_is_read(void **state)
 }
 
 /* Broken: a name that is cut off would be another file's. */
-static void a_name_that_is_too_long_is_no_file(void **state)
+TEST(a_name_that_is_too_long_is_no_file)
 {
     char *file = calloc(1, PATH_MAX + 1);
 
-    (void)state;
     memset(file, 'x', PATH_MAX - 3);
     beside_write(file, "loaded", "%d", 1);
     beside_drop(file, "loaded");
     assert_null(beside_open(file, "loaded"));
     assert_int_equal(errno, ENAMETOOLONG);
     free(file);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_was_written_last_is_read),
-        cmocka_unit_test(a_name_that_is_too_long_is_no_file),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_dump.c - dumping keys, and loading them again. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 #include <signal.h>
@@ -29,12 +25,11 @@ static void assert_file(const char *text)
 }
 
 /* Broken: a backup would not be one. */
-static void what_is_dumped_can_be_loaded(void **state)
+TEST(what_is_dumped_can_be_loaded)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     assert_true(mkstemp(path) >= 0);
     EXPECT(0, "3 written\n", "mset", "a", "1", "b", "2", "c", "3");
@@ -55,14 +50,13 @@ static void what_is_dumped_can_be_loaded(void **state)
 }
 
 /* Broken: a dump that was interrupted would have lines twice, or gaps. */
-static void a_dump_goes_on_where_it_ended(void **state)
+TEST(a_dump_goes_on_where_it_ended)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
     char cursor[256];
     FILE *f;
 
-    (void)state;
     e = t->f.endpoints;
     snprintf(dumped, sizeof dumped, "%s.dumped", path);
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
@@ -107,7 +101,7 @@ static size_t rows_of_64(char *to, size_t size, unsigned n)
 }
 
 /* Broken: what a full disk has not taken is left out of the resumed dump. */
-static void a_dump_goes_on_before_what_was_not_written(void **state)
+TEST(a_dump_goes_on_before_what_was_not_written)
 {
     struct nodes *t = nodes_start(1);
     struct rlimit before, small;
@@ -116,7 +110,6 @@ static void a_dump_goes_on_before_what_was_not_written(void **state)
     struct run *r;
     FILE *f;
 
-    (void)state;
     e = t->f.endpoints;
     r = run_cli_input(rows, size, false,
                       (const char *const[]){"-e", e, "load", "-", NULL});
@@ -137,28 +130,13 @@ static void a_dump_goes_on_before_what_was_not_written(void **state)
     nodes_stop(t);
 }
 
-/* Broken: a backup would be gone because the cluster is not there. */
-static void a_dump_that_cannot_begin_leaves_the_file_alone(void **state)
-{
-    FILE *f = fopen(path, "w");
-
-    (void)state;
-    fputs("kept", f);
-    fclose(f);
-    e = closed_port();
-    EXPECT(3, "", "--timeout", "200", "dump", path);
-    assert_file("kept");
-    unlink(path);
-}
-
 /* Broken: the only copy of what was dropped would be emptied. */
-static void a_dump_of_nothing_leaves_the_file_alone(void **state)
+TEST(a_dump_of_nothing_leaves_the_file_alone)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
     FILE *f = fopen(path, "w");
 
-    (void)state;
     fputs("kept", f);
     fclose(f);
     e = t->f.endpoints;
@@ -174,9 +152,22 @@ static void a_dump_of_nothing_leaves_the_file_alone(void **state)
     nodes_stop(t);
 }
 
+/* Broken: a backup would be gone because the cluster is not there. */
+TEST(a_dump_that_cannot_begin_leaves_the_file_alone)
+{
+    FILE *f = fopen(path, "w");
+
+    fputs("kept", f);
+    fclose(f);
+    e = closed_port();
+    EXPECT(3, "", "--timeout", "200", "dump", path);
+    assert_file("kept");
+    unlink(path);
+}
+
 /* Broken: a dump that is late for its turn would damage the next one's file, or
  * take away the place where that can go on. */
-static void a_second_dump_to_a_file_is_refused(void **state)
+TEST(a_second_dump_to_a_file_is_refused)
 {
     struct nodes *t = nodes_start(1);
     struct atomic_file first;
@@ -184,7 +175,6 @@ static void a_second_dump_to_a_file_is_refused(void **state)
     struct run *r;
     FILE *f;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
     r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
@@ -241,14 +231,13 @@ static void *dump_meanwhile(void *arg)
 }
 
 /* Broken: it goes on in the middle of another dump's lines, and ends well. */
-static void a_position_that_is_outdated_is_not_used(void **state)
+TEST(a_position_that_is_outdated_is_not_used)
 {
     struct meanwhile m = {nodes_start(1), inotify_init1(IN_CLOEXEC), ""};
     char cursor[256], position[300];
     pthread_t other;
     struct run *r;
 
-    (void)state;
     e = m.t->f.endpoints;
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
     r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
@@ -276,11 +265,10 @@ static void a_position_that_is_outdated_is_not_used(void **state)
 }
 
 /* Broken: a log would be replaced by what was to be added to it. */
-static void a_dump_to_an_open_stream_is_added_to_it(void **state)
+TEST(a_dump_to_an_open_stream_is_added_to_it)
 {
     struct nodes *t = nodes_start(1);
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "v");
     EXPECT_SCRIPT(0, "old\n{\"key\":\"k\",\"value\":\"v\"}\n",
@@ -288,20 +276,4 @@ static void a_dump_to_an_open_stream_is_added_to_it(void **state)
                   "echo old >$f; \"$0\" -e $1 dump /dev/stdout >>$f && "
                   "\"$0\" -e $1 dump --prefix none /dev/stdout >>$f && cat $f");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_dumped_can_be_loaded),
-        cmocka_unit_test(a_dump_goes_on_where_it_ended),
-        cmocka_unit_test(a_dump_goes_on_before_what_was_not_written),
-        cmocka_unit_test(a_dump_of_nothing_leaves_the_file_alone),
-        cmocka_unit_test(a_dump_that_cannot_begin_leaves_the_file_alone),
-        cmocka_unit_test(a_second_dump_to_a_file_is_refused),
-        cmocka_unit_test(a_position_that_is_outdated_is_not_used),
-        cmocka_unit_test(a_dump_to_an_open_stream_is_added_to_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_load.c - loading JSON lines, stopping at a bad one, going on. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -24,7 +20,7 @@ static void file_write(const char *text)
 
 /* Broken: an import would lose keys, or end without saying that it did not
  * finish. */
-static void a_load_goes_on_where_it_stopped(void **state)
+TEST(a_load_goes_on_where_it_stopped)
 {
     static const char good[] = "{\"key\":\"a\",\"value\":\"1\"}\n"
                                "{\"key\":\"b\",\"value\":\"2\","
@@ -33,7 +29,6 @@ static void a_load_goes_on_where_it_stopped(void **state)
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     assert_true(mkstemp(path) >= 0);
     snprintf(loaded, sizeof loaded, "%s.loaded", path);
@@ -67,14 +62,13 @@ static void a_load_goes_on_where_it_stopped(void **state)
     nodes_stop(t);
 }
 
-static void many_lines_come_from_standard_input(void **state)
+TEST(many_lines_come_from_standard_input)
 {
     static char text[400000];
     struct nodes *t = nodes_start(3);
     struct run *r;
     size_t n = 0;
 
-    (void)state;
     e = t->f.endpoints;
     for (unsigned i = 0; i < 4000; i++)
         n += (size_t)snprintf(text + n, sizeof text - n,
@@ -99,14 +93,13 @@ static struct run *load(const char *text, const char *option,
 
 /* Broken: a table would have to be rewritten by hand, or its rows be lost in
  * silence. */
-static void tables_are_loaded_by_the_names_of_their_fields(void **state)
+TEST(tables_are_loaded_by_the_names_of_their_fields)
 {
     static const char table[] = "\xef\xbb\xbf" "id;name;city\r\n"
                                 "7;Ann;Wien\r\n8;Bob;Graz\r\n";
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = load(table, "--key=id", "--value=name");
     assert_int_equal(r->code, 0);
@@ -128,12 +121,11 @@ static void tables_are_loaded_by_the_names_of_their_fields(void **state)
 }
 
 /* Broken: keys would vanish, and load say that it wrote them. */
-static void a_deadline_that_is_over_removes_nothing(void **state)
+TEST(a_deadline_that_is_over_removes_nothing)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "here");
     r = load("{\"key\":\"k\",\"value\":\"v\",\"deadline_ms\":1700000000}",
@@ -156,11 +148,10 @@ static void a_deadline_that_is_over_removes_nothing(void **state)
     nodes_stop(t);
 }
 
-static void what_cannot_be_loaded_is_named(void **state)
+TEST(what_cannot_be_loaded_is_named)
 {
     struct run *r;
 
-    (void)state;
     e = closed_port();
     r = RUN("-e", e, "load", "/no/such/file");
     assert_int_equal(r->code, 2);
@@ -174,12 +165,11 @@ static void what_cannot_be_loaded_is_named(void **state)
 /* Broken: a refused write whose time ran out while load waited for its input
  * would end before the loop polls, and the poll never. The rows that are over
  * let the loop turn, and ask nothing. */
-static void a_write_that_runs_out_of_time_ends_the_load(void **state)
+TEST(a_write_that_runs_out_of_time_ends_the_load)
 {
     struct nodes *t = nodes_prepare(1);
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_BUSY;
     t->f.nodes[0].refusals = UINT32_MAX;
@@ -204,7 +194,7 @@ static void assert_misfit(struct run *r, const char *why)
 
 /* Broken: rows would be left out that were never written there, and load say
  * that all is well. */
-static void a_load_goes_on_only_with_the_same_rows_and_place(void **state)
+TEST(a_load_goes_on_only_with_the_same_rows_and_place)
 {
     static const char *const files[][3] = {
         {"{\"key\":\"a\",\"value\":1}\nnonsense, and much more of it\n",
@@ -214,7 +204,6 @@ static void a_load_goes_on_only_with_the_same_rows_and_place(void **state)
          "key,value\r\na,1\r\nb,2\r\n"}};
     struct nodes *t = nodes_start(1), *other = nodes_prepare(1);
 
-    (void)state;
     e = t->f.endpoints;
     other->f.map->cluster[0] ^= 1;
     fake_thread_start(&other->f);
@@ -243,12 +232,11 @@ static void a_load_goes_on_only_with_the_same_rows_and_place(void **state)
 
 /* Broken: a load could not go on after an upgrade, or a second time, or after
  * one that went to the wrong address. */
-static void what_an_earlier_release_remembered_holds(void **state)
+TEST(what_an_earlier_release_remembered_holds)
 {
     struct nodes *t = nodes_start(1);
     FILE *f = fopen(loaded, "w");
 
-    (void)state;
     e = t->f.endpoints;
     fputs("1 20 20\n", f);
     fclose(f);
@@ -265,7 +253,7 @@ static void what_an_earlier_release_remembered_holds(void **state)
 }
 
 /* Breaks if a write that a later one has overtaken stops the other keys. */
-static void a_load_keeps_going_after_an_overtaken_write(void **state UNUSED)
+TEST(a_load_keeps_going_after_an_overtaken_write)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
@@ -285,21 +273,4 @@ static void a_load_keeps_going_after_an_overtaken_write(void **state UNUSED)
     unlink(loaded);
     unlink(path);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_load_goes_on_where_it_stopped),
-        cmocka_unit_test(many_lines_come_from_standard_input),
-        cmocka_unit_test(tables_are_loaded_by_the_names_of_their_fields),
-        cmocka_unit_test(a_deadline_that_is_over_removes_nothing),
-        cmocka_unit_test(what_cannot_be_loaded_is_named),
-        cmocka_unit_test(a_write_that_runs_out_of_time_ends_the_load),
-        cmocka_unit_test(a_load_goes_on_only_with_the_same_rows_and_place),
-        cmocka_unit_test(what_an_earlier_release_remembered_holds),
-        cmocka_unit_test(a_load_keeps_going_after_an_overtaken_write),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_collection_rows.c - dumping collections as rows and loading them
  * again. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -145,7 +141,7 @@ static void is_row(struct caller *c, const char *type, const char *elements)
 }
 
 /* Breaks if the row format changes, so that existing dumps cannot be read. */
-static void each_type_has_its_row(void **state)
+CALLER_TEST(each_type_has_its_row)
 {
     struct caller *c = *state;
 
@@ -174,32 +170,65 @@ static void each_type_has_its_row(void **state)
            "[\"Z3JvdXA=\",\"/w==\",\"MC0w\",\"LTE=\"]]");
 }
 
-/* Breaks if consumers receive old entries again or lose pending entries after a
- * load. Covers several pages of group state, with and without entries. */
-static void consumer_groups_come_back(void **state)
+CALLER_TEST(a_document_is_one_string)
 {
+    static const char *const wrong[] = {
+        "{\"type\":\"ReJSON-RL\",\"elements\":[]}\n",
+        "{\"type\":\"ReJSON-RL\",\"elements\":[{}]}\n",
+        "{\"type\":\"ReJSON-RL\",\"elements\":[\"[\"]}\n",
+        "{\"type\":\"ReJSON-RL\",\"elements\":[\"1\"],\"more\":true}\n",
+        "{\"type\":\"MBbloom--\",\"elements\":[]}\n",
+        "{\"type\":\"MBbloom--\",\"elements\":[[\"1\",\"header\"]]}\n"};
     struct caller *c = *state;
 
-    for (unsigned i = 1; i <= 1500; i++)
-        caller_says(c, "xadd k %u f v", i);
-    caller_says(c, "xgroup create k idle 7");
-    caller_says(c, "xgroup create k busy 0");
-    caller_says(c, "xreadgroup group busy ann count 1200 streams k >");
-    caller_says(c, "xreadgroup group busy bob count 9 streams k >");
-    caller_says(c, "xdel k 3 1500");
-    for (unsigned round = 0; round < 2; round++) {
-        char *text = dump(c, "stream", COAT_OK);
-        char *was = strdup(caller_says(c, "xinfo stream k full count 0"));
-        c->clock_ms += 5;
+    caller_says(c, "json.set k $ [1.10,18446744073709551616]");
+    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
+        assert_non_null(load(c, wrong[i]));
+    is_row(c, "ReJSON-RL", "\"elements\":[\"[1.10,18446744073709551616]\"]");
+}
+
+/* Would break: the chunks do not fit the header, so the load fails or the
+ * filter forgets items. */
+CALLER_TEST(a_filter_may_change_while_it_is_read)
+{
+    static const char *const cases[][3] = {
+        {"+bf.madd k b c d e", "bf.exists k a", "#1"},
+        {"bf.insert k capacity 500 items z", "bf.exists k z", "#1"},
+        {"bf.insert k capacity 1 items x y z", "bf.card k", "3"},
+        {"json.set k $ 7", "json.get k", "'7'"},
+        {"del k", "exists k", "0"}};
+    struct caller *c = *state;
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const char *const commands[] = {"bf.insert k capacity 1 items a",
+                                        "", cases[i][0], NULL};
+        char *text;
+
+        meanwhile = commands;
+        text = dump(c, "MBbloom--", COAT_OK);
+        caller_says(c, "del k");
         assert_null(load(c, text));
-        assert_says(c, "xinfo stream k full count 0", was);
-        caller_says(c, "xtrim k maxlen 0");
-        free(was);
         free(text);
+        assert_string_equal(caller_says(c, "%s", cases[i][1]), cases[i][2]);
     }
 }
 
-static void large_ones_come_back_whole(void **state)
+CALLER_TEST(a_deleted_filter_leaves_no_partial_rows)
+{
+    const char *const commands[] = {"", "", "", "", "", "", "del k", NULL};
+    struct caller *c = *state;
+    char *text;
+
+    caller_says(c, "bf.reserve k 0.01 6000000");
+    for (unsigned i = 0; i < 1500; i++)
+        caller_says(c, "bf.add k %u", i);
+    meanwhile = commands;
+    text = dump(c, "MBbloom--", COAT_OK);
+    assert_int_equal(strlen(text), 0);
+    free(text);
+}
+
+CALLER_TEST(large_ones_come_back_whole)
 {
     static const char *const kinds[][3] = {
         {"hash", "hset k %u v", "hlen k"},  {"set", "sadd k %u", "scard k"},
@@ -224,8 +253,33 @@ static void large_ones_come_back_whole(void **state)
     }
 }
 
+/* Breaks if consumers receive old entries again or lose pending entries after a
+ * load. Covers several pages of group state, with and without entries. */
+CALLER_TEST(consumer_groups_come_back)
+{
+    struct caller *c = *state;
+
+    for (unsigned i = 1; i <= 1500; i++)
+        caller_says(c, "xadd k %u f v", i);
+    caller_says(c, "xgroup create k idle 7");
+    caller_says(c, "xgroup create k busy 0");
+    caller_says(c, "xreadgroup group busy ann count 1200 streams k >");
+    caller_says(c, "xreadgroup group busy bob count 9 streams k >");
+    caller_says(c, "xdel k 3 1500");
+    for (unsigned round = 0; round < 2; round++) {
+        char *text = dump(c, "stream", COAT_OK);
+        char *was = strdup(caller_says(c, "xinfo stream k full count 0"));
+        c->clock_ms += 5;
+        assert_null(load(c, text));
+        assert_says(c, "xinfo stream k full count 0", was);
+        caller_says(c, "xtrim k maxlen 0");
+        free(was);
+        free(text);
+    }
+}
+
 /* Breaks if a queue is dumped with duplicate or missing elements. */
-static void a_long_list_that_changes_is_refused(void **state)
+CALLER_TEST(a_long_list_that_changes_is_refused)
 {
     struct caller *c = *state;
     char *text;
@@ -252,11 +306,12 @@ static void dump_ends(struct caller *c, const char *type,
     assert_string_equal(whole ? text : text + strlen(text) - strlen(end), end);
     free(text);
 }
+
 #define LINES(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define STRING_ROW "{\"key\":\"k\",\"value\":\"v\",\"deadline_ms\":\"7\"}\n"
 
 /* Breaks if a load permanently recreates a deleted stream. */
-static void a_stream_that_has_gone_has_no_row(void **state)
+CALLER_TEST(a_stream_that_has_gone_has_no_row)
 {
     dump_ends(*state, "stream", LINES("del k"), "", true);
     dump_ends(*state, "stream", LINES("del k", "xadd k 1 f v"),
@@ -265,7 +320,7 @@ static void a_stream_that_has_gone_has_no_row(void **state)
 }
 
 /* Breaks if a busy, mostly empty queue makes the dump fail. */
-static void an_empty_stream_that_changes_has_its_row(void **state)
+CALLER_TEST(an_empty_stream_that_changes_has_its_row)
 {
     changes = 1;
     dump_ends(*state, "stream", LINES("xadd k maxlen 0 1 f v"),
@@ -275,7 +330,7 @@ static void an_empty_stream_that_changes_has_its_row(void **state)
 }
 
 /* Breaks if a key that existed throughout the dump is missing from it. */
-static void a_key_is_dumped_as_what_it_has_become(void **state)
+CALLER_TEST(a_key_is_dumped_as_what_it_has_become)
 {
     static const char *const types[] = {"hash", "set", "zset", "list",
                                         "stream"};
@@ -291,7 +346,7 @@ static void a_key_is_dumped_as_what_it_has_become(void **state)
 
 /* Breaks if loading the dump yields only the start of the replaced collection,
  * or no key at all. */
-static void a_large_one_may_be_replaced_while_it_is_read(void **state)
+CALLER_TEST(a_large_one_may_be_replaced_while_it_is_read)
 {
     struct caller *c = *state;
 
@@ -306,7 +361,7 @@ static void a_large_one_may_be_replaced_while_it_is_read(void **state)
 }
 
 /* Breaks if the dump never ends, or silently omits the key. */
-static void a_type_that_changes_all_the_time_is_refused(void **state)
+CALLER_TEST(a_type_that_changes_all_the_time_is_refused)
 {
     const char *lines[200] = {0};
     char *text;
@@ -319,7 +374,7 @@ static void a_type_that_changes_all_the_time_is_refused(void **state)
     free(text);
 }
 
-static void wrong_rows_are_refused(void **state)
+CALLER_TEST(wrong_rows_are_refused)
 {
     static const char *const rows[] = {
         "{\"type\":\"tree\",\"elements\":[]}\n",
@@ -342,7 +397,7 @@ static void wrong_rows_are_refused(void **state)
 }
 
 /* Breaks if 1,000 large elements form one line that is too long for `load`. */
-static void rows_are_cut_by_their_bytes(void **state)
+CALLER_TEST(rows_are_cut_by_their_bytes)
 {
     enum { ELEMENT = 400000, ELEMENTS = 7 };
     static const char *const kinds[][4] = {
@@ -392,7 +447,7 @@ static enum coat_status measure(void *arg, const struct coat_bytes *words,
 }
 
 /* Breaks if a valid list is too large to be loaded. */
-static void the_largest_element_has_a_command_of_its_own(void **state)
+TEST(the_largest_element_has_a_command_of_its_own)
 {
     struct collection_load l = {0};
     const struct record r = {0};
@@ -400,7 +455,6 @@ static void the_largest_element_has_a_command_of_its_own(void **state)
     size_t elements = 0;
     char *row;
 
-    (void)state;
     assert_true(asprintf(&row, "{\"type\":\"list\",\"elements\":"
                                "[\"%*s\",\"%*s\",\"\"]}",
                          2000, "", VALUE_BYTES_MAX - 1000, "") > 0);
@@ -423,7 +477,7 @@ static enum coat_status too_large(void *arg UNUSED,
 }
 
 /* Breaks if the largest element can be loaded only without a deadline. */
-static void a_deadline_that_has_no_room_follows(void **state)
+CALLER_TEST(a_deadline_that_has_no_room_follows)
 {
     static const char row[] =
         "{\"type\":\"list\",\"more\":true,\"elements\":[\"a\"]}";
@@ -439,86 +493,4 @@ static void a_deadline_that_has_no_room_follows(void **state)
     assert_says(*state, "pexpiretime k", "2000000");
     collection_load_release(&l);
     fields_release(&f);
-}
-
-static void a_document_is_one_string(void **state)
-{
-    static const char *const wrong[] = {
-        "{\"type\":\"ReJSON-RL\",\"elements\":[]}\n",
-        "{\"type\":\"ReJSON-RL\",\"elements\":[{}]}\n",
-        "{\"type\":\"ReJSON-RL\",\"elements\":[\"[\"]}\n",
-        "{\"type\":\"ReJSON-RL\",\"elements\":[\"1\"],\"more\":true}\n",
-        "{\"type\":\"MBbloom--\",\"elements\":[]}\n",
-        "{\"type\":\"MBbloom--\",\"elements\":[[\"1\",\"header\"]]}\n"};
-    struct caller *c = *state;
-
-    caller_says(c, "json.set k $ [1.10,18446744073709551616]");
-    for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
-        assert_non_null(load(c, wrong[i]));
-    is_row(c, "ReJSON-RL", "\"elements\":[\"[1.10,18446744073709551616]\"]");
-}
-
-/* Would break: the chunks do not fit the header, so the load fails or the
- * filter forgets items. */
-static void a_filter_may_change_while_it_is_read(void **state)
-{
-    static const char *const cases[][3] = {
-        {"+bf.madd k b c d e", "bf.exists k a", "#1"},
-        {"bf.insert k capacity 500 items z", "bf.exists k z", "#1"},
-        {"bf.insert k capacity 1 items x y z", "bf.card k", "3"},
-        {"json.set k $ 7", "json.get k", "'7'"},
-        {"del k", "exists k", "0"}};
-    struct caller *c = *state;
-
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        const char *const commands[] = {"bf.insert k capacity 1 items a",
-                                        "", cases[i][0], NULL};
-        char *text;
-
-        meanwhile = commands;
-        text = dump(c, "MBbloom--", COAT_OK);
-        caller_says(c, "del k");
-        assert_null(load(c, text));
-        free(text);
-        assert_string_equal(caller_says(c, "%s", cases[i][1]), cases[i][2]);
-    }
-}
-
-static void a_deleted_filter_leaves_no_partial_rows(void **state)
-{
-    const char *const commands[] = {"", "", "", "", "", "", "del k", NULL};
-    struct caller *c = *state;
-    char *text;
-
-    caller_says(c, "bf.reserve k 0.01 6000000");
-    for (unsigned i = 0; i < 1500; i++)
-        caller_says(c, "bf.add k %u", i);
-    meanwhile = commands;
-    text = dump(c, "MBbloom--", COAT_OK);
-    assert_int_equal(strlen(text), 0);
-    free(text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(each_type_has_its_row),
-        CALLER_TEST(a_document_is_one_string),
-        CALLER_TEST(a_filter_may_change_while_it_is_read),
-        CALLER_TEST(a_deleted_filter_leaves_no_partial_rows),
-        CALLER_TEST(large_ones_come_back_whole),
-        CALLER_TEST(consumer_groups_come_back),
-        CALLER_TEST(a_long_list_that_changes_is_refused),
-        CALLER_TEST(a_stream_that_has_gone_has_no_row),
-        CALLER_TEST(an_empty_stream_that_changes_has_its_row),
-        CALLER_TEST(a_key_is_dumped_as_what_it_has_become),
-        CALLER_TEST(a_large_one_may_be_replaced_while_it_is_read),
-        CALLER_TEST(a_type_that_changes_all_the_time_is_refused),
-        CALLER_TEST(wrong_rows_are_refused),
-        CALLER_TEST(rows_are_cut_by_their_bytes),
-        cmocka_unit_test(the_largest_element_has_a_command_of_its_own),
-        CALLER_TEST(a_deadline_that_has_no_room_follows),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,9 @@
 /* test_hash_order.c - elements come back once each, grouped by hash. */
-#include <setjmp.h>
-#include <stdarg.h>
 #include <stdlib.h>
 #include <unistd.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
+
 #include <xxhash.h>
 
 #include "client/cli/dump/hash_order.h"
@@ -67,7 +66,7 @@ static unsigned reorder(uint64_t room)
     return drains;
 }
 
-static void a_file_that_lost_data_fails_the_drain(void **state UNUSED)
+TEST(a_file_that_lost_data_fails_the_drain)
 {
     struct hash_order o = {0};
 
@@ -79,19 +78,9 @@ static void a_file_that_lost_data_fails_the_drain(void **state UNUSED)
     hash_order_release(&o);
 }
 
-static void nothing_is_lost_with_or_without_room(void **state UNUSED)
+TEST(nothing_is_lost_with_or_without_room)
 {
     assert_int_equal(reorder(UINT64_MAX), 1);
     assert_true(reorder(100000) > 1);
     assert_true(reorder(0) > 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_file_that_lost_data_fails_the_drain),
-        cmocka_unit_test(nothing_is_lost_with_or_without_room),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_hash_rows.c - adding deadlines to the dumped fields of a hash. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "client/cli/dump/hash_rows.h"
@@ -42,7 +38,7 @@ static enum coat_status elements(enum coat_status st, struct coat_answer **out)
 
 /* Breaks if a field that expired after the scan is loaded without a
  * deadline. */
-static void a_field_that_has_gone_is_left_out(void **state UNUSED)
+TEST(a_field_that_has_gone_is_left_out)
 {
     struct coat_answer *all;
 
@@ -54,7 +50,7 @@ static void a_field_that_has_gone_is_left_out(void **state UNUSED)
     free(all);
 }
 
-static void an_older_cluster_has_no_deadlines(void **state UNUSED)
+TEST(an_older_cluster_has_no_deadlines)
 {
     struct coat_answer *all;
 
@@ -64,14 +60,4 @@ static void an_older_cluster_has_no_deadlines(void **state UNUSED)
     assert_int_equal(elements(COAT_VALUE_TOO_LARGE, &all), COAT_TOO_LARGE);
     assert_int_equal(elements(COAT_BUSY, &all), COAT_BUSY);
     assert_null(all);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_field_that_has_gone_is_left_out),
-        cmocka_unit_test(an_older_cluster_has_no_deadlines),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

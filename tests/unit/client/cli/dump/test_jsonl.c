@@ -1,9 +1,5 @@
 /* test_jsonl.c - keys as JSON lines and back. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -13,13 +9,12 @@
 #include "tests/unit/client/cli/read_text.h"
 
 /* Broken: a dump would not give back what was in the cluster. */
-static void any_key_and_value_reads_back(void **state)
+TEST(any_key_and_value_reads_back)
 {
     struct columns c = {0};
     struct record got = {0};
     uint32_t r = 7;
 
-    (void)state;
     for (unsigned round = 0; round < 1000; round++) {
         uint8_t bytes[64];
         size_t split = round % 60 + 1;
@@ -50,13 +45,4 @@ static void any_key_and_value_reads_back(void **state)
         free(text);
     }
     record_release(&got);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_key_and_value_reads_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_keyspace_rows.c - the rows that describe keyspaces in a dump. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/cli/dump/keyspace_rows.h"
 #include "proto/op/keyspace.h"
@@ -12,7 +9,7 @@
 #include "tests/unit/proto/map_sample.h"
 
 /* Breaks if a loaded keyspace has different limits, or none. */
-static void settings_read_back(void **state)
+TEST(settings_read_back)
 {
     enum { COUNTED = COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES };
     static const struct coat_keyspace some[] = {
@@ -25,7 +22,6 @@ static void settings_read_back(void **state)
          .keys_max = 5},
     };
 
-    (void)state;
     for (unsigned i = 0; i < sizeof some / sizeof *some; i++) {
         char name[KEYSPACE_NAME_MAX + 1], *text;
         struct coat_keyspace got;
@@ -70,9 +66,8 @@ static void must_be(const char *text, bool is, const char *why)
 }
 
 /* Breaks if a key's row is mistaken for a keyspace row, and the key is lost. */
-static void key_rows_are_not_keyspaces(void **state)
+TEST(key_rows_are_not_keyspaces)
 {
-    (void)state;
     must_be("{\"keyspace\":\"a\",\"key\":\"k\",\"value\":\"v\"}\n", false,
             NULL);
     must_be("{\"keyspace\":\"a\",\"key_base64\":\"aw==\",\"value\":\"v\"}\n",
@@ -121,7 +116,7 @@ static void must_load(struct target *t, const char *name, unsigned set,
 }
 
 /* Breaks if an older dump cannot be loaded, or its keyspaces become atomic. */
-static void a_row_without_the_setting_is_per_key(void **state UNUSED)
+TEST(a_row_without_the_setting_is_per_key)
 {
     struct target t = {.map = sample_map(3, 4, 3)};
 
@@ -137,7 +132,7 @@ static void a_row_without_the_setting_is_per_key(void **state UNUSED)
 }
 
 /* Breaks if no dump can be loaded before `coatcheck upgrade`. */
-static void below_level_6_the_setting_is_left_out(void **state UNUSED)
+TEST(below_level_6_the_setting_is_left_out)
 {
     struct target t = {.map = sample_map(3, 4, 3)};
 
@@ -147,16 +142,4 @@ static void below_level_6_the_setting_is_left_out(void **state UNUSED)
     must_load(&t, "new", COAT_KEYSPACE_ATOMIC, COAT_OK, false);
     assert_non_null(strstr(t.note, "below feature level 6"));
     map_free(t.map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(settings_read_back),
-        cmocka_unit_test(key_rows_are_not_keyspaces),
-        cmocka_unit_test(a_row_without_the_setting_is_per_key),
-        cmocka_unit_test(below_level_6_the_setting_is_left_out),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,11 @@
 /* test_library_rows.c - libraries in a dump. test_functions.py has the round
  * trip through a cluster. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/dump/library_rows.h"
 
 /* Breaks if a key's row with the fields "library" and "code" is run as code. */
-static void a_row_with_a_key_is_no_library(void **state UNUSED)
+TEST(a_row_with_a_key_is_no_library)
 {
     static const char *const rows[] = {
         "{\"library\":\"a\",\"code\":\"x\"}",
@@ -25,13 +20,4 @@ static void a_row_with_a_key_is_no_library(void **state UNUSED)
         assert_int_equal(library_row_is(&f), i < 2);
     }
     fields_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_row_with_a_key_is_no_library),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

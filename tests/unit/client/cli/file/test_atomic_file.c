@@ -1,9 +1,5 @@
 /* test_atomic_file.c - a file is replaced only once its replacement is
  * complete. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +7,8 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/cli/file/atomic_file.h"
 
@@ -69,8 +66,10 @@ static struct part_place at(long long size, bool in_place)
     return (struct part_place){.size = size, .in_place = in_place};
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a failed dump destroys the previous one. */
-static void the_old_file_stays_until_the_new_one_is_whole(void **state)
+FIXTURE_TEST(the_old_file_stays_until_the_new_one_is_whole)
 {
     struct fixture *f = *state;
     struct atomic_file p;
@@ -94,7 +93,7 @@ static void the_old_file_stays_until_the_new_one_is_whole(void **state)
 }
 
 /* Breaks if two concurrent dumps replace a good file with a mix of both. */
-static void one_writes_at_a_time(void **state)
+FIXTURE_TEST(one_writes_at_a_time)
 {
     struct fixture *f = *state;
     struct atomic_file p, second;
@@ -122,7 +121,7 @@ static void one_writes_at_a_time(void **state)
 }
 
 /* Breaks if a dump that an earlier release began cannot be resumed. */
-static void what_was_written_in_place_goes_on(void **state)
+FIXTURE_TEST(what_was_written_in_place_goes_on)
 {
     struct fixture *f = *state;
     struct atomic_file p;
@@ -140,7 +139,7 @@ static void what_was_written_in_place_goes_on(void **state)
 
 /* Breaks if resuming after the partial file was deleted overwrites the end of
  * the previous, complete dump. */
-static void without_its_part_a_dump_does_not_go_on(void **state)
+FIXTURE_TEST(without_its_part_a_dump_does_not_go_on)
 {
     struct fixture *f = *state;
     struct atomic_file p;
@@ -153,7 +152,7 @@ static void without_its_part_a_dump_does_not_go_on(void **state)
 
 /* Breaks if a regular file replaces a symlink, or a pipe, whose reader would
  * then wait forever. */
-static void links_are_followed_and_devices_written_to(void **state)
+FIXTURE_TEST(links_are_followed_and_devices_written_to)
 {
     struct fixture *f = *state;
     struct atomic_file p;
@@ -178,13 +177,12 @@ static void links_are_followed_and_devices_written_to(void **state)
 }
 
 /* Breaks if a dump by root replaces /dev/stdout with a regular file. */
-static void what_has_no_name_is_written_to(void **state)
+FIXTURE_TEST(what_has_no_name_is_written_to)
 {
     struct atomic_file p;
     char path[40], got[8] = "";
     FILE *f = tmpfile();
 
-    (void)state;
     assert_non_null(f);
     snprintf(path, sizeof path, "/proc/self/fd/%d", fileno(f));
     assert_true(atomic_file_new(&p, path));
@@ -196,7 +194,7 @@ static void what_has_no_name_is_written_to(void **state)
     fclose(f);
 }
 
-static void a_folder_that_is_not_there_is_an_error(void **state)
+FIXTURE_TEST(a_folder_that_is_not_there_is_an_error)
 {
     struct fixture *f = *state;
     struct atomic_file p;
@@ -238,7 +236,7 @@ static int user_writes(const char *folder, const char *name, bool hidden,
 
 /* Breaks if a failed dump destroys the previous one when an ancestor directory
  * is not searchable, as after `sudo -u backup` in root's home. */
-static void a_file_below_a_closed_folder_has_its_part(void **state)
+FIXTURE_TEST(a_file_below_a_closed_folder_has_its_part)
 {
     struct fixture *f = *state;
     char inner[80], file[100], link[100];
@@ -267,7 +265,7 @@ static void a_file_below_a_closed_folder_has_its_part(void **state)
 
 /* Breaks if a partial file left by root makes another user's dumps overwrite
  * the previous dump in place. */
-static void the_part_of_another_user_is_in_the_way(void **state)
+FIXTURE_TEST(the_part_of_another_user_is_in_the_way)
 {
     struct fixture *f = *state;
     int why;
@@ -283,7 +281,7 @@ static void the_part_of_another_user_is_in_the_way(void **state)
 }
 
 /* Breaks if a writable file in a read-only directory cannot be used. */
-static void a_folder_that_takes_no_part_has_its_file_written(void **state)
+FIXTURE_TEST(a_folder_that_takes_no_part_has_its_file_written)
 {
     struct fixture *f = *state;
     int why;
@@ -294,23 +292,4 @@ static void a_folder_that_takes_no_part_has_its_file_written(void **state)
     assert_int_equal(chmod(f->folder, 0700), 0);
     assert_int_equal(why, 0);
     must_read(f->file, "new");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(the_old_file_stays_until_the_new_one_is_whole),
-        T(one_writes_at_a_time),
-        T(what_was_written_in_place_goes_on),
-        T(without_its_part_a_dump_does_not_go_on),
-        T(links_are_followed_and_devices_written_to),
-        T(what_has_no_name_is_written_to),
-        T(a_folder_that_is_not_there_is_an_error),
-        T(a_file_below_a_closed_folder_has_its_part),
-        T(the_part_of_another_user_is_in_the_way),
-        T(a_folder_that_takes_no_part_has_its_file_written),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

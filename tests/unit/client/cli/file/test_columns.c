@@ -1,9 +1,5 @@
 /* test_columns.c - which field is what, and what is refused by name. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -34,11 +30,10 @@ static bool read_row(struct columns *c, const char *text)
     } while (0)
 
 /* Broken: numbers and true would be refused, or lose digits. */
-static void values_are_stored_as_they_were_typed(void **state)
+TEST(values_are_stored_as_they_were_typed)
 {
     struct columns c = {0};
 
-    (void)state;
     EXPECT_RECORD(&c, "{\"key\":\"k\",\"value\":\"v\"}", "k", "v");
     EXPECT_RECORD(&c, "{\"KEY\":17,\"Value\":1.10}", "17", "1.10");
     EXPECT_RECORD(&c, "{\"key\":\"k\",\"value\":true}", "k", "true");
@@ -53,14 +48,13 @@ static void values_are_stored_as_they_were_typed(void **state)
 }
 
 /* Broken: a key would live for ever, or not at all, because of one letter. */
-static void a_time_that_is_not_ours_is_refused(void **state)
+TEST(a_time_that_is_not_ours_is_refused)
 {
     static const char *const names[] = {"ttl", "TTL_MS", "deadline",
                                         "expires_at", "Expiry"};
     struct columns c = {0};
     char text[100];
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
         snprintf(text, sizeof text, "{\"key\":\"k\",\"value\":\"v\",\"%s\":5}",
                  names[i]);
@@ -74,11 +68,10 @@ static void a_time_that_is_not_ours_is_refused(void **state)
     columns_release(&c);
 }
 
-static void what_is_missing_is_named(void **state)
+TEST(what_is_missing_is_named)
 {
     struct columns c = {0};
 
-    (void)state;
     EXPECT_REFUSED(&c, "{\"value\":\"v\"}", "\"key\"");
     EXPECT_REFUSED(&c, "{\"key\":\"k\"}", "\"value\"");
     EXPECT_REFUSED(&c, "{\"id\":1,\"name\":2}", "others: \"id\", \"name\"");
@@ -92,13 +85,12 @@ static void what_is_missing_is_named(void **state)
 }
 
 /* Broken: tables that are no dump could not be loaded. */
-static void other_fields_are_keys_and_values_when_asked_for(void **state)
+TEST(other_fields_are_keys_and_values_when_asked_for)
 {
     static const char text[] =
         "{\"id\":7,\"name\":\"Ann\",\"deadline\":\"May\",\"ttl_ms\":9}";
     struct columns row = {.key = "id"}, field = {.key = "id", .value = "name"};
 
-    (void)state;
     EXPECT_RECORD(&row, text, "7", text);
     assert_int_equal(got.ttl, 0);
     assert_null(columns_unused(&row, &f));
@@ -110,17 +102,11 @@ static void other_fields_are_keys_and_values_when_asked_for(void **state)
     columns_release(&field);
 }
 
-int main(void)
+static int release_all(void **state UNUSED)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_are_stored_as_they_were_typed),
-        cmocka_unit_test(a_time_that_is_not_ours_is_refused),
-        cmocka_unit_test(what_is_missing_is_named),
-        cmocka_unit_test(other_fields_are_keys_and_values_when_asked_for),
-    };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
-
     fields_release(&f);
     record_release(&got);
-    return failed;
+    return 0;
 }
+
+TEST_GROUP(NULL, release_all)

@@ -1,9 +1,5 @@
 /* test_csv.c - rows of tables, in pieces too. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -28,9 +24,8 @@ static void expect(const char *text, char separator, size_t taken,
 }
 
 /* Broken: a text with a comma or a line end in it would move all fields. */
-static void quotes_hold_separators_lines_and_quotes(void **state)
+TEST(quotes_hold_separators_lines_and_quotes)
 {
-    (void)state;
     expect("a,b,c\nnext", ',', 6, "a|b|c|");
     expect("a,\"b,\n\"\"c\"\"\",\r\nnext", ',', 15, "a|b,\n\"c\"||");
     expect("5\" pipe;x", ';', 9, "5\" pipe|x|");
@@ -39,12 +34,11 @@ static void quotes_hold_separators_lines_and_quotes(void **state)
 }
 
 /* Broken: a row at the end of what was read so far would lose its rest. */
-static void a_row_that_goes_on_is_not_taken(void **state)
+TEST(a_row_that_goes_on_is_not_taken)
 {
     static const char text[] = "one,\"two\"\"\n\",three\r\n";
     const char *why;
 
-    (void)state;
     for (size_t n = 0; n < sizeof text - 1; n++) {
         char *copy = malloc(n + 1);
         memcpy(copy, text, n);
@@ -58,11 +52,10 @@ static void a_row_that_goes_on_is_not_taken(void **state)
     assert_int_equal(row.n, 3);
 }
 
-static void what_is_wrong_is_said(void **state)
+TEST(what_is_wrong_is_said)
 {
     const char *why;
 
-    (void)state;
     assert_int_equal(csv_read(&row, slice_str("a,\"b\nc,d\n"), ',', true,
                               &why), 0);
     assert_non_null(strstr(why, "not closed"));
@@ -71,25 +64,18 @@ static void what_is_wrong_is_said(void **state)
     assert_non_null(strstr(why, "inside a field twice"));
 }
 
-static void the_separator_is_what_is_there_most(void **state)
+TEST(the_separator_is_what_is_there_most)
 {
-    (void)state;
     assert_int_equal(csv_separator(slice_str("id,name,city")), ',');
     assert_int_equal(csv_separator(slice_str("id;name;\"a,b,c,d\"")), ';');
     assert_int_equal(csv_separator(slice_str("id\tname, first\tcity")), '\t');
     assert_int_equal(csv_separator(slice_str("id")), ',');
 }
 
-int main(void)
+static int release_all(void **state UNUSED)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(quotes_hold_separators_lines_and_quotes),
-        cmocka_unit_test(a_row_that_goes_on_is_not_taken),
-        cmocka_unit_test(what_is_wrong_is_said),
-        cmocka_unit_test(the_separator_is_what_is_there_most),
-    };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
-
     csv_release(&row);
-    return failed;
+    return 0;
 }
+
+TEST_GROUP(NULL, release_all)

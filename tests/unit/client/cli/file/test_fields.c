@@ -1,9 +1,5 @@
 /* test_fields.c - names and values, of an object and of a table's row. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -15,13 +11,12 @@ static const char *of_object(struct fields *f, const char *text)
 }
 
 /* Broken: users' numbers would come back rounded. */
-static void an_object_comes_back_as_it_was_typed(void **state)
+TEST(an_object_comes_back_as_it_was_typed)
 {
     static const char text[] = "{\"id\": 12, \"N\":1.10,\"x\":\"\\u00fc\"}";
     struct fields f = {0};
     struct buf out = {0};
 
-    (void)state;
     assert_null(of_object(&f, text));
     assert_int_equal(f.n, 3);
     assert_true(slice_equal(field_value(&f, 1), slice_str("1.10")));
@@ -36,7 +31,7 @@ static void an_object_comes_back_as_it_was_typed(void **state)
 }
 
 /* Broken: a row would be stored under another column's name. */
-static void a_tables_row_gets_the_names_of_its_header(void **state)
+TEST(a_tables_row_gets_the_names_of_its_header)
 {
     struct fields f = {0};
     struct buf out = {0};
@@ -44,7 +39,6 @@ static void a_tables_row_gets_the_names_of_its_header(void **state)
     struct csv_row *row = xcalloc(1, sizeof *row);
     const char *why;
 
-    (void)state;
     (void)csv_read(header, slice_str("id,\"first name\"\n"), ',', true, &why);
     (void)csv_read(row, slice_str("7,\"An\"\"n\"\"\"\n"), ',', true, &why);
     assert_null(fields_of_csv(&f, header, row));
@@ -64,25 +58,13 @@ static void a_tables_row_gets_the_names_of_its_header(void **state)
     fields_release(&f);
 }
 
-static void names_are_found_exactly_or_alike(void **state)
+TEST(names_are_found_exactly_or_alike)
 {
     struct fields f = {0};
 
-    (void)state;
     assert_null(of_object(&f, "{\"KEY\":1,\"key\":2,\"Value\":3}"));
     assert_int_equal(fields_find(&f, "key"), 1);
     assert_int_equal(fields_find(&f, "value"), 2);
     assert_int_equal(fields_find(&f, "val"), -1);
     fields_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_object_comes_back_as_it_was_typed),
-        cmocka_unit_test(a_tables_row_gets_the_names_of_its_header),
-        cmocka_unit_test(names_are_found_exactly_or_alike),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_json_parts.c - where JSON's parts end, also when the text does. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -18,7 +14,7 @@ static const char object[] =
 
 /* Broken: a member's bytes would be taken from beside it, or a number would
  * lose digits. */
-static void members_are_given_as_they_were_typed(void **state)
+TEST(members_are_given_as_they_were_typed)
 {
     static const char *const expected[][2] = {
         {"\"a\"", "\"x\\\"}\""}, {"\"b\"", "[1,{\"c\":null}]"},
@@ -27,7 +23,6 @@ static void members_are_given_as_they_were_typed(void **state)
     struct slice text = slice_str(object), name, value;
     size_t end = 0, at = 0;
 
-    (void)state;
     assert_int_equal(json_skip(text, &end), JSON_WHOLE);
     assert_string_equal(object + end, " rest");
     for (unsigned i = 0; i < ARRAY_LEN(expected); i++) {
@@ -40,11 +35,10 @@ static void members_are_given_as_they_were_typed(void **state)
 
 /* Broken: a row that goes on in the next piece of the file would be refused,
  * or taken for whole. */
-static void every_beginning_is_cut(void **state)
+TEST(every_beginning_is_cut)
 {
     size_t whole = 0;
 
-    (void)state;
     (void)json_skip(slice_str(object), &whole);
     for (size_t n = 0; n < whole; n++) {
         size_t at = 0;
@@ -57,7 +51,7 @@ static void every_beginning_is_cut(void **state)
 }
 
 /* Broken: what is no JSON would be stored, or JSON be refused. */
-static void it_agrees_with_jansson(void **state)
+TEST(it_agrees_with_jansson)
 {
     static const char *const texts[] = {
         "{}", "[]", "[1]", "[01]", "[1.]", "[.5]", "[-]", "[1e]", "[1e5]",
@@ -66,7 +60,6 @@ static void it_agrees_with_jansson(void **state)
         "[-0.5E-3]", "{\"a\":{\"b\":[{}]}}", "[\"\\\\\"]", "]", "[}"};
     struct rng rng = {7};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(texts); i++) {
         json_t *j = json_loads(texts[i], 0, NULL);
         size_t at = 0;
@@ -91,11 +84,10 @@ static void it_agrees_with_jansson(void **state)
     }
 }
 
-static void a_string_is_what_it_stands_for(void **state)
+TEST(a_string_is_what_it_stands_for)
 {
     struct buf b = {0};
 
-    (void)state;
     assert_true(json_unquote(slice_str("\"a\\u0000\\u00fc\\n\""), &b));
     assert_int_equal(b.size, 5);
     assert_memory_equal(b.data, "a\0\xc3\xbc\n", 5);
@@ -104,25 +96,11 @@ static void a_string_is_what_it_stands_for(void **state)
     buf_release(&b);
 }
 
-static void too_deep_is_refused(void **state)
+TEST(too_deep_is_refused)
 {
     char text[1000];
     size_t at = 0;
 
-    (void)state;
     memset(text, '[', sizeof text);
     assert_int_equal(json_skip(slice_of(text, sizeof text), &at), JSON_BAD);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(members_are_given_as_they_were_typed),
-        cmocka_unit_test(every_beginning_is_cut),
-        cmocka_unit_test(it_agrees_with_jansson),
-        cmocka_unit_test(a_string_is_what_it_stands_for),
-        cmocka_unit_test(too_deep_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

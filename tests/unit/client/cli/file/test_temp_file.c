@@ -1,21 +1,17 @@
 /* test_temp_file.c - temporary files follow TMPDIR and leave nothing there. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "client/cli/file/temp_file.h"
 
-static void a_file_needs_tmpdir_but_has_no_name_in_it(void **state)
+TEST(a_file_needs_tmpdir_but_has_no_name_in_it)
 {
     char folder[] = "/tmp/coat-temp-XXXXXX";
     FILE *f;
 
-    (void)state;
     assert_non_null(mkdtemp(folder));
     setenv("TMPDIR", folder, 1);
     f = temp_file_stream();
@@ -30,21 +26,10 @@ static void a_file_needs_tmpdir_but_has_no_name_in_it(void **state)
     assert_int_equal(errno, ENOENT);
 }
 
-static void an_empty_tmpdir_counts_as_unset(void **state)
+TEST(an_empty_tmpdir_counts_as_unset)
 {
-    (void)state;
     setenv("TMPDIR", "", 1);
     assert_string_equal(temp_file_folder(), "/var/tmp");
     unsetenv("TMPDIR");
     assert_string_equal(temp_file_folder(), "/var/tmp");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_file_needs_tmpdir_but_has_no_name_in_it),
-        cmocka_unit_test(an_empty_tmpdir_counts_as_unset),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

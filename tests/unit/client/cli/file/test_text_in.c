@@ -1,9 +1,5 @@
 /* test_text_in.c - one text, saved in many ways. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <iconv.h>
 #include <stdio.h>
@@ -52,7 +48,7 @@ static size_t encode(const char *to, const char *mark, size_t mark_size,
 
 /* Broken: Notepad's, Excel's and PowerShell's files would be refused or stored
  * as garbage. */
-static void unicode_is_known_by_its_beginning(void **state)
+TEST(unicode_is_known_by_its_beginning)
 {
     static const struct {
         const char *encoding, *mark;
@@ -63,7 +59,6 @@ static void unicode_is_known_by_its_beginning(void **state)
         {"UTF-16LE", "", 0},        {"UTF-16BE", "", 0},
         {"UTF-32LE", "\xff\xfe\0\0", 4}, {"UTF-32BE", "\0\0\xfe\xff", 4}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(kinds); i++) {
         char bytes[400];
         size_t n = encode(kinds[i].encoding, kinds[i].mark, kinds[i].size,
@@ -77,12 +72,11 @@ static void unicode_is_known_by_its_beginning(void **state)
 }
 
 /* Broken: one would have to know which code page it was, and nobody does. */
-static void a_code_page_has_to_be_named(void **state)
+TEST(a_code_page_has_to_be_named)
 {
     static const char latin[] = "eins\nGr\xfc\xdf\x65\n";
     struct text_in t;
 
-    (void)state;
     read_all(&t, latin, sizeof latin - 1, NULL);
     assert_non_null(strstr(t.why, "line 2: byte 0xfc is not valid UTF-8"));
     text_in_close(&t);
@@ -113,7 +107,7 @@ static size_t pack(const void *bytes, size_t size, uint8_t *out, size_t room)
 }
 
 /* Broken: half of a file would be loaded as if it were the whole. */
-static void gzip_is_unpacked_and_its_end_missed(void **state)
+TEST(gzip_is_unpacked_and_its_end_missed)
 {
     enum { SIZE = 1000000 };
     char *big = malloc(SIZE);
@@ -121,7 +115,6 @@ static void gzip_is_unpacked_and_its_end_missed(void **state)
     struct text_in t;
     size_t n, one;
 
-    (void)state;
     for (unsigned i = 0; i < SIZE; i++)
         big[i] = (char)(i * i % 97 < 3 ? '\n' : 'a' + i * i % 23);
     n = pack(big, SIZE, packed, SIZE);
@@ -146,11 +139,10 @@ static void gzip_is_unpacked_and_its_end_missed(void **state)
 }
 
 /* Broken: errors would name wrong lines, or old files be one long line. */
-static void lines_end_as_the_first_one_does(void **state)
+TEST(lines_end_as_the_first_one_does)
 {
     static const char *const ends[] = {"\n", "\r\n", "\r"};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(ends); i++) {
         char bytes[40];
         struct text_in t;
@@ -170,7 +162,7 @@ static void lines_end_as_the_first_one_does(void **state)
     }
 }
 
-static void what_is_no_text_is_named(void **state)
+TEST(what_is_no_text_is_named)
 {
     static const struct {
         const char *begins, *why;
@@ -178,7 +170,6 @@ static void what_is_no_text_is_named(void **state)
                  {"\x28\xb5\x2f\xfd....", "zstd"}};
     struct text_in t;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(kinds); i++) {
         read_all(&t, kinds[i].begins, strlen(kinds[i].begins), NULL);
         assert_non_null(strstr(t.why, kinds[i].why));
@@ -187,17 +178,4 @@ static void what_is_no_text_is_named(void **state)
     read_all(&t, "", 0, NULL);
     assert_string_equal(t.why, "");
     text_in_close(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(unicode_is_known_by_its_beginning),
-        cmocka_unit_test(a_code_page_has_to_be_named),
-        cmocka_unit_test(gzip_is_unpacked_and_its_end_missed),
-        cmocka_unit_test(lines_end_as_the_first_one_does),
-        cmocka_unit_test(what_is_no_text_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

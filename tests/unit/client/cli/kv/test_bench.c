@@ -1,19 +1,14 @@
 /* test_bench.c - the load generator. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/kv/bench.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: --load would leave keys out and write others twice. */
-static void shuffled_numbers_are_a_permutation(void **state)
+TEST(shuffled_numbers_are_a_permutation)
 {
     static const uint64_t sizes[] = {1, 2, 3, 10, 97, 1000, 4096};
 
-    (void)state;
     for (unsigned k = 0; k < ARRAY_LEN(sizes); k++)
         for (uint64_t seed = 0; seed < 20; seed++) {
             uint8_t seen[4096] = {0};
@@ -26,11 +21,10 @@ static void shuffled_numbers_are_a_permutation(void **state)
 }
 
 /* Broken: two numbers would be one key. */
-static void keys_are_fixed_width_numbers(void **state)
+TEST(keys_are_fixed_width_numbers)
 {
     char key[BENCH_KEY_MAX];
 
-    (void)state;
     assert_int_equal(bench_key(0, key), 16);
     assert_memory_equal(key, "key:000000000000", 16);
     assert_int_equal(bench_key(123456789012, key), 16);
@@ -49,7 +43,7 @@ static struct bench_plan plan_for(struct nodes *t)
 }
 
 /* Broken: after loading, gets would miss. */
-static void loading_writes_every_key_once(void **state)
+TEST(loading_writes_every_key_once)
 {
     struct nodes *t = nodes_start(3);
     struct bench_plan p = plan_for(t);
@@ -57,7 +51,6 @@ static void loading_writes_every_key_once(void **state)
     char error[COAT_ERROR_MAX], key[BENCH_KEY_MAX + 1];
     double seconds;
 
-    (void)state;
     p.load = true;
     p.threads = 2;
     assert_true(bench_run(&p, NULL, NULL, r, &seconds, error));
@@ -74,7 +67,7 @@ static void loading_writes_every_key_once(void **state)
 }
 
 /* Broken: figures would count what failed, or hide it. */
-static void errors_are_counted_by_status(void **state)
+TEST(errors_are_counted_by_status)
 {
     struct nodes *t = nodes_prepare(1);
     struct bench_plan p = plan_for(t);
@@ -82,7 +75,6 @@ static void errors_are_counted_by_status(void **state)
     char error[COAT_ERROR_MAX];
     double seconds;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_DISK_FULL;
     t->f.nodes[0].refusals = 7;
@@ -97,7 +89,7 @@ static void errors_are_counted_by_status(void **state)
 }
 
 /* Broken: a run would not end, or not do what it was told to. */
-static void a_run_reads_and_writes_for_its_time(void **state)
+TEST(a_run_reads_and_writes_for_its_time)
 {
     struct nodes *t = nodes_prepare(1);
     struct bench_plan p = plan_for(t);
@@ -105,7 +97,6 @@ static void a_run_reads_and_writes_for_its_time(void **state)
     char error[COAT_ERROR_MAX];
     double seconds;
 
-    (void)state;
     fake_thread_start(&t->f);
     p.op = BENCH_GET;
     p.seconds = 0.5;
@@ -123,7 +114,7 @@ static void a_run_reads_and_writes_for_its_time(void **state)
 }
 
 /* Broken: a mistake in the options would abort the program. */
-static void wrong_options_are_an_error(void **state)
+TEST(wrong_options_are_an_error)
 {
     struct nodes *t = nodes_start(1);
     struct bench_plan p = plan_for(t);
@@ -131,23 +122,9 @@ static void wrong_options_are_an_error(void **state)
     char error[COAT_ERROR_MAX] = "";
     double seconds;
 
-    (void)state;
     p.options.endpoints = "a:b";
     assert_false(bench_run(&p, NULL, NULL, r, &seconds, error));
     assert_true(error[0]);
     free(r);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(shuffled_numbers_are_a_permutation),
-        cmocka_unit_test(keys_are_fixed_width_numbers),
-        cmocka_unit_test(loading_writes_every_key_once),
-        cmocka_unit_test(errors_are_counted_by_status),
-        cmocka_unit_test(a_run_reads_and_writes_for_its_time),
-        cmocka_unit_test(wrong_options_are_an_error),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

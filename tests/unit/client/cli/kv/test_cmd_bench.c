@@ -1,16 +1,12 @@
 /* test_cmd_bench.c - bench's options and report. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
 #include "tests/unit/client/cli/run_cli.h"
 
 /* Broken: scripts that compare figures would read other names. */
-static void json_has_the_figures(void **state)
+TEST(json_has_the_figures)
 {
     struct nodes *t = nodes_start(3);
     struct run *r = RUN("-e", t->f.endpoints, "-o", "json", "bench", "--load",
@@ -18,7 +14,6 @@ static void json_has_the_figures(void **state)
                         "get", "--value-size", "9");
     json_t *j = json_loads(r->out, 0, NULL), *latency;
 
-    (void)state;
     assert_int_equal(r->code, 0);
     assert_non_null(j);
     assert_true(json_integer_value(json_object_get(j, "operations")) > 0);
@@ -41,13 +36,12 @@ static void json_has_the_figures(void **state)
 }
 
 /* Broken: loading alone would also measure. */
-static void load_without_duration_only_loads(void **state)
+TEST(load_without_duration_only_loads)
 {
     struct nodes *t = nodes_start(1);
     struct run *r = RUN("-e", t->f.endpoints, "bench", "--load", "--keys",
                         "20", "--duration", "0", "--value-size", "3");
 
-    (void)state;
     assert_int_equal(r->code, 0);
     assert_has(r->out, "load: 20 operations");
     assert_null(strstr(r->out, "bench:"));
@@ -58,13 +52,12 @@ static void load_without_duration_only_loads(void **state)
 }
 
 /* Broken: a run against nothing would look like a slow cluster. */
-static void a_run_without_any_answer_fails(void **state)
+TEST(a_run_without_any_answer_fails)
 {
     struct nodes *t = nodes_start(1);
     char gone[300];
     struct run *r;
 
-    (void)state;
     snprintf(gone, sizeof gone, "%.290s", t->f.endpoints);
     nodes_stop(t);
     r = RUN("-e", gone, "--timeout", "100", "bench", "-d", "0.1", "-c", "1");
@@ -74,9 +67,8 @@ static void a_run_without_any_answer_fails(void **state)
 }
 
 /* Broken: a mistyped number would measure something else. */
-static void numbers_out_of_range_are_refused(void **state)
+TEST(numbers_out_of_range_are_refused)
 {
-    (void)state;
     RUN_CODE(2, "bench", "--clients", "0");
     RUN_CODE(2, "bench", "--clients", "1.5");
     RUN_CODE(2, "bench", "--pipeline", "x");
@@ -87,15 +79,4 @@ static void numbers_out_of_range_are_refused(void **state)
     RUN_CODE(2, "bench", "--consistency", "some");
     RUN_CODE(2, "bench", "--duration", "nan");
     RUN_CODE(2, "bench", "more");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(json_has_the_figures),
-        cmocka_unit_test(load_without_duration_only_loads),
-        cmocka_unit_test(a_run_without_any_answer_fails),
-        cmocka_unit_test(numbers_out_of_range_are_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_change.c - incr, append, expire, persist and ttl. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -11,11 +7,10 @@
 
 static const char *e; /* the endpoints */
 
-static void numbers_and_texts_grow(void **state)
+TEST(numbers_and_texts_grow)
 {
     struct nodes *t = nodes_start(3);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "1\n", "incr", "n");
     EXPECT(0, "6\n", "incr", "n", "5");
@@ -38,12 +33,11 @@ static void numbers_and_texts_grow(void **state)
     nodes_stop(t);
 }
 
-static void deadlines_come_and_go(void **state)
+TEST(deadlines_come_and_go)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(1, "", "expire", "k", "5s");
     EXPECT(1, "", "ttl", "k");
@@ -61,14 +55,4 @@ static void deadlines_come_and_go(void **state)
     EXPECT(2, "", "expire", "k", "5s", "--deadline", "99");
     EXPECT(2, "", "persist", "k", "l");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_and_texts_grow),
-        cmocka_unit_test(deadlines_come_and_go),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_keys.c - set, get and del. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -15,13 +11,12 @@
 static const char *e; /* the endpoints */
 
 /* Broken: bytes would be added to a value or lost from it. */
-static void raw_is_exactly_the_value(void **state)
+TEST(raw_is_exactly_the_value)
 {
     static const char bytes[] = "a\nb\xff\xfe\n";
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = run_cli_input(bytes, sizeof bytes - 1, false,
                       (const char *const[]){"-e", e, "set", "k", "-", NULL});
@@ -43,12 +38,11 @@ static void raw_is_exactly_the_value(void **state)
 
 /* Broken: the prompt would stand behind the value; or a pipe would get a byte
  * that is not in it. */
-static void only_a_terminal_gets_an_end_of_line(void **state)
+TEST(only_a_terminal_gets_an_end_of_line)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "v");
     r = run_cli_input(NULL, 0, true,
@@ -67,13 +61,12 @@ static void only_a_terminal_gets_an_end_of_line(void **state)
 }
 
 /* Broken: a script would read other fields than are documented. */
-static void json_has_key_status_version_and_value(void **state)
+TEST(json_has_key_status_version_and_value)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
     json_t *j;
 
-    (void)state;
     e = t->f.endpoints;
     r = RUN("-e", e, "-o", "json", "set", "k", "v");
     j = json_loads(r->out, 0, NULL);
@@ -98,12 +91,11 @@ static void json_has_key_status_version_and_value(void **state)
 
 /* Broken: who wants a value and its deadline would have to ask twice, of what
  * may have changed between. */
-static void json_tells_when_a_value_expires(void **state)
+TEST(json_tells_when_a_value_expires)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "v", "--ttl", "90s");
     r = RUN("-e", e, "-o", "json", "get", "k");
@@ -119,12 +111,11 @@ static void json_tells_when_a_value_expires(void **state)
 }
 
 /* Broken: what is not there would look like a failure, or the other way. */
-static void missing_keys_exit_with_1(void **state)
+TEST(missing_keys_exit_with_1)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(1, "-e", e, "get", "k");
     RUN_CODE(0, "-e", e, "set", "a", "1");
@@ -141,13 +132,12 @@ static void missing_keys_exit_with_1(void **state)
 }
 
 /* Broken: a file would hold something else than the value. */
-static void a_value_can_go_into_a_file(void **state)
+TEST(a_value_can_go_into_a_file)
 {
     struct nodes *t = nodes_start(1);
     char path[] = "test_get_file.XXXXXX", got[16] = "";
     int fd = mkstemp(path);
 
-    (void)state;
     e = t->f.endpoints;
     assert_true(fd >= 0);
     RUN_CODE(0, "-e", e, "set", "k", "to file");
@@ -164,7 +154,7 @@ static void a_value_can_go_into_a_file(void **state)
 
 /* Broken: `--file /dev/null` would put a plain file in the device's place, and
  * a file behind a link would stay as it was. */
-static void only_files_are_replaced_and_keep_what_they_are(void **state)
+TEST(only_files_are_replaced_and_keep_what_they_are)
 {
     struct nodes *t = nodes_start(1);
     char folder[] = "test_get_file.XXXXXX", fifo[64], file[64], link[64],
@@ -172,7 +162,6 @@ static void only_files_are_replaced_and_keep_what_they_are(void **state)
     struct stat st;
     int fd;
 
-    (void)state;
     e = t->f.endpoints;
     assert_non_null(mkdtemp(folder));
     snprintf(fifo, sizeof fifo, "%s/fifo", folder);
@@ -204,14 +193,13 @@ static void only_files_are_replaced_and_keep_what_they_are(void **state)
 }
 
 /* Broken: files would be cut, or a missing one stored as nothing. */
-static void a_value_can_come_from_a_file(void **state)
+TEST(a_value_can_come_from_a_file)
 {
     struct nodes *t = nodes_start(1);
     char path[] = "test_cmd_keys.XXXXXX";
     int fd = mkstemp(path);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     assert_true(fd >= 0);
     assert_int_equal(write(fd, "from\nfile", 9), 9);
@@ -230,12 +218,11 @@ static void a_value_can_come_from_a_file(void **state)
 }
 
 /* Broken: a write of unknown fate would look like one that failed. */
-static void an_unknown_outcome_exits_with_5(void **state)
+TEST(an_unknown_outcome_exits_with_5)
 {
     struct nodes *t = nodes_prepare(1);
     struct run *r;
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_DROP;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
@@ -248,7 +235,7 @@ static void an_unknown_outcome_exits_with_5(void **state)
 }
 
 /* Breaks if a command that has deleted a key says that nothing was done. */
-static void a_partial_delete_is_not_denied(void **state UNUSED)
+TEST(a_partial_delete_is_not_denied)
 {
     struct nodes *t = nodes_prepare(1);
     struct run *r;
@@ -267,12 +254,11 @@ static void a_partial_delete_is_not_denied(void **state UNUSED)
 }
 
 /* Broken: a refusal would look like an absence. */
-static void a_refusal_exits_with_4_and_an_absence_with_3(void **state)
+TEST(a_refusal_exits_with_4_and_an_absence_with_3)
 {
     struct nodes *t = nodes_prepare(1);
     static char gone[300];
 
-    (void)state;
     t->f.nodes[0].mode = FAKE_REFUSE;
     t->f.nodes[0].refusal = STATUS_DISK_FULL;
     t->f.nodes[0].refusals = 1;
@@ -285,11 +271,10 @@ static void a_refusal_exits_with_4_and_an_absence_with_3(void **state)
 
 /* Broken: somebody's app.conf.new would be lost, or two gets write into one
  * file. */
-static void no_other_file_is_touched(void **state)
+TEST(no_other_file_is_touched)
 {
     struct nodes *t = nodes_start(1);
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "value");
     EXPECT_SCRIPT(0, "a\na.new\nvaluemine\n640\n",
@@ -301,11 +286,10 @@ static void no_other_file_is_touched(void **state)
 }
 
 /* Broken: a log would be replaced by what was to be added to it. */
-static void an_open_stream_is_written_where_it_stands(void **state)
+TEST(an_open_stream_is_written_where_it_stands)
 {
     struct nodes *t = nodes_start(1);
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "v");
     EXPECT_SCRIPT(0, "old\nvv<v>",
@@ -314,24 +298,4 @@ static void an_open_stream_is_written_where_it_stands(void **state)
                   "\"$0\" -e $1 get k -f /dev/fd/7 7>>$f; cat $f; rm $f; "
                   "printf '<'; \"$0\" -e $1 get k -f /dev/stdout; printf '>'");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(raw_is_exactly_the_value),
-        cmocka_unit_test(only_a_terminal_gets_an_end_of_line),
-        cmocka_unit_test(json_has_key_status_version_and_value),
-        cmocka_unit_test(json_tells_when_a_value_expires),
-        cmocka_unit_test(missing_keys_exit_with_1),
-        cmocka_unit_test(a_value_can_go_into_a_file),
-        cmocka_unit_test(only_files_are_replaced_and_keep_what_they_are),
-        cmocka_unit_test(a_value_can_come_from_a_file),
-        cmocka_unit_test(an_unknown_outcome_exits_with_5),
-        cmocka_unit_test(a_partial_delete_is_not_denied),
-        cmocka_unit_test(a_refusal_exits_with_4_and_an_absence_with_3),
-        cmocka_unit_test(no_other_file_is_touched),
-        cmocka_unit_test(an_open_stream_is_written_where_it_stands),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

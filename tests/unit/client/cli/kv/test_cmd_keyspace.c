@@ -1,9 +1,5 @@
 /* test_cmd_keyspace.c - keyspace create, alter, drop and list. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -11,12 +7,11 @@
 
 static const char *e; /* the endpoints */
 
-static void keyspaces_come_and_go(void **state)
+TEST(keyspaces_come_and_go)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "ok\n", "keyspace", "create", "carts", "--bytes-max", "20M",
            "--default-ttl", "30m");
@@ -43,7 +38,7 @@ static void says(struct run *r, int code, const char *text)
     free(r);
 }
 
-static void the_multi_key_setting_is_set_and_listed(void **state UNUSED)
+TEST(the_multi_key_setting_is_set_and_listed)
 {
     struct nodes *t = nodes_start(3);
 
@@ -60,9 +55,8 @@ static void the_multi_key_setting_is_set_and_listed(void **state UNUSED)
     nodes_stop(t);
 }
 
-static void nonsense_is_a_usage_error(void **state)
+TEST(nonsense_is_a_usage_error)
 {
-    (void)state;
     e = closed_port();
     EXPECT(2, "", "keyspace");
     EXPECT(2, "", "keyspace", "paint", "x");
@@ -78,15 +72,4 @@ static void nonsense_is_a_usage_error(void **state)
     EXPECT(2, "", "keyspace", "create", "x", "--evict", "lfu");
     EXPECT(2, "", "keyspace", "create", "x", "--multi-key=atomic",
            "--together");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keyspaces_come_and_go),
-        cmocka_unit_test(the_multi_key_setting_is_set_and_listed),
-        cmocka_unit_test(nonsense_is_a_usage_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

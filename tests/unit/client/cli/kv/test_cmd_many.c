@@ -1,9 +1,5 @@
 /* test_cmd_many.c - mget and mset. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -11,12 +7,11 @@
 
 static const char *e; /* the endpoints */
 
-static void many_keys_are_written_and_read_in_order(void **state)
+TEST(many_keys_are_written_and_read_in_order)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "3 written\n", "mset", "a", "1", "b", "2", "c", "3");
     EXPECT(0, "c\t3\na\t1\nb\t2\n", "mget", "c", "a", "b");
@@ -33,13 +28,4 @@ static void many_keys_are_written_and_read_in_order(void **state)
     EXPECT(2, "", "mset", "a");
     EXPECT(2, "", "mget");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(many_keys_are_written_and_read_in_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_cmd_run.c - the `run` command, against a real daemon. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <string.h>
 #include "proto/base/macros.h"
@@ -37,7 +33,7 @@ static void gives(int got, int code, const char *expected)
 
 /* Breaks if -inf is parsed as an option, or a member with a tab prints as two
  * columns. */
-static void answers_are_lines(void **state UNUSED)
+TEST(answers_are_lines)
 {
     gives(RUN("ZADD", "z", "-inf", "-o", "2.5", "a\tb"), 0, "2\n");
     gives(RUN("ZRANGE", "z", "0", "-1", "WITHSCORES"), 0,
@@ -53,7 +49,7 @@ static void answers_are_lines(void **state UNUSED)
 
 /* Breaks if the JSON contains invalid UTF-8, or a number that JSON cannot
  * represent. */
-static void answers_are_json(void **state UNUSED)
+TEST(answers_are_json)
 {
     char *to = said;
 
@@ -65,12 +61,4 @@ static void answers_are_json(void **state UNUSED)
         said, "{\"answer\":[[\"a\",1.5],[{\"base64\":\"/w==\"},\"inf\"]]}");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(answers_are_lines),
-        cmocka_unit_test(answers_are_json),
-    };
-
-    return cmocka_run_group_tests(tests, start, stop);
-}
+TEST_GROUP(start, stop)

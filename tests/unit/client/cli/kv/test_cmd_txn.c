@@ -1,9 +1,5 @@
 /* test_cmd_txn.c - transactions as clauses. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -11,14 +7,13 @@
 
 static const char *e; /* the endpoints */
 
-static void the_right_list_runs(void **state)
+TEST(the_right_list_runs)
 {
     static const char lines[] =
         "# a comment\n\nif present {a}x\nthen del {a}x\n";
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "{a}x\tset\n{a}n\tincr\t1\n", "txn", "if absent {a}x",
            "then set {a}x \"5 6\"", "then incr {a}n", "else get {a}x");
@@ -38,14 +33,13 @@ static void the_right_list_runs(void **state)
 }
 
 /* Broken: a shop with 10 left has none, since "10" comes before "9". */
-static void an_order_of_numbers_is_theirs(void **state)
+TEST(an_order_of_numbers_is_theirs)
 {
     static const char windows[] = "\xef\xbb\xbfif value {a}n > 9\r\n"
                                   "then get {a}n\r\n";
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "ok\n", "set", "{a}n", "10");
     EXPECT(0, "{a}n\tget\t10\n", "txn", "if value {a}n > 9", "then get {a}n");
@@ -71,7 +65,7 @@ static void an_order_of_numbers_is_theirs(void **state)
     nodes_stop(t);
 }
 
-static void clauses_that_are_none_are_refused(void **state)
+TEST(clauses_that_are_none_are_refused)
 {
     static const char *const bad[] = {
         "when x",          "if absent",      "if version k = x", "if fence k",
@@ -81,7 +75,6 @@ static void clauses_that_are_none_are_refused(void **state)
         "then set \"k",    "then set k v ttl never"};
     struct run *r;
 
-    (void)state;
     e = closed_port();
     for (unsigned i = 0; i < sizeof bad / sizeof *bad; i++) {
         r = RUN("-e", e, "txn", bad[i]);
@@ -95,15 +88,4 @@ static void clauses_that_are_none_are_refused(void **state)
     r = RUN("-e", e, "txn", "else get k", "then get k");
     assert_has(r->err, "in that order");
     free(r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_right_list_runs),
-        cmocka_unit_test(an_order_of_numbers_is_theirs),
-        cmocka_unit_test(clauses_that_are_none_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

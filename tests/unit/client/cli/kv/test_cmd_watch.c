@@ -1,10 +1,7 @@
 /* test_cmd_watch.c - watch. */
 #include <signal.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -34,13 +31,12 @@ static char *cursor_now(const char *key, const char *prefix)
     return cursor;
 }
 
-static void each_change_is_a_line(void **state)
+TEST(each_change_is_a_line)
 {
     struct nodes *t = nodes_start(3);
     char *cursor;
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     cursor = cursor_now("k", NULL);
     RUN_CODE(0, "-e", e, "set", "k", "a\tb");
@@ -64,13 +60,12 @@ static void each_change_is_a_line(void **state)
 }
 
 /* Broken: who read a value before would miss what came between. */
-static void a_version_says_behind_what_to_begin(void **state)
+TEST(a_version_says_behind_what_to_begin)
 {
     struct nodes *t = nodes_start(3);
     char *cursor, version[24];
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     cursor = cursor_now("k", NULL);
     RUN_CODE(0, "-e", e, "set", "k", "1");
@@ -94,13 +89,12 @@ static void a_version_says_behind_what_to_begin(void **state)
 }
 
 /* Broken: an interrupted one would lose or repeat what comes behind. */
-static void a_cursor_goes_on_where_a_watch_ended(void **state)
+TEST(a_cursor_goes_on_where_a_watch_ended)
 {
     struct nodes *t = nodes_start(3);
     char *first, second[512];
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     first = cursor_now(NULL, "u");
     RUN_CODE(0, "-e", e, "mset", "u{1}a", "1", "u{1}b", "2", "u{1}c", "3");
@@ -122,7 +116,7 @@ static void a_cursor_goes_on_where_a_watch_ended(void **state)
 }
 
 /* It prints a change at once, and being interrupted is a good end. */
-static void an_interrupt_ends_it_with_a_cursor(void **state)
+TEST(an_interrupt_ends_it_with_a_cursor)
 {
     struct nodes *t = nodes_start(3);
     char *cursor, first = 0;
@@ -131,7 +125,6 @@ static void an_interrupt_ends_it_with_a_cursor(void **state)
     char text[512];
     pid_t child;
 
-    (void)state;
     e = t->f.endpoints;
     cursor = cursor_now(NULL, NULL);
     RUN_CODE(0, "-e", e, "set", "k", "v");
@@ -163,7 +156,7 @@ static void an_interrupt_ends_it_with_a_cursor(void **state)
 
 /* Broken: a pattern that a scan finds keys with would watch the one key that is
  * named so, for ever and in silence; or a key with a * could not be watched. */
-static void of_patterns_only_a_prefix_can_be_watched(void **state)
+TEST(of_patterns_only_a_prefix_can_be_watched)
 {
     static const char *const patterns[] = {"a?b", "*a", "a*b*", "a[bc]",
                                            "a**"};
@@ -171,7 +164,6 @@ static void of_patterns_only_a_prefix_can_be_watched(void **state)
     char *cursor;
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     for (size_t i = 0; i < ARRAY_LEN(patterns); i++) {
         r = RUN("-e", e, "watch", patterns[i]);
@@ -194,9 +186,8 @@ static void of_patterns_only_a_prefix_can_be_watched(void **state)
     nodes_stop(t);
 }
 
-static void wrong_options_are_refused(void **state)
+TEST(wrong_options_are_refused)
 {
-    (void)state;
     e = closed_port();
     RUN_CODE(2, "-e", e, "watch", "a", "b");
     RUN_CODE(2, "-e", e, "watch", "");
@@ -211,7 +202,7 @@ static void wrong_options_are_refused(void **state)
 
 /* Broken: who means a prefix would watch one key that never comes, in
  * silence. */
-static void a_key_that_is_only_a_prefix_gets_a_hint(void **state)
+TEST(a_key_that_is_only_a_prefix_gets_a_hint)
 {
     struct nodes *t = nodes_start(3);
     char text[512];
@@ -219,7 +210,6 @@ static void a_key_that_is_only_a_prefix_gets_a_hint(void **state)
     FILE *said;
     pid_t child;
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "mset", "s:1", "v", "s:2", "v", "t", "v");
     assert_int_equal(pipe(err), 0);
@@ -240,19 +230,4 @@ static void a_key_that_is_only_a_prefix_gets_a_hint(void **state)
     assert_has(text, "there is no key 's:' yet, but 2 ");
     assert_has(text, "use 's:*' to watch them");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_change_is_a_line),
-        cmocka_unit_test(a_version_says_behind_what_to_begin),
-        cmocka_unit_test(a_cursor_goes_on_where_a_watch_ended),
-        cmocka_unit_test(an_interrupt_ends_it_with_a_cursor),
-        cmocka_unit_test(of_patterns_only_a_prefix_can_be_watched),
-        cmocka_unit_test(wrong_options_are_refused),
-        cmocka_unit_test(a_key_that_is_only_a_prefix_gets_a_hint),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_histogram.c - buckets and percentiles. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -11,11 +7,10 @@
 #include "proto/base/rng.h"
 
 /* Broken: figures would be off by more than they say. */
-static void a_percentile_is_off_by_less_than_two_percent(void **state)
+TEST(a_percentile_is_off_by_less_than_two_percent)
 {
     struct histogram *h = calloc(1, sizeof *h);
 
-    (void)state;
     for (uint64_t v = 1; v < (uint64_t)1 << 46; v = v * 3 / 2 + 1) {
         *h = (struct histogram){0};
         histogram_add(h, v);
@@ -34,7 +29,7 @@ static int compare(const void *x, const void *y)
 }
 
 /* Broken: p99 would be another percentile. */
-static void percentiles_agree_with_sorted_values(void **state)
+TEST(percentiles_agree_with_sorted_values)
 {
     enum { N = 20000 };
     static const double want[] = {0, 1, 50, 90, 99, 99.9, 100};
@@ -42,7 +37,6 @@ static void percentiles_agree_with_sorted_values(void **state)
     struct histogram *h = calloc(1, sizeof *h);
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 9);
     for (unsigned i = 0; i < N; i++) {
         v[i] = rng_next(&rng) >> (24 + rng_below(&rng, 30));
@@ -62,12 +56,11 @@ static void percentiles_agree_with_sorted_values(void **state)
 }
 
 /* Broken: threads' figures would not add up to the whole. */
-static void merged_is_as_if_recorded_in_one(void **state)
+TEST(merged_is_as_if_recorded_in_one)
 {
     struct histogram *a = calloc(3, sizeof *a), *b = a + 1, *all = a + 2;
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 10);
     for (unsigned i = 0; i < 1000; i++) {
         uint64_t v = rng_next(&rng) >> 20;
@@ -81,11 +74,10 @@ static void merged_is_as_if_recorded_in_one(void **state)
 }
 
 /* Broken: an empty or an absurd measurement would crash. */
-static void the_ends_of_the_range_are_safe(void **state)
+TEST(the_ends_of_the_range_are_safe)
 {
     struct histogram *h = calloc(1, sizeof *h);
 
-    (void)state;
     assert_int_equal(histogram_percentile(h, 50), 0);
     assert_int_equal(histogram_mean(h), 0);
     histogram_add(h, 0);
@@ -93,15 +85,4 @@ static void the_ends_of_the_range_are_safe(void **state)
     histogram_add(h, UINT64_MAX);
     assert_true(histogram_percentile(h, 100) == UINT64_MAX);
     free(h);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_percentile_is_off_by_less_than_two_percent),
-        cmocka_unit_test(percentiles_agree_with_sorted_values),
-        cmocka_unit_test(merged_is_as_if_recorded_in_one),
-        cmocka_unit_test(the_ends_of_the_range_are_safe),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

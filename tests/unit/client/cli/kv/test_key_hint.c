@@ -1,9 +1,5 @@
 /* test_key_hint.c - hints for names that look like more than one key. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/cli/run_cli.h"
 
@@ -11,12 +7,11 @@ static const char *e; /* the endpoints */
 
 /* Breaks if a pattern given as a key gets a bare "not found", which suggests
  * that nothing matches. */
-static void a_pattern_that_is_no_key_is_told_what_matches(void **state)
+TEST(a_pattern_that_is_no_key_is_told_what_matches)
 {
     struct nodes *t = nodes_start(3);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "2 written\n", "mset", "s:1", "a", "s:2", "b");
     r = RUN("-e", e, "del", "s:*", "s:?");
@@ -38,13 +33,4 @@ static void a_pattern_that_is_no_key_is_told_what_matches(void **state)
     EXPECT(0, "1 deleted\n", "del", "s:*"); /* only the literal key */
     EXPECT(0, "a", "get", "s:1");
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pattern_that_is_no_key_is_told_what_matches),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

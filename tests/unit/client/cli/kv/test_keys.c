@@ -1,9 +1,5 @@
 /* test_keys.c - what commands about keys share: how values are printed. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -13,13 +9,12 @@ static const char *e; /* the endpoints */
 
 /* Broken: a person would have to read JSON on one line; or a pipe would get
  * other bytes than the value's. */
-static void json_is_indented_for_people_only(void **state)
+TEST(json_is_indented_for_people_only)
 {
     static const char value[] = "{\"b\":[1,19.90],\"a\":null}";
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", value);
     EXPECT(0, value, "get", "k");
@@ -36,31 +31,14 @@ static void json_is_indented_for_people_only(void **state)
     nodes_stop(t);
 }
 
-static void bytes_that_are_no_text_are_escaped_unless_raw(void **state)
-{
-    struct nodes *t = nodes_start(1);
-    struct run *r;
-
-    (void)state;
-    e = t->f.endpoints;
-    r = run_cli_input("a\tb", 3, false,
-                      (const char *const[]){"-e", e, "set", "k", "-", NULL});
-    assert_int_equal(r->code, 0);
-    free(r);
-    EXPECT(0, "k\ta\\tb\n", "mget", "k");
-    EXPECT(0, "k\ta\tb\n", "-o", "raw", "mget", "k");
-    nodes_stop(t);
-}
-
 /* Broken: who types a value would have to end it twice. */
-static void one_end_of_input_is_enough(void **state)
+TEST(one_end_of_input_is_enough)
 {
     static const char typed[] = "typed\n\4";
     struct nodes *t = nodes_start(1);
     int terminal, status;
     pid_t child;
 
-    (void)state;
     e = t->f.endpoints;
     child = forkpty(&terminal, NULL, NULL, NULL);
     assert_true(child >= 0);
@@ -77,13 +55,17 @@ static void one_end_of_input_is_enough(void **state)
     nodes_stop(t);
 }
 
-int main(void)
+TEST(bytes_that_are_no_text_are_escaped_unless_raw)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(json_is_indented_for_people_only),
-        cmocka_unit_test(one_end_of_input_is_enough),
-        cmocka_unit_test(bytes_that_are_no_text_are_escaped_unless_raw),
-    };
+    struct nodes *t = nodes_start(1);
+    struct run *r;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    e = t->f.endpoints;
+    r = run_cli_input("a\tb", 3, false,
+                      (const char *const[]){"-e", e, "set", "k", "-", NULL});
+    assert_int_equal(r->code, 0);
+    free(r);
+    EXPECT(0, "k\ta\\tb\n", "mget", "k");
+    EXPECT(0, "k\ta\tb\n", "-o", "raw", "mget", "k");
+    nodes_stop(t);
 }

@@ -1,9 +1,5 @@
 /* test_range_options.c - which keys a range on the command line means. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -13,12 +9,11 @@ static const char *e; /* the endpoints */
 
 #include "client/cli/kv/range_options.h"
 
-static void an_argument_is_a_prefix_or_a_pattern(void **state)
+TEST(an_argument_is_a_prefix_or_a_pattern)
 {
     struct range_options r = {0};
     struct coat_scan_options o;
 
-    (void)state;
     assert_false(range_given(&r));
     range_take(&r, "user:");
     assert_string_equal(r.prefix, "user:");
@@ -38,11 +33,10 @@ static void an_argument_is_a_prefix_or_a_pattern(void **state)
 }
 
 /* Broken: a slip would delete another range than was meant. */
-static void ranges_of_del_are_exact(void **state)
+TEST(ranges_of_del_are_exact)
 {
     struct nodes *t = nodes_start(3);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "5 written\n", "mset", "a1", "v", "a2", "v", "b1", "v", "b2", "v",
            "c", "v");
@@ -65,25 +59,8 @@ static void ranges_of_del_are_exact(void **state)
     nodes_stop(t);
 }
 
-/* Broken: keys would be found, or deleted, that nobody meant. */
-static void a_set_that_is_not_closed_is_refused_by_name(void **state)
-{
-    static const char *const lines[][3] = {
-        {"scan", "x[a", NULL}, {"count", "x[a", NULL},
-        {"del", "--match", "x[a"}, {"dump", "-", "--match=x[a"}};
-
-    (void)state;
-    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
-        struct run *r = RUN("-e", closed_port(), lines[i][0], lines[i][1],
-                            lines[i][2]);
-        assert_int_equal(r->code, 2);
-        assert_has(r->err, "'x[a': the pattern has a [ without a ]");
-        free(r);
-    }
-}
-
 /* Broken: pruning a series by time would delete all of it. */
-static void a_bound_outside_the_prefix_deletes_nothing(void **state UNUSED)
+TEST(a_bound_outside_the_prefix_deletes_nothing)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
@@ -106,14 +83,18 @@ static void a_bound_outside_the_prefix_deletes_nothing(void **state UNUSED)
     nodes_stop(t);
 }
 
-int main(void)
+/* Broken: keys would be found, or deleted, that nobody meant. */
+TEST(a_set_that_is_not_closed_is_refused_by_name)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_argument_is_a_prefix_or_a_pattern),
-        cmocka_unit_test(ranges_of_del_are_exact),
-        cmocka_unit_test(a_bound_outside_the_prefix_deletes_nothing),
-        cmocka_unit_test(a_set_that_is_not_closed_is_refused_by_name),
-    };
+    static const char *const lines[][3] = {
+        {"scan", "x[a", NULL}, {"count", "x[a", NULL},
+        {"del", "--match", "x[a"}, {"dump", "-", "--match=x[a"}};
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        struct run *r = RUN("-e", closed_port(), lines[i][0], lines[i][1],
+                            lines[i][2]);
+        assert_int_equal(r->code, 2);
+        assert_has(r->err, "'x[a': the pattern has a [ without a ]");
+        free(r);
+    }
 }

@@ -1,9 +1,5 @@
 /* test_write_options.c - conditions and deadlines on the command line. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <jansson.h>
 
@@ -12,11 +8,10 @@
 static const char *e; /* the endpoints */
 
 /* Broken: a condition would be forgotten between the shell and the cluster. */
-static void conditions_decide_what_is_written(void **state)
+TEST(conditions_decide_what_is_written)
 {
     struct nodes *t = nodes_start(3);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "ok\n", "set", "k", "1", "--if-absent");
     EXPECT(1, "", "set", "k", "2", "--if-absent");
@@ -29,11 +24,10 @@ static void conditions_decide_what_is_written(void **state)
     nodes_stop(t);
 }
 
-static void deadlines_are_set_kept_and_dropped(void **state)
+TEST(deadlines_are_set_kept_and_dropped)
 {
     struct nodes *t = nodes_start(1);
 
-    (void)state;
     e = t->f.endpoints;
     EXPECT(0, "ok\n", "set", "k", "v", "--ttl", "1.5s");
     EXPECT(0, "1500\n", "ttl", "k");
@@ -48,12 +42,11 @@ static void deadlines_are_set_kept_and_dropped(void **state)
 }
 
 /* Broken: seconds given for milliseconds would delete the key and say ok. */
-static void a_deadline_that_is_over_has_to_be_meant(void **state)
+TEST(a_deadline_that_is_over_has_to_be_meant)
 {
     struct nodes *t = nodes_start(1);
     struct run *r;
 
-    (void)state;
     e = t->f.endpoints;
     r = RUN("-e", e, "set", "k", "v", "--deadline", "1900000000");
     assert_int_equal(r->code, 2);
@@ -70,9 +63,8 @@ static void a_deadline_that_is_over_has_to_be_meant(void **state)
 }
 
 /* Broken: a typing error would write something else than was meant. */
-static void nonsense_is_refused_with_a_reason(void **state)
+TEST(nonsense_is_refused_with_a_reason)
 {
-    (void)state;
     e = closed_port();
     EXPECT(2, "", "set", "k", "v", "--ttl", "soon");
     EXPECT(2, "", "set", "k", "v", "--ttl", "1s", "--deadline", "5");
@@ -86,7 +78,7 @@ static void nonsense_is_refused_with_a_reason(void **state)
 
 /* Breaks if a user who means seconds loses data without a word, or if one who
  * has named the unit is bothered. */
-static void a_lifetime_without_a_unit_gets_a_note(void **state UNUSED)
+TEST(a_lifetime_without_a_unit_gets_a_note)
 {
     static const char *const ways[][4] = {
         {"set", "k", "v", "--ttl=3600"},
@@ -113,17 +105,4 @@ static void a_lifetime_without_a_unit_gets_a_note(void **state UNUSED)
     assert_string_equal(r->err, "");
     free(r);
     nodes_stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(conditions_decide_what_is_written),
-        cmocka_unit_test(deadlines_are_set_kept_and_dropped),
-        cmocka_unit_test(a_deadline_that_is_over_has_to_be_meant),
-        cmocka_unit_test(nonsense_is_refused_with_a_reason),
-        cmocka_unit_test(a_lifetime_without_a_unit_gets_a_note),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,18 +1,12 @@
 /* test_space.c - only a full storage counts as full. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "client/cli/storage/space.h"
 
 #include <errno.h>
 
-static void outages_and_rate_limits_do_not_count(void **state)
+TEST(outages_and_rate_limits_do_not_count)
 {
-    (void)state;
     space_note_errno(EIO);
     space_note_remote("dial tcp: connection refused");
     space_note_remote("EntityTooLarge: status code: 413");
@@ -23,13 +17,4 @@ static void outages_and_rate_limits_do_not_count(void **state)
     space_note_errno(EDQUOT);
     space_note_remote("QuotaExceeded: status code: 403");
     assert_int_equal(space_refusals(), 3);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(outages_and_rate_limits_do_not_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_reporter.c - which requests the client reports to nodes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "proto/levels.h"
 #include "tests/unit/client/fixture.h"
@@ -29,19 +26,19 @@ static unsigned errors_at(unsigned level)
 }
 
 /* Breaks if failures go uncounted while the client reconnects. */
-static void a_report_waits_for_a_connection(void **state UNUSED)
+TEST(a_report_waits_for_a_connection)
 {
     assert_int_equal(errors_at(LEVEL_OF_REPORTS), 1);
 }
 
 /* Breaks if a node of the previous release gets an unknown message. */
-static void nothing_is_reported_below_the_level(void **state UNUSED)
+TEST(nothing_is_reported_below_the_level)
 {
     assert_int_equal(errors_at(LEVEL_OF_REPORTS - 1), 0);
 }
 
 /* Breaks if the reply to a report ends the request that it announces. */
-static void a_blank_node_may_reject_reports(void **state UNUSED)
+TEST(a_blank_node_may_reject_reports)
 {
     struct fixture *t = begin_once(1);
     struct fake_node *n = &t->f.nodes[0];
@@ -52,15 +49,4 @@ static void a_blank_node_may_reject_reports(void **state UNUSED)
     n->forgets = 1;
     assert_int_equal(set(t, "b", "v").status, COAT_OK);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_report_waits_for_a_connection),
-        cmocka_unit_test(nothing_is_reported_below_the_level),
-        cmocka_unit_test(a_blank_node_may_reject_reports),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -78,7 +78,9 @@ static void await_standby(void)
         uv_run(&t->loop, UV_RUN_ONCE);
 }
 
-static void a_client_starts_at_the_latest_primary(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_client_starts_at_the_latest_primary)
 {
     set_role(west, CLUSTER_PRIMARY, 1); /* east has not noticed */
     connect_to(west, east);
@@ -86,14 +88,14 @@ static void a_client_starts_at_the_latest_primary(void **state UNUSED)
 }
 
 /* Breaks if recreating a standby keeps applications from starting. */
-static void a_new_standby_is_skipped(void **state UNUSED)
+FIXTURE_TEST(a_new_standby_is_skipped)
 {
     memset(west->map->role.lineage, 0, ID_BYTES);
     connect_to(west, east);
     must_read_from("east");
 }
 
-static void a_reader_follows_a_switch_and_back(void **state UNUSED)
+FIXTURE_TEST(a_reader_follows_a_switch_and_back)
 {
     connect_to(west, east);
     must_read_from("east");
@@ -104,7 +106,7 @@ static void a_reader_follows_a_switch_and_back(void **state UNUSED)
     must_read_from("east");
 }
 
-static void a_writer_follows_a_changed_name(void **state UNUSED)
+FIXTURE_TEST(a_writer_follows_a_changed_name)
 {
     connect_to(alias, NULL);
     must_read_from("east");
@@ -127,7 +129,7 @@ static void lose_a_reply(struct answer *a)
     fake_break(&east->nodes[0]);
 }
 
-static void a_retry_keeps_its_id_across_a_switch(void **state UNUSED)
+FIXTURE_TEST(a_retry_keeps_its_id_across_a_switch)
 {
     struct answer a;
 
@@ -140,7 +142,7 @@ static void a_retry_keeps_its_id_across_a_switch(void **state UNUSED)
     assert_null(fake_value(west, "k"));
 }
 
-static void a_lost_reply_does_not_become_a_refusal(void **state UNUSED)
+FIXTURE_TEST(a_lost_reply_does_not_become_a_refusal)
 {
     struct answer a;
 
@@ -151,7 +153,7 @@ static void a_lost_reply_does_not_become_a_refusal(void **state UNUSED)
     assert_int_equal(a.status, COAT_UNKNOWN);
 }
 
-static void only_stale_reads_work_without_the_primary(void **state UNUSED)
+FIXTURE_TEST(only_stale_reads_work_without_the_primary)
 {
     const struct coat_call stale = {.consistency = COAT_STALE};
     struct answer a;
@@ -164,7 +166,7 @@ static void only_stale_reads_work_without_the_primary(void **state UNUSED)
     assert_non_null(strstr(a.detail, east->endpoints));
 }
 
-static void a_chosen_standby_serves_reads(void **state UNUSED)
+FIXTURE_TEST(a_chosen_standby_serves_reads)
 {
     struct answer a;
 
@@ -176,7 +178,7 @@ static void a_chosen_standby_serves_reads(void **state UNUSED)
     assert_int_equal(a.attempts, 1);
 }
 
-static void an_unrelated_primary_is_not_followed(void **state UNUSED)
+FIXTURE_TEST(an_unrelated_primary_is_not_followed)
 {
     connect_to(east, west);
     must_read_from("east");
@@ -187,7 +189,7 @@ static void an_unrelated_primary_is_not_followed(void **state UNUSED)
     assert_int_equal(get_how(t, "where", &briefly).status, COAT_READONLY);
 }
 
-static void rivals_are_ordered_and_old_primaries_ignored(void **state UNUSED)
+FIXTURE_TEST(rivals_are_ordered_and_old_primaries_ignored)
 {
     set_role(west, CLUSTER_STANDBY, 1);
     assert_false(choice_prefers(west->map, east->map));
@@ -197,7 +199,7 @@ static void rivals_are_ordered_and_old_primaries_ignored(void **state UNUSED)
     assert_false(choice_prefers(east->map, west->map));
 }
 
-static void a_pinned_client_stays(void **state UNUSED)
+FIXTURE_TEST(a_pinned_client_stays)
 {
     connect_to(alias, NULL);
     t->c->primary.pinned = true;
@@ -208,30 +210,9 @@ static void a_pinned_client_stays(void **state UNUSED)
     must_read_from("east");
 }
 
-static void a_pinned_client_refuses_two_clusters(void **state UNUSED)
+FIXTURE_TEST(a_pinned_client_refuses_two_clusters)
 {
     connect_to(east, west);
     t->c->primary.pinned = true;
     assert_int_equal(get(t, "where").status, COAT_WRONG_CLUSTER);
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(a_client_starts_at_the_latest_primary),
-        TEST(a_new_standby_is_skipped),
-        TEST(a_reader_follows_a_switch_and_back),
-        TEST(a_writer_follows_a_changed_name),
-        TEST(a_retry_keeps_its_id_across_a_switch),
-        TEST(a_lost_reply_does_not_become_a_refusal),
-        TEST(only_stale_reads_work_without_the_primary),
-        TEST(a_chosen_standby_serves_reads),
-        TEST(an_unrelated_primary_is_not_followed),
-        TEST(rivals_are_ordered_and_old_primaries_ignored),
-        TEST(a_pinned_client_stays),
-        TEST(a_pinned_client_refuses_two_clusters),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -3,7 +3,7 @@
 
 /* Breaks if a reply that is in the socket is discarded, or if a request
  * without a reply no longer times out. */
-static void replies_are_read_before_requests_expire(void **state UNUSED)
+TEST(replies_are_read_before_requests_expire)
 {
     struct fixture *t = begin(1);
     struct fake_node *node = &t->f.nodes[0];
@@ -27,13 +27,4 @@ static void replies_are_read_before_requests_expire(void **state UNUSED)
     assert_int_equal(answered.status, COAT_OK);
     assert_int_equal(lost.status, COAT_UNKNOWN);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(replies_are_read_before_requests_expire),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

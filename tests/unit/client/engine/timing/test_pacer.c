@@ -4,7 +4,7 @@
 
 /* Breaks if refusals use up a request's time or attempts, if the window stays
  * open, or if a silent node no longer ends the job. */
-static void only_an_outage_ends_a_paced_request(void **state UNUSED)
+TEST(only_an_outage_ends_a_paced_request)
 {
     const struct outcome busy = {.status = STATUS_BUSY,
                                  .detail = slice_str(OVER_RATE_PREFIX)};
@@ -31,13 +31,4 @@ static void only_an_outage_ends_a_paced_request(void **state UNUSED)
     assert_int_equal(a.status, COAT_UNKNOWN);
     assert_int_equal(b.status, COAT_TIMEOUT);
     stop(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_an_outage_ends_a_paced_request),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

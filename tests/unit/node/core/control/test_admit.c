@@ -71,11 +71,10 @@ static void assert_refused(struct map_change c, enum status status,
 }
 
 /* Would break: only one particular node accepts map changes. */
-static void any_node_takes_a_change(void **state)
+TEST(any_node_takes_a_change)
 {
     uint64_t epoch;
 
-    (void)state;
     start(3, 0);
     epoch = newest()->epoch;
     for (unsigned i = 0; i < 3; i++) {
@@ -92,12 +91,11 @@ static void any_node_takes_a_change(void **state)
 }
 
 /* Would break: a node removal starts although it can never finish. */
-static void a_node_that_is_needed_stays(void **state)
+TEST(a_node_that_is_needed_stays)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
                            .value = NODE_LEAVING};
 
-    (void)state;
     start(3, 0);
     assert_refused(c, STATUS_DENIED,
                    "3 groups need 3 replicas, but only 2 nodes would remain; "
@@ -112,12 +110,11 @@ static void a_node_that_is_needed_stays(void **state)
 
 /* Would break: a user who may only drain nodes cancels an admin's node
  * removal. */
-static void undrain_does_not_cancel_a_removal(void **state)
+TEST(undrain_does_not_cancel_a_removal)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .node = 4,
                            .value = NODE_LEAVING};
 
-    (void)state;
     start(4, 0);
     assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
                      STATUS_OK);
@@ -135,13 +132,12 @@ static void undrain_does_not_cancel_a_removal(void **state)
 
 /* Would break: an undrain cancels a removal that is in the log but not yet
  * applied. */
-static void undrain_does_not_cancel_a_pending_removal(void **state)
+TEST(undrain_does_not_cancel_a_pending_removal)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .node = 4};
     struct operation o = {.op = OP_MAP, .key = slice_str("-")};
     struct buf value = {0};
 
-    (void)state;
     start(4, 0);
     assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
                      STATUS_OK);
@@ -161,11 +157,10 @@ static void undrain_does_not_cancel_a_pending_removal(void **state)
 
 /* Would break: a node removal starts although no other disk has room for its
  * replicas. */
-static void a_removal_needs_disk_space(void **state)
+TEST(a_removal_needs_disk_space)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
 
-    (void)state;
     start(4, 0);
     c.node = trial_leader(&t, 1)->id;
     for (unsigned i = 0; i < 4; i++)
@@ -178,9 +173,8 @@ static void a_removal_needs_disk_space(void **state)
 }
 
 /* Would break: an operator can mark a non-voting replica as a voter. */
-static void operators_cannot_make_internal_changes(void **state)
+TEST(operators_cannot_make_internal_changes)
 {
-    (void)state;
     start(3, 0);
     assert_refused((struct map_change){.kind = MAP_REPLICA_ACTIVE,
                                        .replica = 1},
@@ -229,9 +223,8 @@ static void raise_from(unsigned earlier)
 
 /* Would break: a node of an earlier release gets an unknown command and its
  * replicas stop; or a dead node blocks the upgrade forever. */
-static void a_level_is_raised_when_all_know_it(void **state)
+TEST(a_level_is_raised_when_all_know_it)
 {
-    (void)state;
     for (unsigned earlier = 1; earlier < FEATURE_LEVEL; earlier++)
         raise_from(earlier);
 }
@@ -253,12 +246,11 @@ static uint32_t node_without(uint32_t group, uint32_t after)
 
 /* Would break: a removal starts although the group has no leader to carry it
  * out. */
-static void a_node_of_a_group_without_majority_stays(void **state)
+TEST(a_node_of_a_group_without_majority_stays)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
     struct sim_node *dead[2];
 
-    (void)state;
     start(5, 0);
     for (unsigned i = 0; i < 2; i++)
         dead[i] = holder(1, i);
@@ -277,9 +269,57 @@ static void a_node_of_a_group_without_majority_stays(void **state)
     end();
 }
 
+/* Would break: a rolling restart continues while a node is down, and the
+ * cluster loses its majority. */
+TEST(a_drain_must_leave_a_majority)
+{
+    struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
+                           .value = NODE_DRAINING};
+
+    start(3, 0);
+    start_crash(&t.c, &t.c.nodes[2]);
+    trial_run(&t, 4000);
+    assert_refused(c, STATUS_DENIED, "node 3 does not answer");
+    c.forced = true;
+    assert_int_equal(change(c), STATUS_OK);
+    start_node(&t.c, &t.c.nodes[2]);
+    trial_run(&t, 3000);
+    end();
+}
+
+/* Would break: a replica is moved to a node that cannot receive it. */
+TEST(a_replica_moves_only_where_it_can_arrive)
+{
+    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1};
+    struct map_change replace = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
+    struct sim_node *dead;
+
+    start(5, 0);
+    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
+                     STATUS_OK);
+    trial_run(&t, 10000);
+    c.replica = map_group_find(newest(), 1)->replicas[0].id;
+    replace.heir = c.node = node_without(1, 0);
+    replace.node = holder(1, 0)->id;
+    dead = &t.c.nodes[c.node - 1];
+    start_crash(&t.c, dead);
+    trial_run(&t, 40000);
+    assert_refused(c, STATUS_DENIED, "does not answer");
+    assert_refused(replace, STATUS_DENIED, "does not answer");
+    start_node(&t.c, dead);
+    trial_run(&t, 5000);
+    assert_int_equal(change(c), STATUS_OK);
+    assert_int_equal(change(c), STATUS_OK); /* idempotent */
+    c.replica = map_group_find(newest(), 1)->replicas[1].id;
+    c.node = node_without(1, c.node);
+    assert_int_equal(change(c), STATUS_DENIED);
+    trial_run(&t, 10000);
+    end();
+}
+
 /* Would break: a replacement starts although no leader can carry it out; or a
  * forced replacement cannot join. */
-static void a_replacement_dry_run_needs_a_majority(void **state)
+TEST(a_replacement_dry_run_needs_a_majority)
 {
     static const char why[] = "group 1 has no majority";
     struct map_change c = {.kind = MAP_NODE_ADD,
@@ -288,7 +328,6 @@ static void a_replacement_dry_run_needs_a_majority(void **state)
                                    .peer_address = "new:2"}};
     struct sim_node *dead[2];
 
-    (void)state;
     start(5, 0);
     for (unsigned i = 0; i < 2; i++)
         dead[i] = holder(1, i);
@@ -315,87 +354,19 @@ static void a_replacement_dry_run_needs_a_majority(void **state)
     asking_end();
 }
 
-/* Would break: a rolling restart continues while a node is down, and the
- * cluster loses its majority. */
-static void a_drain_must_leave_a_majority(void **state)
-{
-    struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
-                           .value = NODE_DRAINING};
-
-    (void)state;
-    start(3, 0);
-    start_crash(&t.c, &t.c.nodes[2]);
-    trial_run(&t, 4000);
-    assert_refused(c, STATUS_DENIED, "node 3 does not answer");
-    c.forced = true;
-    assert_int_equal(change(c), STATUS_OK);
-    start_node(&t.c, &t.c.nodes[2]);
-    trial_run(&t, 3000);
-    end();
-}
-
-/* Would break: a replica is moved to a node that cannot receive it. */
-static void a_replica_moves_only_where_it_can_arrive(void **state)
-{
-    struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1};
-    struct map_change replace = {.kind = MAP_NODE_STATE, .value = NODE_LEAVING};
-    struct sim_node *dead;
-
-    (void)state;
-    start(5, 0);
-    assert_int_equal(change((struct map_change){.kind = MAP_PAUSE, .value = 1}),
-                     STATUS_OK);
-    trial_run(&t, 10000);
-    c.replica = map_group_find(newest(), 1)->replicas[0].id;
-    replace.heir = c.node = node_without(1, 0);
-    replace.node = holder(1, 0)->id;
-    dead = &t.c.nodes[c.node - 1];
-    start_crash(&t.c, dead);
-    trial_run(&t, 40000);
-    assert_refused(c, STATUS_DENIED, "does not answer");
-    assert_refused(replace, STATUS_DENIED, "does not answer");
-    start_node(&t.c, dead);
-    trial_run(&t, 5000);
-    assert_int_equal(change(c), STATUS_OK);
-    assert_int_equal(change(c), STATUS_OK); /* idempotent */
-    c.replica = map_group_find(newest(), 1)->replicas[1].id;
-    c.node = node_without(1, c.node);
-    assert_int_equal(change(c), STATUS_DENIED);
-    trial_run(&t, 10000);
-    end();
-}
-
 /* Would break: a node of the previous release gets an entry that it cannot
  * apply. */
-static void cancelling_a_removal_needs_level_6(void **state)
+TEST(cancelling_a_removal_needs_level_6)
 {
-    (void)state;
     start(3, 5);
     assert_refused((struct map_change){.kind = MAP_NODE_KEEP, .node = 3},
                    STATUS_DENIED, "coatcheck upgrade");
     end();
 }
 
-/* Would break: a release that cannot apply the change finds it in its log, or a
- * time in the future can never be corrected. */
-static void the_backup_time_needs_level_7(void **state UNUSED)
-{
-    struct map_change c = {.kind = MAP_BACKUP_DONE, .value = 2000};
-
-    start(3, 6);
-    assert_refused(c, STATUS_DENIED, "coatcheck upgrade");
-    end();
-    start(3, 0);
-    for (; c.value; c.value -= 1000) {
-        assert_int_equal(change(c), STATUS_OK);
-        assert_int_equal(newest()->last_backup_ms, c.value);
-    }
-    end();
-}
-
 /* Would break: read leases are enabled while some nodes run a release that does
  * not honor them. */
-static void read_leases_need_level_6(void **state UNUSED)
+TEST(read_leases_need_level_6)
 {
     struct map_change c = {.kind = MAP_READ_LEASES, .value = 1};
 
@@ -410,24 +381,19 @@ static void read_leases_need_level_6(void **state UNUSED)
     end();
 }
 
-int main(void)
+/* Would break: a release that cannot apply the change finds it in its log, or a
+ * time in the future can never be corrected. */
+TEST(the_backup_time_needs_level_7)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_node_takes_a_change),
-        cmocka_unit_test(a_node_that_is_needed_stays),
-        cmocka_unit_test(undrain_does_not_cancel_a_removal),
-        cmocka_unit_test(undrain_does_not_cancel_a_pending_removal),
-        cmocka_unit_test(a_removal_needs_disk_space),
-        cmocka_unit_test(operators_cannot_make_internal_changes),
-        cmocka_unit_test(a_level_is_raised_when_all_know_it),
-        cmocka_unit_test(a_node_of_a_group_without_majority_stays),
-        cmocka_unit_test(a_drain_must_leave_a_majority),
-        cmocka_unit_test(a_replica_moves_only_where_it_can_arrive),
-        cmocka_unit_test(a_replacement_dry_run_needs_a_majority),
-        cmocka_unit_test(cancelling_a_removal_needs_level_6),
-        cmocka_unit_test(read_leases_need_level_6),
-        cmocka_unit_test(the_backup_time_needs_level_7),
-    };
+    struct map_change c = {.kind = MAP_BACKUP_DONE, .value = 2000};
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    start(3, 6);
+    assert_refused(c, STATUS_DENIED, "coatcheck upgrade");
+    end();
+    start(3, 0);
+    for (; c.value; c.value -= 1000) {
+        assert_int_equal(change(c), STATUS_OK);
+        assert_int_equal(newest()->last_backup_ms, c.value);
+    }
+    end();
 }

@@ -46,7 +46,7 @@ static bool plan_says(const struct context *s, const char *text)
     return found;
 }
 
-static void groups_follow_nodes_and_threads(void **state UNUSED)
+TEST(groups_follow_nodes_and_threads)
 {
     struct context *s = grown(4, GIB);
 
@@ -59,7 +59,7 @@ static void groups_follow_nodes_and_threads(void **state UNUSED)
 }
 
 /* Breaks if a full replica is copied and then gives most of its slots away. */
-static void new_groups_fill_new_nodes(void **state UNUSED)
+TEST(new_groups_fill_new_nodes)
 {
     struct context *s = grown(9, GIB);
     unsigned added = 0, moved = 0;
@@ -77,7 +77,7 @@ static void new_groups_fill_new_nodes(void **state UNUSED)
     release(s);
 }
 
-static void nothing_moves_while_nodes_join(void **state UNUSED)
+TEST(nothing_moves_while_nodes_join)
 {
     struct context *s = grown(4, GIB);
 
@@ -88,7 +88,7 @@ static void nothing_moves_while_nodes_join(void **state UNUSED)
     release(s);
 }
 
-static void groups_follow_the_data(void **state UNUSED)
+TEST(groups_follow_the_data)
 {
     struct context *s = grown(3, 26 * GIB);
 
@@ -104,7 +104,7 @@ static void groups_follow_the_data(void **state UNUSED)
 }
 
 /* Breaks if full nodes get more data, or keep their replicas for that. */
-static void a_full_node_is_relieved_first(void **state UNUSED)
+TEST(a_full_node_is_relieved_first)
 {
     struct context *s = grown(4, 10 * GIB);
 
@@ -115,7 +115,7 @@ static void a_full_node_is_relieved_first(void **state UNUSED)
     assert_int_equal(final_groups(s), 6);
 }
 
-static void only_a_healthy_primary_grows(void **state UNUSED)
+TEST(only_a_healthy_primary_grows)
 {
     for (unsigned i = 0; i < 8; i++) {
         struct context *s = grown(5, GIB);
@@ -136,7 +136,7 @@ static void only_a_healthy_primary_grows(void **state UNUSED)
 }
 
 /* Breaks if new groups wait forever for a fifth voter. */
-static void a_replaced_node_is_not_awaited(void **state UNUSED)
+TEST(a_replaced_node_is_not_awaited)
 {
     struct context *s = grown(5, GIB);
 
@@ -149,7 +149,7 @@ static void a_replaced_node_is_not_awaited(void **state UNUSED)
     release(s);
 }
 
-static void a_removed_group_stays_removed(void **state UNUSED)
+TEST(a_removed_group_stays_removed)
 {
     const struct map_change leave = {.kind = MAP_GROUP_LEAVE, .group = 6};
     struct context *s = grown(3, GIB);
@@ -163,7 +163,7 @@ static void a_removed_group_stays_removed(void **state UNUSED)
     release(s);
 }
 
-static void copies_follow_the_nodes(void **state UNUSED)
+TEST(copies_follow_the_nodes)
 {
     struct map_change c = {.kind = MAP_COPIES, .value = 2};
     struct context *s = context(12, 24);
@@ -178,21 +178,4 @@ static void copies_follow_the_nodes(void **state UNUSED)
     assert_int_equal(map_copies(s->map), 2);
     assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_INVALID);
     release(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(groups_follow_nodes_and_threads),
-        cmocka_unit_test(new_groups_fill_new_nodes),
-        cmocka_unit_test(nothing_moves_while_nodes_join),
-        cmocka_unit_test(groups_follow_the_data),
-        cmocka_unit_test(a_full_node_is_relieved_first),
-        cmocka_unit_test(only_a_healthy_primary_grows),
-        cmocka_unit_test(a_replaced_node_is_not_awaited),
-        cmocka_unit_test(a_removed_group_stays_removed),
-        cmocka_unit_test(copies_follow_the_nodes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,13 +35,12 @@ static void begin(struct context *s, unsigned nodes, unsigned groups)
     count(s);
 }
 
-static void a_replacement_needs_a_healthy_node(void **state)
+TEST(a_replacement_needs_a_healthy_node)
 {
     struct context s;
     const struct map_group *g;
     struct group_facts f = {.group = 1, .reported_ms = NOW, .bytes = 1000};
 
-    (void)state;
     begin(&s, 7, 4);
     g = map_group_find(s.map, 1);
     s.facts.groups = &f;
@@ -64,7 +63,7 @@ static void a_replacement_needs_a_healthy_node(void **state)
 
 /* Breaks if a named replacement crowds a zone, or a repair waits for a drained
  * node. */
-static void a_safer_node_is_preferred(void **state UNUSED)
+TEST(a_safer_node_is_preferred)
 {
     struct context s;
     const struct map_group *g;
@@ -85,13 +84,12 @@ static void a_safer_node_is_preferred(void **state UNUSED)
     map_free(s.map);
 }
 
-static void a_heavier_node_gets_more(void **state)
+TEST(a_heavier_node_gets_more)
 {
     struct context s;
     const struct map_replica *r;
     uint32_t heir;
 
-    (void)state;
     begin(&s, 5, 4);
     s.map->nodes[4].weight = 200;
     count(&s);
@@ -103,14 +101,13 @@ static void a_heavier_node_gets_more(void **state)
 
 /* Would break: a node that is added to replace a dead one first takes over the
  * replicas of the healthy nodes. */
-static void a_group_with_an_absent_replica_is_not_rebalanced(void **state)
+TEST(a_group_with_an_absent_replica_is_not_rebalanced)
 {
     struct context s;
     const struct map_group *g;
     const struct map_replica *r;
     uint32_t heir;
 
-    (void)state;
     begin(&s, 4, 4);
     g = map_group_find(s.map, 1);
     assert_true(balance_better(&s.places, g, &r, &heir) > 0);
@@ -119,13 +116,12 @@ static void a_group_with_an_absent_replica_is_not_rebalanced(void **state)
     map_free(s.map);
 }
 
-static void leaders_move_off_an_overloaded_node(void **state)
+TEST(leaders_move_off_an_overloaded_node)
 {
     struct context s;
     struct map_group *g;
     const struct map_replica *r;
 
-    (void)state;
     begin(&s, 3, 3);
     for (unsigned i = 1; i <= 3; i++) { /* node 1 leads all groups */
         uint64_t id;
@@ -145,29 +141,14 @@ static void leaders_move_off_an_overloaded_node(void **state)
     map_free(s.map);
 }
 
-static void a_silent_replica_is_dropped_first(void **state)
+TEST(a_silent_replica_is_dropped_first)
 {
     struct context s;
 
-    (void)state;
     begin(&s, 3, 3);
     s.map->nodes[1].silent_since = 1;
     count(&s);
     assert_int_equal(balance_spare(&s.places, map_group_find(s.map, 2))->node,
                      2);
     map_free(s.map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_replacement_needs_a_healthy_node),
-        cmocka_unit_test(a_safer_node_is_preferred),
-        cmocka_unit_test(a_heavier_node_gets_more),
-        cmocka_unit_test(a_group_with_an_absent_replica_is_not_rebalanced),
-        cmocka_unit_test(leaders_move_off_an_overloaded_node),
-        cmocka_unit_test(a_silent_replica_is_dropped_first),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -54,12 +54,11 @@ static struct plan_reply ask(void)
 
 /* Would break: a dead node is never replaced, or a recovered node is
  * replaced. */
-static void a_silent_node_is_written_down_until_it_answers(void **state)
+TEST(a_silent_node_is_written_down_until_it_answers)
 {
     struct sim_node *gone;
     struct plan_reply m;
 
-    (void)state;
     start(3);
     gone = trial_other(&t, trial_leader(&t, 0));
     trial_run(&t, 40000);
@@ -80,12 +79,11 @@ static void a_silent_node_is_written_down_until_it_answers(void **state)
 }
 
 /* Would break: each leader change restarts the replacement timer. */
-static void a_silence_outlives_the_leader_that_noticed_it(void **state)
+TEST(a_silence_outlives_the_leader_that_noticed_it)
 {
     struct sim_node *gone, *leader;
     uint64_t since;
 
-    (void)state;
     start(5);
     leader = trial_leader(&t, 0);
     gone = trial_other(&t, leader);
@@ -117,7 +115,7 @@ static void change_map(struct map_change c)
 
 /* Would break: a node counts as silent, since the leader's election, between
  * its join and its first report, so `node replace --with` refuses it. */
-static void a_new_node_has_time_for_its_first_report(void **state UNUSED)
+TEST(a_new_node_has_time_for_its_first_report)
 {
     start(3);
     trial_run(&t, 40000);
@@ -158,11 +156,10 @@ static bool is_replaced(struct trial *of UNUSED, void *gone)
 
 /* Would break: a group with a dead node never regains fault tolerance; or the
  * node returns and acts for replicas that it no longer has. */
-static void a_dead_node_is_replaced_also_by_the_next_leader(void **state)
+TEST(a_dead_node_is_replaced_also_by_the_next_leader)
 {
     struct sim_node *gone, *leader;
 
-    (void)state;
     start(4);
     replace_after(5000);
     leader = trial_leader(&t, 0);
@@ -200,11 +197,10 @@ static bool says(uint32_t node, const char *text)
 
 /* Would break: the plan does not explain a stalled removal; or the removal
  * waits forever for a dead node that is never replaced. */
-static void a_removal_reports_waiting_for_a_dead_node(void **state)
+TEST(a_removal_reports_waiting_for_a_dead_node)
 {
     struct sim_node *gone, *leaves;
 
-    (void)state;
     start(5);
     replace_after(60000);
     gone = trial_other(&t, trial_leader(&t, 0));
@@ -224,12 +220,11 @@ static void a_removal_reports_waiting_for_a_dead_node(void **state)
 
 /* Would break: a node that most others cannot reach gets new replicas, which
  * then stall. */
-static void a_mostly_unreachable_node_is_reported(void **state)
+TEST(a_mostly_unreachable_node_is_reported)
 {
     static const char why[] = "most nodes cannot reach it";
     struct sim_node *leader, *n;
 
-    (void)state;
     start(5);
     leader = trial_leader(&t, 0);
     n = trial_other(&t, leader);
@@ -250,11 +245,10 @@ static void a_mostly_unreachable_node_is_reported(void **state)
 
 /* Would break: a dead node is reported as a network fault until it counts as
  * silent. */
-static void a_dead_node_is_not_a_network_fault(void **state)
+TEST(a_dead_node_is_not_a_network_fault)
 {
     struct sim_node *n;
 
-    (void)state;
     start(5);
     n = trial_other(&t, trial_leader(&t, 0));
     start_crash(&t.c, n);
@@ -353,19 +347,17 @@ static void storm(uint64_t seed)
 
 /* Would break: a badly timed crash leaves a replica half created, or a Raft
  * member that is not in the map. */
-static void the_map_is_reached_from_anywhere(void **state)
+TEST(the_map_is_reached_from_anywhere)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 2; seed++)
         storm(seed);
 }
 
 /* Would break: a wall clock jump marks healthy nodes as silent. */
-static void a_clock_that_jumps_silences_nobody(void **state)
+TEST(a_clock_that_jumps_silences_nobody)
 {
     uint64_t epoch;
 
-    (void)state;
     start(3);
     epoch = newest()->epoch;
     for (unsigned i = 0; i < 3; i++)
@@ -376,14 +368,13 @@ static void a_clock_that_jumps_silences_nobody(void **state)
 }
 
 /* Would break: a plan request is routed to a group that cannot answer it. */
-static void a_plan_for_a_change_that_is_refused_tells_why(void **state)
+TEST(a_plan_for_a_change_that_is_refused_tells_why)
 {
     struct map_change c = {.kind = MAP_NODE_STATE, .node = 1,
                            .value = NODE_LEAVING};
     struct operation o = {.op = OP_PLAN, .key = slice_str("-")};
     struct buf value = {0};
 
-    (void)state;
     start(3);
     map_change_encode(&c, &value);
     o.value = buf_slice(&value);
@@ -399,9 +390,8 @@ static void a_plan_for_a_change_that_is_refused_tells_why(void **state)
 
 /* Would break: after a forward clock jump, a node that was down for only a
  * minute is replaced. */
-static void a_clock_that_jumps_has_nobody_replaced_early(void **state)
+TEST(a_clock_that_jumps_has_nobody_replaced_early)
 {
-    (void)state;
     for (unsigned anew = 0; anew < 2; anew++) {
         struct sim_node *gone, *leader;
         start(4);
@@ -441,13 +431,12 @@ static bool has_left_three_voters(struct trial *of, void *node)
 
 /* Would break: a replacement is abandoned, but the healthy replica that it was
  * to replace is still removed, leaving two voters. */
-static void a_voter_stays_if_its_replacement_fails(void **state)
+TEST(a_voter_stays_if_its_replacement_fails)
 {
     struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 1};
     const struct map_group *g;
     struct sim_node *heir;
 
-    (void)state;
     start(4);
     trial_run(&t, 10000);
     g = map_group_find(newest(), 1);
@@ -483,11 +472,10 @@ static bool has_replicas(uint32_t node)
 
 /* Would break: a cancelled removal continues or leaves a group half changed,
  * for example if the meta group's leader then fails. */
-static void a_removal_is_cancelled_after_each_step(void **state)
+TEST(a_removal_is_cancelled_after_each_step)
 {
     bool last = false;
 
-    (void)state;
     for (unsigned steps = 0; !last; steps++) {
         struct sim_node *leader;
         uint64_t epoch;
@@ -531,9 +519,8 @@ static struct shard_vitals all_vitals(void)
 
 /* Would break: with zones a, a, a, b and c, the meta group loses its majority
  * when zone a fails. */
-static void all_groups_survive_the_largest_zone(void **state)
+TEST(all_groups_survive_the_largest_zone)
 {
-    (void)state;
     start(5);
     change_map((struct map_change){.kind = MAP_PAUSE, .value = 1});
     assert_int_equal(all_vitals().zone_risk.n, 0);
@@ -560,9 +547,8 @@ static void all_groups_survive_the_largest_zone(void **state)
 
 /* Would break: a rolling restart continues while a replacement is still
  * empty. */
-static void a_replacement_is_ready_with_its_replicas(void **state)
+TEST(a_replacement_is_ready_with_its_replicas)
 {
-    (void)state;
     start(4);
     change_map((struct map_change){.kind = MAP_PAUSE, .value = 1});
     assert_null(map_replica_on(&newest()->groups[1], 4));
@@ -582,7 +568,7 @@ static uint32_t preferred(uint32_t group)
 
 /* Would break: reads are not measured, `plan` gives no reason, or the next meta
  * leader forgets the holds or moves the leaders back. */
-static void leaders_follow_load_and_stay(void **state UNUSED)
+TEST(leaders_follow_load_and_stay)
 {
     struct cluster_options o = trial_three();
     struct map_change next = {.kind = MAP_REPLICA_FIRST};
@@ -623,7 +609,7 @@ static void leaders_follow_load_and_stay(void **state UNUSED)
 }
 
 /* Would break: an earlier release receives a report that it cannot decode. */
-static void no_load_is_reported_before_the_upgrade(void **state UNUSED)
+TEST(no_load_is_reported_before_the_upgrade)
 {
     struct cluster_options o = trial_three();
     struct facts facts;
@@ -636,29 +622,4 @@ static void no_load_is_reported_before_the_upgrade(void **state UNUSED)
     assert_false(facts.groups[1].load.known);
     controller_facts_free(&facts);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_silent_node_is_written_down_until_it_answers),
-        cmocka_unit_test(a_silence_outlives_the_leader_that_noticed_it),
-        cmocka_unit_test(a_new_node_has_time_for_its_first_report),
-        cmocka_unit_test(a_dead_node_is_replaced_also_by_the_next_leader),
-        cmocka_unit_test(a_removal_reports_waiting_for_a_dead_node),
-        cmocka_unit_test(a_mostly_unreachable_node_is_reported),
-        cmocka_unit_test(a_dead_node_is_not_a_network_fault),
-        cmocka_unit_test(the_map_is_reached_from_anywhere),
-        cmocka_unit_test(a_clock_that_jumps_silences_nobody),
-        cmocka_unit_test(a_plan_for_a_change_that_is_refused_tells_why),
-        cmocka_unit_test(a_clock_that_jumps_has_nobody_replaced_early),
-        cmocka_unit_test(a_voter_stays_if_its_replacement_fails),
-        cmocka_unit_test(a_removal_is_cancelled_after_each_step),
-        cmocka_unit_test(all_groups_survive_the_largest_zone),
-        cmocka_unit_test(a_replacement_is_ready_with_its_replicas),
-        cmocka_unit_test(leaders_follow_load_and_stay),
-        cmocka_unit_test(no_load_is_reported_before_the_upgrade),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,13 +42,12 @@ static void end(void)
     map_free(map);
 }
 
-static void a_move_says_who_goes_and_how_much_is_copied(void **state)
+TEST(a_move_says_who_goes_and_how_much_is_copied)
 {
     struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 2};
     const struct map_replica *r;
     char text[PLAN_TEXT_MAX];
 
-    (void)state;
     start(4, 3);
     r = &map->groups[2].replicas[1];
     c.replica = r->id;
@@ -72,13 +71,12 @@ static void a_move_says_who_goes_and_how_much_is_copied(void **state)
 }
 
 /* Would break: the dry run of a drain omits groups that the node leads. */
-static void a_drain_names_every_group_that_is_handed_over(void **state)
+TEST(a_drain_names_every_group_that_is_handed_over)
 {
     const struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
                                  .value = NODE_DRAINING};
     unsigned led = 0;
 
-    (void)state;
     start(3, 6);
     for (unsigned i = 0; i < facts.n_groups; i++)
         led += groups[i].leader == 2;
@@ -94,13 +92,12 @@ static void a_drain_names_every_group_that_is_handed_over(void **state)
 
 /* Would break: a dry run assigns no replicas to a new node because the node has
  * not reported yet. */
-static void a_new_node_is_taken_for_one_that_answers(void **state)
+TEST(a_new_node_is_taken_for_one_that_answers)
 {
     struct map_change c = {
         .kind = MAP_NODE_ADD,
         .row = {.client_address = "db9:1", .peer_address = "db9:2"}};
 
-    (void)state;
     start(3, 4);
     for (unsigned i = 0; i < facts.n_groups; i++)
         for (unsigned k = 0; k < map->groups[i].n_replicas; k++)
@@ -113,15 +110,4 @@ static void a_new_node_is_taken_for_one_that_answers(void **state)
     assert_int_equal(got.lines[0].node, 4);
     assert_int_equal(map->n_nodes, 3);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_move_says_who_goes_and_how_much_is_copied),
-        cmocka_unit_test(a_drain_names_every_group_that_is_handed_over),
-        cmocka_unit_test(a_new_node_is_taken_for_one_that_answers),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,11 +99,10 @@ static unsigned keys_in(uint32_t group)
 
 /* Would break: a new group never gets voters, or gets slots without their keys;
  * or keys are lost with a removed group. */
-static void groups_come_and_go_with_their_share(void **state)
+TEST(groups_come_and_go_with_their_share)
 {
     unsigned all;
 
-    (void)state;
     start(1);
     set_all();
     all = keys_in(1) + keys_in(2);
@@ -126,9 +125,8 @@ static void groups_come_and_go_with_their_share(void **state)
 /* Would break: a crash loses the progress of adding or removing a group; or a
  * crash between creating a replica's log and its store leaves it unable to
  * start. */
-static void group_changes_survive_crashes(void **state)
+TEST(group_changes_survive_crashes)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 5; seed++) {
         struct rng rng = {seed};
         start(seed);
@@ -164,7 +162,7 @@ static bool has_node_left(struct trial *x, void *arg UNUSED)
 }
 
 /* Would break: a new group loses its second voter, and waits for it forever. */
-static void a_new_group_outlives_the_loss_of_any_node(void **state UNUSED)
+TEST(a_new_group_outlives_the_loss_of_any_node)
 {
     struct cluster_options o = trial_three();
     const struct members *m;
@@ -209,7 +207,7 @@ static enum status put(struct slice key, size_t size)
 
 /* Would break: a slot move fills a leader's or follower's disk, and client
  * writes are refused. */
-static void a_move_stops_before_a_disk_is_full(void **state UNUSED)
+TEST(a_move_stops_before_a_disk_is_full)
 {
     enum { RECORDS = 600, BYTES = 8000 };
     struct cluster_options o = trial_three();
@@ -237,7 +235,7 @@ static void a_move_stops_before_a_disk_is_full(void **state UNUSED)
 
 /* Would break: while slots move to another group, the batch of records that
  * holds the largest key and value does not fit into a log entry. */
-static void the_largest_record_moves(void **state UNUSED)
+TEST(the_largest_record_moves)
 {
     static char key[KEY_BYTES_MAX];
     struct cluster_options o = trial_three();
@@ -257,17 +255,4 @@ static void the_largest_record_moves(void **state UNUSED)
     assert_int_equal(keys_in(2), 2);
     trial_release(&t);
     asking_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(groups_come_and_go_with_their_share),
-        cmocka_unit_test(group_changes_survive_crashes),
-        cmocka_unit_test(a_new_group_outlives_the_loss_of_any_node),
-        cmocka_unit_test(a_move_stops_before_a_disk_is_full),
-        cmocka_unit_test(the_largest_record_moves),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -70,7 +70,7 @@ static unsigned busiest(const struct context *c)
     return most;
 }
 
-static void a_new_cluster_is_even_and_stays_as_it_is(void **state UNUSED)
+TEST(a_new_cluster_is_even_and_stays_as_it_is)
 {
     struct context c;
 
@@ -105,7 +105,7 @@ static void restart_with(unsigned nodes, unsigned loops, unsigned groups)
     map_free(c.map);
 }
 
-static void a_rolling_restart_with_more_loops_ends_even(void **state UNUSED)
+TEST(a_rolling_restart_with_more_loops_ends_even)
 {
     for (unsigned loops = 2; loops <= LOOPS; loops++) {
         for (unsigned groups = 1; groups <= 3 * loops + 2; groups++)
@@ -117,7 +117,7 @@ static void a_rolling_restart_with_more_loops_ends_even(void **state UNUSED)
     }
 }
 
-static void a_growing_cluster_stays_even(void **state UNUSED)
+TEST(a_growing_cluster_stays_even)
 {
     for (unsigned loops = 2; loops <= LOOPS; loops++) {
         struct context c = found(3, loops, 6 * loops);
@@ -135,7 +135,7 @@ static void a_growing_cluster_stays_even(void **state UNUSED)
 }
 
 /* Would break: leaders move back and forth, or at each restart of a node. */
-static void unequal_nodes_settle_and_a_restart_moves_none(void **state UNUSED)
+TEST(unequal_nodes_settle_and_a_restart_moves_none)
 {
     struct rng rng;
 
@@ -157,16 +157,4 @@ static void unequal_nodes_settle_and_a_restart_moves_none(void **state UNUSED)
         }
         map_free(c.map);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_cluster_is_even_and_stays_as_it_is),
-        cmocka_unit_test(a_rolling_restart_with_more_loops_ends_even),
-        cmocka_unit_test(a_growing_cluster_stays_even),
-        cmocka_unit_test(unequal_nodes_settle_and_a_restart_moves_none),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

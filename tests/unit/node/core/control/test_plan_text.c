@@ -52,9 +52,8 @@ static void assert_line(unsigned i, enum plan_line_kind kind, const char *text)
     assert_string_equal(got.lines[i].text, text);
 }
 
-static void a_cluster_that_is_well_has_nothing_to_say(void **state)
+TEST(a_cluster_that_is_well_has_nothing_to_say)
 {
-    (void)state;
     start(3, 3);
     look(NULL);
     assert_int_equal(got.n, 0);
@@ -64,9 +63,8 @@ static void a_cluster_that_is_well_has_nothing_to_say(void **state)
 
 /* Would break: an operator cannot see whether and when a silent node will be
  * replaced. */
-static void a_silent_node_is_counted_down(void **state)
+TEST(a_silent_node_is_counted_down)
 {
-    (void)state;
     start(4, 3);
     nodes[1].heard_ms = map->nodes[1].silent_since = NOW - 40000;
     look(NULL);
@@ -89,9 +87,8 @@ static void a_silent_node_is_counted_down(void **state)
 
 /* Would break: the plan reports another node's silence but omits what blocks
  * the removal. */
-static void a_silent_node_does_not_hide_that_there_is_no_room(void **state)
+TEST(a_silent_node_does_not_hide_that_there_is_no_room)
 {
-    (void)state;
     start(3, 2);
     map->nodes[1].state = NODE_LEAVING;
     nodes[2].heard_ms = map->nodes[2].silent_since = NOW - 40000;
@@ -104,11 +101,10 @@ static void a_silent_node_does_not_hide_that_there_is_no_room(void **state)
 }
 
 /* Would break: a long replica copy looks like a stalled cluster. */
-static void replica_changes_report_progress(void **state)
+TEST(replica_changes_report_progress)
 {
     struct map_replica *r;
 
-    (void)state;
     start(4, 3);
     r = &map->groups[1].replicas[1];
     r->state = REPLICA_CREATING;
@@ -128,12 +124,11 @@ static void replica_changes_report_progress(void **state)
 }
 
 /* Would break: a blocked group looks merely slow. */
-static void a_group_says_for_whom_it_waits(void **state)
+TEST(a_group_says_for_whom_it_waits)
 {
     const struct map_replica *r;
     char text[PLAN_TEXT_MAX];
 
-    (void)state;
     start(4, 3);
     r = &map->groups[3].replicas[1];
     groups[3].awaited = r->id;
@@ -160,13 +155,12 @@ static void a_group_says_for_whom_it_waits(void **state)
 }
 
 /* Would break: --dry-run predicts the wrong steps, or changes the map. */
-static void a_change_is_followed_to_its_end(void **state)
+TEST(a_change_is_followed_to_its_end)
 {
     const struct map_change c = {.kind = MAP_NODE_STATE, .node = 2,
                                  .value = NODE_LEAVING};
     uint64_t epoch;
 
-    (void)state;
     start(4, 3);
     epoch = map->epoch;
     look(&c);
@@ -181,9 +175,8 @@ static void a_change_is_followed_to_its_end(void **state)
     end();
 }
 
-static void a_pause_is_reported(void **state)
+TEST(a_pause_is_reported)
 {
-    (void)state;
     start(3, 3);
     map->paused = true;
     look(NULL);
@@ -198,11 +191,10 @@ static void a_pause_is_reported(void **state)
     end();
 }
 
-static void slot_moves_are_reported(void **state)
+TEST(slot_moves_are_reported)
 {
     struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
 
-    (void)state;
     start(3, 3);
     for (unsigned i = 0; i < 2; i++) {
         unsigned s = 0;
@@ -231,20 +223,4 @@ static void slot_moves_are_reported(void **state)
     assert_line(1, PLAN_LINE_WAITING,
                 "move 1 waits: group 1 has no known leader");
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cluster_that_is_well_has_nothing_to_say),
-        cmocka_unit_test(a_silent_node_is_counted_down),
-        cmocka_unit_test(a_silent_node_does_not_hide_that_there_is_no_room),
-        cmocka_unit_test(replica_changes_report_progress),
-        cmocka_unit_test(a_group_says_for_whom_it_waits),
-        cmocka_unit_test(a_change_is_followed_to_its_end),
-        cmocka_unit_test(a_pause_is_reported),
-        cmocka_unit_test(slot_moves_are_reported),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,9 +10,8 @@
 
 /* The planner leaves a healthy new cluster alone, except that it may move one
  * replica to even out the initial map. */
-static void a_cluster_that_is_well_is_left_alone(void **state)
+TEST(a_cluster_that_is_well_is_left_alone)
 {
-    (void)state;
     for (unsigned nodes = 1; nodes <= 9; nodes++) {
         struct context *s = context(nodes, 12);
         run(s);
@@ -25,9 +24,8 @@ static void a_cluster_that_is_well_is_left_alone(void **state)
 
 /* Would break: concurrent snapshots saturate disks and links; or an operator
  * cannot speed up rebalancing. */
-static void the_map_limits_concurrent_copies(void **state)
+TEST(the_map_limits_concurrent_copies)
 {
-    (void)state;
     for (unsigned most = 1; most <= 4; most++) {
         struct context *s = context(3, 12);
         struct group_facts groups[13] = {0};
@@ -59,11 +57,10 @@ static void the_map_limits_concurrent_copies(void **state)
     }
 }
 
-static void a_new_node_gets_its_share_and_no_more_is_moved(void **state)
+TEST(a_new_node_gets_its_share_and_no_more_is_moved)
 {
     struct context *s = context(3, 12);
 
-    (void)state;
     join(s, 4, "");
     run(s);
     assert_in_range(replicas_on(s, 4), 9, 10); /* of 39 replicas */
@@ -73,12 +70,11 @@ static void a_new_node_gets_its_share_and_no_more_is_moved(void **state)
 
 /* Would break: a second node becomes a voter, so the failure of either node
  * stops the cluster. */
-static void a_single_node_becomes_three(void **state)
+TEST(a_single_node_becomes_three)
 {
     struct context *s = context(1, 4);
     struct plan p;
 
-    (void)state;
     join(s, 2, "");
     run(s);
     assert_int_equal(s->n, 0);
@@ -108,12 +104,11 @@ static void a_single_node_becomes_three(void **state)
 
 /* Would break: the third node is lost during the copy, and the group is left
  * with two voters, so it stops when either fails. */
-static void a_sole_voter_waits_for_two_more(void **state)
+TEST(a_sole_voter_waits_for_two_more)
 {
     struct context *s = context(1, 1);
     struct plan p;
 
-    (void)state;
     join(s, 2, "");
     join(s, 3, "");
     for (unsigned i = 0; i < 2; i++)
@@ -140,7 +135,7 @@ static void a_sole_voter_waits_for_two_more(void **state)
 
 /* Would break: the group is left with two voters and needs both, so the node is
  * never removed, and stopping it prevents elections. */
-static void a_lone_replica_gets_others_before_it_goes(void **state)
+TEST(a_lone_replica_gets_others_before_it_goes)
 {
     struct context *s = context(1, 1);
     struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 2,
@@ -149,7 +144,6 @@ static void a_lone_replica_gets_others_before_it_goes(void **state)
                             .replicas = {{c.replica, true, true, true, false}}};
     struct plan p;
 
-    (void)state;
     join(s, 2, "");
     assert_int_equal(can_spare(s, 1), STATUS_DENIED);
     join(s, 3, "");
@@ -179,11 +173,10 @@ static void a_lone_replica_gets_others_before_it_goes(void **state)
 
 /* Would break: rebalancing moves a group's only replica and leaves the group
  * stuck with two voters. */
-static void single_replica_groups_are_not_rebalanced(void **state)
+TEST(single_replica_groups_are_not_rebalanced)
 {
     struct context *s = context(1, 6);
 
-    (void)state;
     for (unsigned i = 1; i < s->map->n_groups; i++)
         s->map->groups[i].wanted = 1;
     join(s, 2, "");
@@ -195,12 +188,11 @@ static void single_replica_groups_are_not_rebalanced(void **state)
     release(s);
 }
 
-static void a_node_that_leaves_is_emptied_and_goes(void **state)
+TEST(a_node_that_leaves_is_emptied_and_goes)
 {
     struct context *s = context(5, 12);
     unsigned had = replicas_on(s, 2);
 
-    (void)state;
     assert_int_equal(can_spare(s, 2), STATUS_OK);
     node(s, 2)->state = NODE_LEAVING;
     run(s);
@@ -211,13 +203,12 @@ static void a_node_that_leaves_is_emptied_and_goes(void **state)
 
 /* Would break: a group drops from three voters back to two, and stops
  * permanently if one of them has just failed. */
-static void two_replicas_get_a_third_before_one_goes(void **state)
+TEST(two_replicas_get_a_third_before_one_goes)
 {
     struct context *s = context(3, 1);
     struct map_group *g;
     unsigned first = 0;
 
-    (void)state;
     join(s, 4, "");
     g = &s->map->groups[1];
     g->n_replicas = 2;
@@ -239,12 +230,11 @@ static void two_replicas_get_a_third_before_one_goes(void **state)
     release(s);
 }
 
-static void a_named_replacement_takes_over(void **state)
+TEST(a_named_replacement_takes_over)
 {
     struct context *s = context(4, 12);
     unsigned had = replicas_on(s, 2);
 
-    (void)state;
     join(s, 5, "");
     node(s, 2)->state = NODE_LEAVING;
     node(s, 2)->heir = 5;
@@ -254,12 +244,11 @@ static void a_named_replacement_takes_over(void **state)
     release(s);
 }
 
-static void a_silent_node_is_replaced_when_its_time_is_over(void **state)
+TEST(a_silent_node_is_replaced_when_its_time_is_over)
 {
     struct context *s = context(4, 12);
     struct plan p;
 
-    (void)state;
     s->nodes[1].heard_ms = NOW - SILENT_AFTER_MS - 1;
     p = planner_next(s->map, &s->facts, NOW);
     assert_int_equal(p.change.kind, MAP_NODE_SILENT);
@@ -283,11 +272,10 @@ static void a_silent_node_is_replaced_when_its_time_is_over(void **state)
     release(s);
 }
 
-static void silence_of_many_replaces_nobody(void **state)
+TEST(silence_of_many_replaces_nobody)
 {
     struct context *s = context(6, 12);
 
-    (void)state;
     for (uint32_t id = 1; id <= 2; id++) {
         node(s, id)->silent_since = 1;
         s->nodes[id - 1].heard_ms = 1;
@@ -305,11 +293,10 @@ static void die(struct context *s, uint32_t id)
 
 /* Would break: a long dead, already replaced node blocks the replacement of the
  * next one, so a third failure stops the groups. */
-static void one_after_the_other_is_replaced(void **state)
+TEST(one_after_the_other_is_replaced)
 {
     struct context *s = context(5, 12);
 
-    (void)state;
     die(s, 2);
     run(s);
     assert_int_equal(replicas_on(s, 2), 0);
@@ -331,7 +318,7 @@ static void one_after_the_other_is_replaced(void **state)
 }
 
 /* Would break: in a three-node cluster, a damaged replica is never rebuilt. */
-static void a_damaged_replica_is_rebuilt_in_place(void **state)
+TEST(a_damaged_replica_is_rebuilt_in_place)
 {
     struct context *s = context(3, 1);
     uint64_t id = s->map->groups[1].replicas[1].id;
@@ -339,7 +326,6 @@ static void a_damaged_replica_is_rebuilt_in_place(void **state)
                             .replicas = {{.replica = id, .broken = true}}};
     uint32_t on = s->map->groups[1].replicas[1].node;
 
-    (void)state;
     s->facts.groups = &f;
     s->facts.n_groups = 1;
     run(s);
@@ -352,7 +338,7 @@ static void a_damaged_replica_is_rebuilt_in_place(void **state)
 
 /* Would break: the old replica is removed although its replacement failed, so
  * the group tolerates no failure until another copy is made. */
-static void a_failed_replacement_is_replaced(void **state)
+TEST(a_failed_replacement_is_replaced)
 {
     struct context *s = context(5, 1);
     struct map_group *g = &s->map->groups[1];
@@ -363,7 +349,6 @@ static void a_failed_replacement_is_replaced(void **state)
     uint64_t id;
     struct plan p;
 
-    (void)state;
     assert_int_equal(map_change_apply(s->map, &c, &id, NULL), STATUS_OK);
     node(s, c.node)->silent_since = NOW - REPLACE_AFTER_MS;
     s->nodes[c.node - 1].heard_ms = 1;
@@ -396,9 +381,8 @@ static void a_failed_replacement_is_replaced(void **state)
 }
 
 /* Would break: the group never grows, and the target node is never removed. */
-static void a_failed_move_of_the_only_replica_is_cancelled(void **state)
+TEST(a_failed_move_of_the_only_replica_is_cancelled)
 {
-    (void)state;
     for (unsigned dead = 0; dead < 2; dead++) {
         struct context *s = context(1, 1);
         struct map_change c = {.kind = MAP_REPLICA_LEAVE, .group = 1, .node = 2,
@@ -429,14 +413,13 @@ static void a_failed_move_of_the_only_replica_is_cancelled(void **state)
 
 /* Would break: a replica's removal waits for a dead replica, whose replacement
  * in turn waits for the removal. */
-static void a_replica_that_blocks_a_change_is_replaced(void **state)
+TEST(a_replica_that_blocks_a_change_is_replaced)
 {
     struct context *s = context(5, 1);
     struct map_group *meta = &s->map->groups[0];
     struct group_facts f = {.reported_ms = NOW, .epoch = NOW};
     struct plan p;
 
-    (void)state;
     assert_int_equal(meta->n_replicas, 5);
     for (unsigned i = 0; i < 5; i++)
         f.replicas[f.n++] = (struct replica_facts){
@@ -462,11 +445,10 @@ static void a_replica_that_blocks_a_change_is_replaced(void **state)
     release(s);
 }
 
-static void zones_share_the_replicas_of_a_group(void **state)
+TEST(zones_share_the_replicas_of_a_group)
 {
     struct context *s = context(3, 9);
 
-    (void)state;
     for (uint32_t id = 1; id <= 3; id++)
         memcpy(node(s, id)->zone, "a", 2);
     join(s, 4, "b");
@@ -481,7 +463,7 @@ static void zones_share_the_replicas_of_a_group(void **state)
 
 /* Would break: one disk is full while others are empty, as groups of unequal
  * size are counted alike. */
-static void bytes_are_evened_out(void **state)
+TEST(bytes_are_evened_out)
 {
     enum { GIB = 1 << 30, NODES = 8, GROUPS = 25 };
     struct context *s = context(NODES, GROUPS - 1);
@@ -489,7 +471,6 @@ static void bytes_are_evened_out(void **state)
     uint32_t full = 1;
     unsigned had = 0, has = 0;
 
-    (void)state;
     run(s);
     for (uint32_t id = 2; id <= NODES; id++)
         if (replicas_on(s, id) > replicas_on(s, full))
@@ -512,11 +493,10 @@ static void bytes_are_evened_out(void **state)
     release(s);
 }
 
-static void paused_it_only_finishes(void **state)
+TEST(paused_it_only_finishes)
 {
     struct context *s = context(3, 12);
 
-    (void)state;
     join(s, 4, "");
     s->map->paused = true;
     run(s);
@@ -526,11 +506,10 @@ static void paused_it_only_finishes(void **state)
 
 /* The planner terminates from any map, and a second run changes nothing
  * (invariant J6). */
-static void from_any_map_it_comes_to_an_end(void **state)
+TEST(from_any_map_it_comes_to_an_end)
 {
     struct rng g;
 
-    (void)state;
     rng_init(&g, 5);
     for (unsigned i = 0; i < 60; i++) {
         struct context *s = context(1 + (unsigned)rng_below(&g, 12),
@@ -562,13 +541,12 @@ static void from_any_map_it_comes_to_an_end(void **state)
 }
 
 /* Would break: one lost node triggers days of copying in a large cluster. */
-static void one_lost_node_of_many_costs_few_copies(void **state)
+TEST(one_lost_node_of_many_costs_few_copies)
 {
     static struct group_facts told[GROUP_COUNT_MAX + 1];
     struct context *s = context(NODE_COUNT_MAX, GROUP_COUNT_MAX);
     unsigned had;
 
-    (void)state;
     for (unsigned i = 0; i < s->map->n_groups; i++) /* 1 to 16 GiB */
         told[i] = (struct group_facts){
             .group = i, .bytes = (UINT64_C(1) + i * 7 % 16) << 30};
@@ -587,12 +565,11 @@ static void one_lost_node_of_many_costs_few_copies(void **state)
 
 /* Would break: a new controller reports "nothing to do" before it has heard
  * from a new node, so a wait for rebalancing ends early. */
-static void the_planner_waits_for_all_reports(void **state)
+TEST(the_planner_waits_for_all_reports)
 {
     struct context *s = context(3, 4);
     struct plan p;
 
-    (void)state;
     run(s);
     join(s, 4, "");
     s->facts.n_nodes = 3;
@@ -612,13 +589,12 @@ static void the_planner_waits_for_all_reports(void **state)
 
 /* Would break: groups without a majority use up the limit on concurrent copies,
  * so other groups are not repaired. */
-static void a_group_without_a_leader_holds_up_no_other(void **state)
+TEST(a_group_without_a_leader_holds_up_no_other)
 {
     struct context *s = context(3, 2);
     struct map_change c = {.kind = MAP_REPLICA_ADD, .group = 1, .node = 4};
     struct plan p;
 
-    (void)state;
     join(s, 4, "");
     node(s, 3)->state = NODE_LEAVING;
     node(s, 3)->heir = 4;
@@ -642,11 +618,10 @@ static void a_group_without_a_leader_holds_up_no_other(void **state)
 }
 
 /* Would break: a replica is created on a disk that cannot hold it. */
-static void a_named_replacement_needs_space_too(void **state)
+TEST(a_named_replacement_needs_space_too)
 {
     struct context *s = context(3, 1);
 
-    (void)state;
     join(s, 4, "");
     join(s, 5, "");
     node(s, 3)->state = NODE_LEAVING;
@@ -656,37 +631,4 @@ static void a_named_replacement_needs_space_too(void **state)
     assert_null(map_node_find(s->map, 3));
     assert_int_equal(replicas_on(s, 4), 0);
     release(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cluster_that_is_well_is_left_alone),
-        cmocka_unit_test(the_map_limits_concurrent_copies),
-        cmocka_unit_test(a_new_node_gets_its_share_and_no_more_is_moved),
-        cmocka_unit_test(a_single_node_becomes_three),
-        cmocka_unit_test(a_sole_voter_waits_for_two_more),
-        cmocka_unit_test(a_lone_replica_gets_others_before_it_goes),
-        cmocka_unit_test(single_replica_groups_are_not_rebalanced),
-        cmocka_unit_test(a_node_that_leaves_is_emptied_and_goes),
-        cmocka_unit_test(two_replicas_get_a_third_before_one_goes),
-        cmocka_unit_test(a_named_replacement_takes_over),
-        cmocka_unit_test(a_silent_node_is_replaced_when_its_time_is_over),
-        cmocka_unit_test(silence_of_many_replaces_nobody),
-        cmocka_unit_test(one_after_the_other_is_replaced),
-        cmocka_unit_test(a_damaged_replica_is_rebuilt_in_place),
-        cmocka_unit_test(a_failed_replacement_is_replaced),
-        cmocka_unit_test(a_failed_move_of_the_only_replica_is_cancelled),
-        cmocka_unit_test(a_replica_that_blocks_a_change_is_replaced),
-        cmocka_unit_test(zones_share_the_replicas_of_a_group),
-        cmocka_unit_test(bytes_are_evened_out),
-        cmocka_unit_test(paused_it_only_finishes),
-        cmocka_unit_test(from_any_map_it_comes_to_an_end),
-        cmocka_unit_test(one_lost_node_of_many_costs_few_copies),
-        cmocka_unit_test(the_planner_waits_for_all_reports),
-        cmocka_unit_test(a_group_without_a_leader_holds_up_no_other),
-        cmocka_unit_test(a_named_replacement_needs_space_too),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,10 @@
  * replicas. */
 #include "tests/unit/node/core/control/planner_rig.h"
 
-static void a_node_that_is_needed_cannot_be_spared(void **state)
+TEST(a_node_that_is_needed_cannot_be_spared)
 {
     struct context *s = context(3, 4);
 
-    (void)state;
     assert_int_equal(can_spare(s, 2), STATUS_DENIED);
     assert_int_equal(why.group, 0);
     assert_int_equal(why.groups, 5);
@@ -20,13 +19,12 @@ static void a_node_that_is_needed_cannot_be_spared(void **state)
 
 /* Would break: a node removal relies on a node that is down, and never
  * finishes. */
-static void a_silent_node_is_no_replacement(void **state)
+TEST(a_silent_node_is_no_replacement)
 {
     struct context *s = context(4, 4);
     const struct map_group *meta = &s->map->groups[0];
     uint32_t needed = meta->replicas[1].node, free_one = node_without(meta);
 
-    (void)state;
     assert_int_equal(can_spare(s, needed), STATUS_OK);
     node(s, free_one)->silent_since = NOW - 60000;
     assert_int_equal(can_spare(s, needed), STATUS_DENIED);
@@ -40,14 +38,13 @@ static void a_silent_node_is_no_replacement(void **state)
 
 /* Would break: a node removal never finishes because the other disks are too
  * small for its replicas. */
-static void a_full_node_is_no_replacement(void **state)
+TEST(a_full_node_is_no_replacement)
 {
     enum { GIB = 1 << 30, GROUPS = 9 };
     struct context *s = context(4, GROUPS - 1);
     struct group_facts f[GROUPS] = {{0}};
     unsigned had = 0;
 
-    (void)state;
     for (unsigned i = 1; i < GROUPS; i++) {
         f[i] = (struct group_facts){.group = i, .reported_ms = NOW,
                                     .bytes = 80ull * GIB};
@@ -72,23 +69,9 @@ static void a_full_node_is_no_replacement(void **state)
     release(s);
 }
 
-/* Would break: a node removal crashes the meta group's leader if all other
- * disks are full and a group has not reported its size. */
-static void a_full_disk_is_no_place_for_a_group_of_unknown_size(void **state)
-{
-    struct context *s = context(4, 8);
-
-    (void)state;
-    for (unsigned i = 0; i < 4; i++)
-        s->nodes[i].free_bytes = 0;
-    assert_int_equal(can_spare(s, 2), STATUS_DENIED);
-    assert_true(why.bytes); /* the reason given is lack of space */
-    release(s);
-}
-
 /* Would break: a removal is refused for lack of a target for a replica that is
  * already moving to another node. */
-static void a_moving_replica_needs_no_new_target(void **state)
+TEST(a_moving_replica_needs_no_new_target)
 {
     struct context *s = context(4, 4);
     const struct map_group *meta = &s->map->groups[0];
@@ -97,7 +80,6 @@ static void a_moving_replica_needs_no_new_target(void **state)
                            .node = node_without(meta)};
     uint32_t from = meta->replicas[1].node;
 
-    (void)state;
     assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
     assert_int_equal(map_replica_find(meta, c.replica)->state,
                      REPLICA_LEAVING);
@@ -107,15 +89,15 @@ static void a_moving_replica_needs_no_new_target(void **state)
     release(s);
 }
 
-int main(void)
+/* Would break: a node removal crashes the meta group's leader if all other
+ * disks are full and a group has not reported its size. */
+TEST(a_full_disk_is_no_place_for_a_group_of_unknown_size)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_that_is_needed_cannot_be_spared),
-        cmocka_unit_test(a_silent_node_is_no_replacement),
-        cmocka_unit_test(a_full_node_is_no_replacement),
-        cmocka_unit_test(a_moving_replica_needs_no_new_target),
-        cmocka_unit_test(a_full_disk_is_no_place_for_a_group_of_unknown_size),
-    };
+    struct context *s = context(4, 8);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    for (unsigned i = 0; i < 4; i++)
+        s->nodes[i].free_bytes = 0;
+    assert_int_equal(can_spare(s, 2), STATUS_DENIED);
+    assert_true(why.bytes); /* the reason given is lack of space */
+    release(s);
 }

@@ -113,11 +113,38 @@ static struct context *begin(unsigned nodes, unsigned groups)
     return s;
 }
 
+/* Would break: the planner undoes a cancellation, or an entry of level 8
+ * replays differently. */
+TEST(a_cancelled_move_is_not_planned_again)
+{
+    static const struct map_change causes[] = {
+        {MAP_GROUP_ADD},
+        {MAP_GROUP_LEAVE, .group = 1},
+        {MAP_GROUP_WEIGHT, .group = 1, .value = 10},
+        {MAP_COMPACT, .value = 1},
+    };
+
+    for (unsigned i = 0; i < 2 * ARRAY_LEN(causes); i++) {
+        struct context *s = begin(3, 3);
+
+        s->map->level = 8 + i % 2;
+        map_scatter(s->map);
+        change(s, causes[i / 2]);
+        while (s->map->n_moves < (s->map->compacting ? 1 : 2)) {
+            all_tell(s);
+            change(s, planner_next(s->map, &s->facts, now).change);
+        }
+        change(s, (struct map_change){MAP_MOVE_CANCEL, .value = 1});
+        settle(s, 0);
+        assert_int_equal(moved_slots > 0, s->map->level == 8);
+        release(s);
+    }
+}
+
 /* Would break: adding a group moves more than its share of slots, moves slots
  * between existing groups, or takes many small moves. */
-static void a_new_group_gets_only_its_share(void **state)
+TEST(a_new_group_gets_only_its_share)
 {
-    (void)state;
     for (unsigned n = 1; n < 20; n = n * 2 + 1) {
         struct context *s = begin(3, n);
         for (unsigned k = 0; k < 2; k++) {
@@ -136,12 +163,11 @@ static void a_new_group_gets_only_its_share(void **state)
 
 /* Would break: the first new group to be ready takes a large share of slots and
  * then passes most of them on. */
-static void adding_several_groups_moves_slots_once(void **state)
+TEST(adding_several_groups_moves_slots_once)
 {
     struct context *s = begin(3, 6);
     unsigned theirs = 0;
 
-    (void)state;
     for (unsigned k = 0; k < 6; k++)
         add(s);
     settle(s, 0);
@@ -154,9 +180,8 @@ static void adding_several_groups_moves_slots_once(void **state)
 
 /* Would break: a group is removed while it still has keys, or is never
  * removed. */
-static void a_leaving_group_hands_over_all_slots(void **state)
+TEST(a_leaving_group_hands_over_all_slots)
 {
-    (void)state;
     for (unsigned n = 2; n < 20; n = n * 2 + 1) {
         struct context *s = begin(3, n);
         unsigned had = map_slots_of(s->map, 1);
@@ -172,11 +197,10 @@ static void a_leaving_group_hands_over_all_slots(void **state)
 }
 
 /* Would break: a group's weight has no effect on its share of slots. */
-static void a_weight_is_a_share(void **state)
+TEST(a_weight_is_a_share)
 {
     struct context *s = begin(3, 4);
 
-    (void)state;
     change(s, (struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 2,
                                   .value = 300});
     settle(s, 2);
@@ -191,13 +215,12 @@ static void a_weight_is_a_share(void **state)
 
 /* Would break: a new group waits forever for a node that died before creating
  * the first replica. */
-static void a_group_on_a_dead_node_is_created_elsewhere(void **state)
+TEST(a_group_on_a_dead_node_is_created_elsewhere)
 {
     struct context *s = begin(4, 4);
     uint32_t id = add(s), on = map_group_find(s->map, id)->replicas[0].node;
     struct plan p;
 
-    (void)state;
     all_tell(s);
     s->facts.n_groups--; /* the new group has no leader */
     p = planner_next(s->map, &s->facts, now);
@@ -215,14 +238,13 @@ static void a_group_on_a_dead_node_is_created_elsewhere(void **state)
 
 /* Would break: the first replica's node dies before other replicas vote, so the
  * group never has a leader and blocks requests that span all groups. */
-static void a_new_group_without_its_voter_is_recreated(void **state)
+TEST(a_new_group_without_its_voter_is_recreated)
 {
     struct context *s = begin(4, 2);
     uint32_t id = add(s);
     const struct map_replica first = map_group_find(s->map, id)->replicas[0];
     struct plan p;
 
-    (void)state;
     change(s, (struct map_change){.kind = MAP_REPLICA_ACTIVE, .group = id,
                                   .replica = first.id});
     all_tell(s);
@@ -242,9 +264,8 @@ static void a_new_group_without_its_voter_is_recreated(void **state)
 
 /* Would break: some interleaving of operator changes and planner steps never
  * terminates (invariant J6). */
-static void random_group_changes_terminate(void **state)
+TEST(random_group_changes_terminate)
 {
-    (void)state;
     for (unsigned seed = 0; seed < 8; seed++) {
         struct rng rng = {seed};
         struct context *s = begin(1 + seed % 6, 1 + seed % 9);
@@ -289,7 +310,7 @@ static void double_groups(struct context *s)
 }
 
 /* Would break: every new group reads the store of every old one. */
-static void doubling_takes_one_move_per_new_group(void **state UNUSED)
+TEST(doubling_takes_one_move_per_new_group)
 {
     static const unsigned sizes[] = {1, 3, 5, 7, 9, 11, 25, 48};
 
@@ -306,7 +327,7 @@ static void doubling_takes_one_move_per_new_group(void **state UNUSED)
 }
 
 /* Would break: an upgrade moves slots, or its cluster grows by many moves. */
-static void a_scattered_map_stays_and_grows_cheaply(void **state UNUSED)
+TEST(a_scattered_map_stays_and_grows_cheaply)
 {
     struct context *s = begin(1, 48);
 
@@ -320,7 +341,7 @@ static void a_scattered_map_stays_and_grows_cheaply(void **state UNUSED)
 }
 
 /* Would break: a group stays empty because its only move was cancelled. */
-static void a_cancelled_move_starts_again(void **state UNUSED)
+TEST(a_cancelled_move_starts_again)
 {
     struct context *s = begin(1, 1);
     const uint32_t id = add(s);
@@ -358,7 +379,7 @@ static void compact_within_shares(struct context *s, unsigned weights,
 }
 
 /* Would break: compaction overfills a group, repeats moves or never ends. */
-static void compaction_leaves_one_arc_per_group(void **state UNUSED)
+TEST(compaction_leaves_one_arc_per_group)
 {
     for (unsigned n = 1; n < 14; n++) {
         struct context *s = begin(1, n);
@@ -383,7 +404,7 @@ static void compaction_leaves_one_arc_per_group(void **state UNUSED)
     }
 }
 
-static void compaction_yields_to_a_pause_and_a_switch(void **state UNUSED)
+TEST(compaction_yields_to_a_pause_and_a_switch)
 {
     const struct map_change start = {.kind = MAP_COMPACT, .value = 1};
     struct context *s = begin(1, 3);
@@ -406,7 +427,7 @@ static void compaction_yields_to_a_pause_and_a_switch(void **state UNUSED)
 }
 
 /* The switch waits for the new group, so held moves must not delay it. */
-static void a_group_is_created_while_a_switch_holds_moves(void **state UNUSED)
+TEST(a_group_is_created_while_a_switch_holds_moves)
 {
     struct context *s = begin(3, 3);
     struct plan p;
@@ -420,54 +441,4 @@ static void a_group_is_created_while_a_switch_holds_moves(void **state UNUSED)
     assert_int_equal(s->map->groups[4].state, GROUP_SERVING);
     assert_int_equal(s->map->n_moves, 0);
     release(s);
-}
-
-/* Would break: the planner undoes a cancellation, or an entry of level 8
- * replays differently. */
-static void a_cancelled_move_is_not_planned_again(void **state UNUSED)
-{
-    static const struct map_change causes[] = {
-        {MAP_GROUP_ADD},
-        {MAP_GROUP_LEAVE, .group = 1},
-        {MAP_GROUP_WEIGHT, .group = 1, .value = 10},
-        {MAP_COMPACT, .value = 1},
-    };
-
-    for (unsigned i = 0; i < 2 * ARRAY_LEN(causes); i++) {
-        struct context *s = begin(3, 3);
-
-        s->map->level = 8 + i % 2;
-        map_scatter(s->map);
-        change(s, causes[i / 2]);
-        while (s->map->n_moves < (s->map->compacting ? 1 : 2)) {
-            all_tell(s);
-            change(s, planner_next(s->map, &s->facts, now).change);
-        }
-        change(s, (struct map_change){MAP_MOVE_CANCEL, .value = 1});
-        settle(s, 0);
-        assert_int_equal(moved_slots > 0, s->map->level == 8);
-        release(s);
-    }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_cancelled_move_is_not_planned_again),
-        cmocka_unit_test(a_new_group_gets_only_its_share),
-        cmocka_unit_test(adding_several_groups_moves_slots_once),
-        cmocka_unit_test(a_leaving_group_hands_over_all_slots),
-        cmocka_unit_test(a_weight_is_a_share),
-        cmocka_unit_test(a_group_on_a_dead_node_is_created_elsewhere),
-        cmocka_unit_test(a_new_group_without_its_voter_is_recreated),
-        cmocka_unit_test(random_group_changes_terminate),
-        cmocka_unit_test(doubling_takes_one_move_per_new_group),
-        cmocka_unit_test(a_scattered_map_stays_and_grows_cheaply),
-        cmocka_unit_test(a_cancelled_move_starts_again),
-        cmocka_unit_test(compaction_leaves_one_arc_per_group),
-        cmocka_unit_test(compaction_yields_to_a_pause_and_a_switch),
-        cmocka_unit_test(a_group_is_created_while_a_switch_holds_moves),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,12 +36,11 @@ static struct node_report sample(void)
     return t;
 }
 
-static void a_report_round_trips(void **state)
+TEST(a_report_round_trips)
 {
     struct node_report t = sample(), got;
     struct buf b = {0};
 
-    (void)state;
     node_report_encode(&t, &b);
     assert_true(node_report_decode(buf_slice(&b), &got));
     assert_int_equal(got.free_bytes, 1u << 30);
@@ -80,13 +79,12 @@ static void a_report_round_trips(void **state)
 
 /* Would break: a report from another release is rejected as malformed because
  * of an unknown reason code, and its sender is disconnected. */
-static void reasons_that_are_not_known_are_passed_over(void **state)
+TEST(reasons_that_are_not_known_are_passed_over)
 {
     enum { GROUP_9 = 8 + 4 + 2 * 4 + 4 + 12 + 4 + 32, WHY = GROUP_9 + 30 };
     struct node_report t = sample(), got;
     struct buf b = {0};
 
-    (void)state;
     node_report_encode(&t, &b);
     assert_int_equal(b.data[WHY], MEMBERS_NEXT_SILENT);
     b.data[WHY] = 200;
@@ -99,12 +97,11 @@ static void reasons_that_are_not_known_are_passed_over(void **state)
 
 /* Would break: a malformed report causes an out-of-bounds read or a huge
  * allocation. */
-static void malformed_facts_are_refused(void **state)
+TEST(malformed_facts_are_refused)
 {
     struct node_report t = sample(), got;
     struct buf b = {0};
 
-    (void)state;
     node_report_encode(&t, &b);
     for (size_t n = 0; n < b.size; n++)
         assert_false(node_report_decode(slice_of(b.data, n), &got));
@@ -119,14 +116,13 @@ static void malformed_facts_are_refused(void **state)
 
 /* Would break: a report lists replicas that do not exist, or omits ones that
  * do. */
-static void a_leader_reports_its_group(void **state)
+TEST(a_leader_reports_its_group)
 {
     struct cluster_options o = trial_three();
     struct trial t;
     struct sim_node *n;
     struct node_report told;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 3000);
     n = trial_leader(&t, 1);
@@ -146,16 +142,4 @@ static void a_leader_reports_its_group(void **state)
     node_report_release(&told);
     trial_judge(&t);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_report_round_trips),
-        cmocka_unit_test(reasons_that_are_not_known_are_passed_over),
-        cmocka_unit_test(malformed_facts_are_refused),
-        cmocka_unit_test(a_leader_reports_its_group),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

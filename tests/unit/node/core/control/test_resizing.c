@@ -80,8 +80,10 @@ static void expect_removed(void)
         assert_null(map_critical_zone(newest(), &newest()->groups[i]));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, end)
+
 /* Breaks J9 if a copy avoids the busy neighbor in its zone. */
-static void a_removal_keeps_the_zones(void **state UNUSED)
+FIXTURE_TEST(a_removal_keeps_the_zones)
 {
     start(6, 8);
     t.c.nodes[3].disk.lag_ms = 400; /* a copy outlasts a planner's turn */
@@ -89,7 +91,7 @@ static void a_removal_keeps_the_zones(void **state UNUSED)
     expect_removed();
 }
 
-static void a_removal_waits_for_its_neighbor(void **state UNUSED)
+FIXTURE_TEST(a_removal_waits_for_its_neighbor)
 {
     start(6, 4);
     start_crash(&t.c, cluster_node(&t.c, 4));
@@ -103,7 +105,7 @@ static void a_removal_waits_for_its_neighbor(void **state UNUSED)
 }
 
 /* Breaks if the sizes do not reach the planner, or it ignores them. */
-static void a_large_slot_stays(void **state UNUSED)
+FIXTURE_TEST(a_large_slot_stays)
 {
     const struct large_slots large = {1, {{SLOT_COUNT - 9, 90}}};
 
@@ -122,7 +124,7 @@ static void a_large_slot_stays(void **state UNUSED)
     assert_int_equal(newest()->owner[SLOT_COUNT - 10], 2);
 }
 
-static void a_stalled_move_can_be_cancelled(void **state UNUSED)
+FIXTURE_TEST(a_stalled_move_can_be_cancelled)
 {
     start(3, 2);
     t.c.nodes[2].nearly_full = true;
@@ -138,7 +140,7 @@ static void a_stalled_move_can_be_cancelled(void **state UNUSED)
     assert_int_equal(newest()->next_move, 2);
 }
 
-static void a_slow_move_raises_no_alarm(void **state UNUSED)
+FIXTURE_TEST(a_slow_move_raises_no_alarm)
 {
     static const uint8_t value[8000];
 
@@ -166,7 +168,7 @@ static enum status pause_slowly(enum op op)
     return request(op, c);
 }
 
-static void a_slow_operator_wins_the_retry(void **state UNUSED)
+FIXTURE_TEST(a_slow_operator_wins_the_retry)
 {
     start(3, 1);
     for (unsigned i = 0; i < 5; i++)
@@ -178,7 +180,7 @@ static void a_slow_operator_wins_the_retry(void **state UNUSED)
     assert_false(controller_yields(trial_elect(&t, 0)->loops[0].shard));
 }
 
-static void stale_requests_stop_no_change(void **state UNUSED)
+FIXTURE_TEST(stale_requests_stop_no_change)
 {
     const struct map_change stale = {MAP_PAUSE, .epoch = 1};
 
@@ -189,19 +191,4 @@ static void stale_requests_stop_no_change(void **state UNUSED)
         assert_int_not_equal(request(OP_MAP, stale), STATUS_OK);
         trial_run(&t, 100);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_removal_keeps_the_zones, end),
-        cmocka_unit_test_teardown(a_removal_waits_for_its_neighbor, end),
-        cmocka_unit_test_teardown(a_large_slot_stays, end),
-        cmocka_unit_test_teardown(a_stalled_move_can_be_cancelled, end),
-        cmocka_unit_test_teardown(a_slow_move_raises_no_alarm, end),
-        cmocka_unit_test_teardown(a_slow_operator_wins_the_retry, end),
-        cmocka_unit_test_teardown(stale_requests_stop_no_change, end),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

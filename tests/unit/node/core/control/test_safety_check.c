@@ -52,12 +52,11 @@ static void kill_node(struct context *s, uint32_t id)
 
 /* Would break: a removal never finishes; or a mere election causes a permanent
  * refusal. */
-static void only_a_majority_lets_a_replica_go(void **state)
+TEST(only_a_majority_lets_a_replica_go)
 {
     struct context *s = five();
     const struct map_change c = state_of(1, NODE_LEAVING, 0);
 
-    (void)state;
     s->groups[1].reported_ms = NOW - 60000;
     expect(s, c, STATUS_BUSY, "group 1 has no leader");
     s->groups[1].reported_ms = NOW;
@@ -74,55 +73,13 @@ static void only_a_majority_lets_a_replica_go(void **state)
     release(s);
 }
 
-/* Would break: a node's removal waits for a group that waits for ever. */
-static void an_emptied_group_with_history_needs_a_leader(void **state UNUSED)
-{
-    struct context *s = five();
-    const struct map_change c = state_of(1, NODE_LEAVING, 0);
-
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        s->map->owner[slot] = 0;
-    s->map->groups[1].state = GROUP_LEAVING;
-    s->groups[1].reported_ms = NOW - 60000;
-    expect(s, c, STATUS_OK, "");
-    s->map->archive_interval_ms = 1000;
-    expect(s, c, STATUS_BUSY, "group 1 has no leader");
-    release(s);
-}
-
-/* Would break: the restart after a drain costs a group its majority. */
-static void a_drain_leaves_a_majority(void **state)
-{
-    struct context *s = five();
-    const struct map_replica *r = s->map->groups[1].replicas;
-    const struct map_change c = state_of(r[0].node, NODE_DRAINING, 0);
-
-    (void)state;
-    kill_node(s, 4);
-    expect(s, c, STATUS_OK, "");
-    s->groups[1].replicas[1].broken = true;
-    expect(s, c, STATUS_DENIED, "has a damaged or lost replica");
-    expect(s, state_of(r[1].node, NODE_DRAINING, 0), STATUS_OK, "");
-    s->groups[1].replicas[1].broken = false;
-    kill_node(s, r[2].node);
-    expect(s, c, STATUS_DENIED, "does not answer");
-    /* The node is back, but not all peers have noticed. */
-    s->nodes[r[2].node - 1].heard_ms = NOW;
-    expect(s, c, STATUS_OK, "");
-    s->groups[1].replicas[1].voter = false;
-    expect(s, c, STATUS_DENIED, "third replica does not vote yet");
-    expect(s, state_of(r[1].node, NODE_DRAINING, 0), STATUS_OK, "");
-    release(s);
-}
-
-static void auto_replace_needs_silence_and_majorities(void **state)
+TEST(auto_replace_needs_silence_and_majorities)
 {
     struct context *s = five();
     const struct map_replica *r = s->map->groups[1].replicas;
     const struct map_change c = {.kind = MAP_NODE_ADD, .node = r[0].node,
                                  .value = 1};
 
-    (void)state;
     s->facts.since_ms = NOW - 60000;
     kill_node(s, c.node);
     expect(s, c, STATUS_DENIED, "may still be running");
@@ -144,6 +101,46 @@ static void auto_replace_needs_silence_and_majorities(void **state)
     release(s);
 }
 
+/* Would break: a node's removal waits for a group that waits for ever. */
+TEST(an_emptied_group_with_history_needs_a_leader)
+{
+    struct context *s = five();
+    const struct map_change c = state_of(1, NODE_LEAVING, 0);
+
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        s->map->owner[slot] = 0;
+    s->map->groups[1].state = GROUP_LEAVING;
+    s->groups[1].reported_ms = NOW - 60000;
+    expect(s, c, STATUS_OK, "");
+    s->map->archive_interval_ms = 1000;
+    expect(s, c, STATUS_BUSY, "group 1 has no leader");
+    release(s);
+}
+
+/* Would break: the restart after a drain costs a group its majority. */
+TEST(a_drain_leaves_a_majority)
+{
+    struct context *s = five();
+    const struct map_replica *r = s->map->groups[1].replicas;
+    const struct map_change c = state_of(r[0].node, NODE_DRAINING, 0);
+
+    kill_node(s, 4);
+    expect(s, c, STATUS_OK, "");
+    s->groups[1].replicas[1].broken = true;
+    expect(s, c, STATUS_DENIED, "has a damaged or lost replica");
+    expect(s, state_of(r[1].node, NODE_DRAINING, 0), STATUS_OK, "");
+    s->groups[1].replicas[1].broken = false;
+    kill_node(s, r[2].node);
+    expect(s, c, STATUS_DENIED, "does not answer");
+    /* The node is back, but not all peers have noticed. */
+    s->nodes[r[2].node - 1].heard_ms = NOW;
+    expect(s, c, STATUS_OK, "");
+    s->groups[1].replicas[1].voter = false;
+    expect(s, c, STATUS_DENIED, "third replica does not vote yet");
+    expect(s, state_of(r[1].node, NODE_DRAINING, 0), STATUS_OK, "");
+    release(s);
+}
+
 static void expect_of_heir(const struct context *s, enum status status,
                            const char *words)
 {
@@ -152,11 +149,10 @@ static void expect_of_heir(const struct context *s, enum status status,
 }
 
 /* Would break: a replica is created on a node where it can never catch up. */
-static void a_replacement_needs_health_and_space(void **state)
+TEST(a_replacement_needs_health_and_space)
 {
     struct context *s = five();
 
-    (void)state;
     expect_of_heir(s, STATUS_OK, "");
     s->groups[1].bytes = 100 << 20;
     s->nodes[4].free_bytes = 199 << 20;
@@ -179,12 +175,11 @@ static void a_replacement_needs_health_and_space(void **state)
 
 /* Would break: a single-voter group gets stuck with two voters; or two replicas
  * are replaced concurrently. */
-static void a_group_moves_one_of_several_at_a_time(void **state)
+TEST(a_group_moves_one_of_several_at_a_time)
 {
     struct context *s = five();
     struct map_change c = move(s, 1, 4);
 
-    (void)state;
     assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
     expect(s, c, STATUS_OK, "");
     expect(s, move(s, 2, 5), STATUS_DENIED, "one replica at a time");
@@ -194,18 +189,4 @@ static void a_group_moves_one_of_several_at_a_time(void **state)
     all_told(s);
     expect(s, move(s, 1, 2), STATUS_DENIED, "group 1 has one replica");
     release(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_majority_lets_a_replica_go),
-        cmocka_unit_test(auto_replace_needs_silence_and_majorities),
-        cmocka_unit_test(an_emptied_group_with_history_needs_a_leader),
-        cmocka_unit_test(a_drain_leaves_a_majority),
-        cmocka_unit_test(a_replacement_needs_health_and_space),
-        cmocka_unit_test(a_group_moves_one_of_several_at_a_time),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

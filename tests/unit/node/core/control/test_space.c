@@ -32,59 +32,6 @@ static void needs(struct map_change c, uint64_t mib)
     release(s);
 }
 
-static void every_change_that_moves_slots_needs_room(void **state UNUSED)
-{
-    struct map_change move = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
-    struct context *s = begin(0);
-
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 2)
-        if (s->map->owner[slot] == 1)
-            slot_set_add(&move.slots, slot);
-    release(s);
-    needs(move, 300);
-    needs((struct map_change){.kind = MAP_GROUP_ADD}, 400);
-    needs((struct map_change){.kind = MAP_GROUP_LEAVE, .group = 1}, 600);
-    needs((struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 1,
-                              .value = UINT64_C(3) * MAP_WEIGHT_USUAL}, 300);
-}
-
-static void new_groups_count_together(void **state UNUSED)
-{
-    const struct map_change add = {.kind = MAP_GROUP_ADD};
-    struct context *s = begin(1000);
-
-    assert_int_equal(space_for(&add, s->map, &s->facts).node, 0);
-    assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
-    assert_int_equal(space_for(&add, s->map, &s->facts).node, 2);
-    release(s);
-}
-
-static void a_new_group_can_be_removed_on_a_full_disk(void **state UNUSED)
-{
-    const struct map_change add = {.kind = MAP_GROUP_ADD};
-    const struct map_change leave = {.kind = MAP_GROUP_LEAVE, .group = 3};
-    struct context *s = begin(0);
-
-    assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
-    assert_int_equal(space_for(&leave, s->map, &s->facts).node, 0);
-    release(s);
-}
-
-/* Breaks if a compaction starts on a full disk, or cannot be stopped there. */
-static void compaction_needs_room_for_a_quarter_more(void **state UNUSED)
-{
-    struct map_change c = {.kind = MAP_COMPACT, .value = 1};
-    struct context *s = begin(500);
-
-    assert_int_equal(space_for(&c, s->map, &s->facts).node, 0);
-    map_scatter(s->map);
-    assert_in_range(space_for(&c, s->map, &s->facts).bytes / MIB, 295, 305);
-    s->map->compacting = true;
-    c.value = 0;
-    assert_int_equal(space_for(&c, s->map, &s->facts).node, 0);
-    release(s);
-}
-
 /* Returns the first step toward a larger share for group 2. */
 static struct plan next_step(struct context *s)
 {
@@ -102,7 +49,7 @@ static bool moves(struct context *s, unsigned slot)
     return slot_set_has(&p.change.slots, slot);
 }
 
-static void a_large_slot_moves_if_it_helps_and_fits(void **state UNUSED)
+TEST(a_large_slot_moves_if_it_helps_and_fits)
 {
     struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
     struct context *s = begin(5000);
@@ -125,7 +72,7 @@ static void a_large_slot_moves_if_it_helps_and_fits(void **state UNUSED)
     release(s);
 }
 
-static void a_database_of_unknown_size_stays(void **state UNUSED)
+TEST(a_database_of_unknown_size_stays)
 {
     struct context *s = begin(5000);
     uint32_t id = KEYSPACE_TOGETHER;
@@ -137,16 +84,55 @@ static void a_database_of_unknown_size_stays(void **state UNUSED)
     release(s);
 }
 
-int main(void)
+TEST(every_change_that_moves_slots_needs_room)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_large_slot_moves_if_it_helps_and_fits),
-        cmocka_unit_test(a_database_of_unknown_size_stays),
-        cmocka_unit_test(every_change_that_moves_slots_needs_room),
-        cmocka_unit_test(new_groups_count_together),
-        cmocka_unit_test(a_new_group_can_be_removed_on_a_full_disk),
-        cmocka_unit_test(compaction_needs_room_for_a_quarter_more),
-    };
+    struct map_change move = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
+    struct context *s = begin(0);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot += 2)
+        if (s->map->owner[slot] == 1)
+            slot_set_add(&move.slots, slot);
+    release(s);
+    needs(move, 300);
+    needs((struct map_change){.kind = MAP_GROUP_ADD}, 400);
+    needs((struct map_change){.kind = MAP_GROUP_LEAVE, .group = 1}, 600);
+    needs((struct map_change){.kind = MAP_GROUP_WEIGHT, .group = 1,
+                              .value = UINT64_C(3) * MAP_WEIGHT_USUAL}, 300);
+}
+
+TEST(new_groups_count_together)
+{
+    const struct map_change add = {.kind = MAP_GROUP_ADD};
+    struct context *s = begin(1000);
+
+    assert_int_equal(space_for(&add, s->map, &s->facts).node, 0);
+    assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
+    assert_int_equal(space_for(&add, s->map, &s->facts).node, 2);
+    release(s);
+}
+
+TEST(a_new_group_can_be_removed_on_a_full_disk)
+{
+    const struct map_change add = {.kind = MAP_GROUP_ADD};
+    const struct map_change leave = {.kind = MAP_GROUP_LEAVE, .group = 3};
+    struct context *s = begin(0);
+
+    assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
+    assert_int_equal(space_for(&leave, s->map, &s->facts).node, 0);
+    release(s);
+}
+
+/* Breaks if a compaction starts on a full disk, or cannot be stopped there. */
+TEST(compaction_needs_room_for_a_quarter_more)
+{
+    struct map_change c = {.kind = MAP_COMPACT, .value = 1};
+    struct context *s = begin(500);
+
+    assert_int_equal(space_for(&c, s->map, &s->facts).node, 0);
+    map_scatter(s->map);
+    assert_in_range(space_for(&c, s->map, &s->facts).bytes / MIB, 295, 305);
+    s->map->compacting = true;
+    c.value = 0;
+    assert_int_equal(space_for(&c, s->map, &s->facts).node, 0);
+    release(s);
 }

@@ -20,7 +20,7 @@ static bool stalls(struct context *s, uint32_t *progress)
     return text[0];
 }
 
-static void a_move_advances_in_either_group(void **state UNUSED)
+TEST(a_move_advances_in_either_group)
 {
     struct context *s = context(3, 2);
     struct map_change c = {MAP_MOVE_BEGIN, .group = 1, .to = 2};
@@ -41,7 +41,7 @@ static void a_move_advances_in_either_group(void **state UNUSED)
     release(s);
 }
 
-static void a_removal_advances_with_its_copies(void **state UNUSED)
+TEST(a_removal_advances_with_its_copies)
 {
     struct context *s = context(4, 2);
 
@@ -54,7 +54,7 @@ static void a_removal_advances_with_its_copies(void **state UNUSED)
     release(s);
 }
 
-static void an_intended_wait_is_no_stall(void **state UNUSED)
+TEST(an_intended_wait_is_no_stall)
 {
     struct context *s = context(3, 2);
 
@@ -66,15 +66,4 @@ static void an_intended_wait_is_no_stall(void **state UNUSED)
     s->map->role.kind = CLUSTER_STANDBY;
     assert_false(stalls(s, NULL));
     release(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_move_advances_in_either_group),
-        cmocka_unit_test(a_removal_advances_with_its_copies),
-        cmocka_unit_test(an_intended_wait_is_no_stall),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

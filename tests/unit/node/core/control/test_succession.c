@@ -61,9 +61,8 @@ static void replace_three_times(unsigned nodes, unsigned steps_between)
 /* A replacement node is itself replaced before it has all its replicas. Would
  * break: the last replacement reports ready while it is empty, so a rolling
  * restart stops the next node. */
-static void the_last_replacement_waits_for_the_chain(void **state)
+TEST(the_last_replacement_waits_for_the_chain)
 {
-    (void)state;
     for (unsigned steps = 0; steps < 20; steps++) {
         replace_three_times(3, steps);
         replace_three_times(5, steps);
@@ -72,11 +71,10 @@ static void the_last_replacement_waits_for_the_chain(void **state)
 
 /* Would break: under a leader of an earlier release, a rollout stops the next
  * node while a replacement is still empty. */
-static void a_broken_chain_holds_up_later_nodes(void **state)
+TEST(a_broken_chain_holds_up_later_nodes)
 {
     struct context *s = context(3, 2);
 
-    (void)state;
     replace(s, replace(s, 3));
     apply(s, (struct map_change){.kind = MAP_NODE_REMOVE, .node = 4});
     assert_int_equal(pending(s, 5), 3);
@@ -89,12 +87,11 @@ static void a_broken_chain_holds_up_later_nodes(void **state)
 /* Would break: a node reports ready between losing a replica and getting it
  * back; or a node that gets no replicas (a spare, or the second of two) never
  * reports ready. */
-static void a_node_waits_only_for_groups_that_need_it(void **state)
+TEST(a_node_waits_only_for_groups_that_need_it)
 {
     struct context *s = context(3, 1);
     struct map_group *g = &s->map->groups[1];
 
-    (void)state;
     g->n_replicas = 2;
     assert_int_equal(pending(s, g->replicas[2].node), 1);
     g->n_replicas = 3;
@@ -113,26 +110,13 @@ static void a_node_waits_only_for_groups_that_need_it(void **state)
 
 /* Would break: two nodes name each other as their replacement, and the planner
  * repeats a map change forever. */
-static void a_cycle_is_left_alone(void **state)
+TEST(a_cycle_is_left_alone)
 {
     struct context *s = context(4, 1);
     struct map_change c;
 
-    (void)state;
     node(s, 1)->heir = 2;
     node(s, 2)->heir = 1;
     assert_false(succession_shorten(s->map, &c));
     release(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_last_replacement_waits_for_the_chain),
-        cmocka_unit_test(a_broken_chain_holds_up_later_nodes),
-        cmocka_unit_test(a_node_waits_only_for_groups_that_need_it),
-        cmocka_unit_test(a_cycle_is_left_alone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

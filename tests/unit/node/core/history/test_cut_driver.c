@@ -4,8 +4,6 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 
-#define TEST(f) cmocka_unit_test_teardown(f, teardown)
-
 enum { GROUPS = 4, AGENT = 9 };
 
 static struct trial t;
@@ -112,9 +110,11 @@ static uint32_t remote_group(void)
     return trial_elect(&t, 1) == trial_elect(&t, 0) ? 2 : 1;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, teardown)
+
 /* Would break: a resting group, or one on another event loop, misses cuts or
  * never learns what it may trim. */
-static void all_groups_take_a_cut_per_interval(void **state UNUSED)
+FIXTURE_TEST(all_groups_take_a_cut_per_interval)
 {
     struct archive_cut cut;
 
@@ -139,7 +139,7 @@ static void write_key(void)
     assert_int_equal(ask_op(t.c.nodes, "", set, NULL)->status, STATUS_OK);
 }
 
-static void an_idle_cluster_lists_every_fourth_cut(void **state UNUSED)
+FIXTURE_TEST(an_idle_cluster_lists_every_fourth_cut)
 {
     uint64_t last;
 
@@ -155,7 +155,7 @@ static void an_idle_cluster_lists_every_fourth_cut(void **state UNUSED)
 }
 
 /* Would break: replicas of an earlier release meet a command they lack. */
-static void archiving_needs_level_7(void **state UNUSED)
+FIXTURE_TEST(archiving_needs_level_7)
 {
     start_cluster(3, 3, 6);
     assert_int_equal(set_interval(1000), STATUS_WRONG_VERSION);
@@ -163,7 +163,7 @@ static void archiving_needs_level_7(void **state UNUSED)
 
 /* Would break: restore points stop without an explanation, or healthy groups
  * keep holding for a dead one. */
-static void the_status_names_the_blocking_group(void **state UNUSED)
+FIXTURE_TEST(the_status_names_the_blocking_group)
 {
     struct archive_status before, after;
     struct sim_node *victim;
@@ -186,7 +186,7 @@ static void the_status_names_the_blocking_group(void **state UNUSED)
 }
 
 /* Would break: one distant leader makes all cuts of a busy cluster void. */
-static void the_bound_follows_the_round_trip(void **state UNUSED)
+FIXTURE_TEST(the_bound_follows_the_round_trip)
 {
     struct archive_status before, after;
     struct sim_node *meta, *far;
@@ -211,7 +211,7 @@ static void the_bound_follows_the_round_trip(void **state UNUSED)
 }
 
 /* Would break: a failover or a restart forgets cuts, or breaks their chain. */
-static void cuts_continue_after_crashes(void **state UNUSED)
+FIXTURE_TEST(cuts_continue_after_crashes)
 {
     struct archive_cut previous = {0}, cut;
     struct reader in;
@@ -237,7 +237,7 @@ static void cuts_continue_after_crashes(void **state UNUSED)
 
 /* Would break: after a driver whose clock was an hour ahead, there are no
  * restore points for an hour. */
-static void the_driver_overtakes_higher_numbers(void **state UNUSED)
+FIXTURE_TEST(the_driver_overtakes_higher_numbers)
 {
     start(3, 3);
     trial_replica(trial_elect(&t, 2), 2)->jobs->cut.number += 3600000;
@@ -256,7 +256,7 @@ static void archive_until_groups(unsigned count)
 }
 
 /* Would break: cuts omit a new group, or wait forever for a removed one. */
-static void cuts_follow_added_and_removed_groups(void **state UNUSED)
+FIXTURE_TEST(cuts_follow_added_and_removed_groups)
 {
     const struct map_change add = {.kind = MAP_GROUP_ADD};
     const struct map_change leave = {.kind = MAP_GROUP_LEAVE, .group = 1,
@@ -270,7 +270,7 @@ static void cuts_follow_added_and_removed_groups(void **state UNUSED)
 }
 
 /* Would break: without an agent, the log of cuts is full within hours. */
-static void cuts_thin_out_without_an_agent(void **state UNUSED)
+FIXTURE_TEST(cuts_thin_out_without_an_agent)
 {
     start(1, 1);
     assert_int_equal(set_interval(100), STATUS_OK);
@@ -281,21 +281,4 @@ static void cuts_thin_out_without_an_agent(void **state UNUSED)
     assert_in_range(cuts_within(2000), 9, 11);
     archive_all();
     assert_in_range(cuts_within(2000), 18, 21);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(all_groups_take_a_cut_per_interval),
-        TEST(an_idle_cluster_lists_every_fourth_cut),
-        TEST(archiving_needs_level_7),
-        TEST(the_status_names_the_blocking_group),
-        TEST(the_bound_follows_the_round_trip),
-        TEST(cuts_continue_after_crashes),
-        TEST(the_driver_overtakes_higher_numbers),
-        TEST(cuts_follow_added_and_removed_groups),
-        TEST(cuts_thin_out_without_an_agent),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

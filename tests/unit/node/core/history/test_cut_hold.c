@@ -7,8 +7,6 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, scripting_end)
-
 enum { BOUND_MS = 300, SETTLE_MS = 100 };
 
 static struct replica *replica;
@@ -53,9 +51,11 @@ static int setup(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, scripting_end)
+
 /* Would break: a client sees a write after this group's cut, and then writes
  * before another group's. A restore has the effect without its cause. */
-static void nothing_after_the_cut_is_visible(void **state UNUSED)
+FIXTURE_TEST(nothing_after_the_cut_is_visible)
 {
     struct told *before = plain(leader, 0, OP_INCR), *reads[4];
     unsigned answered;
@@ -80,7 +80,7 @@ static void nothing_after_the_cut_is_visible(void **state UNUSED)
 
 /* Would break: a script reads the writes of another in its batch, and is
  * answered although those follow the cut. */
-static void a_batch_of_scripts_is_held_as_a_whole(void **state UNUSED)
+FIXTURE_TEST(a_batch_of_scripts_is_held_as_a_whole)
 {
     struct told *write, *read;
 
@@ -119,7 +119,7 @@ static enum status finish_read(struct event e)
 
 /* Would break: a slow client's read runs on a former leader, and sees writes
  * that the new leader holds back. */
-static void a_former_leader_finishes_no_read(void **state UNUSED)
+FIXTURE_TEST(a_former_leader_finishes_no_read)
 {
     struct event read = {.type = EVENT_READ, .read.status = STATUS_NOT_FOUND};
     struct event scan = {.type = EVENT_SCANNED};
@@ -136,7 +136,7 @@ static void a_former_leader_finishes_no_read(void **state UNUSED)
 }
 
 /* Would break: a dead driver stops the group, or a late one gets its cut. */
-static void an_expired_hold_confirms_nothing(void **state UNUSED)
+FIXTURE_TEST(an_expired_hold_confirms_nothing)
 {
     struct told *write;
 
@@ -148,7 +148,7 @@ static void an_expired_hold_confirms_nothing(void **state UNUSED)
 }
 
 /* Would break: one slow leader voids cuts although no client is waiting. */
-static void a_hold_that_delays_nothing_does_not_expire(void **state UNUSED)
+FIXTURE_TEST(a_hold_that_delays_nothing_does_not_expire)
 {
     drive(CUT_HOLD, 1);
     trial_run(&t, 5000);
@@ -156,7 +156,7 @@ static void a_hold_that_delays_nothing_does_not_expire(void **state UNUSED)
 }
 
 /* Would break: a cut counts although a new leader served writes after it. */
-static void an_isolated_leader_confirms_nothing(void **state UNUSED)
+FIXTURE_TEST(an_isolated_leader_confirms_nothing)
 {
     bool confirmed;
 
@@ -169,7 +169,7 @@ static void an_isolated_leader_confirms_nothing(void **state UNUSED)
 }
 
 /* Would break: a deposed driver ends or uses the hold of its successor. */
-static void the_higher_cut_of_two_drivers_wins(void **state UNUSED)
+FIXTURE_TEST(the_higher_cut_of_two_drivers_wins)
 {
     struct told *write;
 
@@ -185,7 +185,7 @@ static void the_higher_cut_of_two_drivers_wins(void **state UNUSED)
 }
 
 /* Would break: a cut counts under a number that an earlier leader has used. */
-static void a_cut_must_raise_the_number(void **state UNUSED)
+FIXTURE_TEST(a_cut_must_raise_the_number)
 {
     replica->jobs->cut.number = 0;
     base--;
@@ -194,7 +194,7 @@ static void a_cut_must_raise_the_number(void **state UNUSED)
 }
 
 /* Would break: clients wait for the whole bound after a cut has failed. */
-static void a_cancelled_hold_ends_at_once(void **state UNUSED)
+FIXTURE_TEST(a_cancelled_hold_ends_at_once)
 {
     struct told *write;
 
@@ -206,7 +206,7 @@ static void a_cancelled_hold_ends_at_once(void **state UNUSED)
 }
 
 /* Would break: every run of a slow script that lists keys meets a cut. */
-static void cuts_do_not_starve_a_listing_script(void **state UNUSED)
+FIXTURE_TEST(cuts_do_not_starve_a_listing_script)
 {
     struct told *slow = script(leader, 0, "kssssssa"); /* outlasts any hold */
 
@@ -219,7 +219,7 @@ static void cuts_do_not_starve_a_listing_script(void **state UNUSED)
 }
 
 /* Would break: a cut hides an earlier write from a script that lists keys. */
-static void a_write_between_cuts_still_counts(void **state UNUSED)
+FIXTURE_TEST(a_write_between_cuts_still_counts)
 {
     struct told *slow = script(leader, 0, "kssssssa");
 
@@ -231,23 +231,4 @@ static void a_write_between_cuts_still_counts(void **state UNUSED)
         trial_run(&t, ARCHIVE_INTERVAL_MIN_MS);
     }
     assert_int_equal(slow->status, STATUS_BUSY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(nothing_after_the_cut_is_visible),
-        TEST(a_batch_of_scripts_is_held_as_a_whole),
-        TEST(a_former_leader_finishes_no_read),
-        TEST(an_expired_hold_confirms_nothing),
-        TEST(a_hold_that_delays_nothing_does_not_expire),
-        TEST(an_isolated_leader_confirms_nothing),
-        TEST(the_higher_cut_of_two_drivers_wins),
-        TEST(a_cut_must_raise_the_number),
-        TEST(a_cancelled_hold_ends_at_once),
-        TEST(cuts_do_not_starve_a_listing_script),
-        TEST(a_write_between_cuts_still_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

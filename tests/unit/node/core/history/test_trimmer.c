@@ -9,10 +9,6 @@
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-#define SHARDED(f) \
-    cmocka_unit_test_prestate_setup_teardown(f, setup, teardown, &t)
-
 enum { KIB = 1024, VALUE_KIB = 16, HOUR = 3600000 };
 
 static struct trial t;
@@ -166,7 +162,7 @@ static void expect_plan(const char *text)
 }
 
 /* Would break: a busy group cannot use what the quiet ones leave. */
-static void only_the_largest_parts_shrink(void **state UNUSED)
+TEST(only_the_largest_parts_shrink)
 {
     uint64_t parts[] = {500, 0, 10, 70};
 
@@ -176,8 +172,26 @@ static void only_the_largest_parts_shrink(void **state UNUSED)
     assert_int_equal(trimmer_limit(parts, 4, 0), 1);
 }
 
+/* Would break: the operator is sent to the wrong place. */
+TEST(the_first_stalled_stage_is_blamed)
+{
+    struct archive_status a = {.interval_ms = 1000, .now_ms = HOUR, .agent = 1,
+                               .blocker = BLOCKER_NO_LEADER,
+                               .blocker_group = 3};
+
+    assert_string_equal(archive_vitals_of(&a).blocker, "group 3 has no leader");
+    a.last_ms = a.now_ms;
+    assert_non_null(strstr(archive_vitals_of(&a).blocker, "does not keep up"));
+    a.archived_ms = a.now_ms;
+    assert_non_null(strstr(archive_vitals_of(&a).blocker, "base backup"));
+    a.interval_ms = HOUR;
+    assert_string_equal(archive_vitals_of(&a).blocker, "");
+}
+
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: events outlive their retention, or trims never end. */
-static void an_idle_group_trims_expired_events(void **state UNUSED)
+FIXTURE_TEST(an_idle_group_trims_expired_events)
 {
     uint64_t applied;
 
@@ -194,7 +208,7 @@ static void an_idle_group_trims_expired_events(void **state UNUSED)
 }
 
 /* Would break: a follower's disk fills, or its replica diverges. */
-static void a_followers_limit_shortens_the_stream(void **state UNUSED)
+FIXTURE_TEST(a_followers_limit_shortens_the_stream)
 {
     set_stream(HOUR);
     limit_kib(512);
@@ -208,7 +222,7 @@ static void a_followers_limit_shortens_the_stream(void **state UNUSED)
 }
 
 /* Would break: history stops writes, or a short stall of the log erases it. */
-static void history_yields_to_a_filling_disk(void **state UNUSED)
+FIXTURE_TEST(history_yields_to_a_filling_disk)
 {
     struct sim_node *n = follower();
 
@@ -230,7 +244,7 @@ static void history_yields_to_a_filling_disk(void **state UNUSED)
 
 /* Would break: writes fill a follower's disk before its trims take effect, or
  * stay slow afterwards. */
-static void writes_slow_down_until_space_is_freed(void **state)
+FIXTURE_TEST(writes_slow_down_until_space_is_freed)
 {
     const struct replica *leader = trial_replica(trial_elect(&t, group), group);
     struct sim_node *n = follower();
@@ -253,8 +267,19 @@ static void writes_slow_down_until_space_is_freed(void **state)
     n->capacity = 0;
 }
 
+static int setup_sharded(void **state)
+{
+    *state = &t;
+    return setup(state);
+}
+
+TEST_WITH(writes_slow_down_with_several_shards, setup_sharded, teardown)
+{
+    writes_slow_down_until_space_is_freed(state);
+}
+
 /* Would break: images are lost before they are archived, or kept for ever. */
-static void images_stay_until_archived_or_stopped(void **state UNUSED)
+FIXTURE_TEST(images_stay_until_archived_or_stopped)
 {
     set_archive(ARCHIVE_START);
     write_kib(64);
@@ -274,7 +299,7 @@ static void images_stay_until_archived_or_stopped(void **state UNUSED)
 }
 
 /* Would break: a dead agent fills a disk, or takes the streams' share. */
-static void a_dead_agent_causes_a_reported_gap(void **state UNUSED)
+FIXTURE_TEST(a_dead_agent_causes_a_reported_gap)
 {
     uint64_t cut;
 
@@ -295,24 +320,8 @@ static void a_dead_agent_causes_a_reported_gap(void **state UNUSED)
     assert_int_equal(vitals().gaps, 0);
 }
 
-/* Would break: the operator is sent to the wrong place. */
-static void the_first_stalled_stage_is_blamed(void **state UNUSED)
-{
-    struct archive_status a = {.interval_ms = 1000, .now_ms = HOUR, .agent = 1,
-                               .blocker = BLOCKER_NO_LEADER,
-                               .blocker_group = 3};
-
-    assert_string_equal(archive_vitals_of(&a).blocker, "group 3 has no leader");
-    a.last_ms = a.now_ms;
-    assert_non_null(strstr(archive_vitals_of(&a).blocker, "does not keep up"));
-    a.archived_ms = a.now_ms;
-    assert_non_null(strstr(archive_vitals_of(&a).blocker, "base backup"));
-    a.interval_ms = HOUR;
-    assert_string_equal(archive_vitals_of(&a).blocker, "");
-}
-
 /* Would break: removing a group tears a gap into the archive. */
-static void a_removed_group_waits_for_the_agent(void **state UNUSED)
+FIXTURE_TEST(a_removed_group_waits_for_the_agent)
 {
     set_archive(ARCHIVE_START);
     archive_all();
@@ -324,7 +333,7 @@ static void a_removed_group_waits_for_the_agent(void **state UNUSED)
 }
 
 /* Would break: a cursor within the retention gets COMPACTED. */
-static void a_removed_group_waits_for_its_stream(void **state UNUSED)
+FIXTURE_TEST(a_removed_group_waits_for_its_stream)
 {
     set_stream(60000);
     remove_group(1);
@@ -335,7 +344,7 @@ static void a_removed_group_waits_for_its_stream(void **state UNUSED)
 }
 
 /* Would break: the advice in `status` does not work. */
-static void an_operator_can_end_both_waits(void **state UNUSED)
+FIXTURE_TEST(an_operator_can_end_both_waits)
 {
     set_archive(ARCHIVE_START);
     set_stream(HOUR);
@@ -344,24 +353,4 @@ static void an_operator_can_end_both_waits(void **state UNUSED)
     expect_plan("--linger 0");
     remove_group(0);
     assert_null(map_group_find(moves_map(), group));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_largest_parts_shrink),
-        cmocka_unit_test(the_first_stalled_stage_is_blamed),
-        TEST(an_idle_group_trims_expired_events),
-        TEST(a_followers_limit_shortens_the_stream),
-        TEST(history_yields_to_a_filling_disk),
-        TEST(writes_slow_down_until_space_is_freed),
-        SHARDED(writes_slow_down_until_space_is_freed),
-        TEST(images_stay_until_archived_or_stopped),
-        TEST(a_dead_agent_causes_a_reported_gap),
-        TEST(a_removed_group_waits_for_the_agent),
-        TEST(a_removed_group_waits_for_its_stream),
-        TEST(an_operator_can_end_both_waits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

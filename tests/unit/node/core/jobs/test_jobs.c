@@ -308,10 +308,11 @@ static struct map_keyspace *add_keyspace(enum keyspace_state state)
 
 /* ---- tests ---- */
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
 /* Would break: the background jobs keep waking a node that has no work. */
-static void without_work_nobody_wants_a_turn(void **state)
+FIXTURE_TEST(without_work_nobody_wants_a_turn)
 {
-    (void)state;
     idle();
     jobs_map(&s);
     assert_int_equal(jobs_wake_at(&s).ms, s.now.ms);
@@ -321,12 +322,11 @@ static void without_work_nobody_wants_a_turn(void **state)
 
 /* Would break: keyspace settings that were lost in a leader change are never
  * proposed again. */
-static void settings_are_proposed_once_per_term(void **state)
+FIXTURE_TEST(settings_are_proposed_once_per_term)
 {
     struct map_keyspace *k = add_keyspace(KEYSPACE_ACTIVE);
     struct keyspace_limits l;
 
-    (void)state;
     k->default_ttl_ms = 5000;
     asked.full = true;
     assert_int_equal(tenancy_admit(&s, &r, KEYSPACE, &fx), STATUS_BUSY);
@@ -346,7 +346,7 @@ static void settings_are_proposed_once_per_term(void **state)
 
 /* Would break: a node with an old map lets writes into a dropped keyspace after
  * its DROP was answered. */
-static void a_change_is_answered_when_the_group_knows_it(void **state)
+FIXTURE_TEST(a_change_is_answered_when_the_group_knows_it)
 {
     struct map_keyspace *k = add_keyspace(KEYSPACE_ACTIVE);
     struct replica meta = {.machine.map = s.map};
@@ -354,7 +354,6 @@ static void a_change_is_answered_when_the_group_knows_it(void **state)
     struct reply ok = {.argument = KEYSPACE, .version = s.map->epoch};
     struct keyspace_limits l;
 
-    (void)state;
     k->default_ttl_ms = 5000;
     k->altered = k->changed;
     assert_true(spread_holds(&s, &meta, &w, &ok));
@@ -372,14 +371,13 @@ static void a_change_is_answered_when_the_group_knows_it(void **state)
     assert_false(spread_holds(&s, &meta, &w, &ok));
 }
 
-static void an_unconfirmed_change_ends_as_unknown(void **state)
+FIXTURE_TEST(an_unconfirmed_change_ends_as_unknown)
 {
     struct map_keyspace *k = add_keyspace(KEYSPACE_DROPPING);
     struct replica meta = {.machine.map = s.map};
     const struct waiter w = {.op = OP_KEYSPACE, .deadline = {9000}};
     struct reply ok = {.argument = k->id, .version = s.map->epoch};
 
-    (void)state;
     r.role = GROUP_FOLLOWER;
     assert_true(spread_holds(&s, &meta, &w, &ok));
     turn(7000);
@@ -391,11 +389,10 @@ static void an_unconfirmed_change_ends_as_unknown(void **state)
 
 /* Would break: the data of dropped keyspaces stays, or the map never forgets
  * them. */
-static void a_dropped_keyspace_is_purged_then_reported(void **state)
+FIXTURE_TEST(a_dropped_keyspace_is_purged_then_reported)
 {
     struct keyspace_change c;
 
-    (void)state;
     add_keyspace(KEYSPACE_DROPPING);
     jobs_map(&s);
     turn(0);
@@ -411,12 +408,11 @@ static void a_dropped_keyspace_is_purged_then_reported(void **state)
     assert_int_equal(c.group, 1);
 }
 
-static void clients_that_end_leave_together(void **state)
+FIXTURE_TEST(clients_that_end_leave_together)
 {
     static const uint8_t ids[(LEAVE_IDS_MAX + 1) * LEAVE_ID_BYTES];
     struct slice one = slice_of(ids, LEAVE_ID_BYTES);
 
-    (void)state;
     idle();
     leaving_add(&s, &r, one); /* ignored while there are few sessions */
     idle();
@@ -440,9 +436,8 @@ static void clients_that_end_leave_together(void **state)
 }
 
 /* Would break: expired keys stay until a client reads them. */
-static void the_expiry_scan_starts_on_time(void **state)
+FIXTURE_TEST(the_expiry_scan_starts_on_time)
 {
-    (void)state;
     idle();
     r.machine.expiry.next_due = 3000;
     jobs_applied(&s, &r);
@@ -453,21 +448,4 @@ static void the_expiry_scan_starts_on_time(void **state)
     assert_int_equal(fx.n, 1);
     assert_int_equal(fx.v[0].type, EFFECT_DUE);
     assert_in_range(fx.v[0].due.until, 3000, 3050);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(without_work_nobody_wants_a_turn),
-        TEST(settings_are_proposed_once_per_term),
-        TEST(a_change_is_answered_when_the_group_knows_it),
-        TEST(an_unconfirmed_change_ends_as_unknown),
-        TEST(a_dropped_keyspace_is_purged_then_reported),
-        TEST(clients_that_end_leave_together),
-        TEST(the_expiry_scan_starts_on_time),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

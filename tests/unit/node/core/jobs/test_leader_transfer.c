@@ -42,12 +42,11 @@ static void set_state(uint32_t node, enum node_state state)
 
 /* Would break: restarting a drained node forces elections; or leaderships
  * return to a node that is still draining. */
-static void a_drained_node_leads_nothing_until_it_serves(void **state)
+TEST(a_drained_node_leads_nothing_until_it_serves)
 {
     struct cluster_options o = trial_three();
     uint32_t node;
 
-    (void)state;
     o.groups = 3;
     trial_start(&t, &o);
     trial_run(&t, 6000);
@@ -80,13 +79,12 @@ static bool serves(struct trial *all, void *arg)
 
 /* Would break: after a rolling restart, all nodes stay drained until a manual
  * undrain; or a restart that ended an earlier drain also ends the next one. */
-static void a_drain_ends_with_the_nodes_next_start(void **state)
+TEST(a_drain_ends_with_the_nodes_next_start)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
     uint32_t node;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 6000);
     asking_begin(&t);
@@ -104,14 +102,4 @@ static void a_drain_ends_with_the_nodes_next_start(void **state)
     trial_judge(&t);
     trial_release(&t);
     asking_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_drained_node_leads_nothing_until_it_serves),
-        cmocka_unit_test(a_drain_ends_with_the_nodes_next_start),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,12 +60,11 @@ static unsigned known(struct sim_node *n)
 
 /* Broken: the group would remember each for half a minute, or replicas would
  * not agree on whom they have forgotten. */
-static void who_has_left_is_forgotten_by_all(void **state)
+TEST(who_has_left_is_forgotten_by_all)
 {
     struct sim_node *leader;
     uint64_t index;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     for (unsigned i = 0; i < 20; i++)
@@ -85,12 +84,11 @@ static void who_has_left_is_forgotten_by_all(void **state)
 
 /* Broken: a program that runs now and then would cost its group two entries
  * instead of one; or a node would be bothered with what others lead. */
-static void a_few_need_not_leave(void **state)
+TEST(a_few_need_not_leave)
 {
     struct sim_node *leader;
     uint64_t index;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     assert_int_equal(write_once(leader, 1), STATUS_OK);
@@ -105,11 +103,10 @@ static void a_few_need_not_leave(void **state)
 
 /* Broken: the 16,385th program within half a minute would be refused, as every
  * new client would, though there is memory for many more. */
-static void new_clients_are_let_in_beside_many_others(void **state)
+TEST(new_clients_are_let_in_beside_many_others)
 {
     struct sim_node *leader;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     for (unsigned i = 0; i < MAX * 3; i++)
@@ -118,15 +115,4 @@ static void new_clients_are_let_in_beside_many_others(void **state)
     for (unsigned i = 0; i < t.c.o.nodes; i++)
         assert_int_equal(known(&t.c.nodes[i]), MAX * 3);
     stop();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_has_left_is_forgotten_by_all),
-        cmocka_unit_test(a_few_need_not_leave),
-        cmocka_unit_test(new_clients_are_let_in_beside_many_others),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

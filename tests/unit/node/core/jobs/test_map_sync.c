@@ -37,7 +37,9 @@ static void assert_spread_in(uint64_t ms)
                          epoch);
 }
 
-static void a_node_receives_one_copy_per_change(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, start, end)
+
+FIXTURE_TEST(a_node_receives_one_copy_per_change)
 {
     for (unsigned i = 1; i <= 5; i++, epoch++) {
         give_map(0);
@@ -47,7 +49,7 @@ static void a_node_receives_one_copy_per_change(void **state UNUSED)
     }
 }
 
-static void a_change_during_a_fetch_is_not_missed(void **state UNUSED)
+FIXTURE_TEST(a_change_during_a_fetch_is_not_missed)
 {
     for (unsigned i = 0; i < 30; i++) {
         epoch++;
@@ -68,7 +70,7 @@ static void ask_first_node(void)
     give_map(1);
 }
 
-static void a_paused_source_is_replaced(void **state UNUSED)
+FIXTURE_TEST(a_paused_source_is_replaced)
 {
     ask_first_node();
     t.c.nodes[0].paused_until = t.c.now + 5000;
@@ -76,7 +78,7 @@ static void a_paused_source_is_replaced(void **state UNUSED)
     assert_int_equal(traffic.items[ITEM_MAP_DATA], NODES - 2);
 }
 
-static void a_dead_source_is_replaced_at_once(void **state UNUSED)
+FIXTURE_TEST(a_dead_source_is_replaced_at_once)
 {
     ask_first_node();
     start_crash(&t.c, &t.c.nodes[0]);
@@ -84,7 +86,7 @@ static void a_dead_source_is_replaced_at_once(void **state UNUSED)
     assert_int_equal(traffic.items[ITEM_MAP_DATA], NODES - 2);
 }
 
-static void the_timeout_adapts_to_a_slow_link(void **state UNUSED)
+FIXTURE_TEST(the_timeout_adapts_to_a_slow_link)
 {
     for (unsigned i = 1; i < NODES; i++)
         network_lag(&t.c, i, 0, 150);
@@ -97,26 +99,11 @@ static void the_timeout_adapts_to_a_slow_link(void **state UNUSED)
 }
 
 /* Each shard of release 0.2.0 asks each of ours. */
-static void an_earlier_release_gets_one_reply(void **state UNUSED)
+FIXTURE_TEST(an_earlier_release_gets_one_reply)
 {
     for (unsigned i = 0; i < 3 * 3; i++)
         traffic_deliver(&t.c.nodes[0].loops[i / 3], 2, i % 3, ITEM_MAP_ASK,
                         slice_str(""));
     trial_run(&t, 40);
     assert_int_equal(traffic.items[ITEM_MAP_DATA], 1);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, start, end)
-    const struct CMUnitTest tests[] = {
-        TEST(a_node_receives_one_copy_per_change),
-        TEST(a_change_during_a_fetch_is_not_missed),
-        TEST(a_paused_source_is_replaced),
-        TEST(a_dead_source_is_replaced_at_once),
-        TEST(the_timeout_adapts_to_a_slow_link),
-        TEST(an_earlier_release_gets_one_reply),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,9 +107,8 @@ static void forget(uint64_t replica)
 
 /* Would break: a replica cannot be moved; or moving the leader stalls the
  * group. */
-static void a_replica_moves_whether_it_leads_or_not(void **state)
+TEST(a_replica_moves_whether_it_leads_or_not)
 {
-    (void)state;
     for (unsigned i = 0; i < 6; i++) {
         struct sim_node *leader, *from;
         struct wanted w;
@@ -132,12 +131,11 @@ static void a_replica_moves_whether_it_leads_or_not(void **state)
 
 /* Would break: a dead node's replica stays a voter forever, and the next
  * failure stops the group. */
-static void a_dead_voter_is_replaced(void **state)
+TEST(a_dead_voter_is_replaced)
 {
     struct sim_node *dead, *leader;
     struct wanted w;
 
-    (void)state;
     begin(1);
     leader = trial_elect(&t, 1);
     dead = NULL;
@@ -159,12 +157,11 @@ static void a_dead_voter_is_replaced(void **state)
 
 /* Would break: a group removes a voter while another is down, and stalls
  * although most of its original voters are up. */
-static void a_needed_voter_is_not_removed(void **state)
+TEST(a_needed_voter_is_not_removed)
 {
     struct sim_node *leader, *away = NULL, *from = NULL;
     struct wanted w;
 
-    (void)state;
     begin(1);
     leader = trial_elect(&t, 1);
     for (unsigned k = 0; k < t.c.o.nodes; k++) {
@@ -192,7 +189,7 @@ static void a_needed_voter_is_not_removed(void **state)
 }
 
 /* Would break: a leader with an outdated map adds a removed replica back. */
-static void an_older_map_changes_nothing(void **state)
+TEST(an_older_map_changes_nothing)
 {
     struct cluster_map *older;
     struct sim_node *leader;
@@ -201,7 +198,6 @@ static void an_older_map_changes_nothing(void **state)
     struct shard *s;
     struct wanted w;
 
-    (void)state;
     begin(1);
     leader = trial_elect(&t, 1);
     older = map_copy(newest());
@@ -227,9 +223,8 @@ static void an_older_map_changes_nothing(void **state)
 
 /* Would break: a replica's removal is cancelled after the leader has carried it
  * out, and the replica never votes again or the group keeps only two voters. */
-static void a_cancelled_removal_restores_the_voter(void **state)
+TEST(a_cancelled_removal_restores_the_voter)
 {
-    (void)state;
     for (unsigned dies = 0; dies < 2; dies++) {
         struct sim_node *from, *to;
         struct wanted w;
@@ -253,17 +248,4 @@ static void a_cancelled_removal_restores_the_voter(void **state)
         trial_run(&t, 3000);
         end();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_replica_moves_whether_it_leads_or_not),
-        cmocka_unit_test(a_dead_voter_is_replaced),
-        cmocka_unit_test(a_needed_voter_is_not_removed),
-        cmocka_unit_test(an_older_map_changes_nothing),
-        cmocka_unit_test(a_cancelled_removal_restores_the_voter),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

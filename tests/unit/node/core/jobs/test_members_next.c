@@ -53,19 +53,17 @@ static void step(struct context *s, uint64_t replica)
     s->list = x.list;
 }
 
-static void what_the_map_wants_is_left_alone(void **state)
+TEST(what_the_map_wants_is_left_alone)
 {
     struct context s = three();
 
-    (void)state;
     assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
-static void a_living_voter_is_replaced_by_way_of_four(void **state)
+TEST(a_living_voter_is_replaced_by_way_of_four)
 {
     struct context s = three();
 
-    (void)state;
     s.rows[2].leaving = true;
     add(&s, 4, false)->ready = false;
     step(&s, 4);
@@ -77,11 +75,10 @@ static void a_living_voter_is_replaced_by_way_of_four(void **state)
     assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
-static void a_dead_voter_is_replaced_by_way_of_two(void **state)
+TEST(a_dead_voter_is_replaced_by_way_of_two)
 {
     struct context s = three();
 
-    (void)state;
     s.rows[2] = (struct members_next_row){.replica = 3, .leaving = true,
                                           .dead = true};
     add(&s, 4, false)->ready = false;
@@ -99,12 +96,11 @@ static void a_dead_voter_is_replaced_by_way_of_two(void **state)
     assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
-static void a_leader_hands_over_before_it_goes(void **state)
+TEST(a_leader_hands_over_before_it_goes)
 {
     struct context s = three();
     struct members_next_step x;
 
-    (void)state;
     s.rows[0].leaving = true;
     add(&s, 4, false);
     step(&s, 4);
@@ -120,11 +116,10 @@ static void a_leader_hands_over_before_it_goes(void **state)
     assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
-static void nobody_goes_while_another_is_silent(void **state)
+TEST(nobody_goes_while_another_is_silent)
 {
     struct context s = three();
 
-    (void)state;
     s.rows[2].leaving = true;
     s.rows[1].heard = false;
     assert_int_equal(next(&s).verdict, MEMBERS_NEXT_WAIT);
@@ -134,11 +129,10 @@ static void nobody_goes_while_another_is_silent(void **state)
 
 /* Would break: the group has only two voters while the third replica catches
  * up, possibly for hours, so one failure stops it. */
-static void one_voter_becomes_three(void **state)
+TEST(one_voter_becomes_three)
 {
     struct context s = {.self = 1};
 
-    (void)state;
     add(&s, 1, true);
     add(&s, 2, false);
     add(&s, 3, false)->ready = false;
@@ -153,21 +147,19 @@ static void one_voter_becomes_three(void **state)
     assert_int_equal(next(&s).verdict, MEMBERS_NEXT_DONE);
 }
 
-static void two_voters_never_become_one(void **state)
+TEST(two_voters_never_become_one)
 {
     struct context s = {.self = 1};
 
-    (void)state;
     add(&s, 1, true);
     add(&s, 2, true)->leaving = true;
     assert_int_equal(next(&s).why, MEMBERS_NEXT_LAST_VOTERS);
 }
 
-static void a_damaged_voter_makes_room_for_a_new_one(void **state)
+TEST(a_damaged_voter_makes_room_for_a_new_one)
 {
     struct context s = three();
 
-    (void)state;
     s.rows[2].leaving = s.rows[2].broken = s.rows[2].dead = true;
     step(&s, 3);
     assert_int_equal(members_voters(&s.list), 2);
@@ -206,11 +198,10 @@ static struct context any(struct rng *g)
 /* From any start, the steps terminate and never reduce fault tolerance
  * needlessly. If all remaining replicas respond, the final list matches the
  * map. */
-static void any_member_list_converges_safely(void **state)
+TEST(any_member_list_converges_safely)
 {
     struct rng g;
 
-    (void)state;
     rng_init(&g, 12);
     for (unsigned i = 0; i < 20000; i++) {
         struct context s = any(&g);
@@ -243,21 +234,4 @@ static void any_member_list_converges_safely(void **state)
         if (x.verdict == MEMBERS_NEXT_DONE)
             assert_int_equal(members_voters(&s.list), stay);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_the_map_wants_is_left_alone),
-        cmocka_unit_test(a_living_voter_is_replaced_by_way_of_four),
-        cmocka_unit_test(a_dead_voter_is_replaced_by_way_of_two),
-        cmocka_unit_test(a_leader_hands_over_before_it_goes),
-        cmocka_unit_test(nobody_goes_while_another_is_silent),
-        cmocka_unit_test(one_voter_becomes_three),
-        cmocka_unit_test(two_voters_never_become_one),
-        cmocka_unit_test(a_damaged_voter_makes_room_for_a_new_one),
-        cmocka_unit_test(any_member_list_converges_safely),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

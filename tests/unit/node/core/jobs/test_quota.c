@@ -12,14 +12,13 @@ static struct quota_use use(uint32_t group, uint64_t index, uint64_t keys)
 }
 
 /* Broken: a leader that was would make a group look emptier than it is. */
-static void the_latest_word_of_a_group_counts(void **state)
+TEST(the_latest_word_of_a_group_counts)
 {
     struct quotas q = {0};
     struct quota_use u[] = {use(2, 10, 7), use(1, 10, 1), use(2, 9, 3),
                             use(2, 11, 9)};
     uint64_t changes;
 
-    (void)state;
     assert_null(quotas_find(&q, 5));
     for (unsigned i = 0; i < ARRAY_LEN(u); i++)
         quotas_heard(&q, &u[i]);
@@ -46,13 +45,12 @@ static void the_latest_word_of_a_group_counts(void **state)
 /* Broken: a group that was silent for long would hold up every raise of all
  * others for as long again; or one that nobody heard of yet would not be waited
  * for. */
-static void who_is_silent_is_waited_for_once(void **state)
+TEST(who_is_silent_is_waited_for_once)
 {
     struct quota_use u = use(2, 1000, 7);
     struct quotas all = {0};
     const struct quota *q;
 
-    (void)state;
     quotas_heard(&all, &u); /* at 1000 */
     u.index = u.heard.ms = 1500;
     quotas_heard(&all, &u);
@@ -71,13 +69,12 @@ static void who_is_silent_is_waited_for_once(void **state)
     quotas_release(&all);
 }
 
-static void a_share_is_what_there_is_and_a_part_of_the_rest(void **state)
+TEST(a_share_is_what_there_is_and_a_part_of_the_rest)
 {
     struct quota_ask a = {.limit = 1000, .groups = 5, .own = 100,
                           .others = 400};
     uint64_t most;
 
-    (void)state;
     assert_int_equal(quota_share(&a, &most), 150);
     assert_int_equal(most, 600);
     a.wanted = 200; /* what is needed, as all others may be asking too */
@@ -107,13 +104,12 @@ static void a_share_is_what_there_is_and_a_part_of_the_rest(void **state)
 
 /* Broken: while nobody has been heard of, one group would take all, or would
  * say that there is nothing; or it would say for ever that there may be. */
-static void the_unknown_are_waited_for_and_then_have_their_part(void **state)
+TEST(the_unknown_are_waited_for_and_then_have_their_part)
 {
     struct quota_ask a = {.limit = 100, .groups = 4, .unknown = 3, .own = 5,
                           .wanted = 90, .waiting = true};
     uint64_t most;
 
-    (void)state;
     assert_int_equal(quota_share(&a, &most), 5);
     assert_int_equal(most, 100);
     a.waiting = false;
@@ -173,9 +169,8 @@ static void write_one(struct filling *f, unsigned g)
 
 /* Broken: a limit would hold for groups and not for the keyspace; or a few keys
  * would not fit, as they happen to be in one group. */
-static void a_limit_gets_full_and_no_fuller(void **state)
+TEST(a_limit_gets_full_and_no_fuller)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 300; seed++) {
         struct filling f = {0};
         struct rng rng;
@@ -208,9 +203,8 @@ static void raise_together(struct filling *f, const uint64_t *wanted,
 
 /* Broken: groups that ask in the same moment would each be given all that is
  * left, again and again, or for a write that does not fit at all. */
-static void groups_that_ask_together_take_one_write_too_much_each(void **state)
+TEST(groups_that_ask_together_take_one_write_too_much_each)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 300; seed++) {
         uint64_t size_max = 1 + seed % 50;
         struct filling f = {0};
@@ -231,7 +225,7 @@ static void groups_that_ask_together_take_one_write_too_much_each(void **state)
     }
 }
 
-static void what_is_told_reads_back(void **state)
+TEST(what_is_told_reads_back)
 {
     struct quota_use u = {3, 4, 5, 6, 7, {8}}, got = {.heard = {8}};
     struct buf b = {0};
@@ -239,7 +233,6 @@ static void what_is_told_reads_back(void **state)
     uint32_t n;
     bool ask;
 
-    (void)state;
     quota_use_begin(&b, true);
     quota_use_add(&b, 0, &u);
     assert_true(quota_use_decode(buf_slice(&b), &ask, &n, &r));
@@ -265,19 +258,4 @@ static void what_is_told_reads_back(void **state)
     put_u32(b.data + 4, UINT32_MAX);
     assert_false(quota_use_decode(buf_slice(&b), &ask, &n, &r));
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_latest_word_of_a_group_counts),
-        cmocka_unit_test(who_is_silent_is_waited_for_once),
-        cmocka_unit_test(a_share_is_what_there_is_and_a_part_of_the_rest),
-        cmocka_unit_test(the_unknown_are_waited_for_and_then_have_their_part),
-        cmocka_unit_test(a_limit_gets_full_and_no_fuller),
-        cmocka_unit_test(groups_that_ask_together_take_one_write_too_much_each),
-        cmocka_unit_test(what_is_told_reads_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -62,7 +62,9 @@ static unsigned left(void)
     return n;
 }
 
-static void deleted_and_expired_trees_are_freed(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, start, end)
+
+FIXTURE_TEST(deleted_and_expired_trees_are_freed)
 {
     plant("a");
     plant("b");
@@ -76,7 +78,7 @@ static void deleted_and_expired_trees_are_freed(void **state UNUSED)
 
 /* Would break: an idle group keeps the pages of an overwritten collection, or
  * never quiesces again after freeing them. */
-static void a_group_quiesces_after_freeing_old_trees(void **state UNUSED)
+FIXTURE_TEST(a_group_quiesces_after_freeing_old_trees)
 {
     struct sim_node *leader = trial_elect(&t, 1);
 
@@ -95,7 +97,7 @@ static void a_group_quiesces_after_freeing_old_trees(void **state UNUSED)
                      INSTANT_NEVER.ms);
 }
 
-static void the_next_leader_finds_what_was_left(void **state UNUSED)
+FIXTURE_TEST(the_next_leader_finds_what_was_left)
 {
     plant("a");
     plant("b");
@@ -112,16 +114,4 @@ static void the_next_leader_finds_what_was_left(void **state UNUSED)
     trial_elect(&t, 1);
     trial_run(&t, 3000);
     assert_int_equal(left(), 0);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, start, end)
-    const struct CMUnitTest tests[] = {
-        TEST(deleted_and_expired_trees_are_freed),
-        TEST(a_group_quiesces_after_freeing_old_trees),
-        TEST(the_next_leader_finds_what_was_left),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

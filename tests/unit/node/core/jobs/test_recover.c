@@ -86,9 +86,8 @@ static void assert_nothing_older_is_missing(const uint64_t *since)
 }
 
 /* Would break: a write reported as safe is lost, or no group serves. */
-static void survivors_serve_after_a_recovery(void **state)
+TEST(survivors_serve_after_a_recovery)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         uint64_t since[CLUSTER_GROUPS_MAX];
         struct left x;
@@ -173,13 +172,12 @@ static uint64_t next_version(void)
 
 /* Would break: damaged logs leave no way out, with or without lost nodes; a
  * crash loses what the report promised; or a version is issued twice. */
-static void damaged_replicas_serve_after_a_recovery(void **state)
+TEST(damaged_replicas_serve_after_a_recovery)
 {
     static const struct {
         unsigned nodes, damaged, lost;
     } cases[] = {{1, 1, 0}, {3, 3, 0}, {3, 2, 0}, {3, 2, 1}, {3, 1, 2}};
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 30; seed++) {
         unsigned which = seed % ARRAY_LEN(cases), nodes = cases[which].nodes;
         uint64_t since[CLUSTER_GROUPS_MAX], version;
@@ -234,9 +232,8 @@ static bool is_settled(struct trial *x, void *arg UNUSED)
 
 /* Would break: slots that were moving during the loss have two owners, none, or
  * an owner without their keys. */
-static void slots_that_moved_have_one_owner(void **state)
+TEST(slots_that_moved_have_one_owner)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 24; seed++) {
         uint64_t since[CLUSTER_GROUPS_MAX];
         struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
@@ -270,7 +267,7 @@ static void slots_that_moved_have_one_owner(void **state)
 }
 
 /* Would break: a retried write is executed twice. */
-static void a_retry_gets_its_cached_reply(void **state UNUSED)
+TEST(a_retry_gets_its_cached_reply)
 {
     uint64_t since[CLUSTER_GROUPS_MAX];
     struct session q = {.client = {7}, .sequence = 1, .acknowledged = 1};
@@ -294,7 +291,7 @@ static void a_retry_gets_its_cached_reply(void **state UNUSED)
 
 /* Would break: the meta group loses the start of a switch that a data group has
  * applied, and that group refuses writes for good. */
-static void a_lost_demotion_is_undone(void **state UNUSED)
+TEST(a_lost_demotion_is_undone)
 {
     uint64_t since[CLUSTER_GROUPS_MAX];
     struct left x;
@@ -315,7 +312,7 @@ static void a_lost_demotion_is_undone(void **state UNUSED)
 
 /* Would break: lost nodes return, and two clusters serve the same keys; or the
  * survivors accept their messages. */
-static void a_returning_lost_node_changes_nothing(void **state UNUSED)
+TEST(a_returning_lost_node_changes_nothing)
 {
     uint64_t since[CLUSTER_GROUPS_MAX];
     struct left x;
@@ -338,29 +335,6 @@ static void a_returning_lost_node_changes_nothing(void **state UNUSED)
     end();
 }
 
-/* Would break: a group that was rolled back to before a slot move counts as the
- * slots' latest owner because it has appended entries since. */
-static void new_entries_do_not_advance_a_claim(void **state UNUSED)
-{
-    static struct claim v[CLUSTER_GROUPS_MAX];
-    uint64_t since[CLUSTER_GROUPS_MAX];
-    struct left x;
-
-    start(8, 3);
-    assert_true(add_one(&t.c.nodes[0], 1, NULL));
-    trial_run(&t, 500);
-    lose_most();
-    seal(&x);
-    resume(&x, since);
-    trial_wait(&t, 20000, collect, v, "what groups say of their slots");
-    for (uint32_t g = 1; g <= t.c.o.groups; g++) {
-        struct replica *r = trial_replica(trial_leader(&t, g), g);
-        assert_true(r->applied > had_last[g]);
-        assert_int_equal(v[g - 1].version, had_last[g] << 10);
-    }
-    end();
-}
-
 static bool leads(struct trial *x, void *arg UNUSED)
 {
     return trial_leader(x, 1) || trial_leader(x, 2);
@@ -369,7 +343,7 @@ static bool leads(struct trial *x, void *arg UNUSED)
 /* Would break: while a recovery chooses the replica to continue from, a lost
  * node returns and forms a majority with a replica that is sealed, that is,
  * barred from Raft. */
-static void a_sealed_replica_does_not_vote(void **state UNUSED)
+TEST(a_sealed_replica_does_not_vote)
 {
     struct left x;
     uint64_t last[2];
@@ -393,6 +367,29 @@ static void a_sealed_replica_does_not_vote(void **state UNUSED)
     for (uint32_t g = 1; g <= 2; g++)
         assert_int_equal(group_last(trial_replica(&t.c.nodes[0], g)->raft),
                          last[g - 1]);
+    end();
+}
+
+/* Would break: a group that was rolled back to before a slot move counts as the
+ * slots' latest owner because it has appended entries since. */
+TEST(new_entries_do_not_advance_a_claim)
+{
+    static struct claim v[CLUSTER_GROUPS_MAX];
+    uint64_t since[CLUSTER_GROUPS_MAX];
+    struct left x;
+
+    start(8, 3);
+    assert_true(add_one(&t.c.nodes[0], 1, NULL));
+    trial_run(&t, 500);
+    lose_most();
+    seal(&x);
+    resume(&x, since);
+    trial_wait(&t, 20000, collect, v, "what groups say of their slots");
+    for (uint32_t g = 1; g <= t.c.o.groups; g++) {
+        struct replica *r = trial_replica(trial_leader(&t, g), g);
+        assert_true(r->applied > had_last[g]);
+        assert_int_equal(v[g - 1].version, had_last[g] << 10);
+    }
     end();
 }
 
@@ -501,7 +498,7 @@ static uint32_t roll_back(void)
 }
 
 /* Would break: nodes without a replica forward to a lost node forever. */
-static void all_find_the_leader_of_an_earlier_term(void **state UNUSED)
+TEST(all_find_the_leader_of_an_earlier_term)
 {
     uint32_t group = roll_back();
     char key[32];
@@ -514,6 +511,23 @@ static void all_find_the_leader_of_an_earlier_term(void **state UNUSED)
         assert_int_equal(shard_leader_node(n->loops[0].shard, group),
                          trial_leader(&t, group)->id);
         assert_int_equal(ask_op(n, "", o, NULL)->status, STATUS_OK);
+    }
+    end();
+}
+
+/* Would break: other nodes keep the group's usage from before the rollback, so
+ * a limit is exceeded or cannot be reached. */
+TEST(usage_is_updated_after_a_rollback)
+{
+    uint32_t group = roll_back();
+
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        const struct shard *s = t.c.nodes[i].loops[0].shard;
+        const struct quota_use *u;
+        if (!t.c.nodes[i].up)
+            continue;
+        u = quota_of(quotas_find(&s->jobs->tenancy.quotas, 1), group);
+        assert_in_range(instant_since(s->now, u->heard).ms, 0, 1000);
     }
     end();
 }
@@ -531,7 +545,7 @@ static bool has_three_voters(struct trial *x, void *arg)
 
 /* Would break: the controller considers the recovered leader deposed, so the
  * group keeps only one replica. */
-static void a_recovered_group_gets_new_replicas(void **state UNUSED)
+TEST(a_recovered_group_gets_new_replicas)
 {
     uint32_t group = roll_back();
 
@@ -540,26 +554,9 @@ static void a_recovered_group_gets_new_replicas(void **state UNUSED)
     end();
 }
 
-/* Would break: other nodes keep the group's usage from before the rollback, so
- * a limit is exceeded or cannot be reached. */
-static void usage_is_updated_after_a_rollback(void **state UNUSED)
-{
-    uint32_t group = roll_back();
-
-    for (unsigned i = 0; i < t.c.o.nodes; i++) {
-        const struct shard *s = t.c.nodes[i].loops[0].shard;
-        const struct quota_use *u;
-        if (!t.c.nodes[i].up)
-            continue;
-        u = quota_of(quotas_find(&s->jobs->tenancy.quotas, 1), group);
-        assert_in_range(instant_since(s->now, u->heard).ms, 0, 1000);
-    }
-    end();
-}
-
 /* Would break: two nodes that were declared lost restart, connect before the
  * survivor can reject them, and serve as a majority of the old group. */
-static void lost_nodes_that_return_serve_nobody(void **state UNUSED)
+TEST(lost_nodes_that_return_serve_nobody)
 {
     const struct operation get = {.op = OP_GET, .key = slice_str("counter 1")};
     uint64_t since[CLUSTER_GROUPS_MAX];
@@ -585,23 +582,4 @@ static void lost_nodes_that_return_serve_nobody(void **state UNUSED)
     }
     assert_false(t.c.nodes[1].up);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(survivors_serve_after_a_recovery),
-        cmocka_unit_test(damaged_replicas_serve_after_a_recovery),
-        cmocka_unit_test(slots_that_moved_have_one_owner),
-        cmocka_unit_test(a_retry_gets_its_cached_reply),
-        cmocka_unit_test(a_lost_demotion_is_undone),
-        cmocka_unit_test(a_returning_lost_node_changes_nothing),
-        cmocka_unit_test(a_sealed_replica_does_not_vote),
-        cmocka_unit_test(new_entries_do_not_advance_a_claim),
-        cmocka_unit_test(all_find_the_leader_of_an_earlier_term),
-        cmocka_unit_test(usage_is_updated_after_a_rollback),
-        cmocka_unit_test(a_recovered_group_gets_new_replicas),
-        cmocka_unit_test(lost_nodes_that_return_serve_nobody),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

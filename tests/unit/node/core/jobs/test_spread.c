@@ -76,9 +76,8 @@ static uint64_t epoch_of(struct sim_node *n)
 /* Broken: directly behind the answer other nodes would take writes into what
  * was dropped, which are lost, and find its values; or write without the new
  * time to live. */
-static void what_is_answered_holds_at_every_node_at_once(void **state)
+TEST(what_is_answered_holds_at_every_node_at_once)
 {
-    (void)state;
     start(4, 3);
     for (unsigned round = 0; round < 12; round++) {
         struct sim_node *n = node(round);
@@ -111,9 +110,8 @@ static void what_is_answered_holds_at_every_node_at_once(void **state)
 }
 
 /* Broken: a client could not make the keyspace that it is to work in. */
-static void a_client_makes_its_own_keyspace(void **state)
+TEST(a_client_makes_its_own_keyspace)
 {
-    (void)state;
     start(1, 3);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(change_from(node(i), "carts", "carts",
@@ -173,12 +171,11 @@ static void watch(struct sim_node *leader, const char *keyspace)
 }
 
 /* Broken: who watches what was dropped would wait for ever. */
-static void a_watch_of_what_is_dropped_ends(void **state)
+TEST(a_watch_of_what_is_dropped_ends)
 {
     struct cluster_map *old;
     struct sim_node *leader;
 
-    (void)state;
     start(1, 3);
     t.c.judge.replied = note_watch;
     assert_int_equal(change(node(0), "carts", KEYSPACE_CREATE, 0), STATUS_OK);
@@ -209,12 +206,11 @@ static void a_watch_of_what_is_dropped_ends(void **state)
 
 /* Broken: a leader that was cut off, or started from an old file, would bring
  * back what its map still says. */
-static void an_old_map_brings_nothing_back(void **state)
+TEST(an_old_map_brings_nothing_back)
 {
     struct cluster_map *old;
     struct sim_node *leader;
 
-    (void)state;
     start(1, 3);
     assert_int_equal(change(node(0), "carts", KEYSPACE_CREATE, 0), STATUS_OK);
     assert_int_equal(change(node(0), "notes", KEYSPACE_CREATE, 5000),
@@ -243,9 +239,8 @@ static void an_old_map_brings_nothing_back(void **state)
 }
 
 /* Broken: a node that is down would keep others from changing keyspaces. */
-static void a_node_that_is_down_stops_nobody(void **state)
+TEST(a_node_that_is_down_stops_nobody)
 {
-    (void)state;
     start(3, 3);
     start_crash(&t.c, node(2));
     trial_run(&t, 3000);
@@ -265,12 +260,11 @@ static void a_node_that_is_down_stops_nobody(void **state)
 
 /* Broken: the answer would be a lie, or never come; and what needs nothing of
  * that group would wait with it. */
-static void while_a_group_has_no_leader_the_answer_is_open(void **state)
+TEST(while_a_group_has_no_leader_the_answer_is_open)
 {
     const struct map_group *g;
     struct sim_node *down[2], *up = NULL;
 
-    (void)state;
     start(2, 5);
     trial_run(&t, 6000); /* so are replicas */
     assert_int_equal(change(node(0), "carts", KEYSPACE_CREATE, 0), STATUS_OK);
@@ -293,18 +287,4 @@ static void while_a_group_has_no_leader_the_answer_is_open(void **state)
     assert_int_equal(change(up, "carts", KEYSPACE_DROP, 0),
                      STATUS_NO_KEYSPACE);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_answered_holds_at_every_node_at_once),
-        cmocka_unit_test(a_client_makes_its_own_keyspace),
-        cmocka_unit_test(a_watch_of_what_is_dropped_ends),
-        cmocka_unit_test(an_old_map_brings_nothing_back),
-        cmocka_unit_test(a_node_that_is_down_stops_nobody),
-        cmocka_unit_test(while_a_group_has_no_leader_the_answer_is_open),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

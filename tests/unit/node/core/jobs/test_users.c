@@ -71,9 +71,86 @@ static struct sim_node *without_meta(void)
     return NULL;
 }
 
+/* Returns how often `s` requests the users document within `ms`, with the
+ * simulation paused. */
+static unsigned asked_within(struct shard *s, unsigned ms)
+{
+    struct effects fx = {0};
+    unsigned asked = 0;
+
+    for (; ms; ms--, s->now.ms++)
+        users_turn(s, &fx);
+    for (unsigned i = 0; i < s->n_peers; i++) {
+        struct buf *out = &s->peers[i].out[CHANNEL_CONTROL];
+        struct reader in = reader_of(buf_slice(out));
+        enum item_type type;
+        struct slice body;
+        while (item_next(&in, &type, &body))
+            asked += type == ITEM_ACCESS_ASK;
+        buf_clear(out);
+    }
+    effects_release(&fx);
+    return asked;
+}
+
+/* Makes the node's map indicate a newer users document. */
+static void outdate(struct sim_node *n)
+{
+    ((struct cluster_map *)n->loops[0].shard->map)->access_epoch++;
+}
+
+static void connect_all(struct shard *s, bool up)
+{
+    for (unsigned i = 0; i < s->n_peers; i++)
+        s->peers[i].up[CHANNEL_CONTROL] = up;
+}
+
+/* Would break: retries flood a slow link with copies of the user list; or they
+ * back off so far that a revoked permission stays valid too long. */
+TEST(a_late_document_is_asked_for_ever_more_seldom)
+{
+    struct sim_node *n;
+    struct shard *s;
+
+    start(4, 0);
+    n = without_meta();
+    s = n->loops[0].shard;
+    outdate(n);
+    assert_int_equal(asked_within(s, 401), 3);
+    assert_int_equal(asked_within(s, 6000), 4);
+    assert_int_equal(asked_within(s, 32000), 10);
+    outdate(n);
+    assert_int_equal(asked_within(s, 401), 3);
+    connect_all(s, false);
+    assert_int_equal(asked_within(s, 10000), 0);
+    connect_all(s, true);
+    assert_int_equal(asked_within(s, 600), 3);
+    end();
+}
+
+/* Would break: a recovery declares the users lost before querying the node that
+ * has them. */
+TEST(a_search_for_lost_users_does_not_slow_down)
+{
+    struct sim_node *n;
+    struct shard *s;
+
+    start(3, 0);
+    n = trial_elect(&t, 0);
+    s = n->loops[0].shard;
+    outdate(n);
+    asked_within(s, 20000);
+    trial_replica(n, 0)->machine.map->access_epoch = s->map->access_epoch;
+    assert_int_equal(asked_within(s, 10000), 50);
+    assert_int_equal(s->jobs->users.repair_at.ms, 0);
+    asked_within(s, 1);
+    assert_int_not_equal(s->jobs->users.repair_at.ms, 0);
+    end();
+}
+
 /* Would break: a revoked permission stays valid on nodes without a meta
  * replica. */
-static void every_node_has_a_change_within_a_second(void **state UNUSED)
+TEST(every_node_has_a_change_within_a_second)
 {
     start(4, 0);
     assert_int_equal(add(without_meta(), "anna"), STATUS_OK);
@@ -93,7 +170,7 @@ static void every_node_has_a_change_within_a_second(void **state UNUSED)
 }
 
 /* Would break: replicas of an earlier release stop at an unknown command. */
-static void before_its_level_nothing_is_proposed(void **state UNUSED)
+TEST(before_its_level_nothing_is_proposed)
 {
     struct sim_node *leader;
     uint64_t applied;
@@ -168,14 +245,14 @@ static int recovered(bool lost)
 
 /* Would break: a recovery restores an older users document than the nodes had;
  * or, if the document is lost, it disables authentication. */
-static void a_recovery_keeps_the_newest_users(void **state UNUSED)
+TEST(a_recovery_keeps_the_newest_users)
 {
     assert_int_equal(recovered(false), 1);
     assert_int_equal(recovered(true), 0);
 }
 
 /* Would break: random faults violate tests/sim/clients/users.h's checks. */
-static void users_change_in_storms(void **state UNUSED)
+TEST(users_change_in_storms)
 {
     uint64_t changes = 0;
 
@@ -191,95 +268,4 @@ static void users_change_in_storms(void **state UNUSED)
         trial_release(&t);
     }
     assert_true(changes > 3);
-}
-
-/* Returns how often `s` requests the users document within `ms`, with the
- * simulation paused. */
-static unsigned asked_within(struct shard *s, unsigned ms)
-{
-    struct effects fx = {0};
-    unsigned asked = 0;
-
-    for (; ms; ms--, s->now.ms++)
-        users_turn(s, &fx);
-    for (unsigned i = 0; i < s->n_peers; i++) {
-        struct buf *out = &s->peers[i].out[CHANNEL_CONTROL];
-        struct reader in = reader_of(buf_slice(out));
-        enum item_type type;
-        struct slice body;
-        while (item_next(&in, &type, &body))
-            asked += type == ITEM_ACCESS_ASK;
-        buf_clear(out);
-    }
-    effects_release(&fx);
-    return asked;
-}
-
-/* Makes the node's map indicate a newer users document. */
-static void outdate(struct sim_node *n)
-{
-    ((struct cluster_map *)n->loops[0].shard->map)->access_epoch++;
-}
-
-static void connect_all(struct shard *s, bool up)
-{
-    for (unsigned i = 0; i < s->n_peers; i++)
-        s->peers[i].up[CHANNEL_CONTROL] = up;
-}
-
-/* Would break: retries flood a slow link with copies of the user list; or they
- * back off so far that a revoked permission stays valid too long. */
-static void a_late_document_is_asked_for_ever_more_seldom(void **state UNUSED)
-{
-    struct sim_node *n;
-    struct shard *s;
-
-    start(4, 0);
-    n = without_meta();
-    s = n->loops[0].shard;
-    outdate(n);
-    assert_int_equal(asked_within(s, 401), 3);
-    assert_int_equal(asked_within(s, 6000), 4);
-    assert_int_equal(asked_within(s, 32000), 10);
-    outdate(n);
-    assert_int_equal(asked_within(s, 401), 3);
-    connect_all(s, false);
-    assert_int_equal(asked_within(s, 10000), 0);
-    connect_all(s, true);
-    assert_int_equal(asked_within(s, 600), 3);
-    end();
-}
-
-/* Would break: a recovery declares the users lost before querying the node that
- * has them. */
-static void a_search_for_lost_users_does_not_slow_down(void **state UNUSED)
-{
-    struct sim_node *n;
-    struct shard *s;
-
-    start(3, 0);
-    n = trial_elect(&t, 0);
-    s = n->loops[0].shard;
-    outdate(n);
-    asked_within(s, 20000);
-    trial_replica(n, 0)->machine.map->access_epoch = s->map->access_epoch;
-    assert_int_equal(asked_within(s, 10000), 50);
-    assert_int_equal(s->jobs->users.repair_at.ms, 0);
-    asked_within(s, 1);
-    assert_int_not_equal(s->jobs->users.repair_at.ms, 0);
-    end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_late_document_is_asked_for_ever_more_seldom),
-        cmocka_unit_test(a_search_for_lost_users_does_not_slow_down),
-        cmocka_unit_test(every_node_has_a_change_within_a_second),
-        cmocka_unit_test(before_its_level_nothing_is_proposed),
-        cmocka_unit_test(a_recovery_keeps_the_newest_users),
-        cmocka_unit_test(users_change_in_storms),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

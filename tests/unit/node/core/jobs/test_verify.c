@@ -68,9 +68,8 @@ static void must_serve(const struct sim_node *without)
 
 /* Would break: a diverged follower is eventually elected, and its data becomes
  * authoritative. */
-static void a_follower_that_differs_is_set_aside(void **state)
+TEST(a_follower_that_differs_is_set_aside)
 {
-    (void)state;
     for (unsigned loops = 1; loops <= 3; loops++) {
         struct sim_node *leader, *n;
         begin(loops, 1);
@@ -114,11 +113,10 @@ static bool is_rebuilt(struct trial *x UNUSED, void *arg)
 
 /* Would break: a quarantine reduces the group's fault tolerance until an
  * operator intervenes. */
-static void a_quarantined_replica_is_rebuilt(void **state)
+TEST(a_quarantined_replica_is_rebuilt)
 {
     struct rebuilt w;
 
-    (void)state;
     begin(1, 2);
     w.node = trial_other(&t, trial_elect(&t, 1));
     w.old = trial_replica(w.node, 1)->id;
@@ -130,13 +128,12 @@ static void a_quarantined_replica_is_rebuilt(void **state)
 
 /* Would break: digests of removed replicas fill the leader's table, so a
  * long-lived leader stops detecting divergence. */
-static void replicas_that_have_gone_make_room(void **state)
+TEST(replicas_that_have_gone_make_room)
 {
     struct sim_node *leader;
     struct rebuilt w;
     uint64_t term;
 
-    (void)state;
     begin(1, 2);
     trial_run(&t, 5000); /* lets leadership settle */
     leader = trial_elect(&t, 1);
@@ -154,11 +151,10 @@ static void replicas_that_have_gone_make_room(void **state)
 
 /* Would break: clients read wrong data for as long as the diverged replica
  * leads. */
-static void a_leader_that_differs_hands_over_and_stops(void **state)
+TEST(a_leader_that_differs_hands_over_and_stops)
 {
     struct sim_node *leader;
 
-    (void)state;
     begin(1, 1);
     leader = trial_elect(&t, 1);
     alter(leader);
@@ -179,12 +175,11 @@ static bool in_trouble(struct trial *x, void *arg)
 
 /* Would break: two replicas that disagree quarantine each other and stop the
  * group. */
-static void without_a_majority_nobody_stops(void **state)
+TEST(without_a_majority_nobody_stops)
 {
     static char words[] = "no majority agrees";
     struct sim_node *leader, *down, *altered;
 
-    (void)state;
     begin(1, 1);
     leader = trial_elect(&t, 1);
     down = trial_other(&t, leader);
@@ -213,11 +208,10 @@ static void without_a_majority_nobody_stops(void **state)
 /* Would break: a damaged block that a snapshot spread to all replicas stops the
  * whole group, after every restart. If only one replica has it, that replica
  * must stop. */
-static void damage_in_all_replicas_stops_none(void **state)
+TEST(damage_in_all_replicas_stops_none)
 {
     static char words[] = "no majority agrees";
 
-    (void)state;
     for (unsigned damaged = 1; damaged <= 3; damaged += 2) {
         struct sim_node *leader, *n;
         begin(1, 1);
@@ -245,11 +239,10 @@ static bool is_comparing(struct trial *x UNUSED, void *leader)
 
 /* Would break: an election, even one during a comparison, clears a critical
  * alarm for a whole day. */
-static void the_next_leader_finds_a_dispute_soon(void **state)
+TEST(the_next_leader_finds_a_dispute_soon)
 {
     static char words[] = "no majority agrees";
 
-    (void)state;
     for (unsigned amid = 0; amid <= 1; amid++) {
         struct sim_node *leader;
         begin(1, 1);
@@ -297,13 +290,12 @@ static bool is_between_passes(struct trial *x UNUSED, void *node)
 /* Would break: a damaged block in a replica that the majority needs raises no
  * alarm; or the alarm ends before the whole store has been read again, or
  * never. */
-static void a_bad_block_alarm_lasts_until_a_clean_pass(void **state)
+TEST(a_bad_block_alarm_lasts_until_a_clean_pass)
 {
     struct sim_node *leader, *n;
     const struct group_verify *g;
     instant began;
 
-    (void)state;
     begin(1, 1);
     trial_run(&t, 5000); /* lets leadership settle */
     leader = trial_elect(&t, 1);
@@ -329,11 +321,10 @@ static void a_bad_block_alarm_lasts_until_a_clean_pass(void **state)
 
 /* Would break: a replica with an unreadable sector is never rebuilt; or a
  * replica is rebuilt merely for lack of file descriptors. */
-static void a_bad_sector_is_damage_and_a_shortage_is_none(void **state)
+TEST(a_bad_sector_is_damage_and_a_shortage_is_none)
 {
     struct sim_node *n;
 
-    (void)state;
     begin(1, 1);
     n = trial_other(&t, trial_elect(&t, 1));
     cluster_replica(n, 1)->undigested = STATUS_STALLED;
@@ -347,11 +338,10 @@ static void a_bad_sector_is_damage_and_a_shortage_is_none(void **state)
 }
 
 /* Would break: a restarted node's data is not verified for a day. */
-static void a_restarted_replica_is_verified_soon(void **state)
+TEST(a_restarted_replica_is_verified_soon)
 {
     struct sim_node *leader, *n;
 
-    (void)state;
     begin(1, 1);
     leader = trial_elect(&t, 1);
     n = trial_other(&t, leader);
@@ -368,13 +358,12 @@ static void a_restarted_replica_is_verified_soon(void **state)
 
 /* Would break: verification reads at full speed on an idle node, or takes more
  * than a day on a large store. */
-static void a_pass_takes_its_time(void **state)
+TEST(a_pass_takes_its_time)
 {
     static const struct {
         uint64_t store_bytes, pause_ms;
     } cases[] = {{1 << 20, 24000}, {UINT64_C(1) << 40, 1500}};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         struct sim_node *leader;
         struct shard *s;
@@ -398,9 +387,8 @@ static void a_pass_takes_its_time(void **state)
 
 /* Would break: replicas compute digests at different log positions and are
  * wrongly quarantined. Any alarm fails the test (invariants.c). */
-static void no_storm_makes_equal_replicas_differ(void **state)
+TEST(no_storm_makes_equal_replicas_differ)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         struct course x = course_of(seed);
         x.o.verify_ms = 300;
@@ -409,24 +397,4 @@ static void no_storm_makes_equal_replicas_differ(void **state)
         course_run(&t, &x);
         trial_release(&t);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_follower_that_differs_is_set_aside),
-        cmocka_unit_test(a_quarantined_replica_is_rebuilt),
-        cmocka_unit_test(replicas_that_have_gone_make_room),
-        cmocka_unit_test(a_leader_that_differs_hands_over_and_stops),
-        cmocka_unit_test(without_a_majority_nobody_stops),
-        cmocka_unit_test(damage_in_all_replicas_stops_none),
-        cmocka_unit_test(the_next_leader_finds_a_dispute_soon),
-        cmocka_unit_test(a_bad_block_alarm_lasts_until_a_clean_pass),
-        cmocka_unit_test(a_bad_sector_is_damage_and_a_shortage_is_none),
-        cmocka_unit_test(a_restarted_replica_is_verified_soon),
-        cmocka_unit_test(a_pass_takes_its_time),
-        cmocka_unit_test(no_storm_makes_equal_replicas_differ),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

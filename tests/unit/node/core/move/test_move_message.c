@@ -1,15 +1,10 @@
 /* test_move_message.c - encoding of messages between the groups of a slot
  * move. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/core/move/move_message.h"
 
-static void a_message_round_trips(void **state)
+TEST(a_message_round_trips)
 {
     const struct move_message m = {.about = MOVE_ABOUT_PAGE,
                                    .answers = true,
@@ -20,7 +15,6 @@ static void a_message_round_trips(void **state)
     struct move_message got;
     struct buf b = {0};
 
-    (void)state;
     move_message_encode(&m, &b);
     assert_true(move_message_decode(buf_slice(&b), &got));
     assert_int_equal(got.about, m.about);
@@ -34,13 +28,12 @@ static void a_message_round_trips(void **state)
 
 /* Would break: a truncated message is read out of bounds, or an unknown request
  * type is accepted. */
-static void nonsense_is_refused(void **state)
+TEST(nonsense_is_refused)
 {
     const struct move_message m = {.about = MOVE_ABOUT_HALF};
     struct move_message got;
     struct buf b = {0};
 
-    (void)state;
     move_message_encode(&m, &b);
     for (size_t n = 0; n < b.size; n++)
         assert_false(move_message_decode(slice_of(b.data, n), &got));
@@ -53,14 +46,4 @@ static void nonsense_is_refused(void **state)
     assert_true(move_message_decode(buf_slice(&b), &got));
     assert_int_equal(got.status, STATUS_INTERNAL);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_message_round_trips),
-        cmocka_unit_test(nonsense_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

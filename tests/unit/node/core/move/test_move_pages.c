@@ -24,15 +24,47 @@ static struct copy_head make(const struct move *own, struct slice at,
     return head;
 }
 
+/* Would break: a slot move keeps its long retry timeout after one slow reply or
+ * a closed connection, so each lost request stalls it for seconds. */
+TEST(backoff_resets_when_its_cause_ends)
+{
+    struct move_leader_id leader_id = {.node = 2, .term = 1};
+    uint64_t *changes[] = {&leader_id.term, &leader_id.connections[0],
+                           &leader_id.connections[1]};
+    struct copy_request a = {.pass = 1, .at = slice_str("a")};
+    struct move_request q = {0};
+    instant now = {5000};
+
+    for (unsigned i = 0; i < ARRAY_LEN(changes); i++) {
+        ++*changes[i];
+        assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
+        now.ms += 100;
+        assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
+        now.ms += 100;
+        assert_false(move_request_try(&q, &leader_id, &a, MS(100), now));
+    }
+    move_request_answered(&q, now);
+    a.pass++;
+    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
+    now.ms += 399;
+    assert_false(move_request_try(&q, &leader_id, &a, MS(100), now));
+    a.at = slice_str("b");
+    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
+    move_request_answered(&q, now); /* a fast reply */
+    a.at = slice_str("c");
+    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
+    now.ms += 100;
+    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
+}
+
 /* Would break: a slot move rejects the next page of records while the previous
  * one is uncommitted, or accepts pages out of order. */
-static void the_next_page_begins_behind_those_under_way(void **state)
+TEST(the_next_page_begins_behind_those_under_way)
 {
     struct move own = {.phase = MOVE_IN, .id = 7, .pass = 1};
     struct move_pages p = {0};
     struct copy_head first, second;
 
-    (void)state;
     first = make(&own, slice_of(NULL, 0), "a", 0);
     assert_true(move_pages_fits(&p, &own, &first));
     move_pages_proposed(&p, &own, buf_slice(&page));
@@ -56,13 +88,12 @@ static void the_next_page_begins_behind_those_under_way(void **state)
 
 /* Would break: after a slot move's page of records is refused, the following
  * pages are requested although they will be refused too. */
-static void a_refused_page_resets_the_pipeline(void **state)
+TEST(a_refused_page_resets_the_pipeline)
 {
     struct move own = {.phase = MOVE_IN, .id = 7, .pass = 1};
     struct move_pages p = {0};
     struct copy_head head;
 
-    (void)state;
     for (unsigned i = 0; i < MOVE_PAGES_AHEAD; i++) {
         make(&own, move_pages_at(&p, &own), i ? "b" : "a", 0);
         move_pages_proposed(&p, &own, buf_slice(&page));
@@ -80,49 +111,4 @@ static void a_refused_page_resets_the_pipeline(void **state)
     assert_false(move_pages_wait(&p));
     move_pages_release(&p);
     buf_release(&page);
-}
-
-/* Would break: a slot move keeps its long retry timeout after one slow reply or
- * a closed connection, so each lost request stalls it for seconds. */
-static void backoff_resets_when_its_cause_ends(void **state)
-{
-    struct move_leader_id leader_id = {.node = 2, .term = 1};
-    uint64_t *changes[] = {&leader_id.term, &leader_id.connections[0],
-                           &leader_id.connections[1]};
-    struct copy_request a = {.pass = 1, .at = slice_str("a")};
-    struct move_request q = {0};
-    instant now = {5000};
-
-    (void)state;
-    for (unsigned i = 0; i < ARRAY_LEN(changes); i++) {
-        ++*changes[i];
-        assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
-        now.ms += 100;
-        assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
-        now.ms += 100;
-        assert_false(move_request_try(&q, &leader_id, &a, MS(100), now));
-    }
-    move_request_answered(&q, now);
-    a.pass++;
-    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
-    now.ms += 399;
-    assert_false(move_request_try(&q, &leader_id, &a, MS(100), now));
-    a.at = slice_str("b");
-    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
-    move_request_answered(&q, now); /* a fast reply */
-    a.at = slice_str("c");
-    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
-    now.ms += 100;
-    assert_true(move_request_try(&q, &leader_id, &a, MS(100), now));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(backoff_resets_when_its_cause_ends),
-        cmocka_unit_test(the_next_page_begins_behind_those_under_way),
-        cmocka_unit_test(a_refused_page_resets_the_pipeline),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

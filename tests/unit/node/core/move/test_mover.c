@@ -36,142 +36,13 @@ static unsigned keys_in(uint32_t group)
     return asking_rows(trial_elect(&t, group), group, LAYOUT_DATA);
 }
 
-/* Would break: keys are left behind, or are in two places. */
-static void slots_take_their_keys_along(void **state)
-{
-    unsigned one, two;
-
-    (void)state;
-    start(1, 1);
-    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
-        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
-                         STATUS_OK);
-    one = keys_in(1);
-    two = keys_in(2);
-    assert_true(one && two);
-    moves_all(1, 2);
-    moves_wait(1);
-    assert_int_equal(map_slots_of(moves_map(), 2), SLOT_COUNT);
-    assert_int_equal(keys_in(1), 0);
-    assert_int_equal(keys_in(2), one + two);
-    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
-        assert_int_equal(trial_answer(&t, &t.c.nodes[1], OP_GET, key)->status,
-                         STATUS_OK);
-    moves_all(2, 1);
-    moves_wait(2);
-    assert_int_equal(keys_in(1), one + two);
-    end();
-}
-
-/* Would break: an acknowledged write is lost, or a read sees a write that never
- * happened. */
-static void clients_go_on_meanwhile(void **state)
-{
-    (void)state;
-    for (unsigned loops = 1; loops <= 2; loops++) {
-        start(loops, loops);
-        clients_run(&t.clients);
-        trial_run(&t, 1000);
-        for (uint64_t move = 1; move <= 4; move++) {
-            moves_all(1 + move % 2, 2 - move % 2);
-            moves_wait(move);
-        }
-        end();
-    }
-}
-
-/* Would break: a move does not survive a leader crash. */
-static void a_move_survives_leader_crashes(void **state)
-{
-    (void)state;
-    for (uint64_t seed = 1; seed <= 12; seed++) {
-        start(1, seed);
-        clients_run(&t.clients);
-        trial_run(&t, 500);
-        moves_all(1, 2);
-        for (unsigned i = 0; i < 4; i++) {
-            struct sim_node *n;
-            trial_run(&t, seed * 7 + UINT64_C(13) * i);
-            n = trial_leader(&t, 1 + (uint32_t)(seed + i) % 2);
-            if (!n)
-                continue;
-            start_crash(&t.c, n);
-            trial_run(&t, 300);
-            start_node(&t.c, n);
-        }
-        moves_wait(1);
-        end();
-    }
-}
-
-/* Would break: a move stalls while the source's leader cannot read a block that
- * other replicas can. */
-static void a_leader_that_cannot_read_its_pages_gives_way(void **state)
-{
-    struct sim_replica *unreadable;
-
-    (void)state;
-    start(1, 1);
-    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
-        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
-                         STATUS_OK);
-    trial_run(&t, 5000); /* lets leadership settle */
-    unreadable = cluster_replica(trial_elect(&t, 1), 1);
-    unreadable->pages_damaged = true;
-    moves_all(1, 2);
-    moves_wait(1);
-    assert_int_equal(keys_in(2), 2 * KEYS_PER_GROUP);
-    end();
-}
-
-/* Requests three cleanup scans for a fictitious move. Returns how many start,
- * and their page size in `*bytes`. */
-static unsigned begun_of_three(struct shard *s, uint32_t *bytes)
-{
-    const struct move_copy what = {.group = 1, .waste = true};
-    struct effects fx = {0};
-    unsigned begun;
-
-    for (unsigned i = 0; i < 3; i++)
-        assert_true(mover_copy(s, &what, 9, 0, slice_str(""), &fx));
-    begun = fx.n;
-    *bytes = fx.v[0].copy.bytes;
-    effects_release(&fx);
-    return begun;
-}
-
-/* Would break: concurrent moves take all CPUs and slow clients tenfold; or
- * moves are throttled even in an idle cluster. */
-static void walks_give_way_to_clients(void **state)
-{
-    struct event copied = {.type = EVENT_COPIED, .copied.status = STATUS_BUSY};
-    struct effects fx = {0};
-    struct sim_node *n;
+/* A slow link: the test plays the source group. */
+static struct {
     struct shard *s;
-    uint32_t bytes;
-
-    (void)state;
-    start(1, 1);
-    n = trial_elect(&t, 1);
-    s = n->loops[0].shard;
-    assert_int_equal(begun_of_three(s, &bytes), 3);
-    assert_int_equal(bytes, MOVE_PAGE_BYTES);
-    trial_answer(&t, n, OP_GET, 0);
-    assert_int_equal(begun_of_three(s, &bytes), 1);
-    assert_int_equal(bytes, MOVE_SMALL_BYTES);
-    copied.copied.token = s->jobs->mover.yielding;
-    s->now.ms += 10;
-    mover_on_copied(s, &copied, &fx);
-    s->now.ms += 19;
-    mover_copy_next(s, &fx);
-    assert_int_equal(fx.n, 0);
-    s->now.ms += 1;
-    mover_copy_next(s, &fx);
-    assert_int_equal(fx.n, 1);
-    effects_release(&fx);
-    trial_release(&t);
-    asking_end();
-}
+    struct replica *r;
+    struct effects fx;
+    uint32_t source; /* the node that leads the source group */
+} line;
 
 static void fill_disks(bool full)
 {
@@ -184,251 +55,8 @@ static void fill_disks(bool full)
     }
 }
 
-static enum move_reason why_it_waits(struct sim_node *n)
-{
-    struct move_facts f;
-
-    mover_facts(n->loops[0].shard, trial_replica(n, 2), &f);
-    assert_true(f.id == 1 && f.pass == 1);
-    return f.why;
-}
-
-/* Would break: a stalled move appears to be making progress. */
-static void a_move_says_why_it_waits(void **state)
-{
-    (void)state;
-    start(1, 1);
-    fill_disks(true);
-    moves_all(1, 2);
-    trial_run(&t, 1000);
-    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_FULL);
-    fill_disks(false);
-    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_NO_REASON);
-    moves_wait(1);
-    end();
-}
-
-/* Would break: a move cannot be cancelled before the handover, or leaves keys
- * behind. */
-static void a_move_can_be_cancelled(void **state)
-{
-    const struct map_change cancel = {.kind = MAP_MOVE_CANCEL, .value = 1};
-
-    (void)state;
-    for (unsigned ms = 0; ms < 60; ms += 6) {
-        bool taken;
-        start(1, 3 + ms);
-        clients_run(&t.clients);
-        trial_run(&t, 500);
-        moves_all(1, 2);
-        trial_run(&t, ms);
-        moves_change(&cancel);
-        moves_wait(1);
-        taken = map_slots_of(moves_map(), 2) == SLOT_COUNT;
-        assert_in_range(keys_in(taken ? 1 : 2), 0, taken ? 0 : KEYS_PER_GROUP);
-        moves_all(taken ? 2 : 1, taken ? 1 : 2);
-        moves_wait(2);
-        end();
-    }
-}
-
-/* Would break: a connection that keeps writing to the source group is
- * permanently refused access to the moved slots. */
-static void a_writer_to_the_source_reaches_moved_slots(void **state)
-{
-    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
-    struct operation o[2] = {{.op = OP_SET, .value = slice_str("v")},
-                             {.op = OP_SET, .value = slice_str("v")}};
-    char keys[2][16];
-    unsigned n = 0;
-
-    (void)state;
-    start(1, 1);
-    for (unsigned i = 0; n < 2; i++) {
-        snprintf(keys[n], sizeof keys[n], "own %u", i);
-        o[n].key = slice_str(keys[n]);
-        n += moves_map()->owner[slot_of(o[n].key)] == 1;
-    }
-    assert_true(slot_of(o[0].key) != slot_of(o[1].key));
-    slot_set_add(&c.slots, slot_of(o[1].key));
-    assert_int_equal(moves_change(&c), STATUS_OK);
-    moves_wait(1);
-    trial_run(&t, 2000); /* lets all nodes get the map */
-    for (unsigned i = 0; i < t.c.o.nodes; i++) {
-        asking_send(&t.c.nodes[i], "", &o[0], NULL);
-        asking_send(&t.c.nodes[i], "", &o[1], NULL);
-        assert_int_equal(asking_wait()->status, STATUS_OK);
-    }
-    end();
-}
-
-static bool is_copying(struct trial *x, void *arg)
-{
-    struct sim_node *n = trial_leader(x, 2);
-
-    (void)arg;
-    return n && trial_replica(n, 2)->machine.move.phase == MOVE_IN;
-}
-
-static bool has_kept(struct trial *x, void *arg)
-{
-    struct sim_node *n = trial_leader(x, 2);
-
-    (void)arg;
-    return n && trial_replica(n, 2)->jobs->mover.pages.kept.size;
-}
-
-/* Would break: under constant client writes, the records that a slot move
- * copies find no room in the target's log and are dropped, so the move never
- * ends. */
-static void a_page_waits_until_the_log_has_room(void **state)
-{
-    struct shard *s;
-
-    (void)state;
-    start(1, 1);
-    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
-        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
-                         STATUS_OK);
-    moves_all(1, 2);
-    trial_wait(&t, 10000, is_copying, NULL, "the beginning");
-    s = loop_of(trial_elect(&t, 2), 2)->shard;
-    s->pending_bytes += s->o.pending_bytes_max;
-    trial_wait(&t, 10000, has_kept, NULL, "a page without room");
-    s->pending_bytes -= s->o.pending_bytes_max;
-    trial_run(&t, 30);
-    assert_false(has_kept(&t, NULL));
-    moves_wait(1);
-    end();
-}
-
-/* Returns a read of `key` that has already passed its ReadIndex round. */
-static struct read *confirmed(struct shard *s, struct replica *r,
-                              struct slice key)
-{
-    struct read *x =
-        read_new(&s->read_pool, LAYOUT_DATA_PREFIX_BYTES + key.size);
-
-    assert_non_null(x);
-    layout_data_key(x->key, 0, key);
-    x->op = OP_GET;
-    x->keyspace = 0;
-    x->from = (struct origin){.conn = ASKING_CONN, .id = ++asking.id};
-    x->group = r->group;
-    x->replica = r->id;
-    x->slot = slot_of(key);
-    x->meta = false;
-    x->deadline = instant_add(s->now, MS(5000));
-    x->after = 0;
-    x->index = r->applied;
-    asking.answered = false;
-    return x;
-}
-
 static void (*applying_before)(void *arg, struct sim_node *n,
                                struct sim_replica *r);
-
-/* Stalls all stores once the leader of group 2 applies the entry that makes it
- * the owner of the moving slots. */
-static void stall_when_taken(void *arg, struct sim_node *n,
-                             struct sim_replica *r)
-{
-    struct replica *replica = trial_replica(n, r->group);
-
-    if (r->group == 2 && replica->role == GROUP_LEADER &&
-        replica->machine.move.phase == MOVE_TAKEN)
-        t.c.stall = 1000;
-    if (applying_before)
-        applying_before(arg, n, r);
-}
-
-static bool is_stalled(struct trial *x, void *arg)
-{
-    (void)arg;
-    return x->c.stall;
-}
-
-/* Would break: while the target's store stalls on the entry that takes over the
- * slots, a read is served with the target's earlier clock, so a key that
- * expired in the source group reappears. */
-static void slots_that_the_store_has_not_taken_are_not_read(void **state)
-{
-    const struct slice key = slice_str("k");
-    struct sim_node *n;
-    struct replica *r;
-    struct sim_loop *l;
-
-    (void)state;
-    start(1, 1);
-    if (moves_map()->owner[slot_of(key)] == 2) {
-        moves_all(2, 1);
-        moves_wait(1);
-    }
-    assert_int_equal(ask_op(&t.c.nodes[0], "",
-                            (struct operation){.op = OP_SET, .key = key,
-                                               .value = slice_str("v")},
-                            NULL)->status,
-                     STATUS_OK);
-    applying_before = t.c.judge.applying;
-    t.c.judge.applying = stall_when_taken;
-    moves_all(1, 2);
-    trial_wait(&t, 10000, is_stalled, NULL, "the handover");
-    t.c.judge.applying = applying_before;
-    n = trial_leader(&t, 2);
-    r = trial_replica(n, 2);
-    l = loop_of(n, 2);
-    for (unsigned ms = 0; ms < 20 && r->apply.state == APPLY_WRITING; ms++)
-        trial_run(&t, 1); /* the store takes a moment to refuse */
-    assert_int_equal(r->apply.state, APPLY_STALLED);
-    read_list_add(&r->reads.ready, confirmed(l->shard, r, key));
-    readpath_run(l->shard, r, &l->fx);
-    trial_run(&t, 1);
-    assert_false(asking.answered);
-    t.c.stall = 0;
-    assert_int_equal(asking_wait()->status, STATUS_OK);
-    end();
-}
-
-/* Would break: a frontend delays a read for a slow client, the slot moves away
- * meanwhile, and the read returns NOT_FOUND instead of MOVED. */
-static void a_delayed_read_of_a_slot_that_has_moved_returns_moved(
-    void **state)
-{
-    const struct slice key = slice_str("k");
-    uint32_t owner, given;
-    struct event e = {.type = EVENT_READ};
-    struct sim_loop *l;
-    struct replica *r;
-    struct read *x;
-
-    (void)state;
-    start(1, 1);
-    owner = moves_map()->owner[slot_of(key)];
-    l = loop_of(trial_elect(&t, owner), owner);
-    r = trial_replica(trial_elect(&t, owner), owner);
-    given = r->given;
-    moves_all(owner, 3 - owner);
-    moves_wait(1);
-    x = confirmed(l->shard, r, key);
-    x->given = given;
-    x->era = r->era;
-    e.read.token = (uint64_t)(uintptr_t)x;
-    e.read.status = STATUS_NOT_FOUND;
-    loop_step(&t.c, l, &e);
-    trial_run(&t, 1);
-    assert_true(asking.answered);
-    assert_int_equal(asking.reply.status, STATUS_MOVED);
-    end();
-}
-
-/* ---- a slow link: the test plays the source group ---- */
-
-static struct {
-    struct shard *s;
-    struct replica *r;
-    struct effects fx;
-    uint32_t source; /* the node that leads the source group */
-} line;
 
 /* Starts a slot move and pauses the simulation just before the target group
  * requests the first records. From then on, only the target's side of the move
@@ -513,7 +141,7 @@ static void source_says(enum status status)
 /* Would break: a slot move answers a duplicate page of records with another
  * request, so all later pages come twice, and each delay adds a copy until the
  * connection is full. */
-static void a_page_that_comes_twice_asks_for_nothing(void **state UNUSED)
+TEST(a_page_that_comes_twice_asks_for_nothing)
 {
     line_begin();
     assert_int_equal(asked_within(1700), 2);
@@ -529,7 +157,7 @@ static void a_page_that_comes_twice_asks_for_nothing(void **state UNUSED)
 
 /* Would break: a slot move requests the same records each second over a slow
  * link; or it stalls long after the source's leader has died. */
-static void a_late_page_is_asked_for_ever_more_seldom(void **state UNUSED)
+TEST(a_late_page_is_asked_for_ever_more_seldom)
 {
     line_begin();
     assert_int_equal(asked_within(15000), 4); /* at 0, 1, 3 and 7 s */
@@ -542,7 +170,7 @@ static void a_late_page_is_asked_for_ever_more_seldom(void **state UNUSED)
 
 /* Would break: a slot move discards a late page of records because its repeated
  * request was refused with BUSY. */
-static void a_page_is_taken_behind_the_refusal_of_its_copy(void **state UNUSED)
+TEST(a_page_is_taken_behind_the_refusal_of_its_copy)
 {
     line_begin();
     assert_int_equal(asked_within(1100), 2);
@@ -556,7 +184,7 @@ static void a_page_is_taken_behind_the_refusal_of_its_copy(void **state UNUSED)
 
 /* Would break: the source blocks the moving slots for the handover, and clients
  * wait for as long as the target's retry timeout has grown. */
-static void backoff_does_not_keep_slots_frozen(void **state UNUSED)
+TEST(backoff_does_not_keep_slots_frozen)
 {
     struct group_mover *g;
 
@@ -571,26 +199,361 @@ static void backoff_does_not_keep_slots_frozen(void **state UNUSED)
     line_end();
 }
 
-int main(void)
+static bool is_copying(struct trial *x, void *arg)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_page_that_comes_twice_asks_for_nothing),
-        cmocka_unit_test(a_late_page_is_asked_for_ever_more_seldom),
-        cmocka_unit_test(a_page_is_taken_behind_the_refusal_of_its_copy),
-        cmocka_unit_test(backoff_does_not_keep_slots_frozen),
-        cmocka_unit_test(a_page_waits_until_the_log_has_room),
-        cmocka_unit_test(slots_that_the_store_has_not_taken_are_not_read),
-        cmocka_unit_test(
-            a_delayed_read_of_a_slot_that_has_moved_returns_moved),
-        cmocka_unit_test(slots_take_their_keys_along),
-        cmocka_unit_test(clients_go_on_meanwhile),
-        cmocka_unit_test(a_move_survives_leader_crashes),
-        cmocka_unit_test(a_leader_that_cannot_read_its_pages_gives_way),
-        cmocka_unit_test(walks_give_way_to_clients),
-        cmocka_unit_test(a_move_says_why_it_waits),
-        cmocka_unit_test(a_move_can_be_cancelled),
-        cmocka_unit_test(a_writer_to_the_source_reaches_moved_slots),
-    };
+    struct sim_node *n = trial_leader(x, 2);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    (void)arg;
+    return n && trial_replica(n, 2)->machine.move.phase == MOVE_IN;
+}
+
+static bool has_kept(struct trial *x, void *arg)
+{
+    struct sim_node *n = trial_leader(x, 2);
+
+    (void)arg;
+    return n && trial_replica(n, 2)->jobs->mover.pages.kept.size;
+}
+
+/* Would break: under constant client writes, the records that a slot move
+ * copies find no room in the target's log and are dropped, so the move never
+ * ends. */
+TEST(a_page_waits_until_the_log_has_room)
+{
+    struct shard *s;
+
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    moves_all(1, 2);
+    trial_wait(&t, 10000, is_copying, NULL, "the beginning");
+    s = loop_of(trial_elect(&t, 2), 2)->shard;
+    s->pending_bytes += s->o.pending_bytes_max;
+    trial_wait(&t, 10000, has_kept, NULL, "a page without room");
+    s->pending_bytes -= s->o.pending_bytes_max;
+    trial_run(&t, 30);
+    assert_false(has_kept(&t, NULL));
+    moves_wait(1);
+    end();
+}
+
+/* Returns a read of `key` that has already passed its ReadIndex round. */
+static struct read *confirmed(struct shard *s, struct replica *r,
+                              struct slice key)
+{
+    struct read *x =
+        read_new(&s->read_pool, LAYOUT_DATA_PREFIX_BYTES + key.size);
+
+    assert_non_null(x);
+    layout_data_key(x->key, 0, key);
+    x->op = OP_GET;
+    x->keyspace = 0;
+    x->from = (struct origin){.conn = ASKING_CONN, .id = ++asking.id};
+    x->group = r->group;
+    x->replica = r->id;
+    x->slot = slot_of(key);
+    x->meta = false;
+    x->deadline = instant_add(s->now, MS(5000));
+    x->after = 0;
+    x->index = r->applied;
+    asking.answered = false;
+    return x;
+}
+
+/* Stalls all stores once the leader of group 2 applies the entry that makes it
+ * the owner of the moving slots. */
+static void stall_when_taken(void *arg, struct sim_node *n,
+                             struct sim_replica *r)
+{
+    struct replica *replica = trial_replica(n, r->group);
+
+    if (r->group == 2 && replica->role == GROUP_LEADER &&
+        replica->machine.move.phase == MOVE_TAKEN)
+        t.c.stall = 1000;
+    if (applying_before)
+        applying_before(arg, n, r);
+}
+
+static bool is_stalled(struct trial *x, void *arg)
+{
+    (void)arg;
+    return x->c.stall;
+}
+
+/* Would break: while the target's store stalls on the entry that takes over the
+ * slots, a read is served with the target's earlier clock, so a key that
+ * expired in the source group reappears. */
+TEST(slots_that_the_store_has_not_taken_are_not_read)
+{
+    const struct slice key = slice_str("k");
+    struct sim_node *n;
+    struct replica *r;
+    struct sim_loop *l;
+
+    start(1, 1);
+    if (moves_map()->owner[slot_of(key)] == 2) {
+        moves_all(2, 1);
+        moves_wait(1);
+    }
+    assert_int_equal(ask_op(&t.c.nodes[0], "",
+                            (struct operation){.op = OP_SET, .key = key,
+                                               .value = slice_str("v")},
+                            NULL)->status,
+                     STATUS_OK);
+    applying_before = t.c.judge.applying;
+    t.c.judge.applying = stall_when_taken;
+    moves_all(1, 2);
+    trial_wait(&t, 10000, is_stalled, NULL, "the handover");
+    t.c.judge.applying = applying_before;
+    n = trial_leader(&t, 2);
+    r = trial_replica(n, 2);
+    l = loop_of(n, 2);
+    for (unsigned ms = 0; ms < 20 && r->apply.state == APPLY_WRITING; ms++)
+        trial_run(&t, 1); /* the store takes a moment to refuse */
+    assert_int_equal(r->apply.state, APPLY_STALLED);
+    read_list_add(&r->reads.ready, confirmed(l->shard, r, key));
+    readpath_run(l->shard, r, &l->fx);
+    trial_run(&t, 1);
+    assert_false(asking.answered);
+    t.c.stall = 0;
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    end();
+}
+
+/* Would break: a frontend delays a read for a slow client, the slot moves away
+ * meanwhile, and the read returns NOT_FOUND instead of MOVED. */
+TEST(a_delayed_read_of_a_slot_that_has_moved_returns_moved)
+{
+    const struct slice key = slice_str("k");
+    uint32_t owner, given;
+    struct event e = {.type = EVENT_READ};
+    struct sim_loop *l;
+    struct replica *r;
+    struct read *x;
+
+    start(1, 1);
+    owner = moves_map()->owner[slot_of(key)];
+    l = loop_of(trial_elect(&t, owner), owner);
+    r = trial_replica(trial_elect(&t, owner), owner);
+    given = r->given;
+    moves_all(owner, 3 - owner);
+    moves_wait(1);
+    x = confirmed(l->shard, r, key);
+    x->given = given;
+    x->era = r->era;
+    e.read.token = (uint64_t)(uintptr_t)x;
+    e.read.status = STATUS_NOT_FOUND;
+    loop_step(&t.c, l, &e);
+    trial_run(&t, 1);
+    assert_true(asking.answered);
+    assert_int_equal(asking.reply.status, STATUS_MOVED);
+    end();
+}
+
+/* Would break: keys are left behind, or are in two places. */
+TEST(slots_take_their_keys_along)
+{
+    unsigned one, two;
+
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    one = keys_in(1);
+    two = keys_in(2);
+    assert_true(one && two);
+    moves_all(1, 2);
+    moves_wait(1);
+    assert_int_equal(map_slots_of(moves_map(), 2), SLOT_COUNT);
+    assert_int_equal(keys_in(1), 0);
+    assert_int_equal(keys_in(2), one + two);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[1], OP_GET, key)->status,
+                         STATUS_OK);
+    moves_all(2, 1);
+    moves_wait(2);
+    assert_int_equal(keys_in(1), one + two);
+    end();
+}
+
+/* Would break: an acknowledged write is lost, or a read sees a write that never
+ * happened. */
+TEST(clients_go_on_meanwhile)
+{
+    for (unsigned loops = 1; loops <= 2; loops++) {
+        start(loops, loops);
+        clients_run(&t.clients);
+        trial_run(&t, 1000);
+        for (uint64_t move = 1; move <= 4; move++) {
+            moves_all(1 + move % 2, 2 - move % 2);
+            moves_wait(move);
+        }
+        end();
+    }
+}
+
+/* Would break: a move does not survive a leader crash. */
+TEST(a_move_survives_leader_crashes)
+{
+    for (uint64_t seed = 1; seed <= 12; seed++) {
+        start(1, seed);
+        clients_run(&t.clients);
+        trial_run(&t, 500);
+        moves_all(1, 2);
+        for (unsigned i = 0; i < 4; i++) {
+            struct sim_node *n;
+            trial_run(&t, seed * 7 + UINT64_C(13) * i);
+            n = trial_leader(&t, 1 + (uint32_t)(seed + i) % 2);
+            if (!n)
+                continue;
+            start_crash(&t.c, n);
+            trial_run(&t, 300);
+            start_node(&t.c, n);
+        }
+        moves_wait(1);
+        end();
+    }
+}
+
+/* Would break: a move stalls while the source's leader cannot read a block that
+ * other replicas can. */
+TEST(a_leader_that_cannot_read_its_pages_gives_way)
+{
+    struct sim_replica *unreadable;
+
+    start(1, 1);
+    for (unsigned key = 0; key < 2 * KEYS_PER_GROUP; key++)
+        assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
+                         STATUS_OK);
+    trial_run(&t, 5000); /* lets leadership settle */
+    unreadable = cluster_replica(trial_elect(&t, 1), 1);
+    unreadable->pages_damaged = true;
+    moves_all(1, 2);
+    moves_wait(1);
+    assert_int_equal(keys_in(2), 2 * KEYS_PER_GROUP);
+    end();
+}
+
+/* Requests three cleanup scans for a fictitious move. Returns how many start,
+ * and their page size in `*bytes`. */
+static unsigned begun_of_three(struct shard *s, uint32_t *bytes)
+{
+    const struct move_copy what = {.group = 1, .waste = true};
+    struct effects fx = {0};
+    unsigned begun;
+
+    for (unsigned i = 0; i < 3; i++)
+        assert_true(mover_copy(s, &what, 9, 0, slice_str(""), &fx));
+    begun = fx.n;
+    *bytes = fx.v[0].copy.bytes;
+    effects_release(&fx);
+    return begun;
+}
+
+/* Would break: concurrent moves take all CPUs and slow clients tenfold; or
+ * moves are throttled even in an idle cluster. */
+TEST(walks_give_way_to_clients)
+{
+    struct event copied = {.type = EVENT_COPIED, .copied.status = STATUS_BUSY};
+    struct effects fx = {0};
+    struct sim_node *n;
+    struct shard *s;
+    uint32_t bytes;
+
+    start(1, 1);
+    n = trial_elect(&t, 1);
+    s = n->loops[0].shard;
+    assert_int_equal(begun_of_three(s, &bytes), 3);
+    assert_int_equal(bytes, MOVE_PAGE_BYTES);
+    trial_answer(&t, n, OP_GET, 0);
+    assert_int_equal(begun_of_three(s, &bytes), 1);
+    assert_int_equal(bytes, MOVE_SMALL_BYTES);
+    copied.copied.token = s->jobs->mover.yielding;
+    s->now.ms += 10;
+    mover_on_copied(s, &copied, &fx);
+    s->now.ms += 19;
+    mover_copy_next(s, &fx);
+    assert_int_equal(fx.n, 0);
+    s->now.ms += 1;
+    mover_copy_next(s, &fx);
+    assert_int_equal(fx.n, 1);
+    effects_release(&fx);
+    trial_release(&t);
+    asking_end();
+}
+
+static enum move_reason why_it_waits(struct sim_node *n)
+{
+    struct move_facts f;
+
+    mover_facts(n->loops[0].shard, trial_replica(n, 2), &f);
+    assert_true(f.id == 1 && f.pass == 1);
+    return f.why;
+}
+
+/* Would break: a stalled move appears to be making progress. */
+TEST(a_move_says_why_it_waits)
+{
+    start(1, 1);
+    fill_disks(true);
+    moves_all(1, 2);
+    trial_run(&t, 1000);
+    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_FULL);
+    fill_disks(false);
+    assert_int_equal(why_it_waits(trial_elect(&t, 2)), MOVE_NO_REASON);
+    moves_wait(1);
+    end();
+}
+
+/* Would break: a move cannot be cancelled before the handover, or leaves keys
+ * behind. */
+TEST(a_move_can_be_cancelled)
+{
+    const struct map_change cancel = {.kind = MAP_MOVE_CANCEL, .value = 1};
+
+    for (unsigned ms = 0; ms < 60; ms += 6) {
+        bool taken;
+        start(1, 3 + ms);
+        clients_run(&t.clients);
+        trial_run(&t, 500);
+        moves_all(1, 2);
+        trial_run(&t, ms);
+        moves_change(&cancel);
+        moves_wait(1);
+        taken = map_slots_of(moves_map(), 2) == SLOT_COUNT;
+        assert_in_range(keys_in(taken ? 1 : 2), 0, taken ? 0 : KEYS_PER_GROUP);
+        moves_all(taken ? 2 : 1, taken ? 1 : 2);
+        moves_wait(2);
+        end();
+    }
+}
+
+/* Would break: a connection that keeps writing to the source group is
+ * permanently refused access to the moved slots. */
+TEST(a_writer_to_the_source_reaches_moved_slots)
+{
+    struct map_change c = {.kind = MAP_MOVE_BEGIN, .group = 1, .to = 2};
+    struct operation o[2] = {{.op = OP_SET, .value = slice_str("v")},
+                             {.op = OP_SET, .value = slice_str("v")}};
+    char keys[2][16];
+    unsigned n = 0;
+
+    start(1, 1);
+    for (unsigned i = 0; n < 2; i++) {
+        snprintf(keys[n], sizeof keys[n], "own %u", i);
+        o[n].key = slice_str(keys[n]);
+        n += moves_map()->owner[slot_of(o[n].key)] == 1;
+    }
+    assert_true(slot_of(o[0].key) != slot_of(o[1].key));
+    slot_set_add(&c.slots, slot_of(o[1].key));
+    assert_int_equal(moves_change(&c), STATUS_OK);
+    moves_wait(1);
+    trial_run(&t, 2000); /* lets all nodes get the map */
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        asking_send(&t.c.nodes[i], "", &o[0], NULL);
+        asking_send(&t.c.nodes[i], "", &o[1], NULL);
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+    }
+    end();
 }

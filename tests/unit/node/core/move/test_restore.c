@@ -113,14 +113,37 @@ static bool serves(struct trial *x, void *arg)
     return true;
 }
 
+/* Would break: a batch of backup records that just fits its request aborts the
+ * leader, because its header is longer in the log. */
+TEST(a_page_that_fills_its_request_is_refused)
+{
+    struct restore_request a = {.what = RESTORE_PAGE, .group = 1};
+    struct buf head = {0}, items = {0};
+    uint8_t *key = xcalloc(1, OPERATION_PAGE_BYTES_MAX);
+    struct copy_item here = {.kind = COPY_HERE};
+
+    restore_request_encode(&a, &head);
+    here.key =
+        slice_of(key, OPERATION_PAGE_BYTES_MAX - head.size - COPY_ITEM_BYTES);
+    copy_item_append(&here, &items);
+    a.items = buf_slice(&items);
+    start(true);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    assert_int_equal(ask(&a)->status, STATUS_TOO_LARGE);
+    assert_int_equal(page("a", 0, 1, false), STATUS_OK);
+    end();
+    buf_release(&head);
+    buf_release(&items);
+    free(key);
+}
+
 /* Would break: a record is skipped or duplicated; or versions go backward, so a
  * new lock holder looks like an older one. */
-static void a_group_gets_each_page_once(void **state)
+TEST(a_group_gets_each_page_once)
 {
     const struct operation set = {.op = OP_SET, .key = slice_str("a"),
                                   .value = slice_str("new")};
 
-    (void)state;
     start(true);
     assert_int_equal(get("a")->status, STATUS_UNAVAILABLE);
     assert_non_null(asking.reply.detail);
@@ -155,15 +178,65 @@ static void a_group_gets_each_page_once(void **state)
 }
 
 /* Would break: a cluster in use could be overwritten. */
-static void a_cluster_in_use_takes_nothing(void **state)
+TEST(a_cluster_in_use_takes_nothing)
 {
-    (void)state;
     start(false);
     assert_int_equal(step(RESTORE_BEGIN), STATUS_DENIED);
     assert_int_equal(page("a", 0, 1, true), STATUS_DENIED);
     assert_int_equal(change((struct map_change){.kind = MAP_RESTORED}),
                      STATUS_INVALID);
     end();
+}
+
+/* Would break: replicas of an earlier release stop on a page of changes. */
+TEST(an_archive_waits_for_level_7)
+{
+    const struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
+                                      .flags = RESTORE_REPLAY};
+    struct cluster_options o = trial_three();
+
+    o.restoring = true;
+    for (o.level = 6; o.level <= 7; o.level++) {
+        trial_start(&t, &o);
+        asking_begin(&t);
+        assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+        assert_int_equal(ask(&a)->status,
+                         o.level < 7 ? STATUS_WRONG_VERSION : STATUS_OK);
+        end();
+    }
+}
+
+/* Would break: the leader logs useless sweeps of overdue keys after each page,
+ * or forgets these keys when the restore ends. */
+TEST(sweeps_wait_for_the_end_of_a_restore)
+{
+    const uint8_t overdue[24] = {LAYOUT_VALUE_FORMAT, [4] = 1, [12] = 2};
+    struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
+                                .flags = RESTORE_LAST};
+    struct buf items = {0};
+    const struct expiry *expiry;
+    uint64_t applied;
+
+    start(true);
+    trial_run(&t, 5000); /* lets leadership settle */
+    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
+                                         slice_of("d\0\0\0\0k", 6),
+                                         slice_of(overdue, sizeof overdue)},
+                     &items);
+    a.items = buf_slice(&items);
+    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
+    applied = trial_replica(trial_elect(&t, 1), 1)->applied;
+    assert_int_equal(ask(&a)->status, STATUS_OK);
+    trial_run(&t, 500);
+    assert_int_equal(trial_replica(trial_elect(&t, 1), 1)->applied,
+                     applied + 1);
+    assert_int_equal(step(RESTORE_TAKE), STATUS_OK);
+    trial_run(&t, 500);
+    expiry = &trial_replica(trial_elect(&t, 1), 1)->machine.expiry;
+    assert_int_equal(expiry->next_due, UINT64_MAX);
+    buf_release(&items);
+    trial_release(&t);
+    asking_end();
 }
 
 static void is_refused_at(unsigned level, uint8_t type, uint8_t flags)
@@ -191,65 +264,11 @@ static void is_refused_at(unsigned level, uint8_t type, uint8_t flags)
 
 /* Would break: records of a type that the cluster's feature level lacks are
  * restored, and replicas of an earlier release stop on them. */
-static void types_wait_for_their_level(void **state)
+TEST(types_wait_for_their_level)
 {
-    (void)state;
     is_refused_at(4, LAYOUT_TYPE_SET, 0);
     is_refused_at(6, LAYOUT_TYPE_ZSET, LAYOUT_LONG_MEMBERS);
     is_refused_at(5, LAYOUT_TYPE_HASH, LAYOUT_FIELD_DEADLINES);
-}
-
-/* Would break: replicas of an earlier release stop on a page of changes. */
-static void an_archive_waits_for_level_7(void **state)
-{
-    const struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
-                                      .flags = RESTORE_REPLAY};
-    struct cluster_options o = trial_three();
-
-    (void)state;
-    o.restoring = true;
-    for (o.level = 6; o.level <= 7; o.level++) {
-        trial_start(&t, &o);
-        asking_begin(&t);
-        assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
-        assert_int_equal(ask(&a)->status,
-                         o.level < 7 ? STATUS_WRONG_VERSION : STATUS_OK);
-        end();
-    }
-}
-
-/* Would break: the leader logs useless sweeps of overdue keys after each page,
- * or forgets these keys when the restore ends. */
-static void sweeps_wait_for_the_end_of_a_restore(void **state)
-{
-    const uint8_t overdue[24] = {LAYOUT_VALUE_FORMAT, [4] = 1, [12] = 2};
-    struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
-                                .flags = RESTORE_LAST};
-    struct buf items = {0};
-    const struct expiry *expiry;
-    uint64_t applied;
-
-    (void)state;
-    start(true);
-    trial_run(&t, 5000); /* lets leadership settle */
-    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
-                                         slice_of("d\0\0\0\0k", 6),
-                                         slice_of(overdue, sizeof overdue)},
-                     &items);
-    a.items = buf_slice(&items);
-    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
-    applied = trial_replica(trial_elect(&t, 1), 1)->applied;
-    assert_int_equal(ask(&a)->status, STATUS_OK);
-    trial_run(&t, 500);
-    assert_int_equal(trial_replica(trial_elect(&t, 1), 1)->applied,
-                     applied + 1);
-    assert_int_equal(step(RESTORE_TAKE), STATUS_OK);
-    trial_run(&t, 500);
-    expiry = &trial_replica(trial_elect(&t, 1), 1)->machine.expiry;
-    assert_int_equal(expiry->next_due, UINT64_MAX);
-    buf_release(&items);
-    trial_release(&t);
-    asking_end();
 }
 
 static enum status keyspace(struct sim_node *n, enum keyspace_action action)
@@ -267,13 +286,12 @@ static enum status keyspace(struct sim_node *n, enum keyspace_action action)
 
 /* Would break: a keyspace ID from the backup is reassigned or purged before its
  * keys are restored. */
-static void keyspaces_wait_for_the_backup(void **state)
+TEST(keyspaces_wait_for_the_backup)
 {
     const struct map_change foo = {.kind = MAP_RESTORE_KEYSPACE,
                                    .keyspace = {.id = 1, .name = "foo"}};
     struct sim_node *door;
 
-    (void)state;
     start(true);
     trial_run(&t, 5000); /* lets leadership settle */
     door = trial_other(&t, trial_elect(&t, 0));
@@ -292,12 +310,11 @@ static void keyspaces_wait_for_the_backup(void **state)
 
 /* Would break: the restore silently skips a keyspace's records, because an
  * earlier release let a keyspace with the same ID be dropped. */
-static void a_purged_keyspace_id_blocks_a_restore(void **state)
+TEST(a_purged_keyspace_id_blocks_a_restore)
 {
     const struct map_change bar = {.kind = MAP_RESTORE_KEYSPACE,
                                    .keyspace = {.id = 1, .name = "bar"}};
 
-    (void)state;
     start(true);
     keyspaces_purged(&trial_replica(trial_elect(&t, 1), 1)->machine.keyspaces,
                      1);
@@ -311,9 +328,8 @@ static void a_purged_keyspace_id_blocks_a_restore(void **state)
 }
 
 /* Would break: a partial restore is served as if it were complete. */
-static void no_recovery_ends_a_restore(void **state)
+TEST(no_recovery_ends_a_restore)
 {
-    (void)state;
     start(true);
     assert_int_equal(change((struct map_change){
                          .kind = (enum map_change_kind)MAP_GROUP_SEAL,
@@ -329,9 +345,8 @@ static bool has_settled(struct trial *x, void *arg UNUSED)
 
 /* Would break: a partial restore counts as complete, because an earlier release
  * let the group be recovered from a lost majority during the restore. */
-static void a_recovered_group_is_not_restored(void **state)
+TEST(a_recovered_group_is_not_restored)
 {
-    (void)state;
     start(true);
     assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
     assert_int_equal(page("a", 0, 1, false), STATUS_OK);
@@ -340,46 +355,4 @@ static void a_recovered_group_is_not_restored(void **state)
     assert_int_equal(step(RESTORE_STATE), STATUS_DENIED);
     trial_release(&t);
     asking_end();
-}
-
-/* Would break: a batch of backup records that just fits its request aborts the
- * leader, because its header is longer in the log. */
-static void a_page_that_fills_its_request_is_refused(void **state UNUSED)
-{
-    struct restore_request a = {.what = RESTORE_PAGE, .group = 1};
-    struct buf head = {0}, items = {0};
-    uint8_t *key = xcalloc(1, OPERATION_PAGE_BYTES_MAX);
-    struct copy_item here = {.kind = COPY_HERE};
-
-    restore_request_encode(&a, &head);
-    here.key =
-        slice_of(key, OPERATION_PAGE_BYTES_MAX - head.size - COPY_ITEM_BYTES);
-    copy_item_append(&here, &items);
-    a.items = buf_slice(&items);
-    start(true);
-    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
-    assert_int_equal(ask(&a)->status, STATUS_TOO_LARGE);
-    assert_int_equal(page("a", 0, 1, false), STATUS_OK);
-    end();
-    buf_release(&head);
-    buf_release(&items);
-    free(key);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_page_that_fills_its_request_is_refused),
-        cmocka_unit_test(a_group_gets_each_page_once),
-        cmocka_unit_test(a_cluster_in_use_takes_nothing),
-        cmocka_unit_test(an_archive_waits_for_level_7),
-        cmocka_unit_test(sweeps_wait_for_the_end_of_a_restore),
-        cmocka_unit_test(types_wait_for_their_level),
-        cmocka_unit_test(keyspaces_wait_for_the_backup),
-        cmocka_unit_test(a_purged_keyspace_id_blocks_a_restore),
-        cmocka_unit_test(no_recovery_ends_a_restore),
-        cmocka_unit_test(a_recovered_group_is_not_restored),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,7 +48,7 @@ static void limit(struct sim_node *n, size_t pending_bytes)
     n->loops[0].shard->o.pending_bytes_max = pending_bytes;
 }
 
-static void writes_of_over_half_a_batch_are_not_refused(void **state UNUSED)
+TEST(writes_of_over_half_a_batch_are_not_refused)
 {
     struct sim_node *n = begin();
     size_t size = n->loops[0].shard->o.entry_bytes_max * 2 / 3;
@@ -62,7 +62,7 @@ static void writes_of_over_half_a_batch_are_not_refused(void **state UNUSED)
     end();
 }
 
-static void nothing_overtakes_a_refused_write(void **state UNUSED)
+TEST(nothing_overtakes_a_refused_write)
 {
     for (unsigned forwarded = 0; forwarded < 2; forwarded++) {
         struct sim_node *leader = begin();
@@ -95,7 +95,7 @@ static struct sim_node *begin_waiting(uint16_t pressure, uint64_t count)
     return n;
 }
 
-static void nothing_overtakes_a_write_that_waited_in_vain(void **state UNUSED)
+TEST(nothing_overtakes_a_write_that_waited_in_vain)
 {
     struct sim_node *n = begin_waiting(PRESSURE_MAX, 10);
 
@@ -106,7 +106,7 @@ static void nothing_overtakes_a_write_that_waited_in_vain(void **state UNUSED)
     end();
 }
 
-static void nothing_overtakes_a_write_refused_after_a_wait(void **state UNUSED)
+TEST(nothing_overtakes_a_write_refused_after_a_wait)
 {
     struct sim_node *n = begin_waiting(800, 5);
 
@@ -115,7 +115,7 @@ static void nothing_overtakes_a_write_refused_after_a_wait(void **state UNUSED)
     end();
 }
 
-static void nothing_overtakes_a_write_in_parts_that_waited(void **state UNUSED)
+TEST(nothing_overtakes_a_write_in_parts_that_waited)
 {
     struct sim_node *n = begin_waiting(PRESSURE_MAX, 10);
 
@@ -126,7 +126,7 @@ static void nothing_overtakes_a_write_in_parts_that_waited(void **state UNUSED)
 }
 
 /* Its sender resolves such writes newest first, which must not be refused. */
-static void a_refusal_that_cannot_be_sent_is_forgotten(void **state UNUSED)
+TEST(a_refusal_that_cannot_be_sent_is_forgotten)
 {
     struct sim_node *leader = begin_waiting(900, 0);
     struct sim_node *n = trial_other(&t, leader);
@@ -141,7 +141,7 @@ static void a_refusal_that_cannot_be_sent_is_forgotten(void **state UNUSED)
     end();
 }
 
-static void a_refusal_outlasts_earlier_writes_that_wait(void **state UNUSED)
+TEST(a_refusal_outlasts_earlier_writes_that_wait)
 {
     struct sim_node *n = begin_waiting(800, 140); /* the queue overflows */
 
@@ -153,7 +153,7 @@ static void a_refusal_outlasts_earlier_writes_that_wait(void **state UNUSED)
     end();
 }
 
-static void a_write_that_never_returns_is_forgotten(void **state UNUSED)
+TEST(a_write_that_never_returns_is_forgotten)
 {
     struct sim_node *n = begin();
 
@@ -166,20 +166,4 @@ static void a_write_that_never_returns_is_forgotten(void **state UNUSED)
     assert_int_equal(n->loops[0].shard->backlog.by_key.count, 0);
     assert_int_equal(set(n, "k", 1, 4, 3), STATUS_OK);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(writes_of_over_half_a_batch_are_not_refused),
-        cmocka_unit_test(nothing_overtakes_a_refused_write),
-        cmocka_unit_test(nothing_overtakes_a_write_that_waited_in_vain),
-        cmocka_unit_test(nothing_overtakes_a_write_refused_after_a_wait),
-        cmocka_unit_test(nothing_overtakes_a_write_in_parts_that_waited),
-        cmocka_unit_test(a_refusal_that_cannot_be_sent_is_forgotten),
-        cmocka_unit_test(a_refusal_outlasts_earlier_writes_that_wait),
-        cmocka_unit_test(a_write_that_never_returns_is_forgotten),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,7 @@ static void assert_busy(const struct told *x)
 }
 
 /* Breaks if a write overtakes one that never reached its group. */
-static void writes_wait_for_a_missing_one(void **state UNUSED)
+SCRIPTING_TEST(writes_wait_for_a_missing_one)
 {
     assert_busy(incr(leader, chained(2, 1)));
     assert_int_equal(number_of(incr(leader, chained(9, 0))), 1);
@@ -43,7 +43,7 @@ static void writes_wait_for_a_missing_one(void **state UNUSED)
 
 /* Breaks if a write is refused because the reply to the one before it has left
  * the cache. */
-static void an_acknowledged_write_counts_as_executed(void **state UNUSED)
+SCRIPTING_TEST(an_acknowledged_write_counts_as_executed)
 {
     struct session other = chained(3, 0);
 
@@ -54,7 +54,7 @@ static void an_acknowledged_write_counts_as_executed(void **state UNUSED)
 }
 
 /* Breaks if read-only scripts take a log entry, or stop a pipeline. */
-static void an_unlogged_script_counts_as_executed(void **state UNUSED)
+SCRIPTING_TEST(an_unlogged_script_counts_as_executed)
 {
     eval("r", chained(1, 0));
     number_of(eval("r", chained(2, 1)));
@@ -65,7 +65,7 @@ static void an_unlogged_script_counts_as_executed(void **state UNUSED)
 }
 
 /* Breaks if a refusal spreads to all clients of the forwarding node. */
-static void other_forwarded_writes_are_not_refused(void **state UNUSED)
+SCRIPTING_TEST(other_forwarded_writes_are_not_refused)
 {
     for (uint64_t i = 0; i < 50; i++) {
         incr(follower, chained(100 + i, 1));
@@ -77,23 +77,10 @@ static void other_forwarded_writes_are_not_refused(void **state UNUSED)
 }
 
 /* Breaks if a client can log a field that version 0.3.0 cannot read. */
-static void level_8_ignores_the_condition(void **state UNUSED)
+SCRIPTING_TEST(level_8_ignores_the_condition)
 {
     follower->loops[0].shard->map->level = 8;
     incr(follower, chained(2, 1));
     follower->loops[0].shard->map->level = FEATURE_LEVEL;
     assert_int_equal(number_of(&told[0]), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCRIPTING_TEST(writes_wait_for_a_missing_one),
-        SCRIPTING_TEST(an_acknowledged_write_counts_as_executed),
-        SCRIPTING_TEST(an_unlogged_script_counts_as_executed),
-        SCRIPTING_TEST(other_forwarded_writes_are_not_refused),
-        SCRIPTING_TEST(level_8_ignores_the_condition),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

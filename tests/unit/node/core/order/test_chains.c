@@ -5,11 +5,10 @@
 #include "proto/base/rng.h"
 
 /* Broken: a write would overtake one that went another way. */
-static void a_pair_is_known_until_all_are_answered(void **state)
+TEST(a_pair_is_known_until_all_are_answered)
 {
     struct chains c = {0};
 
-    (void)state;
     assert_int_equal(chains_node(&c, 1, 1), 0);
     chains_sent(&c, 1, 1, 7);
     chains_sent(&c, 1, 1, 7);
@@ -31,12 +30,11 @@ static void a_pair_is_known_until_all_are_answered(void **state)
 
 /* Broken: all groups of a connection have one place in the table, and each
  * write that is passed on looks through them all. */
-static void the_groups_of_a_connection_are_spread(void **state)
+TEST(the_groups_of_a_connection_are_spread)
 {
     struct chains c = {0};
     unsigned row = 0;
 
-    (void)state;
     for (uint32_t group = 1; group <= 64; group++)
         chains_sent(&c, UINT64_C(1) << 32 | 5, group, 2);
     for (unsigned i = 0; i < c.size; i++) {
@@ -47,14 +45,13 @@ static void the_groups_of_a_connection_are_spread(void **state)
 }
 
 /* Broken: a pair is lost when another leaves the table, or the table grows. */
-static void the_table_is_a_map(void **state)
+TEST(the_table_is_a_map)
 {
     enum { CONNS = 40, GROUPS = 8 };
     static unsigned model[CONNS][GROUPS], node[CONNS][GROUPS];
     struct chains c = {0};
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 4);
     for (unsigned i = 0; i < 200000; i++) {
         unsigned conn = (unsigned)rng_below(&rng, CONNS);
@@ -75,15 +72,4 @@ static void the_table_is_a_map(void **state)
                          model[conn][group] ? node[conn][group] : 0);
     }
     chains_release(&c);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pair_is_known_until_all_are_answered),
-        cmocka_unit_test(the_groups_of_a_connection_are_spread),
-        cmocka_unit_test(the_table_is_a_map),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,7 @@
 
 /* Would break: a request is executed with a buffer that was reused for another
  * request. */
-static void a_held_request_is_a_copy(void **state)
+TEST(a_held_request_is_a_copy)
 {
     char key[] = "key", value[] = "value";
     struct operation o = {.op = OP_SET, .key = slice_str(key),
@@ -15,7 +15,6 @@ static void a_held_request_is_a_copy(void **state)
                              .group = 2, .from = {.conn = 3, .id = 4}};
     struct deferred_request *x = deferred_new(&q);
 
-    (void)state;
     memset(key, 'x', 3);
     memset(value, 'x', 5);
     o.op = OP_DELETE;
@@ -30,7 +29,7 @@ static void a_held_request_is_a_copy(void **state)
 }
 
 /* Would break: each large deferred value is copied needlessly. */
-static void memory_that_can_be_shared_is(void **state)
+TEST(memory_that_can_be_shared_is)
 {
     struct blob *memory = blob_new(8);
     struct operation o = {.op = OP_SET,
@@ -41,7 +40,6 @@ static void memory_that_can_be_shared_is(void **state)
                              .memory = memory};
     struct deferred_request *x;
 
-    (void)state;
     memcpy(memory->data, "keyvalue", 8);
     x = deferred_new(&q);
     assert_ptr_equal(x->operation.value.data, memory->data + 3);
@@ -52,7 +50,7 @@ static void memory_that_can_be_shared_is(void **state)
 
 /* Would break: a connection's requests are reordered, or the queue's counters
  * drift. */
-static void a_queue_keeps_order_and_counts(void **state UNUSED)
+TEST(a_queue_keeps_order_and_counts)
 {
     const struct operation o = {.op = OP_GET, .key = slice_str("key")};
     const struct session none = {0};
@@ -69,15 +67,4 @@ static void a_queue_keeps_order_and_counts(void **state UNUSED)
     deferred_clear(&queue);
     assert_null(deferred_pop(&queue));
     assert_int_equal(queue.n + queue.bytes, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_held_request_is_a_copy),
-        cmocka_unit_test(memory_that_can_be_shared_is),
-        cmocka_unit_test(a_queue_keeps_order_and_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,12 +60,11 @@ static void forget_since(struct sim_node *n, const struct cluster_map *old)
 
 /* A node may not have the map yet when the creation is answered: who asks it at
  * once must not be told that there is no such keyspace. */
-static void the_map_is_fetched_before_a_keyspace_is_refused(void **state)
+TEST(the_map_is_fetched_before_a_keyspace_is_refused)
 {
     struct operation set = {.op = OP_SET, .key = slice_str("k"),
                             .value = slice_str("v")};
 
-    (void)state;
     start();
     for (unsigned round = 0; round < 10; round++) {
         struct sim_node *n = not_leading();
@@ -83,11 +82,10 @@ static void the_map_is_fetched_before_a_keyspace_is_refused(void **state)
 }
 
 /* Whoever asks for what there is not gets his answer, soon, again and again. */
-static void what_there_is_not_is_refused_soon(void **state)
+TEST(what_there_is_not_is_refused_soon)
 {
     struct operation get = {.op = OP_GET, .key = slice_str("k")};
 
-    (void)state;
     start();
     for (unsigned i = 0; i < 50; i++) {
         uint64_t begun = t.c.now;
@@ -99,12 +97,11 @@ static void what_there_is_not_is_refused_soon(void **state)
 }
 
 /* With nobody to ask nobody knows that there is none: it may be asked again. */
-static void a_lonely_node_refuses_after_a_while(void **state)
+TEST(a_lonely_node_refuses_after_a_while)
 {
     struct operation get = {.op = OP_GET, .key = slice_str("k")};
     struct sim_node *n;
 
-    (void)state;
     start();
     n = not_leading();
     trial_isolate(&t, n, true);
@@ -119,7 +116,7 @@ static void a_lonely_node_refuses_after_a_while(void **state)
 
 /* Would break: a large value is taken from memory that its connection has given
  * back meanwhile. */
-static void nothing_is_left_of_the_connections_memory(void **state)
+TEST(nothing_is_left_of_the_connections_memory)
 {
     struct blob *memory = blob_copy(slice_str("kv"));
     const struct request *again;
@@ -134,7 +131,6 @@ static void nothing_is_left_of_the_connections_memory(void **state)
     struct shard *s;
     enum status why;
 
-    (void)state;
     start();
     s = not_leading()->loops[0].shard;
     assert_int_equal(parked_take(s, &q), STATUS_OK);
@@ -145,16 +141,4 @@ static void nothing_is_left_of_the_connections_memory(void **state)
     assert_true(slice_equal(again->operation.value, slice_str("v")));
     assert_null(parked_next(s, &why));
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_map_is_fetched_before_a_keyspace_is_refused),
-        cmocka_unit_test(what_there_is_not_is_refused_soon),
-        cmocka_unit_test(a_lonely_node_refuses_after_a_while),
-        cmocka_unit_test(nothing_is_left_of_the_connections_memory),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

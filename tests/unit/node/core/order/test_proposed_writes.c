@@ -27,14 +27,13 @@ static void send_from(struct sim_node *n, uint64_t generation,
 
 /* Would break: a late write of a closed connection resets the state of the
  * connection that reuses its index, whose reads then miss its own writes. */
-static void a_closed_connections_write_is_refused(void **state)
+TEST(a_closed_connections_write_is_refused)
 {
     struct cluster_options o = trial_three();
     struct request q = {.operation = {.op = OP_SET, .key = slice_str("k"),
                                       .value = slice_str("v")}};
     struct sim_node *leader;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     t.c.judge.replied = note_reply;
@@ -49,7 +48,7 @@ static void a_closed_connections_write_is_refused(void **state)
 
 /* Would break: a closed connection's request that waited for a moving slot
  * resets the state of the connection that reuses its index. */
-static void connection_reuse_is_safe_while_slots_move(void **state)
+TEST(connection_reuse_is_safe_while_slots_move)
 {
     static const struct session none;
     const uint64_t earlier = UINT64_C(77) << 32 | 50;
@@ -61,7 +60,6 @@ static void connection_reuse_is_safe_while_slots_move(void **state)
     struct replica *r;
     struct shard *s;
 
-    (void)state;
     options.groups = 2;
     trial_start(&t, &options);
     s = t.c.nodes[0].loops[0].shard;
@@ -110,7 +108,7 @@ static struct reply step_forward(struct sim_node *at, uint32_t from,
 /* After refusing a forwarded write, the leader also refuses the later ones
  * already in flight from that node. They would overtake the first write's
  * retry. */
-static void writes_after_a_refused_write_are_refused(void **state)
+TEST(writes_after_a_refused_write_are_refused)
 {
     struct cluster_options o = trial_three();
     struct forward f = {.remaining_ms = 1000,
@@ -119,7 +117,6 @@ static void writes_after_a_refused_write_are_refused(void **state)
     struct shard *s;
     uint32_t from, refused = 0;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     from = trial_other(&t, leader)->id;
@@ -156,13 +153,12 @@ static void writes_after_a_refused_write_are_refused(void **state)
 
 /* While a connection's write is uncommitted on a deposed leader, its next write
  * is refused, not forwarded. It could overtake a retry of the first. */
-static void behind_an_undecided_write_nothing_goes_elsewhere(void **state)
+TEST(behind_an_undecided_write_nothing_goes_elsewhere)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old;
     size_t first, second, third;
 
-    (void)state;
     trial_start(&t, &o);
     old = trial_elect(&t, 1);
     t.clients.deadline_ms = 60000;
@@ -182,16 +178,4 @@ static void behind_an_undecided_write_nothing_goes_elsewhere(void **state)
     assert_int_equal(trial_past(&t, third)->status, STATUS_OK);
     trial_judge(&t);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_closed_connections_write_is_refused),
-        cmocka_unit_test(connection_reuse_is_safe_while_slots_move),
-        cmocka_unit_test(writes_after_a_refused_write_are_refused),
-        cmocka_unit_test(behind_an_undecided_write_nothing_goes_elsewhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -25,7 +25,7 @@ static uint64_t time_of(struct told *x)
 }
 
 /* Breaks if the scripts of a batch or a round share their TIME. */
-static void each_script_has_its_own_time(void **state UNUSED)
+CROSSING_TEST(each_script_has_its_own_time)
 {
     for (unsigned crosses = 0; crosses < 2; crosses++) {
         struct told *first = &told[n_asked];
@@ -38,7 +38,7 @@ static void each_script_has_its_own_time(void **state UNUSED)
 
 /* Breaks if a TIME that is ahead of the clocks is lost on the way to the
  * coordinator or from there to a group, or if the log stays behind it. */
-static void time_passes_on_with_the_locks(void **state UNUSED)
+CROSSING_TEST(time_passes_on_with_the_locks)
 {
     const uint64_t ahead = time_of(script("im", NULL, Y)) + 5000900;
 
@@ -62,7 +62,7 @@ static bool follows(const char *key, const char *of)
 
 /* Breaks if the coordinator or a group does not learn which messages its own
  * must follow. */
-static void marks_pass_on_with_the_locks(void **state UNUSED)
+CROSSING_TEST(marks_pass_on_with_the_locks)
 {
     const char *key = leader_of(Y) == leader_of(X) ? Z : Y;
 
@@ -75,7 +75,7 @@ static void marks_pass_on_with_the_locks(void **state UNUSED)
 }
 
 /* Breaks if a node of an earlier release could be sent a handover. */
-static void nothing_is_handed_over_at_level_7(void **state)
+TEST(nothing_is_handed_over_at_level_7)
 {
     crossing_begin_at(3, 7);
     assert_int_equal(time_of(script("ipm", NULL, Y)) % 1000, 0);
@@ -84,16 +84,4 @@ static void nothing_is_handed_over_at_level_7(void **state)
     assert_int_equal(replica_of(Y)->handover.published.number, 0);
     assert_int_equal(replica_of(X)->handover.published.number, 0);
     crossing_end(state);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(each_script_has_its_own_time),
-        CROSSING_TEST(time_passes_on_with_the_locks),
-        CROSSING_TEST(marks_pass_on_with_the_locks),
-        cmocka_unit_test(nothing_is_handed_over_at_level_7),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

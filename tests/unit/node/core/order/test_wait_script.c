@@ -4,7 +4,7 @@
 
 /* Would break: in a pipeline, a GET misses an earlier EVAL, or an EVAL misses
  * an earlier INCR. */
-static void a_pipeline_keeps_its_order(void **state UNUSED)
+SCRIPTING_TEST(a_pipeline_keeps_its_order)
 {
     static const char steps[] = "iwwgirwgsiwsgwii";
     int64_t n = 0;
@@ -29,7 +29,7 @@ static void a_pipeline_keeps_its_order(void **state UNUSED)
 
 /* Would break: a write executes although the script before it on the connection
  * was refused, so the script's retry runs out of order. */
-static void behind_a_refused_script_nothing_is_executed(void **state UNUSED)
+SCRIPTING_TEST(behind_a_refused_script_nothing_is_executed)
 {
     script(follower, 0, "ssssssssssssssssssssrw");
     trial_run(&t, 1000);
@@ -38,14 +38,4 @@ static void behind_a_refused_script_nothing_is_executed(void **state UNUSED)
     assert_int_not_equal(told[0].status, STATUS_OK);
     assert_int_equal(told[1].status, STATUS_NOT_LEADER);
     assert_int_equal(number_of(plain(follower, 0, OP_INCR)), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCRIPTING_TEST(a_pipeline_keeps_its_order),
-        SCRIPTING_TEST(behind_a_refused_script_nothing_is_executed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

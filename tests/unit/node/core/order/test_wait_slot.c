@@ -155,18 +155,16 @@ static void to_and_fro(bool large)
 /* Would break: requests are reordered because they went to different groups; or
  * a request is refused during the handover, and its retry lands after later
  * requests. */
-static void a_pipeline_keeps_its_order_while_its_slot_moves(void **state)
+TEST(a_pipeline_keeps_its_order_while_its_slot_moves)
 {
-    (void)state;
     to_and_fro(false);
 }
 
 /* Would break: a write that spans several log entries is refused when its slot
  * changes groups, and cannot be retried because the next write has already
  * executed. */
-static void large_writes_keep_their_order_during_a_move(void **state)
+TEST(large_writes_keep_their_order_during_a_move)
 {
-    (void)state;
     to_and_fro(true);
 }
 
@@ -208,9 +206,8 @@ static struct slice neighbour(char *text, size_t size)
 /* Would break: a small write queues behind a write that waits for a moving
  * slot, and a later large write to the same key overtakes it, so the older
  * value wins. */
-static void a_large_write_does_not_pass_what_waits(void **state)
+TEST(a_large_write_does_not_pass_what_waits)
 {
-    (void)state;
     for (unsigned passed_on = 0; passed_on <= 1; passed_on++) {
         struct sim_node *source, *target;
         struct slice moving;
@@ -245,15 +242,4 @@ static void a_large_write_does_not_pass_what_waits(void **state)
         moves_wait(1);
         end();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pipeline_keeps_its_order_while_its_slot_moves),
-        cmocka_unit_test(large_writes_keep_their_order_during_a_move),
-        cmocka_unit_test(a_large_write_does_not_pass_what_waits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -68,7 +68,7 @@ static void must_suspect_after(unsigned ms)
     assert_true(detector_suspects_node(s, OTHER_NODE));
 }
 
-static void the_threshold_follows_the_election_timeout(void **state UNUSED)
+TEST(the_threshold_follows_the_election_timeout)
 {
     static const unsigned rows[][2] = {{200, 300}, {500, 300}, {9000, 5400}};
 
@@ -81,7 +81,7 @@ static void the_threshold_follows_the_election_timeout(void **state UNUSED)
     }
 }
 
-static void a_closed_connection_is_suspected_at_once(void **state UNUSED)
+TEST(a_closed_connection_is_suspected_at_once)
 {
     start(500);
     partner->up[CHANNEL_CONTROL] = their_main->up[CHANNEL_CONTROL] = false;
@@ -95,7 +95,7 @@ static void a_closed_connection_is_suspected_at_once(void **state UNUSED)
     end();
 }
 
-static void our_own_stalls_do_not_count(void **state UNUSED)
+TEST(our_own_stalls_do_not_count)
 {
     start(500);
     s->now.ms += 400;
@@ -109,7 +109,7 @@ static void our_own_stalls_do_not_count(void **state UNUSED)
     end();
 }
 
-static void one_stalled_loop_is_not_a_failed_node(void **state UNUSED)
+TEST(one_stalled_loop_is_not_a_failed_node)
 {
     start(500);
     run(1000, THEIR_MAIN | OUR_MAIN);
@@ -120,7 +120,7 @@ static void one_stalled_loop_is_not_a_failed_node(void **state UNUSED)
     end();
 }
 
-static void a_false_suspicion_doubles_the_threshold(void **state UNUSED)
+TEST(a_false_suspicion_doubles_the_threshold)
 {
     start(500);
     must_suspect_after(300);
@@ -132,7 +132,7 @@ static void a_false_suspicion_doubles_the_threshold(void **state UNUSED)
     end();
 }
 
-static void a_near_miss_doubles_it_briefly(void **state UNUSED)
+TEST(a_near_miss_doubles_it_briefly)
 {
     start(500);
     run(260, OUR_MAIN);
@@ -143,7 +143,7 @@ static void a_near_miss_doubles_it_briefly(void **state UNUSED)
     end();
 }
 
-static void one_stall_announces_more(void **state UNUSED)
+TEST(one_stall_announces_more)
 {
     start(500);
     assert_false(detector_expects_stalls(s));
@@ -158,7 +158,7 @@ static void one_stall_announces_more(void **state UNUSED)
     end();
 }
 
-static void recurring_delays_announce_stalls(void **state UNUSED)
+TEST(recurring_delays_announce_stalls)
 {
     start(500);
     for (unsigned i = 0; i < 20; i++) { /* rare or tiny delays are ignored */
@@ -181,7 +181,7 @@ static void recurring_delays_announce_stalls(void **state UNUSED)
     end();
 }
 
-static void a_slow_start_is_no_stall(void **state UNUSED)
+TEST(a_slow_start_is_no_stall)
 {
     start(500);
     partner->up[CHANNEL_CONTROL] = their_main->up[CHANNEL_CONTROL] = false;
@@ -197,7 +197,7 @@ static void a_slow_start_is_no_stall(void **state UNUSED)
     end();
 }
 
-static void a_watched_peer_without_heartbeats_is_probed(void **state UNUSED)
+TEST(a_watched_peer_without_heartbeats_is_probed)
 {
     start(500);
     run(400, PARTNER | OUR_MAIN);
@@ -211,22 +211,4 @@ static void a_watched_peer_without_heartbeats_is_probed(void **state UNUSED)
     run(1, PARTNER | OUR_MAIN);
     assert_true(detector_suspects(their_main));
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_threshold_follows_the_election_timeout),
-        cmocka_unit_test(a_closed_connection_is_suspected_at_once),
-        cmocka_unit_test(our_own_stalls_do_not_count),
-        cmocka_unit_test(one_stalled_loop_is_not_a_failed_node),
-        cmocka_unit_test(a_false_suspicion_doubles_the_threshold),
-        cmocka_unit_test(a_near_miss_doubles_it_briefly),
-        cmocka_unit_test(one_stall_announces_more),
-        cmocka_unit_test(recurring_delays_announce_stalls),
-        cmocka_unit_test(a_slow_start_is_no_stall),
-        cmocka_unit_test(a_watched_peer_without_heartbeats_is_probed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

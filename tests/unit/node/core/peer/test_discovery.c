@@ -121,7 +121,9 @@ static void finds(const char *address, uint32_t node, uint64_t process)
     buf_release(&b);
 }
 
-static void a_connected_cluster_sends_nothing(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, end)
+
+FIXTURE_TEST(a_connected_cluster_sends_nothing)
 {
     start(2, "host1:7411");
     connects(2, "host2:7411");
@@ -129,7 +131,7 @@ static void a_connected_cluster_sends_nothing(void **state UNUSED)
     assert_int_equal(f.n_probes + f.sent.kind + f.redirects + f.confirmed, 0);
 }
 
-static void hints_never_push_out_the_address_in_the_map(void **state UNUSED)
+FIXTURE_TEST(hints_never_push_out_the_address_in_the_map)
 {
     static const char *const order[] = {"f:1", "e:1", "d:1", "c:1",
                                         "host2:7411", "f:1"};
@@ -149,7 +151,7 @@ static void hints_never_push_out_the_address_in_the_map(void **state UNUSED)
 /* A peer counts as tried only after the addresses learned from seeds have
  * failed too. Otherwise a node that was declared lost would serve before it
  * finds a survivor whose address has changed. */
-static void a_peer_is_tried_only_after_seeds_and_hints(void **state UNUSED)
+FIXTURE_TEST(a_peer_is_tried_only_after_seeds_and_hints)
 {
     start(2, "host1:7411");
     discovery_dial_failed(f.d, 2, "host2:7411", f.now, f.now);
@@ -161,7 +163,7 @@ static void a_peer_is_tried_only_after_seeds_and_hints(void **state UNUSED)
     assert_int_equal(f.tried.ms, f.now.ms - 100);
 }
 
-static void a_seed_that_the_map_lacks_is_greeted(void **state UNUSED)
+FIXTURE_TEST(a_seed_that_the_map_lacks_is_greeted)
 {
     start(2, "host1:7411");
     tick();
@@ -169,7 +171,7 @@ static void a_seed_that_the_map_lacks_is_greeted(void **state UNUSED)
     assert_int_equal(f.introduced, 9);
 }
 
-static void peers_share_addresses(void **state UNUSED)
+FIXTURE_TEST(peers_share_addresses)
 {
     start(3, "host1:7411");
     connects(2, "two:1");
@@ -183,7 +185,7 @@ static void peers_share_addresses(void **state UNUSED)
     assert_string_equal(f.sent.text, "two:1");
 }
 
-static void only_the_asking_process_passes_a_check(void **state UNUSED)
+FIXTURE_TEST(only_the_asking_process_passes_a_check)
 {
     static const struct {
         uint32_t node, process;
@@ -206,7 +208,7 @@ static void only_the_asking_process_passes_a_check(void **state UNUSED)
     }
 }
 
-static void an_address_in_use_is_not_taken(void **state UNUSED)
+FIXTURE_TEST(an_address_in_use_is_not_taken)
 {
     const struct discovery_message reached = {
         .kind = DISCOVERY_CHECKED, .ports = PEER, .process = PROCESS};
@@ -223,7 +225,7 @@ static void an_address_in_use_is_not_taken(void **state UNUSED)
     assert_string_equal(discovery_problem(f.d), "");
 }
 
-static void among_older_peers_a_node_probes_itself(void **state UNUSED)
+FIXTURE_TEST(among_older_peers_a_node_probes_itself)
 {
     start(2, "new:7411");
     tick();
@@ -237,7 +239,7 @@ static void among_older_peers_a_node_probes_itself(void **state UNUSED)
     assert_int_equal(f.sent.kind, 0);
 }
 
-static void a_probe_must_name_the_cluster(void **state UNUSED)
+FIXTURE_TEST(a_probe_must_name_the_cluster)
 {
     const struct discovery_self self = {1, PROCESS, {"a:1", "a:2"}};
     struct buf request = {0}, reply = {0};
@@ -248,22 +250,4 @@ static void a_probe_must_name_the_cluster(void **state UNUSED)
     discovery_answer(&self, f.map, DISCOVERY_PEER, buf_slice(&request), &reply);
     assert_int_equal(reply.size, 0);
     buf_release(&request);
-}
-
-#define TEST(name) cmocka_unit_test_teardown(name, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_connected_cluster_sends_nothing),
-        TEST(hints_never_push_out_the_address_in_the_map),
-        TEST(a_peer_is_tried_only_after_seeds_and_hints),
-        TEST(a_seed_that_the_map_lacks_is_greeted),
-        TEST(peers_share_addresses),
-        TEST(only_the_asking_process_passes_a_check),
-        TEST(an_address_in_use_is_not_taken),
-        TEST(among_older_peers_a_node_probes_itself),
-        TEST(a_probe_must_name_the_cluster),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,19 +74,19 @@ static void must_replace(struct sim_node *n, bool crash, uint64_t ms)
     end();
 }
 
-static void a_crashed_leader_is_replaced_at_once(void **state UNUSED)
+TEST(a_crashed_leader_is_replaced_at_once)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++)
         must_replace(start(seed, 0, 0), true, CRASH_MS);
 }
 
-static void a_silent_leader_is_replaced_before_the_timeout(void **state UNUSED)
+TEST(a_silent_leader_is_replaced_before_the_timeout)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++)
         must_replace(start(seed, 0, 0), false, SILENCE_MS);
 }
 
-static void a_restarted_node_takes_nobody_for_stalled(void **state UNUSED)
+TEST(a_restarted_node_takes_nobody_for_stalled)
 {
     struct sim_node *n = trial_other(&t, start(3, 0, 1));
 
@@ -102,7 +102,7 @@ static void a_restarted_node_takes_nobody_for_stalled(void **state UNUSED)
 /* Failover needs only one election on slow links too. The time limits allow for
  * the last heartbeat, plus round trips for the pre-vote, the vote and the new
  * leader's first entry. */
-static void distant_candidates_do_not_collide(void **state UNUSED)
+TEST(distant_candidates_do_not_collide)
 {
     enum { LAG_MS = 50 };
 
@@ -112,7 +112,7 @@ static void distant_candidates_do_not_collide(void **state UNUSED)
     }
 }
 
-static void a_short_log_of_any_rank_delays_nothing(void **state UNUSED)
+TEST(a_short_log_of_any_rank_delays_nothing)
 {
     for (unsigned seed = 1; seed <= 2; seed++) {
         for (unsigned k = 1; k <= 2 * seed; k++) {
@@ -125,7 +125,7 @@ static void a_short_log_of_any_rank_delays_nothing(void **state UNUSED)
     }
 }
 
-static void one_broken_connection_deposes_nobody(void **state UNUSED)
+TEST(one_broken_connection_deposes_nobody)
 {
     for (uint64_t seed = 1; seed <= 4; seed++) {
         struct sim_node *n = start(seed, 0, 1);
@@ -141,7 +141,7 @@ static void one_broken_connection_deposes_nobody(void **state UNUSED)
     }
 }
 
-static void stalls_of_all_nodes_cause_no_election(void **state UNUSED)
+TEST(stalls_of_all_nodes_cause_no_election)
 {
     for (uint64_t seed = 1; seed <= 6; seed++) {
         uint64_t terms;
@@ -156,7 +156,7 @@ static void stalls_of_all_nodes_cause_no_election(void **state UNUSED)
     }
 }
 
-static void repeated_stalls_depose_a_node_only_once(void **state UNUSED)
+TEST(repeated_stalls_depose_a_node_only_once)
 {
     for (uint64_t seed = 1; seed <= 2; seed++) {
         struct sim_node *n = start(seed, 0, 1);
@@ -173,7 +173,7 @@ static void repeated_stalls_depose_a_node_only_once(void **state UNUSED)
     }
 }
 
-static void a_stall_after_a_large_entry_causes_no_election(void **state UNUSED)
+TEST(a_stall_after_a_large_entry_causes_no_election)
 {
     static const uint8_t value[DETECTOR_LARGE_BYTES];
     struct cluster_options o = trial_three();
@@ -197,7 +197,7 @@ static void a_stall_after_a_large_entry_causes_no_election(void **state UNUSED)
 
 /* Followers wait for the leader's read lease to expire even if its connections
  * close, since the leader may not have noticed and still serve reads. */
-static void an_election_waits_for_lease_promises(void **state UNUSED)
+TEST(an_election_waits_for_lease_promises)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
@@ -219,22 +219,4 @@ static void an_election_waits_for_lease_promises(void **state UNUSED)
     assert_ptr_equal(trial_leader(&t, 1), n);
     trial_wait(&t, 280, others_serve, n, "new leaders");
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crashed_leader_is_replaced_at_once),
-        cmocka_unit_test(a_silent_leader_is_replaced_before_the_timeout),
-        cmocka_unit_test(a_restarted_node_takes_nobody_for_stalled),
-        cmocka_unit_test(distant_candidates_do_not_collide),
-        cmocka_unit_test(a_short_log_of_any_rank_delays_nothing),
-        cmocka_unit_test(one_broken_connection_deposes_nobody),
-        cmocka_unit_test(stalls_of_all_nodes_cause_no_election),
-        cmocka_unit_test(repeated_stalls_depose_a_node_only_once),
-        cmocka_unit_test(a_stall_after_a_large_entry_causes_no_election),
-        cmocka_unit_test(an_election_waits_for_lease_promises),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

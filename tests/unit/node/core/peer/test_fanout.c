@@ -28,7 +28,9 @@ static void assert_heard(const struct shard *silent)
     }
 }
 
-static void gossip_travels_per_pair_of_nodes(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, end)
+
+FIXTURE_TEST(gossip_travels_per_pair_of_nodes)
 {
     traffic_start(&t, 3, FEATURE_LEVEL);
     t.c.mail_max = 0;
@@ -43,7 +45,7 @@ static void gossip_travels_per_pair_of_nodes(void **state UNUSED)
     assert_true(shard_at(2)->rejoin.heard.ms + 600 > shard_at(2)->now.ms);
 }
 
-static void earlier_levels_get_plain_gossip(void **state UNUSED)
+FIXTURE_TEST(earlier_levels_get_plain_gossip)
 {
     traffic_start(&t, 3, LEVEL_OF_NODE_REPORTS - 1);
     trial_run(&t, 2000);
@@ -52,7 +54,7 @@ static void earlier_levels_get_plain_gossip(void **state UNUSED)
 }
 
 /* Would break: a stalled loop seems alive, or silences its siblings. */
-static void only_a_stalled_shard_falls_silent(void **state UNUSED)
+FIXTURE_TEST(only_a_stalled_shard_falls_silent)
 {
     traffic_start(&t, 3, FEATURE_LEVEL);
     shard_at(1)->next_gossip = INSTANT_NEVER;
@@ -60,7 +62,7 @@ static void only_a_stalled_shard_falls_silent(void **state UNUSED)
     assert_heard(shard_at(1));
 }
 
-static void malformed_broadcasts_end_the_connections(void **state UNUSED)
+FIXTURE_TEST(malformed_broadcasts_end_the_connections)
 {
     static const struct {
         unsigned loop, size;
@@ -84,17 +86,4 @@ static void malformed_broadcasts_end_the_connections(void **state UNUSED)
         trial_run(&t, 2000);
         assert_int_equal(t.c.count.broken - broken, i ? 2 : 0);
     }
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_teardown(f, end)
-    const struct CMUnitTest tests[] = {
-        TEST(gossip_travels_per_pair_of_nodes),
-        TEST(earlier_levels_get_plain_gossip),
-        TEST(only_a_stalled_shard_falls_silent),
-        TEST(malformed_broadcasts_end_the_connections),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

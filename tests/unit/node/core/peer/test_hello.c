@@ -18,13 +18,12 @@ static struct hello hello_of(const struct cluster_map *map, uint32_t node,
     return h;
 }
 
-static void what_is_said_is_heard(void **state)
+TEST(what_is_said_is_heard)
 {
     struct cluster_map *map = sample_map(3, 1, 3);
     struct hello h = hello_of(map, 2, 1), got;
     struct buf b = {0};
 
-    (void)state;
     h.status = STATUS_WRONG_NODE;
     h.detail = slice_str("why not");
     h.known = (struct boot){.count = 7, .number = 0x77, .decisions = 1};
@@ -51,14 +50,13 @@ static void what_is_said_is_heard(void **state)
 }
 
 /* Whoever connects can send anything: nothing is read behind the end. */
-static void every_truncated_hello_is_refused(void **state)
+TEST(every_truncated_hello_is_refused)
 {
     struct cluster_map *map = sample_map(3, 1, 3);
     struct hello h = hello_of(map, 2, 1), got;
     struct buf b = {0};
     size_t earlier = 68 + 4, before_knows;
 
-    (void)state;
     h.detail = slice_str("text");
     hello_encode(&h, &b);
     before_knows = b.size - 4;
@@ -74,30 +72,12 @@ static void every_truncated_hello_is_refused(void **state)
     map_free(map);
 }
 
-/* While nodes are upgraded one by one they must find each other. */
-static void an_earlier_release_is_known_by_its_count(void **state)
+TEST(other_levels_channels_and_statuses_are_told)
 {
     struct cluster_map *map = sample_map(3, 1, 3);
     struct hello h = hello_of(map, 2, 1), got;
     struct buf b = {0};
 
-    (void)state;
-    hello_encode(&h, &b);
-    assert_int_equal(hello_decode(slice_of(b.data, 68), &got), STATUS_OK);
-    assert_int_equal(got.lineage.count, 5);
-    assert_int_equal(got.lineage.n, 0);
-    assert_int_equal(got.known.count, 0);
-    buf_release(&b);
-    map_free(map);
-}
-
-static void other_levels_channels_and_statuses_are_told(void **state)
-{
-    struct cluster_map *map = sample_map(3, 1, 3);
-    struct hello h = hello_of(map, 2, 1), got;
-    struct buf b = {0};
-
-    (void)state;
     hello_encode(&h, &b);
     put_u16(b.data, HELLO_LEVEL + 1);
     assert_int_equal(hello_decode(buf_slice(&b), &got), STATUS_WRONG_VERSION);
@@ -135,12 +115,11 @@ static void check(struct checking *c, const struct hello *h,
 }
 
 /* Each of these strangers could vote with a log it does not have. */
-static void strangers_are_refused(void **state)
+TEST(strangers_are_refused)
 {
     struct checking c = {.map = sample_map(3, 1, 3)};
     struct hello good = hello_of(c.map, 2, 1), h;
 
-    (void)state;
     check(&c, &good, c.map, STATUS_OK);
     check(&c, &good, NULL, STATUS_NOT_INITIALISED);
     h = good;
@@ -162,14 +141,29 @@ static void strangers_are_refused(void **state)
     map_free(c.map);
 }
 
+/* While nodes are upgraded one by one they must find each other. */
+TEST(an_earlier_release_is_known_by_its_count)
+{
+    struct cluster_map *map = sample_map(3, 1, 3);
+    struct hello h = hello_of(map, 2, 1), got;
+    struct buf b = {0};
+
+    hello_encode(&h, &b);
+    assert_int_equal(hello_decode(slice_of(b.data, 68), &got), STATUS_OK);
+    assert_int_equal(got.lineage.count, 5);
+    assert_int_equal(got.lineage.n, 0);
+    assert_int_equal(got.known.count, 0);
+    buf_release(&b);
+    map_free(map);
+}
+
 /* Would break: a node that was away when it was removed would call for ever,
  * and never know why nobody lets it in. */
-static void who_was_removed_is_told_so_at_every_address(void **state)
+TEST(who_was_removed_is_told_so_at_every_address)
 {
     struct checking c = {.map = sample_map(4, 1, 3)};
     struct hello h = hello_of(c.map, 4, 1);
 
-    (void)state;
     check(&c, &h, c.map, STATUS_OK);
     c.map->nodes[3].lost = true;
     check(&c, &h, c.map, STATUS_NOT_FOUND);
@@ -187,13 +181,12 @@ static void who_was_removed_is_told_so_at_every_address(void **state)
 }
 
 /* A directory restored from a backup has forgotten votes. */
-static void an_older_copy_is_refused(void **state)
+TEST(an_older_copy_is_refused)
 {
     struct checking c = {.map = sample_map(5, 1, 3)};
     struct hello h = hello_of(c.map, 2, 1), copy = h,
                  other = hello_of(c.map, 3, 1);
 
-    (void)state;
     check(&c, &h, c.map, STATUS_OK);
     check(&c, &h, c.map, STATUS_OK); /* the second channel */
     lineage_boot(&h.lineage, 6, 0x66);
@@ -211,12 +204,11 @@ static void an_older_copy_is_refused(void **state)
 }
 
 /* Who is refused by one only must not vote with the others. */
-static void who_is_told_of_a_boot_it_does_not_know_refuses_itself(void **state)
+TEST(who_is_told_of_a_boot_it_does_not_know_refuses_itself)
 {
     struct checking c = {.map = sample_map(3, 1, 3)};
     struct hello h = hello_of(c.map, 2, 1);
 
-    (void)state;
     lineage_boot(&c.own, 8, 0x88);
     h.known = (struct boot){.count = 8, .number = 0x88};
     check(&c, &h, c.map, STATUS_OK);
@@ -235,12 +227,11 @@ static void who_is_told_of_a_boot_it_does_not_know_refuses_itself(void **state)
 }
 
 /* A refused stranger must not move the counter of the node it claims to be. */
-static void a_refused_hello_leaves_no_trace(void **state)
+TEST(a_refused_hello_leaves_no_trace)
 {
     struct checking c = {.map = sample_map(3, 1, 3)};
     struct hello good = hello_of(c.map, 2, 1), h = good;
 
-    (void)state;
     h.directory[0] ^= 1;
     lineage_boot(&h.lineage, 1000, 1);
     check(&c, &h, c.map, STATUS_WRONG_NODE);
@@ -251,13 +242,12 @@ static void a_refused_hello_leaves_no_trace(void **state)
 
 /* Broken: an old program would refuse transactions that the others execute, and
  * its replicas would hold something else. */
-static void who_does_not_know_what_the_data_needs_stays_out(void **state)
+TEST(who_does_not_know_what_the_data_needs_stays_out)
 {
     struct checking c = {.map = sample_map(3, 1, 3)};
     struct hello h = hello_of(c.map, 2, 1), told;
     struct buf b = {0};
 
-    (void)state;
     h.knows = HELLO_KNOWS;
     hello_encode(&h, &b);
     assert_int_equal(hello_decode(buf_slice(&b), &told), STATUS_OK);
@@ -284,9 +274,8 @@ static void who_does_not_know_what_the_data_needs_stays_out(void **state)
 }
 
 /* Broken: a program passes for one that knows more than it does. */
-static void a_level_has_all_that_came_before(void **state)
+TEST(a_level_has_all_that_came_before)
 {
-    (void)state;
     assert_int_equal(hello_level(0), 1);
     assert_int_equal(hello_level(HELLO_KNOWS_KEYS), 1);
     assert_int_equal(hello_level(HELLO_KNOWS & ~HELLO_KNOWS_ELASTIC), 1);
@@ -296,7 +285,7 @@ static void a_level_has_all_that_came_before(void **state)
 }
 
 /* Breaks if version 0.2.0 is refused before the upgrade, or admitted after. */
-static void a_level_7_peer_is_refused_from_level_8(void **state UNUSED)
+TEST(a_level_7_peer_is_refused_from_level_8)
 {
     struct checking c = {.map = sample_map(3, 1, 3)};
     struct hello h = hello_of(c.map, 2, 1);
@@ -311,24 +300,4 @@ static void a_level_7_peer_is_refused_from_level_8(void **state UNUSED)
     check(&c, &h, c.map, STATUS_OK);
     boots_release(&c.boots);
     map_free(c.map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_said_is_heard),
-        cmocka_unit_test(every_truncated_hello_is_refused),
-        cmocka_unit_test(other_levels_channels_and_statuses_are_told),
-        cmocka_unit_test(strangers_are_refused),
-        cmocka_unit_test(an_earlier_release_is_known_by_its_count),
-        cmocka_unit_test(who_was_removed_is_told_so_at_every_address),
-        cmocka_unit_test(an_older_copy_is_refused),
-        cmocka_unit_test(who_is_told_of_a_boot_it_does_not_know_refuses_itself),
-        cmocka_unit_test(a_refused_hello_leaves_no_trace),
-        cmocka_unit_test(who_does_not_know_what_the_data_needs_stays_out),
-        cmocka_unit_test(a_level_has_all_that_came_before),
-        cmocka_unit_test(a_level_7_peer_is_refused_from_level_8),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,12 +13,11 @@ static struct sim_node *settled_leader(struct cluster_options *o)
 }
 
 /* Frames are untrusted input: the node must survive any content. */
-static void damaged_frames_do_no_harm(void **state)
+TEST(damaged_frames_do_no_harm)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     leader = settled_leader(&o);
     for (unsigned round = 0; round < 3000; round++) {
         struct event e = {.type = EVENT_PEER_FRAME};
@@ -49,7 +48,7 @@ static void damaged_frames_do_no_harm(void **state)
 
 /* After a malformed message the stream is unreliable. Reconnecting shows both
  * sides that messages were lost. */
-static void a_malformed_item_ends_the_connections(void **state)
+TEST(a_malformed_item_ends_the_connections)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *other;
@@ -57,7 +56,6 @@ static void a_malformed_item_ends_the_connections(void **state)
     struct buf b = {0};
     unsigned broken;
 
-    (void)state;
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     broken = t.c.count.broken;
@@ -82,7 +80,7 @@ static void a_malformed_item_ends_the_connections(void **state)
 }
 
 /* A node that impersonates another replica could vote twice. */
-static void messages_of_a_wrong_sender_are_dropped(void **state)
+TEST(messages_of_a_wrong_sender_are_dropped)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *other;
@@ -92,7 +90,6 @@ static void messages_of_a_wrong_sender_are_dropped(void **state)
     size_t begun;
     uint64_t term;
 
-    (void)state;
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     term = trial_replica(leader, 1)->term;
@@ -119,12 +116,11 @@ static void messages_of_a_wrong_sender_are_dropped(void **state)
 
 /* A node that restarts with a new address reports it to the meta group. Every
  * shard gets the new map, even on nodes that were down. */
-static void a_changed_address_reaches_every_shard(void **state)
+TEST(a_changed_address_reaches_every_shard)
 {
     struct cluster_options o = trial_three();
     struct sim_node *moved, *away;
 
-    (void)state;
     o.groups = 4;
     o.loops = 3;
     trial_start(&t, &o);
@@ -146,16 +142,4 @@ static void a_changed_address_reaches_every_shard(void **state)
     }
     trial_judge(&t);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(damaged_frames_do_no_harm),
-        cmocka_unit_test(a_malformed_item_ends_the_connections),
-        cmocka_unit_test(messages_of_a_wrong_sender_are_dropped),
-        cmocka_unit_test(a_changed_address_reaches_every_shard),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

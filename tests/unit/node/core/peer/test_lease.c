@@ -138,7 +138,7 @@ static bool considers_vote(bool pre_vote)
     return reacts_to(m);
 }
 
-static void a_lease_lasts_while_its_group_is_idle(void **state UNUSED)
+TEST(a_lease_lasts_while_its_group_is_idle)
 {
     for (unsigned i = 0; i < 6; i++) {
         begin_with(i < 3 ? 3 : 5, 1 + i % 3, 1 + i, true);
@@ -151,7 +151,7 @@ static void a_lease_lasts_while_its_group_is_idle(void **state UNUSED)
     }
 }
 
-static void leases_are_switched_off_and_on(void **state UNUSED)
+TEST(leases_are_switched_off_and_on)
 {
     begin();
     set_leases(false);
@@ -166,7 +166,7 @@ static void leases_are_switched_off_and_on(void **state UNUSED)
     end();
 }
 
-static void a_lease_needs_a_quorum(void **state UNUSED)
+TEST(a_lease_needs_a_quorum)
 {
     begin_with(5, 1, 1, true);
     for (unsigned left = 4; left >= 2; left--) {
@@ -194,7 +194,7 @@ static bool covers(struct read x)
     return covered;
 }
 
-static void only_plain_reads_and_scripts_use_it(void **state UNUSED)
+TEST(only_plain_reads_and_scripts_use_it)
 {
     static const enum op others[] = {OP_SCAN, OP_BACKUP, OP_WATCH,
                                      OP_AWAIT, OP_LOCK, OP_ACCESS_READ};
@@ -216,7 +216,7 @@ static void only_plain_reads_and_scripts_use_it(void **state UNUSED)
     end();
 }
 
-static void a_lease_ends_first_at_the_extreme_clock_rates(void **state UNUSED)
+TEST(a_lease_ends_first_at_the_extreme_clock_rates)
 {
     for (uint64_t seed = 1; seed <= 20; seed++) {
         begin_with(3, 1, seed, true);
@@ -229,7 +229,7 @@ static void a_lease_ends_first_at_the_extreme_clock_rates(void **state UNUSED)
     }
 }
 
-static void a_late_echo_extends_no_lease(void **state UNUSED)
+TEST(a_late_echo_extends_no_lease)
 {
     begin();
     /* Heartbeat replies queue up in the leader's sockets. */
@@ -238,7 +238,7 @@ static void a_late_echo_extends_no_lease(void **state UNUSED)
     end();
 }
 
-static void a_bound_follower_stays_out_of_elections(void **state UNUSED)
+TEST(a_bound_follower_stays_out_of_elections)
 {
     const struct peer *p;
 
@@ -254,7 +254,7 @@ static void a_bound_follower_stays_out_of_elections(void **state UNUSED)
     end();
 }
 
-static void a_restarted_replica_waits_before_it_votes(void **state UNUSED)
+TEST(a_restarted_replica_waits_before_it_votes)
 {
     begin();
     trial_isolate(&t, follower, true);
@@ -271,7 +271,7 @@ static void a_restarted_replica_waits_before_it_votes(void **state UNUSED)
 
 /* A recovered group waits until the read lease that it granted has expired,
  * since the leader that was declared lost may still use it. */
-static void a_recovery_waits_for_the_promise_to_end(void **state UNUSED)
+TEST(a_recovery_waits_for_the_promise_to_end)
 {
     struct replica *r;
 
@@ -286,7 +286,7 @@ static void a_recovery_waits_for_the_promise_to_end(void **state UNUSED)
     trial_release(&t);
 }
 
-static void new_support_needs_a_new_binding(void **state UNUSED)
+TEST(new_support_needs_a_new_binding)
 {
     begin();
     for (struct sim_node *n = t.c.nodes; n < t.c.nodes + 3; n++)
@@ -308,7 +308,7 @@ static void transfer(void)
     cluster_carry(&t.c, leader, trial_replica(leader, 1));
 }
 
-static void a_transfer_does_not_wait_for_promises(void **state UNUSED)
+TEST(a_transfer_does_not_wait_for_promises)
 {
     begin();
     for (unsigned i = 0; i < 3; i++) /* hide the outcome from the leader */
@@ -318,7 +318,7 @@ static void a_transfer_does_not_wait_for_promises(void **state UNUSED)
     end();
 }
 
-static void a_failed_transfer_ends_leases_for_the_term(void **state UNUSED)
+TEST(a_failed_transfer_ends_leases_for_the_term)
 {
     begin();
     network_lag(&t.c, leader->place, follower->place, 3000);
@@ -332,7 +332,7 @@ static void a_failed_transfer_ends_leases_for_the_term(void **state UNUSED)
 
 /* A delayed TimeoutNow must start no election: its sender may lead again in a
  * later term, with a new read lease. */
-static void a_timeout_now_of_an_earlier_term_is_ignored(void **state UNUSED)
+TEST(a_timeout_now_of_an_earlier_term_is_ignored)
 {
     begin();
     for (unsigned current = 0; current < 2; current++) {
@@ -375,14 +375,14 @@ static bool pause_gives_stale_read(bool leases, bool clock_stops)
     return stale;
 }
 
-static void only_a_lease_with_a_stopped_clock_reads_stale(void **state UNUSED)
+TEST(only_a_lease_with_a_stopped_clock_reads_stale)
 {
     assert_true(pause_gives_stale_read(true, true));
     assert_false(pause_gives_stale_read(true, false));
     assert_false(pause_gives_stale_read(false, true));
 }
 
-static void earlier_releases_get_the_old_heartbeats(void **state UNUSED)
+TEST(earlier_releases_get_the_old_heartbeats)
 {
     uint8_t bytes[LEASE_PULSE_BYTES];
     struct peer p = {.level = LEVEL_OF_READ_LEASES - 1};
@@ -396,7 +396,7 @@ static void earlier_releases_get_the_old_heartbeats(void **state UNUSED)
     end();
 }
 
-static void malformed_items_end_the_connections(void **state UNUSED)
+TEST(malformed_items_end_the_connections)
 {
     static const enum item_type types[] = {ITEM_PULSE, ITEM_BIND, ITEM_BOUND};
     static const size_t sizes[] = {0, 27, 29, 33};
@@ -411,28 +411,4 @@ static void malformed_items_end_the_connections(void **state UNUSED)
         assert_int_equal(t.c.count.broken, broken + 2);
     }
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lease_lasts_while_its_group_is_idle),
-        cmocka_unit_test(leases_are_switched_off_and_on),
-        cmocka_unit_test(a_lease_needs_a_quorum),
-        cmocka_unit_test(only_plain_reads_and_scripts_use_it),
-        cmocka_unit_test(a_lease_ends_first_at_the_extreme_clock_rates),
-        cmocka_unit_test(a_late_echo_extends_no_lease),
-        cmocka_unit_test(a_bound_follower_stays_out_of_elections),
-        cmocka_unit_test(a_restarted_replica_waits_before_it_votes),
-        cmocka_unit_test(a_recovery_waits_for_the_promise_to_end),
-        cmocka_unit_test(new_support_needs_a_new_binding),
-        cmocka_unit_test(a_transfer_does_not_wait_for_promises),
-        cmocka_unit_test(a_failed_transfer_ends_leases_for_the_term),
-        cmocka_unit_test(a_timeout_now_of_an_earlier_term_is_ignored),
-        cmocka_unit_test(only_a_lease_with_a_stopped_clock_reads_stale),
-        cmocka_unit_test(earlier_releases_get_the_old_heartbeats),
-        cmocka_unit_test(malformed_items_end_the_connections),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,12 +44,11 @@ static bool told(struct lineage *l, const struct boots *b)
 }
 
 /* Would break: a node that restarts would be locked out. */
-static void each_next_boot_is_let_in(void **state)
+TEST(each_next_boot_is_let_in)
 {
     struct lineage l = started(1);
     struct boots b = {0};
 
-    (void)state;
     for (unsigned i = 0; i < 2 * LINEAGE_BOOTS_MAX; i++) {
         assert_true(meet(&b, &l));
         assert_false(told(&l, &b));
@@ -61,12 +60,11 @@ static void each_next_boot_is_let_in(void **state)
 
 /* Would break: a node would be asked whether it lives by its own call, or a
  * copy would be let in without that question. */
-static void a_process_is_known_through_its_boots(void **state)
+TEST(a_process_is_known_through_its_boots)
 {
     struct lineage l = started(3), older = l, other;
     struct boots b = {0};
 
-    (void)state;
     boot(&l);
     assert_false(boots_same_process(&b, NODE, &l));
     assert_true(meet(&b, &l));
@@ -87,12 +85,11 @@ static void a_process_is_known_through_its_boots(void **state)
 
 /* Would break: a hello that was slow would be called an older copy's; or what a
  * copy, or one who has refused itself, says would be passed over. */
-static void only_earlier_words_of_that_process_are_overtaken(void **state)
+TEST(only_earlier_words_of_that_process_are_overtaken)
 {
     struct lineage l = started(3), earlier = l, other = started(3);
     struct boots b = {0};
 
-    (void)state;
     boot(&l);
     assert_false(boots_overtaken(&b, NODE, &earlier));
     assert_true(meet(&b, &l));
@@ -107,14 +104,28 @@ static void only_earlier_words_of_that_process_are_overtaken(void **state)
     boots_release(&b);
 }
 
+TEST(a_removed_node_is_forgotten)
+{
+    struct lineage l = started(4);
+    struct boots b = {0};
+
+    assert_true(meet(&b, &l));
+    boots_forget(&b, NODE + 1);
+    assert_int_equal(boots_last(&b, NODE).count, 4);
+    b.changed = false;
+    boots_forget(&b, NODE);
+    assert_int_equal(boots_last(&b, NODE).count, 0);
+    assert_true(b.changed);
+    boots_release(&b);
+}
+
 /* Would break: a backup that was put back would vote for a log that lacks what
  * it had acknowledged, at once or after some restarts. */
-static void an_older_copy_is_refused_however_often_it_starts(void **state)
+TEST(an_older_copy_is_refused_however_often_it_starts)
 {
     struct lineage l = started(3), copy = l;
     struct boots b = {0};
 
-    (void)state;
     boot(&l);
     assert_true(meet(&b, &l));
     for (unsigned i = 0; i < 20; i++) {
@@ -129,12 +140,11 @@ static void an_older_copy_is_refused_however_often_it_starts(void **state)
 
 /* Would break: refused by one, it would go on with those that have not met the
  * newer boot. */
-static void who_is_refused_stays_refused(void **state)
+TEST(who_is_refused_stays_refused)
 {
     struct lineage l = started(2), copy = l;
     struct boots b = {0}, others = {0};
 
-    (void)state;
     boot(&l);
     assert_true(meet(&b, &l));
     boot(&copy);
@@ -147,12 +157,11 @@ static void who_is_refused_stays_refused(void **state)
 }
 
 /* Would break: two of a stopped directory's copies would both vote. */
-static void of_two_copies_the_second_is_refused(void **state)
+TEST(of_two_copies_the_second_is_refused)
 {
     struct lineage one = started(4), two = one;
     struct boots a = {0}, b = {0};
 
-    (void)state;
     boot(&one);
     boot(&two);
     assert_true(meet(&a, &one));
@@ -171,12 +180,11 @@ static void of_two_copies_the_second_is_refused(void **state)
 
 /* Would break: a copy of a running directory would take its place, with a log
  * that was read while it was written. */
-static void a_copy_of_a_running_directory_is_refused_with_it(void **state)
+TEST(a_copy_of_a_running_directory_is_refused_with_it)
 {
     struct lineage original = started(5), copy = original;
     struct boots b = {0};
 
-    (void)state;
     assert_true(meet(&b, &original));
     boot(&copy);
     assert_true(meet(&b, &copy)); /* nobody can know: it may have restarted */
@@ -191,12 +199,11 @@ static void a_copy_of_a_running_directory_is_refused_with_it(void **state)
 
 /* Would break: starting an older copy by mistake would take the node out that
  * it is a copy of. */
-static void an_older_copy_does_no_harm_to_its_original(void **state)
+TEST(an_older_copy_does_no_harm_to_its_original)
 {
     struct lineage l = started(5), copy = l;
     struct boots b = {0};
 
-    (void)state;
     boot(&l);
     boot(&copy);
     assert_true(meet(&b, &l));
@@ -210,13 +217,12 @@ static void an_older_copy_does_no_harm_to_its_original(void **state)
 
 /* Would break: the operator could not end it; or an older copy would come in
  * once more by an older decision. */
-static void a_decision_counts_against_all_others(void **state)
+TEST(a_decision_counts_against_all_others)
 {
     struct lineage l = started(5), copy = l, decided;
     struct boots b = {0}, others = {0};
     uint64_t above;
 
-    (void)state;
     for (unsigned i = 0; i < 9; i++)
         boot(&l);
     assert_true(meet(&b, &l));
@@ -241,12 +247,11 @@ static void a_decision_counts_against_all_others(void **state)
 
 /* Would break: the first start of this release, or going back to the one
  * before for a while, would lock a node out. */
-static void boots_without_numbers_are_known_by_their_count(void **state)
+TEST(boots_without_numbers_are_known_by_their_count)
 {
     struct lineage old = {.count = 7}, l = old, back;
     struct boots b = {0};
 
-    (void)state;
     assert_true(meet(&b, &old));
     assert_false(told(&old, &b));
     boot(&l);
@@ -266,12 +271,11 @@ static void boots_without_numbers_are_known_by_their_count(void **state)
 }
 
 /* Would break: who was off for long would be taken for an older copy. */
-static void what_is_older_than_the_numbers_is_known_by_its_count(void **state)
+TEST(what_is_older_than_the_numbers_is_known_by_its_count)
 {
     struct lineage l = started(1);
     struct boots b = {0};
 
-    (void)state;
     assert_true(meet(&b, &l));
     for (unsigned i = 0; i < LINEAGE_BOOTS_MAX; i++)
         boot(&l);
@@ -285,14 +289,13 @@ static void what_is_older_than_the_numbers_is_known_by_its_count(void **state)
 
 /* Would break: after a restart of the node that remembers, an older copy would
  * be let in. */
-static void what_was_met_outlives_a_restart(void **state)
+TEST(what_was_met_outlives_a_restart)
 {
     struct lineage l = started(4), copy = started(3), got;
     struct boots b = {0}, again = {0};
     struct buf bytes = {0}, back = {0};
     struct reader r;
 
-    (void)state;
     assert_true(meet(&b, &l));
     assert_true(b.changed);
     boots_encode(&b, &bytes);
@@ -323,30 +326,13 @@ static void what_was_met_outlives_a_restart(void **state)
     boots_release(&again);
 }
 
-static void a_removed_node_is_forgotten(void **state)
-{
-    struct lineage l = started(4);
-    struct boots b = {0};
-
-    (void)state;
-    assert_true(meet(&b, &l));
-    boots_forget(&b, NODE + 1);
-    assert_int_equal(boots_last(&b, NODE).count, 4);
-    b.changed = false;
-    boots_forget(&b, NODE);
-    assert_int_equal(boots_last(&b, NODE).count, 0);
-    assert_true(b.changed);
-    boots_release(&b);
-}
-
 /* Would break: the first start of this release would forget what the one before
  * has met. */
-static void the_earlier_file_of_boots_is_read(void **state)
+TEST(the_earlier_file_of_boots_is_read)
 {
     struct buf bytes = {0};
     struct boots b = {0};
 
-    (void)state;
     buf_u32(&bytes, 2);
     buf_u32(&bytes, 1);
     buf_u64(&bytes, 11);
@@ -359,26 +345,4 @@ static void the_earlier_file_of_boots_is_read(void **state)
     assert_int_equal(boots_last(&b, 3).count, 0);
     buf_release(&bytes);
     boots_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_next_boot_is_let_in),
-        cmocka_unit_test(a_process_is_known_through_its_boots),
-        cmocka_unit_test(only_earlier_words_of_that_process_are_overtaken),
-        cmocka_unit_test(a_removed_node_is_forgotten),
-        cmocka_unit_test(an_older_copy_is_refused_however_often_it_starts),
-        cmocka_unit_test(who_is_refused_stays_refused),
-        cmocka_unit_test(of_two_copies_the_second_is_refused),
-        cmocka_unit_test(a_copy_of_a_running_directory_is_refused_with_it),
-        cmocka_unit_test(an_older_copy_does_no_harm_to_its_original),
-        cmocka_unit_test(a_decision_counts_against_all_others),
-        cmocka_unit_test(boots_without_numbers_are_known_by_their_count),
-        cmocka_unit_test(what_is_older_than_the_numbers_is_known_by_its_count),
-        cmocka_unit_test(what_was_met_outlives_a_restart),
-        cmocka_unit_test(the_earlier_file_of_boots_is_read),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

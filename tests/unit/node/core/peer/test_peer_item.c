@@ -37,14 +37,13 @@ static void refuse_every_truncation(struct slice body, decodes *decode)
     buf_release(&more);
 }
 
-static void a_frame_gives_its_items_in_order(void **state)
+TEST(a_frame_gives_its_items_in_order)
 {
     struct buf b = {0};
     struct reader r;
     enum item_type type;
     struct slice body;
 
-    (void)state;
     for (uint8_t i = 1; i <= 5; i++) {
         size_t begun = item_begin(&b, (enum item_type)i);
         for (uint8_t k = 0; k < i; k++)
@@ -63,12 +62,11 @@ static void a_frame_gives_its_items_in_order(void **state)
     buf_release(&b);
 }
 
-static void a_cut_frame_says_that_it_is_cut(void **state)
+TEST(a_cut_frame_says_that_it_is_cut)
 {
     struct buf b = {0};
     size_t first;
 
-    (void)state;
     item_end(&b, item_begin(&b, ITEM_MAP_ASK));
     first = b.size;
     item_end(&b, item_begin(&b, ITEM_MAP_ASK));
@@ -119,12 +117,11 @@ static struct forward sample_forward(void)
     };
 }
 
-static void a_forward_reads_back_as_written(void **state)
+TEST(a_forward_reads_back_as_written)
 {
     struct forward f = sample_forward(), got;
     struct buf b = {0};
 
-    (void)state;
     forward_encode(&b, &f);
     assert_true(forward_decode(only_item(&b, ITEM_FORWARD), &got));
     assert_int_equal(got.id, f.id);
@@ -145,7 +142,7 @@ static void a_forward_reads_back_as_written(void **state)
     buf_release(&b);
 }
 
-static void a_forward_may_carry_a_term(void **state UNUSED)
+TEST(a_forward_may_carry_a_term)
 {
     enum { TERM_BYTES = 20 };
     struct forward f = sample_forward(), got;
@@ -170,13 +167,12 @@ static void a_forward_may_carry_a_term(void **state UNUSED)
     buf_release(&b);
 }
 
-static void a_forward_of_an_unknown_kind_is_refused(void **state)
+TEST(a_forward_of_an_unknown_kind_is_refused)
 {
     struct forward f = sample_forward();
     struct buf b = {0};
     uint8_t *body;
 
-    (void)state;
     forward_encode(&b, &f);
     body = b.data + ITEM_HEADER_BYTES;
     body[24 + SESSION_BYTES] = 0;
@@ -191,13 +187,12 @@ static void a_forward_of_an_unknown_kind_is_refused(void **state)
 }
 
 /* It would be too large for a log entry. */
-static void a_forward_with_too_large_a_value_is_refused(void **state)
+TEST(a_forward_with_too_large_a_value_is_refused)
 {
     struct forward f = sample_forward();
     struct buf b = {0};
     uint8_t *value = xcalloc(1, VALUE_BYTES_MAX + 1);
 
-    (void)state;
     f.operation.value = slice_of(value, VALUE_BYTES_MAX);
     forward_encode(&b, &f);
     assert_true(forward_ok(only_item(&b, ITEM_FORWARD)));
@@ -219,7 +214,7 @@ static bool forward_reply_ok(struct slice body)
     return forward_reply_decode(body, &id, &refused, &r);
 }
 
-static void a_forward_reply_reads_back_as_written(void **state)
+TEST(a_forward_reply_reads_back_as_written)
 {
     struct reply r = {.status = STATUS_NOT_LEADER, .has_value = true,
                       .value = slice_str("v"), .version = 77,
@@ -230,7 +225,6 @@ static void a_forward_reply_reads_back_as_written(void **state)
     uint64_t id;
     uint32_t refused;
 
-    (void)state;
     forward_reply_encode(&b, 0xabcdef0123, 456, &r);
     assert_true(forward_reply_decode(only_item(&b, ITEM_FORWARD_REPLY), &id,
                                      &refused, &got));
@@ -264,7 +258,7 @@ static bool ask_ok(struct slice body)
     return snapshot_ask_decode(body, &a);
 }
 
-static void a_snapshot_ask_reads_back_as_written(void **state)
+TEST(a_snapshot_ask_reads_back_as_written)
 {
     struct snapshot_ask a = {.group = 1, .replica = 2, .index = 3, .ask = 4,
                              .file = SNAPSHOT_MANIFEST, .offset = 6,
@@ -272,7 +266,6 @@ static void a_snapshot_ask_reads_back_as_written(void **state)
     struct snapshot_ask got;
     struct buf b = {0};
 
-    (void)state;
     snapshot_ask_encode(&b, &a);
     assert_true(snapshot_ask_decode(only_item(&b, ITEM_SNAPSHOT_ASK), &got));
     assert_int_equal(got.group, 1);
@@ -293,7 +286,7 @@ static bool chunk_ok(struct slice body)
     return snapshot_chunk_decode(body, &c);
 }
 
-static void a_snapshot_chunk_reads_back_as_written(void **state)
+TEST(a_snapshot_chunk_reads_back_as_written)
 {
     struct snapshot_chunk c = {.group = 1, .replica = 2, .index = 3,
                                .ask = 4, .file = 5, .offset = 6,
@@ -302,7 +295,6 @@ static void a_snapshot_chunk_reads_back_as_written(void **state)
     struct snapshot_chunk got;
     struct buf b = {0};
 
-    (void)state;
     snapshot_chunk_encode(&b, &c);
     assert_true(
         snapshot_chunk_decode(only_item(&b, ITEM_SNAPSHOT_CHUNK), &got));
@@ -348,7 +340,7 @@ static struct buf manifest_named(const char *name)
     return b;
 }
 
-static void a_manifest_reads_back_as_written(void **state)
+TEST(a_manifest_reads_back_as_written)
 {
     struct buf b = manifest_named("MANIFEST-000005_x");
     struct snapshot_file files[FILES];
@@ -356,7 +348,6 @@ static void a_manifest_reads_back_as_written(void **state)
     uint64_t index, term, members_index;
     unsigned n;
 
-    (void)state;
     assert_true(manifest_decode(buf_slice(&b), &index, &term, &members_index,
                                 &members, files, FILES, &n));
     assert_int_equal(index, 100);
@@ -377,7 +368,7 @@ static void a_manifest_reads_back_as_written(void **state)
 
 /* Broken: a receiver takes a file for one that it has, or an earlier release
  * cannot read the list. */
-static void identities_come_behind_the_list(void **state)
+TEST(identities_come_behind_the_list)
 {
     struct buf b = manifest_named("000007.sst");
     struct snapshot_file files[FILES] = {0}, got[FILES];
@@ -385,7 +376,6 @@ static void identities_come_behind_the_list(void **state)
     uint64_t unused;
     unsigned n;
 
-    (void)state;
     files[2].identity[0] = 7;
     manifest_identities_encode(&b, files, FILES);
     assert_true(manifest_decode(buf_slice(&b), &unused, &unused, &unused,
@@ -401,7 +391,7 @@ static void identities_come_behind_the_list(void **state)
 }
 
 /* Names become paths on the receiver. */
-static void unsafe_file_names_are_refused(void **state)
+TEST(unsafe_file_names_are_refused)
 {
     static const char *const bad[] = {
         "", ".", "..", ".hidden", "../CURRENT", "a/b", "/etc", "a\\b",
@@ -409,7 +399,6 @@ static void unsafe_file_names_are_refused(void **state)
     };
     char longest[64];
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         struct buf b = manifest_named(bad[i]);
         assert_false(manifest_ok(buf_slice(&b)));
@@ -426,12 +415,11 @@ static void unsafe_file_names_are_refused(void **state)
 
 /* A name with a NUL inside would be another file than was checked, and one of
  * 64 bytes has no room for its own. */
-static void names_that_do_not_fit_are_refused(void **state)
+TEST(names_that_do_not_fit_are_refused)
 {
     struct buf b = manifest_named("abcdef");
     uint8_t *name = memmem(b.data, b.size, "abcdef", 6);
 
-    (void)state;
     assert_true(manifest_ok(buf_slice(&b)));
     name[3] = 0;
     assert_false(manifest_ok(buf_slice(&b)));
@@ -445,25 +433,4 @@ static void names_that_do_not_fit_are_refused(void **state)
     buf_u64(&b, 1);
     assert_false(manifest_ok(buf_slice(&b)));
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_frame_gives_its_items_in_order),
-        cmocka_unit_test(a_cut_frame_says_that_it_is_cut),
-        cmocka_unit_test(a_forward_reads_back_as_written),
-        cmocka_unit_test(a_forward_may_carry_a_term),
-        cmocka_unit_test(a_forward_of_an_unknown_kind_is_refused),
-        cmocka_unit_test(a_forward_with_too_large_a_value_is_refused),
-        cmocka_unit_test(a_forward_reply_reads_back_as_written),
-        cmocka_unit_test(a_snapshot_ask_reads_back_as_written),
-        cmocka_unit_test(a_snapshot_chunk_reads_back_as_written),
-        cmocka_unit_test(a_manifest_reads_back_as_written),
-        cmocka_unit_test(identities_come_behind_the_list),
-        cmocka_unit_test(unsafe_file_names_are_refused),
-        cmocka_unit_test(names_that_do_not_fit_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

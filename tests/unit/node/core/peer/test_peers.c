@@ -21,13 +21,12 @@ static struct sim_node *settled_leader(struct cluster_options *o)
 
 /* Whoever waits for an answer by that connection need not wait for his
  * deadline; a write may have been executed. */
-static void a_lost_connection_answers_what_was_passed_on(void **state)
+TEST(a_lost_connection_answers_what_was_passed_on)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *other;
     size_t set, get;
 
-    (void)state;
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     t.clients.deadline_ms = 60000;
@@ -48,12 +47,11 @@ static void a_lost_connection_answers_what_was_passed_on(void **state)
 }
 
 /* A lost control connection must not hang reads: their round is asked anew. */
-static void reads_survive_a_lost_control_connection(void **state)
+TEST(reads_survive_a_lost_control_connection)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     leader = settled_leader(&o);
     for (unsigned round = 0; round < 20; round++) {
         size_t get = trial_ask(&t, leader, OP_GET, 0);
@@ -81,12 +79,11 @@ static void tell_full(struct sim_node *n, uint32_t about, bool full)
 }
 
 /* What cannot leave must not gather here: who asks is told to come again. */
-static void a_crowded_peer_gets_nothing_passed_on(void **state)
+TEST(a_crowded_peer_gets_nothing_passed_on)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *other;
 
-    (void)state;
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     assert_int_equal(trial_answer(&t, other, OP_SET, 0)->status, STATUS_OK);
@@ -113,7 +110,7 @@ static void a_crowded_peer_gets_nothing_passed_on(void **state)
 }
 
 /* Would break: a coordinator's own replies abort its next rounds. */
-static void a_coordinator_passes_a_crowded_link(void **state UNUSED)
+TEST(a_coordinator_passes_a_crowded_link)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader = settled_leader(&o);
@@ -137,7 +134,7 @@ static void a_coordinator_passes_a_crowded_link(void **state UNUSED)
 /* Would break: a question about a move that found no room leaves without its
  * body. Who gets it takes its sender for broken, and all that is under way
  * between the two nodes is lost. */
-static void a_crowded_peer_is_not_asked_by_half(void **state)
+TEST(a_crowded_peer_is_not_asked_by_half)
 {
     static const uint8_t at[MOVE_CONTROL_BYTES + 1];
     struct cluster_options o = trial_three();
@@ -148,7 +145,6 @@ static void a_crowded_peer_is_not_asked_by_half(void **state)
     struct peer *p;
     size_t before;
 
-    (void)state;
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     s = leader->loops[0].shard;
@@ -167,7 +163,7 @@ static void a_crowded_peer_is_not_asked_by_half(void **state)
 
 /* Would break: what follows much would overtake it; or the windows of many
  * groups that catch up would be more than their connection holds. */
-static void appends_keep_their_order_and_the_connection(void **state)
+TEST(appends_keep_their_order_and_the_connection)
 {
     struct cluster_options o = trial_three();
     struct message *beat = message_new(MESSAGE_APPEND, 0);
@@ -177,7 +173,6 @@ static void appends_keep_their_order_and_the_connection(void **state)
     struct peer *p;
     size_t before;
 
-    (void)state;
     leader = settled_leader(&o);
     other = trial_other(&t, leader);
     s = leader->loops[0].shard;
@@ -228,7 +223,7 @@ static void connect_to(struct shard *s, uint32_t node, enum event_type type)
 
 /* Would break: each node that ever was would cost memory and a look per turn;
  * or what was sent last would be freed before it has left. */
-static void who_was_removed_is_forgotten_when_it_has_gone(void **state)
+TEST(who_was_removed_is_forgotten_when_it_has_gone)
 {
     struct cluster_map *map = sample_map(4, 1, 3);
     const struct shard_options o = {.node = 1, .seed = 1};
@@ -236,7 +231,6 @@ static void who_was_removed_is_forgotten_when_it_has_gone(void **state)
     struct effects fx = {0};
     struct shard *s = shard_new(&o, map);
 
-    (void)state;
     connect_to(s, 3, EVENT_PEER_UP);
     connect_to(s, 4, EVENT_PEER_UP);
     turn(s, 1000);
@@ -256,19 +250,4 @@ static void who_was_removed_is_forgotten_when_it_has_gone(void **state)
     assert_non_null(peers_find(s, 3, 0));
     shard_free(s);
     map_free(map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lost_connection_answers_what_was_passed_on),
-        cmocka_unit_test(reads_survive_a_lost_control_connection),
-        cmocka_unit_test(a_crowded_peer_gets_nothing_passed_on),
-        cmocka_unit_test(a_coordinator_passes_a_crowded_link),
-        cmocka_unit_test(a_crowded_peer_is_not_asked_by_half),
-        cmocka_unit_test(appends_keep_their_order_and_the_connection),
-        cmocka_unit_test(who_was_removed_is_forgotten_when_it_has_gone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -98,11 +98,10 @@ static void stop_replica(struct sim_node *n)
     loop_step(&t.c, l, &none);
 }
 
-static void idle_groups_have_but_seldom_heartbeats(void **state)
+TEST(idle_groups_have_but_seldom_heartbeats)
 {
     enum { TIMES = 8, EACH = 2 * (GROUPS + 1) };
 
-    (void)state;
     for (unsigned loops = 1; loops <= 3; loops++) {
         struct sim_node *leader = start_idle(loops, loops);
         const struct replica *r = trial_replica(leader, 1);
@@ -119,12 +118,11 @@ static void idle_groups_have_but_seldom_heartbeats(void **state)
     }
 }
 
-static void a_write_wakes_its_group_alone(void **state)
+TEST(a_write_wakes_its_group_alone)
 {
     struct sim_node *leader = start_idle(1, 1);
     uint64_t begun = t.c.now;
 
-    (void)state;
     assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
     assert_true(t.c.now - begun < 50);
     trial_run(&t, 300);
@@ -139,9 +137,8 @@ static void a_write_wakes_its_group_alone(void **state)
 
 /* Whether the leader crashes, is partitioned or pauses, an election starts
  * within two election timeouts, as in an active group. */
-static void a_leader_that_falls_silent_is_replaced(void **state)
+TEST(a_leader_that_falls_silent_is_replaced)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 9; seed++) {
         struct sim_node *leader = start_idle(seed, 2);
 
@@ -159,9 +156,8 @@ static void a_leader_that_falls_silent_is_replaced(void **state)
 
 /* A leader that receives nothing still suppresses elections. As in an active
  * group, it must step down within a heartbeat plus an election timeout. */
-static void a_deaf_leader_steps_down_in_time(void **state)
+TEST(a_deaf_leader_steps_down_in_time)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         struct sim_node *leader = start_idle(seed, 1);
 
@@ -175,11 +171,10 @@ static void a_deaf_leader_steps_down_in_time(void **state)
 
 /* An idle group elects a new leader if the leading replica stops, even though
  * its node keeps sending heartbeats. */
-static void a_leader_that_stops_is_replaced(void **state)
+TEST(a_leader_that_stops_is_replaced)
 {
     struct sim_node *leader = start_idle(1, 1);
 
-    (void)state;
     stop_replica(leader);
     trial_wait(&t, FAILOVER_MS, led_by_another, leader, "another leader");
     trial_release(&t);
@@ -187,14 +182,13 @@ static void a_leader_that_stops_is_replaced(void **state)
 
 /* Would break: a stopped follower counts as caught up and is handed
  * leadership. */
-static void a_follower_that_stops_is_missed(void **state)
+TEST(a_follower_that_stops_is_missed)
 {
     struct sim_node *leader = start_idle(1, 1);
     struct sim_node *follower = trial_other(&t, leader);
     const struct replica *r = trial_replica(leader, 1);
     uint64_t id = trial_replica(follower, 1)->id;
 
-    (void)state;
     stop_replica(follower);
     trial_run(&t, ELECTION_MS + 50);
     for (unsigned i = 0; i < 15; i++) { /* before the replica is rebuilt */
@@ -207,14 +201,13 @@ static void a_follower_that_stops_is_missed(void **state)
     trial_release(&t);
 }
 
-static void a_leader_that_is_deposed_begins_a_series(void **state)
+TEST(a_leader_that_is_deposed_begins_a_series)
 {
     struct sim_node *leader = start_idle(1, 1);
     struct shard *s = leader->loops[0].shard;
     struct replica *r = trial_replica(leader, 1);
     uint64_t series = s->series;
 
-    (void)state;
     assert_int_equal(group_transfer(r->raft, s->now, 0, &s->raft_fx),
                      STATUS_OK);
     cluster_carry(&t.c, leader, r);
@@ -231,11 +224,10 @@ static void seal(struct sim_node *n, bool sealed)
     replica_follow_map(s, trial_replica(n, 1));
 }
 
-static void a_leader_that_is_sealed_is_replaced(void **state)
+TEST(a_leader_that_is_sealed_is_replaced)
 {
     struct sim_node *leader = start_idle(1, 1);
 
-    (void)state;
     seal(leader, true);
     trial_wait(&t, FAILOVER_MS, led_by_another, leader, "another leader");
     trial_release(&t);
@@ -243,12 +235,11 @@ static void a_leader_that_is_sealed_is_replaced(void **state)
 
 /* Would break: a replica whose role changed while a recovery barred it from
  * Raft (sealed it) has no Raft timer afterwards. */
-static void timers_run_again_when_a_seal_is_taken_off(void **state)
+TEST(timers_run_again_when_a_seal_is_taken_off)
 {
     struct sim_node *n = start_idle(1, 1);
     struct replica *r = trial_replica(n, 1);
 
-    (void)state;
     seal(n, true);
     r->deadline = INSTANT_NEVER; /* as during startup */
     cluster_carry(&t.c, n, r);
@@ -260,7 +251,7 @@ static void timers_run_again_when_a_seal_is_taken_off(void **state)
 
 /* A node stops its heartbeats when a write of any group hangs on its disk, so
  * that its idle groups also elect new leaders. */
-static void a_hanging_disk_ends_node_heartbeats(void **state)
+TEST(a_hanging_disk_ends_node_heartbeats)
 {
     struct sim_node *leader = start_idle(1, 1);
     struct shard *s = leader->loops[0].shard;
@@ -269,7 +260,6 @@ static void a_hanging_disk_ends_node_heartbeats(void **state)
                                 leader->id, 1);
     instant last;
 
-    (void)state;
     leader->slow_disk_until = t.c.now + 20000;
     trial_ask(&t, leader, OP_SET, KEYS_PER_GROUP);
     trial_wait(&t, 3000, led_by_another, leader, "another leader");
@@ -284,13 +274,12 @@ static void a_hanging_disk_ends_node_heartbeats(void **state)
 /* Followers must not take a quickly restarted node's heartbeats as proof that
  * it still leads, although they carry the same series number (quiesce.h) as
  * before the restart. */
-static void a_leader_that_is_back_at_once_is_not_believed(void **state)
+TEST(a_leader_that_is_back_at_once_is_not_believed)
 {
     struct sim_node *leader = start_idle(1, 1);
     struct sim_node *other = trial_other(&t, leader);
     const struct peer *p = peers_with(other->loops[0].shard, leader->id, 1);
 
-    (void)state;
     start_crash(&t.c, leader);
     start_node(&t.c, leader);
     trial_run(&t, 40);
@@ -300,12 +289,11 @@ static void a_leader_that_is_back_at_once_is_not_believed(void **state)
     end();
 }
 
-static void a_new_series_or_connection_costs_no_election(void **state)
+TEST(a_new_series_or_connection_costs_no_election)
 {
     struct sim_node *leader = start_idle(1, 3);
     uint64_t term = trial_replica(leader, 1)->term;
 
-    (void)state;
     for (unsigned i = 0; i < 12; i++) {
         struct sim_node *other = trial_other(&t, leader);
         if (i % 3 == 2)
@@ -348,14 +336,13 @@ static void nobody_understands(void *arg UNUSED, struct sim_loop *l)
 
 /* Node heartbeats are not sent to an earlier release, which would close the
  * connection on the unknown message type. */
-static void earlier_releases_get_no_node_heartbeats(void **state)
+TEST(earlier_releases_get_no_node_heartbeats)
 {
     static const uint8_t no_rows[20];
     struct sim_node *leader = start_idle(1, 1);
     struct sim_node *other = trial_other(&t, leader);
     struct shard *s = leader->loops[0].shard;
 
-    (void)state;
     quiesce_on_link(s, other->id);
     take_item(leader, other, ITEM_GOSSIP, slice_of(no_rows, sizeof no_rows));
     assert_false(peers_with(s, other->id, 1)->pulses.understood);
@@ -370,13 +357,12 @@ static void earlier_releases_get_no_node_heartbeats(void **state)
     trial_release(&t);
 }
 
-static void a_malformed_pulse_ends_the_connections(void **state)
+TEST(a_malformed_pulse_ends_the_connections)
 {
     static const uint8_t bytes[9];
     static const size_t sizes[] = {0, 7, 9};
     struct sim_node *leader = start_idle(1, 1);
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
         unsigned broken = t.c.count.broken;
         take_item(leader, trial_other(&t, leader), ITEM_PULSE,
@@ -390,11 +376,10 @@ static void a_malformed_pulse_ends_the_connections(void **state)
 
 /* Groups quiesce again after a follower returns, whether it missed no writes or
  * so many that it needs a snapshot. */
-static void groups_quiesce_when_a_follower_is_back(void **state)
+TEST(groups_quiesce_when_a_follower_is_back)
 {
     struct cluster_options o = trial_three();
 
-    (void)state;
     o.groups = GROUPS;
     o.flush_bytes = 200;
     o.trailing = 1;
@@ -443,12 +428,11 @@ static void late_heartbeat(struct sim_node *n, struct sim_node *from,
 
 /* Would break: node heartbeats from the restarted former leader suppress
  * elections. */
-static void a_late_heartbeat_is_not_vouched_for(void **state)
+TEST(a_late_heartbeat_is_not_vouched_for)
 {
     struct sim_node *leader = start_idle(1, 1);
     uint64_t term = trial_replica(leader, 1)->term;
 
-    (void)state;
     trial_delay_elections(&t, 400);
     start_crash(&t.c, leader);
     start_node(&t.c, leader);
@@ -460,28 +444,4 @@ static void a_late_heartbeat_is_not_vouched_for(void **state)
     }
     trial_wait(&t, FAILOVER_MS + 500, is_led, NULL, "a leader");
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(idle_groups_have_but_seldom_heartbeats),
-        cmocka_unit_test(a_write_wakes_its_group_alone),
-        cmocka_unit_test(a_leader_that_falls_silent_is_replaced),
-        cmocka_unit_test(a_deaf_leader_steps_down_in_time),
-        cmocka_unit_test(a_leader_that_stops_is_replaced),
-        cmocka_unit_test(a_follower_that_stops_is_missed),
-        cmocka_unit_test(a_leader_that_is_deposed_begins_a_series),
-        cmocka_unit_test(a_leader_that_is_sealed_is_replaced),
-        cmocka_unit_test(timers_run_again_when_a_seal_is_taken_off),
-        cmocka_unit_test(a_hanging_disk_ends_node_heartbeats),
-        cmocka_unit_test(a_leader_that_is_back_at_once_is_not_believed),
-        cmocka_unit_test(a_new_series_or_connection_costs_no_election),
-        cmocka_unit_test(earlier_releases_get_no_node_heartbeats),
-        cmocka_unit_test(a_malformed_pulse_ends_the_connections),
-        cmocka_unit_test(groups_quiesce_when_a_follower_is_back),
-        cmocka_unit_test(a_late_heartbeat_is_not_vouched_for),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

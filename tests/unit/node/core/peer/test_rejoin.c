@@ -39,7 +39,7 @@ static void dials_take(const struct sim_node *n, unsigned ms)
     network_dial_lag(&t.c, n->place, (n->place + 1) % 3, ms);
 }
 
-static void a_start_waits_for_the_slowest_peer(void **state UNUSED)
+TEST(a_start_waits_for_the_slowest_peer)
 {
     struct sim_node *n = begin();
 
@@ -53,7 +53,7 @@ static void a_start_waits_for_the_slowest_peer(void **state UNUSED)
     end();
 }
 
-static void a_peer_that_is_down_costs_one_attempt(void **state UNUSED)
+TEST(a_peer_that_is_down_costs_one_attempt)
 {
     struct sim_node *n = begin();
 
@@ -65,7 +65,7 @@ static void a_peer_that_is_down_costs_one_attempt(void **state UNUSED)
     end();
 }
 
-static void a_peer_that_never_answers_is_not_waited_for(void **state UNUSED)
+TEST(a_peer_that_never_answers_is_not_waited_for)
 {
     struct sim_node *n = begin();
 
@@ -79,7 +79,7 @@ static void a_peer_that_never_answers_is_not_waited_for(void **state UNUSED)
     end();
 }
 
-static void the_end_of_a_partition_is_like_a_start(void **state UNUSED)
+TEST(the_end_of_a_partition_is_like_a_start)
 {
     struct sim_node *n = begin();
 
@@ -96,7 +96,7 @@ static void the_end_of_a_partition_is_like_a_start(void **state UNUSED)
     end();
 }
 
-static void the_loss_of_a_peer_holds_nobody_up(void **state UNUSED)
+TEST(the_loss_of_a_peer_holds_nobody_up)
 {
     struct sim_node *n = begin();
 
@@ -111,7 +111,7 @@ static void the_loss_of_a_peer_holds_nobody_up(void **state UNUSED)
 
 /* Would break: a node that resumes from a pause counts a peer as checked
  * because of a handshake sent during the pause, and serves too early. */
-static void a_connection_that_closes_does_not_count(void **state UNUSED)
+TEST(a_connection_that_closes_does_not_count)
 {
     struct sim_node *n = begin();
     struct sim_node *peer = &t.c.nodes[(n->place + 1) % 3];
@@ -128,18 +128,4 @@ static void a_connection_that_closes_does_not_count(void **state UNUSED)
     trial_run(&t, REJOIN_AT_MOST_MS);
     assert_false(waits(n));
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_start_waits_for_the_slowest_peer),
-        cmocka_unit_test(a_peer_that_is_down_costs_one_attempt),
-        cmocka_unit_test(a_peer_that_never_answers_is_not_waited_for),
-        cmocka_unit_test(the_end_of_a_partition_is_like_a_start),
-        cmocka_unit_test(the_loss_of_a_peer_holds_nobody_up),
-        cmocka_unit_test(a_connection_that_closes_does_not_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

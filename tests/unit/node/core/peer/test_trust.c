@@ -148,9 +148,11 @@ static void meet_a_clone(struct rng *rng)
     serve(real, up);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a test cluster started from disk snapshots contacts the
  * production nodes and makes them stop. */
-static void no_clone_stops_a_serving_majority(void **state)
+FIXTURE_TEST(no_clone_stops_a_serving_majority)
 {
     for (uint64_t seed = 1; seed <= 500; seed++) {
         struct rng rng;
@@ -163,7 +165,7 @@ static void no_clone_stops_a_serving_majority(void **state)
 
 /* Would break: a restarting node stops permanently because a clone of a peer
  * connects before the real one. */
-static void a_starting_node_waits_for_the_originals(void **state UNUSED)
+FIXTURE_TEST(a_starting_node_waits_for_the_originals)
 {
     serve(copy, ALL);
     start(&real[1], &real[1]);
@@ -177,7 +179,7 @@ static void a_starting_node_waits_for_the_originals(void **state UNUSED)
 
 /* Would break: a starting node accepts a clone of a peer, although the real
  * peer is running. */
-static void the_address_in_the_map_is_tried_first(void **state UNUSED)
+FIXTURE_TEST(the_address_in_the_map_is_tried_first)
 {
     start(&real[1], &real[1]);
     real[1].trust.searching = true;
@@ -189,7 +191,7 @@ static void the_address_in_the_map_is_tried_first(void **state UNUSED)
 
 /* Would break: an isolated node that has connected to clones of its peers makes
  * the real peers stop. */
-static void a_misled_member_stops_no_majority(void **state UNUSED)
+FIXTURE_TEST(a_misled_member_stops_no_majority)
 {
     serve(real, N1 | N2);
     for (unsigned i = 1; i <= 2; i++) {
@@ -209,7 +211,7 @@ static void roll_back(void)
 
 /* Would break: a node whose directory was rolled back keeps voting with node 3,
  * although node 2 has seen a later start of it. */
-static void a_witness_stops_a_rolled_back_node(void **state UNUSED)
+FIXTURE_TEST(a_witness_stops_a_rolled_back_node)
 {
     roll_back();
     serve(real, N1 | N3);
@@ -219,7 +221,7 @@ static void a_witness_stops_a_rolled_back_node(void **state UNUSED)
 
 /* Would break: a node whose directory was rolled back keeps voting if the only
  * peer that can detect this has changed its address. */
-static void a_moved_witness_isolates_a_rolled_back_node(void **state UNUSED)
+FIXTURE_TEST(a_moved_witness_isolates_a_rolled_back_node)
 {
     roll_back();
     real[2].moved = true;
@@ -236,7 +238,7 @@ static void a_moved_witness_isolates_a_rolled_back_node(void **state UNUSED)
 
 /* Would break: a node ignores a peer's unproven report that it was removed or
  * rolled back, and may serve outdated data without any alarm. */
-static void a_claim_that_may_be_true_is_a_dispute(void **state UNUSED)
+FIXTURE_TEST(a_claim_that_may_be_true_is_a_dispute)
 {
     struct hello h = hello_of(&copy[2], 1);
 
@@ -255,7 +257,7 @@ static void a_claim_that_may_be_true_is_a_dispute(void **state UNUSED)
 }
 
 /* Would break: a removed node keeps running. */
-static void a_member_is_believed_about_a_removal(void **state UNUSED)
+FIXTURE_TEST(a_member_is_believed_about_a_removal)
 {
     struct hello h = hello_of(&real[2], 1);
 
@@ -270,7 +272,7 @@ static void a_member_is_believed_about_a_removal(void **state UNUSED)
 
 /* Would break: a node of the real cluster adopts the map of a cloned
  * cluster. */
-static void no_map_is_taken_from_a_clone(void **state UNUSED)
+FIXTURE_TEST(no_map_is_taken_from_a_clone)
 {
     struct hello h = hello_of(&real[3], 1);
 
@@ -284,7 +286,7 @@ static void no_map_is_taken_from_a_clone(void **state UNUSED)
     assert_false(trust_map(&real[1].trust, &h));
 }
 
-static void sightings_wait_for_level_7_and_are_bounded(void **state UNUSED)
+FIXTURE_TEST(sightings_wait_for_level_7_and_are_bounded)
 {
     const char *why;
 
@@ -293,23 +295,4 @@ static void sightings_wait_for_level_7_and_are_bounded(void **state UNUSED)
     assert_int_equal(hello_of(&real[1], 2).n_sightings, HELLO_SIGHTINGS_MAX);
     map->level = 6;
     assert_int_equal(hello_of(&real[1], 2).n_sightings, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(no_clone_stops_a_serving_majority),
-        T(a_starting_node_waits_for_the_originals),
-        T(the_address_in_the_map_is_tried_first),
-        T(a_misled_member_stops_no_majority),
-        T(a_witness_stops_a_rolled_back_node),
-        T(a_moved_witness_isolates_a_rolled_back_node),
-        T(a_claim_that_may_be_true_is_a_dispute),
-        T(a_member_is_believed_about_a_removal),
-        T(no_map_is_taken_from_a_clone),
-        T(sightings_wait_for_level_7_and_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

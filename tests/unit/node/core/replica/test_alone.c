@@ -213,9 +213,8 @@ static void end(void)
 
 /* ---- tests ---- */
 
-static void a_write_is_applied_and_reported(void **state)
+TEST(a_write_is_applied_and_reported)
 {
-    (void)state;
     start();
     assert_int_equal(told.resets, 1);
     lead();
@@ -233,9 +232,8 @@ static void a_write_is_applied_and_reported(void **state)
 }
 
 /* Would break: requests to a stopped replica wait forever. */
-static void a_stop_answers_pending_writes(void **state)
+TEST(a_stop_answers_pending_writes)
 {
-    (void)state;
     start();
     lead();
     propose("k");
@@ -244,14 +242,4 @@ static void a_stop_answers_pending_writes(void **state)
     assert_int_equal(told.decided, 1);
     assert_int_equal(told.result.status, STATUS_UNKNOWN);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_write_is_applied_and_reported),
-        cmocka_unit_test(a_stop_answers_pending_writes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

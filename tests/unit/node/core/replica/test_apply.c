@@ -31,13 +31,12 @@ static bool leads_alone(struct trial *x, void *arg)
 /* A leader with as many batches in flight as it may have is deposed, its
  * entries are replaced by nothing but barriers, it leads again: the dead
  * batches have to be decided, or nothing is ever submitted again. */
-static void barriers_decide_what_they_overwrite(void **state)
+TEST(barriers_decide_what_they_overwrite)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     size_t lost[4];
 
-    (void)state;
     trial_start(&t, &o);
     leader = cluster_node(&t.c,
                           map_group_find(t.c.initial, 1)->replicas[0].node);
@@ -65,13 +64,12 @@ static void barriers_decide_what_they_overwrite(void **state)
 }
 
 /* A stall is an event, not a failure: the same writes are tried again. */
-static void a_stalled_store_is_tried_again(void **state)
+TEST(a_stalled_store_is_tried_again)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     size_t number;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     t.c.stall = 1000;
@@ -89,13 +87,12 @@ static void a_stalled_store_is_tried_again(void **state)
 
 /* Entries that wait are applied as one step, deletes among them; each request
  * gets the result of its own command. */
-static void waiting_entries_become_one_step(void **state)
+TEST(waiting_entries_become_one_step)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     size_t set, first, second, again;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     t.c.stall = 1000;
@@ -123,13 +120,12 @@ static void waiting_entries_become_one_step(void **state)
 
 /* What has to be known before an entry is applied cannot be read: applying it
  * anyway would make this replica differ from the others. */
-static void an_entry_is_not_applied_over_what_cannot_be_read(void **state)
+TEST(an_entry_is_not_applied_over_what_cannot_be_read)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     enum status st = STATUS_OK;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000); /* leadership is where the map wants it */
     leader = trial_elect(&t, 1);
@@ -234,12 +230,11 @@ static void watch_previous(struct sim_node *n)
 
 /* Broken: small writes over large values that are watched are applied one by
  * one, and each of these steps reads the values of all that wait. */
-static void a_step_that_reads_too_much_is_halved(void **state)
+TEST(a_step_that_reads_too_much_is_halved)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     o.trailing = 1000; /* by its log, not by a snapshot */
     trial_start(&t, &o);
     steps.others = t.c.judge;
@@ -281,7 +276,7 @@ static bool majority_failed(struct trial *x, void *arg)
 
 /* Broken: one entry that no replica takes would be the end of its group, and of
  * all that is in it. */
-static void an_entry_that_is_given_up_is_passed_over(void **state)
+TEST(an_entry_that_is_given_up_is_passed_over)
 {
     struct cluster_options o = trial_three();
     struct operation good = {.op = OP_SET, .key = slice_str("k"),
@@ -291,7 +286,6 @@ static void an_entry_that_is_given_up_is_passed_over(void **state)
     struct sim_node *leader;
     uint64_t index;
 
-    (void)state;
     o.skipped.group = 1;
     trial_start(&t, &o);
     trial_run(&t, NOBODY);
@@ -360,11 +354,10 @@ static uint64_t longest_gathering(struct sim_node *n)
 }
 
 /* Would break: a step for each entry; or the last ones would lie for ever. */
-static void followers_let_entries_gather_for_a_moment(void **state)
+TEST(followers_let_entries_gather_for_a_moment)
 {
     struct sim_node *follower = busy_follower();
 
-    (void)state;
     assert_in_range(longest_gathering(follower), APPLY_GATHER_MS / 2,
                     APPLY_GATHER_MS);
     assert_int_equal(longest_gathering(trial_leader(&t, 1)), 0);
@@ -372,11 +365,10 @@ static void followers_let_entries_gather_for_a_moment(void **state)
     trial_release(&t);
 }
 
-static void nothing_gathers_where_somebody_reads(void **state)
+TEST(nothing_gathers_where_somebody_reads)
 {
     struct sim_node *follower = busy_follower();
 
-    (void)state;
     clients_ask(&t.clients, follower->place, follower, OP_GET, READ_STALE, 0);
     trial_run(&t, 20);
     assert_int_equal(longest_gathering(follower), 0);
@@ -405,11 +397,10 @@ static bool puts_off(struct shard *s, struct replica *r, uint64_t n)
 }
 
 /* Maps have to spread at once. */
-static void few_entries_gather_and_none_of_the_meta_group(void **state)
+TEST(few_entries_gather_and_none_of_the_meta_group)
 {
     struct sim_node *n = busy_follower();
 
-    (void)state;
     for (unsigned i = 0; i < APPLY_GATHER_ENTRIES; i++)
         trial_answer(&t, n, OP_SET, 0);
     trial_run(&t, 500);
@@ -438,12 +429,11 @@ static void refuse_a_write(struct sim_node *leader, enum status status)
 }
 
 /* Broken: it was FAILED, of which the controller is not told. */
-static void a_write_that_meets_damage_quarantines(void **state)
+TEST(a_write_that_meets_damage_quarantines)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     leader->damaged = true;
@@ -463,12 +453,11 @@ static bool has_caught_up(struct trial *x, void *arg)
 
 /* Broken: it was out until its node was restarted. Would break: a store that
  * is never flushed again is opened for ever. */
-static void an_unwritable_store_is_opened_anew_a_few_times(void **state)
+TEST(an_unwritable_store_is_opened_anew_a_few_times)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
 
-    (void)state;
     o.flush_bytes = 1 << 30;
     trial_start(&t, &o);
     n = trial_other(&t, trial_elect(&t, 1));
@@ -500,7 +489,7 @@ static enum replica_mode after_flushes(struct sim_node *n, unsigned times,
 
 /* Would break: an error that all nodes have, or one beside a node that is down,
  * stops a group that could still serve. */
-static void a_replica_whose_flushes_fail_goes_on(void **state)
+TEST(a_replica_whose_flushes_fail_goes_on)
 {
     struct cluster_options o = trial_three();
     struct event pinned = {.type = EVENT_FLUSH_WANTED};
@@ -509,7 +498,6 @@ static void a_replica_whose_flushes_fail_goes_on(void **state)
     struct shard *s;
     unsigned rewrites = 0;
 
-    (void)state;
     trial_start(&t, &o);
     n = trial_elect(&t, 1);
     s = loop_of(n, 1)->shard;
@@ -573,7 +561,7 @@ static uint64_t applied_in_a_turn(unsigned entries, unsigned commands)
 /* Would break: only log bytes count, so one turn applies tens of thousands of
  * small commands while heartbeats and other clients wait. A step takes 128 of
  * these entries. */
-static void many_small_commands_end_a_turn(void **state UNUSED)
+TEST(many_small_commands_end_a_turn)
 {
     struct cluster_options o = trial_three();
 
@@ -588,25 +576,4 @@ static void many_small_commands_end_a_turn(void **state UNUSED)
     assert_true(applied_in_a_turn(200, 20) >= 200); /* nor while it lags */
     trial_release(&t);
     asking_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(barriers_decide_what_they_overwrite),
-        cmocka_unit_test(a_stalled_store_is_tried_again),
-        cmocka_unit_test(waiting_entries_become_one_step),
-        cmocka_unit_test(an_entry_is_not_applied_over_what_cannot_be_read),
-        cmocka_unit_test(a_step_that_reads_too_much_is_halved),
-        cmocka_unit_test(an_entry_that_is_given_up_is_passed_over),
-        cmocka_unit_test(followers_let_entries_gather_for_a_moment),
-        cmocka_unit_test(nothing_gathers_where_somebody_reads),
-        cmocka_unit_test(few_entries_gather_and_none_of_the_meta_group),
-        cmocka_unit_test(a_write_that_meets_damage_quarantines),
-        cmocka_unit_test(an_unwritable_store_is_opened_anew_a_few_times),
-        cmocka_unit_test(a_replica_whose_flushes_fail_goes_on),
-        cmocka_unit_test(many_small_commands_end_a_turn),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,12 +43,11 @@ static struct sim_node *third(const struct sim_node *a,
 /* Would break: a leader with a damaged store sends the snapshot instead of
  * transferring leadership, and so copies the damage. The loop checks that the
  * limit on such transfers is reset for each snapshot. */
-static void a_damaged_leader_leaves_the_snapshot_to_a_sound_one(void **state)
+TEST(a_damaged_leader_leaves_the_snapshot_to_a_sound_one)
 {
     struct cluster_options o = flushing(0);
     struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
 
-    (void)state;
     cluster_replica(damaged, 1)->rotten = true;
     for (unsigned round = 1; round <= 4; round++) {
         assert_ptr_equal(sender_to(lost, 5000), third(lost, damaged));
@@ -61,13 +60,12 @@ static void a_damaged_leader_leaves_the_snapshot_to_a_sound_one(void **state)
 }
 
 /* Would break: every snapshot reads the disk twice. */
-static void an_intact_store_is_verified_only_while_it_is_sent(void **state)
+TEST(an_intact_store_is_verified_only_while_it_is_sent)
 {
     struct cluster_options o = flushing(0);
     const struct replica *r =
         trial_replica(sender_to(left_behind(&o), 5000), 1);
 
-    (void)state;
     assert_true(r->send.unread);
     assert_true(r->send.verify);
     trial_release(&t);
@@ -84,9 +82,8 @@ static unsigned bad_blocks(struct sim_node *n)
 /* Would break: the alarm about a damaged store ends when the replica gives up
  * leadership, or persists after the store was replaced or read without
  * errors. */
-static void damage_is_reported_while_it_lasts(void **state)
+TEST(damage_is_reported_while_it_lasts)
 {
-    (void)state;
     for (unsigned replaced = 0; replaced < 2; replaced++) {
         struct cluster_options o = flushing(0);
         struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
@@ -119,12 +116,11 @@ static bool is_out(struct trial *x UNUSED, void *arg)
 }
 
 /* Would break: a replica that is known to be damaged leads for another day. */
-static void a_damaged_sender_is_verified_soon(void **state)
+TEST(a_damaged_sender_is_verified_soon)
 {
     struct cluster_options o = flushing(0);
     struct sim_node *lost, *damaged;
 
-    (void)state;
     o.verify_ms = UINT64_C(24) * 3600 * 1000;
     o.victims = 1;
     o.level = 1; /* at this feature level, replicas are not rebuilt */
@@ -145,13 +141,12 @@ static void a_damaged_sender_is_verified_soon(void **state)
 
 /* Would break: leadership returns to the damaged replica before a large
  * snapshot has been transferred. */
-static void leadership_stays_while_its_snapshot_is_fetched(void **state)
+TEST(leadership_stays_while_its_snapshot_is_fetched)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
     struct sim_node *sound = third(lost, damaged);
 
-    (void)state;
     cluster_replica(damaged, 1)->rotten = true;
     assert_ptr_equal(sender_to(lost, 5000), sound);
     trial_replica(sound, 1)->led_since = (instant){0};
@@ -166,7 +161,7 @@ static void leadership_stays_while_its_snapshot_is_fetched(void **state)
 /* Would break: an intact leader on a node that is being removed hands over to a
  * damaged replica before its snapshot is sent, so replacing nodes leaves only
  * damaged replicas. */
-static void a_leader_that_is_leaving_sends_its_snapshot_first(void **state)
+TEST(a_leader_that_is_leaving_sends_its_snapshot_first)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
@@ -175,7 +170,6 @@ static void a_leader_that_is_leaving_sends_its_snapshot_first(void **state)
     struct map_node *own;
     struct effects fx = {0};
 
-    (void)state;
     cluster_replica(damaged, 1)->rotten = true;
     assert_ptr_equal(sender_to(lost, 5000), sound);
     own = (struct map_node *)map_node_find(s->map, sound->id);
@@ -193,13 +187,12 @@ static void a_leader_that_is_leaving_sends_its_snapshot_first(void **state)
 
 /* Would break: a bad sector that only snapshot transfers read blocks new
  * replicas forever. */
-static void a_read_error_transfers_leadership(void **state)
+TEST(a_read_error_transfers_leadership)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
     struct event e = {.type = EVENT_CHECKPOINT};
 
-    (void)state;
     assert_ptr_equal(sender_to(lost, 5000), damaged);
     e.checkpoint.group = 1;
     e.checkpoint.token = trial_replica(damaged, 1)->send.token;
@@ -215,7 +208,7 @@ static void a_read_error_transfers_leadership(void **state)
 
 /* Would break: an SST file in an unknown format counts as damage, or is sent
  * without verification. */
-static void an_unknown_format_is_left_to_a_full_check(void **state UNUSED)
+TEST(an_unknown_format_is_left_to_a_full_check)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *leader = sender_to(left_behind(&o), 5000);
@@ -245,12 +238,11 @@ static void must_catch_up(struct sim_node *lost)
 
 /* Would break: a group whose replicas all have a bad block never gets a new
  * replica, and keeps changing its leader. */
-static void where_all_are_damaged_a_store_goes_as_it_is(void **state)
+TEST(where_all_are_damaged_a_store_goes_as_it_is)
 {
     struct cluster_options o = flushing(0);
     struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
 
-    (void)state;
     cluster_replica(damaged, 1)->rotten = true;
     cluster_replica(third(lost, damaged), 1)->rotten = true;
     start_node(&t.c, lost);
@@ -264,34 +256,15 @@ static void where_all_are_damaged_a_store_goes_as_it_is(void **state)
 
 /* Would break: the group never regains a majority, because the lagging replica
  * gets no snapshot. */
-static void where_the_sound_one_is_down_a_store_goes_as_it_is(void **state)
+TEST(where_the_sound_one_is_down_a_store_goes_as_it_is)
 {
     struct cluster_options o = flushing(0);
     struct sim_node *lost = left_behind(&o), *damaged = trial_leader(&t, 1);
 
-    (void)state;
     cluster_replica(damaged, 1)->rotten = true;
     start_crash(&t.c, third(lost, damaged));
     assert_ptr_equal(sender_to(lost, 20000), damaged);
     must_catch_up(lost);
     assert_int_equal(trial_answer(&t, damaged, OP_SET, 0)->status, STATUS_OK);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_damaged_leader_leaves_the_snapshot_to_a_sound_one),
-        cmocka_unit_test(an_intact_store_is_verified_only_while_it_is_sent),
-        cmocka_unit_test(damage_is_reported_while_it_lasts),
-        cmocka_unit_test(a_damaged_sender_is_verified_soon),
-        cmocka_unit_test(leadership_stays_while_its_snapshot_is_fetched),
-        cmocka_unit_test(a_leader_that_is_leaving_sends_its_snapshot_first),
-        cmocka_unit_test(a_read_error_transfers_leadership),
-        cmocka_unit_test(an_unknown_format_is_left_to_a_full_check),
-        cmocka_unit_test(where_all_are_damaged_a_store_goes_as_it_is),
-        cmocka_unit_test(where_the_sound_one_is_down_a_store_goes_as_it_is),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,9 +42,11 @@ static enum inspection ask_and_wait(void)
     return ask();
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: all stores are opened concurrently, each poll restarts the
  * inspection, or checkpoints stay on disk. */
-static void stores_are_read_once_and_in_sequence(void **state UNUSED)
+FIXTURE_TEST(stores_are_read_once_and_in_sequence)
 {
     assert_int_equal(ask(), INSPECTION_PENDING);
     assert_int_equal(ask(), INSPECTION_PENDING);
@@ -60,7 +62,7 @@ static void stores_are_read_once_and_in_sequence(void **state UNUSED)
 
 /* Would break: an inspection stops the last replica; or an outdated result is
  * reported. */
-static void damage_is_reported_and_stops_nothing(void **state UNUSED)
+FIXTURE_TEST(damage_is_reported_and_stops_nothing)
 {
     cluster_replica(node, 1)->rotten = true;
     assert_int_equal(ask_and_wait(), INSPECTION_DAMAGED);
@@ -80,7 +82,7 @@ static bool is_being_read(struct trial *x UNUSED, void *arg UNUSED)
 
 /* Would break: the result for a replaced store is reported for its
  * successor. */
-static void a_replaced_store_is_read_again(void **state UNUSED)
+FIXTURE_TEST(a_replaced_store_is_read_again)
 {
     assert_int_equal(ask_and_wait(), INSPECTION_SOUND);
     trial_replica(node, 1)->era++;
@@ -121,7 +123,7 @@ static void answer(uint64_t token, enum status st)
 
 /* Would break: a full disk is reported as damage, or blocks the inspection
  * forever. */
-static void a_failure_is_reported_once_and_retried(void **state UNUSED)
+FIXTURE_TEST(a_failure_is_reported_once_and_retried)
 {
     answer(ask_shard(loop_of(node, 1)->shard), STATUS_IO_ERROR);
     assert_int_equal(ask(), INSPECTION_FAILED);
@@ -130,7 +132,7 @@ static void a_failure_is_reported_once_and_retried(void **state UNUSED)
 
 /* Would break: a node keeps reading its stores for hours after the operator has
  * interrupted the inspection. */
-static void reading_ends_when_nobody_asks(void **state UNUSED)
+FIXTURE_TEST(reading_ends_when_nobody_asks)
 {
     struct shard *s = loop_of(node, 1)->shard;
     uint64_t token = ask_shard(s);
@@ -148,25 +150,11 @@ static void reading_ends_when_nobody_asks(void **state UNUSED)
 }
 
 /* Would break: a checkpoint is requested for a replica without a store. */
-static void a_replica_without_a_store_is_skipped(void **state UNUSED)
+FIXTURE_TEST(a_replica_without_a_store_is_skipped)
 {
     struct replica *r = trial_replica(node, 1);
 
     r->applied = 0;
     assert_int_equal(ask_shard(loop_of(node, 1)->shard), 0);
     assert_int_equal(inspect_state(r), INSPECTION_NONE);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(stores_are_read_once_and_in_sequence),
-        T(damage_is_reported_and_stops_nothing),
-        T(a_replaced_store_is_read_again),
-        T(a_failure_is_reported_once_and_retried),
-        T(reading_ends_when_nobody_asks),
-        T(a_replica_without_a_store_is_skipped),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -87,11 +87,10 @@ static void nothing_durable(struct fixture *f)
 }
 
 /* A vote that is sent before it is on disk can be given twice. */
-static void nothing_is_durable_before_its_write_ended(void **state)
+TEST(nothing_is_durable_before_its_write_ended)
 {
     struct fixture f;
 
-    (void)state;
     init(&f);
     vote(&f, 1, 10, 5);
     nothing_durable(&f);
@@ -110,11 +109,10 @@ static void nothing_is_durable_before_its_write_ended(void **state)
 
 /* Persists are cumulative: of a run of one group the last says all; the order
  * between groups stays. */
-static void a_run_of_one_group_is_told_by_its_last(void **state)
+TEST(a_run_of_one_group_is_told_by_its_last)
 {
     struct fixture f;
 
-    (void)state;
     init(&f);
     vote(&f, 1, 10, 5);
     vote(&f, 1, 11, 6);
@@ -130,13 +128,12 @@ static void a_run_of_one_group_is_told_by_its_last(void **state)
 }
 
 /* What was told durable is what recovery finds. */
-static void what_is_durable_is_recovered(void **state)
+TEST(what_is_durable_is_recovered)
 {
     struct fixture f;
     struct wal_recovered *found;
     struct rng rng;
 
-    (void)state;
     init(&f);
     vote(&f, 1, 10, 5);
     begin(&f);
@@ -216,7 +213,7 @@ static void settle(struct fixture *f, struct group *g,
     }
 }
 
-static void entries_truncations_and_releases_reach_the_log(void **state)
+TEST(entries_truncations_and_releases_reach_the_log)
 {
     struct fixture f;
     struct group_effects fx = {0};
@@ -227,7 +224,6 @@ static void entries_truncations_and_releases_reach_the_log(void **state)
     struct wal_entry got;
     struct group *g;
 
-    (void)state;
     init(&f);
     g = leader(&f, &fx);
     settle(&f, g, &fx);
@@ -268,12 +264,11 @@ static void entries_truncations_and_releases_reach_the_log(void **state)
     release(&f);
 }
 
-static void many_persists_wait_in_order(void **state)
+TEST(many_persists_wait_in_order)
 {
     struct fixture f;
     unsigned told = 0;
 
-    (void)state;
     init(&f);
     for (unsigned round = 0; round < 20; round++) {
         for (unsigned i = 0; i < 100; i++)
@@ -286,17 +281,4 @@ static void many_persists_wait_in_order(void **state)
         nothing_durable(&f);
     }
     release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(nothing_is_durable_before_its_write_ended),
-        cmocka_unit_test(a_run_of_one_group_is_told_by_its_last),
-        cmocka_unit_test(what_is_durable_is_recovered),
-        cmocka_unit_test(entries_truncations_and_releases_reach_the_log),
-        cmocka_unit_test(many_persists_wait_in_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -53,7 +53,7 @@ static void decide(struct proposals *p, uint64_t index, uint64_t term,
 }
 
 /* Results would go to the wrong clients if commands and waiters parted. */
-static void a_batch_keeps_commands_and_waiters_in_order(void **state)
+TEST(a_batch_keeps_commands_and_waiters_in_order)
 {
     struct proposals p;
     struct entry_reader r;
@@ -62,7 +62,6 @@ static void a_batch_keeps_commands_and_waiters_in_order(void **state)
     struct batch *b;
     struct answers a = {0};
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     for (uint64_t i = 0; i < 40; i++) {
         char key[8] = {(char)('a' + i)};
@@ -96,11 +95,10 @@ static void a_batch_keeps_commands_and_waiters_in_order(void **state)
 }
 
 /* An entry beyond the limits would be refused by the log. */
-static void a_batch_is_bounded_in_bytes_and_commands(void **state)
+TEST(a_batch_is_bounded_in_bytes_and_commands)
 {
     struct proposals p;
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     assert_true(proposals_fits(&p, VALUE_BYTES_MAX)); /* alone: any size */
     for (unsigned i = 0; i < ENTRY_COMMANDS_MAX; i++) {
@@ -117,12 +115,11 @@ static void a_batch_is_bounded_in_bytes_and_commands(void **state)
 
 /* A client told OK for an entry that another leader has replaced would have
  * lost its write. */
-static void an_overwritten_entry_is_not_leader(void **state)
+TEST(an_overwritten_entry_is_not_leader)
 {
     struct proposals p;
     struct answers a = {0};
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     submit(&p, 10, 5, 2);
     submit(&p, 11, 6, 2);
@@ -138,12 +135,11 @@ static void an_overwritten_entry_is_not_leader(void **state)
 }
 
 /* Entries of others come before ours; nobody is answered early. */
-static void entries_before_ours_decide_nothing(void **state)
+TEST(entries_before_ours_decide_nothing)
 {
     struct proposals p;
     struct answers a = {0};
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     submit(&p, 10, 5, 2);
     submit(&p, 11, 6, 2);
@@ -159,12 +155,11 @@ static void entries_before_ours_decide_nothing(void **state)
 /* Deposed with four in flight, back with a shorter log: the next submit comes
  * at an index that a dead batch had. The invariant (sorted by index) needs the
  * dead to be gone once the new term's barrier is applied. */
-static void a_new_term_at_a_lower_index_finds_no_dead_batches(void **state)
+TEST(a_new_term_at_a_lower_index_finds_no_dead_batches)
 {
     struct proposals p;
     struct answers a = {0};
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     for (unsigned i = 0; i < 4; i++)
         submit(&p, i, 10 + i, 2);
@@ -179,13 +174,12 @@ static void a_new_term_at_a_lower_index_finds_no_dead_batches(void **state)
 
 /* An open batch was never proposed: refusing it is safe to retry. Those in
  * flight stay: the group decides them. */
-static void losing_leadership_refuses_only_the_open_batch(void **state)
+TEST(losing_leadership_refuses_only_the_open_batch)
 {
     struct proposals p;
     struct answers a = {0};
     uint64_t seq;
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     submit(&p, 1, 5, 2);
     seq = add(&p, 2, 1000);
@@ -200,13 +194,12 @@ static void losing_leadership_refuses_only_the_open_batch(void **state)
 }
 
 /* A read behind a refused write must not wait for ever. */
-static void a_refused_batch_with_nothing_before_it_is_done(void **state)
+TEST(a_refused_batch_with_nothing_before_it_is_done)
 {
     struct proposals p;
     struct answers a = {0};
     uint64_t seq;
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     seq = add(&p, 1, 1000);
     assert_true(p.done < seq);
@@ -218,13 +211,12 @@ static void a_refused_batch_with_nothing_before_it_is_done(void **state)
 
 /* Done numbers that ran ahead would let a read overtake its own connection's
  * write. */
-static void done_never_passes_an_undecided_batch(void **state)
+TEST(done_never_passes_an_undecided_batch)
 {
     struct proposals p;
     struct answers a = {0};
     uint64_t seq[8], refused;
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     for (unsigned i = 0; i < 3; i++)
         seq[i] = submit(&p, i, 5 + i, 2);
@@ -241,12 +233,11 @@ static void done_never_passes_an_undecided_batch(void **state)
 }
 
 /* What a snapshot jumped over may have been executed or not. */
-static void jumped_entries_have_an_unknown_outcome(void **state)
+TEST(jumped_entries_have_an_unknown_outcome)
 {
     struct proposals p;
     struct answers a = {0};
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     for (unsigned i = 0; i < 3; i++)
         submit(&p, i, 5 + i, 2);
@@ -260,14 +251,13 @@ static void jumped_entries_have_an_unknown_outcome(void **state)
 }
 
 /* Each waiter gets one answer: by its deadline or by the entry. */
-static void who_expired_is_not_answered_again(void **state)
+TEST(who_expired_is_not_answered_again)
 {
     struct proposals p;
     struct answers a = {0};
     struct batch *b;
     instant next;
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     add(&p, 1, 100);
     add(&p, 2, 300);
@@ -299,13 +289,12 @@ static void who_expired_is_not_answered_again(void **state)
 }
 
 /* The ring wraps many times; batches reuse each other's arrays. */
-static void the_ring_of_batches_goes_round(void **state)
+TEST(the_ring_of_batches_goes_round)
 {
     struct proposals p;
     struct answers a = {0};
     uint64_t submitted = 0, decided = 0;
 
-    (void)state;
     proposals_init(&p, ENTRY_BYTES_MAX);
     while (decided < 500) {
         while (submitted - decided < BATCHES_IN_FLIGHT_MAX) {
@@ -317,23 +306,4 @@ static void the_ring_of_batches_goes_round(void **state)
     }
     assert_int_equal(a.n, 0);
     proposals_release(&p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_batch_keeps_commands_and_waiters_in_order),
-        cmocka_unit_test(a_batch_is_bounded_in_bytes_and_commands),
-        cmocka_unit_test(an_overwritten_entry_is_not_leader),
-        cmocka_unit_test(entries_before_ours_decide_nothing),
-        cmocka_unit_test(a_new_term_at_a_lower_index_finds_no_dead_batches),
-        cmocka_unit_test(losing_leadership_refuses_only_the_open_batch),
-        cmocka_unit_test(a_refused_batch_with_nothing_before_it_is_done),
-        cmocka_unit_test(done_never_passes_an_undecided_batch),
-        cmocka_unit_test(jumped_entries_have_an_unknown_outcome),
-        cmocka_unit_test(who_expired_is_not_answered_again),
-        cmocka_unit_test(the_ring_of_batches_goes_round),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

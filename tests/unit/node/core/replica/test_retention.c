@@ -7,12 +7,11 @@
 
 #define GIB (UINT64_C(1) << 30)
 
-static void limits_follow_the_store_the_disk_and_the_map(void **state)
+TEST(limits_follow_the_store_the_disk_and_the_map)
 {
     static struct cluster_map map = {.replace_after_ms = 1234, .level = 6};
     struct group_retention r = retention_limits(&map, 10 * GIB, UINT64_MAX);
 
-    (void)state;
     assert_int_equal(r.time.ms, 1234);
     assert_int_equal(r.bytes_max, 10 * GIB);
     assert_int_equal(r.snapshot_bytes_max, 40 * GIB);
@@ -27,9 +26,8 @@ static void limits_follow_the_store_the_disk_and_the_map(void **state)
     assert_int_equal(retention_limits(&map, 0, 0).snapshot_bytes_max, GIB);
 }
 
-static void snapshots_get_more_of_the_disk_than_absent_members(void **state)
+TEST(snapshots_get_more_of_the_disk_than_absent_members)
 {
-    (void)state;
     assert_int_equal(retention_keep(25 * GIB, 75 * GIB), KEEP_TRAILING);
     assert_int_equal(retention_keep(26 * GIB, 74 * GIB), KEEP_SNAPSHOTS);
     assert_int_equal(retention_keep(51 * GIB, 49 * GIB), KEEP_NOTHING);
@@ -90,11 +88,10 @@ static void finish(struct sim_node *absent, bool by_snapshot)
     trial_release(&t);
 }
 
-static void the_log_outlasts_restarts_of_both_other_nodes(void **state)
+TEST(the_log_outlasts_restarts_of_both_other_nodes)
 {
     struct sim_node *absent;
 
-    (void)state;
     start(&absent);
     for (unsigned i = 0; i < 3; i++) {
         struct sim_node *n = &t.c.nodes[i];
@@ -109,24 +106,35 @@ static void the_log_outlasts_restarts_of_both_other_nodes(void **state)
     finish(absent, false);
 }
 
+/* Would break: groups keep so many applied entries for lagging followers that
+ * the log stays above its trim threshold of eight segments (of at least 32
+ * MiB). An idle node then rewrites those entries forever. */
+TEST(trailing_entries_fit_into_a_trimmed_log)
+{
+    struct sim_node *absent, *leader = start(&absent);
+    const struct shard *s = loop_of(leader, 1)->shard;
+
+    assert_in_range(s->tail_budget.trailing_bytes_max * s->o.shards, 1,
+                    4 * (32 << 20));
+    trial_release(&t);
+}
+
 /* Would break: under a leader of an earlier release, followers keep no log for
  * an absent replica, so it needs a snapshot after a leader change. */
-static void followers_retain_without_an_announcement(void **state)
+TEST(followers_retain_without_an_announcement)
 {
     struct sim_node *absent;
 
-    (void)state;
     start_with(&absent, false);
     for (unsigned i = 0; i < 3; i++)
         assert_true(&t.c.nodes[i] == absent || retained(&t.c.nodes[i]));
     finish(absent, false);
 }
 
-static void a_long_absence_ends_in_a_snapshot(void **state)
+TEST(a_long_absence_ends_in_a_snapshot)
 {
     struct sim_node *absent;
 
-    (void)state;
     start(&absent);
     trial_run(&t, 61000);
     for (unsigned i = 0; i < 3; i++)
@@ -152,11 +160,10 @@ static unsigned want_room(struct sim_node *n, enum log_keep keep)
     return count;
 }
 
-static void retained_entries_are_left_alone_until_space_is_short(void **state)
+TEST(retained_entries_are_left_alone_until_space_is_short)
 {
     struct sim_node *absent, *leader = start(&absent);
 
-    (void)state;
     assert_int_equal(want_room(leader, KEEP_TRAILING), 0);
     assert_int_equal(want_room(leader, KEEP_SNAPSHOTS), 1);
     trial_run(&t, 1000);
@@ -164,12 +171,11 @@ static void retained_entries_are_left_alone_until_space_is_short(void **state)
     finish(absent, true);
 }
 
-static void a_node_with_much_to_apply_is_not_offered_the_lead(void **state)
+TEST(a_node_with_much_to_apply_is_not_offered_the_lead)
 {
     struct sim_node *absent, *leader = start(&absent);
     struct sim_node *n = t.c.nodes;
 
-    (void)state;
     while (n == leader || n == absent)
         n++;
     assert_int_equal(fitness_of(loop_of(leader, 1)->shard, n->id),
@@ -184,12 +190,11 @@ static void a_node_with_much_to_apply_is_not_offered_the_lead(void **state)
 
 /* Would break: the few retained entries of a nearly idle group pin the segments
  * of the log that it shares with busy groups. */
-static void a_small_retained_log_is_rewritten(void **state)
+TEST(a_small_retained_log_is_rewritten)
 {
     struct sim_node *absent, *leader = start(&absent);
     struct shard_options *o = &loop_of(leader, 1)->shard->o;
 
-    (void)state;
     o->group_flush_bytes = 1;
     trial_run(&t, 500);
     o->group_flush_bytes = o->node_flush_bytes = 1 << 20;
@@ -200,12 +205,11 @@ static void a_small_retained_log_is_rewritten(void **state)
 
 /* Would break: an idle group pins all later log segments, although no member is
  * down. */
-static void an_idle_group_gives_up_a_large_last_entry(void **state)
+TEST(an_idle_group_gives_up_a_large_last_entry)
 {
     struct sim_node *absent, *leader = start(&absent);
     struct shard *s = loop_of(leader, 1)->shard;
 
-    (void)state;
     s->o.group_flush_bytes = s->tail_budget.trailing_bytes_max = 1;
     start_node(&t.c, absent);
     trial_run(&t, 8000);
@@ -217,6 +221,7 @@ static void an_idle_group_gives_up_a_large_last_entry(void **state)
     assert_int_equal(t.c.count.installs, 0);
     trial_release(&t);
 }
+
 /* Writes once, and then reports on every node that the group's oldest entry
  * pins the log. Returns the number of flushes that this causes. */
 static uint64_t write_while_pinning(void)
@@ -248,7 +253,7 @@ static uint64_t write_while_pinning(void)
 /* Would break: a quiet group is flushed after each write, because its trailing
  * entries pin the log; or releasing them costs a restarted node its data or a
  * snapshot. */
-static void flushed_entries_are_released_without_a_flush(void **state UNUSED)
+TEST(flushed_entries_are_released_without_a_flush)
 {
     struct sim_node *absent;
 
@@ -272,22 +277,8 @@ static void flushed_entries_are_released_without_a_flush(void **state UNUSED)
     finish(absent, false);
 }
 
-/* Would break: groups keep so many applied entries for lagging followers that
- * the log stays above its trim threshold of eight segments (of at least 32
- * MiB). An idle node then rewrites those entries forever. */
-static void trailing_entries_fit_into_a_trimmed_log(void **state)
-{
-    struct sim_node *absent, *leader = start(&absent);
-    const struct shard *s = loop_of(leader, 1)->shard;
-
-    (void)state;
-    assert_in_range(s->tail_budget.trailing_bytes_max * s->o.shards, 1,
-                    4 * (32 << 20));
-    trial_release(&t);
-}
-
 /* Would break: beside a dead node, trailing entries are rewritten forever. */
-static void nothing_is_kept_for_a_member_that_stays_away(void **state UNUSED)
+TEST(nothing_is_kept_for_a_member_that_stays_away)
 {
     struct sim_node *absent, *leader = start(&absent);
 
@@ -296,24 +287,4 @@ static void nothing_is_kept_for_a_member_that_stays_away(void **state UNUSED)
     assert_true(wal_first(leader->journal.wal, 1) >=
                 trial_replica(leader, 1)->flushed);
     finish(absent, true);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(limits_follow_the_store_the_disk_and_the_map),
-        cmocka_unit_test(snapshots_get_more_of_the_disk_than_absent_members),
-        cmocka_unit_test(the_log_outlasts_restarts_of_both_other_nodes),
-        cmocka_unit_test(trailing_entries_fit_into_a_trimmed_log),
-        cmocka_unit_test(followers_retain_without_an_announcement),
-        cmocka_unit_test(a_long_absence_ends_in_a_snapshot),
-        cmocka_unit_test(retained_entries_are_left_alone_until_space_is_short),
-        cmocka_unit_test(a_node_with_much_to_apply_is_not_offered_the_lead),
-        cmocka_unit_test(a_small_retained_log_is_rewritten),
-        cmocka_unit_test(an_idle_group_gives_up_a_large_last_entry),
-        cmocka_unit_test(flushed_entries_are_released_without_a_flush),
-        cmocka_unit_test(nothing_is_kept_for_a_member_that_stays_away),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ static bool awaits_manifest(struct trial *x UNUSED, void *arg)
 }
 
 /* Would break: a group of a few hundred GiB can never get a new replica. */
-static void the_largest_manifest_is_accepted(void **state UNUSED)
+TEST(the_largest_manifest_is_accepted)
 {
     enum { FILES = 131072 };
     struct cluster_options o = flushing(0);
@@ -63,7 +63,7 @@ static bool makes_checkpoint(struct trial *x UNUSED, void *arg)
     return trial_replica(arg, 1)->send.state == SEND_CHECKPOINTING;
 }
 
-static void the_sender_refuses_a_larger_one(void **state UNUSED)
+TEST(the_sender_refuses_a_larger_one)
 {
     struct snapshot_file *files = tables(SNAPSHOT_FILES_MAX + 1);
 
@@ -89,14 +89,4 @@ static void the_sender_refuses_a_larger_one(void **state UNUSED)
         trial_release(&t);
     }
     free(files);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_largest_manifest_is_accepted),
-        cmocka_unit_test(the_sender_refuses_a_larger_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

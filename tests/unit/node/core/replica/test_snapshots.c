@@ -3,12 +3,11 @@
 #include "tests/unit/node/core/replica/left_behind.h"
 
 /* Several files, one empty, one of several pieces. */
-static void a_replica_behind_the_log_gets_the_store(void **state)
+TEST(a_replica_behind_the_log_gets_the_store)
 {
     struct cluster_options o = flushing(600000);
     struct sim_node *lost;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_run(&t, 5000);
@@ -17,98 +16,6 @@ static void a_replica_behind_the_log_gets_the_store(void **state)
     assert_int_equal(trial_replica(lost, 1)->applied,
                      trial_replica(trial_leader(&t, 1), 1)->applied);
     trial_judge(&t);
-    trial_release(&t);
-}
-
-static bool installing(struct trial *x UNUSED, void *arg)
-{
-    struct replica *r = trial_replica(arg, 1);
-
-    return r && r->mode == REPLICA_INSTALLING &&
-           r->receive.state >= RECEIVE_FILES;
-}
-
-static bool sends(struct trial *x, void *arg)
-{
-    const struct replica *r = trial_replica(trial_leader(x, 1), 1);
-
-    return (int)r->send.state == *(int *)arg;
-}
-
-/* Broken: a checkpoint that took seconds would be dropped for the next replica
- * that waits, before the first one could ask for it. */
-static void a_receiver_is_quiet_only_since_its_checkpoint(void **state)
-{
-    struct cluster_options o = flushing(600000);
-    struct snapshot_send *send;
-
-    (void)state;
-    start_node(&t.c, left_behind(&o));
-    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
-    send = &trial_replica(trial_leader(&t, 1), 1)->send;
-    send->asked_at = (instant){0};
-    trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "its end");
-    assert_false(send->listed);
-    assert_true(send->asked_at.ms > 0);
-    trial_release(&t);
-}
-
-/* Broken: it tried for ever, and its group lacked that replica. */
-static void a_leader_whose_store_has_halted_opens_it_anew(void **state)
-{
-    struct cluster_options o = flushing(0);
-    struct event e = {.type = EVENT_CHECKPOINT};
-    struct sim_node *lost = left_behind(&o), *leader;
-
-    (void)state;
-    start_node(&t.c, lost);
-    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
-    leader = trial_leader(&t, 1);
-    cluster_replica(leader, 1)->failures = 1;
-    e.checkpoint.group = 1;
-    e.checkpoint.token = trial_replica(leader, 1)->send.token;
-    e.checkpoint.status = STATUS_IO_ERROR;
-    e.checkpoint.halted = true;
-    loop_step(&t.c, loop_of(leader, 1), &e);
-    assert_int_equal(trial_replica(leader, 1)->mode, REPLICA_FAILED);
-    trial_run(&t, 15000);
-    assert_int_equal(t.c.count.restarts, 1);
-    assert_int_equal(trial_replica(leader, 1)->mode, REPLICA_SERVING);
-    assert_int_equal(trial_replica(lost, 1)->applied,
-                     trial_replica(leader, 1)->applied);
-    trial_release(&t);
-}
-
-/* Broken: where a store takes longer to read than its log is kept, each attempt
- * begins to read anew, and nothing is ever sent. */
-static void a_reading_outlasts_its_attempt_and_serves_the_next(void **state)
-{
-    struct cluster_options o = flushing(0);
-    struct sim_node *lost = left_behind(&o), *leader;
-    struct effects fx = {0};
-    struct replica *r;
-    struct shard *s;
-    uint64_t token;
-
-    (void)state;
-    /* Only a store with earlier damage is read first. */
-    trial_replica(trial_leader(&t, 1), 1)->bad_block.in_checkpoint.ms = 1;
-    start_node(&t.c, lost);
-    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
-    leader = trial_leader(&t, 1);
-    s = loop_of(leader, 1)->shard;
-    r = trial_replica(leader, 1);
-    token = r->send.token;
-    assert_false(r->send.unread);
-    snapshots_end(s, r, r->send.to, &fx);
-    group_snapshot_failed(r->raft, s->now, r->send.to, &s->raft_fx);
-    replica_carry(s, r, &fx);
-    assert_true(shard_wants_checkpoint(s, 1, token));
-    assert_false(shard_wants_checkpoint(s, 99, token));
-    trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "the next attempt");
-    assert_true(r->send.unread && r->send.verify);
-    assert_false(shard_wants_checkpoint(s, 1, token));
-    effects_release(&fx);
     trial_release(&t);
 }
 
@@ -137,15 +44,13 @@ static struct peer *peer_of(struct sim_node *n, const struct sim_node *other)
 }
 
 /* Broken: files of two checkpoints would be put together to one store. */
-static void a_piece_is_given_of_the_snapshot_that_is_asked_for_only(
-    void **state)
+TEST(a_piece_is_given_of_the_snapshot_that_is_asked_for_only)
 {
     struct cluster_options o = flushing(2000000);
     struct snapshot_ask ask = {.group = 1, .size_max = 100};
     struct sim_node *lost, *sender;
     struct replica *r;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, waits_for_pieces, lost, "a part of a file");
@@ -175,6 +80,95 @@ static void a_piece_is_given_of_the_snapshot_that_is_asked_for_only(
     trial_release(&t);
 }
 
+static bool sends(struct trial *x, void *arg)
+{
+    const struct replica *r = trial_replica(trial_leader(x, 1), 1);
+
+    return (int)r->send.state == *(int *)arg;
+}
+
+/* Broken: it tried for ever, and its group lacked that replica. */
+TEST(a_leader_whose_store_has_halted_opens_it_anew)
+{
+    struct cluster_options o = flushing(0);
+    struct event e = {.type = EVENT_CHECKPOINT};
+    struct sim_node *lost = left_behind(&o), *leader;
+
+    start_node(&t.c, lost);
+    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
+    leader = trial_leader(&t, 1);
+    cluster_replica(leader, 1)->failures = 1;
+    e.checkpoint.group = 1;
+    e.checkpoint.token = trial_replica(leader, 1)->send.token;
+    e.checkpoint.status = STATUS_IO_ERROR;
+    e.checkpoint.halted = true;
+    loop_step(&t.c, loop_of(leader, 1), &e);
+    assert_int_equal(trial_replica(leader, 1)->mode, REPLICA_FAILED);
+    trial_run(&t, 15000);
+    assert_int_equal(t.c.count.restarts, 1);
+    assert_int_equal(trial_replica(leader, 1)->mode, REPLICA_SERVING);
+    assert_int_equal(trial_replica(lost, 1)->applied,
+                     trial_replica(leader, 1)->applied);
+    trial_release(&t);
+}
+
+/* Broken: where a store takes longer to read than its log is kept, each attempt
+ * begins to read anew, and nothing is ever sent. */
+TEST(a_reading_outlasts_its_attempt_and_serves_the_next)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *lost = left_behind(&o), *leader;
+    struct effects fx = {0};
+    struct replica *r;
+    struct shard *s;
+    uint64_t token;
+
+    /* Only a store with earlier damage is read first. */
+    trial_replica(trial_leader(&t, 1), 1)->bad_block.in_checkpoint.ms = 1;
+    start_node(&t.c, lost);
+    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
+    leader = trial_leader(&t, 1);
+    s = loop_of(leader, 1)->shard;
+    r = trial_replica(leader, 1);
+    token = r->send.token;
+    assert_false(r->send.unread);
+    snapshots_end(s, r, r->send.to, &fx);
+    group_snapshot_failed(r->raft, s->now, r->send.to, &s->raft_fx);
+    replica_carry(s, r, &fx);
+    assert_true(shard_wants_checkpoint(s, 1, token));
+    assert_false(shard_wants_checkpoint(s, 99, token));
+    trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "the next attempt");
+    assert_true(r->send.unread && r->send.verify);
+    assert_false(shard_wants_checkpoint(s, 1, token));
+    effects_release(&fx);
+    trial_release(&t);
+}
+
+static bool installing(struct trial *x UNUSED, void *arg)
+{
+    struct replica *r = trial_replica(arg, 1);
+
+    return r && r->mode == REPLICA_INSTALLING &&
+           r->receive.state >= RECEIVE_FILES;
+}
+
+/* Broken: a checkpoint that took seconds would be dropped for the next replica
+ * that waits, before the first one could ask for it. */
+TEST(a_receiver_is_quiet_only_since_its_checkpoint)
+{
+    struct cluster_options o = flushing(600000);
+    struct snapshot_send *send;
+
+    start_node(&t.c, left_behind(&o));
+    trial_wait(&t, 5000, sends, &(int){SEND_CHECKPOINTING}, "a checkpoint");
+    send = &trial_replica(trial_leader(&t, 1), 1)->send;
+    send->asked_at = (instant){0};
+    trial_wait(&t, 5000, sends, &(int){SEND_SERVING}, "its end");
+    assert_false(send->listed);
+    assert_true(send->asked_at.ms > 0);
+    trial_release(&t);
+}
+
 /* What `lost` wants done with a piece that its leader seems to send. */
 static unsigned effects_of_piece(struct sim_node *lost,
                                  const struct snapshot_chunk *c)
@@ -200,7 +194,7 @@ static unsigned effects_of_piece(struct sim_node *lost,
 
 /* Broken: the slower pieces come, as many groups share a line, the more often
  * each is sent: in the end the line has nothing else. */
-static void a_slow_sender_is_not_asked_for_the_same_again(void **state)
+TEST(a_slow_sender_is_not_asked_for_the_same_again)
 {
     struct cluster_options o = flushing(6000000);
     struct effects fx = {0};
@@ -210,7 +204,6 @@ static void a_slow_sender_is_not_asked_for_the_same_again(void **state)
     uint64_t asked;
     instant now;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, waits_for_pieces, lost, "a part of a file");
@@ -247,14 +240,13 @@ static bool half_written(struct trial *x UNUSED, void *arg)
 
 /* Broken: a piece that was asked for twice would be written twice; or one of an
  * earlier checkpoint, whose files are others, into this one. */
-static void a_piece_that_comes_again_is_passed_over(void **state)
+TEST(a_piece_that_comes_again_is_passed_over)
 {
     struct cluster_options o = flushing(6000000);
     struct snapshot_chunk c = {.group = 1, .bytes = slice_str("again")};
     struct sim_node *lost;
     const struct replica *r;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, half_written, lost, "a part of a file");
@@ -277,13 +269,12 @@ static void a_piece_that_comes_again_is_passed_over(void **state)
 
 /* Broken: a store that is large would be asked for, and held, as a whole; or
  * piece by piece, so that it takes as long as so many round trips. */
-static void what_is_under_way_fills_a_window(void **state)
+TEST(what_is_under_way_fills_a_window)
 {
     struct cluster_options o = flushing(9000000);
     struct sim_node *lost;
     unsigned most = 0;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, installing, lost, "an install");
@@ -308,7 +299,7 @@ static void what_is_under_way_fills_a_window(void **state)
 
 /* Broken: an operator who waits for an hour sees nothing move, or it ends at
  * less than all. */
-static void how_much_has_come_is_told(void **state)
+TEST(how_much_has_come_is_told)
 {
     struct cluster_options o = flushing(9000000);
     struct replica_status s[4];
@@ -316,7 +307,6 @@ static void how_much_has_come_is_told(void **state)
     struct sim_node *lost;
     unsigned steps = 0;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, installing, lost, "an install");
@@ -348,13 +338,12 @@ static bool serving(struct trial *x UNUSED, void *arg)
 
 /* Broken: stamps of who got the store and leads could be from before those in
  * it; and nobody would flush it, as the old one's flush is never answered. */
-static void clock_and_flushes_are_those_of_the_new_store(void **state)
+TEST(clock_and_flushes_are_those_of_the_new_store)
 {
     struct cluster_options o = flushing(600000);
     struct sim_node *lost;
     struct replica *r;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, installing, lost, "an install");
@@ -372,7 +361,7 @@ static void clock_and_flushes_are_those_of_the_new_store(void **state)
 /* Broken: who was stopped while its store was switched and the old one flushed
  * would wait for that flush for ever: it could neither leave nor let its log
  * go. */
-static void a_flush_ends_with_its_store_also_for_who_has_stopped(void **state)
+TEST(a_flush_ends_with_its_store_also_for_who_has_stopped)
 {
     struct cluster_options o = flushing(0);
     const struct write_set kept = {0};
@@ -381,7 +370,6 @@ static void a_flush_ends_with_its_store_also_for_who_has_stopped(void **state)
     struct sim_node *n;
     struct replica *r;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 3000);
     n = trial_other(&t, trial_elect(&t, 1));
@@ -408,12 +396,11 @@ static bool writing(struct sim_node *n)
 
 /* A slow store may still be writing an entry of before when the new store is
  * there: it would have got that entry, on top of all that it has already. */
-static void a_write_of_before_does_not_land_in_the_new_store(void **state)
+TEST(a_write_of_before_does_not_land_in_the_new_store)
 {
     struct cluster_options o = flushing(600000);
     struct sim_node *leader, *slow;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     leader = trial_elect(&t, 1);
@@ -441,12 +428,11 @@ static void a_write_of_before_does_not_land_in_the_new_store(void **state)
 }
 
 /* The sender dies in the middle: somebody else's store does as well. */
-static void another_sender_takes_over(void **state)
+TEST(another_sender_takes_over)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *lost, *sender;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, installing, lost, "an install");
@@ -464,12 +450,11 @@ static void another_sender_takes_over(void **state)
 
 /* The sender is gone for good, and the receiver's vote is needed, which it
  * cannot give while it installs: found by the simulator (a wiped node). */
-static void who_installs_from_the_dead_votes_again(void **state)
+TEST(who_installs_from_the_dead_votes_again)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *lost, *sender;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     trial_wait(&t, 5000, installing, lost, "an install");
@@ -484,12 +469,11 @@ static void who_installs_from_the_dead_votes_again(void **state)
 }
 
 /* The receiver dies in the middle: nothing was switched, it begins again. */
-static void an_interrupted_install_begins_again(void **state)
+TEST(an_interrupted_install_begins_again)
 {
     struct cluster_options o = flushing(2000000);
     struct sim_node *lost;
 
-    (void)state;
     lost = left_behind(&o);
     lost->disk.lag_ms = 2; /* the switch takes more than one step below */
     for (unsigned i = 0; i < 3; i++) {
@@ -511,11 +495,10 @@ static void an_interrupted_install_begins_again(void **state)
 
 /* Broken: a file of another checkpoint, or one that may have changed, stands in
  * the new store because it is called the same and is as long. */
-static void equal_names_and_sizes_are_not_equal_files(void **state)
+TEST(equal_names_and_sizes_are_not_equal_files)
 {
     struct snapshot_file a = {.name = "000012.sst", .size = 100}, b = a;
 
-    (void)state;
     assert_false(snapshot_file_same(&a, &b)); /* nobody knows */
     a.identity[5] = 1;
     assert_false(snapshot_file_same(&a, &b));
@@ -540,7 +523,7 @@ static bool near_the_end(struct trial *x, void *arg)
 
 /* Files that had come as a whole are not sent again: neither after the receiver
  * was started again, nor when the sender was, which makes a new checkpoint. */
-static void whole_files_outlive_both_sides(void **state)
+TEST(whole_files_outlive_both_sides)
 {
     for (unsigned sender = 0; sender < 2; sender++) {
         struct cluster_options o = flushing(9000000);
@@ -568,12 +551,11 @@ static void whole_files_outlive_both_sides(void **state)
 
 /* While it is sent the log behind the snapshot stays, however much is written
  * and flushed meanwhile: else the receiver is never done. */
-static void writing_goes_on_while_a_store_is_sent(void **state)
+TEST(writing_goes_on_while_a_store_is_sent)
 {
     struct cluster_options o = flushing(3000000);
     struct sim_node *lost;
 
-    (void)state;
     lost = left_behind(&o);
     t.clients.pause_max = 3;
     clients_run(&t.clients);
@@ -608,7 +590,7 @@ static void lead_with(struct sim_node *n)
 }
 
 /* What was executed before the snapshot is not executed by whoever got it. */
-static void first_results_move_with_the_store(void **state)
+TEST(first_results_move_with_the_store)
 {
     struct cluster_options o = flushing(100);
     struct session q = {.client = "sixteen bytes.", .sequence = 1,
@@ -616,7 +598,6 @@ static void first_results_move_with_the_store(void **state)
     struct sim_node *lost;
     uint64_t version;
 
-    (void)state;
     lost = left_behind(&o);
     asking_begin(&t);
     q.not_after =
@@ -640,32 +621,4 @@ static void first_results_move_with_the_store(void **state)
     trial_judge(&t);
     trial_release(&t);
     asking_end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_replica_behind_the_log_gets_the_store),
-        cmocka_unit_test(
-            a_piece_is_given_of_the_snapshot_that_is_asked_for_only),
-        cmocka_unit_test(a_leader_whose_store_has_halted_opens_it_anew),
-        cmocka_unit_test(a_reading_outlasts_its_attempt_and_serves_the_next),
-        cmocka_unit_test(a_receiver_is_quiet_only_since_its_checkpoint),
-        cmocka_unit_test(a_slow_sender_is_not_asked_for_the_same_again),
-        cmocka_unit_test(a_piece_that_comes_again_is_passed_over),
-        cmocka_unit_test(what_is_under_way_fills_a_window),
-        cmocka_unit_test(how_much_has_come_is_told),
-        cmocka_unit_test(clock_and_flushes_are_those_of_the_new_store),
-        cmocka_unit_test(a_flush_ends_with_its_store_also_for_who_has_stopped),
-        cmocka_unit_test(a_write_of_before_does_not_land_in_the_new_store),
-        cmocka_unit_test(another_sender_takes_over),
-        cmocka_unit_test(who_installs_from_the_dead_votes_again),
-        cmocka_unit_test(an_interrupted_install_begins_again),
-        cmocka_unit_test(equal_names_and_sizes_are_not_equal_files),
-        cmocka_unit_test(whole_files_outlive_both_sides),
-        cmocka_unit_test(writing_goes_on_while_a_store_is_sent),
-        cmocka_unit_test(first_results_move_with_the_store),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

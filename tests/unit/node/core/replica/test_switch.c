@@ -12,13 +12,12 @@ static bool switched(struct trial *x UNUSED, void *arg)
 /* The node crashes after it has switched to a snapshot's store, but before the
  * RESET record that discards its old log is durable. The next start must
  * complete the installation. */
-static void a_crash_after_the_switch_is_finished_at_start(void **state)
+TEST(a_crash_after_the_switch_is_finished_at_start)
 {
     struct cluster_options o = flushing(100);
     struct sim_node *lost;
     uint64_t before;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     lost->slow_disk_until = t.c.now + 60000; /* delays the log's reset */
@@ -90,12 +89,11 @@ static void second_leader(struct sim_node *n)
 /* A replica that fails while it switches to a snapshot's store must not restart
  * until the switch is done. From the old store, it would acknowledge entries
  * that the installation then drops from the log. */
-static void a_group_waits_for_its_switched_store(void **state)
+TEST(a_group_waits_for_its_switched_store)
 {
     struct cluster_options o = flushing(100);
     struct sim_node *lost;
 
-    (void)state;
     lost = left_behind(&o);
     start_node(&t.c, lost);
     t.c.disk_max = 0;
@@ -122,12 +120,11 @@ static bool failed(struct trial *x UNUSED, void *arg)
 
 /* If the switch to a received snapshot fails, the replica restarts with its old
  * store, and the next attempt succeeds. */
-static void a_failed_switch_is_tried_again(void **state)
+TEST(a_failed_switch_is_tried_again)
 {
     struct cluster_options o = flushing(100);
     struct sim_node *lost;
 
-    (void)state;
     lost = left_behind(&o);
     start_until_commit(lost);
     t.c.stall = 4000; /* all store operations fail */
@@ -142,12 +139,11 @@ static void a_failed_switch_is_tried_again(void **state)
 
 /* Would break: a follower with no disk space for a snapshot gives up
  * permanently, even if space is freed later. */
-static void a_switch_is_tried_however_often_it_failed(void **state)
+TEST(a_switch_is_tried_however_often_it_failed)
 {
     struct cluster_options o = flushing(100);
     struct sim_node *lost;
 
-    (void)state;
     lost = left_behind(&o);
     start_until_commit(lost);
     trial_replica(lost, 1)->restarts = 8;
@@ -159,16 +155,4 @@ static void a_switch_is_tried_however_often_it_failed(void **state)
     assert_int_equal(trial_replica(lost, 1)->mode, REPLICA_SERVING);
     trial_judge(&t);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_crash_after_the_switch_is_finished_at_start),
-        cmocka_unit_test(a_group_waits_for_its_switched_store),
-        cmocka_unit_test(a_failed_switch_is_tried_again),
-        cmocka_unit_test(a_switch_is_tried_however_often_it_failed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,7 +19,7 @@ static struct replica_term get(uint32_t group)
     return term_table_get(&table, SHARDS, group);
 }
 
-static void a_lookup_finds_the_last_write(void **state UNUSED)
+TEST(a_lookup_finds_the_last_write)
 {
     assert_int_equal(get(0).replica, 0);
     put(0, 7, 3);
@@ -35,7 +35,7 @@ static void a_lookup_finds_the_last_write(void **state UNUSED)
 
 /* Groups that collide in the table must belong to the same shard. Otherwise two
  * threads would write one row. */
-static void only_groups_of_one_shard_share_a_row(void **state UNUSED)
+TEST(only_groups_of_one_shard_share_a_row)
 {
     unsigned evictions = 0;
 
@@ -62,7 +62,7 @@ static void *write_terms(void *arg)
     return NULL;
 }
 
-static void a_reader_sees_no_torn_or_old_row(void **state UNUSED)
+TEST(a_reader_sees_no_torn_or_old_row)
 {
     _Atomic uint64_t written = 0;
     unsigned wrong = 0;
@@ -77,15 +77,4 @@ static void a_reader_sees_no_torn_or_old_row(void **state UNUSED)
     assert_int_equal(pthread_join(writer, NULL), 0);
     assert_int_equal(wrong, 0);
     assert_int_equal(get(5).term, WRITES);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_lookup_finds_the_last_write),
-        cmocka_unit_test(only_groups_of_one_shard_share_a_row),
-        cmocka_unit_test(a_reader_sees_no_torn_or_old_row),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -141,7 +141,7 @@ static unsigned kept_by(struct sim_node *n)
 
 /* Would break: all waiters race for one element, and the nearest always
  * wins. */
-static void as_many_are_woken_as_there_are_elements(void **state UNUSED)
+TEST(as_many_are_woken_as_there_are_elements)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
 
@@ -168,7 +168,7 @@ static void as_many_are_woken_as_there_are_elements(void **state UNUSED)
 
 /* Would break: an element that a woken client did not pop is never offered to
  * others; or a client that found it gone loses its queue position. */
-static void a_waiter_that_pops_nothing_blocks_no_other(void **state UNUSED)
+TEST(a_waiter_that_pops_nothing_blocks_no_other)
 {
     struct sim_node *leader = begin();
 
@@ -190,7 +190,7 @@ static void a_waiter_that_pops_nothing_blocks_no_other(void **state UNUSED)
 }
 
 /* Would break: clients wait forever at a deposed or unreachable leader. */
-static void waits_fail_at_a_deposed_leader(void **state UNUSED)
+TEST(waits_fail_at_a_deposed_leader)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
 
@@ -208,7 +208,7 @@ static void waits_fail_at_a_deposed_leader(void **state UNUSED)
 
 /* Would break: a pushed element is reserved for a second for each blocked
  * client of a dead node, while live clients wait. */
-static void nothing_is_kept_for_the_clients_of_a_dead_node(void **state UNUSED)
+TEST(nothing_is_kept_for_the_clients_of_a_dead_node)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
 
@@ -224,7 +224,7 @@ static void nothing_is_kept_for_the_clients_of_a_dead_node(void **state UNUSED)
 }
 
 /* Would break: clients wait forever on a slot that has moved. */
-static void a_wait_ends_where_its_slot_goes_away(void **state UNUSED)
+TEST(a_wait_ends_where_its_slot_goes_away)
 {
     struct sim_node *other = trial_other(&t, begin());
     uint64_t move = moves_map()->next_move;
@@ -244,7 +244,7 @@ static void a_wait_ends_where_its_slot_goes_away(void **state UNUSED)
 
 /* Would break: abandoned waits never time out; or a reader is woken repeatedly
  * by a change that it has already seen. */
-static void only_unseen_changes_wake_a_waiter(void **state UNUSED)
+TEST(only_unseen_changes_wake_a_waiter)
 {
     struct sim_node *leader = begin();
     struct await a = {.kind = AWAIT_CHANGE, .key = key,
@@ -265,8 +265,66 @@ static void only_unseen_changes_wake_a_waiter(void **state UNUSED)
     end();
 }
 
+/* Runs a command and returns the resulting version. */
+static uint64_t stream_call(const char *line)
+{
+    struct buf bytes = {0};
+    struct operation o;
+    struct reader in;
+    uint64_t version;
+
+    asker_add_call(&bytes, "%s", line);
+    in = reader_of(buf_slice(&bytes));
+    assert_int_equal(operation_decode(&in, &o), STATUS_OK);
+    version = ask_op(trial_elect(&t, group()), "", o, NULL)->version;
+    buf_release(&bytes);
+    return version;
+}
+
+/* Waits like a blocking XREADGROUP that finds no entries. */
+static void polls(struct sim_node *door, unsigned i, char consumer_group)
+{
+    char line[] = "xreadgroup group ? ann streams jobs >";
+
+    *strchr(line, '?') = consumer_group;
+    send_await(door, (struct await){.kind = AWAIT_GROUP, .id = i, .key = key,
+                                    .consumer_group = (uint8_t)consumer_group,
+                                    .since = i, .after = stream_call(line)},
+               AWAIT_MS);
+    trial_run(&t, 20);
+}
+
+/* Would break: one entry wakes all workers; empty reads wake each other
+ * forever; or a reader stays blocked despite a new entry or a deleted
+ * stream. */
+TEST(consumers_of_a_group_take_turns)
+{
+    struct sim_node *leader = begin();
+
+    stream_call("xgroup create jobs g 0 mkstream");
+    stream_call("xgroup create jobs h 0");
+    stream_call("xgroup createconsumer jobs g ann");
+    for (unsigned i = 0; i < 4; i++)
+        polls(leader, 3 - i, i ? 'g' : 'h');
+    polls(leader, 3, 'h'); /* poll again after a spurious first wakeup */
+    assert_waits("----");
+    stream_call("xadd jobs 1 f v");
+    assert_waits("w--w");
+    stream_call("xreadgroup group g ann streams jobs >");
+    stream_call("xreadgroup group h ann streams jobs >");
+    is_over(leader, 0);
+    assert_waits("ww-w");
+    polls(leader, 1, 'g');
+    polls(leader, 3, 'h');
+    stream_call("xack jobs g 1");
+    assert_waits("w---");
+    stream_call("del jobs");
+    assert_waits("wwww");
+    end();
+}
+
 /* Would break: key events are lost or duplicated across a leader change. */
-static void key_events_continue_at_the_next_leader(void **state UNUSED)
+TEST(key_events_continue_at_the_next_leader)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
     struct await a = {.kind = AWAIT_KEY_EVENTS, .group = group(),
@@ -293,7 +351,7 @@ static void key_events_continue_at_the_next_leader(void **state UNUSED)
 
 /* Would break: other keys cause a reply each, or none at all, so that the
  * position falls out of the history; a matching key is delayed. */
-static void filtered_key_events_skip_other_keys(void **state UNUSED)
+TEST(filtered_key_events_skip_other_keys)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
     struct await a = {.kind = AWAIT_KEY_EVENTS, .group = group(),
@@ -397,7 +455,7 @@ static void inject_fault(struct rng *rng)
 
 /* Would break: some interleaving of elections, moves and pushes loses a wakeup;
  * or a wait is answered twice. */
-static void random_faults_lose_no_wakeup(void **state UNUSED)
+TEST(random_faults_lose_no_wakeup)
 {
     struct rng rng;
 
@@ -423,7 +481,7 @@ static void random_faults_lose_no_wakeup(void **state UNUSED)
 
 /* Would break: a new subscriber gets old events that a new leader has yet to
  * reapply. */
-static void a_new_subscriber_gets_no_old_events(void **state UNUSED)
+TEST(a_new_subscriber_gets_no_old_events)
 {
     struct await a = {.kind = AWAIT_KEY_EVENTS, .after = AWAIT_FROM_NOW};
     uint64_t last;
@@ -448,7 +506,7 @@ static void a_new_subscriber_gets_no_old_events(void **state UNUSED)
 
 /* Would break: after a recovery rolls a group back, a subscriber waits at a
  * version that the group has not reached, and misses events without notice. */
-static void a_place_beyond_the_history_is_a_gap(void **state UNUSED)
+TEST(a_place_beyond_the_history_is_a_gap)
 {
     struct sim_node *leader = begin();
     const struct await a = {.kind = AWAIT_KEY_EVENTS, .group = group(),
@@ -462,67 +520,9 @@ static void a_place_beyond_the_history_is_a_gap(void **state UNUSED)
     end();
 }
 
-/* Runs a command and returns the resulting version. */
-static uint64_t stream_call(const char *line)
-{
-    struct buf bytes = {0};
-    struct operation o;
-    struct reader in;
-    uint64_t version;
-
-    asker_add_call(&bytes, "%s", line);
-    in = reader_of(buf_slice(&bytes));
-    assert_int_equal(operation_decode(&in, &o), STATUS_OK);
-    version = ask_op(trial_elect(&t, group()), "", o, NULL)->version;
-    buf_release(&bytes);
-    return version;
-}
-
-/* Waits like a blocking XREADGROUP that finds no entries. */
-static void polls(struct sim_node *door, unsigned i, char consumer_group)
-{
-    char line[] = "xreadgroup group ? ann streams jobs >";
-
-    *strchr(line, '?') = consumer_group;
-    send_await(door, (struct await){.kind = AWAIT_GROUP, .id = i, .key = key,
-                                    .consumer_group = (uint8_t)consumer_group,
-                                    .since = i, .after = stream_call(line)},
-               AWAIT_MS);
-    trial_run(&t, 20);
-}
-
-/* Would break: one entry wakes all workers; empty reads wake each other
- * forever; or a reader stays blocked despite a new entry or a deleted
- * stream. */
-static void consumers_of_a_group_take_turns(void **state UNUSED)
-{
-    struct sim_node *leader = begin();
-
-    stream_call("xgroup create jobs g 0 mkstream");
-    stream_call("xgroup create jobs h 0");
-    stream_call("xgroup createconsumer jobs g ann");
-    for (unsigned i = 0; i < 4; i++)
-        polls(leader, 3 - i, i ? 'g' : 'h');
-    polls(leader, 3, 'h'); /* poll again after a spurious first wakeup */
-    assert_waits("----");
-    stream_call("xadd jobs 1 f v");
-    assert_waits("w--w");
-    stream_call("xreadgroup group g ann streams jobs >");
-    stream_call("xreadgroup group h ann streams jobs >");
-    is_over(leader, 0);
-    assert_waits("ww-w");
-    polls(leader, 1, 'g');
-    polls(leader, 3, 'h');
-    stream_call("xack jobs g 1");
-    assert_waits("w---");
-    stream_call("del jobs");
-    assert_waits("wwww");
-    end();
-}
-
 /* Would break: a pushed element is reserved for a second for each blocked
  * client of a paused node, while other clients wait. */
-static void claims_end_when_their_node_is_suspected(void **state UNUSED)
+TEST(claims_end_when_their_node_is_suspected)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
 
@@ -564,7 +564,7 @@ static void batch_waits(struct sim_node *door, unsigned i, uint64_t since,
 
 /* Would break: a client that blocks on several lists is woken out of turn, is
  * answered twice, or stays registered on some of them. */
-static void a_batch_queues_like_a_single_wait(void **state UNUSED)
+TEST(a_batch_queues_like_a_single_wait)
 {
     struct sim_node *leader = begin(), *other = trial_other(&t, leader);
 
@@ -589,7 +589,7 @@ static void a_batch_queues_like_a_single_wait(void **state UNUSED)
 
 /* Would break: a client that blocks on several keys keeps waiting in a group
  * after one of the keys has moved away. */
-static void a_batch_ends_if_any_of_its_slots_moves(void **state UNUSED)
+TEST(a_batch_ends_if_any_of_its_slots_moves)
 {
     struct sim_node *leader = begin();
     uint64_t move = moves_map()->next_move;
@@ -608,26 +608,4 @@ static void a_batch_ends_if_any_of_its_slots_moves(void **state UNUSED)
     trial_run(&t, AWAIT_MS);
     assert_int_equal(kept_by(leader), 0);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(as_many_are_woken_as_there_are_elements),
-        cmocka_unit_test(a_waiter_that_pops_nothing_blocks_no_other),
-        cmocka_unit_test(waits_fail_at_a_deposed_leader),
-        cmocka_unit_test(nothing_is_kept_for_the_clients_of_a_dead_node),
-        cmocka_unit_test(a_wait_ends_where_its_slot_goes_away),
-        cmocka_unit_test(only_unseen_changes_wake_a_waiter),
-        cmocka_unit_test(consumers_of_a_group_take_turns),
-        cmocka_unit_test(key_events_continue_at_the_next_leader),
-        cmocka_unit_test(filtered_key_events_skip_other_keys),
-        cmocka_unit_test(random_faults_lose_no_wakeup),
-        cmocka_unit_test(a_new_subscriber_gets_no_old_events),
-        cmocka_unit_test(a_place_beyond_the_history_is_a_gap),
-        cmocka_unit_test(claims_end_when_their_node_is_suspected),
-        cmocka_unit_test(a_batch_queues_like_a_single_wait),
-        cmocka_unit_test(a_batch_ends_if_any_of_its_slots_moves),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

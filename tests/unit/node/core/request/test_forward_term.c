@@ -63,7 +63,7 @@ static void assert_confirmed(struct sim_node *n, enum confirmed_by how)
     assert_int_equal(rounds_sent() > rounds, how == CONFIRMED_BY_READ_ROUND);
 }
 
-static void only_a_forward_by_another_voter_confirms(void **state UNUSED)
+TEST(only_a_forward_by_another_voter_confirms)
 {
     for (unsigned loops = 1; loops <= 2; loops++) {
         start(4, 3, loops);
@@ -75,14 +75,14 @@ static void only_a_forward_by_another_voter_confirms(void **state UNUSED)
     }
 }
 
-static void five_voters_need_a_round(void **state UNUSED)
+TEST(five_voters_need_a_round)
 {
     start(5, 5, 1);
     assert_confirmed(follower, CONFIRMED_BY_READ_ROUND);
     finish();
 }
 
-static void a_learner_confirms_nothing(void **state UNUSED)
+TEST(a_learner_confirms_nothing)
 {
     struct replica *r;
     struct members to;
@@ -103,7 +103,7 @@ static void a_learner_confirms_nothing(void **state UNUSED)
 
 /* A read forwarded by a follower that has lost acknowledged entries does not
  * count as that follower's confirmation of the leader. */
-static void a_replica_that_lost_data_confirms_nothing(void **state UNUSED)
+TEST(a_replica_that_lost_data_confirms_nothing)
 {
     for (unsigned loops = 1; loops <= 2; loops++) {
         struct message m = {.type = MESSAGE_APPEND, .group = 1};
@@ -128,7 +128,7 @@ static void a_replica_that_lost_data_confirms_nothing(void **state UNUSED)
     }
 }
 
-static void an_older_program_is_sent_no_term(void **state UNUSED)
+TEST(an_older_program_is_sent_no_term)
 {
     start(3, 3, 1);
     peers_with(shard_of(follower), leader->id, 1)->level = 5;
@@ -136,7 +136,7 @@ static void an_older_program_is_sent_no_term(void **state UNUSED)
     finish();
 }
 
-static void a_term_counts_only_if_everything_matches(void **state UNUSED)
+TEST(a_term_counts_only_if_everything_matches)
 {
     const struct operation get = {.op = OP_GET}, backup = {.op = OP_BACKUP};
     struct routed q = {.operation = &get}, wrong[6];
@@ -168,7 +168,7 @@ static bool has_new_leader(struct trial *x, void *arg UNUSED)
 
 /* A forwarded read must not confirm a deposed leader, even if the forwarding
  * event loop has not heard of the election in which its node voted. */
-static void a_deposed_leader_is_not_confirmed(void **state UNUSED)
+TEST(a_deposed_leader_is_not_confirmed)
 {
     const struct operation get = {.op = OP_GET};
     struct routed q = {.operation = &get, .group = 1};
@@ -196,7 +196,7 @@ static void a_deposed_leader_is_not_confirmed(void **state UNUSED)
 /* With five voters, a follower's forwarded read is not enough to confirm the
  * leader. Here both are cut off, and their slow clocks keep them from noticing.
  * After each write, the simulator's clients read through the follower. */
-static void a_minority_of_two_returns_no_stale_value(void **state UNUSED)
+TEST(a_minority_of_two_returns_no_stale_value)
 {
     struct cluster_options o = trial_three();
 
@@ -227,7 +227,7 @@ static void a_minority_of_two_returns_no_stale_value(void **state UNUSED)
 
 /* Local reads that are batched with a forwarded read still need a ReadIndex
  * round: the forward proves leadership only for the time when it was sent. */
-static void other_reads_of_the_batch_get_their_round(void **state UNUSED)
+TEST(other_reads_of_the_batch_get_their_round)
 {
     for (unsigned scripts = 0; scripts < 2; scripts++) {
         struct told *local;
@@ -249,7 +249,7 @@ static void other_reads_of_the_batch_get_their_round(void **state UNUSED)
     }
 }
 
-static void a_confirmed_read_waits_for_earlier_writes(void **state UNUSED)
+TEST(a_confirmed_read_waits_for_earlier_writes)
 {
     start(3, 3, 2);
     t.c.disk_max = 30;
@@ -264,7 +264,7 @@ static void a_confirmed_read_waits_for_earlier_writes(void **state UNUSED)
 /* A lookup of a script's source must not rely on a read lease, because the
  * script may then write. If a voter forwards the lookup, that may still confirm
  * the leader. */
-static void the_script_store_uses_a_forward_but_no_lease(void **state UNUSED)
+TEST(the_script_store_uses_a_forward_but_no_lease)
 {
     const struct slice sha =
         slice_str("0123456789012345678901234567890123456789");
@@ -288,23 +288,4 @@ static void the_script_store_uses_a_forward_but_no_lease(void **state UNUSED)
     assert_confirmed(leader, CONFIRMED_BY_LEASE);
     buf_release(&value);
     finish();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_forward_by_another_voter_confirms),
-        cmocka_unit_test(five_voters_need_a_round),
-        cmocka_unit_test(a_learner_confirms_nothing),
-        cmocka_unit_test(a_replica_that_lost_data_confirms_nothing),
-        cmocka_unit_test(an_older_program_is_sent_no_term),
-        cmocka_unit_test(a_term_counts_only_if_everything_matches),
-        cmocka_unit_test(a_deposed_leader_is_not_confirmed),
-        cmocka_unit_test(a_minority_of_two_returns_no_stale_value),
-        cmocka_unit_test(other_reads_of_the_batch_get_their_round),
-        cmocka_unit_test(a_confirmed_read_waits_for_earlier_writes),
-        cmocka_unit_test(the_script_store_uses_a_forward_but_no_lease),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

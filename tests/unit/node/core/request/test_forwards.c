@@ -28,13 +28,12 @@ static uint64_t add(struct forwards *f, uint64_t id, enum op op,
     return forwards_add(f, &w);
 }
 
-static void a_request_is_found_once(void **state)
+TEST(a_request_is_found_once)
 {
     struct forwards f;
     struct forwarded out;
     uint64_t a, b;
 
-    (void)state;
     forwards_init(&f, 100, 1000, 7);
     a = add(&f, 7, OP_SET, 2, 9);
     b = add(&f, 8, OP_GET, 3, 9);
@@ -50,13 +49,12 @@ static void a_request_is_found_once(void **state)
 }
 
 /* A late answer must not be given to who has the place now. */
-static void a_late_answer_misses_the_next_in_its_place(void **state)
+TEST(a_late_answer_misses_the_next_in_its_place)
 {
     struct forwards f;
     struct forwarded out;
     uint64_t old, new;
 
-    (void)state;
     forwards_init(&f, 100, 1000, 7);
     old = add(&f, 1, OP_SET, 2, 9);
     assert_true(forwards_take(&f, old, &out));
@@ -71,13 +69,12 @@ static void a_late_answer_misses_the_next_in_its_place(void **state)
 }
 
 /* A node that was started again gets answers to what it asked before. */
-static void another_start_gives_other_numbers(void **state)
+TEST(another_start_gives_other_numbers)
 {
     struct forwards f;
     struct forwarded out;
     uint64_t old;
 
-    (void)state;
     forwards_init(&f, 100, 1000, 1000);
     old = add(&f, 1, OP_SET, 2, 9);
     forwards_release(&f);
@@ -88,12 +85,11 @@ static void another_start_gives_other_numbers(void **state)
 }
 
 /* 0 says that there was no room. */
-static void no_number_is_zero_when_generations_wrap(void **state)
+TEST(no_number_is_zero_when_generations_wrap)
 {
     struct forwards f;
     struct forwarded out;
 
-    (void)state;
     forwards_init(&f, 100, 1000, UINT32_MAX - 1);
     for (unsigned i = 0; i < 4; i++) {
         uint64_t id = add(&f, i, OP_SET, 2, 9);
@@ -104,14 +100,13 @@ static void no_number_is_zero_when_generations_wrap(void **state)
     forwards_release(&f);
 }
 
-static void beyond_the_limit_nobody_is_taken(void **state)
+TEST(beyond_the_limit_nobody_is_taken)
 {
     enum { MAX = 200 };
     struct forwards f;
     struct forwarded out;
     uint64_t ids[MAX];
 
-    (void)state;
     forwards_init(&f, MAX, 1000, 7);
     for (unsigned round = 0; round < 3; round++) {
         for (unsigned i = 0; i < MAX; i++) {
@@ -129,14 +124,13 @@ static void beyond_the_limit_nobody_is_taken(void **state)
 }
 
 /* A write that was passed on may have been executed: not to be repeated. */
-static void a_late_write_is_unknown_and_a_late_read_timed_out(void **state)
+TEST(a_late_write_is_unknown_and_a_late_read_timed_out)
 {
     struct forwards f;
     struct answers a = {0};
     struct forwarded out;
     uint64_t kept;
 
-    (void)state;
     forwards_init(&f, 10, 1000, 7);
     add(&f, 1, OP_SET, 2, 100);
     add(&f, 2, OP_GET, 2, 100);
@@ -157,12 +151,11 @@ static void a_late_write_is_unknown_and_a_late_read_timed_out(void **state)
     forwards_release(&f);
 }
 
-static void a_lost_node_answers_only_what_went_there(void **state)
+TEST(a_lost_node_answers_only_what_went_there)
 {
     struct forwards f;
     struct answers a = {0};
 
-    (void)state;
     forwards_init(&f, 10, 1000, 7);
     add(&f, 1, OP_SET, 2, 100);
     add(&f, 2, OP_GET, 2, 100);
@@ -176,14 +169,13 @@ static void a_lost_node_answers_only_what_went_there(void **state)
 }
 
 /* 65,536 requests of 16 MiB each are not "bounded". */
-static void what_waits_is_bounded_in_bytes(void **state)
+TEST(what_waits_is_bounded_in_bytes)
 {
     struct forwards f;
     struct forwarded out, w = {.from = {.conn = 1, .id = 1}, .op = OP_SET,
                                .bytes = 600};
     uint64_t first, second;
 
-    (void)state;
     forwards_init(&f, 100, 1000, 7);
     first = forwards_add(&f, &w);
     assert_true(first);
@@ -199,20 +191,4 @@ static void what_waits_is_bounded_in_bytes(void **state)
     assert_true(forwards_add(&f, &w));
     assert_false(forwards_add(&f, &(struct forwarded){.bytes = 1}));
     forwards_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_request_is_found_once),
-        cmocka_unit_test(a_late_answer_misses_the_next_in_its_place),
-        cmocka_unit_test(another_start_gives_other_numbers),
-        cmocka_unit_test(no_number_is_zero_when_generations_wrap),
-        cmocka_unit_test(beyond_the_limit_nobody_is_taken),
-        cmocka_unit_test(a_late_write_is_unknown_and_a_late_read_timed_out),
-        cmocka_unit_test(a_lost_node_answers_only_what_went_there),
-        cmocka_unit_test(what_waits_is_bounded_in_bytes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

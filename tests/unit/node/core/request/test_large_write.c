@@ -68,9 +68,148 @@ static size_t largest_entry(void)
     return largest;
 }
 
-static void any_node_splits_a_large_write(void **state)
+/* Builds in `room` a multi-part transaction that applies `op` to key k. */
+static struct operation padded(enum op op, struct buf *room)
 {
-    (void)state;
+    const struct operation o = {.op = op, .key = slice_str("k")};
+
+    buf_clear(room);
+    transaction_begin(room, 0, 2, 0);
+    operation_encode(&o, room);
+    operation_encode(
+        &(struct operation){.op = OP_DELETE, .key = buf_slice(&value)}, room);
+    return (struct operation){.op = OP_TRANSACT, .key = o.key,
+                              .value = buf_slice(room)};
+}
+
+static bool leader_has_bytes(struct trial *x, void *bytes)
+{
+    const struct gathered *g =
+        trial_replica(trial_elect(x, 1), 1)->machine.parts.head;
+
+    return (g ? g->have : 0) >= *(size_t *)bytes;
+}
+
+static void set_full(bool full)
+{
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].nearly_full = full;
+    trial_run(&t, 200);
+}
+
+/* Sends a large `op`, and fills the disks once `percent` of it has arrived. */
+static enum status fill_during(enum op op, unsigned percent)
+{
+    struct buf room = {0};
+    const struct operation o = padded(op, &room);
+    size_t bytes = o.value.size * percent / 100;
+
+    asking_send(trial_other(&t, trial_elect(&t, 1)), "", &o, NULL);
+    trial_wait(&t, 2000, leader_has_bytes, &bytes, "parts");
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].loops[0].shard->nearly_full = true;
+    set_full(true);
+    trial_wait(&t, 2000, asking_answered, NULL, "an answer");
+    set_full(false);
+    trial_run(&t, PARTS_IDLE_MS);
+    buf_release(&room);
+    return asking.reply.status;
+}
+
+/* Would break: a full disk refuses a delete that spans several log entries. */
+TEST(a_full_disk_takes_one_that_only_removes)
+{
+    const struct operation get = {.op = OP_GET, .key = slice_str("k")};
+    struct sim_node *n;
+
+    start(PART);
+    n = &t.c.nodes[0];
+    for (unsigned percent = 0; percent <= 100; percent += 50) {
+        assert_int_equal(fill_during(OP_SET, percent), STATUS_DISK_FULL);
+        assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+        assert_int_equal(fill_during(OP_DELETE, percent), STATUS_OK);
+        assert_int_equal(ask_op(n, "", get, NULL)->status, STATUS_NOT_FOUND);
+        assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
+    }
+    end();
+}
+
+TEST(a_memory_limit_admits_one_largest_value)
+{
+    uint8_t bytes[PART_HEADER_BYTES + 1] = {0};
+    struct operation part = {.op = OP_PART, .argument = 2,
+                             .value = slice_of(bytes, sizeof bytes)};
+    struct gathered first = {.id = 1, .total = VALUE_BYTES_MAX};
+    struct replica r = {.machine.parts.head = &first}, *all = &r;
+    struct shard s = {.replicas = &all, .n_replicas = 1};
+
+    part_header(bytes, VALUE_BYTES_MAX, 0);
+    assert_true(large_write_admits(&s, &part));
+    budgets_fit(0, 1);
+    assert_false(large_write_admits(&s, &part));
+    part.argument = first.id;
+    assert_true(large_write_admits(&s, &part));
+    part.argument = 2;
+    s.timekeeper.wall_ms = PARTS_IDLE_MS; /* the first was abandoned */
+    assert_true(large_write_admits(&s, &part));
+    budgets_fit(UINT64_MAX, 1);
+}
+
+/* Sends a four-part write through `n`, with a one-minute deadline. */
+static void send_patiently(struct sim_node *n)
+{
+    struct request q = {.from = {.conn = ASKING_CONN, .id = ++asking.id},
+                        .operation = set("k"), .deadline = {t.c.now + 60000}};
+
+    q.operation.value.size = value.size = (size_t)4 * PART;
+    asking.answered = false;
+    loop_request(&t.c, &n->loops[0], &q);
+}
+
+/* Would break: on a slow link, each part of a large write times out. */
+TEST(a_large_write_survives_a_slow_link)
+{
+    struct sim_node *leader, *n;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    network_lag(&t.c, n->place, leader->place, 4500);
+    send_patiently(n);
+    trial_wait(&t, 30000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    network_lag(&t.c, n->place, leader->place, 0);
+    is_there(leader, "k");
+    end();
+}
+
+/* Would break: a long backoff keeps the sender waiting for a silent leader
+ * after a new one was elected. */
+TEST(backoff_resets_with_a_new_leader)
+{
+    struct sim_node *leader, *n;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    network_lag(&t.c, n->place, leader->place, 20000);
+    send_patiently(n);
+    trial_run(&t, 6500); /* the part timeout is now 8 s */
+    assert_false(asking.answered);
+    leader->paused_until = t.c.now + 7000; /* connections stay open */
+    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    network_lag(&t.c, n->place, leader->place, 0);
+    network_hurry(&t.c);
+    trial_run(&t, PARTS_IDLE_MS + 10000);
+    is_there(n, "k");
+    trial_release(&t);
+    asking_end();
+    buf_release(&value);
+}
+
+TEST(any_node_splits_a_large_write)
+{
     start(PART);
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
         value.data[0] = (uint8_t)('a' + i);
@@ -82,20 +221,12 @@ static void any_node_splits_a_large_write(void **state)
     end();
 }
 
-static void set_full(bool full)
-{
-    for (unsigned i = 0; i < t.c.o.nodes; i++)
-        t.c.nodes[i].nearly_full = full;
-    trial_run(&t, 200);
-}
-
 /* Would break: large values fill the space reserved for deletes and elections,
  * or are refused only at their deadline. */
-static void a_full_disk_refuses_it_at_once(void **state)
+TEST(a_full_disk_refuses_it_at_once)
 {
     struct operation o;
 
-    (void)state;
     start(PART);
     set_full(true);
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
@@ -111,9 +242,8 @@ static void a_full_disk_refuses_it_at_once(void **state)
 }
 
 /* Large writes are not split while a node could not apply the parts. */
-static void earlier_releases_get_no_parts(void **state)
+TEST(earlier_releases_get_no_parts)
 {
-    (void)state;
     start(0);
     for (unsigned i = 0; i < t.c.o.nodes; i++)
         t.c.nodes[i].loops[0].shard->o.part_bytes = PART;
@@ -158,12 +288,11 @@ static void send_small(struct sim_node *n, uint64_t conn)
 }
 
 /* Would break: small writes wait for the whole large write. */
-static void others_go_between_the_parts(void **state)
+TEST(others_go_between_the_parts)
 {
     struct operation o;
     struct sim_node *n;
 
-    (void)state;
     start(PART);
     n = trial_elect(&t, 1);
     o = set("k");
@@ -197,12 +326,11 @@ static uint64_t time_taken(struct sim_node *n, bool others)
 
 /* Would break: parts monopolize the log and delay every small write; or a large
  * write is paced although there are no other writers. */
-static void parts_leave_half_the_time_to_others(void **state)
+TEST(parts_leave_half_the_time_to_others)
 {
     struct sim_node *n;
     uint64_t alone, beside;
 
-    (void)state;
     start(PART);
     n = trial_elect(&t, 1);
     alone = time_taken(n, false);
@@ -222,7 +350,7 @@ static void run_with_syncs(unsigned sync_ms, unsigned ms)
 
 /* On slow disks, many parts of a large write share a commit (1 or 2 syncs): the
  * 9 parts of 1 MiB take 2 commits, and the 137 of 16 MiB take 15. */
-static void slow_syncs_are_shared_by_many_parts(void **state UNUSED)
+TEST(slow_syncs_are_shared_by_many_parts)
 {
     start(SMALL_PART);
     run_with_syncs(SYNC_MS, 1000);
@@ -260,7 +388,7 @@ static unsigned window_after(unsigned sync_ms, unsigned ms, bool lose_first)
 
 /* Would break: on a fast disk, small writes queue behind 1 MiB of a large
  * one. */
-static void only_lasting_slow_syncs_widen_the_window(void **state UNUSED)
+TEST(only_lasting_slow_syncs_widen_the_window)
 {
     start(PART);
     assert_int_equal(window_after(0, 200, false), 2);
@@ -272,12 +400,11 @@ static void only_lasting_slow_syncs_widen_the_window(void **state UNUSED)
 }
 
 /* Requests that a client sends after a large write execute after it. */
-static void the_same_connection_keeps_its_order(void **state)
+TEST(the_same_connection_keeps_its_order)
 {
     struct operation get = {.op = OP_GET, .key = slice_str("k")};
     struct operation o;
 
-    (void)state;
     start(PART);
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
         struct sim_node *n = &t.c.nodes[i];
@@ -292,58 +419,13 @@ static void the_same_connection_keeps_its_order(void **state)
     end();
 }
 
-/* Would break: only the first of consecutive large writes is split. */
-static void consecutive_large_writes_are_split(void **state)
-{
-    struct operation o, get = {.op = OP_GET, .key = slice_str("k")};
-
-    (void)state;
-    start(PART);
-    for (unsigned i = 0; i < t.c.o.nodes; i++) {
-        for (int c = 'a'; c < 'c'; c++) {
-            value.data[0] = (uint8_t)c;
-            o = set("k");
-            asking_send(&t.c.nodes[i], "", &o, NULL);
-        }
-        asking_send(&t.c.nodes[i], "", &get, NULL);
-        assert_int_equal(asking_wait()->status, STATUS_OK);
-        assert_true(slice_equal(asking.reply.value, buf_slice(&value)));
-    }
-    assert_true(largest_entry() < SIZE / 4);
-    end();
-}
-
-/* A large write survives a leader crash, since its parts are idempotent. */
-static void another_leader_goes_on(void **state)
-{
-    struct sim_node *leader, *n;
-    struct operation o;
-
-    (void)state;
-    start(PART);
-    leader = trial_elect(&t, 1);
-    n = trial_other(&t, leader);
-    o = set("k");
-    asking_send(n, "", &o, NULL);
-    while (!trial_replica(leader, 1)->machine.parts.n)
-        trial_run(&t, 1);
-    assert_false(asking.answered);
-    start_crash(&t.c, leader);
-    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
-    assert_int_equal(asking.reply.status, STATUS_OK);
-    start_node(&t.c, leader);
-    is_there(leader, "k");
-    end();
-}
-
 /* Would break: large writes to a leaderless group use up the memory for those
  * to other groups. */
-static void a_leaderless_group_fails_fast(void **state)
+TEST(a_leaderless_group_fails_fast)
 {
     struct operation o;
     struct sim_node *n;
 
-    (void)state;
     start(PART);
     n = trial_other(&t, trial_elect(&t, 1));
     for (unsigned i = 0; i < t.c.o.nodes; i++)
@@ -362,13 +444,34 @@ static void a_leaderless_group_fails_fast(void **state)
     end();
 }
 
+/* A large write survives a leader crash, since its parts are idempotent. */
+TEST(another_leader_goes_on)
+{
+    struct sim_node *leader, *n;
+    struct operation o;
+
+    start(PART);
+    leader = trial_elect(&t, 1);
+    n = trial_other(&t, leader);
+    o = set("k");
+    asking_send(n, "", &o, NULL);
+    while (!trial_replica(leader, 1)->machine.parts.n)
+        trial_run(&t, 1);
+    assert_false(asking.answered);
+    start_crash(&t.c, leader);
+    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
+    assert_int_equal(asking.reply.status, STATUS_OK);
+    start_node(&t.c, leader);
+    is_there(leader, "k");
+    end();
+}
+
 /* Without a leader the write cannot have executed, so a retry is safe. */
-static void without_a_leader_it_is_refused_at_its_deadline(void **state)
+TEST(without_a_leader_it_is_refused_at_its_deadline)
 {
     struct sim_node *n;
     struct operation o;
 
-    (void)state;
     start(PART);
     n = trial_elect(&t, 1);
     trial_isolate(&t, n, true);
@@ -385,11 +488,30 @@ static void without_a_leader_it_is_refused_at_its_deadline(void **state)
     end();
 }
 
+/* Would break: only the first of consecutive large writes is split. */
+TEST(consecutive_large_writes_are_split)
+{
+    struct operation o, get = {.op = OP_GET, .key = slice_str("k")};
+
+    start(PART);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        for (int c = 'a'; c < 'c'; c++) {
+            value.data[0] = (uint8_t)c;
+            o = set("k");
+            asking_send(&t.c.nodes[i], "", &o, NULL);
+        }
+        asking_send(&t.c.nodes[i], "", &get, NULL);
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+        assert_true(slice_equal(asking.reply.value, buf_slice(&value)));
+    }
+    assert_true(largest_entry() < SIZE / 4);
+    end();
+}
+
 /* Would break: a queued write's slot moves to another group, and the
  * connection's next write to that key overtakes it, immediately or when a large
  * write to that group ends. */
-static void a_queued_write_is_not_overtaken_when_its_slot_moves(
-    void **state)
+TEST(a_queued_write_is_not_overtaken_when_its_slot_moves)
 {
     static const struct session none;
     const struct operation small = {.op = OP_SET, .key = slice_str("k"),
@@ -402,7 +524,6 @@ static void a_queued_write_is_not_overtaken_when_its_slot_moves(
     struct shard *s;
     unsigned replies = 0;
 
-    (void)state;
     o.part_bytes = PART;
     o.groups = 2;
     trial_start(&t, &o);
@@ -471,7 +592,7 @@ static void large_replied(void *arg, struct sim_node *n, const struct effect *e)
 }
 
 /* Would break: parts go to the slot's former group until the deadline. */
-static void a_large_write_follows_its_slot(void **state)
+TEST(a_large_write_follows_its_slot)
 {
     struct cluster_options o = trial_three();
     uint16_t slot = slot_of(slice_str("k"));
@@ -480,7 +601,6 @@ static void a_large_write_follows_its_slot(void **state)
     uint32_t from;
     uint64_t move;
 
-    (void)state;
     o.part_bytes = PART;
     o.groups = 2;
     start_with(&o);
@@ -510,12 +630,11 @@ static void a_large_write_follows_its_slot(void **state)
 }
 
 /* Would break: a few abandoned large writes block new ones for 10 s. */
-static void abandoned_large_writes_make_room(void **state)
+TEST(abandoned_large_writes_make_room)
 {
     const struct parts *parts;
     struct sim_node *n;
 
-    (void)state;
     start(PART);
     n = trial_elect(&t, 1);
     parts = &trial_replica(n, 1)->machine.parts;
@@ -534,166 +653,4 @@ static void abandoned_large_writes_make_room(void **state)
     assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
     is_there(n, "k");
     end();
-}
-
-/* Sends a four-part write through `n`, with a one-minute deadline. */
-static void send_patiently(struct sim_node *n)
-{
-    struct request q = {.from = {.conn = ASKING_CONN, .id = ++asking.id},
-                        .operation = set("k"), .deadline = {t.c.now + 60000}};
-
-    q.operation.value.size = value.size = (size_t)4 * PART;
-    asking.answered = false;
-    loop_request(&t.c, &n->loops[0], &q);
-}
-
-/* Would break: on a slow link, each part of a large write times out. */
-static void a_large_write_survives_a_slow_link(void **state UNUSED)
-{
-    struct sim_node *leader, *n;
-
-    start(PART);
-    leader = trial_elect(&t, 1);
-    n = trial_other(&t, leader);
-    network_lag(&t.c, n->place, leader->place, 4500);
-    send_patiently(n);
-    trial_wait(&t, 30000, asking_answered, NULL, "an answer");
-    assert_int_equal(asking.reply.status, STATUS_OK);
-    network_lag(&t.c, n->place, leader->place, 0);
-    is_there(leader, "k");
-    end();
-}
-
-/* Would break: a long backoff keeps the sender waiting for a silent leader
- * after a new one was elected. */
-static void backoff_resets_with_a_new_leader(void **state UNUSED)
-{
-    struct sim_node *leader, *n;
-
-    start(PART);
-    leader = trial_elect(&t, 1);
-    n = trial_other(&t, leader);
-    network_lag(&t.c, n->place, leader->place, 20000);
-    send_patiently(n);
-    trial_run(&t, 6500); /* the part timeout is now 8 s */
-    assert_false(asking.answered);
-    leader->paused_until = t.c.now + 7000; /* connections stay open */
-    trial_wait(&t, 5000, asking_answered, NULL, "an answer");
-    assert_int_equal(asking.reply.status, STATUS_OK);
-    network_lag(&t.c, n->place, leader->place, 0);
-    network_hurry(&t.c);
-    trial_run(&t, PARTS_IDLE_MS + 10000);
-    is_there(n, "k");
-    trial_release(&t);
-    asking_end();
-    buf_release(&value);
-}
-
-static void a_memory_limit_admits_one_largest_value(void **state)
-{
-    uint8_t bytes[PART_HEADER_BYTES + 1] = {0};
-    struct operation part = {.op = OP_PART, .argument = 2,
-                             .value = slice_of(bytes, sizeof bytes)};
-    struct gathered first = {.id = 1, .total = VALUE_BYTES_MAX};
-    struct replica r = {.machine.parts.head = &first}, *all = &r;
-    struct shard s = {.replicas = &all, .n_replicas = 1};
-
-    (void)state;
-    part_header(bytes, VALUE_BYTES_MAX, 0);
-    assert_true(large_write_admits(&s, &part));
-    budgets_fit(0, 1);
-    assert_false(large_write_admits(&s, &part));
-    part.argument = first.id;
-    assert_true(large_write_admits(&s, &part));
-    part.argument = 2;
-    s.timekeeper.wall_ms = PARTS_IDLE_MS; /* the first was abandoned */
-    assert_true(large_write_admits(&s, &part));
-    budgets_fit(UINT64_MAX, 1);
-}
-
-/* Builds in `room` a multi-part transaction that applies `op` to key k. */
-static struct operation padded(enum op op, struct buf *room)
-{
-    const struct operation o = {.op = op, .key = slice_str("k")};
-
-    buf_clear(room);
-    transaction_begin(room, 0, 2, 0);
-    operation_encode(&o, room);
-    operation_encode(
-        &(struct operation){.op = OP_DELETE, .key = buf_slice(&value)}, room);
-    return (struct operation){.op = OP_TRANSACT, .key = o.key,
-                              .value = buf_slice(room)};
-}
-
-static bool leader_has_bytes(struct trial *x, void *bytes)
-{
-    const struct gathered *g =
-        trial_replica(trial_elect(x, 1), 1)->machine.parts.head;
-
-    return (g ? g->have : 0) >= *(size_t *)bytes;
-}
-
-/* Sends a large `op`, and fills the disks once `percent` of it has arrived. */
-static enum status fill_during(enum op op, unsigned percent)
-{
-    struct buf room = {0};
-    const struct operation o = padded(op, &room);
-    size_t bytes = o.value.size * percent / 100;
-
-    asking_send(trial_other(&t, trial_elect(&t, 1)), "", &o, NULL);
-    trial_wait(&t, 2000, leader_has_bytes, &bytes, "parts");
-    for (unsigned i = 0; i < t.c.o.nodes; i++)
-        t.c.nodes[i].loops[0].shard->nearly_full = true;
-    set_full(true);
-    trial_wait(&t, 2000, asking_answered, NULL, "an answer");
-    set_full(false);
-    trial_run(&t, PARTS_IDLE_MS);
-    buf_release(&room);
-    return asking.reply.status;
-}
-
-/* Would break: a full disk refuses a delete that spans several log entries. */
-static void a_full_disk_takes_one_that_only_removes(void **state UNUSED)
-{
-    const struct operation get = {.op = OP_GET, .key = slice_str("k")};
-    struct sim_node *n;
-
-    start(PART);
-    n = &t.c.nodes[0];
-    for (unsigned percent = 0; percent <= 100; percent += 50) {
-        assert_int_equal(fill_during(OP_SET, percent), STATUS_DISK_FULL);
-        assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
-        assert_int_equal(fill_during(OP_DELETE, percent), STATUS_OK);
-        assert_int_equal(ask_op(n, "", get, NULL)->status, STATUS_NOT_FOUND);
-        assert_int_equal(ask_op(n, "", set("k"), NULL)->status, STATUS_OK);
-    }
-    end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_disk_takes_one_that_only_removes),
-        cmocka_unit_test(a_memory_limit_admits_one_largest_value),
-        cmocka_unit_test(a_large_write_survives_a_slow_link),
-        cmocka_unit_test(backoff_resets_with_a_new_leader),
-        cmocka_unit_test(any_node_splits_a_large_write),
-        cmocka_unit_test(a_full_disk_refuses_it_at_once),
-        cmocka_unit_test(earlier_releases_get_no_parts),
-        cmocka_unit_test(others_go_between_the_parts),
-        cmocka_unit_test(parts_leave_half_the_time_to_others),
-        cmocka_unit_test(slow_syncs_are_shared_by_many_parts),
-        cmocka_unit_test(only_lasting_slow_syncs_widen_the_window),
-        cmocka_unit_test(the_same_connection_keeps_its_order),
-        cmocka_unit_test(a_leaderless_group_fails_fast),
-        cmocka_unit_test(another_leader_goes_on),
-        cmocka_unit_test(without_a_leader_it_is_refused_at_its_deadline),
-        cmocka_unit_test(consecutive_large_writes_are_split),
-        cmocka_unit_test(
-            a_queued_write_is_not_overtaken_when_its_slot_moves),
-        cmocka_unit_test(a_large_write_follows_its_slot),
-        cmocka_unit_test(abandoned_large_writes_make_room),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,9 +107,11 @@ static void run_past(uint64_t deadline)
     trial_run(&t, deadline + t.c.delay_max + 2 - cluster_wall(&t.c, leader));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
 /* Would break: an expired key is served until the background job removes it, or
  * is reported as expired before a committed entry has a later timestamp. */
-static void no_read_finds_a_key_after_its_deadline(void **state UNUSED)
+FIXTURE_TEST(no_read_finds_a_key_after_its_deadline)
 {
     int64_t (*const reads[])(struct sim_node *) = {by_get, by_call, by_scan};
 
@@ -124,7 +126,7 @@ static void no_read_finds_a_key_after_its_deadline(void **state UNUSED)
     trial_judge(&t);
 }
 
-static void no_read_finds_a_field_after_its_deadline(void **state UNUSED)
+FIXTURE_TEST(no_read_finds_a_field_after_its_deadline)
 {
     call(leader, "HSET h stays 1");
     for (unsigned i = 0; i < 10; i++) {
@@ -135,7 +137,7 @@ static void no_read_finds_a_field_after_its_deadline(void **state UNUSED)
 }
 
 /* Would break: all reads of a group wait for a sync whenever a key expires. */
-static void other_keys_are_read_without_an_entry(void **state UNUSED)
+FIXTURE_TEST(other_keys_are_read_without_an_entry)
 {
     const struct operation get = get_of("k");
     const struct replica *r = trial_replica(leader, 1);
@@ -155,7 +157,7 @@ static void other_keys_are_read_without_an_entry(void **state UNUSED)
 
 /* Would break: a leader whose wall clock is ahead treats live keys as
  * expired. */
-static void a_wrong_clock_at_the_leader_expires_nothing(void **state UNUSED)
+FIXTURE_TEST(a_wrong_clock_at_the_leader_expires_nothing)
 {
     uint64_t last;
 
@@ -181,7 +183,7 @@ static void note_reply(void *arg, struct sim_node *n, const struct effect *e)
 /* Would break: a read that is retried because its key had expired returns a
  * newer value than the next read of its pipeline. Here some writes expire at
  * once, and store reads finish in any order. */
-static void pipelined_reads_never_go_backwards(void **state UNUSED)
+FIXTURE_TEST(pipelined_reads_never_go_backwards)
 {
     struct operation write = {.op = OP_SET, .flags = OPERATION_TTL,
                               .key = slice_str("k")};
@@ -208,19 +210,4 @@ static void pipelined_reads_never_go_backwards(void **state UNUSED)
     }
     assert_true(found > 100);
     trial_judge(&t);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(no_read_finds_a_key_after_its_deadline),
-        TEST(no_read_finds_a_field_after_its_deadline),
-        TEST(other_keys_are_read_without_an_entry),
-        TEST(a_wrong_clock_at_the_leader_expires_nothing),
-        TEST(pipelined_reads_never_go_backwards),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

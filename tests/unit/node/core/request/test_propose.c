@@ -5,7 +5,7 @@ static struct trial t;
 
 /* Would break: one SETBIT would stop the replicas of all nodes that are not
  * upgraded yet. */
-static void what_an_older_node_does_not_know_is_refused(void **state)
+TEST(what_an_older_node_does_not_know_is_refused)
 {
     struct cluster_options o = trial_three();
     const struct operation bit = {.op = OP_SET_BIT, .argument = 1,
@@ -14,7 +14,6 @@ static void what_an_older_node_does_not_know_is_refused(void **state)
     struct peer *p;
     struct event up = {.peer = {.channel = CHANNEL_CONTROL, .older = true}};
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     asking_begin(&t);
@@ -34,12 +33,11 @@ static void what_an_older_node_does_not_know_is_refused(void **state)
 }
 
 /* A nearly full disk refuses SETs, but accepts deletes, which free space. */
-static void a_nearly_full_disk_refuses_only_sets(void **state)
+TEST(a_nearly_full_disk_refuses_only_sets)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
@@ -59,14 +57,13 @@ static void a_nearly_full_disk_refuses_only_sets(void **state)
 
 /* Would break: deletes use up the log space that elections need, and then even
  * reads fail. */
-static void a_log_without_space_refuses_deletes_too(void **state)
+TEST(a_log_without_space_refuses_deletes_too)
 {
     struct cluster_options o = trial_three();
     struct event e = {.type = EVENT_DISK, .disk.log_full = true};
     struct sim_node *leader;
     size_t deleted, read;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
@@ -84,14 +81,13 @@ static void a_log_without_space_refuses_deletes_too(void **state)
 }
 
 /* Writes over the limit get BUSY, and accepted writes are not lost. */
-static void pending_writes_are_bounded(void **state)
+TEST(pending_writes_are_bounded)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     size_t number[4];
     unsigned ok = 0, busy = 0;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     leader->loops[0].shard->o.pending_bytes_max = 300;
@@ -108,16 +104,4 @@ static void pending_writes_are_bounded(void **state)
     leader->loops[0].shard->o.pending_bytes_max = 1 << 20;
     trial_judge(&t);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_an_older_node_does_not_know_is_refused),
-        cmocka_unit_test(a_nearly_full_disk_refuses_only_sets),
-        cmocka_unit_test(a_log_without_space_refuses_deletes_too),
-        cmocka_unit_test(pending_writes_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

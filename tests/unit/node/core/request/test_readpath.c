@@ -15,13 +15,12 @@ static bool led_by_another(struct trial *x, void *arg)
 }
 
 /* The classic: a leader that does not know yet that it is none. */
-static void an_isolated_leader_does_not_read_old_values(void **state)
+TEST(an_isolated_leader_does_not_read_old_values)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old, *other;
     size_t stale;
 
-    (void)state;
     trial_start(&t, &o);
     old = trial_elect(&t, 1);
     other = trial_other(&t, old);
@@ -41,12 +40,11 @@ static void an_isolated_leader_does_not_read_old_values(void **state)
 }
 
 /* A read needs a majority, not the one voter that was asked first. */
-static void a_silent_voter_costs_a_read_only_the_hedge(void **state)
+TEST(a_silent_voter_costs_a_read_only_the_hedge)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     for (unsigned i = 0; i < o.nodes; i++) {
@@ -67,13 +65,12 @@ static void a_silent_voter_costs_a_read_only_the_hedge(void **state)
 
 /* Broken: a group stays among those that are looked at every few milliseconds,
  * or is there once for each round; or it is forgotten while it waits. */
-static void only_groups_that_ask_are_hedged(void **state)
+TEST(only_groups_that_ask_are_hedged)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     const struct shard *s;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     s = leader->loops[0].shard;
@@ -90,6 +87,193 @@ static void only_groups_that_ask_are_hedged(void **state)
     cluster_heal(&t.c);
     trial_run(&t, 3000);
     assert_int_equal(s->asking.size, 0);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Make the group's member `standby` one; `leader` leads it. */
+static void demote(struct sim_node *leader, struct sim_node *standby)
+{
+    struct replica *r = trial_replica(leader, 1);
+    struct members to = *group_members(r->raft);
+    uint64_t id = trial_replica(standby, 1)->id;
+
+    for (unsigned i = 0; i < to.n; i++)
+        if (to.v[i].replica == id)
+            to.v[i].role = MEMBER_STANDBY;
+    assert_int_equal(group_change(r->raft, cluster_clock(&t.c, leader), &to,
+                                  &loop_of(leader, 1)->shard->raft_fx),
+                     STATUS_OK);
+    cluster_carry(&t.c, leader, r);
+    trial_run(&t, 500);
+    assert_int_equal(members_voters(group_members(r->raft)), 2);
+}
+
+/* Broken: a leader that is none any more, and that only a standby still hears,
+ * would read what may be old. */
+TEST(a_standby_confirms_no_read)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader, *voter;
+    size_t get;
+
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    voter = trial_other(&t, leader);
+    for (unsigned i = 0; i < o.nodes; i++)
+        if (&t.c.nodes[i] != leader && &t.c.nodes[i] != voter)
+            demote(leader, &t.c.nodes[i]);
+    voter->paused_until = t.c.now + 300;
+    get = trial_ask(&t, leader, OP_GET, 0);
+    trial_run(&t, 250);
+    assert_int_equal(trial_past(&t, get)->state, PAST_PENDING);
+    trial_run(&t, 500);
+    assert_int_equal(trial_past(&t, get)->state, PAST_ANSWERED);
+    assert_int_equal(trial_past(&t, get)->status, STATUS_NOT_FOUND);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Requests of one connection are pipelined: a get behind a set sees it, through
+ * the leader and through any other node. */
+TEST(a_read_sees_its_own_connections_writes)
+{
+    struct cluster_options o = trial_three();
+
+    trial_start(&t, &o);
+    trial_run(&t, 5000); /* leadership has settled */
+    t.c.disk_max = 30; /* writes take their time */
+    for (unsigned i = 0; i < 60; i++) {
+        struct sim_node *n = &t.c.nodes[i % 3];
+        size_t set = trial_ask(&t, n, OP_SET, 0);
+        size_t get = trial_ask(&t, n, OP_GET, 0);
+        trial_run(&t, 150);
+        assert_int_equal(trial_past(&t, set)->status, STATUS_OK);
+        assert_int_equal(trial_past(&t, get)->status, STATUS_OK);
+        assert_int_equal(trial_past(&t, get)->value, set);
+    }
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* Who asks for less than the latest gets it from any replica, alone. */
+TEST(a_stale_read_needs_nobody)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader, *alone;
+    size_t set, get;
+
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    alone = trial_other(&t, leader);
+    set = trial_ask(&t, leader, OP_SET, 0);
+    trial_run(&t, 500);
+    trial_isolate(&t, alone, true);
+    trial_run(&t, 3000);
+    get = clients_ask(&t.clients, 5, alone, OP_GET, READ_STALE, 0);
+    trial_run(&t, 5);
+    assert_int_equal(trial_past(&t, get)->status, STATUS_OK);
+    assert_int_equal(trial_past(&t, get)->value, set);
+    cluster_heal(&t.c);
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+/* How many keys does a stale scan find there? */
+static uint32_t count(struct sim_node *n)
+{
+    const struct scan scan = {.group = 1, .flags = SCAN_STALE};
+    struct operation o = {.op = OP_SCAN, .flags = OPERATION_STALE};
+    struct scan_page page;
+    struct buf value = {0};
+
+    scan_encode(&scan, &value);
+    o.value = buf_slice(&value);
+    asking_send(n, "", &o, NULL);
+    buf_release(&value);
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    assert_int_equal(scan_page_decode(asking.reply.value, &page), STATUS_OK);
+    return page.records;
+}
+
+static enum status stale_get(struct sim_node *n)
+{
+    const struct operation get = {.op = OP_GET, .flags = OPERATION_STALE,
+                                  .key = slice_str("k")};
+
+    asking_send(n, "", &get, NULL);
+    return asking_wait()->status;
+}
+
+static void flush(struct sim_node *n)
+{
+    struct event e = {.type = EVENT_FLUSH_WANTED};
+
+    e.flush_wanted.group = 1;
+    loop_post_event(&t.c, &n->loops[0], loop_of(n, 1), &e);
+    trial_run(&t, 400);
+}
+
+/* Broken: a node that is cut off would give what has expired for as long as it
+ * is, for its group's clock stands still; started there, it knows no other. */
+TEST(what_has_expired_goes_where_nothing_is_heard)
+{
+    struct cluster_options o = trial_three();
+    struct operation set = {.op = OP_SET, .key = slice_str("k"),
+                            .flags = OPERATION_TTL, .expire = 5000};
+
+    for (unsigned restarted = 0; restarted < 2; restarted++) {
+        struct sim_node *n;
+        trial_start(&t, &o);
+        trial_run(&t, 3000);
+        asking_begin(&t);
+        n = trial_other(&t, trial_elect(&t, 1));
+        assert_int_equal(ask_op(n, "", set, NULL)->status, STATUS_OK);
+        trial_run(&t, 400); /* it hears that this is committed */
+        flush(n);
+        trial_isolate(&t, n, true);
+        if (restarted) {
+            start_crash(&t.c, n);
+            trial_run(&t, 100);
+            start_node(&t.c, n);
+        }
+        trial_run(&t, 1000);
+        assert_int_equal(stale_get(n), STATUS_OK);
+        assert_int_equal(count(n), 1);
+        trial_run(&t, restarted ? 10000 : 5000);
+        assert_int_equal(stale_get(n), STATUS_NOT_FOUND);
+        assert_int_equal(count(n), 0);
+        trial_isolate(&t, n, false);
+        trial_judge(&t);
+        trial_release(&t);
+        asking_end();
+    }
+}
+
+/* A door with a wrong map sends a key to a group that has never heard of it:
+ * "not found" would be a lie. */
+TEST(a_group_reads_only_its_own_slots)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+    size_t get;
+
+    o.groups = 2;
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    assert_int_equal(
+        trial_answer(&t, leader, OP_SET, KEYS_PER_GROUP)->status, STATUS_OK);
+    leader->lost_until = UINT64_MAX;
+    assert_int_equal(
+        trial_answer(&t, leader, OP_GET, KEYS_PER_GROUP)->status,
+        STATUS_MOVED);
+    get = clients_ask(&t.clients, 5, leader, OP_GET, READ_STALE,
+                      KEYS_PER_GROUP);
+    trial_run(&t, 5);
+    assert_int_equal(trial_past(&t, get)->status, STATUS_MOVED);
+    leader->lost_until = 0;
+    assert_int_equal(
+        trial_answer(&t, leader, OP_GET, KEYS_PER_GROUP)->status, STATUS_OK);
     trial_judge(&t);
     trial_release(&t);
 }
@@ -116,7 +300,7 @@ static bool confirms(struct shard *s, struct peer *p, uint64_t replica,
 
 /* Would break: a replica that has taken the place of a voter on its node
  * confirms what only that voter could. */
-static void who_is_asked_is_named(void **state)
+TEST(who_is_asked_is_named)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *other;
@@ -124,7 +308,6 @@ static void who_is_asked_is_named(void **state)
     struct shard *s;
     struct peer *p;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     other = trial_other(&t, leader);
@@ -137,135 +320,14 @@ static void who_is_asked_is_named(void **state)
     trial_release(&t);
 }
 
-/* Make the group's member `standby` one; `leader` leads it. */
-static void demote(struct sim_node *leader, struct sim_node *standby)
-{
-    struct replica *r = trial_replica(leader, 1);
-    struct members to = *group_members(r->raft);
-    uint64_t id = trial_replica(standby, 1)->id;
-
-    for (unsigned i = 0; i < to.n; i++)
-        if (to.v[i].replica == id)
-            to.v[i].role = MEMBER_STANDBY;
-    assert_int_equal(group_change(r->raft, cluster_clock(&t.c, leader), &to,
-                                  &loop_of(leader, 1)->shard->raft_fx),
-                     STATUS_OK);
-    cluster_carry(&t.c, leader, r);
-    trial_run(&t, 500);
-    assert_int_equal(members_voters(group_members(r->raft)), 2);
-}
-
-/* Broken: a leader that is none any more, and that only a standby still hears,
- * would read what may be old. */
-static void a_standby_confirms_no_read(void **state)
-{
-    struct cluster_options o = trial_three();
-    struct sim_node *leader, *voter;
-    size_t get;
-
-    (void)state;
-    trial_start(&t, &o);
-    leader = trial_elect(&t, 1);
-    voter = trial_other(&t, leader);
-    for (unsigned i = 0; i < o.nodes; i++)
-        if (&t.c.nodes[i] != leader && &t.c.nodes[i] != voter)
-            demote(leader, &t.c.nodes[i]);
-    voter->paused_until = t.c.now + 300;
-    get = trial_ask(&t, leader, OP_GET, 0);
-    trial_run(&t, 250);
-    assert_int_equal(trial_past(&t, get)->state, PAST_PENDING);
-    trial_run(&t, 500);
-    assert_int_equal(trial_past(&t, get)->state, PAST_ANSWERED);
-    assert_int_equal(trial_past(&t, get)->status, STATUS_NOT_FOUND);
-    trial_judge(&t);
-    trial_release(&t);
-}
-
-/* Requests of one connection are pipelined: a get behind a set sees it, through
- * the leader and through any other node. */
-static void a_read_sees_its_own_connections_writes(void **state)
-{
-    struct cluster_options o = trial_three();
-
-    (void)state;
-    trial_start(&t, &o);
-    trial_run(&t, 5000); /* leadership has settled */
-    t.c.disk_max = 30; /* writes take their time */
-    for (unsigned i = 0; i < 60; i++) {
-        struct sim_node *n = &t.c.nodes[i % 3];
-        size_t set = trial_ask(&t, n, OP_SET, 0);
-        size_t get = trial_ask(&t, n, OP_GET, 0);
-        trial_run(&t, 150);
-        assert_int_equal(trial_past(&t, set)->status, STATUS_OK);
-        assert_int_equal(trial_past(&t, get)->status, STATUS_OK);
-        assert_int_equal(trial_past(&t, get)->value, set);
-    }
-    trial_judge(&t);
-    trial_release(&t);
-}
-
-/* Who asks for less than the latest gets it from any replica, alone. */
-static void a_stale_read_needs_nobody(void **state)
-{
-    struct cluster_options o = trial_three();
-    struct sim_node *leader, *alone;
-    size_t set, get;
-
-    (void)state;
-    trial_start(&t, &o);
-    leader = trial_elect(&t, 1);
-    alone = trial_other(&t, leader);
-    set = trial_ask(&t, leader, OP_SET, 0);
-    trial_run(&t, 500);
-    trial_isolate(&t, alone, true);
-    trial_run(&t, 3000);
-    get = clients_ask(&t.clients, 5, alone, OP_GET, READ_STALE, 0);
-    trial_run(&t, 5);
-    assert_int_equal(trial_past(&t, get)->status, STATUS_OK);
-    assert_int_equal(trial_past(&t, get)->value, set);
-    cluster_heal(&t.c);
-    trial_judge(&t);
-    trial_release(&t);
-}
-
-/* A door with a wrong map sends a key to a group that has never heard of it:
- * "not found" would be a lie. */
-static void a_group_reads_only_its_own_slots(void **state)
-{
-    struct cluster_options o = trial_three();
-    struct sim_node *leader;
-    size_t get;
-
-    (void)state;
-    o.groups = 2;
-    trial_start(&t, &o);
-    leader = trial_elect(&t, 1);
-    assert_int_equal(
-        trial_answer(&t, leader, OP_SET, KEYS_PER_GROUP)->status, STATUS_OK);
-    leader->lost_until = UINT64_MAX;
-    assert_int_equal(
-        trial_answer(&t, leader, OP_GET, KEYS_PER_GROUP)->status,
-        STATUS_MOVED);
-    get = clients_ask(&t.clients, 5, leader, OP_GET, READ_STALE,
-                      KEYS_PER_GROUP);
-    trial_run(&t, 5);
-    assert_int_equal(trial_past(&t, get)->status, STATUS_MOVED);
-    leader->lost_until = 0;
-    assert_int_equal(
-        trial_answer(&t, leader, OP_GET, KEYS_PER_GROUP)->status, STATUS_OK);
-    trial_judge(&t);
-    trial_release(&t);
-}
-
 /* Many reads, few rounds: what comes while one is under way shares the next. */
-static void reads_of_a_burst_share_a_round(void **state)
+TEST(reads_of_a_burst_share_a_round)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     struct shard *s;
     uint64_t before = 0, rounds = 0;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     s = leader->loops[0].shard;
@@ -284,13 +346,12 @@ static void reads_of_a_burst_share_a_round(void **state)
 
 /* Broken: what a voter said before the read was there would confirm it; since
  * then another leader may have been elected, and have written. */
-static void a_read_does_not_join_the_round_under_way(void **state)
+TEST(a_read_does_not_join_the_round_under_way)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     size_t first, second;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000); /* leadership is where the map wants it */
     leader = trial_elect(&t, 1);
@@ -312,13 +373,12 @@ static void a_read_does_not_join_the_round_under_way(void **state)
 
 /* What the store cannot give may be anything: the replica takes no part any
  * more, and who asked is told to ask again. */
-static void a_store_that_cannot_be_read_is_quarantined(void **state)
+TEST(a_store_that_cannot_be_read_is_quarantined)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     enum status st = STATUS_OK;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000); /* leadership is where the map wants it */
     leader = trial_elect(&t, 1);
@@ -376,34 +436,8 @@ static enum status find_nothing(struct sim_node *n, uint64_t token)
     return asking_wait()->status;
 }
 
-/* Broken: the key's slot had gone meanwhile, of which such a store tells
- * nobody, and the key was said not to be there. */
-static void a_held_read_is_not_of_a_snapshot_or_another_replica(void **state)
-{
-    struct cluster_options o = flushing(0);
-    struct sim_node *n;
-    uint64_t token;
-
-    (void)state;
-    o.groups = 1;
-    n = left_behind(&o);
-    start_node(&t.c, n);
-    asking_begin(&t);
-    assert_int_equal(find_nothing(n, held_get(n)), STATUS_NOT_FOUND);
-    token = held_get(n);
-    trial_run(&t, 5000);
-    assert_int_equal(t.c.count.installs, 1);
-    assert_int_equal(find_nothing(n, token), STATUS_UNAVAILABLE);
-    trial_replica(n, 1)->id++; /* it asks the one before this */
-    token = held_get(n);
-    trial_replica(n, 1)->id--;
-    assert_int_equal(find_nothing(n, token), STATUS_UNAVAILABLE);
-    trial_release(&t);
-    asking_end();
-}
-
 /* Broken: it was read from the store that had lost what was not flushed. */
-static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
+TEST(a_read_that_was_held_over_a_reopening_is_refused)
 {
     const struct slice words[] = {slice_str("HLEN"), slice_str("k")};
     struct cluster_options o = trial_three();
@@ -413,7 +447,6 @@ static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
     struct read_call look;
     uint64_t token, get;
 
-    (void)state;
     o.groups = 1;
     trial_start(&t, &o);
     asking_begin(&t);
@@ -438,76 +471,54 @@ static void a_read_that_was_held_over_a_reopening_is_refused(void **state)
     asking_end();
 }
 
-/* How many keys does a stale scan find there? */
-static uint32_t count(struct sim_node *n)
+/* Broken: the key's slot had gone meanwhile, of which such a store tells
+ * nobody, and the key was said not to be there. */
+TEST(a_held_read_is_not_of_a_snapshot_or_another_replica)
 {
-    const struct scan scan = {.group = 1, .flags = SCAN_STALE};
-    struct operation o = {.op = OP_SCAN, .flags = OPERATION_STALE};
-    struct scan_page page;
-    struct buf value = {0};
+    struct cluster_options o = flushing(0);
+    struct sim_node *n;
+    uint64_t token;
 
-    scan_encode(&scan, &value);
-    o.value = buf_slice(&value);
-    asking_send(n, "", &o, NULL);
-    buf_release(&value);
-    assert_int_equal(asking_wait()->status, STATUS_OK);
-    assert_int_equal(scan_page_decode(asking.reply.value, &page), STATUS_OK);
-    return page.records;
+    o.groups = 1;
+    n = left_behind(&o);
+    start_node(&t.c, n);
+    asking_begin(&t);
+    assert_int_equal(find_nothing(n, held_get(n)), STATUS_NOT_FOUND);
+    token = held_get(n);
+    trial_run(&t, 5000);
+    assert_int_equal(t.c.count.installs, 1);
+    assert_int_equal(find_nothing(n, token), STATUS_UNAVAILABLE);
+    trial_replica(n, 1)->id++; /* it asks the one before this */
+    token = held_get(n);
+    trial_replica(n, 1)->id--;
+    assert_int_equal(find_nothing(n, token), STATUS_UNAVAILABLE);
+    trial_release(&t);
+    asking_end();
 }
 
-static enum status stale_get(struct sim_node *n)
+/* Broken: a read queues behind a round that the hedge of the last one left. */
+TEST(a_read_takes_one_round_trip_on_a_slow_network)
 {
-    const struct operation get = {.op = OP_GET, .flags = OPERATION_STALE,
-                                  .key = slice_str("k")};
-
-    asking_send(n, "", &get, NULL);
-    return asking_wait()->status;
-}
-
-static void flush(struct sim_node *n)
-{
-    struct event e = {.type = EVENT_FLUSH_WANTED};
-
-    e.flush_wanted.group = 1;
-    loop_post_event(&t.c, &n->loops[0], loop_of(n, 1), &e);
-    trial_run(&t, 400);
-}
-
-/* Broken: a node that is cut off would give what has expired for as long as it
- * is, for its group's clock stands still; started there, it knows no other. */
-static void what_has_expired_goes_where_nothing_is_heard(void **state)
-{
+    enum { ONE_WAY_MS = 5, READS = 20 };
     struct cluster_options o = trial_three();
-    struct operation set = {.op = OP_SET, .key = slice_str("k"),
-                            .flags = OPERATION_TTL, .expire = 5000};
+    struct sim_node *leader;
 
-    (void)state;
-    for (unsigned restarted = 0; restarted < 2; restarted++) {
-        struct sim_node *n;
-        trial_start(&t, &o);
-        trial_run(&t, 3000);
-        asking_begin(&t);
-        n = trial_other(&t, trial_elect(&t, 1));
-        assert_int_equal(ask_op(n, "", set, NULL)->status, STATUS_OK);
-        trial_run(&t, 400); /* it hears that this is committed */
-        flush(n);
-        trial_isolate(&t, n, true);
-        if (restarted) {
-            start_crash(&t.c, n);
-            trial_run(&t, 100);
-            start_node(&t.c, n);
-        }
-        trial_run(&t, 1000);
-        assert_int_equal(stale_get(n), STATUS_OK);
-        assert_int_equal(count(n), 1);
-        trial_run(&t, restarted ? 10000 : 5000);
-        assert_int_equal(stale_get(n), STATUS_NOT_FOUND);
-        assert_int_equal(count(n), 0);
-        trial_isolate(&t, n, false);
-        trial_judge(&t);
-        trial_release(&t);
-        asking_end();
+    trial_start(&t, &o);
+    trial_run(&t, 5000); /* leadership has settled */
+    leader = trial_elect(&t, 1);
+    t.c.delay_max = t.c.store_max = 0;
+    for (unsigned i = 0; i < o.nodes * o.nodes; i++)
+        network_lag(&t.c, i / o.nodes, i % o.nodes, ONE_WAY_MS);
+    for (uint64_t i = 0, first = 0; i < READS; i++) {
+        uint64_t begun = t.c.now;
+        size_t get = trial_ask(&t, leader, OP_GET, 0);
+        while (trial_past(&t, get)->state == PAST_PENDING)
+            trial_run(&t, 1);
+        assert_int_equal(trial_past(&t, get)->status, STATUS_NOT_FOUND);
+        first = i ? first : t.c.now - begun;
+        assert_in_range(t.c.now - begun, 2 * ONE_WAY_MS, first);
     }
+    trial_release(&t);
 }
 
 /* Begin a round for group 1: is `p` the one peer that is asked? */
@@ -530,7 +541,7 @@ static bool asks_first(struct shard *s, const struct peer *p)
 
 /* Broken: a round has a frame to itself while one leaves for another voter; or
  * each read waits for the hedge as long as one voter is slow. */
-static void the_cheapest_voter_is_asked_first(void **state UNUSED)
+TEST(the_cheapest_voter_is_asked_first)
 {
     struct cluster_options o = trial_three();
 
@@ -556,33 +567,8 @@ static void the_cheapest_voter_is_asked_first(void **state UNUSED)
     }
 }
 
-/* Broken: a read queues behind a round that the hedge of the last one left. */
-static void a_read_takes_one_round_trip_on_a_slow_network(void **state UNUSED)
-{
-    enum { ONE_WAY_MS = 5, READS = 20 };
-    struct cluster_options o = trial_three();
-    struct sim_node *leader;
-
-    trial_start(&t, &o);
-    trial_run(&t, 5000); /* leadership has settled */
-    leader = trial_elect(&t, 1);
-    t.c.delay_max = t.c.store_max = 0;
-    for (unsigned i = 0; i < o.nodes * o.nodes; i++)
-        network_lag(&t.c, i / o.nodes, i % o.nodes, ONE_WAY_MS);
-    for (uint64_t i = 0, first = 0; i < READS; i++) {
-        uint64_t begun = t.c.now;
-        size_t get = trial_ask(&t, leader, OP_GET, 0);
-        while (trial_past(&t, get)->state == PAST_PENDING)
-            trial_run(&t, 1);
-        assert_int_equal(trial_past(&t, get)->status, STATUS_NOT_FOUND);
-        first = i ? first : t.c.now - begun;
-        assert_in_range(t.c.now - begun, 2 * ONE_WAY_MS, first);
-    }
-    trial_release(&t);
-}
-
 /* Broken: the clock of the last entry before an outage decides what is due. */
-static void a_key_is_gone_after_an_outage(void **state UNUSED)
+TEST(a_key_is_gone_after_an_outage)
 {
     const struct operation set = {.op = OP_SET, .flags = OPERATION_TTL,
                                   .expire = 1000, .key = slice_str("token")};
@@ -652,35 +638,9 @@ static bool reads_after_removal(unsigned voters, bool removes_answerer)
 
 /* Broken: a voter whose place in the list has changed counts twice; or all
  * reads of the group wait for a majority of the former list. */
-static void a_round_counts_the_latest_members(void **state UNUSED)
+TEST(a_round_counts_the_latest_members)
 {
     assert_false(reads_after_removal(5, false));
     assert_true(reads_after_removal(4, false));
     assert_false(reads_after_removal(4, true));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_isolated_leader_does_not_read_old_values),
-        cmocka_unit_test(a_silent_voter_costs_a_read_only_the_hedge),
-        cmocka_unit_test(only_groups_that_ask_are_hedged),
-        cmocka_unit_test(a_standby_confirms_no_read),
-        cmocka_unit_test(a_read_sees_its_own_connections_writes),
-        cmocka_unit_test(a_stale_read_needs_nobody),
-        cmocka_unit_test(what_has_expired_goes_where_nothing_is_heard),
-        cmocka_unit_test(a_group_reads_only_its_own_slots),
-        cmocka_unit_test(who_is_asked_is_named),
-        cmocka_unit_test(reads_of_a_burst_share_a_round),
-        cmocka_unit_test(a_read_does_not_join_the_round_under_way),
-        cmocka_unit_test(a_store_that_cannot_be_read_is_quarantined),
-        cmocka_unit_test(a_read_that_was_held_over_a_reopening_is_refused),
-        cmocka_unit_test(a_held_read_is_not_of_a_snapshot_or_another_replica),
-        cmocka_unit_test(a_read_takes_one_round_trip_on_a_slow_network),
-        cmocka_unit_test(the_cheapest_voter_is_asked_first),
-        cmocka_unit_test(a_key_is_gone_after_an_outage),
-        cmocka_unit_test(a_round_counts_the_latest_members),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

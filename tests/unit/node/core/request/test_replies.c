@@ -6,15 +6,57 @@
 
 static struct trial t;
 
+/* Returns the reply that a peer with a full link gets for a value of `size`
+ * bytes. */
+static struct reply sent_instead(struct shard *s, size_t size)
+{
+    static const uint8_t value[100000];
+    struct peer *p = &s->peers[0];
+    struct reply r = {.has_value = true, .value = slice_of(value, size)};
+    struct reader in;
+    enum item_type type;
+    struct slice body;
+    uint32_t refused;
+    uint64_t id;
+
+    p->full = true;
+    buf_clear(&p->out[CHANNEL_BULK]);
+    replies_send(s, (struct origin){.conn = peers_origin(p)}, OP_GET, &r, NULL);
+    in = reader_of(buf_slice(&p->out[CHANNEL_BULK]));
+    assert_true(item_next(&in, &type, &body));
+    assert_true(forward_reply_decode(body, &id, &refused, &r));
+    return r;
+}
+
+/* Would break: a burst of large reads keeps small ones out, or the other node
+ * cannot tell how much room to reserve. */
+TEST(a_full_link_refuses_large_values_first)
+{
+    for (unsigned level = SINCE_6; level <= SINCE_7; level++) {
+        struct cluster_options o = trial_three();
+        unsigned small = 0;
+        struct shard *s;
+        o.level = level;
+        trial_start(&t, &o);
+        s = trial_elect(&t, 1)->loops[0].shard;
+        assert_int_equal(sent_instead(s, 100000).status, STATUS_BUSY);
+        assert_int_equal(sent_instead(s, 100000).argument,
+                         level == SINCE_7 ? 100000 : 0);
+        while (small < 10000 && sent_instead(s, 1000).status == STATUS_OK)
+            small++;
+        assert_in_range(small, 100, 9999);
+        trial_release(&t);
+    }
+}
+
 /* A deposed leader fails its pending reads without waiting for their
  * deadline. */
-static void deposed_leaders_answer_their_reads(void **state)
+TEST(deposed_leaders_answer_their_reads)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     size_t number;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     t.clients.deadline_ms = 600000;
@@ -53,12 +95,11 @@ static void watch_items(void *arg UNUSED, struct sim_node *n UNUSED,
 
 /* The reply to a forwarded request is dropped if the forwarding node has
  * restarted, since it may have reused the request's ID. */
-static void an_answer_does_not_go_to_a_nodes_next_life(void **state)
+TEST(an_answer_does_not_go_to_a_nodes_next_life)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *other;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000); /* lets leadership settle */
     leader = trial_elect(&t, 1);
@@ -82,58 +123,4 @@ static void an_answer_does_not_go_to_a_nodes_next_life(void **state)
     assert_int_equal(answered, 1);
     trial_judge(&t);
     trial_release(&t);
-}
-
-/* Returns the reply that a peer with a full link gets for a value of `size`
- * bytes. */
-static struct reply sent_instead(struct shard *s, size_t size)
-{
-    static const uint8_t value[100000];
-    struct peer *p = &s->peers[0];
-    struct reply r = {.has_value = true, .value = slice_of(value, size)};
-    struct reader in;
-    enum item_type type;
-    struct slice body;
-    uint32_t refused;
-    uint64_t id;
-
-    p->full = true;
-    buf_clear(&p->out[CHANNEL_BULK]);
-    replies_send(s, (struct origin){.conn = peers_origin(p)}, OP_GET, &r, NULL);
-    in = reader_of(buf_slice(&p->out[CHANNEL_BULK]));
-    assert_true(item_next(&in, &type, &body));
-    assert_true(forward_reply_decode(body, &id, &refused, &r));
-    return r;
-}
-
-/* Would break: a burst of large reads keeps small ones out, or the other node
- * cannot tell how much room to reserve. */
-static void a_full_link_refuses_large_values_first(void **state UNUSED)
-{
-    for (unsigned level = SINCE_6; level <= SINCE_7; level++) {
-        struct cluster_options o = trial_three();
-        unsigned small = 0;
-        struct shard *s;
-        o.level = level;
-        trial_start(&t, &o);
-        s = trial_elect(&t, 1)->loops[0].shard;
-        assert_int_equal(sent_instead(s, 100000).status, STATUS_BUSY);
-        assert_int_equal(sent_instead(s, 100000).argument,
-                         level == SINCE_7 ? 100000 : 0);
-        while (small < 10000 && sent_instead(s, 1000).status == STATUS_OK)
-            small++;
-        assert_in_range(small, 100, 9999);
-        trial_release(&t);
-    }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_link_refuses_large_values_first),
-        cmocka_unit_test(deposed_leaders_answer_their_reads),
-        cmocka_unit_test(an_answer_does_not_go_to_a_nodes_next_life),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

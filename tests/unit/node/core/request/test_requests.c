@@ -4,11 +4,10 @@
 static struct trial t;
 
 /* Any node takes any request. */
-static void every_node_and_shard_serves_every_key(void **state)
+TEST(every_node_and_shard_serves_every_key)
 {
     struct cluster_options o = trial_three();
 
-    (void)state;
     o.groups = 4;
     o.loops = 3;
     trial_start(&t, &o);
@@ -32,13 +31,12 @@ static void every_node_and_shard_serves_every_key(void **state)
 
 /* Without a leader a request is refused at once, not kept until its deadline;
  * a write that was refused can be repeated safely. */
-static void without_a_leader_requests_are_refused_at_once(void **state)
+TEST(without_a_leader_requests_are_refused_at_once)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
     size_t number;
 
-    (void)state;
     trial_start(&t, &o);
     n = trial_other(&t, trial_elect(&t, 1));
     t.clients.deadline_ms = 60000;
@@ -55,12 +53,11 @@ static void without_a_leader_requests_are_refused_at_once(void **state)
     trial_release(&t);
 }
 
-static void an_unknown_keyspace_is_refused(void **state)
+TEST(an_unknown_keyspace_is_refused)
 {
     struct cluster_options o = trial_three();
     const struct operation get = {.op = OP_GET, .key = slice_str("k")};
 
-    (void)state;
     trial_start(&t, &o);
     asking_begin(&t);
     asking_send(&t.c.nodes[0], "nowhere", &get, NULL);
@@ -73,7 +70,7 @@ static void an_unknown_keyspace_is_refused(void **state)
 
 /* What was passed on is never passed on again: two nodes that each believe the
  * other leads would play ball with it. */
-static void a_forwarded_request_is_not_forwarded_again(void **state)
+TEST(a_forwarded_request_is_not_forwarded_again)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader, *follower, *from;
@@ -89,7 +86,6 @@ static void a_forwarded_request_is_not_forwarded_again(void **state)
     uint64_t id;
     uint32_t refused;
 
-    (void)state;
     trial_start(&t, &o);
     leader = trial_elect(&t, 1);
     follower = trial_other(&t, leader);
@@ -129,13 +125,12 @@ static void transfer(struct sim_node *from, struct sim_node *to)
 }
 
 /* The old leader is alive, and will report the outcome of the first one. */
-static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
+TEST(what_is_on_its_way_to_an_old_leader_is_not_overtaken)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old, *via;
     size_t first, second, get, third;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     old = trial_elect(&t, 1);
@@ -164,12 +159,11 @@ static void what_is_on_its_way_to_an_old_leader_is_not_overtaken(void **state)
 
 /* Would break: no node would answer for the group to clients of Redis Cluster,
  * whose KEYS would leave it out; or one that is cut off would not know so. */
-static void who_leads_no_more_is_named_until_another_does(void **state)
+TEST(who_leads_no_more_is_named_until_another_does)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old;
 
-    (void)state;
     trial_start(&t, &o);
     trial_run(&t, 5000);
     old = trial_elect(&t, 1);
@@ -232,7 +226,7 @@ static void resumes(unsigned nodes, unsigned loops, bool disk_hangs)
 }
 
 /* Broken: they wait until their deadline, and hold up their connection. */
-static void an_election_releases_forwarded_requests(void **state UNUSED)
+TEST(an_election_releases_forwarded_requests)
 {
     resumes(3, 1, false);
     resumes(3, 3, false);
@@ -242,7 +236,7 @@ static void an_election_releases_forwarded_requests(void **state UNUSED)
 }
 
 /* Broken: a former leader that sends but does not receive is waited for. */
-static void a_former_leader_has_a_second_to_reply(void **state UNUSED)
+TEST(a_former_leader_has_a_second_to_reply)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old, *via;
@@ -259,20 +253,4 @@ static void a_former_leader_has_a_second_to_reply(void **state UNUSED)
     trial_run(&t, 1100);
     assert_int_equal(trial_past(&t, set)->status, STATUS_UNKNOWN);
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_node_and_shard_serves_every_key),
-        cmocka_unit_test(without_a_leader_requests_are_refused_at_once),
-        cmocka_unit_test(an_unknown_keyspace_is_refused),
-        cmocka_unit_test(a_forwarded_request_is_not_forwarded_again),
-        cmocka_unit_test(what_is_on_its_way_to_an_old_leader_is_not_overtaken),
-        cmocka_unit_test(who_leads_no_more_is_named_until_another_does),
-        cmocka_unit_test(an_election_releases_forwarded_requests),
-        cmocka_unit_test(a_former_leader_has_a_second_to_reply),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

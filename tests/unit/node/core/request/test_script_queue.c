@@ -37,7 +37,7 @@ static void assert_counted(void)
 
 /* Would break: a rate limiter script needs one commit per request, or fails
  * with TRYAGAIN. */
-static void scripts_on_one_key_share_an_entry(void **state UNUSED)
+SCRIPTING_TEST(scripts_on_one_key_share_an_entry)
 {
     uint64_t before = entries();
 
@@ -49,7 +49,7 @@ static void scripts_on_one_key_share_an_entry(void **state UNUSED)
 
 /* Would break: a script overwrites a write made between its read and its write;
  * or the script starves. */
-static void plain_writes_come_before_or_behind(void **state UNUSED)
+SCRIPTING_TEST(plain_writes_come_before_or_behind)
 {
     for (unsigned ms = 0; ms < 600; ms++) {
         plain(leader, 0, OP_INCR);
@@ -66,7 +66,7 @@ static void plain_writes_come_before_or_behind(void **state UNUSED)
 /* Would break: two scripts that use KEYS to find a free name both take the same
  * one; or such a script starves, because any concurrent write makes it run
  * again. */
-static void no_key_comes_between_a_list_and_its_entry(void **state UNUSED)
+SCRIPTING_TEST(no_key_comes_between_a_list_and_its_entry)
 {
     static bool seen[ASKED_MAX];
     struct told *lists[201];
@@ -96,7 +96,7 @@ static void no_key_comes_between_a_list_and_its_entry(void **state UNUSED)
 
 /* Would break: a slow script that lists keys repeatedly blocks the group's
  * writes without ever succeeding. */
-static void a_slow_listing_script_is_refused(void **state UNUSED)
+SCRIPTING_TEST(a_slow_listing_script_is_refused)
 {
     struct told *slow = script(leader, 0, "kssssssa");
 
@@ -112,8 +112,7 @@ static void a_slow_listing_script_is_refused(void **state UNUSED)
 
 /* Would break: a script reads a key that expires before the script's writes are
  * committed, and recreates it without a TTL, so a rate limit never ends. */
-static void no_script_builds_on_what_expires_before_its_entry(
-    void **state UNUSED)
+SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry)
 {
     for (unsigned i = 0; i < 4; i++)
         script(leader, i, "ixd");
@@ -125,8 +124,7 @@ static void no_script_builds_on_what_expires_before_its_entry(
 
 /* Would break: a script that read a field commits after other clients saw the
  * field expire. */
-static void no_script_builds_on_a_field_that_expires_meanwhile(
-    void **state UNUSED)
+SCRIPTING_TEST(no_script_builds_on_a_field_that_expires_meanwhile)
 {
     struct buf room = {0};
 
@@ -139,8 +137,7 @@ static void no_script_builds_on_a_field_that_expires_meanwhile(
 
 /* Would break: a script never commits while fields expire faster than it
  * runs. */
-static void a_script_that_fields_outrun_goes_to_the_coordinator(
-    void **state UNUSED)
+SCRIPTING_TEST(a_script_that_fields_outrun_goes_to_the_coordinator)
 {
     struct buf room = {0};
     char text[64];
@@ -156,7 +153,7 @@ static void a_script_that_fields_outrun_goes_to_the_coordinator(
     buf_release(&room);
 }
 
-static void a_slow_script_holds_up_only_its_sender(void **state UNUSED)
+SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender)
 {
     struct told *slow = script(follower, 0, "ssssr");
     struct told *behind = script(follower, 0, "rw");
@@ -171,7 +168,7 @@ static void a_slow_script_holds_up_only_its_sender(void **state UNUSED)
 
 /* Would break: a retried script is executed again, or publishes its messages
  * twice. */
-static void retries_get_the_cached_reply(void **state UNUSED)
+SCRIPTING_TEST(retries_get_the_cached_reply)
 {
     const struct session s = session_of(1);
 
@@ -193,7 +190,7 @@ static bool has_left(struct trial *trial UNUSED, void *node)
 
 /* Would break: a leader stops before it has applied a script's entry, which the
  * next leader commits without the messages. */
-static void a_stopping_leader_publishes_what_it_logged(void **state UNUSED)
+SCRIPTING_TEST(a_stopping_leader_publishes_what_it_logged)
 {
     const struct replica *r = trial_replica(leader, 1);
 
@@ -210,7 +207,7 @@ static void a_stopping_leader_publishes_what_it_logged(void **state UNUSED)
 
 /* Would break: the refusal of an abandoned script is mistaken for a conflict,
  * so the script reruns forever. */
-static void an_abandoned_script_is_not_executed(void **state UNUSED)
+SCRIPTING_TEST(an_abandoned_script_is_not_executed)
 {
     const struct session s = session_of(1);
     uint64_t before;
@@ -225,7 +222,7 @@ static void an_abandoned_script_is_not_executed(void **state UNUSED)
     assert_int_equal(number_of(script(leader, 0, "r")), 0);
 }
 
-static void a_read_only_script_needs_no_entry(void **state UNUSED)
+SCRIPTING_TEST(a_read_only_script_needs_no_entry)
 {
     const struct session s = session_of(1);
     struct told *x;
@@ -240,7 +237,7 @@ static void a_read_only_script_needs_no_entry(void **state UNUSED)
 }
 
 /* Would break: a script reads a value that a newer leader has overwritten. */
-static void a_leader_that_is_cut_off_answers_no_script(void **state UNUSED)
+SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script)
 {
     trial_isolate(&t, leader, true);
     script(leader, 0, "r");
@@ -256,7 +253,7 @@ static void a_leader_that_is_cut_off_answers_no_script(void **state UNUSED)
 
 /* Would break: a script still executes after its client got an error that
  * promises it had no effect. */
-static void a_timeout_also_refuses_later_scripts(void **state UNUSED)
+SCRIPTING_TEST(a_timeout_also_refuses_later_scripts)
 {
     script(leader, 0, "ssssssssssssssssssssrw");
     trial_run(&t, 1000);
@@ -271,7 +268,7 @@ static void a_timeout_also_refuses_later_scripts(void **state UNUSED)
 /* Would break: a script overtakes an earlier write that was refused and
  * retried. To get the write refused, the LCS commands use up the work limit of
  * the log entry that it shares with them. */
-static void behind_a_refused_write_a_script_is_refused(void **state UNUSED)
+SCRIPTING_TEST(behind_a_refused_write_a_script_is_refused)
 {
     struct buf lines = {0}, room = {0};
     struct told *write, *behind, *other;
@@ -304,7 +301,7 @@ static bool a_slow_one_is_at_the_front(void)
 /* A slow script that keeps conflicting may block other scripts for a limited
  * time. Would break: those scripts stay queued after that time, until the slow
  * one ends. */
-static void queued_scripts_resume_after_a_hold(void **state UNUSED)
+SCRIPTING_TEST(queued_scripts_resume_after_a_hold)
 {
     struct told *slow = script(leader, 0, "rssssw"), *last = NULL;
 
@@ -319,7 +316,7 @@ static void queued_scripts_resume_after_a_hold(void **state UNUSED)
     assert_counted();
 }
 
-static void no_storm_makes_a_script_count_twice(void **state UNUSED)
+TEST(no_storm_makes_a_script_count_twice)
 {
     for (uint64_t seed = 1; seed <= 7; seed++) {
         struct course x = course_wandering(seed, WANDER_SLOTS);
@@ -333,29 +330,4 @@ static void no_storm_makes_a_script_count_twice(void **state UNUSED)
         assert_true(t.rows.count.row[ROW_evaluations] > 0);
         trial_release(&t);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SCRIPTING_TEST(scripts_on_one_key_share_an_entry),
-        SCRIPTING_TEST(plain_writes_come_before_or_behind),
-        SCRIPTING_TEST(no_key_comes_between_a_list_and_its_entry),
-        SCRIPTING_TEST(a_slow_listing_script_is_refused),
-        SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry),
-        SCRIPTING_TEST(no_script_builds_on_a_field_that_expires_meanwhile),
-        SCRIPTING_TEST(a_script_that_fields_outrun_goes_to_the_coordinator),
-        SCRIPTING_TEST(a_slow_script_holds_up_only_its_sender),
-        SCRIPTING_TEST(retries_get_the_cached_reply),
-        SCRIPTING_TEST(a_stopping_leader_publishes_what_it_logged),
-        SCRIPTING_TEST(an_abandoned_script_is_not_executed),
-        SCRIPTING_TEST(a_read_only_script_needs_no_entry),
-        SCRIPTING_TEST(a_leader_that_is_cut_off_answers_no_script),
-        SCRIPTING_TEST(a_timeout_also_refuses_later_scripts),
-        SCRIPTING_TEST(behind_a_refused_write_a_script_is_refused),
-        SCRIPTING_TEST(queued_scripts_resume_after_a_hold),
-        cmocka_unit_test(no_storm_makes_a_script_count_twice),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -38,13 +38,12 @@ static uint16_t slot_of_one(unsigned skip)
 /* A hint records a slot's new owner before the map does. Would break: moved
  * slots are unreachable while the meta group has no leader; or a hint stays in
  * force after the slot has moved again. */
-static void a_hint_lasts_until_a_newer_map(void **state)
+TEST(a_hint_lasts_until_a_newer_map)
 {
     struct shard *s;
     struct cluster_map *map;
     uint16_t slot, other;
 
-    (void)state;
     start();
     s = t.c.nodes[0].loops[0].shard;
     slot = slot_of_one(0);
@@ -71,15 +70,13 @@ static bool has_taken(struct trial *x UNUSED, void *arg)
 
 /* Would break: an unrelated map change, made before the map records the
  * handover, makes the slot's new owner refuse requests for it. */
-static void a_map_change_from_before_the_handover_keeps_the_hint(
-    void **state)
+TEST(a_map_change_from_before_the_handover_keeps_the_hint)
 {
     struct sim_node *n;
     struct shard *s;
     struct cluster_map *map;
     uint16_t slot;
 
-    (void)state;
     start();
     n = trial_elect(&t, 2);
     s = loop_of(n, 2)->shard;
@@ -98,12 +95,11 @@ static void a_map_change_from_before_the_handover_keeps_the_hint(
 
 /* Would break: a delayed reply redirects requests to a group that no longer
  * owns the slot. */
-static void a_stale_reply_sets_no_hint(void **state)
+TEST(a_stale_reply_sets_no_hint)
 {
     struct forwarded w = {.op = OP_GET, .group = 1};
     struct shard *s;
 
-    (void)state;
     start();
     s = t.c.nodes[0].loops[0].shard;
     w.slot = slot_of_one(0);
@@ -121,7 +117,7 @@ static void a_stale_reply_sets_no_hint(void **state)
 
 /* Would break: a slot moves twice while a write to its first owner is in
  * flight, and a later write of the same connection overtakes that write. */
-static void writes_to_former_owners_are_not_overtaken(void **state)
+TEST(writes_to_former_owners_are_not_overtaken)
 {
     static const struct session none;
     const struct operation o = {.op = OP_SET, .key = slice_str("k")};
@@ -130,7 +126,6 @@ static void writes_to_former_owners_are_not_overtaken(void **state)
     struct forwarded w = {.op = OP_SET, .group = 1};
     struct shard *s;
 
-    (void)state;
     start();
     s = t.c.nodes[0].loops[0].shard;
     q.slot = w.slot = slot_of_one(0);
@@ -152,17 +147,4 @@ static void writes_to_former_owners_are_not_overtaken(void **state)
     slot_hints_answered(s, &w);
     assert_false(slot_hints_overtakes(s, &q));
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_hint_lasts_until_a_newer_map),
-        cmocka_unit_test(
-            a_map_change_from_before_the_handover_keeps_the_hint),
-        cmocka_unit_test(a_stale_reply_sets_no_hint),
-        cmocka_unit_test(writes_to_former_owners_are_not_overtaken),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

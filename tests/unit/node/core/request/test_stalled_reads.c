@@ -61,7 +61,9 @@ static struct operation call(unsigned id, struct buf *room)
     return o;
 }
 
-static void reads_get_a_retryable_error(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, start, end)
+
+FIXTURE_TEST(reads_get_a_retryable_error)
 {
     struct buf words = {0}, range = {0};
     struct operation reads[] = {of_key(OP_GET), call(CALL_STRLEN, &words),
@@ -83,7 +85,7 @@ static void reads_get_a_retryable_error(void **state UNUSED)
 /* A write waits until the store is readable again. The test covers a native
  * INCR, which reads its records up front, and a Redis INCR, which reads them
  * while it executes. */
-static void a_write_waits_and_is_executed_once(void **state UNUSED)
+FIXTURE_TEST(a_write_waits_and_is_executed_once)
 {
     struct buf words = {0};
     const struct operation writes[] = {of_key(OP_INCR),
@@ -102,7 +104,7 @@ static void a_write_waits_and_is_executed_once(void **state UNUSED)
     buf_release(&words);
 }
 
-static void expiry_resumes_after_the_stall(void **state UNUSED)
+FIXTURE_TEST(expiry_resumes_after_the_stall)
 {
     struct operation set = of_key(OP_SET);
 
@@ -119,7 +121,7 @@ static void expiry_resumes_after_the_stall(void **state UNUSED)
 
 /* A leader whose store stays unreadable transfers leadership. Otherwise the
  * group could serve only cached keys, despite two healthy replicas. */
-static void a_lasting_stall_transfers_leadership(void **state UNUSED)
+FIXTURE_TEST(a_lasting_stall_transfers_leadership)
 {
     const uint64_t term = group_term(trial_replica(leader, 1)->raft);
 
@@ -134,17 +136,4 @@ static void a_lasting_stall_transfers_leadership(void **state UNUSED)
     assert_int_equal(ask_op(leader, "", of_key(OP_GET), NULL)->status,
                      STATUS_OK);
     assert_true(trial_leader(&t, 1) != leader);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, start, end)
-        T(reads_get_a_retryable_error),
-        T(a_write_waits_and_is_executed_once),
-        T(expiry_resumes_after_the_stall),
-        T(a_lasting_stall_transfers_leadership),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,7 +47,7 @@ static struct operation append_to_both(void)
     return multi("append %s x; append %s x", Y, Z);
 }
 
-static void a_demoted_participant_still_commits(void **state UNUSED)
+CROSSING_TEST(a_demoted_participant_still_commits)
 {
     propose_mode(Y, GATE_CLOSED);
     trial_run(&sim, 100);
@@ -64,7 +64,7 @@ static bool has_begun_pass(struct trial *trial UNUSED, void *arg UNUSED)
 }
 
 /* Would break: a transaction is acknowledged after the final cut. */
-static void a_demotion_refuses_a_round_that_has_run(void **state UNUSED)
+CROSSING_TEST(a_demotion_refuses_a_round_that_has_run)
 {
     struct told *x;
 
@@ -110,18 +110,18 @@ static void demote_during(struct operation (*append)(void))
     assert_in_range(refused, 1, TRIES - 1);
 }
 
-static void a_round_runs_once_wherever_a_demotion_hits(void **state UNUSED)
+CROSSING_TEST(a_round_runs_once_wherever_a_demotion_hits)
 {
     demote_during(append_to_both);
 }
 
-static void so_does_a_large_round(void **state UNUSED)
+CROSSING_TEST(so_does_a_large_round)
 {
     demote_during(append_in_chunks);
 }
 
 /* Would break: the locks of a failed coordinator block the final cut. */
-static void a_demoted_coordinator_resolves_old_locks(void **state UNUSED)
+CROSSING_TEST(a_demoted_coordinator_resolves_old_locks)
 {
     lock(1, Y);
     set_modes(GATE_CLOSED);
@@ -129,7 +129,7 @@ static void a_demoted_coordinator_resolves_old_locks(void **state UNUSED)
     trial_wait(&sim, 5000, is_released, replica_of(Y), "a release");
 }
 
-static void a_standby_reads_across_groups(void **state UNUSED)
+CROSSING_TEST(a_standby_reads_across_groups)
 {
     struct told *write, *read;
 
@@ -156,7 +156,7 @@ static struct operation script(const char *source)
     return o;
 }
 
-static void a_script_reads_or_gets_its_cached_reply(void **state UNUSED)
+CROSSING_TEST(a_script_reads_or_gets_its_cached_reply)
 {
     const char *first = once(1, script("rw"));
 
@@ -171,7 +171,7 @@ static void a_script_reads_or_gets_its_cached_reply(void **state UNUSED)
 }
 
 /* Would break: each refusal sends the rest of a pipeline back for a retry. */
-static void a_standby_refuses_a_pipeline_in_one_pass(void **state UNUSED)
+CROSSING_TEST(a_standby_refuses_a_pipeline_in_one_pass)
 {
     struct sim_node *other = trial_other(&sim, leader_of(X));
     struct cluster_map *map = (void *)leader_of(X)->loops[0].shard->map;
@@ -199,7 +199,7 @@ static struct told *block(enum await_kind kind)
     return x;
 }
 
-static void consumers_are_woken_but_readers_wait(void **state UNUSED)
+CROSSING_TEST(consumers_are_woken_but_readers_wait)
 {
     struct told *consumer = block(AWAIT_ELEMENTS);
     struct told *reader = block(AWAIT_CHANGE);
@@ -211,7 +211,7 @@ static void consumers_are_woken_but_readers_wait(void **state UNUSED)
     assert_string_equal(text_of(reader), "!TIMEOUT");
 }
 
-static void a_standby_refuses_watches(void **state UNUSED)
+CROSSING_TEST(a_standby_refuses_watches)
 {
     const struct watch_request w = {
         .group = group_of(X), .flags = WATCH_FROM_NOW, .kind = WATCH_KEY,
@@ -239,7 +239,7 @@ static void assert_log_rests(void)
     assert_int_equal(replica_of(Y)->applied, before);
 }
 
-static void keys_and_fields_are_swept_after_a_promotion(void **state UNUSED)
+CROSSING_TEST(keys_and_fields_are_swept_after_a_promotion)
 {
     done(X, multi("set %s v px 900; hsetex {%s}h px 900 fields 1 f v", Y, Y));
     trial_run(&sim, 100);
@@ -254,7 +254,7 @@ static void keys_and_fields_are_swept_after_a_promotion(void **state UNUSED)
 }
 
 /* Would break: a lock yields to a sweep that never comes. */
-static void an_expired_key_does_not_delay_rounds(void **state UNUSED)
+CROSSING_TEST(an_expired_key_does_not_delay_rounds)
 {
     struct told *x;
 
@@ -269,7 +269,7 @@ static void an_expired_key_does_not_delay_rounds(void **state UNUSED)
     assert_string_equal(x->text, "[0]");
 }
 
-static void keys_are_evicted_after_a_promotion(void **state UNUSED)
+CROSSING_TEST(keys_are_evicted_after_a_promotion)
 {
     const struct keyspace_change limit = {
         .action = KEYSPACE_ALTER, .keys_max = 1,
@@ -289,25 +289,4 @@ static void keys_are_evicted_after_a_promotion(void **state UNUSED)
     set_modes(GATE_OPEN);
     trial_run(&sim, 2000);
     assert_int_equal(stored_keys(), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(a_demoted_participant_still_commits),
-        CROSSING_TEST(a_demotion_refuses_a_round_that_has_run),
-        CROSSING_TEST(a_round_runs_once_wherever_a_demotion_hits),
-        CROSSING_TEST(so_does_a_large_round),
-        CROSSING_TEST(a_demoted_coordinator_resolves_old_locks),
-        CROSSING_TEST(a_standby_reads_across_groups),
-        CROSSING_TEST(a_script_reads_or_gets_its_cached_reply),
-        CROSSING_TEST(a_standby_refuses_a_pipeline_in_one_pass),
-        CROSSING_TEST(consumers_are_woken_but_readers_wait),
-        CROSSING_TEST(a_standby_refuses_watches),
-        CROSSING_TEST(keys_and_fields_are_swept_after_a_promotion),
-        CROSSING_TEST(an_expired_key_does_not_delay_rounds),
-        CROSSING_TEST(keys_are_evicted_after_a_promotion),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

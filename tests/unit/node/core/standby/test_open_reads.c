@@ -108,7 +108,9 @@ static struct told *start_read(enum reader_kind kind)
     return ask(n, 1 + kind, o, 0);
 }
 
-static void every_read_waits_for_its_open_slot(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, crossing_start, teardown)
+
+FIXTURE_TEST(every_read_waits_for_its_open_slot)
 {
     become_standby();
     for (unsigned kind = 0; kind < READER_KINDS; kind++) {
@@ -128,7 +130,7 @@ static void every_read_waits_for_its_open_slot(void **state UNUSED)
 }
 
 /* A slot may open while a read is on its way to the store. */
-static void no_read_races_with_a_page(void **state UNUSED)
+FIXTURE_TEST(no_read_races_with_a_page)
 {
     unsigned served = 0;
 
@@ -149,7 +151,7 @@ static void no_read_races_with_a_page(void **state UNUSED)
 
 /* Would break: a LOCK from the group's own loop yields to the waiting read, and
  * is not proposed until the group has other work. */
-static void a_lock_that_yields_is_resumed_at_once(void **state UNUSED)
+FIXTURE_TEST(a_lock_that_yields_is_resumed_at_once)
 {
     struct told *x;
 
@@ -164,7 +166,7 @@ static void a_lock_that_yields_is_resumed_at_once(void **state UNUSED)
 }
 
 /* The round has read Y, and waits for Z until after the promotion. */
-static void a_round_that_lost_its_locks_never_writes(void **state UNUSED)
+FIXTURE_TEST(a_round_that_lost_its_locks_never_writes)
 {
     struct told *x;
 
@@ -203,7 +205,7 @@ static struct told *await_streams(uint64_t after)
 }
 
 /* The primary's versions are below those of this group. */
-static void an_import_wakes_a_reader_of_several_streams(void **state UNUSED)
+FIXTURE_TEST(an_import_wakes_a_reader_of_several_streams)
 {
     const struct layout_value stream = {.type = LAYOUT_TYPE_STREAM,
                                         .bytes = slice_of("\0\0\0", 4)};
@@ -220,7 +222,7 @@ static void an_import_wakes_a_reader_of_several_streams(void **state UNUSED)
     }
 }
 
-static void a_page_is_counted_in_a_new_keyspace(void **state UNUSED)
+FIXTURE_TEST(a_page_is_counted_in_a_new_keyspace)
 {
     const struct keyspace_change c = {.action = KEYSPACE_CREATE, .keys_max = 9,
                                       .set = KEYSPACE_SET_KEYS};
@@ -238,7 +240,7 @@ static void a_page_is_counted_in_a_new_keyspace(void **state UNUSED)
                         "!UNAVAILABLE");
 }
 
-static void a_bad_page_never_enters_the_log(void **state UNUSED)
+FIXTURE_TEST(a_bad_page_never_enters_the_log)
 {
     const struct layout_value huge = {.version = INT64_MAX};
     uint64_t applied = replica_of(Y)->applied;
@@ -249,20 +251,4 @@ static void a_bad_page_never_enters_the_log(void **state UNUSED)
     applied = replica_of(Y)->applied;
     assert_string_equal(text_of(send_page(0, huge, false)), "!CORRUPT");
     assert_int_equal(replica_of(Y)->applied, applied);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, crossing_start, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(every_read_waits_for_its_open_slot),
-        TEST(no_read_races_with_a_page),
-        TEST(a_lock_that_yields_is_resumed_at_once),
-        TEST(a_round_that_lost_its_locks_never_writes),
-        TEST(an_import_wakes_a_reader_of_several_streams),
-        TEST(a_page_is_counted_in_a_new_keyspace),
-        TEST(a_bad_page_never_enters_the_log),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

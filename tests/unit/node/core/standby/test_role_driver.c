@@ -5,8 +5,6 @@
 #include "node/core/shard_state.h"
 #include "proto/backup/backup.h"
 
-#define TEST(f) cmocka_unit_test_teardown(f, teardown)
-
 enum { GROUPS = 4, TIMEOUT_MS = 20000, PROMPT_MS = 100 };
 
 static struct trial t;
@@ -99,8 +97,10 @@ static void restart_leader(uint32_t group, uint64_t after_ms)
     start_node(&t.c, victim);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, teardown)
+
 /* Would break: the write pause includes a cut interval or a polling period. */
-static void steps_wait_only_for_workers(void **state UNUSED)
+FIXTURE_TEST(steps_wait_only_for_workers)
 {
     const struct backup_request pin = {.what = BACKUP_PIN, .group = 1};
 
@@ -118,8 +118,31 @@ static void steps_wait_only_for_workers(void **state UNUSED)
     assert_true(leader_of(1)->machine.images.on);
 }
 
+/* Would break: both clusters take writes despite --fence. */
+FIXTURE_TEST(only_a_forced_promotion_waits_for_the_fence)
+{
+    const uint64_t fence_ms = ARCHIVE_FENCE_MIN_MS;
+
+    start();
+    archive_request_encode(
+        &(struct archive_request){ARCHIVE_START, .fence_ms = fence_ms}, &value);
+    assert_int_equal(send_value(OP_ARCHIVE, 0)->status, STATUS_OK);
+    for (int forced = 0; forced < 2; forced++) {
+        step(STANDBY_DEMOTE);
+        expect_after(ROLE_DRAIN_MS + PROMPT_MS, GATE_CLOSED);
+        step(STANDBY_YIELD);
+        expect_after(PROMPT_MS, GATE_STANDBY);
+        step(forced ? STANDBY_FORCE_NOW : STANDBY_PROMOTE);
+        if (forced)
+            expect_after(2 * fence_ms - 200, GATE_CLOSED);
+        expect_after(2000, GATE_OPEN);
+        assert_int_equal(leader_of(1)->machine.gate.writable_until_ms,
+                         status().role.clock_ms + fence_ms);
+    }
+}
+
 /* Would break: a failover leaves the cluster between two roles. */
-static void steps_survive_the_loss_of_any_leader(void **state UNUSED)
+FIXTURE_TEST(steps_survive_the_loss_of_any_leader)
 {
     start();
     for (uint32_t i = 0; i < 6; i++) {
@@ -144,7 +167,7 @@ static void stall_meta_followers(const struct sim_node *leader, bool stall)
 
 /* Would break: a new meta leader that had yet to apply the latest map makes no
  * cuts, so archiving stops and a promotion never ends. */
-static void a_leader_that_applies_late_still_makes_cuts(void **state UNUSED)
+FIXTURE_TEST(a_leader_that_applies_late_still_makes_cuts)
 {
     struct sim_node *leader;
     uint64_t cuts;
@@ -165,7 +188,7 @@ static void a_leader_that_applies_late_still_makes_cuts(void **state UNUSED)
 }
 
 /* Would break: a group acknowledges writes after the final cut. */
-static void the_final_cut_waits_for_every_group(void **state UNUSED)
+FIXTURE_TEST(the_final_cut_waits_for_every_group)
 {
     struct group_role_job *job;
 
@@ -184,7 +207,7 @@ static void the_final_cut_waits_for_every_group(void **state UNUSED)
 }
 
 /* Would break: a killed command leaves the service without writes. */
-static void the_deadline_cancels_a_switch(void **state UNUSED)
+FIXTURE_TEST(the_deadline_cancels_a_switch)
 {
     start();
     step(STANDBY_DEMOTE);
@@ -194,41 +217,4 @@ static void the_deadline_cancels_a_switch(void **state UNUSED)
         start_node(&t.c, &t.c.nodes[i]);
     expect_after(TIMEOUT_MS - 1000, GATE_CLOSED);
     expect_after(2000, GATE_OPEN);
-}
-
-/* Would break: both clusters take writes despite --fence. */
-static void only_a_forced_promotion_waits_for_the_fence(void **state UNUSED)
-{
-    const uint64_t fence_ms = ARCHIVE_FENCE_MIN_MS;
-
-    start();
-    archive_request_encode(
-        &(struct archive_request){ARCHIVE_START, .fence_ms = fence_ms}, &value);
-    assert_int_equal(send_value(OP_ARCHIVE, 0)->status, STATUS_OK);
-    for (int forced = 0; forced < 2; forced++) {
-        step(STANDBY_DEMOTE);
-        expect_after(ROLE_DRAIN_MS + PROMPT_MS, GATE_CLOSED);
-        step(STANDBY_YIELD);
-        expect_after(PROMPT_MS, GATE_STANDBY);
-        step(forced ? STANDBY_FORCE_NOW : STANDBY_PROMOTE);
-        if (forced)
-            expect_after(2 * fence_ms - 200, GATE_CLOSED);
-        expect_after(2000, GATE_OPEN);
-        assert_int_equal(leader_of(1)->machine.gate.writable_until_ms,
-                         status().role.clock_ms + fence_ms);
-    }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(steps_wait_only_for_workers),
-        TEST(only_a_forced_promotion_waits_for_the_fence),
-        TEST(steps_survive_the_loss_of_any_leader),
-        TEST(a_leader_that_applies_late_still_makes_cuts),
-        TEST(the_final_cut_waits_for_every_group),
-        TEST(the_deadline_cancels_a_switch),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

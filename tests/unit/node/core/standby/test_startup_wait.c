@@ -64,8 +64,17 @@ static void must_wait_for_agent(void)
     must_serve();
 }
 
+static int teardown(void **state UNUSED)
+{
+    trial_release(&t);
+    asking_end();
+    return 0;
+}
+
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, teardown)
+
 /* Would break: the survivor, or a message from before, ends the wait. */
-static void every_long_loss_of_the_majority_waits(void **state UNUSED)
+FIXTURE_TEST(every_long_loss_of_the_majority_waits)
 {
     static const enum outage_kind kinds[] = {
         OUTAGE_CRASH, OUTAGE_FROZEN, OUTAGE_UNPLUGGED, OUTAGE_HUNG_DISK};
@@ -80,7 +89,7 @@ static void every_long_loss_of_the_majority_waits(void **state UNUSED)
     }
 }
 
-static void a_cluster_without_a_standby_never_waits(void **state UNUSED)
+FIXTURE_TEST(a_cluster_without_a_standby_never_waits)
 {
     start_alone(trial_three());
     outage(OUTAGE_CRASH, 7, LONG_MS);
@@ -89,7 +98,7 @@ static void a_cluster_without_a_standby_never_waits(void **state UNUSED)
     must_serve();
 }
 
-static void failovers_and_rolling_restarts_do_not_wait(void **state UNUSED)
+FIXTURE_TEST(failovers_and_rolling_restarts_do_not_wait)
 {
     start(trial_three());
     for (unsigned i = 0; i < 6; i++) {
@@ -100,7 +109,7 @@ static void failovers_and_rolling_restarts_do_not_wait(void **state UNUSED)
     must_serve();
 }
 
-static void a_slow_election_does_not_wait(void **state UNUSED)
+FIXTURE_TEST(a_slow_election_does_not_wait)
 {
     struct cluster_options o = trial_three();
 
@@ -112,7 +121,7 @@ static void a_slow_election_does_not_wait(void **state UNUSED)
 }
 
 /* Would break: the loss of one group stops the others. */
-static void an_only_replica_waits_after_a_long_restart(void **state UNUSED)
+FIXTURE_TEST(an_only_replica_waits_after_a_long_restart)
 {
     struct cluster_options o = trial_three();
     unsigned node;
@@ -130,7 +139,7 @@ static void an_only_replica_waits_after_a_long_restart(void **state UNUSED)
     must_wait_for_agent();
 }
 
-static void nodes_without_a_replica_end_no_wait(void **state UNUSED)
+FIXTURE_TEST(nodes_without_a_replica_end_no_wait)
 {
     struct cluster_options o = trial_three();
     const struct map_replica *r;
@@ -143,7 +152,7 @@ static void nodes_without_a_replica_end_no_wait(void **state UNUSED)
     must_wait_for_agent();
 }
 
-static void a_new_group_does_not_wait(void **state UNUSED)
+FIXTURE_TEST(a_new_group_does_not_wait)
 {
     start(trial_three());
     assert_false(moves_change(&(struct map_change){.kind = MAP_GROUP_ADD}));
@@ -156,7 +165,7 @@ static void a_new_group_does_not_wait(void **state UNUSED)
 }
 
 /* Would break: a lock is granted after the standby has granted it too. */
-static void a_write_in_progress_is_not_acknowledged(void **state UNUSED)
+FIXTURE_TEST(a_write_in_progress_is_not_acknowledged)
 {
     struct request q = {.operation = {.op = OP_SET, .key = slice_str("lock")},
                         .deadline = INSTANT_NEVER};
@@ -175,7 +184,7 @@ static void a_write_in_progress_is_not_acknowledged(void **state UNUSED)
     assert_int_equal(asking_wait()->status, STATUS_UNKNOWN);
 }
 
-static void the_wall_clock_shows_a_hidden_pause(void **state UNUSED)
+FIXTURE_TEST(the_wall_clock_shows_a_hidden_pause)
 {
     start(trial_three());
     cluster_stop_clock(&t.c, trial_elect(&t, 1), LONG_MS);
@@ -193,7 +202,7 @@ static void the_wall_clock_shows_a_hidden_pause(void **state UNUSED)
     must_wait_for_agent();
 }
 
-static void a_look_from_before_the_outage_ends_no_wait(void **state UNUSED)
+FIXTURE_TEST(a_look_from_before_the_outage_ends_no_wait)
 {
     start(trial_three());
     for (unsigned i = 0; i < 3; i++) {
@@ -205,7 +214,7 @@ static void a_look_from_before_the_outage_ends_no_wait(void **state UNUSED)
     }
 }
 
-static void the_wait_is_bounded(void **state UNUSED)
+FIXTURE_TEST(the_wait_is_bounded)
 {
     start_alone(trial_three());
     ask_standby((struct standby_request){STANDBY_SET_WAIT, .timeout_ms = 9500});
@@ -219,7 +228,7 @@ static void the_wait_is_bounded(void **state UNUSED)
     must_serve();
 }
 
-static void a_rolling_upgrade_does_not_wait(void **state UNUSED)
+FIXTURE_TEST(a_rolling_upgrade_does_not_wait)
 {
     struct cluster_options o = trial_three();
 
@@ -232,33 +241,4 @@ static void a_rolling_upgrade_does_not_wait(void **state UNUSED)
     }
     outage(OUTAGE_CRASH, 3, LONG_MS);
     must_wait_for_agent();
-}
-
-static int teardown(void **state UNUSED)
-{
-    trial_release(&t);
-    asking_end();
-    return 0;
-}
-
-#define TEST(f) cmocka_unit_test_teardown(f, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_long_loss_of_the_majority_waits),
-        TEST(a_cluster_without_a_standby_never_waits),
-        TEST(failovers_and_rolling_restarts_do_not_wait),
-        TEST(a_slow_election_does_not_wait),
-        TEST(an_only_replica_waits_after_a_long_restart),
-        TEST(nodes_without_a_replica_end_no_wait),
-        TEST(a_new_group_does_not_wait),
-        TEST(a_write_in_progress_is_not_acknowledged),
-        TEST(the_wall_clock_shows_a_hidden_pause),
-        TEST(a_look_from_before_the_outage_ends_no_wait),
-        TEST(the_wait_is_bounded),
-        TEST(a_rolling_upgrade_does_not_wait),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

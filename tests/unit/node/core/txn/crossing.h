@@ -128,8 +128,7 @@ static inline int crossing_end(void **state UNUSED)
     return 0;
 }
 
-#define CROSSING_TEST(f)                                                       \
-    cmocka_unit_test_setup_teardown(f, crossing_start, crossing_end)
+#define CROSSING_TEST(f) TEST_WITH(f, crossing_start, crossing_end)
 
 /* Sends `o` on connection `conn` (a small number), without a session if
  * `sequence` is 0. */

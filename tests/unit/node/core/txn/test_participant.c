@@ -7,7 +7,7 @@
 #include "proto/backup/backup.h"
 #include "proto/call/pieces.h"
 
-static void others_wait_for_the_commit_only_at_its_slots(void **state UNUSED)
+CROSSING_TEST(others_wait_for_the_commit_only_at_its_slots)
 {
     struct operation stale = on_key(OP_GET, Y);
     struct told *read, *write, *behind;
@@ -31,7 +31,7 @@ static void others_wait_for_the_commit_only_at_its_slots(void **state UNUSED)
     assert_string_equal(text_of(behind), "2");
 }
 
-static void a_read_waits_until_the_commit_is_stored(void **state UNUSED)
+CROSSING_TEST(a_read_waits_until_the_commit_is_stored)
 {
     unsigned round = 0;
 
@@ -42,7 +42,7 @@ static void a_read_waits_until_the_commit_is_stored(void **state UNUSED)
     assert_int_equal(strtol(done(Y, on_key(OP_GET, Y))->text, NULL, 10), round);
 }
 
-static void locks_outlast_a_restart_until_they_are_resolved(void **state UNUSED)
+CROSSING_TEST(locks_outlast_a_restart_until_they_are_resolved)
 {
     assert_int_equal(lock(5, Y)[0], LOCK_ABSENT);
     assert_string_equal(lock(6, Y), "!NOT_MET");
@@ -57,9 +57,25 @@ static void locks_outlast_a_restart_until_they_are_resolved(void **state UNUSED)
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "!NOT_FOUND");
 }
 
+CROSSING_TEST(a_backup_cannot_hold_a_group_with_locks)
+{
+    const struct backup_request hold = {
+        .what = BACKUP_HOLD, .group = group_of(Y), .view = 1};
+    struct operation o = on_key(OP_BACKUP, "-");
+    struct buf value = {0};
+
+    backup_request_encode(&hold, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(lock(5, Y)[0], LOCK_ABSENT);
+    assert_int_equal(done(Y, o)->r.status, STATUS_NOT_MET);
+    text_of(commit(5, Y, 0, 1, multi("incr %s", Y)));
+    assert_int_equal(done(Y, o)->r.status, STATUS_OK);
+    buf_release(&value);
+}
+
 /* A read must not see a half-committed transaction, even if it runs long after
  * its admission because its client is slow. */
-static void a_late_read_sees_no_partial_commit(void **state UNUSED)
+CROSSING_TEST(a_late_read_sees_no_partial_commit)
 {
     struct replica *r = replica_of(Y);
     struct read x = {.op = OP_LOOK, .partial = r->machine.locks.partial};
@@ -80,22 +96,6 @@ static void a_late_read_sees_no_partial_commit(void **state UNUSED)
     } while (!catches_release(Y));
     assert_int_equal(participant_check_read(r, &x, &whole), STATUS_BUSY);
     assert_int_equal(participant_check_read(r, &x, &piece), STATUS_OK);
-}
-
-static void a_backup_cannot_hold_a_group_with_locks(void **state UNUSED)
-{
-    const struct backup_request hold = {
-        .what = BACKUP_HOLD, .group = group_of(Y), .view = 1};
-    struct operation o = on_key(OP_BACKUP, "-");
-    struct buf value = {0};
-
-    backup_request_encode(&hold, &value);
-    o.value = buf_slice(&value);
-    assert_int_equal(lock(5, Y)[0], LOCK_ABSENT);
-    assert_int_equal(done(Y, o)->r.status, STATUS_NOT_MET);
-    text_of(commit(5, Y, 0, 1, multi("incr %s", Y)));
-    assert_int_equal(done(Y, o)->r.status, STATUS_OK);
-    buf_release(&value);
 }
 
 static bool is_held(struct trial *trial, void *replica)
@@ -127,7 +127,7 @@ static struct told *fail_in_round(const char *key)
 
 /* Would break: a failed coordinator's slot locks block clients until the locked
  * group next polls for the transaction's outcome. */
-static void a_new_coordinator_frees_old_locks_at_once(void **state UNUSED)
+CROSSING_TEST(a_new_coordinator_frees_old_locks_at_once)
 {
     struct told *x = fail_in_round(X);
 
@@ -138,26 +138,11 @@ static void a_new_coordinator_frees_old_locks_at_once(void **state UNUSED)
 
 /* Would break: when a locked group elects a new leader, the coordinator resends
  * its commit only after a poll interval and a retry delay. */
-static void a_new_participant_gets_its_commit_at_once(void **state UNUSED)
+CROSSING_TEST(a_new_participant_gets_its_commit_at_once)
 {
     fail_in_round(Y);
     trial_run(&sim, 40);
     assert_true(is_released(&sim, replica_of(Y)));
     trial_run(&sim, 3000);
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(others_wait_for_the_commit_only_at_its_slots),
-        CROSSING_TEST(a_read_waits_until_the_commit_is_stored),
-        CROSSING_TEST(locks_outlast_a_restart_until_they_are_resolved),
-        CROSSING_TEST(a_backup_cannot_hold_a_group_with_locks),
-        CROSSING_TEST(a_late_read_sees_no_partial_commit),
-        CROSSING_TEST(a_new_coordinator_frees_old_locks_at_once),
-        CROSSING_TEST(a_new_participant_gets_its_commit_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,17 +74,17 @@ static void check_wrong_group(const char *wrong, const char *a, const char *b)
 
 /* Would break: a transaction spreads one group's fast clock to its other
  * groups, whose keys then expire early. */
-static void a_participants_wrong_clock_does_not_spread(void **state UNUSED)
+CROSSING_TEST(a_participants_wrong_clock_does_not_spread)
 {
     check_wrong_group(Y, X, Z);
 }
 
-static void a_coordinators_wrong_clock_does_not_spread(void **state UNUSED)
+CROSSING_TEST(a_coordinators_wrong_clock_does_not_spread)
 {
     check_wrong_group(X, Y, Z);
 }
 
-static void clocks_that_agree_are_not_refused(void **state UNUSED)
+CROSSING_TEST(clocks_that_agree_are_not_refused)
 {
     trial_run(&sim, 3ul * GROUP_SKEW_MAX_MS); /* Z stays idle */
     cluster_skew(leader_of(X), HOUR_MS);
@@ -99,7 +99,7 @@ static void clocks_that_agree_are_not_refused(void **state UNUSED)
 
 /* Would break: the time between a round's lock and its commit counts one and a
  * half times, so that keys expire early. */
-static void a_long_round_puts_no_clock_ahead(void **state UNUSED)
+CROSSING_TEST(a_long_round_puts_no_clock_ahead)
 {
     struct buf value = {0};
 
@@ -128,12 +128,12 @@ static void check_move(const char *wrong, const char *right)
     trial_wait(&sim, 30000, moves_is_over, &move, "the move");
 }
 
-static void a_move_waits_while_its_source_is_ahead(void **state UNUSED)
+CROSSING_TEST(a_move_waits_while_its_source_is_ahead)
 {
     check_move(Y, Z);
 }
 
-static void a_move_waits_while_its_target_is_ahead(void **state UNUSED)
+CROSSING_TEST(a_move_waits_while_its_target_is_ahead)
 {
     check_move(Z, Y);
 }
@@ -183,12 +183,12 @@ static void race_with_expiry(const char *source, unsigned step_ms)
     assert_true(gone > 0);
 }
 
-static void a_kept_time_revives_no_key(void **state UNUSED)
+CROSSING_TEST(a_kept_time_revives_no_key)
 {
     race_with_expiry("t", 1);
 }
 
-static void existing_time_named_keys_revive_no_key(void **state UNUSED)
+CROSSING_TEST(existing_time_named_keys_revive_no_key)
 {
     for (unsigned i = 0; i < 600; i++)
         ask(leader_of(X), 1, multi("set %s%u 1", Y, i), 0);
@@ -198,24 +198,7 @@ static void existing_time_named_keys_revive_no_key(void **state UNUSED)
 
 /* Would break: a script that uses a different key each time it runs is rerun
  * for 20 seconds, locking one more slot each time. */
-static void a_script_that_never_repeats_itself_ends(void **state UNUSED)
+CROSSING_TEST(a_script_that_never_repeats_itself_ends)
 {
     assert_non_null(strstr(text_of(script("u")), "names other keys"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(a_participants_wrong_clock_does_not_spread),
-        CROSSING_TEST(a_coordinators_wrong_clock_does_not_spread),
-        CROSSING_TEST(clocks_that_agree_are_not_refused),
-        CROSSING_TEST(a_long_round_puts_no_clock_ahead),
-        CROSSING_TEST(a_move_waits_while_its_source_is_ahead),
-        CROSSING_TEST(a_move_waits_while_its_target_is_ahead),
-        CROSSING_TEST(a_kept_time_revives_no_key),
-        CROSSING_TEST(existing_time_named_keys_revive_no_key),
-        CROSSING_TEST(a_script_that_never_repeats_itself_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

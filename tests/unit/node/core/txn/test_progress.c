@@ -40,7 +40,7 @@ static struct told *begin_long_round(void)
 
 /* Breaks if clients blocked by a large transaction time out while it
  * progresses, or never time out. */
-static void all_nodes_hear_of_a_long_round_until_it_ends(void **state UNUSED)
+CROSSING_TEST(all_nodes_hear_of_a_long_round_until_it_ends)
 {
     struct sim_node *other = trial_other(&sim, leader_of(X));
     struct told *x = begin_long_round();
@@ -59,7 +59,7 @@ static void all_nodes_hear_of_a_long_round_until_it_ends(void **state UNUSED)
     assert_int_equal(reported_at(other), last);
 }
 
-static void a_coordinator_without_a_majority_falls_silent(void **state UNUSED)
+CROSSING_TEST(a_coordinator_without_a_majority_falls_silent)
 {
     struct sim_node *n = leader_of(X);
     uint64_t last;
@@ -84,7 +84,7 @@ static bool has_first_chunks(struct trial *trial UNUSED, void *replica)
 
 /* Breaks if a new coordinator treats a group as unavailable while that group is
  * still committing the previous coordinator's large transaction. */
-static void transactions_wait_for_a_predecessors_chunks(void **state UNUSED)
+CROSSING_TEST(transactions_wait_for_a_predecessors_chunks)
 {
     struct sim_node *victim = leader_of(X);
     struct told *x;
@@ -104,7 +104,7 @@ static void transactions_wait_for_a_predecessors_chunks(void **state UNUSED)
 
 /* Progress reports are not sent below their feature level, since an earlier
  * release closes the connection on an unknown message type. */
-static void no_report_is_sent_below_its_level(void **state UNUSED)
+CROSSING_TEST(no_report_is_sent_below_its_level)
 {
     struct sim_node *n = leader_of(X);
     struct cluster_map *map = (struct cluster_map *)n->loops[0].shard->map;
@@ -114,16 +114,4 @@ static void no_report_is_sent_below_its_level(void **state UNUSED)
     map->level = FEATURE_LEVEL;
     assert_true(reported_at(n));
     assert_false(reported_at(trial_other(&sim, n)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(all_nodes_hear_of_a_long_round_until_it_ends),
-        CROSSING_TEST(a_coordinator_without_a_majority_falls_silent),
-        CROSSING_TEST(transactions_wait_for_a_predecessors_chunks),
-        CROSSING_TEST(no_report_is_sent_below_its_level),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,7 +43,7 @@ static void assert_holds(const struct operation_reply *watched, bool holds)
     assert_string_equal(text_of(exec(watched, OPERATION_ANY_GROUP)), expected);
 }
 
-static void only_its_own_removal_counts(void **state UNUSED)
+CROSSING_TEST(only_its_own_removal_counts)
 {
     struct operation_reply watched = look();
 
@@ -59,7 +59,7 @@ static void only_its_own_removal_counts(void **state UNUSED)
     assert_holds(&watched, false);
 }
 
-static void a_removal_that_is_not_applied_yet_counts(void **state UNUSED)
+CROSSING_TEST(a_removal_that_is_not_applied_yet_counts)
 {
     for (unsigned ms = 0; ms < 4; ms++) {
         const struct operation_reply watched = look();
@@ -71,7 +71,7 @@ static void a_removal_that_is_not_applied_yet_counts(void **state UNUSED)
     }
 }
 
-static void a_removal_by_a_commit_counts(void **state UNUSED)
+CROSSING_TEST(a_removal_by_a_commit_counts)
 {
     static const uint8_t bytes[8000];
     const char key[] = {'{', Y[0], '}', 0};
@@ -93,21 +93,8 @@ static void a_removal_by_a_commit_counts(void **state UNUSED)
     }
 }
 
-/* Would break: an EXEC that watches an absent key commits under a new leader,
- * which cannot know whether the key was created and deleted meanwhile. */
-static void a_token_ends_with_its_leader(void **state UNUSED)
-{
-    const struct operation_reply watched = look();
-    struct sim_node *leader = leader_of(Y);
-
-    start_crash(&sim.c, leader);
-    trial_run(&sim, 2000);
-    assert_holds(&watched, false);
-    start_node(&sim.c, leader);
-}
-
 /* Would break: WATCH of an expired key aborts EXEC until the next sweep. */
-static void an_expiry_before_the_watch_does_not_count(void **state UNUSED)
+CROSSING_TEST(an_expiry_before_the_watch_does_not_count)
 {
     for (unsigned ms = 110; ms < 900; ms += 150) {
         struct operation_reply watched;
@@ -122,15 +109,15 @@ static void an_expiry_before_the_watch_does_not_count(void **state UNUSED)
     }
 }
 
-int main(void)
+/* Would break: an EXEC that watches an absent key commits under a new leader,
+ * which cannot know whether the key was created and deleted meanwhile. */
+CROSSING_TEST(a_token_ends_with_its_leader)
 {
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(only_its_own_removal_counts),
-        CROSSING_TEST(a_removal_that_is_not_applied_yet_counts),
-        CROSSING_TEST(a_removal_by_a_commit_counts),
-        CROSSING_TEST(an_expiry_before_the_watch_does_not_count),
-        CROSSING_TEST(a_token_ends_with_its_leader),
-    };
+    const struct operation_reply watched = look();
+    struct sim_node *leader = leader_of(Y);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    start_crash(&sim.c, leader);
+    trial_run(&sim, 2000);
+    assert_holds(&watched, false);
+    start_node(&sim.c, leader);
 }

@@ -51,23 +51,13 @@ static void assert_round_follows(const char *ahead)
     }
 }
 
-static void a_round_follows_the_cuts_of_its_locks(void **state UNUSED)
+CROSSING_TEST(a_round_follows_the_cuts_of_its_locks)
 {
     assert_round_follows(Y);
 }
 
 /* Would break: a cut contains a transaction that was decided after it. */
-static void a_round_follows_the_cut_of_its_decision(void **state UNUSED)
+CROSSING_TEST(a_round_follows_the_cut_of_its_decision)
 {
     assert_round_follows(X);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CROSSING_TEST(a_round_follows_the_cuts_of_its_locks),
-        CROSSING_TEST(a_round_follows_the_cut_of_its_decision),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

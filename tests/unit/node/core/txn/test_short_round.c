@@ -116,9 +116,11 @@ static unsigned commits_of_chain(const char *depth)
     return commits_until(script("c", Y, OPERATION_ANY_GROUP), depth);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, unreplicated, crossing_end)
+
 /* Would break: a script that follows a chain of undeclared keys needs one Raft
  * commit to lock each of them. */
-static void undeclared_keys_cost_one_commit_at_most(void **state UNUSED)
+FIXTURE_TEST(undeclared_keys_cost_one_commit_at_most)
 {
     make_chain(1);
     assert_int_equal(commits_of_chain("1"), 3);
@@ -129,10 +131,12 @@ static void undeclared_keys_cost_one_commit_at_most(void **state UNUSED)
     assert_int_equal(commits_of_chain("16"), 2);
 }
 
+#define LEVEL_6_TEST(f) TEST_WITH(f, unreplicated_at_level_6, crossing_end)
+
 /* At feature level 6, a script's undeclared keys are locked one by one, not
  * read ahead. A node that knows only level 6 would mistake an unlocked read for
  * a request to lock all slots. */
-static void level_6_locks_key_by_key(void **state UNUSED)
+LEVEL_6_TEST(level_6_locks_key_by_key)
 {
     make_chain(5);
     assert_int_equal(commits_of_chain("5"), 7);
@@ -157,14 +161,14 @@ static unsigned commits_of_client_in_loop(void)
     return commits_until(increment(1), "[2 2]");
 }
 
-static void a_round_takes_two_commits(void **state UNUSED)
+FIXTURE_TEST(a_round_takes_two_commits)
 {
     assert_int_equal(commits_of_client_in_loop(), 2);
     set(Y, "0");
     assert_int_equal(commits_of_three_full_rounds(), 6);
 }
 
-static void level_6_waits_for_each_commit(void **state UNUSED)
+LEVEL_6_TEST(level_6_waits_for_each_commit)
 {
     assert_int_equal(commits_of_client_in_loop(), 3);
     set(Y, "0");
@@ -174,7 +178,7 @@ static void level_6_waits_for_each_commit(void **state UNUSED)
 /* Would break: of two clients whose transactions were batched together, the
  * first to send again gets a batch of its own, and from then on they wait for
  * each other. */
-static void clients_of_one_round_share_the_next(void **state UNUSED)
+FIXTURE_TEST(clients_of_one_round_share_the_next)
 {
     set_sync(SYNC_MS);
     increment(1);
@@ -202,19 +206,19 @@ static void begin_rounds(void)
     trial_wait(&sim, 1000, is_held, replica_of(Y), "a lock");
 }
 
-static void a_read_goes_before_the_next_round(void **state UNUSED)
+FIXTURE_TEST(a_read_goes_before_the_next_round)
 {
     begin_rounds();
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
 }
 
-static void a_write_goes_before_the_next_round(void **state UNUSED)
+FIXTURE_TEST(a_write_goes_before_the_next_round)
 {
     begin_rounds();
     assert_string_equal(done(Y, on_key(OP_INCR, Y))->text, "2");
 }
 
-static void a_script_goes_before_the_next_round(void **state UNUSED)
+FIXTURE_TEST(a_script_goes_before_the_next_round)
 {
     begin_rounds();
     assert_string_equal(text_of(script("rw", Y, 0)), "2");
@@ -237,7 +241,7 @@ static const char *list_beside_y(void)
 
 /* Would break: a SORT is refused on every attempt because back-to-back
  * transactions keep the keys of its pattern locked. */
-static void a_sort_waits_for_the_keys_of_its_pattern(void **state UNUSED)
+FIXTURE_TEST(a_sort_waits_for_the_keys_of_its_pattern)
 {
     const char *list = list_beside_y();
     struct operation o;
@@ -258,7 +262,7 @@ static void a_sort_waits_for_the_keys_of_its_pattern(void **state UNUSED)
 /* Would break: an MSET that spans several log entries waits only for the lock
  * on its first key, so back-to-back transactions on another key make every
  * attempt fail. */
-static void a_write_in_parts_waits_for_all_its_keys(void **state UNUSED)
+FIXTURE_TEST(a_write_in_parts_waits_for_all_its_keys)
 {
     char line[10000];
 
@@ -270,7 +274,7 @@ static void a_write_in_parts_waits_for_all_its_keys(void **state UNUSED)
 
 /* Would break: back-to-back transactions keep a slot locked, so its expired key
  * is never removed. */
-static void a_key_expires_between_rounds(void **state UNUSED)
+FIXTURE_TEST(a_key_expires_between_rounds)
 {
     const struct shard *s = leader_of(Y)->loops[0].shard;
 
@@ -285,7 +289,7 @@ static void a_key_expires_between_rounds(void **state UNUSED)
 
 /* Would break: the script's result depends on a stale value read before the
  * lock. */
-static void a_write_after_a_peek_is_seen(void **state UNUSED)
+FIXTURE_TEST(a_write_after_a_peek_is_seen)
 {
     struct operation cut = on_key(OP_DELETE, "link0");
     struct told *x;
@@ -302,7 +306,7 @@ static void a_write_after_a_peek_is_seen(void **state UNUSED)
 /* Would break: a group refuses a transaction's commit and the coordinator does
  * not resend it, so the slots stay locked until the group queries the
  * outcome. */
-static void a_refused_commit_is_sent_again_after_a_lock(void **state UNUSED)
+FIXTURE_TEST(a_refused_commit_is_sent_again_after_a_lock)
 {
     struct shard *s = leader_of(Y)->loops[0].shard;
     struct told *first = increment(1), *second;
@@ -317,29 +321,4 @@ static void a_refused_commit_is_sent_again_after_a_lock(void **state UNUSED)
     trial_run(&sim, 12);
     assert_true(is_released(&sim, replica_of(Y)));
     assert_string_equal(text_of(second), "[2 2]");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, unreplicated, crossing_end)
-#define LEVEL_6_TEST(f)                                                        \
-    cmocka_unit_test_setup_teardown(f, unreplicated_at_level_6, crossing_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(undeclared_keys_cost_one_commit_at_most),
-        LEVEL_6_TEST(level_6_locks_key_by_key),
-        TEST(a_round_takes_two_commits),
-        LEVEL_6_TEST(level_6_waits_for_each_commit),
-        TEST(clients_of_one_round_share_the_next),
-        TEST(a_read_goes_before_the_next_round),
-        TEST(a_write_goes_before_the_next_round),
-        TEST(a_script_goes_before_the_next_round),
-        TEST(a_sort_waits_for_the_keys_of_its_pattern),
-        TEST(a_write_in_parts_waits_for_all_its_keys),
-        TEST(a_key_expires_between_rounds),
-        TEST(a_write_after_a_peek_is_seen),
-        TEST(a_refused_commit_is_sent_again_after_a_lock),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

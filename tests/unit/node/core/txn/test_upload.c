@@ -9,7 +9,7 @@ static struct trial t;
 
 /* Would break: a coordinator on the same loop acknowledges each part at once,
  * so a whole transaction is copied to it without a heartbeat in between. */
-static void a_local_upload_takes_several_turns(void **state UNUSED)
+TEST(a_local_upload_takes_several_turns)
 {
     enum { BYTES = 10 << 20 };
     static const struct session none;
@@ -38,13 +38,4 @@ static void a_local_upload_takes_several_turns(void **state UNUSED)
     effects_release(&fx);
     trial_release(&t);
     buf_release(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_local_upload_takes_several_turns),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -156,11 +156,12 @@ static void taken(void)
 
 /* ---- tests ---- */
 
-static void a_watch_hears_of_its_keys_only(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
+FIXTURE_TEST(a_watch_hears_of_its_keys_only)
 {
     char last[8];
 
-    (void)state;
     watch("a", 0);
     assert_int_equal(turn(last), 0); /* reports the start position */
     taken();
@@ -174,12 +175,11 @@ static void a_watch_hears_of_its_keys_only(void **state)
 }
 
 /* Would break: a slow reader uses unbounded memory, or misses events. */
-static void a_slow_reader_resumes_from_the_history(void **state)
+FIXTURE_TEST(a_slow_reader_resumes_from_the_history)
 {
     static uint8_t bytes[WATCH_LIVE_BYTES_MAX / 2];
     char last[8], key[8];
 
-    (void)state;
     watch("a", 0);
     assert_int_equal(turn(last), 0);
     for (unsigned i = 1; i <= 4; i++) {
@@ -193,11 +193,10 @@ static void a_slow_reader_resumes_from_the_history(void **state)
     assert_string_equal(last, "a4");
 }
 
-static void previous_values_wait_for_a_remember(void **state)
+FIXTURE_TEST(previous_values_wait_for_a_remember)
 {
     char last[8];
 
-    (void)state;
     watch("a", WATCH_PREVIOUS);
     assert_int_equal(turn(last), -1);
     assert_int_equal(proposed, 1);
@@ -209,11 +208,10 @@ static void previous_values_wait_for_a_remember(void **state)
     assert_int_equal(proposed, 1);
 }
 
-static void watches_end_with_the_leadership(void **state)
+FIXTURE_TEST(watches_end_with_the_leadership)
 {
     char last[8];
 
-    (void)state;
     watch("a", 0);
     assert_int_equal(turn(last), 0);
     taken();
@@ -237,11 +235,10 @@ static void give(void)
 
 /* Would break: a client that does not follow slot moves waits forever on moved
  * keys, or misses changes from before the move. */
-static void a_plain_watch_ends_when_slots_move(void **state)
+FIXTURE_TEST(a_plain_watch_ends_when_slots_move)
 {
     char last[8];
 
-    (void)state;
     watch("a", 0);
     assert_int_equal(turn(last), 0);
     taken();
@@ -254,11 +251,10 @@ static void a_plain_watch_ends_when_slots_move(void **state)
     assert_int_equal(ended, STATUS_COMPACTED);
 }
 
-static void a_following_watch_gets_a_move_marker(void **state)
+FIXTURE_TEST(a_following_watch_gets_a_move_marker)
 {
     char last[8];
 
-    (void)state;
     watch("a", WATCH_FOLLOWS);
     assert_int_equal(turn(last), 0);
     taken();
@@ -272,7 +268,7 @@ static void a_following_watch_gets_a_move_marker(void **state)
 
 /* Would break: the key's slot moves away while a watch waits to start, so the
  * watch stays in the old group and never gets an event. */
-static void an_unstarted_watch_is_redirected(void **state)
+FIXTURE_TEST(an_unstarted_watch_is_redirected)
 {
     const struct watch_request m = {
         .group = 1, .kind = WATCH_KEY, .begin = slice_str("a"),
@@ -280,7 +276,6 @@ static void an_unstarted_watch_is_redirected(void **state)
         .slot = slot_of(slice_str("a"))};
     char last[8];
 
-    (void)state;
     memset(r.slots, 255, sizeof r.slots);
     watch_so(&m);
     assert_int_equal(turn(last), -1);
@@ -312,13 +307,12 @@ static unsigned all_turns(void)
 
 /* Would break: one large write is copied for all watches simultaneously, and
  * the node runs out of memory. */
-static void many_watches_take_turns_at_a_large_value(void **state)
+FIXTURE_TEST(many_watches_take_turns_at_a_large_value)
 {
     enum { N = 400 };
     static uint8_t bytes[1 << 20];
     unsigned told = 0;
 
-    (void)state;
     for (unsigned i = 0; i < N; i++)
         watch("a", 0);
     watch("b", 0);
@@ -337,22 +331,4 @@ static void many_watches_take_turns_at_a_large_value(void **state)
     }
     assert_int_equal(told, N + 1);
     assert_int_equal(ended, STATUS_OK);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_watch_hears_of_its_keys_only),
-        TEST(a_slow_reader_resumes_from_the_history),
-        TEST(previous_values_wait_for_a_remember),
-        TEST(watches_end_with_the_leadership),
-        TEST(a_plain_watch_ends_when_slots_move),
-        TEST(a_following_watch_gets_a_move_marker),
-        TEST(an_unstarted_watch_is_redirected),
-        TEST(many_watches_take_turns_at_a_large_value),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -97,7 +97,7 @@ static void restart_all(uint64_t entropy)
 }
 
 /* Breaks if the id depends only on terms and indexes, which repeat. */
-static void only_an_undone_anchor_is_refused(void **state UNUSED)
+TEST(only_an_undone_anchor_is_refused)
 {
     for (unsigned nodes = 1; nodes <= 3; nodes += 2) {
         struct watch_anchor kept, undone = {0};
@@ -122,7 +122,7 @@ static void only_an_undone_anchor_is_refused(void **state UNUSED)
 }
 
 /* Breaks if cursors of an idle group stay without a leader's id. */
-static void a_watch_makes_an_idle_leader_log_its_id(void **state UNUSED)
+TEST(a_watch_makes_an_idle_leader_log_its_id)
 {
     struct watch_anchor first;
 
@@ -134,7 +134,7 @@ static void a_watch_makes_an_idle_leader_log_its_id(void **state UNUSED)
     trial_release(&t);
 }
 
-static void ids_wait_for_level_7(void **state UNUSED)
+TEST(ids_wait_for_level_7)
 {
     for (unsigned level = 6; level <= 7; level++) {
         start(3, level);
@@ -148,14 +148,4 @@ static void ids_wait_for_level_7(void **state UNUSED)
             level == 7);
         trial_release(&t);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_an_undone_anchor_is_refused),
-        cmocka_unit_test(a_watch_makes_an_idle_leader_log_its_id),
-        cmocka_unit_test(ids_wait_for_level_7),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

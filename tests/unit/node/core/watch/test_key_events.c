@@ -34,7 +34,7 @@ static uint64_t tell(const struct recent *h, uint64_t after,
 
 /* Would break: a transaction that does not fit into one reply loses its last
  * events, or repeats its first ones. */
-static void answers_end_between_versions_and_add_up(void **state UNUSED)
+TEST(answers_end_between_versions_and_add_up)
 {
     struct recent h = {0};
     unsigned answers = 0;
@@ -59,7 +59,7 @@ static void answers_end_between_versions_and_add_up(void **state UNUSED)
 
 /* Would break: notifications are lost silently; or a reply exceeds the frame
  * size. */
-static void lost_events_are_reported_as_missing(void **state UNUSED)
+TEST(lost_events_are_reported_as_missing)
 {
     struct recent h = {0};
     struct key_events d;
@@ -79,7 +79,7 @@ static void lost_events_are_reported_as_missing(void **state UNUSED)
 
 /* Would break: a key's events from its new group overtake those from its former
  * group. */
-static void an_answer_ends_where_slots_have_come(void **state UNUSED)
+TEST(an_answer_ends_where_slots_have_come)
 {
     struct buf mark = {0};
     struct recent h = {0};
@@ -105,7 +105,7 @@ static void an_answer_ends_where_slots_have_come(void **state UNUSED)
 
 /* Would break: a client cache misses a change that has no keyspace
  * notification. */
-static void every_change_can_be_asked_for(void **state UNUSED)
+TEST(every_change_can_be_asked_for)
 {
     struct recent h = {0};
     struct key_event_row row;
@@ -121,15 +121,4 @@ static void every_change_can_be_asked_for(void **state UNUSED)
     assert_false(key_events_next(&d, &row));
     recent_release(&h);
     buf_release(&told);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(answers_end_between_versions_and_add_up),
-        cmocka_unit_test(lost_events_are_reported_as_missing),
-        cmocka_unit_test(an_answer_ends_where_slots_have_come),
-        cmocka_unit_test(every_change_can_be_asked_for),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

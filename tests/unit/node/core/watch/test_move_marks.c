@@ -342,9 +342,8 @@ static uint32_t owner_of_one(void)
 
 /* Would break: a change is delivered twice, never, or before an earlier change
  * that another group made to its key. */
-static void changes_arrive_once_while_slots_move(void **state)
+TEST(changes_arrive_once_while_slots_move)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 3; seed++) {
         start(seed);
         clients_run(&t.clients);
@@ -359,9 +358,8 @@ static void changes_arrive_once_while_slots_move(void **state)
 }
 
 /* Each change is delivered once even if a leader crashes during the move. */
-static void no_leader_takes_a_change_along(void **state)
+TEST(no_leader_takes_a_change_along)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 8; seed++) {
         start(seed);
         clients_run(&t.clients);
@@ -380,14 +378,4 @@ static void no_leader_takes_a_change_along(void **state)
         }
         end();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(changes_arrive_once_while_slots_move),
-        cmocka_unit_test(no_leader_takes_a_change_along),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

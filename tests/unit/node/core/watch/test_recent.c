@@ -58,13 +58,12 @@ static void check_from(const struct recent *h, uint64_t after)
     assert_int_equal(recent_next(h, &at, &keyspace, &e), RECENT_END);
 }
 
-static void what_is_behind_a_version_comes_in_order(void **state)
+TEST(what_is_behind_a_version_comes_in_order)
 {
     struct recent h = {0};
     struct rng rng;
     uint64_t version = 100;
 
-    (void)state;
     rng_init(&rng, 9);
     n_model = 0;
     recent_reset(&h, version);
@@ -84,14 +83,13 @@ static void what_is_behind_a_version_comes_in_order(void **state)
 }
 
 /* A place that was read up to stays good until its chunk goes. */
-static void a_reader_goes_on_where_it_was_or_is_told(void **state)
+TEST(a_reader_goes_on_where_it_was_or_is_told)
 {
     struct recent h = {0};
     struct recent_place at, old;
     struct watch_event e;
     uint32_t keyspace;
 
-    (void)state;
     n_model = 0;
     recent_reset(&h, 10);
     assert_true(recent_find(&h, 10, &at));
@@ -111,14 +109,13 @@ static void a_reader_goes_on_where_it_was_or_is_told(void **state)
 
 /* Broken: one large value would take the history of all other keys with it, or
  * grow the ring, or be passed over without anybody noticing. */
-static void a_change_that_is_too_large_leaves_its_key(void **state)
+TEST(a_change_that_is_too_large_leaves_its_key)
 {
     struct recent h = {0};
     struct recent_place at;
     struct watch_event e;
     uint32_t keyspace;
 
-    (void)state;
     n_model = 0;
     recent_reset(&h, 10);
     assert_true(recent_find(&h, 10, &at));
@@ -140,7 +137,7 @@ static void a_change_that_is_too_large_leaves_its_key(void **state)
     recent_release(&h);
 }
 
-static void what_was_before_is_kept_with_it(void **state)
+TEST(what_was_before_is_kept_with_it)
 {
     struct recent h = {0};
     struct change c = {.kind = CHANGE_DELETE, .flags = WATCH_HAD_PREVIOUS,
@@ -150,7 +147,6 @@ static void what_was_before_is_kept_with_it(void **state)
     struct watch_event e;
     uint32_t keyspace;
 
-    (void)state;
     (void)recent_add(&h, &c, 1 << 20);
     assert_true(recent_find(&h, 0, &at));
     assert_int_equal(recent_next(&h, &at, &keyspace, &e), RECENT_EVENT);
@@ -161,7 +157,7 @@ static void what_was_before_is_kept_with_it(void **state)
 }
 
 /* Broken: a small change of a large value would empty the group's history. */
-static void what_was_before_is_left_out_where_it_is_too_large(void **state)
+TEST(what_was_before_is_left_out_where_it_is_too_large)
 {
     struct recent h = {0};
     struct change c = {.kind = CHANGE_PUT, .flags = WATCH_HAD_PREVIOUS,
@@ -171,7 +167,6 @@ static void what_was_before_is_left_out_where_it_is_too_large(void **state)
     struct watch_event e;
     uint32_t keyspace;
 
-    (void)state;
     (void)recent_add(&h, &c, 1 << 20);
     c.version = 6;
     c.previous = slice_of(filler, 200000);
@@ -184,16 +179,4 @@ static void what_was_before_is_left_out_where_it_is_too_large(void **state)
     assert_int_equal(e.flags, WATCH_HAD_LARGE);
     assert_int_equal(e.previous.size, 0);
     recent_release(&h);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_behind_a_version_comes_in_order),
-        cmocka_unit_test(a_reader_goes_on_where_it_was_or_is_told),
-        cmocka_unit_test(a_change_that_is_too_large_leaves_its_key),
-        cmocka_unit_test(what_was_before_is_kept_with_it),
-        cmocka_unit_test(what_was_before_is_left_out_where_it_is_too_large),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -96,12 +96,11 @@ static uint64_t left(struct sim_node *n)
 }
 
 /* Broken: groups that nobody watches so would pay for it. */
-static void a_watch_that_does_not_ask_changes_nothing(void **state)
+TEST(a_watch_that_does_not_ask_changes_nothing)
 {
     struct sim_node *leader;
     uint64_t last;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     last = group_last(trial_replica(leader, 1)->raft);
@@ -111,12 +110,11 @@ static void a_watch_that_does_not_ask_changes_nothing(void **state)
     stop();
 }
 
-static void all_replicas_look_at_old_values_when_one_asks(void **state)
+TEST(all_replicas_look_at_old_values_when_one_asks)
 {
     struct sim_node *leader;
     uint64_t last;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     watch(leader, 1, WATCH_PREVIOUS);
@@ -135,11 +133,10 @@ static void all_replicas_look_at_old_values_when_one_asks(void **state)
 
 /* Broken: a watch of ten minutes would end; or its group would look at old
  * values for ever. */
-static void it_is_renewed_while_somebody_asks(void **state)
+TEST(it_is_renewed_while_somebody_asks)
 {
     struct sim_node *leader;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     watch(leader, 1, WATCH_PREVIOUS);
@@ -181,11 +178,10 @@ static void assert_renewed_at(struct sim_node *n)
 
 /* Broken: who goes on at another leader, when much is left, is cut off when
  * nothing is. */
-static void a_new_leader_renews_it(void **state)
+TEST(a_new_leader_renews_it)
 {
     struct sim_node *leader, *next;
 
-    (void)state;
     start();
     trial_run(&t, 5000); /* leadership has settled */
     leader = trial_elect(&t, 1);
@@ -201,11 +197,10 @@ static void a_new_leader_renews_it(void **state)
 }
 
 /* Broken: the same, for who comes when the one who asked has gone. */
-static void the_next_watch_renews_it(void **state)
+TEST(the_next_watch_renews_it)
 {
     struct sim_node *leader;
 
-    (void)state;
     start();
     trial_run(&t, 5000); /* leadership has settled */
     leader = trial_elect(&t, 1);
@@ -230,11 +225,10 @@ static void set(struct sim_node *n)
 
 /* Broken: who begins while the first entries that list old values are being
  * written is cut off at once by those before them. */
-static void who_begins_meanwhile_waits_for_it(void **state)
+TEST(who_begins_meanwhile_waits_for_it)
 {
     struct sim_node *leader;
 
-    (void)state;
     for (unsigned delay = 3; delay <= 10; delay++) {
         start();
         trial_run(&t, 5000); /* leadership has settled */
@@ -256,13 +250,12 @@ static void who_begins_meanwhile_waits_for_it(void **state)
 
 /* Broken: a leader whose disk is full fills its log with what it cannot
  * apply. */
-static void it_is_proposed_once_until_it_is_decided(void **state)
+TEST(it_is_proposed_once_until_it_is_decided)
 {
     struct sim_node *leader;
     struct replica *r;
     uint64_t last;
 
-    (void)state;
     start();
     trial_run(&t, 5000); /* leadership has settled */
     leader = trial_elect(&t, 1);
@@ -318,11 +311,10 @@ static size_t bytes_listed(struct sim_node *leader, struct sim_node *n)
 }
 
 /* Broken: every SETBIT would copy its bitmap into the history. */
-static void only_watched_strings_are_listed_beyond_the_reserve(void **state)
+TEST(only_watched_strings_are_listed_beyond_the_reserve)
 {
     struct sim_node *leader;
 
-    (void)state;
     start();
     leader = trial_elect(&t, 1);
     use_up_reserves(leader);
@@ -342,7 +334,7 @@ static void only_watched_strings_are_listed_beyond_the_reserve(void **state)
 
 /* Breaks if a watch of keys ends at a value that the history lacks, or makes
  * the group assemble values for it. */
-static void a_watch_of_keys_needs_no_values(void **state UNUSED)
+TEST(a_watch_of_keys_needs_no_values)
 {
     struct watch_request m = {.group = 1, .kind = WATCH_PREFIX};
     struct sim_node *leader;
@@ -366,11 +358,10 @@ static void a_watch_of_keys_needs_no_values(void **state UNUSED)
 }
 
 /* Broken: a watch ends if its key changes before it finds the new leader. */
-static void a_new_leader_lists_values_for_watches_that_resume(void **state)
+TEST(a_new_leader_lists_values_for_watches_that_resume)
 {
     struct sim_node *old, *leader;
 
-    (void)state;
     start();
     old = trial_elect(&t, 1);
     use_up_reserves(old);
@@ -384,9 +375,8 @@ static void a_new_leader_lists_values_for_watches_that_resume(void **state)
 
 /* Broken: a watch from now on meets a change that was executed just before it
  * began, without its value; or the next leader's history lacks the values. */
-static void a_watch_gets_the_values_of_a_busy_paged_string(void **state)
+TEST(a_watch_gets_the_values_of_a_busy_paged_string)
 {
-    (void)state;
     for (unsigned begin = 20; begin < 30; begin++) {
         struct sim_node *leader;
 
@@ -408,22 +398,4 @@ static void a_watch_gets_the_values_of_a_busy_paged_string(void **state)
         assert_true(left(trial_other(&t, leader)) > 0);
         stop();
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_watch_that_does_not_ask_changes_nothing),
-        cmocka_unit_test(all_replicas_look_at_old_values_when_one_asks),
-        cmocka_unit_test(it_is_renewed_while_somebody_asks),
-        cmocka_unit_test(a_new_leader_renews_it),
-        cmocka_unit_test(the_next_watch_renews_it),
-        cmocka_unit_test(who_begins_meanwhile_waits_for_it),
-        cmocka_unit_test(it_is_proposed_once_until_it_is_decided),
-        cmocka_unit_test(only_watched_strings_are_listed_beyond_the_reserve),
-        cmocka_unit_test(a_watch_of_keys_needs_no_values),
-        cmocka_unit_test(a_new_leader_lists_values_for_watches_that_resume),
-        cmocka_unit_test(a_watch_gets_the_values_of_a_busy_paged_string),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

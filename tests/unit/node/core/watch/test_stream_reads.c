@@ -194,7 +194,9 @@ static void restart_and_watch(unsigned n)
 
 /* ---- tests ---- */
 
-static void a_write_during_the_last_read_is_delivered(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_write_during_the_last_read_is_delivered)
 {
     write_keys(2, 1, 1);
     restart_and_watch(1);
@@ -208,7 +210,7 @@ static void a_write_during_the_last_read_is_delivered(void **state UNUSED)
 
 /* Transactions exceed a part and the history, and some values exceed what the
  * history keeps, so watches also change over within a transaction. */
-static void slow_watches_get_each_change_once(void **state UNUSED)
+FIXTURE_TEST(slow_watches_get_each_change_once)
 {
     struct rng rng;
 
@@ -231,7 +233,7 @@ static void slow_watches_get_each_change_once(void **state UNUSED)
         assert_int_equal(clients[i].next, written);
 }
 
-static void a_trim_during_catch_up_ends_the_watch(void **state UNUSED)
+FIXTURE_TEST(a_trim_during_catch_up_ends_the_watch)
 {
     write_keys(2, 1, 1);
     restart_and_watch(1);
@@ -242,7 +244,7 @@ static void a_trim_during_catch_up_ends_the_watch(void **state UNUSED)
     assert_int_equal(clients[1].ended, STATUS_COMPACTED);
 }
 
-static void an_omitted_value_needs_the_flag(void **state UNUSED)
+FIXTURE_TEST(an_omitted_value_needs_the_flag)
 {
     write_keys(1, 1, 1);
     stream_call(&g, 0, NOW, "setrange 1 20000 x");
@@ -261,7 +263,7 @@ static void an_omitted_value_needs_the_flag(void **state UNUSED)
     assert_int_equal(clients[3].ended, STATUS_COMPACTED);
 }
 
-static void watches_take_turns_and_may_leave(void **state UNUSED)
+FIXTURE_TEST(watches_take_turns_and_may_leave)
 {
     for (unsigned i = 0; i < 4; i++)
         write_keys(1, 0, 200000);
@@ -274,19 +276,4 @@ static void watches_take_turns_and_may_leave(void **state UNUSED)
         for (unsigned i = 2; i < CLIENTS - 1; i++)
             assert_in_range(clients[i].next + 1 - clients[1].next, 0, 2);
     assert_int_equal(clients[1].next, written);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_write_during_the_last_read_is_delivered),
-        TEST(slow_watches_get_each_change_once),
-        TEST(a_trim_during_catch_up_ends_the_watch),
-        TEST(an_omitted_value_needs_the_flag),
-        TEST(watches_take_turns_and_may_leave),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

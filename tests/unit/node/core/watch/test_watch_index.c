@@ -45,12 +45,11 @@ static void make(struct rng *rng, struct one *x)
 }
 
 /* Nested, equal, empty and endless ranges, coming and going. */
-static void it_finds_what_looking_at_all_finds(void **state)
+TEST(it_finds_what_looking_at_all_finds)
 {
     struct watch_index x = {0};
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 4);
     for (unsigned round = 0; round < 20000; round++) {
         struct one *o = &v[rng_below(&rng, RANGES)];
@@ -87,13 +86,12 @@ static unsigned depth(const struct watch_range *r)
     return r ? 1 + MAX_OF(left, right) : 0;
 }
 
-static void the_tree_stays_flat_in_any_order_of_coming(void **state)
+TEST(the_tree_stays_flat_in_any_order_of_coming)
 {
     enum { MANY = 20000 };
     struct one *all = xcalloc(MANY, sizeof *all);
     struct watch_index x = {0};
 
-    (void)state;
     for (unsigned i = 0; i < MANY; i++) { /* sorted, the worst for a tree */
         snprintf(all[i].begin, sizeof all[i].begin, "%06u", i);
         all[i].range.begin = slice_str(all[i].begin);
@@ -108,22 +106,11 @@ static void the_tree_stays_flat_in_any_order_of_coming(void **state)
     free(all);
 }
 
-static void an_empty_one_finds_nothing(void **state)
+TEST(an_empty_one_finds_nothing)
 {
     struct watch_index x = {0};
     unsigned found = 0;
 
-    (void)state;
     watch_index_find(&x, 0, slice_str("k"), on_found, &found);
     assert_int_equal(found, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_finds_what_looking_at_all_finds),
-        cmocka_unit_test(the_tree_stays_flat_in_any_order_of_coming),
-        cmocka_unit_test(an_empty_one_finds_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -307,12 +307,11 @@ static void stop(void)
 /* ---- tests ---- */
 
 /* The simplest promise: what is written is told, whole and in order. */
-static void what_is_written_is_told(void **state)
+TEST(what_is_written_is_told)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     start(&o, 3);
     trial_wait(&t, 3000, all_known, NULL, "watches to begin");
     leader = trial_elect(&t, 1);
@@ -329,12 +328,11 @@ static void what_is_written_is_told(void **state)
 }
 
 /* Idle watches say so, so that a client knows how far it is. */
-static void an_idle_watch_marks_its_progress(void **state)
+TEST(an_idle_watch_marks_its_progress)
 {
     struct cluster_options o = trial_three();
     uint64_t before;
 
-    (void)state;
     start(&o, 4);
     trial_wait(&t, 3000, all_known, NULL, "watches to begin");
     assert_int_equal(trial_answer(&t, trial_elect(&t, 1), OP_SET, 0)->status,
@@ -348,11 +346,10 @@ static void an_idle_watch_marks_its_progress(void **state)
 }
 
 /* I9 under everything that may happen. */
-static void streams_are_whole_through_storms(void **state)
+TEST(streams_are_whole_through_storms)
 {
     unsigned ends = 0, told_sum = 0;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 6; seed++) {
         struct cluster_options o = trial_three();
         o.seed = seed;
@@ -407,13 +404,12 @@ static void set_large(struct sim_node *leader, unsigned size)
 
 /* A watch that does not take its parts costs no more than its bound, and is
  * told so when what it misses has gone. Nobody else notices. */
-static void a_slow_watch_is_cut_off_with_bounded_memory(void **state)
+TEST(a_slow_watch_is_cut_off_with_bounded_memory)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     struct shard *s;
 
-    (void)state;
     start(&o, 2);
     trial_run(&t, 5000); /* leadership has settled */
     trial_wait(&t, 3000, all_known, NULL, "watches to begin");
@@ -438,12 +434,11 @@ static void a_slow_watch_is_cut_off_with_bounded_memory(void **state)
 
 /* Broken: who asks what was before is not told, or is told something else; one
  * who does not ask pays for it. */
-static void what_was_before_is_told_to_who_asks(void **state)
+TEST(what_was_before_is_told_to_who_asks)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
 
-    (void)state;
     start(&o, 2);
     leader = trial_elect(&t, 1);
     for (unsigned i = 0; i < 3; i++) /* before anybody asks */
@@ -479,13 +474,12 @@ static struct sim_node *hand_over(struct sim_node *leader)
 
 /* Broken: a watch that is resumed at another replica misses what was before,
  * as that one had nobody who asked for it. */
-static void what_was_before_is_known_at_the_next_leader(void **state)
+TEST(what_was_before_is_known_at_the_next_leader)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     struct watcher *w = &watchers[0];
 
-    (void)state;
     start(&o, 1);
     w->previous = true;
     trial_wait(&t, 3000, all_known, NULL, "watches to begin");
@@ -507,13 +501,12 @@ static void what_was_before_is_known_at_the_next_leader(void **state)
 
 /* Broken: a watch is told an event without what was before, though it asked;
  * or loses its place though nothing of its own has changed. */
-static void what_nobody_looked_at_is_compacted(void **state)
+TEST(what_nobody_looked_at_is_compacted)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     uint64_t version;
 
-    (void)state;
     start(&o, 4);
     trial_wait(&t, 3000, all_known, NULL, "watches to begin");
     leader = trial_elect(&t, 1);
@@ -537,6 +530,8 @@ static void what_nobody_looked_at_is_compacted(void **state)
     stop();
 }
 
+enum { LONGER_THAN_REMEMBERED = 420000 };
+
 static void cancel(struct sim_node *leader, struct watcher *w)
 {
     struct event e = {.type = EVENT_WATCH_CANCEL};
@@ -548,49 +543,14 @@ static void cancel(struct sim_node *leader, struct watcher *w)
     assert_int_equal(w->last_end, STATUS_CANCELLED);
 }
 
-/* Broken: a small change of a large value cuts every watch of its group off; or
- * who was there is told other things than who comes back. */
-static void what_is_too_large_to_be_kept_is_said_to_be(void **state)
-{
-    static const unsigned sizes[] = {50000, 25000, 25000, 10};
-    struct cluster_options o = trial_three();
-    struct sim_node *leader;
-    struct watcher *w = &watchers[0];
-    uint64_t begin;
-
-    (void)state;
-    o.recent_bytes = 256 << 10;
-    start(&o, 1);
-    w->previous = true;
-    trial_run(&t, 5000); /* leadership has settled */
-    leader = trial_elect(&t, 1);
-    trial_wait(&t, 3000, all_known, NULL, "the watch to begin");
-    begin = w->version;
-    for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
-        set_large(leader, sizes[i]);
-        trial_run(&t, 200);
-    }
-    assert_int_equal(w->told, 4);
-    cancel(leader, w);
-    *w = (struct watcher){.begin = "", .known = true, .previous = true,
-                          .version = begin};
-    trial_wait(&t, 3000, all_told, NULL, "all to be told");
-    assert_int_equal(w->told, 4);
-    assert_int_equal(w->ends, 0);
-    stop();
-}
-
-enum { LONGER_THAN_REMEMBERED = 420000 };
-
 /* Broken: the clock of a group to which nobody writes is thought to stand
  * still, and its watch is cut off by the next write. */
-static void what_was_before_is_told_after_a_long_silence(void **state)
+TEST(what_was_before_is_told_after_a_long_silence)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     struct watcher *w = &watchers[0];
 
-    (void)state;
     start(&o, 1);
     w->previous = true;
     trial_run(&t, 5000); /* leadership has settled */
@@ -615,13 +575,43 @@ static void what_was_before_is_told_after_a_long_silence(void **state)
     stop();
 }
 
-static void too_old_unknown_and_not_led_are_refused(void **state)
+/* Broken: a small change of a large value cuts every watch of its group off; or
+ * who was there is told other things than who comes back. */
+TEST(what_is_too_large_to_be_kept_is_said_to_be)
+{
+    static const unsigned sizes[] = {50000, 25000, 25000, 10};
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+    struct watcher *w = &watchers[0];
+    uint64_t begin;
+
+    o.recent_bytes = 256 << 10;
+    start(&o, 1);
+    w->previous = true;
+    trial_run(&t, 5000); /* leadership has settled */
+    leader = trial_elect(&t, 1);
+    trial_wait(&t, 3000, all_known, NULL, "the watch to begin");
+    begin = w->version;
+    for (unsigned i = 0; i < ARRAY_LEN(sizes); i++) {
+        set_large(leader, sizes[i]);
+        trial_run(&t, 200);
+    }
+    assert_int_equal(w->told, 4);
+    cancel(leader, w);
+    *w = (struct watcher){.begin = "", .known = true, .previous = true,
+                          .version = begin};
+    trial_wait(&t, 3000, all_told, NULL, "all to be told");
+    assert_int_equal(w->told, 4);
+    assert_int_equal(w->ends, 0);
+    stop();
+}
+
+TEST(too_old_unknown_and_not_led_are_refused)
 {
     struct cluster_options o = trial_three();
     struct sim_node *leader;
     struct watcher *w = &watchers[0];
 
-    (void)state;
     start(&o, 0);
     leader = trial_elect(&t, 1);
     *w = (struct watcher){.begin = "", .known = true, .version = 1};
@@ -635,14 +625,13 @@ static void too_old_unknown_and_not_led_are_refused(void **state)
 }
 
 /* The client cancels, or its connection goes: nothing is left of it. */
-static void a_cancelled_watch_leaves_nothing(void **state)
+TEST(a_cancelled_watch_leaves_nothing)
 {
     struct cluster_options o = trial_three();
     struct event e = {.type = EVENT_WATCH_CANCEL};
     struct sim_node *leader;
     struct shard *s;
 
-    (void)state;
     start(&o, 3);
     trial_wait(&t, 3000, all_known, NULL, "watches to begin");
     leader = trial_elect(&t, 1);
@@ -661,22 +650,4 @@ static void a_cancelled_watch_leaves_nothing(void **state)
     assert_int_equal(s->watches->count, 1);
     assert_int_equal(leader_replica()->watched->count, 1);
     stop();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_is_told),
-        cmocka_unit_test(an_idle_watch_marks_its_progress),
-        cmocka_unit_test(streams_are_whole_through_storms),
-        cmocka_unit_test(a_slow_watch_is_cut_off_with_bounded_memory),
-        cmocka_unit_test(what_was_before_is_told_to_who_asks),
-        cmocka_unit_test(what_was_before_is_known_at_the_next_leader),
-        cmocka_unit_test(what_nobody_looked_at_is_compacted),
-        cmocka_unit_test(what_was_before_is_told_after_a_long_silence),
-        cmocka_unit_test(what_is_too_large_to_be_kept_is_said_to_be),
-        cmocka_unit_test(too_old_unknown_and_not_led_are_refused),
-        cmocka_unit_test(a_cancelled_watch_leaves_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -106,9 +106,8 @@ static void wait_value(const char *series, long value)
 
 /* Breaks if an uninitialized node fails the liveness probe or passes the
  * readiness probe. This test creates the cluster that later tests use. */
-static void a_new_node_is_alive_and_becomes_ready(void **state)
+TEST(a_new_node_is_alive_and_becomes_ready)
 {
-    (void)state;
     assert_int_equal(get(REQUEST("GET /livez")), 200);
     assert_int_equal(get(REQUEST("GET /readyz")), 503);
     assert_string_equal(body, "it does not belong to a cluster yet\n");
@@ -126,11 +125,10 @@ static void a_new_node_is_alive_and_becomes_ready(void **state)
 
 /* Breaks if an immediate response overtakes a pending one, or a client that
  * half-closes gets no responses. */
-static void requests_in_a_row_are_answered_in_order(void **state)
+TEST(requests_in_a_row_are_answered_in_order)
 {
     int fd = open_at(port);
 
-    (void)state;
     talk_send(fd, REQUEST("GET /metrics") REQUEST("GET /nothing")
                   REQUEST("HEAD /metrics")
                   "POST /livez HTTP/1.1\r\nHost: [::1]\r\nCookie: old=1\r\n"
@@ -149,13 +147,12 @@ static void requests_in_a_row_are_answered_in_order(void **state)
 
 /* Breaks if the requests of one event loop or frontend are not counted, or stay
  * in flight forever. */
-static void all_loops_and_frontends_count_requests(void **state)
+TEST(all_loops_and_frontends_count_requests)
 {
     enum { CONNS = 8 };
     int fd = talk_open();
     struct ask a[CONNS];
 
-    (void)state;
     for (unsigned i = 0; i < CONNS; i++) {
         ask_open(&a[i], redis_daemon->port);
         ask_must_set(&a[i], "key", "value");
@@ -186,14 +183,13 @@ static void all_loops_and_frontends_count_requests(void **state)
 
 /* Breaks if reads that await buffer space when their client disconnects count
  * as in flight forever. */
-static void a_disconnect_leaves_no_reads_in_flight(void **state)
+TEST(a_disconnect_leaves_no_reads_in_flight)
 {
     enum { VALUE = 200000, GETS = 1000 };
     uint8_t *value = xcalloc(1, VALUE);
     int fd = talk_open();
     struct ask a;
 
-    (void)state;
     ask_open(&a, redis_daemon->port);
     for (unsigned i = 0;
          ask_set_bytes(&a, slice_str("big"), slice_of(value, VALUE)); i++)
@@ -210,12 +206,11 @@ static void a_disconnect_leaves_no_reads_in_flight(void **state)
 
 /* Breaks if the server waits for a 1 GB body, or a TCP reset discards the error
  * response. */
-static void what_is_refused_is_told_why_and_ends(void **state)
+TEST(what_is_refused_is_told_why_and_ends)
 {
     static const uint8_t some[1000];
     int fd = open_at(port);
 
-    (void)state;
     talk_send(fd, "POST /metrics HTTP/1.1\r\nHost: localhost\r\n"
                   "Content-Length: 1000000000\r\n\r\n");
     assert_int_equal(receive(fd, true), 413);
@@ -234,7 +229,7 @@ static void what_is_refused_is_told_why_and_ends(void **state)
 
 /* Breaks if an incomplete request holds its connection forever, or a client
  * that never reads exhausts memory. */
-static void slow_senders_and_readers_are_sent_away(void **state)
+TEST(slow_senders_and_readers_are_sent_away)
 {
     enum { SCRAPES = 20000 }; /* 400 MB of responses */
     static const char request[] = REQUEST("GET /metrics");
@@ -242,7 +237,6 @@ static void slow_senders_and_readers_are_sent_away(void **state)
     long before = scrape(RECEIVED);
     struct buf all = {0};
 
-    (void)state;
     talk_send(sender, "GET /livez HTTP/1.1\r\nHo");
     for (unsigned i = 0; i < SCRAPES; i++)
         buf_append(&all, request, strlen(request));
@@ -260,12 +254,11 @@ static void slow_senders_and_readers_are_sent_away(void **state)
 
 /* Breaks if idle clients at the connection limit lock out the liveness probe,
  * so that the node gets restarted. */
-static void a_probe_gets_in_when_all_places_are_taken(void **state)
+TEST(a_probe_gets_in_when_all_places_are_taken)
 {
     enum { STRANGERS = 300 };
     int fd[STRANGERS];
 
-    (void)state;
     for (unsigned i = 0; i < STRANGERS; i++) {
         fd[i] = open_at(port);
         talk_send(fd[i], REQUEST("GET /livez"));
@@ -282,11 +275,10 @@ static void a_probe_gets_in_when_all_places_are_taken(void **state)
 }
 
 /* Breaks if an idle or active scraper prevents a clean shutdown. */
-static void the_node_stops_while_it_is_asked(void **state)
+TEST(the_node_stops_while_it_is_asked)
 {
     int idle = open_at(port), busy = open_at(port);
 
-    (void)state;
     talk_send(idle, REQUEST("GET /livez"));
     assert_int_equal(receive(idle, true), 200);
     for (unsigned i = 0; i < 500; i++)
@@ -304,17 +296,4 @@ static int end(void **state)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_node_is_alive_and_becomes_ready),
-        cmocka_unit_test(requests_in_a_row_are_answered_in_order),
-        cmocka_unit_test(all_loops_and_frontends_count_requests),
-        cmocka_unit_test(a_disconnect_leaves_no_reads_in_flight),
-        cmocka_unit_test(what_is_refused_is_told_why_and_ends),
-        cmocka_unit_test(slow_senders_and_readers_are_sent_away),
-        cmocka_unit_test(a_probe_gets_in_when_all_places_are_taken),
-        cmocka_unit_test(the_node_stops_while_it_is_asked),
-    };
-    return cmocka_run_group_tests(tests, start, end);
-}
+TEST_GROUP(start, end)

@@ -1,11 +1,7 @@
 /* test_metrics.c - the Prometheus text format (exposition.c) and limits on
  * label values. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,12 +19,11 @@ static unsigned times(const struct buf *text, const char *part)
 }
 
 /* Breaks if Prometheus rejects the page or reads wrong values. */
-static void numbers_and_labels_are_written_exactly(void **state)
+TEST(numbers_and_labels_are_written_exactly)
 {
     struct buf out = {0};
     struct exposition x = {.out = &out};
 
-    (void)state;
     expose_begin(&x, "m", "gauge", "Help.");
     expose(&x, NULL, UINT64_MAX);
     expose(&x, LABELS("a", "x\"\\\n", "b", ""), 0);
@@ -46,13 +41,12 @@ static void numbers_and_labels_are_written_exactly(void **state)
 
 /* Breaks if quantiles are wrong, or bucket bounds differ from previously
  * recorded data. */
-static void a_histogram_counts_all_up_to_each_end(void **state)
+TEST(a_histogram_counts_all_up_to_each_end)
 {
     struct buf out = {0};
     struct exposition x = {.out = &out, .name = "h"};
     struct latency_buckets d = {0};
 
-    (void)state;
     latency_buckets_add(&d, 65);
     latency_buckets_add(&d, 66);
     latency_buckets_add(&d, 20000000);
@@ -70,7 +64,7 @@ static void a_histogram_counts_all_up_to_each_end(void **state)
 
 /* Breaks if each of a thousand keyspaces gets a series, or a keyspace named
  * "other" causes duplicate labels. */
-static void keyspaces_beyond_the_largest_are_one_series(void **state)
+TEST(keyspaces_beyond_the_largest_are_one_series)
 {
     enum { N = KEYSPACE_COUNT_MAX };
     static struct vitals v = {.frontends = {{"native"}, {"redis"}},
@@ -79,7 +73,6 @@ static void keyspaces_beyond_the_largest_are_one_series(void **state)
     static const struct health health;
     struct buf out = {0};
 
-    (void)state;
     v.keyspaces = xcalloc(N, sizeof *v.keyspaces);
     for (unsigned i = 0; i < N; i++) {
         struct keyspace_vitals *k = &v.keyspaces[i];
@@ -97,14 +90,4 @@ static void keyspaces_beyond_the_largest_are_one_series(void **state)
     assert_int_equal(times(&out, "coatcheck_group_"), 0);
     buf_release(&out);
     vitals_release(&v);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(numbers_and_labels_are_written_exactly),
-        cmocka_unit_test(a_histogram_counts_all_up_to_each_end),
-        cmocka_unit_test(keyspaces_beyond_the_largest_are_one_series),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_process.c - process statistics from the kernel. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <unistd.h>
 
 #include "node/front/http/process.h"
@@ -23,14 +19,13 @@ static struct process_figures look(struct process *p, uv_loop_t *loop)
 }
 
 /* Breaks if a descriptor leak is invisible on old or on new kernels. */
-static void open_files_are_counted_on_old_and_new_kernels(void **state)
+TEST(open_files_are_counted_on_old_and_new_kernels)
 {
     struct process_figures before;
     struct process p;
     uv_loop_t loop;
     int ends[2];
 
-    (void)state;
     assert_int_equal(uv_loop_init(&loop), 0);
     process_init(&p, 7);
     for (unsigned i = 0; i < 2; i++, p.lists = true) {
@@ -44,12 +39,4 @@ static void open_files_are_counted_on_old_and_new_kernels(void **state)
     assert_in_range(before.open_files, 3, before.files_max);
     assert_in_range(before.resident_bytes, 100000, before.virtual_bytes);
     assert_int_equal(uv_loop_close(&loop), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(open_files_are_counted_on_old_and_new_kernels),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_query.c - parameters and conditions of the REST API for keys. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/http/kv/query.h"
 
@@ -16,7 +12,7 @@ static bool parse(enum kv_operation operation, const char *path,
     return kv_query_parse(&r, operation, q);
 }
 
-static void a_plus_is_a_space_only_in_the_query(void **state UNUSED)
+TEST(a_plus_is_a_space_only_in_the_query)
 {
     struct kv_query q;
 
@@ -30,7 +26,7 @@ static void a_plus_is_a_space_only_in_the_query(void **state UNUSED)
     buf_release(&q.storage);
 }
 
-static void errors_name_the_parameter(void **state UNUSED)
+TEST(errors_name_the_parameter)
 {
     static const char *const cases[][2] = {
         {"ttl=1", "'ttl'"},
@@ -68,7 +64,7 @@ static int match(const char *value)
     return kv_tags_parse(&r, "if-match", &tags) ? kv_tags_match(&tags, 7) : -1;
 }
 
-static void tags_are_compared_as_text(void **state UNUSED)
+TEST(tags_are_compared_as_text)
 {
     assert_int_equal(match("*"), 1);
     assert_int_equal(match("\"a,b\", \"7\""), 1);
@@ -83,14 +79,4 @@ static void tags_are_compared_as_text(void **state UNUSED)
     assert_int_equal(match("7"), -1);
     assert_int_equal(match("\"7"), -1);
     assert_int_equal(match("*, \"7\""), -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_plus_is_a_space_only_in_the_query),
-        cmocka_unit_test(errors_name_the_parameter),
-        cmocka_unit_test(tags_are_compared_as_text),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

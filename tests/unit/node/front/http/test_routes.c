@@ -1,10 +1,6 @@
 /* test_routes.c - HTTP routing and access control (access.c). */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "node/front/http/access.h"
@@ -46,9 +42,8 @@ static void must_tell(const char *word)
 
 /* Would break: a health probe with a mistyped path would report a healthy
  * node. */
-static void pages_are_found_by_their_whole_path(void **state)
+TEST(pages_are_found_by_their_whole_path)
 {
-    (void)state;
     assert_int_equal(ask(FAR, "GET /livez?x", "localhost"), PAGE_LIVE);
     assert_int_equal(ask(FAR, "HEAD /readyz", "localhost"), PAGE_READY);
     assert_int_equal(ask(NEAR, "GET /metrics?groups=0", "[::1]"), PAGE_METRICS);
@@ -62,7 +57,7 @@ static void pages_are_found_by_their_whole_path(void **state)
 
 /* Breaks if DNS rebinding or a cross-origin request gives another site
  * access. */
-static void only_our_names_and_our_origin_are_served(void **state)
+TEST(only_our_names_and_our_origin_are_served)
 {
     static const char *const ours[] = {
         "192.0.2.9:1", "[fd00::1]:1", "LOCALHOST:7413", "bound.example",
@@ -76,7 +71,6 @@ static void only_our_names_and_our_origin_are_served(void **state)
         "localhost:1\r\nOrigin: http://localhost:2",
         "localhost:1\r\nOrigin: null", "localhost:1\r\nOrigin:"};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(ours); i++)
         assert_int_equal(ask(NEAR, "GET /livez", ours[i]), PAGE_LIVE);
     for (unsigned i = 0; i < ARRAY_LEN(foreign); i++)
@@ -85,56 +79,6 @@ static void only_our_names_and_our_origin_are_served(void **state)
     for (unsigned i = 0; i < ARRAY_LEN(origins); i++)
         assert_int_equal(ask(NEAR, "GET /metrics", origins[i]), 403);
     must_tell("origin");
-}
-
-/* Breaks if a proxy that rewrites Host blocks the console's writes, or admits
- * those of a page whose name was pointed at the proxy. */
-static void a_browser_can_confirm_the_origin(void **state UNUSED)
-{
-#define FROM(origin, site)                                                     \
-    ask(NEAR, "GET /livez",                                                    \
-        "[::1]:1\r\nOrigin: https://" origin "\r\nSec-Fetch-Site: " site)
-    assert_int_equal(FROM("one.example", "same-origin"), PAGE_LIVE);
-    assert_int_equal(FROM("[::1]:8443", "same-origin"), PAGE_LIVE);
-    assert_int_equal(FROM("one.example", "same-site"), 403);
-    assert_int_equal(FROM("other.example", "same-origin"), 403);
-}
-
-/* Breaks if the redirect leaves a proxy's prefix, or its host. */
-static void the_redirect_keeps_a_path_prefix(void **state UNUSED)
-{
-    static const char *const cases[][2] = {
-        {"/a/b", "/a/b/"}, {"/a/", "/a/"}, {"/", ""},    {"", ""},
-        {"//a", ""},       {"/\\a", ""},   {"/a;b", ""}, {"http:a", ""}};
-    char text[64];
-
-    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
-        snprintf(text, sizeof text, "[::1]\r\nX-Forwarded-Prefix: %s",
-                 cases[i][0]);
-        assert_int_equal(ask(NEAR, "GET /console", text), 302);
-        snprintf(text, sizeof text, "Location: %sconsole/\r\n", cases[i][1]);
-        assert_string_equal(refusal.fields, text);
-    }
-}
-
-/* Would break: everybody in the network would learn the keyspaces' names. */
-static void metrics_are_for_loopback_unless_they_are_open(void **state)
-{
-    static const char *const near[] = {NEAR, "127.9.9.9:5", "[::1]:5",
-                                       "[::ffff:127.0.0.1]:5"};
-    static const char *const far[] = {FAR, "[fd00::127]:5", "[::127.0.0.1]:5",
-                                      "[::ffff:192.0.2.1]:5", ""};
-
-    (void)state;
-    for (unsigned i = 0; i < ARRAY_LEN(near); i++)
-        assert_int_equal(ask(near[i], "GET /metrics", "[::1]"), PAGE_METRICS);
-    for (unsigned i = 0; i < ARRAY_LEN(far); i++)
-        assert_int_equal(ask(far[i], "GET /metrics?groups=1", "[::1]"), 403);
-    must_tell("metrics-open");
-    assert_int_equal(ask(NULL, "GET /metrics", "[::1]"), PAGE_METRICS);
-    o.metrics_open = true;
-    assert_int_equal(ask(FAR, "GET /metrics", "[::1]"), PAGE_METRICS);
-    o.metrics_open = false;
 }
 
 static bool logs_in(const char *authorization, struct basic_login *b)
@@ -151,14 +95,13 @@ static bool logs_in(const char *authorization, struct basic_login *b)
 }
 
 /* Would break: a password with a colon would be cut, a long one overflow. */
-static void a_login_is_a_name_and_all_behind_the_first_colon(void **state)
+TEST(a_login_is_a_name_and_all_behind_the_first_colon)
 {
     static const char *const bad[] = {"", "Basic", "Digest YTpi", "Basic YQ==",
                                       "Basic YTpi!", "Basic YTp"};
     char long_one[1000] = "Basic YTpi";
     struct basic_login b;
 
-    (void)state;
     assert_true(logs_in("bAsIc YW5uYTpzZTpzYW1l", &b));
     assert_true(slice_equal(b.user, slice_str("anna")));
     assert_true(slice_equal(b.secret, slice_str("se:same")));
@@ -170,12 +113,60 @@ static void a_login_is_a_name_and_all_behind_the_first_colon(void **state)
     }
 }
 
+/* Breaks if a proxy that rewrites Host blocks the console's writes, or admits
+ * those of a page whose name was pointed at the proxy. */
+TEST(a_browser_can_confirm_the_origin)
+{
+#define FROM(origin, site)                                                     \
+    ask(NEAR, "GET /livez",                                                    \
+        "[::1]:1\r\nOrigin: https://" origin "\r\nSec-Fetch-Site: " site)
+    assert_int_equal(FROM("one.example", "same-origin"), PAGE_LIVE);
+    assert_int_equal(FROM("[::1]:8443", "same-origin"), PAGE_LIVE);
+    assert_int_equal(FROM("one.example", "same-site"), 403);
+    assert_int_equal(FROM("other.example", "same-origin"), 403);
+}
+
+/* Breaks if the redirect leaves a proxy's prefix, or its host. */
+TEST(the_redirect_keeps_a_path_prefix)
+{
+    static const char *const cases[][2] = {
+        {"/a/b", "/a/b/"}, {"/a/", "/a/"}, {"/", ""},    {"", ""},
+        {"//a", ""},       {"/\\a", ""},   {"/a;b", ""}, {"http:a", ""}};
+    char text[64];
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        snprintf(text, sizeof text, "[::1]\r\nX-Forwarded-Prefix: %s",
+                 cases[i][0]);
+        assert_int_equal(ask(NEAR, "GET /console", text), 302);
+        snprintf(text, sizeof text, "Location: %sconsole/\r\n", cases[i][1]);
+        assert_string_equal(refusal.fields, text);
+    }
+}
+
+/* Would break: everybody in the network would learn the keyspaces' names. */
+TEST(metrics_are_for_loopback_unless_they_are_open)
+{
+    static const char *const near[] = {NEAR, "127.9.9.9:5", "[::1]:5",
+                                       "[::ffff:127.0.0.1]:5"};
+    static const char *const far[] = {FAR, "[fd00::127]:5", "[::127.0.0.1]:5",
+                                      "[::ffff:192.0.2.1]:5", ""};
+
+    for (unsigned i = 0; i < ARRAY_LEN(near); i++)
+        assert_int_equal(ask(near[i], "GET /metrics", "[::1]"), PAGE_METRICS);
+    for (unsigned i = 0; i < ARRAY_LEN(far); i++)
+        assert_int_equal(ask(far[i], "GET /metrics?groups=1", "[::1]"), 403);
+    must_tell("metrics-open");
+    assert_int_equal(ask(NULL, "GET /metrics", "[::1]"), PAGE_METRICS);
+    o.metrics_open = true;
+    assert_int_equal(ask(FAR, "GET /metrics", "[::1]"), PAGE_METRICS);
+    o.metrics_open = false;
+}
+
 /* Breaks if an upgrade enables the API, or another site can use it. */
-static void the_api_is_off_by_default_and_closed_to_other_sites(void **state)
+TEST(the_api_is_off_by_default_and_closed_to_other_sites)
 {
     static const char session[] = "GET /console/api/session";
 
-    (void)state;
     assert_int_equal(ask(NEAR, "GET /v1/kv/a", "[::1]"), 404);
     must_tell("http-api");
     o.http_api = true;
@@ -193,44 +184,26 @@ static void the_api_is_off_by_default_and_closed_to_other_sites(void **state)
     o.http_api = o.http_console = false;
 }
 
-/* Would break: a cluster without users would be open to its network. */
-static void without_users_only_loopback_is_served(void **state)
-{
-    (void)state;
-    assert_null(access_denies_anonymous(&(struct arrival){.loopback = true}));
-    assert_null(access_denies_anonymous(&(struct arrival){.insecure = true}));
-    assert_non_null(access_denies_anonymous(&(struct arrival){0}));
-    assert_non_null(
-        access_denies_anonymous(&(struct arrival){.encrypted = true}));
-}
-
 static const struct route *route_of(const char *path)
 {
     return routes_match(&(struct http_request){.raw_path = slice_str(path)});
 }
 
 /* Breaks if a keyspace's URL has other methods or body limits than /redis. */
-static void a_keyspace_has_the_routes_of_redis(void **state)
+TEST(a_keyspace_has_the_routes_of_redis)
 {
-    (void)state;
     assert_ptr_equal(route_of("/redis/keyspace/a"), route_of("/redis"));
     assert_ptr_equal(route_of("/redis/db/1/pipeline"),
                      route_of("/redis/pipeline"));
     assert_ptr_equal(route_of("/redis/db/1/v1/kv"), route_of("/redis/get/a"));
 }
 
-int main(void)
+/* Would break: a cluster without users would be open to its network. */
+TEST(without_users_only_loopback_is_served)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pages_are_found_by_their_whole_path),
-        cmocka_unit_test(only_our_names_and_our_origin_are_served),
-        cmocka_unit_test(a_login_is_a_name_and_all_behind_the_first_colon),
-        cmocka_unit_test(a_browser_can_confirm_the_origin),
-        cmocka_unit_test(the_redirect_keeps_a_path_prefix),
-        cmocka_unit_test(metrics_are_for_loopback_unless_they_are_open),
-        cmocka_unit_test(the_api_is_off_by_default_and_closed_to_other_sites),
-        cmocka_unit_test(a_keyspace_has_the_routes_of_redis),
-        cmocka_unit_test(without_users_only_loopback_is_served),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    assert_null(access_denies_anonymous(&(struct arrival){.loopback = true}));
+    assert_null(access_denies_anonymous(&(struct arrival){.insecure = true}));
+    assert_non_null(access_denies_anonymous(&(struct arrival){0}));
+    assert_non_null(
+        access_denies_anonymous(&(struct arrival){.encrypted = true}));
 }

@@ -1,10 +1,6 @@
 /* test_sessions.c - when the console's sessions end. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "node/front/http/sessions.h"
@@ -29,9 +25,8 @@ static bool has(uint32_t number, uint64_t now)
 }
 
 /* Would break: a forgotten browser would stay logged in. */
-static void sessions_end_when_idle_or_old(void **state)
+TEST(sessions_end_when_idle_or_old)
 {
-    (void)state;
     table.n = 0;
     add(1, "anna", 0);
     add(2, "anna", 0);
@@ -43,11 +38,10 @@ static void sessions_end_when_idle_or_old(void **state)
 }
 
 /* Would break: one user could log out all others, or fill the table. */
-static void the_least_recently_used_session_is_replaced(void **state)
+TEST(the_least_recently_used_session_is_replaced)
 {
     char name[16];
 
-    (void)state;
     table.n = 0;
     for (unsigned i = 0; i < 2000; i++)
         add(i, i ? "ben" : "anna", i);
@@ -63,12 +57,11 @@ static void the_least_recently_used_session_is_replaced(void **state)
 }
 
 /* Would break: a session would pass to a new user with the same name. */
-static void sessions_end_when_their_user_changes(void **state)
+TEST(sessions_end_when_their_user_changes)
 {
     struct access_user users[] = {{.name = slice_str("anna")},
                                   {.name = slice_str("ben"), .created = 9}};
 
-    (void)state;
     table.n = 0;
     add(1, "anna", 0);
     add(2, "ben", 0);
@@ -77,14 +70,4 @@ static void sessions_end_when_their_user_changes(void **state)
                            &(struct access){.users = users, .n_users = 2});
     for (unsigned i = 0; i <= 3; i++)
         assert_int_equal(has(i, 0), i == 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sessions_end_when_idle_or_old),
-        cmocka_unit_test(the_least_recently_used_session_is_replaced),
-        cmocka_unit_test(sessions_end_when_their_user_changes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_pacing.c - when a limited user's requests start or are refused. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/limits/pacing.h"
 
@@ -47,7 +42,7 @@ static enum pacing_verdict submit(enum pacing_kind kind, uint64_t bytes,
 }
 
 /* Would break: a client with a short pipeline gets errors, or a wrong rate. */
-static void a_steady_excess_is_only_delayed(void **state UNUSED)
+TEST(a_steady_excess_is_only_delayed)
 {
     begin(100, 0, 0);
     for (unsigned i = 0; i <= 1010; i++)
@@ -56,7 +51,7 @@ static void a_steady_excess_is_only_delayed(void **state UNUSED)
 }
 
 /* Would break: one connection starves another, or each has its own rate. */
-static void connections_take_turns(void **state UNUSED)
+TEST(connections_take_turns)
 {
     const struct pacing_request r = {.kind = PACING_INDEPENDENT, .bytes = SIZE};
     struct pacing all[20] = {0};
@@ -72,7 +67,7 @@ static void connections_take_turns(void **state UNUSED)
 }
 
 /* Would break: a large value never passes, or is not paid for. */
-static void a_large_request_starts_and_leaves_a_debt(void **state UNUSED)
+TEST(a_large_request_starts_and_leaves_a_debt)
 {
     begin(0, 1000, 0);
     assert_int_equal(submit(PACING_REFUSABLE, 10100, 0), PACING_START);
@@ -87,7 +82,7 @@ static void a_large_request_starts_and_leaves_a_debt(void **state UNUSED)
 }
 
 /* Would break: a subscriber's messages lock its user out for days. */
-static void the_debt_for_output_is_bounded(void **state UNUSED)
+TEST(the_debt_for_output_is_bounded)
 {
     begin(0, 1, 0);
     for (unsigned i = 0; i < 3; i++)
@@ -97,7 +92,7 @@ static void the_debt_for_output_is_bounded(void **state UNUSED)
 }
 
 /* Would break: a Redis pipeline runs with a command missing in the middle. */
-static void only_the_last_command_is_refused(void **state UNUSED)
+TEST(only_the_last_command_is_refused)
 {
     begin(0, 1000, 0);
     allowance_charge(&user, 5100, now);
@@ -109,7 +104,7 @@ static void only_the_last_command_is_refused(void **state UNUSED)
 
 /* Would break: requests time out unread, overtake a refused one, or are
  * refused as fast as they arrive. */
-static void a_long_backlog_is_refused_slowly(void **state UNUSED)
+TEST(a_long_backlog_is_refused_slowly)
 {
     uint64_t left = 20000;
 
@@ -125,7 +120,7 @@ static void a_long_backlog_is_refused_slowly(void **state UNUSED)
 }
 
 /* Would break: the library resends a delayed write, which then ends UNKNOWN. */
-static void native_refusals_precede_resends(void **state UNUSED)
+TEST(native_refusals_precede_resends)
 {
     uint64_t left = 2000;
 
@@ -146,7 +141,7 @@ static void native_refusals_precede_resends(void **state UNUSED)
 }
 
 /* Would break: thousands of large reads start before one reply is charged. */
-static void reads_wait_for_large_replies(void **state UNUSED)
+TEST(reads_wait_for_large_replies)
 {
     struct pacing_request r = {.bytes = 1, .in_flight = 1};
 
@@ -161,7 +156,7 @@ static void reads_wait_for_large_replies(void **state UNUSED)
 }
 
 /* Would break: a lower limit evicts all connections, or none. */
-static void only_surplus_connections_are_refused(void **state UNUSED)
+TEST(only_surplus_connections_are_refused)
 {
     struct pacing other = {0};
 
@@ -173,21 +168,4 @@ static void only_surplus_connections_are_refused(void **state UNUSED)
     assert_true(pacing_join(&other, &user));
     pacing_leave(&other, &user);
     assert_int_equal(submit(PACING_PATIENT, SIZE, 0), PACING_START);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_steady_excess_is_only_delayed),
-        cmocka_unit_test(connections_take_turns),
-        cmocka_unit_test(a_large_request_starts_and_leaves_a_debt),
-        cmocka_unit_test(the_debt_for_output_is_bounded),
-        cmocka_unit_test(only_the_last_command_is_refused),
-        cmocka_unit_test(a_long_backlog_is_refused_slowly),
-        cmocka_unit_test(native_refusals_precede_resends),
-        cmocka_unit_test(reads_wait_for_large_replies),
-        cmocka_unit_test(only_surplus_connections_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-
 struct fixture {
     struct daemon *d;
     struct ask a;
@@ -67,8 +66,10 @@ static void must_step(struct fixture *f, enum init_step step,
 
 /* ---- before init ---- */
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: cluster init asks every node for exactly this. */
-static void blank_status_names_directory_and_addresses(void **state)
+FIXTURE_TEST(blank_status_names_directory_and_addresses)
 {
     struct fixture *f = *state;
     struct node_status s = ask_status(&f->a);
@@ -89,7 +90,7 @@ static void blank_status_names_directory_and_addresses(void **state)
 
 /* Would break: a client would wait for a cluster that is not there, instead of
  * saying what to do. */
-static void blank_node_answers_that_there_is_no_cluster(void **state)
+FIXTURE_TEST(blank_node_answers_that_there_is_no_cluster)
 {
     struct fixture *f = *state;
     struct map_reply m = ask_map(&f->a, 0);
@@ -102,7 +103,7 @@ static void blank_node_answers_that_there_is_no_cluster(void **state)
 }
 
 /* Would break: replicas made before every node has agreed on one cluster. */
-static void blank_node_takes_no_later_step_first(void **state)
+FIXTURE_TEST(blank_node_takes_no_later_step_first)
 {
     struct fixture *f = *state;
     struct cluster_map *map = ask_initial_map(&f->a, 1, 2);
@@ -116,7 +117,7 @@ static void blank_node_takes_no_later_step_first(void **state)
 }
 
 /* Would break: a node would follow a map in which it does not exist. */
-static void map_without_this_node_is_refused(void **state)
+FIXTURE_TEST(map_without_this_node_is_refused)
 {
     struct fixture *f = *state;
     struct cluster_map *map = ask_initial_map(&f->a, 1, 2);
@@ -136,7 +137,7 @@ static void map_without_this_node_is_refused(void **state)
 }
 
 /* Would break: bytes that are no map would be made durable. */
-static void unreadable_map_is_refused(void **state)
+FIXTURE_TEST(unreadable_map_is_refused)
 {
     static const char *const bad[] = {"", "nonsense", "\x0a\xff"};
     struct fixture *f = *state;
@@ -160,7 +161,7 @@ static void unreadable_map_is_refused(void **state)
 /* ---- the steps ---- */
 
 /* Would break: cluster init by hand, or by another program. */
-static void steps_in_order_make_a_serving_node(void **state)
+FIXTURE_TEST(steps_in_order_make_a_serving_node)
 {
     struct fixture *f = *state;
     struct cluster_map *map = ask_initial_map(&f->a, 3, 2);
@@ -190,7 +191,7 @@ static void steps_in_order_make_a_serving_node(void **state)
 
 /* Would break: cluster init repeated after its connection broke: it cannot
  * know which answers were lost. */
-static void repeated_steps_are_harmless(void **state)
+FIXTURE_TEST(repeated_steps_are_harmless)
 {
     struct fixture *f = *state;
     struct cluster_map *map = ask_initial_map(&f->a, 3, 2);
@@ -228,7 +229,7 @@ static void must_refuse_for(struct fixture *f, enum init_step step,
 }
 
 /* Would break: a node in two clusters, each of which counts on it. */
-static void another_clusters_map_is_refused_with_the_accepted_one(void **state)
+FIXTURE_TEST(another_clusters_map_is_refused_with_the_accepted_one)
 {
     struct fixture *f = *state;
     struct cluster_map *map = ask_initial_map(&f->a, 1, 2);
@@ -259,7 +260,7 @@ static void another_clusters_map_is_refused_with_the_accepted_one(void **state)
 
 /* Would break: clients route by this; each would fetch the whole map again and
  * again. */
-static void map_comes_once_and_leaders_always(void **state)
+FIXTURE_TEST(map_comes_once_and_leaders_always)
 {
     struct fixture *f = *state;
     struct cluster_map *initial = ask_initial_map(&f->a, 1, 3), *map = NULL;
@@ -288,7 +289,7 @@ static void map_comes_once_and_leaders_always(void **state)
 }
 
 /* Would break: a node that was given a new port would stay unknown there. */
-static void changed_address_reaches_the_map(void **state)
+FIXTURE_TEST(changed_address_reaches_the_map)
 {
     struct fixture *f = *state;
     struct cluster_map *initial = ask_initial_map(&f->a, 1, 1), *map = NULL;
@@ -318,22 +319,4 @@ static void changed_address_reaches_the_map(void **state)
     }
     assert_true(told);
     ask_get(&f->a, "k", "w");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(blank_status_names_directory_and_addresses),
-        T(blank_node_answers_that_there_is_no_cluster),
-        T(blank_node_takes_no_later_step_first),
-        T(map_without_this_node_is_refused),
-        T(unreadable_map_is_refused),
-        T(steps_in_order_make_a_serving_node),
-        T(repeated_steps_are_harmless),
-        T(another_clusters_map_is_refused_with_the_accepted_one),
-        T(map_comes_once_and_leaders_always),
-        T(changed_address_reaches_the_map),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,7 @@ static void set_large(struct ask *a, size_t size)
 /* Breaks if a client that pipelines gets of large values is disconnected
  * although it reads at full speed. Reads must wait for buffer space instead of
  * failing. */
-static void a_fast_reader_of_large_values_gets_all(void **state)
+TEST_WITH(a_fast_reader_of_large_values_gets_all, setup, teardown)
 {
     enum { COUNT = 150, SIZE = 1 << 20 };
     static uint8_t answers[COUNT];
@@ -70,7 +70,7 @@ static void a_fast_reader_of_large_values_gets_all(void **state)
 
 /* Breaks if a client that never reads exhausts memory or delays others, or its
  * pending reads outlive its connection. */
-static void a_stalled_reader_costs_little(void **state)
+TEST_WITH(a_stalled_reader_costs_little, setup, teardown)
 {
     enum { COUNT = 500, SIZE = 1 << 20 };
     struct ask *a = *state;
@@ -90,12 +90,4 @@ static void a_stalled_reader_costs_little(void **state)
         ask_get(a, "ready", "yes");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_fast_reader_of_large_values_gets_all),
-        T(a_stalled_reader_costs_little),
-    };
-    return cmocka_run_group_tests(tests, start_shared, stop_shared);
-}
+TEST_GROUP(start_shared, stop_shared)

@@ -61,9 +61,11 @@ static enum status write_status(struct ask *a, uint16_t type,
     return r.status;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a newer client could not find out what an older node lacks: it
  * would wait, or lose its connection with all that is under way. */
-static void unknown_types_are_answered_and_the_connection_lives(void **state)
+FIXTURE_TEST(unknown_types_are_answered_and_the_connection_lives)
 {
     static const uint16_t types[] = {0, 0x7777, 0xffff};
     struct ask *a = *state;
@@ -76,7 +78,7 @@ static void unknown_types_are_answered_and_the_connection_lives(void **state)
 
 /* Would break: a client could speak to the peers' side of a node, past hello,
  * or make it wait for an answer that nobody gives. */
-static void peers_messages_are_refused_at_the_clients_door(void **state)
+FIXTURE_TEST(peers_messages_are_refused_at_the_clients_door)
 {
     static const uint16_t types[] = {MESSAGE_HELLO};
     struct ask *a = *state;
@@ -88,7 +90,7 @@ static void peers_messages_are_refused_at_the_clients_door(void **state)
 }
 
 /* Would break: a reply taken for a request, a request without an answer. */
-static void other_kinds_of_frames_are_refused(void **state)
+FIXTURE_TEST(other_kinds_of_frames_are_refused)
 {
     struct ask *a = *state;
 
@@ -104,7 +106,7 @@ static void other_kinds_of_frames_are_refused(void **state)
 }
 
 /* Would break: keys that no other node, store or client could hold. */
-static void keys_beyond_the_limits_are_refused_by_status(void **state)
+FIXTURE_TEST(keys_beyond_the_limits_are_refused_by_status)
 {
     struct ask *a = *state;
     struct buf key = {0}, b = {0};
@@ -145,7 +147,7 @@ static void keys_beyond_the_limits_are_refused_by_status(void **state)
 }
 
 /* Would break: one byte more than everybody else can hold. */
-static void value_above_the_limit_is_refused_by_status(void **state)
+FIXTURE_TEST(value_above_the_limit_is_refused_by_status)
 {
     struct ask *a = *state;
     struct buf value = {0};
@@ -157,7 +159,7 @@ static void value_above_the_limit_is_refused_by_status(void **state)
 }
 
 /* Would break: bytes that are no message would be guessed at. */
-static void malformed_payloads_are_refused_in_their_reply(void **state)
+FIXTURE_TEST(malformed_payloads_are_refused_in_their_reply)
 {
     struct ask *a = *state;
     struct slice bad = slice_str("\xff\xff\xff\xff\xff\xff");
@@ -172,7 +174,7 @@ static void malformed_payloads_are_refused_in_their_reply(void **state)
 
 /* Would break: a name of a keyspace that does not exist would be served from
  * the default one. */
-static void unknown_keyspace_is_refused(void **state)
+FIXTURE_TEST(unknown_keyspace_is_refused)
 {
     struct ask *a = *state;
     struct get_request get = {.keyspace = slice_str("nowhere"),
@@ -190,7 +192,7 @@ static void unknown_keyspace_is_refused(void **state)
 
 /* Would break: pipelining. Each of many requests sent at once, more than may
  * be under way, is answered exactly once, with its own id. */
-static void every_pipelined_request_is_answered_once(void **state)
+FIXTURE_TEST(every_pipelined_request_is_answered_once)
 {
     enum { COUNT = 10000 };
     static uint8_t answers[COUNT];
@@ -227,9 +229,34 @@ static void every_pipelined_request_is_answered_once(void **state)
     buf_release(&all);
 }
 
+/* Would break: one that shuts down its writing side, as scripts do, gets no
+ * answers though what it wrote is executed. */
+FIXTURE_TEST(who_has_said_everything_is_answered)
+{
+    enum { COUNT = 300 };
+    struct set_request set = {.key = slice_str("last"),
+                              .value = slice_str("words")};
+    struct ask *a = *state;
+    struct ask over;
+    struct buf b = {0};
+
+    set_request_encode(&set, &b);
+    ask_open(&over, shared->port);
+    for (unsigned i = 0; i < COUNT; i++)
+        ask_send(&over, FRAME_REQUEST, MESSAGE_SET, i, buf_slice(&b));
+    ask_send(&over, FRAME_REQUEST, MESSAGE_STATUS, COUNT, slice_str(""));
+    assert_int_equal(shutdown(over.fd, SHUT_WR), 0);
+    for (unsigned i = 0; i <= COUNT; i++)
+        assert_true(ask_receive(&over));
+    assert_false(ask_receive(&over)); /* and then it is closed */
+    ask_close(&over);
+    ask_get(a, "last", "words");
+    buf_release(&b);
+}
+
 /* Would break: a client that went away with requests under way would get its
  * answers into the next client's connection, which takes its place. */
-static void answers_of_one_gone_reach_nobody_else(void **state)
+FIXTURE_TEST(answers_of_one_gone_reach_nobody_else)
 {
     struct set_request set = {.key = slice_str("left"),
                               .value = slice_str("behind")};
@@ -256,7 +283,7 @@ static void answers_of_one_gone_reach_nobody_else(void **state)
 
 /* Would break: what is not a frame would be taken for one; the others on this
  * node would notice. */
-static void broken_frames_close_only_their_own_connection(void **state)
+FIXTURE_TEST(broken_frames_close_only_their_own_connection)
 {
     static const char *const bytes[] = {
         "GET / HTTP/1.1\r\nHost: x\r\n\r\n",
@@ -278,46 +305,4 @@ static void broken_frames_close_only_their_own_connection(void **state)
     }
 }
 
-/* Would break: one that shuts down its writing side, as scripts do, gets no
- * answers though what it wrote is executed. */
-static void who_has_said_everything_is_answered(void **state)
-{
-    enum { COUNT = 300 };
-    struct set_request set = {.key = slice_str("last"),
-                              .value = slice_str("words")};
-    struct ask *a = *state;
-    struct ask over;
-    struct buf b = {0};
-
-    set_request_encode(&set, &b);
-    ask_open(&over, shared->port);
-    for (unsigned i = 0; i < COUNT; i++)
-        ask_send(&over, FRAME_REQUEST, MESSAGE_SET, i, buf_slice(&b));
-    ask_send(&over, FRAME_REQUEST, MESSAGE_STATUS, COUNT, slice_str(""));
-    assert_int_equal(shutdown(over.fd, SHUT_WR), 0);
-    for (unsigned i = 0; i <= COUNT; i++)
-        assert_true(ask_receive(&over));
-    assert_false(ask_receive(&over)); /* and then it is closed */
-    ask_close(&over);
-    ask_get(a, "last", "words");
-    buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(unknown_types_are_answered_and_the_connection_lives),
-        T(peers_messages_are_refused_at_the_clients_door),
-        T(other_kinds_of_frames_are_refused),
-        T(keys_beyond_the_limits_are_refused_by_status),
-        T(value_above_the_limit_is_refused_by_status),
-        T(malformed_payloads_are_refused_in_their_reply),
-        T(unknown_keyspace_is_refused),
-        T(every_pipelined_request_is_answered_once),
-        T(who_has_said_everything_is_answered),
-        T(answers_of_one_gone_reach_nobody_else),
-        T(broken_frames_close_only_their_own_connection),
-    };
-    return cmocka_run_group_tests(tests, start_shared, stop_shared);
-}
+TEST_GROUP(start_shared, stop_shared)

@@ -66,14 +66,15 @@ static int teardown(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a node at its connection limit refuses status requests. */
-static void an_operator_gets_in_when_all_places_are_taken(void **state)
+FIXTURE_TEST(an_operator_gets_in_when_all_places_are_taken)
 {
     enum { MANY = 100 };
     static struct ask guests[MANY];
     char out[4096];
 
-    (void)state;
     /* These connections are over the limit and stay open, so the node evicts
      * the oldest of them. */
     for (unsigned i = 0; i < MANY; i++) {
@@ -87,13 +88,12 @@ static void an_operator_gets_in_when_all_places_are_taken(void **state)
 }
 
 /* Breaks if the refusal does not name the setting to change. */
-static void a_client_too_many_is_told_the_limit(void **state)
+FIXTURE_TEST(a_client_too_many_is_told_the_limit)
 {
     struct get_reply got;
     struct ask a;
     char detail[256];
 
-    (void)state;
     ask_open(&a, shared->port);
     ask_send(&a, FRAME_REQUEST, MESSAGE_GET, 5, slice_str("\x12\x01k"));
     assert_true(ask_receive(&a));
@@ -110,7 +110,7 @@ static void a_client_too_many_is_told_the_limit(void **state)
 
 /* Breaks if a client that connected while the node was full is still refused
  * after another client leaves. */
-static void a_guest_takes_a_place_that_becomes_free(void **state)
+FIXTURE_TEST(a_guest_takes_a_place_that_becomes_free)
 {
     struct ask *v = *state;
     struct ask guest;
@@ -129,13 +129,4 @@ static void a_guest_takes_a_place_that_becomes_free(void **state)
     v[1] = guest;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(an_operator_gets_in_when_all_places_are_taken),
-        T(a_client_too_many_is_told_the_limit),
-        T(a_guest_takes_a_place_that_becomes_free),
-    };
-    return cmocka_run_group_tests(tests, start_shared, stop_shared);
-}
+TEST_GROUP(start_shared, stop_shared)

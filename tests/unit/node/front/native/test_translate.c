@@ -1,9 +1,5 @@
 /* test_translate.c - messages to requests, replies to messages. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/native/translate.h"
 #include "proto/codec/codec.h"
@@ -21,7 +17,7 @@ static bool take(uint16_t type, struct request *q, enum status *st,
 }
 
 /* Broken: a client's request would be executed as another one. */
-static void requests_become_operations(void **state)
+TEST(requests_become_operations)
 {
     struct get_request get = {slice_str("users"), slice_str("k"),
                               CONSISTENCY_STALE};
@@ -36,7 +32,6 @@ static void requests_become_operations(void **state)
     enum status st;
     const char *why;
 
-    (void)state;
     buf_clear(&b);
     get_request_encode(&get, &b);
     assert_true(take(MESSAGE_GET, &q, &st, &why));
@@ -67,7 +62,7 @@ static void requests_become_operations(void **state)
 
 /* Broken: what is no request would reach the core, or a client would not be
  * told what is wrong. */
-static void bad_requests_are_refused_with_a_reason(void **state)
+TEST(bad_requests_are_refused_with_a_reason)
 {
     struct operate_request operate = {
         .operation = {.op = OP_SET, .key = slice_str("n"),
@@ -76,7 +71,6 @@ static void bad_requests_are_refused_with_a_reason(void **state)
     enum status st;
     const char *why;
 
-    (void)state;
     buf_clear(&b);
     assert_false(take(MESSAGE_MAP, &q, &st, &why));
     assert_false(take(MESSAGE_ITEMS, &q, &st, &why));
@@ -89,7 +83,7 @@ static void bad_requests_are_refused_with_a_reason(void **state)
 }
 
 /* Broken: a client could not read the answer to what it asked. */
-static void a_reply_has_the_form_of_its_request(void **state)
+TEST(a_reply_has_the_form_of_its_request)
 {
     struct reply r = {.status = STATUS_OK, .has_value = true,
                       .value = slice_str("v"), .version = 7, .expire_at = 8,
@@ -99,7 +93,6 @@ static void a_reply_has_the_form_of_its_request(void **state)
     struct write_reply write;
     struct operate_reply operate;
 
-    (void)state;
     buf_clear(&b);
     assert_int_equal(translate_reply_type(MESSAGE_GET), MESSAGE_GET_REPLY);
     translate_reply(MESSAGE_GET, &r, &hint, &b);
@@ -136,7 +129,7 @@ static void a_reply_has_the_form_of_its_request(void **state)
 }
 
 /* Broken: a native client could read or take an HTTP user's idempotency key. */
-static void client_ids_of_idempotency_keys_are_refused(void **state)
+TEST(client_ids_of_idempotency_keys_are_refused)
 {
     const struct operate_request m = {
         .operation = {.op = OP_DELETE, .key = slice_str("k")},
@@ -146,23 +139,10 @@ static void client_ids_of_idempotency_keys_are_refused(void **state)
     const char *reason;
     enum status status;
 
-    (void)state;
     operate_request_encode(&m, &bytes);
     assert_true(translate_request(MESSAGE_OPERATE, buf_slice(&bytes), &request,
                                   &status, &reason));
     assert_int_equal(status, STATUS_INVALID);
     assert_non_null(strstr(reason, "reserved"));
     buf_release(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_become_operations),
-        cmocka_unit_test(bad_requests_are_refused_with_a_reason),
-        cmocka_unit_test(a_reply_has_the_form_of_its_request),
-        cmocka_unit_test(client_ids_of_idempotency_keys_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,11 +107,10 @@ static const struct watch_request all = {.kind = WATCH_PREFIX,
                                          .progress_ms = 60000};
 
 /* Connections are dealt out to the loops: several meet all combinations. */
-static void every_connection_hears_of_every_group(void **state)
+TEST(every_connection_hears_of_every_group)
 {
     struct ask writer, a[CONNS];
 
-    (void)state;
     ask_open(&writer, shared->port);
     for (unsigned k = 0; k < 9; k++) {
         char key[16];
@@ -144,7 +143,7 @@ static void every_connection_hears_of_every_group(void **state)
 }
 
 /* The history serves who comes back; before it, one has to read anew. */
-static void an_older_version_is_gone_on_from(void **state)
+TEST(an_older_version_is_gone_on_from)
 {
     struct watch_request w = all;
     struct watch_event e;
@@ -152,7 +151,6 @@ static void an_older_version_is_gone_on_from(void **state)
     struct ask a;
     uint64_t from;
 
-    (void)state;
     w.group = group_of("again");
     w.begin = slice_str("again");
     w.kind = WATCH_KEY;
@@ -183,12 +181,11 @@ static void an_older_version_is_gone_on_from(void **state)
     ask_close(&a);
 }
 
-static void what_is_wrong_is_said(void **state)
+TEST(what_is_wrong_is_said)
 {
     struct watch_request w = all;
     struct ask a;
 
-    (void)state;
     ask_open(&a, shared->port);
     w.group = 77;
     watch(&a, &w);
@@ -203,14 +200,13 @@ static void what_is_wrong_is_said(void **state)
 }
 
 /* Would break: a watch too many is told "later", and asks again for ever. */
-static void a_watch_too_many_ends_by_name(void **state)
+TEST(a_watch_too_many_ends_by_name)
 {
     enum { MAX = 4096 };
     struct watch_request w = all;
     struct error_reply r;
     struct ask a;
 
-    (void)state;
     w.group = 1;
     ask_open(&a, shared->port);
     for (unsigned i = 0; i <= MAX; i++)
@@ -225,14 +221,13 @@ static void a_watch_too_many_ends_by_name(void **state)
 }
 
 /* Who does not read does not slow those who write, and is told in the end. */
-static void a_client_that_does_not_read_is_cut_off(void **state)
+TEST(a_client_that_does_not_read_is_cut_off)
 {
     struct watch_request w = all;
     struct ask a, writer;
     uint8_t *value = xcalloc(1, 100000);
     char key[16] = "slow";
 
-    (void)state;
     w.group = group_of(key);
     ask_open(&a, shared->port);
     watch(&a, &w);
@@ -248,14 +243,4 @@ static void a_client_that_does_not_read_is_cut_off(void **state)
     free(value);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_connection_hears_of_every_group),
-        cmocka_unit_test(an_older_version_is_gone_on_from),
-        cmocka_unit_test(what_is_wrong_is_said),
-        cmocka_unit_test(a_watch_too_many_ends_by_name),
-        cmocka_unit_test(a_client_that_does_not_read_is_cut_off),
-    };
-    return cmocka_run_group_tests(tests, start_shared, stop_shared);
-}
+TEST_GROUP(start_shared, stop_shared)

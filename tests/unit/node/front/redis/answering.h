@@ -103,8 +103,7 @@ static inline int answering_end(void **state)
     return staged_end(state);
 }
 
-#define ANSWERING(test)                                                        \
-    cmocka_unit_test_setup_teardown(test, answering_begin, answering_end)
+#define ANSWERING_TEST(f) TEST_WITH(f, answering_begin, answering_end)
 
 /* Sends an inline command from the client. Returns false if the command has to
  * wait. */

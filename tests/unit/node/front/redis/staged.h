@@ -38,8 +38,7 @@ extern struct staged {
 /* Setup and teardown of a test. */
 int staged_begin(void **state);
 int staged_end(void **state);
-#define STAGED(test)                                                           \
-    cmocka_unit_test_setup_teardown(test, staged_begin, staged_end)
+#define STAGED_TEST(f) TEST_WITH(f, staged_begin, staged_end)
 
 /* Adds a client with all permissions. */
 struct redis_client *staged_client(void);

@@ -5,7 +5,7 @@
 
 #define CROSSSLOT "-CROSSSLOT Keys in request don't hash to the same slot\r\n"
 
-static void commands_of_two_routes_wait_for_each_other(void **state UNUSED)
+ANSWERING_TEST(commands_of_two_routes_wait_for_each_other)
 {
     assert_begins("smove a d m");
     assert_false(says("smove a b m"));
@@ -21,7 +21,7 @@ static void commands_of_two_routes_wait_for_each_other(void **state UNUSED)
     staged_hears(client, ":0\r\n:1\r\n:2\r\n");
 }
 
-static void what_a_group_refuses_gets_a_new_session(void **state UNUSED)
+ANSWERING_TEST(what_a_group_refuses_gets_a_new_session)
 {
     assert_true(says("smove a d m") && says("incr b"));
     assert_asks("CALL:a INCR:b");
@@ -38,7 +38,7 @@ static void what_a_group_refuses_gets_a_new_session(void **state UNUSED)
 
 /* Breaks if the RENAME reaches the coordinator before the SET reaches its
  * group. */
-static void nothing_begins_behind_a_change_of_route(void **state UNUSED)
+ANSWERING_TEST(nothing_begins_behind_a_change_of_route)
 {
     assert_begins("smove a d m");
     assert_begins("set b 1");
@@ -52,7 +52,7 @@ static void nothing_begins_behind_a_change_of_route(void **state UNUSED)
 }
 
 /* Breaks if both the group and the coordinator execute the command. */
-static void a_lost_attempt_is_cancelled_first(void **state UNUSED)
+ANSWERING_TEST(a_lost_attempt_is_cancelled_first)
 {
     for (unsigned executed = 0; executed < 2; executed++) {
         n_asked = 0;
@@ -77,7 +77,7 @@ static void a_lost_attempt_is_cancelled_first(void **state UNUSED)
     assert_int_equal(staged.asked, 2);
 }
 
-static void only_what_can_be_divided_goes_on_if_too_large(void **state UNUSED)
+ANSWERING_TEST(only_what_can_be_divided_goes_on_if_too_large)
 {
     assert_begins("del a d");
     decide(0, STATUS_TOO_LARGE);
@@ -89,7 +89,7 @@ static void only_what_can_be_divided_goes_on_if_too_large(void **state UNUSED)
     assert_int_equal(client->count, 0);
 }
 
-static void before_the_upgrade_all_is_as_it_was(void **state UNUSED)
+ANSWERING_TEST(before_the_upgrade_all_is_as_it_was)
 {
     staged.map.level = 5;
     keyspace.atomic = false;
@@ -122,7 +122,7 @@ static unsigned queue_until(const char *error)
 }
 
 /* Breaks if a client can queue an unlimited transaction. */
-static void a_transaction_has_bounds(void **state UNUSED)
+ANSWERING_TEST(a_transaction_has_bounds)
 {
     assert_true(queue_until("-ERR a transaction has at most 1048576 commands "
                             "and 1 MiB\r\n") > EXEC_ITEMS_MAX);
@@ -150,7 +150,7 @@ static unsigned retries(enum status why, bool progress)
 
 /* Breaks if commands time out while they wait for a large transaction that
  * reports progress, or wait forever once the reports stop. */
-static void bystanders_wait_as_long_as_there_is_progress(void **state UNUSED)
+ANSWERING_TEST(bystanders_wait_as_long_as_there_is_progress)
 {
     assert_begins("get a");
     assert_int_equal(retries(STATUS_TIMEOUT, true), 20);
@@ -162,25 +162,8 @@ static void bystanders_wait_as_long_as_there_is_progress(void **state UNUSED)
     staged_hears(client, "-TRYAGAIN busy, try again later\r\n");
 }
 
-static void progress_does_not_excuse_a_missing_leader(void **state UNUSED)
+ANSWERING_TEST(progress_does_not_excuse_a_missing_leader)
 {
     assert_begins("set a 2");
     assert_int_equal(retries(STATUS_UNAVAILABLE, true), 3);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANSWERING(commands_of_two_routes_wait_for_each_other),
-        ANSWERING(what_a_group_refuses_gets_a_new_session),
-        ANSWERING(nothing_begins_behind_a_change_of_route),
-        ANSWERING(a_lost_attempt_is_cancelled_first),
-        ANSWERING(only_what_can_be_divided_goes_on_if_too_large),
-        ANSWERING(before_the_upgrade_all_is_as_it_was),
-        ANSWERING(a_transaction_has_bounds),
-        ANSWERING(bystanders_wait_as_long_as_there_is_progress),
-        ANSWERING(progress_does_not_excuse_a_missing_leader),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,7 @@ static long number(int fd, const char *line)
 /* Breaks if popped elements are dropped or all buffered in memory, or other
  * clients cannot write meanwhile. The initial small replies make the frontend
  * send all pops concurrently. */
-static void a_slow_reader_gets_all_that_it_pops(void **state UNUSED)
+TEST(a_slow_reader_gets_all_that_it_pops)
 {
     int slow = talk_open(), other = talk_open();
     struct buf b = {0};
@@ -73,9 +73,29 @@ static void a_slow_reader_gets_all_that_it_pops(void **state UNUSED)
     talk_close(other);
 }
 
+/* Breaks if the frontend deadlocks with a client that reads only after it has
+ * sent everything. */
+TEST(who_sends_all_before_he_reads_gets_through)
+{
+    int fd = talk_open();
+    struct buf b = {0};
+
+    for (unsigned i = 0; i < MANY; i++) {
+        talk_send(fd, i % 8 ? "" : "set w 1\r\n");
+        talk_send(fd, "*2\r\n$4\r\necho\r\n");
+        talk_send_bytes(fd, element(i, &b));
+    }
+    for (unsigned i = 0; i < MANY; i++) {
+        talk_expect(fd, i % 8 ? "" : "+OK\r\n");
+        talk_expect_bytes(fd, element(i, &b));
+    }
+    buf_release(&b);
+    talk_close(fd);
+}
+
 /* Breaks if a thousand 16 MiB replies can queue up after one command in
  * flight. */
-static void replies_behind_a_command_under_way_are_bounded(void **state UNUSED)
+STAGED_TEST(replies_behind_a_command_under_way_are_bounded)
 {
     static const struct redis_command slow = {.name = "slow"};
     struct redis_client *c = staged_client();
@@ -99,34 +119,4 @@ static void replies_behind_a_command_under_way_are_bounded(void **state UNUSED)
     buf_release(&b);
 }
 
-/* Breaks if the frontend deadlocks with a client that reads only after it has
- * sent everything. */
-static void who_sends_all_before_he_reads_gets_through(void **state UNUSED)
-{
-    int fd = talk_open();
-    struct buf b = {0};
-
-    for (unsigned i = 0; i < MANY; i++) {
-        talk_send(fd, i % 8 ? "" : "set w 1\r\n");
-        talk_send(fd, "*2\r\n$4\r\necho\r\n");
-        talk_send_bytes(fd, element(i, &b));
-    }
-    for (unsigned i = 0; i < MANY; i++) {
-        talk_expect(fd, i % 8 ? "" : "+OK\r\n");
-        talk_expect_bytes(fd, element(i, &b));
-    }
-    buf_release(&b);
-    talk_close(fd);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_slow_reader_gets_all_that_it_pops),
-        cmocka_unit_test(who_sends_all_before_he_reads_gets_through),
-        STAGED(replies_behind_a_command_under_way_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, start_with_one_loop,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(start_with_one_loop, redis_daemon_stop)

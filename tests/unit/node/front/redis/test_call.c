@@ -11,7 +11,7 @@
 
 /* Breaks if the frontend rejects as unknown a command that the state machine
  * implements. */
-static void every_call_is_a_command(void **state UNUSED)
+TEST(every_call_is_a_command)
 {
     int fd = talk_open();
     char line[100], expected[100];
@@ -31,7 +31,7 @@ static void every_call_is_a_command(void **state UNUSED)
 
 /* Breaks if a read sees a later write, or misses an earlier one, on a key other
  * than its first. */
-static void a_pipeline_is_in_order_by_all_keys(void **state UNUSED)
+TEST(a_pipeline_is_in_order_by_all_keys)
 {
     int fd = talk_open();
 
@@ -48,7 +48,7 @@ static void a_pipeline_is_in_order_by_all_keys(void **state UNUSED)
 
 /* Breaks if tools that inspect every database get errors or create the
  * databases. */
-static void a_database_that_is_not_there_is_empty(void **state UNUSED)
+TEST(a_database_that_is_not_there_is_empty)
 {
     int fd = talk_open();
 
@@ -61,7 +61,7 @@ static void a_database_that_is_not_there_is_empty(void **state UNUSED)
     talk_close(fd);
 }
 
-static void fast_commands_know_other_types(void **state UNUSED)
+TEST(fast_commands_know_other_types)
 {
     static const char *const lines[] = {
         "get {t}h", "getdel {t}h", "getex {t}h", "getex {t}h ex 0",
@@ -85,7 +85,7 @@ static void fast_commands_know_other_types(void **state UNUSED)
 }
 
 /* Breaks if Redis Cluster clients cannot find a command's keys. */
-static void keys_that_move_are_told(void **state UNUSED)
+TEST(keys_that_move_are_told)
 {
     int fd = talk_open();
 
@@ -100,16 +100,4 @@ static void keys_that_move_are_told(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_call_is_a_command),
-        cmocka_unit_test(a_pipeline_is_in_order_by_all_keys),
-        cmocka_unit_test(a_database_that_is_not_there_is_empty),
-        cmocka_unit_test(fast_commands_know_other_types),
-        cmocka_unit_test(keys_that_move_are_told),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -10,11 +10,10 @@
 
 /* Breaks if SELECT fails, so that a client that ignores the error flushes
  * database 0. */
-static void databases_are_there_and_apart(void **state)
+TEST(databases_are_there_and_apart)
 {
     int fd = talk_open(), cache = talk_open();
 
-    (void)state;
     talk(fd, "config get databases\r\nset session cart\r\n",
          "*2\r\n$9\r\ndatabases\r\n$2\r\n16\r\n+OK\r\n");
     talk(cache, "select 1\r\nget session\r\nset page x\r\nget page\r\n"
@@ -32,11 +31,10 @@ static void databases_are_there_and_apart(void **state)
 
 /* Breaks if reading all databases creates sixteen keyspaces, or a pipeline that
  * begins with SELECT is refused. */
-static void only_a_write_creates_a_database(void **state)
+TEST(only_a_write_creates_a_database)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "select 7\r\ndbsize\r\nkeys *\r\nget a\r\nexists a b\r\n"
              "mget a b\r\nttl a\r\nrandomkey\r\nflushdb\r\n",
          "+OK\r\n:0\r\n*0\r\n$-1\r\n:0\r\n*2\r\n$-1\r\n$-1\r\n"
@@ -52,11 +50,10 @@ static void only_a_write_creates_a_database(void **state)
     talk_close(fd);
 }
 
-static void nothing_moves_between_them(void **state)
+TEST(nothing_moves_between_them)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set a 1\r\nmove a 1\r\n", "+OK\r\n-ERR keys cannot be moved ");
     talk_close(fd);
     fd = talk_open();
@@ -69,13 +66,12 @@ static void nothing_moves_between_them(void **state)
 
 /* Breaks if the request to create a database is repeated in a tight loop while
  * the new map is pending or the meta group has no leader. */
-static void creation_is_retried_only_after_a_pause(void **state)
+STAGED_TEST(creation_is_retried_only_after_a_pause)
 {
     static const enum status answers[] = {STATUS_UNAVAILABLE, STATUS_OK,
                                           STATUS_EXISTS};
     struct redis_client *c = staged_client();
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(answers); i++) {
         assert_int_equal(redis_database_ready(c, 3), STATUS_UNAVAILABLE);
         assert_int_equal(staged.asked, i + 1);
@@ -127,12 +123,11 @@ static void causes(struct redis_client *c, enum status st, const char *lines)
 
 /* Breaks if the audit log omits who created a keyspace, or retries flood it
  * while the meta group has no leader. */
-static void database_creation_is_audited(void **state)
+STAGED_TEST(database_creation_is_audited)
 {
     struct redis_client *anna = client_named("anna");
     struct redis_client *bob = client_named("bob");
 
-    (void)state;
     log_set(keep_audit, LOG_LEVEL_ERROR);
     causes(anna, STATUS_UNAVAILABLE, LINES("anna", "UNAVAILABLE"));
     for (unsigned i = 0; i < 100; i++)
@@ -143,16 +138,4 @@ static void database_creation_is_audited(void **state)
     causes(anna, STATUS_EXISTS, ""); /* the new map has not arrived yet */
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(databases_are_there_and_apart),
-        cmocka_unit_test(only_a_write_creates_a_database),
-        cmocka_unit_test(nothing_moves_between_them),
-        STAGED(creation_is_retried_only_after_a_pause),
-        STAGED(database_creation_is_audited),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

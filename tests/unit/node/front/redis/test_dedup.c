@@ -1,10 +1,7 @@
 /* test_dedup.c - the names under which the Redis door writes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/front/redis/retry_private.h"
 
@@ -19,13 +16,12 @@ static struct session session_of(struct redis_senders *s,
 }
 
 /* Broken: what is asked again would be another write to its group. */
-static void each_attempt_has_the_same_session(void **state)
+TEST(each_attempt_has_the_same_session)
 {
     struct redis_senders s = {0};
     struct redis_write a = {0}, b = {0};
     struct session first, again;
 
-    (void)state;
     first = session_of(&s, &a, 3, 100);
     session_of(&s, &b, 3, 150);
     again = session_of(&s, &a, 3, 9000);
@@ -42,13 +38,12 @@ static void each_attempt_has_the_same_session(void **state)
 
 /* Broken: a group would forget a result that is asked for again, or remember
  * every result while another group is stuck. */
-static void groups_forget_by_their_own_oldest_write(void **state)
+TEST(groups_forget_by_their_own_oldest_write)
 {
     struct redis_senders s = {0};
     struct redis_write stuck = {0}, w[3] = {{{0}}};
     struct session q, other;
 
-    (void)state;
     other = session_of(&s, &stuck, 1, 0);
     for (unsigned i = 0; i < 3; i++)
         q = session_of(&s, &w[i], 200, 0);
@@ -71,12 +66,11 @@ static void groups_forget_by_their_own_oldest_write(void **state)
 
 /* Broken: a node whose clock was wrong when it started would have every write
  * refused. */
-static void the_time_is_what_the_group_tells(void **state)
+TEST(the_time_is_what_the_group_tells)
 {
     struct redis_senders s = {0};
     struct redis_write a = {0}, b = {0};
 
-    (void)state;
     session_of(&s, &a, 1, 100);
     redis_write_clock(&a, (instant){200}, 900);
     redis_write_end(&a);
@@ -94,13 +88,12 @@ static void no_operation(struct redis_cmd *cmd, uint32_t part,
 }
 
 /* Broken: two parts that are under way would share a session. */
-static void parts_have_places_of_their_own(void **state)
+TEST(parts_have_places_of_their_own)
 {
     struct redis_senders s = {0};
     struct redis_cmd cmd = {.n_parts = 3 * REDIS_WINDOW};
     uint32_t from = REDIS_WINDOW / 2;
 
-    (void)state;
     assert_null(redis_write_of(&cmd, 0));
     session_of(&s, redis_write_place(&cmd, 0), 1, 0);
     assert_ptr_equal(redis_write_of(&cmd, 0), &cmd.write);
@@ -120,16 +113,4 @@ static void parts_have_places_of_their_own(void **state)
     for (uint32_t i = 0; i < s.n; i++)
         assert_null(s.v[i]->oldest);
     redis_senders_release(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_attempt_has_the_same_session),
-        cmocka_unit_test(groups_forget_by_their_own_oldest_write),
-        cmocka_unit_test(the_time_is_what_the_group_tells),
-        cmocka_unit_test(parts_have_places_of_their_own),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,7 @@
 /* test_keys.c - numbers by key. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/front/redis/keys.h"
 
@@ -18,12 +15,11 @@ static uint64_t hash_of(unsigned i)
 
 /* Broken: a command would be taken for one of another key, or would not be
  * found when the table has grown. */
-static void each_key_keeps_its_number(void **state)
+TEST(each_key_keeps_its_number)
 {
     enum { KEYS = 5000 };
     struct redis_keys t = {0};
 
-    (void)state;
     assert_int_equal(redis_keys_get(&t, hash_of(1)), 0);
     for (unsigned i = 0; i < KEYS; i++)
         *redis_keys_at(&t, hash_of(i)) += i;
@@ -40,12 +36,11 @@ static void each_key_keeps_its_number(void **state)
 
 /* Broken: keys of zero bytes would be one key; or who knows the program could
  * choose keys that fall together. */
-static void hashes_know_length_and_seed(void **state)
+TEST(hashes_know_length_and_seed)
 {
     static const uint8_t zero[24];
     uint64_t seen[24];
 
-    (void)state;
     for (unsigned i = 0; i < 24; i++) {
         seen[i] = redis_key_hash(0, slice_of(zero, i + 1));
         assert_true(seen[i] != 0);
@@ -53,14 +48,4 @@ static void hashes_know_length_and_seed(void **state)
             assert_true(seen[i] != seen[j]);
         assert_true(redis_key_hash(1, slice_of(zero, i + 1)) != seen[i]);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_key_keeps_its_number),
-        cmocka_unit_test(hashes_know_length_and_seed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

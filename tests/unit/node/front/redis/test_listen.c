@@ -49,7 +49,7 @@ static void must_name(int fd, const char *line, const char *before,
 
 /* Breaks if cluster clients are sent to the regular port, which reports the
  * keys of all nodes. */
-static void both_ports_advertise_the_cluster_port(void **state UNUSED)
+TEST(both_ports_advertise_the_cluster_port)
 {
     int fd = talk_open(), other = open_port(cluster_port);
 
@@ -66,7 +66,7 @@ static void both_ports_advertise_the_cluster_port(void **state UNUSED)
 
 /* Breaks if the extra ports use file descriptors that are reserved for the
  * stores. */
-static void the_ports_share_one_connection_limit(void **state UNUSED)
+TEST(the_ports_share_one_connection_limit)
 {
     const uint16_t ports[] = {redis_daemon->redis_port, cluster_port,
                               sentinel_port};
@@ -90,11 +90,4 @@ static void the_ports_share_one_connection_limit(void **state UNUSED)
         talk_close(fds[i]);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(both_ports_advertise_the_cluster_port),
-        cmocka_unit_test(the_ports_share_one_connection_limit),
-    };
-    return cmocka_run_group_tests(tests, start, redis_daemon_stop);
-}
+TEST_GROUP(start, redis_daemon_stop)

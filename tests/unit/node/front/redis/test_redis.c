@@ -30,9 +30,26 @@ static int teardown(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+/* Would break: a GET that is answered by the SET before it would pass over what
+ * stands between them, or keep what is behind it waiting. */
+FIXTURE_TEST(a_get_finds_what_was_written_before_it)
+{
+    int fd = *(int *)*state;
+
+    talk(fd, "set f 1\r\nget f\r\nappend f 2\r\nget f\r\nset f 3\r\nget f\r\n"
+             "get f\r\nset g 4\r\nget f\r\nset f 5 xx\r\nget f\r\n",
+         "+OK\r\n$1\r\n1\r\n:2\r\n$2\r\n12\r\n+OK\r\n$1\r\n3\r\n"
+         "$1\r\n3\r\n+OK\r\n$1\r\n3\r\n+OK\r\n$1\r\n5\r\n");
+    talk(fd, "set f 6\r\nselect 1\r\nget f\r\nselect 0\r\nget f\r\ndel f g\r\n"
+             "get f\r\n",
+         "+OK\r\n+OK\r\n$-1\r\n+OK\r\n$1\r\n6\r\n:2\r\n$-1\r\n");
+}
+
 /* Would break: every client that sends a second command before the reply to the
  * first. */
-static void replies_come_in_the_order_of_commands(void **state)
+FIXTURE_TEST(replies_come_in_the_order_of_commands)
 {
     int fd = *(int *)*state;
     struct buf send = {0}, expect = {0};
@@ -61,7 +78,7 @@ static void replies_come_in_the_order_of_commands(void **state)
 
 /* Would break: a pipelined GET in front of a SET of the same key would see
  * what was set later. */
-static void a_write_waits_for_reads_before_it(void **state)
+FIXTURE_TEST(a_write_waits_for_reads_before_it)
 {
     int fd = *(int *)*state;
     struct buf send = {0}, expect = {0};
@@ -81,24 +98,9 @@ static void a_write_waits_for_reads_before_it(void **state)
     buf_release(&expect);
 }
 
-/* Would break: a GET that is answered by the SET before it would pass over what
- * stands between them, or keep what is behind it waiting. */
-static void a_get_finds_what_was_written_before_it(void **state)
-{
-    int fd = *(int *)*state;
-
-    talk(fd, "set f 1\r\nget f\r\nappend f 2\r\nget f\r\nset f 3\r\nget f\r\n"
-             "get f\r\nset g 4\r\nget f\r\nset f 5 xx\r\nget f\r\n",
-         "+OK\r\n$1\r\n1\r\n:2\r\n$2\r\n12\r\n+OK\r\n$1\r\n3\r\n"
-         "$1\r\n3\r\n+OK\r\n$1\r\n3\r\n+OK\r\n$1\r\n5\r\n");
-    talk(fd, "set f 6\r\nselect 1\r\nget f\r\nselect 0\r\nget f\r\ndel f g\r\n"
-             "get f\r\n",
-         "+OK\r\n+OK\r\n$-1\r\n+OK\r\n$1\r\n6\r\n:2\r\n$-1\r\n");
-}
-
 /* Would break: more keys than are asked for at once would be forgotten, or come
  * in the order of groups. */
-static void commands_of_many_keys_are_gathered_in_order(void **state)
+FIXTURE_TEST(commands_of_many_keys_are_gathered_in_order)
 {
     enum { MANY = 3000 };
     int fd = *(int *)*state;
@@ -142,31 +144,9 @@ static void commands_of_many_keys_are_gathered_in_order(void **state)
     buf_release(&expect);
 }
 
-/* Would break: half of a command that can never be executed would be. */
-static void a_wrong_key_refuses_the_whole_command(void **state)
-{
-    int fd = *(int *)*state;
-
-    talk(fd, "mset whole 1 \"\" 2\r\nexists whole\r\n",
-         "-ERR the key is empty\r\n:0\r\n");
-    talk(fd, "set whole 1\r\ndel whole \"\"\r\nexists whole\r\n",
-         "+OK\r\n:1\r\n:0\r\n");
-}
-
-/* Would break: clients would ask for ever for what is never sent. */
-static void values_beyond_the_limit_are_named(void **state)
-{
-    int fd = *(int *)*state;
-
-    talk(fd, "setrange large 12582911 x\r\nmget large large large large\r\n",
-         ":12582912\r\n-ERR the values exceed 32 MiB in total: request fewer "
-         "keys at once\r\n");
-    talk(fd, "del large\r\n", ":1\r\n");
-}
-
 /* Would break: 5 MB of `COMMAND INFO get get ...` would make the node hold some
  * hundred MiB, and `CLIENT LIST ID 1 1 ...` keep a loop for seconds. */
-static void a_long_list_of_words_is_refused(void **state)
+FIXTURE_TEST(a_long_list_of_words_is_refused)
 {
     static const char *const commands[] = {"command info", "client list id"};
     int fd = *(int *)*state;
@@ -186,7 +166,7 @@ static void a_long_list_of_words_is_refused(void **state)
 }
 
 /* Would break: a typing mistake would cost a person the connection. */
-static void a_wrong_command_is_an_error_and_nothing_else(void **state)
+FIXTURE_TEST(a_wrong_command_is_an_error_and_nothing_else)
 {
     int fd = *(int *)*state;
 
@@ -213,9 +193,31 @@ static void a_wrong_command_is_an_error_and_nothing_else(void **state)
     talk(fd, "ping\r\n", "+PONG\r\n");
 }
 
+/* Would break: half of a command that can never be executed would be. */
+FIXTURE_TEST(a_wrong_key_refuses_the_whole_command)
+{
+    int fd = *(int *)*state;
+
+    talk(fd, "mset whole 1 \"\" 2\r\nexists whole\r\n",
+         "-ERR the key is empty\r\n:0\r\n");
+    talk(fd, "set whole 1\r\ndel whole \"\"\r\nexists whole\r\n",
+         "+OK\r\n:1\r\n:0\r\n");
+}
+
+/* Would break: clients would ask for ever for what is never sent. */
+FIXTURE_TEST(values_beyond_the_limit_are_named)
+{
+    int fd = *(int *)*state;
+
+    talk(fd, "setrange large 12582911 x\r\nmget large large large large\r\n",
+         ":12582912\r\n-ERR the values exceed 32 MiB in total: request fewer "
+         "keys at once\r\n");
+    talk(fd, "del large\r\n", ":1\r\n");
+}
+
 /* Would break: what stands behind a malformed command would be taken for
  * commands. */
-static void a_malformed_command_closes_behind_what_came_before(void **state)
+FIXTURE_TEST(a_malformed_command_closes_behind_what_came_before)
 {
     int fd = *(int *)*state;
 
@@ -225,7 +227,7 @@ static void a_malformed_command_closes_behind_what_came_before(void **state)
 }
 
 /* Would break: a web page could make a browser send commands. */
-static void http_requests_are_cut_off(void **state)
+FIXTURE_TEST(http_requests_are_cut_off)
 {
     int fd = *(int *)*state;
 
@@ -234,7 +236,7 @@ static void http_requests_are_cut_off(void **state)
 }
 
 /* Would break: the largest values, in both directions, and one more byte. */
-static void the_largest_value_passes_and_one_byte_more_does_not(void **state)
+FIXTURE_TEST(the_largest_value_passes_and_one_byte_more_does_not)
 {
     int fd = *(int *)*state;
     struct buf b = {0}, expect = {0};
@@ -273,7 +275,7 @@ static void the_largest_value_passes_and_one_byte_more_does_not(void **state)
 
 /* Would break: a client that asks and asks without taking replies would fill
  * the node's memory; or one that is only slow would be cut off. */
-static void a_slow_reader_gets_everything(void **state)
+FIXTURE_TEST(a_slow_reader_gets_everything)
 {
     enum { SIZE = 200000, MANY = 400 };
     int fd = *(int *)*state;
@@ -301,8 +303,7 @@ static void a_slow_reader_gets_everything(void **state)
 
 /* Would break: many clients send a whole pipeline before they read the first
  * reply. */
-static void a_pipeline_may_be_sent_whole_before_its_replies_are_read(
-    void **state)
+FIXTURE_TEST(a_pipeline_may_be_sent_whole_before_its_replies_are_read)
 {
     enum { SIZE = 1024, MANY = 20000 };
     int fd = *(int *)*state;
@@ -327,7 +328,7 @@ static void a_pipeline_may_be_sent_whole_before_its_replies_are_read(
 
 /* Would break: `printf ... | nc -N` gets no answers, though what it wrote is
  * executed. */
-static void who_has_said_everything_is_answered(void **state)
+FIXTURE_TEST(who_has_said_everything_is_answered)
 {
     int fd = *(int *)*state;
 
@@ -339,7 +340,7 @@ static void who_has_said_everything_is_answered(void **state)
 
 /* Would break: clients that leave in the middle of things would leave commands
  * behind, whose replies another client gets. */
-static void a_client_that_leaves_takes_its_commands_along(void **state)
+FIXTURE_TEST(a_client_that_leaves_takes_its_commands_along)
 {
     int fd = *(int *)*state;
 
@@ -355,7 +356,7 @@ static void a_client_that_leaves_takes_its_commands_along(void **state)
 }
 
 /* Would break: QUIT behind commands would swallow their replies. */
-static void quit_ends_when_all_is_answered(void **state)
+FIXTURE_TEST(quit_ends_when_all_is_answered)
 {
     int fd = *(int *)*state;
 
@@ -364,27 +365,4 @@ static void quit_ends_when_all_is_answered(void **state)
     talk_expect_end(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_get_finds_what_was_written_before_it),
-        T(replies_come_in_the_order_of_commands),
-        T(a_write_waits_for_reads_before_it),
-        T(commands_of_many_keys_are_gathered_in_order),
-        T(a_long_list_of_words_is_refused),
-        T(a_wrong_command_is_an_error_and_nothing_else),
-        T(a_wrong_key_refuses_the_whole_command),
-        T(values_beyond_the_limit_are_named),
-        T(a_malformed_command_closes_behind_what_came_before),
-        T(http_requests_are_cut_off),
-        T(the_largest_value_passes_and_one_byte_more_does_not),
-        T(a_slow_reader_gets_everything),
-        T(a_pipeline_may_be_sent_whole_before_its_replies_are_read),
-        T(who_has_said_everything_is_answered),
-        T(a_client_that_leaves_takes_its_commands_along),
-        T(quit_ends_when_all_is_answered),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

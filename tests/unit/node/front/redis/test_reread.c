@@ -3,7 +3,7 @@
 
 #include "node/front/doors.h"
 
-static void later_reads_of_its_key_are_read_again(void **state UNUSED)
+ANSWERING_TEST(later_reads_of_its_key_are_read_again)
 {
     assert_true(says("get a") && says("get a") && says("get b") &&
                 says("get a"));
@@ -26,7 +26,7 @@ static void later_reads_of_its_key_are_read_again(void **state UNUSED)
 
 /* Breaks if a SET starts while an earlier MGET of its key, although answered,
  * may still be repeated and would then see the SET. */
-static void a_finished_read_of_several_keys_holds_them(void **state UNUSED)
+ANSWERING_TEST(a_finished_read_of_several_keys_holds_them)
 {
     keyspace.atomic = false;
     assert_true(says("get a") && says("mget b a"));
@@ -58,7 +58,7 @@ static void read_a_transaction_twice(void)
     staged_hears(client, "$2\r\n22\r\n" OK Q Q);
 }
 
-static void a_transaction_replies_with_its_last_answers(void **state UNUSED)
+ANSWERING_TEST(a_transaction_replies_with_its_last_answers)
 {
     read_a_transaction_twice();
     answer(3, true, 2);
@@ -68,7 +68,7 @@ static void a_transaction_replies_with_its_last_answers(void **state UNUSED)
 
 /* Breaks if an EXEC fails when it is repeated, and the client still gets the
  * replies of the first attempt after the error. */
-static void an_error_discards_outdated_replies(void **state UNUSED)
+ANSWERING_TEST(an_error_discards_outdated_replies)
 {
     read_a_transaction_twice();
     decide(3, STATUS_DENIED);
@@ -80,7 +80,7 @@ static void an_error_discards_outdated_replies(void **state UNUSED)
 
 /* Breaks if a refused read waits for the retry timer although a new leader is
  * known. */
-static void a_leader_change_retries_at_once(void **state UNUSED)
+ANSWERING_TEST(a_leader_change_retries_at_once)
 {
     assert_begins("get a");
     refuse(0, STATUS_UNAVAILABLE);
@@ -88,17 +88,4 @@ static void a_leader_change_retries_at_once(void **state UNUSED)
     redis_frontend.leaders_changed(&staged.loop);
     assert_false(uv_timer_get_due_in(&staged.door->retry));
     assert_asks("GET:a GET:a");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANSWERING(later_reads_of_its_key_are_read_again),
-        ANSWERING(a_finished_read_of_several_keys_holds_them),
-        ANSWERING(a_transaction_replies_with_its_last_answers),
-        ANSWERING(an_error_discards_outdated_replies),
-        ANSWERING(a_leader_change_retries_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

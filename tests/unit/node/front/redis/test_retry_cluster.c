@@ -186,7 +186,7 @@ static void check_values(void)
 
 /* Breaks if a retried write executes twice or after a later write to its key, a
  * reply is wrong, or the pipeline stalls. */
-static void a_pipeline_keeps_its_order_through_faults(void **state UNUSED)
+TEST(a_pipeline_keeps_its_order_through_faults)
 {
     unsigned voids = 0, overtaken = 0;
 
@@ -218,12 +218,4 @@ static void a_pipeline_keeps_its_order_through_faults(void **state UNUSED)
         trial_release(&t);
     }
     assert_true(voids > SEEDS && overtaken > SEEDS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pipeline_keeps_its_order_through_faults),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,9 @@
 /* test_retry_order.c - a pipeline whose replies are lost keeps its order across
  * repeated retries. The linker replaces redis_submit() with a mock group.
  * test_retry.c tests individual retry decisions. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/retry_private.h"
@@ -261,35 +258,31 @@ static void try_all(uint32_t keys, bool slow)
 
 /* Breaks if a refused SET is retried after a later SET that executed but lost
  * its reply, or a SET fails although nothing overtook it. */
-static void lost_writes_keep_their_order_whichever_were_executed(void **state)
+TEST(lost_writes_keep_their_order_whichever_were_executed)
 {
-    (void)state;
     try_all(1, false);
 }
 
 /* Breaks if retries reorder the parts of MSETs, or an executed write to one key
  * fails the retry for another key. */
-static void lost_parts_keep_their_order(void **state)
+TEST(lost_parts_keep_their_order)
 {
-    (void)state;
     try_all(KEYS, false);
 }
 
 /* Breaks if a client that does not read accumulates replies or gets errors, or
  * keeps the group from discarding other clients' cached replies until it
  * refuses their writes. */
-static void writes_wait_for_a_client_that_does_not_read(void **state)
+TEST(writes_wait_for_a_client_that_does_not_read)
 {
-    (void)state;
     try_all(1, true);
     try_all(KEYS, true);
 }
 
 /* Breaks if pops continue for a client that does not read, or the result of an
  * executed pop is not fetched. */
-static void no_pop_leaves_while_its_client_is_full(void **state)
+TEST(no_pop_leaves_while_its_client_is_full)
 {
-    (void)state;
     begin(1);
     redis_write_end(&w.cmds[0].write);
     w.pending = REDIS_HOLD_BYTES - 1;
@@ -304,13 +297,12 @@ static void no_pop_leaves_while_its_client_is_full(void **state)
 
 /* Breaks on this deadlock: a write waits for a later read, the read waits for
  * buffer space, and the replies that fill the buffer wait for the write. */
-static void a_read_that_a_write_waits_for_is_not_held(void **state)
+TEST(a_read_that_a_write_waits_for_is_not_held)
 {
     struct redis_cmd *read = &w.cmds[1], *pool[] = {read};
     const struct operation_reply busy = {.status = STATUS_BUSY};
     struct effect e = {.type = EFFECT_READ};
 
-    (void)state;
     begin(1);
     w.loop.frontends[FRONTEND_REDIS] = &w.door;
     w.door.cmds = pool;
@@ -355,12 +347,11 @@ static char pop_is_left(enum status why, bool executed)
 
 /* Breaks if a new leader pops for a client that left during the election, or a
  * half-closed client does not get its popped element. */
-static void no_pop_is_resent_after_a_disconnect(void **state)
+TEST(no_pop_is_resent_after_a_disconnect)
 {
     static const enum status ends[] = {STATUS_NOT_LEADER, STATUS_TIMEOUT,
                                        STATUS_UNKNOWN};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(ends); i++) {
         begin(1);
         assert_int_equal(pop_is_left(ends[i], false), '-');
@@ -389,11 +380,10 @@ static void wait_on(struct redis_cmd *cmd UNUSED, enum redis_more *more)
 /* Breaks if a blocking command that returns to waiting during a retry is sent
  * again. That would pop for a disconnected client, or give a connected one an
  * error. */
-static void who_goes_back_to_waiting_is_not_sent_again(void **state)
+TEST(who_goes_back_to_waiting_is_not_sent_again)
 {
     struct redis_cmd *pop = &w.cmds[CMDS - 1];
 
-    (void)state;
     begin(1);
     for (; w.n_answered < CMDS - 1; w.n_answered++)
         redis_result(&w.cmds[w.n_answered], 0, execute(&w.asked[w.n_answered]));
@@ -427,14 +417,13 @@ static const struct operation_reply left = {.status = STATUS_CROSS_GROUP,
                                             .clock = CLOCK};
 
 /* Breaks if a script gets CROSSSLOT because its only key moved while it ran. */
-static void a_script_follows_its_key_that_has_moved(void **state)
+TEST(a_script_follows_its_key_that_has_moved)
 {
     const struct operation_reply elsewhere = {
         .status = STATUS_CROSS_GROUP, .has_value = true,
         .value = slice_str("x")};
     struct redis_cmd *cmd = begin_script(EVAL_ANYWHERE);
 
-    (void)state;
     redis_result(cmd, 0, &left);
     assert_int_equal(w.n_asked, CMDS + 1);
     assert_int_equal(w.asked[CMDS].sequence, CMDS + 1); /* a new sequence */
@@ -450,11 +439,10 @@ static void a_script_follows_its_key_that_has_moved(void **state)
 /* Breaks if a script with keys in several groups is retried forever, or a
  * script gets a new sequence number while its earlier attempt may still
  * execute. */
-static void a_script_runs_anew_once_and_only_if_decided(void **state)
+TEST(a_script_runs_anew_once_and_only_if_decided)
 {
     enum { TWICE, DECLARED, LOST, UNDECIDED, CASES };
 
-    (void)state;
     for (unsigned i = 0; i < CASES; i++) {
         struct redis_cmd *cmd = begin_script(i == DECLARED ? 0 : EVAL_ANYWHERE);
         struct operation_reply r = left;
@@ -472,7 +460,7 @@ static void a_script_runs_anew_once_and_only_if_decided(void **state)
 
 /* Breaks if a command reaches its group before the coordinator has run the
  * previous command, or two commands deadlock. */
-static void commands_leave_up_to_another_route(void **state UNUSED)
+TEST(commands_leave_up_to_another_route)
 {
     struct retry_entry v[] = {{.retrying = true, .crosses = true},
                               {.executed = true},
@@ -488,22 +476,4 @@ static void commands_leave_up_to_another_route(void **state UNUSED)
     v[4].verdict = REDIS_RETRY_VOID;
     assert_int_equal(retry_order_schedule(v, 5, order), 1);
     assert_int_equal(order[0], 4);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(lost_writes_keep_their_order_whichever_were_executed),
-        cmocka_unit_test(lost_parts_keep_their_order),
-        cmocka_unit_test(writes_wait_for_a_client_that_does_not_read),
-        cmocka_unit_test(no_pop_leaves_while_its_client_is_full),
-        cmocka_unit_test(a_read_that_a_write_waits_for_is_not_held),
-        cmocka_unit_test(no_pop_is_resent_after_a_disconnect),
-        cmocka_unit_test(who_goes_back_to_waiting_is_not_sent_again),
-        cmocka_unit_test(a_script_follows_its_key_that_has_moved),
-        cmocka_unit_test(a_script_runs_anew_once_and_only_if_decided),
-        cmocka_unit_test(commands_leave_up_to_another_route),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

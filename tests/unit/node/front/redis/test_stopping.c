@@ -11,13 +11,12 @@ enum { PIPELINE = 1000 };
 
 /* Breaks if clients of a stopping node get errors instead of EOF. Most clients
  * pass an error to the application, but reconnect elsewhere after EOF. */
-static void who_has_all_answers_sees_the_end_and_no_error(void **state)
+TEST(who_has_all_answers_sees_the_end_and_no_error)
 {
     int idle = talk_open(), busy = talk_open();
     struct buf all = {0};
     char text[16];
 
-    (void)state;
     talk(idle, "set k v\r\n", "+OK\r\n");
     for (unsigned i = 0; i < PIPELINE; i++)
         buf_append(&all, "incr n\r\n", 8);
@@ -37,7 +36,7 @@ static void who_has_all_answers_sees_the_end_and_no_error(void **state)
 }
 
 /* Breaks if a stopping node advises a busy client to run `cluster init`. */
-static void a_stopping_node_does_not_look_uninitialized(void **state)
+TEST(a_stopping_node_does_not_look_uninitialized)
 {
     static const char more[] = "incr m\r\ntime\r\n";
     int fd = talk_open();
@@ -45,7 +44,6 @@ static void a_stopping_node_does_not_look_uninitialized(void **state)
     bool signalled = false;
     char line[256];
 
-    (void)state;
     assert_non_null(replies);
     for (unsigned i = 0; i < PIPELINE; i++)
         talk_send(fd, more);
@@ -67,12 +65,11 @@ static void a_stopping_node_does_not_look_uninitialized(void **state)
 
 /* Would break: Celery would lose the job that it is receiving, because its
  * other connections end before it has recorded that job. */
-static void pops_end_before_other_connections(void **state)
+TEST(pops_end_before_other_connections)
 {
     int waiting = talk_open(), worker = talk_open(), other = talk_open();
     uint64_t signalled_ns;
 
-    (void)state;
     talk(other, "rpush q a b\r\n", ":2\r\n");
     talk(worker, "blpop q 0\r\n", "*2\r\n$1\r\nq\r\n$1\r\na\r\n");
     talk(waiting, "ping\r\nblpop empty 0\r\n", "+PONG\r\n");
@@ -92,13 +89,4 @@ static void pops_end_before_other_connections(void **state)
     daemon_start(redis_daemon); /* teardown expects a running daemon */
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_has_all_answers_sees_the_end_and_no_error),
-        cmocka_unit_test(a_stopping_node_does_not_look_uninitialized),
-        cmocka_unit_test(pops_end_before_other_connections),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -1,11 +1,8 @@
 /* test_void.c - what was given up does not come behind a later write.
  * That a void goes out: tests/system/redis_api/test_redis_once.py. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdlib.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/core/shard_state.h"
 #include "node/front/redis/retry_private.h"
@@ -60,12 +57,11 @@ static void give_up(unsigned database, const char *key)
 }
 
 /* Broken: the next write would wait for ever, or not at all. */
-static void an_answer_to_the_void_settles_it(void **state)
+TEST(an_answer_to_the_void_settles_it)
 {
     struct given_up *e;
     struct operation_reply r = {.status = STATUS_NOT_LEADER};
 
-    (void)state;
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
     assert_false(waits(0));
     give_up(0, "k");
@@ -86,9 +82,8 @@ static void an_answer_to_the_void_settles_it(void **state)
 
 /* Broken: a node without a leader asks again and again within one turn, and so
  * never hears of one. */
-static void a_void_that_is_refused_at_once_waits(void **state)
+TEST(a_void_that_is_refused_at_once_waits)
 {
-    (void)state;
     door.given_ups[0] = (struct given_ups){0};
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
     give_up(0, "k");
@@ -101,13 +96,12 @@ static void a_void_that_is_refused_at_once_waits(void **state)
 
 /* Broken: the answer of one group would settle what is another group's by now,
  * and has heard nothing. */
-static void an_answer_about_another_slot_settles_nothing(void **state)
+TEST(an_answer_about_another_slot_settles_nothing)
 {
     const struct operation_reply r = {.status = STATUS_NOT_MET, .clock = 900};
     struct redis_cmd cmd = {.client = &client, .hurried = true};
     struct given_up *e;
 
-    (void)state;
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
     give_up(0, "k");
     give_up(0, "moved");
@@ -127,7 +121,7 @@ static void an_answer_about_another_slot_settles_nothing(void **state)
 
 /* Broken: once the slot of a database has moved, a write would go out while a
  * copy of an earlier one is on its way there. */
-static void a_database_that_has_moved_is_settled_too(void **state)
+TEST(a_database_that_has_moved_is_settled_too)
 {
     struct map_keyspace db1 = {.id = KEYSPACE_TOGETHER | 1, .name = "db1",
                                .state = KEYSPACE_ACTIVE};
@@ -136,7 +130,6 @@ static void a_database_that_has_moved_is_settled_too(void **state)
     static struct loop loop = {.shard = &shard};
     struct identity *senders[] = {NULL, &by};
 
-    (void)state;
     map.keyspaces = &db1;
     door.l = &loop;
     door.senders = (struct redis_senders){senders, ARRAY_LEN(senders)};
@@ -154,7 +147,7 @@ static void a_database_that_has_moved_is_settled_too(void **state)
     door = (struct redis){0};
 }
 
-static void named_keyspaces_are_settled_apart(void **state)
+TEST(named_keyspaces_are_settled_apart)
 {
     static struct map_keyspace named[] = {
         {.id = 1, .name = "a", .state = KEYSPACE_ACTIVE},
@@ -164,7 +157,6 @@ static void named_keyspaces_are_settled_apart(void **state)
     static struct loop loop = {.shard = &shard};
     unsigned a, b;
 
-    (void)state;
     door.l = &loop;
     assert_true(redis_database_named(&loop, slice_str("a"), &a));
     assert_true(redis_database_named(&loop, slice_str("b"), &b));
@@ -176,17 +168,4 @@ static void named_keyspaces_are_settled_apart(void **state)
     assert_false(waits(b) || waits(0));
     redis_given_ups_release(&door);
     door = (struct redis){0};
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_answer_to_the_void_settles_it),
-        cmocka_unit_test(a_void_that_is_refused_at_once_waits),
-        cmocka_unit_test(an_answer_about_another_slot_settles_nothing),
-        cmocka_unit_test(a_database_that_has_moved_is_settled_too),
-        cmocka_unit_test(named_keyspaces_are_settled_apart),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

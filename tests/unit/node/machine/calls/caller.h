@@ -21,8 +21,7 @@ struct caller {
 /* cmocka's setup and teardown: *state is a struct caller. */
 int caller_setup(void **state);
 int caller_teardown(void **state);
-#define CALLER_TEST(f)                                                         \
-    cmocka_unit_test_setup_teardown(f, caller_setup, caller_teardown)
+#define CALLER_TEST(f) TEST_WITH(f, caller_setup, caller_teardown)
 
 /* Runs a command with space-separated arguments ("" is an empty argument).
  * Returns the reply as text, valid until the next call. */

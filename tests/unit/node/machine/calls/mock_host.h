@@ -61,8 +61,7 @@ void mock_free(struct mock_host *s);
 /* cmocka's setup and teardown: *state is a struct mock_host. */
 int mock_setup(void **state);
 int mock_teardown(void **state);
-#define MOCK_TEST(f)                                                           \
-    cmocka_unit_test_setup_teardown(f, mock_setup, mock_teardown)
+#define MOCK_TEST(f) TEST_WITH(f, mock_setup, mock_teardown)
 
 /* These run a function or a Redis command, and repeat it until it meets no
  * uncached record. */

@@ -1,10 +1,5 @@
 /* test_args.c - parsing of command arguments. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/calls/args.h"
 
@@ -25,7 +20,7 @@ static const struct call_words *typed(const char *line)
     return &w;
 }
 
-static void options_of_set_are_flags(void **state UNUSED)
+TEST(options_of_set_are_flags)
 {
     static const char *const wrong[] = {
         "set k v nx xx", "set k v ex", "set k v ex 1 px 1",
@@ -45,7 +40,7 @@ static void options_of_set_are_flags(void **state UNUSED)
 }
 
 /* Would break: a deadline overflows, and the key expires immediately. */
-static void times_have_bounds(void **state UNUSED)
+TEST(times_have_bounds)
 {
     assert_null(args_expire(typed("expire k -5 lt"), &o, &room));
     assert_int_equal(o.flags, OPERATION_DEADLINE | OPERATION_EXPIRE_LT);
@@ -64,7 +59,7 @@ static void times_have_bounds(void **state UNUSED)
 }
 
 /* Would break: bytes outside the value are read. */
-static void ranges_stay_within_the_value(void **state UNUSED)
+TEST(ranges_stay_within_the_value)
 {
     const struct slice value = slice_str("\xff\x0f\x81");
 
@@ -82,15 +77,4 @@ static void ranges_stay_within_the_value(void **state UNUSED)
                                    value, value.size).size, 3);
     assert_int_equal(args_range_of(&(struct args_range){0, -1},
                                    (struct slice){0}, 0).size, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(options_of_set_are_flags),
-        cmocka_unit_test(times_have_bounds),
-        cmocka_unit_test(ranges_stay_within_the_value),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

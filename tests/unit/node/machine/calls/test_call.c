@@ -1,9 +1,5 @@
 /* test_call.c - number parsing and errors shared by all commands. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <math.h>
 #include <stdlib.h>
@@ -11,7 +7,7 @@
 
 /* Would break: a score that Redis rejects is accepted, or parses to a different
  * value. */
-static void doubles_are_read_as_redis_does(void **state)
+CALLER_TEST(doubles_are_read_as_redis_does)
 {
     struct caller *c = *state;
     static const char *const wrong[] = {"", " 1", "1 ", "nan", "1e999",
@@ -28,7 +24,7 @@ static void doubles_are_read_as_redis_does(void **state)
 
 /* Would break: replicas of two releases keep scores that differ in the last
  * bit. */
-static void short_decimals_are_those_of_strtod(void **state UNUSED)
+TEST(short_decimals_are_those_of_strtod)
 {
     static const char letters[] = "000123456789912345678.-";
     struct rng g = {5};
@@ -47,7 +43,7 @@ static void short_decimals_are_those_of_strtod(void **state UNUSED)
 
 /* Would break: an error is embedded in a partial reply, and the client loses
  * its position in the stream. */
-static void an_error_is_the_whole_answer(void **state)
+CALLER_TEST(an_error_is_the_whole_answer)
 {
     struct caller *c = *state;
 
@@ -57,15 +53,4 @@ static void an_error_is_the_whole_answer(void **state)
     assert_says(c, "BZPOPMIN s x",
                 "-ERR timeout is not a float or out of range");
     assert_says(c, "BZPOPMIN s 1e300", "-ERR timeout is out of range");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(doubles_are_read_as_redis_does),
-        cmocka_unit_test(short_decimals_are_those_of_strtod),
-        CALLER_TEST(an_error_is_the_whole_answer),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,12 @@
 /* test_dispatch.c - every command in the table has an implementation. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/calls/functions.h"
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: a command that frontends accept stops every replica; or a
  * command given its minimum arguments reads past them. */
-static void every_call_answers(void **state)
+CALLER_TEST(every_call_answers)
 {
     struct caller *c = *state;
 
@@ -25,13 +21,4 @@ static void every_call_answers(void **state)
     }
     assert_null(call_function_of(0));
     assert_null(call_function_of(CALL_NEXT));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(every_call_answers),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ static void add(struct buf *value, const char *name, const char *function)
     buf_release(&functions);
 }
 
-static void functions_are_found_in_any_case(void **state UNUSED)
+TEST(functions_are_found_in_any_case)
 {
     struct buf value = {0};
     struct library_set *s;
@@ -35,7 +35,7 @@ static void functions_are_found_in_any_case(void **state UNUSED)
     buf_release(&value);
 }
 
-static void a_truncated_value_is_damaged(void **state UNUSED)
+TEST(a_truncated_value_is_damaged)
 {
     struct buf value = {0};
 
@@ -49,7 +49,7 @@ static void a_truncated_value_is_damaged(void **state UNUSED)
     buf_release(&value);
 }
 
-static void the_first_line_names_the_library(void **state UNUSED)
+TEST(the_first_line_names_the_library)
 {
     static const char *const cases[][2] = {
         {"#!LUA  NAME=\"my_1\" \r\n", "my_1"},
@@ -75,15 +75,4 @@ static void the_first_line_names_the_library(void **state UNUSED)
         assert_int_equal(library_header_parse(slice_str(line), &h),
                          n == LIBRARY_NAME_MAX);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(functions_are_found_in_any_case),
-        cmocka_unit_test(a_truncated_value_is_damaged),
-        cmocka_unit_test(the_first_line_names_the_library),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,7 @@ static const char *restore(struct buf *body, const char *policy)
 
 /* Would break: a failed FUNCTION LOAD or RESTORE leaves some of its libraries
  * or functions behind. */
-static void changes_are_atomic(void **state UNUSED)
+LUA_RIG_TEST(changes_are_atomic)
 {
     struct buf body = {0};
 
@@ -52,7 +52,7 @@ static void changes_are_atomic(void **state UNUSED)
     assert_string_equal(FCALL("f", "0"), "4");
 }
 
-static void libraries_can_be_deleted_on_a_full_disk(void **state UNUSED)
+LUA_RIG_TEST(libraries_can_be_deleted_on_a_full_disk)
 {
     const struct slice words[] = {slice_str("delete"), slice_str("a")};
     struct operation *o;
@@ -67,7 +67,7 @@ static void libraries_can_be_deleted_on_a_full_disk(void **state UNUSED)
     assert_string_equal(lua_rig_run(t), "+OK");
 }
 
-static void number_and_size_are_bounded(void **state UNUSED)
+LUA_RIG_TEST(number_and_size_are_bounded)
 {
     char *code = xcalloc(1, LIBRARY_CODE_MAX + 2);
     struct buf body = {0};
@@ -92,7 +92,7 @@ static void number_and_size_are_bounded(void **state UNUSED)
     free(code);
 }
 
-static void flush_removes_damaged_libraries(void **state UNUSED)
+LUA_RIG_TEST(flush_removes_damaged_libraries)
 {
     /* Damage the stored libraries. The fixture keeps them in an ordinary key,
      * which a script can overwrite. */
@@ -102,16 +102,4 @@ static void flush_removes_damaged_libraries(void **state UNUSED)
     assert_has(FCALL("f", "0"), "damaged");
     assert_string_equal(FUNCTION("flush"), "+OK");
     assert_string_equal(FUNCTION("list"), "[]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(changes_are_atomic),
-        LUA_RIG_TEST(libraries_can_be_deleted_on_a_full_disk),
-        LUA_RIG_TEST(number_and_size_are_bounded),
-        LUA_RIG_TEST(flush_removes_damaged_libraries),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

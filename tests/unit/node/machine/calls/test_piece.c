@@ -57,7 +57,7 @@ static unsigned in_pieces(struct rig *r, const char *line, size_t bytes)
 
 /* Would break: when a hash is read in pieces, expired fields yield empty pieces
  * or count toward the reply's length. */
-static void expired_fields_are_in_no_piece(void **state)
+RIG_TEST(expired_fields_are_in_no_piece)
 {
     struct rig *r = *state;
 
@@ -70,7 +70,7 @@ static void expired_fields_are_in_no_piece(void **state)
 
 /* Would break: a long reply that is produced in pieces loses or repeats an
  * element at a boundary, or is not split at all. */
-static void every_range_is_cut_between_its_elements(void **state)
+RIG_TEST(every_range_is_cut_between_its_elements)
 {
     static const struct {
         const char *line;
@@ -105,7 +105,7 @@ static void every_range_is_cut_between_its_elements(void **state)
 
 /* Errors, empty results and SORT replies are never split. Would break: an error
  * follows the first piece of a reply. */
-static void other_replies_are_one_piece(void **state)
+RIG_TEST(other_replies_are_one_piece)
 {
     struct rig *r = *state;
 
@@ -119,7 +119,7 @@ static void other_replies_are_one_piece(void **state)
 
 /* Would break: each piece of a long reply scans the collection from the start;
  * or values that HKEYS omits count toward the piece size. */
-static void a_piece_reads_only_its_own(void **state)
+RIG_TEST(a_piece_reads_only_its_own)
 {
     struct rig *r = *state;
     struct call_piece p = {.from = 1500, .bytes = 2000};
@@ -134,15 +134,4 @@ static void a_piece_reads_only_its_own(void **state)
     rig_many(r, "HSET h", 20, 2000);
     assert_int_equal(in_pieces(r, "HKEYS h", 4100), 5);
     buf_release(&out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(expired_fields_are_in_no_piece),
-        RIG_TEST(every_range_is_cut_between_its_elements),
-        RIG_TEST(other_replies_are_one_piece),
-        RIG_TEST(a_piece_reads_only_its_own),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

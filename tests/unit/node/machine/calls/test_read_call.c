@@ -34,7 +34,7 @@ static const char *sees(struct rig *r, struct read_call l,
     return text;
 }
 
-static void a_read_of_many_pages_needs_a_worker(void **state)
+RIG_TEST(a_read_of_many_pages_needs_a_worker)
 {
     struct rig *r = *state;
     const struct read_call l = {0};
@@ -57,7 +57,7 @@ static struct blob *share_page(void *arg, struct slice key)
 
 /* Would break: a page that the cache evicts is freed during a read, or
  * leaks. */
-static void shared_pages_are_held_and_counted(void **state)
+RIG_TEST(shared_pages_are_held_and_counted)
 {
     struct rig *r = *state;
     struct read_call_context k = {.share = share_page};
@@ -80,7 +80,7 @@ static void shared_pages_are_held_and_counted(void **state)
     buf_release(&text);
 }
 
-static void every_key_is_the_groups(void **state)
+RIG_TEST(every_key_is_the_groups)
 {
     struct rig *r = *state;
     uint16_t slot = slot_of(slice_str("far"));
@@ -98,7 +98,7 @@ static void every_key_is_the_groups(void **state)
 
 /* PTTL counts from the current time, but returns at least 1 until the group's
  * replicated clock has expired the key. */
-static void a_ttl_is_relative_to_the_current_time(void **state)
+RIG_TEST(a_ttl_is_relative_to_the_current_time)
 {
     struct rig *r = *state;
     struct read_call l = {.now_ms = 1400};
@@ -107,15 +107,4 @@ static void a_ttl_is_relative_to_the_current_time(void **state)
     assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "PTTL k"), "100");
     l.now_ms = 9000;
     assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "PTTL k"), "1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(a_read_of_many_pages_needs_a_worker),
-        RIG_TEST(shared_pages_are_held_and_counted),
-        RIG_TEST(every_key_is_the_groups),
-        RIG_TEST(a_ttl_is_relative_to_the_current_time),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

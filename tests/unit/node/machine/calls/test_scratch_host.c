@@ -1,9 +1,5 @@
 /* test_scratch_host.c - calls see the store, overlaid with their own writes. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include "tests/unit/node/machine/calls/caller.h"
@@ -56,7 +52,7 @@ static void begin(struct caller *c, size_t bytes_max, uint64_t pages_max)
 
 /* Would break: a script's transaction fails to validate a key that the script
  * read. */
-static void each_stored_key_is_reported_once(void **state)
+CALLER_TEST(each_stored_key_is_reported_once)
 {
     struct caller *c = *state;
 
@@ -82,7 +78,7 @@ static void count(void *arg, struct slice key UNUSED,
 
 /* Would break: the partial writes of an aborted call are visible to the next
  * call. */
-static void an_aborted_call_is_rolled_back(void **state)
+CALLER_TEST(an_aborted_call_is_rolled_back)
 {
     struct caller *c = *state;
     unsigned written = 0;
@@ -99,7 +95,7 @@ static void an_aborted_call_is_rolled_back(void **state)
 }
 
 /* Would break: one read or script exhausts memory or blocks the event loop. */
-static void bytes_and_pages_are_bounded(void **state)
+CALLER_TEST(bytes_and_pages_are_bounded)
 {
     struct caller *c = *state;
 
@@ -111,15 +107,4 @@ static void bytes_and_pages_are_bounded(void **state)
     begin(c, 8000, 10);
     assert_says(c, "GET s", "!TOO_LARGE");
     assert_in_range(scratch_host_bytes(c->scratch), 1, 8000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(each_stored_key_is_reported_once),
-        CALLER_TEST(an_aborted_call_is_rolled_back),
-        CALLER_TEST(bytes_and_pages_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ static struct exec exec_of(unsigned task)
     return e;
 }
 
-static void batched_scripts_check_only_new_keys(void **state UNUSED)
+LUA_RIG_TEST(batched_scripts_check_only_new_keys)
 {
     lua_rig_script(t, add, "1 a");
     lua_rig_script(t, add, "1 a");
@@ -32,7 +32,7 @@ static void batched_scripts_check_only_new_keys(void **state UNUSED)
 
 /* Would break: the next script sees the discarded writes of an aborted
  * script. */
-static void none_runs_behind_one_that_was_broken_off(void **state UNUSED)
+LUA_RIG_TEST(none_runs_behind_one_that_was_broken_off)
 {
     lua_rig_script(t, add, "1 a");
     lua_rig_script(t, "redis.call('incr', 'a') string.rep('x', 1e9)", "0");
@@ -42,7 +42,7 @@ static void none_runs_behind_one_that_was_broken_off(void **state UNUSED)
     SAYS("return redis.call('get', 'a')", "'1'");
 }
 
-static void an_entry_is_not_overfilled(void **state UNUSED)
+LUA_RIG_TEST(an_entry_is_not_overfilled)
 {
     for (unsigned i = 0; i < 3; i++)
         lua_rig_script(t, "return redis.call('append', 'k', ('v'):rep(1e5))",
@@ -52,7 +52,7 @@ static void an_entry_is_not_overfilled(void **state UNUSED)
 
 /* A script that is the first to see a key expired must write a log entry, which
  * advances the group clock. Would break: a later GET still finds the key. */
-static void the_first_read_of_an_expiry_is_logged(void **state UNUSED)
+LUA_RIG_TEST(the_first_read_of_an_expiry_is_logged)
 {
     SAYS("return redis.call('set', 'k', 'v', 'px', 10)", "+OK");
     for (unsigned later = 9; later <= 10; later++) {
@@ -66,7 +66,7 @@ static void the_first_read_of_an_expiry_is_logged(void **state UNUSED)
 
 /* Would break: a script does not see the keyspace's default TTL on the keys it
  * creates, so its PERSIST looks like a no-op and is not logged. */
-static void a_script_sees_the_default_time_to_live(void **state UNUSED)
+LUA_RIG_TEST(a_script_sees_the_default_time_to_live)
 {
     t->script_run.default_ttl_ms = 5000;
     lua_rig_script(t, "local c = redis.call c('set', 'a', 1) c('sadd', 'b', 1) "
@@ -86,7 +86,7 @@ static const char *without_b(const char *rest, bool logged)
     return lua_rig_run(t);
 }
 
-static void keys_of_another_group_end_it(void **state UNUSED)
+LUA_RIG_TEST(keys_of_another_group_end_it)
 {
     assert_string_equal(without_b("1 b", false), "!MOVED");
     assert_string_equal(without_b("2 a b", false), "!CROSS_GROUP");
@@ -99,7 +99,7 @@ static void keys_of_another_group_end_it(void **state UNUSED)
 }
 
 /* Would break: a script is half applied, for example a pop without its push. */
-static void a_full_disk_refuses_the_whole(void **state UNUSED)
+LUA_RIG_TEST(a_full_disk_refuses_the_whole)
 {
     SAYS("return redis.call('mset', 'a', 1, 'b', 2)", "+OK");
     lua_rig_clear(t);
@@ -135,7 +135,7 @@ static const char *multi(uint64_t version)
     return lua_rig_run(t);
 }
 
-static void a_multi_is_one_task(void **state UNUSED)
+LUA_RIG_TEST(a_multi_is_one_task)
 {
     assert_string_equal(multi(7), "noarray");
     lua_rig_clear(t);
@@ -146,20 +146,4 @@ static void a_multi_is_one_task(void **state UNUSED)
     lua_rig_clear(t);
     lua_rig_script(t, add, "1 a");
     assert_string_equal(multi(SCRATCH_HOST_VERSION), "3");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(batched_scripts_check_only_new_keys),
-        LUA_RIG_TEST(none_runs_behind_one_that_was_broken_off),
-        LUA_RIG_TEST(an_entry_is_not_overfilled),
-        LUA_RIG_TEST(the_first_read_of_an_expiry_is_logged),
-        LUA_RIG_TEST(a_script_sees_the_default_time_to_live),
-        LUA_RIG_TEST(keys_of_another_group_end_it),
-        LUA_RIG_TEST(a_full_disk_refuses_the_whole),
-        LUA_RIG_TEST(a_multi_is_one_task),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -13,7 +13,20 @@ static void together(void)
     SAYS("return redis.call('mset', 'a', 1, 'b1', 1, 'b2', 1, 'c', 1)", "+OK");
 }
 
-static void keys_are_as_scripts_have_left_them(void **state UNUSED)
+LUA_RIG_TEST(keys_are_counted_and_drawn)
+{
+    lua_rig_use(t, KEYSPACE_TOGETHER);
+    SAYS("return {redis.call('dbsize'), redis.call('randomkey')}", "[0 null]");
+    SAYS("for i = 1, 20 do redis.call('set', i, 1) end", "null");
+    SAYS("redis.call('del', 1, 2) redis.call('set', 21, 1) "
+         "return redis.call('dbsize')", "19");
+    assert_true(t->tasks[0].lists);
+    SAYS("local seen, sum = {}, 0 "
+         "for i = 1, 500 do seen[redis.call('randomkey')] = true end "
+         "for k in pairs(seen) do sum = sum + k end return sum", "228");
+}
+
+LUA_RIG_TEST(keys_are_as_scripts_have_left_them)
 {
     together();
     SAYS(KEYS "return {keys('*'), keys('b*'), keys('?'), keys('b'), keys('')}",
@@ -33,7 +46,7 @@ static void keys_are_as_scripts_have_left_them(void **state UNUSED)
 
 /* Would break: a read-only script that lists keys blocks writes needlessly; or
  * it sees its batch's writes but misses concurrent ones. */
-static void a_listing_conflicts_only_after_a_write(void **state UNUSED)
+LUA_RIG_TEST(a_listing_conflicts_only_after_a_write)
 {
     together();
     lua_rig_clear(t);
@@ -47,7 +60,7 @@ static void a_listing_conflicts_only_after_a_write(void **state UNUSED)
 }
 
 /* Would break: a GET finds a key that a script has already seen as expired. */
-static void the_first_listing_after_an_expiry_is_logged(void **state UNUSED)
+LUA_RIG_TEST(the_first_listing_after_an_expiry_is_logged)
 {
     together();
     SAYS("return redis.call('pexpire', 'b1', 10)", "1");
@@ -63,7 +76,7 @@ static void the_first_listing_after_an_expiry_is_logged(void **state UNUSED)
 }
 
 /* Would break: a script mistakes one group's keys for the whole keyspace. */
-static void where_keys_are_spread_a_pattern_needs_a_tag(void **state UNUSED)
+LUA_RIG_TEST(where_keys_are_spread_a_pattern_needs_a_tag)
 {
     uint16_t slot = slot_of(slice_str("b"));
 
@@ -81,7 +94,7 @@ static void where_keys_are_spread_a_pattern_needs_a_tag(void **state UNUSED)
 
 /* Would break: a script that deletes page by page skips keys, or gets more keys
  * than unpack() accepts. */
-static void scan_returns_keys_once_despite_deletes(void **state UNUSED)
+LUA_RIG_TEST(scan_returns_keys_once_despite_deletes)
 {
     together();
     SAYS("for i = 1, 3500 do redis.call('set', 'k' .. i, 1) end", "null");
@@ -93,8 +106,9 @@ static void scan_returns_keys_once_despite_deletes(void **state UNUSED)
          "[1000 1000 1000 500]");
     SAYS(KEYS "return keys('*')", "'a b1 b2 c'");
 }
+
 /* Would break: deleting by prefix takes quadratic time. */
-static void a_whole_scan_walks_the_keys_twice(void **state UNUSED)
+LUA_RIG_TEST(a_whole_scan_walks_the_keys_twice)
 {
     together();
     SAYS("for i = 1, 6500 do redis.call('set', 'k' .. i, 1) end", "null");
@@ -104,9 +118,10 @@ static void a_whole_scan_walks_the_keys_twice(void **state UNUSED)
          "6500");
     assert_int_equal(t->walks, 2);
 }
+
 /* Would break: keys that were read ahead are listed although they are gone, or
  * for another pattern. */
-static void later_pages_see_the_writes_of_the_script(void **state UNUSED)
+LUA_RIG_TEST(later_pages_see_the_writes_of_the_script)
 {
     together();
     SAYS("for i = 1, 2500 do redis.call('set', 'k' .. i, 1) end", "null");
@@ -121,7 +136,7 @@ static void later_pages_see_the_writes_of_the_script(void **state UNUSED)
 }
 
 /* Would break: a cursor means something else after an upgrade. */
-static void a_cursor_is_good_in_another_script(void **state UNUSED)
+LUA_RIG_TEST(a_cursor_is_good_in_another_script)
 {
     together();
     SAYS("for i = 1, 1496 do redis.call('set', 'k' .. i, 1) end "
@@ -133,7 +148,7 @@ static void a_cursor_is_good_in_another_script(void **state UNUSED)
          "['0' 300]");
 }
 
-static void scan_takes_the_arguments_of_redis(void **state UNUSED)
+LUA_RIG_TEST(scan_takes_the_arguments_of_redis)
 {
     together();
     SAYS("redis.call('rpush', 'l', 1) "
@@ -152,14 +167,14 @@ static void scan_takes_the_arguments_of_redis(void **state UNUSED)
 
 /* Would break: a script treats a listing that ended at a damaged block as
  * complete. */
-static void a_walk_that_fails_ends_the_script(void **state UNUSED)
+LUA_RIG_TEST(a_walk_that_fails_ends_the_script)
 {
     together();
     t->walk_ends = STATUS_CORRUPT;
     SAYS("redis.pcall('keys', '*') return 1", "!UNAVAILABLE");
 }
 
-static void time_and_memory_are_bounded(void **state UNUSED)
+LUA_RIG_TEST(time_and_memory_are_bounded)
 {
     together();
     SAYS("return redis.call('set', ('a'):rep(60000), 1)", "+OK");
@@ -171,37 +186,4 @@ static void time_and_memory_are_bounded(void **state UNUSED)
     SAYS("local at, n = 0, 0 repeat "
          "local page = redis.call('scan', at, 'match', 'b*') "
          "at = page[1] n = n + #page[2] until at == '0' return n", "302");
-}
-
-static void keys_are_counted_and_drawn(void **state UNUSED)
-{
-    lua_rig_use(t, KEYSPACE_TOGETHER);
-    SAYS("return {redis.call('dbsize'), redis.call('randomkey')}", "[0 null]");
-    SAYS("for i = 1, 20 do redis.call('set', i, 1) end", "null");
-    SAYS("redis.call('del', 1, 2) redis.call('set', 21, 1) "
-         "return redis.call('dbsize')", "19");
-    assert_true(t->tasks[0].lists);
-    SAYS("local seen, sum = {}, 0 "
-         "for i = 1, 500 do seen[redis.call('randomkey')] = true end "
-         "for k in pairs(seen) do sum = sum + k end return sum", "228");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(keys_are_counted_and_drawn),
-        LUA_RIG_TEST(keys_are_as_scripts_have_left_them),
-        LUA_RIG_TEST(a_listing_conflicts_only_after_a_write),
-        LUA_RIG_TEST(the_first_listing_after_an_expiry_is_logged),
-        LUA_RIG_TEST(where_keys_are_spread_a_pattern_needs_a_tag),
-        LUA_RIG_TEST(scan_returns_keys_once_despite_deletes),
-        LUA_RIG_TEST(a_whole_scan_walks_the_keys_twice),
-        LUA_RIG_TEST(later_pages_see_the_writes_of_the_script),
-        LUA_RIG_TEST(a_cursor_is_good_in_another_script),
-        LUA_RIG_TEST(scan_takes_the_arguments_of_redis),
-        LUA_RIG_TEST(a_walk_that_fails_ends_the_script),
-        LUA_RIG_TEST(time_and_memory_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@ static const char *store(enum eval_kind kind, const char *word)
 
 #define SHA "e0e1f9fabfc9d4800c877a703b823ac0578ff8db" /* of "return 1" */
 
-static void a_script_is_kept_under_its_sha(void **state UNUSED)
+LUA_RIG_TEST(a_script_is_kept_under_its_sha)
 {
     assert_string_equal(store(EVAL_SOURCE, SHA), "null");
     assert_string_equal(store(EVAL_LOAD, "return 1"), "'" SHA "'");
@@ -36,7 +36,7 @@ static void a_script_is_kept_under_its_sha(void **state UNUSED)
     assert_false(t->script_run.logged);
 }
 
-static void a_full_store_makes_room(void **state UNUSED)
+LUA_RIG_TEST(a_full_store_makes_room)
 {
     char *source = xcalloc(1, SCRIPT_STORE_SOURCE_MAX + 2);
 
@@ -52,14 +52,4 @@ static void a_full_store_makes_room(void **state UNUSED)
     SAYS("return {redis.call('hlen', 'scripts'), "
          "redis.call('hget', 'scripts', 'bytes')}", "[33 '33554432']");
     free(source);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        LUA_RIG_TEST(a_script_is_kept_under_its_sha),
-        LUA_RIG_TEST(a_full_store_makes_room),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_collection.c - collections of every type against a plain array. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -369,63 +365,41 @@ static void all_live(const struct plan *p)
         live(type, p);
 }
 
-static void histories_cross_128_elements(void **state)
+TEST(histories_cross_128_elements)
 {
-    (void)state;
     all_live(&(struct plan){150, 1, .tides = 6, .height = 1});
 }
 
-static void histories_cross_2_kib(void **state)
+TEST(histories_cross_2_kib)
 {
-    (void)state;
     all_live(&(struct plan){30, 200, .tides = 20, .height = 1});
 }
 
-static void histories_have_out_of_line_elements(void **state)
+TEST(histories_have_out_of_line_elements)
 {
-    (void)state;
     all_live(&(struct plan){400, 40, true, .tides = 2, .height = 2});
 }
 
-static void histories_of_small_elements_fill_many_leaves(void **state)
+TEST(histories_of_small_elements_fill_many_leaves)
 {
-    (void)state;
     all_live(&(struct plan){6000, 8, .tides = 1, .height = 2});
 }
 
-static void histories_reach_three_levels(void **state)
+TEST(histories_reach_three_levels)
 {
-    (void)state;
     all_live(&(struct plan){5000, 1020, .tides = 1, .height = 3});
 }
 
 /* Members with a common prefix of 2 KB leave room for few children per inner
  * page, so the tree grows tall. */
-static void a_history_of_long_members_reaches_five_levels(void **state)
+TEST(a_history_of_long_members_reaches_five_levels)
 {
-    (void)state;
     live(LAYOUT_TYPE_ZSET, &(struct plan){1500, 4000, .tides = 1, .height = 5});
 }
 
 /* Results are the same if commands abort at uncached pages and run again. */
-static void histories_are_the_same_when_pages_are_missing(void **state)
+TEST(histories_are_the_same_when_pages_are_missing)
 {
-    (void)state;
     all_live(&(struct plan){200, 60, true, 2, .uncached = 100, .height = 2});
     all_live(&(struct plan){1500, 600, true, 1, .uncached = 20, .height = 2});
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(histories_cross_128_elements),
-        cmocka_unit_test(histories_cross_2_kib),
-        cmocka_unit_test(histories_have_out_of_line_elements),
-        cmocka_unit_test(histories_of_small_elements_fill_many_leaves),
-        cmocka_unit_test(histories_reach_three_levels),
-        cmocka_unit_test(a_history_of_long_members_reaches_five_levels),
-        cmocka_unit_test(histories_are_the_same_when_pages_are_missing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* test_deadline_index.c - the index of hash fields by deadline, with hash
  * collisions. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/collection/deadline_index.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
@@ -38,20 +33,11 @@ static void add_twins_and_remove_them(struct call *c, void *arg UNUSED)
 
 /* Would break: two fields with equal hash and deadline look like corruption.
  * The last removal targets a missing entry, which is real corruption. */
-static void equal_entries_are_counted(void **state)
+MOCK_TEST(equal_entries_are_counted)
 {
     struct mock_host *s = *state;
 
     s->damaged = true;
     assert_int_equal(mock_do(s, add_twins_and_remove_them, NULL),
                      STATUS_CORRUPT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(equal_entries_are_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

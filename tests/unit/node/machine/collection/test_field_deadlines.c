@@ -1,11 +1,7 @@
 /* test_field_deadlines.c - field deadlines in packed and paged hashes, checked
  * against a model. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -100,13 +96,13 @@ static void follow_model(struct mock_host *s, unsigned names)
     }
 }
 
-static void a_packed_hash_follows_the_model(void **state)
+MOCK_TEST(a_packed_hash_follows_the_model)
 {
     follow_model(*state, 60);
     assert_false(mock_shape(*state, "h").head.tree);
 }
 
-static void a_paged_hash_follows_the_model(void **state)
+MOCK_TEST(a_paged_hash_follows_the_model)
 {
     follow_model(*state, NAMES_MAX);
     assert_true(mock_shape(*state, "h").head.tree);
@@ -114,7 +110,7 @@ static void a_paged_hash_follows_the_model(void **state)
 
 /* Would break: a command's cost grows with the hash or its expired fields, or
  * it needs one fetch per field. */
-static void costs_do_not_grow_with_the_hash(void **state)
+MOCK_TEST(costs_do_not_grow_with_the_hash)
 {
     struct mock_host *s = *state;
 
@@ -136,15 +132,4 @@ static void costs_do_not_grow_with_the_hash(void **state)
     assert_string_equal(mock_reply(s, "HPERSIST h FIELDS 1 7"), "[1]");
     assert_int_equal(mock_key(s, slice_str("h"))->now.flags, LAYOUT_TREE);
     assert_int_equal(mock_shape(s, "h").head.count, 5000);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(a_packed_hash_follows_the_model),
-        MOCK_TEST(a_paged_hash_follows_the_model),
-        MOCK_TEST(costs_do_not_grow_with_the_hash),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -114,7 +114,7 @@ static void query(struct mock_host *s, unsigned i, unsigned scores)
 }
 
 /* Would break: members with equal prefixes are misordered, or a page leaks. */
-static void random_members_keep_the_order_of_redis(void **state)
+MOCK_TEST(random_members_keep_the_order_of_redis)
 {
     struct mock_host *s = *state;
     struct rng rng;
@@ -163,7 +163,7 @@ static unsigned jobs_read(const struct mock_host *s)
 
 /* Would break: a command on one long member reads ever more of the others as
  * the sorted set grows. */
-static void a_call_reads_few_members(void **state)
+MOCK_TEST(a_call_reads_few_members)
 {
     struct mock_host *s = *state;
 
@@ -188,7 +188,7 @@ static void a_call_reads_few_members(void **state)
 }
 
 /* Would break: removing many short members copies the long ones that stay. */
-static void a_cut_moves_only_a_few_megabytes(void **state)
+MOCK_TEST(a_cut_moves_only_a_few_megabytes)
 {
     struct mock_host *s = *state;
 
@@ -205,7 +205,7 @@ static void a_cut_moves_only_a_few_megabytes(void **state)
 }
 
 /* Would break: a scan fails because COUNT members exceed one reply. */
-static void a_scan_returns_fewer_long_members(void **state)
+MOCK_TEST(a_scan_returns_fewer_long_members)
 {
     struct mock_host *s = *state;
     unsigned long long cursor = 0;
@@ -263,7 +263,7 @@ static void apply_each_source(struct rig *r, unsigned level)
 /* HSCAN returns fewer large fields only in log entries of feature level 7.
  * Would break: its reply exceeds 16 MiB and fails, or replicas of different
  * releases cache different replies. */
-static void only_a_marked_entry_shortens_a_scan(void **state)
+RIG_TEST(only_a_marked_entry_shortens_a_scan)
 {
     struct rig *r = *state;
     char line[64];
@@ -284,7 +284,7 @@ static void only_a_marked_entry_shortens_a_scan(void **state)
 /* A long member is stored only if its log entry carries the required feature
  * level. Would break: a replay executes a command that an earlier release
  * refused, or caches a different reply. */
-static void only_a_marked_entry_stores_a_long_member(void **state)
+RIG_TEST(only_a_marked_entry_stores_a_long_member)
 {
     const char *const exists = "EXISTS z places union restored raised";
     struct rig *r = *state;
@@ -304,7 +304,7 @@ static void only_a_marked_entry_stores_a_long_member(void **state)
 /* The commit of a cross-group transaction stores long members even if its entry
  * carries no feature level. Would break: a group that has not yet seen the
  * upgrade drops its share of the writes. */
-static void a_commit_needs_no_mark(void **state UNUSED)
+ROUNDS_TEST(a_commit_needs_no_mark)
 {
     assert_number(across(with_job("SADD a")), 1);
     assert_number(across("ZUNIONSTORE b 1 a"), 1);
@@ -313,7 +313,7 @@ static void a_commit_needs_no_mark(void **state UNUSED)
 
 /* Would break: a cross-group transaction fetches all long members of a sorted
  * set because the set has few pages. */
-static void a_transaction_fetches_no_other_members(void **state UNUSED)
+ROUNDS_TEST(a_transaction_fetches_no_other_members)
 {
     static char line[4 * JOB + 64];
 
@@ -327,7 +327,7 @@ static void a_transaction_fetches_no_other_members(void **state UNUSED)
 
 /* Would break: a cross-group transaction takes a search among long members of
  * equal score for a scan, and fetches pages that it does not need. */
-static void a_transaction_searches_a_tie_page_by_page(void **state UNUSED)
+ROUNDS_TEST(a_transaction_searches_a_tie_page_by_page)
 {
     char line[NAME_BYTES + 64];
 
@@ -336,21 +336,4 @@ static void a_transaction_searches_a_tie_page_by_page(void **state UNUSED)
         assert_number(across(line), 1);
     }
     assert_in_range(remote_counts(w.run.remote)->wanted, 5, 30);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(random_members_keep_the_order_of_redis),
-        MOCK_TEST(a_call_reads_few_members),
-        MOCK_TEST(a_cut_moves_only_a_few_megabytes),
-        MOCK_TEST(a_scan_returns_fewer_long_members),
-        RIG_TEST(only_a_marked_entry_shortens_a_scan),
-        RIG_TEST(only_a_marked_entry_stores_a_long_member),
-        ROUNDS_TEST(a_commit_needs_no_mark),
-        ROUNDS_TEST(a_transaction_fetches_no_other_members),
-        ROUNDS_TEST(a_transaction_searches_a_tie_page_by_page),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

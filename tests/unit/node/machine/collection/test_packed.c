@@ -1,14 +1,9 @@
 /* test_packed.c - small collections. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/mock_host.h"
 
-static void a_packed_record_has_the_documented_format(void **state)
+MOCK_TEST(a_packed_record_has_the_documented_format)
 {
     struct mock_host *s = *state;
     const struct mock_value *v = &mock_key(s, slice_str("h"))->now;
@@ -21,7 +16,7 @@ static void a_packed_record_has_the_documented_format(void **state)
                         32);
 }
 
-static void the_129th_element_makes_a_tree_for_good(void **state)
+MOCK_TEST(the_129th_element_makes_a_tree_for_good)
 {
     struct mock_host *s = *state;
 
@@ -37,7 +32,7 @@ static void the_129th_element_makes_a_tree_for_good(void **state)
 
 /* A hash that outgrows its single record becomes a B+tree. Both forms must
  * count the same toward the quota. */
-static void the_2049th_byte_makes_a_tree_that_counts_alike(void **state)
+MOCK_TEST(the_2049th_byte_makes_a_tree_that_counts_alike)
 {
     struct mock_host *s = *state;
 
@@ -49,7 +44,7 @@ static void the_2049th_byte_makes_a_tree_that_counts_alike(void **state)
     assert_int_equal(mock_shape(s, "h").head.bytes, 2049);
 }
 
-static void integers_of_a_small_set_are_sorted(void **state)
+MOCK_TEST(integers_of_a_small_set_are_sorted)
 {
     struct mock_host *s = *state;
 
@@ -58,7 +53,7 @@ static void integers_of_a_small_set_are_sorted(void **state)
                         "['0' ['-20' '-4' '-3' '0' '9' '10' '100']]");
 }
 
-static void fields_of_a_small_hash_keep_their_order(void **state)
+MOCK_TEST(fields_of_a_small_hash_keep_their_order)
 {
     struct mock_host *s = *state;
 
@@ -67,7 +62,7 @@ static void fields_of_a_small_hash_keep_their_order(void **state)
                         "map['z' '1' 'a' '4444' 'm' '3']");
 }
 
-static void a_record_that_contradicts_itself_is_damage(void **state)
+MOCK_TEST(a_record_that_contradicts_itself_is_damage)
 {
     static const size_t places[] = {0, 2, 4, 5, 6, 8, 10, 12, 15};
     struct mock_host *s = *state;
@@ -81,18 +76,4 @@ static void a_record_that_contradicts_itself_is_damage(void **state)
         data[places[i]] ^= 0x40;
     }
     assert_string_equal(mock_reply(s, "HGET h a"), "'3'");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(a_packed_record_has_the_documented_format),
-        MOCK_TEST(the_129th_element_makes_a_tree_for_good),
-        MOCK_TEST(the_2049th_byte_makes_a_tree_that_counts_alike),
-        MOCK_TEST(integers_of_a_small_set_are_sorted),
-        MOCK_TEST(fields_of_a_small_hash_keep_their_order),
-        MOCK_TEST(a_record_that_contradicts_itself_is_damage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

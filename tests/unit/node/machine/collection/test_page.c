@@ -1,20 +1,14 @@
 /* test_page.c - pages: packed arrays of strings. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/collection/page.h"
 #include "proto/base/rng.h"
 
-static void a_page_has_the_documented_format(void **state)
+TEST(a_page_has_the_documented_format)
 {
     uint8_t data[16];
     struct page p;
 
-    (void)state;
     page_init(&p, data, sizeof data, 3);
     assert_true(page_splice(&p, data, 0, 0, slice_str("cde")));
     assert_true(page_splice(&p, data, 0, 0, slice_str("ab")));
@@ -25,9 +19,8 @@ static void a_page_has_the_documented_format(void **state)
     assert_memory_equal(data, "\3\0\1\0\3\0cde\0\0\0\0\0\0\0", 16);
 }
 
-static void sizes_are_padded_to_few(void **state)
+TEST(sizes_are_padded_to_few)
 {
-    (void)state;
     assert_int_equal(page_padded(4), 16);
     assert_int_equal(page_padded(128), 128);
     assert_int_equal(page_padded(129), 160);
@@ -51,14 +44,13 @@ static void assert_page(const struct page *p, const uint8_t *sizes, uint32_t n)
     }
 }
 
-static void any_splices_and_appends_agree_with_an_array(void **state)
+TEST(any_splices_and_appends_agree_with_an_array)
 {
     uint8_t data[4096], other[8192], sizes[128], string[40];
     struct rng r = {1};
     struct page p, q;
     uint32_t n = 0;
 
-    (void)state;
     page_init(&p, data, sizeof data, 0);
     for (int i = 0; i < 5000; i++) {
         uint32_t at = (uint32_t)rng_below(&r, n + 1);
@@ -80,12 +72,11 @@ static void any_splices_and_appends_agree_with_an_array(void **state)
     }
 }
 
-static void damage_is_found_where_it_is_met(void **state)
+TEST(damage_is_found_where_it_is_met)
 {
     uint8_t data[16] = "\0\0\3\0\1\0\77\0\3\0abc";
     struct page p = {0};
 
-    (void)state;
     assert_false(page_open(slice_of(data, 3), 0, &p));
     assert_false(page_open(slice_of(data, 9), 0, &p));
     assert_false(page_open(slice_of(data, 12), 0, &p));
@@ -96,16 +87,4 @@ static void damage_is_found_where_it_is_met(void **state)
     assert_int_equal(page_string(&p, 2).size, 0);
     assert_false(page_splice(&p, data, 1, 1, slice_str("x")));
     assert_false(page_splice(&p, data, 2, 1, slice_str("x")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_page_has_the_documented_format),
-        cmocka_unit_test(sizes_are_padded_to_few),
-        cmocka_unit_test(any_splices_and_appends_agree_with_an_array),
-        cmocka_unit_test(damage_is_found_where_it_is_met),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_paged.c - paged collections: name hashes, scans, out-of-line values and
  * the trees of sorted sets. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 #define XXH_INLINE_ALL
@@ -18,11 +14,10 @@
 static const struct slice key = {(const uint8_t *)"k", 1};
 
 /* Stored data depends on these values, whichever xxHash is installed. */
-static void the_hash_of_a_name_never_changes(void **state)
+TEST(the_hash_of_a_name_never_changes)
 {
     char text[300];
 
-    (void)state;
     memset(text, 'x', sizeof text);
     assert_int_equal(paged_hash(0, slice_str("")), 0x2d06800538d39);
     assert_int_equal(paged_hash(7, slice_str("field")), 0xa016c7791b5d9);
@@ -88,7 +83,7 @@ static void find_and_remove_twins(struct call *c, void *arg)
     collection_end(k, KEY_EVENT_NONE);
 }
 
-static void names_of_one_hash_are_told_apart_up_to_a_limit(void **state)
+MOCK_TEST(names_of_one_hash_are_told_apart_up_to_a_limit)
 {
     struct mock_host *s = *state;
     struct twins t = {.to = 200};
@@ -106,7 +101,7 @@ static void names_of_one_hash_are_told_apart_up_to_a_limit(void **state)
 
 /* A collection's hash seed must not depend on its tree ID, which differs
  * between a script's run on the leader and the replay of its writes. */
-static void the_hash_seed_depends_only_on_the_call(void **state)
+MOCK_TEST(the_hash_seed_depends_only_on_the_call)
 {
     struct mock_host *s = *state;
 
@@ -166,7 +161,7 @@ static void scan_on(struct call *c, void *arg)
                                    scan->cursor, 50, see, scan);
 }
 
-static void a_scan_outlives_growth_copies_and_a_new_tree(void **state)
+MOCK_TEST(a_scan_outlives_growth_copies_and_a_new_tree)
 {
     struct mock_host *s = *state;
     struct scan *scan = xcalloc(1, sizeof *scan);
@@ -193,7 +188,7 @@ static void a_scan_outlives_growth_copies_and_a_new_tree(void **state)
     free(scan);
 }
 
-static void a_cut_names_the_pages_of_both_trees_at_once(void **state)
+MOCK_TEST(a_cut_names_the_pages_of_both_trees_at_once)
 {
     struct mock_host *s = *state;
 
@@ -217,7 +212,7 @@ static void put_member(struct call *c, void *arg)
 }
 
 /* Would break: earlier releases cannot read a set of short members. */
-static void only_a_long_member_changes_the_format(void **state)
+MOCK_TEST(only_a_long_member_changes_the_format)
 {
     struct mock_host *s = *state;
 
@@ -230,7 +225,7 @@ static void only_a_long_member_changes_the_format(void **state)
 
 /* ---- out-of-line values ---- */
 
-static void a_large_value_is_read_only_on_demand(void **state)
+MOCK_TEST(a_large_value_is_read_only_on_demand)
 {
     static const char *const lines[] = {
         "HSTRLEN k a", "HEXISTS k a", "HKEYS k", "HRANDFIELD k", "HSETNX k a 1",
@@ -253,7 +248,7 @@ static void a_large_value_is_read_only_on_demand(void **state)
     mock_check(s);
 }
 
-static void a_value_page_of_the_wrong_size_is_damage(void **state)
+MOCK_TEST(a_value_page_of_the_wrong_size_is_damage)
 {
     struct mock_host *s = *state;
 
@@ -274,7 +269,7 @@ static void grow_and_empty(struct call *c, void *arg)
     collection_end(k, KEY_EVENT_NONE);
 }
 
-static void filling_and_emptying_leaks_no_page(void **state)
+MOCK_TEST(filling_and_emptying_leaks_no_page)
 {
     struct mock_host *s = *state;
 
@@ -284,21 +279,4 @@ static void filling_and_emptying_leaks_no_page(void **state)
     assert_int_equal(s->pages, 1);
     assert_int_equal(mock_do(s, grow_and_empty, &(unsigned){0}), STATUS_OK);
     assert_int_equal(s->pages, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_hash_of_a_name_never_changes),
-        MOCK_TEST(names_of_one_hash_are_told_apart_up_to_a_limit),
-        MOCK_TEST(the_hash_seed_depends_only_on_the_call),
-        MOCK_TEST(a_scan_outlives_growth_copies_and_a_new_tree),
-        MOCK_TEST(a_cut_names_the_pages_of_both_trees_at_once),
-        MOCK_TEST(only_a_long_member_changes_the_format),
-        MOCK_TEST(a_large_value_is_read_only_on_demand),
-        MOCK_TEST(a_value_page_of_the_wrong_size_is_damage),
-        MOCK_TEST(filling_and_emptying_leaks_no_page),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_pager.c - page number allocation, tested through lists. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/mock_host.h"
 
@@ -18,7 +13,7 @@ static const char *large(void)
 
 /* Freed page numbers are reused. Otherwise a busy queue would run out of them
  * within days. */
-static void a_queue_uses_its_numbers_again(void **state)
+MOCK_TEST(a_queue_uses_its_numbers_again)
 {
     struct mock_host *s = *state;
 
@@ -30,7 +25,7 @@ static void a_queue_uses_its_numbers_again(void **state)
     assert_in_range(mock_shape(s, "q").head.pages, 101, 104);
 }
 
-static void thousands_of_spare_numbers_come_back_in_few_rounds(void **state)
+MOCK_TEST(thousands_of_spare_numbers_come_back_in_few_rounds)
 {
     struct mock_host *s = *state;
     uint32_t pages;
@@ -48,7 +43,7 @@ static void thousands_of_spare_numbers_come_back_in_few_rounds(void **state)
     mock_check(s);
 }
 
-static void the_last_number_is_not_passed(void **state)
+MOCK_TEST(the_last_number_is_not_passed)
 {
     struct mock_host *s = *state;
 
@@ -60,7 +55,7 @@ static void the_last_number_is_not_passed(void **state)
     assert_string_equal(mock_reply(s, "RPUSH q %s", large()), "3");
 }
 
-static void a_spare_number_beyond_all_is_damage(void **state)
+MOCK_TEST(a_spare_number_beyond_all_is_damage)
 {
     struct mock_host *s = *state;
     uint8_t *spare;
@@ -72,16 +67,4 @@ static void a_spare_number_beyond_all_is_damage(void **state)
     assert_string_equal(mock_reply(s, "RPUSH q %s", large()), "!CORRUPT");
     mock_key(s, slice_str("q"))->now.data[52] = 17;
     assert_string_equal(mock_reply(s, "LLEN q"), "!CORRUPT");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(a_queue_uses_its_numbers_again),
-        MOCK_TEST(thousands_of_spare_numbers_come_back_in_few_rounds),
-        MOCK_TEST(the_last_number_is_not_passed),
-        MOCK_TEST(a_spare_number_beyond_all_is_damage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_tree.c - the shapes of trees and the cost of calls on them. Their
  * contents are tested in test_collection.c. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -27,7 +23,7 @@ static const char *with_numbers(struct mock_host *s, const char *command,
     return answer;
 }
 
-static void what_grows_at_its_ends_leaves_full_pages(void **state)
+MOCK_TEST(what_grows_at_its_ends_leaves_full_pages)
 {
     struct mock_host *s = *state;
 
@@ -37,7 +33,7 @@ static void what_grows_at_its_ends_leaves_full_pages(void **state)
                     20000 * 15 / 4096 + 3);
 }
 
-static void one_element_costs_one_path(void **state)
+MOCK_TEST(one_element_costs_one_path)
 {
     struct mock_host *s = *state;
 
@@ -54,7 +50,7 @@ static void one_element_costs_one_path(void **state)
 
 /* On uncached data, a command needs one attempt to fetch the key, one per tree
  * level, and a last one that succeeds, however many pages it reads. */
-static void rounds_go_by_the_height_and_not_by_the_pages(void **state)
+MOCK_TEST(rounds_go_by_the_height_and_not_by_the_pages)
 {
     struct mock_host *s = *state;
 
@@ -85,7 +81,7 @@ static void rounds_go_by_the_height_and_not_by_the_pages(void **state)
     mock_check(s);
 }
 
-static void a_search_that_ends_early_names_little(void **state)
+MOCK_TEST(a_search_that_ends_early_names_little)
 {
     struct mock_host *s = *state;
 
@@ -99,7 +95,7 @@ static void a_search_that_ends_early_names_little(void **state)
 
 /* Nearly empty leaves are merged. Otherwise a set that once was large would
  * keep more pages than one command may read. */
-static void leaves_that_are_nearly_empty_are_joined(void **state)
+MOCK_TEST(leaves_that_are_nearly_empty_are_joined)
 {
     struct mock_host *s = *state;
 
@@ -110,7 +106,7 @@ static void leaves_that_are_nearly_empty_are_joined(void **state)
     mock_check(s);
 }
 
-static void a_root_with_one_child_goes(void **state)
+MOCK_TEST(a_root_with_one_child_goes)
 {
     struct mock_host *s = *state;
 
@@ -121,7 +117,7 @@ static void a_root_with_one_child_goes(void **state)
     assert_int_equal(s->pages, 1);
 }
 
-static void a_cut_of_nearly_all_touches_only_what_stays(void **state)
+MOCK_TEST(a_cut_of_nearly_all_touches_only_what_stays)
 {
     struct mock_host *s = *state;
 
@@ -144,7 +140,7 @@ static uint8_t *root_of(struct mock_host *s, const char *key)
     return mock_page(s, get_u64(record), get_u32(record + 38))->now.data;
 }
 
-static void a_wrong_count_or_child_is_damage(void **state)
+MOCK_TEST(a_wrong_count_or_child_is_damage)
 {
     struct mock_host *s = *state;
     uint8_t *child;
@@ -210,7 +206,7 @@ static struct mock_value *any_record(struct mock_host *s, const char *key,
 
 /* Commands on randomly damaged pages must not crash. This test is most
  * effective under the sanitizers. */
-static void any_damage_ends_a_call_without_harm(void **state)
+MOCK_TEST(any_damage_ends_a_call_without_harm)
 {
     struct mock_host *s = *state;
     struct rng r = {1};
@@ -237,21 +233,4 @@ static void any_damage_ends_a_call_without_harm(void **state)
     }
     assert_true(found > 1000);
     mock_check(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(what_grows_at_its_ends_leaves_full_pages),
-        MOCK_TEST(one_element_costs_one_path),
-        MOCK_TEST(rounds_go_by_the_height_and_not_by_the_pages),
-        MOCK_TEST(a_search_that_ends_early_names_little),
-        MOCK_TEST(leaves_that_are_nearly_empty_are_joined),
-        MOCK_TEST(a_root_with_one_child_goes),
-        MOCK_TEST(a_cut_of_nearly_all_touches_only_what_stays),
-        MOCK_TEST(a_wrong_count_or_child_is_damage),
-        MOCK_TEST(any_damage_ends_a_call_without_harm),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,8 +4,6 @@
 #include "proto/archive/archive.h"
 #include "tests/unit/proto/map_sample.h"
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
 static struct rig r;
 static struct buf value, page;
 static uint64_t now;
@@ -120,8 +118,10 @@ static int teardown(void **state UNUSED)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a restore has keyspaces or users from after its moment. */
-static void begin_fixes_the_time_and_the_catalog(void **state UNUSED)
+FIXTURE_TEST(begin_fixes_the_time_and_the_catalog)
 {
     uint64_t began;
 
@@ -143,7 +143,7 @@ static void begin_fixes_the_time_and_the_catalog(void **state UNUSED)
 }
 
 /* Would break: a former driver's COMMIT validates its rival's void cut. */
-static void only_the_cut_begun_last_commits(void **state UNUSED)
+FIXTURE_TEST(only_the_cut_begun_last_commits)
 {
     assert_int_equal(step(CUT_LOG_COMMIT, 7, 0), STATUS_NOT_MET);
     assert_int_equal(step(CUT_LOG_BEGIN, 7, 2), STATUS_OK);
@@ -154,7 +154,7 @@ static void only_the_cut_begun_last_commits(void **state UNUSED)
 }
 
 /* Would break: the archive lacks the first writes of a new group. */
-static void a_cut_needs_every_serving_group(void **state UNUSED)
+FIXTURE_TEST(a_cut_needs_every_serving_group)
 {
     assert_int_equal(step(CUT_LOG_BEGIN, 7, 1), STATUS_NOT_MET);
     r.m.map->groups[2].state = GROUP_BORN;
@@ -163,7 +163,7 @@ static void a_cut_needs_every_serving_group(void **state UNUSED)
 
 /* Would break: the meta group grows forever while the agent is dead, or loses
  * the catalog together with the archived cut that stored it. */
-static void the_log_is_bounded_without_an_agent(void **state UNUSED)
+FIXTURE_TEST(the_log_is_bounded_without_an_agent)
 {
     enum { LAST = CUT_LOG_COUNT_MAX, FIRST = LAST - ARCHIVE_CUTS_KEPT + 1 };
 
@@ -180,7 +180,7 @@ static void the_log_is_bounded_without_an_agent(void **state UNUSED)
 }
 
 /* Would break: a large catalog that keeps changing exhausts the memory. */
-static void large_catalogs_fill_the_log_sooner(void **state UNUSED)
+FIXTURE_TEST(large_catalogs_fill_the_log_sooner)
 {
     memset(buf_grow(&r.m.access, 1 << 20), 0, 1 << 20);
     while (cut_log_fullness(&r.m.cuts) < CUT_LOG_FULL) {
@@ -194,7 +194,7 @@ static void large_catalogs_fill_the_log_sooner(void **state UNUSED)
 }
 
 /* Would break: two agents ship at once, or a spare never takes over. */
-static void one_agent_has_the_lease(void **state UNUSED)
+FIXTURE_TEST(one_agent_has_the_lease)
 {
     const struct archive_request resign = {.kind = ARCHIVE_RESIGN, .agent = 2};
 
@@ -209,7 +209,7 @@ static void one_agent_has_the_lease(void **state UNUSED)
 }
 
 /* Would break: after a rollback, changes are trimmed that no archive has. */
-static void progress_needs_the_id_of_the_cut(void **state UNUSED)
+FIXTURE_TEST(progress_needs_the_id_of_the_cut)
 {
     take(3);
     assert_int_equal(report(1, 2, 2), STATUS_OK);
@@ -220,7 +220,7 @@ static void progress_needs_the_id_of_the_cut(void **state UNUSED)
 }
 
 /* Would break: an archive continues across a time without recording. */
-static void a_stop_breaks_the_chain(void **state UNUSED)
+FIXTURE_TEST(a_stop_breaks_the_chain)
 {
     const struct archive_request start = {.kind = ARCHIVE_START};
 
@@ -237,20 +237,4 @@ static void a_stop_breaks_the_chain(void **state UNUSED)
     assert_int_equal(step(CUT_LOG_COMMIT, 7, 0), STATUS_NOT_MET);
     take(1);
     assert_int_equal(listed(3, 3).previous_id, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(begin_fixes_the_time_and_the_catalog),
-        TEST(only_the_cut_begun_last_commits),
-        TEST(a_cut_needs_every_serving_group),
-        TEST(the_log_is_bounded_without_an_agent),
-        TEST(large_catalogs_fill_the_log_sooner),
-        TEST(one_agent_has_the_lease),
-        TEST(progress_needs_the_id_of_the_cut),
-        TEST(a_stop_breaks_the_chain),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,7 +40,9 @@ static bool wants_all(void *arg UNUSED, uint32_t keyspace UNUSED,
     return true;
 }
 
-static void rows_ignore_steps_watches_and_restarts(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(rows_ignore_steps_watches_and_restarts)
 {
     static const char *const lines[] = {
         "set k v px 2", "setrange big 20000 x", "hset h f v", "set k ww",
@@ -67,7 +69,7 @@ static void rows_ignore_steps_watches_and_restarts(void **state UNUSED)
                                 mem_row_value(&b.r.store.v[i])));
 }
 
-static void a_stream_that_was_off_refuses_old_cursors(void **state UNUSED)
+FIXTURE_TEST(a_stream_that_was_off_refuses_old_cursors)
 {
     uint64_t again;
 
@@ -84,7 +86,7 @@ static void a_stream_that_was_off_refuses_old_cursors(void **state UNUSED)
     assert_string_equal(stream_since(&a, 0, again), "+k:3 ");
 }
 
-static void a_dropped_keyspace_leaves_no_events(void **state UNUSED)
+FIXTURE_TEST(a_dropped_keyspace_leaves_no_events)
 {
     const size_t before = stored_bytes(&a, "~");
 
@@ -95,7 +97,7 @@ static void a_dropped_keyspace_leaves_no_events(void **state UNUSED)
     assert_int_equal(stored_bytes(&a, "~"), before);
 }
 
-static void each_keyspace_has_its_own_retention(void **state UNUSED)
+FIXTURE_TEST(each_keyspace_has_its_own_retention)
 {
     uint64_t seen;
 
@@ -117,7 +119,7 @@ static void each_keyspace_has_its_own_retention(void **state UNUSED)
     assert_int_equal(stored_bytes(&a, "~e"), 0);
 }
 
-static void the_largest_log_is_trimmed_for_space(void **state UNUSED)
+FIXTURE_TEST(the_largest_log_is_trimmed_for_space)
 {
     uint64_t bytes;
 
@@ -134,7 +136,7 @@ static void the_largest_log_is_trimmed_for_space(void **state UNUSED)
     assert_string_equal(stream_since(&a, 1, start), "+quiet:1 ");
 }
 
-static void a_stream_moves_with_its_slots(void **state UNUSED)
+FIXTURE_TEST(a_stream_moves_with_its_slots)
 {
     uint8_t slots[MOVE_SLOT_BYTES];
     struct move_spec move = {.id = 9, .from = 1, .to = 2, .slots = slots};
@@ -152,7 +154,7 @@ static void a_stream_moves_with_its_slots(void **state UNUSED)
                         "<:2072 +k:2 ");
 }
 
-static void a_recovery_ends_all_cursors(void **state UNUSED)
+FIXTURE_TEST(a_recovery_ends_all_cursors)
 {
     uint8_t value[SLOT_TABLE_BYTES + 8] = {0};
     const struct operation o = {.op = OP_RECOVER, .argument = 9,
@@ -164,21 +166,4 @@ static void a_recovery_ends_all_cursors(void **state UNUSED)
     assert_int_equal(side_do(&a, NOW, &o)->status, STATUS_OK);
     assert_string_equal(stream_since(&a, 0, before), "COMPACTED");
     assert_string_equal(stream_since(&a, 0, stream_head(&a)), "");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(rows_ignore_steps_watches_and_restarts),
-        TEST(a_stream_that_was_off_refuses_old_cursors),
-        TEST(a_dropped_keyspace_leaves_no_events),
-        TEST(each_keyspace_has_its_own_retention),
-        TEST(the_largest_log_is_trimmed_for_space),
-        TEST(a_stream_moves_with_its_slots),
-        TEST(a_recovery_ends_all_cursors),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,7 +18,9 @@ static int teardown(void **state UNUSED)
     return 0;
 }
 
-static void progress_never_passes_half_a_transaction(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(progress_never_passes_half_a_transaction)
 {
     static char line[20000];
     const uint64_t before = q.after;
@@ -36,7 +38,7 @@ static void progress_never_passes_half_a_transaction(void **state UNUSED)
     assert_int_equal(q.after, q.until);
 }
 
-static void a_narrow_range_is_read_in_bounded_steps(void **state UNUSED)
+FIXTURE_TEST(a_narrow_range_is_read_in_bounded_steps)
 {
     for (unsigned i = 0; i < EVENT_SCAN_BYTES_MAX / 15000; i++)
         stream_call(&g, 0, NOW, "setrange z 16000 x");
@@ -48,7 +50,7 @@ static void a_narrow_range_is_read_in_bounded_steps(void **state UNUSED)
     assert_string_equal(stream_next(&g, &q), "+b:1 ");
 }
 
-static void a_damaged_row_is_not_skipped(void **state UNUSED)
+FIXTURE_TEST(a_damaged_row_is_not_skipped)
 {
     uint8_t key[EVENT_ROW_KEY_BYTES];
     struct write_set set = {0};
@@ -60,17 +62,4 @@ static void a_damaged_row_is_not_skipped(void **state UNUSED)
     mem_table_apply(&g.r.store, &set);
     write_set_release(&set);
     assert_string_equal(stream_next(&g, &q), "CORRUPT");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(progress_never_passes_half_a_transaction),
-        TEST(a_narrow_range_is_read_in_bounded_steps),
-        TEST(a_damaged_row_is_not_skipped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,8 +6,6 @@
 #include "proto/archive/archive.h"
 #include "proto/archive/images.h"
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
 static struct mem_table store;
 static struct buf reply;
 
@@ -113,8 +111,10 @@ static unsigned expect_rows(uint64_t from, uint64_t to, uint32_t bytes,
     return pages;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: after void cuts, a page boundary skips or repeats a row. */
-static void pages_of_any_size_merge_the_cuts_by_slot(void **state UNUSED)
+FIXTURE_TEST(pages_of_any_size_merge_the_cuts_by_slot)
 {
     for (uint32_t bytes = 0; bytes < 600; bytes++) {
         expect_rows(10, 50, bytes, "abcdefghijklm");
@@ -144,7 +144,7 @@ static void store_replies(uint8_t client, const uint32_t sizes[3])
 }
 
 /* Would break: one entry's replies exceed a frame, so the archive is stuck. */
-static void cached_replies_span_pages(void **state UNUSED)
+FIXTURE_TEST(cached_replies_span_pages)
 {
     store_replies(1, (const uint32_t[]){10, 100, 10});
     store_replies(2, (const uint32_t[]){100, 10, 10});
@@ -155,7 +155,7 @@ static void cached_replies_span_pages(void **state UNUSED)
 }
 
 /* Would break: an archive silently lacks rows that are gone or yet to come. */
-static void trimmed_and_unsealed_cuts_are_refused(void **state UNUSED)
+FIXTURE_TEST(trimmed_and_unsealed_cuts_are_refused)
 {
     struct archive_seal seal;
 
@@ -172,7 +172,7 @@ static void trimmed_and_unsealed_cuts_are_refused(void **state UNUSED)
 }
 
 /* Would break: a client's mistake counts as damage, and stops the replica. */
-static void bad_positions_are_invalid(void **state UNUSED)
+FIXTURE_TEST(bad_positions_are_invalid)
 {
     uint8_t key[IMAGE_PREFIX_BYTES + 1] = {0};
     const struct slice at = slice_of(key, sizeof key);
@@ -182,16 +182,4 @@ static void bad_positions_are_invalid(void **state UNUSED)
     assert_int_equal(page_at(10, 20, 0, at), STATUS_INVALID);
     assert_int_equal(page_at(30, 40, 0, at), STATUS_INVALID);
     assert_int_equal(page_at(40, 30, 0, slice_str("")), STATUS_INVALID);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(pages_of_any_size_merge_the_cuts_by_slot),
-        TEST(cached_replies_span_pages),
-        TEST(trimmed_and_unsealed_cuts_are_refused),
-        TEST(bad_positions_are_invalid),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

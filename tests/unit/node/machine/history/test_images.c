@@ -70,7 +70,9 @@ static const char *rows(const struct side *side)
     return text;
 }
 
-static void only_a_higher_number_is_a_cut(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(only_a_higher_number_is_a_cut)
 {
     rig_call(r, "incr a");
     add_cut(&g, 5);
@@ -87,7 +89,7 @@ static void only_a_higher_number_is_a_cut(void **state UNUSED)
 }
 
 /* The three rounds abort, only read, and write. */
-static void an_earlier_lock_delays_the_seal(void **state UNUSED)
+FIXTURE_TEST(an_earlier_lock_delays_the_seal)
 {
     cut(&g, 1);
     for (uint64_t n = 1; n <= 3; n++) {
@@ -105,7 +107,7 @@ static void an_earlier_lock_delays_the_seal(void **state UNUSED)
     assert_string_equal(rows(&g), "3:a 1 2 3 4 ");
 }
 
-static void a_trim_spares_the_seal_at_its_end(void **state UNUSED)
+FIXTURE_TEST(a_trim_spares_the_seal_at_its_end)
 {
     for (uint64_t n = 1; n <= 3; n++) {
         cut(&g, n);
@@ -124,7 +126,7 @@ static void a_trim_spares_the_seal_at_its_end(void **state UNUSED)
 
 /* Would break: a late chunk leaves images that no trim reaches, or a timeline
  * starts in the middle of its round. */
-static void a_commit_may_span_a_trim_or_a_stop(void **state UNUSED)
+FIXTURE_TEST(a_commit_may_span_a_trim_or_a_stop)
 {
     cut(&g, 1);
     for (uint64_t n = 1; n <= 2; n++) {
@@ -143,7 +145,7 @@ static void a_commit_may_span_a_trim_or_a_stop(void **state UNUSED)
     assert_string_equal(rig_says(r, "incr a"), "5");
 }
 
-static void a_stop_leaves_a_visible_gap(void **state UNUSED)
+FIXTURE_TEST(a_stop_leaves_a_visible_gap)
 {
     cut(&g, 1);
     rig_says(r, "incr a");
@@ -155,7 +157,7 @@ static void a_stop_leaves_a_visible_gap(void **state UNUSED)
     assert_int_equal(images->trimmed, 9);
 }
 
-static void a_recovery_leaves_a_visible_gap(void **state UNUSED)
+FIXTURE_TEST(a_recovery_leaves_a_visible_gap)
 {
     struct buf value = {0};
 
@@ -169,7 +171,7 @@ static void a_recovery_leaves_a_visible_gap(void **state UNUSED)
     assert_int_equal(images->trimmed, 9);
 }
 
-static void a_new_group_records_its_first_write(void **state UNUSED)
+FIXTURE_TEST(a_new_group_records_its_first_write)
 {
     const uint16_t slot = slot_of(slice_str("a"));
     struct slot_set slots = {0};
@@ -197,7 +199,7 @@ static void a_new_group_records_its_first_write(void **state UNUSED)
 }
 
 /* Would break: a restore puts a key and its pages into different groups. */
-static void a_tree_is_not_renamed_to_another_slot(void **state UNUSED)
+FIXTURE_TEST(a_tree_is_not_renamed_to_another_slot)
 {
     rig_many(r, "rpush a", 100, 100);
     rig_says(r, "rpush small 1");
@@ -210,7 +212,7 @@ static void a_tree_is_not_renamed_to_another_slot(void **state UNUSED)
 }
 
 /* Would break: a cut has a copied reply, but not its write. */
-static void every_page_of_a_move_carries_the_cut(void **state UNUSED)
+FIXTURE_TEST(every_page_of_a_move_carries_the_cut)
 {
     const struct slot_set slots = {{1}};
     struct move_spec move = {1, 1, 2, slots.bits};
@@ -222,7 +224,7 @@ static void every_page_of_a_move_carries_the_cut(void **state UNUSED)
     assert_int_equal(target.r.m.images.cut, 5);
 }
 
-static void acknowledged_replies_leave_no_images(void **state UNUSED)
+FIXTURE_TEST(acknowledged_replies_leave_no_images)
 {
     const struct operation set = rig_op(OP_SET, "a", "1", 0);
     unsigned before;
@@ -239,30 +241,9 @@ static void acknowledged_replies_leave_no_images(void **state UNUSED)
     assert_int_equal(rig_rows(r, LAYOUT_HISTORY), before + 1);
 }
 
-static void the_longest_key_has_an_image(void **state UNUSED)
+FIXTURE_TEST(the_longest_key_has_an_image)
 {
     cut(&g, 1);
     assert_string_equal(rig_many(r, "incr", 1, KEY_BYTES_MAX), "1");
     assert_string_equal(rows(&g), "1:0 1 ");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(only_a_higher_number_is_a_cut),
-        TEST(an_earlier_lock_delays_the_seal),
-        TEST(a_trim_spares_the_seal_at_its_end),
-        TEST(a_commit_may_span_a_trim_or_a_stop),
-        TEST(a_stop_leaves_a_visible_gap),
-        TEST(a_recovery_leaves_a_visible_gap),
-        TEST(a_new_group_records_its_first_write),
-        TEST(a_tree_is_not_renamed_to_another_slot),
-        TEST(every_page_of_a_move_carries_the_cut),
-        TEST(acknowledged_replies_leave_no_images),
-        TEST(the_longest_key_has_an_image),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

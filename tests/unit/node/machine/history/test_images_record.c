@@ -435,7 +435,7 @@ static uint64_t seeds(void)
     return text ? strtoull(text, NULL, 10) : SEEDS;
 }
 
-static void a_store_plus_images_equals_a_later_store(void **state UNUSED)
+TEST(a_store_plus_images_equals_a_later_store)
 {
     for (uint64_t seed = 1; seed <= seeds(); seed++) {
         const struct mem_table *second = &w.sides[1].r.store;
@@ -454,7 +454,7 @@ static void a_store_plus_images_equals_a_later_store(void **state UNUSED)
     }
 }
 
-static void images_do_not_depend_on_steps(void **state UNUSED)
+TEST(images_do_not_depend_on_steps)
 {
     for (uint64_t seed = 1; seed <= seeds(); seed++) {
         uint64_t plain;
@@ -465,7 +465,7 @@ static void images_do_not_depend_on_steps(void **state UNUSED)
     }
 }
 
-static void results_do_not_depend_on_images(void **state UNUSED)
+TEST(results_do_not_depend_on_images)
 {
     for (uint64_t seed = 1; seed <= seeds(); seed++) {
         uint64_t results;
@@ -476,15 +476,4 @@ static void results_do_not_depend_on_images(void **state UNUSED)
         assert_int_equal(finish(), 0);
         assert_int_equal(w.results, results);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_store_plus_images_equals_a_later_store),
-        cmocka_unit_test(images_do_not_depend_on_steps),
-        cmocka_unit_test(results_do_not_depend_on_images),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

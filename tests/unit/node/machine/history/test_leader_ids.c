@@ -62,7 +62,9 @@ static void restart(void)
                          STATUS_OK);
 }
 
-static void an_id_leaves_the_commands_as_they_are(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, reset)
+
+FIXTURE_TEST(an_id_leaves_the_commands_as_they_are)
 {
     struct blob *entry = command_entry(5);
     struct entry_reader r = entry_reader_of(blob_slice(entry));
@@ -78,7 +80,7 @@ static void an_id_leaves_the_commands_as_they_are(void **state UNUSED)
 }
 
 /* Breaks if a store below level 7 gets a row that release 3 does not know. */
-static void nothing_is_stored_before_the_first_id(void **state UNUSED)
+FIXTURE_TEST(nothing_is_stored_before_the_first_id)
 {
     assert_int_equal(apply("|..|."), INITIAL);
     assert_int_equal(store.n, 0);
@@ -89,7 +91,7 @@ static void nothing_is_stored_before_the_first_id(void **state UNUSED)
 }
 
 /* Breaks if elections after a rollback can pass for the undone writes. */
-static void different_histories_have_different_ids(void **state)
+FIXTURE_TEST(different_histories_have_different_ids)
 {
     static const char *const logs[] = {"a...", "a..|", "a.||", "a|||", "a|b."};
     uint32_t seen[ARRAY_LEN(logs)];
@@ -102,7 +104,7 @@ static void different_histories_have_different_ids(void **state)
     }
 }
 
-static void a_restart_keeps_the_ids(void **state UNUSED)
+FIXTURE_TEST(a_restart_keeps_the_ids)
 {
     const uint32_t computed = apply("a.|");
 
@@ -113,7 +115,7 @@ static void a_restart_keeps_the_ids(void **state UNUSED)
                      STATUS_CORRUPT);
 }
 
-static void the_oldest_spans_are_dropped(void **state UNUSED)
+FIXTURE_TEST(the_oldest_spans_are_dropped)
 {
     for (unsigned i = 0; i <= LEADER_SPANS_MAX / 4; i++)
         apply("a|b|");
@@ -121,17 +123,4 @@ static void the_oldest_spans_are_dropped(void **state UNUSED)
     restart();
     assert_int_equal(leader_ids_at(ids, 4, INITIAL), 0);
     assert_int_equal(leader_ids_at(ids, 5, INITIAL), 'a');
-}
-
-int main(void)
-{
-#define TEST(name) cmocka_unit_test_teardown(name, reset)
-    const struct CMUnitTest tests[] = {
-        TEST(an_id_leaves_the_commands_as_they_are),
-        TEST(nothing_is_stored_before_the_first_id),
-        TEST(different_histories_have_different_ids),
-        TEST(a_restart_keeps_the_ids),
-        TEST(the_oldest_spans_are_dropped),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

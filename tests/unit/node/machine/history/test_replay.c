@@ -123,7 +123,7 @@ static void replay_history(void)
 
 /* Breaks if replaced records leave usage or index rows behind, or if the result
  * depends on where pages end. */
-static void a_history_equals_its_final_state(void **state UNUSED)
+TEST(a_history_equals_its_final_state)
 {
     for (unsigned evict = EVICT_NONE; evict <= EVICT_LAST; evict++)
         for (size_t page_bytes = 1; page_bytes < 1000; page_bytes += 50) {
@@ -141,7 +141,7 @@ static void a_history_equals_its_final_state(void **state UNUSED)
         }
 }
 
-static void the_largest_record_fits_a_page(void **state UNUSED)
+TEST(the_largest_record_fits_a_page)
 {
     static char name[KEY_BYTES_MAX + 1];
     struct buf got = {0};
@@ -157,7 +157,7 @@ static void the_largest_record_fits_a_page(void **state UNUSED)
 }
 
 /* Most archived deadlines have passed, but a later file may remove them. */
-static void nothing_expires_during_a_replay(void **state UNUSED)
+TEST(nothing_expires_during_a_replay)
 {
     const struct sweep_line line = {
         {NOW - 1, LAYOUT_DATA, KEYSPACE, slice_str("k")}, SWEEP_UNKNOWN};
@@ -180,7 +180,7 @@ static void nothing_expires_during_a_replay(void **state UNUSED)
 }
 
 /* The log has only the changed pages of a tree that died before the base. */
-static void the_audit_reclaims_a_partial_tree(void **state UNUSED)
+TEST(the_audit_reclaims_a_partial_tree)
 {
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
     const struct slice page = layout_page_key(key, KEYSPACE, 1, 70);
@@ -230,23 +230,10 @@ static enum status check_patch(unsigned flags, const char *key, size_t size)
     return st;
 }
 
-static void a_patch_is_the_header_of_a_key(void **state UNUSED)
+TEST(a_patch_is_the_header_of_a_key)
 {
     assert_int_equal(check_patch(COPY_REPLAY, "d1234k", 20), STATUS_OK);
     assert_int_equal(check_patch(0, "d1234k", 20), STATUS_CORRUPT);
     assert_int_equal(check_patch(COPY_REPLAY, "f1234k", 20), STATUS_CORRUPT);
     assert_int_equal(check_patch(COPY_REPLAY, "d1234k", 21), STATUS_CORRUPT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_history_equals_its_final_state),
-        cmocka_unit_test(the_largest_record_fits_a_page),
-        cmocka_unit_test(nothing_expires_during_a_replay),
-        cmocka_unit_test(the_audit_reclaims_a_partial_tree),
-        cmocka_unit_test(a_patch_is_the_header_of_a_key),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@ static void apply(struct operation o)
 }
 
 /* Would break: `archive stop` and a quick `start` leave a gap. */
-static void a_stop_yields_to_a_later_cut(void **state UNUSED)
+TEST(a_stop_yields_to_a_later_cut)
 {
     uint8_t cut[IMAGES_CUT_BYTES], trim[TRIM_BYTES];
 
@@ -27,7 +27,7 @@ static void a_stop_yields_to_a_later_cut(void **state UNUSED)
 }
 
 /* Would break: a restart clears the alarm, and replicas differ. */
-static void a_shortened_stream_is_remembered(void **state UNUSED)
+TEST(a_shortened_stream_is_remembered)
 {
     uint8_t trim[TRIM_BYTES];
 
@@ -39,14 +39,4 @@ static void a_shortened_stream_is_remembered(void **state UNUSED)
     assert_int_equal(g.r.m.events.v[0].bytes, 0);
     assert_int_equal(g.r.m.events.v[0].lost_ms, NOW);
     side_release(&g);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_stop_yields_to_a_later_cut),
-        cmocka_unit_test(a_shortened_stream_is_remembered),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,13 +18,12 @@ static const struct copy_head head = {
     .flags = COPY_END, .pass = 3, .move = 8, .after = 5,
     .clock = 99, .cut = 77, .marked_keys = 6, .marked_bytes = 7};
 
-static void copy_ask_comes_back_as_it_was(void **state)
+TEST(copy_ask_comes_back_as_it_was)
 {
     const struct copy_request ask = {8, 2, 1000, slice_str("place")};
     struct buf bytes = {0};
     struct copy_request out;
 
-    (void)state;
     copy_request_encode(&ask, &bytes);
     assert_int_equal(copy_request_decode(buf_slice(&bytes), &out), STATUS_OK);
     assert_int_equal(out.move, 8);
@@ -36,13 +35,12 @@ static void copy_ask_comes_back_as_it_was(void **state)
     buf_release(&bytes);
 }
 
-static void copy_page_comes_back_as_it_was(void **state)
+TEST(copy_page_comes_back_as_it_was)
 {
     struct buf page = {0};
     struct copy_reader r;
     struct copy_item item;
 
-    (void)state;
     begin(&page, &head);
     copy_item_append(&(struct copy_item){COPY_GONE, 2, slice_str("d\0\0\0\0a"),
                                          slice_str("")},
@@ -85,14 +83,13 @@ static enum status checked(enum copy_kind kind, struct slice key,
     return st;
 }
 
-static void copy_check_finds_what_cannot_be_applied(void **state)
+TEST(copy_check_finds_what_cannot_be_applied)
 {
     const struct operation_reply ok = {.status = STATUS_OK},
                                  moved = {.status = STATUS_MOVED};
     struct buf key = {0}, value = {0};
     uint8_t session[SESSION_KEY_BYTES + 2] = {LAYOUT_SESSION}, client[16] = {0};
 
-    (void)state;
     layout_data_key_append(&key, 1, slice_str("a"));
     layout_value_header(buf_grow(&value, LAYOUT_VALUE_HEADER_BYTES),
                         &(struct layout_value){.version = 5});
@@ -136,15 +133,4 @@ static void copy_check_finds_what_cannot_be_applied(void **state)
                      STATUS_CORRUPT);
     buf_release(&key);
     buf_release(&value);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(copy_ask_comes_back_as_it_was),
-        cmocka_unit_test(copy_page_comes_back_as_it_was),
-        cmocka_unit_test(copy_check_finds_what_cannot_be_applied),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -98,12 +98,13 @@ static void note(const struct copy_item *i)
     }
 }
 
-static void copy_run_gives_each_record_of_the_slots_once(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(copy_run_gives_each_record_of_the_slots_once)
 {
     struct copy_head head;
     unsigned pages;
 
-    (void)state;
     memset(seen, 0, sizeof seen);
     pages = read_pass(1, 300, note, &head);
     assert_true(pages > 5);
@@ -117,12 +118,11 @@ static void copy_run_gives_each_record_of_the_slots_once(void **state)
     assert_true(read_pass(1, 1, note, &head) >= pages);
 }
 
-static void copy_run_gives_what_has_changed(void **state)
+FIXTURE_TEST(copy_run_gives_what_has_changed)
 {
     struct copy_head head;
     unsigned moving = 0, all = 0;
 
-    (void)state;
     for (unsigned i = 0; i < 20; i++) {
         side_do(&a, NOW,
                 &(struct operation){.op = i % 3 ? OP_DELETE : OP_SET,
@@ -146,11 +146,10 @@ static void copy_run_gives_what_has_changed(void **state)
 
 /* The source serves a slot move's records only from a store that is at the
  * requested move and copy pass. */
-static void copy_run_refuses_another_moment(void **state)
+FIXTURE_TEST(copy_run_refuses_another_moment)
 {
     struct move at = {.id = 3, .pass = 2};
 
-    (void)state;
     assert_false(side_page(&a.r.store, &at, 0, &page));
     assert_int_equal(step(MOVE_STEP_PASS, 2, 1), STATUS_OK);
     assert_true(side_page(&a.r.store, &at, 0, &page));
@@ -176,11 +175,10 @@ static void write_as(uint64_t sequence, uint64_t acked)
 
 /* A slot move also copies which replies each client has acknowledged. Otherwise
  * the target could execute a duplicate of such a write. */
-static void copy_run_reports_acknowledged_replies(void **state)
+FIXTURE_TEST(copy_run_reports_acknowledged_replies)
 {
     struct copy_head head;
 
-    (void)state;
     write_as(1, 0);
     write_as(2, 0);
     results = 0;
@@ -211,13 +209,12 @@ static void copy_run_reports_acknowledged_replies(void **state)
 /* Would break: each batch of a slot move repeats the client session that ended
  * the previous batch and has no room for the next item, so the move never
  * ends. */
-static void copy_run_goes_on_behind_a_client(void **state)
+FIXTURE_TEST(copy_run_goes_on_behind_a_client)
 {
     static char large[500];
     struct copy_head head;
     unsigned i = 0;
 
-    (void)state;
     write_as(1, 0);
     assert_int_equal(step(MOVE_STEP_PASS, 2, 0), STATUS_OK);
     while (!move_has(slots, slot_of(key_of(i))))
@@ -243,7 +240,7 @@ static void counted_seek(void *of, struct slice key)
 
 /* Would break: a slot move seeks to each deleted key. In RocksDB each such seek
  * scans all tombstones, so a move under load never ends. */
-static void copy_run_does_not_seek_what_has_gone(void **state)
+FIXTURE_TEST(copy_run_does_not_seek_what_has_gone)
 {
     struct table_walk w = {.t = &a.r.store};
     struct copy_source from = table_source(&w);
@@ -251,7 +248,6 @@ static void copy_run_does_not_seek_what_has_gone(void **state)
     struct copy_item item;
     unsigned deleted = 0;
 
-    (void)state;
     from.seek = counted_seek;
     for (unsigned i = 0; i < KEYS; i++)
         side_do(&a, NOW, &(struct operation){.op = OP_DELETE,
@@ -265,24 +261,4 @@ static void copy_run_does_not_seek_what_has_gone(void **state)
         deleted += item.kind == COPY_GONE;
     assert_in_range(deleted, KEYS / 4, KEYS);
     assert_in_range(seeks, 1, 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            copy_run_gives_each_record_of_the_slots_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(copy_run_gives_what_has_changed, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(copy_run_refuses_another_moment, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            copy_run_reports_acknowledged_replies, setup, teardown),
-        cmocka_unit_test_setup_teardown(copy_run_goes_on_behind_a_client,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(copy_run_does_not_seek_what_has_gone,
-                                        setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

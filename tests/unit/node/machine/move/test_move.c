@@ -30,12 +30,11 @@ static void assert_same(const struct move *a, const struct move *b)
     buf_release(&y);
 }
 
-static void move_comes_back_as_it_was(void **state)
+TEST(move_comes_back_as_it_was)
 {
     struct move m, other = {0}, copy = {0};
     struct buf bytes = {0};
 
-    (void)state;
     fill(&m);
     move_encode(&m, &bytes);
     assert_int_equal(move_decode(buf_slice(&bytes), &other), STATUS_OK);
@@ -60,12 +59,11 @@ static void move_comes_back_as_it_was(void **state)
 }
 
 /* A damaged record must not pass for another state. */
-static void move_damaged_is_refused_and_changes_nothing(void **state)
+TEST(move_damaged_is_refused_and_changes_nothing)
 {
     struct move m, out = {.last = 5};
     struct buf bytes = {0};
 
-    (void)state;
     fill(&m);
     move_encode(&m, &bytes);
     for (size_t n = 0; n < bytes.size; n++)
@@ -85,14 +83,13 @@ static void move_damaged_is_refused_and_changes_nothing(void **state)
     buf_release(&bytes);
 }
 
-static void move_steps_come_back_as_they_were(void **state)
+TEST(move_steps_come_back_as_they_were)
 {
     uint8_t slots[MOVE_SLOT_BYTES] = {0x81};
     struct move_held held[] = {{1, 2, 3}, {4, 5, 6}}, *got;
     struct buf bytes = {0};
     struct move_step out;
 
-    (void)state;
     for (unsigned kind = 1; kind <= MOVE_STEP_LAST; kind++) {
         const struct move_step s = {.kind = kind, .id = 8, .other = 3,
                                     .pass = 4, .done = 2, .version = 77,
@@ -124,15 +121,4 @@ static void move_steps_come_back_as_they_were(void **state)
                      STATUS_WRONG_VERSION);
     assert_string_equal(move_step_name(MOVE_STEP_TAKE), "TAKE");
     buf_release(&bytes);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(move_comes_back_as_it_was),
-        cmocka_unit_test(move_damaged_is_refused_and_changes_nothing),
-        cmocka_unit_test(move_steps_come_back_as_they_were),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -6,7 +6,7 @@
 
 enum { NOW = 1000000 };
 
-static void leftover_keys_and_deadlines_are_discarded(void **state)
+TEST(leftover_keys_and_deadlines_are_discarded)
 {
     struct operation x = rig_op(OP_SET, "x", "1", OPERATION_TTL),
                      z = rig_op(OP_SET, "z", "1", OPERATION_TTL);
@@ -21,7 +21,6 @@ static void leftover_keys_and_deadlines_are_discarded(void **state)
     struct side a;
     unsigned n = 0;
 
-    (void)state;
     side_init(&a, 1, 100);
     x.expire = z.expire = 5000;
     side_do(&a, NOW, &x);
@@ -54,13 +53,4 @@ static void leftover_keys_and_deadlines_are_discarded(void **state)
     side_release(&a);
     buf_release(&value);
     buf_release(&next);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(leftover_keys_and_deadlines_are_discarded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,7 @@ static void check_all(const struct case_of *v, unsigned n)
         check(&v[i], i);
 }
 
-static void move_next_goes_through_the_whole_course(void **state)
+TEST(move_next_goes_through_the_whole_course)
 {
     struct move whole = half(MOVE_IN, 3);
     const struct case_of v[] = {
@@ -82,13 +82,12 @@ static void move_next_goes_through_the_whole_course(void **state)
     };
     struct case_of w[ARRAY_LEN(v)];
 
-    (void)state;
     memcpy(w, v, sizeof v);
     w[8].target.whole = true;
     check_all(w, ARRAY_LEN(w));
 }
 
-static void move_next_ends_a_move_that_is_cancelled(void **state)
+TEST(move_next_ends_a_move_that_is_cancelled)
 {
     const struct case_of v[] = {
         {before, before, .cancelled = true, .kind = MOVE_NEXT_STEP,
@@ -110,11 +109,10 @@ static void move_next_ends_a_move_that_is_cancelled(void **state)
          .step = MOVE_STEP_REFUSE},
     };
 
-    (void)state;
     check_all(v, ARRAY_LEN(v));
 }
 
-static void move_next_waits_when_a_state_is_too_old(void **state)
+TEST(move_next_waits_when_a_state_is_too_old)
 {
     struct move busy = half(MOVE_OUT, 1);
     const struct case_of v[] = {
@@ -131,20 +129,8 @@ static void move_next_waits_when_a_state_is_too_old(void **state)
     };
     struct case_of w[ARRAY_LEN(v)];
 
-    (void)state;
     memcpy(w, v, sizeof v);
     w[3].source.id = w[3].source.last = M - 1;
     w[4].target.id = w[4].target.last = M - 1;
     check_all(w, ARRAY_LEN(w));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(move_next_goes_through_the_whole_course),
-        cmocka_unit_test(move_next_ends_a_move_that_is_cancelled),
-        cmocka_unit_test(move_next_waits_when_a_state_is_too_old),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

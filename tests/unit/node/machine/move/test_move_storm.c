@@ -576,14 +576,13 @@ static void calm(struct storm *s)
     check(s);
 }
 
-static void no_key_is_lost_or_doubled_in_any_storm(void **state)
+TEST(no_key_is_lost_or_doubled_in_any_storm)
 {
     const char *text = getenv("COAT_SEEDS");
     unsigned seeds = text ? (unsigned)atoi(text) : SEEDS;
     unsigned moves = 0, done = 0, waited = 0;
     static struct storm s;
 
-    (void)state;
     for (unsigned seed = 1; seed <= seeds; seed++) {
         begin(&s, seed);
         for (unsigned i = 0; i < ACTIONS; i++) {
@@ -611,13 +610,4 @@ static void no_key_is_lost_or_doubled_in_any_storm(void **state)
     print_message("%u moves, %u writes, %u of frozen slots\n", moves, done,
                   waited);
     assert_true(moves > seeds * 10 && waited > seeds);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_key_is_lost_or_doubled_in_any_storm),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

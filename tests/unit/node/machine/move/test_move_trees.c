@@ -192,9 +192,8 @@ static void move(uint64_t id, bool given_up)
 
 /* Would break: an element is lost or a page leaks when trees are changed,
  * deleted, created or renamed during a move, or move back with the same IDs. */
-static void no_element_is_lost_and_no_page_left(void **state)
+TEST(no_element_is_lost_and_no_page_left)
 {
-    (void)state;
     for (uint64_t seed = 1; seed <= 12; seed++) {
         begin(seed);
         for (uint64_t id = 1; id <= 5; id++) {
@@ -209,14 +208,13 @@ static void no_element_is_lost_and_no_page_left(void **state)
 
 /* Would break: a large collection is renamed into a moving slot, and its pages
  * are never copied to the target. */
-static void no_tree_is_renamed_across_the_edge_of_a_move(void **state)
+TEST(no_tree_is_renamed_across_the_edge_of_a_move)
 {
     const struct model_step fill = {MODEL_ADD, LAYOUT_TYPE_SET, 0, 200, 0};
     const struct move_step out = {.kind = MOVE_STEP_OUT, .id = 1, .other = 2,
                                   .slots = t.slots};
     const struct operation native = rig_op(OP_RENAME, keys[STAYS], keys[2], 0);
 
-    (void)state;
     begin(1);
     step(0, &fill);
     step(STAYS, &fill);
@@ -228,14 +226,4 @@ static void no_tree_is_renamed_across_the_edge_of_a_move(void **state)
     assert_int_equal(rename_key(0, 1), STATUS_OK);
     all_is_there();
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_element_is_lost_and_no_page_left),
-        cmocka_unit_test(no_tree_is_renamed_across_the_edge_of_a_move),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

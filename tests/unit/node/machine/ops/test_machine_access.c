@@ -35,7 +35,7 @@ static const struct result *put(const char *name, uint64_t epoch)
 
 /* Would break: a restart or snapshot loses the users; nodes miss a change to
  * them; or password hashes end up in the map, which every client gets. */
-static void a_change_is_stored_and_the_map_tells_of_it(void **state UNUSED)
+TEST(a_change_is_stored_and_the_map_tells_of_it)
 {
     struct write_set kept = {0};
     struct buf map = {0};
@@ -66,7 +66,7 @@ static void a_change_is_stored_and_the_map_tells_of_it(void **state UNUSED)
 
 /* Would break: users are enabled while nodes of an earlier release still serve
  * without a login. */
-static void before_its_level_nothing_changes(void **state UNUSED)
+TEST(before_its_level_nothing_changes)
 {
     begin();
     r.m.map->level = LEVEL_OF_ACCESS - 1;
@@ -77,7 +77,7 @@ static void before_its_level_nothing_changes(void **state UNUSED)
 
 /* Would break: replicas of two releases disagree about a user with limits, or
  * an earlier release cannot read the users after the last limit is removed. */
-static void limits_wait_for_their_level(void **state UNUSED)
+TEST(limits_wait_for_their_level)
 {
     struct access_user u = sample_user("root", "admin");
     struct access a = {.guarded = true, .n_users = 1, .users = &u};
@@ -125,7 +125,7 @@ static enum status restored(const char *role)
 
 /* Would break: a restored cluster serves its keys without a login, even
  * briefly. */
-static void a_restore_ends_with_its_users_or_not(void **state UNUSED)
+TEST(a_restore_ends_with_its_users_or_not)
 {
     begin();
     assert_int_equal(restored("admin"), STATUS_INVALID);
@@ -138,16 +138,4 @@ static void a_restore_ends_with_its_users_or_not(void **state UNUSED)
     assert_int_equal(r.m.map->access_epoch, r.m.map->epoch);
     assert_int_equal(access_epoch(buf_slice(&r.m.access)), r.m.map->epoch);
     rig_release(&r);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_change_is_stored_and_the_map_tells_of_it),
-        cmocka_unit_test(before_its_level_nothing_changes),
-        cmocka_unit_test(limits_wait_for_their_level),
-        cmocka_unit_test(a_restore_ends_with_its_users_or_not),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

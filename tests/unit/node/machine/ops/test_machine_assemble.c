@@ -234,7 +234,7 @@ static unsigned compare(const struct keyspace_limits *limits, size_t bytes_max)
     return busy;
 }
 
-static void random_commands_do_the_same_to_both_forms(void **state UNUSED)
+TEST(random_commands_do_the_same_to_both_forms)
 {
     static const struct keyspace_limits limits[] = {
         {.changed = 1, .bytes_max = 80000},
@@ -248,13 +248,13 @@ static void random_commands_do_the_same_to_both_forms(void **state UNUSED)
         compare(&limits[i], VIEW_BYTES_MAX);
 }
 
-static void listing_values_counts_towards_no_limit(void **state UNUSED)
+TEST(listing_values_counts_towards_no_limit)
 {
     rng_init(&rng, 2);
     assert_true(compare(NULL, 20000) > 10);
 }
 
-static void a_small_change_writes_one_page_and_assembles_nothing(void **state)
+RIG_TEST(a_small_change_writes_one_page_and_assembles_nothing)
 {
     struct operation ops[] = {rig_op(OP_APPEND, "k", "x", OPERATION_TTL),
                               rig_op(OP_SET_RANGE, "k", "x", 0),
@@ -276,7 +276,7 @@ static void a_small_change_writes_one_page_and_assembles_nothing(void **state)
 /* An entry may reassemble only so many bytes of strings from their pages. A
  * transaction that exceeds this limit by itself must not get a retryable
  * error. */
-static void an_entry_assembles_a_bounded_amount(void **state)
+RIG_TEST(an_entry_assembles_a_bounded_amount)
 {
     const struct operation get = rig_op(OP_GET, "k", "", 0);
     const struct operation previous =
@@ -297,16 +297,4 @@ static void an_entry_assembles_a_bounded_amount(void **state)
     transaction.value = buf_slice(&list);
     assert_int_equal(rig_do(r, 1000, transaction)->status, STATUS_TOO_LARGE);
     buf_release(&list);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(random_commands_do_the_same_to_both_forms),
-        cmocka_unit_test(listing_values_counts_towards_no_limit),
-        RIG_TEST(a_small_change_writes_one_page_and_assembles_nothing),
-        RIG_TEST(an_entry_assembles_a_bounded_amount),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,7 +7,26 @@
 
 #define says(line, text) assert_string_equal(rig_says(r, line), text)
 
-static void cached_records_need_no_fetch(void **state)
+/* Breaks if an old entry, or a script that ran before the upgrade, gets the new
+ * arithmetic. */
+RIG_TEST(incrbyfloat_adds_as_it_first_did)
+{
+    struct rig *r = *state;
+    struct buf room = {0};
+
+    says("MSET {k}a 0.1 {k}b 0.1 {k}c 0.1", "+OK");
+    r->level = 8;
+    says("INCRBYFLOAT {k}a 0.2", "'0.30000000000000004'");
+    r->level = 9;
+    says("INCRBYFLOAT {k}b 0.2", "'0.3'");
+    says("INCRBYFLOAT {k}b x", "-ERR value is not a valid float");
+    rig_do(r, 1, typed_exec((struct exec){.clock_ms = 1},
+                            "INCRBYFLOAT {k}c 0.2", &room));
+    says("GET {k}c", "'0.30000000000000004'");
+    buf_release(&room);
+}
+
+RIG_TEST(cached_records_need_no_fetch)
 {
     struct rig *r = *state;
 
@@ -22,7 +41,7 @@ static void cached_records_need_no_fetch(void **state)
 
 /* The commands of an entry fetch their uncached pages together, not in one
  * fetch per command. */
-static void calls_of_an_entry_share_their_rounds(void **state)
+RIG_TEST(calls_of_an_entry_share_their_rounds)
 {
     struct rig *r = *state;
     char line[32];
@@ -67,7 +86,7 @@ static bool fill_a_step(struct rig *r, const char *line, unsigned times)
 /* Would break: a follower that catches up applies all entries in one step,
  * blocking its event loop or exhausting memory. The size of the writes reveals
  * neither cost. */
-static void a_step_ends_when_its_calls_have_done_enough(void **state)
+RIG_TEST(a_step_ends_when_its_calls_have_done_enough)
 {
     struct rig *r = *state;
 
@@ -81,7 +100,7 @@ static void a_step_ends_when_its_calls_have_done_enough(void **state)
     assert_true(fill_a_step(r, "LPOS l none", 1));
 }
 
-static void a_call_that_waits_is_executed_once(void **state)
+RIG_TEST(a_call_that_waits_is_executed_once)
 {
     struct rig *r = *state;
     struct buf room = {0};
@@ -99,7 +118,7 @@ static void a_call_that_waits_is_executed_once(void **state)
     buf_release(&room);
 }
 
-static void a_list_goes_on_behind_an_error(void **state)
+RIG_TEST(a_list_goes_on_behind_an_error)
 {
     struct rig *r = *state;
 
@@ -109,9 +128,10 @@ static void a_list_goes_on_behind_an_error(void **state)
                         "wrong kind of value 2 1 '2']");
     assert_int_equal(r->results[0].version, rig_version(r, 0));
 }
+
 /* Would break: a large MULTI blocks heartbeats, or a pause repeats or skips a
  * call. */
-static void a_long_list_pauses_between_its_calls(void **state)
+RIG_TEST(a_long_list_pauses_between_its_calls)
 {
     struct rig *r = *state;
     struct buf lines = {0};
@@ -127,7 +147,7 @@ static void a_long_list_pauses_between_its_calls(void **state)
     buf_release(&lines);
 }
 
-static void a_key_of_another_group_leaves_nothing(void **state)
+RIG_TEST(a_key_of_another_group_leaves_nothing)
 {
     struct rig *r = *state;
     uint16_t slot = slot_of(slice_str("far"));
@@ -155,7 +175,7 @@ static void exec_if(struct rig *r, struct exec e, struct exec_check c,
     buf_release(&checks);
 }
 
-static void checks_go_by_version_deadline_and_clock(void **state)
+RIG_TEST(checks_go_by_version_deadline_and_clock)
 {
     struct rig *r = *state;
     struct exec_check c = {.key = slice_str("k"), .deadline = 1500};
@@ -177,7 +197,7 @@ static void checks_go_by_version_deadline_and_clock(void **state)
     says("EXISTS t", "0");
 }
 
-static void a_chained_exec_needs_its_predecessor(void **state)
+RIG_TEST(a_chained_exec_needs_its_predecessor)
 {
     struct rig *r = *state;
     const struct exec follows = {.flags = EXEC_FOLLOWS,
@@ -310,7 +330,7 @@ static void assert_same(struct rig *a, struct rig *b, unsigned results)
     assert_int_equal(a->store.digest, b->store.digest);
 }
 
-static void replicas_agree_whatever_they_have_in_memory(void **state UNUSED)
+TEST(replicas_agree_whatever_they_have_in_memory)
 {
     enum { COMMANDS = 6 };
     struct rig *v = xcalloc(3, sizeof *v);
@@ -350,41 +370,4 @@ static void replicas_agree_whatever_they_have_in_memory(void **state UNUSED)
     for (unsigned i = 0; i < 3; i++)
         rig_release(&v[i]);
     free(v);
-}
-
-/* Breaks if an old entry, or a script that ran before the upgrade, gets the new
- * arithmetic. */
-static void incrbyfloat_adds_as_it_first_did(void **state)
-{
-    struct rig *r = *state;
-    struct buf room = {0};
-
-    says("MSET {k}a 0.1 {k}b 0.1 {k}c 0.1", "+OK");
-    r->level = 8;
-    says("INCRBYFLOAT {k}a 0.2", "'0.30000000000000004'");
-    r->level = 9;
-    says("INCRBYFLOAT {k}b 0.2", "'0.3'");
-    says("INCRBYFLOAT {k}b x", "-ERR value is not a valid float");
-    rig_do(r, 1, typed_exec((struct exec){.clock_ms = 1},
-                            "INCRBYFLOAT {k}c 0.2", &room));
-    says("GET {k}c", "'0.30000000000000004'");
-    buf_release(&room);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(incrbyfloat_adds_as_it_first_did),
-        RIG_TEST(cached_records_need_no_fetch),
-        RIG_TEST(calls_of_an_entry_share_their_rounds),
-        RIG_TEST(a_step_ends_when_its_calls_have_done_enough),
-        RIG_TEST(a_call_that_waits_is_executed_once),
-        RIG_TEST(a_list_goes_on_behind_an_error),
-        RIG_TEST(a_long_list_pauses_between_its_calls),
-        RIG_TEST(a_key_of_another_group_leaves_nothing),
-        RIG_TEST(checks_go_by_version_deadline_and_clock),
-        RIG_TEST(a_chained_exec_needs_its_predecessor),
-        cmocka_unit_test(replicas_agree_whatever_they_have_in_memory),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

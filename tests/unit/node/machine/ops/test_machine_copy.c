@@ -23,15 +23,16 @@ static enum status done(enum op op, const char *from, const char *to,
     return rig_do(&r, 10, rig_op(op, from, to, flags))->status;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a renamed key loses its deadline, is duplicated or is lost. */
-static void a_rename_moves_value_and_deadline(void **state)
+FIXTURE_TEST(a_rename_moves_value_and_deadline)
 {
     struct operation set = rig_op(OP_SET, "a", "value", OPERATION_DEADLINE);
     const struct change *changes;
     struct layout_value v;
     unsigned n;
 
-    (void)state;
     set.expire = 500;
     rig_do(&r, 10, set);
     assert_int_equal(done(OP_SET, "b", "old", 0), STATUS_OK);
@@ -56,9 +57,8 @@ static void a_rename_moves_value_and_deadline(void **state)
                      STATUS_NOT_FOUND); /* the key has expired */
 }
 
-static void a_copy_leaves_what_it_copies(void **state)
+FIXTURE_TEST(a_copy_leaves_what_it_copies)
 {
-    (void)state;
     assert_int_equal(done(OP_SET, "a", "1", 0), STATUS_OK);
     assert_int_equal(done(OP_COPY, "a", "b", OPERATION_IF_ABSENT), STATUS_OK);
     assert_true(rig_holds(&r, "a", "1") && rig_holds(&r, "b", "1"));
@@ -72,11 +72,10 @@ static void a_copy_leaves_what_it_copies(void **state)
 }
 
 /* Would break: a key renamed to itself would be gone. */
-static void to_its_own_name_nothing_changes(void **state)
+FIXTURE_TEST(to_its_own_name_nothing_changes)
 {
     struct change unused;
 
-    (void)state;
     assert_int_equal(done(OP_RENAME, "a", "a", 0), STATUS_NOT_FOUND);
     assert_int_equal(done(OP_SET, "a", "1", 0), STATUS_OK);
     assert_int_equal(done(OP_RENAME, "a", "a", 0), STATUS_OK);
@@ -87,14 +86,13 @@ static void to_its_own_name_nothing_changes(void **state)
 }
 
 /* Would break: a key would be written into a group that does not own it. */
-static void a_key_of_another_group_is_refused(void **state)
+FIXTURE_TEST(a_key_of_another_group_is_refused)
 {
     uint16_t slot = slot_of(slice_str("b"));
     struct buf t = {0};
     struct operation inside = rig_op(OP_RENAME, "a", "b", 0);
     struct operation all = {.op = OP_TRANSACT, .key = slice_str("a")};
 
-    (void)state;
     assert_int_equal(done(OP_SET, "a", "1", 0), STATUS_OK);
     r.m.slots[slot / 8] &= (uint8_t)~(1u << slot % 8);
     assert_int_equal(done(OP_RENAME, "a", "b", 0), STATUS_CROSS_GROUP);
@@ -109,14 +107,13 @@ static void a_key_of_another_group_is_refused(void **state)
 }
 
 /* Would break: a failed transaction leaves half of a rename behind. */
-static void a_transaction_takes_a_rename_back(void **state)
+FIXTURE_TEST(a_transaction_takes_a_rename_back)
 {
     struct operation inside[] = {rig_op(OP_RENAME, "a", "b", 0),
                                  rig_op(OP_INCR, "b", "", 0)};
     struct operation all = {.op = OP_TRANSACT, .key = slice_str("a")};
     struct buf t = {0};
 
-    (void)state;
     assert_int_equal(done(OP_SET, "a", "word", 0), STATUS_OK);
     assert_int_equal(done(OP_SET, "b", "7", 0), STATUS_OK);
     transaction_begin(&t, 0, 2, 0);
@@ -126,18 +123,4 @@ static void a_transaction_takes_a_rename_back(void **state)
     assert_int_equal(rig_do(&r, 10, all)->status, STATUS_NOT_A_NUMBER);
     assert_true(rig_holds(&r, "a", "word") && rig_holds(&r, "b", "7"));
     buf_release(&t);
-}
-
-int main(void)
-{
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        T(a_rename_moves_value_and_deadline),
-        T(a_copy_leaves_what_it_copies),
-        T(to_its_own_name_nothing_changes),
-        T(a_key_of_another_group_is_refused),
-        T(a_transaction_takes_a_rename_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

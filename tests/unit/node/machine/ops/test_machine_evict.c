@@ -65,7 +65,7 @@ static void restart(struct rig *r)
     write_set_release(&kept);
 }
 
-static void every_write_keeps_the_index(void **state)
+RIG_TEST(every_write_keeps_the_index)
 {
     struct rig *r = *state;
 
@@ -85,7 +85,7 @@ static void every_write_keeps_the_index(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_EVICTION), 0);
 }
 
-static void only_keys_with_a_deadline_are_in_that_of_ttl(void **state)
+RIG_TEST(only_keys_with_a_deadline_are_in_that_of_ttl)
 {
     struct rig *r = *state;
 
@@ -101,7 +101,7 @@ static void only_keys_with_a_deadline_are_in_that_of_ttl(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_EVICTION) + rig_lines(r), 0);
 }
 
-static void an_old_choice_removes_nothing(void **state)
+RIG_TEST(an_old_choice_removes_nothing)
 {
     struct rig *r = *state;
 
@@ -119,7 +119,7 @@ static void an_old_choice_removes_nothing(void **state)
     }
 }
 
-static void locked_and_moving_keys_stay(void **state)
+RIG_TEST(locked_and_moving_keys_stay)
 {
     struct rig *r = *state;
     const uint16_t slot = slot_of(slice_str("b"));
@@ -147,7 +147,7 @@ static void locked_and_moving_keys_stay(void **state)
 /* Would break: when a keyspace with keys gets its first limit, a key that
  * changes between the counting scan and the commit of its result is
  * miscounted. */
-static void older_keys_are_counted_and_indexed(void **state)
+RIG_TEST(older_keys_are_counted_and_indexed)
 {
     struct rig *r = *state;
     const struct group_keyspace *g;
@@ -178,7 +178,7 @@ static bool always(void *of UNUSED)
     return true;
 }
 
-static void a_count_is_made_in_pages(void **state)
+RIG_TEST(a_count_is_made_in_pages)
 {
     struct rig *r = *state;
     struct table_walk w = {.t = &r->store};
@@ -212,7 +212,7 @@ static void a_count_is_made_in_pages(void **state)
 
 /* Would break: an evicted hash leaves its fields' deadlines in the index, which
  * then grows without bound. */
-static void a_hash_goes_with_the_deadlines_of_its_fields(void **state)
+RIG_TEST(a_hash_goes_with_the_deadlines_of_its_fields)
 {
     struct rig *r = *state;
 
@@ -227,7 +227,7 @@ static void a_hash_goes_with_the_deadlines_of_its_fields(void **state)
     assert_int_equal(keyspaces_find(&r->m.keyspaces, 0)->bytes, 0);
 }
 
-static void a_command_beyond_the_bounds_is_malformed(void **state UNUSED)
+TEST(a_command_beyond_the_bounds_is_malformed)
 {
     static const uint8_t key[KEY_BYTES_MAX + 1];
     struct eviction_command c;
@@ -246,7 +246,7 @@ static void a_command_beyond_the_bounds_is_malformed(void **state UNUSED)
     }
 }
 
-static void only_what_can_never_fit_is_refused(void **state)
+RIG_TEST(only_what_can_never_fit_is_refused)
 {
     struct rig *r = *state;
 
@@ -258,7 +258,7 @@ static void only_what_can_never_fit_is_refused(void **state)
     assert_string_equal(rig_says(r, "set b 1"), "!QUOTA");
 }
 
-static void a_scan_is_short_and_trusts_nothing(void **state)
+RIG_TEST(a_scan_is_short_and_trusts_nothing)
 {
     struct rig *r = *state;
     struct write_set set = {0};
@@ -278,23 +278,11 @@ static void a_scan_is_short_and_trusts_nothing(void **state)
     assert_int_equal(scan(r, EVICTION_REMOVE, 1), STATUS_NOT_MET);
 }
 
-int main(void)
+static int release_all(void **state UNUSED)
 {
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(every_write_keeps_the_index),
-        RIG_TEST(only_keys_with_a_deadline_are_in_that_of_ttl),
-        RIG_TEST(an_old_choice_removes_nothing),
-        RIG_TEST(locked_and_moving_keys_stay),
-        RIG_TEST(older_keys_are_counted_and_indexed),
-        RIG_TEST(a_count_is_made_in_pages),
-        RIG_TEST(a_hash_goes_with_the_deadlines_of_its_fields),
-        cmocka_unit_test(a_command_beyond_the_bounds_is_malformed),
-        RIG_TEST(only_what_can_never_fit_is_refused),
-        RIG_TEST(a_scan_is_short_and_trusts_nothing),
-    };
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
-
     buf_release(&found);
     buf_release(&next);
-    return failed;
+    return 0;
 }
+
+TEST_GROUP(NULL, release_all)

@@ -33,14 +33,15 @@ static void set_ttl(const char *key, uint64_t ttl, uint64_t clock)
     rig_do(&r, clock, o);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Broken: a changed deadline would look like a changed value, or lose it. */
-static void a_deadline_moves_and_nothing_else(void **state)
+FIXTURE_TEST(a_deadline_moves_and_nothing_else)
 {
     struct layout_value v;
     struct change c;
     uint64_t version;
 
-    (void)state;
     set_ttl("k", 0, 10);
     version = rig_version(&r, 0);
     assert_int_equal(expire(OPERATION_TTL, 90, 10), STATUS_OK);
@@ -65,7 +66,7 @@ static void a_deadline_moves_and_nothing_else(void **state)
 
 /* Broken: EXPIRE wrote 16 MiB again, on every replica. What later commands of
  * the step see is as if it had. */
-static void a_large_value_is_not_written_again(void **state)
+FIXTURE_TEST(a_large_value_is_not_written_again)
 {
     static uint8_t large[1 << 20];
     struct operation set = rig_op(OP_SET, "k", "", 0);
@@ -73,7 +74,6 @@ static void a_large_value_is_not_written_again(void **state)
     struct layout_value v;
     uint64_t version;
 
-    (void)state;
     memset(large, 'x', sizeof large);
     set.value = slice_of(large, sizeof large);
     rig_do(&r, 10, set);
@@ -110,14 +110,13 @@ static void a_large_value_is_not_written_again(void **state)
     assert_int_equal(rig_lines(&r), 1);
 }
 
-static void the_conditions_of_expire_hold(void **state)
+FIXTURE_TEST(the_conditions_of_expire_hold)
 {
     const uint32_t nx = OPERATION_TTL | OPERATION_EXPIRE_NX;
     const uint32_t xx = OPERATION_TTL | OPERATION_EXPIRE_XX;
     const uint32_t gt = OPERATION_TTL | OPERATION_EXPIRE_GT;
     const uint32_t lt = OPERATION_TTL | OPERATION_EXPIRE_LT;
 
-    (void)state;
     assert_int_equal(expire(OPERATION_TTL, 5, 1), STATUS_NOT_FOUND);
     set_ttl("k", 0, 1);
     assert_int_equal(expire(xx, 50, 1), STATUS_NOT_MET);
@@ -137,11 +136,10 @@ static void the_conditions_of_expire_hold(void **state)
 }
 
 /* Watchers have to see that it ended, and readers that it is gone. */
-static void a_deadline_in_the_past_removes_at_once(void **state)
+FIXTURE_TEST(a_deadline_in_the_past_removes_at_once)
 {
     struct change c;
 
-    (void)state;
     set_ttl("k", 1000, 10);
     assert_int_equal(expire(OPERATION_DEADLINE, 10, 10), STATUS_OK);
     assert_int_equal(r.store.n, 0);
@@ -162,13 +160,12 @@ static void a_deadline_in_the_past_removes_at_once(void **state)
 }
 
 /* The sweep may come late: to everybody the key is gone all the same. */
-static void what_has_expired_is_not_there(void **state)
+FIXTURE_TEST(what_has_expired_is_not_there)
 {
     static const uint32_t if_absent = OPERATION_IF_ABSENT;
     struct change c;
     unsigned n;
 
-    (void)state;
     set_ttl("k", 100, 1000);
     rig_do(&r, 1099, rig_op(OP_SET, "k", "w", if_absent));
     assert_int_equal(r.results[0].status, STATUS_NOT_MET);
@@ -189,11 +186,10 @@ static void what_has_expired_is_not_there(void **state)
 
 /* Broken: a plain set over an expired key would hide that it had ended; or all
  * sets would have to look. */
-static void a_plain_set_looks_only_when_something_may_be_due(void **state)
+FIXTURE_TEST(a_plain_set_looks_only_when_something_may_be_due)
 {
     struct change c;
 
-    (void)state;
     set_ttl("k", 100, 1000);
     rig_do(&r, 1099, rig_op(OP_SET, "other", "v", 0));
     assert_true(view_empty(&r.step.view));
@@ -214,34 +210,11 @@ static void a_plain_set_looks_only_when_something_may_be_due(void **state)
 }
 
 /* Clocks of entries may go back when leaders change; the state's does not. */
-static void the_clock_never_goes_back(void **state)
+FIXTURE_TEST(the_clock_never_goes_back)
 {
-    (void)state;
     set_ttl("k", 100, 1000);
     rig_do(&r, 1100, rig_op(OP_SET, "other", "v", 0));
     rig_do(&r, 900, rig_op(OP_EXPIRE, "k", "", OPERATION_PERSIST));
     assert_int_equal(r.results[0].status, STATUS_NOT_FOUND);
     assert_int_equal(r.results[0].clock, 1100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_deadline_moves_and_nothing_else,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_large_value_is_not_written_again,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(the_conditions_of_expire_hold, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            a_deadline_in_the_past_removes_at_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_has_expired_is_not_there, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            a_plain_set_looks_only_when_something_may_be_due, setup, teardown),
-        cmocka_unit_test_setup_teardown(the_clock_never_goes_back, setup,
-                                        teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,9 +33,11 @@ static void finish(void)
     assert_true(slots_own(b.r.m.slots, 0));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* A slot move must fit the largest record, or a cached reply that holds such a
  * value, into one log entry. */
-static void the_largest_records_move(void **state)
+FIXTURE_TEST(the_largest_records_move)
 {
     const struct session q = {.client = {9}, .sequence = 7,
                               .not_after = NOW + 1000};
@@ -47,7 +49,6 @@ static void the_largest_records_move(void **state)
     struct slice previous;
     uint64_t version;
 
-    (void)state;
     memset(key, 'k', KEY_BYTES_MAX);
     memset(value, 'v', VALUE_BYTES_MAX);
     assert_int_equal(side_do(&a, NOW, &o)->status, STATUS_OK);
@@ -92,9 +93,8 @@ static void purge(struct side *g, uint32_t keyspace)
 }
 
 /* A keyspace that was reported as dropped must not reappear. */
-static void a_keyspace_that_was_purged_stays_so(void **state)
+FIXTURE_TEST(a_keyspace_that_was_purged_stays_so)
 {
-    (void)state;
     for (uint32_t k = 5; k < 9; k++)
         set_in(&a, k, STATUS_OK);
     purge(&a, 5);
@@ -129,14 +129,13 @@ static void limit(struct side *g, const struct keyspace_limits *l)
 /* Would break: a keyspace with limits is created or first written after a slot
  * move's initial copy, and the target does not count its keys. The first delete
  * then underflows the count, and all replicas keep failing. */
-static void a_keyspace_that_comes_late_is_counted(void **state)
+FIXTURE_TEST(a_keyspace_that_comes_late_is_counted)
 {
     const struct keyspace_limits l = {.keyspace = 5, .changed = 2,
                                       .keys_max = 10};
     const struct operation gone = {.op = OP_DELETE, .key = slice_str("x")};
     const struct group_keyspace *g;
 
-    (void)state;
     while (b.r.m.move.pass < 2)
         assert_true(sides_step(&a, &b, &wish, NOW, true));
     limit(&a, &l);
@@ -155,7 +154,7 @@ static void a_keyspace_that_comes_late_is_counted(void **state)
 
 /* Each group has a share of a keyspace's limit. The part that the moved keys
  * use moves with them, so the target does not refuse writes because of them. */
-static void shares_move_with_what_is_held(void **state)
+FIXTURE_TEST(shares_move_with_what_is_held)
 {
     const struct keyspace_limits l = {.keyspace = 5, .changed = 2,
                                       .keys_max = 10,
@@ -163,7 +162,6 @@ static void shares_move_with_what_is_held(void **state)
                                       .keys_most = 20};
     const struct group_keyspace *g;
 
-    (void)state;
     limit(&a, &l);
     limit(&b, &l);
     set_in(&a, 5, STATUS_OK);
@@ -178,20 +176,4 @@ static void shares_move_with_what_is_held(void **state)
     assert_int_equal(g->bytes, 0);
     assert_int_equal(g->keys_max, 9);
     assert_int_equal(g->keys_most, 19);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_largest_records_move, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_keyspace_that_was_purged_stays_so,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_keyspace_that_comes_late_is_counted,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(shares_move_with_what_is_held, setup,
-                                        teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -73,9 +73,10 @@ static void load_again(void)
     write_set_release(&kept);
 }
 
-static void over_the_share_is_quota_and_changes_nothing(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(over_the_share_is_quota_and_changes_nothing)
 {
-    (void)state;
     add_limits(1, 2, 10);
     apply();
     assert_int_equal(in(KS, OP_SET, "a", "123", 0), STATUS_OK);
@@ -95,9 +96,8 @@ static void over_the_share_is_quota_and_changes_nothing(void **state)
 
 /* Broken: a full keyspace would refuse what needs no more room than there is;
  * or keys that moved would be counted twice. */
-static void a_rename_counts_what_it_adds(void **state)
+FIXTURE_TEST(a_rename_counts_what_it_adds)
 {
-    (void)state;
     add_limits(1, 2, 8);
     apply();
     assert_int_equal(in(KS, OP_SET, "a", "123", 0), STATUS_OK);
@@ -112,9 +112,8 @@ static void a_rename_counts_what_it_adds(void **state)
 }
 
 /* The leader tells the limits in the entry of the first command. */
-static void limits_hold_from_the_same_entry_on(void **state)
+FIXTURE_TEST(limits_hold_from_the_same_entry_on)
 {
-    (void)state;
     add_limits(1, 1, 0);
     add(KS, rig_op(OP_SET, "a", "1", 0));
     add(KS, rig_op(OP_SET, "b", "1", 0));
@@ -126,7 +125,7 @@ static void limits_hold_from_the_same_entry_on(void **state)
 }
 
 /* A transaction that fails is not counted. */
-static void a_transaction_taken_back_is_not_counted(void **state)
+FIXTURE_TEST(a_transaction_taken_back_is_not_counted)
 {
     struct buf t = {0};
     struct operation a = rig_op(OP_SET, "{x}a", "1", 0);
@@ -134,7 +133,6 @@ static void a_transaction_taken_back_is_not_counted(void **state)
     struct operation c = rig_op(OP_SET, "{x}c", "1", 0);
     struct operation o = {.op = OP_TRANSACT, .key = slice_str("{x}a")};
 
-    (void)state;
     add_limits(1, 2, 0);
     apply();
     transaction_begin(&t, 0, 3, 0);
@@ -151,11 +149,10 @@ static void a_transaction_taken_back_is_not_counted(void **state)
     buf_release(&t);
 }
 
-static void expired_keys_make_room(void **state)
+FIXTURE_TEST(expired_keys_make_room)
 {
     struct operation o = rig_op(OP_SET, "a", "1", OPERATION_TTL);
 
-    (void)state;
     add_limits(1, 1, 0);
     apply();
     o.expire = 10;
@@ -168,12 +165,11 @@ static void expired_keys_make_room(void **state)
     assert_int_equal(keyspaces_find(&r.m.keyspaces, KS)->bytes, 6);
 }
 
-static void a_purge_removes_that_keyspace_only_and_for_good(void **state)
+FIXTURE_TEST(a_purge_removes_that_keyspace_only_and_for_good)
 {
     struct operation fenced = rig_op(OP_SET, "f", "v", OPERATION_IF_FENCE);
     unsigned before;
 
-    (void)state;
     in(0, OP_SET, "stays", "v", 0);
     in(KS + 1, OP_SET, "stays", "v", 0);
     before = r.store.n;
@@ -200,9 +196,8 @@ static void a_purge_removes_that_keyspace_only_and_for_good(void **state)
 }
 
 /* In one step with commands before and behind it. */
-static void a_purge_hides_what_its_step_knows(void **state)
+FIXTURE_TEST(a_purge_hides_what_its_step_knows)
 {
-    (void)state;
     in(KS, OP_SET, "a", "1", 0);
     add(KS, rig_op(OP_SET, "b", "1", OPERATION_IF_ABSENT));
     purge(KS);
@@ -213,7 +208,7 @@ static void a_purge_hides_what_its_step_knows(void **state)
     assert_int_equal(r.store.n, 1); /* the tombstone */
 }
 
-static void the_meta_groups_map_changes(void **state)
+FIXTURE_TEST(the_meta_groups_map_changes)
 {
     struct keyspace_change c = {.action = KEYSPACE_CREATE,
                                 .set = KEYSPACE_SET_TTL,
@@ -222,7 +217,6 @@ static void the_meta_groups_map_changes(void **state)
     struct buf b = {0};
     uint64_t epoch = map->epoch;
 
-    (void)state;
     r.m.group = 0;
     r.m.map = map;
     keyspace_change_encode(&c, &b);
@@ -243,11 +237,10 @@ static void the_meta_groups_map_changes(void **state)
 }
 
 /* Whatever is done: the counts are what is there. */
-static void counts_are_true_after_anything(void **state)
+FIXTURE_TEST(counts_are_true_after_anything)
 {
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 4);
     add_limits(1, 12, 80);
     apply();
@@ -320,11 +313,10 @@ static enum status six_keys(uint64_t most)
 
 /* Broken: the leader heard of one key more each time, and a transaction that
  * fits the limit never got in; one that does not was told to come again. */
-static void a_transaction_says_all_that_it_wants(void **state)
+FIXTURE_TEST(a_transaction_says_all_that_it_wants)
 {
     const struct group_keyspace *g;
 
-    (void)state;
     assert_int_equal(six_keys(10), STATUS_BUSY);
     g = keyspaces_find(&r.m.keyspaces, KS);
     assert_int_equal(g->wanted_keys, 6);
@@ -332,24 +324,4 @@ static void a_transaction_says_all_that_it_wants(void **state)
     assert_int_equal(six_keys(5), STATUS_QUOTA);
     assert_true(r.results[0].open);
     assert_int_equal(keyspaces_find(&r.m.keyspaces, KS)->wanted_keys, 0);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(over_the_share_is_quota_and_changes_nothing),
-        CASE(a_rename_counts_what_it_adds),
-        CASE(limits_hold_from_the_same_entry_on),
-        CASE(a_transaction_taken_back_is_not_counted),
-        CASE(expired_keys_make_room),
-        CASE(a_purge_removes_that_keyspace_only_and_for_good),
-        CASE(a_purge_hides_what_its_step_knows),
-        CASE(the_meta_groups_map_changes),
-        CASE(counts_are_true_after_anything),
-        CASE(a_transaction_says_all_that_it_wants),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

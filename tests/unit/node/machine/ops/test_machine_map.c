@@ -50,15 +50,16 @@ static struct cluster_map *stored(void)
     return map;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a change is answered and not stored, or the id is lost. */
-static void a_change_is_stored_and_tells_its_id(void **state)
+FIXTURE_TEST(a_change_is_stored_and_tells_its_id)
 {
     uint64_t epoch = r.m.map->epoch;
     const struct result *got = change((struct map_change){
         .kind = MAP_NODE_ADD, .epoch = epoch, .row = sample_node(9)});
     struct cluster_map *map = stored();
 
-    (void)state;
     assert_int_equal(got->status, STATUS_OK);
     assert_int_equal(got->argument, 4);
     assert_int_equal(got->version, epoch + 1);
@@ -69,12 +70,11 @@ static void a_change_is_stored_and_tells_its_id(void **state)
 
 /* Would break: of two concurrent operators, the slower one undoes the other's
  * change. */
-static void a_change_for_another_map_changes_nothing(void **state)
+FIXTURE_TEST(a_change_for_another_map_changes_nothing)
 {
     struct map_change c = {.kind = MAP_PAUSE, .epoch = r.m.map->epoch,
                            .value = 1};
 
-    (void)state;
     assert_int_equal(change(c)->status, STATUS_OK);
     c.value = 0;
     assert_int_equal(change(c)->status, STATUS_BUSY);
@@ -98,12 +98,11 @@ static enum status needs(uint32_t group, struct operation o)
 
 /* Would break: replicas of an earlier release continue with a different map
  * than the rest. */
-static void an_unknown_change_stops_a_replica(void **state)
+FIXTURE_TEST(an_unknown_change_stops_a_replica)
 {
     struct map_change c = {.kind = MAP_LEVEL, .value = FEATURE_LEVEL};
     struct buf b = {0};
 
-    (void)state;
     map_change_encode(&c, &b);
     assert_int_equal(needs(0, (struct operation){.op = OP_MAP,
                                                  .value = buf_slice(&b)}),
@@ -129,12 +128,11 @@ static void an_unknown_change_stops_a_replica(void **state)
 }
 
 /* Would break: after a restart a leader with an old map changes the members. */
-static void the_epoch_of_the_members_only_grows_and_is_kept(void **state)
+FIXTURE_TEST(the_epoch_of_the_members_only_grows_and_is_kept)
 {
     static const uint64_t told[] = {7, 9, 8};
     struct write_set kept = {0};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(told); i++)
         assert_int_equal(rig_do(&r, 1000, (struct operation){
                                               .op = OP_MEMBERS,
@@ -151,7 +149,7 @@ static void the_epoch_of_the_members_only_grows_and_is_kept(void **state)
 }
 
 /* Would break: a damaged record is read as a valid epoch. */
-static void a_damaged_record_is_refused(void **state)
+FIXTURE_TEST(a_damaged_record_is_refused)
 {
     static const struct {
         const char *bytes;
@@ -163,7 +161,6 @@ static void a_damaged_record_is_refused(void **state)
         {"\x02\0\0\0\0\0\0\0\x05\0\0\0\0\0\0\0", 16, STATUS_WRONG_VERSION},
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         struct write_set kept = {0};
         write_set_put(&kept, layout_single_key(LAYOUT_MEMBERS),
@@ -171,18 +168,4 @@ static void a_damaged_record_is_refused(void **state)
         assert_int_equal(machine_load_kept(&r.m, &kept), bad[i].status);
         write_set_release(&kept);
     }
-}
-
-int main(void)
-{
-#define IN_RIG(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        IN_RIG(a_change_is_stored_and_tells_its_id),
-        IN_RIG(a_change_for_another_map_changes_nothing),
-        IN_RIG(an_unknown_change_stops_a_replica),
-        IN_RIG(the_epoch_of_the_members_only_grows_and_is_kept),
-        IN_RIG(a_damaged_record_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

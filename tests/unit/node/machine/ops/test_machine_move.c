@@ -34,13 +34,14 @@ static enum status set(struct side *g, const char *key, const char *value)
     return side_do(g, NOW, &o)->status;
 }
 
-static void slots_move_with_all_that_is_in_them(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(slots_move_with_all_that_is_in_them)
 {
     struct move_spec w = {.id = 3, .from = 1, .to = 2, .slots = slots};
     struct layout_value v;
     unsigned n = 0;
 
-    (void)state;
     assert_int_equal(set(&a, "x", "1"), STATUS_OK);
     assert_int_equal(set(&a, "y", "1"), STATUS_OK);
     assert_int_equal(set(&a, "z", "1"), STATUS_OK);
@@ -99,11 +100,10 @@ static enum status transact(const char *route, const char *other)
 /* A command whose second key is in a slot that is being handed over gets the
  * retryable BUSY, not CROSS_GROUP, since the handover takes only
  * milliseconds. */
-static void a_frozen_slot_gives_a_retryable_error(void **state)
+FIXTURE_TEST(a_frozen_slot_gives_a_retryable_error)
 {
     struct operation copy = rig_op(OP_COPY, "z", "x", 0);
 
-    (void)state;
     assert_int_equal(transact("z", "x"), STATUS_OK);
     assert_int_equal(step(&a, MOVE_STEP_OUT, 3, 0), STATUS_OK);
     assert_int_equal(transact("z", "x"), STATUS_OK);
@@ -116,9 +116,8 @@ static void a_frozen_slot_gives_a_retryable_error(void **state)
     assert_int_equal(side_do(&a, NOW, &copy)->status, STATUS_CROSS_GROUP);
 }
 
-static void a_step_out_of_turn_does_nothing(void **state)
+FIXTURE_TEST(a_step_out_of_turn_does_nothing)
 {
-    (void)state;
     assert_int_equal(step(&a, MOVE_STEP_PASS, 3, 2), STATUS_NOT_MET);
     assert_int_equal(step(&a, MOVE_STEP_IN, 3, 0), STATUS_NOT_MET);
     assert_int_equal(step(&b, MOVE_STEP_OUT, 3, 0), STATUS_NOT_MET);
@@ -149,11 +148,10 @@ static void a_step_out_of_turn_does_nothing(void **state)
 
 /* A replica stops at a slot move command from a later release, instead of
  * skipping it. */
-static void an_unknown_step_stops_the_replica(void **state)
+FIXTURE_TEST(an_unknown_step_stops_the_replica)
 {
     struct operation o = {.op = OP_MOVE, .value = slice_str("\x02 new")};
 
-    (void)state;
     side_add(&a, 0, &o, NULL);
     rig_close(&a.r, NOW);
     machine_step_begin(&a.r.step, &a.r.m, NOW);
@@ -164,14 +162,13 @@ static void an_unknown_step_stops_the_replica(void **state)
 
 /* A slot move copies a large value again after an EXPIRE, although that
  * rewrites only the record's header. */
-static void a_deadline_that_changes_in_place_moves_along(void **state)
+FIXTURE_TEST(a_deadline_that_changes_in_place_moves_along)
 {
     struct move_spec w = {.id = 3, .from = 1, .to = 2, .slots = slots};
     struct operation expire = rig_op(OP_EXPIRE, "x", "", OPERATION_TTL);
     static char large[FETCH_SMALL_BYTES * 2];
     struct layout_value v;
 
-    (void)state;
     memset(large, 'l', sizeof large - 1);
     assert_int_equal(set(&a, "x", large), STATUS_OK);
     while (b.r.m.move.pass < 2)
@@ -185,22 +182,4 @@ static void a_deadline_that_changes_in_place_moves_along(void **state)
     assert_int_equal(v.bytes.size, sizeof large - 1);
     assert_int_equal(rig_lines(&b.r), 1);
     assert_int_equal(rig_lines(&a.r), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(slots_move_with_all_that_is_in_them,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_frozen_slot_gives_a_retryable_error,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_step_out_of_turn_does_nothing, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(an_unknown_step_stops_the_replica,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_deadline_that_changes_in_place_moves_along, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,10 +44,11 @@ static enum status incr_float(double delta)
     return rig_do(&r, 1, o)->status;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Broken: a counter would skip or repeat numbers. */
-static void a_missing_counter_begins_at_zero(void **state)
+FIXTURE_TEST(a_missing_counter_begins_at_zero)
 {
-    (void)state;
     assert_int_equal(incr(5), STATUS_OK);
     assert_slice(rig_value(&r, 0), "5");
     assert_int_equal(incr(-7), STATUS_OK);
@@ -57,12 +58,11 @@ static void a_missing_counter_begins_at_zero(void **state)
     assert_slice(rig_value(&r, 0), "-2");
 }
 
-static void all_of_an_entrys_increments_count(void **state)
+FIXTURE_TEST(all_of_an_entrys_increments_count)
 {
     struct operation o = rig_op(OP_INCR, "n", "", 0);
     char text[8];
 
-    (void)state;
     o.argument = 1;
     for (unsigned e = 0; e < 3; e++) {
         for (unsigned i = 0; i < 100; i++)
@@ -78,9 +78,8 @@ static void all_of_an_entrys_increments_count(void **state)
 }
 
 /* Broken: a counter would wrap around silently. */
-static void beyond_64_bits_is_an_overflow(void **state)
+FIXTURE_TEST(beyond_64_bits_is_an_overflow)
 {
-    (void)state;
     put("9223372036854775806");
     assert_int_equal(incr(1), STATUS_OK);
     assert_slice(rig_value(&r, 0), "9223372036854775807");
@@ -93,7 +92,7 @@ static void beyond_64_bits_is_an_overflow(void **state)
     assert_int_equal(incr(INT64_MIN), STATUS_OVERFLOW);
 }
 
-static void what_is_no_integer_is_refused(void **state)
+FIXTURE_TEST(what_is_no_integer_is_refused)
 {
     static const char *bad[] = {
         "", "-", "+1", " 1", "1 ", "01", "-0", "00", "1.0", "1e3", "0x10",
@@ -101,7 +100,6 @@ static void what_is_no_integer_is_refused(void **state)
         "99999999999999999999", "18446744073709551616",
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         put(bad[i]);
         assert_int_equal(incr(1), STATUS_NOT_A_NUMBER);
@@ -121,9 +119,8 @@ static void assert_float(const char *from, double delta, const char *want)
 }
 
 /* Broken: replicas on other machines, or people, would read another number. */
-static void floats_are_written_in_their_shortest_form(void **state)
+FIXTURE_TEST(floats_are_written_in_their_shortest_form)
 {
-    (void)state;
     assert_float("10.5", 0.1, "10.6");
     assert_float("5.0e3", 2.0e2, "5200");
     assert_float("0.1", 0.2, "0.30000000000000004");
@@ -148,7 +145,7 @@ static void floats_are_written_in_their_shortest_form(void **state)
     assert_slice(rig_value(&r, 0), "2.25");
 }
 
-static void what_is_no_float_is_refused(void **state)
+FIXTURE_TEST(what_is_no_float_is_refused)
 {
     static const char *bad[] = {
         "", ".", "-", "e5", "1e", "1e+", "1.2.3", "nan", "inf", "-inf", "0x1p3",
@@ -156,7 +153,6 @@ static void what_is_no_float_is_refused(void **state)
         "1000000000000000000000000000000000000000000000000000000000000000000",
     };
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(bad); i++) {
         put(bad[i]);
         assert_int_equal(incr_float(1), STATUS_NOT_A_NUMBER);
@@ -171,11 +167,10 @@ static void what_is_no_float_is_refused(void **state)
 }
 
 /* Whatever double it is: its text is that double, and no shorter one is. */
-static void a_float_reads_back_as_itself(void **state)
+FIXTURE_TEST(a_float_reads_back_as_itself)
 {
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 3);
     for (unsigned i = 0; i < 3000; i++) {
         uint64_t bits = rng_next(&rng);
@@ -199,37 +194,12 @@ static void a_float_reads_back_as_itself(void **state)
     }
 }
 
-/* Broken: a counter with a deadline would live for ever. */
-static void the_deadline_stays(void **state)
-{
-    struct operation o = rig_op(OP_INCR, "n", "", OPERATION_TTL);
-
-    (void)state;
-    o.argument = 1;
-    o.expire = 50;
-    rig_do(&r, 100, o);
-    assert_int_equal(r.results[0].expire_at, 150);
-    o.flags = 0;
-    rig_do(&r, 149, o);
-    assert_int_equal(r.results[0].expire_at, 150);
-    assert_slice(rig_value(&r, 0), "2");
-    rig_do(&r, 150, o); /* expired: it begins anew */
-    assert_slice(rig_value(&r, 0), "1");
-    assert_int_equal(r.results[0].expire_at, 0);
-    o.flags = OPERATION_TTL;
-    o.expire = 0;
-    rig_do(&r, 150, o); /* ends at once; the number is told all the same */
-    assert_slice(rig_value(&r, 0), "2");
-    assert_int_equal(r.store.n, 0);
-}
-
 /* Broken: each hit would put off the end of a rate limit's period. */
-static void the_first_hit_sets_the_deadline(void **state)
+FIXTURE_TEST(the_first_hit_sets_the_deadline)
 {
     struct operation o = rig_op(OP_INCR, "n", "",
                                 OPERATION_TTL | OPERATION_EXPIRE_NX);
 
-    (void)state;
     o.argument = 1;
     o.expire = 50;
     rig_do(&r, 100, o);
@@ -253,7 +223,7 @@ static void the_first_hit_sets_the_deadline(void **state)
 }
 
 /* Broken: money would drift, or very small and large numbers be mangled. */
-static void level_9_adds_like_redis(void **state UNUSED)
+FIXTURE_TEST(level_9_adds_like_redis)
 {
     r.level = 8;
     assert_float("0.3", -0.1, "0.19999999999999998");
@@ -266,29 +236,25 @@ static void level_9_adds_like_redis(void **state UNUSED)
     assert_float("1", 1e300, "1e+300");
 }
 
-int main(void)
+/* Broken: a counter with a deadline would live for ever. */
+FIXTURE_TEST(the_deadline_stays)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_missing_counter_begins_at_zero,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(all_of_an_entrys_increments_count,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(beyond_64_bits_is_an_overflow, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(what_is_no_integer_is_refused, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            floats_are_written_in_their_shortest_form, setup, teardown),
-        cmocka_unit_test_setup_teardown(what_is_no_float_is_refused, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_float_reads_back_as_itself, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(the_first_hit_sets_the_deadline,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(level_9_adds_like_redis, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(the_deadline_stays, setup, teardown),
-    };
+    struct operation o = rig_op(OP_INCR, "n", "", OPERATION_TTL);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    o.argument = 1;
+    o.expire = 50;
+    rig_do(&r, 100, o);
+    assert_int_equal(r.results[0].expire_at, 150);
+    o.flags = 0;
+    rig_do(&r, 149, o);
+    assert_int_equal(r.results[0].expire_at, 150);
+    assert_slice(rig_value(&r, 0), "2");
+    rig_do(&r, 150, o); /* expired: it begins anew */
+    assert_slice(rig_value(&r, 0), "1");
+    assert_int_equal(r.results[0].expire_at, 0);
+    o.flags = OPERATION_TTL;
+    o.expire = 0;
+    rig_do(&r, 150, o); /* ends at once; the number is told all the same */
+    assert_slice(rig_value(&r, 0), "2");
+    assert_int_equal(r.store.n, 0);
 }

@@ -61,13 +61,12 @@ static unsigned parts_stored(void)
 
 /* A value that arrived in parts is stored without being copied, yet watches and
  * later commands in the same entry see it. */
-static void a_plain_set_is_seen_at_once(void **state)
+TEST(a_plain_set_is_seen_at_once)
 {
     struct operation o = rig_op(OP_SET, "k", "a value in some parts", 0);
     struct operation more = rig_op(OP_APPEND, "k", "!", 0);
     struct change last;
 
-    (void)state;
     rig_init(&r, 1);
     send_parts(7, &o);
     o = join(7, o.key);
@@ -92,11 +91,10 @@ static void a_plain_set_is_seen_at_once(void **state)
  * (entries applied together). Would break: the next entry joins that step and
  * sees whole records, while a replica that applies it separately sees them
  * truncated. */
-static void a_joined_value_counts_for_the_step(void **state)
+TEST(a_joined_value_counts_for_the_step)
 {
     struct operation o = rig_op(OP_SET, "k", "a value in some parts", 0);
 
-    (void)state;
     rig_init(&r, 1);
     send_parts(7, &o);
     rig_do(&r, 1000, join(7, o.key));
@@ -107,12 +105,11 @@ static void a_joined_value_counts_for_the_step(void **state)
 
 /* Would break: a command after a large value in the same entry is refused here
  * but executed by an earlier release, so replicas diverge. */
-static void a_join_leaves_room_for_other_commands(void **state)
+TEST(a_join_leaves_room_for_other_commands)
 {
     char long_text[2000];
     struct operation o, more = rig_op(OP_APPEND, "other", "!", 0);
 
-    (void)state;
     memset(long_text, 'x', sizeof long_text - 1);
     long_text[sizeof long_text - 1] = 0;
     o = rig_op(OP_SET, "k", long_text, 0);
@@ -131,13 +128,12 @@ static void a_join_leaves_room_for_other_commands(void **state)
 
 /* Would break: a SET that reads the old value copies the new one, and blocks
  * the event loop meanwhile. */
-static void no_set_copies_its_value(void **state)
+TEST(no_set_copies_its_value)
 {
     struct operation o = rig_op(OP_SET, "k", "a value in some parts",
                                 OPERATION_PREVIOUS | OPERATION_KEEP_TTL);
     const struct result *result;
 
-    (void)state;
     rig_init(&r, 1);
     rig_do(&r, 1000, rig_op(OP_SET, "k", "first", 0));
     send_parts(7, &o);
@@ -150,12 +146,11 @@ static void no_set_copies_its_value(void **state)
     rig_release(&r);
 }
 
-static void a_join_acts_like_the_unsplit_command(void **state)
+TEST(a_join_acts_like_the_unsplit_command)
 {
     struct operation o = rig_op(OP_APPEND, "k", " and then some more", 0);
     struct change last;
 
-    (void)state;
     rig_init(&r, 1);
     rig_do(&r, 1000, rig_op(OP_SET, "k", "first", 0));
     send_parts(7, &o);
@@ -178,13 +173,12 @@ static void a_join_acts_like_the_unsplit_command(void **state)
 /* A large value can be joined only from parts in earlier entries. Would break:
  * a replica cannot prefetch the keys of a command that is still incomplete, so
  * replicas diverge. */
-static void a_join_counts_what_came_in_entries_before(void **state)
+TEST(a_join_counts_what_came_in_entries_before)
 {
     struct operation o = rig_op(OP_SET, "k", "v", 0);
     struct operation part = {.op = OP_PART, .argument = 7, .key = o.key};
     uint8_t value[PART_HEADER_BYTES + 1] = {[PART_HEADER_BYTES] = 'v'};
 
-    (void)state;
     rig_init(&r, 1);
     take_rest(&o);
     part_header(value, 1, 0);
@@ -204,12 +198,11 @@ static void a_join_counts_what_came_in_entries_before(void **state)
 
 /* The parts of a large value survive a restart before the command that joins
  * them. */
-static void a_restart_forgets_no_part(void **state)
+TEST(a_restart_forgets_no_part)
 {
     struct operation o = rig_op(OP_SET, "k", "long enough for parts", 0);
     struct write_set kept = {0};
 
-    (void)state;
     rig_init(&r, 1);
     send_parts(7, &o);
     mem_table_kept(&r.store, &kept);
@@ -220,11 +213,10 @@ static void a_restart_forgets_no_part(void **state)
     rig_release(&r);
 }
 
-static void abandoned_parts_expire(void **state)
+TEST(abandoned_parts_expire)
 {
     struct operation o = rig_op(OP_SET, "k", "long enough for parts", 0);
 
-    (void)state;
     rig_init(&r, 1);
     send_parts(7, &o);
     rig_do(&r, 1001 + PARTS_IDLE_MS, rig_op(OP_SET, "x", "y", 0));
@@ -233,21 +225,10 @@ static void abandoned_parts_expire(void **state)
     rig_release(&r);
 }
 
-int main(void)
+static int release_all(void **state UNUSED)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_plain_set_is_seen_at_once),
-        cmocka_unit_test(a_joined_value_counts_for_the_step),
-        cmocka_unit_test(a_join_leaves_room_for_other_commands),
-        cmocka_unit_test(no_set_copies_its_value),
-        cmocka_unit_test(a_join_acts_like_the_unsplit_command),
-        cmocka_unit_test(a_join_counts_what_came_in_entries_before),
-        cmocka_unit_test(a_restart_forgets_no_part),
-        cmocka_unit_test(abandoned_parts_expire),
-    };
-
-    int failed = cmocka_run_group_tests(tests, NULL, NULL);
-
     buf_release(&rest);
-    return failed;
+    return 0;
 }
+
+TEST_GROUP(NULL, release_all)

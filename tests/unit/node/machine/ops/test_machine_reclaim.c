@@ -13,13 +13,12 @@ static void run(struct side *g, enum op op, struct buf *value)
 
 /* Would break: the record that links a tree to its key is deleted before the
  * tree's pages, which then leak. */
-static void the_owner_goes_with_the_last_line(void **state)
+TEST(the_owner_goes_with_the_last_line)
 {
     struct reclaim_line l = {.tree = 7, .first = 1, .count = 2};
     struct buf value = {0};
     struct side a;
 
-    (void)state;
     side_init(&a, 1, 100);
     made_tree(&a, "k", 7, 4, 1);
     reclaim_add(&value, &l);
@@ -34,14 +33,13 @@ static void the_owner_goes_with_the_last_line(void **state)
     side_release(&a);
 }
 
-static void a_malformed_reclaim_stops_the_replica(void **state)
+TEST(a_malformed_reclaim_stops_the_replica)
 {
     const struct reclaim_line beyond = {.tree = 7, .first = 1,
                                         .count = UINT32_MAX};
     struct operation o = {.op = OP_RECLAIM, .value = slice_str("short")};
     struct buf value = {0};
 
-    (void)state;
     assert_int_equal(machine_reclaim_known(NULL, &o), STATUS_WRONG_VERSION);
     reclaim_add(&value, &beyond);
     o.value = buf_slice(&value);
@@ -52,7 +50,7 @@ static void a_malformed_reclaim_stops_the_replica(void **state)
 /* Would break: when a large collection expires, some replicas trust the size in
  * the leader's command, skip reading the record, and never free its pages,
  * while others do. */
-static void a_sweep_claims_nothing_of_a_tree_and_buries_it(void **state)
+TEST(a_sweep_claims_nothing_of_a_tree_and_buries_it)
 {
     struct operation o = rig_op(OP_EXPIRE, "k", "", OPERATION_TTL);
     struct sweep_line line = {
@@ -60,7 +58,6 @@ static void a_sweep_claims_nothing_of_a_tree_and_buries_it(void **state)
     struct buf value = {0};
     struct side a;
 
-    (void)state;
     side_init(&a, 1, 100);
     made_tree(&a, "k", 7, 4, 1);
     o.expire = 50;
@@ -76,13 +73,12 @@ static void a_sweep_claims_nothing_of_a_tree_and_buries_it(void **state)
     side_release(&a);
 }
 
-static void a_purge_takes_pages_and_owners(void **state)
+TEST(a_purge_takes_pages_and_owners)
 {
     uint8_t key[LAYOUT_PAGE_KEY_BYTES];
     struct buf value = {0};
     struct side a;
 
-    (void)state;
     side_init(&a, 1, 100);
     a.r.m.trees = 9;
     for (uint32_t keyspace = 1; keyspace <= 3; keyspace++) {
@@ -99,14 +95,13 @@ static void a_purge_takes_pages_and_owners(void **state)
 
 /* Would break: after a recovery, a group reuses B+tree IDs that its lost
  * entries had assigned, and that have since moved to other groups. */
-static void a_recovery_skips_numbers_if_it_is_told_to(void **state)
+TEST(a_recovery_skips_numbers_if_it_is_told_to)
 {
     uint8_t value[SLOT_TABLE_BYTES + 16] = {0};
     struct operation o = {.op = OP_RECOVER, .argument = 5,
                           .value = slice_of(value, sizeof value - 8)};
     struct side a;
 
-    (void)state;
     side_init(&a, 1, 100);
     memset(value, 0xff, SLOT_TABLE_BYTES);
     put_u64(value + SLOT_TABLE_BYTES + 8, 1000);
@@ -118,17 +113,4 @@ static void a_recovery_skips_numbers_if_it_is_told_to(void **state)
     side_restart(&a);
     assert_int_equal(a.r.m.trees, 1000);
     side_release(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_owner_goes_with_the_last_line),
-        cmocka_unit_test(a_malformed_reclaim_stops_the_replica),
-        cmocka_unit_test(a_sweep_claims_nothing_of_a_tree_and_buries_it),
-        cmocka_unit_test(a_purge_takes_pages_and_owners),
-        cmocka_unit_test(a_recovery_skips_numbers_if_it_is_told_to),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -45,14 +45,15 @@ static uint64_t set(const char *key)
     return got->version;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a fencing token or version that a client has seen is reused for
  * another write. */
-static void versions_are_beyond_all_that_were_lost(void **state)
+FIXTURE_TEST(versions_are_beyond_all_that_were_lost)
 {
     uint8_t slots[SLOT_TABLE_BYTES];
     uint64_t before = set("x");
 
-    (void)state;
     memcpy(slots, r.m.slots, sizeof slots);
     assert_int_equal(recover(5, slots, 0), STATUS_OK);
     assert_true(r.step.anew); /* ends all watches */
@@ -70,11 +71,10 @@ static void versions_are_beyond_all_that_were_lost(void **state)
 
 /* Would break: keys of a slot that another group now owns are served, or never
  * deleted. */
-static void slots_are_what_the_map_says(void **state)
+FIXTURE_TEST(slots_are_what_the_map_says)
 {
     uint8_t none[SLOT_TABLE_BYTES] = {0};
 
-    (void)state;
     set("x");
     assert_int_equal(recover(6, none, 0), STATUS_OK);
     assert_int_equal(rig_do(&r, NOW, rig_op(OP_SET, "x", "v", 0))->status,
@@ -192,11 +192,10 @@ static bool cut_off(unsigned steps, unsigned cancel_at, uint8_t pattern)
 
 /* Would break: a recovery during a move leaves usage counts permanently wrong.
  * Tested at every step, and for each new owner of the slots. */
-static void keyspaces_count_what_is_left_of_a_move(void **state)
+FIXTURE_TEST(keyspaces_count_what_is_left_of_a_move)
 {
     static const uint8_t patterns[] = {0, 0x3f, 0x0f};
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(patterns); i++)
         for (unsigned cancel_at = 4; cancel_at < 2000; cancel_at += 1000)
             for (unsigned n = 0; cut_off(n, cancel_at, patterns[i]); n++)
@@ -205,14 +204,13 @@ static void keyspaces_count_what_is_left_of_a_move(void **state)
 
 /* Would break: the meta group continues with an older map than the nodes
  * have. */
-static void the_meta_group_takes_the_newer_map(void **state)
+FIXTURE_TEST(the_meta_group_takes_the_newer_map)
 {
     struct cluster_map *map = sample_map(3, 2, 3);
     struct operation o = {.op = OP_RECOVER};
     const struct cluster_map *place;
     struct buf value = {0};
 
-    (void)state;
     r.m.group = 0;
     place = r.m.map = map_copy(map);
     map->epoch += 7;
@@ -226,18 +224,4 @@ static void the_meta_group_takes_the_newer_map(void **state)
     assert_int_equal(rig_do(&r, NOW, o)->status, STATUS_NOT_MET);
     buf_release(&value);
     map_free(map);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-        TEST(versions_are_beyond_all_that_were_lost),
-        TEST(slots_are_what_the_map_says),
-        TEST(keyspaces_count_what_is_left_of_a_move),
-        TEST(the_meta_group_takes_the_newer_map),
-#undef TEST
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,13 +41,14 @@ static void assert_before(const char *previous)
     assert_slice(c.previous, previous ? previous : "");
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* The promise: whatever changes a key lists what was there. */
-static void every_change_lists_what_was_before(void **state)
+FIXTURE_TEST(every_change_lists_what_was_before)
 {
     struct operation ttl = rig_op(OP_SET, "k", "t", OPERATION_TTL);
     struct operation now = rig_op(OP_EXPIRE, "k", "", OPERATION_TTL);
 
-    (void)state;
     rig_do(&r, 1000, rig_op(OP_SET, "k", "0", 0));
     assert_int_equal(last(1).flags, 0);
     rig_do(&r, 1000, remember(500));
@@ -79,12 +80,11 @@ static void every_change_lists_what_was_before(void **state)
 }
 
 /* Broken: who watches a key that a SWEEP removes would not learn its value. */
-static void a_swept_key_lists_its_value(void **state)
+FIXTURE_TEST(a_swept_key_lists_its_value)
 {
     struct operation set = rig_op(OP_SET, "k", "v", OPERATION_TTL);
     struct buf lines = {0};
 
-    (void)state;
     set.expire = 100;
     rig_do(&r, 1000, remember(500));
     rig_do(&r, 1000, set);
@@ -100,14 +100,13 @@ static void a_swept_key_lists_its_value(void **state)
 }
 
 /* What one entry does to a key again and again is listed step by step. */
-static void commands_of_one_entry_see_each_other(void **state)
+FIXTURE_TEST(commands_of_one_entry_see_each_other)
 {
     static const char *const values[] = {"a", "b", "c"};
     struct operation del = rig_op(OP_DELETE, "k", "", 0);
     const struct change *c;
     unsigned n;
 
-    (void)state;
     rig_do(&r, 1, remember(500));
     for (unsigned i = 0; i < 3; i++) {
         struct operation o = rig_op(OP_SET, "k", values[i], 0);
@@ -125,7 +124,7 @@ static void commands_of_one_entry_see_each_other(void **state)
 
 /* Broken: replicas that put the same entries into other steps would list other
  * things; or the cost would never end. */
-static void it_holds_from_the_next_entry_until_its_time(void **state)
+FIXTURE_TEST(it_holds_from_the_next_entry_until_its_time)
 {
     struct operation on = remember(100), o = rig_op(OP_SET, "k", "v", 0);
     static const unsigned flags[] = {0, WATCH_HAD_PREVIOUS,
@@ -133,7 +132,6 @@ static void it_holds_from_the_next_entry_until_its_time(void **state)
     const struct change *c;
     unsigned n;
 
-    (void)state;
     rig_add(&r, &on);
     rig_add(&r, &o);
     rig_close(&r, 1000);
@@ -152,9 +150,8 @@ static void it_holds_from_the_next_entry_until_its_time(void **state)
     assert_int_equal(last(1).flags, 0);
 }
 
-static void it_is_renewed_but_never_shortened(void **state)
+FIXTURE_TEST(it_is_renewed_but_never_shortened)
 {
-    (void)state;
     rig_do(&r, 1000, remember(1000));
     rig_do(&r, 1500, remember(100));
     assert_int_equal(r.m.remember_until, 2000);
@@ -163,12 +160,11 @@ static void it_is_renewed_but_never_shortened(void **state)
 }
 
 /* Broken: a replica that was started again would list other things. */
-static void it_is_part_of_the_state(void **state)
+FIXTURE_TEST(it_is_part_of_the_state)
 {
     struct write_set kept = {0};
     struct slice h = layout_single_key(LAYOUT_REMEMBER);
 
-    (void)state;
     rig_do(&r, 1000, remember(1000));
     mem_table_kept(&r.store, &kept);
     assert_int_equal(kept.count, 1);
@@ -201,9 +197,8 @@ static enum status named(struct operation o, uint32_t group)
     return st;
 }
 
-static void what_makes_no_sense_stops_the_replica(void **state)
+FIXTURE_TEST(what_makes_no_sense_stops_the_replica)
 {
-    (void)state;
     assert_int_equal(named(remember(0), 1), STATUS_WRONG_VERSION);
     assert_int_equal(named(remember(REMEMBER_MAX_MS + 1ul), 1),
                      STATUS_WRONG_VERSION);
@@ -222,11 +217,10 @@ static void set_size(const char *key, size_t size)
 }
 
 /* Broken: what is too large to be told would be told as nothing, or in part. */
-static void a_large_value_is_said_to_be_large(void **state)
+FIXTURE_TEST(a_large_value_is_said_to_be_large)
 {
     struct change c;
 
-    (void)state;
     rig_do(&r, 1, remember(500));
     set_size("k", WATCH_PREVIOUS_BYTES_MAX);
     set_size("k", WATCH_PREVIOUS_BYTES_MAX + 1);
@@ -241,14 +235,13 @@ static void a_large_value_is_said_to_be_large(void **state)
 
 /* Broken: an entry over many large values would take memory without bound, or
  * commands in it would fail because somebody watches. */
-static void what_exceeds_an_entrys_bytes_is_said_to_be_large(void **state)
+FIXTURE_TEST(what_exceeds_an_entrys_bytes_is_said_to_be_large)
 {
     static const char *const keys[] = {"a", "b", "c"};
     struct operation append = rig_op(OP_APPEND, "c", "!", 0);
     const struct change *c;
     unsigned n;
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         set_size(keys[i], 1000);
     rig_do(&r, 1, remember(500));
@@ -269,22 +262,4 @@ static void what_exceeds_an_entrys_bytes_is_said_to_be_large(void **state)
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(r.results[i].status, STATUS_OK);
     assert_int_equal(r.results[2].argument, 1001);
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(every_change_lists_what_was_before),
-        TEST(a_swept_key_lists_its_value),
-        TEST(commands_of_one_entry_see_each_other),
-        TEST(it_holds_from_the_next_entry_until_its_time),
-        TEST(it_is_renewed_but_never_shortened),
-        TEST(it_is_part_of_the_state),
-        TEST(what_makes_no_sense_stops_the_replica),
-        TEST(a_large_value_is_said_to_be_large),
-        TEST(what_exceeds_an_entrys_bytes_is_said_to_be_large),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

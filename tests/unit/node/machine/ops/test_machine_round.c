@@ -64,7 +64,9 @@ static uint64_t commit(uint64_t round, uint32_t chunk, uint32_t chunks,
     return r->results[0].argument;
 }
 
-static void a_locked_slot_refuses_all_others(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_locked_slot_refuses_all_others)
 {
     struct operation copy = rig_op(OP_COPY, "b", "a", 0);
 
@@ -83,7 +85,7 @@ static void a_locked_slot_refuses_all_others(void **state UNUSED)
     assert_int_equal(prepare(0, 5, "a"), STATUS_STALE_REQUEST);
 }
 
-static void each_chunk_is_applied_once_and_in_order(void **state UNUSED)
+FIXTURE_TEST(each_chunk_is_applied_once_and_in_order)
 {
     prepare(0, 5, "a");
     assert_int_equal(commit(4, 0, 1, "append a other"), 0);
@@ -101,7 +103,7 @@ static void each_chunk_is_applied_once_and_in_order(void **state UNUSED)
 }
 
 /* Would break: a key that a transaction has read expires before its commit. */
-static void a_locked_key_does_not_expire(void **state UNUSED)
+FIXTURE_TEST(a_locked_key_does_not_expire)
 {
     rig_says(r, "set a 7 pxat 1500");
     prepare(0, 5, "a");
@@ -114,7 +116,7 @@ static void a_locked_key_does_not_expire(void **state UNUSED)
     assert_string_equal(rig_says(r, "get a"), "'7'");
 }
 
-static void a_purge_takes_the_locks_along(void **state UNUSED)
+FIXTURE_TEST(a_purge_takes_the_locks_along)
 {
     prepare(3, 5, "a");
     assert_string_equal(rig_says(r, "incr a"), "1");
@@ -127,7 +129,7 @@ static void a_purge_takes_the_locks_along(void **state UNUSED)
     assert_int_equal(rig_rows(r, LAYOUT_LOCK), 0);
 }
 
-static void locked_slots_are_not_frozen(void **state UNUSED)
+FIXTURE_TEST(locked_slots_are_not_frozen)
 {
     uint8_t slots[MOVE_SLOT_BYTES] = {0};
     struct move_spec wish = {.id = 1, .from = 1, .to = 2, .slots = slots};
@@ -191,7 +193,7 @@ static const char *decide(const uint64_t sequences[3])
 
 /* Would break: a retry is executed twice; or a transaction that read the
  * retry's writes is committed. */
-static void a_decision_ends_at_the_first_repeated_request(void **state UNUSED)
+FIXTURE_TEST(a_decision_ends_at_the_first_repeated_request)
 {
     assert_string_equal(decide((uint64_t[]){1, 2, 3}), "xyz");
     assert_int_equal(r->results[3].argument, 3);
@@ -203,20 +205,4 @@ static void a_decision_ends_at_the_first_repeated_request(void **state UNUSED)
     assert_string_equal(decide((uint64_t[]){4, 5, 6}), "x");
     assert_int_equal(r->results[3].argument, 0);
     assert_string_equal(decide((uint64_t[]){5, 6, 4}), "xy");
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_locked_slot_refuses_all_others),
-        TEST(each_chunk_is_applied_once_and_in_order),
-        TEST(a_locked_key_does_not_expire),
-        TEST(a_purge_takes_the_locks_along),
-        TEST(locked_slots_are_not_frozen),
-        TEST(a_decision_ends_at_the_first_repeated_request),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -56,11 +56,12 @@ static void load_again(void)
     write_set_release(&kept);
 }
 
-static void a_retried_increment_counts_once(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_retried_increment_counts_once)
 {
     uint64_t version;
 
-    (void)state;
     assert_int_equal(once(1000, 1, incr(5))->status, STATUS_OK);
     assert_slice(rig_value(&r, 0), "5");
     version = r.results[0].version;
@@ -78,9 +79,8 @@ static void a_retried_increment_counts_once(void **state)
 }
 
 /* Sent again while the first is in flight. */
-static void a_retry_in_the_same_step_gets_the_first_result(void **state)
+FIXTURE_TEST(a_retry_in_the_same_step_gets_the_first_result)
 {
-    (void)state;
     add(1000, 1, incr(1));
     add(1000, 1, incr(1));
     rig_close(&r, 1000);
@@ -92,12 +92,11 @@ static void a_retry_in_the_same_step_gets_the_first_result(void **state)
 }
 
 /* What was before belongs to the first result, also when it is long gone. */
-static void every_field_of_the_first_result_comes_back(void **state)
+FIXTURE_TEST(every_field_of_the_first_result_comes_back)
 {
     struct operation set = rig_op(OP_SET, "k", "new",
                                   OPERATION_PREVIOUS | OPERATION_TTL);
 
-    (void)state;
     set.expire = 500;
     rig_do(&r, 900, rig_op(OP_SET, "k", "old", 0));
     once(1000, 1, set);
@@ -111,13 +110,12 @@ static void every_field_of_the_first_result_comes_back(void **state)
 }
 
 /* A few bytes of log must not become gigabytes of replies. */
-static void repeated_results_are_bounded(void **state)
+FIXTURE_TEST(repeated_results_are_bounded)
 {
     static uint8_t large[10 << 20];
     struct operation set = rig_op(OP_SET, "k", "v", OPERATION_PREVIOUS);
     unsigned ok = 0;
 
-    (void)state;
     rig_do(&r, 900, (struct operation){.op = OP_SET, .key = slice_str("k"),
                                        .value = slice_of(large,
                                                          sizeof large)});
@@ -137,54 +135,14 @@ static void repeated_results_are_bounded(void **state)
 }
 
 /* A condition that failed stays failed; the state may be another one now. */
-static void a_refusal_is_a_result_too(void **state)
+FIXTURE_TEST(a_refusal_is_a_result_too)
 {
     struct operation set = rig_op(OP_SET, "k", "v", OPERATION_IF_PRESENT);
 
-    (void)state;
     assert_int_equal(once(1000, 1, set)->status, STATUS_NOT_MET);
     rig_do(&r, 1100, rig_op(OP_SET, "k", "there", 0));
     assert_int_equal(once(1200, 1, set)->status, STATUS_NOT_MET);
     assert_int_equal(once(1300, 2, set)->status, STATUS_OK);
-}
-
-/* What may be tried again was not executed: it must not stick. */
-static void a_moved_slot_is_no_result(void **state)
-{
-    (void)state;
-    memset(r.m.slots, 0, sizeof r.m.slots);
-    assert_int_equal(once(1000, 1, incr(1))->status, STATUS_MOVED);
-    memset(r.m.slots, 0xff, sizeof r.m.slots);
-    assert_int_equal(once(1001, 1, incr(1))->status, STATUS_OK);
-    assert_slice(rig_value(&r, 0), "1");
-}
-
-/* Another group's clock would make "too late" of what may yet be executed, and
- * its first results are of other requests. */
-static void whose_the_slot_is_comes_before_the_session(void **state)
-{
-    (void)state;
-    assert_int_equal(once(1000, 1, incr(1))->status, STATUS_OK);
-    memset(r.m.slots, 0, sizeof r.m.slots);
-    assert_int_equal(once(1001, 1, incr(1))->status, STATUS_MOVED);
-    add(1001, 2, incr(1));
-    rig_close(&r, 1002 + SOON);
-    rig_apply(&r);
-    assert_int_equal(r.results[0].status, STATUS_MOVED);
-}
-
-static void too_late_or_too_early_changes_nothing(void **state)
-{
-    (void)state;
-    add(1000, 1, incr(1)); /* its time is over when it is applied */
-    rig_close(&r, 1001 + SOON);
-    rig_apply(&r);
-    assert_int_equal(r.results[0].status, STATUS_EXPIRED);
-    add(2000000, 2, incr(1));
-    rig_close(&r, 1000000);
-    rig_apply(&r);
-    assert_int_equal(r.results[0].status, STATUS_INVALID);
-    assert_false(rig_holds(&r, "n", "1"));
 }
 
 /* Is the answer to the void of `o`, under this sequence, the void's own? */
@@ -206,7 +164,7 @@ static bool void_wins(uint64_t sequence, const struct operation *o)
 
 /* Broken: a write that was executed would be executed again under another id,
  * or one that was not would be told that its condition did not hold. */
-static void a_void_tells_whether_its_write_was_executed(void **state)
+FIXTURE_TEST(a_void_tells_whether_its_write_was_executed)
 {
     const struct slice n = slice_str("n"), none = slice_str("{n}none");
     struct buf t = {0};
@@ -222,7 +180,6 @@ static void a_void_tells_whether_its_write_was_executed(void **state)
     };
     uint64_t sequence = 0;
 
-    (void)state;
     transaction_begin(&t, 0, 2, 0);
     operation_encode(&ops[3], &t);
     operation_encode(&ops[2], &t);
@@ -242,21 +199,38 @@ static void a_void_tells_whether_its_write_was_executed(void **state)
     buf_release(&t);
 }
 
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
+/* What may be tried again was not executed: it must not stick. */
+FIXTURE_TEST(a_moved_slot_is_no_result)
 {
-    const struct CMUnitTest tests[] = {
-        CASE(a_retried_increment_counts_once),
-        CASE(a_retry_in_the_same_step_gets_the_first_result),
-        CASE(every_field_of_the_first_result_comes_back),
-        CASE(repeated_results_are_bounded),
-        CASE(a_refusal_is_a_result_too),
-        CASE(a_void_tells_whether_its_write_was_executed),
-        CASE(a_moved_slot_is_no_result),
-        CASE(whose_the_slot_is_comes_before_the_session),
-        CASE(too_late_or_too_early_changes_nothing),
-    };
+    memset(r.m.slots, 0, sizeof r.m.slots);
+    assert_int_equal(once(1000, 1, incr(1))->status, STATUS_MOVED);
+    memset(r.m.slots, 0xff, sizeof r.m.slots);
+    assert_int_equal(once(1001, 1, incr(1))->status, STATUS_OK);
+    assert_slice(rig_value(&r, 0), "1");
+}
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+/* Another group's clock would make "too late" of what may yet be executed, and
+ * its first results are of other requests. */
+FIXTURE_TEST(whose_the_slot_is_comes_before_the_session)
+{
+    assert_int_equal(once(1000, 1, incr(1))->status, STATUS_OK);
+    memset(r.m.slots, 0, sizeof r.m.slots);
+    assert_int_equal(once(1001, 1, incr(1))->status, STATUS_MOVED);
+    add(1001, 2, incr(1));
+    rig_close(&r, 1002 + SOON);
+    rig_apply(&r);
+    assert_int_equal(r.results[0].status, STATUS_MOVED);
+}
+
+FIXTURE_TEST(too_late_or_too_early_changes_nothing)
+{
+    add(1000, 1, incr(1)); /* its time is over when it is applied */
+    rig_close(&r, 1001 + SOON);
+    rig_apply(&r);
+    assert_int_equal(r.results[0].status, STATUS_EXPIRED);
+    add(2000000, 2, incr(1));
+    rig_close(&r, 1000000);
+    rig_apply(&r);
+    assert_int_equal(r.results[0].status, STATUS_INVALID);
+    assert_false(rig_holds(&r, "n", "1"));
 }

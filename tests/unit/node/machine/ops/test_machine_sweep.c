@@ -61,13 +61,14 @@ static uint64_t sweep(uint64_t clock)
     return sweep_as_of(0, clock);
 }
 
-static void each_due_key_is_one_expire_event(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(each_due_key_is_one_expire_event)
 {
     struct layout_value v;
     const struct change *c;
     unsigned n;
 
-    (void)state;
     set("a", 100, 1000);
     set("b", 150, 1000);
     set("c", 200, 1000);
@@ -91,11 +92,10 @@ static void each_due_key_is_one_expire_event(void **state)
 }
 
 /* A blind set leaves a line behind; what it wrote has nothing to do with it. */
-static void a_line_that_is_stale_goes_silently(void **state)
+FIXTURE_TEST(a_line_that_is_stale_goes_silently)
 {
     unsigned n;
 
-    (void)state;
     set("k", 100, 1000);
     set("k", 0, 1010);
     assert_int_equal(rig_lines(&r), 1);
@@ -108,9 +108,8 @@ static void a_line_that_is_stale_goes_silently(void **state)
 }
 
 /* A leader whose clock was ahead, or an old line: the entry's clock decides. */
-static void what_is_not_due_stays_with_its_line(void **state)
+FIXTURE_TEST(what_is_not_due_stays_with_its_line)
 {
-    (void)state;
     set("k", 100, 1000);
     line(1100, LAYOUT_DATA, "k");
     assert_int_equal(sweep(1099), 0);
@@ -122,13 +121,12 @@ static void what_is_not_due_stays_with_its_line(void **state)
 
 /* A stamp may be lower than the leader thought when it looked: the median of
  * the clocks went back. Broken: the record would stay while it leads. */
-static void who_swept_too_early_comes_back(void **state)
+FIXTURE_TEST(who_swept_too_early_comes_back)
 {
     struct layout_deadline early = {1100, LAYOUT_DATA, 0, slice_str("k")};
     struct expiry *x = &r.m.expiry;
     struct buf key = {0};
 
-    (void)state;
     set("k", 100, 1000);
     layout_deadline_key_append(&key, &early);
     expiry_look(x, true, UINT64_MAX, r.index);
@@ -144,11 +142,10 @@ static void who_swept_too_early_comes_back(void **state)
     buf_release(&key);
 }
 
-static void a_moved_deadline_is_not_the_old_one(void **state)
+FIXTURE_TEST(a_moved_deadline_is_not_the_old_one)
 {
     struct operation o = rig_op(OP_EXPIRE, "k", "", OPERATION_TTL);
 
-    (void)state;
     set("k", 100, 1000);
     o.expire = 500;
     rig_do(&r, 1000, o);
@@ -158,13 +155,12 @@ static void a_moved_deadline_is_not_the_old_one(void **state)
     assert_int_equal(rig_lines(&r), 1);
 }
 
-static void fences_go_when_their_day_is_over(void **state)
+FIXTURE_TEST(fences_go_when_their_day_is_over)
 {
     struct operation o = rig_op(OP_SET, "lock", "v", OPERATION_IF_FENCE);
     struct layout_deadline d;
     uint64_t deadline = 0;
 
-    (void)state;
     o.fence = 7;
     rig_do(&r, 1000, o);
     for (unsigned i = 0; i < r.store.n; i++)
@@ -184,11 +180,10 @@ static void fences_go_when_their_day_is_over(void **state)
 }
 
 /* The same keys in commands before and behind it, in one step. */
-static void a_sweep_sees_what_its_step_did_before(void **state)
+FIXTURE_TEST(a_sweep_sees_what_its_step_did_before)
 {
     struct operation o;
 
-    (void)state;
     set("a", 100, 1000);
     set("b", 100, 1000);
     line(1100, LAYOUT_DATA, "a");
@@ -226,9 +221,8 @@ static void claimed(uint64_t clock, unsigned reads)
 
 /* Broken: every replica reads a record at random for each key that expires,
  * and what others write waits for that. */
-static void what_is_claimed_is_not_read(void **state)
+FIXTURE_TEST(what_is_claimed_is_not_read)
 {
-    (void)state;
     sweep(1000); /* the table is made */
     set("k", 100, 1000);
     claim(1100, "k", 1100);
@@ -237,9 +231,8 @@ static void what_is_claimed_is_not_read(void **state)
 
 /* All that a claim can say: nothing is there, or another deadline, which may
  * have come, too. */
-static void claims_do_what_reading_does(void **state)
+FIXTURE_TEST(claims_do_what_reading_does)
 {
-    (void)state;
     sweep(1000);
     set("early", 100, 1000);
     set("forever", 0, 1000);
@@ -260,11 +253,10 @@ static void claims_do_what_reading_does(void **state)
 }
 
 /* Broken: who set it again just before it was due would lose it. */
-static void a_claim_is_not_believed_about_what_was_written_since(void **state)
+FIXTURE_TEST(a_claim_is_not_believed_about_what_was_written_since)
 {
     uint64_t as_of;
 
-    (void)state;
     sweep(1000);
     set("k", 100, 1000);
     as_of = r.index;
@@ -276,12 +268,11 @@ static void a_claim_is_not_believed_about_what_was_written_since(void **state)
 }
 
 /* Nothing of a step is applied when it is asked what its entries need. */
-static void entries_of_the_same_step_count_as_written(void **state)
+FIXTURE_TEST(entries_of_the_same_step_count_as_written)
 {
     struct operation o = rig_op(OP_SET, "k", "new", 0);
     uint64_t as_of;
 
-    (void)state;
     for (unsigned together = 0; together < 2; together++) {
         set("k", 100, 1000);
         as_of = r.index;
@@ -303,12 +294,11 @@ static void entries_of_the_same_step_count_as_written(void **state)
 
 /* Broken: the table began with the entry, though not all of that was noted;
  * who set a key in it lost that to a claim as of just before. */
-static void an_entry_may_write_before_it_makes_the_table(void **state)
+FIXTURE_TEST(an_entry_may_write_before_it_makes_the_table)
 {
     struct operation o = rig_op(OP_SET, "k", "new", 0);
     uint64_t as_of;
 
-    (void)state;
     set("k", 100, 1000);
     as_of = r.index;
     rig_add(&r, &o);
@@ -323,7 +313,7 @@ static void an_entry_may_write_before_it_makes_the_table(void **state)
 
 /* Its own, or those of a transaction that only compares: what is due goes when
  * it is looked at. */
-static void looking_counts_as_writing(void **state)
+FIXTURE_TEST(looking_counts_as_writing)
 {
     struct compare c = {.what = COMPARE_VERSION, .relation = RELATION_EQUAL,
                         .key = slice_str("k")};
@@ -332,7 +322,6 @@ static void looking_counts_as_writing(void **state)
     struct change last;
     uint64_t as_of;
 
-    (void)state;
     sweep(1000);
     set("k", 100, 1000);
     as_of = r.index;
@@ -350,11 +339,10 @@ static void looking_counts_as_writing(void **state)
 
 /* A step that read too much is chosen anew. Broken: the table began with the
  * sweep, and the replica ended at an entry of before. */
-static void entries_may_be_named_again(void **state)
+FIXTURE_TEST(entries_may_be_named_again)
 {
     struct operation o = rig_op(OP_SET, "k", "v", OPERATION_DEADLINE);
 
-    (void)state;
     o.expire = 1100;
     rig_add(&r, &o);
     rig_close(&r, 1000);
@@ -372,9 +360,8 @@ static void entries_may_be_named_again(void **state)
     assert_int_equal(rig_lines(&r), 0);
 }
 
-static void one_line_twice_goes_once(void **state)
+FIXTURE_TEST(one_line_twice_goes_once)
 {
-    (void)state;
     set("k", 100, 1000);
     claim(1100, "k", 1100);
     claim(1100, "k", 1100);
@@ -382,11 +369,10 @@ static void one_line_twice_goes_once(void **state)
 }
 
 /* A restart, a snapshot: what came before was applied by somebody else. */
-static void who_has_not_seen_all_since_reads(void **state)
+FIXTURE_TEST(who_has_not_seen_all_since_reads)
 {
     uint64_t as_of;
 
-    (void)state;
     sweep(1000);
     set("k", 100, 1000);
     as_of = r.index;
@@ -398,21 +384,19 @@ static void who_has_not_seen_all_since_reads(void **state)
 }
 
 /* No leader that is right says so. */
-static void a_claim_from_the_future_is_not_believed(void **state)
+FIXTURE_TEST(a_claim_from_the_future_is_not_believed)
 {
-    (void)state;
     set("k", 0, 1000);
     claim(1100, "k", 1100);
     assert_int_equal(sweep_as_of(r.index + 1, 1100), 0);
     assert_true(rig_holds(&r, "k", "v"));
 }
 
-static void a_counted_keyspace_is_read(void **state)
+FIXTURE_TEST(a_counted_keyspace_is_read)
 {
     struct keyspace_limits l = {.keyspace = 0, .changed = 1, .keys_max = 9};
     struct buf limits = {0};
 
-    (void)state;
     keyspace_limits_encode(&l, &limits);
     rig_do(&r, 1000, (struct operation){.op = OP_KEYSPACE,
                                         .value = buf_slice(&limits)});
@@ -424,13 +408,12 @@ static void a_counted_keyspace_is_read(void **state)
     buf_release(&limits);
 }
 
-static void a_keyspace_that_becomes_a_counted_one_is_read(void **state)
+FIXTURE_TEST(a_keyspace_that_becomes_a_counted_one_is_read)
 {
     struct keyspace_limits l = {.keyspace = 0, .changed = 1, .keys_max = 9};
     struct buf limits = {0};
     struct operation o;
 
-    (void)state;
     keyspace_limits_encode(&l, &limits);
     claim(1100, "k", 0);
     o = (struct operation){.op = OP_KEYSPACE, .value = buf_slice(&limits)};
@@ -445,7 +428,7 @@ static void a_keyspace_that_becomes_a_counted_one_is_read(void **state)
 }
 
 /* What a purge removed does not expire. */
-static void a_purge_makes_claims_void(void **state)
+FIXTURE_TEST(a_purge_makes_claims_void)
 {
     enum { KS = 5 };
     struct sweep_line told = {{1100, LAYOUT_DATA, KS, slice_str("k")}, 1100};
@@ -456,7 +439,6 @@ static void a_purge_makes_claims_void(void **state)
     struct change change;
     uint64_t as_of;
 
-    (void)state;
     sweep(1000);
     c.operation.expire = 1100;
     assert_true(entry_writer_add(&r.entry, &c));
@@ -476,11 +458,10 @@ static void a_purge_makes_claims_void(void **state)
 
 /* Broken: a replica that reads would cut off another command's value, and
  * differ from those that believe. */
-static void reading_for_a_sweep_cuts_nothing_off(void **state)
+FIXTURE_TEST(reading_for_a_sweep_cuts_nothing_off)
 {
     struct operation o = rig_op(OP_APPEND, "b", "x", 0);
 
-    (void)state;
     set("a", 100, 1000);
     set("b", 0, 1000);
     line(1100, LAYOUT_DATA, "a");
@@ -532,11 +513,10 @@ static bool swept_and_appended(struct rig *x, bool restarted)
 
 /* Broken: who had started again looked the swept key up first, so that another
  * one's value was cut off: the same entry gave other data there. */
-static void who_reads_for_a_sweep_cuts_what_all_cut(void **state)
+FIXTURE_TEST(who_reads_for_a_sweep_cuts_what_all_cut)
 {
     struct rig other;
 
-    (void)state;
     rig_release(&r);
     assert_true(swept_and_appended(&r, false));
     assert_true(swept_and_appended(&other, true));
@@ -544,11 +524,10 @@ static void who_reads_for_a_sweep_cuts_what_all_cut(void **state)
     rig_release(&other);
 }
 
-static void what_cannot_be_read_stops_the_replica(void **state)
+FIXTURE_TEST(what_cannot_be_read_stops_the_replica)
 {
     struct operation o;
 
-    (void)state;
     line(1, 'z', "k");
     o = sweep_op(0);
     rig_add(&r, &o);
@@ -563,37 +542,4 @@ static void what_cannot_be_read_stops_the_replica(void **state)
     machine_step_begin(&r.step, &r.m, 10);
     assert_int_equal(machine_needs(&r.m, &r.step, 2, buf_slice(&r.entries[0])),
                      STATUS_CORRUPT);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(each_due_key_is_one_expire_event),
-        CASE(a_line_that_is_stale_goes_silently),
-        CASE(what_is_not_due_stays_with_its_line),
-        CASE(who_swept_too_early_comes_back),
-        CASE(a_moved_deadline_is_not_the_old_one),
-        CASE(fences_go_when_their_day_is_over),
-        CASE(a_sweep_sees_what_its_step_did_before),
-        CASE(what_is_claimed_is_not_read),
-        CASE(claims_do_what_reading_does),
-        CASE(a_claim_is_not_believed_about_what_was_written_since),
-        CASE(entries_of_the_same_step_count_as_written),
-        CASE(an_entry_may_write_before_it_makes_the_table),
-        CASE(looking_counts_as_writing),
-        CASE(entries_may_be_named_again),
-        CASE(one_line_twice_goes_once),
-        CASE(who_has_not_seen_all_since_reads),
-        CASE(a_claim_from_the_future_is_not_believed),
-        CASE(a_counted_keyspace_is_read),
-        CASE(a_keyspace_that_becomes_a_counted_one_is_read),
-        CASE(a_purge_makes_claims_void),
-        CASE(reading_for_a_sweep_cuts_nothing_off),
-        CASE(who_reads_for_a_sweep_cuts_what_all_cut),
-        CASE(what_cannot_be_read_stops_the_replica),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

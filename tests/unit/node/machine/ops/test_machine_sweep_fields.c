@@ -34,7 +34,7 @@ static void sweep(struct rig *r, const char *key, uint64_t line, uint64_t clock)
     buf_release(&value);
 }
 
-static void the_line_follows_the_earliest_field(void **state)
+RIG_TEST(the_line_follows_the_earliest_field)
 {
     struct rig *r = *state;
 
@@ -54,7 +54,7 @@ static void the_line_follows_the_earliest_field(void **state)
 
 /* Would break: a hash has more expired fields than one command removes, and the
  * rest stay forever. */
-static void many_fields_go_in_several_steps(void **state)
+RIG_TEST(many_fields_go_in_several_steps)
 {
     struct rig *r = *state;
 
@@ -70,7 +70,7 @@ static void many_fields_go_in_several_steps(void **state)
     assert_string_equal(rig_says(r, "MEMORY USAGE h"), "11");
 }
 
-static void operations_move_the_line_with_the_key(void **state)
+RIG_TEST(operations_move_the_line_with_the_key)
 {
     struct rig *r = *state;
 
@@ -90,7 +90,7 @@ static void operations_move_the_line_with_the_key(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
 }
 
-static void operations_find_no_key_after_its_last_field(void **state)
+RIG_TEST(operations_find_no_key_after_its_last_field)
 {
     struct rig *r = *state;
     struct operation expire = rig_op(OP_EXPIRE, "h", "", OPERATION_DEADLINE);
@@ -106,7 +106,7 @@ static void operations_find_no_key_after_its_last_field(void **state)
 
 /* Would break: a SET overwrites a hash whose field has just expired, and the
  * key events depend on whether a replica applies the two entries together. */
-static void a_plain_set_meets_a_deadline_of_its_own_step(void **state)
+RIG_TEST(a_plain_set_meets_a_deadline_of_its_own_step)
 {
     struct rig *r = *state;
     const struct operation set = rig_op(OP_SET, "h", "v", 0);
@@ -126,7 +126,7 @@ static void assert_usage(struct rig *r, unsigned keys, unsigned bytes)
     assert_int_equal(rig_rows(r, LAYOUT_EVICTION), keys);
 }
 
-static void usage_and_the_eviction_index_follow_the_fields(void **state)
+RIG_TEST(usage_and_the_eviction_index_follow_the_fields)
 {
     struct rig *r = *state;
     const struct keyspace_limits limits = {.changed = 1, .bytes_max = 100000,
@@ -158,18 +158,4 @@ static void usage_and_the_eviction_index_follow_the_fields(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_DEADLINE), 0);
     buf_release(&value);
     buf_release(&next);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(the_line_follows_the_earliest_field),
-        RIG_TEST(many_fields_go_in_several_steps),
-        RIG_TEST(operations_move_the_line_with_the_key),
-        RIG_TEST(operations_find_no_key_after_its_last_field),
-        RIG_TEST(a_plain_set_meets_a_deadline_of_its_own_step),
-        RIG_TEST(usage_and_the_eviction_index_follow_the_fields),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -84,13 +84,14 @@ static struct operation_reply reply(unsigned place, bool *first)
     return m;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Broken: money would be made or lost. */
-static void the_list_that_the_compares_choose_runs(void **state)
+FIXTURE_TEST(the_list_that_the_compares_choose_runs)
 {
     struct operation_reply m;
     bool first;
 
-    (void)state;
     begin(2, 3, 1);
     compare(COMPARE_VERSION, RELATION_EQUAL, "a", 0, "");
     compare(COMPARE_VALUE, RELATION_NOT_EQUAL, "b", 0, "taken");
@@ -128,11 +129,10 @@ static bool holds(enum operation_compare what,
     return first;
 }
 
-static void every_relation_means_what_it_says(void **state)
+FIXTURE_TEST(every_relation_means_what_it_says)
 {
     uint64_t v;
 
-    (void)state;
     rig_do(&r, 1, rig_op(OP_SET, "k", "mm", 0));
     v = rig_version(&r, 0);
     assert_true(holds(COMPARE_VERSION, RELATION_EQUAL, "k", v, ""));
@@ -155,12 +155,11 @@ static void every_relation_means_what_it_says(void **state)
 }
 
 /* Broken: "stock > 9" did not hold for 10. */
-static void numbers_are_compared_as_numbers(void **state)
+FIXTURE_TEST(numbers_are_compared_as_numbers)
 {
     static const char *const texts[] = {"ten", "", "10 ", "0x10"};
     char large[NUMBER_TEXT_MAX + 2];
 
-    (void)state;
     rig_do(&r, 1, rig_op(OP_SET, "k", "10", 0));
     assert_false(holds(COMPARE_VALUE, RELATION_GREATER, "k", 0, "9"));
     assert_true(holds(COMPARE_NUMBER, RELATION_GREATER, "k", 0, "9"));
@@ -188,11 +187,10 @@ static void numbers_are_compared_as_numbers(void **state)
 }
 
 /* Broken: a replica that knows less of a value decides otherwise. */
-static void a_number_that_was_cut_off_is_busy(void **state)
+FIXTURE_TEST(a_number_that_was_cut_off_is_busy)
 {
     struct operation o;
 
-    (void)state;
     rig_do(&r, 1, rig_op(OP_SET, "k",
                          "1000000000000000000000000000000000000000000000001",
                          0));
@@ -209,13 +207,12 @@ static void a_number_that_was_cut_off_is_busy(void **state)
 }
 
 /* Broken: half a transfer. */
-static void a_failed_operation_undoes_all(void **state)
+FIXTURE_TEST(a_failed_operation_undoes_all)
 {
     struct mem_table before = {0};
     struct change c;
     unsigned writes;
 
-    (void)state;
     rig_do(&r, 1, rig_op(OP_SET, "text", "abc", 0));
     rig_do(&r, 1, rig_op(OP_SET, "a", "1", 0));
     mem_table_copy(&before, &r.store);
@@ -246,11 +243,10 @@ static void a_failed_operation_undoes_all(void **state)
     mem_table_release(&before);
 }
 
-static void what_is_absent_fails_nothing(void **state)
+FIXTURE_TEST(what_is_absent_fails_nothing)
 {
     bool first;
 
-    (void)state;
     begin(0, 3, 0);
     step(OP_DELETE, "none", "", 0);
     step(OP_GET, "none", "", 0);
@@ -263,11 +259,10 @@ static void what_is_absent_fails_nothing(void **state)
 }
 
 /* Broken: half of it would run in one group, and nowhere the rest. */
-static void keys_of_another_group_are_refused(void **state)
+FIXTURE_TEST(keys_of_another_group_are_refused)
 {
     uint16_t slot = slot_of(slice_str("b"));
 
-    (void)state;
     r.m.slots[slot / 8] &= (uint8_t)~(1u << (slot % 8));
     begin(0, 2, 0);
     step(OP_SET, "a", "v", 0);
@@ -287,11 +282,10 @@ static void keys_of_another_group_are_refused(void **state)
     assert_int_equal(r.store.n, 0);
 }
 
-static void a_stale_fence_stops_a_transaction(void **state)
+FIXTURE_TEST(a_stale_fence_stops_a_transaction)
 {
     struct operation o;
 
-    (void)state;
     begin(0, 1, 0);
     step(OP_SET, "a", "v", 0);
     o = whole();
@@ -303,12 +297,11 @@ static void a_stale_fence_stops_a_transaction(void **state)
 }
 
 /* Broken: one small command would make gigabytes of replies. */
-static void replies_are_bounded(void **state)
+FIXTURE_TEST(replies_are_bounded)
 {
     static uint8_t large[1 << 20];
     unsigned ok = 0;
 
-    (void)state;
     rig_do(&r, 1, (struct operation){.op = OP_SET, .key = slice_str("a"),
                                      .value = slice_of(large,
                                                        sizeof large)});
@@ -334,12 +327,11 @@ static void replies_are_bounded(void **state)
 }
 
 /* All keys of a transaction change at one moment. */
-static void all_of_it_has_one_version(void **state)
+FIXTURE_TEST(all_of_it_has_one_version)
 {
     struct layout_value a, b;
     struct change c;
 
-    (void)state;
     begin(0, 3, 0);
     step(OP_SET, "a", "v", 0);
     step(OP_SET, "b", "v", 0);
@@ -354,11 +346,10 @@ static void all_of_it_has_one_version(void **state)
 
 /* Whatever a leader adds to a client's 4 MiB. Broken: all replicas took it for
  * damage, and the group was without a leader for good. */
-static void what_is_logged_may_be_larger_than_what_doors_take(void **state)
+FIXTURE_TEST(what_is_logged_may_be_larger_than_what_doors_take)
 {
     char *large = xcalloc(1, TRANSACT_BYTES_MAX + 1);
 
-    (void)state;
     memset(large, 'x', TRANSACT_BYTES_MAX);
     begin(0, 1, 0);
     step(OP_SET, "a", large, 0);
@@ -369,11 +360,10 @@ static void what_is_logged_may_be_larger_than_what_doors_take(void **state)
 }
 
 /* No door lets these in, so far. Broken: once one does its group is dead. */
-static void what_is_beyond_a_limit_is_refused(void **state)
+FIXTURE_TEST(what_is_beyond_a_limit_is_refused)
 {
     struct operation o;
 
-    (void)state;
     begin(0, TRANSACT_OPERATIONS_MAX + 1, 0);
     for (unsigned i = 0; i <= TRANSACT_OPERATIONS_MAX; i++)
         step(OP_SET, "a", "x", 0);
@@ -406,12 +396,11 @@ static enum status append_to(unsigned n)
 }
 
 /* Broken: it was to come again, until its time was over. */
-static void what_is_too_much_alone_is_refused_for_good(void **state)
+FIXTURE_TEST(what_is_too_much_alone_is_refused_for_good)
 {
     struct buf large = {0};
     struct operation o;
 
-    (void)state;
     memset(buf_grow(&large, 12 << 20), 'x', 12 << 20);
     for (unsigned i = 0; i < 4; i++)
         rig_do(&r, 1, (struct operation){.op = OP_SET,
@@ -439,37 +428,4 @@ static void what_is_too_much_alone_is_refused_for_good(void **state)
     assert_int_equal(r.results[1].status, STATUS_BUSY);
     assert_int_equal(r.results[2].status, STATUS_BUSY);
     buf_release(&large);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_list_that_the_compares_choose_runs,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(every_relation_means_what_it_says,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(numbers_are_compared_as_numbers, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_number_that_was_cut_off_is_busy,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_failed_operation_undoes_all, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(what_is_absent_fails_nothing, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(keys_of_another_group_are_refused,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_stale_fence_stops_a_transaction,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(replies_are_bounded, setup, teardown),
-        cmocka_unit_test_setup_teardown(all_of_it_has_one_version, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            what_is_logged_may_be_larger_than_what_doors_take, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            what_is_beyond_a_limit_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            what_is_too_much_alone_is_refused_for_good, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,12 +10,11 @@ static struct operation verify(uint64_t bytes, const char *from)
 
 /* Would break: faster replicas apply later entries before computing their
  * digest. */
-static void verify_ends_its_step_and_changes_nothing(void **state)
+TEST(verify_ends_its_step_and_changes_nothing)
 {
     struct rig r;
     uint64_t digest;
 
-    (void)state;
     rig_init(&r, 3);
     rig_do(&r, 1000, rig_op(OP_SET, "k", "v", 0));
     assert_int_equal(machine_step_full(&r.step), false);
@@ -49,21 +48,10 @@ static enum status needs(struct operation o)
 
 /* Would break: a replica accepts a request for a digest of an invalid size,
  * which only a later release can have written. */
-static void an_invalid_size_stops_the_replica(void **state)
+TEST(an_invalid_size_stops_the_replica)
 {
-    (void)state;
     assert_int_equal(needs(verify(VERIFY_BYTES_MAX, "")), STATUS_OK);
     assert_int_equal(needs(verify(0, "")), STATUS_WRONG_VERSION);
     assert_int_equal(needs(verify(VERIFY_BYTES_MAX + 1ul, "")),
                      STATUS_WRONG_VERSION);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(verify_ends_its_step_and_changes_nothing),
-        cmocka_unit_test(an_invalid_size_stops_the_replica),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,12 +20,13 @@ static int teardown(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Broken: every write would cost a read. */
-static void a_plain_set_looks_at_nothing(void **state)
+FIXTURE_TEST(a_plain_set_looks_at_nothing)
 {
     struct change c = {0};
 
-    (void)state;
     rig_do(&r, 10, rig_op(OP_SET, "k", "v", 0));
     assert_true(view_empty(&r.step.view));
     assert_int_equal(r.results[0].status, STATUS_OK);
@@ -44,11 +45,10 @@ static void a_plain_set_looks_at_nothing(void **state)
 }
 
 /* Broken: a caller that asked for the old value would get another's. */
-static void the_previous_value_comes_back(void **state)
+FIXTURE_TEST(the_previous_value_comes_back)
 {
     struct change c;
 
-    (void)state;
     rig_do(&r, 1, rig_op(OP_SET, "k", "new", OPERATION_PREVIOUS));
     assert_int_equal(r.results[0].value.where, PIECE_NONE);
     rig_do(&r, 1, rig_op(OP_SET, "k", "newer", OPERATION_PREVIOUS));
@@ -68,22 +68,45 @@ static void the_previous_value_comes_back(void **state)
     assert_int_equal(r.results[0].value.size, 0);
 }
 
-static void a_delete_of_nothing_is_not_found(void **state)
+/* Broken: bits counted from the wrong end, a bitmap that loses its deadline. */
+FIXTURE_TEST(a_bit_is_set_and_what_it_was_comes_back)
+{
+    struct operation o = rig_op(OP_SET_BIT, "k", "", 0);
+    struct layout_value v;
+
+    rig_do(&r, 1, (struct operation){.op = OP_SET, .key = slice_str("k"),
+                                     .value = slice_str("a"),
+                                     .flags = OPERATION_TTL, .expire = 99});
+    o.argument = 6 * 2 + 1; /* 'a' is 01100001 */
+    assert_int_equal(rig_do(&r, 1, o)->status, STATUS_OK);
+    assert_int_equal(r.results[0].argument, 0);
+    assert_true(rig_holds(&r, "k", "c"));
+    assert_int_equal(rig_do(&r, 1, o)->argument, 1);
+    o.argument = UINT64_C(7) * 2;
+    assert_int_equal(rig_do(&r, 1, o)->argument, 1);
+    assert_true(rig_holds(&r, "k", "b"));
+    o.argument = UINT64_C(17) * 2 + 1;
+    assert_int_equal(rig_do(&r, 1, o)->argument, 0);
+    assert_true(rig_record(&r, "k", &v));
+    assert_int_equal(v.bytes.size, 3);
+    assert_memory_equal(v.bytes.data, "b\0\x40", 3);
+    assert_int_equal(v.expire_at_ms, 100);
+}
+
+FIXTURE_TEST(a_delete_of_nothing_is_not_found)
 {
     struct change c;
 
-    (void)state;
     rig_do(&r, 1, rig_op(OP_DELETE, "k", "", 0));
     assert_int_equal(r.results[0].status, STATUS_NOT_FOUND);
     assert_int_equal(rig_changes(&r, &c), 0);
 }
 
 /* Broken: two appends of one batch would lose one of them. */
-static void appends_of_one_step_see_each_other(void **state)
+FIXTURE_TEST(appends_of_one_step_see_each_other)
 {
     struct operation a = rig_op(OP_APPEND, "k", "ab", 0);
 
-    (void)state;
     for (unsigned i = 0; i < 3; i++)
         rig_add(&r, &a);
     rig_close(&r, 1);
@@ -99,12 +122,11 @@ static void appends_of_one_step_see_each_other(void **state)
     assert_true(rig_holds(&r, "empty", ""));
 }
 
-static void a_range_is_padded_with_zeroes(void **state)
+FIXTURE_TEST(a_range_is_padded_with_zeroes)
 {
     struct operation o = rig_op(OP_SET_RANGE, "k", "xy", 0);
     struct layout_value v;
 
-    (void)state;
     o.argument = 3;
     rig_do(&r, 1, o);
     assert_int_equal(r.results[0].argument, 5);
@@ -126,41 +148,14 @@ static void a_range_is_padded_with_zeroes(void **state)
     assert_int_equal(r.results[0].argument, 5);
 }
 
-/* Broken: bits counted from the wrong end, a bitmap that loses its deadline. */
-static void a_bit_is_set_and_what_it_was_comes_back(void **state)
-{
-    struct operation o = rig_op(OP_SET_BIT, "k", "", 0);
-    struct layout_value v;
-
-    (void)state;
-    rig_do(&r, 1, (struct operation){.op = OP_SET, .key = slice_str("k"),
-                                     .value = slice_str("a"),
-                                     .flags = OPERATION_TTL, .expire = 99});
-    o.argument = 6 * 2 + 1; /* 'a' is 01100001 */
-    assert_int_equal(rig_do(&r, 1, o)->status, STATUS_OK);
-    assert_int_equal(r.results[0].argument, 0);
-    assert_true(rig_holds(&r, "k", "c"));
-    assert_int_equal(rig_do(&r, 1, o)->argument, 1);
-    o.argument = UINT64_C(7) * 2;
-    assert_int_equal(rig_do(&r, 1, o)->argument, 1);
-    assert_true(rig_holds(&r, "k", "b"));
-    o.argument = UINT64_C(17) * 2 + 1;
-    assert_int_equal(rig_do(&r, 1, o)->argument, 0);
-    assert_true(rig_record(&r, "k", &v));
-    assert_int_equal(v.bytes.size, 3);
-    assert_memory_equal(v.bytes.data, "b\0\x40", 3);
-    assert_int_equal(v.expire_at_ms, 100);
-}
-
 /* Broken: a value would grow beyond what a frame or the log can carry. */
-static void a_value_does_not_grow_beyond_its_limit(void **state)
+FIXTURE_TEST(a_value_does_not_grow_beyond_its_limit)
 {
     uint8_t *large = xcalloc(1, VALUE_BYTES_MAX);
     struct operation o = {.op = OP_SET, .key = slice_str("k"),
                           .value = slice_of(large, VALUE_BYTES_MAX - 1)};
     struct layout_value v;
 
-    (void)state;
     rig_do(&r, 1, o);
     rig_do(&r, 1, rig_op(OP_APPEND, "k", "a", 0));
     assert_int_equal(r.results[0].status, STATUS_OK);
@@ -173,13 +168,12 @@ static void a_value_does_not_grow_beyond_its_limit(void **state)
 
 /* A few bytes of log must not become gigabytes of writes. What does not fit is
  * refused, and by the same rule everywhere: it depends on the entry alone. */
-static void an_entry_writes_only_so_much(void **state)
+FIXTURE_TEST(an_entry_writes_only_so_much)
 {
     struct operation o = rig_op(OP_SET_RANGE, "", "x", 0);
     unsigned ok = 0;
     char key[8];
 
-    (void)state;
     o.argument = VALUE_BYTES_MAX - 1;
     for (unsigned i = 0; i < 20; i++) {
         snprintf(key, sizeof key, "%u", i);
@@ -199,7 +193,7 @@ static void an_entry_writes_only_so_much(void **state)
 
 /* Records behind the bound are cut off: who needs them is refused, who needs
  * only what stands first is not. */
-static void what_was_cut_off_is_not_guessed(void **state)
+FIXTURE_TEST(what_was_cut_off_is_not_guessed)
 {
     struct operation append = rig_op(OP_APPEND, "b", "!", 0);
     struct operation cond = rig_op(OP_SET, "c", "new", OPERATION_IF_VALUE);
@@ -211,7 +205,6 @@ static void what_was_cut_off_is_not_guessed(void **state)
     static const char *keys[] = {"a", "b", "c", "d", "e"};
     char text[1000];
 
-    (void)state;
     memset(text, 'x', sizeof text);
     for (unsigned i = 0; i < ARRAY_LEN(keys); i++)
         rig_do(&r, 1, (struct operation){
@@ -238,12 +231,11 @@ static void what_was_cut_off_is_not_guessed(void **state)
 }
 
 /* Broken: the index of deadlines would miss one, or keep dead ones for ever. */
-static void deadlines_are_kept_and_dropped_with_their_records(void **state)
+FIXTURE_TEST(deadlines_are_kept_and_dropped_with_their_records)
 {
     struct operation ttl = rig_op(OP_SET, "k", "v", OPERATION_TTL);
     struct layout_value v;
 
-    (void)state;
     ttl.expire = 100;
     rig_do(&r, 1000, ttl);
     assert_int_equal(r.results[0].expire_at, 1100);
@@ -263,33 +255,4 @@ static void deadlines_are_kept_and_dropped_with_their_records(void **state)
     rig_do(&r, 1000, ttl);
     rig_do(&r, 1000, rig_op(OP_DELETE, "k", "", 0));
     assert_int_equal(rig_lines(&r), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_plain_set_looks_at_nothing, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(the_previous_value_comes_back, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            a_bit_is_set_and_what_it_was_comes_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_delete_of_nothing_is_not_found,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(appends_of_one_step_see_each_other,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_range_is_padded_with_zeroes, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_value_does_not_grow_beyond_its_limit,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(an_entry_writes_only_so_much, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(what_was_cut_off_is_not_guessed,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            deadlines_are_kept_and_dropped_with_their_records, setup,
-            teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

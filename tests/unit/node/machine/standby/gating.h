@@ -21,8 +21,7 @@ static inline int gating_end(void **state UNUSED)
     return 0;
 }
 
-#define GATING_TEST(f)                                                         \
-    cmocka_unit_test_setup_teardown(f, gating_start, gating_end)
+#define GATING_TEST(f) TEST_WITH(f, gating_start, gating_end)
 
 static inline enum status apply_at(uint64_t now, struct operation o)
 {

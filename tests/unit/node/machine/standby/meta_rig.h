@@ -10,7 +10,7 @@
 #include "proto/op/keyspace.h"
 #include "tests/unit/proto/map_sample.h"
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, meta_setup, meta_teardown)
+#define META_TEST(f) TEST_WITH(f, meta_setup, meta_teardown)
 #define ASK(rig, what, ...)                                                    \
     meta_ask(rig, (struct standby_request){.kind = STANDBY_##what, __VA_ARGS__})
 #define OK(x) assert_int_equal(x, STATUS_OK)

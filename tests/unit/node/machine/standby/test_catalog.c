@@ -45,7 +45,7 @@ static uint64_t created(const struct rig *r, const char *name)
 }
 
 /* Would break: records land in the wrong keyspace, or its quota misses them. */
-static void keyspaces_keep_their_ids(void **state UNUSED)
+META_TEST(keyspaces_keep_their_ids)
 {
     const struct cluster_map *borrowed; /* as by an EFFECT_MAP_SAVE */
     uint64_t epoch;
@@ -82,7 +82,7 @@ static void keyspaces_keep_their_ids(void **state UNUSED)
 
 /* Would break: a standby that catches up over many drops stops for good, or is
  * promoted with only some of them. */
-static void many_drops_take_several_attempts(void **state UNUSED)
+META_TEST(many_drops_take_several_attempts)
 {
     enum { COUNT = KEYSPACE_DROPPING_MAX + 1 };
     char names[COUNT][16];
@@ -107,7 +107,7 @@ static void many_drops_take_several_attempts(void **state UNUSED)
 
 /* Would break: a partly applied catalog blocks the last resort, or the drops
  * that it began. */
-static void a_partial_catalog_can_be_abandoned(void **state UNUSED)
+META_TEST(a_partial_catalog_can_be_abandoned)
 {
     char names[KEYSPACE_DROPPING_MAX + 1][16];
 
@@ -131,7 +131,7 @@ static void a_partial_catalog_can_be_abandoned(void **state UNUSED)
 
 /* Would break: a protected standby opens up, or a user's retries and logins
  * are taken for those of another user with that name. */
-static void the_primarys_users_replace_the_standbys(void **state UNUSED)
+META_TEST(the_primarys_users_replace_the_standbys)
 {
     uint64_t epoch;
 
@@ -150,7 +150,7 @@ static void the_primarys_users_replace_the_standbys(void **state UNUSED)
 }
 
 /* Would break: no node can join a standby that requires a login. */
-static void a_standby_keeps_its_join_tokens(void **state UNUSED)
+META_TEST(a_standby_keeps_its_join_tokens)
 {
     static const uint8_t hash[32];
     const struct access_secret token = {.kind = SECRET_TOKEN, .expires = now,
@@ -171,7 +171,7 @@ static void a_standby_keeps_its_join_tokens(void **state UNUSED)
     access_release(&a);
 }
 
-static void a_bad_catalog_changes_nothing(void **state UNUSED)
+META_TEST(a_bad_catalog_changes_nothing)
 {
     KEYSPACE("a", CREATE);
     open_west();
@@ -181,18 +181,4 @@ static void a_bad_catalog_changes_nothing(void **state UNUSED)
     assert_int_not_equal(follow(catalog_of(&east)), STATUS_OK);
     assert_non_null(named(&west, "a"));
     assert_int_equal(state_of(&west)->file.cut.id, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(keyspaces_keep_their_ids),
-        TEST(many_drops_take_several_attempts),
-        TEST(a_partial_catalog_can_be_abandoned),
-        TEST(the_primarys_users_replace_the_standbys),
-        TEST(a_standby_keeps_its_join_tokens),
-        TEST(a_bad_catalog_changes_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

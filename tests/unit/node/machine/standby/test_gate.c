@@ -8,7 +8,7 @@ static enum status set_key(void)
 }
 
 /* Would break: a delayed command makes a demoted group writable. */
-static void only_a_later_epoch_changes_the_mode(void **state UNUSED)
+GATING_TEST(only_a_later_epoch_changes_the_mode)
 {
     for (unsigned i = 0; i < 2; i++)
         assert_int_equal(apply_gate((struct gate_command){GATE_CLOSED, 5}),
@@ -22,7 +22,7 @@ static void only_a_later_epoch_changes_the_mode(void **state UNUSED)
     assert_int_equal(set_key(), STATUS_OK);
 }
 
-static void a_mode_applies_within_its_entry(void **state UNUSED)
+GATING_TEST(a_mode_applies_within_its_entry)
 {
     uint8_t value[GATE_COMMAND_BYTES];
     const struct operation commands[] = {
@@ -37,7 +37,7 @@ static void a_mode_applies_within_its_entry(void **state UNUSED)
 }
 
 /* Would break: fencing tokens repeat, and expired keys return. */
-static void a_promotion_raises_versions_and_the_clock(void **state UNUSED)
+GATING_TEST(a_promotion_raises_versions_and_the_clock)
 {
     const uint64_t version = UINT64_C(1) << 40 | 1023;
 
@@ -50,7 +50,7 @@ static void a_promotion_raises_versions_and_the_clock(void **state UNUSED)
     assert_int_equal(g.r.results[0].clock, NOW + HOUR);
 }
 
-static void a_stream_survives_a_demotion_but_not_a_standby(void **state UNUSED)
+GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby)
 {
     uint64_t cursor;
 
@@ -71,7 +71,7 @@ static void a_stream_survives_a_demotion_but_not_a_standby(void **state UNUSED)
 }
 
 /* Would break: a standby fills its disk with rows that no client can read. */
-static void a_standby_stores_no_events(void **state UNUSED)
+GATING_TEST(a_standby_stores_no_events)
 {
     set_mode(GATE_STANDBY);
     stream_set(&g, 0, 1, HOUR);
@@ -82,7 +82,7 @@ static void a_standby_stores_no_events(void **state UNUSED)
 }
 
 /* Would break: a late cut makes a standby record its imports forever. */
-static void a_standby_takes_no_cuts(void **state UNUSED)
+GATING_TEST(a_standby_takes_no_cuts)
 {
     uint8_t cut[IMAGES_CUT_BYTES];
 
@@ -96,7 +96,7 @@ static void a_standby_takes_no_cuts(void **state UNUSED)
 
 /* Would break: a standby takes writes or sweeps between loading its base and
  * its first OP_GATE. */
-static void a_standby_is_created_read_only(void **state UNUSED)
+GATING_TEST(a_standby_is_created_read_only)
 {
     static struct cluster_map map = {.role = {CLUSTER_STANDBY, 1}};
     struct write_set set = {0};
@@ -107,19 +107,4 @@ static void a_standby_is_created_read_only(void **state UNUSED)
     write_set_release(&set);
     side_restart(&g);
     assert_int_equal(set_key(), STATUS_READONLY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        GATING_TEST(only_a_later_epoch_changes_the_mode),
-        GATING_TEST(a_mode_applies_within_its_entry),
-        GATING_TEST(a_promotion_raises_versions_and_the_clock),
-        GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby),
-        GATING_TEST(a_standby_stores_no_events),
-        GATING_TEST(a_standby_takes_no_cuts),
-        GATING_TEST(a_standby_is_created_read_only),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,7 +31,7 @@ static struct operation transaction(struct operation other)
                               .value = buf_slice(&room)};
 }
 
-static void every_write_of_a_key_is_refused(void **state UNUSED)
+GATING_TEST(every_write_of_a_key_is_refused)
 {
     for (enum op op = 1; op <= OP_LAST; op++) {
         if (machine_operation(op)->scope != OF_KEY || !operation_is_write(op))
@@ -45,7 +45,7 @@ static void every_write_of_a_key_is_refused(void **state UNUSED)
                 admits(0, (struct operation){.op = OP_CALL, .argument = n}));
 }
 
-static void a_transaction_runs_only_if_it_cannot_write(void **state UNUSED)
+GATING_TEST(a_transaction_runs_only_if_it_cannot_write)
 {
     struct operation reads;
 
@@ -59,7 +59,7 @@ static void a_transaction_runs_only_if_it_cannot_write(void **state UNUSED)
     assert_int_equal(apply(reads), STATUS_READONLY);
 }
 
-static void stored_scripts_are_data_but_decisions_are_not(void **state UNUSED)
+GATING_TEST(stored_scripts_are_data_but_decisions_are_not)
 {
     assert_true(admits(EVAL_STORE_KEYSPACE, multi("del {a}d {a}s")));
     assert_false(admits(EVAL_STORE_KEYSPACE, multi("rpush {a}s chunk")));
@@ -67,7 +67,7 @@ static void stored_scripts_are_data_but_decisions_are_not(void **state UNUSED)
     assert_false(admits(EVAL_STORE_KEYSPACE, multi("del " EVAL_LIBRARIES_KEY)));
 }
 
-static void keys_are_indexed_but_not_evicted(void **state UNUSED)
+GATING_TEST(keys_are_indexed_but_not_evicted)
 {
     for (unsigned evicts = 0; evicts < 2; evicts++) {
         const struct eviction_line line = {.key = slice_str("k")};
@@ -91,7 +91,7 @@ static enum status apply_once(uint64_t sequence, struct operation o)
     return g.r.results[0].status;
 }
 
-static void a_write_runs_once_across_a_demotion(void **state UNUSED)
+GATING_TEST(a_write_runs_once_across_a_demotion)
 {
     const struct operation append = rig_op(OP_APPEND, "k", "x", 0);
 
@@ -107,7 +107,7 @@ static void a_write_runs_once_across_a_demotion(void **state UNUSED)
 }
 
 /* Would break: the primary's PERSIST arrives for a record that is gone. */
-static void an_expired_key_is_hidden_but_kept(void **state UNUSED)
+GATING_TEST(an_expired_key_is_hidden_but_kept)
 {
     const struct sweep_line line = {
         .of = {NOW + 5, LAYOUT_DATA, 0, slice_str("k")}, .held = SWEEP_UNKNOWN};
@@ -124,18 +124,4 @@ static void an_expired_key_is_hidden_but_kept(void **state UNUSED)
     sweep_add(&room, &line);
     apply((struct operation){.op = OP_SWEEP, .value = buf_slice(&room)});
     assert_true(rig_holds(&g.r, "k", "v"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        GATING_TEST(every_write_of_a_key_is_refused),
-        GATING_TEST(a_transaction_runs_only_if_it_cannot_write),
-        GATING_TEST(stored_scripts_are_data_but_decisions_are_not),
-        GATING_TEST(keys_are_indexed_but_not_evicted),
-        GATING_TEST(a_write_runs_once_across_a_demotion),
-        GATING_TEST(an_expired_key_is_hidden_but_kept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

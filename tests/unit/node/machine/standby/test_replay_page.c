@@ -218,7 +218,9 @@ static void write_randomly(struct rng *rng)
     buf_release(&line);
 }
 
-static void both_groups_stay_equal_over_many_switches(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(both_groups_stay_equal_over_many_switches)
 {
     struct rng rng;
 
@@ -242,7 +244,7 @@ static void both_groups_stay_equal_over_many_switches(void **state UNUSED)
 }
 
 /* Records can have higher versions than their cut, which here has none. */
-static void versions_rise_slowly_over_many_switches(void **state UNUSED)
+FIXTURE_TEST(versions_rise_slowly_over_many_switches)
 {
     struct layout_value v = {0};
 
@@ -257,7 +259,7 @@ static void versions_rise_slowly_over_many_switches(void **state UNUSED)
 }
 
 /* Between two pages, a renamed tree belongs to no key. */
-static void the_audit_waits_for_an_open_slot(void **state UNUSED)
+FIXTURE_TEST(the_audit_waits_for_an_open_slot)
 {
     rig_many(&primary->r, "rpush {a}1", 50, 200);
     follow(WHOLE);
@@ -270,7 +272,7 @@ static void the_audit_waits_for_an_open_slot(void **state UNUSED)
     must_be_equal();
 }
 
-static void logged_reads_see_no_torn_tree(void **state UNUSED)
+FIXTURE_TEST(logged_reads_see_no_torn_tree)
 {
     rig_many(&primary->r, "rpush k", 50, 200);
     archive(4000);
@@ -287,7 +289,7 @@ static void logged_reads_see_no_torn_tree(void **state UNUSED)
     assert_string_equal(says(standby, "llen k"), "50");
 }
 
-static void a_page_ends_the_locks_on_its_slots(void **state UNUSED)
+FIXTURE_TEST(a_page_ends_the_locks_on_its_slots)
 {
     add_prepare(standby, 1, "k");
     run(standby);
@@ -299,7 +301,7 @@ static void a_page_ends_the_locks_on_its_slots(void **state UNUSED)
     assert_null(locks_held(&standby->r.m.locks, 0));
 }
 
-static void late_and_early_pages_change_nothing(void **state UNUSED)
+FIXTURE_TEST(late_and_early_pages_change_nothing)
 {
     struct side *g = standby;
 
@@ -328,7 +330,7 @@ static enum status increment(uint32_t client, uint64_t sequence)
 }
 
 /* Each first write of a pair is acknowledged before its reply is archived. */
-static void a_retry_is_not_applied_again_after_a_switch(void **state UNUSED)
+FIXTURE_TEST(a_retry_is_not_applied_again_after_a_switch)
 {
     for (uint64_t sequence = 1; sequence < 8; sequence += 2) {
         assert_int_equal(increment(1, sequence), STATUS_OK);
@@ -342,7 +344,7 @@ static void a_retry_is_not_applied_again_after_a_switch(void **state UNUSED)
     assert_true(rig_holds(&primary->r, "n", "8"));
 }
 
-static void replies_expire_as_fast_as_they_arrive(void **state UNUSED)
+FIXTURE_TEST(replies_expire_as_fast_as_they_arrive)
 {
     for (uint32_t client = 1; client <= 600; client++) {
         increment(client, 1);
@@ -385,7 +387,7 @@ static void restart_with_same_usage(struct side *g)
     assert_int_equal(after->inherited_bytes, before.inherited_bytes);
 }
 
-static void inherited_replies_leave_room_for_writes(void **state UNUSED)
+FIXTURE_TEST(inherited_replies_leave_room_for_writes)
 {
     static const char *const clients[] = {"c", KEYED_PREFIX "c"};
     struct sessions *table = &standby->r.m.sessions;
@@ -410,7 +412,7 @@ static void inherited_replies_leave_room_for_writes(void **state UNUSED)
 }
 
 /* The standby's replies are in three stored records and in the page's entry. */
-static void the_primarys_reply_replaces_a_standbys(void **state UNUSED)
+FIXTURE_TEST(the_primarys_reply_replaces_a_standbys)
 {
     enum { REQUESTS = 15 };
 
@@ -431,7 +433,7 @@ static void the_primarys_reply_replaces_a_standbys(void **state UNUSED)
     assert_true(rig_holds(&primary->r, "n", "8"));
 }
 
-static void a_keyspace_may_be_dropped_within_a_slot(void **state UNUSED)
+FIXTURE_TEST(a_keyspace_may_be_dropped_within_a_slot)
 {
     struct buf value = {0};
     struct operation push;
@@ -458,7 +460,7 @@ static void a_keyspace_may_be_dropped_within_a_slot(void **state UNUSED)
 }
 
 /* The standby derives usage, indexes and dead trees by itself. */
-static void a_closed_group_commits_over_expired_keys(void **state UNUSED)
+FIXTURE_TEST(a_closed_group_commits_over_expired_keys)
 {
     static const char *const lines[] = {"set {k}1 v", "rpush {k}2 v",
                                         "hset {k}3 f w"};
@@ -483,7 +485,7 @@ static void a_closed_group_commits_over_expired_keys(void **state UNUSED)
     assert_int_equal(rig_rows(&primary->r, LAYOUT_PAGE), 0);
 }
 
-static void a_fence_keeps_one_row_in_the_index(void **state UNUSED)
+FIXTURE_TEST(a_fence_keeps_one_row_in_the_index)
 {
     struct operation o = rig_op(OP_SET, "k", "v", OPERATION_IF_FENCE);
 
@@ -495,7 +497,7 @@ static void a_fence_keeps_one_row_in_the_index(void **state UNUSED)
     must_be_equal();
 }
 
-static void a_page_lists_the_keys_that_it_changes(void **state UNUSED)
+FIXTURE_TEST(a_page_lists_the_keys_that_it_changes)
 {
     says(primary, "set {a}1 v");
     follow(WHOLE);
@@ -506,7 +508,7 @@ static void a_page_lists_the_keys_that_it_changes(void **state UNUSED)
 }
 
 /* A span begins with its epoch, whose first byte can be that of any record. */
-static void a_span_is_not_read_as_a_key(void **state UNUSED)
+FIXTURE_TEST(a_span_is_not_read_as_a_key)
 {
     struct machine_step step = {0};
     struct buf span = {0};
@@ -585,7 +587,7 @@ static void write_and_dump(struct rng *rng, unsigned writes, uint32_t dumps[8])
         dumps[key] = dump_of(primary, key);
 }
 
-static void an_abandoned_file_leaves_whole_values(void **state)
+FIXTURE_TEST(an_abandoned_file_leaves_whole_values)
 {
     for (unsigned seed = 0; seed < 150; seed++) {
         uint32_t absent[8], old[8], new[8];
@@ -637,7 +639,7 @@ static void tear_the_second_list(void)
         assert_int_equal(send_page(standby, i), STATUS_OK);
 }
 
-static void only_incomplete_trees_are_deleted(void **state UNUSED)
+FIXTURE_TEST(only_incomplete_trees_are_deleted)
 {
     tear_the_second_list();
     assert_string_equal(abandon(), "2");
@@ -645,38 +647,11 @@ static void only_incomplete_trees_are_deleted(void **state UNUSED)
     assert_string_equal(abandon(), "");
 }
 
-static void a_slot_opened_at_level_7_loses_all_trees(void **state UNUSED)
+FIXTURE_TEST(a_slot_opened_at_level_7_loses_all_trees)
 {
     standby->r.level = 7;
     tear_the_second_list();
     standby->r.level = FEATURE_LEVEL;
     assert_int_equal(send_page(standby, page_count / 2), STATUS_OK);
     assert_string_equal(abandon(), "1234");
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(both_groups_stay_equal_over_many_switches),
-        TEST(versions_rise_slowly_over_many_switches),
-        TEST(the_audit_waits_for_an_open_slot),
-        TEST(logged_reads_see_no_torn_tree),
-        TEST(a_page_ends_the_locks_on_its_slots),
-        TEST(late_and_early_pages_change_nothing),
-        TEST(a_retry_is_not_applied_again_after_a_switch),
-        TEST(replies_expire_as_fast_as_they_arrive),
-        TEST(inherited_replies_leave_room_for_writes),
-        TEST(the_primarys_reply_replaces_a_standbys),
-        TEST(a_keyspace_may_be_dropped_within_a_slot),
-        TEST(a_closed_group_commits_over_expired_keys),
-        TEST(a_fence_keeps_one_row_in_the_index),
-        TEST(a_page_lists_the_keys_that_it_changes),
-        TEST(a_span_is_not_read_as_a_key),
-        TEST(an_abandoned_file_leaves_whole_values),
-        TEST(only_incomplete_trees_are_deleted),
-        TEST(a_slot_opened_at_level_7_loses_all_trees),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

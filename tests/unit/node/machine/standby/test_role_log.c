@@ -38,7 +38,7 @@ static enum status change_map(struct rig *r, enum map_change_kind kind)
 
 /* Would break: the successor misses the last writes, or its timeline does not
  * continue the old one. */
-static void a_switch_hands_over_at_the_final_cut(void **state UNUSED)
+META_TEST(a_switch_hands_over_at_the_final_cut)
 {
     OK(take_cut(&east));
     open_west();
@@ -70,7 +70,7 @@ static void a_switch_hands_over_at_the_final_cut(void **state UNUSED)
 }
 
 /* Would break: a cut that preceded some writes passes for the final one. */
-static void a_cut_from_before_the_demotion_is_void(void **state UNUSED)
+META_TEST(a_cut_from_before_the_demotion_is_void)
 {
     OK(cut_step(&east, CUT_LOG_BEGIN, 0));
     OK(ASK(&east, DEMOTE));
@@ -83,7 +83,7 @@ static void a_cut_from_before_the_demotion_is_void(void **state UNUSED)
 }
 
 /* Would break: a command from an earlier switch, or a rival one, interferes. */
-static void delayed_and_rival_requests_fail(void **state UNUSED)
+META_TEST(delayed_and_rival_requests_fail)
 {
     uint64_t epoch, deadline_ms;
 
@@ -100,7 +100,7 @@ static void delayed_and_rival_requests_fail(void **state UNUSED)
     REFUSED(ASK(&east, DEMOTE, .epoch = epoch));
 }
 
-static void a_switch_needs_an_archive_and_settled_slots(void **state UNUSED)
+META_TEST(a_switch_needs_an_archive_and_settled_slots)
 {
     east.m.map->groups[1].placing = true;
     REFUSED(ASK(&east, DEMOTE));
@@ -110,7 +110,7 @@ static void a_switch_needs_an_archive_and_settled_slots(void **state UNUSED)
 }
 
 /* Would break: a standby skips a file, or mixes two archives. */
-static void files_follow_each_other(void **state UNUSED)
+META_TEST(files_follow_each_other)
 {
     const struct standby_position child = {.timeline = "000002-00000000",
                                            .cut = {9, 99, 9}};
@@ -137,7 +137,7 @@ static void files_follow_each_other(void **state UNUSED)
 }
 
 /* Would break: the new primary has half a transaction. */
-static void no_promotion_within_a_file(void **state UNUSED)
+META_TEST(no_promotion_within_a_file)
 {
     REFUSED(ASK(&west, FORCE_NOW));
     open_west();
@@ -156,7 +156,7 @@ static void no_promotion_within_a_file(void **state UNUSED)
 }
 
 /* Would break: the lost successor returns, and neither cluster gives way. */
-static void an_old_primary_outranks_its_lost_successor(void **state UNUSED)
+META_TEST(an_old_primary_outranks_its_lost_successor)
 {
     OK(ASK(&east, DEMOTE));
     OK(take_cut(&east));
@@ -166,7 +166,7 @@ static void an_old_primary_outranks_its_lost_successor(void **state UNUSED)
     REFUSED(ASK(&east, DEPOSE, .generation = 3));
 }
 
-static void a_deposed_cluster_takes_one_last_cut(void **state UNUSED)
+META_TEST(a_deposed_cluster_takes_one_last_cut)
 {
     OK(ASK(&east, DEPOSE, .generation = 1));
     OK(take_cut(&east));
@@ -177,7 +177,7 @@ static void a_deposed_cluster_takes_one_last_cut(void **state UNUSED)
 }
 
 /* Would break: a cluster that lost data claims to equal a cut. */
-static void a_recovery_voids_the_handover(void **state UNUSED)
+META_TEST(a_recovery_voids_the_handover)
 {
     open_west();
     OK(ASK(&east, DEMOTE));
@@ -191,7 +191,7 @@ static void a_recovery_voids_the_handover(void **state UNUSED)
 }
 
 /* Would break: an acknowledged change is lost in the switch. */
-static void only_a_primary_changes_the_catalog(void **state UNUSED)
+META_TEST(only_a_primary_changes_the_catalog)
 {
     const struct keyspace_change create = {.action = KEYSPACE_CREATE};
     struct rig *both[] = {&east, &west};
@@ -210,7 +210,7 @@ static void only_a_primary_changes_the_catalog(void **state UNUSED)
 }
 
 /* Would break: a time names two cuts if the standby's clock is behind. */
-static void the_first_cut_is_not_older_than_its_parent(void **state UNUSED)
+META_TEST(the_first_cut_is_not_older_than_its_parent)
 {
     struct standby_position p = at(1);
 
@@ -227,7 +227,7 @@ static void set_level(uint32_t level)
 }
 
 /* Would break: a promotion that was given up deposes the primary later. */
-static void a_prepared_promotion_lapses_or_is_cancelled(void **state UNUSED)
+META_TEST(a_prepared_promotion_lapses_or_is_cancelled)
 {
     set_level(8);
     open_west();
@@ -246,7 +246,7 @@ static void a_prepared_promotion_lapses_or_is_cancelled(void **state UNUSED)
     REFUSED(ASK(&west, CANCEL, .cancels = 1));
 }
 
-static void a_returning_cluster_outranks_its_rival(void **state UNUSED)
+META_TEST(a_returning_cluster_outranks_its_rival)
 {
     const uint64_t version = UINT64_C(1) << 61;
 
@@ -268,7 +268,7 @@ static void a_returning_cluster_outranks_its_rival(void **state UNUSED)
 }
 
 /* Would break: replicas of 0.2.0 diverge, or cannot open their store. */
-static void level_7_has_no_new_states(void **state UNUSED)
+META_TEST(level_7_has_no_new_states)
 {
     set_level(7);
     open_west();
@@ -308,7 +308,7 @@ static void any_request(struct rng *rng)
 }
 
 /* After random requests, the table's ways out must lead to a primary. */
-static void every_state_has_a_way_out(void **state UNUSED)
+META_TEST(every_state_has_a_way_out)
 {
     unsigned reached = 1U << ROLE_STATE_LOADING;
     struct rng rng;
@@ -331,27 +331,4 @@ static void every_state_has_a_way_out(void **state UNUSED)
     }
     assert_int_equal(reached | 1U << ROLE_STATE_PRIMARY,
                      (1U << ROLE_STATES) - 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_switch_hands_over_at_the_final_cut),
-        TEST(a_cut_from_before_the_demotion_is_void),
-        TEST(delayed_and_rival_requests_fail),
-        TEST(a_switch_needs_an_archive_and_settled_slots),
-        TEST(files_follow_each_other),
-        TEST(no_promotion_within_a_file),
-        TEST(an_old_primary_outranks_its_lost_successor),
-        TEST(a_deposed_cluster_takes_one_last_cut),
-        TEST(a_recovery_voids_the_handover),
-        TEST(only_a_primary_changes_the_catalog),
-        TEST(the_first_cut_is_not_older_than_its_parent),
-        TEST(a_prepared_promotion_lapses_or_is_cancelled),
-        TEST(a_returning_cluster_outranks_its_rival),
-        TEST(level_7_has_no_new_states),
-        TEST(every_state_has_a_way_out),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ static void scan(uint64_t from, uint64_t horizon, uint64_t reached)
 }
 
 /* Would break: a SET loses an expiry event, or the filter fills up for good. */
-static void a_key_matches_until_its_line_is_swept(void **state UNUSED)
+TEST(a_key_matches_until_its_line_is_swept)
 {
     scan(100, 200, UINT64_MAX);
     add("k", LAYOUT_DATA, 100);
@@ -39,7 +39,7 @@ static void a_key_matches_until_its_line_is_swept(void **state UNUSED)
 }
 
 /* Would break: a SET trusts the filter for deadlines that no scan has seen. */
-static void all_keys_match_outside_the_scanned_time(void **state UNUSED)
+TEST(all_keys_match_outside_the_scanned_time)
 {
     const uint64_t far = UINT64_C(1) << 33;
 
@@ -62,14 +62,4 @@ static void all_keys_match_outside_the_scanned_time(void **state UNUSED)
     due_filter_release(&f); /* a snapshot arrives */
     due_filter_end_scan(&f, UINT64_MAX);
     assert_true(matches("k", far + 200, far + 200));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_matches_until_its_line_is_swept),
-        cmocka_unit_test(all_keys_match_outside_the_scanned_time),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

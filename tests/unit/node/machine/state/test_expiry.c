@@ -28,7 +28,7 @@ static void sample_sweep(struct buf *b)
         sweep_add(b, &lines[i]);
 }
 
-static void a_sweep_reads_back_as_written(void **state)
+TEST(a_sweep_reads_back_as_written)
 {
     static const struct {
         uint64_t held;
@@ -39,7 +39,6 @@ static void a_sweep_reads_back_as_written(void **state)
     struct sweep_line got;
     struct sweep_reader r;
 
-    (void)state;
     sample_sweep(&b);
     r = sweep_reader_of(buf_slice(&b));
     for (unsigned i = 0; i < ARRAY_LEN(expected); i++) {
@@ -65,11 +64,10 @@ static enum status read_all(struct slice sweep)
     return r.status;
 }
 
-static void a_damaged_sweep_is_told(void **state)
+TEST(a_damaged_sweep_is_told)
 {
     struct buf b = {0};
 
-    (void)state;
     sample_sweep(&b);
     for (size_t n = 0; n < b.size; n++) {
         struct slice cut = exact_copy(buf_slice(&b), n);
@@ -83,14 +81,13 @@ static void a_damaged_sweep_is_told(void **state)
 }
 
 /* The same has one way to be said, what is not known none. */
-static void a_claim_is_said_in_one_way(void **state)
+TEST(a_claim_is_said_in_one_way)
 {
     enum { KIND_AT = 12, HELD_FROM_END = 8 };
     static const uint64_t wrong[] = {81, 0, SWEEP_UNKNOWN};
     struct sweep_line other = {line(81, "other"), 99};
     struct buf b = {0};
 
-    (void)state;
     sweep_begin(&b);
     sweep_add(&b, &other);
     for (unsigned i = 0; i < ARRAY_LEN(wrong); i++) {
@@ -108,11 +105,10 @@ static void a_claim_is_said_in_one_way(void **state)
 }
 
 /* Before the first look nothing is known: anything may be due. */
-static void unknown_means_that_anything_may_be_due(void **state)
+TEST(unknown_means_that_anything_may_be_due)
 {
     struct expiry x;
 
-    (void)state;
     expiry_init(&x);
     assert_int_equal(x.next_due, 0);
     expiry_look(&x, false, UINT64_MAX, 1);
@@ -282,11 +278,10 @@ static void step(struct world *w, bool quiet)
     assert_true(w->x.next_due <= lowest(w));
 }
 
-static void the_bound_is_a_bound_and_all_is_swept(void **state)
+TEST(the_bound_is_a_bound_and_all_is_swept)
 {
     static struct world w;
 
-    (void)state;
     for (uint64_t seed = 1; seed <= 300; seed++) {
         w = (struct world){.clock = 1000, .pending_min = UINT64_MAX};
         rng_init(&w.rng, seed);
@@ -309,17 +304,4 @@ static void the_bound_is_a_bound_and_all_is_swept(void **state)
             buf_release(&w.sweeps[i]);
         buf_release(&w.next);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_sweep_reads_back_as_written),
-        cmocka_unit_test(a_damaged_sweep_is_told),
-        cmocka_unit_test(a_claim_is_said_in_one_way),
-        cmocka_unit_test(unknown_means_that_anything_may_be_due),
-        cmocka_unit_test(the_bound_is_a_bound_and_all_is_swept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,7 +40,9 @@ static bool is_locked(unsigned slot)
     return locks_overlap(&l, &slots);
 }
 
-static void one_round_locks_at_a_time_and_only_once(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, release)
+
+FIXTURE_TEST(one_round_locks_at_a_time_and_only_once)
 {
     take(3, 100);
     take(3, 200);
@@ -60,7 +62,7 @@ static void one_round_locks_at_a_time_and_only_once(void **state UNUSED)
 
 /* Would break: a lock request that arrives after its transaction's abort still
  * takes locks; or one transaction's abort releases another's locks. */
-static void an_abort_concerns_only_its_round(void **state UNUSED)
+FIXTURE_TEST(an_abort_concerns_only_its_round)
 {
     take(3, 100);
     locks_finish(&l, 3, late, 11, &set);
@@ -71,7 +73,7 @@ static void an_abort_concerns_only_its_round(void **state UNUSED)
     assert_int_equal(locks_admit(&l, 3, late), STATUS_STALE_REQUEST);
 }
 
-static void the_records_bring_it_back(void **state UNUSED)
+FIXTURE_TEST(the_records_bring_it_back)
 {
     struct mem_table store = {0};
     struct slice key, value;
@@ -106,16 +108,4 @@ static void the_records_bring_it_back(void **state UNUSED)
                      STATUS_WRONG_VERSION);
     buf_release(&bad);
     mem_table_release(&store);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(one_round_locks_at_a_time_and_only_once,
-                                  release),
-        cmocka_unit_test_teardown(an_abort_concerns_only_its_round, release),
-        cmocka_unit_test_teardown(the_records_bring_it_back, release),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -58,11 +58,12 @@ static bool is_whole(uint64_t id, uint64_t index)
     return joins(id, index, command, "key");
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, NULL, end)
+
 /* Duplicated, reordered or lost parts must never produce a different
  * command. */
-static void parts_may_come_twice_but_not_in_another_order(void **state)
+FIXTURE_TEST(parts_may_come_twice_but_not_in_another_order)
 {
-    (void)state;
     assert_int_equal(add(7, 10, 20, 1), 0); /* the first part is missing */
     assert_int_equal(p.n, 0);
     assert_int_equal(add(7, 0, 10, 2), 10);
@@ -81,14 +82,13 @@ static void parts_may_come_twice_but_not_in_another_order(void **state)
     assert_false(is_whole(8, 10));
 }
 
-static void a_part_says_how_long_the_command_is(void **state)
+FIXTURE_TEST(a_part_says_how_long_the_command_is)
 {
     uint8_t value[PART_HEADER_BYTES + 4] = {0};
     struct operation o = {.op = OP_PART, .argument = 9,
                           .value = slice_of(value, sizeof value)};
     struct part x;
 
-    (void)state;
     part_header(value, 10, 6);
     assert_true(part_decode(&o, &x));
     assert_int_equal(x.id, 9);
@@ -111,14 +111,13 @@ static void a_part_says_how_long_the_command_is(void **state)
 
 /* The command that is assembled from parts must be a client's write, to the key
  * that it was routed by. */
-static void only_what_a_client_may_ask_is_executed(void **state)
+FIXTURE_TEST(only_what_a_client_may_ask_is_executed)
 {
     struct part ids = {8, LEAVE_ID_BYTES, 0,
                        slice_of(whole.data, LEAVE_ID_BYTES)};
     struct operation other = command;
     uint32_t have;
 
-    (void)state;
     add(7, 0, whole.size, 1);
     assert_true(joins(7, 2, command, "key"));
     assert_false(joins(7, 2, command, "other"));
@@ -136,9 +135,8 @@ static void only_what_a_client_may_ask_is_executed(void **state)
     assert_false(joins(8, 2, other, "key"));
 }
 
-static void idle_values_are_dropped(void **state)
+FIXTURE_TEST(idle_values_are_dropped)
 {
-    (void)state;
     add(7, 0, 10, 1);
     parts_drop_idle(&p, 1000 + PARTS_IDLE_MS, &set);
     assert_int_equal(p.n, 1);
@@ -150,14 +148,13 @@ static void idle_values_are_dropped(void **state)
 
 /* The memory for partly received values is bounded, however many are left
  * incomplete. */
-static void memory_is_bounded(void **state)
+FIXTURE_TEST(memory_is_bounded)
 {
     struct part x = {.total = VALUE_BYTES_MAX - 100,
                      .bytes = slice_of("x", 1)};
     struct part small = {.id = 99, .total = 2, .bytes = slice_of("x", 1)};
     uint32_t have;
 
-    (void)state;
     for (; p.bytes + x.total <= PARTS_BYTES_MAX; x.id++)
         assert_int_equal(parts_add(&p, &x, 1, 1, &set, &have), STATUS_OK);
     assert_int_equal(parts_add(&p, &x, 1, 1, &set, &have), STATUS_BUSY);
@@ -171,14 +168,13 @@ static void memory_is_bounded(void **state)
 
 /* After a restart or snapshot, a replica must hold the same parts of large
  * values as the others. Otherwise they diverge when the value is written. */
-static void received_parts_are_stored(void **state)
+FIXTURE_TEST(received_parts_are_stored)
 {
     struct mem_table store = {0};
     struct write_set kept = {0};
     struct write_record r;
     size_t at = 0;
 
-    (void)state;
     add(7, 0, 10, 1);
     add(1, 0, 20, 2);
     add(7, 10, 20, 3);
@@ -202,13 +198,12 @@ static void received_parts_are_stored(void **state)
     write_set_release(&kept);
 }
 
-static void damaged_records_are_refused(void **state)
+FIXTURE_TEST(damaged_records_are_refused)
 {
     struct write_record head, r;
     uint8_t key[13], value[20];
     size_t at = 0;
 
-    (void)state;
     add(7, 0, 10, 1);
     parts_clear(&p);
     assert_true(write_set_next(&set, &at, &head));
@@ -243,20 +238,4 @@ static void damaged_records_are_refused(void **state)
     assert_int_equal(parts_load(&p, r.key, slice_of(text, 11)),
                      STATUS_CORRUPT);
     assert_int_equal(parts_load(&p, r.key, r.value), STATUS_OK);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define TEST(name) cmocka_unit_test_teardown(name, end)
-        TEST(parts_may_come_twice_but_not_in_another_order),
-        TEST(a_part_says_how_long_the_command_is),
-        TEST(only_what_a_client_may_ask_is_executed),
-        TEST(idle_values_are_dropped),
-        TEST(memory_is_bounded),
-        TEST(received_parts_are_stored),
-        TEST(damaged_records_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

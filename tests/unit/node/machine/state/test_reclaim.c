@@ -6,7 +6,7 @@
 
 /* Would break: a deleted collection's pages stay forever, or are freed in one
  * huge entry that delays all others. */
-static void the_dead_go_a_bounded_amount_at_a_time(void **state)
+TEST(the_dead_go_a_bounded_amount_at_a_time)
 {
     static const struct {
         uint32_t pages, apart, commands;
@@ -14,7 +14,6 @@ static void the_dead_go_a_bounded_amount_at_a_time(void **state)
                  {4096, 1, 1},  {20000, 1, 2}, {3000, 1000, 3}, {3000, 7, 2}};
     struct side a;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         side_init(&a, 1, 100);
         made_tree(&a, "before", 6, 3, 1);
@@ -31,13 +30,12 @@ static void the_dead_go_a_bounded_amount_at_a_time(void **state)
     }
 }
 
-static void the_audit_finds_what_plain_sets_overwrote(void **state)
+TEST(the_audit_finds_what_plain_sets_overwrote)
 {
     enum { TREES = 3 * RECLAIM_OWNERS_MAX };
     struct side a;
     char key[16];
 
-    (void)state;
     side_init(&a, 1, 100);
     for (unsigned i = 1; i <= TREES; i++) {
         snprintf(key, sizeof key, "k%u", i);
@@ -55,25 +53,13 @@ static void the_audit_finds_what_plain_sets_overwrote(void **state)
 
 /* Would break: a tree whose pages arrive before its key in a slot move loses
  * those pages. */
-static void the_audit_leaves_the_slots_of_others_alone(void **state)
+TEST(the_audit_leaves_the_slots_of_others_alone)
 {
     struct side a;
 
-    (void)state;
     side_init(&a, 2, 100);
     made_tree(&a, "k", 7, 3, 1);
     made_tree(&a, "k", 8, 3, 1);
     assert_int_equal(made_reclaim(&a, LAYOUT_OWNER), 0);
     side_release(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_dead_go_a_bounded_amount_at_a_time),
-        cmocka_unit_test(the_audit_finds_what_plain_sets_overwrote),
-        cmocka_unit_test(the_audit_leaves_the_slots_of_others_alone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

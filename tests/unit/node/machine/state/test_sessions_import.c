@@ -66,12 +66,11 @@ static void release(struct bench *b)
     mem_table_release(&b->store);
 }
 
-static void sessions_import_keeps_what_may_come_again(void **state)
+TEST(sessions_import_keeps_what_may_come_again)
 {
     struct bench b = {0};
     struct session q = by(1, 7), late = by(1, 8);
 
-    (void)state;
     sessions_init(&b.s, 1);
     import_result(&b, &q);
     import_result(&b, &q); /* copied twice */
@@ -87,12 +86,11 @@ static void sessions_import_keeps_what_may_come_again(void **state)
     release(&b);
 }
 
-static void sessions_import_knows_what_was_acknowledged(void **state)
+TEST(sessions_import_knows_what_was_acknowledged)
 {
     struct bench b = {0};
     struct session known = by(1, 7), unknown = by(2, 7), over = by(3, 7);
 
-    (void)state;
     sessions_init(&b.s, 1);
     import_result(&b, &known);
     end_and_restart(&b);
@@ -118,12 +116,11 @@ static void sessions_import_knows_what_was_acknowledged(void **state)
 
 /* An import that extends sessions keeps them sorted by expiry time, so exactly
  * the due ones expire. */
-static void sessions_import_keeps_clients_in_their_order(void **state)
+TEST(sessions_import_keeps_clients_in_their_order)
 {
     struct bench b = {0};
     struct write_set set = {0};
 
-    (void)state;
     sessions_init(&b.s, 1);
     for (unsigned i = 1; i < 100; i++)
         import_result(&b, &(struct session){.client = {(uint8_t)i},
@@ -140,15 +137,4 @@ static void sessions_import_keeps_clients_in_their_order(void **state)
     assert_int_equal(b.s.n_clients, 50); /* those expiring at 1050 to 1099 */
     write_set_release(&set);
     release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sessions_import_keeps_what_may_come_again),
-        cmocka_unit_test(sessions_import_knows_what_was_acknowledged),
-        cmocka_unit_test(sessions_import_keeps_clients_in_their_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 #include "node/machine/state/tree_owner.h"
 
 /* Would break: the pages of a living tree would be removed. */
-static void a_tree_lives_while_its_key_names_it(void **state)
+TEST(a_tree_lives_while_its_key_names_it)
 {
     uint8_t key[LAYOUT_OWNER_KEY_BYTES];
     struct tree_owner o = {0};
@@ -13,7 +13,6 @@ static void a_tree_lives_while_its_key_names_it(void **state)
     uint64_t version;
     struct side a;
 
-    (void)state;
     side_init(&a, 1, 100);
     w.t = &a.r.store;
     assert_int_equal(tree_owner_parse(&o, layout_owner_key(key, 0, 7),
@@ -35,13 +34,12 @@ static void a_tree_lives_while_its_key_names_it(void **state)
     side_release(&a);
 }
 
-static void a_damaged_owner_is_refused(void **state)
+TEST(a_damaged_owner_is_refused)
 {
     uint8_t at[LAYOUT_OWNER_KEY_BYTES];
     struct slice key = layout_owner_key(at, 0, 7);
     struct tree_owner o = {0};
 
-    (void)state;
     assert_int_equal(tree_owner_parse(&o, key, slice_of("\0", 1)),
                      STATUS_CORRUPT);
     assert_int_equal(tree_owner_parse(&o, key, slice_str("\1k")),
@@ -49,14 +47,4 @@ static void a_damaged_owner_is_refused(void **state)
     assert_int_equal(tree_owner_parse(&o, slice_str("w"), slice_of("\0k", 2)),
                      STATUS_CORRUPT);
     tree_owner_release(&o);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_tree_lives_while_its_key_names_it),
-        cmocka_unit_test(a_damaged_owner_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,12 +11,11 @@ static struct slice numbered(char *text, unsigned n)
     return slice_of(text, (size_t)snprintf(text, 16, "key %u", n));
 }
 
-static void who_knows_nothing_says_that_all_was_written(void **state)
+TEST(who_knows_nothing_says_that_all_was_written)
 {
     struct written w = {0};
     struct slice k = slice_str("k");
 
-    (void)state;
     assert_true(written_behind(&w, k, 100));
     written_note(&w, k, 5); /* nobody listens */
     written_begin(&w, 8, 1);
@@ -27,12 +26,11 @@ static void who_knows_nothing_says_that_all_was_written(void **state)
     written_release(&w);
 }
 
-static void a_key_was_written_up_to_its_last_entry(void **state)
+TEST(a_key_was_written_up_to_its_last_entry)
 {
     struct written w = {0};
     struct slice k = slice_str("k");
 
-    (void)state;
     written_begin(&w, 3, 1);
     written_note(&w, k, 1); /* named again: before the beginning */
     written_note(&w, k, 5);
@@ -51,7 +49,7 @@ static void a_key_was_written_up_to_its_last_entry(void **state)
 }
 
 /* Broken: a record that was written since would be removed unread. */
-static void no_write_is_missed(void **state)
+TEST(no_write_is_missed)
 {
     enum { KEYS = 5000, NOTES = 60000 };
     static uint64_t last[KEYS];
@@ -59,7 +57,6 @@ static void no_write_is_missed(void **state)
     struct rng rng;
     char text[16];
 
-    (void)state;
     rng_init(&rng, 3);
     written_begin(&w, 0, 7);
     for (uint64_t index = 1; index <= NOTES; index++) {
@@ -75,13 +72,12 @@ static void no_write_is_missed(void **state)
 }
 
 /* Broken: what was spared is read all the same. */
-static void few_writes_are_seen_that_were_none(void **state)
+TEST(few_writes_are_seen_that_were_none)
 {
     struct written w = {0};
     unsigned seen = 0;
     char text[16];
 
-    (void)state;
     written_begin(&w, 1, 7);
     for (unsigned i = 0; i < 50000; i++) /* long ago */
         written_note(&w, numbered(text, i), 10);
@@ -94,13 +90,12 @@ static void few_writes_are_seen_that_were_none(void **state)
 }
 
 /* Indexes are kept as differences of 32 bits. */
-static void a_table_that_is_full_of_time_begins_again(void **state)
+TEST(a_table_that_is_full_of_time_begins_again)
 {
     const uint64_t far = UINT64_C(2) + UINT32_MAX;
     struct written w = {0};
     struct slice k = slice_str("k");
 
-    (void)state;
     written_begin(&w, 1, 1);
     written_note(&w, k, far - 1);
     assert_true(written_behind(&w, k, far - 2));
@@ -110,17 +105,4 @@ static void a_table_that_is_full_of_time_begins_again(void **state)
     written_begin(&w, far, 1);
     assert_false(written_behind(&w, k, far));
     written_release(&w);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_knows_nothing_says_that_all_was_written),
-        cmocka_unit_test(a_key_was_written_up_to_its_last_entry),
-        cmocka_unit_test(no_write_is_missed),
-        cmocka_unit_test(few_writes_are_seen_that_were_none),
-        cmocka_unit_test(a_table_that_is_full_of_time_begins_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

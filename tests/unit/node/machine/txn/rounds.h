@@ -73,8 +73,7 @@ static inline int rounds_teardown(void **state UNUSED)
     return 0;
 }
 
-#define ROUNDS_TEST(f)                                                         \
-    cmocka_unit_test_setup_teardown(f, rounds_setup, rounds_teardown)
+#define ROUNDS_TEST(f) TEST_WITH(f, rounds_setup, rounds_teardown)
 
 /* ---- a participant ---- */
 

@@ -60,7 +60,7 @@ static void run_on_catalog(unsigned size, unsigned read)
 
 /* Would break: a cross-group script that stops at each key not yet fetched is
  * rerun once for each of its 900 keys. */
-static void a_loop_takes_few_passes_and_only_its_keys(void **state UNUSED)
+ROUNDS_TEST(a_loop_takes_few_passes_and_only_its_keys)
 {
     run_on_catalog(400, 300);
     assert_string_equal(said(0), "300");
@@ -72,19 +72,9 @@ static void a_loop_takes_few_passes_and_only_its_keys(void **state UNUSED)
 /* To find a script's keys, the coordinator predicts values that it has not
  * fetched. Would break: a loop up to the first absent key never ends, or its
  * result includes a predicted value. */
-static void predictions_are_bounded_and_never_count(void **state UNUSED)
+ROUNDS_TEST(predictions_are_bounded_and_never_count)
 {
     run_on_catalog(100, UINT32_MAX);
     assert_string_equal(said(0), "100");
     assert_in_range(remote_counts(w.run.remote)->wanted, 301, 640);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ROUNDS_TEST(a_loop_takes_few_passes_and_only_its_keys),
-        ROUNDS_TEST(predictions_are_bounded_and_never_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@ static void set_long(const char *key, size_t size)
     free(value);
 }
 
-static void a_long_value_comes_only_if_it_is_needed(void **state UNUSED)
+ROUNDS_TEST(a_long_value_comes_only_if_it_is_needed)
 {
     set_long("a", 100000);
     assert_string_equal(across("strlen a; exists b"), "[100000 0]");
@@ -58,7 +58,7 @@ static void begin_chain(bool hints)
 
 /* Would break: a script that follows a chain of keys needs a rerun for each
  * link, locks all slots, or uses a value that was read without a lock. */
-static void a_chain_is_read_ahead_without_locks(void **state UNUSED)
+ROUNDS_TEST(a_chain_is_read_ahead_without_locks)
 {
     begin_chain(true);
     assert_int_equal(locked_slots(), 32);
@@ -70,7 +70,7 @@ static void a_chain_is_read_ahead_without_locks(void **state UNUSED)
     assert_in_range(locked_slots(), 150, 202);
 }
 
-static void below_level_7_that_takes_all_locks(void **state UNUSED)
+ROUNDS_TEST(below_level_7_that_takes_all_locks)
 {
     begin_chain(false);
     assert_int_equal(locked_slots(), SLOT_COUNT);
@@ -81,7 +81,7 @@ static void below_level_7_that_takes_all_locks(void **state UNUSED)
 
 /* Would break: each rerun of a script doubles the number of keys that are read
  * ahead, even if the script never uses them. */
-static void reading_ahead_grows_only_with_the_work(void **state UNUSED)
+ROUNDS_TEST(reading_ahead_grows_only_with_the_work)
 {
     struct remote_wanted x;
 
@@ -99,7 +99,7 @@ static void lock_at(uint64_t clock_ms, const char *key)
     fetch_wanted_rows();
 }
 
-static void an_earlier_time_is_checked_against_deadlines(void **state UNUSED)
+ROUNDS_TEST(an_earlier_time_is_checked_against_deadlines)
 {
     across("set a 1 pxat 2000; set b 1 pxat 3000; set {b}1 1");
     across("hset c f 1 g 1 h 1; hpexpireat c 4000 fields 1 f");
@@ -136,7 +136,7 @@ static uint32_t keys_matching(const char *pattern)
     return all.n;
 }
 
-static void a_list_has_each_key_once(void **state UNUSED)
+ROUNDS_TEST(a_list_has_each_key_once)
 {
     static char key[20000];
 
@@ -152,12 +152,29 @@ static void a_list_has_each_key_once(void **state UNUSED)
 }
 
 /* Would break: KEYS misses the keys of a slot that is moving. */
-static void a_list_needs_all_slots(void **state UNUSED)
+ROUNDS_TEST(a_list_needs_all_slots)
 {
     w.groups[0].m.slots[0] = 0;
     add_script("keys", "*");
     round_run();
     assert_int_equal(w.tasks[0].verdict, TASK_POSTPONED);
+}
+
+/* Would break: a transaction that is out of time keeps fetching a key
+ * listing. */
+ROUNDS_TEST(a_list_ends_when_the_round_gives_up)
+{
+    unsigned group;
+
+    set("a", "1");
+    add_script("keys", "*");
+    round_begin();
+    assert_int_equal(remote_walk(w.run.remote, KEY(""), 0, NULL, NULL),
+                     STATUS_INCOMPLETE);
+    remote_give_up(w.run.remote);
+    fetch_wanted_rows();
+    assert_true(remote_is_full(w.run.remote));
+    assert_false(remote_group_of(w.run.remote, slice_str("a"), &group));
 }
 
 static enum status filled(size_t room, struct lock_record record, bool *whole)
@@ -174,7 +191,7 @@ static enum status filled(size_t room, struct lock_record record, bool *whole)
     return remote_read(w.run.remote, KEY("a"), 0, &got, &size);
 }
 
-static void a_record_may_be_elsewhere_malformed_or_large(void **state UNUSED)
+ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large)
 {
     static uint8_t bytes[1000];
     const struct lock_record record = {LOCK_PRESENT, sizeof bytes,
@@ -222,7 +239,7 @@ static const char *states(enum read_call_where where, const struct slice *names,
     return st ? status_name(st) : text;
 }
 
-static void a_participant_gives_locked_records_up_to_a_size(void **state UNUSED)
+ROUNDS_TEST(a_participant_gives_locked_records_up_to_a_size)
 {
     const struct slice small[] = {
         KEY("a"), KEY("{a}none"), KEY("d"), KEY("b"),
@@ -277,7 +294,7 @@ static void peek_at_tree(void)
     assert_false(round_pass());
 }
 
-static void a_peeked_tree_is_locked_in_one_fetch(void **state UNUSED)
+ROUNDS_TEST(a_peeked_tree_is_locked_in_one_fetch)
 {
     peek_at_tree();
     peek();
@@ -289,7 +306,7 @@ static void a_peeked_tree_is_locked_in_one_fetch(void **state UNUSED)
     assert_string_equal(said(0), "'new'");
 }
 
-static void a_tree_that_changes_between_peeks_is_noticed(void **state UNUSED)
+ROUNDS_TEST(a_tree_that_changes_between_peeks_is_noticed)
 {
     peek_at_tree();
     call_beside("lset a 0 AN-ELEMENT-THAT-FILLS-THE-PAGES-OF-A-TREE");
@@ -299,7 +316,7 @@ static void a_tree_that_changes_between_peeks_is_noticed(void **state UNUSED)
 
 /* Would break: a list is renamed from a to d, in another slot of its group, and
  * a transaction that has locked only a keeps a page that then changes. */
-static void a_page_needs_the_lock_of_its_present_key(void **state UNUSED)
+ROUNDS_TEST(a_page_needs_the_lock_of_its_present_key)
 {
     peek_at_tree();
     call_beside("rename a d");
@@ -309,42 +326,4 @@ static void a_page_needs_the_lock_of_its_present_key(void **state UNUSED)
     while (!round_pass())
         continue;
     assert_string_equal(said(1), "'new'");
-}
-
-/* Would break: a transaction that is out of time keeps fetching a key
- * listing. */
-static void a_list_ends_when_the_round_gives_up(void **state UNUSED)
-{
-    unsigned group;
-
-    set("a", "1");
-    add_script("keys", "*");
-    round_begin();
-    assert_int_equal(remote_walk(w.run.remote, KEY(""), 0, NULL, NULL),
-                     STATUS_INCOMPLETE);
-    remote_give_up(w.run.remote);
-    fetch_wanted_rows();
-    assert_true(remote_is_full(w.run.remote));
-    assert_false(remote_group_of(w.run.remote, slice_str("a"), &group));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ROUNDS_TEST(a_long_value_comes_only_if_it_is_needed),
-        ROUNDS_TEST(a_chain_is_read_ahead_without_locks),
-        ROUNDS_TEST(below_level_7_that_takes_all_locks),
-        ROUNDS_TEST(reading_ahead_grows_only_with_the_work),
-        ROUNDS_TEST(an_earlier_time_is_checked_against_deadlines),
-        ROUNDS_TEST(a_list_has_each_key_once),
-        ROUNDS_TEST(a_list_needs_all_slots),
-        ROUNDS_TEST(a_list_ends_when_the_round_gives_up),
-        ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large),
-        ROUNDS_TEST(a_participant_gives_locked_records_up_to_a_size),
-        ROUNDS_TEST(a_peeked_tree_is_locked_in_one_fetch),
-        ROUNDS_TEST(a_tree_that_changes_between_peeks_is_noticed),
-        ROUNDS_TEST(a_page_needs_the_lock_of_its_present_key),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

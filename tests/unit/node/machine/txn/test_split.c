@@ -39,7 +39,7 @@ static void both(const char *line)
          *at; at++)                                                            \
     both(*at)
 
-static void strings_and_whole_keys(void **state UNUSED)
+ROUNDS_TEST(strings_and_whole_keys)
 {
     ALL_OF("mset a 1 b 2 a 3", "msetnx c 1 b 5", "pexpire a 700", "rename a c",
            "rename a b", "renamenx c b", "copy c a", "copy b a replace",
@@ -48,7 +48,7 @@ static void strings_and_whole_keys(void **state UNUSED)
            "set a 1; incr a; lpush a x; rename a c; incr c; copy c a");
 }
 
-static void lists(void **state UNUSED)
+ROUNDS_TEST(lists_work_across_groups)
 {
     ALL_OF("rpush a 9 8 7 6 5 4 3 2 1 0 a b c", "lmove a b left right",
            "lmove a b right left", "lmove a c left left", "rpoplpush c b",
@@ -59,7 +59,7 @@ static void lists(void **state UNUSED)
            "set 5 five; sort a alpha get * store c", "del b; sort b store c");
 }
 
-static void sets(void **state UNUSED)
+ROUNDS_TEST(sets_work_across_groups)
 {
     ALL_OF("sadd a 1 2 3 x; sadd b 3 4", "smove a b 3", "smove a c x",
            "smove a c none", "smove c b x", "sunionstore c a b",
@@ -70,7 +70,7 @@ static void sets(void **state UNUSED)
 }
 
 /* Would break: a stream loses its last ID, or disappears when it is empty. */
-static void streams(void **state UNUSED)
+ROUNDS_TEST(streams_work_across_groups)
 {
     ALL_OF("xadd a 5-1 f v; xadd a 6-1 g w; xdel a 6-1", "copy a b",
            "xread streams a b 0 0", "xadd b 6-1 f v", "xdel a 5-1",
@@ -79,7 +79,7 @@ static void streams(void **state UNUSED)
 
 /* Would break: a read of several streams delivers what its replicas do not
  * record, or a renamed stream loses its groups. */
-static void consumer_groups(void **state UNUSED)
+ROUNDS_TEST(consumer_groups_work_across_groups)
 {
     ALL_OF("xadd a 1 f v; xadd a 2 f v; xgroup create a g 0", "copy a b",
            "xreadgroup count 1 group g ann streams a b a > > >",
@@ -90,7 +90,7 @@ static void consumer_groups(void **state UNUSED)
 
 /* Stream consumers may exceed a quota by a limited amount. Would break: they
  * get no such allowance, or an unlimited one; or other commands get it too. */
-static void only_consumers_have_an_overdraft(void **state UNUSED)
+ROUNDS_TEST(only_consumers_have_an_overdraft)
 {
     ALL_OF("xadd a 1 f v; xgroup create a g 0", "copy a b");
     w.grant.bytes_left = 0;
@@ -102,7 +102,7 @@ static void only_consumers_have_an_overdraft(void **state UNUSED)
     both("xack a g 1; xack b g 1");
 }
 
-static void collections_of_many_pages(void **state UNUSED)
+ROUNDS_TEST(collections_of_many_pages)
 {
     static const char *const fills[] = {"rpush a", "hset a 0000001 v", "sadd a",
                                         "zadd a"};
@@ -118,7 +118,7 @@ static void collections_of_many_pages(void **state UNUSED)
 }
 
 /* Would break: the replicas pop different members than the reply lists. */
-static void later_calls_find_what_the_replicas_will(void **state UNUSED)
+ROUNDS_TEST(later_calls_find_what_the_replicas_will)
 {
     struct buf text = {0};
     char told[600];
@@ -132,7 +132,7 @@ static void later_calls_find_what_the_replicas_will(void **state UNUSED)
     buf_release(&text);
 }
 
-static void notifications_are_those_of_the_command(void **state UNUSED)
+ROUNDS_TEST(notifications_are_those_of_the_command)
 {
     across("rpush a x y");
     across("lmove a b left left");
@@ -147,7 +147,7 @@ static void notifications_are_those_of_the_command(void **state UNUSED)
     assert_string_equal(rig_key_events(rig_of("b")), "D:b:del:0 ");
 }
 
-static void a_default_ttl_is_given_to_new_values_only(void **state UNUSED)
+ROUNDS_TEST(a_default_ttl_is_given_to_new_values_only)
 {
     across("set c 1");
     w.run.default_ttl_ms = 500;
@@ -190,7 +190,7 @@ static const char *restore_fields(unsigned n, const char *option)
 
 /* Would break: a replica applies a large RESTORE in one step, or the value
  * arrives incomplete. */
-static void a_large_restore_is_committed_in_pieces(void **state UNUSED)
+ROUNDS_TEST(a_large_restore_is_committed_in_pieces)
 {
     enum { FIELDS = 40000 };
     struct rig *r = rig_of("a");
@@ -221,23 +221,4 @@ static void a_large_restore_is_committed_in_pieces(void **state UNUSED)
     assert_string_equal(rig_says(r, "hlen a"), "40000");
     assert_string_equal(rig_says(r, "pttl a"), "700");
     assert_string_equal(rig_says(r, "hpttl a fields 2 1 40000"), "[-1 500]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ROUNDS_TEST(strings_and_whole_keys),
-        ROUNDS_TEST(lists),
-        ROUNDS_TEST(sets),
-        ROUNDS_TEST(streams),
-        ROUNDS_TEST(consumer_groups),
-        ROUNDS_TEST(only_consumers_have_an_overdraft),
-        ROUNDS_TEST(collections_of_many_pages),
-        ROUNDS_TEST(later_calls_find_what_the_replicas_will),
-        ROUNDS_TEST(notifications_are_those_of_the_command),
-        ROUNDS_TEST(a_default_ttl_is_given_to_new_values_only),
-        ROUNDS_TEST(a_large_restore_is_committed_in_pieces),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,7 +42,21 @@ static void both(const struct operation *v, unsigned n, enum status expected)
     }
 }
 
-static void results_match_those_of_one_group(void **state UNUSED)
+ROUNDS_TEST(it_deletes_on_a_full_disk)
+{
+    const struct operation sets[] = {OP(SET, "a", "1"), OP(SET, "b", "2")};
+    const struct operation deletes[] = {OP(DELETE, "a", ""),
+                                        OP(DELETE, "b", "")};
+
+    both(sets, ARRAY_LEN(sets), STATUS_OK);
+    w.grant.disk_full = true;
+    both(deletes, ARRAY_LEN(deletes), STATUS_OK);
+    add(transaction(NULL, 0, sets, ARRAY_LEN(sets)));
+    round_run();
+    assert_int_equal(reply_of(0).status, STATUS_DISK_FULL);
+}
+
+ROUNDS_TEST(results_match_those_of_one_group)
 {
     const struct operation first[] = {
         OP(SET, "a", "1", .flags = OPERATION_TTL, .expire = 50),
@@ -61,6 +75,30 @@ static void results_match_those_of_one_group(void **state UNUSED)
     both(failing, ARRAY_LEN(failing), STATUS_NOT_A_NUMBER);
 }
 
+/* Breaks if a reply differs from the stored sum while the level is raised. */
+ROUNDS_TEST(floats_are_added_at_the_coordinators_level)
+{
+    static const char *const sums[] = {"0.30000000000000004", "0.3"};
+    struct operation v[] = {OP(SET, "a", "0.1"), OP(INCR_FLOAT, "a", "")};
+    struct buf room = {0};
+    struct layout_value a, b;
+
+    memcpy(&v[1].argument, &(double){0.2}, sizeof v[1].argument);
+    for (unsigned i = 0; i < 2; i++) {
+        w.run.level = 8 + i;
+        rig_of("a")->level = rig_of("b")->level = 9 - i;
+        add(transaction(NULL, 0, v, 2));
+        add(typed_exec((struct exec){0}, "set b 0.1; incrbyfloat b 0.2",
+                       &room));
+        round_run();
+        assert_true(rig_record(rig_of("a"), "a", &a));
+        assert_true(slice_equal(a.bytes, slice_str(sums[i])));
+        assert_true(rig_record(rig_of("b"), "b", &b));
+        assert_true(slice_equal(b.bytes, slice_str(sums[i])));
+    }
+    buf_release(&room);
+}
+
 /* Returns the version in the reply to the transaction's first operation. */
 static uint64_t version_told(unsigned task)
 {
@@ -74,7 +112,7 @@ static uint64_t version_told(unsigned task)
     return r.version;
 }
 
-static void replies_omit_versions_not_yet_known(void **state UNUSED)
+ROUNDS_TEST(replies_omit_versions_not_yet_known)
 {
     const struct operation set = OP(SET, "a", "1"), get = OP(GET, "a", "");
     struct compare same = {COMPARE_VERSION, RELATION_EQUAL, slice_str("a")};
@@ -99,7 +137,7 @@ static void replies_omit_versions_not_yet_known(void **state UNUSED)
     assert_int_equal(w.tasks[1].verdict, TASK_DEFERRED);
 }
 
-static void its_fence_holds_within_and_after_the_round(void **state UNUSED)
+ROUNDS_TEST(its_fence_holds_within_and_after_the_round)
 {
     const struct operation incr = OP(INCR, "a", "", .argument = 1);
     const struct operation late =
@@ -115,55 +153,4 @@ static void its_fence_holds_within_and_after_the_round(void **state UNUSED)
     round_run();
     assert_int_equal(reply_of(0).status, STATUS_FENCED);
     assert_true(rig_holds(rig_of("a"), "a", "1"));
-}
-
-static void it_deletes_on_a_full_disk(void **state UNUSED)
-{
-    const struct operation sets[] = {OP(SET, "a", "1"), OP(SET, "b", "2")};
-    const struct operation deletes[] = {OP(DELETE, "a", ""),
-                                        OP(DELETE, "b", "")};
-
-    both(sets, ARRAY_LEN(sets), STATUS_OK);
-    w.grant.disk_full = true;
-    both(deletes, ARRAY_LEN(deletes), STATUS_OK);
-    add(transaction(NULL, 0, sets, ARRAY_LEN(sets)));
-    round_run();
-    assert_int_equal(reply_of(0).status, STATUS_DISK_FULL);
-}
-
-/* Breaks if a reply differs from the stored sum while the level is raised. */
-static void floats_are_added_at_the_coordinators_level(void **state UNUSED)
-{
-    static const char *const sums[] = {"0.30000000000000004", "0.3"};
-    struct operation v[] = {OP(SET, "a", "0.1"), OP(INCR_FLOAT, "a", "")};
-    struct buf room = {0};
-    struct layout_value a, b;
-
-    memcpy(&v[1].argument, &(double){0.2}, sizeof v[1].argument);
-    for (unsigned i = 0; i < 2; i++) {
-        w.run.level = 8 + i;
-        rig_of("a")->level = rig_of("b")->level = 9 - i;
-        add(transaction(NULL, 0, v, 2));
-        add(typed_exec((struct exec){0}, "set b 0.1; incrbyfloat b 0.2",
-                       &room));
-        round_run();
-        assert_true(rig_record(rig_of("a"), "a", &a));
-        assert_true(slice_equal(a.bytes, slice_str(sums[i])));
-        assert_true(rig_record(rig_of("b"), "b", &b));
-        assert_true(slice_equal(b.bytes, slice_str(sums[i])));
-    }
-    buf_release(&room);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ROUNDS_TEST(it_deletes_on_a_full_disk),
-        ROUNDS_TEST(results_match_those_of_one_group),
-        ROUNDS_TEST(floats_are_added_at_the_coordinators_level),
-        ROUNDS_TEST(replies_omit_versions_not_yet_known),
-        ROUNDS_TEST(its_fence_holds_within_and_after_the_round),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,7 +2,24 @@
  * committed. */
 #include "tests/unit/node/machine/txn/rounds.h"
 
-static void each_sees_the_writes_before_it(void **state UNUSED)
+/* Would break: a transaction's reply and writes together overflow the log entry
+ * that records its commit. */
+ROUNDS_TEST(writes_are_staged_beside_the_largest_reply)
+{
+    w.run.slow = true;
+    rig_says(rig_of("a"), "setrange a 1000000 x");
+    add_line("get a; incr b");
+    round_run();
+    assert_false(w.run.large);
+    rig_says(rig_of("a"), "setrange a 16777215 x");
+    add_line("get a; incr b");
+    round_run();
+    assert_true(w.run.large);
+    assert_int_equal(reply_of(0).status, STATUS_OK);
+    assert_true(reply_of(0).value.size > VALUE_BYTES_MAX);
+}
+
+ROUNDS_TEST(each_sees_the_writes_before_it)
 {
     add_line("incr a; incr b");
     add_line("rename a c");
@@ -16,7 +33,7 @@ static void each_sees_the_writes_before_it(void **state UNUSED)
 
 /* Would break: the coordinator commits writes of a transaction that ran before
  * all its records were fetched. */
-static void one_that_guesses_leaves_no_writes(void **state UNUSED)
+ROUNDS_TEST(one_that_guesses_leaves_no_writes)
 {
     size_t bytes;
 
@@ -32,7 +49,7 @@ static void one_that_guesses_leaves_no_writes(void **state UNUSED)
     assert_int_equal(w.run.writes[0].size, bytes);
 }
 
-static void a_lost_group_holds_up_only_those_that_need_it(void **state UNUSED)
+ROUNDS_TEST(a_lost_group_holds_up_only_those_that_need_it)
 {
     w.lost = 1; /* the group of key b */
     w.senders[2] = 7;
@@ -57,7 +74,7 @@ static void add_watching(const char *key, uint64_t version, uint64_t deadline)
     buf_release(&check);
 }
 
-static void a_key_written_in_the_round_counts_as_changed(void **state UNUSED)
+ROUNDS_TEST(a_key_written_in_the_round_counts_as_changed)
 {
     uint64_t version;
 
@@ -77,7 +94,7 @@ static void a_key_written_in_the_round_counts_as_changed(void **state UNUSED)
     assert_string_equal(said(5), "!NOT_MET");
 }
 
-static void limits_refuse_only_what_adds(void **state UNUSED)
+ROUNDS_TEST(limits_refuse_only_what_adds)
 {
     w.grant.keys_left = 2;
     add_line("mset a 1 b 1 c 1");
@@ -94,7 +111,7 @@ static void limits_refuse_only_what_adds(void **state UNUSED)
     assert_string_equal(across("del b c"), "2");
 }
 
-static void a_large_one_has_a_round_of_its_own(void **state UNUSED)
+ROUNDS_TEST(a_large_one_has_a_round_of_its_own)
 {
     static const char large[] = "incr a; incr b; incr a; incr b; incr a";
 
@@ -117,21 +134,15 @@ static void a_large_one_has_a_round_of_its_own(void **state UNUSED)
     assert_string_equal(rig_says(rig_of("a"), "get a"), "'3'");
 }
 
-/* Would break: a transaction's reply and writes together overflow the log entry
- * that records its commit. */
-static void writes_are_staged_beside_the_largest_reply(void **state UNUSED)
+/* Would break: a slow node refuses a valid MSET or RESTORE as too large. */
+ROUNDS_TEST(plain_commands_may_run_longer_than_scripts)
 {
     w.run.slow = true;
-    rig_says(rig_of("a"), "setrange a 1000000 x");
-    add_line("get a; incr b");
-    round_run();
-    assert_false(w.run.large);
-    rig_says(rig_of("a"), "setrange a 16777215 x");
-    add_line("get a; incr b");
-    round_run();
-    assert_true(w.run.large);
-    assert_int_equal(reply_of(0).status, STATUS_OK);
-    assert_true(reply_of(0).value.size > VALUE_BYTES_MAX);
+    w.step_ms = 2000;
+    assert_string_equal(across("incr a; incr b; incr c"), "[1 1 1]");
+    assert_int_equal(w.passes, 2);
+    w.step_ms = 10000;
+    assert_string_equal(across("incr a; incr b; incr c"), "!TOO_LARGE");
 }
 
 static void return_20_mib(void *arg UNUSED, struct script_context *c UNUSED,
@@ -168,13 +179,14 @@ static bool sets_answer_aside(unsigned level, unsigned flags, size_t most)
 
 /* Would break: a script with a 20 MiB reply is executed although its sender has
  * no way to fetch that reply. */
-static void long_answers_need_level_7_and_a_flag(void **state UNUSED)
+ROUNDS_TEST(long_answers_need_level_7_and_a_flag)
 {
     assert_true(sets_answer_aside(7, EVAL_LONG_REPLY, 21 << 20));
     assert_false(sets_answer_aside(7, EVAL_LONG_REPLY, 20 << 20));
     assert_false(sets_answer_aside(6, EVAL_LONG_REPLY, 21 << 20));
     assert_false(sets_answer_aside(7, 0, 21 << 20));
 }
+
 static void run_xdelex(void *arg UNUSED, struct script_context *c,
                        const struct eval *script UNUSED, struct buf *answer)
 {
@@ -187,40 +199,11 @@ static void run_xdelex(void *arg UNUSED, struct script_context *c,
 
 /* Would break: a script across groups commits a command that the replicas of an
  * earlier release cannot apply. */
-static void a_script_cannot_use_commands_above_the_level(void **state UNUSED)
+ROUNDS_TEST(a_script_cannot_use_commands_above_the_level)
 {
     w.run.level = LEVEL_OF_ROUNDS;
     w.script = run_xdelex;
     add_script("any", "");
     round_run();
     assert_non_null(strstr(said(0), "all nodes to be upgraded"));
-}
-
-/* Would break: a slow node refuses a valid MSET or RESTORE as too large. */
-static void plain_commands_may_run_longer_than_scripts(void **state UNUSED)
-{
-    w.run.slow = true;
-    w.step_ms = 2000;
-    assert_string_equal(across("incr a; incr b; incr c"), "[1 1 1]");
-    assert_int_equal(w.passes, 2);
-    w.step_ms = 10000;
-    assert_string_equal(across("incr a; incr b; incr c"), "!TOO_LARGE");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ROUNDS_TEST(writes_are_staged_beside_the_largest_reply),
-        ROUNDS_TEST(each_sees_the_writes_before_it),
-        ROUNDS_TEST(one_that_guesses_leaves_no_writes),
-        ROUNDS_TEST(a_lost_group_holds_up_only_those_that_need_it),
-        ROUNDS_TEST(a_key_written_in_the_round_counts_as_changed),
-        ROUNDS_TEST(limits_refuse_only_what_adds),
-        ROUNDS_TEST(a_large_one_has_a_round_of_its_own),
-        ROUNDS_TEST(plain_commands_may_run_longer_than_scripts),
-        ROUNDS_TEST(long_answers_need_level_7_and_a_flag),
-        ROUNDS_TEST(a_script_cannot_use_commands_above_the_level),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

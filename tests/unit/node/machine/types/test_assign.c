@@ -31,7 +31,7 @@ static bool assign(struct caller *c, struct assign_head head,
     return st == STATUS_OK;
 }
 
-static void the_first_piece_replaces_and_the_others_add(void **state)
+CALLER_TEST(the_first_piece_replaces_and_the_others_add)
 {
     struct caller *c = *state;
     struct assign_head head = {.first = true, .deadline = c->clock_ms + 50};
@@ -51,7 +51,7 @@ static void the_first_piece_replaces_and_the_others_add(void **state)
     assert_says(c, "pttl k", "-1");
 }
 
-static void only_a_key_that_was_there_is_reported_deleted(void **state)
+CALLER_TEST(only_a_key_that_was_there_is_reported_deleted)
 {
     const struct assign_head head = {ASSIGN_ABSENT, true, {KEY_EVENT_DEL}};
     struct caller *c = *state;
@@ -63,7 +63,7 @@ static void only_a_key_that_was_there_is_reported_deleted(void **state)
     assert_string_equal(caller_key_events(c), "");
 }
 
-static void a_malformed_one_changes_nothing(void **state)
+CALLER_TEST(a_malformed_one_changes_nothing)
 {
     static const uint8_t note[1000];
     struct assign_head head = {LAYOUT_TYPE_ZSET, true};
@@ -79,15 +79,4 @@ static void a_malformed_one_changes_nothing(void **state)
     assert_false(assign(c, (struct assign_head){0, true, {0, KEY_EVENT_NEXT}},
                         BYTES("")));
     assert_says(c, "get k", "'v'");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(the_first_piece_replaces_and_the_others_add),
-        CALLER_TEST(only_a_key_that_was_there_is_reported_deleted),
-        CALLER_TEST(a_malformed_one_changes_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,26 @@
 /* test_bitmap.c - BITPOS, BITOP and BITFIELD. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
-static void bits_are_found_within_their_range(void **state)
+/* BITOP DIFF, DIFF1, ANDOR and ONE pad short sources with zeros. The sources
+ * are ASCII digits, so each byte is 0x30 plus its digit. */
+CALLER_TEST(bitop_compares_sources_of_different_sizes)
+{
+    static const char *const cases[][2] = {{"DIFF", "[2 2 0]"},
+                                           {"DIFF1", "[12 4 53]"},
+                                           {"ANDOR", "[49 49 0]"},
+                                           {"ONE", "[14 6 53]"}};
+    struct caller *c = *state;
+
+    caller_says(c, "MSET x 333333333 y 5555555555 z 9");
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        caller_says(c, "BITOP %s d x y none z", cases[i][0]);
+        assert_says(c, "BITFIELD d GET u8 #0 GET u8 #8 GET u8 #9", cases[i][1]);
+    }
+}
+
+CALLER_TEST(bits_are_found_within_their_range)
 {
     struct caller *c = *state;
 
@@ -27,7 +39,7 @@ static void bits_are_found_within_their_range(void **state)
 
 /* Would break: a short source is padded with ones, or a source is overwritten
  * before it is read. */
-static void strings_are_combined(void **state)
+CALLER_TEST(strings_are_combined)
 {
     struct caller *c = *state;
 
@@ -44,7 +56,7 @@ static void strings_are_combined(void **state)
     assert_string_equal(caller_key_events(c), "del:a ");
 }
 
-static void fields_overflow_as_asked(void **state)
+CALLER_TEST(fields_overflow_as_asked)
 {
     struct caller *c = *state;
 
@@ -61,7 +73,7 @@ static void fields_overflow_as_asked(void **state)
     assert_says(c, "strlen k", "13");
 }
 
-static void a_bad_field_changes_nothing(void **state)
+CALLER_TEST(a_bad_field_changes_nothing)
 {
     struct caller *c = *state;
 
@@ -73,34 +85,4 @@ static void a_bad_field_changes_nothing(void **state)
                 "-ERR BITFIELD_RO only supports the GET subcommand");
     assert_says(c, "bitfield k get u8 0", "[0]");
     assert_says(c, "exists k", "0");
-}
-
-/* BITOP DIFF, DIFF1, ANDOR and ONE pad short sources with zeros. The sources
- * are ASCII digits, so each byte is 0x30 plus its digit. */
-static void bitop_compares_sources_of_different_sizes(void **state)
-{
-    static const char *const cases[][2] = {{"DIFF", "[2 2 0]"},
-                                           {"DIFF1", "[12 4 53]"},
-                                           {"ANDOR", "[49 49 0]"},
-                                           {"ONE", "[14 6 53]"}};
-    struct caller *c = *state;
-
-    caller_says(c, "MSET x 333333333 y 5555555555 z 9");
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
-        caller_says(c, "BITOP %s d x y none z", cases[i][0]);
-        assert_says(c, "BITFIELD d GET u8 #0 GET u8 #8 GET u8 #9", cases[i][1]);
-    }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(bitop_compares_sources_of_different_sizes),
-        CALLER_TEST(bits_are_found_within_their_range),
-        CALLER_TEST(strings_are_combined),
-        CALLER_TEST(fields_overflow_as_asked),
-        CALLER_TEST(a_bad_field_changes_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

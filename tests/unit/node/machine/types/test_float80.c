@@ -1,10 +1,6 @@
 /* test_float80.c - sums with mantissas of 64 bits. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <float.h>
 #include <math.h>
 #include <stdio.h>
@@ -28,9 +24,8 @@ static const char *sum(const char *a, const char *b)
     return (const char *)text.data;
 }
 
-static void sums_are_those_of_redis_on_x86(void **state)
+TEST(sums_are_those_of_redis_on_x86)
 {
-    (void)state;
     assert_string_equal(sum("0.1", "0.2"), "0.3");
     assert_string_equal(sum("10.50", "0.1"), "10.6");
     assert_string_equal(sum("1000.1", "0.1"), "1000.19999999999999996");
@@ -45,7 +40,7 @@ static void sums_are_those_of_redis_on_x86(void **state)
     assert_string_equal(sum("-Infinity", "1"), "infinite");
 }
 
-static void what_is_no_number_is_refused(void **state)
+TEST(what_is_no_number_is_refused)
 {
     static const char *const texts[] = {
         "", " 1", "1 ", "-", ".", "e5", "1e", "1e+", "0x", "0xp1", "1..2",
@@ -53,7 +48,6 @@ static void what_is_no_number_is_refused(void **state)
         "0x1p16384", "0x1p-16447"};
     static char digits[FLOAT80_TEXT_SIZE + 1];
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_LEN(texts); i++)
         assert_string_equal(sum(texts[i], "0"), "none");
     assert_string_equal(sum("0e99999999999999999999", "4e-4951"), "0");
@@ -82,14 +76,13 @@ static void any_number(struct rng *r, char *text, size_t size)
 
 /* Random sums must equal those of x87 long double. Where long double is
  * something else (other CPUs, valgrind), they only have to be close. */
-static void any_sums_agree_with_long_double(void **state)
+TEST(any_sums_agree_with_long_double)
 {
     static char expected[FLOAT80_TEXT_SIZE];
     volatile long double one = 1;
     bool same = LDBL_MANT_DIG == 64 && one + LDBL_EPSILON > one;
     struct rng r = {1};
 
-    (void)state;
     for (int i = 0; i < 10000; i++) {
         char a[80], b[80], *end;
         long double x, y;
@@ -108,15 +101,4 @@ static void any_sums_agree_with_long_double(void **state)
         end[-(end[-1] == '.')] = '\0';
         assert_string_equal(sum(a, b), strcmp(expected, "-0") ? expected : "0");
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sums_are_those_of_redis_on_x86),
-        cmocka_unit_test(what_is_no_number_is_refused),
-        cmocka_unit_test(any_sums_agree_with_long_double),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

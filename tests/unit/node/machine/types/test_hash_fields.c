@@ -1,11 +1,6 @@
 /* test_hash_fields.c - import and export of whole hashes with field
  * deadlines. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/types/hash_fields.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
@@ -37,7 +32,7 @@ static void export(struct call *c, void *arg)
                      note, arg);
 }
 
-static void expired_fields_neither_come_in_nor_go_out(void **state)
+MOCK_TEST(expired_fields_neither_come_in_nor_go_out)
 {
     struct mock_host *s = *state;
     struct buf names = {0};
@@ -50,13 +45,4 @@ static void expired_fields_neither_come_in_nor_go_out(void **state)
     assert_int_equal(mock_do(s, export, &names), STATUS_OK);
     assert_true(slice_equal(buf_slice(&names), slice_str("ad")));
     buf_release(&names);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(expired_fields_neither_come_in_nor_go_out),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

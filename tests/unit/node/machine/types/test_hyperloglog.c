@@ -1,10 +1,5 @@
 /* test_hyperloglog.c - PFADD, PFCOUNT and PFMERGE. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
@@ -16,7 +11,7 @@ static void add(struct caller *c, const char *key, int from, int to)
 }
 
 /* The counts and the size are those of Valkey 9.1. */
-static void both_encodings_count_as_redis_does(void **state)
+CALLER_TEST(both_encodings_count_as_redis_does)
 {
     struct caller *c = *state;
 
@@ -38,7 +33,7 @@ static void both_encodings_count_as_redis_does(void **state)
 
 /* Would break: a count that Redis cached stays in use after an element is
  * added. */
-static void a_cached_count_holds_until_a_change(void **state)
+CALLER_TEST(a_cached_count_holds_until_a_change)
 {
     struct caller *c = *state;
 
@@ -51,7 +46,7 @@ static void a_cached_count_holds_until_a_change(void **state)
 
 /* Would break: a damaged sparse HyperLogLog causes a write beyond the
  * registers, or a read beyond the value. */
-static void damaged_values_are_errors(void **state)
+CALLER_TEST(damaged_values_are_errors)
 {
     static const char *const tails[] = {"\x7f", "\x7f\xff", "\x83", "\x01"};
     const char *corrupt = "-INVALIDOBJ Corrupted HLL object detected";
@@ -72,7 +67,7 @@ static void damaged_values_are_errors(void **state)
 }
 
 /* Would break: the estimator divides by zero. */
-static void full_registers_give_the_largest_count(void **state)
+CALLER_TEST(full_registers_give_the_largest_count)
 {
     struct caller *c = *state;
 
@@ -81,16 +76,4 @@ static void full_registers_give_the_largest_count(void **state)
     assert_says(c, "setrange k 0 HYLL", "12304");
     assert_says(c, "bitfield k set u8 #4 0", "[255]");
     assert_says(c, "pfcount k", "9223372036854775807");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(both_encodings_count_as_redis_does),
-        CALLER_TEST(a_cached_count_holds_until_a_change),
-        CALLER_TEST(damaged_values_are_errors),
-        CALLER_TEST(full_registers_give_the_largest_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

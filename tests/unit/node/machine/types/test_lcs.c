@@ -1,14 +1,9 @@
 /* test_lcs.c - LCS. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
-static void common_bytes_are_found_with_their_places(void **state)
+CALLER_TEST(common_bytes_are_found_with_their_places)
 {
     struct caller *c = *state;
 
@@ -23,7 +18,7 @@ static void common_bytes_are_found_with_their_places(void **state)
 }
 
 /* Would break: two large values would hold up a node for hours. */
-static void what_it_cannot_do_is_an_error(void **state)
+CALLER_TEST(what_it_cannot_do_is_an_error)
 {
     struct caller *c = *state;
 
@@ -36,14 +31,4 @@ static void what_it_cannot_do_is_an_error(void **state)
     assert_says(c, "sadd s m", "1");
     assert_says(c, "lcs a s",
                 "-ERR The specified keys must contain string values");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(common_bytes_are_found_with_their_places),
-        CALLER_TEST(what_it_cannot_do_is_an_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* test_number.c - floats read and written. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/types/number.h"
 
 /* Would break: replicas or releases store different text for the same sum. */
-static void the_shortest_text_is_written(void **state UNUSED)
+TEST(the_shortest_text_is_written)
 {
     static const struct {
         double number;
@@ -29,7 +24,7 @@ static void the_shortest_text_is_written(void **state UNUSED)
     }
 }
 
-static void only_finite_decimals_are_read(void **state UNUSED)
+TEST(only_finite_decimals_are_read)
 {
     static const char *const none[] = {"", " 1", "1 ", "inf", "nan", "0x10",
                                        "1e400"};
@@ -37,14 +32,4 @@ static void only_finite_decimals_are_read(void **state UNUSED)
 
     for (unsigned i = 0; i < ARRAY_LEN(none); i++)
         assert_false(number_parse(slice_str(none[i]), &number));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_shortest_text_is_written),
-        cmocka_unit_test(only_finite_decimals_are_read),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
 /* test_sort.c - SORT and SORT_RO. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
-static void elements_are_sorted_within_a_limit(void **state)
+CALLER_TEST(elements_are_sorted_within_a_limit)
 {
     struct caller *c = *state;
 
@@ -33,7 +28,7 @@ static void elements_are_sorted_within_a_limit(void **state)
 
 /* Would break: elements that compare equal are stored in an order that depends
  * on each replica's qsort(). */
-static void patterns_name_strings_and_fields(void **state)
+CALLER_TEST(patterns_name_strings_and_fields)
 {
     struct caller *c = *state;
 
@@ -50,7 +45,7 @@ static void patterns_name_strings_and_fields(void **state)
                 "['arrow' null]");
 }
 
-static void the_result_replaces_what_is_stored(void **state)
+CALLER_TEST(the_result_replaces_what_is_stored)
 {
     struct caller *c = *state;
 
@@ -63,15 +58,4 @@ static void the_result_replaces_what_is_stored(void **state)
     assert_says(c, "ttl l", "-1");
     assert_says(c, "sort none store l", "0");
     assert_string_equal(caller_key_events(c), "del:l ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(elements_are_sorted_within_a_limit),
-        CALLER_TEST(patterns_name_strings_and_fields),
-        CALLER_TEST(the_result_replaces_what_is_stored),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

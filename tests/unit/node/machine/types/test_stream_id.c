@@ -1,14 +1,10 @@
 /* test_stream_id.c - stream IDs as text and as sortable keys. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/types/stream_id.h"
 
 /* Would break: an oversized ID wraps around, or a partial ID is accepted. */
-static void only_ids_are_ids(void **state UNUSED)
+TEST(only_ids_are_ids)
 {
     static const char *const wrong[] = {"", "-", "1-", "-1", "1-2-3", "x",
                                         "18446744073709551616"};
@@ -21,7 +17,7 @@ static void only_ids_are_ids(void **state UNUSED)
 }
 
 /* Would break: entries are not stored in ID order. */
-static void names_sort_as_ids(void **state UNUSED)
+TEST(names_sort_as_ids)
 {
     uint8_t a[STREAM_ID_BYTES], b[STREAM_ID_BYTES];
     struct slice low = stream_id_name(a, stream_id_of(255, 256));
@@ -29,14 +25,4 @@ static void names_sort_as_ids(void **state UNUSED)
 
     assert_true(slice_compare(low, high) < 0);
     assert_true(stream_id_named(low) == stream_id_of(255, 256));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_ids_are_ids),
-        cmocka_unit_test(names_sort_as_ids),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
 /* test_type_hash.c - hash commands. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
-static void fields_are_set_read_and_removed(void **state)
+CALLER_TEST(fields_are_set_read_and_removed)
 {
     struct caller *c = *state;
 
@@ -30,7 +25,7 @@ static void fields_are_set_read_and_removed(void **state)
     assert_says(c, "RPUSH h gone", "1");
 }
 
-static void a_hash_that_is_not_there_is_empty(void **state)
+CALLER_TEST(a_hash_that_is_not_there_is_empty)
 {
     struct caller *c = *state;
 
@@ -45,7 +40,7 @@ static void a_hash_that_is_not_there_is_empty(void **state)
 
 /* An HSET of the same value counts as a write, and a failed HSETNX does not.
  * WATCH and notifications depend on this. */
-static void setting_writes_even_what_was_there_but_not_with_nx(void **state)
+CALLER_TEST(setting_writes_even_what_was_there_but_not_with_nx)
 {
     struct caller *c = *state;
 
@@ -56,7 +51,7 @@ static void setting_writes_even_what_was_there_but_not_with_nx(void **state)
     assert_true(scratch_host_wrote(c->scratch));
 }
 
-static void fields_count_in_integers(void **state)
+CALLER_TEST(fields_count_in_integers)
 {
     struct caller *c = *state;
 
@@ -71,7 +66,7 @@ static void fields_count_in_integers(void **state)
                 "-ERR value is not an integer or out of range");
 }
 
-static void fields_count_in_floats(void **state)
+CALLER_TEST(fields_count_in_floats)
 {
     struct caller *c = *state;
 
@@ -87,7 +82,7 @@ static void fields_count_in_floats(void **state)
     assert_says(c, "HINCRBYFLOAT h g 1", "-ERR hash value is not a float");
 }
 
-static void arguments_are_checked_before_the_type(void **state)
+CALLER_TEST(arguments_are_checked_before_the_type)
 {
     struct caller *c = *state;
 
@@ -98,18 +93,4 @@ static void arguments_are_checked_before_the_type(void **state)
     assert_says(c, "HSETNX s a 1",
                 "-WRONGTYPE Operation against a key holding the wrong kind of "
                 "value");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(fields_are_set_read_and_removed),
-        CALLER_TEST(a_hash_that_is_not_there_is_empty),
-        CALLER_TEST(setting_writes_even_what_was_there_but_not_with_nx),
-        CALLER_TEST(fields_count_in_integers),
-        CALLER_TEST(fields_count_in_floats),
-        CALLER_TEST(arguments_are_checked_before_the_type),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

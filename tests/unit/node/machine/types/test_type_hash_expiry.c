@@ -1,11 +1,6 @@
 /* test_type_hash_expiry.c - commands for the expiry of hash fields. The clock
  * starts at 1,000,000 ms. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
@@ -13,7 +8,7 @@
     "-ERR numfields should be greater than 0 and match the provided number "   \
     "of fields"
 
-static void deadlines_are_set_read_and_removed(void **state)
+CALLER_TEST(deadlines_are_set_read_and_removed)
 {
     struct caller *c = *state;
 
@@ -38,7 +33,7 @@ static void deadlines_are_set_read_and_removed(void **state)
 
 /* Would break: a command returns an expired field that has not been swept
  * yet. */
-static void an_expired_field_is_absent_for_every_command(void **state)
+CALLER_TEST(an_expired_field_is_absent_for_every_command)
 {
     struct caller *c = *state;
 
@@ -68,7 +63,7 @@ static void an_expired_field_is_absent_for_every_command(void **state)
     assert_string_equal(caller_key_events(c), "hexpired:h1 hdel:h1 del:h1 ");
 }
 
-static void the_key_goes_with_its_last_field(void **state)
+CALLER_TEST(the_key_goes_with_its_last_field)
 {
     struct caller *c = *state;
 
@@ -87,7 +82,7 @@ static void the_key_goes_with_its_last_field(void **state)
     assert_says(c, "PTTL h", "-1");
 }
 
-static void setting_clears_a_deadline_and_counting_keeps_it(void **state)
+CALLER_TEST(setting_clears_a_deadline_and_counting_keeps_it)
 {
     struct caller *c = *state;
 
@@ -101,7 +96,7 @@ static void setting_clears_a_deadline_and_counting_keeps_it(void **state)
     assert_says(c, "HTTL h FIELDS 6 a b c d e f", "[-1 -1 9 9 9 -1]");
 }
 
-static void hsetex_sets_all_or_nothing(void **state)
+CALLER_TEST(hsetex_sets_all_or_nothing)
 {
     struct caller *c = *state;
 
@@ -117,7 +112,7 @@ static void hsetex_sets_all_or_nothing(void **state)
                         "hset:h hexpire:h hexpired:h del:h ");
 }
 
-static void hgetex_and_hgetdel_tell_what_they_change(void **state)
+CALLER_TEST(hgetex_and_hgetdel_tell_what_they_change)
 {
     struct caller *c = *state;
 
@@ -133,7 +128,7 @@ static void hgetex_and_hgetdel_tell_what_they_change(void **state)
     assert_string_equal(caller_key_events(c), "hdel:h del:h ");
 }
 
-static void wrong_arguments_are_refused(void **state)
+CALLER_TEST(wrong_arguments_are_refused)
 {
     struct caller *c = *state;
 
@@ -155,7 +150,7 @@ static void wrong_arguments_are_refused(void **state)
 
 /* Would break: a script could commit after a field that it read has expired; or
  * one that reads its own short-lived field never could. */
-static void a_script_relies_on_the_fields_that_it_found(void **state)
+CALLER_TEST(a_script_relies_on_the_fields_that_it_found)
 {
     struct caller *c = *state;
 
@@ -168,20 +163,4 @@ static void a_script_relies_on_the_fields_that_it_found(void **state)
     assert_true(scratch_host_relied(c->scratch) == UINT64_MAX);
     assert_says(c, "HLEN h", "3");
     assert_int_equal(scratch_host_relied(c->scratch), 1000050);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(deadlines_are_set_read_and_removed),
-        CALLER_TEST(an_expired_field_is_absent_for_every_command),
-        CALLER_TEST(the_key_goes_with_its_last_field),
-        CALLER_TEST(setting_clears_a_deadline_and_counting_keeps_it),
-        CALLER_TEST(hsetex_sets_all_or_nothing),
-        CALLER_TEST(hgetex_and_hgetdel_tell_what_they_change),
-        CALLER_TEST(wrong_arguments_are_refused),
-        CALLER_TEST(a_script_relies_on_the_fields_that_it_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,9 @@
 /* test_type_key.c - commands on keys of any type. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
-static void keys_of_any_type_are_counted_and_deleted(void **state)
+CALLER_TEST(keys_of_any_type_are_counted_and_deleted)
 {
     struct caller *c = *state;
 
@@ -22,7 +17,7 @@ static void keys_of_any_type_are_counted_and_deleted(void **state)
     assert_says(c, "type h", "+none");
 }
 
-static void deadlines_change_by_their_conditions(void **state)
+CALLER_TEST(deadlines_change_by_their_conditions)
 {
     struct caller *c = *state;
 
@@ -48,7 +43,7 @@ static void deadlines_change_by_their_conditions(void **state)
 }
 
 /* Would break: a copy would share its pages with the original. */
-static void keys_are_renamed_and_copied(void **state)
+CALLER_TEST(keys_are_renamed_and_copied)
 {
     struct caller *c = *state;
 
@@ -76,7 +71,7 @@ static void keys_are_renamed_and_copied(void **state)
     assert_non_null(strstr(caller_says(c, "copy s t db 2"), "another data"));
 }
 
-static void encodings_are_those_of_redis(void **state)
+CALLER_TEST(encodings_are_those_of_redis)
 {
     struct caller *c = *state;
 
@@ -100,16 +95,4 @@ static void encodings_are_those_of_redis(void **state)
                 "-ERR wrong number of arguments for 'object|encoding' command");
     assert_says(c, "object fly s",
                 "-ERR unknown subcommand 'fly'. Try OBJECT HELP.");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(keys_of_any_type_are_counted_and_deleted),
-        CALLER_TEST(deadlines_change_by_their_conditions),
-        CALLER_TEST(keys_are_renamed_and_copied),
-        CALLER_TEST(encodings_are_those_of_redis),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_type_list.c - list commands. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
@@ -13,7 +8,7 @@
     "-WRONGTYPE Operation against a key holding the wrong kind of value"
 #define NO_INTEGER "-ERR value is not an integer or out of range"
 
-static void values_are_pushed_and_popped_at_both_ends(void **state)
+CALLER_TEST(values_are_pushed_and_popped_at_both_ends)
 {
     struct caller *c = *state;
 
@@ -36,7 +31,7 @@ static void values_are_pushed_and_popped_at_both_ends(void **state)
                 "-ERR wrong number of arguments for 'rpop' command");
 }
 
-static void the_first_key_that_has_something_is_popped(void **state)
+CALLER_TEST(the_first_key_that_has_something_is_popped)
 {
     struct caller *c = *state;
 
@@ -57,7 +52,7 @@ static void the_first_key_that_has_something_is_popped(void **state)
                 "-ERR count should be greater than 0");
 }
 
-static void a_value_moves_to_another_list_or_around_its_own(void **state)
+CALLER_TEST(a_value_moves_to_another_list_or_around_its_own)
 {
     struct caller *c = *state;
 
@@ -78,7 +73,7 @@ static void a_value_moves_to_another_list_or_around_its_own(void **state)
     assert_string_equal(caller_key_events(c), "rpush:l rpop:m del:m ");
 }
 
-static void places_count_from_both_ends(void **state)
+CALLER_TEST(places_count_from_both_ends)
 {
     struct caller *c = *state;
 
@@ -105,7 +100,7 @@ static void places_count_from_both_ends(void **state)
     assert_says(c, "LLEN l", "0");
 }
 
-static void values_are_found_by_rank_and_count(void **state)
+CALLER_TEST(values_are_found_by_rank_and_count)
 {
     struct caller *c = *state;
 
@@ -123,7 +118,7 @@ static void values_are_found_by_rank_and_count(void **state)
                         "-ERR RANK can't be zero", 23);
 }
 
-static void values_are_inserted_and_removed_by_value(void **state)
+CALLER_TEST(values_are_inserted_and_removed_by_value)
 {
     struct caller *c = *state;
 
@@ -143,7 +138,7 @@ static void values_are_inserted_and_removed_by_value(void **state)
     assert_false(scratch_host_wrote(c->scratch));
 }
 
-static void a_large_list_loses_values_all_over_in_few_rounds(void **state)
+MOCK_TEST(a_large_list_loses_values_all_over_in_few_rounds)
 {
     struct mock_host *s = *state;
 
@@ -159,19 +154,4 @@ static void a_large_list_loses_values_all_over_in_few_rounds(void **state)
     assert_int_equal(strlen(mock_reply(s, "RPOPLPUSH m m")), 3002);
     assert_string_equal(mock_reply(s, "LPOS m %03000d", 1), "0");
     mock_check(s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(values_are_pushed_and_popped_at_both_ends),
-        CALLER_TEST(the_first_key_that_has_something_is_popped),
-        CALLER_TEST(a_value_moves_to_another_list_or_around_its_own),
-        CALLER_TEST(places_count_from_both_ends),
-        CALLER_TEST(values_are_found_by_rank_and_count),
-        CALLER_TEST(values_are_inserted_and_removed_by_value),
-        MOCK_TEST(a_large_list_loses_values_all_over_in_few_rounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

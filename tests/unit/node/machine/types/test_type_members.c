@@ -1,10 +1,6 @@
 /* test_type_members.c - scans and random picks of elements. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "node/machine/collection/collection.h"
@@ -14,7 +10,7 @@
 #define says(s, line, expected)                                                \
     assert_string_equal(mock_reply(s, line), expected)
 
-static void a_small_collection_is_scanned_whole(void **state)
+MOCK_TEST(a_small_collection_is_scanned_whole)
 {
     struct mock_host *s = *state;
 
@@ -45,7 +41,7 @@ static unsigned tally(const char *text, unsigned *times)
     return n;
 }
 
-static void a_large_one_is_scanned_in_steps(void **state)
+MOCK_TEST(a_large_one_is_scanned_in_steps)
 {
     struct mock_host *s = *state;
     unsigned long long cursor = 0;
@@ -64,7 +60,7 @@ static void a_large_one_is_scanned_in_steps(void **state)
     says(s, "SSCAN s -1", "['0' []]");
 }
 
-static void a_pattern_cannot_keep_a_node_busy(void **state)
+MOCK_TEST(a_pattern_cannot_keep_a_node_busy)
 {
     struct mock_host *s = *state;
 
@@ -82,7 +78,7 @@ static void put_score(struct call *c, void *arg)
     collection_end(k, KEY_EVENT_NONE);
 }
 
-static void scores_are_texts_in_scans_and_doubles_elsewhere(void **state)
+MOCK_TEST(scores_are_texts_in_scans_and_doubles_elsewhere)
 {
     struct mock_host *s = *state;
 
@@ -93,7 +89,7 @@ static void scores_are_texts_in_scans_and_doubles_elsewhere(void **state)
     says(s, "ZRANDMEMBER z 1 WITHVALUES", "-ERR syntax error");
 }
 
-static void counts_of_picks_are_checked_and_bounded(void **state)
+MOCK_TEST(counts_of_picks_are_checked_and_bounded)
 {
     struct mock_host *s = *state;
 
@@ -116,7 +112,7 @@ static void counts_of_picks_are_checked_and_bounded(void **state)
 
 /* SRANDMEMBER picks uniformly, although a page holds fewer large members than
  * small ones. */
-static void every_member_is_as_likely_as_any_other(void **state)
+MOCK_TEST(every_member_is_as_likely_as_any_other)
 {
     struct mock_host *s = *state;
     unsigned again[200] = {0}, different[200] = {0};
@@ -141,7 +137,7 @@ static void every_member_is_as_likely_as_any_other(void **state)
     }
 }
 
-static void popped_members_are_those_that_went(void **state)
+MOCK_TEST(popped_members_are_those_that_went)
 {
     struct mock_host *s = *state;
     unsigned times[1000] = {0};
@@ -157,7 +153,7 @@ static void popped_members_are_those_that_went(void **state)
     assert_int_equal(s->pages, 0);
 }
 
-static void a_pop_tells_what_it_did(void **state)
+CALLER_TEST(a_pop_tells_what_it_did)
 {
     struct caller *c = *state;
 
@@ -172,7 +168,7 @@ static void a_pop_tells_what_it_did(void **state)
     assert_string_equal(caller_key_events(c), "spop:s del:s ");
 }
 
-static void memory_usage_is_what_quotas_count(void **state)
+CALLER_TEST(memory_usage_is_what_quotas_count)
 {
     struct caller *c = *state;
 
@@ -186,21 +182,4 @@ static void memory_usage_is_what_quotas_count(void **state)
                 "-ERR wrong number of arguments for 'memory|usage' command");
     assert_says(c, "MEMORY DOCTOR",
                 "-ERR unknown subcommand 'DOCTOR'. There is MEMORY USAGE.");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(a_small_collection_is_scanned_whole),
-        MOCK_TEST(a_large_one_is_scanned_in_steps),
-        MOCK_TEST(a_pattern_cannot_keep_a_node_busy),
-        MOCK_TEST(scores_are_texts_in_scans_and_doubles_elsewhere),
-        MOCK_TEST(counts_of_picks_are_checked_and_bounded),
-        MOCK_TEST(every_member_is_as_likely_as_any_other),
-        MOCK_TEST(popped_members_are_those_that_went),
-        CALLER_TEST(a_pop_tells_what_it_did),
-        CALLER_TEST(memory_usage_is_what_quotas_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

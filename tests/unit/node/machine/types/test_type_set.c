@@ -1,10 +1,6 @@
 /* test_type_set.c - commands that change and combine sets. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdio.h>
 
 #include "tests/unit/node/machine/calls/caller.h"
@@ -13,7 +9,7 @@
 #define WRONG_TYPE                                                             \
     "-WRONGTYPE Operation against a key holding the wrong kind of value"
 
-static void members_are_added_once_and_removed(void **state)
+CALLER_TEST(members_are_added_once_and_removed)
 {
     struct caller *c = *state;
 
@@ -28,7 +24,7 @@ static void members_are_added_once_and_removed(void **state)
     assert_says(c, "SMEMBERS s", "set[]");
 }
 
-static void a_member_moves_from_set_to_set(void **state)
+CALLER_TEST(a_member_moves_from_set_to_set)
 {
     struct caller *c = *state;
 
@@ -46,7 +42,7 @@ static void a_member_moves_from_set_to_set(void **state)
     assert_string_equal(caller_key_events(c), "srem:s del:s ");
 }
 
-static void sets_are_intersected_united_and_subtracted(void **state)
+CALLER_TEST(sets_are_intersected_united_and_subtracted)
 {
     struct caller *c = *state;
 
@@ -63,7 +59,7 @@ static void sets_are_intersected_united_and_subtracted(void **state)
     assert_says(c, "SINTER none l", WRONG_TYPE);
 }
 
-static void a_result_replaces_whatever_its_key_holds(void **state)
+CALLER_TEST(a_result_replaces_whatever_its_key_holds)
 {
     struct caller *c = *state;
 
@@ -83,7 +79,7 @@ static void a_result_replaces_whatever_its_key_holds(void **state)
     assert_false(scratch_host_wrote(c->scratch));
 }
 
-static void common_members_are_counted_up_to_a_limit(void **state)
+CALLER_TEST(common_members_are_counted_up_to_a_limit)
 {
     struct caller *c = *state;
 
@@ -97,7 +93,7 @@ static void common_members_are_counted_up_to_a_limit(void **state)
     assert_says(c, "SINTERCARD 1 a LIMIT -1", "-ERR LIMIT can't be negative");
 }
 
-static void a_large_result_may_replace_one_of_its_sources(void **state)
+MOCK_TEST(a_large_result_may_replace_one_of_its_sources)
 {
     struct mock_host *s = *state;
 
@@ -113,7 +109,7 @@ static void a_large_result_may_replace_one_of_its_sources(void **state)
 
 /* A command with 100,000 keys must not take quadratic time to check which of
  * them it has already opened. */
-static void a_call_may_have_very_many_keys(void **state)
+MOCK_TEST(a_call_may_have_very_many_keys)
 {
     struct mock_host *s = *state;
     struct buf keys = {0};
@@ -127,19 +123,4 @@ static void a_call_may_have_very_many_keys(void **state)
     assert_string_equal(mock_reply(s, "SUNION %s 777", (char *)keys.data),
                         "set['a' 'b']");
     buf_release(&keys);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(members_are_added_once_and_removed),
-        CALLER_TEST(a_member_moves_from_set_to_set),
-        CALLER_TEST(sets_are_intersected_united_and_subtracted),
-        CALLER_TEST(a_result_replaces_whatever_its_key_holds),
-        CALLER_TEST(common_members_are_counted_up_to_a_limit),
-        MOCK_TEST(a_large_result_may_replace_one_of_its_sources),
-        MOCK_TEST(a_call_may_have_very_many_keys),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,11 @@
 /* test_type_stream.c - entries are added, read and trimmed. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: an ID is assigned twice, for example after its entry was
  * deleted. */
-static void ids_only_grow(void **state)
+CALLER_TEST(ids_only_grow)
 {
     struct caller *c = *state;
 
@@ -30,7 +26,7 @@ static void ids_only_grow(void **state)
 }
 
 /* Would break: a reader misses an entry, or gets its last one again. */
-static void entries_are_read_by_id(void **state)
+CALLER_TEST(entries_are_read_by_id)
 {
     struct caller *c = *state;
 
@@ -47,7 +43,7 @@ static void entries_are_read_by_id(void **state)
 }
 
 /* Would break: a stream with a bound grows forever, or keeps too little. */
-static void trimming_is_exact_or_by_hundreds(void **state)
+CALLER_TEST(trimming_is_exact_or_by_hundreds)
 {
     struct caller *c = *state;
 
@@ -59,15 +55,4 @@ static void trimming_is_exact_or_by_hundreds(void **state)
     assert_says(c, "XADD s MAXLEN = 1 * f v", "'1000000-0'");
     assert_string_equal(caller_key_events(c), "xadd:s xtrim:s ");
     assert_says(c, "XLEN s", "1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(ids_only_grow),
-        CALLER_TEST(entries_are_read_by_id),
-        CALLER_TEST(trimming_is_exact_or_by_hundreds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

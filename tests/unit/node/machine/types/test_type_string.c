@@ -1,17 +1,57 @@
 /* test_type_string.c - string commands. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 #define WRONG                                                                  \
     "-WRONGTYPE Operation against a key holding the wrong kind of value"
 
-static void values_are_set_by_their_options(void **state)
+CALLER_TEST(conditions_compare_values_or_digests)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "set k hello ifne hello", "+OK");
+    assert_says(c, "digest k", "'9555e8555c62dcfd'");
+    assert_says(c, "set k b ifdne 9555E8555C62DCFD", "null");
+    /* Redis 8.8.0 sends two replies to the first, and accepts the others. */
+    assert_says(c, "set k b ifdne 95 get",
+                "-ERR must be exactly 16 hexadecimal characters");
+    assert_says(c, "set k b ifne a xx", "-ERR syntax error");
+    assert_says(c, "set k b ifne a ifne b", "-ERR syntax error");
+    assert_says(c, "delex k ifne hello", "0");
+    assert_says(c, "delex k ifdeq 9555e8555c62dcfd", "1");
+    assert_says(c, "digest k", "null");
+}
+
+CALLER_TEST(msetex_sets_all_keys_or_none)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "msetex 2 a 1 b 2 nx ex 50", "1");
+    assert_string_equal(caller_key_events(c), "set:a expire:a set:b expire:b ");
+    assert_says(c, "msetex 2 a 3 c 4 xx", "0");
+    assert_says(c, "msetex 2 a 3 c", "-ERR syntax error");
+    assert_says(c, "msetex 2 b 5 c 6 keepttl", "1");
+    assert_says(c, "mget a b c", "['1' '5' '6']");
+    assert_says(c, "ttl b", "50");
+    assert_says(c, "ttl c", "-1");
+}
+
+CALLER_TEST(a_value_is_replaced_or_deleted_only_if_it_is_equal)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "set k a ifeq \"\"", "null");
+    assert_says(c, "set k a", "+OK");
+    assert_says(c, "set k b ifeq aa get", "'a'");
+    assert_says(c, "set k b ifeq a nx", "-ERR syntax error");
+    assert_says(c, "set k b ifeq a", "+OK");
+    assert_says(c, "delifeq k a", "0");
+    assert_says(c, "delifeq k b", "1");
+    assert_string_equal(caller_key_events(c), "del:k ");
+}
+
+CALLER_TEST(values_are_set_by_their_options)
 {
     struct caller *c = *state;
 
@@ -39,7 +79,7 @@ static void values_are_set_by_their_options(void **state)
                 "-ERR wrong number of arguments for 'mset' command");
 }
 
-static void numbers_keep_their_deadline(void **state)
+CALLER_TEST(numbers_keep_their_deadline)
 {
     struct caller *c = *state;
 
@@ -57,7 +97,7 @@ static void numbers_keep_their_deadline(void **state)
     assert_says(c, "incrbyfloat n 1", "-ERR value is not a valid float");
 }
 
-static void parts_are_read_and_written(void **state)
+CALLER_TEST(parts_are_read_and_written)
 {
     struct caller *c = *state;
 
@@ -79,7 +119,7 @@ static void parts_are_read_and_written(void **state)
 }
 
 /* Would break: a string command exposes or changes a collection's raw bytes. */
-static void other_types_are_no_strings(void **state)
+CALLER_TEST(other_types_are_no_strings)
 {
     static const char *const lines[] = {
         "get h", "getdel h", "getex h ex 0", "getset h v", "set h v get",
@@ -95,64 +135,4 @@ static void other_types_are_no_strings(void **state)
     assert_says(c, "setnx h v", "0");
     assert_says(c, "set h v", "+OK");
     assert_says(c, "get h", "'v'");
-}
-
-static void a_value_is_replaced_or_deleted_only_if_it_is_equal(void **state)
-{
-    struct caller *c = *state;
-
-    assert_says(c, "set k a ifeq \"\"", "null");
-    assert_says(c, "set k a", "+OK");
-    assert_says(c, "set k b ifeq aa get", "'a'");
-    assert_says(c, "set k b ifeq a nx", "-ERR syntax error");
-    assert_says(c, "set k b ifeq a", "+OK");
-    assert_says(c, "delifeq k a", "0");
-    assert_says(c, "delifeq k b", "1");
-    assert_string_equal(caller_key_events(c), "del:k ");
-}
-
-static void msetex_sets_all_keys_or_none(void **state)
-{
-    struct caller *c = *state;
-
-    assert_says(c, "msetex 2 a 1 b 2 nx ex 50", "1");
-    assert_string_equal(caller_key_events(c), "set:a expire:a set:b expire:b ");
-    assert_says(c, "msetex 2 a 3 c 4 xx", "0");
-    assert_says(c, "msetex 2 a 3 c", "-ERR syntax error");
-    assert_says(c, "msetex 2 b 5 c 6 keepttl", "1");
-    assert_says(c, "mget a b c", "['1' '5' '6']");
-    assert_says(c, "ttl b", "50");
-    assert_says(c, "ttl c", "-1");
-}
-
-static void conditions_compare_values_or_digests(void **state)
-{
-    struct caller *c = *state;
-
-    assert_says(c, "set k hello ifne hello", "+OK");
-    assert_says(c, "digest k", "'9555e8555c62dcfd'");
-    assert_says(c, "set k b ifdne 9555E8555C62DCFD", "null");
-    /* Redis 8.8.0 sends two replies to the first, and accepts the others. */
-    assert_says(c, "set k b ifdne 95 get",
-                "-ERR must be exactly 16 hexadecimal characters");
-    assert_says(c, "set k b ifne a xx", "-ERR syntax error");
-    assert_says(c, "set k b ifne a ifne b", "-ERR syntax error");
-    assert_says(c, "delex k ifne hello", "0");
-    assert_says(c, "delex k ifdeq 9555e8555c62dcfd", "1");
-    assert_says(c, "digest k", "null");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(conditions_compare_values_or_digests),
-        CALLER_TEST(msetex_sets_all_keys_or_none),
-        CALLER_TEST(a_value_is_replaced_or_deleted_only_if_it_is_equal),
-        CALLER_TEST(values_are_set_by_their_options),
-        CALLER_TEST(numbers_keep_their_deadline),
-        CALLER_TEST(parts_are_read_and_written),
-        CALLER_TEST(other_types_are_no_strings),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_type_zset.c - members, ranks and pops. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -11,7 +7,7 @@
 
 /* Would break: a member is there twice, or has a score that an option
  * forbids. */
-static void options_decide_what_is_added(void **state)
+CALLER_TEST(options_decide_what_is_added)
 {
     struct caller *c = *state;
 
@@ -29,7 +25,7 @@ static void options_decide_what_is_added(void **state)
 }
 
 /* Would break: half of a command stays although it failed. */
-static void an_error_changes_nothing(void **state)
+CALLER_TEST(an_error_changes_nothing)
 {
     struct caller *c = *state;
 
@@ -44,7 +40,7 @@ static void an_error_changes_nothing(void **state)
 }
 
 /* Would break: ranks in a large set are wrong at page boundaries. */
-static void ranks_hold_in_a_large_set(void **state)
+CALLER_TEST(ranks_hold_in_a_large_set)
 {
     struct caller *c = *state;
     enum { N = 3000 };
@@ -62,7 +58,7 @@ static void ranks_hold_in_a_large_set(void **state)
 }
 
 /* Would break: a worker gets the wrong end, or an empty set stays. */
-static void pops_take_from_either_end(void **state)
+CALLER_TEST(pops_take_from_either_end)
 {
     struct caller *c = *state;
 
@@ -76,16 +72,4 @@ static void pops_take_from_either_end(void **state)
     assert_string_equal(caller_key_events(c), "zpopmax:z del:z ");
     assert_says(c, "BZMPOP 0 1 z MIN", "noarray");
     assert_says(c, "BZPOPMAX z 0", "noarray");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(options_decide_what_is_added),
-        CALLER_TEST(an_error_changes_nothing),
-        CALLER_TEST(ranks_hold_in_a_large_set),
-        CALLER_TEST(pops_take_from_either_end),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_zset_combine.c - unions, intersections, differences. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
@@ -16,7 +12,7 @@ static void fill(struct caller *c)
 
 /* Would break: weights are applied to the wrong key, or scores are aggregated
  * wrongly. */
-static void scores_are_weighed_and_aggregated(void **state)
+CALLER_TEST(scores_are_weighed_and_aggregated)
 {
     struct caller *c = *state;
 
@@ -35,7 +31,7 @@ static void scores_are_weighed_and_aggregated(void **state)
 }
 
 /* Would break: the result overwrites a source that is still being read. */
-static void the_target_may_be_a_source(void **state)
+CALLER_TEST(the_target_may_be_a_source)
 {
     struct caller *c = *state;
 
@@ -48,7 +44,7 @@ static void the_target_may_be_a_source(void **state)
 }
 
 /* Would break: arguments past the end of the command are read. */
-static void wrong_arguments_are_reported(void **state)
+CALLER_TEST(wrong_arguments_are_reported)
 {
     struct caller *c = *state;
 
@@ -62,7 +58,7 @@ static void wrong_arguments_are_reported(void **state)
 
 /* Would break: one command keeps its group busy for minutes, since each member
  * is looked up in each source but pages count toward the limit only once. */
-static void members_times_sources_are_bounded(void **state)
+CALLER_TEST(members_times_sources_are_bounded)
 {
     enum { N = 4096 }; /* N * N is the limit */
     struct caller *c = *state;
@@ -82,16 +78,4 @@ static void members_times_sources_are_bounded(void **state)
     assert_string_equal(caller_says(c, "ZDIFF %d%s", N, (char *)keys.data),
                         "!TOO_LARGE");
     buf_release(&keys);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(scores_are_weighed_and_aggregated),
-        CALLER_TEST(the_target_may_be_a_source),
-        CALLER_TEST(wrong_arguments_are_reported),
-        CALLER_TEST(members_times_sources_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

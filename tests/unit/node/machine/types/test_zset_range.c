@@ -1,14 +1,10 @@
 /* test_zset_range.c - ranges by rank, score and name. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: an inclusive or exclusive bound, or a limit, is off by one. */
-static void ends_are_open_or_closed(void **state)
+CALLER_TEST(ends_are_open_or_closed)
 {
     struct caller *c = *state;
 
@@ -26,7 +22,7 @@ static void ends_are_open_or_closed(void **state)
 }
 
 /* Would break: a prefix search also returns adjacent members. */
-static void names_have_ranges_too(void **state)
+CALLER_TEST(names_have_ranges_too)
 {
     struct caller *c = *state;
 
@@ -40,7 +36,7 @@ static void names_have_ranges_too(void **state)
 }
 
 /* Would break: trimming a sliding window removes members inside it. */
-static void ranges_are_removed_and_stored(void **state)
+CALLER_TEST(ranges_are_removed_and_stored)
 {
     struct caller *c = *state;
 
@@ -54,15 +50,4 @@ static void ranges_are_removed_and_stored(void **state)
                 "pairs['m698' 698d 'm699' 699d]");
     assert_says(c, "ZRANGESTORE z none 0 -1", "0");
     assert_string_equal(caller_key_events(c), "del:z ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(ends_are_open_or_closed),
-        CALLER_TEST(names_have_ranges_too),
-        CALLER_TEST(ranges_are_removed_and_stored),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -37,8 +37,10 @@ static unsigned walk(struct cold *c, struct read_batches *r, unsigned enough,
     return prefetched;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, cold_setup, cold_teardown)
+
 /* Would break: a long range takes quadratic time. */
-static void batches_double_and_cache_hits_need_none(void **state)
+FIXTURE_TEST(batches_double_and_cache_hits_need_none)
 {
     struct read_batches first = {.cold = true}, second = {.cold = true};
 
@@ -48,14 +50,14 @@ static void batches_double_and_cache_hits_need_none(void **state)
 }
 
 /* Would break: LPOS reads a whole list for a match near its head. */
-static void a_walk_that_ends_early_reads_one_batch(void **state)
+FIXTURE_TEST(a_walk_that_ends_early_reads_one_batch)
 {
     struct read_batches r = {.cold = true};
 
     assert_int_equal(walk(*state, &r, 3, false), READ_POOL_DEPTH);
 }
 
-static void dependent_reads_end_up_in_order(void **state)
+FIXTURE_TEST(dependent_reads_end_up_in_order)
 {
     struct read_batches r = {.cold = true};
 
@@ -63,7 +65,7 @@ static void dependent_reads_end_up_in_order(void **state)
 }
 
 /* Would break: 32 elements of 16 MiB are in memory at once. */
-static void large_elements_are_read_in_order(void **state)
+FIXTURE_TEST(large_elements_are_read_in_order)
 {
     const struct layout_collection head = {
         .tree = 1, .count = 8, .bytes = 8 << 20, .pages = 9};
@@ -82,17 +84,4 @@ static void large_elements_are_read_in_order(void **state)
     assert_int_equal(walk(c, &r, BLOCKS, false), 0);
     write_set_release(&set);
     buf_release(&key);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, cold_setup, cold_teardown)
-        T(batches_double_and_cache_hits_need_none),
-        T(a_walk_that_ends_early_reads_one_batch),
-        T(dependent_reads_end_up_in_order),
-        T(large_elements_are_read_in_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -56,7 +56,7 @@ static void finish(struct batch *b)
 }
 
 /* Would break: a GET waits for all reads of another client's HGETALL. */
-static void a_single_read_overtakes_a_batch(void **state UNUSED)
+TEST(a_single_read_overtakes_a_batch)
 {
     static struct batch many, one;
 
@@ -72,7 +72,7 @@ static void a_single_read_overtakes_a_batch(void **state UNUSED)
 }
 
 /* Would break: clients' scans keep a group from applying its log. */
-static void a_full_lane_does_not_delay_another(void **state UNUSED)
+TEST(a_full_lane_does_not_delay_another)
 {
     static struct batch scans, fetch;
 
@@ -83,13 +83,11 @@ static void a_full_lane_does_not_delay_another(void **state UNUSED)
     finish(&scans);
 }
 
-int main(void)
+static int set_deadline(void **state)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_single_read_overtakes_a_batch),
-        cmocka_unit_test(a_full_lane_does_not_delay_another),
-    };
-
+    (void)state;
     alarm(120); /* a failure shows as a hang */
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return 0;
 }
+
+TEST_GROUP(set_deadline, NULL)

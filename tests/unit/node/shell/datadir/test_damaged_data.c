@@ -20,7 +20,8 @@ static void wait_gone(struct peer_test *f, const char *path)
 
 /* Breaks if a damaged replica's data is deleted before its replacement votes,
  * or is never deleted. */
-static void what_is_left_stays_until_its_successor_votes(void **state)
+TEST_WITH(what_is_left_stays_until_its_successor_votes,
+          setup_active, peer_teardown)
 {
     struct peer_test *f = *state;
     uint64_t id;
@@ -48,7 +49,7 @@ static void what_is_left_stays_until_its_successor_votes(void **state)
 }
 
 /* Breaks if writes are refused for lack of space while old data is kept. */
-static void what_is_left_gives_way_to_what_is_new(void **state)
+TEST_WITH(what_is_left_gives_way_to_what_is_new, setup_active, peer_teardown)
 {
     struct peer_test *f = *state;
 
@@ -63,17 +64,4 @@ static void what_is_left_gives_way_to_what_is_new(void **state)
     daemon_wait_said(f->d, "the disk is nearly full");
     wait_gone(f, "groups/1.damaged");
     ask_again(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            what_is_left_stays_until_its_successor_votes, setup_active,
-            peer_teardown),
-        cmocka_unit_test_setup_teardown(what_is_left_gives_way_to_what_is_new,
-                                        setup_active, peer_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,8 +107,10 @@ static void make_accepted(const char *path)
     datadir_close(&d);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Would break: the first start of a node; two nodes with one identity. */
-static void fresh_directories_are_blank_and_differ(void **state)
+FIXTURE_TEST(fresh_directories_are_blank_and_differ)
 {
     struct datadir a, b;
 
@@ -126,7 +128,7 @@ static void fresh_directories_are_blank_and_differ(void **state)
 
 /* Would break: peers refuse a boot counter that does not grow, or take an old
  * process of this node for the new one. */
-static void every_open_counts_a_boot_of_the_same_directory(void **state)
+FIXTURE_TEST(every_open_counts_a_boot_of_the_same_directory)
 {
     uint8_t id[ID_BYTES];
     struct datadir d;
@@ -144,7 +146,7 @@ static void every_open_counts_a_boot_of_the_same_directory(void **state)
 
 /* Would break: after a restart the node would not know its cluster, and a
  * second cluster init could take it. */
-static void accepted_cluster_and_map_come_back(void **state)
+FIXTURE_TEST(accepted_cluster_and_map_come_back)
 {
     struct cluster_map *map;
     struct datadir d;
@@ -171,7 +173,7 @@ static void accepted_cluster_and_map_come_back(void **state)
 }
 
 /* Would break: saving the map that is in use would free it. */
-static void saving_the_own_map_again_keeps_it(void **state)
+FIXTURE_TEST(saving_the_own_map_again_keeps_it)
 {
     struct datadir d;
 
@@ -184,7 +186,7 @@ static void saving_the_own_map_again_keeps_it(void **state)
 
 /* Would break: two daemons writing one log. The lock is between processes, so
  * a child has to try. */
-static void second_process_is_refused_and_told_the_first(void **state)
+FIXTURE_TEST(second_process_is_refused_and_told_the_first)
 {
     char pid_text[32], error[DATADIR_ERROR_SIZE];
     struct datadir d, second;
@@ -210,7 +212,7 @@ static void second_process_is_refused_and_told_the_first(void **state)
 
 /* Would break: a flipped bit anywhere in the identity would be believed: a
  * wrong boot counter, another directory's id. */
-static void damaged_identity_is_refused_at_every_byte(void **state)
+FIXTURE_TEST(damaged_identity_is_refused_at_every_byte)
 {
     const char *file = path_of(*state, "identity");
     struct datadir d;
@@ -237,7 +239,7 @@ static void damaged_identity_is_refused_at_every_byte(void **state)
 
 /* Would break: a file cut by a crash of the file system would be read beyond
  * its end, or believed in part. */
-static void cut_or_longer_identity_is_refused(void **state)
+FIXTURE_TEST(cut_or_longer_identity_is_refused)
 {
     const char *file = path_of(*state, "identity");
     struct datadir d;
@@ -261,7 +263,7 @@ static void cut_or_longer_identity_is_refused(void **state)
 }
 
 /* Would break: an older program would guess at what a newer one wrote. */
-static void files_of_a_newer_version_are_named(void **state)
+FIXTURE_TEST(files_of_a_newer_version_are_named)
 {
     make_accepted(*state);
     set_level(path_of(*state, "map"), 2);
@@ -273,7 +275,7 @@ static void files_of_a_newer_version_are_named(void **state)
 
 /* Would break: a state that no program of ours writes would index beyond the
  * list of their names. */
-static void unknown_init_state_is_damage(void **state)
+FIXTURE_TEST(unknown_init_state_is_damage)
 {
     const char *file = path_of(*state, "identity");
     struct datadir d;
@@ -296,7 +298,7 @@ static void unknown_init_state_is_damage(void **state)
 
 /* Would break: without its identity a directory would come up as a new node,
  * and forget what its replicas have voted and acknowledged. */
-static void missing_identity_beside_data_is_refused(void **state)
+FIXTURE_TEST(missing_identity_beside_data_is_refused)
 {
     static const char *const left[] = {"wal", "groups", "map"};
     struct datadir d;
@@ -317,7 +319,7 @@ static void missing_identity_beside_data_is_refused(void **state)
 }
 
 /* Would break: the cold start would follow a damaged map. */
-static void damaged_or_missing_map_is_refused(void **state)
+FIXTURE_TEST(damaged_or_missing_map_is_refused)
 {
     const char *file = path_of(*state, "map");
     struct datadir d;
@@ -346,7 +348,7 @@ static void damaged_or_missing_map_is_refused(void **state)
 
 /* Would break: one bad block would take a node out whose log and replicas are
  * whole. */
-static void a_damaged_or_missing_file_heals_from_its_copy(void **state)
+FIXTURE_TEST(a_damaged_or_missing_file_heals_from_its_copy)
 {
     static const char *const names[] = {"identity", "map", "lineage"};
     struct datadir d;
@@ -380,7 +382,7 @@ static void a_damaged_or_missing_file_heals_from_its_copy(void **state)
 
 /* Would break: a node would be out although all but its name is there, and the
  * map has that. */
-static void a_lost_identity_is_taken_from_the_map(void **state)
+FIXTURE_TEST(a_lost_identity_is_taken_from_the_map)
 {
     char error[DATADIR_ERROR_SIZE];
     struct cluster_map *map;
@@ -422,7 +424,7 @@ static void a_lost_identity_is_taken_from_the_map(void **state)
 
 /* Would break: the message tells to put back the identity from any backup; an
  * old count in it must not make the node an older copy of itself. */
-static void an_identity_from_a_backup_goes_on_counting(void **state)
+FIXTURE_TEST(an_identity_from_a_backup_goes_on_counting)
 {
     const char *file = path_of(*state, "identity");
     struct datadir d;
@@ -445,7 +447,7 @@ static void an_identity_from_a_backup_goes_on_counting(void **state)
 
 /* Would break: who was refused would come back by a restart; and nobody could
  * ever end it. */
-static void a_refusal_lasts_until_somebody_decides(void **state)
+FIXTURE_TEST(a_refusal_lasts_until_somebody_decides)
 {
     char error[DATADIR_ERROR_SIZE];
     struct datadir d;
@@ -469,7 +471,7 @@ static void a_refusal_lasts_until_somebody_decides(void **state)
 
 /* Would break: status would count each hour as a start; or the others would be
  * told of a boot that a restart does not know. */
-static void a_mark_is_a_boot_but_no_start(void **state)
+FIXTURE_TEST(a_mark_is_a_boot_but_no_start)
 {
     struct datadir d;
     uint64_t number;
@@ -520,7 +522,7 @@ static int told_the_owner(const char *path)
 
 /* Would break: after one start as root the node's own user would be told that
  * its data is damaged. */
-static void files_of_another_user_are_named_as_such(void **state)
+FIXTURE_TEST(files_of_another_user_are_named_as_such)
 {
     static const char *const own[] = {"", "lock", "wal"};
     const char *dir = path_of(*state, "data");
@@ -539,7 +541,7 @@ static void files_of_another_user_are_named_as_such(void **state)
 
 /* Would break: a map copied from another cluster's node would lead this one's
  * replicas to strangers. */
-static void map_of_another_cluster_is_refused(void **state)
+FIXTURE_TEST(map_of_another_cluster_is_refused)
 {
     const char *one = path_of(*state, "one"), *two = path_of(*state, "two");
     struct datadir d;
@@ -555,7 +557,7 @@ static void map_of_another_cluster_is_refused(void **state)
 
 /* Would break: a stop between map and identity in the first step of init: the
  * node is still blank, and takes another cluster's map. */
-static void map_without_accepted_identity_counts_for_nothing(void **state)
+FIXTURE_TEST(map_without_accepted_identity_counts_for_nothing)
 {
     struct cluster_map *map;
     struct datadir d;
@@ -576,12 +578,11 @@ static void map_without_accepted_identity_counts_for_nothing(void **state)
 }
 
 /* Would break: acknowledged writes on a disk that forgets them. */
-static void memory_file_systems_are_refused_unless_wanted(void **state)
+FIXTURE_TEST(memory_file_systems_are_refused_unless_wanted)
 {
     char dir[] = "/dev/shm/coat-shell.XXXXXX", error[DATADIR_ERROR_SIZE];
     struct datadir d;
 
-    (void)state;
     if (!dir_in_memory("/dev/shm"))
         skip();
     assert_non_null(mkdtemp(dir));
@@ -597,7 +598,7 @@ static void memory_file_systems_are_refused_unless_wanted(void **state)
 }
 
 /* Would break: errors that do not say which directory, or a buffer overrun. */
-static void impossible_places_are_named(void **state)
+FIXTURE_TEST(impossible_places_are_named)
 {
     char error[DATADIR_ERROR_SIZE], name[4200];
     struct datadir d;
@@ -612,7 +613,7 @@ static void impossible_places_are_named(void **state)
 }
 
 /* Would break: closing what could not be opened. */
-static void closing_twice_is_harmless(void **state)
+FIXTURE_TEST(closing_twice_is_harmless)
 {
     struct datadir d;
 
@@ -621,35 +622,4 @@ static void closing_twice_is_harmless(void **state)
     datadir_close(&d);
     assert_string_equal(init_state_name(INIT_STATE_BLANK), "blank");
     assert_string_equal(init_state_name(INIT_STATE_ACTIVE), "serving");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, scratch_setup, scratch_teardown)
-        T(fresh_directories_are_blank_and_differ),
-        T(every_open_counts_a_boot_of_the_same_directory),
-        T(accepted_cluster_and_map_come_back),
-        T(saving_the_own_map_again_keeps_it),
-        T(second_process_is_refused_and_told_the_first),
-        T(damaged_identity_is_refused_at_every_byte),
-        T(cut_or_longer_identity_is_refused),
-        T(files_of_a_newer_version_are_named),
-        T(unknown_init_state_is_damage),
-        T(missing_identity_beside_data_is_refused),
-        T(damaged_or_missing_map_is_refused),
-        T(a_damaged_or_missing_file_heals_from_its_copy),
-        T(a_lost_identity_is_taken_from_the_map),
-        T(an_identity_from_a_backup_goes_on_counting),
-        T(a_refusal_lasts_until_somebody_decides),
-        T(a_mark_is_a_boot_but_no_start),
-        T(files_of_another_user_are_named_as_such),
-        T(map_of_another_cluster_is_refused),
-        T(map_without_accepted_identity_counts_for_nothing),
-        T(memory_file_systems_are_refused_unless_wanted),
-        T(impossible_places_are_named),
-        T(closing_twice_is_harmless),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

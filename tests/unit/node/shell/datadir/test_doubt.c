@@ -52,7 +52,7 @@ static bool is_role(struct daemon *d, const char *role)
 }
 
 /* Would break: a restart would bring an older copy back in. */
-static void refused_data_neither_leads_nor_answers(void **state)
+TEST_WITH(refused_data_neither_leads_nor_answers, setup, teardown)
 {
     struct daemon *d = *state;
     struct ask a;
@@ -69,7 +69,7 @@ static void refused_data_neither_leads_nor_answers(void **state)
 
 /* Would break: who has decided would have to do so at each start; or the node
  * would keep out of elections for ever. */
-static void a_decision_brings_it_back_for_good(void **state)
+TEST_WITH(a_decision_brings_it_back_for_good, setup, teardown)
 {
     static const char *const how[] = {"--refused-data=catch-up",
                                       "--refused-data=lose-writes"};
@@ -95,15 +95,4 @@ static void a_decision_brings_it_back_for_good(void **state)
         setup(state);
         d = *state;
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(refused_data_neither_leads_nor_answers,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_decision_brings_it_back_for_good,
-                                        setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

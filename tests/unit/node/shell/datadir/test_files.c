@@ -20,8 +20,10 @@ static void must_hold(const char *dir, const char *name, const char *text)
     buf_release(&b);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Would break: a node that cannot read back who it is. */
-static void replaced_files_hold_the_last_content(void **state)
+FIXTURE_TEST(replaced_files_hold_the_last_content)
 {
     const char *dir = *state;
 
@@ -35,7 +37,7 @@ static void replaced_files_hold_the_last_content(void **state)
 }
 
 /* Would break: a map larger than one read() would come back cut. */
-static void long_files_are_read_to_their_end(void **state)
+FIXTURE_TEST(long_files_are_read_to_their_end)
 {
     struct buf in = {0}, out = {0};
 
@@ -52,7 +54,7 @@ static void long_files_are_read_to_their_end(void **state)
 /* Would break: a stop between writing and renaming would take the identity
  * with it. What a stopped replacement left must neither be read nor be in the
  * way of the next one. */
-static void interrupted_replacement_leaves_the_old_content(void **state)
+FIXTURE_TEST(interrupted_replacement_leaves_the_old_content)
 {
     const char *dir = *state;
 
@@ -88,7 +90,7 @@ static int replace_with_a_limit(const char *dir)
 }
 
 /* Would break: a full disk would destroy what it cannot replace. */
-static void failed_write_is_reported_and_changes_nothing(void **state)
+FIXTURE_TEST(failed_write_is_reported_and_changes_nothing)
 {
     assert_int_equal(file_replace(*state, "f", slice_str("old")), STATUS_OK);
     assert_int_equal(replace_with_a_limit(*state), STATUS_IO_ERROR);
@@ -97,7 +99,7 @@ static void failed_write_is_reported_and_changes_nothing(void **state)
 
 /* Would break: "there is none yet" and "it cannot be read" would be one, and a
  * node with an unreadable identity would take a new one. */
-static void missing_and_unreadable_are_told_apart(void **state)
+FIXTURE_TEST(missing_and_unreadable_are_told_apart)
 {
     const char *dir = *state;
     struct buf b = {0};
@@ -114,7 +116,7 @@ static void missing_and_unreadable_are_told_apart(void **state)
 
 /* Would break: a first start, or a start after it, in a folder that is there
  * already. */
-static void folders_are_made_once_and_one_level_deep(void **state)
+FIXTURE_TEST(folders_are_made_once_and_one_level_deep)
 {
     const char *dir = *state;
     struct stat st;
@@ -131,7 +133,7 @@ static void folders_are_made_once_and_one_level_deep(void **state)
 }
 
 /* Would break: --data with a relative name. */
-static void folders_may_be_relative(void **state)
+FIXTURE_TEST(folders_may_be_relative)
 {
     int home = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 
@@ -149,7 +151,7 @@ static int make_below(const char *path)
 
 /* Would break: a service's data in a folder that others may only pass through,
  * which cannot be opened to sync it. */
-static void a_folder_above_need_not_be_readable(void **state)
+FIXTURE_TEST(a_folder_above_need_not_be_readable)
 {
     const char *top = path_of(*state, "top"), *data = path_of(top, "data/");
     pid_t pid;
@@ -171,7 +173,7 @@ static void a_folder_above_need_not_be_readable(void **state)
 
 /* Would break: a want of files between rename and sync leaves unknown which
  * content lasts, and that ends the node. */
-static void a_folder_that_is_not_opened_keeps_the_old_content(void **state)
+FIXTURE_TEST(a_folder_that_is_not_opened_keeps_the_old_content)
 {
     const char *dir = *state;
     pid_t pid;
@@ -191,22 +193,4 @@ static void a_folder_that_is_not_opened_keeps_the_old_content(void **state)
     assert_true(WIFEXITED(how));
     assert_int_equal(WEXITSTATUS(how), STATUS_DENIED);
     must_hold(dir, "f", "old");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, scratch_setup, scratch_teardown)
-        T(replaced_files_hold_the_last_content),
-        T(long_files_are_read_to_their_end),
-        T(interrupted_replacement_leaves_the_old_content),
-        T(failed_write_is_reported_and_changes_nothing),
-        T(missing_and_unreadable_are_told_apart),
-        T(folders_are_made_once_and_one_level_deep),
-        T(folders_may_be_relative),
-        T(a_folder_above_need_not_be_readable),
-        T(a_folder_that_is_not_opened_keeps_the_old_content),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

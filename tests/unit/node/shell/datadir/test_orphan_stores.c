@@ -47,7 +47,9 @@ static void must_have(const struct bare *b, const char *there)
     assert_string_equal(found, there);
 }
 
-static void room_is_made_beside_the_store_in_use(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, bare_teardown)
+
+FIXTURE_TEST(room_is_made_beside_the_store_in_use)
 {
     struct bare *b = *state;
 
@@ -56,7 +58,7 @@ static void room_is_made_beside_the_store_in_use(void **state)
 }
 
 /* Breaks if the live store is deleted because CURRENT is damaged. */
-static void without_a_current_all_stores_stay(void **state)
+FIXTURE_TEST(without_a_current_all_stores_stay)
 {
     struct bare *b = *state;
 
@@ -67,7 +69,7 @@ static void without_a_current_all_stores_stay(void **state)
 
 /* Breaks if the live store is deleted because CURRENT was restored from an
  * outdated copy. */
-static void without_the_store_that_is_named_all_stay(void **state)
+FIXTURE_TEST(without_the_store_that_is_named_all_stay)
 {
     struct bare *b = *state;
 
@@ -77,23 +79,10 @@ static void without_the_store_that_is_named_all_stay(void **state)
 }
 
 /* Breaks if a snapshot transfer starts over after each restart. */
-static void with_room_half_a_snapshot_stays(void **state)
+FIXTURE_TEST(with_room_half_a_snapshot_stays)
 {
     struct bare *b = *state;
 
     orphan_stores_remove(&b->n, 1, NULL);
     must_have(b, "---++");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, bare_teardown)
-        T(room_is_made_beside_the_store_in_use),
-        T(without_a_current_all_stores_stay),
-        T(without_the_store_that_is_named_all_stay),
-        T(with_room_half_a_snapshot_stays),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

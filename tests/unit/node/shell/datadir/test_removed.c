@@ -36,8 +36,19 @@ static void must_have_ended(struct peer_test *f)
     }
 }
 
+static int end(void **state)
+{
+    struct peer_test *f = *state;
+
+    ask_close(&f->client);
+    daemon_free(f->d);
+    map_free(f->map);
+    free(f);
+    return 0;
+}
+
 /* Breaks if the removed node keeps running and dialling its former peers. */
-static void removal_is_learned_from_the_map(void **state)
+TEST_WITH(removal_is_learned_from_the_map, peer_setup_active, end)
 {
     struct peer_test *f = *state;
     struct cluster_map *map = without_it(f);
@@ -58,7 +69,7 @@ static void removal_is_learned_from_the_map(void **state)
 
 /* Breaks if a node that was declared lost keeps being disconnected by the
  * survivors without learning why. */
-static void removal_is_learned_from_a_refused_hello(void **state)
+TEST_WITH(removal_is_learned_from_a_refused_hello, peer_setup_active, end)
 {
     struct peer_test *f = *state;
     struct ask p;
@@ -68,26 +79,4 @@ static void removal_is_learned_from_a_refused_hello(void **state)
     peer_send_hello(&p, &f->hello);
     must_have_ended(f);
     ask_close(&p);
-}
-
-static int end(void **state)
-{
-    struct peer_test *f = *state;
-
-    ask_close(&f->client);
-    daemon_free(f->d);
-    map_free(f->map);
-    free(f);
-    return 0;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(removal_is_learned_from_the_map,
-                                        peer_setup_active, end),
-        cmocka_unit_test_setup_teardown(
-            removal_is_learned_from_a_refused_hello, peer_setup_active, end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,9 +39,11 @@ static void must_lead(struct peer_test *f, uint32_t group)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup_active, peer_teardown)
+
 /* Would break: a new group has no first replica, or one that waits for a
  * snapshot that nobody can send. */
-static void a_group_begins_with_one_that_leads(void **state)
+FIXTURE_TEST(a_group_begins_with_one_that_leads)
 {
     struct peer_test *f = *state;
     uint32_t group = add_group(f->map);
@@ -56,7 +58,7 @@ static void a_group_begins_with_one_that_leads(void **state)
 
 /* Breaks if a replica that was half created before a crash counts as lost, so
  * that the group never starts. */
-static void a_crash_at_any_step_is_made_up_for(void **state)
+FIXTURE_TEST(a_crash_at_any_step_is_made_up_for)
 {
     static const char *const steps[] = {
         "replica_id_written",   "replica_log_begun",    "store_opened",
@@ -86,7 +88,7 @@ static void a_crash_at_any_step_is_made_up_for(void **state)
 
 /* Breaks if the node crashes because the group left the map while its log was
  * still being created on a slow disk. */
-static void removal_during_creation_cancels_it(void **state)
+FIXTURE_TEST(removal_during_creation_cancels_it)
 {
     struct peer_test *f = *state;
     struct map_change leave = {.kind = MAP_GROUP_LEAVE};
@@ -105,19 +107,4 @@ static void removal_during_creation_cancels_it(void **state)
     daemon_stop(f->d);
     daemon_start(f->d);
     ask_again(f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_group_begins_with_one_that_leads,
-                                        setup_active, peer_teardown),
-        cmocka_unit_test_setup_teardown(a_crash_at_any_step_is_made_up_for,
-                                        setup_active, peer_teardown),
-        cmocka_unit_test_setup_teardown(
-            removal_during_creation_cancels_it, setup_active,
-            peer_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -44,8 +44,10 @@ static void seen(void *arg, uint32_t group)
     *(uint32_t *)arg |= 1u << group;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a replica's data is used under its successor's ID. */
-static void the_id_lies_beside_the_data(void **state)
+FIXTURE_TEST(the_id_lies_beside_the_data)
 {
     struct bare *b = *state;
     uint32_t groups = 0;
@@ -63,7 +65,7 @@ static void the_id_lies_beside_the_data(void **state)
 
 /* Breaks if a diverged replica rejoins after a restart, or its successor
  * inherits the quarantine. */
-static void a_diverged_replica_stays_quarantined(void **state)
+FIXTURE_TEST(a_diverged_replica_stays_quarantined)
 {
     struct bare *b = *state;
     struct placed p;
@@ -81,23 +83,8 @@ static void a_diverged_replica_stays_quarantined(void **state)
     assert_false(p.differs);
 }
 
-/* Breaks if an ID file that cannot be opened counts as having no quarantine
- * mark. */
-static void running_out_of_descriptors_is_an_error(void **state)
-{
-    struct bare *b = *state;
-    struct placed p;
-    enum status st;
-
-    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
-    no_files(true);
-    st = replica_id_read(&b->n, 3, &p);
-    no_files(false);
-    assert_int_equal(st, STATUS_BUSY);
-}
-
 /* A flipped bit must not yield another replica's ID. */
-static void a_damaged_id_is_none(void **state)
+FIXTURE_TEST(a_damaged_id_is_none)
 {
     struct bare *b = *state;
 
@@ -117,7 +104,7 @@ static void make_store(struct bare *b, uint32_t group)
 
 /* Breaks if a removed replica's files remain, or unrelated files are deleted
  * with them. */
-static void only_replica_files_are_removed(void **state)
+FIXTURE_TEST(only_replica_files_are_removed)
 {
     struct bare *b = *state;
 
@@ -138,7 +125,7 @@ static void only_replica_files_are_removed(void **state)
 }
 
 /* Breaks if files are deleted while a worker still reads them. */
-static void a_store_that_is_open_stays(void **state)
+FIXTURE_TEST(a_store_that_is_open_stays)
 {
     struct bare *b = *state;
     char dir[600];
@@ -159,7 +146,7 @@ static void a_store_that_is_open_stays(void **state)
 /* Breaks if the set-aside data of a damaged replica is kept until writes are
  * refused for lack of space, because the space that compactions need was not
  * counted. */
-static void what_was_kept_goes_before_sets_are_refused(void **state)
+FIXTURE_TEST(what_was_kept_goes_before_sets_are_refused)
 {
     struct bare *b = *state;
     uv_loop_t *uv = b->n.loops[0].uv;
@@ -179,7 +166,7 @@ static void what_was_kept_goes_before_sets_are_refused(void **state)
 
 /* Breaks if a damaged store that should be kept is deleted because listing its
  * directory failed for lack of file descriptors. */
-static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
+FIXTURE_TEST(a_folder_that_cannot_be_listed_is_not_empty)
 {
     struct bare *b = *state;
     enum status st;
@@ -193,25 +180,17 @@ static void a_folder_that_cannot_be_listed_is_not_empty(void **state)
     assert_int_equal(replica_id_keep(&b->n, 3), STATUS_NOT_FOUND);
 }
 
-int main(void)
+/* Breaks if an ID file that cannot be opened counts as having no quarantine
+ * mark. */
+FIXTURE_TEST(running_out_of_descriptors_is_an_error)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(the_id_lies_beside_the_data, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_diverged_replica_stays_quarantined,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(a_damaged_id_is_none, setup, teardown),
-        cmocka_unit_test_setup_teardown(only_replica_files_are_removed, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_store_that_is_open_stays, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            what_was_kept_goes_before_sets_are_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_folder_that_cannot_be_listed_is_not_empty, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            running_out_of_descriptors_is_an_error, setup, teardown),
-    };
+    struct bare *b = *state;
+    struct placed p;
+    enum status st;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    assert_int_equal(replica_id_write(&b->n, 3, 70, 9), STATUS_OK);
+    no_files(true);
+    st = replica_id_read(&b->n, 3, &p);
+    no_files(false);
+    assert_int_equal(st, STATUS_BUSY);
 }

@@ -8,9 +8,11 @@
 #include "raft/message.h"
 #include "raft/wal/format.h"
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup_active, peer_teardown)
+
 /* Breaks if moving a replica needs a restart, or a removed replica's data stays
  * on disk. */
-static void replicas_follow_the_map(void **state)
+FIXTURE_TEST(replicas_follow_the_map)
 {
     struct peer_test *f = *state;
     uint64_t id;
@@ -37,7 +39,7 @@ static void replicas_follow_the_map(void **state)
 
 /* Breaks if a crash between two steps leaves old data under a new replica ID,
  * or a replica that never starts. */
-static void a_crash_at_any_step_is_made_up_for(void **state)
+FIXTURE_TEST(a_crash_at_any_step_is_made_up_for)
 {
     static const char *const steps[] = {
         "replica_kept", /* only the first removed replica is kept */
@@ -93,7 +95,7 @@ static void lose_a_batch(struct daemon *d)
 /* A WAL batch is damaged. Breaks if a replica starts empty although that batch
  * may hold its vote (the saved map can be older than the log), or if no replica
  * can ever start on this node again. */
-static void a_lost_batch_costs_only_replicas_that_it_may_have_had(void **state)
+FIXTURE_TEST(a_lost_batch_costs_only_replicas_that_it_may_have_had)
 {
     struct peer_test *f = *state;
     struct node_status s;
@@ -174,7 +176,7 @@ static void start_with(struct peer_test *f, const char *failpoint)
 /* Breaks if a second recovery mistakes the group's only data for an obsolete
  * replica's and deletes it. Back-to-back recoveries are the likeliest
  * trigger. */
-static void data_goes_on_through_recoveries_in_a_row(void **state)
+FIXTURE_TEST(data_goes_on_through_recoveries_in_a_row)
 {
     struct peer_test *f = *state;
     struct buf items = {0};
@@ -199,7 +201,7 @@ static void data_goes_on_through_recoveries_in_a_row(void **state)
 
 /* Breaks if a node deletes the group's only data after two recoveries, each of
  * which gave the replica a new ID, because it missed the map of the first. */
-static void the_only_data_stays_whatever_map_was_missed(void **state)
+FIXTURE_TEST(the_only_data_stays_whatever_map_was_missed)
 {
     struct peer_test *f = *state;
 
@@ -219,7 +221,7 @@ static void the_only_data_stays_whatever_map_was_missed(void **state)
 /* Breaks if one failed write marks the last replica as damaged, so that the
  * next `recover` drops its group, or if the replica runs under an ID that is
  * not on disk. */
-static void a_new_id_is_on_disk_before_it_is_used(void **state)
+FIXTURE_TEST(a_new_id_is_on_disk_before_it_is_used)
 {
     struct peer_test *f = *state;
     uint64_t id;
@@ -265,7 +267,7 @@ static void send_append(struct peer_test *f, uint64_t to)
 /* The map cannot be saved here, so a replica that it replaces is not removed.
  * Breaks if that replica restarts and uses its store, log and vote under its
  * successor's ID. */
-static void a_restart_does_not_take_the_next_replicas_id(void **state)
+FIXTURE_TEST(a_restart_does_not_take_the_next_replicas_id)
 {
     struct peer_test *f = *state;
     uint64_t old = row_of(f, 1);
@@ -290,21 +292,4 @@ static void a_restart_does_not_take_the_next_replicas_id(void **state)
     assert_int_equal(s.replicas[GROUP].group, GROUP);
     assert_int_equal(s.replicas[GROUP].replica, old);
     assert_true(slice_equal(s.replicas[GROUP].role, slice_str("quarantined")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, setup_active, peer_teardown)
-        T(replicas_follow_the_map),
-        T(a_crash_at_any_step_is_made_up_for),
-        T(a_lost_batch_costs_only_replicas_that_it_may_have_had),
-        T(data_goes_on_through_recoveries_in_a_row),
-        T(the_only_data_stays_whatever_map_was_missed),
-        T(a_new_id_is_on_disk_before_it_is_used),
-        T(a_restart_does_not_take_the_next_replicas_id),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

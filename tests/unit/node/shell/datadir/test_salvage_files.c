@@ -22,7 +22,7 @@ static uint64_t save(const struct bare *b, uint64_t replica, uint64_t term)
 
 /* Breaks if a restart forgets the salvage, if another replica inherits it, or
  * if it remains after its replica. */
-static void a_salvage_belongs_to_its_replica(void **state)
+TEST_WITH(a_salvage_belongs_to_its_replica, bare_log_setup, bare_teardown)
 {
     struct bare *b = *state;
 
@@ -36,14 +36,4 @@ static void a_salvage_belongs_to_its_replica(void **state)
         path_of(b->n.dir.path, "groups/1/salvage/0000000000000001.seg")));
     assert_int_equal(replica_id_remove(&b->n, 1), STATUS_OK);
     assert_false(file_exists(path_of(b->n.dir.path, "groups/1")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_salvage_belongs_to_its_replica,
-                                        bare_log_setup, bare_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

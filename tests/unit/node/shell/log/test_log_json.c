@@ -1,9 +1,5 @@
 /* test_log_json.c - log lines as JSON. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/log/log_json.h"
 #include "proto/base/log.h"
@@ -28,9 +24,8 @@ static void must_have(const char *fields)
 }
 
 /* Breaks if text from a client can forge fields or make a line unparsable. */
-static void values_stay_in_their_fields(void **state)
+TEST(values_stay_in_their_fields)
 {
-    (void)state;
     log_set(sink, LOG_LEVEL_INFO);
     log_info("e", "path=%s n=%d none=", "/a b", 7);
     must_have("\"path\":\"/a b\",\"n\":\"7\",\"none\":\"\"}");
@@ -38,13 +33,4 @@ static void values_stay_in_their_fields(void **state)
     must_have("\"why\":\"\\\" n=1\\n\\\\\",\"n\":\"2\"}");
     log_info("e", "a=%s b=%s level=x", "\xc3\xa4", "\xff");
     must_have("\"a\":\"\xc3\xa4\",\"b\":\"?\"}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(values_stay_in_their_fields),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

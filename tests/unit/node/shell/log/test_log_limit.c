@@ -1,11 +1,7 @@
 /* test_log_limit.c - rate limiting of repeated log events. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <stdio.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/log/log_limit.h"
 
@@ -29,14 +25,15 @@ static unsigned say(const char *line, unsigned n, instant now)
     return written;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, NULL)
+
 /* Breaks if an unauthenticated client can fill the disk with log lines by
  * repeatedly sending garbage. */
-static void a_line_without_end_is_bounded(void **state)
+FIXTURE_TEST(a_line_without_end_is_bounded)
 {
     unsigned written = 0, left_out;
     instant now = start;
 
-    (void)state;
     for (unsigned s = 0; s < 24 * 3600; s++, now.ms += 1000)
         written += say("client_refused why=BAD_FRAME", 5, now);
     assert_int_equal(written, LOG_LIMIT_BURST + 24 * 3600 / 10 - 1);
@@ -50,9 +47,8 @@ static void a_line_without_end_is_bounded(void **state)
 }
 
 /* Breaks if a noisy event suppresses other events. */
-static void events_do_not_take_each_others_room(void **state)
+FIXTURE_TEST(events_do_not_take_each_others_room)
 {
-    (void)state;
     assert_int_equal(say("peer_refused node=3", 9999, start),
                      LOG_LIMIT_BURST);
     assert_int_equal(say("peer_refused_us node=3", 1, start), 1);
@@ -63,19 +59,17 @@ static void events_do_not_take_each_others_room(void **state)
 
 /* Breaks if lines are dropped when 1,024 groups start or hold elections several
  * times in a row. */
-static void what_every_group_says_is_written(void **state)
+FIXTURE_TEST(what_every_group_says_is_written)
 {
-    (void)state;
     assert_int_equal(say("group_leader group=1", 3 * 1025, start), 3 * 1025);
 }
 
 /* Breaks if a full event table crashes the program or resets existing
  * limits. */
-static void events_beyond_the_table_are_written(void **state)
+FIXTURE_TEST(events_beyond_the_table_are_written)
 {
     char line[80];
 
-    (void)state;
     for (unsigned i = 0; i < LINE_EVENTS_MAX; i++) {
         snprintf(line, sizeof line, "event_%u_with_a_very_long_name_indeed x=1",
                  i);
@@ -84,15 +78,4 @@ static void events_beyond_the_table_are_written(void **state)
     assert_int_equal(say("one_more", 9999, start), 9999);
     assert_int_equal(say("event_0_with_a_very_long_name_indeed", 9999, start),
                      LOG_LIMIT_BURST - 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(a_line_without_end_is_bounded, setup),
-        cmocka_unit_test_setup(events_do_not_take_each_others_room, setup),
-        cmocka_unit_test_setup(what_every_group_says_is_written, setup),
-        cmocka_unit_test_setup(events_beyond_the_table_are_written, setup),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

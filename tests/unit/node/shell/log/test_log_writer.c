@@ -1,10 +1,6 @@
 /* test_log_writer.c - logging to a stalled reader. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <fcntl.h>
 #include <jansson.h>
 #include <signal.h>
@@ -57,7 +53,7 @@ static void stall_and_resume(const int ends[2])
 
 /* Breaks if logging blocks (the test hangs), or dropped lines are not
  * counted. */
-static void a_full_pipe_blocks_nobody(void **state UNUSED)
+TEST(a_full_pipe_blocks_nobody)
 {
     int ends[2];
 
@@ -69,7 +65,7 @@ static void a_full_pipe_blocks_nobody(void **state UNUSED)
 
 /* Logging must not block on a full socket either, such as that of the systemd
  * journal. */
-static void a_full_socket_blocks_nobody(void **state UNUSED)
+TEST(a_full_socket_blocks_nobody)
 {
     int ends[2];
 
@@ -83,7 +79,7 @@ static void *no_memory(size_t size UNUSED)
 }
 
 /* Breaks if the out-of-memory report deadlocks on the log's own lock. */
-static void running_out_of_memory_in_the_log_aborts(void **state UNUSED)
+TEST(running_out_of_memory_in_the_log_aborts)
 {
     struct buf text = {0};
     int ends[2], status;
@@ -104,14 +100,4 @@ static void running_out_of_memory_in_the_log_aborts(void **state UNUSED)
     read_all(ends[0], &text);
     assert_non_null(strstr((char *)text.data, "out_of_memory"));
     buf_release(&text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_full_pipe_blocks_nobody),
-        cmocka_unit_test(a_full_socket_blocks_nobody),
-        cmocka_unit_test(running_out_of_memory_in_the_log_aborts),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

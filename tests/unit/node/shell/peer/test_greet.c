@@ -61,9 +61,11 @@ static struct hello said_again(struct ask *p)
     return h;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, peer_setup_active, peer_teardown)
+
 /* Would break: a copy made of a running node, put back after that has ended,
  * would be taken for its next start. */
-static void a_boot_that_begins_while_connected_is_remembered(void **state)
+FIXTURE_TEST(a_boot_that_begins_while_connected_is_remembered)
 {
     struct peer_test *f = *state;
     struct hello copy;
@@ -87,7 +89,7 @@ static void a_boot_that_begins_while_connected_is_remembered(void **state)
 
 /* Would break: a copy made of a running node, and started beside it, would take
  * its place with a log that was read while it was written. */
-static void who_lives_is_asked_before_a_later_boot_is_believed(void **state)
+FIXTURE_TEST(who_lives_is_asked_before_a_later_boot_is_believed)
 {
     struct peer_test *f = *state;
     struct hello copy;
@@ -109,7 +111,7 @@ static void who_lives_is_asked_before_a_later_boot_is_believed(void **state)
 /* Would break: a node that begins a boot between the hellos of its two channels
  * would be taken for a copy of itself. Each question makes it begin another, so
  * two nodes could go on doubting each other. */
-static void a_process_is_not_doubted_for_its_own_later_boot(void **state)
+FIXTURE_TEST(a_process_is_not_doubted_for_its_own_later_boot)
 {
     struct peer_test *f = *state;
     struct ask bulk, control;
@@ -127,7 +129,7 @@ static void a_process_is_not_doubted_for_its_own_later_boot(void **state)
 
 /* Would break: a node whose control channel is down, or dead unnoticed, would
  * seem dead to who asks, and its copy would be let in. */
-static void who_is_asked_answers_on_the_channel_of_the_question(void **state)
+FIXTURE_TEST(who_is_asked_answers_on_the_channel_of_the_question)
 {
     struct peer_test *f = *state;
     struct hello question;
@@ -149,7 +151,7 @@ static void who_is_asked_answers_on_the_channel_of_the_question(void **state)
 
 /* Would break: the answer to a question would be lost with its connection, and
  * the next copy would get in unasked. */
-static void who_calls_again_is_asked_anew(void **state)
+FIXTURE_TEST(who_calls_again_is_asked_anew)
 {
     struct peer_test *f = *state;
     struct hello copy;
@@ -168,7 +170,7 @@ static void who_calls_again_is_asked_anew(void **state)
 
 /* Would break: a node whose connection is dead, which nobody has noticed, could
  * not come back. */
-static void who_does_not_answer_makes_way(void **state)
+FIXTURE_TEST(who_does_not_answer_makes_way)
 {
     struct peer_test *f = *state;
     struct hello next, answer;
@@ -191,7 +193,7 @@ static void who_does_not_answer_makes_way(void **state)
 
 /* Would break: a node whose older copy was put back would go on with those that
  * have not met the newer one. */
-static void who_hears_of_an_unknown_boot_takes_part_no_more(void **state)
+FIXTURE_TEST(who_hears_of_an_unknown_boot_takes_part_no_more)
 {
     struct peer_test *f = *state;
     struct hello h = f->hello;
@@ -211,7 +213,7 @@ static void who_hears_of_an_unknown_boot_takes_part_no_more(void **state)
 
 /* Broken: the node went on without, let in any older copy, and wrote that over
  * both good files. */
-static void boots_that_cannot_be_read_end_the_start(void **state)
+FIXTURE_TEST(boots_that_cannot_be_read_end_the_start)
 {
     static const char *const names[][2] = {{"boots", "first"},
                                            {"copies/boots", "second"}};
@@ -242,7 +244,7 @@ static void boots_that_cannot_be_read_end_the_start(void **state)
 }
 
 /* Broken: only the next hello tried again, on an idle cluster none. */
-static void boots_that_were_not_saved_are_saved_later(void **state)
+FIXTURE_TEST(boots_that_were_not_saved_are_saved_later)
 {
     struct peer_test *f = *state;
     const char *data = f->d->data;
@@ -261,22 +263,4 @@ static void boots_that_were_not_saved_are_saved_later(void **state)
     ask_close(&p);
     restart(f);
     assert_int_equal(remembered(f), 66);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, peer_setup_active, peer_teardown)
-        T(a_boot_that_begins_while_connected_is_remembered),
-        T(who_lives_is_asked_before_a_later_boot_is_believed),
-        T(a_process_is_not_doubted_for_its_own_later_boot),
-        T(who_is_asked_answers_on_the_channel_of_the_question),
-        T(who_calls_again_is_asked_anew),
-        T(who_does_not_answer_makes_way),
-        T(who_hears_of_an_unknown_boot_takes_part_no_more),
-        T(boots_that_cannot_be_read_end_the_start),
-        T(boots_that_were_not_saved_are_saved_later),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,9 +60,11 @@ static void must_be_asked(struct peer_test *f, struct ask *p,
     assert_int_equal(type, ITEM_MAP_ASK);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, peer_setup_active, peer_teardown)
+
 /* Would break: a node whose log and replicas are whole would be out until
  * somebody repairs a file by hand. */
-static void a_lost_map_comes_from_a_peer(void **state)
+FIXTURE_TEST(a_lost_map_comes_from_a_peer)
 {
     struct peer_test *f = *state;
     struct cluster_map *map = map_copy(f->map), *other = map_copy(f->map);
@@ -91,21 +93,9 @@ static void a_lost_map_comes_from_a_peer(void **state)
     map_free(other);
 }
 
-/* Would break: a node of another cluster would bring its own. */
-static void strangers_are_not_asked_for_it(void **state)
-{
-    struct peer_test *f = *state;
-    struct hello h = f->hello;
-
-    lose_map(f);
-    h.cluster[3] ^= 1;
-    peer_must_refuse(f, &h, STATUS_NOT_INITIALISED);
-    assert_true(is_state(f, "without a map"));
-}
-
 /* Would break: a node that was away while others came would refuse them for
  * ever once those that it knows are gone. */
-static void an_old_map_is_replaced_by_a_newcomers(void **state)
+FIXTURE_TEST(an_old_map_is_replaced_by_a_newcomers)
 {
     struct peer_test *f = *state;
     struct cluster_map *map = map_copy(f->map);
@@ -135,14 +125,14 @@ static void an_old_map_is_replaced_by_a_newcomers(void **state)
     map_free(map);
 }
 
-int main(void)
+/* Would break: a node of another cluster would bring its own. */
+FIXTURE_TEST(strangers_are_not_asked_for_it)
 {
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, peer_setup_active, peer_teardown)
-        T(a_lost_map_comes_from_a_peer),
-        T(an_old_map_is_replaced_by_a_newcomers),
-        T(strangers_are_not_asked_for_it),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    struct peer_test *f = *state;
+    struct hello h = f->hello;
+
+    lose_map(f);
+    h.cluster[3] ^= 1;
+    peer_must_refuse(f, &h, STATUS_NOT_INITIALISED);
+    assert_true(is_state(f, "without a map"));
 }

@@ -35,9 +35,11 @@ static void send_item(struct ask *p, enum item_type type, struct slice body)
     buf_release(&b);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, peer_setup_active, peer_teardown)
+
 /* Would break: a peer whose bytes make no sense would be believed in the rest
  * of what it says; neither side would know what was lost. */
-static void a_malformed_item_ends_both_connections(void **state)
+FIXTURE_TEST(a_malformed_item_ends_both_connections)
 {
     struct peer_test *f = *state;
     struct ask control, bulk;
@@ -63,7 +65,7 @@ static void a_malformed_item_ends_both_connections(void **state)
 }
 
 /* Would break: frames for a shard that this node does not have. */
-static void frames_that_belong_elsewhere_end_the_connection(void **state)
+FIXTURE_TEST(frames_that_belong_elsewhere_end_the_connection)
 {
     struct peer_test *f = *state;
     struct ask p;
@@ -78,7 +80,7 @@ static void frames_that_belong_elsewhere_end_the_connection(void **state)
 
 /* Would break: a stranger makes us hold 16 MiB before he has said who he
  * is. */
-static void before_the_hello_frames_are_small(void **state)
+FIXTURE_TEST(before_the_hello_frames_are_small)
 {
     struct peer_test *f = *state;
     uint8_t begun[FRAME_HEADER_SIZE];
@@ -112,7 +114,7 @@ static void say_leader(struct ask *control, uint32_t groups)
 /* Would break: memory. The leader takes nothing: what is passed on to it is
  * bounded in bytes, then the answer is BUSY; when it takes again, it goes
  * on. */
-static void what_a_slow_leader_does_not_take_is_refused(void **state)
+FIXTURE_TEST(what_a_slow_leader_does_not_take_is_refused)
 {
     enum { MANY = 64 };
     struct peer_test *f = *state;
@@ -157,17 +159,4 @@ static void what_a_slow_leader_does_not_take_is_refused(void **state)
     ask_close(&control);
     buf_release(&value);
     buf_release(&payload);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, peer_setup_active, peer_teardown)
-        T(a_malformed_item_ends_both_connections),
-        T(frames_that_belong_elsewhere_end_the_connection),
-        T(before_the_hello_frames_are_small),
-        T(what_a_slow_leader_does_not_take_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -77,7 +77,9 @@ static void set_key(struct two *t)
     ask_close(&a);
 }
 
-static void the_option_lets_it_join_and_is_ignored_later(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
+FIXTURE_TEST(the_option_lets_it_join_and_is_ignored_later)
 {
     struct two *t = *state;
 
@@ -94,7 +96,7 @@ static void the_option_lets_it_join_and_is_ignored_later(void **state)
     must_add(t, 0, "node 2");
 }
 
-static void an_invitation_lets_it_join_and_may_be_repeated(void **state)
+FIXTURE_TEST(an_invitation_lets_it_join_and_may_be_repeated)
 {
     struct two *t = *state;
 
@@ -108,7 +110,7 @@ static void an_invitation_lets_it_join_and_may_be_repeated(void **state)
 
 /* Breaks if a crash between saving the map and the identity wastes a node ID,
  * or leaves an unusable node in the map. */
-static void an_interrupted_join_keeps_its_id(void **state)
+FIXTURE_TEST(an_interrupted_join_keeps_its_id)
 {
     static const char *const points[] = {
         "MAP_BEFORE=crash", "MAP_AFTER=crash", "IDENTITY_BEFORE=crash@2",
@@ -137,15 +139,4 @@ static void an_interrupted_join_keeps_its_id(void **state)
         must_be_node(t, 2 + i);
         daemon_stop(d);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, begin, end)
-        T(the_option_lets_it_join_and_is_ignored_later),
-        T(an_invitation_lets_it_join_and_may_be_repeated),
-        T(an_interrupted_join_keeps_its_id),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,9 +63,16 @@ static void must_be_refused(struct ask *a, const struct join_request *q,
     map_free(map);
 }
 
+static int close_ask(void **state)
+{
+    ask_close(*state);
+    free(*state);
+    return 0;
+}
+
 /* Would break: a mistyped address would stay in the map, and replicas would be
  * sent to it. */
-static void an_address_where_nobody_answers_is_refused(void **state)
+TEST_WITH(an_address_where_nobody_answers_is_refused, setup, close_ask)
 {
     struct join_request q = request();
 
@@ -78,7 +85,7 @@ static void an_address_where_nobody_answers_is_refused(void **state)
 
 /* Breaks if an address that leads to another node is accepted, as the default
  * loopback address would on another machine. */
-static void an_address_of_another_node_is_refused(void **state)
+TEST_WITH(an_address_of_another_node_is_refused, setup, close_ask)
 {
     struct join_request q = request();
 
@@ -89,19 +96,4 @@ static void an_address_of_another_node_is_refused(void **state)
     must_be_refused(*state, &q, "--advertise-peer");
 }
 
-static int close_ask(void **state)
-{
-    ask_close(*state);
-    free(*state);
-    return 0;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, close_ask)
-        T(an_address_where_nobody_answers_is_refused),
-        T(an_address_of_another_node_is_refused),
-    };
-    return cmocka_run_group_tests(tests, start_both, stop_both);
-}
+TEST_GROUP(start_both, stop_both)

@@ -4,8 +4,28 @@
 #include "node/shell/peer/lanes.h"
 #include "node/shell/peer/links.h"
 
+/* Would break: a starting node publishes on a connection that is then replaced,
+ * or skips a node that joined while it was down. */
+TEST(all_nodes_are_reached_only_by_lasting_links)
+{
+    static struct link link = {.node = 2}, *all = &link;
+    static struct links links = {.v = &all, .count = 1};
+    static struct node n = {.id = 1, .main_index = 1, .links = &links};
+    static struct map_node nodes[] = {{1}, {2}, {3, .lost = true}};
+    static struct cluster_map map = {.epoch = 5, .nodes = nodes, .n_nodes = 3};
+
+    assert_int_equal(uv_mutex_init(&links.lock), 0);
+    assert_false(links_reach_all(&n, &map));
+    link.mail = (struct mail_state){.number = 1, .provisional = true};
+    assert_false(links_reach_all(&n, &map));
+    link.mail = (struct mail_state){.number = 2, .map_epoch = 6};
+    assert_false(links_reach_all(&n, &map));
+    map.epoch++;
+    assert_true(links_reach_all(&n, &map));
+}
+
 /* Would break: only the main loop can close what loop 0 finds malformed. */
-static void malformed_mail_ends_its_connection(void **state)
+TEST_WITH(malformed_mail_ends_its_connection, peer_setup_active, peer_teardown)
 {
     static const char *const threads[] = {"1", "2"};
     struct peer_test *f = *state;
@@ -31,7 +51,7 @@ static void malformed_mail_ends_its_connection(void **state)
 }
 
 /* Would break: memory, while the main loop is slower than the publishers. */
-static void mail_between_the_threads_counts_as_backlog(void **state UNUSED)
+TEST(mail_between_the_threads_counts_as_backlog)
 {
     static struct loop loops[2];
     static struct links links;
@@ -53,35 +73,4 @@ static void mail_between_the_threads_counts_as_backlog(void **state UNUSED)
     post_receive(NULL, &loops[0].outbox[1], &loops[1]);
     assert_false(links_can_send_message(&n, 2));
     assert_int_equal(link.mail_queued, 0);
-}
-
-/* Would break: a starting node publishes on a connection that is then replaced,
- * or skips a node that joined while it was down. */
-static void all_nodes_are_reached_only_by_lasting_links(void **state UNUSED)
-{
-    static struct link link = {.node = 2}, *all = &link;
-    static struct links links = {.v = &all, .count = 1};
-    static struct node n = {.id = 1, .main_index = 1, .links = &links};
-    static struct map_node nodes[] = {{1}, {2}, {3, .lost = true}};
-    static struct cluster_map map = {.epoch = 5, .nodes = nodes, .n_nodes = 3};
-
-    assert_int_equal(uv_mutex_init(&links.lock), 0);
-    assert_false(links_reach_all(&n, &map));
-    link.mail = (struct mail_state){.number = 1, .provisional = true};
-    assert_false(links_reach_all(&n, &map));
-    link.mail = (struct mail_state){.number = 2, .map_epoch = 6};
-    assert_false(links_reach_all(&n, &map));
-    map.epoch++;
-    assert_true(links_reach_all(&n, &map));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_nodes_are_reached_only_by_lasting_links),
-        cmocka_unit_test_setup_teardown(malformed_mail_ends_its_connection,
-                                        peer_setup_active, peer_teardown),
-        cmocka_unit_test(mail_between_the_threads_counts_as_backlog),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,21 +1,15 @@
 /* test_send_limit.c - when shards are notified of a peer connection's
  * backlog. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/peer/send_limit.h"
 
 #define FULL SEND_LIMIT_FULL
 #define EMPTY SEND_LIMIT_EMPTY
 
-static void the_full_state_has_hysteresis(void **state)
+TEST(the_full_state_has_hysteresis)
 {
     struct send_limit c = {0};
-    (void)state;
 
     assert_false(send_limit_update(&c, FULL, FULL));
     assert_true(send_limit_update(&c, FULL + 1, FULL + 1) && c.full);
@@ -26,11 +20,10 @@ static void the_full_state_has_hysteresis(void **state)
 
 /* Breaks if a node gets no log entries while a snapshot or broadcasts keep its
  * connection busy. */
-static void a_draining_link_is_reported_again(void **state)
+TEST(a_draining_link_is_reported_again)
 {
     uint64_t accepted = FULL + 1;
     struct send_limit c = {0};
-    (void)state;
 
     assert_true(send_limit_update(&c, FULL + 1, accepted));
     for (unsigned i = 0; i < 3; i++) {
@@ -42,22 +35,11 @@ static void a_draining_link_is_reported_again(void **state)
 
 /* Breaks if shards are prompted to send more log entries on a stalled
  * connection, where they pile up until it is closed. */
-static void a_stalled_link_is_reported_once(void **state)
+TEST(a_stalled_link_is_reported_once)
 {
     struct send_limit c = {0};
-    (void)state;
 
     assert_true(send_limit_update(&c, FULL + 1, FULL + 1));
     assert_false(send_limit_update(&c, (size_t)2 * FULL, (uint64_t)2 * FULL));
     assert_true(c.full);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_full_state_has_hysteresis),
-        cmocka_unit_test(a_draining_link_is_reported_again),
-        cmocka_unit_test(a_stalled_link_is_reported_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -2,11 +2,7 @@
  * through other nodes. */
 #include "node/shell/peer/tunnel.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "rpc/conn.h"
 
@@ -113,8 +109,10 @@ static int stop(void **state UNUSED)
     return uv_loop_close(&loop);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, start, stop)
+
 /* Would break: a fast sender would fill the relay's memory. */
-static void output_waits_for_the_window(void **state UNUSED)
+FIXTURE_TEST(output_waits_for_the_window)
 {
     write_bytes(&ends[0], 3 * (size_t)TUNNEL_WINDOW);
     write_bytes(&ends[1], TUNNEL_WINDOW + 1);
@@ -125,7 +123,7 @@ static void output_waits_for_the_window(void **state UNUSED)
 }
 
 /* Would break: a forwarded write could overtake one that was lost. */
-static void a_lost_message_ends_the_stream(void **state UNUSED)
+FIXTURE_TEST(a_lost_message_ends_the_stream)
 {
     write_bytes(&ends[0], 251);
     buf_release(&ends[1].wire);
@@ -137,7 +135,7 @@ static void a_lost_message_ends_the_stream(void **state UNUSED)
 
 /* Would break: closing a relayed connection drops its last bytes, so a refused
  * node does not learn why. */
-static void the_last_bytes_arrive_before_the_end(void **state UNUSED)
+FIXTURE_TEST(the_last_bytes_arrive_before_the_end)
 {
     write_bytes(&ends[0], 200000);
     conn_finish(ends[0].conn, STATUS_CLOSED, NULL);
@@ -147,7 +145,7 @@ static void the_last_bytes_arrive_before_the_end(void **state UNUSED)
 }
 
 /* Would break: a late message of an old tunnel would end its successor. */
-static void messages_are_checked(void **state UNUSED)
+FIXTURE_TEST(messages_are_checked)
 {
     struct routed m = {.kind = ROUTED_DATA, .tunnel = 6, .consumed = 1};
 
@@ -155,18 +153,4 @@ static void messages_are_checked(void **state UNUSED)
     m.tunnel = 7;
     assert_true(tunnel_receive(ends[0].tunnel, &m));
     assert_null(ends[0].tunnel); /* the message acknowledged unsent bytes */
-}
-
-#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(output_waits_for_the_window),
-        TEST(a_lost_message_ends_the_stream),
-        TEST(the_last_bytes_arrive_before_the_end),
-        TEST(messages_are_checked),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

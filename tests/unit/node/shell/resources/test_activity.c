@@ -9,7 +9,7 @@
 
 /* Breaks if an event loop is missing from the totals, or the slow log records
  * keys by default. */
-static void requests_on_all_loops_are_reported(void **state UNUSED)
+TEST(requests_on_all_loops_are_reported)
 {
     struct daemon *d = daemon_new();
     struct activity got;
@@ -44,13 +44,4 @@ static void requests_on_all_loops_are_reported(void **state UNUSED)
     ask_close(&a);
     daemon_stop(d);
     daemon_free(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_on_all_loops_are_reported),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,7 +18,9 @@ static void put(const char *root, const char *name, const char *text)
     file_put(path, slice_str(text));
 }
 
-static void v2_takes_the_lowest_limit_of_all_ancestors(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
+FIXTURE_TEST(v2_takes_the_lowest_limit_of_all_ancestors)
 {
     put(*state, "proc/self/cgroup", "0::/pod/a:b\n");
     put(*state, "proc/self/mountinfo",
@@ -35,7 +37,7 @@ static void v2_takes_the_lowest_limit_of_all_ancestors(void **state)
     assert_int_equal(cgroup_memory_limit(*state), 700);
 }
 
-static void a_namespace_has_its_limit_at_the_root(void **state)
+FIXTURE_TEST(a_namespace_has_its_limit_at_the_root)
 {
     put(*state, "proc/self/cgroup", "0::/\n");
     put(*state, "sys/fs/cgroup/memory.max", "500\n");
@@ -44,7 +46,7 @@ static void a_namespace_has_its_limit_at_the_root(void **state)
     assert_int_equal(cgroup_memory_limit(*state), CGROUP_UNLIMITED);
 }
 
-static void a_hybrid_system_uses_the_v1_mount_of_the_container(void **state)
+FIXTURE_TEST(a_hybrid_system_uses_the_v1_mount_of_the_container)
 {
     put(*state, "proc/self/cgroup",
         "5:cpu:/x\n4:blkio,memory:/docker/ab/sub\n0::/\n");
@@ -64,7 +66,7 @@ static void a_hybrid_system_uses_the_v1_mount_of_the_container(void **state)
     assert_int_equal(cgroup_memory_limit(*state), 400);
 }
 
-static void missing_and_malformed_files_set_no_limit(void **state)
+FIXTURE_TEST(missing_and_malformed_files_set_no_limit)
 {
     static const char *const bad[] = {"", "\n", "-5\n", "12x\n",
                                       "99999999999999999999999\n"};
@@ -78,7 +80,7 @@ static void missing_and_malformed_files_set_no_limit(void **state)
     }
 }
 
-static void v2_takes_the_lowest_cpu_quota_of_all_ancestors(void **state)
+FIXTURE_TEST(v2_takes_the_lowest_cpu_quota_of_all_ancestors)
 {
     static const char *const none[] = {"max 100000\n", "", "5\n", "5 0\n",
                                        "5x 1\n", "-5 1\n"};
@@ -96,7 +98,7 @@ static void v2_takes_the_lowest_cpu_quota_of_all_ancestors(void **state)
     assert_int_equal(cgroup_cpu_limit(*state), 1);
 }
 
-static void v1_has_the_cpu_quota_in_two_files(void **state)
+FIXTURE_TEST(v1_has_the_cpu_quota_in_two_files)
 {
     put(*state, "proc/self/cgroup", "6:cpuset:/x\n5:cpu,cpuacct:/a/b\n0::/\n");
     put(*state, "proc/self/mountinfo",
@@ -107,20 +109,4 @@ static void v1_has_the_cpu_quota_in_two_files(void **state)
     assert_int_equal(cgroup_cpu_limit(*state), CGROUP_UNLIMITED);
     put(*state, "cpu/a/cpu.cfs_period_us", "50000\n");
     assert_int_equal(cgroup_cpu_limit(*state), 6);
-}
-
-#define T(f) cmocka_unit_test_setup_teardown(f, scratch_setup, scratch_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        T(v2_takes_the_lowest_limit_of_all_ancestors),
-        T(a_namespace_has_its_limit_at_the_root),
-        T(a_hybrid_system_uses_the_v1_mount_of_the_container),
-        T(missing_and_malformed_files_set_no_limit),
-        T(v2_takes_the_lowest_cpu_quota_of_all_ancestors),
-        T(v1_has_the_cpu_quota_in_two_files),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,16 +1,12 @@
 /* test_keyspace_meter.c - per-keyspace request counts as keyspaces are created
  * and dropped. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/resources/keyspace_meter.h"
 
 /* Would break: a node stops counting requests, or counts them for the wrong
  * keyspace, once more keyspaces have existed than its table has rows. */
-static void rows_of_dropped_keyspaces_are_reused(void **state UNUSED)
+TEST(rows_of_dropped_keyspaces_are_reused)
 {
     static struct keyspace_meter m;
     struct map_keyspace keyspaces[] = {
@@ -35,13 +31,4 @@ static void rows_of_dropped_keyspaces_are_reused(void **state UNUSED)
     assert_int_equal(keyspace_meter_count(&m, &map, slice_str("none")),
                      KEYSPACE_METER_NONE);
     assert_null(keyspace_meter_find(&m, &map, KEYSPACE_METER_NONE));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rows_of_dropped_keyspaces_are_reused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

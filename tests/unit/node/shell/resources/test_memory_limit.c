@@ -23,7 +23,7 @@ static bool start(uint64_t limit_mib, struct node_options o, bool is_new)
     return memory_limit_start(&o, is_new, error, sizeof error);
 }
 
-static void without_a_limit_nothing_is_reduced(void **state UNUSED)
+TEST(without_a_limit_nothing_is_reduced)
 {
     assert_true(start(UINT32_MAX, (struct node_options){0}, true));
     assert_false(budgets_are_reduced());
@@ -31,7 +31,7 @@ static void without_a_limit_nothing_is_reduced(void **state UNUSED)
     assert_true(memory_limit_admits(SIZE_MAX / 8));
 }
 
-static void only_a_new_node_refuses_a_low_limit(void **state UNUSED)
+TEST(only_a_new_node_refuses_a_low_limit)
 {
     assert_false(start(300, (struct node_options){.threads = 2}, true));
     must_say(error, "is 300 MiB, but a node with these settings needs 320 MiB");
@@ -44,7 +44,7 @@ static void only_a_new_node_refuses_a_low_limit(void **state UNUSED)
     assert_int_equal(memory_limit_plan()->clients, 1040);
 }
 
-static void large_values_are_rejected_while_memory_is_short(void **state UNUSED)
+TEST(large_values_are_rejected_while_memory_is_short)
 {
     const size_t size = 48 * MIB;
     uint64_t mib = 0;
@@ -61,15 +61,4 @@ static void large_values_are_rejected_while_memory_is_short(void **state UNUSED)
     assert_false(memory_limit_admits(4 * MIB));
     assert_int_equal(munmap(used, size), 0);
     assert_true(memory_limit_admits(4 * MIB));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(without_a_limit_nothing_is_reduced),
-        cmocka_unit_test(only_a_new_node_refuses_a_low_limit),
-        cmocka_unit_test(large_values_are_rejected_while_memory_is_short),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_memory_share.c - the parts of a node's memory. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/resources/memory_share.h"
 
@@ -12,9 +7,8 @@
 
 /* Breaks if the default causes an OOM kill on a small machine, or with several
  * nodes on one machine. */
-static void a_node_takes_its_part_of_the_machine(void **state)
+TEST(a_node_takes_its_part_of_the_machine)
 {
-    (void)state;
     assert_int_equal(memory_default(0), 448 * MIB);
     assert_int_equal(memory_default(1024 * MIB), 448 * MIB);
     assert_int_equal(memory_default(32768 * MIB), 4096 * MIB);
@@ -23,9 +17,8 @@ static void a_node_takes_its_part_of_the_machine(void **state)
 
 /* Breaks if the shares exceed the configured memory, or one share is too
  * small. */
-static void all_parts_together_are_what_it_may_take(void **state)
+TEST(all_parts_together_are_what_it_may_take)
 {
-    (void)state;
     for (uint64_t mib = MEMORY_MIB_MIN; mib < 2000000; mib += mib / 3) {
         struct memory_share s = memory_share_of(mib * MIB);
         assert_int_equal(2 * s.tables + s.blocks + s.rows, mib * MIB);
@@ -36,11 +29,10 @@ static void all_parts_together_are_what_it_may_take(void **state)
 
 /* Breaks if a small node has no room for SST indexes, or a large node favours
  * the block cache over the ten times faster row cache. */
-static void blocks_come_first_only_while_there_is_little(void **state)
+TEST(blocks_come_first_only_while_there_is_little)
 {
     struct memory_share s = memory_share_of(384 * MIB);
 
-    (void)state;
     assert_int_equal(s.blocks, 128 * MIB);
     assert_int_equal(s.rows, 64 * MIB);
     s = memory_share_of(1024 * MIB);
@@ -51,9 +43,8 @@ static void blocks_come_first_only_while_there_is_little(void **state)
     assert_int_equal(s.rows, 2688 * MIB);
 }
 
-static void a_transaction_takes_a_part_within_bounds(void **state)
+TEST(a_transaction_takes_a_part_within_bounds)
 {
-    (void)state;
     assert_int_equal(memory_for_transaction(0, 256 * MIB), 16 * MIB);
     assert_int_equal(memory_for_transaction(0, 4096 * MIB), 128 * MIB);
     assert_int_equal(memory_for_transaction(256 * MIB, 4096 * MIB), 32 * MIB);
@@ -74,20 +65,18 @@ static uint64_t store_mib(struct memory_plan p)
     return (2 * p.store.tables + p.store.blocks + p.store.rows) / MIB;
 }
 
-static void a_limit_above_the_machine_is_none(void **state)
+TEST(a_limit_above_the_machine_is_none)
 {
     struct memory_plan p = plan(100000, 0, 1);
 
-    (void)state;
     assert_false(p.limited);
     assert_int_equal(p.limit, 65536 * MIB);
     assert_int_equal(p.spare, UINT64_MAX);
     assert_int_equal(store_mib(p), 8192);
 }
 
-static void every_limit_from_the_minimum_on_fits(void **state)
+TEST(every_limit_from_the_minimum_on_fits)
 {
-    (void)state;
     for (unsigned loops = 1; loops <= 16; loops++) {
         uint64_t least = 256 + 64 * (loops - 1);
         assert_int_equal(plan(least - 1, 0, loops).needed, least * MIB);
@@ -101,19 +90,17 @@ static void every_limit_from_the_minimum_on_fits(void **state)
     assert_int_equal(store_mib(plan(1024, 0, 1)), 256);
 }
 
-static void an_explicit_size_wins_and_buffers_get_the_rest(void **state)
+TEST(an_explicit_size_wins_and_buffers_get_the_rest)
 {
-    (void)state;
     assert_int_equal(store_mib(plan(256, 4096, 1)), 4096);
     assert_int_equal(plan(256, 4096, 1).spare, 0);
     assert_int_equal(plan(1024, 800, 1).spare, 32 * MIB);
 }
 
-static void scripts_lose_threads_before_memory(void **state)
+TEST(scripts_lose_threads_before_memory)
 {
     struct script_memory m = memory_for_scripts(896 * MIB);
 
-    (void)state;
     assert_true(m.threads == 4 && m.lua == 64 * MIB && m.scratch == 128 * MIB);
     m = memory_for_scripts(447 * MIB);
     assert_true(m.threads == 1 && m.lua == 64 * MIB && m.scratch == 128 * MIB);
@@ -121,9 +108,8 @@ static void scripts_lose_threads_before_memory(void **state)
     assert_true(m.threads == 1 && m.lua == 28 * MIB && m.scratch == 28 * MIB);
 }
 
-static void freed_memory_is_returned_only_near_the_limit(void **state)
+TEST(freed_memory_is_returned_only_near_the_limit)
 {
-    (void)state;
     assert_true(memory_is_tight(256 * MIB, 0, false));
     assert_false(memory_is_tight(1024 * MIB, 700 * MIB, false));
     assert_true(memory_is_tight(1024 * MIB, 710 * MIB, false));
@@ -131,21 +117,19 @@ static void freed_memory_is_returned_only_near_the_limit(void **state)
     assert_false(memory_is_tight(1024 * MIB, 600 * MIB, true));
 }
 
-static void the_largest_values_are_rejected_first(void **state)
+TEST(the_largest_values_are_rejected_first)
 {
-    (void)state;
     assert_true(memory_has_room(256 * MIB, 160 * MIB, 16 * MIB));
     assert_false(memory_has_room(256 * MIB, 161 * MIB, 16 * MIB));
     assert_true(memory_has_room(256 * MIB, 220 * MIB, MIB));
     assert_false(memory_has_room(256 * MIB, 300 * MIB, MIB));
 }
 
-static void background_work_gets_only_spare_memory(void **state)
+TEST(background_work_gets_only_spare_memory)
 {
     const uint64_t most = memory_for_background(UINT64_MAX);
     const uint64_t resident = (2048 - 320) * MIB;
 
-    (void)state;
     assert_int_equal(memory_for_background(0), 0);
     assert_int_equal(memory_for_background(192 * MIB), 128 * MIB);
     /* Large values are admitted unchecked until memory is tight. Just before
@@ -153,23 +137,4 @@ static void background_work_gets_only_spare_memory(void **state)
      * maximum. */
     assert_false(memory_is_tight(2048 * MIB, resident, false));
     assert_true(memory_has_room(2048 * MIB - most, resident, 16 * MIB));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_takes_its_part_of_the_machine),
-        cmocka_unit_test(all_parts_together_are_what_it_may_take),
-        cmocka_unit_test(blocks_come_first_only_while_there_is_little),
-        cmocka_unit_test(a_transaction_takes_a_part_within_bounds),
-        cmocka_unit_test(a_limit_above_the_machine_is_none),
-        cmocka_unit_test(every_limit_from_the_minimum_on_fits),
-        cmocka_unit_test(an_explicit_size_wins_and_buffers_get_the_rest),
-        cmocka_unit_test(scripts_lose_threads_before_memory),
-        cmocka_unit_test(freed_memory_is_returned_only_near_the_limit),
-        cmocka_unit_test(the_largest_values_are_rejected_first),
-        cmocka_unit_test(background_work_gets_only_spare_memory),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

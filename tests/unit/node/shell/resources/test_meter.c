@@ -1,10 +1,5 @@
 /* test_meter.c - an event loop's request and sync statistics. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/resources/meter.h"
 
@@ -30,11 +25,10 @@ static void serve(struct meter *m, enum op op, enum status status,
 
 /* Breaks if durations are wrong when the 32-bit microsecond clock wraps every
  * 71 minutes, or a watch is timed as a request. */
-static void requests_are_timed_by_kind_also_when_the_clock_wraps(void **state)
+TEST(requests_are_timed_by_kind_also_when_the_clock_wraps)
 {
     struct meter m = {0}, sum = {0};
 
-    (void)state;
     serve(&m, OP_GET, STATUS_OK, 0, UINT32_MAX - 5, 10);
     serve(&m, OP_SET, STATUS_OK, 0, 5, 200);
     /* A start at time 0 is recorded as 1 us earlier, because 0 means "no
@@ -52,12 +46,11 @@ static void requests_are_timed_by_kind_also_when_the_clock_wraps(void **state)
 
 /* Breaks if NOT_FOUND counts as an error, or an unknown status or operation
  * indexes past the counters. */
-static void errors_are_told_from_answers(void **state)
+TEST(errors_are_told_from_answers)
 {
     struct meter m = {0};
     uint64_t errors = 0;
 
-    (void)state;
     serve(&m, OP_GET, STATUS_NOT_FOUND, 2, 1, 1);
     serve(&m, OP_SET, STATUS_NOT_MET, SELF, 1, 1);
     serve(&m, OP_SET, STATUS_NOT_LEADER, 2, 1, 1);
@@ -74,13 +67,12 @@ static void errors_are_told_from_answers(void **state)
 }
 
 /* Breaks if the slow-sync alarm stays on after writes stop. */
-static void slow_syncs_are_forgotten_after_two_spans(void **state)
+TEST(slow_syncs_are_forgotten_after_two_spans)
 {
     const uint64_t span = METER_SPAN_MS;
     struct recent_syncs r = {0};
     unsigned all, slow;
 
-    (void)state;
     meter_synced(&r, (instant){10 * span}, METER_SLOW_SYNC_US + 1);
     meter_synced(&r, (instant){11 * span}, METER_SLOW_SYNC_US);
     meter_recent(&r, (instant){12 * span - 1}, &all, &slow);
@@ -90,14 +82,4 @@ static void slow_syncs_are_forgotten_after_two_spans(void **state)
     meter_synced(&r, (instant){14 * span}, 1);
     meter_recent(&r, (instant){14 * span}, &all, &slow);
     assert_true(all == 1 && slow == 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(requests_are_timed_by_kind_also_when_the_clock_wraps),
-        cmocka_unit_test(errors_are_told_from_answers),
-        cmocka_unit_test(slow_syncs_are_forgotten_after_two_spans),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,6 @@
 /* test_openfiles.c - the limit of open files, divided. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
+
 #include <limits.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -13,12 +10,11 @@
 
 /* Would break: a daemon that accepts a client or opens a table too many, and
  * then fails to make the log's next segment. */
-static void the_parts_together_keep_to_the_limit(void **state)
+TEST(the_parts_together_keep_to_the_limit)
 {
     static const uint64_t limits[] = {1024, 4096, 20000, 65536, 524288};
     static const unsigned stores[] = {1, 4, 40, 300, 1025};
 
-    (void)state;
     for (unsigned i = 0; i < 5; i++)
         for (unsigned k = 0; k < 5; k++) {
             struct openfiles f =
@@ -34,13 +30,27 @@ static void the_parts_together_keep_to_the_limit(void **state)
         }
 }
 
+/* Would break: scrapers would take the files that the log needs. */
+TEST(the_http_door_has_a_part_of_its_own)
+{
+    struct openfiles with = openfiles_divide_http(4096, 1, 7, 10000, false);
+
+    assert_in_range(with.http, 9, 255);
+    assert_true(with.native < openfiles_divide(4096, 1, 7, 10000).native);
+    assert_true(with.native + with.redis + with.peers + with.http +
+                    with.store * 7 + 100 < 4096);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 999, false).http, 256);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 999, true).http, 999);
+    assert_int_equal(openfiles_divide_http(524288, 1, 7, 1, true).http, 256);
+    assert_int_equal(openfiles_divide_http(100, 1, 7, 10000, true).http, 8);
+}
+
 /* Would break: reads of few groups, which would open files again and again,
  * and the number of clients that the manual promises. */
-static void a_usual_limit_leaves_everybody_what_he_likes(void **state)
+TEST(a_usual_limit_leaves_everybody_what_he_likes)
 {
     struct openfiles f = openfiles_divide(1048576, 1, 13, 10000);
 
-    (void)state;
     assert_int_equal(f.native, 10000);
     assert_int_equal(f.redis, 10000);
     assert_int_equal(f.peers, 1024);
@@ -48,20 +58,18 @@ static void a_usual_limit_leaves_everybody_what_he_likes(void **state)
 }
 
 /* Would break: the promise of 1,024 groups, where 65,536 is a usual limit. */
-static void a_thousand_groups_need_less_than_twenty_thousand(void **state)
+TEST(a_thousand_groups_need_less_than_twenty_thousand)
 {
-    (void)state;
     assert_true(openfiles_need(1, 1025) < 17000);
     assert_true(openfiles_need(4, 1025) < 17000);
 }
 
 /* Would break: connections-max is halved without a word. */
-static void fewer_clients_than_asked_for_are_told(void **state)
+TEST(fewer_clients_than_asked_for_are_told)
 {
     struct openfiles f = openfiles_divide(4096, 1, 7, 3000);
     char text[200] = "";
 
-    (void)state;
     assert_true(openfiles_cut(&f, 4096, 3000, text, sizeof text));
     assert_non_null(strstr(text, "not 3000 each"));
     assert_non_null(strstr(text, "the limit of open files is 4096"));
@@ -74,11 +82,10 @@ static void fewer_clients_than_asked_for_are_told(void **state)
 }
 
 /* Would break: an operator would not learn which number does. */
-static void a_refusal_says_what_would_do(void **state)
+TEST(a_refusal_says_what_would_do)
 {
     char text[512];
 
-    (void)state;
     openfiles_explain(1024, 1, 101, text, sizeof text);
     assert_non_null(strstr(text, "open files is 1024"));
     assert_non_null(strstr(text, "enough for 47 replicas"));
@@ -91,11 +98,10 @@ static void a_refusal_says_what_would_do(void **state)
 }
 
 /* Would break: the soft limit of a login, 1,024, would be all there is. */
-static void the_soft_limit_is_raised(void **state)
+TEST(the_soft_limit_is_raised)
 {
     struct rlimit l;
 
-    (void)state;
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &l), 0);
     l.rlim_cur = l.rlim_max / 2;
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &l), 0);
@@ -103,34 +109,4 @@ static void the_soft_limit_is_raised(void **state)
                 l.rlim_max == RLIM_INFINITY);
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &l), 0);
     assert_true(l.rlim_cur == l.rlim_max);
-}
-
-/* Would break: scrapers would take the files that the log needs. */
-static void the_http_door_has_a_part_of_its_own(void **state)
-{
-    struct openfiles with = openfiles_divide_http(4096, 1, 7, 10000, false);
-
-    (void)state;
-    assert_in_range(with.http, 9, 255);
-    assert_true(with.native < openfiles_divide(4096, 1, 7, 10000).native);
-    assert_true(with.native + with.redis + with.peers + with.http +
-                    with.store * 7 + 100 < 4096);
-    assert_int_equal(openfiles_divide_http(524288, 1, 7, 999, false).http, 256);
-    assert_int_equal(openfiles_divide_http(524288, 1, 7, 999, true).http, 999);
-    assert_int_equal(openfiles_divide_http(524288, 1, 7, 1, true).http, 256);
-    assert_int_equal(openfiles_divide_http(100, 1, 7, 10000, true).http, 8);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_parts_together_keep_to_the_limit),
-        cmocka_unit_test(the_http_door_has_a_part_of_its_own),
-        cmocka_unit_test(a_usual_limit_leaves_everybody_what_he_likes),
-        cmocka_unit_test(a_thousand_groups_need_less_than_twenty_thousand),
-        cmocka_unit_test(fewer_clients_than_asked_for_are_told),
-        cmocka_unit_test(a_refusal_says_what_would_do),
-        cmocka_unit_test(the_soft_limit_is_raised),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

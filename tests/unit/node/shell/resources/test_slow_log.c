@@ -1,9 +1,5 @@
 /* test_slow_log.c - the slow log's bounds, order and log syncs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/resources/slow_log.h"
 
@@ -34,7 +30,7 @@ static void must_hold(struct slow_log *s, uint64_t newest, unsigned n)
 
 /* Breaks if the log grows without bound, or loses its order when the ring
  * wraps. */
-static void only_the_newest_are_kept(void **state UNUSED)
+TEST(only_the_newest_are_kept)
 {
     struct slow_log s;
 
@@ -60,7 +56,7 @@ static void only_the_newest_are_kept(void **state UNUSED)
 }
 
 /* Breaks if a slow request is blamed on a sync that ended long before it. */
-static void the_longest_sync_meanwhile_is_noted(void **state UNUSED)
+TEST(the_longest_sync_meanwhile_is_noted)
 {
     struct slow_log s;
 
@@ -72,14 +68,4 @@ static void the_longest_sync_meanwhile_is_noted(void **state UNUSED)
     assert_int_equal(add(&s, 10600, 200), 700);
     assert_int_equal(add(&s, 10000 + 64 * SLOW_LOG_SYNC_SPANS, 100), 0);
     slow_log_release(&s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_newest_are_kept),
-        cmocka_unit_test(the_longest_sync_meanwhile_is_noted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -19,7 +19,7 @@ static void assert_choice(const struct threads_inputs *in, unsigned loops,
     assert_string_equal(threads_choose(in).reason, reason);
 }
 
-static void the_default_is_half_of_the_cores(void **state UNUSED)
+TEST(the_default_is_half_of_the_cores)
 {
     static const unsigned loops[] = {1, 1, 1, 2, 2, 3, 3, 4, 4};
 
@@ -34,7 +34,7 @@ static void the_default_is_half_of_the_cores(void **state UNUSED)
     assert_choice(&ample, 4, "default_max");
 }
 
-static void shortages_lower_the_default_but_not_a_setting(void **state UNUSED)
+TEST(shortages_lower_the_default_but_not_a_setting)
 {
     struct threads_inputs in = ample;
 
@@ -48,7 +48,7 @@ static void shortages_lower_the_default_but_not_a_setting(void **state UNUSED)
     assert_choice(&in, 9, "setting");
 }
 
-static void memory_that_fits_one_loop_fits_the_default(void **state UNUSED)
+TEST(memory_that_fits_one_loop_fits_the_default)
 {
     for (uint64_t limit = 64; limit < 6000; limit += 32) {
         for (uint64_t set = 0; set < 6000; set += 64) {
@@ -67,7 +67,7 @@ static void memory_that_fits_one_loop_fits_the_default(void **state UNUSED)
     }
 }
 
-static void the_first_loop_with_clients_claims_the_port(void **state UNUSED)
+TEST(the_first_loop_with_clients_claims_the_port)
 {
     assert_int_equal(threads_listener_share(1, 0), LISTENER_ALONE);
     for (unsigned loops = 2; loops <= 64; loops++) {
@@ -82,16 +82,4 @@ static void the_first_loop_with_clients_claims_the_port(void **state UNUSED)
         assert_int_equal(threads_for_clients(loops), n);
         assert_int_equal(threads_accepts_clients(loops, 0), loops < 4);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_default_is_half_of_the_cores),
-        cmocka_unit_test(shortages_lower_the_default_but_not_a_setting),
-        cmocka_unit_test(memory_that_fits_one_loop_fits_the_default),
-        cmocka_unit_test(the_first_loop_with_clients_claims_the_port),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_top_meter.c - the accuracy and the cost of sampling. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -78,8 +74,10 @@ static void is(struct slice got, const char *wanted)
     assert_true(slice_equal(got, slice_str(wanted)));
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, set_up, tear_down)
+
 /* Would break: a quiet node shows nothing, or a flood that has ended. */
-static void a_quiet_loop_is_exact_and_forgets(void **state UNUSED)
+FIXTURE_TEST(a_quiet_loop_is_exact_and_forgets)
 {
     const struct top_row *r;
 
@@ -101,7 +99,7 @@ static void a_quiet_loop_is_exact_and_forgets(void **state UNUSED)
 
 /* Would break: among 500,000 requests a second for distinct keys, a key with 5%
  * of them or a single large value is lost, or sampling grows with the load. */
-static void hot_keys_and_large_values_stand_out(void **state UNUSED)
+FIXTURE_TEST(hot_keys_and_large_values_stand_out)
 {
     const struct top_row *r;
 
@@ -126,7 +124,7 @@ static void hot_keys_and_large_values_stand_out(void **state UNUSED)
 }
 
 /* Would break: the one large value of a wide MGET is skipped or averaged. */
-static void many_keys_share_the_bytes_by_weight(void **state UNUSED)
+FIXTURE_TEST(many_keys_share_the_bytes_by_weight)
 {
     static unsigned keys[10000];
 
@@ -139,17 +137,4 @@ static void many_keys_share_the_bytes_by_weight(void **state UNUSED)
     record("");
     assert_int_equal(rows_by(TOP_BY_BYTES)->bytes_out, 30000 * 1000);
     assert_in_range(report.n, TOP_KINDS + 1, 40);
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, set_up, tear_down)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_quiet_loop_is_exact_and_forgets),
-        TEST(hot_keys_and_large_values_stand_out),
-        TEST(many_keys_share_the_bytes_by_weight),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

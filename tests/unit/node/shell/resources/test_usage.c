@@ -20,9 +20,11 @@ static void fill(const char *path, size_t size)
     buf_release(&bytes);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if nested or non-SST files are not counted, so that the disk fills
  * before the quota is reached. */
-static void all_files_count(void **state)
+FIXTURE_TEST(all_files_count)
 {
     const char *dir = *state;
     uint64_t bytes;
@@ -41,7 +43,7 @@ static void all_files_count(void **state)
 
 /* Breaks if the hard links of a snapshot being sent count twice, so that writes
  * are refused. */
-static void a_file_with_two_names_counts_once(void **state)
+FIXTURE_TEST(a_file_with_two_names_counts_once)
 {
     const char *dir = *state;
 
@@ -54,7 +56,7 @@ static void a_file_with_two_names_counts_once(void **state)
     assert_in_range(usage_of(dir), 2 * MIB, 2 * MIB + SMALL);
 }
 
-static void the_quota_is_counted_by_a_worker(void **state)
+FIXTURE_TEST(the_quota_is_counted_by_a_worker)
 {
     const char *dir = *state;
     struct usage u = {0};
@@ -81,18 +83,4 @@ static void the_quota_is_counted_by_a_worker(void **state)
     assert_false(u.busy);
     assert_int_equal(usage_room(&u, 100 * MIB), 100 * MIB);
     assert_int_equal(uv_loop_close(&loop), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(all_files_count, scratch_setup,
-                                        scratch_teardown),
-        cmocka_unit_test_setup_teardown(a_file_with_two_names_counts_once,
-                                        scratch_setup, scratch_teardown),
-        cmocka_unit_test_setup_teardown(the_quota_is_counted_by_a_worker,
-                                        scratch_setup, scratch_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,8 +40,10 @@ static void wait_alarm(struct ask *a, const char *name, bool on)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if readiness considers only one event loop. */
-static void a_node_is_ready_when_all_its_loops_are(void **state)
+FIXTURE_TEST(a_node_is_ready_when_all_its_loops_are)
 {
     struct daemon *d = *state;
     struct node_status s;
@@ -65,7 +67,7 @@ static void a_node_is_ready_when_all_its_loops_are(void **state)
 }
 
 /* Breaks if clients are refused without an alarm. */
-static void connections_full_is_on_while_all_places_are_taken(void **state)
+FIXTURE_TEST(connections_full_is_on_while_all_places_are_taken)
 {
     struct daemon *d = *state;
     struct ask a, others[2];
@@ -88,7 +90,7 @@ static void connections_full_is_on_while_all_places_are_taken(void **state)
 }
 
 /* Would break: an upgrade whose last step was forgotten would go unnoticed. */
-static void mixed_versions_is_on_until_the_cluster_is_upgraded(void **state)
+FIXTURE_TEST(mixed_versions_is_on_until_the_cluster_is_upgraded)
 {
     struct daemon *d = *state;
     struct cluster_map *map;
@@ -108,15 +110,4 @@ static void mixed_versions_is_on_until_the_cluster_is_upgraded(void **state)
             fail_msg("%s", said);
     wait_alarm(&a, "mixed_versions", false);
     ask_close(&a);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(a_node_is_ready_when_all_its_loops_are),
-        T(connections_full_is_on_while_all_places_are_taken),
-        T(mixed_versions_is_on_until_the_cluster_is_upgraded),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@ static void look(struct cert_reload *r, uint32_t stamp)
 }
 
 /* Breaks if a file is read while it is being written. */
-static void files_are_read_when_they_have_stood_still(void **state UNUSED)
+TEST(files_are_read_when_they_have_stood_still)
 {
     struct cert_reload r;
 
@@ -27,7 +27,7 @@ static void files_are_read_when_they_have_stood_still(void **state UNUSED)
     assert_false(r.bad);
 }
 
-static void a_half_replaced_pair_is_no_alarm_for_a_minute(void **state UNUSED)
+TEST(a_half_replaced_pair_is_no_alarm_for_a_minute)
 {
     struct cert_reload r;
 
@@ -45,7 +45,7 @@ static void a_half_replaced_pair_is_no_alarm_for_a_minute(void **state UNUSED)
     assert_false(r.bad);
 }
 
-static void who_asks_for_a_reload_is_told_at_once(void **state UNUSED)
+TEST(who_asks_for_a_reload_is_told_at_once)
 {
     struct cert_reload r;
 
@@ -53,15 +53,4 @@ static void who_asks_for_a_reload_is_told_at_once(void **state UNUSED)
     cert_reload_failed(&r, 1, true, (instant){5});
     assert_true(r.bad);
     assert_true(cert_reload_wants(&r, 1));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(files_are_read_when_they_have_stood_still),
-        cmocka_unit_test(a_half_replaced_pair_is_no_alarm_for_a_minute),
-        cmocka_unit_test(who_asks_for_a_reload_is_told_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

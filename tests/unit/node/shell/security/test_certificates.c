@@ -75,7 +75,9 @@ static int teardown(void **state)
     return scratch_teardown(state);
 }
 
-static void without_a_certificate_all_is_plain(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(without_a_certificate_all_is_plain)
 {
     n.o.security.cert[0] = 0;
     assert_true(certificates_check(&n.o.security, true, error));
@@ -87,7 +89,7 @@ static void without_a_certificate_all_is_plain(void **state UNUSED)
 }
 
 /* Peers would reject a certificate that lacks the node's name. */
-static void the_certificate_has_the_node_s_names(void **state UNUSED)
+FIXTURE_TEST(the_certificate_has_the_node_s_names)
 {
     struct map_node self = {.id = 1, .name = "old"};
     struct cluster_map *map = xcalloc(1, sizeof *map);
@@ -107,7 +109,7 @@ static void the_certificate_has_the_node_s_names(void **state UNUSED)
     free(map);
 }
 
-static void a_reload_that_fails_leaves_what_there_is(void **state UNUSED)
+FIXTURE_TEST(a_reload_that_fails_leaves_what_there_is)
 {
     struct pki first = install("DNS:n1,URI:coatcheck:node", 10), second;
     struct certificates_state s;
@@ -139,7 +141,7 @@ static void install_for_http(struct pki_options wish)
 }
 
 /* The HTTP certificate need not name a node or come from a known authority. */
-static void the_http_port_may_have_its_own(void **state)
+FIXTURE_TEST(the_http_port_may_have_its_own)
 {
     struct certificates_options *o = &n.o.security;
     struct tls_hub *hub;
@@ -178,17 +180,4 @@ static void the_http_port_may_have_its_own(void **state)
     assert_int_equal(days(s.http_expiry), 60);
     assert_int_equal(s.handshakes[TLS_LATE], 1);
     tls_hub_free(hub);
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(without_a_certificate_all_is_plain),
-        TEST(the_certificate_has_the_node_s_names),
-        TEST(a_reload_that_fails_leaves_what_there_is),
-        TEST(the_http_port_may_have_its_own),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

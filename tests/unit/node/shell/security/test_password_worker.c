@@ -1,10 +1,5 @@
 /* test_password_worker.c - the password hashing thread. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -42,7 +37,7 @@ static void answer(struct hashing *h)
 
 /* Breaks if a token is treated as a password, the second password does not
  * match, or setting an existing password adds a duplicate. */
-static void it_says_which_password_it_is(void **state UNUSED)
+TEST(it_says_which_password_it_is)
 {
     struct access_user u = {.n_secrets = 1,
                             .secrets = {{.kind = SECRET_TOKEN}}};
@@ -68,7 +63,7 @@ static void it_says_which_password_it_is(void **state UNUSED)
 }
 
 /* Breaks if the queue is unbounded or blocks shutdown. */
-static void only_so_many_wait(void **state UNUSED)
+TEST(only_so_many_wait)
 {
     static struct hashing many[8 * PASSWORD_WORKER_WAITING_MAX];
     unsigned taken = 0;
@@ -81,14 +76,4 @@ static void only_so_many_wait(void **state UNUSED)
     assert_in_range(taken, PASSWORD_WORKER_WAITING_MAX, ARRAY_LEN(many) - 1);
     password_worker_stop(node.secrets);
     assert_int_equal(password_worker_submit(&loop, &many[taken]), STATUS_BUSY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_says_which_password_it_is),
-        cmocka_unit_test(only_so_many_wait),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -28,7 +28,9 @@ static bool start(void)
     return plaintext_check_start(&o, inherited);
 }
 
-static void only_loopback_is_served_plainly_unasked(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
+FIXTURE_TEST(only_loopback_is_served_plainly_unasked)
 {
     static const char *const own[] = {"127.0.0.1", "127.9.8.7", "::1",
                                       "::ffff:127.0.0.1", "localhost"};
@@ -49,7 +51,7 @@ static void only_loopback_is_served_plainly_unasked(void **state)
     }
 }
 
-static void each_port_counts_and_is_named(void **state)
+FIXTURE_TEST(each_port_counts_and_is_named)
 {
     begin(*state, "127.0.0.1");
     o.redis_sentinel_listen = (struct address){.host = "0.0.0.0"};
@@ -66,7 +68,7 @@ static void each_port_counts_and_is_named(void **state)
     must_say(error, "peer-listen: ");
 }
 
-static void tls_protects_only_when_it_is_required(void **state)
+FIXTURE_TEST(tls_protects_only_when_it_is_required)
 {
     begin(*state, "0.0.0.0");
     o.security.cert[0] = 'c';
@@ -78,7 +80,7 @@ static void tls_protects_only_when_it_is_required(void **state)
 
 /* A node that served plaintext on a public address before its upgrade may keep
  * doing so, until it has once run with TLS required. */
-static void an_earlier_release_s_node_starts_until_it_had_tls(void **state)
+FIXTURE_TEST(an_earlier_release_s_node_starts_until_it_had_tls)
 {
     begin(*state, "0.0.0.0");
     file_put(path_of(*state, "identity"), slice_str("x"));
@@ -91,18 +93,4 @@ static void an_earlier_release_s_node_starts_until_it_had_tls(void **state)
     assert_false(start());
     o.security.cert[0] = 0;
     assert_false(plaintext_check(&o, error));
-}
-
-int main(void)
-{
-#define TEST(f)                                                                \
-    cmocka_unit_test_setup_teardown(f, scratch_setup, scratch_teardown)
-    const struct CMUnitTest tests[] = {
-        TEST(only_loopback_is_served_plainly_unasked),
-        TEST(each_port_counts_and_is_named),
-        TEST(tls_protects_only_when_it_is_required),
-        TEST(an_earlier_release_s_node_starts_until_it_had_tls),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

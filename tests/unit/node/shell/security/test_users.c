@@ -28,7 +28,7 @@ static void start_and_try(void)
 /* Breaks if other local users can read the hashes, a node that lost the file
  * admits everyone or locks everyone out permanently, or a node starts with a
  * file that it cannot parse. */
-static void its_file_is_kept_healed_and_fetched_anew(void **state UNUSED)
+TEST(its_file_is_kept_healed_and_fetched_anew)
 {
     struct buf b = {0};
     struct stat st;
@@ -59,7 +59,7 @@ static void its_file_is_kept_healed_and_fetched_anew(void **state UNUSED)
 
 /* Breaks if a connection from before the first user keeps its access, including
  * one whose login was never verified. */
-static void the_first_user_enables_logins(void **state UNUSED)
+TEST(the_first_user_enables_logins)
 {
     struct ask early, claims;
 
@@ -78,14 +78,4 @@ static void the_first_user_enables_logins(void **state UNUSED)
     ask_close(&early);
     ask_close(&claims);
     stop_with_users(NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(its_file_is_kept_healed_and_fetched_anew),
-        cmocka_unit_test(the_first_user_enables_logins),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,12 +1,8 @@
 /* test_adaptive_rate.c - background transfers slow down when they delay
  * writes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
 #include <string.h>
 
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/snapshot/adaptive_rate.h"
 #include "proto/base/macros.h"
@@ -26,7 +22,7 @@ static void hear(struct adaptive_rate *h, unsigned slow, unsigned ticks,
 }
 
 /* Would break: snapshots are transferred slowly even on an idle node. */
-static void an_idle_node_reaches_the_full_rate(void **state UNUSED)
+TEST(an_idle_node_reaches_the_full_rate)
 {
     static const unsigned none[MS];
     struct adaptive_rate h;
@@ -39,7 +35,7 @@ static void an_idle_node_reaches_the_full_rate(void **state UNUSED)
 
 /* Breaks if a transfer starts slowly although there are no writes to
  * protect. */
-static void an_idle_node_starts_at_the_full_rate(void **state UNUSED)
+TEST(an_idle_node_starts_at_the_full_rate)
 {
     static const unsigned none[MS];
     struct adaptive_rate h;
@@ -53,7 +49,7 @@ static void an_idle_node_starts_at_the_full_rate(void **state UNUSED)
 }
 
 /* Breaks if writes stay slow throughout a snapshot transfer. */
-static void it_takes_less_while_writes_are_slow(void **state UNUSED)
+TEST(it_takes_less_while_writes_are_slow)
 {
     struct adaptive_rate h;
 
@@ -71,7 +67,7 @@ static void it_takes_less_while_writes_are_slow(void **state UNUSED)
 }
 
 /* Breaks if a new transfer inherits the previous transfer's rate. */
-static void each_time_it_begins_with_little(void **state UNUSED)
+TEST(each_time_it_begins_with_little)
 {
     struct adaptive_rate h;
 
@@ -80,16 +76,4 @@ static void each_time_it_begins_with_little(void **state UNUSED)
     assert_true(h.share >= 1);
     hear(&h, 1, 1, false);
     assert_true(h.share < 0.2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_idle_node_reaches_the_full_rate),
-        cmocka_unit_test(an_idle_node_starts_at_the_full_rate),
-        cmocka_unit_test(it_takes_less_while_writes_are_slow),
-        cmocka_unit_test(each_time_it_begins_with_little),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

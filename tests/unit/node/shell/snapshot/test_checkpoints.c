@@ -199,9 +199,11 @@ static void read_for_long(struct fixture *f, struct ask *a)
     buf_release(&payload);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: a node that was away for long could never come back; the store
  * that it had stays on the disk because somebody reads it just then. */
-static void replica_left_behind_gets_a_snapshot_and_keeps_it(void **state)
+FIXTURE_TEST(replica_left_behind_gets_a_snapshot_and_keeps_it)
 {
     struct fixture *f = *state;
     struct node_status s;
@@ -232,7 +234,7 @@ static void replica_left_behind_gets_a_snapshot_and_keeps_it(void **state)
 
 /* Would break: a kill amid a snapshot: half a store that CURRENT names, or one
  * that stays on the disk for ever. */
-static void kill_amid_an_install_is_repeated_from_the_start(void **state)
+FIXTURE_TEST(kill_amid_an_install_is_repeated_from_the_start)
 {
     struct fixture *f = *state;
 
@@ -294,7 +296,7 @@ static bool resumes_transfer(struct fixture *f)
 }
 
 /* Would break: a large store on a line that breaks now and then never comes. */
-static void files_that_have_come_are_not_sent_again(void **state)
+FIXTURE_TEST(files_that_have_come_are_not_sent_again)
 {
     /* After a compaction or an election, the sender has other files. */
     if (!resumes_transfer(*state))
@@ -329,7 +331,7 @@ static void note_damage(const struct daemon *d)
 
 /* Would break: a large store is read to its end for a snapshot that nobody
  * wants any more; or a node cannot stop meanwhile. */
-static void reading_a_checkpoint_ends_with_the_leadership(void **state)
+FIXTURE_TEST(reading_a_checkpoint_ends_with_the_leadership)
 {
     struct fixture *f = *state;
     unsigned leader;
@@ -354,7 +356,7 @@ static void reading_a_checkpoint_ends_with_the_leadership(void **state)
 
 /* Would break: a file that cannot be read when its turn has come is sent short,
  * or nobody says why the snapshot fails. */
-static void a_piece_that_cannot_be_read_is_told(void **state)
+FIXTURE_TEST(a_piece_that_cannot_be_read_is_told)
 {
     struct fixture *f = *state;
     struct daemon *sender;
@@ -376,17 +378,4 @@ static void a_piece_that_cannot_be_read_is_told(void **state)
     daemon_wait_said(sender, "snapshot_unreadable");
     daemon_wait_said(sender, "store_damaged");
     must_hold_all(f, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(replica_left_behind_gets_a_snapshot_and_keeps_it),
-        T(kill_amid_an_install_is_repeated_from_the_start),
-        T(files_that_have_come_are_not_sent_again),
-        T(reading_a_checkpoint_ends_with_the_leadership),
-        T(a_piece_that_cannot_be_read_is_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -81,9 +81,11 @@ static void wait_for(struct bare *b, const char *dir, const char *file)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, bare_teardown)
+
 /* Breaks if a file counts as complete when its last piece arrives first, and
  * the next install reuses it. */
-static void a_file_has_its_name_when_all_of_it_is_there(void **state)
+FIXTURE_TEST(a_file_has_its_name_when_all_of_it_is_there)
 {
     struct bare *b = *state;
     struct buf got = {0};
@@ -104,7 +106,7 @@ static void a_file_has_its_name_when_all_of_it_is_there(void **state)
 
 /* Breaks if a new install gets an outdated file from before the sender's
  * restart, or a piece still being written for the previous install. */
-static void the_next_install_takes_over_what_is_the_same(void **state)
+FIXTURE_TEST(the_next_install_takes_over_what_is_the_same)
 {
     struct bare *b = *state;
     char before[SCRATCH_PATH + 300];
@@ -132,7 +134,7 @@ static void the_next_install_takes_over_what_is_the_same(void **state)
 
 /* Breaks if the directory of a slow install, for example on a link that many
  * groups share, is deleted as unused. */
-static void what_is_written_to_is_in_use(void **state)
+FIXTURE_TEST(what_is_written_to_is_in_use)
 {
     const struct utimbuf old = {1, 1};
     struct bare *b = *state;
@@ -156,7 +158,7 @@ static void what_is_written_to_is_in_use(void **state)
 
 /* Breaks if a discarded store stays until the next restart because its removal
  * ran out of file descriptors. */
-static void a_store_that_cannot_go_now_goes_later(void **state)
+FIXTURE_TEST(a_store_that_cannot_go_now_goes_later)
 {
     static struct checkpoints *never_freed;
     struct loop *l = &((struct bare *)*state)->n.loops[0];
@@ -177,17 +179,4 @@ static void a_store_that_cannot_go_now_goes_later(void **state)
     while (l->uv->active_reqs.count)
         uv_run(l->uv, UV_RUN_ONCE);
     assert_false(file_exists(dir));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, bare_teardown)
-        T(a_file_has_its_name_when_all_of_it_is_there),
-        T(the_next_install_takes_over_what_is_the_same),
-        T(what_is_written_to_is_in_use),
-        T(a_store_that_cannot_go_now_goes_later),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

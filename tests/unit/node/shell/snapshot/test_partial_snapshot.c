@@ -45,9 +45,11 @@ static void age(const char *dir, long minutes)
     assert_int_equal(utime(dir, &t), 0);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Breaks if a partial file, or a different file with the same name, is reused,
  * or if no file is reused. */
-static void files_are_taken_over_if_they_are_the_same(void **state)
+FIXTURE_TEST(files_are_taken_over_if_they_are_the_same)
 {
     const char *group = *state;
     struct snapshot_file files[FILES];
@@ -76,7 +78,7 @@ static void files_are_taken_over_if_they_are_the_same(void **state)
 
 /* Breaks if a returning sender must start over, or every past sender leaves a
  * partial snapshot on disk. */
-static void what_another_sender_sent_stays_once(void **state)
+FIXTURE_TEST(what_another_sender_sent_stays_once)
 {
     const char *group = *state;
     struct snapshot_file wanted;
@@ -100,7 +102,7 @@ static void what_another_sender_sent_stays_once(void **state)
 
 /* Breaks if unused partial snapshots are never deleted, or a restart of a few
  * minutes loses the received files. */
-static void what_nobody_uses_goes_in_time(void **state)
+FIXTURE_TEST(what_nobody_uses_goes_in_time)
 {
     const char *groups = *state;
     char group[PATH], old[PATH + 8], young[PATH + 8], store[PATH + 8];
@@ -128,7 +130,7 @@ static void what_nobody_uses_goes_in_time(void **state)
 
 /* Breaks if a running install recreates a file in a directory being deleted,
  * and the next install treats that partial file as complete. */
-static void removal_stops_further_writes(void **state)
+FIXTURE_TEST(removal_stops_further_writes)
 {
     const char *group = *state;
     char half[PATH];
@@ -142,23 +144,8 @@ static void removal_stops_further_writes(void **state)
 }
 
 /* Breaks if a file that was never received counts as complete. */
-static void what_is_missing_cannot_be_sealed(void **state)
+FIXTURE_TEST(what_is_missing_cannot_be_sealed)
 {
     assert_int_equal(partial_snapshot_seal(*state, 3, "000003.sst"),
                      STATUS_IO_ERROR);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, scratch_setup, scratch_teardown)
-        T(files_are_taken_over_if_they_are_the_same),
-        T(what_another_sender_sent_stays_once),
-        T(what_nobody_uses_goes_in_time),
-        T(removal_stops_further_writes),
-        T(what_is_missing_cannot_be_sealed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

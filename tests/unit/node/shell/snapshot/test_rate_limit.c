@@ -1,11 +1,6 @@
 /* test_rate_limit.c - the byte rate holds for any piece size and for late
  * callers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/snapshot/rate_limit.h"
 #include "proto/base/macros.h"
@@ -14,7 +9,7 @@ enum { PIECE = 256 * 1024, RATE = 100 << 20 };
 
 /* Breaks if a snapshot saturates disk and network, or stays far below its rate.
  * The caller wakes up to a millisecond late. */
-static void pieces_go_at_the_rate(void **state UNUSED)
+TEST(pieces_go_at_the_rate)
 {
     struct rate_limit p = {.rate = RATE};
     uint64_t now = 5000000, end = now + 2000000, bytes = 0;
@@ -31,7 +26,7 @@ static void pieces_go_at_the_rate(void **state UNUSED)
 }
 
 /* Breaks if an idle hour allows a large burst. */
-static void a_pause_is_not_saved_up(void **state UNUSED)
+TEST(a_pause_is_not_saved_up)
 {
     struct rate_limit p = {.rate = RATE};
     unsigned at_once = 0;
@@ -43,7 +38,7 @@ static void a_pause_is_not_saved_up(void **state UNUSED)
 }
 
 /* Breaks if a piece larger than one second's allowance waits forever. */
-static void without_a_limit_or_beyond_it_all_gets_through(void **state UNUSED)
+TEST(without_a_limit_or_beyond_it_all_gets_through)
 {
     struct rate_limit slow = {.rate = 1000}, none = {0};
 
@@ -55,7 +50,7 @@ static void without_a_limit_or_beyond_it_all_gets_through(void **state UNUSED)
 
 /* Breaks if a recent transfer is not reported as active, so that slow writes
  * cannot be attributed to it. */
-static void it_moves_for_half_a_second(void **state UNUSED)
+TEST(it_moves_for_half_a_second)
 {
     struct rate_limit p = {.rate = RATE};
 
@@ -67,7 +62,7 @@ static void it_moves_for_half_a_second(void **state UNUSED)
 
 /* Breaks if writes wait for a disk that a snapshot keeps busy, or a snapshot
  * never finishes on a disk that is always slow. */
-static void slow_syncs_make_it_slower(void **state UNUSED)
+TEST(slow_syncs_make_it_slower)
 {
     assert_int_equal(rate_limit_for_syncs(RATE, 500, 500), RATE);
     assert_int_equal(rate_limit_for_syncs(RATE, 500, 2000), RATE);
@@ -75,17 +70,4 @@ static void slow_syncs_make_it_slower(void **state UNUSED)
     assert_int_equal(rate_limit_for_syncs(RATE, 500, 1000000), RATE / 8);
     assert_int_equal(rate_limit_for_syncs(RATE, 10000, 19000), RATE);
     assert_int_equal(rate_limit_for_syncs(0, 500, 1000000), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_go_at_the_rate),
-        cmocka_unit_test(a_pause_is_not_saved_up),
-        cmocka_unit_test(without_a_limit_or_beyond_it_all_gets_through),
-        cmocka_unit_test(it_moves_for_half_a_second),
-        cmocka_unit_test(slow_syncs_make_it_slower),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -116,8 +116,10 @@ static unsigned read_all(struct ask *a, uint64_t view, uint64_t known,
     return keys;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a backup includes writes made after its store view was pinned. */
-static void a_view_stays_as_it_was(void **state)
+FIXTURE_TEST(a_view_stays_as_it_was)
 {
     struct backup_view v = pin(*state), later;
     unsigned same;
@@ -144,7 +146,7 @@ static void a_view_stays_as_it_was(void **state)
 }
 
 /* Breaks if the views of crashed backups fill the disk. */
-static void views_are_few_and_end(void **state)
+FIXTURE_TEST(views_are_few_and_end)
 {
     struct backup_view v[BACKUPS_MAX];
 
@@ -166,7 +168,7 @@ static void views_are_few_and_end(void **state)
 
 /* Breaks if a restarted backup leaks its views for a minute, and soon reaches
  * the limit. */
-static void a_view_that_is_dropped_while_it_is_read_ends(void **state)
+FIXTURE_TEST(a_view_that_is_dropped_while_it_is_read_ends)
 {
     static const enum backup_what both[] = {BACKUP_PAGE, BACKUP_DROP};
     struct ask *a = *state;
@@ -197,16 +199,4 @@ static void a_view_that_is_dropped_while_it_is_read_ends(void **state)
     }
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_view_stays_as_it_was, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(views_are_few_and_end, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(
-            a_view_that_is_dropped_while_it_is_read_ends, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, start_filled, stop_shared);
-}
+TEST_GROUP(start_filled, stop_shared)

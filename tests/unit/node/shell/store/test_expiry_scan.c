@@ -25,14 +25,13 @@ static struct operate_reply operate(struct ask *a, struct operation o)
 
 /* Nothing is written meanwhile: the group's clock moves only by sweeps. Keys
  * that nobody asks for go too: each get finds the one state. */
-static void what_is_due_goes_without_a_command(void **state)
+TEST(what_is_due_goes_without_a_command)
 {
     static const uint8_t large[20000]; /* of one line in 50 */
     struct daemon *d = daemon_new();
     struct ask a;
     char key[16];
 
-    (void)state;
     daemon_start(d);
     daemon_init(d, "2");
     ask_open(&a, d->port);
@@ -63,7 +62,7 @@ static void what_is_due_goes_without_a_command(void **state)
 }
 
 /* The table of first results is read when the daemon starts again. */
-static void first_results_survive_a_restart(void **state)
+TEST(first_results_survive_a_restart)
 {
     struct daemon *d = daemon_new();
     struct operation incr = {.op = OP_INCR, .key = slice_str("n"),
@@ -72,7 +71,6 @@ static void first_results_survive_a_restart(void **state)
                                 .session = {.client = {9}, .sequence = 1}};
     struct ask a;
 
-    (void)state;
     daemon_start(d);
     daemon_init(d, "1");
     for (unsigned i = 0; i < 2; i++) {
@@ -95,14 +93,4 @@ static void first_results_survive_a_restart(void **state)
             daemon_start(d);
     }
     daemon_free(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_due_goes_without_a_command),
-        cmocka_unit_test(first_results_survive_a_restart),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

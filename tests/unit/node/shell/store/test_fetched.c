@@ -54,9 +54,11 @@ static unsigned pinned(const struct fetched_records *f)
     return n;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, bare_teardown)
+
 /* In memory, and from the tables on disk. Broken: 512 deletes of 16 MiB values
  * took 8 GiB on every replica. */
-static void a_little_of_a_large_value_holds_little(void **state)
+FIXTURE_TEST(a_little_of_a_large_value_holds_little)
 {
     struct bare *b = *state;
     struct store *s = store_with_records(b);
@@ -89,7 +91,7 @@ static void a_little_of_a_large_value_holds_little(void **state)
 }
 
 /* The rule of event.h: replicas cut at the same place, whatever they hold. */
-static void what_exceeds_the_bound_is_cut(void **state)
+FIXTURE_TEST(what_exceeds_the_bound_is_cut)
 {
     struct bare *b = *state;
     struct store *s = store_with_records(b);
@@ -109,7 +111,7 @@ static void what_exceeds_the_bound_is_cut(void **state)
 }
 
 /* Broken: a pop of 10,000 values of 1 MiB read them all, to be refused. */
-static void a_call_gets_nothing_beyond_the_bound(void **state)
+FIXTURE_TEST(a_call_gets_nothing_beyond_the_bound)
 {
     struct bare *b = *state;
     struct store *s = store_with_records(b);
@@ -124,18 +126,4 @@ static void a_call_gets_nothing_beyond_the_bound(void **state)
         assert_int_equal(f.records[i].unread, i > 0);
     fetched_free(&f);
     end(b, s);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(a_little_of_a_large_value_holds_little,
-                                        setup, bare_teardown),
-        cmocka_unit_test_setup_teardown(what_exceeds_the_bound_is_cut,
-                                        setup, bare_teardown),
-        cmocka_unit_test_setup_teardown(a_call_gets_nothing_beyond_the_bound,
-                                        setup, bare_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

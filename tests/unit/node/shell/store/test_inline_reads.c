@@ -18,11 +18,10 @@ static enum status get(struct cold *c, struct inline_reads *n, unsigned i)
 }
 
 /* Would break: heartbeats wait behind thousands of reads. */
-static void a_turn_spends_only_so_much(void **state)
+TEST(a_turn_spends_only_so_much)
 {
     struct inline_reads n = {0};
 
-    (void)state;
     inline_reads_record(&n, 0, INLINE_READS_TURN_US - 1, false);
     assert_true(inline_reads_allowed(&n, INLINE_READS_TURN_US));
     inline_reads_record(&n, INLINE_READS_TURN_US, INLINE_READS_TURN_US + 1,
@@ -35,12 +34,11 @@ static void a_turn_spends_only_so_much(void **state)
 
 /* Breaks if an event loop blocks on the disk in every iteration, or never tries
  * inline reads again. */
-static void after_a_sleep_workers_read_for_a_while(void **state)
+TEST(after_a_sleep_workers_read_for_a_while)
 {
     const uint64_t end = 300 + INLINE_READS_AFTER_MS * UINT64_C(1000);
     struct inline_reads n = {0};
 
-    (void)state;
     inline_reads_record(&n, 100, 300, true);
     inline_reads_turn(&n);
     assert_true(inline_reads_is_cold(&n, end - 1));
@@ -48,22 +46,8 @@ static void after_a_sleep_workers_read_for_a_while(void **state)
     assert_true(inline_reads_allowed(&n, end));
 }
 
-/* Would break: one cold read in a thousand sends all others to workers; or a
- * long warm period lets the loop block for just as long. */
-static void rare_short_sleeps_are_tolerated(void **state UNUSED)
-{
-    struct inline_reads n = {0};
-
-    for (unsigned i = 1; i < 100000; i++)
-        inline_reads_record(&n, 0, 200, i % 1000 == 0);
-    inline_reads_record(&n, 0, INLINE_READS_CREDIT_MAX_US - 1, true);
-    assert_false(inline_reads_is_cold(&n, 0));
-    inline_reads_record(&n, 0, 200, true);
-    assert_true(inline_reads_is_cold(&n, 200));
-}
-
 /* Would break: under a cold load, a loop waits for the disk every second. */
-static void a_loop_does_not_try_while_workers_wait(void **state UNUSED)
+TEST(a_loop_does_not_try_while_workers_wait)
 {
     const uint64_t after = INLINE_READS_AFTER_MS * UINT64_C(1000);
     struct inline_reads n = {0};
@@ -77,7 +61,21 @@ static void a_loop_does_not_try_while_workers_wait(void **state UNUSED)
     assert_true(inline_reads_allowed(&n, after + 100));
 }
 
-static void a_loop_reads_a_file_only_while_it_may(void **state)
+/* Would break: one cold read in a thousand sends all others to workers; or a
+ * long warm period lets the loop block for just as long. */
+TEST(rare_short_sleeps_are_tolerated)
+{
+    struct inline_reads n = {0};
+
+    for (unsigned i = 1; i < 100000; i++)
+        inline_reads_record(&n, 0, 200, i % 1000 == 0);
+    inline_reads_record(&n, 0, INLINE_READS_CREDIT_MAX_US - 1, true);
+    assert_false(inline_reads_is_cold(&n, 0));
+    inline_reads_record(&n, 0, 200, true);
+    assert_true(inline_reads_is_cold(&n, 200));
+}
+
+TEST_WITH(a_loop_reads_a_file_only_while_it_may, cold_setup, cold_teardown)
 {
     struct cold *c = *state;
     struct inline_reads far = {.cold_until_us = UINT64_MAX};
@@ -91,7 +89,7 @@ static void a_loop_reads_a_file_only_while_it_may(void **state)
 }
 
 /* Breaks if reading prefetched data still needs a worker. */
-static void what_is_in_memory_is_read_at_any_time(void **state)
+TEST_WITH(what_is_in_memory_is_read_at_any_time, cold_setup, cold_teardown)
 {
     struct cold *c = *state;
     struct inline_reads far = {.cold_until_us = UINT64_MAX};
@@ -102,19 +100,4 @@ static void what_is_in_memory_is_read_at_any_time(void **state)
     assert_int_equal(get(c, &far, 500), STATUS_OK);
     assert_int_equal(far.spent_us, 0);
     buf_release(&key);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, cold_setup, cold_teardown)
-        cmocka_unit_test(a_turn_spends_only_so_much),
-        cmocka_unit_test(after_a_sleep_workers_read_for_a_while),
-        cmocka_unit_test(a_loop_does_not_try_while_workers_wait),
-        cmocka_unit_test(rare_short_sleeps_are_tolerated),
-        T(a_loop_reads_a_file_only_while_it_may),
-        T(what_is_in_memory_is_read_at_any_time),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

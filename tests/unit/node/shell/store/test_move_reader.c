@@ -52,7 +52,7 @@ static void move_all(const char *from, const char *to)
 
 /* Breaks if a slot move truncates a large value, or a batch of records repeats
  * the end of the previous one. */
-static void every_value_arrives_whole_and_again(void **state)
+TEST_WITH(every_value_arrives_whole_and_again, setup, teardown)
 {
     struct ask *a = *state;
     struct buf value = {0};
@@ -74,12 +74,4 @@ static void every_value_arrives_whole_and_again(void **state)
     buf_release(&value);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(every_value_arrives_whole_and_again,
-                                        setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, start_two_groups, stop_shared);
-}
+TEST_GROUP(start_two_groups, stop_shared)

@@ -1,11 +1,6 @@
 /* test_pinned_views.c - the store views kept for long replies: how many, for
  * how long, and for whom. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/store/pinned_views.h"
 #include "proto/base/macros.h"
@@ -46,7 +41,7 @@ static void read_piece(struct pinned_views *b, uint64_t reader, uint64_t ms)
 }
 
 /* Breaks if the number of views is unbounded. */
-static void there_is_one_for_each_of_so_many_readers(void **state UNUSED)
+TEST(there_is_one_for_each_of_so_many_readers)
 {
     struct pinned_views b;
 
@@ -61,7 +56,7 @@ static void there_is_one_for_each_of_so_many_readers(void **state UNUSED)
 
 /* Breaks if a duplicate first request replaces the view being read, or its
  * extra view outlives the reader. */
-static void a_reader_may_have_several(void **state UNUSED)
+TEST(a_reader_may_have_several)
 {
     const struct pinned_view copy = {
         .view = (void *)&held, .reader = 1, .number = 9};
@@ -80,7 +75,7 @@ static void a_reader_may_have_several(void **state UNUSED)
 
 /* Breaks if a slow reader locks others out forever, or a reader that waits for
  * a busy worker is evicted. */
-static void only_the_slow_make_way(void **state UNUSED)
+TEST(only_the_slow_make_way)
 {
     enum { SLOW = 5, WAITS = 6, END_MS = 20000 };
     struct pinned_views b;
@@ -98,7 +93,7 @@ static void only_the_slow_make_way(void **state UNUSED)
 }
 
 /* Breaks if a reader that disappears or never finishes pins a view forever. */
-static void each_goes_in_its_time(void **state UNUSED)
+TEST(each_goes_in_its_time)
 {
     enum { ENDED, SILENT, ENDLESS };
     struct pinned_views b;
@@ -114,16 +109,4 @@ static void each_goes_in_its_time(void **state UNUSED)
     }
     pinned_views_expire(&b, (instant){PINNED_VIEW_LIFE_MS});
     assert_int_equal(held, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(there_is_one_for_each_of_so_many_readers),
-        cmocka_unit_test(a_reader_may_have_several),
-        cmocka_unit_test(only_the_slow_make_way),
-        cmocka_unit_test(each_goes_in_its_time),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

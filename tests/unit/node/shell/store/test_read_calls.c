@@ -38,7 +38,9 @@ static struct operate_reply call(struct ask *a, const char *line)
     return reply;
 }
 
-static void a_large_answer_comes_whole_or_names_the_limit(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_large_answer_comes_whole_or_names_the_limit)
 {
     static char line[ELEMENT + 16] = "RPUSH k ";
     struct operate_reply r;
@@ -59,7 +61,7 @@ static void a_large_answer_comes_whole_or_names_the_limit(void **state)
 /* A long reply is fetched in pieces from one store view. Breaks if a later
  * piece shows later writes, a guessed cursor or a request for another key
  * returns a piece, or a released view stays pinned. */
-static void pieces_are_of_one_view_and_for_who_asked(void **state)
+FIXTURE_TEST(pieces_are_of_one_view_and_for_who_asked)
 {
     static char line[ELEMENT + 16] = "RPUSH p ";
     struct buf room = {0}, other_room = {0};
@@ -107,7 +109,7 @@ static void pieces_are_of_one_view_and_for_who_asked(void **state)
 
 /* Breaks if a late duplicate of a long read replaces the store view that the
  * original still reads, or one reply's cursor returns a piece of the other. */
-static void a_repeated_first_question_disturbs_no_reply(void **state)
+FIXTURE_TEST(a_repeated_first_question_disturbs_no_reply)
 {
     static char line[ELEMENT + 16] = "RPUSH r ";
     struct buf room = {0};
@@ -140,7 +142,7 @@ static void a_repeated_first_question_disturbs_no_reply(void **state)
     buf_release(&room);
 }
 
-static void a_get_tells_no_value_of_a_collection(void **state)
+FIXTURE_TEST(a_get_tells_no_value_of_a_collection)
 {
     struct operation get = {.op = OP_GET, .key = slice_str("h")};
     struct operate_reply r;
@@ -158,17 +160,4 @@ static void a_get_tells_no_value_of_a_collection(void **state)
     assert_int_equal(r.reply.argument, 1 + 1 + 4);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            a_large_answer_comes_whole_or_names_the_limit, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            pieces_are_of_one_view_and_for_who_asked, setup, teardown),
-        cmocka_unit_test_setup_teardown(
-            a_repeated_first_question_disturbs_no_reply, setup, teardown),
-        cmocka_unit_test_setup_teardown(a_get_tells_no_value_of_a_collection,
-                                        setup, teardown),
-    };
-    return cmocka_run_group_tests(tests, start_shared, stop_shared);
-}
+TEST_GROUP(start_shared, stop_shared)

@@ -73,7 +73,9 @@ static void miss(struct cold *c)
         assert_int_equal(cold_get(c, i, STORE_ANY), STATUS_OK);
 }
 
-static void applying_finds_what_was_read_ahead(void **state)
+#define FIXTURE_TEST(f) TEST_WITH(f, cold_setup, cold_teardown)
+
+FIXTURE_TEST(applying_finds_what_was_read_ahead)
 {
     struct cold *c = *state;
     struct readahead a = {0};
@@ -94,7 +96,7 @@ static void applying_finds_what_was_read_ahead(void **state)
 
 /* Would break: the read-ahead for a follower's whole backlog is queued at once,
  * and GETs wait behind it for a worker. */
-static void jobs_are_bounded(void **state)
+FIXTURE_TEST(jobs_are_bounded)
 {
     struct cold *c = *state;
     struct readahead a = {0};
@@ -104,7 +106,7 @@ static void jobs_are_bounded(void **state)
     finish(&a);
 }
 
-static void a_store_is_loaded_one_piece_at_a_time(void **state)
+FIXTURE_TEST(a_store_is_loaded_one_piece_at_a_time)
 {
     struct cold *c = *state;
     struct readahead a = {0};
@@ -124,7 +126,7 @@ static void a_store_is_loaded_one_piece_at_a_time(void **state)
 
 /* Breaks if the event loop waits for the compaction of a store that a snapshot
  * has replaced. */
-static void a_store_that_goes_meanwhile_is_closed_by_a_worker(void **state)
+FIXTURE_TEST(a_store_that_goes_meanwhile_is_closed_by_a_worker)
 {
     struct cold *c = *state;
     struct readahead a = {0};
@@ -137,17 +139,4 @@ static void a_store_that_goes_meanwhile_is_closed_by_a_worker(void **state)
     finish(&a);
     assert_int_equal(store_env_open_count(c->env), 0);
     assert_false(pthread_equal(c->closed_by, pthread_self()));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, cold_setup, cold_teardown)
-        T(applying_finds_what_was_read_ahead),
-        T(jobs_are_bounded),
-        T(a_store_is_loaded_one_piece_at_a_time),
-        T(a_store_that_goes_meanwhile_is_closed_by_a_worker),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -103,9 +103,11 @@ static int teardown(void **state)
     return bare_teardown(state);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if two stores are open in one directory, or more log entries than
  * necessary must be replayed. */
-static void readers_are_waited_for_and_what_can_be_is_flushed(void **state)
+FIXTURE_TEST(readers_are_waited_for_and_what_can_be_is_flushed)
 {
     struct bare *b = *state;
     struct store_view *view;
@@ -144,7 +146,7 @@ static enum status flush_a_table(void)
 
 /* Reopening revives a store that halted because a compaction ran out of file
  * descriptors. */
-static void a_compaction_that_had_no_files_is_got_over(void **state)
+FIXTURE_TEST(a_compaction_that_had_no_files_is_got_over)
 {
     struct bare *b = *state;
     struct store_stats stats = {0};
@@ -179,7 +181,7 @@ static void a_compaction_that_had_no_files_is_got_over(void **state)
 
 /* Breaks if a lack of file descriptors counts as damage, so that an intact
  * replica is discarded; or if real damage counts as temporary. */
-static void a_shortage_is_told_from_damage(void **state)
+FIXTURE_TEST(a_shortage_is_told_from_damage)
 {
     struct bare *b = *state;
     enum status st;
@@ -192,15 +194,4 @@ static void a_shortage_is_told_from_damage(void **state)
     assert_int_equal(reopen(b), STATUS_OK);
     file_flip(path_of(b->n.dir.path, "groups/3/CURRENT"), 14);
     assert_int_equal(reopen(b), STATUS_CORRUPT);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(readers_are_waited_for_and_what_can_be_is_flushed),
-        T(a_compaction_that_had_no_files_is_got_over),
-        T(a_shortage_is_told_from_damage),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

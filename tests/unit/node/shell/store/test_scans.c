@@ -95,8 +95,10 @@ static unsigned walk(struct ask *a, struct scan s, unsigned *seen)
     return n;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Both groups together hold each key once, in order, whatever the page. */
-static void groups_together_hold_every_key_in_order(void **state)
+FIXTURE_TEST(groups_together_hold_every_key_in_order)
 {
     static const unsigned page_bytes[] = {1, 500, 10000, 0};
 
@@ -122,7 +124,7 @@ static void groups_together_hold_every_key_in_order(void **state)
     }
 }
 
-static void counting_moves_no_keys(void **state)
+FIXTURE_TEST(counting_moves_no_keys)
 {
     uint64_t counted = 0;
 
@@ -140,7 +142,7 @@ static void counting_moves_no_keys(void **state)
 }
 
 /* With a hash tag, one need not know the map. */
-static void a_key_leads_to_its_group(void **state)
+FIXTURE_TEST(a_key_leads_to_its_group)
 {
     struct scan s = {.key = slice_str("{tag}"), .begin = slice_str("{tag}"),
                      .end = slice_str("{tag~")};
@@ -157,7 +159,7 @@ static void a_key_leads_to_its_group(void **state)
     assert_false(scan_page_record(&p, &r));
 }
 
-static void what_is_wrong_is_said(void **state)
+FIXTURE_TEST(what_is_wrong_is_said)
 {
     struct scan s = {.group = 1};
     struct scan_page p;
@@ -170,17 +172,4 @@ static void what_is_wrong_is_said(void **state)
     assert_int_equal(page_of(*state, "", &s, &p), STATUS_KEY_EMPTY);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            groups_together_hold_every_key_in_order, setup, teardown),
-        cmocka_unit_test_setup_teardown(counting_moves_no_keys, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(a_key_leads_to_its_group, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(what_is_wrong_is_said, setup,
-                                        teardown),
-    };
-    return cmocka_run_group_tests(tests, start_filled, stop_shared);
-}
+TEST_GROUP(start_filled, stop_shared)

@@ -68,9 +68,11 @@ static const char *current_of(const struct bare *b, uint32_t group)
     return path_of(b->n.dir.path, name);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: CREATE's stores, which must be whole on disk before the log
  * knows of them. */
-static void created_stores_are_opened_with_what_they_hold(void **state)
+FIXTURE_TEST(created_stores_are_opened_with_what_they_hold)
 {
     static const uint32_t groups[] = {9, 0, 1024, 3};
     struct bare *b = *state;
@@ -97,7 +99,7 @@ static void created_stores_are_opened_with_what_they_hold(void **state)
 }
 
 /* Would break: CREATE repeated after a stop. */
-static void creating_again_is_harmless(void **state)
+FIXTURE_TEST(creating_again_is_harmless)
 {
     struct bare *b = *state;
 
@@ -121,7 +123,7 @@ static void set_level(const char *path, uint16_t level)
 
 /* Would break: a replica that never was and one that is damaged, taken for one
  * another: the one may be rebuilt, the other must not vote. */
-static void missing_and_damaged_are_told_apart(void **state)
+FIXTURE_TEST(missing_and_damaged_are_told_apart)
 {
     struct bare *b = *state;
     const char *file;
@@ -145,7 +147,7 @@ static void missing_and_damaged_are_told_apart(void **state)
 }
 
 /* Would break: a name that leads out of the group's folder; a name cut. */
-static void current_names_a_store_of_its_own_folder(void **state)
+FIXTURE_TEST(current_names_a_store_of_its_own_folder)
 {
     static const char *const names[] = {"../2/store-0", "a/b", "none"};
     struct bare *b = *state;
@@ -173,7 +175,7 @@ static void current_names_a_store_of_its_own_folder(void **state)
 
 /* Would break: the install id is what tells at start that the log's RESET is
  * still to come. */
-static void install_id_comes_back_with_the_store(void **state)
+FIXTURE_TEST(install_id_comes_back_with_the_store)
 {
     struct bare *b = *state;
     uint8_t id[WAL_INSTALL_ID_BYTES] = {0};
@@ -188,7 +190,7 @@ static void install_id_comes_back_with_the_store(void **state)
 
 /* Would break: an installed snapshot: the new store serves, the old one is
  * handed back to be deleted. */
-static void replaced_store_is_given_back(void **state)
+FIXTURE_TEST(replaced_store_is_given_back)
 {
     struct bare *b = *state;
     struct loop *l = &b->n.loops[0];
@@ -207,7 +209,7 @@ static void replaced_store_is_given_back(void **state)
 }
 
 /* Would break: a stop that leaves in memory what the log has released. */
-static void closing_flushes_what_was_applied(void **state)
+FIXTURE_TEST(closing_flushes_what_was_applied)
 {
     struct bare *b = *state;
     struct loop *l = &b->n.loops[0];
@@ -222,19 +224,4 @@ static void closing_flushes_what_was_applied(void **state)
     l->stores = stores_new(l);
     assert_int_equal(open_store(b, 1), STATUS_OK);
     must_hold(stores_find(l, 1), "applied");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(created_stores_are_opened_with_what_they_hold),
-        T(creating_again_is_harmless),
-        T(missing_and_damaged_are_told_apart),
-        T(current_names_a_store_of_its_own_folder),
-        T(install_id_comes_back_with_the_store),
-        T(replaced_store_is_given_back),
-        T(closing_flushes_what_was_applied),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

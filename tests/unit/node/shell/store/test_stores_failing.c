@@ -47,9 +47,11 @@ static int teardown(void **state)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if only the next write retries the flush. Until then, the memtable and
  * its log entries could not be freed. */
-static void an_idle_group_tries_its_flush_again(void **state)
+FIXTURE_TEST(an_idle_group_tries_its_flush_again)
 {
     struct daemon *d = *state;
     unsigned tables = dir_count(path_of(d->data, store), ".sst");
@@ -77,7 +79,7 @@ static void wait_status(struct daemon *d, const char *text, bool said)
 }
 
 /* Breaks if a failed flush is reported as successful. */
-static void status_tells_of_it_until_it_has_passed(void **state)
+FIXTURE_TEST(status_tells_of_it_until_it_has_passed)
 {
     struct daemon *d = *state;
 
@@ -104,7 +106,7 @@ static unsigned use_memory_up(struct daemon *d, struct ask *a)
 }
 
 /* Breaks if the replica stays out of service until its node restarts. */
-static void a_replica_that_had_no_memory_left_comes_back(void **state)
+FIXTURE_TEST(a_replica_that_had_no_memory_left_comes_back)
 {
     struct daemon *d = *state;
     unsigned written;
@@ -127,7 +129,7 @@ static void a_replica_that_had_no_memory_left_comes_back(void **state)
 
 /* Breaks if the replica is never replaced, and its entries keep the node's log
  * from being truncated. */
-static void a_store_that_does_not_open_again_is_quarantined(void **state)
+FIXTURE_TEST(a_store_that_does_not_open_again_is_quarantined)
 {
     struct daemon *d = *state;
     const char *lock = path_of(path_of(d->data, store), "LOCK");
@@ -140,16 +142,4 @@ static void a_store_that_does_not_open_again_is_quarantined(void **state)
     ask_close(&a);
     wait_status(d, "quarantined", true);
     daemon_stop(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(an_idle_group_tries_its_flush_again),
-        T(status_tells_of_it_until_it_has_passed),
-        T(a_replica_that_had_no_memory_left_comes_back),
-        T(a_store_that_does_not_open_again_is_quarantined),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,7 @@ static void expect_read(struct store *s, const struct store_view *view,
     store_value_release(&v);
 }
 
-static void a_worker_reads_a_large_string_from_its_view(void **state)
+TEST_WITH(a_worker_reads_a_large_string_from_its_view, setup, bare_teardown)
 {
     struct bare *b = *state;
     char dir[SCRATCH_PATH + 8];
@@ -68,14 +68,4 @@ static void a_worker_reads_a_large_string_from_its_view(void **state)
     store_view_unref(view);
     store_close(s);
     store_env_free(b->n.env);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            a_worker_reads_a_large_string_from_its_view, setup, bare_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

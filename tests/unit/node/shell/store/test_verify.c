@@ -80,7 +80,7 @@ static struct digest look(struct store *s, struct slice from, size_t bytes_max)
 
 /* Breaks if replicas appear to differ because they flush and compact at
  * different times. */
-static void equal_contents_have_equal_digests(void **state)
+TEST_WITH(equal_contents_have_equal_digests, setup, teardown)
 {
     struct bare *b = *state;
     struct store *one = make(b, 1), *other = make(b, 2);
@@ -116,14 +116,4 @@ static void equal_contents_have_equal_digests(void **state)
     assert_in_range(pieces, 4, 20);
     buf_release(&from);
     write_set_release(&set);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(equal_contents_have_equal_digests,
-                                        setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -74,7 +74,7 @@ static void ask(void)
 }
 
 /* Would break: loop 0 waits until its map is saved, which calls loop 0. */
-static void loop_0_serves_calls_while_it_waits(void **state UNUSED)
+TEST_WITH(loop_0_serves_calls_while_it_waits, setup, NULL)
 {
     struct letters in;
 
@@ -91,19 +91,10 @@ static void loop_0_serves_calls_while_it_waits(void **state UNUSED)
 }
 
 /* Would break: the main thread joins a thread that waits for it. */
-static void a_stop_ends_the_waiting(void **state UNUSED)
+TEST_WITH(a_stop_ends_the_waiting, setup, NULL)
 {
     ask();
     main_loop_call(&node, NULL, NULL);
     stop();
     assert_int_equal(answered, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(loop_0_serves_calls_while_it_waits, setup),
-        cmocka_unit_test_setup(a_stop_ends_the_waiting, setup),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

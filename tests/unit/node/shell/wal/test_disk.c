@@ -13,9 +13,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define FIXTURE_TEST(f) TEST_WITH(f, bare_log_setup, bare_teardown)
+
 /* Would break: settled is not durable: the steps of cluster init and a stop
  * depend on it. */
-static void settled_records_are_on_disk_and_readable(void **state)
+FIXTURE_TEST(settled_records_are_on_disk_and_readable)
 {
     struct bare *b = *state;
     uint64_t syncs = disk_syncs(b->n.disk);
@@ -39,7 +41,7 @@ static void settled_records_are_on_disk_and_readable(void **state)
 
 /* Would break: the log would wait for a file whose maker rests; or its syncs
  * would feel 64 MiB of zeros beside them, though there is time. */
-static void a_segment_has_time_while_the_reserve_is_whole(void **state)
+FIXTURE_TEST(a_segment_has_time_while_the_reserve_is_whole)
 {
     enum { WHOLE = BARE_SEGMENT_BYTES, FIRST = 1 };
     struct bare *b = *state;
@@ -75,7 +77,7 @@ static void count_line(enum log_level level, const char *line)
 
 /* Would break: a disk that stays full for a night fills the operator's log with
  * a line for each second of it. */
-static void a_file_that_fails_again_and_again_is_told_once(void **state)
+FIXTURE_TEST(a_file_that_fails_again_and_again_is_told_once)
 {
     struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
@@ -106,7 +108,7 @@ static void a_file_that_fails_again_and_again_is_told_once(void **state)
 }
 
 /* Broken: the node ended, and with it all that the same shortage met. */
-static void a_write_waits_until_its_segment_can_be_opened(void **state)
+FIXTURE_TEST(a_write_waits_until_its_segment_can_be_opened)
 {
     struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
@@ -129,7 +131,7 @@ static void a_write_waits_until_its_segment_can_be_opened(void **state)
 }
 
 /* Would break: the loop delivers the result of a write to a freed log. */
-static void a_write_in_flight_is_not_reported_after_the_stop(void **state)
+FIXTURE_TEST(a_write_in_flight_is_not_reported_after_the_stop)
 {
     struct bare *b = *state;
     char root[SCRATCH_PATH];
@@ -154,7 +156,7 @@ static void a_write_in_flight_is_not_reported_after_the_stop(void **state)
  * not grow or be written beyond one block any more: the next write of the log
  * fails, nobody is answered, and the process ends. What was answered before is
  * there at the next start. */
-static void failed_log_write_ends_the_daemon_without_an_answer(void **state)
+TEST(failed_log_write_ends_the_daemon_without_an_answer)
 {
     struct rlimit l = {4096, 4096};
     struct daemon *d = daemon_new();
@@ -163,7 +165,6 @@ static void failed_log_write_ends_the_daemon_without_an_answer(void **state)
                             .value = slice_str("lost")};
     struct buf b = {0};
 
-    (void)state;
     daemon_start(d);
     daemon_init(d, "1");
     ask_open(&a, d->port);
@@ -181,19 +182,4 @@ static void failed_log_write_ends_the_daemon_without_an_answer(void **state)
     ask_close(&a);
     buf_release(&b);
     daemon_free(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, bare_log_setup, bare_teardown)
-        T(settled_records_are_on_disk_and_readable),
-        T(a_segment_has_time_while_the_reserve_is_whole),
-        T(a_file_that_fails_again_and_again_is_told_once),
-        T(a_write_waits_until_its_segment_can_be_opened),
-        T(a_write_in_flight_is_not_reported_after_the_stop),
-        cmocka_unit_test(failed_log_write_ends_the_daemon_without_an_answer),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

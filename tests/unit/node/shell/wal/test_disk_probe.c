@@ -19,12 +19,11 @@ int fdatasync(int fd)
     return 0;
 }
 
-static void an_idle_disk_is_probed(void **state)
+TEST(an_idle_disk_is_probed)
 {
     char dir[] = "disk_probe.XXXXXX";
     struct disk_probe *p;
 
-    (void)state;
     assert_non_null(mkdtemp(dir));
     assert_false(uv_sem_init(&entered, 0) || uv_sem_init(&released, 0));
     p = disk_probe_new(dir);
@@ -42,13 +41,4 @@ static void an_idle_disk_is_probed(void **state)
     disk_probe_free(p);
     uv_sem_destroy(&entered);
     uv_sem_destroy(&released);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_idle_disk_is_probed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_group_commit.c - when a WAL sync waits for more writes. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/shell/wal/group_commit.h"
 
@@ -26,12 +21,11 @@ static unsigned one_sync(struct group_commit *g, uint64_t *now, uint64_t took,
 }
 
 /* Breaks if continuous load postpones the sync forever. */
-static void a_sync_waits_a_few_times_and_not_long(void **state)
+TEST(a_sync_waits_a_few_times_and_not_long)
 {
     struct group_commit g = {0};
     uint64_t now = 1;
 
-    (void)state;
     for (unsigned i = 0; i < 10; i++) {
         assert_int_equal(one_sync(&g, &now, 10, true), GROUP_COMMIT_TIMES);
         assert_int_equal(one_sync(&g, &now, GROUP_COMMIT_US / 2, true), 2);
@@ -40,13 +34,12 @@ static void a_sync_waits_a_few_times_and_not_long(void **state)
 
 /* Breaks if a single client pays for useless waits, or batching does not resume
  * when load rises. */
-static void useless_waits_become_rare(void **state)
+TEST(useless_waits_become_rare)
 {
     struct group_commit g = {0};
     uint64_t now = 1;
     unsigned tries = 0, syncs = 0;
 
-    (void)state;
     for (unsigned i = 0; i < 100 * GROUP_COMMIT_SKIPS_MAX; i++)
         tries += one_sync(&g, &now, 1, false);
     assert_in_range(tries, 90, 110);
@@ -58,26 +51,14 @@ static void useless_waits_become_rare(void **state)
 
 /* Breaks if each write waits for a time slice of a compaction on the same
  * CPU. */
-static void a_long_wait_suspends_waiting(void **state)
+TEST(a_long_wait_suspends_waiting)
 {
     struct group_commit g = {0};
     uint64_t now = 1, took = 4000, until;
 
-    (void)state;
     assert_int_equal(one_sync(&g, &now, took, true), 1);
     until = 1 + took + took * GROUP_COMMIT_LONG_TIMES;
     while (now < until)
         assert_int_equal(one_sync(&g, &now, 1, true), 0);
     assert_int_equal(one_sync(&g, &now, 1, true), GROUP_COMMIT_TIMES);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_sync_waits_a_few_times_and_not_long),
-        cmocka_unit_test(useless_waits_become_rare),
-        cmocka_unit_test(a_long_wait_suspends_waiting),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -93,8 +93,10 @@ static void scrub_all(struct bare *b)
     }
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Would break: every node would complain about its disk. */
-static void whole_segments_are_found_whole(void **state)
+FIXTURE_TEST(whole_segments_are_found_whole)
 {
     struct bare *b = *state;
 
@@ -107,7 +109,7 @@ static void whole_segments_are_found_whole(void **state)
 
 /* Would break: damage that nobody reads would be found when a follower, or the
  * next start, needs what was there: too late to write it again. */
-static void damage_in_a_finished_segment_is_told(void **state)
+FIXTURE_TEST(damage_in_a_finished_segment_is_told)
 {
     struct bare *b = *state;
     struct wal_segment_info s;
@@ -128,7 +130,7 @@ static void damage_in_a_finished_segment_is_told(void **state)
 /* Would break: one entry of a group that is seldom written would keep all the
  * younger segments of all the others. Written again, it frees the oldest, and
  * is the same entry. */
-static void rewritten_entries_free_the_oldest_segment(void **state)
+FIXTURE_TEST(rewritten_entries_free_the_oldest_segment)
 {
     struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
@@ -162,7 +164,7 @@ static void rewritten_entries_free_the_oldest_segment(void **state)
 
 /* Would break: a finished segment that is gone would be missed only when a
  * start needs it. */
-static void a_missing_segment_is_told(void **state)
+FIXTURE_TEST(a_missing_segment_is_told)
 {
     struct bare *b = *state;
     struct wal_segment_info s;
@@ -178,7 +180,7 @@ static void a_missing_segment_is_told(void **state)
 
 /* Would break: a process that has all its files open complains about its disk,
  * and flushes all its stores for that. */
-static void a_segment_that_is_not_opened_is_not_missing(void **state)
+FIXTURE_TEST(a_segment_that_is_not_opened_is_not_missing)
 {
     struct bare *b = *state;
 
@@ -202,7 +204,7 @@ static bool vitals_tell_damage(struct bare *b)
 /* Would break: one flipped bit in an idle group's old entry would keep the
  * whole node's log, and nobody would know. Here nobody lets it go; it is told,
  * and the log is not read again all the time. */
-static void entries_that_cannot_be_written_again_are_told(void **state)
+FIXTURE_TEST(entries_that_cannot_be_written_again_are_told)
 {
     struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
@@ -233,7 +235,7 @@ static void entries_that_cannot_be_written_again_are_told(void **state)
 /* Would break: the same with a replica that is out of service: nobody will ever
  * flush what cannot be read, and the log grows until the disk is full. An error
  * that passes costs nothing. */
-static void who_is_out_of_service_lets_go_of_what_cannot_be_read(void **state)
+FIXTURE_TEST(who_is_out_of_service_lets_go_of_what_cannot_be_read)
 {
     struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
@@ -268,7 +270,7 @@ static void who_is_out_of_service_lets_go_of_what_cannot_be_read(void **state)
 
 /* Would break: idle groups keep a damaged segment in a short log, and the node
  * must not be restarted for as long. */
-static void a_damaged_segment_is_freed_without_another_scrub(void **state)
+FIXTURE_TEST(a_damaged_segment_is_freed_without_another_scrub)
 {
     struct bare *b = *state;
     struct loop *l = &b->n.loops[0];
@@ -297,7 +299,7 @@ static void a_damaged_segment_is_freed_without_another_scrub(void **state)
 }
 
 /* Would break: nothing to write again, or a group that is not there. */
-static void rewriting_nothing_is_harmless(void **state)
+FIXTURE_TEST(rewriting_nothing_is_harmless)
 {
     struct bare *b = *state;
 
@@ -314,7 +316,7 @@ static void rewriting_nothing_is_harmless(void **state)
 
 /* Would break: batches that share a piece, or lie across two, are taken for
  * damaged, or are passed over. */
-static void many_small_batches_are_all_checked(void **state)
+FIXTURE_TEST(many_small_batches_are_all_checked)
 {
     static char text[3 * WAL_BLOCK];
     struct bare *b = *state;
@@ -342,7 +344,7 @@ static void many_small_batches_are_all_checked(void **state)
 
 /* Would break: a read that ends in the middle of a block is tried for ever, or
  * what is missing is not missed. */
-static void a_segment_that_is_cut_short_is_told(void **state)
+FIXTURE_TEST(a_segment_that_is_cut_short_is_told)
 {
     struct bare *b = *state;
     struct wal_segment_info s;
@@ -353,23 +355,4 @@ static void a_segment_that_is_cut_short_is_told(void **state)
     assert_int_equal(truncate(bare_segment(b, s.segment), 100001), 0);
     scrub_all(b);
     assert_non_null(relief_damage(&b->n));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-        T(whole_segments_are_found_whole),
-        T(damage_in_a_finished_segment_is_told),
-        T(rewritten_entries_free_the_oldest_segment),
-        T(a_missing_segment_is_told),
-        T(a_segment_that_is_not_opened_is_not_missing),
-        T(entries_that_cannot_be_written_again_are_told),
-        T(who_is_out_of_service_lets_go_of_what_cannot_be_read),
-        T(a_damaged_segment_is_freed_without_another_scrub),
-        T(rewriting_nothing_is_harmless),
-        T(many_small_batches_are_all_checked),
-        T(a_segment_that_is_cut_short_is_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

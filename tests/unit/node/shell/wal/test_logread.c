@@ -8,8 +8,10 @@
 
 #include "node/shell/wal/logread.h"
 
+#define FIXTURE_TEST(f) TEST_WITH(f, bare_log_setup, bare_teardown)
+
 /* Would break: entries that lie in several segments. */
-static void records_over_many_segments_are_read_back(void **state)
+FIXTURE_TEST(records_over_many_segments_are_read_back)
 {
     enum { BIG = 60000, COUNT = 30 };
     struct bare *b = *state;
@@ -32,7 +34,7 @@ static void records_over_many_segments_are_read_back(void **state)
 
 /* Would break: a lagging follower asks for what is in a segment that was freed
  * meanwhile: no bytes of another must be taken for it. */
-static void span_of_a_missing_or_short_file_is_refused(void **state)
+FIXTURE_TEST(span_of_a_missing_or_short_file_is_refused)
 {
     struct bare *b = *state;
     struct wal_span span;
@@ -82,7 +84,7 @@ static void wait_workers(struct bare *b)
 
 /* Would break: the loop would wait for the disk; who asked would get no answer,
  * or another entry's bytes. */
-static void spans_are_read_on_a_worker(void **state)
+FIXTURE_TEST(spans_are_read_on_a_worker)
 {
     struct bare *b = *state;
     struct wal_span span;
@@ -112,7 +114,7 @@ static void spans_are_read_on_a_worker(void **state)
 
 /* Would break: what was cut off or released while a worker read it would come
  * back, written again behind what replaced it. */
-static void what_moved_meanwhile_is_told(void **state)
+FIXTURE_TEST(what_moved_meanwhile_is_told)
 {
     struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
@@ -180,7 +182,7 @@ static void copy_log(struct bare *b, uint64_t applied)
 
 /* Would break: one bad block in what was applied long ago, and a replica that
  * begins again in a running node never comes back. */
-static void only_what_is_not_applied_has_to_be_readable(void **state)
+FIXTURE_TEST(only_what_is_not_applied_has_to_be_readable)
 {
     struct bare *b = *state;
     struct wal_entry change = {.term = 1, .type = ENTRY_CHANGE,
@@ -216,7 +218,7 @@ static void only_what_is_not_applied_has_to_be_readable(void **state)
 }
 
 /* Broken: the replica was quarantined. */
-static void a_log_that_cannot_be_opened_now_is_copied_later(void **state)
+FIXTURE_TEST(a_log_that_cannot_be_opened_now_is_copied_later)
 {
     struct bare *b = *state;
 
@@ -233,19 +235,4 @@ static void a_log_that_cannot_be_opened_now_is_copied_later(void **state)
     copy_log(b, 1);
     assert_true(slice_equal(buf_slice(&copied.text), slice_str("new")));
     buf_release(&copied.text);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, bare_log_setup, bare_teardown)
-        T(records_over_many_segments_are_read_back),
-        T(span_of_a_missing_or_short_file_is_refused),
-        T(spans_are_read_on_a_worker),
-        T(what_moved_meanwhile_is_told),
-        T(only_what_is_not_applied_has_to_be_readable),
-        T(a_log_that_cannot_be_opened_now_is_copied_later),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -50,9 +50,11 @@ static enum status create(const char *dir, uint64_t segment,
                            (struct segment_size){bytes}, NULL, NULL, NULL);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
 /* Would break: a segment that is not zeros to its end could hold old batches
  * of another file; a sparse one could meet a full disk in the middle. */
-static void new_segments_are_zeros_to_their_end(void **state)
+FIXTURE_TEST(new_segments_are_zeros_to_their_end)
 {
     const char *path = segment_of(*state, 0x1f);
     struct stat st;
@@ -83,7 +85,7 @@ static uint32_t pace(void *arg, uint32_t left)
 
 /* Would break: whoever has time fills 4 MiB at once all the same, and whoever
  * has none stops for each of many pieces. */
-static void a_segment_is_made_in_pieces_as_large_as_asked_for(void **state)
+FIXTURE_TEST(a_segment_is_made_in_pieces_as_large_as_asked_for)
 {
     struct pacing small = {.piece = 512 * 1024, .left = BYTES};
     struct pacing large = {.piece = UINT32_MAX, .left = BYTES};
@@ -101,7 +103,7 @@ static void a_segment_is_made_in_pieces_as_large_as_asked_for(void **state)
 
 /* Would break: the part that is not filled is missing, or has no space on the
  * disk; or a fill above the segment's size makes the file longer. */
-static void a_partly_filled_segment_has_all_its_space(void **state)
+FIXTURE_TEST(a_partly_filled_segment_has_all_its_space)
 {
     struct pacing one = {.piece = UINT32_MAX, .left = 1 << 20};
     struct segment_size part = {BYTES, 1 << 20}, more = {BYTES, 2 * BYTES};
@@ -119,7 +121,7 @@ static void a_partly_filled_segment_has_all_its_space(void **state)
 }
 
 /* Would break: on a full disk nothing could be made of what is there. */
-static void recycled_segments_are_renamed_not_copied(void **state)
+FIXTURE_TEST(recycled_segments_are_renamed_not_copied)
 {
     const char *old = segment_of(*state, 1), *path = segment_of(*state, 9);
     ino_t inode;
@@ -135,7 +137,7 @@ static void recycled_segments_are_renamed_not_copied(void **state)
 
 /* Would break: a changed --segment-mib would leave segments that end before
  * the log thinks they do. */
-static void segments_of_another_size_are_made_anew(void **state)
+FIXTURE_TEST(segments_of_another_size_are_made_anew)
 {
     const char *old = segment_of(*state, 1);
 
@@ -152,7 +154,7 @@ static void segments_of_another_size_are_made_anew(void **state)
 
 /* Would break: a segment that could only be made in part would count as one,
  * or its rest would fill the disk for ever. */
-static void failed_creation_leaves_nothing(void **state)
+FIXTURE_TEST(failed_creation_leaves_nothing)
 {
     struct rlimit l = {100000, 100000};
     pid_t pid;
@@ -174,7 +176,7 @@ static void failed_creation_leaves_nothing(void **state)
 }
 
 /* Broken: the folder could not be opened to be synced, and the node ended. */
-static void without_files_nothing_is_recycled(void **state)
+FIXTURE_TEST(without_files_nothing_is_recycled)
 {
     enum status st;
 
@@ -209,7 +211,7 @@ int unlink(const char *path)
 
 /* Broken: no later try got the name, and the node said for ever that its disk
  * was full. */
-static void a_name_that_neither_lasts_nor_goes_ends_the_node(void **state)
+FIXTURE_TEST(a_name_that_neither_lasts_nor_goes_ends_the_node)
 {
     pid_t pid = fork();
     int how;
@@ -227,7 +229,7 @@ static void a_name_that_neither_lasts_nor_goes_ends_the_node(void **state)
 
 /* Would break: a segment that recovery was not told of, with all that was
  * acknowledged in it, would be gone. */
-static void a_segment_that_exists_is_never_replaced(void **state)
+FIXTURE_TEST(a_segment_that_exists_is_never_replaced)
 {
     const char *path = segment_of(*state, 5);
 
@@ -241,7 +243,7 @@ static void a_segment_that_exists_is_never_replaced(void **state)
 }
 
 /* Would break: removing again, after a stop that came in between. */
-static void removing_is_repeatable(void **state)
+FIXTURE_TEST(removing_is_repeatable)
 {
     char error[DATADIR_ERROR_SIZE];
 
@@ -258,7 +260,7 @@ static void removing_is_repeatable(void **state)
 }
 
 /* Would break: a reader that could write, a writer that could not. */
-static void descriptors_are_for_what_was_asked(void **state)
+FIXTURE_TEST(descriptors_are_for_what_was_asked)
 {
     int fd;
 
@@ -277,7 +279,7 @@ static void descriptors_are_for_what_was_asked(void **state)
 /* ---- past the cache ---- */
 
 /* Would break: a follower is sent the zeros that the cache had before. */
-static void what_is_written_directly_is_read_through_the_cache(void **state)
+FIXTURE_TEST(what_is_written_directly_is_read_through_the_cache)
 {
     static _Alignas(WAL_BLOCK) uint8_t block[WAL_BLOCK], back[2 * WAL_BLOCK];
     int fd, cached, flags;
@@ -306,7 +308,7 @@ static void what_is_written_directly_is_read_through_the_cache(void **state)
 }
 
 /* Would break: a node dies of a disk whose blocks are larger than the log's. */
-static void what_cannot_be_direct_goes_through_the_cache(void **state)
+FIXTURE_TEST(what_cannot_be_direct_goes_through_the_cache)
 {
     char back[3];
     int fd;
@@ -322,7 +324,7 @@ static void what_cannot_be_direct_goes_through_the_cache(void **state)
 }
 
 /* Would break: an error that the cache does not cure is tried for ever. */
-static void errors_of_reads_and_writes_are_told(void **state)
+FIXTURE_TEST(errors_of_reads_and_writes_are_told)
 {
     char back[1];
     int fd;
@@ -335,27 +337,4 @@ static void errors_of_reads_and_writes_are_told(void **state)
     assert_int_equal(walfiles_read(fd, back, 1, UINT64_MAX), -1);
     assert_int_equal(errno, EINVAL);
     close(fd);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(name)                                                                \
-    cmocka_unit_test_setup_teardown(name, scratch_setup, scratch_teardown)
-        T(new_segments_are_zeros_to_their_end),
-        T(a_segment_is_made_in_pieces_as_large_as_asked_for),
-        T(a_partly_filled_segment_has_all_its_space),
-        T(recycled_segments_are_renamed_not_copied),
-        T(segments_of_another_size_are_made_anew),
-        T(failed_creation_leaves_nothing),
-        T(without_files_nothing_is_recycled),
-        T(a_name_that_neither_lasts_nor_goes_ends_the_node),
-        T(a_segment_that_exists_is_never_replaced),
-        T(removing_is_repeatable),
-        T(descriptors_are_for_what_was_asked),
-        T(what_is_written_directly_is_read_through_the_cache),
-        T(what_cannot_be_direct_goes_through_the_cache),
-        T(errors_of_reads_and_writes_are_told),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

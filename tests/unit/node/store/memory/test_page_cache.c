@@ -86,9 +86,11 @@ static void remove_some(struct model *m, struct rng *rng)
             m->below[from / PAGES][from % PAGES] = 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
 /* Breaks if a stale page is read, or a written page never reaches the
  * memtable. */
-static void random_histories_lose_nothing(void **state UNUSED)
+FIXTURE_TEST(random_histories_lose_nothing)
 {
     static struct model m;
     struct rng rng;
@@ -130,7 +132,7 @@ static unsigned count_kept(uint32_t pages)
     return n;
 }
 
-static void what_is_read_stays_while_others_pass(void **state UNUSED)
+FIXTURE_TEST(what_is_read_stays_while_others_pass)
 {
     assert_true(keep_page(key(0, 0), 1, KIB));
     for (uint32_t i = 0; i < 20000; i++) {
@@ -146,7 +148,7 @@ static void ignore(void *arg UNUSED, struct slice k UNUSED,
 {
 }
 
-static void dirty_pages_stay_beyond_the_budget(void **state UNUSED)
+FIXTURE_TEST(dirty_pages_stay_beyond_the_budget)
 {
     for (uint32_t i = 0; i < 5000; i++) {
         write_page(key(1, i), 1, KIB);
@@ -161,7 +163,7 @@ static void dirty_pages_stay_beyond_the_budget(void **state UNUSED)
 }
 
 /* Breaks if unread pages stay cached far beyond the budget. */
-static void a_load_of_many_trees_keeps_to_the_budget(void **state UNUSED)
+FIXTURE_TEST(a_load_of_many_trees_keeps_to_the_budget)
 {
     enum { STEP = 128, FLUSH = 20 * STEP, SIZE = 4 * KIB };
     struct blob *page = page_of(1, SIZE);
@@ -178,7 +180,7 @@ static void a_load_of_many_trees_keeps_to_the_budget(void **state UNUSED)
 }
 
 /* Freeing a large collection in one step would stall the event loop. */
-static void a_range_is_freed_bit_by_bit(void **state UNUSED)
+FIXTURE_TEST(a_range_is_freed_bit_by_bit)
 {
     enum { MANY = 20000 };
     struct blob *page = page_of(1, 4);
@@ -198,28 +200,7 @@ static void a_range_is_freed_bit_by_bit(void **state UNUSED)
     blob_unref(page);
 }
 
-/* Breaks if the cache that fills first keeps all memory permanently. */
-static void pages_and_rows_share_the_budget(void **state UNUSED)
-{
-    struct row_cache *rows;
-    struct blob *value = page_of(1, KIB);
-
-    budget.bytes_max = (uint64_t)16 * SEGMENT;
-    rows = row_cache_new(&budget, 1);
-    for (uint32_t i = 0; i < 10000; i++)
-        keep_page(key(1, i), 1, KIB);
-    for (uint32_t i = 0; i < 10000; i++) {
-        row_cache_put(rows, key(2, i), blob_slice(value));
-        page_cache_tidy(cache);
-    }
-    assert_in_range(row_cache_count(rows), 4 * SEGMENT / KIB,
-                    9 * SEGMENT / KIB);
-    assert_in_range(count_kept(10000), 6 * SEGMENT / KIB, 10 * SEGMENT / KIB);
-    row_cache_free(rows);
-    blob_unref(value);
-}
-
-static void dirty_pages_give_borrowed_memory_back(void **state UNUSED)
+FIXTURE_TEST(dirty_pages_give_borrowed_memory_back)
 {
     struct row_cache *rows;
     struct blob *value = page_of(1, KIB);
@@ -241,19 +222,23 @@ static void dirty_pages_give_borrowed_memory_back(void **state UNUSED)
     blob_unref(value);
 }
 
-#define FRESH(t) cmocka_unit_test_setup_teardown(t, setup, teardown)
-
-int main(void)
+/* Breaks if the cache that fills first keeps all memory permanently. */
+FIXTURE_TEST(pages_and_rows_share_the_budget)
 {
-    const struct CMUnitTest tests[] = {
-        FRESH(random_histories_lose_nothing),
-        FRESH(what_is_read_stays_while_others_pass),
-        FRESH(dirty_pages_stay_beyond_the_budget),
-        FRESH(a_load_of_many_trees_keeps_to_the_budget),
-        FRESH(a_range_is_freed_bit_by_bit),
-        FRESH(dirty_pages_give_borrowed_memory_back),
-        FRESH(pages_and_rows_share_the_budget),
-    };
+    struct row_cache *rows;
+    struct blob *value = page_of(1, KIB);
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    budget.bytes_max = (uint64_t)16 * SEGMENT;
+    rows = row_cache_new(&budget, 1);
+    for (uint32_t i = 0; i < 10000; i++)
+        keep_page(key(1, i), 1, KIB);
+    for (uint32_t i = 0; i < 10000; i++) {
+        row_cache_put(rows, key(2, i), blob_slice(value));
+        page_cache_tidy(cache);
+    }
+    assert_in_range(row_cache_count(rows), 4 * SEGMENT / KIB,
+                    9 * SEGMENT / KIB);
+    assert_in_range(count_kept(10000), 6 * SEGMENT / KIB, 10 * SEGMENT / KIB);
+    row_cache_free(rows);
+    blob_unref(value);
 }

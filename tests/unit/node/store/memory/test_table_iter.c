@@ -73,23 +73,21 @@ static void run(uint64_t seed, unsigned changes)
 }
 
 /* Leaves of all fillings, ways up and down between them. */
-static void walks_meet_every_entry_in_order(void **state)
+TEST(walks_meet_every_entry_in_order)
 {
-    (void)state;
     run(1, 1);
     run(2, 30);
     run(3, 1000);
 }
 
 /* Steps back and forth between two entries of different leaves. */
-static void turning_round_does_not_skip(void **state)
+TEST(turning_round_does_not_skip)
 {
     struct table *t = table_new();
     struct table_view *v;
     struct table_iter it;
     char k[100];
 
-    (void)state;
     for (unsigned i = 0; i < MODEL_KEYS; i++)
         table_put(t, model_key(k, i), slice_str("v"));
     v = table_view_take(t);
@@ -106,13 +104,12 @@ static void turning_round_does_not_skip(void **state)
 }
 
 /* No entries: no walk, whatever the way. */
-static void an_empty_table_has_no_position(void **state)
+TEST(an_empty_table_has_no_position)
 {
     struct table *t = table_new();
     struct table_view *v;
     struct table_iter it;
 
-    (void)state;
     table_delete_range(t, slice_str("a"), slice_str("b"));
     v = table_view_take(t);
     table_iter_init(&it, v);
@@ -126,15 +123,4 @@ static void an_empty_table_has_no_position(void **state)
     assert_false(table_iter_valid(&it));
     table_view_unref(v);
     table_unref(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(walks_meet_every_entry_in_order),
-        cmocka_unit_test(turning_round_does_not_skip),
-        cmocka_unit_test(an_empty_table_has_no_position),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

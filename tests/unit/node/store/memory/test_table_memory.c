@@ -1,22 +1,16 @@
 /* test_table_memory.c - the memtable's arena allocator. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/store/memory/table_memory.h"
 
 /* Breaks if a tree node straddles two cache lines, or allocations overlap. */
-static void pieces_are_aligned_and_apart(void **state)
+TEST(pieces_are_aligned_and_apart)
 {
     static const size_t aligns[] = {1, 4, 8, 64};
     struct table_memory m = {0};
     uint64_t sum = 0;
     uint8_t *first[4];
 
-    (void)state;
     for (unsigned i = 0; i < 40000; i++) {
         size_t align = aligns[i % 4];
         size_t size = i % 1000 == 7 ? 400000 : 1 + i * 31 % 300;
@@ -36,13 +30,12 @@ static void pieces_are_aligned_and_apart(void **state)
 
 /* Breaks if a shared blob is freed before the table or leaks, or is counted
  * twice so that the table is flushed half empty. */
-static void memory_of_others_stays_and_counts_once(void **state)
+TEST(memory_of_others_stays_and_counts_once)
 {
     struct blob *a = blob_new(1000), *b = blob_new(500);
     struct table_memory m = {0};
     uint64_t own;
 
-    (void)state;
     table_memory_hold(&m, a, 300);
     own = m.bytes - 300;
     table_memory_hold(&m, b, 500);
@@ -58,14 +51,4 @@ static void memory_of_others_stays_and_counts_once(void **state)
     assert_int_equal(atomic_load(&a->refs), 1);
     blob_unref(a);
     blob_unref(b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(pieces_are_aligned_and_apart),
-        cmocka_unit_test(memory_of_others_stays_and_counts_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_table_ranges.c - deleted ranges stay disjoint and cover what they did.
  */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "node/store/memory/table_ranges.h"
@@ -34,11 +30,10 @@ static void is(const struct table_ranges *r, unsigned i, const char *begin,
 }
 
 /* Every way in which a new range can lie to the ones that are there. */
-static void overlapping_and_touching_ranges_are_joined(void **state)
+TEST(overlapping_and_touching_ranges_are_joined)
 {
     struct table_ranges *r = ranges(8);
 
-    (void)state;
     add(r, "c", "e");
     add(r, "m", "p");
     add(r, "a", "b");
@@ -65,11 +60,10 @@ static void overlapping_and_touching_ranges_are_joined(void **state)
     free(r);
 }
 
-static void bounds_are_inclusive_below_and_exclusive_above(void **state)
+TEST(bounds_are_inclusive_below_and_exclusive_above)
 {
     struct table_ranges *r = ranges(8);
 
-    (void)state;
     assert_null(table_ranges_find(NULL, slice_str("a")));
     assert_null(table_ranges_find(r, slice_str("a")));
     add(r, "b", "d");
@@ -80,13 +74,12 @@ static void bounds_are_inclusive_below_and_exclusive_above(void **state)
     free(r);
 }
 
-static void ranges_equal_an_array_of_flags(void **state)
+TEST(ranges_equal_an_array_of_flags)
 {
     enum { N = 250 };
     static uint8_t letters[N];
     struct rng rng;
 
-    (void)state;
     rng_init(&rng, 3);
     for (unsigned i = 0; i < N; i++)
         letters[i] = (uint8_t)i;
@@ -113,15 +106,4 @@ static void ranges_equal_an_array_of_flags(void **state)
             assert_true(slice_compare(r->v[i - 1].end, r->v[i].begin) < 0);
         free(r);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(overlapping_and_touching_ranges_are_joined),
-        cmocka_unit_test(bounds_are_inclusive_below_and_exclusive_above),
-        cmocka_unit_test(ranges_equal_an_array_of_flags),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

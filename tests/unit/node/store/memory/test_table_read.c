@@ -9,7 +9,7 @@ static void announce(const struct table *t, struct slice key)
 }
 
 /* A record written after a range delete takes precedence over it. */
-static void a_record_answers_before_a_range(void **state)
+TEST(a_record_answers_before_a_range)
 {
     static const enum table_answer want[] = {
         TABLE_UNKNOWN, TABLE_DELETED, TABLE_FOUND,
@@ -18,7 +18,6 @@ static void a_record_answers_before_a_range(void **state)
     struct table_view *v;
     struct slice value;
 
-    (void)state;
     table_delete_range(t, slice_str("b"), slice_str("d"));
     table_put(t, slice_str("c"), slice_str("v"));
     table_patch(t, slice_str("d"), slice_str("p"));
@@ -36,12 +35,11 @@ static void a_record_answers_before_a_range(void **state)
 
 /* Prefetching any key is safe, although it guesses a position in a tree node.
  * Covers keys before and after all others, a full leaf, and an empty tree. */
-static void any_key_may_be_announced(void **state)
+TEST(any_key_may_be_announced)
 {
     struct table *t = table_new();
     char k[100];
 
-    (void)state;
     for (unsigned i = 0; i < MODEL_KEYS; i++) {
         announce(t, slice_str("0"));
         announce(t, slice_str("\xff\xff\xff\xff\xff\xff\xff\xff\xff"));
@@ -55,12 +53,11 @@ static void any_key_may_be_announced(void **state)
 
 /* Prefetching a key, which precedes every write, must not prevent overwriting
  * its value in place. Otherwise one counter would fill the memtable. */
-static void announcing_pins_nothing(void **state)
+TEST(announcing_pins_nothing)
 {
     struct table *t = table_new();
     uint64_t bytes;
 
-    (void)state;
     table_put(t, slice_str("k"), slice_str("1"));
     bytes = table_bytes(t);
     for (unsigned i = 0; i < 1000; i++) {
@@ -69,15 +66,4 @@ static void announcing_pins_nothing(void **state)
     }
     assert_int_equal(table_bytes(t), bytes);
     table_unref(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_record_answers_before_a_range),
-        cmocka_unit_test(any_key_may_be_announced),
-        cmocka_unit_test(announcing_pins_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

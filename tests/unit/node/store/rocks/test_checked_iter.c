@@ -160,86 +160,6 @@ static void must_end(bool back, enum status status)
     store_iter_free(it);
 }
 
-/* Would break: with RocksDB 7.8 a scan, a backup or a slot's move ends where a
- * table's first block is damaged, and says that it is complete. */
-static void damage_in_any_block_is_told(void **state UNUSED)
-{
-    static const unsigned tables[] = {0, 1, TABLES / 2, TABLES - 1};
-
-    for (size_t i = 0; i < ARRAY_LEN(tables); i++)
-        for (off_t at = 100; at < (off_t)KEYS_EACH * VALUE_BYTES;
-             at += STRIDE) {
-            flip_bit(paths[tables[i]], at);
-            fixture_reopen(&f);
-            must_end(false, STATUS_CORRUPT);
-            must_end(true, STATUS_CORRUPT);
-            flip_bit(paths[tables[i]], at);
-        }
-    fixture_reopen(&f);
-    must_end(false, STATUS_OK);
-    must_end(true, STATUS_OK);
-}
-
-/* Breaks if iteration ends without an error when the next table cannot be
- * opened. */
-static void a_table_that_stays_shut_is_told(void **state UNUSED)
-{
-    struct rlimit usual;
-
-    store_env_limit_files(f.env, STORE_FILES_MIN);
-    fixture_open(&f);
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
-    for (int back = 0; back < 2; back++) {
-        struct store_iter *it = iter("", "");
-        (back ? store_iter_last : store_iter_first)(it);
-        assert_int_equal(
-            setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
-        while (store_iter_valid(it))
-            (back ? store_iter_prev : store_iter_next)(it);
-        assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
-        assert_int_equal(store_iter_status(it), STATUS_STALLED);
-        store_iter_free(it);
-        must_end(back, STATUS_OK);
-    }
-}
-
-/* Breaks if a caller that seeks several times and checks the status once, as a
- * backup does, misses an error. */
-static void an_error_outlasts_later_seeks(void **state UNUSED)
-{
-    struct store_iter *it;
-
-    flip_bit(paths[1], (off_t)KEYS_EACH * VALUE_BYTES / 2);
-    fixture_open(&f);
-    it = iter("", "");
-    assert_true(walk(it, false) < KEYS);
-    store_iter_seek(it, slice_str("d0200"));
-    assert_false(store_iter_valid(it));
-    store_iter_last(it);
-    assert_false(store_iter_valid(it));
-    assert_int_equal(store_iter_status(it), STATUS_CORRUPT);
-    store_iter_free(it);
-}
-
-/* Would break: one damaged block fails the scans of all other tables. */
-static void damage_beyond_the_bounds_is_not_met(void **state UNUSED)
-{
-    flip_bit(paths[0], 100);
-    flip_bit(paths[TABLES - 1], 100);
-    fixture_open(&f);
-    for (int back = 0; back < 2; back++) {
-        struct store_iter *it = iter("d0100", "d0400");
-        unsigned n = 0;
-        for ((back ? store_iter_last : store_iter_first)(it);
-             store_iter_valid(it);
-             (back ? store_iter_prev : store_iter_next)(it))
-            n++;
-        assert_int_equal(store_iter_status(it), STATUS_OK);
-        assert_int_equal(n, 300);
-        store_iter_free(it);
-    }
-}
-
 /* Returns the layer that holds the key's value, or -1 if the key is absent. */
 static int layer_of(unsigned i)
 {
@@ -277,7 +197,7 @@ static bool walk_is_true(unsigned i, bool back, unsigned *errors)
 }
 
 /* Breaks if RocksDB drops a cache miss, as it does between two tables. */
-static void a_partly_cached_store_hides_no_key(void **state UNUSED)
+TEST_WITH(a_partly_cached_store_hides_no_key, NULL, teardown)
 {
     unsigned misses = 0;
     char room[KEY_SIZE];
@@ -297,6 +217,88 @@ static void a_partly_cached_store_hides_no_key(void **state UNUSED)
             assert_true(walk_is_true(n * 77 % KEYS, back, &misses));
     }
     assert_true(misses > 0);
+}
+
+#define FIXTURE_TEST(f) TEST_WITH(f, one_layer, teardown)
+
+/* Would break: with RocksDB 7.8 a scan, a backup or a slot's move ends where a
+ * table's first block is damaged, and says that it is complete. */
+FIXTURE_TEST(damage_in_any_block_is_told)
+{
+    static const unsigned tables[] = {0, 1, TABLES / 2, TABLES - 1};
+
+    for (size_t i = 0; i < ARRAY_LEN(tables); i++)
+        for (off_t at = 100; at < (off_t)KEYS_EACH * VALUE_BYTES;
+             at += STRIDE) {
+            flip_bit(paths[tables[i]], at);
+            fixture_reopen(&f);
+            must_end(false, STATUS_CORRUPT);
+            must_end(true, STATUS_CORRUPT);
+            flip_bit(paths[tables[i]], at);
+        }
+    fixture_reopen(&f);
+    must_end(false, STATUS_OK);
+    must_end(true, STATUS_OK);
+}
+
+/* Breaks if iteration ends without an error when the next table cannot be
+ * opened. */
+FIXTURE_TEST(a_table_that_stays_shut_is_told)
+{
+    struct rlimit usual;
+
+    store_env_limit_files(f.env, STORE_FILES_MIN);
+    fixture_open(&f);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    for (int back = 0; back < 2; back++) {
+        struct store_iter *it = iter("", "");
+        (back ? store_iter_last : store_iter_first)(it);
+        assert_int_equal(
+            setrlimit(RLIMIT_NOFILE, &(struct rlimit){0, usual.rlim_max}), 0);
+        while (store_iter_valid(it))
+            (back ? store_iter_prev : store_iter_next)(it);
+        assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+        assert_int_equal(store_iter_status(it), STATUS_STALLED);
+        store_iter_free(it);
+        must_end(back, STATUS_OK);
+    }
+}
+
+/* Breaks if a caller that seeks several times and checks the status once, as a
+ * backup does, misses an error. */
+FIXTURE_TEST(an_error_outlasts_later_seeks)
+{
+    struct store_iter *it;
+
+    flip_bit(paths[1], (off_t)KEYS_EACH * VALUE_BYTES / 2);
+    fixture_open(&f);
+    it = iter("", "");
+    assert_true(walk(it, false) < KEYS);
+    store_iter_seek(it, slice_str("d0200"));
+    assert_false(store_iter_valid(it));
+    store_iter_last(it);
+    assert_false(store_iter_valid(it));
+    assert_int_equal(store_iter_status(it), STATUS_CORRUPT);
+    store_iter_free(it);
+}
+
+/* Would break: one damaged block fails the scans of all other tables. */
+FIXTURE_TEST(damage_beyond_the_bounds_is_not_met)
+{
+    flip_bit(paths[0], 100);
+    flip_bit(paths[TABLES - 1], 100);
+    fixture_open(&f);
+    for (int back = 0; back < 2; back++) {
+        struct store_iter *it = iter("d0100", "d0400");
+        unsigned n = 0;
+        for ((back ? store_iter_last : store_iter_first)(it);
+             store_iter_valid(it);
+             (back ? store_iter_prev : store_iter_next)(it))
+            n++;
+        assert_int_equal(store_iter_status(it), STATUS_OK);
+        assert_int_equal(n, 300);
+        store_iter_free(it);
+    }
 }
 
 /* Returns true if a preload caches only correct values. Gets check that cache
@@ -324,7 +326,7 @@ static bool preload_is_true(void)
 /* Breaks if the rest of a level is skipped after a damaged block, as RocksDB
  * 7.8 does when a range delete follows. Keys would vanish and old values
  * reappear. */
-static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
+TEST_WITH(beside_deleted_ranges_nothing_untrue_is_told, NULL, teardown)
 {
     unsigned errors = 0, wrong = 0;
     struct rng rng;
@@ -351,20 +353,4 @@ static void beside_deleted_ranges_nothing_untrue_is_told(void **state UNUSED)
     }
     assert_int_equal(wrong, 0);
     assert_true(errors > 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(a_partly_cached_store_hides_no_key, teardown),
-#define T(name) cmocka_unit_test_setup_teardown(name, one_layer, teardown)
-        T(damage_in_any_block_is_told),
-        T(a_table_that_stays_shut_is_told),
-        T(an_error_outlasts_later_seeks),
-        T(damage_beyond_the_bounds_is_not_met),
-        cmocka_unit_test_teardown(beside_deleted_ranges_nothing_untrue_is_told,
-                                  teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

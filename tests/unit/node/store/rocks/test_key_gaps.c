@@ -51,7 +51,7 @@ static void seek(struct store_view *v, struct store_iter_options o,
 static const struct store_iter_options unbounded;
 
 /* Breaks if each page of a backup reads all that was flushed since it began. */
-static void newer_keys_are_read_once(void **state)
+TEST_WITH(newer_keys_are_read_once, fixture_setup, fixture_teardown)
 {
     struct store_view *v = old_view(((struct fixture *)*state)->store);
     rocksdb_perfcontext_t *counts = rocksdb_perfcontext_create();
@@ -70,7 +70,7 @@ static void newer_keys_are_read_once(void **state)
 }
 
 /* Breaks if one iterator's bounds hide keys from another, or are ignored. */
-static void gaps_hide_no_key(void **state)
+TEST_WITH(gaps_hide_no_key, fixture_setup, fixture_teardown)
 {
     struct store_view *v = old_view(((struct fixture *)*state)->store);
     const struct store_iter_options inside = {.lower = slice_str("b00500"),
@@ -85,16 +85,4 @@ static void gaps_hide_no_key(void **state)
         seek(v, unbounded, "c", true, "c");
     }
     store_view_unref(v);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(newer_keys_are_read_once, fixture_setup,
-                                        fixture_teardown),
-        cmocka_unit_test_setup_teardown(gaps_hide_no_key, fixture_setup,
-                                        fixture_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

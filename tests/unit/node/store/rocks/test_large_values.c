@@ -1,21 +1,15 @@
 /* test_large_values.c - which records are split into a small head under their
  * key and a separately stored body, and the format of the head. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/store/rocks/large_values.h"
 
 /* Breaks if a small record needs two reads, or a large one is stored among
  * small ones. */
-static void only_large_data_lies_apart(void **state)
+TEST(only_large_data_lies_apart)
 {
     static uint8_t bytes[LARGE_VALUES_BYTES + 1];
 
-    (void)state;
     assert_true(
         large_values_is_large(slice_str("d1"), slice_of(bytes, sizeof bytes)));
     assert_false(large_values_is_large(slice_str("d1"),
@@ -24,13 +18,12 @@ static void only_large_data_lies_apart(void **state)
         large_values_is_large(slice_str("r1"), slice_of(bytes, sizeof bytes)));
 }
 
-static void a_head_reads_back(void **state)
+TEST(a_head_reads_back)
 {
     uint8_t begin[LARGE_VALUES_BEGIN_BYTES], head[LARGE_VALUES_HEAD_BYTES];
     struct slice key = slice_str("d1"), got;
     size_t size;
 
-    (void)state;
     memset(begin, 7, sizeof begin);
     large_values_head_write(head, 16 << 20, slice_of(begin, sizeof begin));
     assert_true(
@@ -50,11 +43,10 @@ static void a_head_reads_back(void **state)
 
 /* The separately stored bodies of large values must sort before all records,
  * because scans start after them. */
-static void bodies_lie_before_all_records(void **state)
+TEST(bodies_lie_before_all_records)
 {
     struct buf a = {0}, b = {0};
 
-    (void)state;
     large_values_key(&a, slice_str("d1"));
     large_values_key(&b, slice_str("d2"));
     assert_true(slice_compare(buf_slice(&a), buf_slice(&b)) < 0);
@@ -62,15 +54,4 @@ static void bodies_lie_before_all_records(void **state)
     assert_true(slice_compare(large_values_end(), slice_str("d1")) < 0);
     buf_release(&a);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_large_data_lies_apart),
-        cmocka_unit_test(a_head_reads_back),
-        cmocka_unit_test(bodies_lie_before_all_records),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

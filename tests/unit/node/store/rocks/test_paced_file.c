@@ -39,7 +39,7 @@ static off_t size_of(const char *path)
 
 /* Breaks if a flushed file is incomplete, or a large value is written in one
  * burst. */
-static void what_is_written_comes_in_pieces_and_whole(void **state)
+TEST(what_is_written_comes_in_pieces_and_whole)
 {
     static uint8_t wrote[2 * SIZE], got[2 * SIZE];
     struct paced_file p;
@@ -47,7 +47,6 @@ static void what_is_written_comes_in_pieces_and_whole(void **state)
     bool more;
     int fd;
 
-    (void)state;
     for (size_t i = 0; i < sizeof wrote; i++)
         wrote[i] = (uint8_t)(i * 7 + i / 251);
     place_make(&at);
@@ -79,7 +78,7 @@ static void what_is_written_comes_in_pieces_and_whole(void **state)
 }
 
 /* Would break: memory grows by a whole table for each flush. */
-static void what_has_been_sent_leaves_memory(void **state)
+TEST(what_has_been_sent_leaves_memory)
 {
     static const uint8_t bytes[1 << 20] = {1};
     struct paced_file p;
@@ -88,7 +87,6 @@ static void what_has_been_sent_leaves_memory(void **state)
     bool more;
     int fd;
 
-    (void)state;
     place_make(&at);
     assert_true(paced_file_open(&p, at.path));
     fd = open(p.name, O_WRONLY);
@@ -103,25 +101,23 @@ static void what_has_been_sent_leaves_memory(void **state)
     place_remove(&at);
 }
 
-static void a_file_that_cannot_be_made_is_told_by_its_error(void **state)
+TEST(a_file_that_cannot_be_made_is_told_by_its_error)
 {
     struct paced_file p;
 
-    (void)state;
     assert_false(paced_file_open(&p, "/var/tmp/coat-there-is-none/file"));
     assert_int_equal(errno, ENOENT);
     paced_file_close(&p);
 }
 
 /* Breaks if a flush on a full disk treats its file as complete. */
-static void a_full_disk_is_told_by_its_error(void **state)
+TEST(a_full_disk_is_told_by_its_error)
 {
     struct paced_file p;
     struct place at;
     bool more;
     int fd;
 
-    (void)state;
     place_make(&at);
     assert_true(paced_file_open(&p, at.path));
     /* Swap the descriptor instead of passing /dev/full as the path, which would
@@ -136,16 +132,4 @@ static void a_full_disk_is_told_by_its_error(void **state)
     close(fd);
     paced_file_close(&p);
     place_remove(&at);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_written_comes_in_pieces_and_whole),
-        cmocka_unit_test(what_has_been_sent_leaves_memory),
-        cmocka_unit_test(a_file_that_cannot_be_made_is_told_by_its_error),
-        cmocka_unit_test(a_full_disk_is_told_by_its_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,6 @@
 /* test_patient.c - patient threads: what they ask the kernel for, and that they
  * become as they were. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <pthread.h>
 #include <sched.h>
@@ -16,9 +11,8 @@
 
 /* Would break: workers that stay patient once they were answer late for
  * ever. */
-static void a_patient_thread_becomes_as_it_was(void **state)
+TEST(a_patient_thread_becomes_as_it_was)
 {
-    (void)state;
     assert_int_equal(sched_getscheduler(0), SCHED_OTHER);
     assert_true(patient_begin());
     assert_int_equal(sched_getscheduler(0), SCHED_BATCH);
@@ -27,11 +21,10 @@ static void a_patient_thread_becomes_as_it_was(void **state)
 }
 
 /* Would break: what somebody has decided about the whole daemon. */
-static void a_policy_that_somebody_chose_is_left(void **state)
+TEST(a_policy_that_somebody_chose_is_left)
 {
     struct sched_param p = {0};
 
-    (void)state;
     assert_int_equal(sched_setscheduler(0, SCHED_BATCH, &p), 0);
     assert_false(patient_begin());
     assert_int_equal(sched_getscheduler(0), SCHED_BATCH);
@@ -47,12 +40,11 @@ static void *tell_policy(void *arg)
 }
 
 /* RocksDB makes its threads by itself: this is how they become patient. */
-static void what_a_patient_thread_starts_is_patient(void **state)
+TEST(what_a_patient_thread_starts_is_patient)
 {
     int policy = -1;
     pthread_t t;
 
-    (void)state;
     assert_true(patient_begin());
     assert_int_equal(pthread_create(&t, NULL, tell_policy, &policy), 0);
     assert_int_equal(pthread_join(t, NULL), 0);
@@ -62,11 +54,10 @@ static void what_a_patient_thread_starts_is_patient(void **state)
 
 /* Would break: a daemon that was started with a lower priority could not go
  * back, as only some may raise it, or its workers would have another one. */
-static void the_priority_stays(void **state)
+TEST(the_priority_stays)
 {
     int nice;
 
-    (void)state;
     nice = getpriority(PRIO_PROCESS, 0);
     assert_int_equal(setpriority(PRIO_PROCESS, 0, nice + 1), 0);
     assert_true(patient_begin());
@@ -85,30 +76,16 @@ static void *tell_slack(void *arg)
 }
 
 /* Would break: a loop that has opened a store sleeps a second too long. */
-static void slack_is_inherited_and_given_back(void **state)
+TEST(slack_is_inherited_and_given_back)
 {
     int usual = prctl(PR_GET_TIMERSLACK), inherited = 0;
     unsigned long before = patient_slack(1000000);
     pthread_t t;
 
-    (void)state;
     assert_int_equal(before, usual);
     assert_int_equal(pthread_create(&t, NULL, tell_slack, &inherited), 0);
     assert_int_equal(pthread_join(t, NULL), 0);
     assert_int_equal(inherited, 1000000);
     assert_int_equal(patient_slack(before), 1000000);
     assert_int_equal(prctl(PR_GET_TIMERSLACK), usual);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_patient_thread_becomes_as_it_was),
-        cmocka_unit_test(a_policy_that_somebody_chose_is_left),
-        cmocka_unit_test(what_a_patient_thread_starts_is_patient),
-        cmocka_unit_test(the_priority_stays),
-        cmocka_unit_test(slack_is_inherited_and_given_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

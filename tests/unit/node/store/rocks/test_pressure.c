@@ -10,7 +10,7 @@ static unsigned of(unsigned tables, uint64_t debt_gib, uint64_t file_gib)
 }
 
 /* Would break: bursts are slowed, or writes stall without warning. */
-static void it_rises_in_small_steps_before_the_stall(void **state UNUSED)
+TEST(it_rises_in_small_steps_before_the_stall)
 {
     assert_int_equal(of(16, 0, 1), 0);
     for (unsigned n = 16; n < 32; n++)
@@ -23,7 +23,7 @@ static void it_rises_in_small_steps_before_the_stall(void **state UNUSED)
 }
 
 /* Would break: lower levels grow without bound while L0 looks fine. */
-static void debt_counts_relative_to_the_store(void **state UNUSED)
+TEST(debt_counts_relative_to_the_store)
 {
     assert_int_equal(of(0, 20, 100), 0);
     assert_in_range(of(0, 20, 10), 1, PRESSURE_MAX - 1);
@@ -41,19 +41,9 @@ static unsigned after(unsigned seconds, bool in_debt)
 
 /* Breaks if throttling oscillates with each compaction, or persists after the
  * backlog is gone. */
-static void it_falls_slowly_until_the_debt_is_gone(void **state UNUSED)
+TEST(it_falls_slowly_until_the_debt_is_gone)
 {
     assert_int_equal(after(10, true), PRESSURE_MAX / 10 * 9);
     assert_int_equal(after(100, true), 0);
     assert_int_equal(after(5, false), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_rises_in_small_steps_before_the_stall),
-        cmocka_unit_test(debt_counts_relative_to_the_store),
-        cmocka_unit_test(it_falls_slowly_until_the_debt_is_gone),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

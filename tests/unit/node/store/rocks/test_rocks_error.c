@@ -22,7 +22,7 @@ static void count_line(enum log_level level, const char *line)
 
 /* A stall taken for a failure would take a healthy replica out; a failure
  * taken for a stall would be repeated for ever. */
-static void texts_become_statuses(void **state)
+TEST(texts_become_statuses)
 {
     static const struct {
         const char *text;
@@ -52,20 +52,44 @@ static void texts_become_statuses(void **state)
         {"A text of a later RocksDB", STATUS_IO_ERROR},
     };
 
-    (void)state;
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_int_equal(rocks_status(cases[i].text), cases[i].status);
 }
 
+/* Broken: a whole store is given up as damaged because of the machine's limits,
+ * or a damaged one keeps its node from starting. */
+TEST(what_keeps_a_store_shut_need_not_be_damage)
+{
+    static const struct {
+        const char *text;
+        enum status status;
+    } cases[] = {
+        {"IO error: While open a file for appending: d/MANIFEST-000007: Too "
+         "many open files in system", STATUS_BUSY},
+        {"Corruption: IO error: While open a file for random read: d/9.sst: "
+         "Too many open files", STATUS_BUSY},
+        {"IO error: While open a file for lock: d/LOCK: Permission denied",
+         STATUS_DENIED},
+        {"IO error: While pread: d/9.sst: Input/output error", STATUS_IO_ERROR},
+        {"Corruption: bad record length", STATUS_CORRUPT},
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
+        assert_int_equal(rocks_open_status(cases[i].text), cases[i].status);
+    assert_true(rocks_is_bad_block("IO error: While reading from file "
+                                   "MANIFEST-000007: Input/output error"));
+    assert_false(rocks_is_bad_block(cases[0].text));
+    assert_false(rocks_is_bad_block(NULL));
+}
+
 /* A failing store is asked thousands of times a second: one line, until the
  * kind of failure changes. */
-static void a_repeated_error_is_logged_once(void **state)
+TEST(a_repeated_error_is_logged_once)
 {
     atomic_int last = STATUS_OK;
     struct rocks_place place = {"/x", 5, &last};
     char text[64] = "";
 
-    (void)state;
     lines = 0;
     log_set(count_line, LOG_LEVEL_INFO);
     for (int i = 0; i < 3; i++)
@@ -83,6 +107,18 @@ static void a_repeated_error_is_logged_once(void **state)
     assert_int_equal(rocks_error(place, "get", NULL, text, sizeof text),
                      STATUS_OK);
     log_set(NULL, LOG_LEVEL_INFO);
+}
+
+/* Broken: what any system call leaves in errno quarantines a replica, or an
+ * error that RocksDB has dropped goes unseen. */
+TEST(errno_tells_of_a_read_that_failed)
+{
+    const struct rocks_place place = {"d", 1, NULL};
+
+    assert_int_equal(rocks_read_errno(place, "get", EAGAIN), STATUS_OK);
+    assert_int_equal(rocks_read_errno(place, "get", EINTR), STATUS_OK);
+    assert_int_equal(rocks_read_errno(place, "get", ENFILE), STATUS_STALLED);
+    assert_int_equal(rocks_read_errno(place, "get", EIO), STATUS_IO_ERROR);
 }
 
 /* ---- what the RocksDB that is linked really says ---- */
@@ -147,12 +183,11 @@ static void make_newer(const char *dir)
 
 /* Broken: a table that cannot be read would be taken for something else than
  * damage, and its replica would go on. */
-static void a_table_of_a_newer_format_is_corruption(void **state)
+TEST(a_table_of_a_newer_format_is_corruption)
 {
     rocksdb_options_t *o = options_new();
     char root[256], dir[300], *error = NULL;
 
-    (void)state;
     temp_root(root, sizeof root);
     snprintf(dir, sizeof dir, "%s/db", root);
     make(o, dir);
@@ -166,14 +201,13 @@ static void a_table_of_a_newer_format_is_corruption(void **state)
 }
 
 /* Broken: a mistake of ours would be told as files of another version. */
-static void what_rocksdb_cannot_do_is_our_mistake(void **state)
+TEST(what_rocksdb_cannot_do_is_our_mistake)
 {
     rocksdb_options_t *o = options_new();
     rocksdb_writeoptions_t *w = rocksdb_writeoptions_create();
     char root[256], dir[300], *error = NULL;
     rocksdb_t *db;
 
-    (void)state;
     temp_root(root, sizeof root);
     snprintf(dir, sizeof dir, "%s/db", root);
     make(o, dir);
@@ -188,58 +222,4 @@ static void what_rocksdb_cannot_do_is_our_mistake(void **state)
     rocksdb_writeoptions_destroy(w);
     rocksdb_options_destroy(o);
     remove_tree(root);
-}
-
-/* Broken: a whole store is given up as damaged because of the machine's limits,
- * or a damaged one keeps its node from starting. */
-static void what_keeps_a_store_shut_need_not_be_damage(void **state)
-{
-    static const struct {
-        const char *text;
-        enum status status;
-    } cases[] = {
-        {"IO error: While open a file for appending: d/MANIFEST-000007: Too "
-         "many open files in system", STATUS_BUSY},
-        {"Corruption: IO error: While open a file for random read: d/9.sst: "
-         "Too many open files", STATUS_BUSY},
-        {"IO error: While open a file for lock: d/LOCK: Permission denied",
-         STATUS_DENIED},
-        {"IO error: While pread: d/9.sst: Input/output error", STATUS_IO_ERROR},
-        {"Corruption: bad record length", STATUS_CORRUPT},
-    };
-
-    (void)state;
-    for (size_t i = 0; i < ARRAY_LEN(cases); i++)
-        assert_int_equal(rocks_open_status(cases[i].text), cases[i].status);
-    assert_true(rocks_is_bad_block("IO error: While reading from file "
-                                   "MANIFEST-000007: Input/output error"));
-    assert_false(rocks_is_bad_block(cases[0].text));
-    assert_false(rocks_is_bad_block(NULL));
-}
-
-/* Broken: what any system call leaves in errno quarantines a replica, or an
- * error that RocksDB has dropped goes unseen. */
-static void errno_tells_of_a_read_that_failed(void **state)
-{
-    const struct rocks_place place = {"d", 1, NULL};
-
-    (void)state;
-    assert_int_equal(rocks_read_errno(place, "get", EAGAIN), STATUS_OK);
-    assert_int_equal(rocks_read_errno(place, "get", EINTR), STATUS_OK);
-    assert_int_equal(rocks_read_errno(place, "get", ENFILE), STATUS_STALLED);
-    assert_int_equal(rocks_read_errno(place, "get", EIO), STATUS_IO_ERROR);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(texts_become_statuses),
-        cmocka_unit_test(what_keeps_a_store_shut_need_not_be_damage),
-        cmocka_unit_test(a_repeated_error_is_logged_once),
-        cmocka_unit_test(errno_tells_of_a_read_that_failed),
-        cmocka_unit_test(a_table_of_a_newer_format_is_corruption),
-        cmocka_unit_test(what_rocksdb_cannot_do_is_our_mistake),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

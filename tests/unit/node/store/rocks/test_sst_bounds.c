@@ -36,7 +36,8 @@ static void must_be(const struct sst_bounds *e, const char *letters)
 }
 
 /* Breaks if the cached bounds miss new tables, or each scan lists all files. */
-static void they_are_listed_anew_when_tables_have_changed(void **state)
+TEST_WITH(they_are_listed_anew_when_tables_have_changed,
+          fixture_setup, fixture_teardown)
 {
     struct fixture *f = *state;
     struct sst_bounds *before, *again, *after;
@@ -57,15 +58,4 @@ static void they_are_listed_anew_when_tables_have_changed(void **state)
     sst_bounds_unref(before);
     sst_bounds_unref(again);
     sst_bounds_unref(after);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            they_are_listed_anew_when_tables_have_changed, fixture_setup,
-            fixture_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -99,7 +99,8 @@ static off_t unchecked_bytes(struct fixture *f, rocksdb_options_t *o)
 /* Damage anywhere in an SST file is found before it is sent, except in the
  * footer's padding, the sequence number and the filter's directory. These
  * tables are compressed, including their indexes. */
-static void damage_is_found_before_its_piece_is_sent(void **state)
+TEST_WITH(damage_is_found_before_its_piece_is_sent,
+          fixture_setup, fixture_teardown)
 {
     struct fixture *f = *state;
     rocksdb_options_t *released = rocksdb_options_create();
@@ -117,7 +118,7 @@ static void damage_is_found_before_its_piece_is_sent(void **state)
 }
 
 /* Would break: an intact store raises the alarm store_damaged. */
-static void another_format_is_not_called_damage(void **state)
+TEST_WITH(another_format_is_not_called_damage, fixture_setup, fixture_teardown)
 {
     static const char *const formats[] = {
         "compression=kZlibCompression",
@@ -159,7 +160,7 @@ static void check_tables(const struct fixture *f)
 
 /* Would break: an intact store counts as damaged because of a sequence number,
  * many index partitions, a large value or a table without records. */
-static void every_kind_of_flushed_table_is_understood(void **state UNUSED)
+TEST(every_kind_of_flushed_table_is_understood)
 {
     enum { LARGE = 100000 };
     struct write_set w = {0};
@@ -177,18 +178,4 @@ static void every_kind_of_flushed_table_is_understood(void **state UNUSED)
     assert_int_equal(store_flush_wait(f.store), STATUS_OK);
     check_tables(&f);
     fixture_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(
-            damage_is_found_before_its_piece_is_sent, fixture_setup,
-            fixture_teardown),
-        cmocka_unit_test_setup_teardown(another_format_is_not_called_damage,
-                                        fixture_setup, fixture_teardown),
-        cmocka_unit_test(every_kind_of_flushed_table_is_understood),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

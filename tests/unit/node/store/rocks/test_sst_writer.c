@@ -85,8 +85,10 @@ static void flush(struct fixture *f)
     assert_int_equal(store_flush_wait(f->store), STATUS_OK);
 }
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* Breaks if reading a small record also reads a large neighbour. */
-static void small_records_do_not_lie_beside_large_ones(void **state)
+STORE_TEST(small_records_do_not_lie_beside_large_ones)
 {
     struct fixture *f = *state;
 
@@ -105,7 +107,7 @@ static void small_records_do_not_lie_beside_large_ones(void **state)
 }
 
 /* Breaks if overwritten or deleted values fill the disk. */
-static void a_body_goes_with_its_value(void **state)
+STORE_TEST(a_body_goes_with_its_value)
 {
     struct fixture *f = *state;
 
@@ -139,7 +141,7 @@ static void a_body_goes_with_its_value(void **state)
 
 /* Breaks if a Bloom filter's false positive, about one key in a hundred, reads
  * a neighboring large value of up to 16 MiB. */
-static void small_records_read_no_bodies(void **state)
+STORE_TEST(small_records_read_no_bodies)
 {
     struct fixture *f = *state;
     struct store_env_stats stats;
@@ -159,7 +161,7 @@ static void small_records_read_no_bodies(void **state)
 
 /* Breaks if deleted large values keep their space because compactions cover
  * only the small records. */
-static void space_comes_back_while_others_write(void **state)
+STORE_TEST(space_comes_back_while_others_write)
 {
     struct fixture *f = *state;
     struct store_stats stats;
@@ -187,7 +189,7 @@ static void space_comes_back_while_others_write(void **state)
 
 /* Breaks if changing a deadline rewrites the whole value, which a full disk
  * cannot afford. */
-static void a_new_beginning_is_a_small_write(void **state)
+STORE_TEST(a_new_beginning_is_a_small_write)
 {
     struct fixture *f = *state;
     struct store_stats after;
@@ -237,7 +239,7 @@ static size_t written_anew(struct store *s)
 
 /* A large value that an earlier release stored inline is still readable, and is
  * stored separately once it changes. */
-static void a_large_record_in_one_piece_is_read_and_parted(void **state)
+STORE_TEST(a_large_record_in_one_piece_is_read_and_parted)
 {
     struct fixture *f = *state;
     const struct store_env *env = f->store->env;
@@ -268,21 +270,4 @@ static void a_large_record_in_one_piece_is_read_and_parted(void **state)
     expect_sized(f->store, "d2", "", 'o', LARGE);
     assert_true(body_there(f->store, "d1"));
     assert_false(body_there(f->store, "d2"));
-}
-
-#define WITH_STORE(t)                                                          \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(small_records_do_not_lie_beside_large_ones),
-        WITH_STORE(a_body_goes_with_its_value),
-        WITH_STORE(small_records_read_no_bodies),
-        WITH_STORE(space_comes_back_while_others_write),
-        WITH_STORE(a_new_beginning_is_a_small_write),
-        WITH_STORE(a_large_record_in_one_piece_is_read_and_parted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -42,7 +42,7 @@ static void was(struct store_env *e, unsigned writes, unsigned reads)
 
 /* Would break: syncs of whoever writes would wait for a compaction; or reads
  * would pay for minutes for what was loaded, and idle nodes work as long. */
-static void compactions_rest_for_writes_alone(void **state)
+TEST_WITH(compactions_rest_for_writes_alone, fixture_setup, fixture_teardown)
 {
     struct fixture *f = *state;
     struct store_value v;
@@ -69,12 +69,11 @@ static void compactions_rest_for_writes_alone(void **state)
 }
 
 /* Would break: a full load would end in stalled writes. */
-static void compactions_hurry_when_tables_pile_up(void **state)
+TEST(compactions_hurry_when_tables_pile_up)
 {
     struct store_env_options options = {.no_compaction = true};
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     writes_come(f.env);
@@ -90,13 +89,12 @@ static void compactions_hurry_when_tables_pile_up(void **state)
 }
 
 /* Would break: what cannot be flushed any more would wait for rests. */
-static void compactions_hurry_when_a_flush_is_stalled(void **state)
+TEST(compactions_hurry_when_a_flush_is_stalled)
 {
     struct store_env_options options = {.no_compaction = true,
                                         .stall_tables = 2};
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     writes_come(f.env);
@@ -111,7 +109,7 @@ static void compactions_hurry_when_a_flush_is_stalled(void **state)
 }
 
 /* Would break: a load that is long over would be felt by what follows. */
-static void a_hurry_ends(void **state)
+TEST_WITH(a_hurry_ends, fixture_setup, fixture_teardown)
 {
     struct fixture *f = *state;
 
@@ -123,82 +121,20 @@ static void a_hurry_ends(void **state)
     assert_true(store_compact_rest_us(f->env) > 0);
 }
 
-static void note_piece(void *arg)
-{
-    atomic_uint *pieces = arg;
-
-    atomic_fetch_add(pieces, 1);
-}
-
 enum {
     RECORDS = 200, /* of 1 KiB, in each table */
     EVERY = 50,    /* of them is looked for: a piece has more */
     TABLES_MAX = 50,
 };
 
-/* A table that overlaps every other. */
-static unsigned flush_many(struct store *s, unsigned n)
-{
-    char prefix[16];
-
-    snprintf(prefix, sizeof prefix, "k%02u.", n);
-    put(s, "a", "v");
-    put_many(s, prefix, RECORDS);
-    put(s, "z", "v");
-    return flush(s);
-}
-
-static void expect_many(struct store *s, unsigned n)
-{
-    char key[32], value[1025] = "";
-
-    for (unsigned i = 0; i < RECORDS; i += EVERY) {
-        snprintf(key, sizeof key, "k%02u.%04u", n, i);
-        fill_value(key, value, sizeof value - 1);
-        expect(s, NULL, key, value);
-    }
-}
-
-/* Would break: it would write as fast as it can, or lose records; or what
- * earlier ones have written would count as its own. */
-static void a_compaction_comes_to_its_rests_and_keeps_all(void **state)
-{
-    atomic_uint pieces = 0;
-    struct store_env_options options = {.on_compact_piece = note_piece,
-                                        .compact_piece_arg = &pieces};
-    struct fixture f;
-    unsigned n = 0, tables = 0;
-
-    (void)state;
-    fixture_init(&f, &options);
-    fixture_open(&f);
-    while (n < TABLES_MAX && tables < STORE_COMPACT_TABLES)
-        tables = flush_many(f.store, n++);
-    while (tables >= STORE_COMPACT_TABLES) {
-        sched_yield();
-        tables = tables_l0(f.store);
-    }
-    assert_true(pieces > 0);
-    while (store_property(f.store, "rocksdb.num-running-compactions") ||
-           atomic_load(&f.env->compactions))
-        sched_yield();
-    assert_int_equal(f.env->compact_written, 0);
-    assert_true(f.env->compact_ended <=
-                store_property(f.store, "rocksdb.live-sst-files-size"));
-    for (unsigned i = 0; i < n; i++)
-        expect_many(f.store, i);
-    fixture_release(&f);
-}
-
 /* Would break: a compaction would meet a full disk, as sets had taken what it
  * needs. */
-static void what_stores_need_is_told_before_they_take_it(void **state)
+TEST(what_stores_need_is_told_before_they_take_it)
 {
     struct store_env_options options = {.no_compaction = true};
     struct fixture f;
     uint64_t empty;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     empty = store_env_needs(f.env);
@@ -214,8 +150,20 @@ static void what_stores_need_is_told_before_they_take_it(void **state)
     fixture_release(&f);
 }
 
+/* A table that overlaps every other. */
+static unsigned flush_many(struct store *s, unsigned n)
+{
+    char prefix[16];
+
+    snprintf(prefix, sizeof prefix, "k%02u.", n);
+    put(s, "a", "v");
+    put_many(s, prefix, RECORDS);
+    put(s, "z", "v");
+    return flush(s);
+}
+
 /* Would break: compactions of several stores fill the disk together. */
-static void each_thread_gets_room_for_a_compaction(void **state UNUSED)
+TEST(each_thread_gets_room_for_a_compaction)
 {
     for (unsigned threads = 1; threads <= 3; threads++) {
         struct fixture f;
@@ -240,19 +188,50 @@ static void each_thread_gets_room_for_a_compaction(void **state UNUSED)
     }
 }
 
-int main(void)
+static void note_piece(void *arg)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(compactions_rest_for_writes_alone,
-                                        fixture_setup, fixture_teardown),
-        cmocka_unit_test(compactions_hurry_when_tables_pile_up),
-        cmocka_unit_test(compactions_hurry_when_a_flush_is_stalled),
-        cmocka_unit_test_setup_teardown(a_hurry_ends, fixture_setup,
-                                        fixture_teardown),
-        cmocka_unit_test(what_stores_need_is_told_before_they_take_it),
-        cmocka_unit_test(each_thread_gets_room_for_a_compaction),
-        cmocka_unit_test(a_compaction_comes_to_its_rests_and_keeps_all),
-    };
+    atomic_uint *pieces = arg;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    atomic_fetch_add(pieces, 1);
+}
+
+static void expect_many(struct store *s, unsigned n)
+{
+    char key[32], value[1025] = "";
+
+    for (unsigned i = 0; i < RECORDS; i += EVERY) {
+        snprintf(key, sizeof key, "k%02u.%04u", n, i);
+        fill_value(key, value, sizeof value - 1);
+        expect(s, NULL, key, value);
+    }
+}
+
+/* Would break: it would write as fast as it can, or lose records; or what
+ * earlier ones have written would count as its own. */
+TEST(a_compaction_comes_to_its_rests_and_keeps_all)
+{
+    atomic_uint pieces = 0;
+    struct store_env_options options = {.on_compact_piece = note_piece,
+                                        .compact_piece_arg = &pieces};
+    struct fixture f;
+    unsigned n = 0, tables = 0;
+
+    fixture_init(&f, &options);
+    fixture_open(&f);
+    while (n < TABLES_MAX && tables < STORE_COMPACT_TABLES)
+        tables = flush_many(f.store, n++);
+    while (tables >= STORE_COMPACT_TABLES) {
+        sched_yield();
+        tables = tables_l0(f.store);
+    }
+    assert_true(pieces > 0);
+    while (store_property(f.store, "rocksdb.num-running-compactions") ||
+           atomic_load(&f.env->compactions))
+        sched_yield();
+    assert_int_equal(f.env->compact_written, 0);
+    assert_true(f.env->compact_ended <=
+                store_property(f.store, "rocksdb.live-sst-files-size"));
+    for (unsigned i = 0; i < n; i++)
+        expect_many(f.store, i);
+    fixture_release(&f);
 }

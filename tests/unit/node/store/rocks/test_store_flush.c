@@ -23,9 +23,11 @@ static uint64_t flushed_index(struct store *s)
     return r.applied_index;
 }
 
+#define STORE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* The log is cut at the flushed index: one that runs ahead of the tables loses
  * acknowledged writes. */
-static void only_what_is_in_tables_counts_as_flushed(void **state)
+STORE_TEST(only_what_is_in_tables_counts_as_flushed)
 {
     struct fixture *f = *state;
 
@@ -41,7 +43,7 @@ static void only_what_is_in_tables_counts_as_flushed(void **state)
 }
 
 /* The loop's way: begin, poll, read the record. */
-static void a_background_flush_ends_and_moves_the_record(void **state)
+STORE_TEST(a_background_flush_ends_and_moves_the_record)
 {
     struct fixture *f = *state;
     struct store_stats stats;
@@ -70,12 +72,11 @@ static void a_background_flush_ends_and_moves_the_record(void **state)
 }
 
 /* Without the group's rule its log would grow without bound. */
-static void a_group_wants_a_flush_above_its_budget(void **state)
+TEST(a_group_wants_a_flush_above_its_budget)
 {
     struct store_env_options options = {.group_flush_bytes = 2 << 20};
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     assert_false(store_flush_wanted(f.store));
@@ -91,14 +92,13 @@ static void a_group_wants_a_flush_above_its_budget(void **state)
 
 /* Many groups below their own budget still fill the node's memory: the largest
  * has to go first, and only it, or all flush tiny tables. */
-static void the_node_budget_flushes_the_largest_store(void **state)
+TEST(the_node_budget_flushes_the_largest_store)
 {
     struct store_env_options options = {.node_flush_bytes = 4 << 20};
     struct fixture f, g;
     struct store_env *env_of_g;
     struct store_env_stats stats;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_init(&g, NULL);
     env_of_g = g.env;
@@ -127,14 +127,13 @@ static void the_node_budget_flushes_the_largest_store(void **state)
 
 /* Would break: where the node's budget is small, a store that nobody writes to
  * any more has most of it, and writes to the others stall for ever. */
-static void a_store_at_rest_is_named_before_the_others_stall(void **state)
+TEST(a_store_at_rest_is_named_before_the_others_stall)
 {
     struct store_env_options options = {.node_flush_bytes = 1 << 20};
     struct fixture f, g;
     struct store_env *env_of_g;
     uint64_t tag;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_init(&g, NULL);
     env_of_g = g.env;
@@ -163,13 +162,12 @@ static void a_store_at_rest_is_named_before_the_others_stall(void **state)
 
 /* Writers faster than the disk must be told so, with nothing half written, and
  * go on after the flush; memory must not grow instead. */
-static void apply_stalls_above_twice_the_node_budget(void **state)
+TEST(apply_stalls_above_twice_the_node_budget)
 {
     struct store_env_options options = {.node_flush_bytes = 1 << 20};
     struct fixture f;
     struct write_set w = {0};
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     put_many(f.store, "a", 3000);
@@ -187,14 +185,13 @@ static void apply_stalls_above_twice_the_node_budget(void **state)
 }
 
 /* A store whose flush lags must not take all of the node's memory. */
-static void apply_stalls_above_twice_the_groups_budget(void **state)
+TEST(apply_stalls_above_twice_the_groups_budget)
 {
     struct store_env_options options = {.group_flush_bytes = 256 << 10};
     struct fixture f;
     struct store_stats stats;
     struct write_set w = {0};
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     put_many(f.store, "a", 600);
@@ -210,13 +207,12 @@ static void apply_stalls_above_twice_the_groups_budget(void **state)
 
 /* A key that is overwritten for ever does not fill the table, but it fills the
  * log, which only a flush can cut. */
-static void a_table_that_does_not_grow_is_flushed_for_the_log(void **state)
+TEST(a_table_that_does_not_grow_is_flushed_for_the_log)
 {
     struct store_env_options options = {.group_flush_bytes = 64 << 10};
     struct store_env_stats stats;
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     for (int i = 0; i < 20000 && !store_flush_wanted(f.store); i++)
@@ -231,7 +227,7 @@ static void a_table_that_does_not_grow_is_flushed_for_the_log(void **state)
 
 /* Too many tables in L0 make every get slow: flushes are put off, then writes;
  * both are an answer, not a wait. This test would hang. */
-static void too_many_tables_stall_flushes_and_then_writes(void **state)
+TEST(too_many_tables_stall_flushes_and_then_writes)
 {
     struct store_env_options options = {.stall_tables = 3,
                                         .group_flush_bytes = 64 << 10,
@@ -242,7 +238,6 @@ static void too_many_tables_stall_flushes_and_then_writes(void **state)
     static uint8_t value[16 << 10];
     enum status status;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     for (;;) {
@@ -281,7 +276,7 @@ static void too_many_tables_stall_flushes_and_then_writes(void **state)
 
 /* The account of a closed store must leave with it, or the node's budget
  * shrinks with every restart of a group. */
-static void a_closed_store_leaves_the_account(void **state)
+STORE_TEST(a_closed_store_leaves_the_account)
 {
     struct fixture *f = *state;
     struct store_env_stats stats;
@@ -295,19 +290,15 @@ static void a_closed_store_leaves_the_account(void **state)
     assert_int_equal(stats.memtable_bytes, 0);
 }
 
-#define WITH_STORE(t)                                                          \
-    cmocka_unit_test_setup_teardown(t, fixture_setup, fixture_teardown)
-
 /* Would break: a flush at full speed beside every load, or one that is slower
  * than what comes in, until writes stall. */
-static void a_flush_rests_the_less_the_more_comes_in_meanwhile(void **state)
+TEST(a_flush_rests_the_less_the_more_comes_in_meanwhile)
 {
     struct store_env_options group = {.group_flush_bytes = 4 << 20};
     struct store_env_options node = {.node_flush_bytes = 1 << 20};
     struct fixture f;
     unsigned most, less;
 
-    (void)state;
     fixture_init(&f, &group);
     fixture_open(&f);
     most = store_flush_rest_us(f.store);
@@ -341,14 +332,13 @@ static void note_rest(enum store_flush_step step, void *arg)
 }
 
 /* Would break: a checkpoint or a stop would wait for rests. */
-static void a_flush_that_somebody_waits_for_does_not_rest(void **state)
+TEST(a_flush_that_somebody_waits_for_does_not_rest)
 {
     struct rested r = {.us = 1};
     struct store_env_options options = {.on_flush_step = note_rest,
                                         .flush_step_arg = &r};
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     r.store = f.store;
@@ -395,13 +385,12 @@ static unsigned write_and_flush(struct store *s)
 
 /* Broken: while the largest store got a snapshot, and so could not be flushed,
  * no other one was, and all writes of the node stalled. */
-static void a_store_that_does_not_flush_is_passed_over(void **state)
+TEST(a_store_that_does_not_flush_is_passed_over)
 {
     struct store_env_options options = {.node_flush_bytes = 1 << 20};
     struct fixture f;
     struct store *other;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     other = open_beside(&f, 8);
@@ -414,14 +403,13 @@ static void a_store_that_does_not_flush_is_passed_over(void **state)
 }
 
 /* Broken: a store with too many files took all of the node's memory. */
-static void a_store_that_does_not_flush_leaves_room(void **state)
+TEST(a_store_that_does_not_flush_leaves_room)
 {
     struct store_env_options options = {.node_flush_bytes = 1 << 20};
     struct store_stats stats = {0};
     struct fixture f;
     struct store *other;
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     other = open_beside(&f, 8);
@@ -439,7 +427,7 @@ static void a_store_that_does_not_flush_leaves_room(void **state)
 
 /* Broken: the tables of a store that could not be flushed stayed in the node's
  * account, and all its groups stalled until it was started again. */
-static void a_store_whose_flushes_fail_stalls_no_other(void **state)
+TEST(a_store_whose_flushes_fail_stalls_no_other)
 {
     struct store_env_options options = {.node_flush_bytes = 1 << 20};
     struct write_set w = {0};
@@ -447,7 +435,6 @@ static void a_store_whose_flushes_fail_stalls_no_other(void **state)
     struct store *other;
     char path[400];
 
-    (void)state;
     fixture_init(&f, &options);
     fixture_open(&f);
     other = open_beside(&f, 8);
@@ -467,28 +454,4 @@ static void a_store_whose_flushes_fail_stalls_no_other(void **state)
     write_set_release(&w);
     store_close(other);
     fixture_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_STORE(only_what_is_in_tables_counts_as_flushed),
-        WITH_STORE(a_background_flush_ends_and_moves_the_record),
-        cmocka_unit_test(a_group_wants_a_flush_above_its_budget),
-        cmocka_unit_test(the_node_budget_flushes_the_largest_store),
-        cmocka_unit_test(a_store_at_rest_is_named_before_the_others_stall),
-        cmocka_unit_test(apply_stalls_above_twice_the_node_budget),
-        cmocka_unit_test(apply_stalls_above_twice_the_groups_budget),
-        cmocka_unit_test(a_table_that_does_not_grow_is_flushed_for_the_log),
-        cmocka_unit_test(too_many_tables_stall_flushes_and_then_writes),
-        WITH_STORE(a_closed_store_leaves_the_account),
-        cmocka_unit_test(
-            a_flush_rests_the_less_the_more_comes_in_meanwhile),
-        cmocka_unit_test(a_flush_that_somebody_waits_for_does_not_rest),
-        cmocka_unit_test(a_store_that_does_not_flush_is_passed_over),
-        cmocka_unit_test(a_store_that_does_not_flush_leaves_room),
-        cmocka_unit_test(a_store_whose_flushes_fail_stalls_no_other),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ static unsigned run(unsigned ticks)
 
 /* Breaks if a backlog causes no throttling, or a hung disk throttles its groups
  * forever. */
-static void a_backlog_is_pressure_while_compactions_move(void **state UNUSED)
+TEST(a_backlog_is_pressure_while_compactions_move)
 {
     fixture_init(&f, &(struct store_env_options){.no_compaction = true,
                                                  .stall_tables = 9});
@@ -75,7 +75,7 @@ static uint64_t blocks_with(uint64_t file_mib)
 }
 
 /* Would break: indexes do not fit, or the caches exceed their budget. */
-static void the_block_cache_follows_the_data(void **state UNUSED)
+TEST(the_block_cache_follows_the_data)
 {
     for (int grows = 0; grows < 2; grows++) {
         fixture_init(&f, &(struct store_env_options){.cache_bytes = 2 * MIB,
@@ -93,7 +93,7 @@ static void the_block_cache_follows_the_data(void **state UNUSED)
 
 /* Would break: beside a small, busy queue, memory grows for hours with the
  * blocks of deleted tables. */
-static void a_small_store_does_not_fill_a_large_cache(void **state UNUSED)
+TEST(a_small_store_does_not_fill_a_large_cache)
 {
     static const uint64_t files[] = {1, 100, 9000}, cache[] = {256, 400, 1024};
 
@@ -111,7 +111,7 @@ static void a_small_store_does_not_fill_a_large_cache(void **state UNUSED)
 }
 
 /* Would break: the evictors' tables come on top of memory-mib. */
-static void lent_memory_leaves_the_row_caches(void **state UNUSED)
+TEST(lent_memory_leaves_the_row_caches)
 {
     uint64_t borrowed = 0;
 
@@ -126,15 +126,4 @@ static void lent_memory_leaves_the_row_caches(void **state UNUSED)
     store_env_tick(f.env);
     assert_int_equal(f.env->rows.bytes_max, 6 * MIB);
     fixture_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_backlog_is_pressure_while_compactions_move),
-        cmocka_unit_test(the_block_cache_follows_the_data),
-        cmocka_unit_test(a_small_store_does_not_fill_a_large_cache),
-        cmocka_unit_test(lent_memory_leaves_the_row_caches),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

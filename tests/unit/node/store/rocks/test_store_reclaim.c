@@ -51,12 +51,11 @@ static void fill(struct fixture *f)
 static struct store_env_options soon = {.reclaim_after_ms = 1};
 
 /* Would break: a full disk could not be emptied by deleting. */
-static void what_is_deleted_leaves_the_disk(void **state)
+TEST(what_is_deleted_leaves_the_disk)
 {
     struct fixture f;
     uint64_t before;
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     fill(&f);
@@ -87,14 +86,13 @@ static void what_is_deleted_leaves_the_disk(void **state)
 
 /* Breaks if deleting large values frees no space. They are stored separately,
  * outside the range that is compacted for small records. */
-static void deleted_large_values_leave_the_disk(void **state)
+TEST(deleted_large_values_leave_the_disk)
 {
     enum { VALUES = 20, BYTES = 256 * 1024 };
     struct write_set w = {0};
     struct fixture f;
     char key[32];
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     for (unsigned i = 0; i < VALUES; i++) {
@@ -117,14 +115,13 @@ static void deleted_large_values_leave_the_disk(void **state)
 
 /* Breaks if deleted data that a view kept alive through a compaction stays on
  * disk until the next write. */
-static void what_a_reader_kept_leaves_it_later(void **state)
+TEST(what_a_reader_kept_leaves_it_later)
 {
     struct store_view *view;
     struct fixture f;
     uint64_t before;
     char key[32];
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     fill(&f);
@@ -149,11 +146,10 @@ static void what_a_reader_kept_leaves_it_later(void **state)
 
 /* Breaks if a store is compacted over and over, either without deletes or under
  * continuous deletes. */
-static void reclaiming_needs_deletes_and_a_cooldown(void **state)
+TEST(reclaiming_needs_deletes_and_a_cooldown)
 {
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     put(f.store, "dkey", "v");
@@ -182,11 +178,10 @@ static void reclaiming_needs_deletes_and_a_cooldown(void **state)
 
 /* Breaks if compacting a large store blocks shutdown or the removal of a
  * replica. */
-static void closing_ends_it(void **state)
+TEST(closing_ends_it)
 {
     struct fixture f;
 
-    (void)state;
     for (unsigned round = 0; round < 5; round++) {
         fixture_init(&f, &soon);
         fixture_open(&f);
@@ -207,13 +202,60 @@ static void closing_ends_it(void **state)
     }
 }
 
+/* Would break: a trim each second postpones other reclaiming or causes endless
+ * compactions, or trimmed history never leaves an idle store. */
+TEST(history_is_compacted_only_on_request)
+{
+    const struct slice begin = slice_str("~i"), end = slice_str("~i2");
+    struct fixture f;
+    uint64_t bytes;
+
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    put_many(f.store, "~i1", RECORDS);
+    put(f.store, "~i2", "kept");
+    flush(f.store);
+    del_range(f.store, "~i", "~i2");
+    assert_int_equal(f.store->reclaim.last_ms, 0);
+    bytes = store_file_bytes(f.store, begin, end);
+    assert_true(bytes > (uint64_t)RECORDS * 500);
+    store_reclaim_trimmed(f.store, begin, end, bytes, false);
+    while (bytes_on_disk(f.store) > bytes / 10)
+        look(f.store);
+    expect(f.store, NULL, "~i2", "kept");
+    fixture_release(&f);
+}
+
+/* Would break: each trim empties the row cache, or leaves stale rows in it. */
+TEST(trimming_keeps_the_row_cache)
+{
+    struct store_value v;
+    struct fixture f;
+
+    fixture_init(&f, NULL);
+    fixture_open(&f);
+    put(f.store, "dkey", "value");
+    put(f.store, "~i1", "image");
+    flush(f.store);
+    for (unsigned i = 0; i < 4; i++) {
+        expect(f.store, NULL, "dkey", "value");
+        expect(f.store, NULL, "~i1", "image");
+    }
+    del_range(f.store, "~i", "~i2");
+    expect(f.store, NULL, "~i1", NULL);
+    assert_int_equal(store_get(f.store, NULL, slice_str("dkey"), STORE_ANY, &v),
+                     STATUS_OK);
+    assert_non_null(v.rows);
+    store_value_release(&v);
+    fixture_release(&f);
+}
+
 /* Breaks if a store with continuous deletes, such as expiries, is flushed every
  * second but never compacted. */
-static void it_begins_although_more_is_deleted(void **state)
+TEST(it_begins_although_more_is_deleted)
 {
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     put(f.store, "dkey", "v");
@@ -260,12 +302,11 @@ static void delete_as_range(struct store *s)
 
 /* Breaks if the disk stays full because the node restarted before reclaiming
  * the space. */
-static void a_restart_does_not_forget_what_was_deleted(void **state)
+TEST(a_restart_does_not_forget_what_was_deleted)
 {
     void (*const ways[])(struct store *) = {delete_singly, delete_as_range};
     struct fixture f;
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(ways); i++) {
         uint64_t before;
         fixture_init(&f, &soon);
@@ -290,13 +331,12 @@ static void a_restart_does_not_forget_what_was_deleted(void **state)
 
 /* Breaks if a restart forgets deleted large values, which have their own
  * files. */
-static void a_restart_remembers_deleted_large_values(void **state)
+TEST(a_restart_remembers_deleted_large_values)
 {
     enum { BYTES = 256 * 1024 };
     struct write_set w = {0};
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     fill_value("dlarge", write_set_put_reserve(&w, slice_str("dlarge"), BYTES),
@@ -317,11 +357,10 @@ static void a_restart_remembers_deleted_large_values(void **state)
 }
 
 /* Breaks if each start on a full disk rewrites all stores. */
-static void a_restart_compacts_nothing_where_no_key_went(void **state)
+TEST(a_restart_compacts_nothing_where_no_key_went)
 {
     struct fixture f;
 
-    (void)state;
     fixture_init(&f, &soon);
     fixture_open(&f);
     put_many(f.store, "dkey", 10);
@@ -333,72 +372,4 @@ static void a_restart_compacts_nothing_where_no_key_went(void **state)
     look_to_the_end(f.store);
     assert_false(f.store->reclaim.thread_made);
     fixture_release(&f);
-}
-
-/* Would break: a trim each second postpones other reclaiming or causes endless
- * compactions, or trimmed history never leaves an idle store. */
-static void history_is_compacted_only_on_request(void **state UNUSED)
-{
-    const struct slice begin = slice_str("~i"), end = slice_str("~i2");
-    struct fixture f;
-    uint64_t bytes;
-
-    fixture_init(&f, &soon);
-    fixture_open(&f);
-    put_many(f.store, "~i1", RECORDS);
-    put(f.store, "~i2", "kept");
-    flush(f.store);
-    del_range(f.store, "~i", "~i2");
-    assert_int_equal(f.store->reclaim.last_ms, 0);
-    bytes = store_file_bytes(f.store, begin, end);
-    assert_true(bytes > (uint64_t)RECORDS * 500);
-    store_reclaim_trimmed(f.store, begin, end, bytes, false);
-    while (bytes_on_disk(f.store) > bytes / 10)
-        look(f.store);
-    expect(f.store, NULL, "~i2", "kept");
-    fixture_release(&f);
-}
-
-/* Would break: each trim empties the row cache, or leaves stale rows in it. */
-static void trimming_keeps_the_row_cache(void **state UNUSED)
-{
-    struct store_value v;
-    struct fixture f;
-
-    fixture_init(&f, NULL);
-    fixture_open(&f);
-    put(f.store, "dkey", "value");
-    put(f.store, "~i1", "image");
-    flush(f.store);
-    for (unsigned i = 0; i < 4; i++) {
-        expect(f.store, NULL, "dkey", "value");
-        expect(f.store, NULL, "~i1", "image");
-    }
-    del_range(f.store, "~i", "~i2");
-    expect(f.store, NULL, "~i1", NULL);
-    assert_int_equal(store_get(f.store, NULL, slice_str("dkey"), STORE_ANY, &v),
-                     STATUS_OK);
-    assert_non_null(v.rows);
-    store_value_release(&v);
-    fixture_release(&f);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_is_deleted_leaves_the_disk),
-        cmocka_unit_test(deleted_large_values_leave_the_disk),
-        cmocka_unit_test(what_a_reader_kept_leaves_it_later),
-        cmocka_unit_test(
-            reclaiming_needs_deletes_and_a_cooldown),
-        cmocka_unit_test(closing_ends_it),
-        cmocka_unit_test(history_is_compacted_only_on_request),
-        cmocka_unit_test(trimming_keeps_the_row_cache),
-        cmocka_unit_test(it_begins_although_more_is_deleted),
-        cmocka_unit_test(a_restart_does_not_forget_what_was_deleted),
-        cmocka_unit_test(a_restart_remembers_deleted_large_values),
-        cmocka_unit_test(a_restart_compacts_nothing_where_no_key_went),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

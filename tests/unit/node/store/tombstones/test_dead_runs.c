@@ -18,7 +18,7 @@ static uint64_t next(struct dead_runs *d, uint64_t view, const char *key,
 
 /* Would break: a backup skips a run of tombstones that a later view found, and
  * so omits keys that were deleted after it began. */
-static void a_run_holds_only_from_its_view_on(void **state UNUSED)
+TEST(a_run_holds_only_from_its_view_on)
 {
     struct dead_runs *d = dead_runs_new();
 
@@ -33,7 +33,7 @@ static void a_run_holds_only_from_its_view_on(void **state UNUSED)
     dead_runs_free(d);
 }
 
-static void neither_short_nor_growing_runs_evict_a_long_one(void **state UNUSED)
+TEST(neither_short_nor_growing_runs_evict_a_long_one)
 {
     struct dead_runs *d = dead_runs_new();
 
@@ -45,14 +45,4 @@ static void neither_short_nor_growing_runs_evict_a_long_one(void **state UNUSED)
     }
     assert_int_equal(next(d, 1000, "a", false), 100);
     dead_runs_free(d);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_run_holds_only_from_its_view_on),
-        cmocka_unit_test(neither_short_nor_growing_runs_evict_a_long_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -43,7 +43,7 @@ static uint64_t keys_compacted(struct deleted_keys *d, uint64_t whole_bytes)
 }
 
 /* Would break: two deletes rewrite a terabyte. */
-static void only_dense_ranges_are_compacted(void **state UNUSED)
+TEST(only_dense_ranges_are_compacted)
 {
     struct deleted_keys d = {0};
 
@@ -58,7 +58,7 @@ static void only_dense_ranges_are_compacted(void **state UNUSED)
 }
 
 /* Breaks if deleting many collections rewrites the whole store. */
-static void many_ranges_do_not_extend_to_the_whole_store(void **state UNUSED)
+TEST(many_ranges_do_not_extend_to_the_whole_store)
 {
     struct deleted_keys d = {0};
 
@@ -68,14 +68,4 @@ static void many_ranges_do_not_extend_to_the_whole_store(void **state UNUSED)
     for (uint64_t i = 0; i < 1000; i++)
         add(&d, KEYS / 1000 * i, KEYS / 1000 * i + 100);
     assert_int_equal(keys_compacted(&d, 0), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_dense_ranges_are_compacted),
-        cmocka_unit_test(many_ranges_do_not_extend_to_the_whole_store),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

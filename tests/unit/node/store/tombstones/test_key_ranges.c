@@ -3,7 +3,7 @@
 
 #include "node/store/tombstones/key_ranges.h"
 
-static void ranges_that_touch_are_merged(void **state UNUSED)
+TEST(ranges_that_touch_are_merged)
 {
     struct key_ranges set = {0};
 
@@ -18,7 +18,7 @@ static void ranges_that_touch_are_merged(void **state UNUSED)
     key_ranges_release(&set);
 }
 
-static void a_full_set_drops_its_lightest_range(void **state UNUSED)
+TEST(a_full_set_drops_its_lightest_range)
 {
     struct key_ranges set = {0};
 
@@ -32,14 +32,4 @@ static void a_full_set_drops_its_lightest_range(void **state UNUSED)
     for (unsigned i = 0; i < set.n; i++)
         assert_int_equal(set.v[i].weight, 2);
     key_ranges_release(&set);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(ranges_that_touch_are_merged),
-        cmocka_unit_test(a_full_set_drops_its_lightest_range),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

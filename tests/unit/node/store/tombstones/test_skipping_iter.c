@@ -47,9 +47,11 @@ static uint64_t steps_to(struct store *s, const char *want, bool back)
 
 enum { FEW_STEPS = 500 };
 
+#define FIXTURE_TEST(f) TEST_WITH(f, fixture_setup, fixture_teardown)
+
 /* Breaks if each pop from a queue steps over the tombstones of all earlier
  * pops, in the memtable or in files. */
-static void a_queue_is_consumed_at_a_flat_cost(void **state)
+FIXTURE_TEST(a_queue_is_consumed_at_a_flat_cost)
 {
     enum { KEYS = 8000 };
     struct store *s = ((struct fixture *)*state)->store;
@@ -77,7 +79,7 @@ static void a_queue_is_consumed_at_a_flat_cost(void **state)
 
 /* Breaks if a scan steps over each tombstone of keys that never reached a
  * file. */
-static void a_memtable_skips_whole_nodes(void **state UNUSED)
+TEST(a_memtable_skips_whole_nodes)
 {
     enum { KEYS = 100000 };
     struct table *t = table_new();
@@ -160,7 +162,7 @@ static void change(struct store *s, struct model *m, struct rng *r)
 /* Would break: a scan that jumps over known runs of tombstones misses a key
  * that an older view has, that lies beyond the bounds of the scan that found
  * the run, or that was written into the run. */
-static void skipping_changes_no_result(void **state)
+FIXTURE_TEST(skipping_changes_no_result)
 {
     struct store *s = ((struct fixture *)*state)->store;
     static struct model now, held[4];
@@ -197,7 +199,7 @@ static void *scan_and_release(void *arg)
 
 /* Breaks if a key is skipped when workers share tombstone information while the
  * owner thread writes. */
-static void concurrent_scans_miss_no_key(void **state)
+FIXTURE_TEST(concurrent_scans_miss_no_key)
 {
     enum { WORKERS = 4, ROUNDS = 120 };
     struct store *s = ((struct fixture *)*state)->store;
@@ -257,7 +259,7 @@ static void must_reclaim(struct fixture *f, char kind)
 }
 
 /* Would break: scans stay slow after a restart, or while deletes continue. */
-static void a_slow_scan_has_its_range_compacted(void **state)
+FIXTURE_TEST(a_slow_scan_has_its_range_compacted)
 {
     struct fixture *f = *state;
 
@@ -270,7 +272,7 @@ static void a_slow_scan_has_its_range_compacted(void **state)
 
 /* Breaks if the cooldown after one delete delays compacting a mass delete by
  * minutes, or indexes are never compacted. */
-static void a_mass_delete_ends_the_cooldown(void **state UNUSED)
+TEST(a_mass_delete_ends_the_cooldown)
 {
     for (const char *kind = "dox"; *kind; kind++) {
         struct fixture f;
@@ -285,7 +287,7 @@ static void a_mass_delete_ends_the_cooldown(void **state UNUSED)
 /* Breaks if a stream of overlapping readers delays the compaction of tombstones
  * by ten minutes, or if that compaction stays throttled although scans are
  * slow. */
-static void it_ignores_later_readers_and_hurries_for_scans(void **state)
+FIXTURE_TEST(it_ignores_later_readers_and_hurries_for_scans)
 {
     struct store *s = ((struct fixture *)*state)->store;
     struct store_view *earlier = store_view_take(s), *later;
@@ -307,20 +309,4 @@ static void it_ignores_later_readers_and_hurries_for_scans(void **state)
     assert_false(store_reclaim_look(s));
     assert_true(atomic_load(&s->env->compact_hurry_until_ms) > 0);
     store_view_unref(later);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-#define T(f) cmocka_unit_test_setup_teardown(f, fixture_setup, fixture_teardown)
-        T(a_queue_is_consumed_at_a_flat_cost),
-        cmocka_unit_test(a_memtable_skips_whole_nodes),
-        T(skipping_changes_no_result),
-        T(concurrent_scans_miss_no_key),
-        T(a_slow_scan_has_its_range_compacted),
-        cmocka_unit_test(a_mass_delete_ends_the_cooldown),
-        T(it_ignores_later_readers_and_hurries_for_scans),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,22 +1,18 @@
 /* test_command_docs.c - the rows of the table of commands. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/auth/command_rules.h"
 #include "proto/call/table/command_docs.h"
 
 /* Breaks if a binary search could miss a command. */
-static void rows_are_sorted_by_name(void **state UNUSED)
+TEST(rows_are_sorted_by_name)
 {
     for (unsigned i = 1; i < command_table_rows; i++)
         if (strcmp(command_table[i - 1].name, command_table[i].name) >= 0)
             fail_msg("%s is out of order", command_table[i].name);
 }
 
-static void supported_rows_are_documented(void **state UNUSED)
+TEST(supported_rows_are_documented)
 {
     for (unsigned i = 0; i < command_table_rows; i++) {
         const struct command_row *row = &command_table[i];
@@ -29,7 +25,7 @@ static void supported_rows_are_documented(void **state UNUSED)
 
 /* Breaks if a rule on a subcommand is ignored, because its command has
  * categories of its own. */
-static void subcommands_are_found_by_their_command(void **state UNUSED)
+TEST(subcommands_are_found_by_their_command)
 {
     for (unsigned i = 0; i < command_table_rows; i++) {
         const char *name = command_table[i].name;
@@ -39,15 +35,4 @@ static void subcommands_are_found_by_their_command(void **state UNUSED)
                 &command_table[i])
             fail_msg("%s is not found", name);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rows_are_sorted_by_name),
-        cmocka_unit_test(supported_rows_are_documented),
-        cmocka_unit_test(subcommands_are_found_by_their_command),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

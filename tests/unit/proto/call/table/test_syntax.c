@@ -1,9 +1,5 @@
 /* test_syntax.c - the syntax of commands, and its agreement with their rows. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/auth/command_rules.h"
 #include "proto/base/rng.h"
@@ -13,7 +9,7 @@
 
 static struct syntax syntax;
 
-static void tokens_attach_to_what_follows(void **state UNUSED)
+TEST(tokens_attach_to_what_follows)
 {
     const struct syntax_arg *a;
 
@@ -33,7 +29,7 @@ static void tokens_attach_to_what_follows(void **state UNUSED)
     assert_true(!a->optional && a->children->optional);
 }
 
-static void malformed_syntax_is_refused(void **state UNUSED)
+TEST(malformed_syntax_is_refused)
 {
     static const char *const bad[] = {"[a",  "a]",     "(a]", "[]",  "a | b",
                                       "a..", "[a | ]", "a ",  "a:b", "A:int"};
@@ -119,7 +115,7 @@ static bool has_subcommands(const char *name)
 }
 
 /* test_redis_docs.py checks the keys of the commands that are not calls. */
-static void every_syntax_agrees_with_its_row(void **state UNUSED)
+TEST(every_syntax_agrees_with_its_row)
 {
     for (unsigned i = 0; i < command_docs_count; i++) {
         const struct command_doc *d = &command_docs[i];
@@ -141,15 +137,4 @@ static void every_syntax_agrees_with_its_row(void **state UNUSED)
             fail_msg("%s: arity %d, but %d to %d words", d->name, arity, least,
                      most);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(tokens_attach_to_what_follows),
-        cmocka_unit_test(malformed_syntax_is_refused),
-        cmocka_unit_test(every_syntax_agrees_with_its_row),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

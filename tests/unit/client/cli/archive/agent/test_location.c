@@ -23,7 +23,27 @@ static void must_end(uint64_t complete, uint64_t last)
     assert_int_equal(tail.last.id, 100 * last);
 }
 
-static void an_archive_belongs_to_one_cluster(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_survey_notices_growth)
+{
+    struct rivals r = {0};
+
+    put_timeline(OLD, 1);
+    put_child(3);
+    assert_false(location_survey(&location, &founder, &r));
+    put_log(OLD, 2, 4);
+    assert_false(location_survey(&location, &founder, &r));
+    assert_false(location_survey(&location, &founder, &r));
+    assert_int_equal(r.count, 2);
+    assert_true(r.ends[0].own && !r.ends[1].own);
+    assert_int_equal(r.ends[0].last.id, 400);
+    assert_int_equal(r.ends[0].changes, 1);
+    assert_int_equal(r.ends[1].changes, 0);
+    rivals_release(&r);
+}
+
+FIXTURE_TEST(an_archive_belongs_to_one_cluster)
 {
     put(archive_name_in("lost+found", "x"), (struct buf){0});
     assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
@@ -32,70 +52,7 @@ static void an_archive_belongs_to_one_cluster(void **state UNUSED)
     assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
 }
 
-static void a_foreign_file_is_not_replaced_by_a_label(void **state UNUSED)
-{
-    file_put(path_of(root, "archive"), slice_str("mail"));
-    assert_int_equal(location_claim(&location, ours), LOCATION_FOREIGN);
-    must_say(location.error.text, "contains 'archive'");
-    assert_int_equal(file_size(path_of(root, "archive")), 4);
-}
-
-/* A kill leaves holes among concurrent uploads, also across folders. */
-static void the_log_ends_at_an_interrupted_upload(void **state UNUSED)
-{
-    put_timeline(OLD, 5000);
-    put_timeline(NEW, 996);
-    must_end(996, 996);
-    put_log(NEW, 997, 998);
-    put(archive_part_name(NEW, 1000, 0), (struct buf){0});
-    must_end(998, 998);
-    put_log(NEW, 1001, 1002);
-    must_end(998, 1002);
-    put_log(NEW, 999, 999);
-    must_end(999, 1002);
-    put_log(NEW, 1000, 1000);
-    must_end(1002, 1002);
-}
-
-static void a_pruned_folder_is_not_a_hole(void **state UNUSED)
-{
-    struct log_size size = {0};
-    struct buf changes = {0};
-
-    put_timeline(NEW, 1);
-    put_base(NEW, 1001);
-    put_log(NEW, 1000, 1003);
-    must_end(1003, 1003);
-    /* Only changes count, or an idle cluster would take a base every hour. */
-    memset(buf_grow(&changes, 500), 0, 500);
-    put(archive_log_name(NEW, 1002), changes);
-    assert_false(location_measure_log(&location, NEW, 1001, 1003, &size));
-    assert_int_equal(size.files, 1);
-    assert_int_equal(size.bytes, 500);
-    assert_int_equal(location_measure_log(&location, NEW, 1001, 1004, &size),
-                     STORAGE_MISSING);
-    must_say(location.error.text, "000000001004 is missing");
-}
-
-static uint64_t keep_after_restart(void)
-{
-    location.label.keep_ms = 0;
-    assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
-    return location.label.keep_ms;
-}
-
-static void only_a_new_archive_gets_the_default_retention(void **state UNUSED)
-{
-    assert_int_equal(keep_after_restart(), LOCATION_KEEP_DEFAULT_MS);
-    location.label.keep_ms = 90;
-    assert_false(location_put_label(&location, &location.label));
-    assert_int_equal(keep_after_restart(), 90);
-    put_timeline(NEW, 1);
-    file_flip(path_of(root, "archive"), 40);
-    assert_int_equal(keep_after_restart(), 0);
-}
-
-static void each_primary_continues_its_own_timeline(void **state UNUSED)
+FIXTURE_TEST(each_primary_continues_its_own_timeline)
 {
     struct archive_timeline west = {.start = {7, 0xbb}, .primary = {1, {2}},
                                     .parent = OLD, .lineage = {1}};
@@ -123,37 +80,65 @@ static void each_primary_continues_its_own_timeline(void **state UNUSED)
     assert_false(location_has_label(&location, theirs));
 }
 
-static void a_survey_notices_growth(void **state UNUSED)
+FIXTURE_TEST(a_foreign_file_is_not_replaced_by_a_label)
 {
-    struct rivals r = {0};
-
-    put_timeline(OLD, 1);
-    put_child(3);
-    assert_false(location_survey(&location, &founder, &r));
-    put_log(OLD, 2, 4);
-    assert_false(location_survey(&location, &founder, &r));
-    assert_false(location_survey(&location, &founder, &r));
-    assert_int_equal(r.count, 2);
-    assert_true(r.ends[0].own && !r.ends[1].own);
-    assert_int_equal(r.ends[0].last.id, 400);
-    assert_int_equal(r.ends[0].changes, 1);
-    assert_int_equal(r.ends[1].changes, 0);
-    rivals_release(&r);
+    file_put(path_of(root, "archive"), slice_str("mail"));
+    assert_int_equal(location_claim(&location, ours), LOCATION_FOREIGN);
+    must_say(location.error.text, "contains 'archive'");
+    assert_int_equal(file_size(path_of(root, "archive")), 4);
 }
 
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
+/* A kill leaves holes among concurrent uploads, also across folders. */
+FIXTURE_TEST(the_log_ends_at_an_interrupted_upload)
 {
-    const struct CMUnitTest tests[] = {
-        TEST(a_survey_notices_growth),
-        TEST(an_archive_belongs_to_one_cluster),
-        TEST(each_primary_continues_its_own_timeline),
-        TEST(a_foreign_file_is_not_replaced_by_a_label),
-        TEST(the_log_ends_at_an_interrupted_upload),
-        TEST(a_pruned_folder_is_not_a_hole),
-        TEST(only_a_new_archive_gets_the_default_retention),
-    };
+    put_timeline(OLD, 5000);
+    put_timeline(NEW, 996);
+    must_end(996, 996);
+    put_log(NEW, 997, 998);
+    put(archive_part_name(NEW, 1000, 0), (struct buf){0});
+    must_end(998, 998);
+    put_log(NEW, 1001, 1002);
+    must_end(998, 1002);
+    put_log(NEW, 999, 999);
+    must_end(999, 1002);
+    put_log(NEW, 1000, 1000);
+    must_end(1002, 1002);
+}
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+FIXTURE_TEST(a_pruned_folder_is_not_a_hole)
+{
+    struct log_size size = {0};
+    struct buf changes = {0};
+
+    put_timeline(NEW, 1);
+    put_base(NEW, 1001);
+    put_log(NEW, 1000, 1003);
+    must_end(1003, 1003);
+    /* Only changes count, or an idle cluster would take a base every hour. */
+    memset(buf_grow(&changes, 500), 0, 500);
+    put(archive_log_name(NEW, 1002), changes);
+    assert_false(location_measure_log(&location, NEW, 1001, 1003, &size));
+    assert_int_equal(size.files, 1);
+    assert_int_equal(size.bytes, 500);
+    assert_int_equal(location_measure_log(&location, NEW, 1001, 1004, &size),
+                     STORAGE_MISSING);
+    must_say(location.error.text, "000000001004 is missing");
+}
+
+static uint64_t keep_after_restart(void)
+{
+    location.label.keep_ms = 0;
+    assert_int_equal(location_claim(&location, ours), LOCATION_OURS);
+    return location.label.keep_ms;
+}
+
+FIXTURE_TEST(only_a_new_archive_gets_the_default_retention)
+{
+    assert_int_equal(keep_after_restart(), LOCATION_KEEP_DEFAULT_MS);
+    location.label.keep_ms = 90;
+    assert_false(location_put_label(&location, &location.label));
+    assert_int_equal(keep_after_restart(), 90);
+    put_timeline(NEW, 1);
+    file_flip(path_of(root, "archive"), 40);
+    assert_int_equal(keep_after_restart(), 0);
 }

@@ -38,7 +38,38 @@ static int pieces(const char *timeline, uint64_t first)
            has(archive_log_name(timeline, first));
 }
 
-static void the_last_base_before_the_cutoff_stays(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+FIXTURE_TEST(a_protected_timeline_loses_nothing)
+{
+    put_base(OLD, 100);
+    put_base(OLD, 1100);
+    put_unfinished_base(OLD, 2100);
+    put_base(NEW, 3000);
+    put_base(NEW, 4000);
+    contested = true;
+    prune(2000);
+    prune(9000);
+    contested = false;
+    assert_int_equal(pieces(OLD, 100) + pieces(OLD, 1100), 6);
+    assert_int_equal(pieces(OLD, 2100), 1);
+    assert_int_equal(pieces(NEW, 3000), 0);
+}
+
+FIXTURE_TEST(room_is_made_one_base_at_a_time)
+{
+    for (uint64_t n = 1; n <= 5; n++)
+        put_base(n < 3 ? OLD : NEW, 1000 * n);
+    for (uint64_t step = 1; step <= 4; step++) {
+        prune(0);
+        assert_true(prune_oldest(&job, 5009));
+        for (uint64_t n = 1; n <= 5; n++)
+            assert_int_equal(pieces(n < 3 ? OLD : NEW, 1000 * n),
+                             n > step || n > 3 ? 3 : 0);
+    }
+}
+
+FIXTURE_TEST(the_last_base_before_the_cutoff_stays)
 {
     put_base(NEW, 500);
     put_base(NEW, 1999);
@@ -53,7 +84,30 @@ static void the_last_base_before_the_cutoff_stays(void **state UNUSED)
     assert_int_equal(pieces(NEW, 3000), 3);
 }
 
-static void a_damaged_base_replaces_no_other(void **state UNUSED)
+FIXTURE_TEST(a_child_keeps_the_base_it_inherits)
+{
+    put_base(OLD, 100);
+    put_base(OLD, 1100);
+    put_base(OLD, 2995);               /* exact after the parent cut */
+    put_base("000002-00000001", 4000); /* the old primary went on */
+    put_child(3000);
+    put_log(NEW, 3001, 3001);
+    assert_int_equal(prune(9000), 1110);
+    assert_true(job.inherits);
+    assert_int_equal(pieces(OLD, 100), 0);
+    assert_int_equal(pieces(OLD, 1100), 3);
+    put_base(NEW, 5000);
+    intact = false;
+    prune(9000);
+    intact = true;
+    assert_true(has(archive_log_name(NEW, 3001)));
+    assert_int_equal(prune(9000), 5010);
+    assert_int_equal(pieces(OLD, 1100), 0);
+    prune(9000);
+    assert_false(has(archive_log_name(NEW, 3001)));
+}
+
+FIXTURE_TEST(a_damaged_base_replaces_no_other)
 {
     put_base(OLD, 100);
     put_base(NEW, 500);
@@ -68,7 +122,7 @@ static void a_damaged_base_replaces_no_other(void **state UNUSED)
 }
 
 /* After a long outage, the old timeline has the only state at the cutoff. */
-static void a_timeline_stays_until_a_later_one_covers(void **state UNUSED)
+FIXTURE_TEST(a_timeline_stays_until_a_later_one_covers)
 {
     put_base(OLD, 100);
     put_base(OLD, 1100);
@@ -85,7 +139,7 @@ static void a_timeline_stays_until_a_later_one_covers(void **state UNUSED)
     assert_true(has(archive_name_in("photos", "x")));
 }
 
-static void unfinished_bases_go_only_under_the_lease(void **state UNUSED)
+FIXTURE_TEST(unfinished_bases_go_only_under_the_lease)
 {
     put_unfinished_base(OLD, 7);
     put_unfinished_base(NEW, 8);
@@ -100,7 +154,7 @@ static void unfinished_bases_go_only_under_the_lease(void **state UNUSED)
 }
 
 /* A folder in place of a record makes that deletion fail. */
-static void an_interrupted_run_harms_no_listed_base(void **state UNUSED)
+FIXTURE_TEST(an_interrupted_run_harms_no_listed_base)
 {
     struct archive_name stuck = archive_base_record_name(OLD, 200, 1);
 
@@ -124,7 +178,7 @@ static bool add_unlisted_record(struct prune *p UNUSED)
     return true;
 }
 
-static void a_base_that_the_listing_omits_stays_whole(void **state UNUSED)
+FIXTURE_TEST(a_base_that_the_listing_omits_stays_whole)
 {
     put_unfinished_base(NEW, 500);
     put_base(NEW, 3000);
@@ -132,75 +186,4 @@ static void a_base_that_the_listing_omits_stays_whole(void **state UNUSED)
     prune(2000);
     job.has_lease = has_lease;
     assert_int_equal(pieces(NEW, 500), 3);
-}
-
-static void a_child_keeps_the_base_it_inherits(void **state UNUSED)
-{
-    put_base(OLD, 100);
-    put_base(OLD, 1100);
-    put_base(OLD, 2995);               /* exact after the parent cut */
-    put_base("000002-00000001", 4000); /* the old primary went on */
-    put_child(3000);
-    put_log(NEW, 3001, 3001);
-    assert_int_equal(prune(9000), 1110);
-    assert_true(job.inherits);
-    assert_int_equal(pieces(OLD, 100), 0);
-    assert_int_equal(pieces(OLD, 1100), 3);
-    put_base(NEW, 5000);
-    intact = false;
-    prune(9000);
-    intact = true;
-    assert_true(has(archive_log_name(NEW, 3001)));
-    assert_int_equal(prune(9000), 5010);
-    assert_int_equal(pieces(OLD, 1100), 0);
-    prune(9000);
-    assert_false(has(archive_log_name(NEW, 3001)));
-}
-
-static void a_protected_timeline_loses_nothing(void **state UNUSED)
-{
-    put_base(OLD, 100);
-    put_base(OLD, 1100);
-    put_unfinished_base(OLD, 2100);
-    put_base(NEW, 3000);
-    put_base(NEW, 4000);
-    contested = true;
-    prune(2000);
-    prune(9000);
-    contested = false;
-    assert_int_equal(pieces(OLD, 100) + pieces(OLD, 1100), 6);
-    assert_int_equal(pieces(OLD, 2100), 1);
-    assert_int_equal(pieces(NEW, 3000), 0);
-}
-
-static void room_is_made_one_base_at_a_time(void **state UNUSED)
-{
-    for (uint64_t n = 1; n <= 5; n++)
-        put_base(n < 3 ? OLD : NEW, 1000 * n);
-    for (uint64_t step = 1; step <= 4; step++) {
-        prune(0);
-        assert_true(prune_oldest(&job, 5009));
-        for (uint64_t n = 1; n <= 5; n++)
-            assert_int_equal(pieces(n < 3 ? OLD : NEW, 1000 * n),
-                             n > step || n > 3 ? 3 : 0);
-    }
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_protected_timeline_loses_nothing),
-        TEST(room_is_made_one_base_at_a_time),
-        TEST(the_last_base_before_the_cutoff_stays),
-        TEST(a_child_keeps_the_base_it_inherits),
-        TEST(a_damaged_base_replaces_no_other),
-        TEST(a_timeline_stays_until_a_later_one_covers),
-        TEST(unfinished_bases_go_only_under_the_lease),
-        TEST(an_interrupted_run_harms_no_listed_base),
-        TEST(a_base_that_the_listing_omits_stays_whole),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -32,7 +32,7 @@ static struct buf part_of(uint64_t id)
     return file;
 }
 
-static void a_file_replaces_and_follows_only_its_own(void **state UNUSED)
+TEST_WITH(a_file_replaces_and_follows_only_its_own, setup, teardown)
 {
     const struct archive_name part = archive_part_name(NEW, 7, 0);
 
@@ -49,15 +49,4 @@ static void a_file_replaces_and_follows_only_its_own(void **state UNUSED)
     /* A folder in the previous file's place makes the read fail. */
     put(archive_name_in(archive_log_name(NEW, 8).text, "file"), part_of(1));
     assert_false(log_passes(9, 900, 800));
-}
-
-#define TEST(f) cmocka_unit_test_setup_teardown(f, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        TEST(a_file_replaces_and_follows_only_its_own),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

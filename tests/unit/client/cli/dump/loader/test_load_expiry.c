@@ -1,9 +1,5 @@
 /* test_load_expiry.c - a command and a deadline are one operation. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdlib.h>
 
@@ -28,7 +24,7 @@ static void next_call_is(struct reader *calls, const char *name,
 }
 
 /* Breaks if a key that the command creates gets no deadline. */
-static void the_deadline_follows_the_command(void **state)
+TEST(the_deadline_follows_the_command)
 {
     const struct coat_bytes words[] = {COAT_STR("SADD"), COAT_STR("k"),
                                        COAT_STR("m")};
@@ -37,7 +33,6 @@ static void the_deadline_follows_the_command(void **state)
     struct reader calls;
     struct exec e;
 
-    (void)state;
     assert_true(load_expiry_encode(words, 3, 1700000000000, &value, &o));
     assert_int_equal(o.op, OP_EXEC);
     assert_int_equal(operation_check(&o, NULL), STATUS_OK);
@@ -51,7 +46,7 @@ static void the_deadline_follows_the_command(void **state)
 
 /* Breaks if an oversized row makes `load` abort instead of reporting the
  * line. */
-static void a_command_that_is_too_large_is_refused(void **state)
+TEST(a_command_that_is_too_large_is_refused)
 {
     char *large = xcalloc(1, VALUE_BYTES_MAX);
     const struct coat_bytes words[] = {COAT_STR("SADD"), COAT_STR("k"),
@@ -59,36 +54,23 @@ static void a_command_that_is_too_large_is_refused(void **state)
     struct buf value = {0};
     struct operation o;
 
-    (void)state;
     assert_false(load_expiry_encode(words, 3, 1700000000000, &value, &o));
     buf_release(&value);
     free(large);
 }
 
 /* Breaks if rejected elements count as loaded. */
-static void an_error_of_either_is_found(void **state)
+TEST(an_error_of_either_is_found)
 {
     const struct coat_answer items[] = {
         {.kind = COAT_ANSWER_INTEGER},
         {.kind = COAT_ANSWER_ERROR, .bytes = COAT_STR("ERR no")}};
     struct coat_answer both = {.kind = COAT_ANSWER_ARRAY, .items = items};
 
-    (void)state;
     assert_null(load_expiry_error(&items[0]));
     assert_string_equal(load_expiry_error(&items[1]), "ERR no");
     both.n = 1;
     assert_null(load_expiry_error(&both));
     both.n = 2;
     assert_string_equal(load_expiry_error(&both), "ERR no");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_deadline_follows_the_command),
-        cmocka_unit_test(a_command_that_is_too_large_is_refused),
-        cmocka_unit_test(an_error_of_either_is_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

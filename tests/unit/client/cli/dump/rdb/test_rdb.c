@@ -1,11 +1,6 @@
 /* test_rdb.c - the first pass over an RDB file, which needs no cluster. The
  * second is tested in tests/system/backups/test_rdb.py. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/client/cli/run_cli.h"
 
@@ -25,7 +20,7 @@ static void dry_run(const char *file, size_t size, int code, const char *out,
     free(r);
 }
 
-static void a_dry_run_counts_by_database_and_type(void **state UNUSED)
+TEST(a_dry_run_counts_by_database_and_type)
 {
     static const char file[] = "REDIS0009\0\1a\1v\xfd\1\0\0\0\0\1b\1v"
                                "\xfe\3\1\1l\2\1x\2yz" END;
@@ -37,7 +32,7 @@ static void a_dry_run_counts_by_database_and_type(void **state UNUSED)
     DRY_RUN(file, 0, "3 one", "", "-k", "one", "--database", "3", NULL);
 }
 
-static void what_cannot_be_loaded_is_named(void **state UNUSED)
+TEST(what_cannot_be_loaded_is_named)
 {
     static const char high[] = "REDIS0009\xfe\20\0\2a\n\1v" END;
 
@@ -48,14 +43,4 @@ static void what_cannot_be_loaded_is_named(void **state UNUSED)
     DRY_RUN("REDIS0009\1\1l\2\1x", 2, "",
             "offset 15, key \"l\" in database 0: the file is truncated", NULL);
     DRY_RUN("REDISTRIBUTOR,value\n", 2, "", "is not one", NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_dry_run_counts_by_database_and_type),
-        cmocka_unit_test(what_cannot_be_loaded_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

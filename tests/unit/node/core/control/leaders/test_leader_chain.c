@@ -138,7 +138,7 @@ static unsigned leads(uint32_t node, unsigned rate)
 /* ---- load ---- */
 
 /* Would also break if counts undo it when the load and the holds are gone. */
-static void busy_groups_are_spread_and_stay_so(void **state UNUSED)
+TEST(busy_groups_are_spread_and_stay_so)
 {
     static const unsigned sizes[][3] = {{3, 1, 12}, {3, 4, 12}, {3, 2, 7},
                                         {9, 1, 18}, {9, 4, 36}, {24, 1, 48}};
@@ -159,7 +159,7 @@ static void busy_groups_are_spread_and_stay_so(void **state UNUSED)
     }
 }
 
-static void even_load_and_one_hot_group_move_nothing(void **state UNUSED)
+TEST(even_load_and_one_hot_group_move_nothing)
 {
     static const unsigned sizes[][2] = {{3, 4}, {3, 6}, {3, 48}, {9, 18}};
 
@@ -176,7 +176,7 @@ static void even_load_and_one_hot_group_move_nothing(void **state UNUSED)
     }
 }
 
-static void light_load_and_bursts_move_nothing(void **state UNUSED)
+TEST(light_load_and_bursts_move_nothing)
 {
     found(3, 1, 12);
     heat(1, 4, LOAD_LIGHT / 4 - 1);
@@ -188,7 +188,7 @@ static void light_load_and_bursts_move_nothing(void **state UNUSED)
 }
 
 /* No placement separates every pair of four groups on three nodes. */
-static void a_periodic_load_is_chased_less_and_less(void **state UNUSED)
+TEST(a_periodic_load_is_chased_less_and_less)
 {
     static const unsigned pairs[][2] = {{1, 2}, {3, 4}, {1, 3},
                                         {2, 4}, {1, 4}, {2, 3}};
@@ -205,7 +205,7 @@ static void a_periodic_load_is_chased_less_and_less(void **state UNUSED)
     assert_int_equal(w.for_counts, 0);
 }
 
-static void load_waits_for_a_resume_and_an_upgrade(void **state UNUSED)
+TEST(load_waits_for_a_resume_and_an_upgrade)
 {
     found(3, 1, 12);
     heat(2, 3, HOT);
@@ -218,7 +218,7 @@ static void load_waits_for_a_resume_and_an_upgrade(void **state UNUSED)
     assert_int_equal(run(TURN_S), 2);
 }
 
-static void an_unfit_node_gets_no_load(void **state UNUSED)
+TEST(an_unfit_node_gets_no_load)
 {
     for (unsigned fault = 0; fault < 6; fault++) {
         found(3, 1, 12);
@@ -235,7 +235,7 @@ static void an_unfit_node_gets_no_load(void **state UNUSED)
     }
 }
 
-static void load_follows_weights(void **state UNUSED)
+TEST(load_follows_weights)
 {
     found(3, 1, 24);
     w.map->nodes[2].weight = 400;
@@ -245,7 +245,7 @@ static void load_follows_weights(void **state UNUSED)
     assert_in_range(leads(3, HOT), 4, 5);
 }
 
-static void a_manual_transfer_is_held(void **state UNUSED)
+TEST(a_manual_transfer_is_held)
 {
     found(3, 1, 12);
     transfer(2, 1);
@@ -261,7 +261,7 @@ static void a_manual_transfer_is_held(void **state UNUSED)
 /* ---- counts ---- */
 
 /* Would break: the planners of two releases undo each other's transfers. */
-static void the_meta_group_counts_until_the_upgrade(void **state UNUSED)
+TEST(the_meta_group_counts_until_the_upgrade)
 {
     found(3, 1, 3);
     transfer(1, 2); /* node 1 now leads only the meta group */
@@ -311,7 +311,7 @@ static void grow(unsigned to, unsigned zones, bool groups_first)
     assert_even();
 }
 
-static void after_growth_every_node_leads_its_share(void **state UNUSED)
+TEST(after_growth_every_node_leads_its_share)
 {
     static const unsigned sizes[] = {4, 5, 6, 7, 8, 9, 10, 12, 16, NODES};
 
@@ -326,7 +326,7 @@ static void after_growth_every_node_leads_its_share(void **state UNUSED)
     }
 }
 
-static void growth_is_even_with_any_number_of_replicas(void **state UNUSED)
+TEST(growth_is_even_with_any_number_of_replicas)
 {
     for (unsigned replicas = 1; replicas <= 5; replicas += 2) {
         for (unsigned step = 1; step <= 7; step += 2) {
@@ -343,7 +343,7 @@ static void growth_is_even_with_any_number_of_replicas(void **state UNUSED)
 
 /* Nodes 1 to 3 share five groups and the meta group. The replica counts are
  * even, but no transfer gives these nodes a sixth leader. */
-static void a_replica_moves_if_no_transfer_helps(void **state UNUSED)
+TEST(a_replica_moves_if_no_transfer_helps)
 {
     found(9, 1, 18);
     for (unsigned g = 0, dealt = 0; g <= 18; g++) {
@@ -357,22 +357,4 @@ static void a_replica_moves_if_no_transfer_helps(void **state UNUSED)
     assert_even();
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(busy_groups_are_spread_and_stay_so),
-        cmocka_unit_test(even_load_and_one_hot_group_move_nothing),
-        cmocka_unit_test(light_load_and_bursts_move_nothing),
-        cmocka_unit_test(a_periodic_load_is_chased_less_and_less),
-        cmocka_unit_test(load_waits_for_a_resume_and_an_upgrade),
-        cmocka_unit_test(an_unfit_node_gets_no_load),
-        cmocka_unit_test(load_follows_weights),
-        cmocka_unit_test(a_manual_transfer_is_held),
-        cmocka_unit_test(the_meta_group_counts_until_the_upgrade),
-        cmocka_unit_test(after_growth_every_node_leads_its_share),
-        cmocka_unit_test(growth_is_even_with_any_number_of_replicas),
-        cmocka_unit_test(a_replica_moves_if_no_transfer_helps),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, teardown);
-}
+TEST_GROUP(NULL, teardown)

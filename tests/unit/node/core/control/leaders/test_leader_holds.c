@@ -39,7 +39,7 @@ static unsigned hold_after(enum map_change_kind kind, unsigned row)
     return minutes;
 }
 
-static void repeated_transfers_double_the_hold(void **state UNUSED)
+TEST_WITH(repeated_transfers_double_the_hold, setup, teardown)
 {
     for (unsigned i = 0; i < 10; i++)
         assert_int_equal(hold_after(MAP_REPLICA_FIRST, 1), 10 << MIN_OF(i, 7u));
@@ -48,21 +48,9 @@ static void repeated_transfers_double_the_hold(void **state UNUSED)
 }
 
 /* Would break: after a resize, no leader follows load for ten minutes. */
-static void balancing_by_counts_starts_no_hold(void **state UNUSED)
+TEST_WITH(balancing_by_counts_starts_no_hold, setup, teardown)
 {
     leader_holds_exempt(&holds, 1, map->groups[1].replicas[1].id);
     assert_int_equal(hold_after(MAP_REPLICA_FIRST, 1), 0);
     assert_int_equal(hold_after(MAP_REPLICA_LEAVE, 0), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(repeated_transfers_double_the_hold,
-                                        setup, teardown),
-        cmocka_unit_test_setup_teardown(balancing_by_counts_starts_no_hold,
-                                        setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -21,7 +21,7 @@ static struct group_load run(uint64_t term, unsigned seconds, unsigned rate,
 }
 
 /* Would break: a group that has just moved looks idle, and moves again. */
-static void a_new_leader_does_not_know_its_load(void **state UNUSED)
+TEST(a_new_leader_does_not_know_its_load)
 {
     for (uint64_t term = 1; term <= 2; term++) {
         assert_false(run(term, 20, 100, 0).known);
@@ -29,7 +29,7 @@ static void a_new_leader_does_not_know_its_load(void **state UNUSED)
     }
 }
 
-static void a_burst_raises_only_the_upper_end(void **state UNUSED)
+TEST(a_burst_raises_only_the_upper_end)
 {
     struct group_load load;
 
@@ -40,27 +40,15 @@ static void a_burst_raises_only_the_upper_end(void **state UNUSED)
     assert_int_equal(run(3, 23, 0, 0).high, 0);
 }
 
-static void a_large_request_counts_as_several(void **state UNUSED)
+TEST(a_large_request_counts_as_several)
 {
     assert_int_equal(run(4, 30, 100, 1024).low, 500);
 }
 
-static void a_backup_hides_the_load(void **state UNUSED)
+TEST(a_backup_hides_the_load)
 {
     assert_true(run(5, 30, 100, 0).known);
     meter.pinned_until_ms = now_ms + 60000;
     assert_false(run(5, 59, 100, 0).known);
     assert_true(run(5, 1, 100, 0).known);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_new_leader_does_not_know_its_load),
-        cmocka_unit_test(a_burst_raises_only_the_upper_end),
-        cmocka_unit_test(a_large_request_counts_as_several),
-        cmocka_unit_test(a_backup_hides_the_load),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,7 +30,9 @@ static uint64_t keys_of(unsigned own, uint64_t limit)
     return plan_at(own, (struct amount){.keys = limit}, 0).share.keys;
 }
 
-static void nothing_goes_up_to_the_limit(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, start, NULL)
+
+FIXTURE_TEST(nothing_goes_up_to_the_limit)
 {
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(keys_of(i, 600), 0);
@@ -39,7 +41,7 @@ static void nothing_goes_up_to_the_limit(void **state UNUSED)
     }
 }
 
-static void groups_of_one_age_share_by_usage(void **state UNUSED)
+FIXTURE_TEST(groups_of_one_age_share_by_usage)
 {
     assert_in_range(keys_of(0, 540), 10, 11);
     assert_in_range(keys_of(1, 540), 19, 20);
@@ -50,7 +52,7 @@ static void groups_of_one_age_share_by_usage(void **state UNUSED)
 
 /* Would break: the group that takes the writes would lose its new keys, while
  * an idle one keeps old keys forever. */
-static void the_group_with_the_oldest_keys_goes_first(void **state UNUSED)
+FIXTURE_TEST(the_group_with_the_oldest_keys_goes_first)
 {
     uses[0].front = uses[2].front = CLOCK - 1000;
     assert_int_equal(keys_of(0, 590) + keys_of(2, 590), 0);
@@ -61,7 +63,7 @@ static void the_group_with_the_oldest_keys_goes_first(void **state UNUSED)
 
 /* Would break: each group evicts all that the keyspace is over its limit,
  * although another group has already promised to. */
-static void no_excess_is_taken_twice(void **state UNUSED)
+FIXTURE_TEST(no_excess_is_taken_twice)
 {
     uses[0].pledge.keys = 60;
     assert_int_equal(keys_of(2, 540), 0);
@@ -71,7 +73,7 @@ static void no_excess_is_taken_twice(void **state UNUSED)
         plan_at(2, (struct amount){.keys = 540}, NOW - 10).share.keys, 0);
 }
 
-static void others_evict_for_a_silent_or_blocked_group(void **state UNUSED)
+FIXTURE_TEST(others_evict_for_a_silent_or_blocked_group)
 {
     uses[0].front = FRONT_PREPARING;
     assert_true(plan_at(2, (struct amount){.keys = 540}, 0).preparing);
@@ -83,7 +85,7 @@ static void others_evict_for_a_silent_or_blocked_group(void **state UNUSED)
 
 /* Would break: keys count twice while both the source and the target of a slot
  * move report them. */
-static void keys_in_two_reports_are_not_evicted(void **state UNUSED)
+FIXTURE_TEST(keys_in_two_reports_are_not_evicted)
 {
     uses[2].keys += uses[1].keys;
     uses[2].slots += uses[1].slots;
@@ -96,7 +98,7 @@ static void keys_in_two_reports_are_not_evicted(void **state UNUSED)
 
 /* Would break: the other groups evict all their keys to make up for a silent
  * group, and then refuse writes. */
-static void a_silent_group_does_not_take_the_whole_limit(void **state UNUSED)
+FIXTURE_TEST(a_silent_group_does_not_take_the_whole_limit)
 {
     uses[2].keys = 5000;
     uses[2].heard.ms = NOW - EVICTION_SILENT_MS;
@@ -104,7 +106,7 @@ static void a_silent_group_does_not_take_the_whole_limit(void **state UNUSED)
     assert_in_range(keys_of(0, 300) + keys_of(1, 300), 99, 101);
 }
 
-static void only_empty_indexes_are_exhausted(void **state UNUSED)
+FIXTURE_TEST(only_empty_indexes_are_exhausted)
 {
     uses[0].front = uses[1].front = FRONT_NONE;
     uses[2].front = FRONT_BLOCKED;
@@ -114,7 +116,7 @@ static void only_empty_indexes_are_exhausted(void **state UNUSED)
     assert_int_equal(keys_of(0, 540), 0);
 }
 
-static void writes_wait_above_the_margin(void **state UNUSED)
+FIXTURE_TEST(writes_wait_above_the_margin)
 {
     struct eviction_ceiling c = {0}, none = {0}, huge = {0};
 
@@ -131,7 +133,7 @@ static void writes_wait_above_the_margin(void **state UNUSED)
 
 /* Would break: after a limit is lowered far below the usage, writes stop until
  * eviction has caught up, or they refill all that is evicted. */
-static void a_lowered_limit_lets_half_as_much_in(void **state UNUSED)
+FIXTURE_TEST(a_lowered_limit_lets_half_as_much_in)
 {
     struct eviction_ceiling c = {0};
 
@@ -143,7 +145,7 @@ static void a_lowered_limit_lets_half_as_much_in(void **state UNUSED)
 }
 
 /* Would break: with slow writes, the lowest group loses all its keys. */
-static void unordered_groups_take_turns_by_their_keys(void **state UNUSED)
+FIXTURE_TEST(unordered_groups_take_turns_by_their_keys)
 {
     struct eviction_facts f = {.uses = uses, .n = 3, .limit.keys = 599,
                                .now = {NOW}, .unordered = true};
@@ -159,7 +161,7 @@ static void unordered_groups_take_turns_by_their_keys(void **state UNUSED)
     assert_int_equal(taken[0] + taken[2], 400);
 }
 
-static void only_large_changes_are_reported_at_once(void **state UNUSED)
+FIXTURE_TEST(only_large_changes_are_reported_at_once)
 {
     const struct quota_use was = {.keys = 2000, .front = CLOCK};
     struct quota_use now = was;
@@ -180,25 +182,4 @@ static void only_large_changes_are_reported_at_once(void **state UNUSED)
     assert_false(eviction_is_news(&f, &p, &was));
     f.unordered = true; /* a new lap, for which other groups wait */
     assert_true(eviction_is_news(&f, &p, &was));
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup(f, start)
-    const struct CMUnitTest tests[] = {
-        TEST(nothing_goes_up_to_the_limit),
-        TEST(groups_of_one_age_share_by_usage),
-        TEST(the_group_with_the_oldest_keys_goes_first),
-        TEST(no_excess_is_taken_twice),
-        TEST(others_evict_for_a_silent_or_blocked_group),
-        TEST(keys_in_two_reports_are_not_evicted),
-        TEST(a_silent_group_does_not_take_the_whole_limit),
-        TEST(only_empty_indexes_are_exhausted),
-        TEST(writes_wait_above_the_margin),
-        TEST(a_lowered_limit_lets_half_as_much_in),
-        TEST(unordered_groups_take_turns_by_their_keys),
-        TEST(only_large_changes_are_reported_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

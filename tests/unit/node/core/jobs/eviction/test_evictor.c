@@ -88,8 +88,10 @@ static unsigned left(const char *prefix, unsigned first, unsigned end)
     return n;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, start, end)
+
 /* Would break: the group that takes all writes evicts its own, new keys. */
-static void idle_groups_give_up_their_old_keys(void **state UNUSED)
+FIXTURE_TEST(idle_groups_give_up_their_old_keys)
 {
     change(KEYSPACE_CREATE, OLDEST, 30);
     fill("old", 30, 300);
@@ -100,7 +102,7 @@ static void idle_groups_give_up_their_old_keys(void **state UNUSED)
     assert_in_range(left("old", 0, 30), 8, 10);
 }
 
-static void keys_without_a_deadline_stay_and_then_writes_fail(void **s UNUSED)
+FIXTURE_TEST(keys_without_a_deadline_stay_and_then_writes_fail)
 {
     change(KEYSPACE_CREATE, SOONEST, 10);
     for (unsigned i = 0; i < 10; i++)
@@ -121,7 +123,7 @@ static void keys_without_a_deadline_stay_and_then_writes_fail(void **s UNUSED)
 
 /* Would break: a write fails with QUOTA while the last key is being evicted, or
  * before the leader has noticed the first key. */
-static void a_key_that_outgrows_the_limit_stops_no_write(void **state UNUSED)
+FIXTURE_TEST(a_key_that_outgrows_the_limit_stops_no_write)
 {
     static const char part[900];
     struct slice words[] = {slice_str("rpush"), slice_str("k"),
@@ -142,7 +144,7 @@ static void a_key_that_outgrows_the_limit_stops_no_write(void **state UNUSED)
     buf_release(&value);
 }
 
-static void keys_that_were_there_are_counted_and_evicted(void **state UNUSED)
+FIXTURE_TEST(keys_that_were_there_are_counted_and_evicted)
 {
     change(KEYSPACE_CREATE, KEYSPACE_SET_TOGETHER, 0);
     fill("k", 40, 0);
@@ -156,7 +158,7 @@ static void keys_that_were_there_are_counted_and_evicted(void **state UNUSED)
     assert_int_equal(ask(OP_SET, "k", 40, 0), STATUS_QUOTA);
 }
 
-static void a_first_limit_is_shared_by_the_groups(void **state UNUSED)
+FIXTURE_TEST(a_first_limit_is_shared_by_the_groups)
 {
     unsigned taken = 0;
 
@@ -190,7 +192,7 @@ static uint64_t entries(void)
     return n;
 }
 
-static void keys_that_are_read_stay_without_a_write(void **state UNUSED)
+FIXTURE_TEST(keys_that_are_read_stay_without_a_write)
 {
     uint64_t before;
 
@@ -206,7 +208,7 @@ static void keys_that_are_read_stay_without_a_write(void **state UNUSED)
 
 /* Would break: groups without new keys lose those that are in use, or keep
  * those that are not. */
-static void idle_groups_give_up_only_unused_keys(void **state UNUSED)
+FIXTURE_TEST(idle_groups_give_up_only_unused_keys)
 {
     change(KEYSPACE_CREATE, LRU, 150);
     fill("old", 60, 0);
@@ -220,7 +222,7 @@ static void idle_groups_give_up_only_unused_keys(void **state UNUSED)
 }
 
 /* Would break: a leader without notes starts with the most popular keys. */
-static void new_leaders_keep_the_popular_keys(void **state UNUSED)
+FIXTURE_TEST(new_leaders_keep_the_popular_keys)
 {
     serve_sessions(KEYSPACE_SET_TOGETHER);
     for (unsigned forgets = 0; forgets < 2; forgets++) {
@@ -243,7 +245,7 @@ static void new_leaders_keep_the_popular_keys(void **state UNUSED)
 
 /* Would break: a move's target reports the keys without their slots, so a late
  * report of the source counts them again, and keys go below the limit. */
-static void reports_cover_the_slots_of_a_finished_move(void **state UNUSED)
+FIXTURE_TEST(reports_cover_the_slots_of_a_finished_move)
 {
     uint64_t slots = 0;
 
@@ -269,7 +271,7 @@ static size_t table_bytes(void)
     return bytes;
 }
 
-static void tables_fit_their_keys_and_the_budget(void **state UNUSED)
+FIXTURE_TEST(tables_fit_their_keys_and_the_budget)
 {
     change(KEYSPACE_CREATE, OLDEST | KEYSPACE_SET_TOGETHER, 1000000);
     fill("k", 200, 0);
@@ -315,7 +317,7 @@ static uint64_t write_every(const char *prefix, unsigned n, uint64_t ms)
 
 /* Would break: slow writes cause a report every 20 ms, or a burst goes
  * unnoticed until the next regular report. */
-static void reports_follow_the_rate_of_writes(void **state UNUSED)
+FIXTURE_TEST(reports_follow_the_rate_of_writes)
 {
     enum { LIMIT = 1500, REGULAR = 3 * 2 * 5000 / GOSSIP_EVERY_MS };
 
@@ -335,24 +337,4 @@ static void reports_follow_the_rate_of_writes(void **state UNUSED)
         trial_run(&t, 3000);
         assert_in_range(stored_keys(), LIMIT * 98 / 100, LIMIT);
     }
-}
-
-int main(void)
-{
-#define TEST(f) cmocka_unit_test_setup_teardown(f, start, end)
-    const struct CMUnitTest tests[] = {
-        TEST(idle_groups_give_up_their_old_keys),
-        TEST(keys_without_a_deadline_stay_and_then_writes_fail),
-        TEST(a_key_that_outgrows_the_limit_stops_no_write),
-        TEST(keys_that_were_there_are_counted_and_evicted),
-        TEST(a_first_limit_is_shared_by_the_groups),
-        TEST(keys_that_are_read_stay_without_a_write),
-        TEST(idle_groups_give_up_only_unused_keys),
-        TEST(new_leaders_keep_the_popular_keys),
-        TEST(reports_cover_the_slots_of_a_finished_move),
-        TEST(tables_fit_their_keys_and_the_budget),
-        TEST(reports_follow_the_rate_of_writes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -24,13 +24,13 @@ static unsigned victims(struct hand h, uint32_t rows, bool busy)
 }
 
 /* Would break: a cache of busy keys stalls its writers. */
-static void one_row_in_eight_goes_after_a_barren_lap(void **state UNUSED)
+TEST(one_row_in_eight_goes_after_a_barren_lap)
 {
     assert_int_equal(victims((struct hand){.keys = 100}, 100, true), 0);
     assert_int_equal(victims((struct hand){.keys = 100}, 180, true), 10);
 }
 
-static void an_urgent_hand_does_not_wait_for_a_long_lap(void **state UNUSED)
+TEST(an_urgent_hand_does_not_wait_for_a_long_lap)
 {
     struct hand h = {.keys = 1000000};
 
@@ -40,7 +40,7 @@ static void an_urgent_hand_does_not_wait_for_a_long_lap(void **state UNUSED)
     assert_int_equal(victims(h, HAND_DEBT_MAX + 80, true), 10);
 }
 
-static void a_cold_hand_passes_the_older_half(void **state UNUSED)
+TEST(a_cold_hand_passes_the_older_half)
 {
     struct hand h = {.keys = 100};
 
@@ -50,15 +50,4 @@ static void a_cold_hand_passes_the_older_half(void **state UNUSED)
     h.urgent = true;
     h.keys = 4ul * HAND_DEBT_MAX;
     assert_int_equal(victims(h, 2 * HAND_DEBT_MAX, false), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(one_row_in_eight_goes_after_a_barren_lap),
-        cmocka_unit_test(an_urgent_hand_does_not_wait_for_a_long_lap),
-        cmocka_unit_test(a_cold_hand_passes_the_older_half),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

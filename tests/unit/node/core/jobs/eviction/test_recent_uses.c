@@ -22,7 +22,7 @@ static unsigned spared(uint32_t first, uint32_t end)
 
 /* Would break: a miss with its SET and EXPIRE makes every key popular, or a
  * busy key in a quiet bucket is evicted. */
-static void three_uses_in_a_row_count_once(void **state UNUSED)
+TEST(three_uses_in_a_row_count_once)
 {
     for (unsigned uses = 1; uses < 7; uses++) {
         recent_uses_fit(&u, 0);
@@ -35,7 +35,7 @@ static void three_uses_in_a_row_count_once(void **state UNUSED)
     }
 }
 
-static void a_reused_key_outlasts_a_scan_and_is_spared_once(void **s UNUSED)
+TEST(a_reused_key_outlasts_a_scan_and_is_spared_once)
 {
     recent_uses_fit(&u, 0);
     use(0, 8);
@@ -46,7 +46,7 @@ static void a_reused_key_outlasts_a_scan_and_is_spared_once(void **s UNUSED)
     recent_uses_release(&u);
 }
 
-static void resizing_keeps_the_newest_uses(void **state UNUSED)
+TEST(resizing_keeps_the_newest_uses)
 {
     for (size_t bytes = 1500; bytes < 100000; bytes *= 2) {
         recent_uses_fit(&u, 8192);
@@ -59,15 +59,4 @@ static void resizing_keeps_the_newest_uses(void **state UNUSED)
         assert_int_equal(spared(5000, 5100), 0);
         recent_uses_release(&u);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(three_uses_in_a_row_count_once),
-        cmocka_unit_test(a_reused_key_outlasts_a_scan_and_is_spared_once),
-        cmocka_unit_test(resizing_keeps_the_newest_uses),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

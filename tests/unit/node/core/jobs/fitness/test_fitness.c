@@ -86,7 +86,7 @@ static const struct fault_case {
     {NOT_LEADING_SLOW_NETWORK, 50}, {NOT_LEADING_PAUSES, 200},
 };
 
-static void leaders_leave_a_slow_node_and_return(void **state UNUSED)
+TEST(leaders_leave_a_slow_node_and_return)
 {
     for (unsigned i = 0; i < 2 * ARRAY_LEN(cases); i++) {
         const struct fault_case *c = &cases[i / 2];
@@ -110,7 +110,7 @@ static void leaders_leave_a_slow_node_and_return(void **state UNUSED)
     }
 }
 
-static void nothing_moves_if_all_are_slow(void **state UNUSED)
+TEST(nothing_moves_if_all_are_slow)
 {
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         uint64_t before;
@@ -126,7 +126,7 @@ static void nothing_moves_if_all_are_slow(void **state UNUSED)
     }
 }
 
-static void a_distant_zone_leads_until_it_gets_slower(void **state UNUSED)
+TEST(a_distant_zone_leads_until_it_gets_slower)
 {
     settle(1, 0);
     start_crash(&t.c, first);
@@ -142,7 +142,7 @@ static void a_distant_zone_leads_until_it_gets_slower(void **state UNUSED)
     trial_release(&t);
 }
 
-static void a_busy_loop_is_not_paused(void **state UNUSED)
+TEST(a_busy_loop_is_not_paused)
 {
     settle(1, 0);
     first->tick_cpu_ms = 100;
@@ -152,7 +152,7 @@ static void a_busy_loop_is_not_paused(void **state UNUSED)
     trial_release(&t);
 }
 
-static void one_long_pause_is_no_verdict(void **state UNUSED)
+TEST(one_long_pause_is_no_verdict)
 {
     settle(1, 0);
     first->paused_until = t.c.now + 10000;
@@ -189,7 +189,7 @@ static const enum not_leading outages[] = {NOT_LEADING_PAUSES,
                                            NOT_LEADING_SLOW_NETWORK};
 
 /* Breaks if each outage of a flapping node stalls the same groups again. */
-static void leaders_return_to_a_flapping_node_ever_later(void **state UNUSED)
+TEST(leaders_return_to_a_flapping_node_ever_later)
 {
     for (unsigned i = 0; i < ARRAY_LEN(outages); i++) {
         settle(2 - i, 0);
@@ -204,7 +204,7 @@ static void leaders_return_to_a_flapping_node_ever_later(void **state UNUSED)
     }
 }
 
-static void restarts_and_common_outages_delay_no_leader(void **state UNUSED)
+TEST(restarts_and_common_outages_delay_no_leader)
 {
     settle(1, 0);
     for (unsigned i = 0; i < 9; i++) {
@@ -222,7 +222,7 @@ static void restarts_and_common_outages_delay_no_leader(void **state UNUSED)
     trial_release(&t);
 }
 
-static void a_write_that_aged_in_a_pause_moves_nothing(void **state UNUSED)
+TEST(a_write_that_aged_in_a_pause_moves_nothing)
 {
     struct event e = {.type = EVENT_DISK, .disk.write_age = {600}};
 
@@ -234,7 +234,7 @@ static void a_write_that_aged_in_a_pause_moves_nothing(void **state UNUSED)
     trial_release(&t);
 }
 
-static void a_hung_leader_costs_one_election_timeout(void **state UNUSED)
+TEST(a_hung_leader_costs_one_election_timeout)
 {
     for (unsigned loops = 1; loops <= 3; loops++) {
         uint64_t began;
@@ -259,7 +259,7 @@ static bool is_ready(const struct sim_node *n)
     return !v.unready.n;
 }
 
-static void a_hung_store_gets_no_leadership_back(void **state UNUSED)
+TEST(a_hung_store_gets_no_leadership_back)
 {
     for (unsigned loops = 1; loops <= 3; loops++) {
         uint64_t before;
@@ -301,7 +301,7 @@ static enum status drain(uint32_t node)
                                       .value = NODE_DRAINING});
 }
 
-static void a_slow_node_leads_only_as_the_last_resort(void **state UNUSED)
+TEST(a_slow_node_leads_only_as_the_last_resort)
 {
     struct map_change transfer = {.kind = MAP_REPLICA_FIRST, .group = 2};
 
@@ -322,7 +322,7 @@ static void a_slow_node_leads_only_as_the_last_resort(void **state UNUSED)
     asking_end();
 }
 
-static void an_idle_hung_disk_blocks_other_drains(void **state UNUSED)
+TEST(an_idle_hung_disk_blocks_other_drains)
 {
     settle(1, 0);
     first->slow_disk_until = t.c.now + 15000;
@@ -337,7 +337,7 @@ static void an_idle_hung_disk_blocks_other_drains(void **state UNUSED)
     asking_end();
 }
 
-static void below_level_7_only_hung_disks_count(void **state UNUSED)
+TEST(below_level_7_only_hung_disks_count)
 {
     settle(1, 6);
     impair(0, NOT_LEADING_SLOW_DISK, 50);
@@ -351,7 +351,7 @@ static void below_level_7_only_hung_disks_count(void **state UNUSED)
     trial_release(&t);
 }
 
-static void a_malformed_report_is_refused(void **state UNUSED)
+TEST(a_malformed_report_is_refused)
 {
     enum { SIZE = 39 };
     uint8_t body[SIZE + 1] = {0};
@@ -366,26 +366,4 @@ static void a_malformed_report_is_refused(void **state UNUSED)
     body[0] = FITNESS_HUNG + 1;
     assert_false(fitness_on_report(s, &from, slice_of(body, SIZE)));
     trial_release(&t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(leaders_leave_a_slow_node_and_return),
-        cmocka_unit_test(nothing_moves_if_all_are_slow),
-        cmocka_unit_test(a_distant_zone_leads_until_it_gets_slower),
-        cmocka_unit_test(a_busy_loop_is_not_paused),
-        cmocka_unit_test(one_long_pause_is_no_verdict),
-        cmocka_unit_test(leaders_return_to_a_flapping_node_ever_later),
-        cmocka_unit_test(restarts_and_common_outages_delay_no_leader),
-        cmocka_unit_test(a_write_that_aged_in_a_pause_moves_nothing),
-        cmocka_unit_test(a_hung_leader_costs_one_election_timeout),
-        cmocka_unit_test(a_hung_store_gets_no_leadership_back),
-        cmocka_unit_test(a_slow_node_leads_only_as_the_last_resort),
-        cmocka_unit_test(an_idle_hung_disk_blocks_other_drains),
-        cmocka_unit_test(below_level_7_only_hung_disks_count),
-        cmocka_unit_test(a_malformed_report_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -63,7 +63,7 @@ static void expect_caught_up(unsigned snapshots)
     expect_full_speed();
 }
 
-static void larger_entries_cover_a_longer_absence(void **state UNUSED)
+TEST(larger_entries_cover_a_longer_absence)
 {
     start(600000);
     expect_full_speed();
@@ -74,7 +74,7 @@ static void larger_entries_cover_a_longer_absence(void **state UNUSED)
     end();
 }
 
-static void pacing_ends_when_the_member_is_given_up(void **state UNUSED)
+TEST(pacing_ends_when_the_member_is_given_up)
 {
     start(600000);
     write_for(9000);
@@ -82,7 +82,7 @@ static void pacing_ends_when_the_member_is_given_up(void **state UNUSED)
     end();
 }
 
-static void pacing_ends_after_five_minutes(void **state UNUSED)
+TEST(pacing_ends_after_five_minutes)
 {
     start(600000);
     write_for(1000);
@@ -109,7 +109,7 @@ static void start_slow_snapshot(void)
     away->disk.lag_ms = 12000;
 }
 
-static void a_slow_snapshot_is_not_outrun(void **state UNUSED)
+TEST(a_slow_snapshot_is_not_outrun)
 {
     start_slow_snapshot();
     write_for(1000);
@@ -120,7 +120,7 @@ static void a_slow_snapshot_is_not_outrun(void **state UNUSED)
     end();
 }
 
-static void writes_slow_down_near_the_limit_in_bytes(void **state UNUSED)
+TEST(writes_slow_down_near_the_limit_in_bytes)
 {
     const struct group_slowdown *slowdown;
     uint32_t rate = UINT32_MAX;
@@ -141,16 +141,4 @@ static void writes_slow_down_near_the_limit_in_bytes(void **state UNUSED)
     expect_caught_up(1);
     assert_int_equal(slowdown->rate, 0);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(larger_entries_cover_a_longer_absence),
-        cmocka_unit_test(pacing_ends_when_the_member_is_given_up),
-        cmocka_unit_test(pacing_ends_after_five_minutes),
-        cmocka_unit_test(a_slow_snapshot_is_not_outrun),
-        cmocka_unit_test(writes_slow_down_near_the_limit_in_bytes),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -55,7 +55,7 @@ static uint64_t write_rate(unsigned writes)
     return UINT64_C(1000) * writes * VALUE_KIB / (t.c.now - began);
 }
 
-static void the_rate_falls_without_jumps(void **state UNUSED)
+TEST(the_rate_falls_without_jumps)
 {
     assert_int_equal(slowdown_rate(0), 0);
     for (unsigned p = 1; p < PRESSURE_MAX; p++)
@@ -64,7 +64,7 @@ static void the_rate_falls_without_jumps(void **state UNUSED)
     assert_int_equal(slowdown_rate(PRESSURE_MAX), 64 << 10);
 }
 
-static void a_leader_slows_writes_and_keeps_its_term(void **state UNUSED)
+TEST(a_leader_slows_writes_and_keeps_its_term)
 {
     struct shard_vitals v = {0};
     uint64_t term;
@@ -83,7 +83,7 @@ static void a_leader_slows_writes_and_keeps_its_term(void **state UNUSED)
 
 /* Would break: a follower falls ever further behind; or it throttles its group
  * to a halt, even after it is disconnected. */
-static void a_follower_slows_its_group_within_bounds(void **state UNUSED)
+TEST(a_follower_slows_its_group_within_bounds)
 {
     for (unsigned loops = 1; loops <= 2; loops++) {
         start(loops, 0);
@@ -96,7 +96,7 @@ static void a_follower_slows_its_group_within_bounds(void **state UNUSED)
     }
 }
 
-static void below_level_7_only_the_leader_counts(void **state UNUSED)
+TEST(below_level_7_only_the_leader_counts)
 {
     start(1, 6);
     press(follower, PRESSURE_MAX);
@@ -108,7 +108,7 @@ static void below_level_7_only_the_leader_counts(void **state UNUSED)
 
 /* Would break: a deep pipeline fails although the store has room, or runs into
  * a store that has none. */
-static void writes_are_rejected_only_at_full_pressure(void **state UNUSED)
+TEST(writes_are_rejected_only_at_full_pressure)
 {
     start(1, 0);
     press(leader, PRESSURE_MAX - 1);
@@ -120,7 +120,7 @@ static void writes_are_rejected_only_at_full_pressure(void **state UNUSED)
     end();
 }
 
-static void other_clients_pass_a_bulk_load(void **state UNUSED)
+TEST(other_clients_pass_a_bulk_load)
 {
     uint64_t began;
 
@@ -155,7 +155,7 @@ static void count_read(void *arg UNUSED, struct sim_node *n UNUSED,
 
 /* Would break: a reader waits behind another connection's throttled write
  * because their connection IDs hash alike. */
-static void readers_pass_many_throttled_writers(void **state UNUSED)
+TEST(readers_pass_many_throttled_writers)
 {
     static const uint8_t value[4096];
 
@@ -180,7 +180,7 @@ static void readers_pass_many_throttled_writers(void **state UNUSED)
 /* A small write that is throttled does not wait for all of another client's
  * queued bulk writes. Each of those takes 125 ms at this rate, which exceeds
  * the burst allowance. */
-static void a_held_light_write_passes_a_pipeline(void **state UNUSED)
+TEST(a_held_light_write_passes_a_pipeline)
 {
     uint64_t began;
 
@@ -210,7 +210,7 @@ static enum status set_in_group(uint32_t group, size_t size)
 
 /* Would break: a slot move ignores the throttling of its target group, or
  * leaves none of the throttled write rate to clients. */
-static void a_move_slows_down_and_lets_clients_write(void **state UNUSED)
+TEST(a_move_slows_down_and_lets_clients_write)
 {
     struct cluster_options o = trial_three();
     uint64_t move = 1, began;
@@ -233,20 +233,4 @@ static void a_move_slows_down_and_lets_clients_write(void **state UNUSED)
     assert_false(moves_is_over(&t, &move));
     moves_wait(move);
     end();
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_rate_falls_without_jumps),
-        cmocka_unit_test(a_leader_slows_writes_and_keeps_its_term),
-        cmocka_unit_test(a_follower_slows_its_group_within_bounds),
-        cmocka_unit_test(below_level_7_only_the_leader_counts),
-        cmocka_unit_test(writes_are_rejected_only_at_full_pressure),
-        cmocka_unit_test(other_clients_pass_a_bulk_load),
-        cmocka_unit_test(readers_pass_many_throttled_writers),
-        cmocka_unit_test(a_held_light_write_passes_a_pipeline),
-        cmocka_unit_test(a_move_slows_down_and_lets_clients_write),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -23,7 +23,7 @@ static bool run(unsigned seconds, uint32_t own, uint32_t a, uint32_t b)
     return !instant_reached(now, w.until);
 }
 
-static void only_a_large_and_lasting_difference_counts(void **state UNUSED)
+TEST(only_a_large_and_lasting_difference_counts)
 {
     w = (struct slowness){0};
     assert_false(run(20, 30000, 10000, 10000));
@@ -46,7 +46,7 @@ static unsigned seconds_until_return(void)
     return seconds;
 }
 
-static void the_delay_doubles_and_is_forgotten(void **state UNUSED)
+TEST(the_delay_doubles_and_is_forgotten)
 {
     static const unsigned delays[] = {10, 20, 40, 80, 160, 320, 600, 600};
 
@@ -55,14 +55,4 @@ static void the_delay_doubles_and_is_forgotten(void **state UNUSED)
         assert_int_equal(seconds_until_return(), delays[i]);
     now.ms += SLOWNESS_FORGET_MS;
     assert_int_equal(seconds_until_return(), 10);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_a_large_and_lasting_difference_counts),
-        cmocka_unit_test(the_delay_doubles_and_is_forgotten),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,7 @@
 /* test_router.c - routers on a network whose links can be cut. */
 #include "node/core/peer/route/router.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 enum { NODES_MAX = 12 };
 
@@ -122,7 +118,7 @@ static void cut(uint32_t a, uint32_t b, bool is_cut)
 
 /* Would break: a link that drops messages in only one direction is not bypassed
  * through a third node, because only the receiver notices. */
-static void a_link_that_is_silent_either_way_is_bypassed(void **state UNUSED)
+TEST(a_link_that_is_silent_either_way_is_bypassed)
 {
     for (unsigned ways = 1; ways <= 3; ways++) {
         start(3, LEVEL_OF_ROUTING);
@@ -137,7 +133,7 @@ static void a_link_that_is_silent_either_way_is_bypassed(void **state UNUSED)
 
 /* Would break: after a brief stall, a working connection is replaced by a route
  * through another node, and its messages are lost. */
-static void a_link_that_is_heard_just_after_a_search_stays(void **state UNUSED)
+TEST(a_link_that_is_heard_just_after_a_search_stays)
 {
     start(5, LEVEL_OF_ROUTING);
     for (unsigned i = 0; i < 4; i++) {
@@ -154,7 +150,7 @@ static void a_link_that_is_heard_just_after_a_search_stays(void **state UNUSED)
 
 /* Would break: a reset connection is replaced by a route through another node
  * before there was time to reconnect. */
-static void a_closed_link_is_left_time_for_a_dial(void **state UNUSED)
+TEST(a_closed_link_is_left_time_for_a_dial)
 {
     start(3, LEVEL_OF_ROUTING);
     router_down(nodes[1].router, 3, now);
@@ -167,7 +163,7 @@ static void a_closed_link_is_left_time_for_a_dial(void **state UNUSED)
 
 /* Would break: a returning node is routed through the first peer that it
  * reconnects to, which raises a link alarm. */
-static void a_node_that_was_away_gets_no_tunnel(void **state UNUSED)
+TEST(a_node_that_was_away_gets_no_tunnel)
 {
     start(3, LEVEL_OF_ROUTING);
     cut(1, 3, true);
@@ -197,7 +193,7 @@ static unsigned time_to_return(void)
 
 /* Would break: traffic returns to a flapping link too soon, so each flap stalls
  * requests again. */
-static void a_flapping_link_is_avoided_for_longer(void **state UNUSED)
+TEST(a_flapping_link_is_avoided_for_longer)
 {
     start(3, LEVEL_OF_ROUTING);
     for (unsigned i = 0; i < 40; i++) {
@@ -215,7 +211,7 @@ static void a_flapping_link_is_avoided_for_longer(void **state UNUSED)
 
 /* Would break: two nodes that communicate through a third find no other route
  * when it fails. */
-static void a_silent_relay_is_replaced(void **state UNUSED)
+TEST(a_silent_relay_is_replaced)
 {
     uint32_t relay;
 
@@ -232,7 +228,7 @@ static void a_silent_relay_is_replaced(void **state UNUSED)
 
 /* Would break: two nodes that can reach each other only through several relays
  * find no route. */
-static void every_topology_of_five_nodes_is_completed(void **state UNUSED)
+TEST(every_topology_of_five_nodes_is_completed)
 {
     for (unsigned cuts = 0; cuts < 1 << 10; cuts++) {
         unsigned bit = 0, part[6] = {0, 1, 2, 3, 4, 5};
@@ -253,7 +249,7 @@ static void every_topology_of_five_nodes_is_completed(void **state UNUSED)
 }
 
 /* Would break: a node keeps waiting on a tunnel whose other end has died. */
-static void data_that_cannot_be_passed_on_closes_the_tunnel(void **state UNUSED)
+TEST(data_that_cannot_be_passed_on_closes_the_tunnel)
 {
     const struct routed m = {.kind = ROUTED_DATA, .path = {3, {1, 2, 3}}};
 
@@ -267,7 +263,7 @@ static void data_that_cannot_be_passed_on_closes_the_tunnel(void **state UNUSED)
 
 /* Would break: routing messages are sent before all nodes support them, and an
  * earlier release closes the connection. */
-static void nothing_is_sent_below_the_level(void **state UNUSED)
+TEST(nothing_is_sent_below_the_level)
 {
     start(3, LEVEL_OF_ROUTING - 1);
     cut(1, 3, true);
@@ -276,7 +272,7 @@ static void nothing_is_sent_below_the_level(void **state UNUSED)
 }
 
 /* Would break: a message could loop, or name a false sender. */
-static void malformed_messages_are_rejected(void **state UNUSED)
+TEST(malformed_messages_are_rejected)
 {
     static const struct router_path paths[] = {
         {2, {1, 2}},    {3, {1, 2, 1}}, {3, {3, 2, 1}},
@@ -297,20 +293,4 @@ static void malformed_messages_are_rejected(void **state UNUSED)
             1, 2, &(struct routed){.kind = ROUTED_SEARCH, .path = paths[i]}));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_link_that_is_silent_either_way_is_bypassed),
-        cmocka_unit_test(a_link_that_is_heard_just_after_a_search_stays),
-        cmocka_unit_test(a_closed_link_is_left_time_for_a_dial),
-        cmocka_unit_test(a_node_that_was_away_gets_no_tunnel),
-        cmocka_unit_test(a_flapping_link_is_avoided_for_longer),
-        cmocka_unit_test(a_silent_relay_is_replaced),
-        cmocka_unit_test(every_topology_of_five_nodes_is_completed),
-        cmocka_unit_test(data_that_cannot_be_passed_on_closes_the_tunnel),
-        cmocka_unit_test(nothing_is_sent_below_the_level),
-        cmocka_unit_test(malformed_messages_are_rejected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, stop);
-}
+TEST_GROUP(NULL, stop)

@@ -1,9 +1,5 @@
 /* test_history.c - the bounds and the order of the console's history. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/http/console/history.h"
 
@@ -25,7 +21,7 @@ static void expect_points(const struct history_ring *h, uint64_t after,
 }
 
 /* Would break: old points stay, or a chart runs backwards. */
-static void points_are_bounded_and_ordered(void **state UNUSED)
+TEST(points_are_bounded_and_ordered)
 {
     static struct history h;
 
@@ -41,7 +37,7 @@ static void points_are_bounded_and_ordered(void **state UNUSED)
 
 /* Breaks if frequent samples outweigh rare ones, or a spike is averaged away or
  * carried into the next minute. */
-static void a_minute_has_mean_rates_and_highest_latencies(void **state UNUSED)
+TEST(a_minute_has_mean_rates_and_highest_latencies)
 {
     static struct history h;
     const struct cluster_load
@@ -69,7 +65,7 @@ static void a_minute_has_mean_rates_and_highest_latencies(void **state UNUSED)
 }
 
 /* Would break: more or less than a day is kept. */
-static void minutes_are_bounded_and_ordered(void **state UNUSED)
+TEST(minutes_are_bounded_and_ordered)
 {
     static struct history h;
     const uint64_t day = HISTORY_DAY_MS;
@@ -82,15 +78,4 @@ static void minutes_are_bounded_and_ordered(void **state UNUSED)
     expect_points(&h.minutes, 0, 2, first);
     add(&h, 3 * day);
     assert_int_equal(h.minutes.count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(points_are_bounded_and_ordered),
-        cmocka_unit_test(a_minute_has_mean_rates_and_highest_latencies),
-        cmocka_unit_test(minutes_are_bounded_and_ordered),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

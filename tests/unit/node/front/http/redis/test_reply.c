@@ -1,10 +1,5 @@
 /* test_reply.c - RESP becomes JSON, however it is cut into pieces. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/http/redis/reply.h"
 
@@ -41,7 +36,7 @@ static void gives(struct upstash_format f, const char *resp, unsigned code,
     }
 }
 
-static void each_type_is_converted(void **state UNUSED)
+TEST(each_type_is_converted)
 {
     gives(one, "*5\r\n$-1\r\n*-1\r\n*0\r\n$0\r\n\r\n*2\r\n+a\r\n-E\r\n", 200,
           "{'result':[null,null,[],'',['a',{'error':'E'}]]}");
@@ -53,7 +48,7 @@ static void each_type_is_converted(void **state UNUSED)
     gives(two, "-E\r\n:1\r\n", 200, "[{'error':'E'},{'result':1}]");
 }
 
-static void a_request_chooses_its_format(void **state UNUSED)
+TEST(a_request_chooses_its_format)
 {
     struct upstash_format wrapped = {UPSTASH_COMMAND, 1, .wrapped = true};
 
@@ -73,30 +68,18 @@ static void a_request_chooses_its_format(void **state UNUSED)
           "data: a\\nb,1\n\ndata: c\n\n");
 }
 
-static void a_transaction_gives_its_results_or_the_cause(void **state UNUSED)
+TEST(a_transaction_gives_its_results_or_the_cause)
 {
     gives(exec, "+OK\r\n+QUEUED\r\n+QUEUED\r\n*2\r\n*1\r\n:1\r\n-E\r\n", 200,
           "[{'result':[1]},{'error':'E'}]");
     gives(exec, "+OK\r\n-E\r\n-F\r\n-EXECABORT\r\n", 400, "{'error':'E'}");
 }
 
-static void a_lost_reply_may_have_been_executed(void **state UNUSED)
+TEST(a_lost_reply_may_have_been_executed)
 {
     gives(one, "+O", 504, LOST);
     gives(one, "?\r\n", 504, LOST);
     gives(two, ":1\r\n", 200, "[{'result':1}," LOST "]");
     gives(exec, "+OK\r\n", 504, LOST);
     gives(one, "*2\r\n:1\r\n", 200, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_type_is_converted),
-        cmocka_unit_test(a_request_chooses_its_format),
-        cmocka_unit_test(a_transaction_gives_its_results_or_the_cause),
-        cmocka_unit_test(a_lost_reply_may_have_been_executed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_request.c - requests in Upstash's format become RESP. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/http/json_text.h"
 #include "node/front/http/redis/commands.h"
@@ -54,7 +49,7 @@ static void refused(const char *target, const char *body, const char *words)
     assert_non_null(strstr(q.error, words));
 }
 
-static void arguments_keep_their_text(void **state UNUSED)
+TEST(arguments_keep_their_text)
 {
     gives("/redis", " [0.10, -1e+21,\n99999999999999999999,true,false,\"\"] ",
           "0.10|-1e+21|99999999999999999999|true|false|;");
@@ -68,7 +63,7 @@ static void arguments_keep_their_text(void **state UNUSED)
     assert_string_equal(q.keyspace, "db3");
 }
 
-static void a_url_is_a_command(void **state UNUSED)
+TEST(a_url_is_a_command)
 {
     gives("/redis/set/a%2Fb+?EX=1&keyspace=k&NX", "v", "set|a/b+|v|EX|1|NX;");
     assert_string_equal(q.keyspace, "k");
@@ -78,7 +73,7 @@ static void a_url_is_a_command(void **state UNUSED)
 }
 
 /* Breaks if a client that appends to its URL ends up in another keyspace. */
-static void the_path_may_select_a_keyspace(void **state UNUSED)
+TEST(the_path_may_select_a_keyspace)
 {
     gives("/redis/keyspace/pipeline", "[1]", "1;");
     assert_string_equal(q.keyspace, "pipeline");
@@ -95,7 +90,7 @@ static void the_path_may_select_a_keyspace(void **state UNUSED)
     refused("/redis?keyspace=a/pipeline", "[[1]]", "/redis/keyspace/NAME");
 }
 
-static void mistakes_are_named(void **state UNUSED)
+TEST(mistakes_are_named)
 {
     static const char *const bodies[][2] = {
         {"", "JSON array"}, {"[]", "empty"}, {"[1,null]", "at byte 3"},
@@ -128,21 +123,8 @@ static void too_many(const char *target, const char *element, unsigned most)
     buf_release(&body);
 }
 
-static void requests_are_bounded(void **state UNUSED)
+TEST(requests_are_bounded)
 {
     too_many("/redis", "1", UPSTASH_ARGUMENTS_MAX);
     too_many("/redis/pipeline", "[1]", UPSTASH_COMMANDS_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(arguments_keep_their_text),
-        cmocka_unit_test(a_url_is_a_command),
-        cmocka_unit_test(the_path_may_select_a_keyspace),
-        cmocka_unit_test(mistakes_are_named),
-        cmocka_unit_test(requests_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

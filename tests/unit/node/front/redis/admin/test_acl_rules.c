@@ -1,11 +1,6 @@
 /* test_acl_rules.c - the arguments of ACL SETUSER, and the permissions that
  * commands need. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/admin/acl_rules.h"
 #include "node/front/redis/admin/rights.h"
@@ -45,7 +40,7 @@ static void becomes(const char *text, const char *listed, bool admin)
 
 /* Breaks if a user gets more permissions than the rules grant, especially admin
  * rights. */
-static void rules_mean_what_they_do_in_redis(void **state UNUSED)
+TEST(rules_mean_what_they_do_in_redis)
 {
     becomes("on", "|-@all", false);
     becomes("~a:* %R~b* %w~c* %RW~d* ~a:* +@READ",
@@ -62,30 +57,8 @@ static void rules_mean_what_they_do_in_redis(void **state UNUSED)
     becomes("~* +@all reset", "|-@all", false);
 }
 
-/* Breaks if -@dangerous leaves an admin, or if one denial takes more from an
- * existing user than it names. */
-static void command_rules_are_kept_in_order(void **state UNUSED)
-{
-    const struct access_user reader = {.name = slice_str("u"),
-                                       .own = RIGHT_READ};
-    struct acl_edit e;
-
-    becomes("~* +@all -@dangerous +INFO", "~*|+@all -@dangerous +info", false);
-    becomes("~* +@all -flushall", "~*|+@all -flushall", true);
-    becomes("~* +@all -acl", "~*|+@all -acl", false);
-    becomes("~* +@all -keys allcommands", "~*|+@all", true);
-    becomes("~* +get +set -get", "~*|-@all +set -get", false);
-    becomes("~* +@all -keys reset +get", "|-@all +get", false);
-    acl_edit_init(&e, reader.name, &reader);
-    assert_null(words(&e, "-keys"));
-    assert_true(slice_equal(e.user.commands, slice_str("-keys")));
-    assert_int_equal(e.user.own, RIGHT_READ);
-    assert_non_null(words(&e, "+set"));
-    acl_edit_release(&e);
-}
-
 /* Breaks if a reset of keys lifts channel rules, or the other way round. */
-static void channels_and_keys_are_reset_separately(void **state UNUSED)
+TEST(channels_and_keys_are_reset_separately)
 {
     becomes("&a ~k* &b? &a", "~k*&a &b?|-@all", false);
     becomes("&a ~k* resetkeys", "&a|-@all", false);
@@ -115,7 +88,7 @@ static bool warns(const char *before, const char *word)
 }
 
 /* Breaks if a rule silently does less than it says. */
-static void ineffective_rules_get_a_warning(void **state UNUSED)
+TEST(ineffective_rules_get_a_warning)
 {
     assert_true(warns("&a", "resetchannels"));
     assert_false(warns("on", "resetchannels"));
@@ -130,7 +103,7 @@ static void ineffective_rules_get_a_warning(void **state UNUSED)
 }
 
 /* Breaks if an unsupported restriction is accepted and ignored. */
-static void what_is_finer_is_refused(void **state UNUSED)
+TEST(what_is_finer_is_refused)
 {
     static const char *const refused[] = {
         "~key", "~a*b*", "~a?*", "~[ab]*", "~a\\*", "~", "%~a*", "%X~a*", "%R",
@@ -156,7 +129,7 @@ static void what_is_finer_is_refused(void **state UNUSED)
 }
 
 /* Breaks if a new command escapes -@all, because it has no categories. */
-static void every_command_can_be_denied(void **state UNUSED)
+TEST(every_command_can_be_denied)
 {
     redis_table_init();
     for (unsigned i = 0; i < redis_commands_count; i++)
@@ -164,16 +137,24 @@ static void every_command_can_be_denied(void **state UNUSED)
             fail_msg("%s is not in command_table.c", redis_commands[i].name);
 }
 
-int main(void)
+/* Breaks if -@dangerous leaves an admin, or if one denial takes more from an
+ * existing user than it names. */
+TEST(command_rules_are_kept_in_order)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(rules_mean_what_they_do_in_redis),
-        cmocka_unit_test(channels_and_keys_are_reset_separately),
-        cmocka_unit_test(ineffective_rules_get_a_warning),
-        cmocka_unit_test(what_is_finer_is_refused),
-        cmocka_unit_test(every_command_can_be_denied),
-        cmocka_unit_test(command_rules_are_kept_in_order),
-    };
+    const struct access_user reader = {.name = slice_str("u"),
+                                       .own = RIGHT_READ};
+    struct acl_edit e;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    becomes("~* +@all -@dangerous +INFO", "~*|+@all -@dangerous +info", false);
+    becomes("~* +@all -flushall", "~*|+@all -flushall", true);
+    becomes("~* +@all -acl", "~*|+@all -acl", false);
+    becomes("~* +@all -keys allcommands", "~*|+@all", true);
+    becomes("~* +get +set -get", "~*|-@all +set -get", false);
+    becomes("~* +@all -keys reset +get", "|-@all +get", false);
+    acl_edit_init(&e, reader.name, &reader);
+    assert_null(words(&e, "-keys"));
+    assert_true(slice_equal(e.user.commands, slice_str("-keys")));
+    assert_int_equal(e.user.own, RIGHT_READ);
+    assert_non_null(words(&e, "+set"));
+    acl_edit_release(&e);
 }

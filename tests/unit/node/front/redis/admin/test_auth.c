@@ -40,7 +40,7 @@ static void says(int fd, const char *line, const char *words)
 
 /* Breaks if client libraries cannot detect that a login is needed, or a
  * pipelined command runs as the wrong user. */
-static void a_login_holds_from_its_place_on(void **state UNUSED)
+TEST(a_login_holds_from_its_place_on)
 {
     int fd = talk_open();
 
@@ -57,7 +57,7 @@ static void a_login_holds_from_its_place_on(void **state UNUSED)
 
 /* Breaks if an unauthenticated client can make a node buffer unlimited input or
  * output. */
-static void strangers_are_bounded(void **state UNUSED)
+TEST(strangers_are_bounded)
 {
     int fd = talk_open();
 
@@ -73,7 +73,7 @@ static void strangers_are_bounded(void **state UNUSED)
 }
 
 /* Breaks if a command executes partially, or a write-only user can read. */
-static void keys_need_their_rights(void **state UNUSED)
+TEST(keys_need_their_rights)
 {
     int fd = open_with("auth root sesame\r\n");
 
@@ -92,7 +92,7 @@ static void keys_need_their_rights(void **state UNUSED)
 
 /* Breaks if a transaction bypasses permissions, or EXEC does not check them
  * again. */
-static void calls_and_transactions_need_them_too(void **state UNUSED)
+TEST(calls_and_transactions_need_them_too)
 {
     int root = open_with("auth root sesame\r\n"), fd;
 
@@ -114,7 +114,7 @@ static void calls_and_transactions_need_them_too(void **state UNUSED)
 
 /* Breaks if a transaction executes although one of its keyless commands is
  * denied. */
-static void exec_looks_again_at_commands_without_keys(void **state UNUSED)
+TEST(exec_looks_again_at_commands_without_keys)
 {
     int root = open_with("auth root sesame\r\n"), fd;
 
@@ -134,7 +134,7 @@ static void exec_looks_again_at_commands_without_keys(void **state UNUSED)
 }
 
 /* Breaks if KEYS and SCAN show other users' keys, or no keys at all. */
-static void scans_stay_within_a_prefix(void **state UNUSED)
+TEST(scans_stay_within_a_prefix)
 {
     int fd = open_with("auth root sesame\r\n");
 
@@ -152,7 +152,7 @@ static void scans_stay_within_a_prefix(void **state UNUSED)
 }
 
 /* Breaks if an ACL command changes a user incorrectly or only partially. */
-static void users_are_made_shown_and_removed(void **state UNUSED)
+TEST(users_are_made_shown_and_removed)
 {
     int fd = open_with("auth root sesame\r\n"), other;
 
@@ -178,17 +178,4 @@ static void users_are_made_shown_and_removed(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_login_holds_from_its_place_on),
-        cmocka_unit_test(strangers_are_bounded),
-        cmocka_unit_test(keys_need_their_rights),
-        cmocka_unit_test(calls_and_transactions_need_them_too),
-        cmocka_unit_test(exec_looks_again_at_commands_without_keys),
-        cmocka_unit_test(scans_stay_within_a_prefix),
-        cmocka_unit_test(users_are_made_shown_and_removed),
-    };
-
-    return cmocka_run_group_tests(tests, setup, stop_with_users);
-}
+TEST_GROUP(setup, stop_with_users)

@@ -12,12 +12,11 @@ static void must_contain(const char *text, const char *what, bool contains)
 }
 
 /* Breaks if CLIENT LIST does not identify the connected clients. */
-static void all_clients_are_listed(void **state)
+TEST(all_clients_are_listed)
 {
     int fd = talk_open(), other = talk_open();
     char reply[2000], line[100];
 
-    (void)state;
     talk(other, "client setname other\r\nget k\r\n", "+OK\r\n$-1\r\n");
     talk_send(fd, "client list\r\n");
     talk_read_reply(fd, reply, sizeof reply);
@@ -41,12 +40,11 @@ static void all_clients_are_listed(void **state)
 }
 
 /* Breaks if INFO lacks the key count that dashboards show. */
-static void info_estimates_the_keys(void **state)
+TEST(info_estimates_the_keys)
 {
     int fd = talk_open();
     char reply[2000];
 
-    (void)state;
     talk(fd, "mset a 1 b 2 c 3\r\n", "+OK\r\n");
     /* A write across groups is acknowledged before every store has it. Unlike
      * the estimate, a count waits for that. */
@@ -58,12 +56,4 @@ static void info_estimates_the_keys(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_clients_are_listed),
-        cmocka_unit_test(info_estimates_the_keys),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -1,11 +1,8 @@
 /* test_cluster.c - how CLUSTER reports unreachable nodes, and which groups and
  * nodes a connection sees. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/cluster.h"
@@ -73,16 +70,18 @@ static void third_is(const char *line, const char *health)
                (const char *[]){"\nonline\r", "\nonline\r", health});
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, staged_end)
+
 /* Breaks if a dead node appears healthy, or clients reject the slot map merely
  * because this node has no link to a slot's owner. */
-static void a_node_without_a_link_is_doubted(void **state UNUSED)
+FIXTURE_TEST(a_node_without_a_link_is_doubted)
 {
     third_is(":3@0 master - 0 0 1 connected\n", "\nonline\r");
     linked = false;
     third_is(":3@0 master,fail? - 0 0 1 disconnected\n", "\nonline\r");
 }
 
-static void a_node_that_the_cluster_misses_has_failed(void **state UNUSED)
+FIXTURE_TEST(a_node_that_the_cluster_misses_has_failed)
 {
     for (unsigned i = 0; i < ARRAY_LEN(nodes); i++)
         nodes[i].silent_since = 1;
@@ -94,7 +93,7 @@ static void a_node_that_the_cluster_misses_has_failed(void **state UNUSED)
     third_is(":3@0 master,fail - 0 0 1 disconnected\n", "\nfail\r");
 }
 
-static void each_node_is_advertised_at_its_cluster_port(void **state UNUSED)
+FIXTURE_TEST(each_node_is_advertised_at_its_cluster_port)
 {
     memcpy(nodes[1].redis_cluster_address, "n2:4", 5);
     answer_has("cluster nodes\r\n",
@@ -108,7 +107,7 @@ static void each_node_is_advertised_at_its_cluster_port(void **state UNUSED)
 /* Once a separate cluster port is advertised, the port decides whether a client
  * sees the keys of all groups. Breaks if a tool that sends READONLY misses
  * keys, or a cluster client sees duplicate keys before the upgrade. */
-static void the_port_decides_once_it_is_advertised(void **state UNUSED)
+FIXTURE_TEST(the_port_decides_once_it_is_advertised)
 {
     struct redis_client *tool = staged_client(), *library = staged_client();
     const struct map_group *elsewhere = &staged.groups[1];
@@ -130,7 +129,7 @@ static void the_port_decides_once_it_is_advertised(void **state UNUSED)
 
 /* Breaks if a client library detects a cluster and refuses multi-key
  * commands. */
-static void standalone_mode_hides_the_cluster(void **state UNUSED)
+FIXTURE_TEST(standalone_mode_hides_the_cluster)
 {
     const char *no[] = {"-ERR ", "This instance has", "support disabled\r\n"};
     struct redis_client *library = staged_client();
@@ -149,7 +148,7 @@ static void standalone_mode_hides_the_cluster(void **state UNUSED)
 
 /* Breaks if READONLY or a client's name hides keys when there is no cluster
  * port, or nodes at feature level 5 receive unknown queries. */
-static void a_standalone_client_sees_everything(void **state UNUSED)
+FIXTURE_TEST(a_standalone_client_sees_everything)
 {
     struct redis_client *c = staged_client();
 
@@ -165,7 +164,7 @@ static void a_standalone_client_sees_everything(void **state UNUSED)
 }
 
 /* Breaks if a truncated filter from a peer disconnects every client. */
-static void a_malformed_filter_matches_no_client(void **state UNUSED)
+FIXTURE_TEST(a_malformed_filter_matches_no_client)
 {
     struct redis_client *c = staged_client();
     struct buf all = {0};
@@ -177,21 +176,4 @@ static void a_malformed_filter_matches_no_client(void **state UNUSED)
                          n == all.size - 1);
     assert_true(c->conn->closed);
     buf_release(&all);
-}
-
-#define CASE(f) cmocka_unit_test_setup_teardown(f, begin, staged_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CASE(a_node_without_a_link_is_doubted),
-        CASE(a_node_that_the_cluster_misses_has_failed),
-        CASE(each_node_is_advertised_at_its_cluster_port),
-        CASE(the_port_decides_once_it_is_advertised),
-        CASE(standalone_mode_hides_the_cluster),
-        CASE(a_standalone_client_sees_everything),
-        CASE(a_malformed_filter_matches_no_client),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,7 +4,7 @@
 #define FAILED "-ERR CONFIG SET failed (possibly related to argument "
 
 /* Breaks if programs that tune Redis at startup fail to start. */
-static void what_tunes_memory_is_taken_and_told(void **state UNUSED)
+TEST(what_tunes_memory_is_taken_and_told)
 {
     int fd = talk_open();
 
@@ -19,7 +19,7 @@ static void what_tunes_memory_is_taken_and_told(void **state UNUSED)
 
 /* Breaks if CONFIG SET accepts a limit such as maxmemory without enforcing
  * it. */
-static void all_else_is_refused_as_a_whole(void **state UNUSED)
+TEST(all_else_is_refused_as_a_whole)
 {
     int fd = talk_open();
 
@@ -40,13 +40,4 @@ static void all_else_is_refused_as_a_whole(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(what_tunes_memory_is_taken_and_told),
-        cmocka_unit_test(all_else_is_refused_as_a_whole),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

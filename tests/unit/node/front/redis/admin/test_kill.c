@@ -22,7 +22,7 @@ static long id_of(int fd)
 }
 
 /* Breaks if an unblocked client still pops an element later. */
-static void a_wait_ends_as_its_time_would_or_with_an_error(void **state UNUSED)
+TEST(a_wait_ends_as_its_time_would_or_with_an_error)
 {
     int fd = talk_open(), blocked = talk_open();
     long id = id_of(blocked);
@@ -44,7 +44,7 @@ static void a_wait_ends_as_its_time_would_or_with_an_error(void **state UNUSED)
 }
 
 /* Breaks if a filter that matches no client kills all clients. */
-static void only_those_are_ended_who_fit_all_filters(void **state UNUSED)
+TEST(only_those_are_ended_who_fit_all_filters)
 {
     int fd = talk_open(), plain = talk_open(), listener = talk_open();
     long id = id_of(plain);
@@ -70,7 +70,7 @@ static void only_those_are_ended_who_fit_all_filters(void **state UNUSED)
 }
 
 /* Breaks if a filter is ignored, or its negation selects the same clients. */
-static void each_filter_selects_by_its_field(void **state UNUSED)
+TEST(each_filter_selects_by_its_field)
 {
     int fd = talk_open(), other = talk_open();
     char info[1000], laddr[80], line[200];
@@ -103,12 +103,4 @@ static void each_filter_selects_by_its_field(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_wait_ends_as_its_time_would_or_with_an_error),
-        cmocka_unit_test(only_those_are_ended_who_fit_all_filters),
-        cmocka_unit_test(each_filter_selects_by_its_field),
-    };
-    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
-}
+TEST_GROUP(start_with_loops, redis_daemon_stop)

@@ -13,11 +13,10 @@ static void must_contain(const char *text, const char *part)
 }
 
 /* Would break: RESP3 clients, which begin with HELLO 3. */
-static void hello_chooses_the_version(void **state)
+TEST(hello_chooses_the_version)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "get nothing\r\nhello 3 setname me\r\n",
          "$-1\r\n%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n"
          "$6\r\n7.0.15\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:");
@@ -38,12 +37,11 @@ static void hello_chooses_the_version(void **state)
 
 /* Would break: nulls of the wrong version; commands that were sent before HELLO
  * have to be answered in the version of then. */
-static void nulls_are_those_of_the_version(void **state)
+TEST(nulls_are_those_of_the_version)
 {
     int fd = talk_open();
     char reply[500];
 
-    (void)state;
     talk_send(fd, "get nothing\r\nhello 3\r\nping\r\n");
     talk_expect(fd, "$-1\r\n%7\r\n");
     do
@@ -58,12 +56,11 @@ static void nulls_are_those_of_the_version(void **state)
 }
 
 /* Would break: clients name themselves and ask who they are. */
-static void a_client_can_say_who_it_is(void **state)
+TEST(a_client_can_say_who_it_is)
 {
     int fd = talk_open();
     char reply[2000];
 
-    (void)state;
     talk(fd, "client getname\r\n", "$-1\r\n");
     talk(fd, "client setname me\r\nclient getname\r\n",
          "+OK\r\n$2\r\nme\r\n");
@@ -95,12 +92,11 @@ static void a_client_can_say_who_it_is(void **state)
 }
 
 /* Would break: redis-benchmark and client libraries stop at once. */
-static void the_questions_of_tools_are_answered(void **state)
+TEST(the_questions_of_tools_are_answered)
 {
     int fd = talk_open();
     char reply[8000];
 
-    (void)state;
     talk(fd, "ping\r\nping hi\r\necho hi\r\n",
          "+PONG\r\n$2\r\nhi\r\n$2\r\nhi\r\n");
     talk(fd, "ping a b\r\n",
@@ -148,12 +144,11 @@ static void the_questions_of_tools_are_answered(void **state)
 }
 
 /* Would break: clients that route by what COMMAND says. */
-static void the_table_of_commands_can_be_read(void **state)
+TEST(the_table_of_commands_can_be_read)
 {
     int fd = talk_open();
     char reply[200];
 
-    (void)state;
     talk(fd, "command info get none\r\n",
          "*2\r\n*10\r\n$3\r\nget\r\n:2\r\n*2\r\n+readonly\r\n+fast\r\n"
          ":1\r\n:1\r\n:1\r\n*3\r\n+@read\r\n+@string\r\n+@fast\r\n"
@@ -187,12 +182,11 @@ static void the_table_of_commands_can_be_read(void **state)
 }
 
 /* Would break: clients of Redis Cluster find nobody, or only by detours. */
-static void the_cluster_can_be_discovered(void **state)
+TEST(the_cluster_can_be_discovered)
 {
     int fd = talk_open();
     char expect[200], reply[2000], id[41];
 
-    (void)state;
     talk(fd, "cluster keyslot foo\r\ncluster keyslot {foo}x\r\n",
          ":12182\r\n:12182\r\n");
     talk_send(fd, "cluster myid\r\n");
@@ -243,13 +237,12 @@ static void the_cluster_can_be_discovered(void **state)
 
 /* Would break: clients that cut the address at its last colon, and look up what
  * stands before it. The address is only told; nobody connects to it. */
-static void cluster_nodes_has_ipv6_without_brackets(void **state)
+TEST(cluster_nodes_has_ipv6_without_brackets)
 {
     static char address[32];
     char expect[32], reply[2000];
     int fd;
 
-    (void)state;
     snprintf(address, sizeof address, "[::1]:%u", redis_daemon->redis_port);
     daemon_stop(redis_daemon);
     redis_daemon->args[0] = "--advertise-redis";
@@ -265,17 +258,4 @@ static void cluster_nodes_has_ipv6_without_brackets(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(hello_chooses_the_version),
-        cmocka_unit_test(nulls_are_those_of_the_version),
-        cmocka_unit_test(a_client_can_say_who_it_is),
-        cmocka_unit_test(the_questions_of_tools_are_answered),
-        cmocka_unit_test(the_table_of_commands_can_be_read),
-        cmocka_unit_test(the_cluster_can_be_discovered),
-        cmocka_unit_test(cluster_nodes_has_ipv6_without_brackets),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -60,8 +60,10 @@ static void assert_lists_all_until_settled(const char *share)
     assert_lists(share);
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, staged_end)
+
 /* Breaks if an election hides keys, or restarts every scan. */
-static void a_home_lists_its_groups_whoever_leads(void **state UNUSED)
+FIXTURE_TEST(a_home_lists_its_groups_whoever_leads)
 {
     unsigned tag = redis_share_tag(client);
 
@@ -74,7 +76,7 @@ static void a_home_lists_its_groups_whoever_leads(void **state UNUSED)
 }
 
 /* Breaks if a client whose slot map lacks node 3 misses its keys. */
-static void all_keys_are_listed_after_a_node_returns(void **state UNUSED)
+FIXTURE_TEST(all_keys_are_listed_after_a_node_returns)
 {
     unsigned before = redis_share_tag(client), during;
 
@@ -89,7 +91,7 @@ static void all_keys_are_listed_after_a_node_returns(void **state UNUSED)
 }
 
 /* Breaks if keys escape to a node that the client has already scanned. */
-static void all_keys_are_listed_after_a_home_changes(void **state UNUSED)
+FIXTURE_TEST(all_keys_are_listed_after_a_home_changes)
 {
     unsigned tag = redis_share_tag(client);
 
@@ -118,7 +120,7 @@ static void note(const char *line)
 }
 
 /* Breaks if redis-py misses keys for good after a node's restart. */
-static void a_client_that_lacks_a_master_gets_all_keys(void **state UNUSED)
+FIXTURE_TEST(a_client_that_lacks_a_master_gets_all_keys)
 {
     assert_lists("14");
     leaders[3] = leaders[6] = 1;
@@ -136,7 +138,7 @@ static void a_client_that_lacks_a_master_gets_all_keys(void **state UNUSED)
 }
 
 /* Breaks if a client misses the keys that moved to a new node's group. */
-static void a_moved_slot_also_shows_an_old_map(void **state UNUSED)
+FIXTURE_TEST(a_moved_slot_also_shows_an_old_map)
 {
     assert_lists("14");
     staged.map.owner[3300] = 3; /* the slot of b */
@@ -147,25 +149,10 @@ static void a_moved_slot_also_shows_an_old_map(void **state UNUSED)
 }
 
 /* Breaks if the first elections make a new cluster repeat keys. */
-static void a_new_cluster_lists_each_key_once(void **state UNUSED)
+FIXTURE_TEST(a_new_cluster_lists_each_key_once)
 {
     leaders[3] = leaders[6] = 1;
     assert_lists("1346");
     leaders[3] = leaders[6] = 3;
     assert_lists("14");
-}
-
-#define SHARES(test) cmocka_unit_test_setup_teardown(test, begin, staged_end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        SHARES(a_home_lists_its_groups_whoever_leads),
-        SHARES(all_keys_are_listed_after_a_node_returns),
-        SHARES(all_keys_are_listed_after_a_home_changes),
-        SHARES(a_client_that_lacks_a_master_gets_all_keys),
-        SHARES(a_moved_slot_also_shows_an_old_map),
-        SHARES(a_new_cluster_lists_each_key_once),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_key_batches.c - batches of the keys of a blocking command. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/blocking/key_batches.h"
 
@@ -60,7 +56,7 @@ static uint32_t finish(void)
 
 /* Breaks if a client that waits on empty keys locks slots or stalls the event
  * loop. */
-static void an_empty_search_reads_each_key_once(void **state UNUSED)
+TEST(an_empty_search_reads_each_key_once)
 {
     begin(8, true);
     assert_int_equal(x.n, KEYS / BATCH);
@@ -75,7 +71,7 @@ static void an_empty_search_reads_each_key_once(void **state UNUSED)
 
 /* Breaks if a blocking pop takes from a later key although an earlier key,
  * already searched, got an element first. */
-static void a_find_makes_earlier_keys_due_again(void **state UNUSED)
+TEST(a_find_makes_earlier_keys_due_again)
 {
     begin(8, true);
     step();
@@ -86,7 +82,7 @@ static void a_find_makes_earlier_keys_due_again(void **state UNUSED)
 
 /* Breaks if a pop from many non-empty lists locks them all, or XREAD stops at
  * the first stream with entries. */
-static void only_an_ordered_search_ends_early(void **state UNUSED)
+TEST(only_an_ordered_search_ends_early)
 {
     begin(8, true);
     memset(filled, true, sizeof filled);
@@ -96,14 +92,4 @@ static void only_an_ordered_search_ends_early(void **state UNUSED)
     filled[0] = filled[KEYS - 1] = true;
     assert_int_equal(finish(), 2 * BATCH);
     assert_int_equal(probed, KEYS);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(an_empty_search_reads_each_key_once),
-        cmocka_unit_test(a_find_makes_earlier_keys_due_again),
-        cmocka_unit_test(only_an_ordered_search_ends_early),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -16,12 +16,11 @@ static void write_and_leave(int fd)
 
 /* Would break: a write that timed out would overwrite what its client has
  * since written through another node. */
-static void only_clients_that_stayed_are_served_after_a_freeze(void **state)
+TEST(only_clients_that_stayed_are_served_after_a_freeze)
 {
     int stays = talk_open(), leaves = talk_open(), unaccepted;
     int muted = talk_open();
 
-    (void)state;
     talk_send(muted, "client reply off\r\nrpush q a\r\n");
     talk(stays, "blpop q 30\r\n", "*2\r\n$1\r\nq\r\n$1\r\na\r\n");
     talk(leaves, "set k v\r\n", "+OK\r\n");
@@ -46,12 +45,4 @@ static void only_clients_that_stayed_are_served_after_a_freeze(void **state)
     talk_close(unaccepted);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_clients_that_stayed_are_served_after_a_freeze),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

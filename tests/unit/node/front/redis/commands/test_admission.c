@@ -37,7 +37,7 @@ static struct redis_client *queued_client(const char *line)
 }
 
 /* Breaks if the MGET fails with TRYAGAIN, immediately or after five seconds. */
-static void an_mget_without_room_waits_and_goes_on(void **state UNUSED)
+ANSWERING_TEST(an_mget_without_room_waits_and_goes_on)
 {
     keyspace.atomic = false;
     assert_begins("mget a b");
@@ -55,7 +55,7 @@ static void an_mget_without_room_waits_and_goes_on(void **state UNUSED)
     assert_int_equal(staged.door->admission.reserved, 0);
 }
 
-static void clients_are_admitted_in_turn(void **state UNUSED)
+ANSWERING_TEST(clients_are_admitted_in_turn)
 {
     struct redis_client *first = queued_client("get a\r\n");
 
@@ -72,7 +72,7 @@ static void clients_are_admitted_in_turn(void **state UNUSED)
     assert_admits("GET:d GET:e");
 }
 
-static void a_small_reply_does_not_wait(void **state UNUSED)
+ANSWERING_TEST(a_small_reply_does_not_wait)
 {
     staged.ballast = ROOM_ALL_MAX;
     queued_client("get a\r\n");
@@ -81,7 +81,7 @@ static void a_small_reply_does_not_wait(void **state UNUSED)
     staged_hears(client, "$1\r\n1\r\n");
 }
 
-static void a_client_that_does_not_read_is_skipped(void **state UNUSED)
+ANSWERING_TEST(a_client_that_does_not_read_is_skipped)
 {
     struct redis_client *slow = queued_client("get a\r\n");
 
@@ -93,7 +93,7 @@ static void a_client_that_does_not_read_is_skipped(void **state UNUSED)
     assert_admits("GET:a");
 }
 
-static void a_client_that_leaves_frees_its_room(void **state UNUSED)
+ANSWERING_TEST(a_client_that_leaves_frees_its_room)
 {
     struct redis_client *admitted = queued_client("get a\r\n"), *queued;
 
@@ -109,7 +109,7 @@ static void a_client_that_leaves_frees_its_room(void **state UNUSED)
 /* When memory is short, only the oldest command may keep a reply that is larger
  * than it reserved. Would break: such replies exhaust the memory, or no command
  * can finish. */
-static void only_the_oldest_exceeds_its_estimate(void **state UNUSED)
+ANSWERING_TEST(only_the_oldest_exceeds_its_estimate)
 {
     struct redis_client *second = staged_client();
 
@@ -129,7 +129,7 @@ static void only_the_oldest_exceeds_its_estimate(void **state UNUSED)
 
 /* Breaks if the retry of a refused write does not acknowledge the replies to
  * later writes, so the group keeps them cached and never has room for it. */
-static void a_refused_write_acknowledges_later_replies(void **state UNUSED)
+ANSWERING_TEST(a_refused_write_acknowledges_later_replies)
 {
     assert_begins("set a 1");
     assert_true(staged_says(staged_client(), "getex a ex 9\r\n"));
@@ -141,7 +141,7 @@ static void a_refused_write_acknowledges_later_replies(void **state UNUSED)
 
 /* Breaks if a write whose outcome is unknown is retried under a new sequence
  * number, and so executes twice. */
-static void a_lost_write_keeps_its_sequence_number(void **state UNUSED)
+ANSWERING_TEST(a_lost_write_keeps_its_sequence_number)
 {
     assert_begins("set a 1");
     refuse(0, STATUS_UNKNOWN);
@@ -152,7 +152,7 @@ static void a_lost_write_keeps_its_sequence_number(void **state UNUSED)
 }
 
 /* Breaks if load fails a write after five seconds, or holds it forever. */
-static void a_write_waits_while_its_group_has_no_room(void **state UNUSED)
+ANSWERING_TEST(a_write_waits_while_its_group_has_no_room)
 {
     assert_begins("getdel a");
     for (unsigned minute = 0; minute <= 10; minute++) {
@@ -164,7 +164,7 @@ static void a_write_waits_while_its_group_has_no_room(void **state UNUSED)
 }
 
 /* Breaks if the end of a slow pipeline times out while its start succeeds. */
-static void a_write_waits_for_earlier_writes(void **state UNUSED)
+ANSWERING_TEST(a_write_waits_for_earlier_writes)
 {
     assert_begins("set a 1");
     assert_begins("set a 2");
@@ -175,7 +175,7 @@ static void a_write_waits_for_earlier_writes(void **state UNUSED)
 }
 
 /* Breaks if the GET is resent together with the DEL, and may see it. */
-static void a_resent_write_waits_for_an_earlier_read(void **state UNUSED)
+ANSWERING_TEST(a_resent_write_waits_for_an_earlier_read)
 {
     client->seen = UINT32_MAX; /* all three arrive together */
     assert_begins("set a 1");
@@ -189,7 +189,7 @@ static void a_resent_write_waits_for_an_earlier_read(void **state UNUSED)
 }
 
 /* Breaks if other clients' large commands make a small one fail. */
-static void a_command_waits_for_its_loops_memory(void **state UNUSED)
+ANSWERING_TEST(a_command_waits_for_its_loops_memory)
 {
     staged.door->kept = SIZE_MAX / 2;
     assert_false(says("set a 1"));
@@ -204,31 +204,10 @@ static void a_command_waits_for_its_loops_memory(void **state UNUSED)
 }
 
 /* Breaks if a client that does not read can pile up the old values. */
-static void a_conditional_set_may_have_a_large_reply(void **state UNUSED)
+ANSWERING_TEST(a_conditional_set_may_have_a_large_reply)
 {
     assert_true(staged_says(client, "set a 1 ifeq 2 get\r\n"));
     assert_int_equal(client->telling, 1);
     find_large(0);
     assert_int_equal(client->telling, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANSWERING(an_mget_without_room_waits_and_goes_on),
-        ANSWERING(clients_are_admitted_in_turn),
-        ANSWERING(a_small_reply_does_not_wait),
-        ANSWERING(a_client_that_does_not_read_is_skipped),
-        ANSWERING(a_client_that_leaves_frees_its_room),
-        ANSWERING(only_the_oldest_exceeds_its_estimate),
-        ANSWERING(a_refused_write_acknowledges_later_replies),
-        ANSWERING(a_lost_write_keeps_its_sequence_number),
-        ANSWERING(a_write_waits_while_its_group_has_no_room),
-        ANSWERING(a_write_waits_for_earlier_writes),
-        ANSWERING(a_resent_write_waits_for_an_earlier_read),
-        ANSWERING(a_command_waits_for_its_loops_memory),
-        ANSWERING(a_conditional_set_may_have_a_large_reply),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,11 +1,10 @@
 /* test_bits.c - GETBIT, SETBIT, BITCOUNT and OBJECT. */
 #include "tests/unit/node/front/redis/talk.h"
 
-static void bits_are_set_and_told(void **state)
+TEST(bits_are_set_and_told)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "setbit k 7 1\r\nsetbit k 7 1\r\nget k\r\ngetbit k 7\r\n"
              "getbit k 6\r\ngetbit k 800\r\ngetbit none 1\r\n",
          ":0\r\n:1\r\n$1\r\n\001\r\n:1\r\n:0\r\n:0\r\n:0\r\n");
@@ -21,11 +20,10 @@ static void bits_are_set_and_told(void **state)
 
 /* Breaks if a count includes bits outside the range, or misses the last
  * byte. */
-static void bits_are_counted_in_ranges(void **state)
+TEST(bits_are_counted_in_ranges)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set f foobar-foobar\r\nbitcount f\r\nbitcount f 0 0\r\n"
              "bitcount f 1 1\r\nbitcount f 5 30 bit\r\nbitcount f 6 6 BIT\r\n"
              "bitcount f -2 -1 byte\r\nbitcount f 5 3\r\nbitcount f 20 30\r\n",
@@ -37,11 +35,10 @@ static void bits_are_counted_in_ranges(void **state)
     talk_close(fd);
 }
 
-static void objects_are_described(void **state)
+TEST(objects_are_described)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set i 123\r\nset s word\r\nsetrange l 44 x\r\n"
              "object encoding i\r\nobject encoding s\r\n"
              "object encoding l\r\nobject encoding none\r\n"
@@ -57,13 +54,4 @@ static void objects_are_described(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(bits_are_set_and_told),
-        cmocka_unit_test(bits_are_counted_in_ranges),
-        cmocka_unit_test(objects_are_described),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

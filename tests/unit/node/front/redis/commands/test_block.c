@@ -15,7 +15,7 @@ static int open_blocked(int other, const char *lines, unsigned clients)
 
 /* Breaks if the longest-waiting client starves, or one push serves two
  * clients. */
-static void who_comes_first_is_served_first(void **state UNUSED)
+TEST(who_comes_first_is_served_first)
 {
     int fd = talk_open(), waiting[6];
 
@@ -31,7 +31,7 @@ static void who_comes_first_is_served_first(void **state UNUSED)
 }
 
 /* Breaks if a pipelined command overtakes a blocked one. */
-static void only_later_commands_wait(void **state UNUSED)
+TEST(only_later_commands_wait)
 {
     int fd = talk_open();
     int blocked = open_blocked(fd, "set before 1\r\nbrpop q 0\r\nset behind 1"
@@ -50,7 +50,7 @@ static void only_later_commands_wait(void **state UNUSED)
 
 /* Breaks if an element is popped for a disconnected client. The node has not
  * read the second client's EOF, because its SET is still waiting. */
-static void nothing_is_popped_after_a_disconnect(void **state UNUSED)
+TEST(nothing_is_popped_after_a_disconnect)
 {
     int fd = talk_open();
     int silent = open_blocked(fd, "blpop q 0\r\n", 1);
@@ -72,7 +72,7 @@ static void nothing_is_popped_after_a_disconnect(void **state UNUSED)
 
 /* Breaks if a pop from several lists fails with CROSSSLOT or takes two
  * elements. The eight keys span several groups. */
-static void keys_of_several_groups_are_tried_in_turn(void **state UNUSED)
+TEST(keys_of_several_groups_are_tried_in_turn)
 {
     int fd = talk_open(), blocked;
 
@@ -91,7 +91,7 @@ static void keys_of_several_groups_are_tried_in_turn(void **state UNUSED)
 /* Breaks if an element of a later key is popped for a disconnected client. The
  * EOF arrives together with the commands, and stays unread while the PING
  * waits. Only a non-atomic keyspace tries keys one by one. */
-static void no_key_is_tried_after_a_disconnect(void **state UNUSED)
+TEST(no_key_is_tried_after_a_disconnect)
 {
     static const char *const lines[] = {"blpop a b c d e f g h 0\r\n",
                                         "blpop a b c d e f g h 0\r\nping\r\n"};
@@ -119,7 +119,7 @@ static void no_key_is_tried_after_a_disconnect(void **state UNUSED)
 }
 
 /* Breaks if a push by a cross-group transaction wakes no blocked client. */
-static void a_commit_wakes_those_who_wait(void **state UNUSED)
+TEST(a_commit_wakes_those_who_wait)
 {
     int fd = talk_open();
     int mover = open_blocked(fd, "blmove b c left right 0\r\n", 1);
@@ -135,7 +135,7 @@ static void a_commit_wakes_those_who_wait(void **state UNUSED)
 
 /* Breaks if an element that BLMOVE moves wakes no client blocked on the
  * destination. */
-static void what_one_moves_wakes_the_next(void **state UNUSED)
+TEST(what_one_moves_wakes_the_next)
 {
     int fd = talk_open();
     int mover = open_blocked(fd, "blmove {m}1 {m}2 left right 0\r\n", 1);
@@ -155,7 +155,7 @@ static void what_one_moves_wakes_the_next(void **state UNUSED)
 
 /* Breaks if "$" returns old entries or none, only one reader wakes, or a reader
  * of a database that does not exist yet blocks forever. */
-static void all_readers_of_a_stream_get_what_is_new(void **state UNUSED)
+TEST(all_readers_of_a_stream_get_what_is_new)
 {
     int fd = talk_open(), first, second;
 
@@ -179,7 +179,7 @@ static void all_readers_of_a_stream_get_what_is_new(void **state UNUSED)
 
 /* Breaks if an entry goes to a disconnected consumer or to two consumers, or a
  * consumer stays blocked after its group or stream is deleted. */
-static void a_group_serves_its_blocked_consumers_in_turn(void **state UNUSED)
+TEST(a_group_serves_its_blocked_consumers_in_turn)
 {
     int fd = talk_open(), gone, w[4];
 
@@ -209,7 +209,7 @@ static void a_group_serves_its_blocked_consumers_in_turn(void **state UNUSED)
 }
 
 /* Breaks if a blocked RESP3 client receives no pub/sub messages. */
-static void messages_pass_a_blocked_command(void **state UNUSED)
+TEST(messages_pass_a_blocked_command)
 {
     int fd = talk_open(), blocked = open_resp3();
 
@@ -224,7 +224,7 @@ static void messages_pass_a_blocked_command(void **state UNUSED)
 }
 
 /* Breaks if blocked clients delay the node's shutdown. */
-static void a_node_that_stops_ends_the_connection(void **state UNUSED)
+TEST(a_node_that_stops_ends_the_connection)
 {
     int fd = talk_open(), blocked = open_blocked(fd, "blpop q 0\r\n", 1);
 
@@ -236,20 +236,4 @@ static void a_node_that_stops_ends_the_connection(void **state UNUSED)
     daemon_start(redis_daemon);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_comes_first_is_served_first),
-        cmocka_unit_test(only_later_commands_wait),
-        cmocka_unit_test(nothing_is_popped_after_a_disconnect),
-        cmocka_unit_test(keys_of_several_groups_are_tried_in_turn),
-        cmocka_unit_test(no_key_is_tried_after_a_disconnect),
-        cmocka_unit_test(a_commit_wakes_those_who_wait),
-        cmocka_unit_test(what_one_moves_wakes_the_next),
-        cmocka_unit_test(all_readers_of_a_stream_get_what_is_new),
-        cmocka_unit_test(a_group_serves_its_blocked_consumers_in_turn),
-        cmocka_unit_test(messages_pass_a_blocked_command),
-        cmocka_unit_test(a_node_that_stops_ends_the_connection),
-    };
-    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
-}
+TEST_GROUP(start_with_loops, redis_daemon_stop)

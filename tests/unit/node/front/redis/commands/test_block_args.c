@@ -1,9 +1,5 @@
 /* test_block_args.c - parsing the keys and timeouts of blocking commands. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/commands/block_args.h"
 #include "node/store/layout.h"
@@ -42,7 +38,7 @@ static void alone_it_is(uint32_t key, const char *expected)
 
 /* Breaks if a client woken by one key pops from another key, or from the wrong
  * end. */
-static void each_kind_has_a_form_for_one_key(void **state UNUSED)
+TEST(each_kind_has_a_form_for_one_key)
 {
     assert_true(blocks("brpop a b c 1.5"));
     assert_true(plan.n == 3 && plan.takes == 1 && plan.timeout_ms == 1500);
@@ -65,7 +61,7 @@ static void each_kind_has_a_form_for_one_key(void **state UNUSED)
 }
 
 /* Breaks if a short timeout rounds to 0, which means no timeout. */
-static void the_shortest_time_is_a_millisecond(void **state UNUSED)
+TEST(the_shortest_time_is_a_millisecond)
 {
     assert_true(blocks("blpop a 0.00001"));
     assert_int_equal(plan.timeout_ms, 1);
@@ -73,7 +69,7 @@ static void the_shortest_time_is_a_millisecond(void **state UNUSED)
 
 /* Breaks if the parser reads past the last argument, or an invalid command
  * blocks. */
-static void nonsense_does_not_block(void **state UNUSED)
+TEST(nonsense_does_not_block)
 {
     static const char *const lines[] = {
         "blpop a -1", "blpop a x", "blpop a inf", "blmpop 0 2 a left",
@@ -86,14 +82,4 @@ static void nonsense_does_not_block(void **state UNUSED)
 
     for (unsigned i = 0; i < ARRAY_LEN(lines); i++)
         assert_false(blocks(lines[i]));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_kind_has_a_form_for_one_key),
-        cmocka_unit_test(the_shortest_time_is_a_millisecond),
-        cmocka_unit_test(nonsense_does_not_block),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

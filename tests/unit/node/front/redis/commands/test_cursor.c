@@ -1,9 +1,5 @@
 /* test_cursor.c - places of SCANs as numbers. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -21,14 +17,13 @@ static bool finds(struct redis_cursors *t, uint64_t cursor, const char *key)
 }
 
 /* Broken: a SCAN that goes on elsewhere, or cannot be repeated. */
-static void a_number_stands_for_its_place(void **state)
+TEST(a_number_stands_for_its_place)
 {
     struct redis_cursors *t = redis_cursors_new();
     uint64_t a = redis_cursors_put(t, 1, 0, slice_str("key"));
     uint64_t b = redis_cursors_put(t, 2, 0, slice_str(""));
     struct buf next = {0};
 
-    (void)state;
     assert_true(a && b && a != b);
     assert_int_equal(redis_cursor_group(a), 1);
     assert_int_equal(redis_cursor_group(b), 2);
@@ -47,13 +42,12 @@ static void a_number_stands_for_its_place(void **state)
 }
 
 /* Broken: no other node could go on, nor this one behind a restart. */
-static void a_number_follows_from_its_place(void **state)
+TEST(a_number_follows_from_its_place)
 {
     struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
     uint64_t a = redis_cursors_put(t, 1024, 3, slice_str("key"));
     uint64_t behind = redis_cursors_put(t, 7, 0, slice_of("key\0", 4));
 
-    (void)state;
     assert_true(a == redis_cursors_put(t, 1024, 3, slice_str("key")));
     assert_true(a == redis_cursors_put(other, 1024, 3, slice_str("key")));
     assert_true(a < UINT64_C(1) << 53); /* some languages have doubles only */
@@ -66,13 +60,12 @@ static void a_number_follows_from_its_place(void **state)
 }
 
 /* Broken: what somebody else scans would push a scan out of the table. */
-static void a_running_scan_holds_one_place(void **state)
+TEST(a_running_scan_holds_one_place)
 {
     struct redis_cursors *t = redis_cursors_new();
     uint64_t mine = redis_cursors_put(t, 1, 0, slice_str("mine")), other = 0;
     char key[20] = "";
 
-    (void)state;
     for (unsigned i = 0; i < 3 * CURSORS_MAX; i++) {
         assert_true(!i || finds(t, other, key));
         snprintf(key, sizeof key, "%u", i);
@@ -85,7 +78,7 @@ static void a_running_scan_holds_one_place(void **state)
 
 /* Broken: scans that are begun and never go on, or a few places in very long
  * keys, would fill memory. */
-static void what_is_remembered_is_bounded(void **state)
+TEST(what_is_remembered_is_bounded)
 {
     enum { LONG = 60000, FIT = (16 << 20) / LONG };
     struct redis_cursors *t = redis_cursors_new();
@@ -94,7 +87,6 @@ static void what_is_remembered_is_bounded(void **state)
     struct buf next = {0};
     char text[20];
 
-    (void)state;
     for (unsigned i = 0; i < CURSORS_MAX; i++) {
         snprintf(text, sizeof text, "%u", i);
         last = redis_cursors_put(t, 1, 0, slice_str(text));
@@ -117,13 +109,12 @@ static void what_is_remembered_is_bounded(void **state)
 
 /* Broken: a scan that changes nodes with each page would walk the whole group
  * for each. */
-static void the_latest_places_of_a_group_are_near(void **state)
+TEST(the_latest_places_of_a_group_are_near)
 {
     struct redis_cursors *t = redis_cursors_new();
     uint64_t a = redis_cursors_put(t, 1, 0, slice_str("a"));
     struct buf next = {0};
 
-    (void)state;
     redis_cursors_put(t, 2, 0, slice_str("b"));
     redis_cursors_put(t, 1, 1, slice_str("c"));
     redis_cursors_put(t, 1, 0, slice_str("d"));
@@ -133,16 +124,4 @@ static void the_latest_places_of_a_group_are_near(void **state)
     assert_true(slice_equal(buf_slice(&next), slice_str("da")));
     buf_release(&next);
     redis_cursors_free(t);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_number_stands_for_its_place),
-        cmocka_unit_test(a_number_follows_from_its_place),
-        cmocka_unit_test(a_running_scan_holds_one_place),
-        cmocka_unit_test(what_is_remembered_is_bounded),
-        cmocka_unit_test(the_latest_places_of_a_group_are_near),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,7 @@
 
 /* Would break: an FCALL overtakes a FUNCTION LOAD or DELETE, or runs outdated
  * code. */
-static void a_pipeline_sees_each_change_in_its_place(void **state UNUSED)
+TEST(a_pipeline_sees_each_change_in_its_place)
 {
     int fd = talk_open();
 
@@ -21,7 +21,7 @@ static void a_pipeline_sees_each_change_in_its_place(void **state UNUSED)
     talk_close(fd);
 }
 
-static void a_queued_call_runs_the_code_of_its_exec(void **state UNUSED)
+TEST(a_queued_call_runs_the_code_of_its_exec)
 {
     int fd = talk_open(), other = talk_open();
 
@@ -37,12 +37,4 @@ static void a_queued_call_runs_the_code_of_its_exec(void **state UNUSED)
     talk_close(other);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_pipeline_sees_each_change_in_its_place),
-        cmocka_unit_test(a_queued_call_runs_the_code_of_its_exec),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -5,11 +5,10 @@
 #include <time.h>
 
 /* Would break: whoever counts on the number that comes back. */
-static void keys_are_counted_and_deleted(void **state)
+TEST(keys_are_counted_and_deleted)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "mset k1 a k2 b k3 c\r\nexists k1 k2 k9 k1\r\ntype k1\r\n"
              "type k9\r\n",
          "+OK\r\n:3\r\n+string\r\n+none\r\n");
@@ -19,11 +18,10 @@ static void keys_are_counted_and_deleted(void **state)
 }
 
 /* Would break: sessions that never end, or end at once. */
-static void deadlines_are_set_read_and_removed(void **state)
+TEST(deadlines_are_set_read_and_removed)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "ttl e9\r\npttl e9\r\nexpiretime e9\r\npexpiretime e9\r\n"
              "persist e9\r\nexpire e9 10\r\n",
          ":-2\r\n:-2\r\n:-2\r\n:-2\r\n:0\r\n:0\r\n");
@@ -48,14 +46,13 @@ static void deadlines_are_set_read_and_removed(void **state)
 
 /* Would break: a dashboard, or whoever renews a lease when half of it is gone:
  * the group's own clock stands still while nobody writes. */
-static void what_is_left_shrinks_while_nobody_writes(void **state)
+TEST(what_is_left_shrinks_while_nobody_writes)
 {
     enum { AT_MOST = 3000 };
     struct timespec moment = {.tv_nsec = 10000000};
     char first[32], reply[32];
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set e2 v ex 1000\r\n", "+OK\r\n");
     talk_send(fd, "pttl e2\r\n");
     talk_read_reply(fd, first, sizeof first);
@@ -71,11 +68,10 @@ static void what_is_left_shrinks_while_nobody_writes(void **state)
 }
 
 /* Would break: deadlines that should only be moved one way. */
-static void deadlines_have_conditions(void **state)
+TEST(deadlines_have_conditions)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set c1 v\r\nexpire c1 10 xx\r\nexpire c1 10 gt\r\n"
              "expire c1 2000 nx\r\nexpire c1 9000 nx\r\n",
          "+OK\r\n:0\r\n:0\r\n:1\r\n:0\r\n");
@@ -99,14 +95,4 @@ static void deadlines_have_conditions(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_are_counted_and_deleted),
-        cmocka_unit_test(deadlines_are_set_read_and_removed),
-        cmocka_unit_test(what_is_left_shrinks_while_nobody_writes),
-        cmocka_unit_test(deadlines_have_conditions),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

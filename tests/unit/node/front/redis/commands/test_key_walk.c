@@ -67,12 +67,11 @@ static void scan_all(int fd)
 }
 
 /* Breaks if a key in a moving slot is missed or counted twice. */
-static void no_key_is_missed_while_slots_move(void **state)
+TEST(no_key_is_missed_while_slots_move)
 {
     pthread_t moving = start_moving();
     char key[LINE];
 
-    (void)state;
     do {
         int fd = talk_open(); /* restarts the test's time limit */
         talk_send(fd, "dbsize\r\n");
@@ -88,7 +87,7 @@ static void no_key_is_missed_while_slots_move(void **state)
 }
 
 /* Breaks if keys in a moving slot survive FLUSHDB. */
-static void flushing_leaves_nothing_while_slots_move(void **state)
+TEST(flushing_leaves_nothing_while_slots_move)
 {
     pthread_t moving = start_moving();
 
@@ -103,12 +102,11 @@ static void flushing_leaves_nothing_while_slots_move(void **state)
 }
 
 /* Breaks if a database appears empty while its only key is moving. */
-static void a_random_key_is_found_while_slots_move(void **state)
+TEST(a_random_key_is_found_while_slots_move)
 {
     int fd = talk_open();
     pthread_t moving;
 
-    (void)state;
     talk(fd, "flushall\r\nset k 1\r\nselect 1\r\nset one 1\r\n",
          "+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
     moving = start_moving();
@@ -129,12 +127,4 @@ static int start(void **state)
     return fill(state);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(no_key_is_missed_while_slots_move),
-        cmocka_unit_test(flushing_leaves_nothing_while_slots_move),
-        cmocka_unit_test(a_random_key_is_found_while_slots_move),
-    };
-    return cmocka_run_group_tests(tests, start, redis_daemon_stop);
-}
+TEST_GROUP(start, redis_daemon_stop)

@@ -12,7 +12,7 @@
 #define MESSAGE "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$1\r\n"
 #define NOT_INSIDE "-ERR Command not allowed inside a transaction"
 
-static void a_command_that_fails_leaves_the_others_alone(void **state UNUSED)
+TEST(a_command_that_fails_leaves_the_others_alone)
 {
     int fd = talk_open();
 
@@ -29,7 +29,7 @@ static void a_command_that_fails_leaves_the_others_alone(void **state UNUSED)
 
 /* Breaks if a transaction that is reported as failed has effects, so that a
  * retry executes its commands twice. */
-static void what_is_refused_spoils_all(void **state UNUSED)
+TEST(what_is_refused_spoils_all)
 {
     static const char *const refused[][2] = {
         {"fly", "-ERR unknown command 'fly', with args beginning with: "},
@@ -52,7 +52,7 @@ static void what_is_refused_spoils_all(void **state UNUSED)
 }
 
 /* Breaks if EXEC runs commands that the client tried to discard. */
-static void a_discard_that_is_refused_spoils_all(void **state UNUSED)
+TEST(a_discard_that_is_refused_spoils_all)
 {
     int fd = talk_open();
 
@@ -63,7 +63,7 @@ static void a_discard_that_is_refused_spoils_all(void **state UNUSED)
 }
 
 /* Breaks if replies are out of order, or a later command overtakes EXEC. */
-static void commands_without_keys_have_their_places(void **state UNUSED)
+TEST(commands_without_keys_have_their_places)
 {
     int fd = talk_open();
 
@@ -84,7 +84,7 @@ static void commands_without_keys_have_their_places(void **state UNUSED)
     talk_close(fd);
 }
 
-static void transactions_keep_their_order_in_a_pipeline(void **state UNUSED)
+TEST(transactions_keep_their_order_in_a_pipeline)
 {
     int fd = talk_open();
     char expected[100];
@@ -100,7 +100,7 @@ static void transactions_keep_their_order_in_a_pipeline(void **state UNUSED)
     talk_close(fd);
 }
 
-static void keys_may_be_in_several_groups(void **state UNUSED)
+TEST(keys_may_be_in_several_groups)
 {
     int fd = talk_open();
 
@@ -113,7 +113,7 @@ static void keys_may_be_in_several_groups(void **state UNUSED)
 
 /* Breaks if a later command overtakes a script that is rerouted to the
  * coordinator. */
-static void scripts_with_undeclared_keys_keep_their_order(void **state UNUSED)
+TEST(scripts_with_undeclared_keys_keep_their_order)
 {
     int fd = talk_open();
     char expected[40];
@@ -133,7 +133,7 @@ static void scripts_with_undeclared_keys_keep_their_order(void **state UNUSED)
 }
 
 /* Breaks if a message is duplicated or lost, or a reply is out of order. */
-static void a_message_is_published_once(void **state UNUSED)
+TEST(a_message_is_published_once)
 {
     static const char *const middles[][2] = {
         {"get none", "$-1\r\n"},
@@ -176,7 +176,7 @@ static void send_large_set(int fd, size_t size)
 
 /* A MULTI may be larger than one log entry. For its actual size limits, see
  * ../test_across.c. */
-static void a_transaction_may_exceed_a_log_entry(void **state UNUSED)
+TEST(a_transaction_may_exceed_a_log_entry)
 {
     int fd = talk_open();
 
@@ -196,7 +196,7 @@ static void a_transaction_may_exceed_a_log_entry(void **state UNUSED)
 
 /* A large request is built over several loop iterations. Breaks if that loses
  * a watch or a command, or lets a pipelined command overtake the EXEC. */
-static void a_large_transaction_keeps_its_watches_and_order(void **state UNUSED)
+TEST(a_large_transaction_keeps_its_watches_and_order)
 {
     static const char *const cases[][3] = {
         {"watch p\r\nset p 1\r\n", OK OK, "*-1\r\n:1\r\n"},
@@ -232,7 +232,7 @@ static void read_table(int fd, struct buf *table)
 
 /* Breaks if a few KiB of keyless commands make the node buffer hundreds of MiB
  * of unread replies. */
-static void replies_of_commands_without_keys_wait_for_room(void **state UNUSED)
+TEST(replies_of_commands_without_keys_wait_for_room)
 {
     int fd = talk_open(), other = talk_open();
     struct buf table = {0};
@@ -258,22 +258,4 @@ static void replies_of_commands_without_keys_wait_for_room(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_command_that_fails_leaves_the_others_alone),
-        cmocka_unit_test(what_is_refused_spoils_all),
-        cmocka_unit_test(a_discard_that_is_refused_spoils_all),
-        cmocka_unit_test(commands_without_keys_have_their_places),
-        cmocka_unit_test(transactions_keep_their_order_in_a_pipeline),
-        cmocka_unit_test(keys_may_be_in_several_groups),
-        cmocka_unit_test(scripts_with_undeclared_keys_keep_their_order),
-        cmocka_unit_test(a_message_is_published_once),
-        cmocka_unit_test(a_transaction_may_exceed_a_log_entry),
-        cmocka_unit_test(a_large_transaction_keeps_its_watches_and_order),
-        cmocka_unit_test(replies_of_commands_without_keys_wait_for_room),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

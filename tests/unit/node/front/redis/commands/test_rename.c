@@ -4,11 +4,10 @@
 #include <stdio.h>
 
 /* Breaks if renaming or copying a key gives a different reply than Redis. */
-static void keys_get_other_names(void **state)
+TEST(keys_get_other_names)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "rename {t}a {t}b\r\nset {t}a 1 ex 100\r\nrename {t}a {t}b\r\n",
          "-ERR no such key\r\n+OK\r\n+OK\r\n");
     talk(fd, "exists {t}a\r\nget {t}b\r\n", ":0\r\n$1\r\n1\r\n");
@@ -21,11 +20,10 @@ static void keys_get_other_names(void **state)
     talk_close(fd);
 }
 
-static void keys_are_copied(void **state)
+TEST(keys_are_copied)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "copy {c}none {c}b\r\nset {c}a 1\r\ncopy {c}a {c}b\r\n"
              "copy {c}a {c}b\r\nset {c}a 2\r\ncopy {c}a {c}b replace db 0\r\n"
              "mget {c}a {c}b\r\n",
@@ -41,11 +39,10 @@ static void keys_are_copied(void **state)
 }
 
 /* Breaks if MSETNX sets only some of its keys. */
-static void all_are_set_or_none(void **state)
+TEST(all_are_set_or_none)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "msetnx {m}a 1 {m}b 2\r\nmsetnx {m}c 3 {m}b 4\r\n"
              "mget {m}a {m}b {m}c\r\nmsetnx {m}d 1 {m}d 2\r\nget {m}d\r\n",
          ":1\r\n:0\r\n*3\r\n$1\r\n1\r\n$1\r\n2\r\n$-1\r\n:1\r\n"
@@ -59,12 +56,11 @@ static void all_are_set_or_none(void **state)
 
 /* RENAME, COPY and MSETNX work across groups. The keys are spread over all
  * three. */
-static void keys_may_be_in_any_group(void **state)
+TEST(keys_may_be_in_any_group)
 {
     int fd = talk_open();
     char line[200];
 
-    (void)state;
     talk(fd, "set one0 1\r\n", "+OK\r\n");
     for (unsigned i = 0; i < 10; i++) {
         snprintf(line, sizeof line,
@@ -76,14 +72,4 @@ static void keys_may_be_in_any_group(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_get_other_names),
-        cmocka_unit_test(keys_are_copied),
-        cmocka_unit_test(all_are_set_or_none),
-        cmocka_unit_test(keys_may_be_in_any_group),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

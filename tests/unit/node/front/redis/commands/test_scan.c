@@ -5,12 +5,11 @@
 #include <stdlib.h>
 
 /* Would break: KEYS over several groups, brackets in keys and patterns. */
-static void keys_gives_what_matches(void **state)
+TEST(keys_gives_what_matches)
 {
     int fd = talk_open();
     char key[LINE];
 
-    (void)state;
     talk(fd, "keys scan:0123\r\n", "*1\r\n$9\r\nscan:0123\r\n");
     talk(fd, "keys other\\[3\\]\r\n", "*1\r\n$8\r\nother[3]\r\n");
     talk(fd, "keys other\\[[3\r\n", "*0\r\n"); /* other[ and a 3 */
@@ -32,24 +31,22 @@ static void keys_gives_what_matches(void **state)
 
 /* Would break: what was set just before, in the same pipeline, would not be
  * counted. */
-static void all_keys_are_counted(void **state)
+TEST(all_keys_are_counted)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "dbsize\r\nset one more\r\ndbsize\r\ndel one\r\ndbsize\r\n",
          ":1010\r\n+OK\r\n:1011\r\n:1\r\n:1010\r\n");
     talk_close(fd);
 }
 
 /* Would break: RANDOMKEY that knows only a few keys. */
-static void any_key_may_be_the_random_one(void **state)
+TEST(any_key_may_be_the_random_one)
 {
     unsigned *seen = xcalloc(MANY, sizeof *seen), different = 0;
     int fd = talk_open();
     char key[LINE];
 
-    (void)state;
     for (unsigned i = 0; i < 300; i++) {
         talk_send(fd, "randomkey\r\n");
         read_bulk(fd, key, sizeof key);
@@ -66,11 +63,10 @@ static void any_key_may_be_the_random_one(void **state)
 }
 
 /* Would break: keys that are left over; RANDOMKEY of nothing. */
-static void flushing_leaves_nothing(void **state)
+TEST(flushing_leaves_nothing)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "flushdb now\r\n", "-ERR syntax error\r\n");
     talk(fd, "flushdb\r\ndbsize\r\nkeys *\r\nrandomkey\r\nscan 0 count 100\r\n",
          "+OK\r\n:0\r\n*0\r\n$-1\r\n*2\r\n$");
@@ -88,13 +84,4 @@ static int start(void **state)
     return fill(state);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(keys_gives_what_matches),
-        cmocka_unit_test(all_keys_are_counted),
-        cmocka_unit_test(any_key_may_be_the_random_one),
-        cmocka_unit_test(flushing_leaves_nothing),
-    };
-    return cmocka_run_group_tests(tests, start, redis_daemon_stop);
-}
+TEST_GROUP(start, redis_daemon_stop)

@@ -24,13 +24,12 @@ static void scan_once(int fd, char *cursor, const char *options,
 }
 
 /* Breaks if a scan misses keys or never ends. */
-static void a_scan_returns_every_key_once(void **state)
+TEST(a_scan_returns_every_key_once)
 {
     static const char *const options[] = {"", "count 1", "count 7",
                                           "count 100000", "type string"};
     int fd = talk_open();
 
-    (void)state;
     for (unsigned i = 0; i < ARRAY_LEN(options); i++) {
         unsigned *seen = xcalloc(MANY, sizeof *seen), others = 0;
         char cursor[LINE] = "0";
@@ -46,13 +45,12 @@ static void a_scan_returns_every_key_once(void **state)
 }
 
 /* Breaks if later pages ignore the MATCH pattern. */
-static void a_scan_keeps_to_its_pattern(void **state)
+TEST(a_scan_keeps_to_its_pattern)
 {
     unsigned *seen = xcalloc(MANY, sizeof *seen), others = 0, sum = 0;
     char cursor[LINE] = "0";
     int fd = talk_open();
 
-    (void)state;
     do
         scan_once(fd, cursor, "match scan:0?5* count 50", seen, &others);
     while (strcmp(cursor, "0"));
@@ -80,14 +78,13 @@ static void a_scan_keeps_to_its_pattern(void **state)
 
 /* Breaks if a cursor is invalid after a restart or on another node. Clients
  * that start over on an invalid cursor might never finish. */
-static void a_cursor_outlives_its_node(void **state)
+TEST(a_cursor_outlives_its_node)
 {
     unsigned *seen = xcalloc(MANY, sizeof *seen), others = 0, twice = 0;
     char cursor[LINE] = "0";
     unsigned pages = 0;
     int fd = talk_open();
 
-    (void)state;
     do {
         scan_once(fd, cursor, "count 60", seen, &others);
         if (++pages % 5 || !strcmp(cursor, "0"))
@@ -122,12 +119,4 @@ static int start(void **state)
     return fill(state);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_scan_returns_every_key_once),
-        cmocka_unit_test(a_scan_keeps_to_its_pattern),
-        cmocka_unit_test(a_cursor_outlives_its_node),
-    };
-    return cmocka_run_group_tests(tests, start, redis_daemon_stop);
-}
+TEST_GROUP(start, redis_daemon_stop)

@@ -7,11 +7,10 @@
 
 /* Breaks if EVALSHA fails when pipelined directly after EVAL, as client
  * libraries send it. */
-static void a_script_is_known_to_the_next_command(void **state)
+TEST(a_script_is_known_to_the_next_command)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "evalsha " ONE " 0\r\neval 'return 1' 0\r\nevalsha " ONE " 0\r\n"
              "script exists " ONE " x\r\nscript flush\r\nevalsha " ONE " 0\r\n"
              "script load 'return 1'\r\nevalsha_ro " ONE " 1 k\r\n",
@@ -23,11 +22,10 @@ static void a_script_is_known_to_the_next_command(void **state)
 }
 
 /* Breaks if a script and its neighbours in a pipeline are reordered. */
-static void a_pipeline_sees_keys_that_were_not_declared(void **state)
+TEST(a_pipeline_sees_keys_that_were_not_declared)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "select 1\r\nset u 1\r\nget u\r\n"
              "eval \"return redis.call('incr', 'u')\" 1 k\r\nget u\r\n"
              "eval \"return redis.call('incr', 'u')\" 0\r\ndel u\r\n",
@@ -35,11 +33,10 @@ static void a_pipeline_sees_keys_that_were_not_declared(void **state)
     talk_close(fd);
 }
 
-static void scripts_stand_in_transactions(void **state)
+TEST(scripts_stand_in_transactions)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "multi\r\nincr m\r\n"
              "eval \"return redis.call('incr', KEYS[1])\" 1 m\r\nping\r\n"
              "evalsha x 0\r\nexec\r\n",
@@ -51,13 +48,4 @@ static void scripts_stand_in_transactions(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_script_is_known_to_the_next_command),
-        cmocka_unit_test(a_pipeline_sees_keys_that_were_not_declared),
-        cmocka_unit_test(scripts_stand_in_transactions),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -8,7 +8,7 @@ static void absent(unsigned number, uint64_t token, uint64_t removed)
                                            .expire_at = removed});
 }
 
-static void a_read_counts_if_no_key_has_changed_since(void **state UNUSED)
+ANSWERING_TEST(a_read_counts_if_no_key_has_changed_since)
 {
     assert_begins("mget a b");
     find(0, "1");
@@ -25,7 +25,7 @@ static void a_read_counts_if_no_key_has_changed_since(void **state UNUSED)
     staged_hears(client, "*2\r\n$1\r\n2\r\n$-1\r\n");
 }
 
-static void after_two_failures_the_coordinator_reads(void **state UNUSED)
+ANSWERING_TEST(after_two_failures_the_coordinator_reads)
 {
     assert_true(says("get c") && says("exists a b"));
     for (unsigned i = 0; i < 4; i++) {
@@ -43,7 +43,7 @@ static void after_two_failures_the_coordinator_reads(void **state UNUSED)
 }
 
 /* Breaks if the GET sees an older value than the multi-key read before it. */
-static void a_second_try_takes_later_reads_along(void **state UNUSED)
+ANSWERING_TEST(a_second_try_takes_later_reads_along)
 {
     assert_true(says("exists a b") && says("get a"));
     find(2, "1");
@@ -58,7 +58,7 @@ static void a_second_try_takes_later_reads_along(void **state UNUSED)
 
 /* Would break: of two keys with one deadline, only one is found, because its
  * group's clock is a millisecond behind. */
-static void keys_with_one_deadline_expire_together(void **state UNUSED)
+ANSWERING_TEST(keys_with_one_deadline_expire_together)
 {
     const struct operation_reply live = {.version = 1, .expire_at = CLOCK,
                                          .clock = CLOCK - 1};
@@ -74,7 +74,7 @@ static void keys_with_one_deadline_expire_together(void **state UNUSED)
     staged_hears(client, ":0\r\n");
 }
 
-static void within_a_group_it_is_one_call(void **state UNUSED)
+ANSWERING_TEST(within_a_group_it_is_one_call)
 {
     assert_begins("exists a d");
     answer(0, false, 2);
@@ -84,13 +84,13 @@ static void within_a_group_it_is_one_call(void **state UNUSED)
     staged_hears(client, ":2\r\n");
 }
 
-static void a_write_is_one_call(void **state UNUSED)
+ANSWERING_TEST(a_write_is_one_call)
 {
     assert_true(says("mset a 1 b 2") && says("unlink b c"));
     assert_asks("CALL*:a CALL*:b");
 }
 
-static void a_keyspace_may_treat_each_key_by_itself(void **state UNUSED)
+ANSWERING_TEST(a_keyspace_may_treat_each_key_by_itself)
 {
     keyspace.atomic = false;
     assert_begins("exists a b");
@@ -99,19 +99,4 @@ static void a_keyspace_may_treat_each_key_by_itself(void **state UNUSED)
     staged_hears(client, ":1\r\n");
     assert_true(says("mset a 1 b 2 a 3") && says("del c b"));
     assert_asks("GET:a GET:b SET:a SET:b DELETE:c DELETE:b");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANSWERING(a_read_counts_if_no_key_has_changed_since),
-        ANSWERING(after_two_failures_the_coordinator_reads),
-        ANSWERING(a_second_try_takes_later_reads_along),
-        ANSWERING(keys_with_one_deadline_expire_together),
-        ANSWERING(within_a_group_it_is_one_call),
-        ANSWERING(a_write_is_one_call),
-        ANSWERING(a_keyspace_may_treat_each_key_by_itself),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

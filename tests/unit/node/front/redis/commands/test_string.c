@@ -7,11 +7,10 @@
 #define SYNTAX "-ERR syntax error\r\n"
 
 /* Would break: locks and caches, which live of these options. */
-static void set_takes_conditions_and_times(void **state)
+TEST(set_takes_conditions_and_times)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set s1 a nx\r\nset s1 b NX\r\nget s1\r\n",
          "+OK\r\n$-1\r\n$1\r\na\r\n");
     talk(fd, "set s2 a xx\r\nset s1 c XX GET\r\nset s1 d get\r\n",
@@ -55,11 +54,10 @@ static void set_takes_conditions_and_times(void **state)
 }
 
 /* Would break: counters. */
-static void numbers_are_added_to(void **state)
+TEST(numbers_are_added_to)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "incr n1\r\nincrby n1 41\r\ndecr n1\r\ndecrby n1 40\r\n"
              "incrby n1 -5\r\nget n1\r\n",
          ":1\r\n:42\r\n:41\r\n:1\r\n:-4\r\n$2\r\n-4\r\n");
@@ -90,11 +88,10 @@ static void numbers_are_added_to(void **state)
 
 /* Would break: a value that is no number at all, as its exponent is beyond
  * everything, would be told from one only if something finite is added. */
-static void infinity_is_refused_behind_the_value(void **state)
+TEST(infinity_is_refused_behind_the_value)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "set f1 1e400\r\nincrbyfloat f1 inf\r\n"
              "set f1 inf\r\nincrbyfloat f1 -inf\r\n"
              "del f1\r\nincrbyfloat f1 inf\r\n",
@@ -111,11 +108,10 @@ static void infinity_is_refused_behind_the_value(void **state)
 }
 
 /* Would break: whoever builds values piece by piece. */
-static void parts_of_values_are_read_and_written(void **state)
+TEST(parts_of_values_are_read_and_written)
 {
     int fd = talk_open();
 
-    (void)state;
     talk(fd, "append p1 Hello\r\nappend p1 ' World'\r\nget p1\r\nstrlen p1\r\n"
              "strlen p9\r\n",
          ":5\r\n:11\r\n$11\r\nHello World\r\n:11\r\n:0\r\n");
@@ -134,14 +130,4 @@ static void parts_of_values_are_read_and_written(void **state)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(set_takes_conditions_and_times),
-        cmocka_unit_test(numbers_are_added_to),
-        cmocka_unit_test(infinity_is_refused_behind_the_value),
-        cmocka_unit_test(parts_of_values_are_read_and_written),
-    };
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

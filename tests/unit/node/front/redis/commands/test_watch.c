@@ -30,7 +30,7 @@ static void executes(int fd, const char *before, const char *replies, bool does)
     }
 }
 
-static void any_change_lets_the_transaction_fail(void **state UNUSED)
+TEST(any_change_lets_the_transaction_fail)
 {
     int fd = talk_open();
 
@@ -50,7 +50,7 @@ static void any_change_lets_the_transaction_fail(void **state UNUSED)
 }
 
 /* Breaks if a pipelined EXEC runs although its WATCH failed. */
-static void a_watch_that_failed_lets_nothing_through(void **state UNUSED)
+TEST(a_watch_that_failed_lets_nothing_through)
 {
     static char line[60100];
     int fd = talk_open();
@@ -69,7 +69,7 @@ static void a_watch_that_failed_lets_nothing_through(void **state UNUSED)
 
 /* Breaks if a transaction writes without checking a key that it watches in
  * another database. */
-static void only_readers_watch_other_databases(void **state UNUSED)
+TEST(only_readers_watch_other_databases)
 {
     int fd = talk_open();
 
@@ -85,14 +85,4 @@ static void only_readers_watch_other_databases(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(any_change_lets_the_transaction_fail),
-        cmocka_unit_test(a_watch_that_failed_lets_nothing_through),
-        cmocka_unit_test(only_readers_watch_other_databases),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start,
-                                  redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

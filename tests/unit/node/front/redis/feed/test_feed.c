@@ -40,7 +40,9 @@ static int end(void **state UNUSED)
     return 0;
 }
 
-static void an_idle_group_that_answers_flushes_nothing(void **state UNUSED)
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
+FIXTURE_TEST(an_idle_group_that_answers_flushes_nothing)
 {
     for (unsigned i = 0; i < 20; i++) {
         assert_false(feed_ask(&feed, &feed.groups[0], FEED_PROBE, now));
@@ -51,7 +53,7 @@ static void an_idle_group_that_answers_flushes_nothing(void **state UNUSED)
 
 /* Breaks if values read during an outage, even just before its end, stay
  * cached. */
-static void an_outage_flushes_repeatedly_and_at_its_end(void **state UNUSED)
+FIXTURE_TEST(an_outage_flushes_repeatedly_and_at_its_end)
 {
     assert_false(flushes_after(FEED_STALE_MS - 2));
     assert_true(flushes_after(1));
@@ -65,7 +67,7 @@ static void an_outage_flushes_repeatedly_and_at_its_end(void **state UNUSED)
 /* A probe asks a group for its latest version. The feed is up to date only once
  * it has processed the changes up to that version. Breaks if a probe alone
  * suffices, while the feed waits on a deposed leader. */
-static void a_probe_counts_when_its_changes_are_taken(void **state UNUSED)
+FIXTURE_TEST(a_probe_counts_when_its_changes_are_taken)
 {
     struct feed_group *g = &feed.groups[0];
     struct key_event_row row = {.key = slice_str("k"), .version = 12};
@@ -86,7 +88,7 @@ static void a_probe_counts_when_its_changes_are_taken(void **state UNUSED)
 }
 
 /* Breaks if a leader change causes a flush or loses the feed's position. */
-static void only_missing_changes_are_a_gap(void **state UNUSED)
+FIXTURE_TEST(only_missing_changes_are_a_gap)
 {
     struct feed_group *g = &feed.groups[0];
 
@@ -99,7 +101,7 @@ static void only_missing_changes_are_a_gap(void **state UNUSED)
     assert_true(flushes_after(0) && g->position == 99);
 }
 
-static void new_removed_and_recovered_groups_flush(void **state UNUSED)
+FIXTURE_TEST(new_removed_and_recovered_groups_flush)
 {
     uint32_t run = feed.run;
 
@@ -119,7 +121,7 @@ static void new_removed_and_recovered_groups_flush(void **state UNUSED)
 }
 
 /* Breaks if keys that changed in a short-lived group stay cached forever. */
-static void slots_from_an_unknown_group_flush(void **state UNUSED)
+FIXTURE_TEST(slots_from_an_unknown_group_flush)
 {
     map.n_groups = 3;
     feed_follow(&feed, &map, now);
@@ -129,9 +131,7 @@ static void slots_from_an_unknown_group_flush(void **state UNUSED)
     assert_true(flushes_after(1));
 }
 
-#define FEED(test) cmocka_unit_test_setup_teardown(test, begin, end)
-
-static void a_retry_ends_the_pause(void **state UNUSED)
+FIXTURE_TEST(a_retry_ends_the_pause)
 {
     struct feed_group *g = &feed.groups[0];
 
@@ -140,18 +140,4 @@ static void a_retry_ends_the_pause(void **state UNUSED)
     feed_retry(&feed);
     assert_true(feed_ask(&feed, g, FEED_CHANGES, now));
     assert_false(feed_ask(&feed, g, FEED_PROBE, now));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        FEED(an_idle_group_that_answers_flushes_nothing),
-        FEED(an_outage_flushes_repeatedly_and_at_its_end),
-        FEED(a_probe_counts_when_its_changes_are_taken),
-        FEED(only_missing_changes_are_a_gap),
-        FEED(new_removed_and_recovered_groups_flush),
-        FEED(slots_from_an_unknown_group_flush),
-        cmocka_unit_test_setup_teardown(a_retry_ends_the_pause, begin, end),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

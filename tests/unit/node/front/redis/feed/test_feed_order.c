@@ -49,8 +49,10 @@ static int end(void **state UNUSED)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
 /* Breaks if every group removal is reported as lost events. */
-static void a_group_that_was_read_to_its_end_is_no_gap(void **state UNUSED)
+FIXTURE_TEST(a_group_that_was_read_to_its_end_is_no_gap)
 {
     assert_int_equal(at_mark(2, 10), PASSES);
     follow(1, 3);
@@ -58,7 +60,7 @@ static void a_group_that_was_read_to_its_end_is_no_gap(void **state UNUSED)
 }
 
 /* Breaks if a paused node silently loses events, or waits forever. */
-static void unread_events_of_a_removed_group_are_one_gap(void **state UNUSED)
+FIXTURE_TEST(unread_events_of_a_removed_group_are_one_gap)
 {
     assert_int_equal(at_mark(2, 11), WAITS);
     follow(1, 3);
@@ -66,7 +68,7 @@ static void unread_events_of_a_removed_group_are_one_gap(void **state UNUSED)
     assert_int_equal(at_mark(2, 12), PASSES);
 }
 
-static void a_group_that_no_map_showed_is_a_gap(void **state UNUSED)
+FIXTURE_TEST(a_group_that_no_map_showed_is_a_gap)
 {
     follow(2, 4);
     assert_int_equal(at_mark(3, 5), 3);
@@ -74,7 +76,7 @@ static void a_group_that_no_map_showed_is_a_gap(void **state UNUSED)
 
 /* Breaks if a new group is mistaken for a removed one, so that its events
  * arrive out of order. */
-static void a_group_of_a_later_map_is_waited_for(void **state UNUSED)
+FIXTURE_TEST(a_group_of_a_later_map_is_waited_for)
 {
     assert_int_equal(at_mark(3, 5), WAITS);
     follow(3, 4);
@@ -84,7 +86,7 @@ static void a_group_of_a_later_map_is_waited_for(void **state UNUSED)
 }
 
 /* Breaks if notifications cause periodic traffic to idle groups. */
-static void only_an_unknown_position_is_probed(void **state UNUSED)
+FIXTURE_TEST(only_an_unknown_position_is_probed)
 {
     follow(3, 4);
     now.ms += FEED_STALE_MS;
@@ -99,7 +101,7 @@ static void only_an_unknown_position_is_probed(void **state UNUSED)
 
 /* Breaks if replies pile up during a slow delivery, or if events that are
  * queued for delivery count as lost when their group is removed. */
-static void taken_rows_count_as_read_but_pause_the_group(void **state UNUSED)
+FIXTURE_TEST(taken_rows_count_as_read_but_pause_the_group)
 {
     struct feed_group *g = &feed.groups[1];
     struct buf rows;
@@ -118,7 +120,7 @@ static void taken_rows_count_as_read_but_pause_the_group(void **state UNUSED)
 }
 
 /* Breaks if a group without a leader blocks SUBSCRIBE forever. */
-static void the_wait_for_positions_is_limited(void **state UNUSED)
+FIXTURE_TEST(the_wait_for_positions_is_limited)
 {
     assert_false(feed_has_started(&feed, now));
     assert_true(feed_has_started(&feed, instant_add(now, MS(FEED_STALE_MS))));
@@ -126,20 +128,4 @@ static void the_wait_for_positions_is_limited(void **state UNUSED)
     assert_true(feed_has_started(&feed, now));
     feed_stop(&feed);
     assert_false(feed_has_started(&feed, now));
-}
-
-#define POSITIONS(test) cmocka_unit_test_setup_teardown(test, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        POSITIONS(a_group_that_was_read_to_its_end_is_no_gap),
-        POSITIONS(unread_events_of_a_removed_group_are_one_gap),
-        POSITIONS(a_group_that_no_map_showed_is_a_gap),
-        POSITIONS(a_group_of_a_later_map_is_waited_for),
-        POSITIONS(only_an_unknown_position_is_probed),
-        POSITIONS(taken_rows_count_as_read_but_pause_the_group),
-        POSITIONS(the_wait_for_positions_is_limited),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

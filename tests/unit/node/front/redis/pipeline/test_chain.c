@@ -1,9 +1,5 @@
 /* test_chain.c - which writes of a connection are sent, and what they name. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pipeline/chain.h"
 
@@ -51,7 +47,9 @@ static bool answer(struct sent *w, enum status status)
     return resumes;
 }
 
-static void a_write_names_the_last_in_flight_to_its_group(void **state UNUSED)
+#define CHAIN_TEST(f) TEST_WITH(f, begin, NULL)
+
+CHAIN_TEST(a_write_names_the_last_in_flight_to_its_group)
 {
     assert_int_equal(send_to(1)->session.after, 0);
     assert_int_equal(send_to(2)->session.after, 0);
@@ -62,7 +60,7 @@ static void a_write_names_the_last_in_flight_to_its_group(void **state UNUSED)
 
 /* Breaks if a resent write names a later one, so that neither ever runs, or if
  * an acknowledgment lets the later one run first. */
-static void a_broken_chain_drains_before_the_resend(void **state UNUSED)
+CHAIN_TEST(a_broken_chain_drains_before_the_resend)
 {
     struct sent *first = send_to(1), *second = send_to(1);
 
@@ -76,7 +74,7 @@ static void a_broken_chain_drains_before_the_resend(void **state UNUSED)
 }
 
 /* Breaks if a write to a moved key cannot name the one before it. */
-static void another_map_or_identity_waits(void **state UNUSED)
+CHAIN_TEST(another_map_or_identity_waits)
 {
     struct sent *w = send_to(1);
 
@@ -87,7 +85,7 @@ static void another_map_or_identity_waits(void **state UNUSED)
 }
 
 /* Breaks if a whole pipeline is logged again for each write that succeeds. */
-static void a_refusal_by_the_log_starts_a_window(void **state UNUSED)
+CHAIN_TEST(a_refusal_by_the_log_starts_a_window)
 {
     assert_false(answer(send_to(1), STATUS_BUSY));
     for (unsigned i = 0; i < CHAIN_WINDOW_MIN; i++)
@@ -99,16 +97,4 @@ static void a_refusal_by_the_log_starts_a_window(void **state UNUSED)
     assert_false(admits(1));
 }
 
-#define CHAIN_TEST(f) cmocka_unit_test_setup(f, begin)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CHAIN_TEST(a_write_names_the_last_in_flight_to_its_group),
-        CHAIN_TEST(a_broken_chain_drains_before_the_resend),
-        CHAIN_TEST(another_map_or_identity_waits),
-        CHAIN_TEST(a_refusal_by_the_log_starts_a_window),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, begin);
-}
+TEST_GROUP(NULL, begin)

@@ -75,8 +75,10 @@ static unsigned moved_at(const char *command)
     return 0;
 }
 
+#define FIXTURE_TEST(f) TEST_WITH(f, begin, end)
+
 /* Breaks if a client is sent to a node that is of no use to it. */
-static void the_target_is_a_settled_and_reachable_leader(void **state UNUSED)
+FIXTURE_TEST(the_target_is_a_settled_and_reachable_leader)
 {
     assert_false(moved_at("GET b"));
     suspected = true;
@@ -96,7 +98,7 @@ static void the_target_is_a_settled_and_reachable_leader(void **state UNUSED)
 }
 
 /* Breaks if a client gets a MOVED that it cannot follow. */
-static void other_commands_and_clients_are_served(void **state UNUSED)
+FIXTURE_TEST(other_commands_and_clients_are_served)
 {
     assert_false(moved_at("MGET a c"));
     client->port = REDIS_PORT_ORDINARY;
@@ -116,14 +118,14 @@ static void other_commands_and_clients_are_served(void **state UNUSED)
 }
 
 /* Breaks if a pipeline is split needlessly, or its client never learns. */
-static void a_pipeline_is_redirected_late(void **state UNUSED)
+FIXTURE_TEST(a_pipeline_is_redirected_late)
 {
     client->seen = 1000;
     assert_int_equal(moved_at("GET c"), REDIRECT_OVERDUE);
 }
 
 /* Breaks if a later command runs before the redirected one is resent. */
-static void nothing_overtakes_a_redirected_command(void **state UNUSED)
+FIXTURE_TEST(nothing_overtakes_a_redirected_command)
 {
     assert_true(moved_at("GET c"));
     client->pipeline.input = slice_str("INCR b\r\nINCR c\r\n");
@@ -142,17 +144,4 @@ static void nothing_overtakes_a_redirected_command(void **state UNUSED)
     assert_false(moved_at("GET c"));
     suspected = false;
     assert_int_equal(moved_at("GET c"), REDIRECT_EVERY);
-}
-
-#define REDIRECTS(test) cmocka_unit_test_setup_teardown(test, begin, end)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        REDIRECTS(the_target_is_a_settled_and_reachable_leader),
-        REDIRECTS(other_commands_and_clients_are_served),
-        REDIRECTS(a_pipeline_is_redirected_late),
-        REDIRECTS(nothing_overtakes_a_redirected_command),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

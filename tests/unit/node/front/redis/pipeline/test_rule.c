@@ -1,9 +1,5 @@
 /* test_rule.c - which pipelines are sent as one batch. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pipeline/rule.h"
 
@@ -34,7 +30,7 @@ static bool batches(bool ordered, const char *steps, unsigned times)
 
 /* Breaks if pipelines of independent commands are batched, which would send
  * them all through one transaction coordinator. */
-static void commands_that_never_wait_go_by_themselves(void **state UNUSED)
+TEST(commands_that_never_wait_go_by_themselves)
 {
     static const char *const mixes[] = {"wa wB", "ra rB r*", "wa rb wC rD",
                                         "sa sb", "w* s*", "m-"};
@@ -44,7 +40,7 @@ static void commands_that_never_wait_go_by_themselves(void **state UNUSED)
 }
 
 /* Breaks if a pipeline of dependent commands costs one commit per command. */
-static void each_kind_of_wait_leads_to_a_batch(void **state UNUSED)
+TEST(each_kind_of_wait_leads_to_a_batch)
 {
     static const char *const mixes[] = {"sa sB", "sa rb", "sa wb", "wa m-",
                                         "ra wa", "ra w*", "r* wa", "wa w*"};
@@ -55,14 +51,14 @@ static void each_kind_of_wait_leads_to_a_batch(void **state UNUSED)
     }
 }
 
-static void a_round_needs_more_waits_than_a_group(void **state UNUSED)
+TEST(a_round_needs_more_waits_than_a_group)
 {
     assert_true(batches(false, "ra wa rb wb", 1));
     assert_false(batches(false, "ra wa rB wB", 1));
     assert_true(batches(false, "ra wa rB wB", 2));
 }
 
-static void on_an_ordered_connection_all_commands_wait(void **state UNUSED)
+TEST(on_an_ordered_connection_all_commands_wait)
 {
     assert_true(batches(true, "wa wB wc", 1));
     assert_true(batches(true, "ra rB rc", 1));
@@ -83,22 +79,9 @@ static bool batches_writes(size_t bytes, unsigned groups)
     return wanted;
 }
 
-static void large_writes_avoid_the_coordinator(void **state UNUSED)
+TEST(large_writes_avoid_the_coordinator)
 {
     assert_true(batches_writes(20 << 10, 2));
     assert_false(batches_writes(100 << 10, 2));
     assert_true(batches_writes(100 << 10, 1));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(commands_that_never_wait_go_by_themselves),
-        cmocka_unit_test(each_kind_of_wait_leads_to_a_batch),
-        cmocka_unit_test(a_round_needs_more_waits_than_a_group),
-        cmocka_unit_test(on_an_ordered_connection_all_commands_wait),
-        cmocka_unit_test(large_writes_avoid_the_coordinator),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_broadcast_message.c - encoding broadcasts between frontends, and merging
  * their replies. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/broadcast_message.h"
 
@@ -25,7 +21,7 @@ static void one_row(struct buf *b, enum broadcast_message_kind kind,
 }
 
 /* Breaks if the wire format differs between releases. */
-static void the_format_is_fixed_and_truncation_fails(void **state UNUSED)
+TEST(the_format_is_fixed_and_truncation_fails)
 {
     static const char bytes[] = "\1\0\0\0\1\0\0\0\11\0\0\0\0\0\0\0"
                                 "\2\3\0\0\1\0\0\0\2\0\0\0chi";
@@ -49,7 +45,7 @@ static void the_format_is_fixed_and_truncation_fails(void **state UNUSED)
 }
 
 /* Breaks if a message is checked against the rights of another keyspace. */
-static void a_named_keyspace_is_sent_as_its_id(void **state UNUSED)
+TEST(a_named_keyspace_is_sent_as_its_id)
 {
     static const char bytes[] = "\0\377\0\0\1\0\0\0\2\0\0\0\7\0\0\200chi";
     const unsigned database = BROADCAST_MESSAGE_DATABASES + 0x80000007u;
@@ -76,7 +72,7 @@ static void a_named_keyspace_is_sent_as_its_id(void **state UNUSED)
 }
 
 /* Breaks if a value from a peer indexes past the end of a table. */
-static void rows_that_make_no_sense_are_refused(void **state UNUSED)
+TEST(rows_that_make_no_sense_are_refused)
 {
     static const uint8_t filler[CHANNEL_BYTES_MAX + 1];
     const struct {
@@ -105,7 +101,7 @@ static void rows_that_make_no_sense_are_refused(void **state UNUSED)
 
 /* Breaks if one node's receivers are not counted, or the merged list of names
  * is unbounded. */
-static void answers_add_up_to_a_bound(void **state UNUSED)
+TEST(answers_add_up_to_a_bound)
 {
     static const uint8_t name[CHANNEL_BYTES_MAX];
     struct buf a = {0}, b = {0}, names = {0}, all = {0};
@@ -138,15 +134,4 @@ static void answers_add_up_to_a_bound(void **state UNUSED)
     buf_release(&b);
     buf_release(&names);
     buf_release(&all);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_format_is_fixed_and_truncation_fails),
-        cmocka_unit_test(a_named_keyspace_is_sent_as_its_id),
-        cmocka_unit_test(rows_that_make_no_sense_are_refused),
-        cmocka_unit_test(answers_add_up_to_a_bound),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

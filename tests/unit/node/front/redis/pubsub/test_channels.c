@@ -1,9 +1,5 @@
 /* test_channels.c - the table of subscriptions. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/core/budget.h"
 #include "node/front/redis/pubsub/channels.h"
@@ -18,7 +14,7 @@ static unsigned listeners(const struct channels *t, enum space space,
 
 /* Breaks if a message is delivered twice or to the wrong kind of subscription,
  * or channel names are never freed. */
-static void a_name_is_there_while_somebody_listens(void **state UNUSED)
+TEST(a_name_is_there_while_somebody_listens)
 {
     struct subscriber ann = {0}, bob = {0};
     struct channels t;
@@ -46,7 +42,7 @@ static void a_name_is_there_while_somebody_listens(void **state UNUSED)
 
 /* Breaks if a subscription is not recognized as needing keyspace notifications,
  * so that none are fetched from the groups. */
-static void names_that_may_be_of_keys_are_known(void **state UNUSED)
+TEST(names_that_may_be_of_keys_are_known)
 {
     static const char *const may[] = {"*", "__*", "__key*__:*", "[_]_keyspace*",
                                       "__keyevent@3__:set", "\\_?keyspace@*"};
@@ -62,7 +58,7 @@ static void names_that_may_be_of_keys_are_known(void **state UNUSED)
 }
 
 /* Breaks if subscriptions can use unlimited memory. */
-static void there_is_only_so_much_room(void **state UNUSED)
+TEST(there_is_only_so_much_room)
 {
     struct channels t;
 
@@ -72,14 +68,4 @@ static void there_is_only_so_much_room(void **state UNUSED)
     assert_true(channels_have_room(&t, SPACE_CHANNELS, PATTERNS_MAX + 1, 0));
     assert_false(channels_have_room(&t, SPACE_CHANNELS, 1,
                                     budget(BUDGET_SUBSCRIPTIONS)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_name_is_there_while_somebody_listens),
-        cmocka_unit_test(names_that_may_be_of_keys_are_known),
-        cmocka_unit_test(there_is_only_so_much_room),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

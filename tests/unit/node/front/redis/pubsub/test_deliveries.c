@@ -1,10 +1,7 @@
 /* test_deliveries.c - message delivery is spread over event loop iterations. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
 #include <stdio.h>
-#include <cmocka.h>
+
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/interest.h"
 #include "node/front/redis/pubsub/notify_flags.h"
@@ -61,9 +58,110 @@ static unsigned times(const struct redis_client *c, const char *text)
     return n;
 }
 
+static void add_peer(void)
+{
+    static struct map_node nodes[] = {{.id = 1}, {.id = 2}};
+
+    staged.node.id = 1;
+    staged.node.started_ms = staged.now.ms;
+    staged.map.nodes = nodes;
+    staged.map.n_nodes = 2;
+    staged.map.level = LEVEL_OF_CHANNEL_FILTERS;
+}
+
+/* Breaks if SUBSCRIBE returns, or a later command runs, while a publisher may
+ * skip this node; or if pipelined subscriptions wait for each other. */
+STAGED_TEST(subscribe_waits_for_a_silent_publisher)
+{
+    struct redis_client *c = staged_client();
+
+    add_peer();
+    assert_true(staged_says(c, "subscribe a\r\n"));
+    assert_true(staged_says(c, "subscribe b\r\n"));
+    assert_false(staged_says(c, "ping\r\n"));
+    staged_turn();
+    staged_turn();
+    staged_hears(c, "");
+    staged.now.ms += INTEREST_GRANT_MS;
+    redis_reporter_tick(staged.door);
+    staged_turn();
+    staged_hears(c, "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n"
+                    "*3\r\n$9\r\nsubscribe\r\n$1\r\nb\r\n:2\r\n");
+    assert_false(c->conn->paused);
+}
+
+/* Publishes a commit's message, and returns the number of frames sent. */
+static unsigned commit(struct message_mark mark, struct message_mark after)
+{
+    const struct effect e = {.publish = {.mark = mark, .after = after}};
+
+    staged.mailed = 0;
+    redis_publish_begin(staged.door, &e);
+    redis_publish(staged.door, 0, false, slice_str("c"), slice_str("m"));
+    redis_publish_end(staged.door, &e);
+    staged_turn();
+    return staged.mailed;
+}
+
+static void add_peer_without_subscribers(void)
+{
+    uint8_t lease[10] = {INTEREST_KIND, 3};
+
+    add_peer();
+    put_u64(lease + 2, staged.now.ms);
+    assert_true(redis_on_peer_message(&staged.loop, 2, slice_of(lease, 10)));
+}
+
+/* Breaks if a skipped node never gets a mark that a later message waits for. */
+STAGED_TEST(a_skipped_mark_is_sent_when_it_is_needed)
+{
+    const uint64_t n = (node_wall_ms() + 3600000) * 1000;
+    const struct message_mark none = {0}, first = {1, 0, n};
+
+    add_peer_without_subscribers();
+    assert_int_equal(commit(first, none), 1); /* renews the lease */
+    assert_int_equal(commit((struct message_mark){1, 1, n + 1}, none), 0);
+    /* Its own earlier mark, its marks, and the awaited one. */
+    assert_int_equal(commit((struct message_mark){1, 1, n + 2}, first), 3);
+    assert_int_equal(commit((struct message_mark){1, 1, n + 3}, first), 1);
+}
+
+/* Breaks if a node that starts or stops drops a message. */
+STAGED_TEST(messages_wait_for_the_links)
+{
+    add_peer_without_subscribers();
+    staged.lacks_links = true;
+    assert_int_equal(commit((struct message_mark){0}, (struct message_mark){0}),
+                     0);
+    assert_true(redis_frontend.owes(&staged.loop));
+    staged.lacks_links = false;
+    redis_broadcast_steady_tick(staged.door);
+    assert_int_equal(staged.mailed, 1); /* renews the lease */
+    assert_false(redis_frontend.owes(&staged.loop));
+}
+
+/* Breaks if SUBSCRIBE returns before publishers can reach the node, or if a
+ * dead node blocks it forever. */
+STAGED_TEST(subscribe_waits_for_the_links_for_a_while)
+{
+    struct redis_client *c = staged_client();
+    unsigned ms = 0;
+
+    add_peer();
+    staged.lacks_links = true;
+    assert_true(staged_says(c, "subscribe a\r\n"));
+    for (; !c->conn->out.size && ms < 9000; ms += 100) {
+        staged.now.ms += 100;
+        redis_broadcast_steady_tick(staged.door);
+        redis_reporter_tick(staged.door);
+        staged_turn();
+    }
+    assert_in_range(ms, 3000, 4200);
+}
+
 /* This test and the next three break if pattern matching blocks the event loop,
  * and thus its heartbeats, for seconds. */
-static void matching_many_patterns_yields(void **state UNUSED)
+STAGED_TEST(matching_many_patterns_yields)
 {
     enum { PATTERNS = 20000, MESSAGES = 30 };
     struct redis_client *many = staged_client(), *from = staged_client();
@@ -90,7 +188,7 @@ static void matching_many_patterns_yields(void **state UNUSED)
     assert_int_equal(times(from, ":1\r\n"), MESSAGES);
 }
 
-static void one_slow_match_yields(void **state UNUSED)
+STAGED_TEST(one_slow_match_yields)
 {
     struct redis_client *slow = listens_slowly(), *from = staged_client();
 
@@ -102,7 +200,7 @@ static void one_slow_match_yields(void **state UNUSED)
     assert_int_equal(times(slow, "pmessage"), 1);
 }
 
-static void listing_channels_yields(void **state UNUSED)
+STAGED_TEST(listing_channels_yields)
 {
     struct redis_client *c = staged_client(), *from = staged_client();
 
@@ -132,7 +230,7 @@ static void tell_of(const char *const *keys, unsigned n)
     buf_release(&value);
 }
 
-static void notifications_yield(void **state UNUSED)
+STAGED_TEST(notifications_yield_to_other_work)
 {
     struct redis_client *slow = listens_slowly(), *c = staged_client();
 
@@ -158,7 +256,7 @@ static void notifications_yield(void **state UNUSED)
 
 /* Breaks if a freed pattern is accessed, or a client that resubscribes gets a
  * message twice. */
-static void listeners_come_and_go_meanwhile(void **state UNUSED)
+STAGED_TEST(listeners_come_and_go_meanwhile)
 {
     struct redis_client *again = says(staged_client(), "psubscribe a*\r\n");
     struct redis_client *slow = listens_slowly(), *from = staged_client();
@@ -177,7 +275,7 @@ static void listeners_come_and_go_meanwhile(void **state UNUSED)
 
 /* Breaks if queries from clients that have disconnected pile up without
  * limit. */
-static void what_clients_ask_meanwhile_is_bounded(void **state UNUSED)
+STAGED_TEST(what_clients_ask_meanwhile_is_bounded)
 {
     struct redis_client *c = staged_client();
     struct buf b = {0};
@@ -207,7 +305,7 @@ static void what_clients_ask_meanwhile_is_bounded(void **state UNUSED)
 
 /* Breaks if a slow node, for which publishers no longer wait, queues incoming
  * messages without limit. */
-static void what_other_nodes_send_meanwhile_is_bounded(void **state UNUSED)
+STAGED_TEST(what_other_nodes_send_meanwhile_is_bounded)
 {
     enum { SIZE = 15 << 20, MANY = 20 };
     struct buf text = {0}, b = {0};
@@ -256,7 +354,7 @@ static struct redis_client *publish_large(void)
 }
 
 /* Breaks if one large message disconnects subscribers that read promptly. */
-static void a_large_message_waits_for_room(void **state UNUSED)
+STAGED_TEST(a_large_message_waits_for_room)
 {
     struct redis_client *from = publish_large();
 
@@ -273,7 +371,7 @@ static void a_large_message_waits_for_room(void **state UNUSED)
 
 /* Breaks if subscribers that do not read block all messages forever, or the
  * wrong subscribers are disconnected. */
-static void stalled_subscribers_are_disconnected(void **state UNUSED)
+STAGED_TEST(stalled_subscribers_are_disconnected)
 {
     struct redis_client *from = publish_large();
 
@@ -292,126 +390,4 @@ static void stalled_subscribers_are_disconnected(void **state UNUSED)
     staged_turn();
     staged_hears(from, ":6\r\n");
     assert_true(staged.conns[LISTENERS - 1].closed);
-}
-
-static void add_peer(void)
-{
-    static struct map_node nodes[] = {{.id = 1}, {.id = 2}};
-
-    staged.node.id = 1;
-    staged.node.started_ms = staged.now.ms;
-    staged.map.nodes = nodes;
-    staged.map.n_nodes = 2;
-    staged.map.level = LEVEL_OF_CHANNEL_FILTERS;
-}
-
-/* Breaks if SUBSCRIBE returns, or a later command runs, while a publisher may
- * skip this node; or if pipelined subscriptions wait for each other. */
-static void subscribe_waits_for_a_silent_publisher(void **state UNUSED)
-{
-    struct redis_client *c = staged_client();
-
-    add_peer();
-    assert_true(staged_says(c, "subscribe a\r\n"));
-    assert_true(staged_says(c, "subscribe b\r\n"));
-    assert_false(staged_says(c, "ping\r\n"));
-    staged_turn();
-    staged_turn();
-    staged_hears(c, "");
-    staged.now.ms += INTEREST_GRANT_MS;
-    redis_reporter_tick(staged.door);
-    staged_turn();
-    staged_hears(c, "*3\r\n$9\r\nsubscribe\r\n$1\r\na\r\n:1\r\n"
-                    "*3\r\n$9\r\nsubscribe\r\n$1\r\nb\r\n:2\r\n");
-    assert_false(c->conn->paused);
-}
-
-/* Publishes a commit's message, and returns the number of frames sent. */
-static unsigned commit(struct message_mark mark, struct message_mark after)
-{
-    const struct effect e = {.publish = {.mark = mark, .after = after}};
-
-    staged.mailed = 0;
-    redis_publish_begin(staged.door, &e);
-    redis_publish(staged.door, 0, false, slice_str("c"), slice_str("m"));
-    redis_publish_end(staged.door, &e);
-    staged_turn();
-    return staged.mailed;
-}
-
-static void add_peer_without_subscribers(void)
-{
-    uint8_t lease[10] = {INTEREST_KIND, 3};
-
-    add_peer();
-    put_u64(lease + 2, staged.now.ms);
-    assert_true(redis_on_peer_message(&staged.loop, 2, slice_of(lease, 10)));
-}
-
-/* Breaks if a skipped node never gets a mark that a later message waits for. */
-static void a_skipped_mark_is_sent_when_it_is_needed(void **state UNUSED)
-{
-    const uint64_t n = (node_wall_ms() + 3600000) * 1000;
-    const struct message_mark none = {0}, first = {1, 0, n};
-
-    add_peer_without_subscribers();
-    assert_int_equal(commit(first, none), 1); /* renews the lease */
-    assert_int_equal(commit((struct message_mark){1, 1, n + 1}, none), 0);
-    /* Its own earlier mark, its marks, and the awaited one. */
-    assert_int_equal(commit((struct message_mark){1, 1, n + 2}, first), 3);
-    assert_int_equal(commit((struct message_mark){1, 1, n + 3}, first), 1);
-}
-
-/* Breaks if a node that starts or stops drops a message. */
-static void messages_wait_for_the_links(void **state UNUSED)
-{
-    add_peer_without_subscribers();
-    staged.lacks_links = true;
-    assert_int_equal(commit((struct message_mark){0}, (struct message_mark){0}),
-                     0);
-    assert_true(redis_frontend.owes(&staged.loop));
-    staged.lacks_links = false;
-    redis_broadcast_steady_tick(staged.door);
-    assert_int_equal(staged.mailed, 1); /* renews the lease */
-    assert_false(redis_frontend.owes(&staged.loop));
-}
-
-/* Breaks if SUBSCRIBE returns before publishers can reach the node, or if a
- * dead node blocks it forever. */
-static void subscribe_waits_for_the_links_for_a_while(void **state UNUSED)
-{
-    struct redis_client *c = staged_client();
-    unsigned ms = 0;
-
-    add_peer();
-    staged.lacks_links = true;
-    assert_true(staged_says(c, "subscribe a\r\n"));
-    for (; !c->conn->out.size && ms < 9000; ms += 100) {
-        staged.now.ms += 100;
-        redis_broadcast_steady_tick(staged.door);
-        redis_reporter_tick(staged.door);
-        staged_turn();
-    }
-    assert_in_range(ms, 3000, 4200);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        STAGED(subscribe_waits_for_a_silent_publisher),
-        STAGED(a_skipped_mark_is_sent_when_it_is_needed),
-        STAGED(messages_wait_for_the_links),
-        STAGED(subscribe_waits_for_the_links_for_a_while),
-        STAGED(matching_many_patterns_yields),
-        STAGED(one_slow_match_yields),
-        STAGED(listing_channels_yields),
-        STAGED(notifications_yield),
-        STAGED(listeners_come_and_go_meanwhile),
-        STAGED(what_clients_ask_meanwhile_is_bounded),
-        STAGED(what_other_nodes_send_meanwhile_is_bounded),
-        STAGED(a_large_message_waits_for_room),
-        STAGED(stalled_subscribers_are_disconnected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_holdback.c - causal delivery of batches of messages. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/holdback.h"
 
@@ -19,7 +14,7 @@ static int drain(void **state UNUSED)
 }
 
 /* Breaks if a batch overtakes an earlier commit's, or one of its own source. */
-static void batches_wait_for_earlier_commits(void **state UNUSED)
+TEST_WITH(batches_wait_for_earlier_commits, NULL, drain)
 {
     struct holdback_item v[] = {{{1, 0, 10}}, {{2, 0, 20}, {1, 0, 10}},
                                 {{2, 0, 21}}, {{1, 1, 30}, {2, 0, 21}}};
@@ -38,7 +33,7 @@ static void batches_wait_for_earlier_commits(void **state UNUSED)
 }
 
 /* Breaks if a lost message stops the later ones, or disturbs their order. */
-static void a_lost_message_is_given_up(void **state UNUSED)
+TEST_WITH(a_lost_message_is_given_up, NULL, drain)
 {
     struct holdback_item first = {{2, 0, 20}, {1, 0, 10}};
     struct holdback_item second = {{3, 0, 30}, {2, 0, 20}};
@@ -51,14 +46,4 @@ static void a_lost_message_is_given_up(void **state UNUSED)
     }
     assert_ptr_equal(holdback_next(&h), &first);
     assert_ptr_equal(holdback_next(&h), &second);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(batches_wait_for_earlier_commits, drain),
-        cmocka_unit_test_teardown(a_lost_message_is_given_up, drain),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

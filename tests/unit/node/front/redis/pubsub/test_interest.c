@@ -1,10 +1,5 @@
 /* test_interest.c - leases and reports between nodes, under random faults. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/interest.h"
 #include "proto/base/rng.h"
@@ -209,7 +204,7 @@ static void run(uint64_t ms, bool faults, bool exactly)
 
 /* Breaks if a message skips a confirmed subscriber, if a confirmation takes
  * longer than a lease, or if other nodes still get messages after healing. */
-static void only_nodes_without_subscribers_are_skipped(void **state UNUSED)
+TEST(only_nodes_without_subscribers_are_skipped)
 {
     for (uint64_t seed = 1; seed <= 60; seed++) {
         rng_init(&rng, seed);
@@ -225,7 +220,7 @@ static void only_nodes_without_subscribers_are_skipped(void **state UNUSED)
 }
 
 /* Breaks if a short or random frame is read beyond its end. */
-static void malformed_frames_are_rejected(void **state UNUSED)
+TEST(malformed_frames_are_rejected)
 {
     start(members, true);
     for (unsigned i = 0; i < 5000; i++) {
@@ -238,14 +233,4 @@ static void malformed_frames_are_rejected(void **state UNUSED)
             assert_true(size >= 10 && at[1] < 4);
     }
     stop(members);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_nodes_without_subscribers_are_skipped),
-        cmocka_unit_test(malformed_frames_are_rejected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,7 +17,7 @@ static int open_listening(const char *pattern)
 
 /* Breaks if a write just after CONFIG SET or SUBSCRIBE causes no notification,
  * or an earlier write causes one. */
-static void events_start_once_enabled_and_subscribed(void **state UNUSED)
+TEST(events_start_once_enabled_and_subscribed)
 {
     int fd = talk_open();
 
@@ -38,7 +38,7 @@ static void events_start_once_enabled_and_subscribed(void **state UNUSED)
 
 /* Breaks if the write that creates a database causes no notification, or a
  * command with two key events reports only one. */
-static void key_events_match_redis(void **state UNUSED)
+TEST(key_events_match_redis)
 {
     static const char *const told[] = {
         "rpush l", "lpop l", "del l", "set s", "expire s", "persist s",
@@ -60,7 +60,7 @@ static void key_events_match_redis(void **state UNUSED)
 }
 
 /* Breaks if notifications stop after a restart. */
-static void the_setting_outlasts_the_process(void **state UNUSED)
+TEST(the_setting_outlasts_the_process)
 {
     int fd = talk_open();
 
@@ -75,12 +75,4 @@ static void the_setting_outlasts_the_process(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(events_start_once_enabled_and_subscribed),
-        cmocka_unit_test(key_events_match_redis),
-        cmocka_unit_test(the_setting_outlasts_the_process),
-    };
-    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
-}
+TEST_GROUP(start_with_loops, redis_daemon_stop)

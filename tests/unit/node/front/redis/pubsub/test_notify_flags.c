@@ -1,9 +1,5 @@
 /* test_notify_flags.c - notify-keyspace-events. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/notify_flags.h"
 
@@ -16,7 +12,7 @@ static uint32_t bits_of(const char *text)
 }
 
 /* Breaks if a read-modify-write of the setting loses flags. */
-static void letters_come_back_in_the_order_of_redis(void **state UNUSED)
+TEST(letters_come_back_in_the_order_of_redis)
 {
     static const char *const pairs[][2] = {
         {"", ""}, {"KEA", "AKE"}, {"xEg", "gxE"}, {"Kdtexzhsl$g", "AK"},
@@ -35,7 +31,7 @@ static void letters_come_back_in_the_order_of_redis(void **state UNUSED)
 }
 
 /* Breaks if a key event belongs to the wrong notification class. */
-static void each_key_event_has_one_class(void **state UNUSED)
+TEST(each_key_event_has_one_class)
 {
     for (unsigned key_event = 1; key_event < KEY_EVENT_NEXT; key_event++) {
         unsigned classes = 0;
@@ -54,13 +50,4 @@ static void each_key_event_has_one_class(void **state UNUSED)
     assert_false(notify_flags_are_on(bits_of("A")) ||
                  notify_flags_are_on(bits_of("KE")));
     assert_true(notify_flags_are_on(bits_of("Ex")));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(letters_come_back_in_the_order_of_redis),
-        cmocka_unit_test(each_key_event_has_one_class),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

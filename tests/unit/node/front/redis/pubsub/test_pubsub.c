@@ -5,7 +5,7 @@ enum { LISTENERS = 12 };
 
 /* Breaks if only the subscribers on the publisher's event loop receive the
  * message or are counted. */
-static void a_message_comes_to_every_loop_in_order(void **state UNUSED)
+TEST(a_message_comes_to_every_loop_in_order)
 {
     int fd = talk_open(), all[LISTENERS];
 
@@ -32,7 +32,7 @@ static void a_message_comes_to_every_loop_in_order(void **state UNUSED)
 }
 
 /* Breaks if a RESP2 subscriber can mistake a reply for a message. */
-static void who_listens_in_resp2_does_nothing_else(void **state UNUSED)
+TEST(who_listens_in_resp2_does_nothing_else)
 {
     int fd = talk_open();
 
@@ -55,7 +55,7 @@ static void who_listens_in_resp2_does_nothing_else(void **state UNUSED)
 
 /* Breaks if a push appears inside the reply to EXEC, or before the reply to an
  * earlier command. */
-static void pushes_keep_their_place_among_replies(void **state UNUSED)
+TEST(pushes_keep_their_place_among_replies)
 {
     int fd = open_resp3();
 
@@ -73,7 +73,7 @@ static void pushes_keep_their_place_among_replies(void **state UNUSED)
 
 /* Breaks if a subscriber receives a message before the publisher's preceding
  * write is visible. */
-static void a_message_leaves_behind_the_writes_before_it(void **state UNUSED)
+TEST(a_message_leaves_behind_the_writes_before_it)
 {
     int fd = talk_open(), listener = open_resp3();
 
@@ -90,7 +90,7 @@ static void a_message_leaves_behind_the_writes_before_it(void **state UNUSED)
 }
 
 /* Breaks if suppressed replies are sent, which misaligns all later replies. */
-static void replies_can_be_turned_off_but_not_messages(void **state UNUSED)
+TEST(replies_can_be_turned_off_but_not_messages)
 {
     int fd = open_resp3();
 
@@ -104,7 +104,7 @@ static void replies_can_be_turned_off_but_not_messages(void **state UNUSED)
 }
 
 /* Breaks if one long pattern stalls an event loop on every message. */
-static void a_long_pattern_is_refused_with_those_beside_it(void **state UNUSED)
+TEST(a_long_pattern_is_refused_with_those_beside_it)
 {
     int fd = talk_open();
     char line[1100];
@@ -130,7 +130,7 @@ static void send_with_names(int fd, const char *command, unsigned n)
 
 /* Breaks if a reconnecting client cannot resubscribe to all its channels in one
  * command. */
-static void thousands_of_channels_fit_into_one_command(void **state UNUSED)
+TEST(thousands_of_channels_fit_into_one_command)
 {
     enum { MANY = 5000 };
     static const char *const commands[] = {"subscribe", "unsubscribe",
@@ -151,16 +151,4 @@ static void thousands_of_channels_fit_into_one_command(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_message_comes_to_every_loop_in_order),
-        cmocka_unit_test(who_listens_in_resp2_does_nothing_else),
-        cmocka_unit_test(pushes_keep_their_place_among_replies),
-        cmocka_unit_test(a_message_leaves_behind_the_writes_before_it),
-        cmocka_unit_test(replies_can_be_turned_off_but_not_messages),
-        cmocka_unit_test(a_long_pattern_is_refused_with_those_beside_it),
-        cmocka_unit_test(thousands_of_channels_fit_into_one_command),
-    };
-    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
-}
+TEST_GROUP(start_with_loops, redis_daemon_stop)

@@ -24,7 +24,7 @@ static int open_with(const char *login)
 
 /* Breaks if a user can use a channel without permission for the key of the same
  * name. */
-static void a_channel_is_as_the_key_of_its_name(void **state UNUSED)
+TEST(a_channel_is_as_the_key_of_its_name)
 {
     int anna = open_with("auth anna sesame\r\n");
     int nobody = open_with("auth nobody sesame\r\n");
@@ -43,7 +43,7 @@ static void a_channel_is_as_the_key_of_its_name(void **state UNUSED)
 
 /* Breaks if a pattern subscription reveals keys or messages that the user may
  * not read. */
-static void a_pattern_gives_only_what_may_be_read(void **state UNUSED)
+TEST(a_pattern_gives_only_what_may_be_read)
 {
     int root = open_with("auth root sesame\r\n");
     int anna = open_with("auth anna sesame\r\n");
@@ -60,11 +60,4 @@ static void a_pattern_gives_only_what_may_be_read(void **state UNUSED)
     talk_close(root);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_channel_is_as_the_key_of_its_name),
-        cmocka_unit_test(a_pattern_gives_only_what_may_be_read),
-    };
-    return cmocka_run_group_tests(tests, setup, stop_with_users);
-}
+TEST_GROUP(setup, stop_with_users)

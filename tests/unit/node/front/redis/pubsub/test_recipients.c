@@ -1,16 +1,11 @@
 /* test_recipients.c - the part of a batch that each node gets. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/recipients.h"
 #include "proto/map/map.h"
 
 /* Breaks if a node gets others' messages, or a count goes to the wrong row. */
-static void a_node_gets_and_counts_its_own_rows(void **state UNUSED)
+TEST(a_node_gets_and_counts_its_own_rows)
 {
     static struct map_node nodes[] = {{.id = 2}, {.id = 5}, {.id = 7}};
     static struct cluster_map map = {.nodes = nodes, .n_nodes = 3};
@@ -53,13 +48,4 @@ static void a_node_gets_and_counts_its_own_rows(void **state UNUSED)
     buf_release(&room);
     buf_release(&reply);
     buf_release(&sum);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_node_gets_and_counts_its_own_rows),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_slow_peers.c - a slow node is waited for, a silent one is not. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/pubsub/slow_peers.h"
 #include "proto/base/bytes.h"
@@ -17,7 +13,7 @@ static instant after(uint64_t ms)
 
 /* Breaks if a healthy node on a slow link is marked late, so that publishers
  * stop waiting for it and messages are lost. */
-static void who_answers_in_turn_is_not_late(void **state UNUSED)
+TEST(who_answers_in_turn_is_not_late)
 {
     const uint64_t first = UINT64_MAX - 10, last = first + 32;
     struct slow_peers l = {0};
@@ -35,7 +31,7 @@ static void who_answers_in_turn_is_not_late(void **state UNUSED)
 
 /* Breaks if a stalled node delays publishers for more than a second, or more
  * than once. */
-static void who_is_silent_is_late_until_it_answers(void **state UNUSED)
+TEST(who_is_silent_is_late_until_it_answers)
 {
     struct slow_peers l = {0};
 
@@ -51,7 +47,7 @@ static void who_is_silent_is_late_until_it_answers(void **state UNUSED)
 
 /* Breaks if the publisher of a dropped message waits as long as the node keeps
  * answering later messages. */
-static void later_answers_excuse_nothing(void **state UNUSED)
+TEST(later_answers_excuse_nothing)
 {
     struct slow_peers l = {0};
 
@@ -60,7 +56,7 @@ static void later_answers_excuse_nothing(void **state UNUSED)
 }
 
 /* Breaks if removed nodes keep table entries that new nodes need. */
-static void forgetting_a_peer_frees_its_entry(void **state UNUSED)
+TEST(forgetting_a_peer_frees_its_entry)
 {
     const uint32_t more = NODE_COUNT_MAX + 1;
     struct slow_peers l = {0};
@@ -78,7 +74,7 @@ static void forgetting_a_peer_frees_its_entry(void **state UNUSED)
 /* Publishers do not wait for a node that is suspected to be down, within limits
  * of bytes and time. Breaks if a short pause loses messages, or a long pause
  * stalls clients later. */
-static void a_suspect_is_excused_within_limits(void **state UNUSED)
+TEST(a_suspect_is_excused_within_limits)
 {
     struct slow_peers l = {0};
 
@@ -89,17 +85,4 @@ static void a_suspect_is_excused_within_limits(void **state UNUSED)
     assert_true(slow_peers_answered(&l, 2, 9, after(1100)));
     assert_false(slow_peers_owes(&l, 2, 10, after(5000), after(5000)));
     assert_true(slow_peers_excuse(&l, 2, 1, after(5000)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(who_answers_in_turn_is_not_late),
-        cmocka_unit_test(who_is_silent_is_late_until_it_answers),
-        cmocka_unit_test(later_answers_excuse_nothing),
-        cmocka_unit_test(forgetting_a_peer_frees_its_entry),
-        cmocka_unit_test(a_suspect_is_excused_within_limits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_answer.c - encoding command results as RESP2 and RESP3. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <math.h>
 #include <stdio.h>
@@ -27,7 +22,7 @@ static void is_written(struct buf *answer, const char *two, const char *three)
     buf_release(answer);
 }
 
-static void each_kind_has_its_form(void **state UNUSED)
+TEST(each_kind_has_its_form)
 {
     struct buf a = {0};
 
@@ -45,7 +40,7 @@ static void each_kind_has_its_form(void **state UNUSED)
                "=5\r\nmkd:v\r\n");
 }
 
-static void pairs_are_nested_as_each_protocol_has_them(void **state UNUSED)
+TEST(pairs_are_nested_as_each_protocol_has_them)
 {
     struct buf a = {0};
 
@@ -61,7 +56,7 @@ static void pairs_are_nested_as_each_protocol_has_them(void **state UNUSED)
 }
 
 /* Breaks if the fast path for integers differs from printf(). */
-static void doubles_have_seventeen_digits(void **state UNUSED)
+TEST(doubles_have_seventeen_digits)
 {
     static const double numbers[] = {0, -0.0, 1, -10, 0.1, 99999999999999984.0,
                                      -99999999999999984.0, 1e17, 1e300};
@@ -75,7 +70,7 @@ static void doubles_have_seventeen_digits(void **state UNUSED)
 }
 
 /* Breaks if a partial reply is written, which misaligns all later replies. */
-static void what_is_no_answer_is_one_error(void **state UNUSED)
+TEST(what_is_no_answer_is_one_error)
 {
     const char *error = "-UNKNOWN the reply cannot be read: the command may or "
                         "may not have been executed\r\n";
@@ -92,7 +87,7 @@ static void what_is_no_answer_is_one_error(void **state UNUSED)
 
 /* A long reply is encoded in pieces. Breaks if a pair that spans two pieces
  * gets two headers, or a reply with missing elements counts as complete. */
-static void pieces_go_on_where_the_last_one_ended(void **state UNUSED)
+TEST(pieces_go_on_where_the_last_one_ended)
 {
     struct buf first = {0}, last = {0}, out = {0};
     struct redis_writing w = {0}, early = {0}, late;
@@ -112,17 +107,4 @@ static void pieces_go_on_where_the_last_one_ended(void **state UNUSED)
     buf_release(&first);
     buf_release(&last);
     buf_release(&out);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_kind_has_its_form),
-        cmocka_unit_test(pairs_are_nested_as_each_protocol_has_them),
-        cmocka_unit_test(doubles_have_seventeen_digits),
-        cmocka_unit_test(what_is_no_answer_is_one_error),
-        cmocka_unit_test(pieces_go_on_where_the_last_one_ended),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

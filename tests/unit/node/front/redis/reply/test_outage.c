@@ -12,7 +12,7 @@ static void assert_code(enum status why, const char *code)
 }
 
 /* Breaks if a client repeats a write that may have been executed. */
-static void only_unexecuted_commands_get_loading(void **state UNUSED)
+ANSWERING_TEST(only_unexecuted_commands_get_loading)
 {
     staged.node.o.redis_loading = true;
     assert_begins("set b 1");
@@ -27,7 +27,7 @@ static void only_unexecuted_commands_get_loading(void **state UNUSED)
 }
 
 /* Breaks if the default changes, or a cluster client stops retrying. */
-static void other_clients_keep_their_errors(void **state UNUSED)
+ANSWERING_TEST(other_clients_keep_their_errors)
 {
     assert_code(STATUS_UNAVAILABLE, "-CLUSTERDOWN ");
     staged.node.o.redis_loading = client->over_http = true;
@@ -35,13 +35,4 @@ static void other_clients_keep_their_errors(void **state UNUSED)
     client->over_http = false;
     client->port = REDIS_PORT_CLUSTER;
     assert_code(STATUS_TIMEOUT, "-TRYAGAIN ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANSWERING(only_unexecuted_commands_get_loading),
-        ANSWERING(other_clients_keep_their_errors),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

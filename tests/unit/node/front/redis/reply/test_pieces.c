@@ -45,7 +45,7 @@ static void expect_elements(int fd, unsigned from)
 
 /* Breaks if another reply is written into the middle of a long one, or a later
  * write overtakes the long read. */
-static void long_replies_keep_their_places_in_a_pipeline(void **state UNUSED)
+TEST(long_replies_keep_their_places_in_a_pipeline)
 {
     int fd = with_list("select 0\r\n");
 
@@ -62,7 +62,7 @@ static void long_replies_keep_their_places_in_a_pipeline(void **state UNUSED)
 
 /* Breaks if the rest of a long reply is sent to a client that has disabled
  * replies or disconnected. */
-static void unwanted_pieces_are_dropped(void **state UNUSED)
+TEST(unwanted_pieces_are_dropped)
 {
     int fd = with_list("select 1\r\n"), other = talk_open();
 
@@ -77,12 +77,4 @@ static void unwanted_pieces_are_dropped(void **state UNUSED)
     talk_close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(long_replies_keep_their_places_in_a_pipeline),
-        cmocka_unit_test(unwanted_pieces_are_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, redis_daemon_start, redis_daemon_stop);
-}
+TEST_GROUP(redis_daemon_start, redis_daemon_stop)

@@ -1,9 +1,5 @@
 /* test_assignments.c - merging and bounds; test_watcher.c has the faults. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/sentinel/assignments.h"
 
@@ -32,7 +28,7 @@ static uint32_t master(const struct sentinel_assignments *a)
 }
 
 /* Breaks if sentinels that move a name at the same time disagree for good. */
-static void the_order_of_merges_does_not_matter(void **state UNUSED)
+TEST(the_order_of_merges_does_not_matter)
 {
     static const uint32_t versions[] = {5, 5, 4};
 
@@ -45,7 +41,7 @@ static void the_order_of_merges_does_not_matter(void **state UNUSED)
 }
 
 /* Breaks if a rebalance skips a restarted node, or a late report undoes it. */
-static void a_rebalance_returns_a_name_to_its_home(void **state UNUSED)
+TEST(a_rebalance_returns_a_name_to_its_home)
 {
     struct sentinel_assignments a = {0};
 
@@ -57,7 +53,7 @@ static void a_rebalance_returns_a_name_to_its_home(void **state UNUSED)
 }
 
 /* Breaks if a flood of names moves a configured one, or fills the table. */
-static void only_unlisted_names_are_dropped(void **state UNUSED)
+TEST(only_unlisted_names_are_dropped)
 {
     struct sentinel_assignments a = {0};
 
@@ -72,7 +68,7 @@ static void only_unlisted_names_are_dropped(void **state UNUSED)
 }
 
 /* Breaks if a restarted sentinel takes a name before it has any report. */
-static void an_entry_yields_until_the_first_merge(void **state UNUSED)
+TEST(an_entry_yields_until_the_first_merge)
 {
     struct sentinel_assignments a = {0}, b;
 
@@ -83,15 +79,4 @@ static void an_entry_yields_until_the_first_merge(void **state UNUSED)
     sentinel_assignments_merge(&b, slice_str(""));
     sentinel_assignments_update(&b, &view, NAME);
     assert_int_equal(b.v[0].version, 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_order_of_merges_does_not_matter),
-        cmocka_unit_test(a_rebalance_returns_a_name_to_its_home),
-        cmocka_unit_test(only_unlisted_names_are_dropped),
-        cmocka_unit_test(an_entry_yields_until_the_first_merge),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

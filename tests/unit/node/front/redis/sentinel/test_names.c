@@ -1,10 +1,6 @@
 /* test_names.c - the list of master names that clients have asked Sentinel
  * about. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -33,7 +29,7 @@ static void send_names(const struct sentinel_names *from,
 
 /* Breaks if the list of master names grows without bound, or drops a name in
  * use, whose clients then get no failover events. */
-static void the_least_recently_used_name_goes(void **state UNUSED)
+TEST(the_least_recently_used_name_goes)
 {
     static struct sentinel_names s;
 
@@ -48,7 +44,7 @@ static void the_least_recently_used_name_goes(void **state UNUSED)
 }
 
 /* Breaks if sentinels keep exchanging their full lists forever. */
-static void full_lists_converge(void **state UNUSED)
+TEST(full_lists_converge)
 {
     static struct sentinel_names a, b;
 
@@ -60,13 +56,4 @@ static void full_lists_converge(void **state UNUSED)
     assert_int_equal(a.digest, b.digest);
     for (unsigned i = 0; i < a.n; i++)
         assert_true(sentinel_names_has(&b, slice_str(a.v[i].text)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_least_recently_used_name_goes),
-        cmocka_unit_test(full_lists_converge),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

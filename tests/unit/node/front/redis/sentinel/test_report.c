@@ -1,9 +1,5 @@
 /* test_report.c - the message between sentinels. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/sentinel/report.h"
 
@@ -19,7 +15,7 @@ static enum status decode(const struct buf *b, size_t size)
 }
 
 /* Breaks if sentinels misread each other's reports. */
-static void a_report_survives_the_wire(void **state UNUSED)
+TEST(a_report_survives_the_wire)
 {
     struct buf b = {0};
 
@@ -37,7 +33,7 @@ static void a_report_survives_the_wire(void **state UNUSED)
 
 /* Breaks if a malformed message trips an assertion or is used as a table
  * index. */
-static void a_malformed_report_is_refused(void **state UNUSED)
+TEST(a_malformed_report_is_refused)
 {
     struct buf b = {0};
 
@@ -54,7 +50,7 @@ static void a_malformed_report_is_refused(void **state UNUSED)
 }
 
 /* Breaks if a peer can make the decoder write past the list of nodes. */
-static void a_report_of_too_many_nodes_is_refused(void **state UNUSED)
+TEST(a_report_of_too_many_nodes_is_refused)
 {
     struct sentinel_report empty = sent;
     struct buf b = {0};
@@ -73,7 +69,7 @@ static void a_report_of_too_many_nodes_is_refused(void **state UNUSED)
     buf_release(&b);
 }
 
-static void assignments_precede_the_names(void **state UNUSED)
+TEST(assignments_precede_the_names)
 {
     struct sentinel_report r = sent;
     struct buf b = {0};
@@ -88,15 +84,4 @@ static void assignments_precede_the_names(void **state UNUSED)
     assert_true(slice_equal(got.assignments, r.assignments));
     assert_int_equal(names.size, 7);
     buf_release(&b);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_report_survives_the_wire),
-        cmocka_unit_test(a_malformed_report_is_refused),
-        cmocka_unit_test(a_report_of_too_many_nodes_is_refused),
-        cmocka_unit_test(assignments_precede_the_names),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_view.c - which node is chosen for a master name. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <stdio.h>
 
@@ -29,8 +25,19 @@ static uint32_t choose(const char *states, unsigned number)
     return node ? node->id : 0;
 }
 
+/* Breaks if a client's connections get different masters. */
+TEST(only_the_address_identifies_a_client)
+{
+    uint32_t (*hash)(const char *) = sentinel_view_hash_host;
+
+    assert_int_equal(hash("127.0.0.2:1"), hash("[::ffff:127.0.0.2]:2"));
+    assert_int_not_equal(hash("127.0.0.2:1"), hash("127.0.0.3:1"));
+    assert_int_equal(hash("[::1]:1"), hash("[::1]:2"));
+    assert_int_not_equal(hash("[::1]:1"), hash("[::2]:1"));
+}
+
 /* Breaks if one node gets the clients of all applications. */
-static void names_spread_evenly(void **state UNUSED)
+TEST(names_spread_evenly)
 {
     unsigned counts[6] = {0};
 
@@ -41,7 +48,7 @@ static void names_spread_evenly(void **state UNUSED)
 }
 
 /* Breaks if a failure also disconnects the clients of healthy nodes. */
-static void only_the_names_of_a_failed_node_move(void **state UNUSED)
+TEST(only_the_names_of_a_failed_node_move)
 {
     for (unsigned i = 0; i < NAMES; i++) {
         uint32_t before = choose("5555", i), after = choose("5055", i);
@@ -52,7 +59,7 @@ static void only_the_names_of_a_failed_node_move(void **state UNUSED)
 
 /* Breaks if clients are sent to a drained node despite a better one, or to no
  * node although one is serving. */
-static void a_worse_node_is_only_a_last_resort(void **state UNUSED)
+TEST(a_worse_node_is_only_a_last_resort)
 {
     for (unsigned i = 0; i < 100; i++) {
         assert_int_equal(choose("01235", i), 5);
@@ -64,7 +71,7 @@ static void a_worse_node_is_only_a_last_resort(void **state UNUSED)
 }
 
 /* Breaks if sentinels of two releases disagree during an upgrade. */
-static void the_choice_is_the_same_in_every_release(void **state UNUSED)
+TEST(the_choice_is_the_same_in_every_release)
 {
     char chosen[13] = "";
 
@@ -74,7 +81,7 @@ static void the_choice_is_the_same_in_every_release(void **state UNUSED)
 }
 
 /* Breaks if adding or removing the last node does not count as a change. */
-static void views_of_different_sizes_differ(void **state UNUSED)
+TEST(views_of_different_sizes_differ)
 {
     struct sentinel_node nodes[] = {{.id = 1}, {.id = 2}};
     const struct sentinel_view one = {.nodes = nodes, .n = 1},
@@ -83,28 +90,4 @@ static void views_of_different_sizes_differ(void **state UNUSED)
     assert_true(sentinel_view_equal(&two, &two));
     assert_false(sentinel_view_equal(&one, &two));
     assert_false(sentinel_view_equal(&two, &one));
-}
-
-/* Breaks if a client's connections get different masters. */
-static void only_the_address_identifies_a_client(void **state UNUSED)
-{
-    uint32_t (*hash)(const char *) = sentinel_view_hash_host;
-
-    assert_int_equal(hash("127.0.0.2:1"), hash("[::ffff:127.0.0.2]:2"));
-    assert_int_not_equal(hash("127.0.0.2:1"), hash("127.0.0.3:1"));
-    assert_int_equal(hash("[::1]:1"), hash("[::1]:2"));
-    assert_int_not_equal(hash("[::1]:1"), hash("[::2]:1"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(only_the_address_identifies_a_client),
-        cmocka_unit_test(names_spread_evenly),
-        cmocka_unit_test(only_the_names_of_a_failed_node_move),
-        cmocka_unit_test(a_worse_node_is_only_a_last_resort),
-        cmocka_unit_test(the_choice_is_the_same_in_every_release),
-        cmocka_unit_test(views_of_different_sizes_differ),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_watcher.c - three sentinels on a simulated network. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/front/redis/sentinel/watcher.h"
 
@@ -136,7 +132,7 @@ static void start(unsigned level)
 
 /* Breaks if a crash loop moves clients back and forth, or the restarted
  * sentinel disagrees with the others. */
-static void a_name_returns_only_after_the_hold(void **state UNUSED)
+TEST(a_name_returns_only_after_the_hold)
 {
     start(LEVEL_OF_SENTINEL);
     for (unsigned i = 0; i < 3; i++) {
@@ -153,7 +149,7 @@ static void a_name_returns_only_after_the_hold(void **state UNUSED)
 
 /* Breaks if a node resumes after a pause and claims master names that have
  * moved. */
-static void a_paused_node_knows_that_it_was_away(void **state UNUSED)
+TEST(a_paused_node_knows_that_it_was_away)
 {
     start(LEVEL_OF_SENTINEL);
     members[0].paused = true;
@@ -172,7 +168,7 @@ static void a_paused_node_knows_that_it_was_away(void **state UNUSED)
 
 /* Breaks if a partitioned sentinel considers the others dead and reports itself
  * as master. */
-static void a_cut_off_sentinel_names_nobody(void **state UNUSED)
+TEST(a_cut_off_sentinel_names_nobody)
 {
     start(LEVEL_OF_SENTINEL);
     members[2].cut[0] = true;
@@ -194,7 +190,7 @@ static void a_cut_off_sentinel_names_nobody(void **state UNUSED)
 
 /* Breaks if the sentinels at the two ends of a broken link report different
  * masters. */
-static void one_broken_link_moves_no_name(void **state UNUSED)
+TEST(one_broken_link_moves_no_name)
 {
     start(LEVEL_OF_SENTINEL);
     members[0].cut[1] = true;
@@ -207,7 +203,7 @@ static void one_broken_link_moves_no_name(void **state UNUSED)
 
 /* Breaks if clients stay on an unfit node, or are disconnected from a node that
  * still serves. */
-static void an_unfit_node_gives_up_its_names(void **state UNUSED)
+TEST(an_unfit_node_gives_up_its_names)
 {
     for (unsigned fault = 0; fault < 3; fault++) {
         start(LEVEL_OF_SENTINEL);
@@ -221,7 +217,7 @@ static void an_unfit_node_gives_up_its_names(void **state UNUSED)
 }
 
 /* Breaks if a stall of shared storage needlessly disconnects every client. */
-static void clients_stay_while_no_node_serves(void **state UNUSED)
+TEST(clients_stay_while_no_node_serves)
 {
     start(LEVEL_OF_SENTINEL);
     members[0].hung = members[1].hung = members[2].hung = true;
@@ -237,7 +233,7 @@ static void clients_stay_while_no_node_serves(void **state UNUSED)
 
 /* Breaks if, after a quick rolling restart, a master name moves again each time
  * a restarted node becomes eligible. */
-static void a_rolling_restart_leaves_names_settled(void **state UNUSED)
+TEST(a_rolling_restart_leaves_names_settled)
 {
     start(LEVEL_OF_SENTINEL);
     for (unsigned i = NODES; i-- > 0;) {
@@ -252,7 +248,7 @@ static void a_rolling_restart_leaves_names_settled(void **state UNUSED)
 
 /* Breaks if the first node to get a Sentinel port considers itself
  * partitioned. */
-static void nodes_without_the_port_count_as_reached(void **state UNUSED)
+TEST(nodes_without_the_port_count_as_reached)
 {
     start(LEVEL_OF_SENTINEL);
     release(NULL);
@@ -263,7 +259,7 @@ static void nodes_without_the_port_count_as_reached(void **state UNUSED)
 
 /* Breaks if a mixed-version cluster has no failover, or `upgrade` moves
  * clients. */
-static void below_level_7_connections_decide(void **state UNUSED)
+TEST(below_level_7_connections_decide)
 {
     start(LEVEL_OF_SENTINEL - 1);
     members[0].dead = true;
@@ -278,7 +274,7 @@ static void below_level_7_connections_decide(void **state UNUSED)
 }
 
 /* Breaks if a name leaves a healthy node: clients would repeat writes. */
-static void a_name_stays_after_any_fault(void **state UNUSED)
+TEST(a_name_stays_after_any_fault)
 {
     struct member *m = &members[0];
 
@@ -302,7 +298,7 @@ static void a_name_stays_after_any_fault(void **state UNUSED)
 
 /* Breaks if the nodes of a minority, which lose the others one by one, record
  * moves. */
-static void a_view_is_unconfirmed_before_reports_expire(void **state UNUSED)
+TEST(a_view_is_unconfirmed_before_reports_expire)
 {
     start(LEVEL_OF_MASTER_NAMES);
     members[2].cut[0] = members[2].cut[1] = true;
@@ -313,7 +309,7 @@ static void a_view_is_unconfirmed_before_reports_expire(void **state UNUSED)
 }
 
 /* Breaks if a stall of the whole cluster moves names or sends clients away. */
-static void a_common_pause_changes_nothing(void **state UNUSED)
+TEST(a_common_pause_changes_nothing)
 {
     start(LEVEL_OF_MASTER_NAMES);
     now = instant_add(now, MS(3000));
@@ -324,21 +320,4 @@ static void a_common_pause_changes_nothing(void **state UNUSED)
     assert_named("1", "1", "1");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_name_returns_only_after_the_hold),
-        cmocka_unit_test(a_paused_node_knows_that_it_was_away),
-        cmocka_unit_test(a_cut_off_sentinel_names_nobody),
-        cmocka_unit_test(one_broken_link_moves_no_name),
-        cmocka_unit_test(an_unfit_node_gives_up_its_names),
-        cmocka_unit_test(clients_stay_while_no_node_serves),
-        cmocka_unit_test(a_rolling_restart_leaves_names_settled),
-        cmocka_unit_test(nodes_without_the_port_count_as_reached),
-        cmocka_unit_test(below_level_7_connections_decide),
-        cmocka_unit_test(a_name_stays_after_any_fault),
-        cmocka_unit_test(a_view_is_unconfirmed_before_reports_expire),
-        cmocka_unit_test(a_common_pause_changes_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, release);
-}
+TEST_GROUP(NULL, release)

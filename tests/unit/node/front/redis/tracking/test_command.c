@@ -19,7 +19,7 @@ static void refused(int fd, const char *options, const char *words)
         fail_msg("%s: %s", options, reply);
 }
 
-static void a_refused_command_changes_nothing(void **state UNUSED)
+TEST(a_refused_command_changes_nothing)
 {
     int fd = talk_open();
 
@@ -43,7 +43,7 @@ static void a_refused_command_changes_nothing(void **state UNUSED)
 
 /* CLIENT CACHING applies only to the next command or transaction. The test uses
  * database 1, which is in one group, so invalidations arrive in order. */
-static void caching_covers_one_command_or_transaction(void **state UNUSED)
+TEST(caching_covers_one_command_or_transaction)
 {
     int fd = open_resp3(), writer = talk_open();
 
@@ -63,7 +63,7 @@ static void caching_covers_one_command_or_transaction(void **state UNUSED)
 
 /* Breaks if an undeclared key is not tracked, or the list of keys leaks into
  * the reply. The keys a and b are in different groups. */
-static void scripts_track_the_keys_that_they_read(void **state UNUSED)
+TEST(scripts_track_the_keys_that_they_read)
 {
     int fd = open_resp3(), writer = talk_open();
 
@@ -83,7 +83,7 @@ static void scripts_track_the_keys_that_they_read(void **state UNUSED)
 
 /* Invalidations reach a REDIRECT target on another event loop. Of eight
  * clients, some are likely to be on another one. */
-static void redirect_reaches_any_loop(void **state UNUSED)
+TEST(redirect_reaches_any_loop)
 {
     int target = talk_open(), writer = talk_open(), fds[8];
     char id[40], line[100];
@@ -112,7 +112,7 @@ static void redirect_reaches_any_loop(void **state UNUSED)
 
 /* BCAST mode reports only keys that the user may read. This test must run last,
  * because it adds users to the cluster. */
-static void bcast_reports_only_readable_keys(void **state UNUSED)
+TEST(bcast_reports_only_readable_keys)
 {
     int root = talk_open(), fd;
 
@@ -135,14 +135,4 @@ static void bcast_reports_only_readable_keys(void **state UNUSED)
     close(root);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_refused_command_changes_nothing),
-        cmocka_unit_test(caching_covers_one_command_or_transaction),
-        cmocka_unit_test(scripts_track_the_keys_that_they_read),
-        cmocka_unit_test(redirect_reaches_any_loop),
-        cmocka_unit_test(bcast_reports_only_readable_keys),
-    };
-    return cmocka_run_group_tests(tests, start_with_loops, redis_daemon_stop);
-}
+TEST_GROUP(start_with_loops, redis_daemon_stop)

@@ -5,7 +5,7 @@
 
 /* Breaks if a key outlives its readers, removing one reader affects another, or
  * the most recently read key is evicted first. */
-static void a_key_stays_while_it_has_readers(void **state UNUSED)
+TEST(a_key_stays_while_it_has_readers)
 {
     const struct slice a = slice_str("a"), b = slice_str("b");
     struct key_reader ann = {0}, bob = {0};
@@ -27,12 +27,4 @@ static void a_key_stays_while_it_has_readers(void **state UNUSED)
     assert_null(key_table_find(&t, 0, a));
     key_table_remove_all(&t, &ann);
     assert_true(!t.bytes && !t.keys.count && TAILQ_EMPTY(&t.order));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_stays_while_it_has_readers),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -11,7 +11,7 @@ static const char *add(struct prefixes *p, const char *a, const char *b)
                         text, sizeof text);
 }
 
-static void a_key_matches_its_one_prefix(void **state UNUSED)
+TEST(a_key_matches_its_one_prefix)
 {
     struct prefixes p = {0};
 
@@ -26,7 +26,7 @@ static void a_key_matches_its_one_prefix(void **state UNUSED)
 }
 
 /* Breaks if a refused command adds some of its prefixes. */
-static void overlaps_and_excess_add_nothing(void **state UNUSED)
+TEST(overlaps_and_excess_add_nothing)
 {
     static char large[PREFIXES_BYTES_MAX];
     struct prefixes p = {0};
@@ -39,13 +39,4 @@ static void overlaps_and_excess_add_nothing(void **state UNUSED)
     assert_non_null(strstr(add(&p, "x", large), "64 KiB"));
     assert_int_equal(p.n, 2);
     prefixes_release(&p);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_key_matches_its_one_prefix),
-        cmocka_unit_test(overlaps_and_excess_add_nothing),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -60,7 +60,20 @@ static void written(unsigned number, uint64_t version)
     staged_turn();
 }
 
-static void a_change_waits_for_the_value_it_outdates(void **state UNUSED)
+static int end(void **state)
+{
+    run = 0;
+    redis_tracking_off(client);
+    assert_int_equal(staged.door->tracking->table.bytes, 0);
+    staged.now.ms += 60000;
+    staged_turn();
+    assert_null(staged.door->tracking->shared.feed.groups);
+    return answering_end(state);
+}
+
+#define FIXTURE_TEST(f) TEST_WITH(f, answering_begin, end)
+
+FIXTURE_TEST(a_change_waits_for_the_value_it_outdates)
 {
     track("client tracking on");
     assert_true(says("get b") && says("get a"));
@@ -75,7 +88,7 @@ static void a_change_waits_for_the_value_it_outdates(void **state UNUSED)
 
 /* Breaks if an invalidation is discarded with the first reply of a repeated
  * read. */
-static void an_invalidation_survives_a_repeated_read(void **state UNUSED)
+FIXTURE_TEST(an_invalidation_survives_a_repeated_read)
 {
     track("client tracking on");
     assert_true(says("get a") && says("get a"));
@@ -90,7 +103,7 @@ static void an_invalidation_survives_a_repeated_read(void **state UNUSED)
 }
 
 /* Breaks if a change before EXEC ends the tracking of a queued read. */
-static void a_transaction_is_tracked_from_its_exec(void **state UNUSED)
+FIXTURE_TEST(a_transaction_is_tracked_from_its_exec)
 {
     track("client tracking on");
     assert_true(says("multi") && says("strlen a"));
@@ -101,7 +114,7 @@ static void a_transaction_is_tracked_from_its_exec(void **state UNUSED)
     staged_hears(client, OK Q "*1\r\n:1\r\n" STALE("a"));
 }
 
-static void a_blocked_read_gets_it_after_its_reply_too(void **state UNUSED)
+FIXTURE_TEST(a_blocked_read_gets_it_after_its_reply_too)
 {
     track("client tracking on");
     assert_begins("xread block 0 streams a 0");
@@ -150,7 +163,7 @@ static void run_script(void)
 
 /* Breaks if a change is missed because it precedes the reply that lists the
  * script's keys. */
-static void a_script_is_checked_for_changes_while_it_ran(void **state UNUSED)
+FIXTURE_TEST(a_script_is_checked_for_changes_while_it_ran)
 {
     track("client tracking on");
     changes("b", 2);
@@ -162,7 +175,7 @@ static void a_script_is_checked_for_changes_while_it_ran(void **state UNUSED)
     staged_hears(client, STALE("b"));
 }
 
-static void an_own_write_invalidates_with_its_reply(void **state UNUSED)
+FIXTURE_TEST(an_own_write_invalidates_with_its_reply)
 {
     track("client tracking on");
     assert_begins("get a");
@@ -172,7 +185,7 @@ static void an_own_write_invalidates_with_its_reply(void **state UNUSED)
     staged_hears(client, VALUE("1") OK STALE("a") "+PONG\r\n");
 }
 
-static void bcast_reports_an_own_write_once(void **state UNUSED)
+FIXTURE_TEST(bcast_reports_an_own_write_once)
 {
     track("client tracking on bcast prefix a");
     assert_begins("set a 1");
@@ -185,7 +198,7 @@ static void bcast_reports_an_own_write_once(void **state UNUSED)
 /* Breaks if NOLOOP suppresses another client's change, or the client's own
  * change ends the tracking of the key. Covers both orders of reply and
  * change. */
-static void noloop_leaves_out_exactly_its_own_changes(void **state UNUSED)
+FIXTURE_TEST(noloop_leaves_out_exactly_its_own_changes)
 {
     track("client tracking on noloop");
     assert_begins("get a");
@@ -207,7 +220,7 @@ static void noloop_leaves_out_exactly_its_own_changes(void **state UNUSED)
 
 /* Breaks if NOLOOP suppresses a field expiry that the client's write triggered.
  * The expiry sweep would not report it later. */
-static void noloop_reports_fields_that_its_write_expires(void **state UNUSED)
+FIXTURE_TEST(noloop_reports_fields_that_its_write_expires)
 {
     track("client tracking on noloop");
     assert_begins("get a");
@@ -218,7 +231,7 @@ static void noloop_reports_fields_that_its_write_expires(void **state UNUSED)
     staged_hears(client, VALUE("1") OK STALE("a"));
 }
 
-static void noloop_remembers_many_writes_of_one_key(void **state UNUSED)
+FIXTURE_TEST(noloop_remembers_many_writes_of_one_key)
 {
     struct invalidation own = {.key = slice_str("a")};
 
@@ -234,7 +247,7 @@ static void noloop_remembers_many_writes_of_one_key(void **state UNUSED)
 
 /* Breaks if a pipelined GET is answered with the value of the SET before it,
  * although the node saw a later change to the key before the GET began. */
-static void a_get_behind_a_set_reads(void **state UNUSED)
+FIXTURE_TEST(a_get_behind_a_set_reads)
 {
     track("client tracking on");
     client->seen = UINT64_MAX; /* both commands have already arrived */
@@ -260,7 +273,7 @@ static struct redis_client *redirect(void)
 
 /* Breaks if a redirected invalidation overtakes the reply that it invalidates,
  * or the second GET's value is never invalidated. */
-static void a_redirected_one_waits_for_the_value(void **state UNUSED)
+FIXTURE_TEST(a_redirected_one_waits_for_the_value)
 {
     struct redis_client *target = redirect();
 
@@ -276,7 +289,7 @@ static void a_redirected_one_waits_for_the_value(void **state UNUSED)
     staged_hears(target, STALE("a"));
 }
 
-static void too_many_deferred_ones_become_a_flush(void **state UNUSED)
+FIXTURE_TEST(too_many_deferred_ones_become_a_flush)
 {
     struct redis_client *target = redirect();
 
@@ -290,7 +303,7 @@ static void too_many_deferred_ones_become_a_flush(void **state UNUSED)
     staged_hears(target, FLUSH FLUSH);
 }
 
-static void a_flush_follows_the_values_under_way(void **state UNUSED)
+FIXTURE_TEST(a_flush_follows_the_values_under_way)
 {
     track("client tracking on");
     assert_begins("get a");
@@ -299,28 +312,6 @@ static void a_flush_follows_the_values_under_way(void **state UNUSED)
     find(0, "1");
     staged_hears(client, VALUE("1") FLUSH);
     assert_int_equal(staged.door->tracking->table.bytes, 0);
-}
-
-static void the_oldest_key_is_evicted(void **state UNUSED)
-{
-    uint64_t before = redis_tracking_keys_max();
-
-    track("client tracking on");
-    redis_tracking_set_keys_max(1);
-    assert_true(says("get a") && says("get b"));
-    staged_turn();
-    redis_tracking_set_keys_max(before);
-    find(0, "1");
-    find(1, "2");
-    staged_hears(client, VALUE("1") VALUE("2") STALE("a"));
-}
-
-static void a_client_that_does_not_read_is_disconnected(void **state UNUSED)
-{
-    track("client tracking on bcast");
-    buf_grow(&client->conn->out, 32 << 20);
-    changes("a", 2);
-    assert_true(client->conn->closed);
 }
 
 /* Teardown. Asserts that the node stops following key changes within a minute
@@ -335,7 +326,7 @@ static void apply_filter(void)
 
 /* Breaks if a key is tracked while its changes may be filtered out, or if a
  * reply to a narrower filter advances the feed. */
-static void a_key_outside_the_filter_is_invalidated(void **state UNUSED)
+FIXTURE_TEST(a_key_outside_the_filter_is_invalidated)
 {
     track("client tracking on");
     assert_begins("get a");
@@ -357,7 +348,7 @@ static void a_key_outside_the_filter_is_invalidated(void **state UNUSED)
 }
 
 /* Breaks if BCAST is confirmed before the feed has its prefix. */
-static void bcast_waits_for_a_wider_filter(void **state UNUSED)
+FIXTURE_TEST(bcast_waits_for_a_wider_filter)
 {
     track("client tracking on bcast prefix a");
     apply_filter();
@@ -372,7 +363,7 @@ static void bcast_waits_for_a_wider_filter(void **state UNUSED)
 
 /* Breaks if a script's key counts as unchanged although its changes were
  * filtered out while the script ran. */
-static void a_script_is_checked_for_a_wider_filter(void **state UNUSED)
+FIXTURE_TEST(a_script_is_checked_for_a_wider_filter)
 {
     track("client tracking on");
     apply_filter();
@@ -383,42 +374,24 @@ static void a_script_is_checked_for_a_wider_filter(void **state UNUSED)
     staged_hears(client, ":7\r\n" STALE("a") STALE("b"));
 }
 
-static int end(void **state)
+FIXTURE_TEST(the_oldest_key_is_evicted)
 {
-    run = 0;
-    redis_tracking_off(client);
-    assert_int_equal(staged.door->tracking->table.bytes, 0);
-    staged.now.ms += 60000;
+    uint64_t before = redis_tracking_keys_max();
+
+    track("client tracking on");
+    redis_tracking_set_keys_max(1);
+    assert_true(says("get a") && says("get b"));
     staged_turn();
-    assert_null(staged.door->tracking->shared.feed.groups);
-    return answering_end(state);
+    redis_tracking_set_keys_max(before);
+    find(0, "1");
+    find(1, "2");
+    staged_hears(client, VALUE("1") VALUE("2") STALE("a"));
 }
 
-#define TRACKING(test)                                                         \
-    cmocka_unit_test_setup_teardown(test, answering_begin, end)
-
-int main(void)
+FIXTURE_TEST(a_client_that_does_not_read_is_disconnected)
 {
-    const struct CMUnitTest tests[] = {
-        TRACKING(a_change_waits_for_the_value_it_outdates),
-        TRACKING(an_invalidation_survives_a_repeated_read),
-        TRACKING(a_transaction_is_tracked_from_its_exec),
-        TRACKING(a_blocked_read_gets_it_after_its_reply_too),
-        TRACKING(a_script_is_checked_for_changes_while_it_ran),
-        TRACKING(an_own_write_invalidates_with_its_reply),
-        TRACKING(bcast_reports_an_own_write_once),
-        TRACKING(noloop_leaves_out_exactly_its_own_changes),
-        TRACKING(noloop_reports_fields_that_its_write_expires),
-        TRACKING(noloop_remembers_many_writes_of_one_key),
-        TRACKING(a_get_behind_a_set_reads),
-        TRACKING(a_redirected_one_waits_for_the_value),
-        TRACKING(too_many_deferred_ones_become_a_flush),
-        TRACKING(a_flush_follows_the_values_under_way),
-        TRACKING(a_key_outside_the_filter_is_invalidated),
-        TRACKING(bcast_waits_for_a_wider_filter),
-        TRACKING(a_script_is_checked_for_a_wider_filter),
-        TRACKING(the_oldest_key_is_evicted),
-        TRACKING(a_client_that_does_not_read_is_disconnected),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    track("client tracking on bcast");
+    buf_grow(&client->conn->out, 32 << 20);
+    changes("a", 2);
+    assert_true(client->conn->closed);
 }

@@ -1,14 +1,9 @@
 /* test_bloom_commands.c - the replies of the BF.* commands. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
-static void items_are_added_once(void **state)
+CALLER_TEST(items_are_added_once)
 {
     struct caller *c = *state;
 
@@ -32,7 +27,7 @@ static void items_are_added_once(void **state)
 }
 
 /* Breaks if an imported filter would answer differently than in Redis 8.8. */
-static void false_positives_are_those_of_redis(void **state)
+CALLER_TEST(false_positives_are_those_of_redis)
 {
     struct caller *c = *state;
 
@@ -48,7 +43,7 @@ static void false_positives_are_those_of_redis(void **state)
     }
 }
 
-static void a_full_filter_keeps_earlier_items(void **state)
+CALLER_TEST(a_full_filter_keeps_earlier_items)
 {
     struct caller *c = *state;
 
@@ -68,7 +63,7 @@ static void a_full_filter_keeps_earlier_items(void **state)
     assert_says(c, "bf.madd wide a a", "[#1 #0]");
 }
 
-static void bad_arguments_create_nothing(void **state)
+CALLER_TEST(bad_arguments_create_nothing)
 {
     static const char *const lines[] = {
         "reserve k 0 1", "reserve k 1 1", "reserve k nan 1", "reserve k .1 0",
@@ -89,7 +84,7 @@ static void bad_arguments_create_nothing(void **state)
 }
 
 /* A filter is stored like a stream, but neither may be used as the other. */
-static void other_types_are_refused(void **state)
+CALLER_TEST(other_types_are_refused)
 {
     static const char *const lines[] = {
         "bf.reserve s .1 1", "bf.add s a", "bf.card s", "bf.info s",
@@ -104,7 +99,7 @@ static void other_types_are_refused(void **state)
 }
 
 /* Breaks if many hashes stall a replica, although they touch no page. */
-static void testing_bits_counts_as_work(void **state)
+CALLER_TEST(testing_bits_counts_as_work)
 {
     struct caller *c = *state;
     char items[999] = "";
@@ -114,18 +109,4 @@ static void testing_bits_counts_as_work(void **state)
     assert_says(c, "bf.reserve k 1e-300 2", "+OK");
     assert_string_equal(caller_says(c, "bf.madd k %s", items), "!TOO_LARGE");
     assert_says(c, "bf.card k", "0");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(items_are_added_once),
-        CALLER_TEST(false_positives_are_those_of_redis),
-        CALLER_TEST(a_full_filter_keeps_earlier_items),
-        CALLER_TEST(bad_arguments_create_nothing),
-        CALLER_TEST(other_types_are_refused),
-        CALLER_TEST(testing_bits_counts_as_work),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,6 @@
 /* test_bloom_value.c - the stored form of a Bloom filter, and its costs. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "tests/unit/test.h"
 
-#include <cmocka.h>
 #include <stdlib.h>
 
 #include "node/machine/types/bloom/bloom_value.h"
@@ -24,7 +20,7 @@ static uint32_t checksum(struct mock_host *s)
 }
 
 /* A changed checksum means that replicas would diverge. */
-static void stored_bytes_do_not_depend_on_the_cache(void **state UNUSED)
+TEST(stored_bytes_do_not_depend_on_the_cache)
 {
     for (unsigned uncached = 0; uncached <= 100; uncached += 50) {
         struct mock_host *s = mock_new();
@@ -40,7 +36,7 @@ static void stored_bytes_do_not_depend_on_the_cache(void **state UNUSED)
     }
 }
 
-static void the_cost_follows_the_items_not_the_capacity(void **state)
+MOCK_TEST(the_cost_follows_the_items_not_the_capacity)
 {
     struct mock_host *s = *state;
 
@@ -101,14 +97,14 @@ static void write_ranges(struct call *c, void *arg UNUSED)
     free(model);
 }
 
-static void ranges_behave_like_an_array(void **state)
+MOCK_TEST(ranges_behave_like_an_array)
 {
     assert_int_equal(mock_do(*state, write_ranges, NULL), STATUS_OK);
     mock_check(*state);
 }
 
 /* Breaks, under the sanitizers, if a stored size or number is trusted. */
-static void damage_is_harmless_or_reported(void **state)
+MOCK_TEST(damage_is_harmless_or_reported)
 {
     static const char *const lines[] = {
         "bf.madd k 1 a b", "bf.mexists k 1 a", "bf.info k", "bf.scandump k 1",
@@ -130,16 +126,4 @@ static void damage_is_harmless_or_reported(void **state)
         }
     }
     assert_in_range(reported, 3000, UINT32_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(stored_bytes_do_not_depend_on_the_cache),
-        MOCK_TEST(the_cost_follows_the_items_not_the_capacity),
-        MOCK_TEST(ranges_behave_like_an_array),
-        MOCK_TEST(damage_is_harmless_or_reported),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

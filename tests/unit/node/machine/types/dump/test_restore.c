@@ -1,10 +1,5 @@
 /* test_restore.c - DUMP and RESTORE. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/rdb/rdb_io.h"
 #include "tests/unit/node/machine/calling.h"
@@ -70,120 +65,6 @@ static void round_trip(struct caller *c, const char *from)
     buf_release(&first);
 }
 
-static void every_type_is_restored_from_its_dump(void **state)
-{
-    static const char *const lines[] = {
-        "SET a 1", "RPUSH b x y", "SADD c x", "ZADD d -inf x 0.1 y",
-        "HSET e f v g w", "HPEXPIRE e 500 FIELDS 1 g", "XADD f 1 a b",
-        "XADD f 2 c d", "XGROUP CREATE f g 0",
-        "XREADGROUP GROUP g me STREAMS f >", "XDEL f 1"};
-    struct caller *c = *state;
-
-    for (size_t i = 0; i < ARRAY_LEN(lines); i++)
-        assert_true(caller_says(c, "%s", lines[i])[0] != '-');
-    for (char key[2] = "a"; key[0] < 'f'; key[0]++)
-        round_trip(c, key);
-    assert_says(c, "HPTTL k FIELDS 2 f g", "[-1 500]");
-    round_trip(c, "f");
-    assert_says(c, "XPENDING k g", "[2 '1-0' '2-0' [['me' '2']]]");
-    assert_says(c, "DUMP none", "null");
-}
-
-/* Would break: a bad payload would damage the key that it was to replace. */
-static void a_refused_payload_changes_nothing(void **state)
-{
-    struct caller *c = *state;
-
-    assert_says(c, "SET k old", "+OK");
-    restores(c, "0", BYTES("\0\1v"), "ABSTTL", "-BUSYKEY");
-    restores(c, "0", BYTES("\2\2\1a\1a"), "REPLACE", "occurs twice");
-    restores(c, "0", BYTES("\3\2\1a\0011\1a\0012"), "REPLACE", "occurs twice");
-    restores(c, "0", BYTES("\4\2\1f\0\1f\0"), "REPLACE", "occurs twice");
-    restores(c, "0", BYTES("\3\1\1a\xfd"), "REPLACE", "not a number");
-    restores(c, "0", BYTES("\1\0"), "REPLACE", "is empty");
-    restores(c, "0", BYTES("\0\1vv"), "REPLACE", "more data");
-    restores(c, "0", BYTES("\7\1\0"), "REPLACE", "module data");
-    restores(c, "0", BYTES("\100"), "REPLACE", "value type 64 is unknown");
-    restores(c, "0", BYTES("\1\1\1a"), "APPEND", "-WRONGTYPE");
-    restores(c, "-1", BYTES("\0\1v"), "REPLACE", "Invalid TTL");
-    assert_says(c, "GET k", "'old'");
-}
-
-static void what_has_expired_is_not_restored(void **state)
-{
-    struct caller *c = *state;
-
-    restores(c, "1", BYTES("\1\1\1a"), "ABSTTL", "+OK");
-    restores(c, "0", BYTES("\26\1\1\1f\1v"), "ABSTTL", "+OK");
-    assert_says(c, "EXISTS k", "0");
-    restores(c, "70", BYTES("\26\2\1\1f\1v\0\1g\1w"), "REPLACE", "+OK");
-    assert_says(c, "HKEYS k", "['g']");
-    assert_says(c, "PTTL k", "70");
-}
-
-/* RESTORE ... APPEND loads a large key in several commands. Would break: a key
- * that is deleted in between comes back with only its last elements. */
-static void append_needs_the_key(void **state)
-{
-    struct caller *c = *state;
-
-    restores(c, "0", BYTES("\1\1\1b"), "APPEND", "no such key");
-    restores(c, "0", BYTES("\1\1\1a"), "REPLACE", "+OK");
-    restores(c, "0", BYTES("\1\1\1b"), "APPEND", "+OK");
-    assert_says(c, "LRANGE k 0 -1", "['a' 'b']");
-}
-
-static void append_needs_a_hash_until_its_fields_have_expired(void **state)
-{
-    const struct slice hash = BYTES("\30\0\0\0\0\0\1\0\0\1\1\1f\1v");
-
-    restores(*state, "0", hash, "APPEND", "no such key");
-    restores(*state, "0", hash, "APPEND EMPTYAT 99999999999", "no such key");
-    restores(*state, "0", hash, "APPEND EMPTYAT 0", "Invalid EMPTYAT");
-    restores(*state, "0", hash, "EMPTYAT 1", "syntax error");
-    restores(*state, "0", hash, "APPEND EMPTYAT 1", "+OK");
-    assert_says(*state, "HKEYS k", "['f']");
-}
-
-/* Would break: a RESTORE of many elements is applied in one go, and blocks the
- * event loop until the leader is replaced. */
-static void many_elements_need_the_coordinator(void **state)
-{
-    enum { MEMBERS = CALL_RESTORE_STEP_ITEMS / 2 };
-    struct buf body = {0};
-
-    for (unsigned n = MEMBERS; n <= MEMBERS + 1; n++) {
-        buf_clear(&body);
-        buf_u8(&body, 3);
-        rdb_write_length(&body, n);
-        for (unsigned i = 0; i < n; i++)
-            buf_append(&body, "\0\xfe", 2);
-        restores(*state, "1", buf_slice(&body), "ABSTTL",
-                 n == MEMBERS ? "+OK" : "CROSS_GROUP");
-    }
-    buf_release(&body);
-}
-
-/* RESTORE's work limit counts uncompressed bytes. Each element here expands
- * 88-fold, and together they exceed the limit. */
-static void compression_cannot_make_unbounded_work(void **state)
-{
-    enum { ELEMENTS = 5, COPIES = 60000 };
-    struct buf body = {0};
-
-    buf_append(&body, "\1\5", 2);
-    for (unsigned i = 0; i < ELEMENTS; i++) {
-        buf_u8(&body, 0xc3);
-        rdb_write_length(&body, 2 + 3 * COPIES);
-        rdb_write_length(&body, 1 + 264 * COPIES);
-        buf_append(&body, "\0x", 2);
-        for (unsigned k = 0; k < COPIES; k++)
-            buf_append(&body, "\xe0\xff\0", 3);
-    }
-    restores(*state, "1", buf_slice(&body), "ABSTTL", "CROSS_GROUP");
-    buf_release(&body);
-}
-
 static const char *logged(struct rig *r, struct slice body, unsigned version,
                           bool checksum)
 {
@@ -207,7 +88,7 @@ static const char *logged(struct rig *r, struct slice body, unsigned version,
 
 /* Newer DUMP formats are accepted only in log entries of feature level 7. Would
  * break: replicas of this and the previous release get different results. */
-static void newer_payloads_need_a_marked_entry(void **state)
+RIG_TEST(newer_payloads_need_a_marked_entry)
 {
     const char *const wrong = "-ERR DUMP payload version or checksum are wrong";
     const struct slice hash = BYTES("\37\1\1\1f\1v"), text = BYTES("\0\1v");
@@ -227,37 +108,8 @@ static void newer_payloads_need_a_marked_entry(void **state)
     assert_string_equal(rig_says(r, "HGET k f"), "'v'");
 }
 
-static void documents_and_filters_are_restored(void **state)
-{
-    struct caller *c = *state;
-
-    restores(c, "70", DOCUMENT("\10[ 1.50 ]"), "", "+OK");
-    restores(c, "0", DOCUMENT("\3[1,"), "REPLACE", "JSON at offset 3");
-    restores(c, "0", DOCUMENT("\0"), "REPLACE", "JSON at offset 0");
-    assert_says(c, "PTTL k", "70");
-    round_trip(c, "k");
-    assert_says(c, "JSON.GET k", "'[1.50]'");
-    caller_says(c, "BF.INSERT f CAPACITY 1 ITEMS a b c d");
-    round_trip(c, "f");
-    assert_says(c, "BF.MEXISTS k a d e", "[#1 #1 #0]");
-    restores(c, "1", DOCUMENT("\2[]"), "REPLACE ABSTTL", "+OK");
-    assert_says(c, "EXISTS k", "0");
-}
-
-static void append_completes_a_document(void **state)
-{
-    struct caller *c = *state;
-
-    restores(c, "0", DOCUMENT("\2[]"), "APPEND", "no such key");
-    assert_says(c, "SET k [tr", "+OK");
-    restores(c, "0", DOCUMENT("\2ue"), "APPEND", "invalid JSON");
-    restores(c, "0", DOCUMENT("\3ue]"), "APPEND", "+OK");
-    restores(c, "0", DOCUMENT("\1 "), "APPEND", "-WRONGTYPE");
-    assert_says(c, "JSON.GET k", "'[true]'");
-}
-
 /* Would break: a replica of 0.2.0 gets another result than this one. */
-static void documents_and_filters_need_an_entry_of_level_8(void **state)
+RIG_TEST(documents_and_filters_need_an_entry_of_level_8)
 {
     const struct slice filter =
         BYTES("\7\x81\x30\x16\xe5\xa2\x89\xbe\xf8\4\0");
@@ -275,21 +127,145 @@ static void documents_and_filters_need_an_entry_of_level_8(void **state)
     assert_non_null(strstr(logged(r, filter, 9, true), "damaged"));
 }
 
-int main(void)
+CALLER_TEST(documents_and_filters_are_restored)
 {
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(newer_payloads_need_a_marked_entry),
-        RIG_TEST(documents_and_filters_need_an_entry_of_level_8),
-        CALLER_TEST(documents_and_filters_are_restored),
-        CALLER_TEST(append_completes_a_document),
-        CALLER_TEST(every_type_is_restored_from_its_dump),
-        CALLER_TEST(a_refused_payload_changes_nothing),
-        CALLER_TEST(what_has_expired_is_not_restored),
-        CALLER_TEST(append_needs_the_key),
-        CALLER_TEST(append_needs_a_hash_until_its_fields_have_expired),
-        CALLER_TEST(many_elements_need_the_coordinator),
-        CALLER_TEST(compression_cannot_make_unbounded_work),
-    };
+    struct caller *c = *state;
 
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    restores(c, "70", DOCUMENT("\10[ 1.50 ]"), "", "+OK");
+    restores(c, "0", DOCUMENT("\3[1,"), "REPLACE", "JSON at offset 3");
+    restores(c, "0", DOCUMENT("\0"), "REPLACE", "JSON at offset 0");
+    assert_says(c, "PTTL k", "70");
+    round_trip(c, "k");
+    assert_says(c, "JSON.GET k", "'[1.50]'");
+    caller_says(c, "BF.INSERT f CAPACITY 1 ITEMS a b c d");
+    round_trip(c, "f");
+    assert_says(c, "BF.MEXISTS k a d e", "[#1 #1 #0]");
+    restores(c, "1", DOCUMENT("\2[]"), "REPLACE ABSTTL", "+OK");
+    assert_says(c, "EXISTS k", "0");
+}
+
+CALLER_TEST(append_completes_a_document)
+{
+    struct caller *c = *state;
+
+    restores(c, "0", DOCUMENT("\2[]"), "APPEND", "no such key");
+    assert_says(c, "SET k [tr", "+OK");
+    restores(c, "0", DOCUMENT("\2ue"), "APPEND", "invalid JSON");
+    restores(c, "0", DOCUMENT("\3ue]"), "APPEND", "+OK");
+    restores(c, "0", DOCUMENT("\1 "), "APPEND", "-WRONGTYPE");
+    assert_says(c, "JSON.GET k", "'[true]'");
+}
+
+CALLER_TEST(every_type_is_restored_from_its_dump)
+{
+    static const char *const lines[] = {
+        "SET a 1", "RPUSH b x y", "SADD c x", "ZADD d -inf x 0.1 y",
+        "HSET e f v g w", "HPEXPIRE e 500 FIELDS 1 g", "XADD f 1 a b",
+        "XADD f 2 c d", "XGROUP CREATE f g 0",
+        "XREADGROUP GROUP g me STREAMS f >", "XDEL f 1"};
+    struct caller *c = *state;
+
+    for (size_t i = 0; i < ARRAY_LEN(lines); i++)
+        assert_true(caller_says(c, "%s", lines[i])[0] != '-');
+    for (char key[2] = "a"; key[0] < 'f'; key[0]++)
+        round_trip(c, key);
+    assert_says(c, "HPTTL k FIELDS 2 f g", "[-1 500]");
+    round_trip(c, "f");
+    assert_says(c, "XPENDING k g", "[2 '1-0' '2-0' [['me' '2']]]");
+    assert_says(c, "DUMP none", "null");
+}
+
+/* Would break: a bad payload would damage the key that it was to replace. */
+CALLER_TEST(a_refused_payload_changes_nothing)
+{
+    struct caller *c = *state;
+
+    assert_says(c, "SET k old", "+OK");
+    restores(c, "0", BYTES("\0\1v"), "ABSTTL", "-BUSYKEY");
+    restores(c, "0", BYTES("\2\2\1a\1a"), "REPLACE", "occurs twice");
+    restores(c, "0", BYTES("\3\2\1a\0011\1a\0012"), "REPLACE", "occurs twice");
+    restores(c, "0", BYTES("\4\2\1f\0\1f\0"), "REPLACE", "occurs twice");
+    restores(c, "0", BYTES("\3\1\1a\xfd"), "REPLACE", "not a number");
+    restores(c, "0", BYTES("\1\0"), "REPLACE", "is empty");
+    restores(c, "0", BYTES("\0\1vv"), "REPLACE", "more data");
+    restores(c, "0", BYTES("\7\1\0"), "REPLACE", "module data");
+    restores(c, "0", BYTES("\100"), "REPLACE", "value type 64 is unknown");
+    restores(c, "0", BYTES("\1\1\1a"), "APPEND", "-WRONGTYPE");
+    restores(c, "-1", BYTES("\0\1v"), "REPLACE", "Invalid TTL");
+    assert_says(c, "GET k", "'old'");
+}
+
+CALLER_TEST(what_has_expired_is_not_restored)
+{
+    struct caller *c = *state;
+
+    restores(c, "1", BYTES("\1\1\1a"), "ABSTTL", "+OK");
+    restores(c, "0", BYTES("\26\1\1\1f\1v"), "ABSTTL", "+OK");
+    assert_says(c, "EXISTS k", "0");
+    restores(c, "70", BYTES("\26\2\1\1f\1v\0\1g\1w"), "REPLACE", "+OK");
+    assert_says(c, "HKEYS k", "['g']");
+    assert_says(c, "PTTL k", "70");
+}
+
+/* RESTORE ... APPEND loads a large key in several commands. Would break: a key
+ * that is deleted in between comes back with only its last elements. */
+CALLER_TEST(append_needs_the_key)
+{
+    struct caller *c = *state;
+
+    restores(c, "0", BYTES("\1\1\1b"), "APPEND", "no such key");
+    restores(c, "0", BYTES("\1\1\1a"), "REPLACE", "+OK");
+    restores(c, "0", BYTES("\1\1\1b"), "APPEND", "+OK");
+    assert_says(c, "LRANGE k 0 -1", "['a' 'b']");
+}
+
+CALLER_TEST(append_needs_a_hash_until_its_fields_have_expired)
+{
+    const struct slice hash = BYTES("\30\0\0\0\0\0\1\0\0\1\1\1f\1v");
+
+    restores(*state, "0", hash, "APPEND", "no such key");
+    restores(*state, "0", hash, "APPEND EMPTYAT 99999999999", "no such key");
+    restores(*state, "0", hash, "APPEND EMPTYAT 0", "Invalid EMPTYAT");
+    restores(*state, "0", hash, "EMPTYAT 1", "syntax error");
+    restores(*state, "0", hash, "APPEND EMPTYAT 1", "+OK");
+    assert_says(*state, "HKEYS k", "['f']");
+}
+
+/* Would break: a RESTORE of many elements is applied in one go, and blocks the
+ * event loop until the leader is replaced. */
+CALLER_TEST(many_elements_need_the_coordinator)
+{
+    enum { MEMBERS = CALL_RESTORE_STEP_ITEMS / 2 };
+    struct buf body = {0};
+
+    for (unsigned n = MEMBERS; n <= MEMBERS + 1; n++) {
+        buf_clear(&body);
+        buf_u8(&body, 3);
+        rdb_write_length(&body, n);
+        for (unsigned i = 0; i < n; i++)
+            buf_append(&body, "\0\xfe", 2);
+        restores(*state, "1", buf_slice(&body), "ABSTTL",
+                 n == MEMBERS ? "+OK" : "CROSS_GROUP");
+    }
+    buf_release(&body);
+}
+
+/* RESTORE's work limit counts uncompressed bytes. Each element here expands
+ * 88-fold, and together they exceed the limit. */
+CALLER_TEST(compression_cannot_make_unbounded_work)
+{
+    enum { ELEMENTS = 5, COPIES = 60000 };
+    struct buf body = {0};
+
+    buf_append(&body, "\1\5", 2);
+    for (unsigned i = 0; i < ELEMENTS; i++) {
+        buf_u8(&body, 0xc3);
+        rdb_write_length(&body, 2 + 3 * COPIES);
+        rdb_write_length(&body, 1 + 264 * COPIES);
+        buf_append(&body, "\0x", 2);
+        for (unsigned k = 0; k < COPIES; k++)
+            buf_append(&body, "\xe0\xff\0", 3);
+    }
+    restores(*state, "1", buf_slice(&body), "ABSTTL", "CROSS_GROUP");
+    buf_release(&body);
 }

@@ -1,15 +1,10 @@
 /* test_geo.c - GEOADD, GEOPOS, GEOHASH and GEODIST. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* The expected scores, hashes and distances come from Valkey 9.1. */
-static void members_have_the_positions_that_redis_gives_them(void **state)
+CALLER_TEST(members_have_the_positions_that_redis_gives_them)
 {
     struct caller *c = *state;
 
@@ -24,7 +19,7 @@ static void members_have_the_positions_that_redis_gives_them(void **state)
     assert_says(c, "geopos g none", "[noarray]");
 }
 
-static void options_and_errors_keep_members_from_changing(void **state)
+CALLER_TEST(options_and_errors_keep_members_from_changing)
 {
     struct caller *c = *state;
 
@@ -37,14 +32,4 @@ static void options_and_errors_keep_members_from_changing(void **state)
     assert_says(c, "geoadd g nx ch 2 2 a", "0");
     assert_says(c, "geoadd g ch 1 1 a", "0");
     assert_says(c, "geoadd g ch 2 2 a", "1");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(members_have_the_positions_that_redis_gives_them),
-        CALLER_TEST(options_and_errors_keep_members_from_changing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,17 +1,12 @@
 /* test_geo_search.c - GEOSEARCH, GEORADIUS and their variants. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 #define SICILY "geoadd g 13.361389 38.115556 p 15.087269 37.502669 c"
 
 /* The distances are those of Valkey 9.1. */
-static void each_shape_finds_its_members(void **state)
+CALLER_TEST(each_shape_finds_its_members)
 {
     struct caller *c = *state;
 
@@ -31,7 +26,7 @@ static void each_shape_finds_its_members(void **state)
 
 /* Would break: trimming to COUNT drops a near member, in a set of many
  * pages. */
-static void count_keeps_the_nearest_of_many(void **state)
+CALLER_TEST(count_keeps_the_nearest_of_many)
 {
     struct caller *c = *state;
 
@@ -45,7 +40,7 @@ static void count_keeps_the_nearest_of_many(void **state)
 }
 
 /* Would break: one call keeps every replica busy for hours. */
-static void a_polygon_has_bounded_work(void **state)
+CALLER_TEST(a_polygon_has_bounded_work)
 {
     enum { MEMBERS = 1 << 12, VERTICES = (1 << 18) + 1 };
     struct caller *c = *state;
@@ -62,7 +57,7 @@ static void a_polygon_has_bounded_work(void **state)
     buf_release(&vertices);
 }
 
-static void a_stored_result_replaces_its_key(void **state)
+CALLER_TEST(a_stored_result_replaces_its_key)
 {
     struct caller *c = *state;
 
@@ -76,16 +71,4 @@ static void a_stored_result_replaces_its_key(void **state)
     assert_says(c, "geosearchstore to none frommember p byradius 1 m", "0");
     assert_string_equal(caller_key_events(c), "del:to ");
     assert_says(c, "georadius_ro g 15 37 1 m store to", "-ERR syntax error");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(each_shape_finds_its_members),
-        CALLER_TEST(count_keeps_the_nearest_of_many),
-        CALLER_TEST(a_polygon_has_bounded_work),
-        CALLER_TEST(a_stored_result_replaces_its_key),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,10 +1,5 @@
 /* test_geohash.c - scores, distances, and the cells that cover a shape. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <math.h>
 
@@ -39,7 +34,7 @@ static unsigned ranges_with(const struct geo_range *v, unsigned n, double score)
 
 /* Would break: a search misses a member or returns it twice, near a pole,
  * across the 180th meridian, or with a huge radius. */
-static void each_point_of_a_shape_is_in_one_range(void **state UNUSED)
+TEST(each_point_of_a_shape_is_in_one_range)
 {
     struct rng r = {1};
     unsigned inside = 0;
@@ -72,7 +67,7 @@ static void each_point_of_a_shape_is_in_one_range(void **state UNUSED)
 }
 
 /* Would break: a search reads the whole set. */
-static void a_small_circle_has_small_ranges(void **state UNUSED)
+TEST(a_small_circle_has_small_ranges)
 {
     const struct geo_shape s = {GEO_CIRCLE, {179.999, 52}, 1000, 1000};
     struct geo_range v[GEO_RANGES_MAX];
@@ -84,7 +79,7 @@ static void a_small_circle_has_small_ranges(void **state UNUSED)
 }
 
 /* Any score must decode to a valid position, since ZADD can store any. */
-static void any_score_is_a_point(void **state UNUSED)
+TEST(any_score_is_a_point)
 {
     static const double scores[] = {-INFINITY, -1, 0.5, 1e19, 1e300};
 
@@ -94,7 +89,7 @@ static void any_score_is_a_point(void **state UNUSED)
 
 /* Would break: replicas on different machines or of different releases store
  * different distances. */
-static void distances_are_the_same_bits_everywhere(void **state UNUSED)
+TEST(distances_are_the_same_bits_everywhere)
 {
     uint64_t sum = 0, bits;
 
@@ -106,16 +101,4 @@ static void distances_are_the_same_bits_everywhere(void **state UNUSED)
         sum = sum * 31 + bits;
     }
     assert_int_equal(sum, 0xfdd75a7a694bb4de);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_point_of_a_shape_is_in_one_range),
-        cmocka_unit_test(a_small_circle_has_small_ranges),
-        cmocka_unit_test(any_score_is_a_point),
-        cmocka_unit_test(distances_are_the_same_bits_everywhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

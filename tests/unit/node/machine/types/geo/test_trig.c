@@ -1,10 +1,5 @@
 /* test_trig.c - the functions agree with libm but for the last bits. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include <math.h>
 
@@ -16,7 +11,7 @@ static void assert_close(double ours, double exact)
     assert_true(fabs(ours - exact) <= 2e-15 * fabs(exact) + 1e-25);
 }
 
-static void sine_and_cosine_are_accurate(void **state UNUSED)
+TEST(sine_and_cosine_are_accurate)
 {
     for (int i = -7200; i <= 7200; i++) {
         double angle = i * M_PI / 3600;
@@ -26,21 +21,11 @@ static void sine_and_cosine_are_accurate(void **state UNUSED)
     }
 }
 
-static void the_arctangent_is_accurate_in_all_quadrants(void **state UNUSED)
+TEST(the_arctangent_is_accurate_in_all_quadrants)
 {
     for (int y = -50; y <= 50; y++)
         for (int x = -50; x <= 50; x++) {
             assert_close(trig_atan2(y, x), atan2(y, x));
             assert_close(trig_atan2(y * 1e-9, x), atan2(y * 1e-9, x));
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(sine_and_cosine_are_accurate),
-        cmocka_unit_test(the_arctangent_is_accurate_in_all_quadrants),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

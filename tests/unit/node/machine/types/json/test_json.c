@@ -1,10 +1,5 @@
 /* test_json.c - the JSON commands, and how documents are stored. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "proto/base/crc.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
@@ -31,7 +26,7 @@ static enum status set_repeated(struct mock_host *s, const char *path, size_t n,
     return st;
 }
 
-static void set_adds_only_the_last_name(void **state)
+MOCK_TEST(set_adds_only_the_last_name)
 {
     struct mock_host *s = *state;
 
@@ -55,7 +50,7 @@ static void set_adds_only_the_last_name(void **state)
     says("json.get k b.c space _ $.x", "'{\"b.c\":_[3],\"$.x\":_[]}'");
 }
 
-static void legacy_paths_get_one_reply(void **state)
+MOCK_TEST(legacy_paths_get_one_reply)
 {
     struct mock_host *s = *state;
 
@@ -74,7 +69,7 @@ static void legacy_paths_get_one_reply(void **state)
     says("json.mget k l none [0]", "['[7]' null null]");
 }
 
-static void integer_arithmetic_is_exact(void **state)
+MOCK_TEST(integer_arithmetic_is_exact)
 {
     struct mock_host *s = *state;
 
@@ -93,7 +88,7 @@ static void integer_arithmetic_is_exact(void **state)
 
 /* Would break: an edit rewrites or fetches a large document page by page, or
  * shrinking leaves tiny chunks or pages behind. */
-static void an_edit_writes_few_pages(void **state)
+MOCK_TEST(an_edit_writes_few_pages)
 {
     struct mock_host *s = *state;
 
@@ -117,7 +112,7 @@ static void an_edit_writes_few_pages(void **state)
     assert_int_equal(s->pages, 0);
 }
 
-static void limits_hold_after_an_edit(void **state)
+MOCK_TEST(limits_hold_after_an_edit)
 {
     static const char *const nested[] = {"[", "1", "]"};
     static const char *const digits[] = {"", "1.0", "0"};
@@ -137,7 +132,7 @@ static void limits_hold_after_an_edit(void **state)
     assert_int_equal(set_repeated(s, "$[0]", 1000, digits), STATUS_OK);
 }
 
-static void damage_is_detected(void **state)
+MOCK_TEST(damage_is_detected)
 {
     struct mock_host *s = *state;
     struct mock_value *v;
@@ -148,18 +143,4 @@ static void damage_is_detected(void **state)
     *(char *)memmem(v->data, v->size, "12345", 5) = '2';
     says("json.get k", "!CORRUPT");
     says("json.set k $ 1", "+OK");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(set_adds_only_the_last_name),
-        MOCK_TEST(legacy_paths_get_one_reply),
-        MOCK_TEST(integer_arithmetic_is_exact),
-        MOCK_TEST(an_edit_writes_few_pages),
-        MOCK_TEST(limits_hold_after_an_edit),
-        MOCK_TEST(damage_is_detected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,9 +1,5 @@
 /* test_stream.c - streams with many pending entries, with uncached pages. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "node/machine/types/stream/stream.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
@@ -47,7 +43,7 @@ static void fill(struct mock_host *s)
 }
 
 /* Would break: a command slows down with the number of pending entries. */
-static void single_entries_touch_few_pages(void **state)
+MOCK_TEST(single_entries_touch_few_pages)
 {
     static const char *const lines[][2] = {
         {"XLEN s", "10"},
@@ -75,7 +71,7 @@ static void single_entries_touch_few_pages(void **state)
 }
 
 /* Would break: each uncached page needs a separate fetch. */
-static void long_walks_take_few_rounds(void **state)
+MOCK_TEST(long_walks_take_few_rounds)
 {
     static const char *const lines[][2] = {
         {"XPENDING s g IDLE 99999999999999 - + 1", "[]"},
@@ -94,7 +90,7 @@ static void long_walks_take_few_rounds(void **state)
 /* Would break: consumer group records are mistaken for entries, even next to
  * the highest ID; or a stream without groups differs from the level 5
  * format. */
-static void entries_and_groups_stay_apart(void **state)
+MOCK_TEST(entries_and_groups_stay_apart)
 {
     struct mock_host *s = *state;
     size_t size;
@@ -112,15 +108,4 @@ static void entries_and_groups_stay_apart(void **state)
     assert_says(s, "XTRIM s MAXLEN 0", "1");
     assert_says(s, "XREAD STREAMS s s 0 +", "noarray");
     assert_says(s, "XPENDING s g", "[0 null null noarray]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        MOCK_TEST(single_entries_touch_few_pages),
-        MOCK_TEST(long_walks_take_few_rounds),
-        MOCK_TEST(entries_and_groups_stay_apart),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

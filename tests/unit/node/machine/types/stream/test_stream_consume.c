@@ -1,14 +1,10 @@
 /* test_stream_consume.c - entries are delivered and claimed. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: an active consumer loses its entry, or a dead one keeps it. */
-static void only_idle_entries_are_claimed(void **state)
+CALLER_TEST(only_idle_entries_are_claimed)
 {
     struct caller *c = *state;
 
@@ -32,7 +28,7 @@ static void only_idle_entries_are_claimed(void **state)
 }
 
 /* Would break: a consumer that sets no COUNT can never read a large backlog. */
-static void a_backlog_comes_in_batches(void **state)
+CALLER_TEST(a_backlog_comes_in_batches)
 {
     enum { ENTRIES = 20 };
     static const uint8_t value[1 << 20];
@@ -57,7 +53,7 @@ static void a_backlog_comes_in_batches(void **state)
 
 /* Would break: the first stream's entries are marked as delivered although the
  * read fails. */
-static void a_read_that_fails_delivers_nothing(void **state)
+CALLER_TEST(a_read_that_fails_delivers_nothing)
 {
     struct caller *c = *state;
 
@@ -69,15 +65,4 @@ static void a_read_that_fails_delivers_nothing(void **state)
     assert_says(c, "XINFO CONSUMERS s g", "[]");
     assert_says(c, "XREADGROUP GROUP g ann STREAMS s s > >",
                 "keyed['s' [['1-0' ['f' 'v']]]]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(only_idle_entries_are_claimed),
-        CALLER_TEST(a_backlog_comes_in_batches),
-        CALLER_TEST(a_read_that_fails_delivers_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

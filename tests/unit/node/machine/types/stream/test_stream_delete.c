@@ -20,7 +20,7 @@ static struct rig *queue(void **state, unsigned level)
 }
 
 /* Would break: a job is deleted before a slower group has done it. */
-static void the_last_acknowledgment_deletes(void **state)
+RIG_TEST(the_last_acknowledgment_deletes)
 {
     struct rig *r = queue(state, SINCE_7);
 
@@ -32,7 +32,7 @@ static void the_last_acknowledgment_deletes(void **state)
     SAYS("XLEN s", "5");
 }
 
-static void only_delref_clears_the_pending_lists(void **state)
+RIG_TEST(only_delref_clears_the_pending_lists)
 {
     struct rig *r = queue(state, SINCE_7);
 
@@ -44,7 +44,7 @@ static void only_delref_clears_the_pending_lists(void **state)
     SAYS("XPENDING s b", "[1 '0-1' '0-1' [['c' '1']]]");
 }
 
-static void trimming_passes_over_what_is_needed(void **state)
+RIG_TEST(trimming_passes_over_what_is_needed)
 {
     struct rig *r = queue(state, SINCE_7);
 
@@ -57,7 +57,7 @@ static void trimming_passes_over_what_is_needed(void **state)
 
 /* Would break: a stuck consumer's pending entries block trimming, so the stream
  * grows without bound. */
-static void trimming_passes_over_any_backlog(void **state)
+RIG_TEST(trimming_passes_over_any_backlog)
 {
     struct rig *r = *state;
 
@@ -80,7 +80,7 @@ static void trimming_passes_over_any_backlog(void **state)
 
 /* Would break: a replica executes a command that an earlier release logged and
  * refused. */
-static void an_unmarked_entry_has_no_new_options(void **state)
+RIG_TEST(an_unmarked_entry_has_no_new_options)
 {
     struct rig *r = queue(state, SINCE_6);
 
@@ -90,17 +90,4 @@ static void an_unmarked_entry_has_no_new_options(void **state)
     SAYS("BITOP DIFF d x", "-ERR syntax error");
     SAYS("BITOP ONE d x", "-ERR syntax error");
     SAYS("OBJECT SEED s", "-ERR unknown subcommand 'SEED'. Try OBJECT HELP.");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(the_last_acknowledgment_deletes),
-        RIG_TEST(only_delref_clears_the_pending_lists),
-        RIG_TEST(trimming_passes_over_what_is_needed),
-        RIG_TEST(trimming_passes_over_any_backlog),
-        RIG_TEST(an_unmarked_entry_has_no_new_options),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

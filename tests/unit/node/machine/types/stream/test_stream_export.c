@@ -1,9 +1,5 @@
 /* test_stream_export.c - a stream's state as records. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
@@ -14,7 +10,7 @@
 #define OTHER "['group' 'h' '0-0' '0']"
 
 /* Would break: a dump skips or repeats a record where a page ends. */
-static void an_export_goes_on_after_any_record(void **state)
+CALLER_TEST(an_export_goes_on_after_any_record)
 {
     struct caller *c = *state;
 
@@ -35,7 +31,7 @@ static void an_export_goes_on_after_any_record(void **state)
 }
 
 /* Would break: an edited dump leaves a stream that contradicts itself. */
-static void an_import_keeps_the_stream_sound(void **state)
+CALLER_TEST(an_import_keeps_the_stream_sound)
 {
     struct caller *c = *state;
 
@@ -50,14 +46,4 @@ static void an_import_keeps_the_stream_sound(void **state)
                 "3");
     assert_says(c, "XPENDING s g", "[1 '5-0' '5-0' [['a' '1']]]");
     assert_says(c, "XADD s 5-* f v", "'5-1'");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(an_export_goes_on_after_any_record),
-        CALLER_TEST(an_import_keeps_the_stream_sound),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

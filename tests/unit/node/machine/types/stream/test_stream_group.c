@@ -1,14 +1,10 @@
 /* test_stream_group.c - creating and deleting consumer groups and consumers. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: a subscriber misses an event, or gets a spurious one. */
-static void changes_report_their_events(void **state)
+CALLER_TEST(changes_report_their_events)
 {
     static const char *const lines[][2] = {
         {"XGROUP CREATE s g $ MKSTREAM", "xgroup-create:s "},
@@ -30,7 +26,7 @@ static void changes_report_their_events(void **state)
 }
 
 /* Would break: an overlong name is truncated and collides with another name. */
-static void names_have_a_limit(void **state)
+CALLER_TEST(names_have_a_limit)
 {
     static const char error[] =
         "-ERR the name of a consumer group or consumer has at most 2000 bytes";
@@ -51,7 +47,7 @@ static void names_have_a_limit(void **state)
     assert_string_equal(caller_says(c, "XACK s %02000d 1", 0), "1");
 }
 
-static void subcommands_are_checked(void **state)
+CALLER_TEST(subcommands_are_checked)
 {
     struct caller *c = *state;
 
@@ -61,15 +57,4 @@ static void subcommands_are_checked(void **state)
     assert_says(c, "XINFO HELP s",
                 "-ERR wrong number of arguments for 'xinfo|help' command");
     assert_memory_equal(caller_says(c, "XGROUP HELP"), "[+CREATE ", 9);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(changes_report_their_events),
-        CALLER_TEST(names_have_a_limit),
-        CALLER_TEST(subcommands_are_checked),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

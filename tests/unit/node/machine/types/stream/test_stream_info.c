@@ -1,15 +1,11 @@
 /* test_stream_info.c - what XINFO reports of time and lag. */
-#include <stdarg.h>
-#include <stddef.h>
-#include <setjmp.h>
-#include <stdint.h>
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: a consumer that polls looks dead, or one without work looks
  * busy. */
-static void idle_and_inactive_differ(void **state)
+CALLER_TEST(idle_and_inactive_differ)
 {
     struct caller *c = *state;
 
@@ -35,7 +31,7 @@ static void ends_with(struct caller *c, const char *end)
 }
 
 /* Would break: a lag is reported that counts deleted entries. */
-static void the_lag_is_unknown_before_a_gap(void **state)
+CALLER_TEST(the_lag_is_unknown_before_a_gap)
 {
     struct caller *c = *state;
 
@@ -49,14 +45,4 @@ static void the_lag_is_unknown_before_a_gap(void **state)
     ends_with(c, "'entries-read' 2 'lag' null]]");
     caller_says(c, "XREADGROUP GROUP g ann STREAMS s >");
     ends_with(c, "'entries-read' 5 'lag' 0]]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(idle_and_inactive_differ),
-        CALLER_TEST(the_lag_is_unknown_before_a_gap),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,15 +1,10 @@
 /* test_increx.c - INCREX. The replies are those of Redis 8.8 on x86. */
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
-
-#include <cmocka.h>
+#include "tests/unit/test.h"
 
 #include "tests/unit/node/machine/calls/caller.h"
 
 /* Would break: further requests extend a rate limit's window. */
-static void a_window_begins_with_its_first_request(void **state)
+CALLER_TEST(a_window_begins_with_its_first_request)
 {
     struct caller *c = *state;
 
@@ -27,7 +22,7 @@ static void a_window_begins_with_its_first_request(void **state)
     assert_string_equal(caller_key_events(c), "del:k ");
 }
 
-static void integers_never_wrap(void **state)
+CALLER_TEST(integers_never_wrap)
 {
     struct caller *c = *state;
 
@@ -39,7 +34,7 @@ static void integers_never_wrap(void **state)
 }
 
 /* Would break with double, or with long double on arm64. */
-static void floats_have_fixed_digits(void **state)
+CALLER_TEST(floats_have_fixed_digits)
 {
     struct caller *c = *state;
 
@@ -49,15 +44,4 @@ static void floats_have_fixed_digits(void **state)
                 "[,1000.39999999999999997 ,1000.09999999999999998]");
     assert_says(c, "increx j byfloat -3 lbound -2.5", "[,0 ,0]");
     assert_says(c, "increx j byfloat -3 lbound -2.5 saturate", "[,-2.5 ,-2.5]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        CALLER_TEST(a_window_begins_with_its_first_request),
-        CALLER_TEST(integers_never_wrap),
-        CALLER_TEST(floats_have_fixed_digits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

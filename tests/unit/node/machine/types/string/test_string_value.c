@@ -112,7 +112,7 @@ static void assert_bytes(struct rig *r, const char *line, int from, int end)
         item.bytes, slice_of(model.bytes + from, (size_t)(end - from))));
 }
 
-static void random_histories_match_an_array(void **state)
+RIG_TEST(random_histories_match_an_array)
 {
     struct rig *r = *state;
 
@@ -177,7 +177,7 @@ static void append_any_call(struct buf *out)
 /* Random transactions get the same replies whether strings are stored in pages
  * or not, within a group or across groups. The group of key c is still below
  * feature level 7, so it uses no pages. */
-static void all_calls_answer_alike_in_multi_and_rounds(void **state UNUSED)
+ROUNDS_TEST(all_calls_answer_alike_in_multi_and_rounds)
 {
     struct buf lines = {0};
     unsigned paged = 0;
@@ -214,7 +214,7 @@ static void all_calls_answer_alike_in_multi_and_rounds(void **state UNUSED)
 
 /* ---- costs and limits ---- */
 
-static void a_change_writes_one_page_and_the_record(void **state)
+RIG_TEST(a_change_writes_one_page_and_the_record)
 {
     static const char *const lines[] = {
         "setbit k 9000000 0", "setbit k 9000000 0", "append k x",
@@ -237,7 +237,7 @@ static void a_change_writes_one_page_and_the_record(void **state)
     assert_int_equal(rig_rows(r, LAYOUT_DEAD), 1);
 }
 
-static void partial_reads_need_little_memory_in_either_form(void **state)
+RIG_TEST(partial_reads_need_little_memory_in_either_form)
 {
     static const char *const lines[][2] = {
         {"getbit k 30000000", "1"}, {"strlen k", "4194304"},
@@ -267,7 +267,7 @@ static void partial_reads_need_little_memory_in_either_form(void **state)
 
 /* Would break: each GETBIT of a script copies a longer prefix of the string,
  * until the script runs out of memory. */
-static void a_script_walks_through_a_flat_string(void **state)
+RIG_TEST(a_script_walks_through_a_flat_string)
 {
     struct rig *r = *state;
     const struct scratch_host_setup setup = {
@@ -282,7 +282,7 @@ static void a_script_walks_through_a_flat_string(void **state)
     caller_teardown(&caller);
 }
 
-static void holes_take_no_space_but_count_when_assembled(void **state)
+RIG_TEST(holes_take_no_space_but_count_when_assembled)
 {
     struct rig *r = *state;
     struct buf lines = {0};
@@ -304,7 +304,7 @@ static void holes_take_no_space_but_count_when_assembled(void **state)
 
 /* Would break: commands on the largest string fail because its pages count
  * twice toward the limits, or need one fetch per page. */
-static void the_largest_string_stays_within_the_limits(void **state)
+RIG_TEST(the_largest_string_stays_within_the_limits)
 {
     struct rig *r = *state;
     struct buf lines = {0};
@@ -330,26 +330,10 @@ static void the_largest_string_stays_within_the_limits(void **state)
 }
 
 /* Would break: a new bitmap gets the default TTL of a new collection. */
-static void the_default_ttl_does_not_depend_on_the_form(void **state UNUSED)
+ROUNDS_TEST(the_default_ttl_does_not_depend_on_the_form)
 {
     w.run.default_ttl_ms = 500;
     assert_string_equal(
         across("setbit a 1 1; setbit b 999999 1; pttl a; pttl b"),
         "[0 0 -1 -1]");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        RIG_TEST(random_histories_match_an_array),
-        ROUNDS_TEST(all_calls_answer_alike_in_multi_and_rounds),
-        RIG_TEST(a_change_writes_one_page_and_the_record),
-        RIG_TEST(partial_reads_need_little_memory_in_either_form),
-        RIG_TEST(a_script_walks_through_a_flat_string),
-        RIG_TEST(holes_take_no_space_but_count_when_assembled),
-        RIG_TEST(the_largest_string_stays_within_the_limits),
-        ROUNDS_TEST(the_default_ttl_does_not_depend_on_the_form),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }
