@@ -140,7 +140,7 @@ bool redis_may_escalate(struct redis_cmd *cmd, uint32_t part, enum status why)
 
     if ((why != STATUS_CROSS_GROUP && why != STATUS_TOO_LARGE) ||
         cmd->crosses || redis_is_keyed(cmd) ||
-        (cmd->is_batch && redis_batch_is_pinned(cmd->client)) ||
+        (cmd->batching == CMD_BATCH && redis_batch_is_pinned(cmd->client)) ||
         !redis_has_rounds(cmd->client->door->l))
         return false;
     redis_part_operation(cmd, part, &o);
@@ -159,7 +159,7 @@ void redis_escalate(struct redis_cmd *cmd, uint32_t part)
     if (w)
         redis_write_end(w);
     cmd->crosses = cmd->client->rerouted = true;
-    cmd->begun = node_now();
+    cmd->retry.begun = node_now();
     if (!cmd->part_of)
         redis_mark_route(cmd, &cmd->op);
 }
@@ -170,7 +170,7 @@ void redis_escalate_followers(struct redis_client *c)
     bool behind = false;
 
     TAILQ_FOREACH(cmd, &c->cmds, next) {
-        if (behind && cmd->is_retrying && cmd->op.op == OP_EVAL &&
+        if (behind && cmd->state == CMD_RETRYING && cmd->op.op == OP_EVAL &&
             !cmd->write.lost && !cmd->write.voided &&
             redis_may_escalate(cmd, 0, STATUS_CROSS_GROUP))
             redis_escalate(cmd, 0);

@@ -85,7 +85,7 @@ bool redis_accept_value(struct redis_cmd *cmd, size_t size)
     c->usual = lately(c->usual, size);
     if (fits(cmd, size) && memory_limit_admits(size))
         return true;
-    cmd->dropped = (uint32_t)size;
+    cmd->retry.dropped = (uint32_t)size;
     if (!c->block)
         redis_cmd_begins(cmd); /* it waits for its client, not for a group */
     return false;
@@ -96,12 +96,12 @@ void redis_count_write(struct redis_cmd *cmd)
     const struct call_kind *call = cmd->what->call;
     enum op op = cmd->op.op;
 
-    cmd->tells = !cmd->is_read &&
-                 (cmd->op.flags & OPERATION_PREVIOUS || op == OP_EXEC ||
-                  op == OP_EVAL ||
-                  (op == OP_CALL && call &&
-                   (call->traits & CALL_REVEALS || call->number == CALL_SET)));
-    cmd->client->telling += cmd->tells;
+    cmd->counted.telling =
+        !cmd->is_read &&
+        (cmd->op.flags & OPERATION_PREVIOUS || op == OP_EXEC || op == OP_EVAL ||
+         (op == OP_CALL && call &&
+          (call->traits & CALL_REVEALS || call->number == CALL_SET)));
+    cmd->client->telling += cmd->counted.telling;
 }
 
 /* Where replies are small the commands may be the larger part, of which a
@@ -134,7 +134,7 @@ void redis_accept_write_reply(struct redis_cmd *cmd,
 
     c->usual = lately(c->usual, size);
     /* Refusals and voids say nothing of how large replies are. */
-    if (cmd->tells &&
+    if (cmd->counted.telling &&
         (size || (status_retry(r->status) == RETRY_NO && !cmd->write.voided)))
         c->told = lately(c->told, size);
 }
@@ -149,14 +149,15 @@ struct redis_cmd *redis_first_without_room(const struct redis_client *c)
     TAILQ_FOREACH(cmd, &c->cmds, next) {
         if (cmd->ticket.state == TICKET_QUEUED)
             return cmd;
-        if (cmd->is_retrying && cmd->ticket.state == TICKET_NONE &&
-            (shut || before >= room_to_tell(c) || !fits(cmd, cmd->dropped)))
+        if (cmd->state == CMD_RETRYING && cmd->ticket.state == TICKET_NONE &&
+            (shut || before >= room_to_tell(c) ||
+             !fits(cmd, cmd->retry.dropped)))
             return cmd;
-        if (cmd->done) {
+        if (cmd->state == CMD_DONE) {
             before += cmd->reply.size;
-        } else if (cmd->tells) {
+        } else if (cmd->counted.telling) {
             before += c->told;
-            shut |= !cmd->is_retrying && goes_in_batches(c);
+            shut |= cmd->state != CMD_RETRYING && goes_in_batches(c);
         }
     }
     return NULL;

@@ -279,7 +279,7 @@ bool redis_call_shorten(struct redis_cmd *cmd)
     struct buf room = {0}, value = {0};
     struct call_words w;
     bool shorter = cmd->crosses && !cmd->part_of && !cmd->large &&
-                   !cmd->is_batch && cmd->op.op == OP_LOOK &&
+                   cmd->batching != CMD_BATCH && cmd->op.op == OP_LOOK &&
                    call_decode(&cmd->op, &room, &w) == STATUS_OK &&
                    w.kind->number == CALL_XREAD &&
                    encode_shorter_xread(&w, &value);

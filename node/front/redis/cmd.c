@@ -30,7 +30,7 @@ enum {
     GENERATION_BITS = 24,
 };
 
-enum where { WHERE_NONE, WHERE_CONN, WHERE_OWN, WHERE_SINK };
+enum where { WHERE_CONN, WHERE_OWN, WHERE_SINK };
 
 /* ---- the pool ---- */
 
@@ -72,11 +72,11 @@ static void pool_give(struct redis *d, struct redis_cmd *cmd)
     if (cmd->release)
         cmd->release(cmd);
     redis_writes_forget(cmd);
-    d->gathered -= cmd->counted;
-    if (cmd->parts || cmd->again || cmd->state) { /* most have none */
+    d->gathered -= cmd->counted.gathered;
+    if (cmd->parts || cmd->retry.parts || cmd->data) { /* most have none */
         free(cmd->parts);
-        free(cmd->again);
-        free(cmd->state);
+        free(cmd->retry.parts);
+        free(cmd->data);
     }
     keep_small(d, &cmd->reply);
     keep_small(d, &cmd->keep);
@@ -118,9 +118,9 @@ void redis_count_read(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
-    if (cmd->holds)
+    if (cmd->counted.reading)
         return;
-    cmd->is_read = cmd->holds = true;
+    cmd->is_read = cmd->counted.reading = true;
     c->reads++;
     for (uint64_t left = cmd->buckets; left; left &= left - 1)
         c->reading[__builtin_ctzll(left)]++;
@@ -130,9 +130,9 @@ static void uncount_read(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
-    if (!cmd->holds)
+    if (!cmd->counted.reading)
         return;
-    cmd->holds = false;
+    cmd->counted.reading = false;
     c->reads--;
     for (uint64_t left = cmd->buckets; left; left &= left - 1)
         c->reading[__builtin_ctzll(left)]--;
@@ -142,14 +142,12 @@ static void settle(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
-    c->kept -= cmd->kept;
-    c->door->kept -= cmd->kept;
-    cmd->kept = 0;
-    c->telling -= cmd->tells;
+    c->kept -= cmd->counted.kept;
+    c->door->kept -= cmd->counted.kept;
+    cmd->counted.kept = 0;
+    c->telling -= cmd->counted.telling;
     redis_admission_leave(cmd);
-    if (cmd->is_retrying)
-        redis_retry_ends(cmd);
-    if (!cmd->outdated && (!cmd->buckets || redis_has_one_key(cmd)))
+    if (!cmd->read.outdated && (!cmd->buckets || redis_has_one_key(cmd)))
         uncount_read(cmd); /* reread.h */
 }
 
@@ -174,7 +172,9 @@ void redis_cmds_drop(struct redis_client *c)
     struct redis_cmd *cmd;
 
     while ((cmd = TAILQ_FIRST(&c->cmds))) {
-        if (!cmd->done)
+        if (cmd->state == CMD_RETRYING)
+            redis_retry_ends(cmd);
+        if (cmd->state != CMD_DONE)
             settle(cmd);
         remove_cmd(cmd);
     }
@@ -260,8 +260,10 @@ static struct buf *reply_buffer(struct redis_cmd *cmd)
     struct redis_client *c = cmd->client;
     struct buf *out;
 
-    assert(!cmd->done && !cmd->where);
-    if (TAILQ_FIRST(&c->cmds) != cmd || cmd->outdated) {
+    if (cmd->state == CMD_RETRYING)
+        redis_retry_ends(cmd);
+    redis_cmd_move(cmd, CMD_REPLYING);
+    if (TAILQ_FIRST(&c->cmds) != cmd || cmd->read.outdated) {
         cmd->where = WHERE_OWN;
         return &cmd->reply;
     }
@@ -292,10 +294,10 @@ static void flush_early(struct redis_client *c)
     struct redis_cmd *cmd;
     struct buf *out = NULL;
 
-    while ((cmd = TAILQ_FIRST(&c->cmds)) && cmd->done) {
+    while ((cmd = TAILQ_FIRST(&c->cmds)) && cmd->state == CMD_DONE) {
         c->early -= cmd->reply.size;
         c->door->early -= cmd->reply.size;
-        if (cmd->outdated) {
+        if (cmd->read.outdated) {
             redis_reread(cmd);
             break;
         }
@@ -319,7 +321,7 @@ void redis_end(struct redis_cmd *cmd)
 
     if (cmd->timing.stats)
         redis_stats_end(cmd);
-    cmd->done = true;
+    redis_cmd_move(cmd, CMD_DONE);
     settle(cmd);
     if (cmd->where == WHERE_OWN) {
         if (cmd->muted)
@@ -390,9 +392,10 @@ static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
     if (st == STATUS_OK && redis_has_given_up(c->door, cmd->database) &&
         redis_settle_first(cmd, o))
         st = STATUS_UNAVAILABLE;
-    if (st == STATUS_OK && cmd->tells && !redis_write_reply_fits(cmd)) {
+    if (st == STATUS_OK && cmd->counted.telling &&
+        !redis_write_reply_fits(cmd)) {
         st = STATUS_BUSY;
-        cmd->hurried = false; /* it has not waited for a group */
+        cmd->retry.hurried = false; /* it has not waited for a group */
     }
     return st;
 }
@@ -491,6 +494,8 @@ static bool goes_on(struct redis_cmd *cmd)
         redis_issue_later(cmd);
     else if (more == REDIS_MORE)
         redis_issue(cmd);
+    else
+        redis_cmd_move(cmd, CMD_BLOCKED);
     return true;
 }
 
@@ -501,10 +506,12 @@ void redis_issue(struct redis_cmd *cmd)
 
     if (cmd->issuing)
         return;
+    if (cmd->state == CMD_BLOCKED)
+        redis_cmd_move(cmd, CMD_RUNNING);
     cmd->issuing = true;
     if (cmd->failed != STATUS_OK)
         cmd->n_parts = cmd->issued;
-    while (cmd->issued < cmd->n_parts && !cmd->is_retrying &&
+    while (cmd->issued < cmd->n_parts && cmd->state != CMD_RETRYING &&
            cmd->issued - cmd->first < REDIS_WINDOW) {
         redis_part_operation(cmd, cmd->issued, &o);
         redis_submit(cmd, cmd->issued++, &o);
@@ -538,9 +545,9 @@ void redis_part_answered(struct redis_cmd *cmd, uint32_t part)
 
 void redis_count_kept(struct redis_cmd *cmd, size_t bytes)
 {
-    cmd->kept = bytes;
-    cmd->client->kept += cmd->kept;
-    cmd->client->door->kept += cmd->kept;
+    cmd->counted.kept = bytes;
+    cmd->client->kept += cmd->counted.kept;
+    cmd->client->door->kept += cmd->counted.kept;
 }
 
 static void account(struct redis_cmd *cmd)
@@ -590,19 +597,20 @@ void redis_go(struct redis_cmd *cmd, redis_answer *answer)
     cmd->answer = answer;
     if (cmd->client->tracker)
         redis_tracking_prepare(cmd);
-    if (cmd->replayed) {
+    if (cmd->batching == CMD_REPLAYED) {
         redis_batch_answer(cmd);
         return;
     }
     redis_mark_route(cmd, o);
-    cmd->follows = redis_may_follow(cmd);
     if (operation_is_write(o->op))
         redis_count_write(cmd);
-    else if (!cmd->follows)
+    else if (redis_may_follow(cmd))
+        redis_cmd_move(cmd, CMD_FOLLOWING);
+    else
         redis_count_read(cmd);
     keep_operation(cmd);
     account(cmd);
-    if (!cmd->follows)
+    if (cmd->state != CMD_FOLLOWING)
         redis_submit(cmd, 0, o);
 }
 
@@ -690,6 +698,7 @@ struct redis_cmd *redis_cmd_of(struct redis *d, uint64_t id)
     uint32_t part = redis_part_in(id);
     struct redis_cmd *cmd = place < d->n_cmds ? d->cmds[place] : NULL;
 
-    return cmd && cmd->client && !cmd->done && id_of(cmd, part) == id ? cmd
-                                                                      : NULL;
+    if (!cmd || !cmd->client || cmd->state == CMD_DONE)
+        return NULL;
+    return id_of(cmd, part) == id ? cmd : NULL;
 }

@@ -4,7 +4,7 @@
  * answers out of order: each command that has to ask the shard is a struct
  * redis_cmd in its client's queue. The first in the queue writes its reply
  * straight into the connection's output; one that is done before its turn keeps
- * its reply until then.
+ * its reply until then. cmd.h has its states.
  *
  * ORDER. The shard keeps a connection's writes in order, and a read behind the
  * writes before it. What is left to the door:
@@ -32,8 +32,8 @@
  * clients of a loop: KEEP_ALL of arguments; above, most wait. Unsent replies:
  * backpressure.h for one client, admission.h for all together.
  *
- * WAITING. A command that nobody can execute is asked again for 5 s. One behind
- * a command that was given up so has waited just as long: it is asked once.
+ * WAITING. A refused command is retried for 5 s. Once one has failed that way,
+ * the commands behind it have waited as long, and get only one attempt.
  *
  * For node/front/redis/ only. */
 #ifndef NODE_FRONT_REDIS_REDIS_H
@@ -45,6 +45,7 @@
 #include "node/front/backpressure.h"
 #include "node/front/doors.h"
 #include "node/front/redis/admin/gateway.h"
+#include "node/front/redis/cmd.h"
 #include "node/front/redis/commands/admission.h"
 #include "node/front/redis/commands/command.h"
 #include "node/front/redis/database.h"
@@ -99,7 +100,6 @@ enum {
     REDIS_CMDS_MAX = 1024,         /* under way, of a client */
     REDIS_KEEP_BYTES = 4 << 20,    /* of their arguments */
     REDIS_AHEAD_MAX = 128 << 20,   /* read of one that takes no replies */
-    REDIS_WINDOW = 256,            /* parts of a command, asked at once */
     REDIS_LARGE_BYTES = 240 << 10, /* goes in parts
                                       (node/core/request/large_write.c) */
     REDIS_GIVE_UP_MS = 10000,      /* then its outcome is unknown */
@@ -206,121 +206,6 @@ static inline bool redis_order_is_broken(const struct redis_client *c)
 {
     return c->taken < c->pipeline.refuse_until;
 }
-
-/* Results and parts. */
-
-struct redis_part {
-    uint32_t at, size; /* its encoded reply in cmd->gathered */
-};
-
-/* The shard's answer to a part: true if it was an answer that this command
- * expects; else a general error text is made of the status. */
-typedef bool redis_answer(struct redis_cmd *cmd,
-                          const struct operation_reply *r, struct buf *out);
-/* The same of one of many; nothing is written before redis_joined. With
- * cmd->repeat set the part is asked for once more (redis_part_of says how). */
-typedef bool redis_gather(struct redis_cmd *cmd, uint32_t part,
-                          const struct operation_reply *r);
-/* All parts have been answered, none with an error. They are an answer unless
- * this changes `*more` from DONE: then redis_part_of says anew what they are;
- * there may be another number of them. */
-enum redis_more {
-    REDIS_DONE,  /* ... or it has set cmd->failed */
-    REDIS_MORE,  /* all parts are asked for once more, */
-    REDIS_LATER, /* ... in a moment */
-    REDIS_HELD,  /* ... when the command calls redis_issue() */
-};
-typedef void redis_whole(struct redis_cmd *cmd, enum redis_more *more);
-/* The reply to that. */
-typedef void redis_joined(struct redis_cmd *cmd, struct buf *out);
-/* The operation that part `i` of a command stands for. */
-typedef void redis_part_of(struct redis_cmd *cmd, uint32_t i,
-                           struct operation *out);
-
-typedef void redis_release(struct redis_cmd *cmd);
-
-/* A write that is under way, to the cluster: dedup.c. */
-struct redis_write {
-    struct request_id id;
-    struct identity *by;    /* whose; NULL: it was not sent yet */
-    struct write_chain *chain; /* while an attempt is in one */
-    bool lost;              /* it may have been executed */
-    bool crosses;           /* as its command */
-    bool voided;            /* a void was sent in its place: retry.c */
-};
-
-struct redis_cmd {
-    TAILQ_ENTRY(redis_cmd) next;        /* of its client; in the free list */
-    TAILQ_ENTRY(redis_cmd) in_retrying;
-    struct redis_client *client;        /* NULL: free */
-    const struct redis_command *what;
-    uint32_t place, generation;
-    unsigned protocol, database;
-    bool done, is_retrying, issuing, is_read;
-    bool holds;                         /* counted in client->reading */
-    bool crosses;                       /* across.h */
-    bool is_batch, replayed;            /* pipeline/pipeline.h */
-    bool outdated;                      /* reread.h */
-    bool tells;                         /* counted in client->telling */
-    bool follows;                       /* the SET before it: string.c */
-    bool reads_late;                    /* ... which failed */
-    bool muted;                         /* its reply goes nowhere */
-    bool waits;                         /* to ask for a piece: pieces.h */
-    uint64_t seen;                      /* client->seen when it began */
-    uint64_t buckets;
-    instant begun;
-    uint32_t extended_ms; /* `begun` was moved by so much: retry.c */
-    struct redis_timing timing;
-    struct buf reply;                   /* before its turn */
-
-    /* What it asks the shard for. */
-    struct buf keep;                    /* copies of arguments, */
-    struct blob *large;                 /* ... of a large operation; the shard
-                                           shares them; NULL: it is small */
-    size_t kept;                        /* counted in client->kept */
-    struct operation op;                /* of a command of one part */
-    redis_answer *answer;
-    uint32_t n_parts, issued, answered;
-    uint32_t first;                     /* parts below it are answered, ... */
-    uint64_t over[REDIS_WINDOW / 64];   /* ... these too, modulo the window */
-    struct redis_write write;           /* of a command of one part */
-    struct redis_write *writes;         /* of parts, modulo n_writes */
-    uint32_t n_writes;
-    uint32_t n_args;                    /* in `keep`: redis_kept_arg() */
-    uint8_t where;                      /* its reply is being written */
-    redis_part_of *part_of;
-    redis_gather *gather;
-    redis_whole *whole;                 /* NULL: they are one in any case */
-    redis_joined *joined;
-    redis_release *anew;                /* forget what was read; may be NULL */
-    struct buf gathered;
-    size_t counted;                     /* of it, in door->gathered */
-    struct redis_part *parts;           /* when their replies have an order */
-    uint32_t *again;                    /* parts to ask for again */
-    uint32_t n_again, again_cap;
-    uint32_t marked;                    /* its first parts: their keys are in
-                                           client->again */
-    struct admission_ticket ticket;
-    uint32_t dropped;                   /* bytes read that had no room */
-    enum status refused;                /* why they have to be */
-    bool touched;                       /* a part of it was executed */
-    bool changed;                       /* ... and may have changed something */
-    bool lost;                          /* an attempt had no answer */
-    bool rerun;                         /* a script, once more: script.c */
-    bool hurried;                       /* one before it waited in vain */
-    uint8_t verdict;                    /* on asking again; retry.c */
-
-    /* What the answers are turned into. */
-    enum status failed;                 /* the first error, or OK */
-    const char *complaint;              /* what is said of it, static; NULL:
-                                           what its status says */
-    int64_t sum;
-    uint64_t number;                    /* of the command's own */
-    uint32_t flags;                     /* of the command's own */
-    bool repeat;                        /* set by gather: this part again */
-    void *state;                        /* of the command's own; malloc'ed */
-    redis_release *release;             /* what `state` holds; NULL: nothing */
-};
 
 /* ---- the door ---- */
 
@@ -559,7 +444,7 @@ void redis_given_ups_release(struct redis *d);
  * what was certainly not executed and may be executed now; whatever may have
  * changed something is UNKNOWN, which nobody repeats. */
 void redis_status_error(struct buf *out, enum status why);
-/* The same of a whole command: `cmd->changed` and `complaint` count, as do
+/* The same of a whole command: `cmd->effect` and `complaint` count, as do
  * reply/outage.h and redis_order_failed(). */
 void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
                          enum status why);

@@ -13,26 +13,27 @@ static bool may_share_key(const struct redis_cmd *a, const struct redis_cmd *b)
 /* Returns true if a single-operation command is waiting to be sent again. */
 static bool is_unsent(const struct redis_cmd *cmd)
 {
-    return cmd->is_retrying || cmd->waits;
+    return cmd->state == CMD_RETRYING || cmd->state == CMD_STREAMING;
 }
 
 void redis_outdate_later(struct redis_cmd *cmd)
 {
     if (!cmd->part_of)
-        cmd->outdated = false;
+        cmd->read.outdated = false;
     for (struct redis_cmd *x = cmd; (x = TAILQ_NEXT(x, next));) {
-        if (!x->is_read || x->outdated || !may_share_key(cmd, x) ||
+        if (!x->is_read || x->read.outdated || !may_share_key(cmd, x) ||
             (x->part_of ? !x->anew : !x->answer || is_unsent(x)))
             continue;
-        x->outdated = true;
+        x->read.outdated = true;
         redis_count_read(x);
     }
 }
 
 void redis_reread(struct redis_cmd *cmd)
 {
-    cmd->done = cmd->outdated = cmd->touched = cmd->lost = false;
-    cmd->where = 0;
+    redis_cmd_move(cmd, CMD_RUNNING);
+    cmd->read.outdated = cmd->retry.lost = false;
+    cmd->effect = CMD_NO_EFFECT;
     cmd->failed = STATUS_OK;
     cmd->complaint = NULL;
     cmd->sum = 0;

@@ -99,26 +99,27 @@ void redis_cmd_begins(struct redis_cmd *cmd)
 {
     instant in_vain = cmd->client->in_vain;
 
-    cmd->begun = node_now();
-    cmd->extended_ms = 0;
-    cmd->hurried = in_vain.ms &&
-                   instant_since(cmd->begun, in_vain).ms < IN_VAIN_MS;
+    cmd->retry.begun = node_now();
+    cmd->retry.extended_ms = 0;
+    cmd->retry.hurried =
+        in_vain.ms && instant_since(cmd->retry.begun, in_vain).ms < IN_VAIN_MS;
 }
 
 static void restart_time(struct redis_cmd *cmd, instant at)
 {
-    if (at.ms <= cmd->begun.ms || cmd->extended_ms >= EXTENDED_MAX_MS)
+    if (at.ms <= cmd->retry.begun.ms ||
+        cmd->retry.extended_ms >= EXTENDED_MAX_MS)
         return;
-    cmd->extended_ms += (uint32_t)instant_since(at, cmd->begun).ms;
-    cmd->begun = at;
-    cmd->hurried = false;
+    cmd->retry.extended_ms += (uint32_t)instant_since(at, cmd->retry.begun).ms;
+    cmd->retry.begun = at;
+    cmd->retry.hurried = false;
 }
 
 /* Time that a command spends behind its connection's earlier writes, or behind
  * other work of its group, does not count toward its timeout. */
 static void allow_for_load(struct redis_cmd *cmd)
 {
-    if (!cmd->hurried)
+    if (!cmd->retry.hurried)
         restart_time(cmd, cmd->client->progress);
 }
 
@@ -130,7 +131,7 @@ static void allow_for_load(struct redis_cmd *cmd)
 instant redis_attempt_ends(const struct redis_cmd *cmd,
                            const struct operation *o, bool own, instant now)
 {
-    instant end = instant_add(cmd->begun, redis_timeout(cmd->crosses));
+    instant end = instant_add(cmd->retry.begun, redis_timeout(cmd->crosses));
     duration attempt = MS(o->op == OP_EVAL ? SCRIPT_MS : ATTEMPT_MS);
 
     if (o->op == OP_SCAN)
@@ -146,7 +147,8 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
     char text[320];
 
     redis_order_failed(cmd->client, cmd->what, why);
-    if (cmd->changed && cmd->part_of && status_retry(why) != RETRY_UNSAFE) {
+    if (cmd->effect == CMD_CHANGED_DATA && cmd->part_of &&
+        status_retry(why) != RETRY_UNSAFE) {
         snprintf(text, sizeof text,
                  "UNKNOWN part of the command was or may have been executed "
                  "before this error: %s",
@@ -203,9 +205,10 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     if (w && r.status == STATUS_OK && cmd == TAILQ_FIRST(&cmd->client->cmds) &&
         cmd->client->count > 1)
         cmd->client->progress = node_now();
-    cmd->touched |= identity_took_effect(r.status);
-    cmd->changed |= w && (r.status == STATUS_OK ||
-                          status_retry(r.status) == RETRY_UNSAFE);
+    if (w && (r.status == STATUS_OK || status_retry(r.status) == RETRY_UNSAFE))
+        cmd->effect = CMD_CHANGED_DATA;
+    else if (cmd->effect == CMD_NO_EFFECT && identity_took_effect(r.status))
+        cmd->effect = CMD_EXECUTED;
     if (!cmd->part_of) {
         if (cmd->client->tracker || cmd->op.op == OP_EVAL)
             redis_tracking_result(cmd, &r);
@@ -223,16 +226,16 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
     cmd->repeat = false;
     if (!cmd->gather(cmd, part, &r) && cmd->failed == STATUS_OK)
         cmd->failed = r.status == STATUS_OK ? STATUS_INTERNAL : r.status;
-    d->gathered += cmd->gathered.size - cmd->counted;
-    cmd->counted = cmd->gathered.size;
-    if (cmd->counted > budget(BUDGET_REDIS_GATHERED) &&
+    d->gathered += cmd->gathered.size - cmd->counted.gathered;
+    cmd->counted.gathered = cmd->gathered.size;
+    if (cmd->counted.gathered > budget(BUDGET_REDIS_GATHERED) &&
         cmd->failed == STATUS_OK) {
         cmd->failed = STATUS_TOO_LARGE;
         cmd->complaint = "the reply is too large for this node's memory "
                          "limit: request fewer keys at once";
     }
-    cmd->begun = node_now(); /* it gets on: its time begins anew */
-    cmd->lost = false;
+    cmd->retry.begun = node_now(); /* it gets on: its time begins anew */
+    cmd->retry.lost = false;
     if (cmd->repeat && cmd->failed == STATUS_OK) {
         struct operation o;
         redis_part_operation(cmd, part, &o);
@@ -250,36 +253,37 @@ static void come_back(struct redis_cmd *cmd)
     struct redis *d = cmd->client->door;
     const struct redis_cmd *first = TAILQ_FIRST(&cmd->client->cmds);
 
-    if (cmd->is_retrying)
+    if (cmd->state == CMD_RETRYING)
         return;
-    cmd->is_retrying = true;
+    redis_cmd_move(cmd, CMD_RETRYING);
     if (!cmd->client->retrying++)
         cmd->client->in_doubt = false;
     redis_mark_keys(cmd);
     if (TAILQ_EMPTY(&d->retrying))
         uv_timer_start(&d->retry, redis_on_retry, RETRY_EVERY_MS, 0);
-    TAILQ_INSERT_TAIL(&d->retrying, cmd, in_retrying);
-    if (first->is_retrying && first->refused == STATUS_CROSS_GROUP)
+    TAILQ_INSERT_TAIL(&d->retrying, cmd, retry.link);
+    if (first->state == CMD_RETRYING &&
+        first->retry.refused == STATUS_CROSS_GROUP)
         redis_retry_soon(d); /* nothing is wrong with the cluster */
 }
 
 void redis_issue_later(struct redis_cmd *cmd)
 {
-    cmd->refused = STATUS_MOVED;
+    cmd->retry.refused = STATUS_MOVED;
     come_back(cmd);
 }
 
 void redis_retry_later(struct redis_cmd *cmd, uint32_t part, enum status why)
 {
-    if (cmd->n_again == cmd->again_cap) {
-        cmd->again_cap = cmd->again_cap ? cmd->again_cap * 2 : 4;
-        cmd->again =
-            xrealloc(cmd->again, cmd->again_cap * sizeof *cmd->again);
+    if (cmd->retry.n == cmd->retry.cap) {
+        cmd->retry.cap = cmd->retry.cap ? cmd->retry.cap * 2 : 4;
+        cmd->retry.parts = xrealloc(cmd->retry.parts,
+                                    cmd->retry.cap * sizeof *cmd->retry.parts);
     }
-    cmd->again[cmd->n_again++] = part;
+    cmd->retry.parts[cmd->retry.n++] = part;
     /* Of several: the one that allows least. */
-    if (!cmd->is_retrying || is_open(cmd->refused))
-        cmd->refused = why;
+    if (cmd->state != CMD_RETRYING || is_open(cmd->retry.refused))
+        cmd->retry.refused = why;
     come_back(cmd);
 }
 
@@ -296,9 +300,9 @@ static bool is_lost(struct redis_cmd *cmd, uint32_t part)
 static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
 {
     struct redis_client *c = cmd->client;
-    uint32_t *parts = cmd->again, n = cmd->n_again;
+    uint32_t *parts = cmd->retry.parts, n = cmd->retry.n;
     uint32_t generation = cmd->generation;
-    struct operation_reply failed = {.status = cmd->refused};
+    struct operation_reply failed = {.status = cmd->retry.refused};
     bool forsaken = redis_block_client_left(c);
     bool rest = !n || cmd->issued < cmd->n_parts; /* else answers see to it */
     struct buf room = {0};
@@ -307,8 +311,8 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     redis_retry_ends(cmd);
     if (cmd->is_read)
         redis_outdate_later(cmd);
-    cmd->again = NULL;
-    cmd->n_again = cmd->again_cap = cmd->dropped = 0;
+    cmd->retry.parts = NULL;
+    cmd->retry.n = cmd->retry.cap = cmd->retry.dropped = 0;
     for (uint32_t i = 0; i < n && cmd->generation == generation; i++) {
         struct operation o;
         if (verdict == REDIS_RETRY_NEVER) {
@@ -321,7 +325,7 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
             continue;
         }
         /* One page was just refused again, so the others would be too. */
-        if (cmd->is_retrying && cmd->refused == STATUS_BUSY &&
+        if (cmd->state == CMD_RETRYING && cmd->retry.refused == STATUS_BUSY &&
             redis_walk_is_listing(cmd)) {
             redis_retry_later(cmd, parts[i], STATUS_BUSY);
             continue;
@@ -339,7 +343,8 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     free(parts);
     buf_release(&room);
     /* The rest of it, before what is behind it begins. */
-    if (rest && cmd->generation == generation && cmd->part_of && !cmd->done)
+    if (rest && cmd->generation == generation && cmd->part_of &&
+        cmd->state != CMD_DONE)
         redis_issue(cmd);
     redis_resume(c);
 }
@@ -356,10 +361,10 @@ static void leave(const struct leaving *x)
 {
     for (unsigned i = 0; i < x->n; i++) {
         struct redis_cmd *cmd = x->cmds[i];
-        if (cmd->generation != x->generations[i] || !cmd->is_retrying)
+        if (cmd->generation != x->generations[i] || cmd->state != CMD_RETRYING)
             continue;
-        retry(cmd, (enum redis_verdict)cmd->verdict);
-        if (cmd->generation == x->generations[i] && cmd->is_retrying)
+        retry(cmd, (enum redis_verdict)cmd->retry.verdict);
+        if (cmd->generation == x->generations[i] && cmd->state == CMD_RETRYING)
             break;
     }
 }
@@ -371,8 +376,8 @@ static bool release_sessions(struct redis_cmd *cmd)
 {
     bool lost = false;
 
-    for (uint32_t i = 0; i < cmd->n_again; i++) {
-        struct redis_write *w = redis_write_of(cmd, cmd->again[i]);
+    for (uint32_t i = 0; i < cmd->retry.n; i++) {
+        struct redis_write *w = redis_write_of(cmd, cmd->retry.parts[i]);
         if (w && w->lost)
             lost = true;
         else if (w)
@@ -389,9 +394,10 @@ static void hold(struct redis_cmd *cmd)
 
     if (!lost)
         redis_cmd_begins(cmd);
-    if (cmd->verdict != REDIS_RETRY_NOW && cmd->verdict != REDIS_RETRY_VOID)
+    if (cmd->retry.verdict != REDIS_RETRY_NOW &&
+        cmd->retry.verdict != REDIS_RETRY_VOID)
         return;
-    cmd->verdict = lost ? REDIS_RETRY_VOID : REDIS_RETRY_WAIT;
+    cmd->retry.verdict = lost ? REDIS_RETRY_VOID : REDIS_RETRY_WAIT;
 }
 
 /* Not who may block, as he has one reply to come and a time of his own; nor
@@ -402,12 +408,12 @@ static void hold_without_room(struct redis_client *c)
 
     c->in_doubt = false;
     TAILQ_FOREACH(cmd, &c->cmds, next)
-        c->in_doubt |= cmd->is_retrying && !cmd->is_read &&
-                       cmd->verdict == REDIS_RETRY_WAIT;
+        c->in_doubt |= cmd->state == CMD_RETRYING && !cmd->is_read &&
+                       cmd->retry.verdict == REDIS_RETRY_WAIT;
     if (c->block || redis_refuses(c->door))
         return;
     for (cmd = redis_first_without_room(c); cmd; cmd = TAILQ_NEXT(cmd, next))
-        if (cmd->is_retrying)
+        if (cmd->state == CMD_RETRYING)
             hold(cmd);
 }
 
@@ -434,15 +440,15 @@ static void retry_clients(struct redis *d, bool all)
     unsigned left = 0;
     struct redis_cmd *cmd;
 
-    TAILQ_FOREACH(cmd, &d->retrying, in_retrying)
+    TAILQ_FOREACH(cmd, &d->retrying, retry.link)
         left++;
     d->looked = 0;
     d->round++; /* a new client has `retried` 0 */
     /* Each client once: what it keeps waiting goes to the end. */
     while (left-- && d->looked < ROUND_KEYS_MAX &&
            (cmd = TAILQ_FIRST(&d->retrying))) {
-        TAILQ_REMOVE(&d->retrying, cmd, in_retrying);
-        TAILQ_INSERT_TAIL(&d->retrying, cmd, in_retrying);
+        TAILQ_REMOVE(&d->retrying, cmd, retry.link);
+        TAILQ_INSERT_TAIL(&d->retrying, cmd, retry.link);
         if (cmd->client->retried != d->round && (all || cmd->client->resumes)) {
             cmd->client->resumes = false;
             cmd->client->retried = d->round;
@@ -508,7 +514,7 @@ static void extend_time(struct redis_cmd *cmd, enum status why)
     instant at;
 
     allow_for_load(cmd);
-    if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->refused == why))
+    if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->retry.refused == why))
         return;
     at = progress_reported(l->shard, redis_keyspace_in(l, cmd->database, name));
     restart_time(cmd, at);
@@ -516,17 +522,20 @@ static void extend_time(struct redis_cmd *cmd, enum status why)
 
 static bool may_retry(struct redis_cmd *cmd, uint32_t part)
 {
-    uint64_t limit = cmd->lost ? redis_timeout(cmd->crosses).ms : RETRY_MS;
+    uint64_t limit =
+        cmd->retry.lost ? redis_timeout(cmd->crosses).ms : RETRY_MS;
 
     /* Its commands may need neither the coordinator nor the failing group. */
-    if (cmd->is_batch && (cmd->crosses || cmd->part_of) && !is_lost(cmd, part))
+    if (cmd->batching == CMD_BATCH && (cmd->crosses || cmd->part_of) &&
+        !is_lost(cmd, part))
         return false;
     /* What was not executed can be asked of others than a node that stops. */
-    if (!cmd->lost && (cmd->hurried || redis_refuses(cmd->client->door)))
+    if (!cmd->retry.lost &&
+        (cmd->retry.hurried || redis_refuses(cmd->client->door)))
         limit = 0;
     if (cmd->client->block && cmd->client->ending && !is_lost(cmd, part))
         limit = 0; /* see retry() */
-    if (instant_since(node_now(), cmd->begun).ms >= limit) {
+    if (instant_since(node_now(), cmd->retry.begun).ms >= limit) {
         cmd->client->in_vain = node_now();
         return false;
     }
@@ -602,17 +611,17 @@ static void hand_over_page(struct redis *d)
     if (!d->l->shard || readpath_scans(d->l->shard) >= SCANS_MAX / 2)
         return;
     for (unsigned i = 0; cmd && i < HANDOVER_SEARCH_MAX;
-         i++, cmd = TAILQ_NEXT(cmd, in_retrying)) {
+         i++, cmd = TAILQ_NEXT(cmd, retry.link)) {
         struct operation o;
         uint32_t part;
-        if (cmd->refused != STATUS_BUSY || !redis_walk_is_listing(cmd) ||
+        if (cmd->retry.refused != STATUS_BUSY || !redis_walk_is_listing(cmd) ||
             cmd->client->count > 1 || redis_first_without_room(cmd->client))
             continue;
-        if (cmd->n_again <= 1) {
+        if (cmd->retry.n <= 1) {
             redis_retry_client(cmd->client);
             return;
         }
-        part = cmd->again[--cmd->n_again];
+        part = cmd->retry.parts[--cmd->retry.n];
         redis_part_operation(cmd, part, &o);
         redis_submit(cmd, part, &o);
         return;
@@ -654,7 +663,7 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
         return;
     if (w && is_open(why))
         w->lost = true;
-    cmd->lost |= is_open(why) || why == STATUS_TIMEOUT;
+    cmd->retry.lost |= is_open(why) || why == STATUS_TIMEOUT;
     if (is_mistimed(w, r)) {
         redis_retry_later(cmd, part, why);
         return;
@@ -678,7 +687,7 @@ static bool lacked_room(const struct redis_cmd *cmd,
                         const struct operation_reply *r)
 {
     return r->status == STATUS_BUSY && r->clock && !redis_is_keyed(cmd) &&
-           (cmd->extended_ms < QUOTA_WAIT_MS ||
+           (cmd->retry.extended_ms < QUOTA_WAIT_MS ||
             !redis_has_quota(cmd->client->door->l, cmd->database));
 }
 

@@ -9,9 +9,9 @@
  * a retry. */
 static bool is_in_flight(const struct redis_cmd *cmd)
 {
-    if (cmd->done || !cmd->part_of)
-        return !cmd->done && !cmd->is_retrying && !cmd->follows && !cmd->waits;
-    return cmd->issued - cmd->answered > cmd->n_again;
+    if (cmd->state == CMD_DONE || !cmd->part_of)
+        return cmd->state == CMD_RUNNING;
+    return cmd->issued - cmd->answered > cmd->retry.n;
 }
 
 /* Returns the seed for key hashes, which differs between databases. */
@@ -85,7 +85,8 @@ static void keys_of(void *command, enum retry_parts which, retry_visit *visit,
 /* Returns true if any operation of `cmd` has an unknown outcome. */
 static bool is_lost(const struct redis_cmd *cmd)
 {
-    bool lost = status_retry(cmd->refused) == RETRY_UNSAFE || cmd->write.lost;
+    bool lost =
+        status_retry(cmd->retry.refused) == RETRY_UNSAFE || cmd->write.lost;
 
     for (uint32_t i = 0; i < cmd->n_writes; i++)
         lost |= cmd->writes[i].lost;
@@ -117,10 +118,11 @@ static struct retry_entry *entries_of(struct redis_client *c, unsigned *n)
         v[(*n)++] = (struct retry_entry){
             .command = cmd, .buckets = cmd->buckets, .is_read = cmd->is_read,
             .all_keys = cmd->what && cmd->what->flags & REDIS_ALONE,
-            .executed = cmd->touched, .in_flight = is_in_flight(cmd),
-            .retrying = cmd->is_retrying, .lost = is_lost(cmd),
+            .executed = cmd->effect != CMD_NO_EFFECT,
+            .in_flight = is_in_flight(cmd),
+            .retrying = cmd->state == CMD_RETRYING, .lost = is_lost(cmd),
             .voided = is_voided(cmd), .crosses = cmd->crosses,
-            .verdict = (enum redis_verdict)cmd->verdict};
+            .verdict = (enum redis_verdict)cmd->retry.verdict};
     return v;
 }
 
@@ -133,11 +135,11 @@ void redis_retry_judge(struct redis_client *c)
     retry_order_judge(v, n, keys_of);
     for (unsigned i = 0; i < n; i++) {
         struct redis_cmd *cmd = v[i].command;
-        cmd->verdict = (uint8_t)v[i].verdict;
-        if (cmd->reads_late && !cmd->done)
+        cmd->retry.verdict = (uint8_t)v[i].verdict;
+        if (cmd->read.late && cmd->state != CMD_DONE)
             late |= cmd->buckets;
-        else if (cmd->buckets & late && cmd->verdict == REDIS_RETRY_NOW)
-            cmd->verdict = REDIS_RETRY_WAIT;
+        else if (cmd->buckets & late && cmd->retry.verdict == REDIS_RETRY_NOW)
+            cmd->retry.verdict = REDIS_RETRY_WAIT;
     }
     free(v);
 }
@@ -171,8 +173,8 @@ bool redis_is_early(struct redis_cmd *cmd, uint32_t part)
 {
     const struct redis_client *c = cmd->client;
 
-    return cmd->is_read && c->retrying > cmd->is_retrying &&
-           !(cmd->reads_late && cmd == TAILQ_FIRST(&c->cmds)) &&
+    return cmd->is_read && c->retrying > (cmd->state == CMD_RETRYING) &&
+           !(cmd->read.late && cmd == TAILQ_FIRST(&c->cmds)) &&
            !(cmd->what->flags & REDIS_ALONE) &&
            !visit_part(cmd, part, is_unmarked, cmd);
 }
@@ -200,21 +202,21 @@ void redis_mark_keys(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
-    cmd->marked = cmd->is_read || c->alone ? 0
-                  : cmd->part_of          ? cmd->issued
-                                          : 1;
-    visit_keys(cmd, cmd->marked, PARTS_ALL, mark_key, cmd);
+    cmd->retry.marked = cmd->is_read || c->alone ? 0
+                        : cmd->part_of           ? cmd->issued
+                                                 : 1;
+    visit_keys(cmd, cmd->retry.marked, PARTS_ALL, mark_key, cmd);
 }
 
 void redis_retry_ends(struct redis_cmd *cmd)
 {
     struct redis_client *c = cmd->client;
 
-    TAILQ_REMOVE(&c->door->retrying, cmd, in_retrying);
-    cmd->is_retrying = false;
+    TAILQ_REMOVE(&c->door->retrying, cmd, retry.link);
+    redis_cmd_move(cmd, CMD_RUNNING);
     if (!--c->retrying)
         redis_keys_release(&c->again);
     if (c->retrying)
-        visit_keys(cmd, cmd->marked, PARTS_ALL, unmark_key, cmd);
-    cmd->marked = 0;
+        visit_keys(cmd, cmd->retry.marked, PARTS_ALL, unmark_key, cmd);
+    cmd->retry.marked = 0;
 }

@@ -64,8 +64,8 @@ bool redis_role_refuses(const struct redis_client *c,
 bool redis_role_stops_pop(const struct redis_cmd *cmd)
 {
     /* A retry may have a cached reply. */
-    return role_of(cmd->client->door->l) == CLUSTER_DEMOTING && !cmd->lost &&
-           !cmd->client->over_http;
+    return role_of(cmd->client->door->l) == CLUSTER_DEMOTING &&
+           !cmd->retry.lost && !cmd->client->over_http;
 }
 
 /* Commands in progress are answered first. */

@@ -162,7 +162,7 @@ bool redis_settle_first(struct redis_cmd *cmd, const struct operation *o)
     bool waits = redis_settle(cmd->client, cmd->database, o, &outrun);
 
     if (outrun)
-        cmd->hurried = false; /* it does not wait for a silent group */
+        cmd->retry.hurried = false; /* it does not wait for a silent group */
     return waits;
 }
 

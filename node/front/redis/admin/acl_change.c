@@ -41,7 +41,7 @@ static void apply_arguments(struct acl_job *j);
 
 static void release(struct redis_cmd *cmd)
 {
-    struct acl_job *j = cmd->state;
+    struct acl_job *j = cmd->data;
 
     LIST_REMOVE(j, next);
     acl_edit_release(&j->edit);
@@ -103,7 +103,8 @@ static void succeed(struct acl_job *j)
 
 static bool is_late(const struct acl_job *j)
 {
-    return instant_since(node_now(), j->cmd->begun).ms >= REDIS_GIVE_UP_MS;
+    return instant_since(node_now(), j->cmd->retry.begun).ms >=
+           REDIS_GIVE_UP_MS;
 }
 
 static void refused(struct acl_job *j, enum status st)
@@ -177,7 +178,7 @@ void redis_acl_answered(struct redis *d, const struct effect *e)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, e->reply.to.id);
     const struct reply *r = &e->reply.reply;
-    struct acl_job *j = cmd ? cmd->state : NULL;
+    struct acl_job *j = cmd ? cmd->data : NULL;
 
     if (!j)
         return;
@@ -244,7 +245,7 @@ static void run_hashed(struct loop *l, struct post *p)
 {
     struct acl_hashing *x = CONTAINER_OF(p, struct acl_hashing, hashing.post);
     struct redis_cmd *cmd = redis_cmd_of(redis_of(l), x->cmd);
-    struct acl_job *j = cmd ? cmd->state : NULL;
+    struct acl_job *j = cmd ? cmd->data : NULL;
     const char *fault = j ? apply_password(j, &x->hashing) : NULL;
 
     free(x);
@@ -338,7 +339,7 @@ static void start(struct redis_cmd *cmd, const struct redis_args *a,
     *j = (struct acl_job){.cmd = cmd, .removes = removes, .at = 2};
     LIST_INSERT_HEAD(&cmd->client->door->acl_jobs, j, next);
     redis_keep(cmd, a);
-    cmd->state = j;
+    cmd->data = j;
     cmd->release = release;
     begin(j);
 }

@@ -51,7 +51,7 @@ static void add_part(struct redis_block *b, uint32_t of, struct call_words w)
 
 static void part_of(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    const struct redis_block *b = cmd->state;
+    const struct redis_block *b = cmd->data;
 
     *o = b->parts[i].op;
 }
@@ -385,7 +385,7 @@ static void gather_call(struct redis_block *b, const struct operation_reply *r)
 static bool gather(struct redis_cmd *cmd, uint32_t part,
                    const struct operation_reply *r)
 {
-    struct redis_block *b = cmd->state;
+    struct redis_block *b = cmd->data;
 
     if (b->phase == PHASE_TAKING)
         cmd->client->in_vain = (instant){0}; /* forget earlier failed retries */
@@ -506,12 +506,13 @@ static bool next_operations(struct redis_block *b)
 
 static void whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct redis_block *b = cmd->state;
+    struct redis_block *b = cmd->data;
     bool goes_on = next_operations(b), retyped;
 
     if (!goes_on && has_found(b))
         return;
-    cmd->changed = false;
+    if (cmd->effect == CMD_CHANGED_DATA)
+        cmd->effect = CMD_EXECUTED;
     redis_hurry(block_frontend(b));
     *more = goes_on ? REDIS_MORE : REDIS_HELD;
     if (goes_on)
@@ -527,7 +528,7 @@ static void whole(struct redis_cmd *cmd, enum redis_more *more)
 
 static void joined(struct redis_cmd *cmd, struct buf *out)
 {
-    const struct redis_block *b = cmd->state;
+    const struct redis_block *b = cmd->data;
 
     redis_write_answer(out, cmd->protocol, buf_slice(&b->answer));
 }
@@ -567,8 +568,8 @@ void block_attempt_again(struct redis_block *b, uint32_t batch)
     else
         prepare_batch(b, batch);
     w->state = WAIT_TRIED;
-    b->cmd->begun = node_now();
-    b->cmd->hurried = true;
+    b->cmd->retry.begun = node_now();
+    b->cmd->retry.hurried = true;
     redis_stats_resume(b->cmd);
     redis_hurry(block_frontend(b));
     redis_issue(b->cmd);

@@ -39,7 +39,7 @@ void redis_admission_leave(struct redis_cmd *cmd)
     if (cmd->ticket.state == TICKET_ADMITTED) {
         TAILQ_REMOVE(&a->admitted, cmd, ticket.link);
         a->reserved -= cmd->ticket.need;
-        if (cmd->refused != STATUS_BUSY)
+        if (cmd->retry.refused != STATUS_BUSY)
             a->gave_up.ms = MAX_OF(a->gave_up.ms, c->in_vain.ms);
     }
     cmd->ticket.state = TICKET_NONE;
@@ -54,15 +54,15 @@ void redis_admission_leave(struct redis_cmd *cmd)
 static bool may_queue(const struct redis_cmd *cmd)
 {
     return !cmd->client->block && !pieces_is_continuation(&cmd->op) &&
-           (cmd->is_read || (cmd->tells && !cmd->write.lost));
+           (cmd->is_read || (cmd->counted.telling && !cmd->write.lost));
 }
 
 /* Restarts the command's timeout, so that time spent waiting for memory does
  * not count toward it. */
 static void restart_timeout(struct redis_cmd *cmd)
 {
-    cmd->begun = node_now();
-    cmd->hurried = false;
+    cmd->retry.begun = node_now();
+    cmd->retry.hurried = false;
 }
 
 static void enqueue(struct redis_cmd *cmd, size_t need)
@@ -100,12 +100,12 @@ bool redis_admission_defers(struct redis_cmd *cmd)
     const struct redis *d = c->door;
     const struct admission_sample *last = &c->admission.last;
 
-    if (cmd->tells && conn_set_pending(d->l->conns) > ADMITTED_MAX)
+    if (cmd->counted.telling && conn_set_pending(d->l->conns) > ADMITTED_MAX)
         last = &d->admission.last;
     else if (TAILQ_EMPTY(&d->admission.queue))
         return false;
     if (last->what != cmd->what || c->count > 1 || cmd->ticket.need ||
-        cmd->touched || cmd->issued > 1 || !may_queue(cmd))
+        cmd->effect != CMD_NO_EFFECT || cmd->issued > 1 || !may_queue(cmd))
         return false;
     enqueue(cmd, last->bytes);
     return true;
@@ -155,7 +155,7 @@ static bool has_room(const struct redis_cmd *cmd, size_t size)
     used = conn_set_pending(d->l->conns) + d->early + d->gathered +
            d->admission.reserved;
     /* Accept any size if other commands hold almost no memory. */
-    if (used <= cmd->counted + SMALL_BYTES)
+    if (used <= cmd->counted.gathered + SMALL_BYTES)
         return true;
     return used + size <= (total <= SMALL_BYTES ? 2 * ROOM_ALL_MAX : ROOM_MANY);
 }
@@ -232,7 +232,7 @@ static void admit(struct admission *a, struct redis_cmd *cmd)
     redis_admission_leave(cmd);
     redis_cmd_begins(cmd);
     t->state = TICKET_ADMITTED;
-    t->since = cmd->begun;
+    t->since = cmd->retry.begun;
     t->limit = cmd->gathered.size + t->need + t->need / 4;
     a->reserved += t->need;
     TAILQ_INSERT_TAIL(&a->admitted, cmd, ticket.link);
@@ -253,7 +253,7 @@ static void admit_client(struct redis *d, struct redis_client *c)
     TAILQ_REMOVE(&a->queue, c, admission.link);
     TAILQ_INSERT_TAIL(&a->queue, c, admission.link);
     TAILQ_FOREACH(cmd, &c->cmds, next) {
-        if (cmd->done)
+        if (cmd->state == CMD_DONE)
             continue;
         if (cmd->ticket.state != TICKET_QUEUED ||
             a->reserved - before >= REDIS_HOLD_BYTES || !may_admit(d, cmd))
@@ -287,7 +287,7 @@ void redis_admission_tick(struct redis *d)
 
     for (; cmd; cmd = next) {
         next = TAILQ_NEXT(cmd, ticket.link);
-        if (TAILQ_FIRST(&cmd->client->cmds)->waits)
+        if (TAILQ_FIRST(&cmd->client->cmds)->state == CMD_STREAMING)
             redis_admission_leave(cmd);
     }
 }

@@ -64,7 +64,7 @@ struct counting {
 static bool answer_bits(struct redis_cmd *cmd,
                         const struct operation_reply *r, struct buf *out)
 {
-    const struct counting *x = cmd->state;
+    const struct counting *x = cmd->data;
 
     if (r->status == STATUS_NOT_FOUND)
         resp_integer(out, 0);
@@ -92,6 +92,6 @@ void redis_bitcount(struct redis_cmd *cmd, const struct redis_args *a)
     }
     x = xmalloc(sizeof *x);
     x->error = args_range(&w, &x->range);
-    cmd->state = x;
+    cmd->data = x;
     ask_value(cmd, a, answer_bits);
 }

@@ -26,7 +26,7 @@ static void on_timer_closed(uv_handle_t *h)
 
 static void release(struct redis_cmd *cmd)
 {
-    struct redis_block *b = cmd->state;
+    struct redis_block *b = cmd->data;
     struct redis *d = block_frontend(b);
 
     cmd->client->block = NULL;
@@ -208,8 +208,9 @@ static struct redis_block *block_new(struct redis_cmd *cmd,
 
     b->cmd = cmd;
     b->plan = *plan;
-    b->ends = plan->timeout_ms ? instant_add(cmd->begun, MS(plan->timeout_ms))
-                               : INSTANT_NEVER;
+    b->ends = plan->timeout_ms
+                  ? instant_add(cmd->retry.begun, MS(plan->timeout_ms))
+                  : INSTANT_NEVER;
     if (cmd->client->over_http)
         b->ends = instant_min(b->ends, (instant){cmd->client->since_ms +
                                                  REDIS_GATEWAY_BLOCK_MS});
@@ -239,7 +240,7 @@ void redis_block(struct redis_cmd *cmd, const struct redis_args *a)
     if (!atomic_load(&cmd->client->door->l->node->redis_has_workers))
         atomic_store(&cmd->client->door->l->node->redis_has_workers, true);
     redis_keep(cmd, a);
-    cmd->state = cmd->client->block = b = block_new(cmd, &plan);
+    cmd->data = cmd->client->block = b = block_new(cmd, &plan);
     cmd->release = release;
     block_attempt_first(b);
 }

@@ -27,7 +27,7 @@ static void parts_free(struct key_walk *w)
 
 static void walk_release(struct redis_cmd *cmd)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
 
     parts_free(w);
     buf_release(&w->pattern);
@@ -54,7 +54,7 @@ struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
 
     w->v = xcalloc(n + 1, sizeof *w->v); /* + 1 avoids an empty allocation */
     w->n = n;
-    cmd->state = w;
+    cmd->data = w;
     cmd->release = walk_release;
     return w;
 }
@@ -115,7 +115,7 @@ struct key_walk *redis_walk_all(struct redis_cmd *cmd,
 
 void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct key_walk_part *p = &w->v[i];
     struct scan s = {
         .group = p->group,
@@ -144,7 +144,7 @@ void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
                      const struct operation_reply *r, struct scan_page *page)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct key_walk_part *p = &w->v[part];
     unsigned cover = w->databases > 1 ? p->database : 0;
 
@@ -166,7 +166,7 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
 void redis_walk_advance(struct redis_cmd *cmd, uint32_t part,
                         const struct scan_page *page)
 {
-    struct key_walk_part *p = &((struct key_walk *)cmd->state)->v[part];
+    struct key_walk_part *p = &((struct key_walk *)cmd->data)->v[part];
 
     p->more = page->flags & SCAN_PAGE_MORE;
     buf_clear(&p->next);
@@ -188,7 +188,7 @@ static bool is_whole(const struct key_walk *w)
 
 bool redis_walk_must_restart(struct redis_cmd *cmd)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
 
     if (is_whole(w))
         return false;
@@ -204,7 +204,7 @@ bool redis_walk_must_restart(struct redis_cmd *cmd)
 
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
 
     if (!redis_walk_must_restart(cmd))
         return;
@@ -254,7 +254,7 @@ static void keep_group_of_tag(const struct redis_cmd *cmd, struct key_walk *w)
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
 {
     const struct holder *h = cmd->client->pass.who;
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     bool tagged;
 
     glob_prefix(pattern, &w->within);

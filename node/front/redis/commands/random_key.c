@@ -60,7 +60,7 @@ static bool choose_group(struct redis_cmd *cmd, struct key_walk *w)
 
 static void ask(struct redis_cmd *cmd, uint32_t part, struct operation *o)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
 
     if (w->stage == STAGE_SAMPLE) {
         w->flags = SCAN_COUNT_ONLY | SCAN_SAMPLE;
@@ -78,7 +78,7 @@ static void ask(struct redis_cmd *cmd, uint32_t part, struct operation *o)
  * deleted. `cmd->sum` counts the keys since the last wrap. */
 static void step(struct redis_cmd *cmd, struct scan_page *page)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct scan_record k;
 
     while (scan_page_record(page, &k)) {
@@ -102,7 +102,7 @@ static void step(struct redis_cmd *cmd, struct scan_page *page)
 static bool gather(struct redis_cmd *cmd, uint32_t part,
                    const struct operation_reply *r)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     bool sampling = w->stage == STAGE_SAMPLE;
     struct scan_page page;
 
@@ -121,7 +121,7 @@ static bool gather(struct redis_cmd *cmd, uint32_t part,
  * no slot has moved in the meantime. */
 static void whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
 
     if (cmd->gathered.size)
         return;

@@ -60,7 +60,7 @@ void redis_dbsize(struct redis_cmd *cmd, const struct redis_args *a)
 static bool keys_gather(struct redis_cmd *cmd, uint32_t part,
                         const struct operation_reply *r)
 {
-    const struct key_walk *w = cmd->state;
+    const struct key_walk *w = cmd->data;
     struct scan_page page;
     struct scan_record k;
 
@@ -174,7 +174,7 @@ static void random_begin(struct redis_cmd *cmd, struct key_walk *w)
 static bool random_gather(struct redis_cmd *cmd, uint32_t part,
                           const struct operation_reply *r)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct scan_page page;
     struct scan_record k;
     bool found;
@@ -226,7 +226,7 @@ static void random_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
     if (cmd->gathered.size || !redis_walk_must_restart(cmd))
         return;
-    random_begin(cmd, cmd->state);
+    random_begin(cmd, cmd->data);
     *more = REDIS_LATER;
 }
 
@@ -289,7 +289,7 @@ static void read_again(struct redis_cmd *cmd, struct key_walk_part *p)
 static bool flush_gather(struct redis_cmd *cmd, uint32_t part,
                          const struct operation_reply *r)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct key_walk_part *p = &w->v[part];
     struct scan_page page;
 

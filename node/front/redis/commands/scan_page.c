@@ -78,7 +78,7 @@ static bool comes_first(const struct key_walk *w, struct slice key)
 static void search_page(struct redis_cmd *cmd, uint32_t part,
                         struct scan_page *page)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct scan_record k;
 
     while (scan_page_record(page, &k) && comes_first(w, k.key))
@@ -123,7 +123,7 @@ static uint32_t keys_of_each(const struct key_walk *w)
 
 static void page_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct key_walk_part *p = &w->v[i];
     struct scan s = {
         .group = p->group,
@@ -149,7 +149,7 @@ static void page_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 static bool page_gather(struct redis_cmd *cmd, uint32_t part,
                         const struct operation_reply *r)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct scan_page page;
 
     if (!redis_walk_page(cmd, part, r, &page))
@@ -182,7 +182,7 @@ static struct slice end_of_page(const struct key_walk *w)
 static void take_keys(struct redis_cmd *cmd, const struct key_walk_part *p,
                       struct slice end)
 {
-    const struct key_walk *w = cmd->state;
+    const struct key_walk *w = cmd->data;
     struct scan_page page;
     struct scan_record k;
 
@@ -227,7 +227,7 @@ static uint64_t next_cursor(struct redis_cmd *cmd, const struct key_walk *w,
 
 static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     struct slice end;
     struct buf place = {0};
 
@@ -256,7 +256,7 @@ static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
 
 static void page_joined(struct redis_cmd *cmd, struct buf *out)
 {
-    struct key_walk *w = cmd->state;
+    struct key_walk *w = cmd->data;
     char text[RESP_INTEGER_SIZE];
 
     resp_array(out, 2);

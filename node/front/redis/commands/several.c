@@ -174,7 +174,7 @@ static bool wants_values(const struct redis_cmd *cmd)
 
 static void read_part(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    const struct collecting *x = cmd->state;
+    const struct collecting *x = cmd->data;
 
     if (x && x->step == STEP_CALL) {
         *o = x->call;
@@ -216,7 +216,7 @@ static bool mget_gather(struct redis_cmd *cmd, uint32_t part,
  * large, the keys are read one by one instead. */
 static bool call_gather(struct redis_cmd *cmd, const struct operation_reply *r)
 {
-    struct collecting *x = cmd->state;
+    struct collecting *x = cmd->data;
 
     x->changed = r->status == STATUS_TOO_LARGE && !cmd->crosses;
     if (!x->changed)
@@ -227,7 +227,7 @@ static bool call_gather(struct redis_cmd *cmd, const struct operation_reply *r)
 static bool read_gather(struct redis_cmd *cmd, uint32_t part,
                         const struct operation_reply *r)
 {
-    struct collecting *x = cmd->state;
+    struct collecting *x = cmd->data;
     bool found = r->status == STATUS_OK || r->status == STATUS_NOT_FOUND;
 
     if (x && x->step == STEP_CALL)
@@ -257,13 +257,13 @@ static void drop_values(struct redis_cmd *cmd)
 {
     if (cmd->gathered.size)
         buf_release(&cmd->gathered);
-    cmd->client->door->gathered -= cmd->counted;
-    cmd->counted = 0;
+    cmd->client->door->gathered -= cmd->counted.gathered;
+    cmd->counted.gathered = 0;
 }
 
 static void begin_reading(struct redis_cmd *cmd)
 {
-    struct collecting *x = cmd->state;
+    struct collecting *x = cmd->data;
 
     drop_values(cmd);
     cmd->sum = 0;
@@ -275,7 +275,7 @@ static void begin_reading(struct redis_cmd *cmd)
 
 static void begin_call(struct redis_cmd *cmd, bool crosses)
 {
-    struct collecting *x = cmd->state;
+    struct collecting *x = cmd->data;
     struct buf *room = &cmd->client->door->words;
     struct slice *words;
 
@@ -300,7 +300,7 @@ static void begin_call(struct redis_cmd *cmd, bool crosses)
  * ahead is ignored, or every read of a missing key would fail. */
 static bool straddles_deadline(const struct redis_cmd *cmd)
 {
-    const struct collecting *x = cmd->state;
+    const struct collecting *x = cmd->data;
 
     for (const struct key_state *k = x->seen; k < x->seen + cmd->n_parts; k++)
         if (k->version && k->deadline && k->deadline <= x->missed_at)
@@ -311,7 +311,7 @@ static bool straddles_deadline(const struct redis_cmd *cmd)
 
 static void read_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct collecting *x = cmd->state;
+    struct collecting *x = cmd->data;
 
     if (x->step == STEP_CHECK)
         x->changed |= straddles_deadline(cmd);
@@ -332,7 +332,7 @@ static void read_whole(struct redis_cmd *cmd, enum redis_more *more)
 
 static void read_joined(struct redis_cmd *cmd, struct buf *out)
 {
-    const struct collecting *x = cmd->state;
+    const struct collecting *x = cmd->data;
 
     if (!x || x->step != STEP_CALL)
         redis_stats_lookups(cmd, cmd->n_parts, (uint64_t)cmd->sum);
@@ -350,7 +350,7 @@ static void read_joined(struct redis_cmd *cmd, struct buf *out)
 
 static void release(struct redis_cmd *cmd)
 {
-    buf_release(&((struct collecting *)cmd->state)->value);
+    buf_release(&((struct collecting *)cmd->data)->value);
 }
 
 static bool are_all_keys(const struct redis_args *a)
@@ -372,7 +372,7 @@ static void read_all(struct redis_cmd *cmd, const struct redis_args *a)
     if (wants_values(cmd))
         cmd->parts = xcalloc(n, sizeof *cmd->parts);
     if (n > 1 && redis_is_atomic(cmd->client->door->l, cmd->database)) {
-        cmd->state = xcalloc(1, sizeof(struct collecting) +
+        cmd->data = xcalloc(1, sizeof(struct collecting) +
                                     n * sizeof(struct key_state));
         cmd->release = release;
         cmd->whole = read_whole;

@@ -94,7 +94,7 @@ bool redis_may_follow(const struct redis_cmd *cmd)
 
     if (cmd->client->tracker) /* it may have missed a change since the SET */
         return false;
-    return cmd->what->start == redis_get && set && !set->done &&
+    return cmd->what->start == redis_get && set && set->state != CMD_DONE &&
            set->op.op == OP_SET && !set->op.flags &&
            set->op.value.size <= FOLLOW_BYTES_MAX &&
            set->database == cmd->database &&
@@ -109,11 +109,11 @@ void redis_tell_follower(struct redis_cmd *cmd, enum status st)
     struct operation_reply found = {.has_value = true, .value = cmd->op.value};
     const struct operation_reply refused = {.status = STATUS_UNAVAILABLE};
 
-    if (!get || !get->follows)
+    if (!get || get->state != CMD_FOLLOWING)
         return;
-    get->follows = false;
+    redis_cmd_move(get, CMD_RUNNING);
     if (st != STATUS_OK) {
-        get->reads_late = true;
+        get->read.late = true;
         redis_count_read(get);
         redis_result(get, 0, &refused);
         return;
@@ -169,14 +169,14 @@ static bool answer_wrong_words(struct redis_cmd *cmd,
     else if (r->status == STATUS_NOT_FOUND && cmd->flags)
         resp_null(out, cmd->protocol);
     else
-        redis_error(out, cmd->state);
+        redis_error(out, cmd->data);
     return true;
 }
 
 static void fail_if_string(struct redis_cmd *cmd, const struct redis_args *a,
                            const char *error)
 {
-    cmd->state = xstrdup(error);
+    cmd->data = xstrdup(error);
     cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
                                  .key = redis_arg(a, 1)};
     redis_go(cmd, answer_wrong_words);

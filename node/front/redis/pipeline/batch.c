@@ -131,7 +131,8 @@ static void send_batch(struct redis_client *c)
     b->status = STATUS_BUSY; /* the outcome if on_reply() is never called */
     if (!cmd)
         return;
-    cmd->muted = cmd->is_batch = true;
+    cmd->muted = true;
+    cmd->batching = CMD_BATCH;
     if (!b->writes)
         redis_count_read(cmd);
     if (b->survey.lock_free)
@@ -377,7 +378,7 @@ void redis_batch_replay(struct redis_cmd *cmd, const struct redis_args *a)
     const struct redis_batch *b = cmd->client->pipeline.batch;
     struct reader calls = reader_of(buf_slice(&b->calls));
 
-    cmd->replayed = true;
+    cmd->batching = CMD_REPLAYED;
     cmd->timing.us = b->sent_us;
     reader_bytes(&calls, next_member(b)->at);
     if (redis_multi_is_open(cmd->client))

@@ -91,7 +91,7 @@ static bool is_being_read(const struct redis_client *c,
     if (what->last != 1 || redis_keys_move(what))
         return true;
     TAILQ_FOREACH(cmd, &c->cmds, next) {
-        if (!cmd->holds || !(cmd->buckets >> bucket & 1))
+        if (!cmd->counted.reading || !(cmd->buckets >> bucket & 1))
             continue;
         if (!redis_has_one_key(cmd) ||
             slice_equal(cmd->op.key, redis_arg(a, 1)))

@@ -28,7 +28,7 @@ struct read_look {
     uint32_t call;
 };
 
-/* The state of a lock-free batch of reads, kept in `cmd->state`. `cmd->parts`
+/* The state of a lock-free batch of reads, kept in `cmd->data`. `cmd->parts`
  * locates each read's result in `cmd->gathered`. */
 struct reading {
     enum { STEP_VERSIONS, STEP_LOOKS, STEP_CHECK } step;
@@ -51,7 +51,7 @@ static struct read_look *look_at(const struct reading *x, uint32_t i)
 
 static void part_of(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 {
-    const struct reading *x = cmd->state;
+    const struct reading *x = cmd->data;
 
     if (x->step == STEP_LOOKS) {
         *o = look_at(x, i)->op;
@@ -67,7 +67,7 @@ static void part_of(struct redis_cmd *cmd, uint32_t i, struct operation *o)
 static enum status keep_answer(struct redis_cmd *cmd, uint32_t call,
                                const struct operation_reply *r)
 {
-    const struct reading *x = cmd->state;
+    const struct reading *x = cmd->data;
     size_t at = cmd->gathered.size;
 
     if (at + r->value.size > REDIS_HOLD_BYTES)
@@ -86,7 +86,7 @@ static enum status keep_answer(struct redis_cmd *cmd, uint32_t call,
 static enum status take_part(struct redis_cmd *cmd, uint32_t i,
                              const struct operation_reply *r)
 {
-    struct reading *x = cmd->state;
+    struct reading *x = cmd->data;
     struct read_key *k;
 
     if (x->step == STEP_LOOKS)
@@ -123,7 +123,7 @@ static bool gather(struct redis_cmd *cmd, uint32_t i,
 
 static void next_step(struct redis_cmd *cmd, enum redis_more *more)
 {
-    struct reading *x = cmd->state;
+    struct reading *x = cmd->data;
 
     if (x->step == STEP_CHECK)
         return;
@@ -144,7 +144,7 @@ static void join(struct redis_cmd *cmd, struct buf *out UNUSED)
 
 static void release(struct redis_cmd *cmd)
 {
-    struct reading *x = cmd->state;
+    struct reading *x = cmd->data;
 
     buf_release(&x->keys);
     buf_release(&x->looks);
@@ -167,7 +167,7 @@ void batch_read(struct redis_cmd *cmd)
     struct read_look look = {0};
 
     x->first_deadline = UINT64_MAX;
-    cmd->state = x;
+    cmd->data = x;
     cmd->release = release;
     cmd->whole = next_step;
     cmd->parts = xcalloc(b->n_calls, sizeof *cmd->parts);

@@ -25,7 +25,7 @@ struct notify_job {
 
 static void release(struct redis_cmd *cmd)
 {
-    struct notify_job *j = cmd->state;
+    struct notify_job *j = cmd->data;
 
     LIST_REMOVE(j, next);
 }
@@ -34,7 +34,7 @@ static void on_reply(struct redis *d, const struct broadcast_message *asked,
                      const struct broadcast_message *answer, struct slice ids)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
-    struct notify_job *j = cmd ? cmd->state : NULL;
+    struct notify_job *j = cmd ? cmd->data : NULL;
 
     (void)asked;
     if (!j)
@@ -63,8 +63,9 @@ static void ask_loops(struct notify_job *j)
 static void refused(struct notify_job *j, enum status st)
 {
     j->lost |= status_retry(st) == RETRY_UNSAFE;
-    j->retries = status_retry(st) != RETRY_NO &&
-               instant_since(node_now(), j->cmd->begun).ms < REDIS_GIVE_UP_MS;
+    j->retries =
+        status_retry(st) != RETRY_NO &&
+        instant_since(node_now(), j->cmd->retry.begun).ms < REDIS_GIVE_UP_MS;
     if (j->retries)
         return;
     redis_status_error(redis_begin(j->cmd), j->lost ? STATUS_UNKNOWN : st);
@@ -97,7 +98,7 @@ static void propose(struct notify_job *j)
 void redis_notify_set_answered(struct redis *d, const struct effect *e)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, e->reply.to.id);
-    struct notify_job *j = cmd ? cmd->state : NULL;
+    struct notify_job *j = cmd ? cmd->data : NULL;
 
     if (!j)
         return;
@@ -150,7 +151,7 @@ void redis_notify_set(struct redis_cmd *cmd, const struct redis_args *a)
     j->cmd = cmd;
     j->bits = bits;
     LIST_INSERT_HEAD(&cmd->client->door->notify_jobs, j, next);
-    cmd->state = j;
+    cmd->data = j;
     cmd->release = release;
     propose(j);
 }

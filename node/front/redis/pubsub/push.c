@@ -61,13 +61,14 @@ static struct buf *push_begin(struct redis_client *c)
         return conn_begin_bytes(c->conn);
     /* Queue the message as an entry of its own, unless the last command's reply
      * is final. A read's reply may still be replaced (reread.h). */
-    if (!last->done || last->is_read) {
+    if (last->state != CMD_DONE || last->is_read) {
         last = redis_cmd_new(c, &none);
         if (!last) {
             redis_cut_off(c);
             return NULL;
         }
-        last->done = true;
+        redis_cmd_move(last, CMD_REPLYING);
+        redis_cmd_move(last, CMD_DONE);
     }
     return &last->reply;
 }

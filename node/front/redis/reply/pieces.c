@@ -17,7 +17,7 @@ enum { AHEAD_BYTES = 2 * PIECE_BYTES };
 enum { AGAIN_MS = 50 };
 
 struct redis_pieces {
-    TAILQ_ENTRY(redis_pieces) in_queue; /* linked while `cmd->waits` */
+    TAILQ_ENTRY(redis_pieces) in_queue; /* linked while CMD_STREAMING */
     struct redis_cmd *cmd;
     struct redis_writing writing;
     uint64_t download; /* ID of a script's reply; 0 for a read */
@@ -70,9 +70,9 @@ void redis_pieces_dropped(struct redis_cmd *cmd, size_t size)
 
 static void release(struct redis_cmd *cmd)
 {
-    struct redis_pieces *p = cmd->state;
+    struct redis_pieces *p = cmd->data;
 
-    if (cmd->waits)
+    if (cmd->state == CMD_STREAMING)
         TAILQ_REMOVE(&cmd->client->door->pieces, p, in_queue);
     buf_release(&p->error);
     if (p->download)
@@ -84,20 +84,20 @@ static void release(struct redis_cmd *cmd)
 
 static struct redis_pieces *state_of(struct redis_cmd *cmd)
 {
-    if (!cmd->state) {
+    if (!cmd->data) {
         struct redis_pieces *p = xcalloc(1, sizeof *p);
         p->cmd = cmd;
-        cmd->state = p;
+        cmd->data = p;
         cmd->release = release;
     }
-    return cmd->state;
+    return cmd->data;
 }
 
 static void enqueue(struct redis_cmd *cmd)
 {
     struct redis_pieces *p = state_of(cmd);
 
-    cmd->waits = true;
+    redis_cmd_move(cmd, CMD_STREAMING);
     TAILQ_INSERT_TAIL(&cmd->client->door->pieces, p, in_queue);
 }
 
@@ -159,7 +159,7 @@ bool redis_pieces_take(struct redis_cmd *cmd, const struct operation_reply *r)
         end(cmd);
         return true;
     }
-    if (TAILQ_FIRST(&c->cmds) != cmd || cmd->outdated) {
+    if (TAILQ_FIRST(&c->cmds) != cmd || cmd->read.outdated) {
         release_view(cmd);
         pieces_restart(&cmd->op, (uint32_t)rng_next(&c->door->rng));
         enqueue(cmd);
@@ -212,7 +212,7 @@ static void ask_download(struct redis_pieces *p)
     uint8_t offset[sizeof(uint32_t)];
 
     if (!p->again.ms)
-        p->cmd->begun = node_now();
+        p->cmd->retry.begun = node_now();
     put_u32(offset, p->offset);
     send_own(p->cmd, download_of(p->download, slice_of(offset, sizeof offset)),
              redis_cmd_id(p->cmd), REDIS_TAG_DOWNLOAD);
@@ -227,7 +227,7 @@ void redis_pieces_downloaded(struct redis *d, uint64_t id,
 
     if (!cmd)
         return;
-    p = cmd->state;
+    p = cmd->data;
     st = write_piece(cmd, r);
     if (st == STATUS_OK && !r->version) {
         end(cmd);
@@ -236,7 +236,8 @@ void redis_pieces_downloaded(struct redis *d, uint64_t id,
         p->again = (instant){0};
         enqueue(cmd);
     } else if (redis_was_not_executed(st) &&
-               instant_since(node_now(), cmd->begun).ms < REDIS_GIVE_UP_MS) {
+               instant_since(node_now(), cmd->retry.begun).ms <
+                   REDIS_GIVE_UP_MS) {
         p->again = instant_add(node_now(), MS(AGAIN_MS));
         enqueue(cmd);
     } else if (p->offset) {
@@ -280,13 +281,13 @@ void redis_pieces_turn(struct redis *d)
     while ((p = ready(d))) {
         struct redis_cmd *cmd = p->cmd;
         TAILQ_REMOVE(&d->pieces, p, in_queue);
-        cmd->waits = false;
+        redis_cmd_move(cmd, CMD_RUNNING);
         if (p->download) {
             ask_download(p);
             continue;
         }
-        cmd->begun = node_now(); /* each piece gets a full timeout */
-        cmd->lost = cmd->hurried = false;
+        cmd->retry.begun = node_now(); /* each piece gets a full timeout */
+        cmd->retry.lost = cmd->retry.hurried = false;
         if (!pieces_is_continuation(&cmd->op))
             redis_outdate_later(cmd);
         redis_hurry(d);

@@ -124,12 +124,14 @@ static __attribute__((noinline)) void end_unusual(struct redis_cmd *cmd)
     const struct redis_timing *t = &cmd->timing;
     struct redis_client *c = cmd->client;
     struct loop *l = c->door->l;
-    uint32_t now = cmd->done ? node_last_us() : (uint32_t)node_now_us().us;
+    uint32_t now =
+        cmd->state == CMD_DONE ? node_last_us() : (uint32_t)node_now_us().us;
     uint32_t us = t->paused ? t->client_us : now - t->client_us;
     enum meter_kind kind = kind_of(cmd->what);
     char name[REDIS_KEYSPACE_SIZE];
 
-    if (cmd->replayed && l->shard) /* redis_submit() counts the others */
+    /* redis_submit() counts the others. */
+    if (cmd->batching == CMD_REPLAYED && l->shard)
         keyspace_meter_count(&l->keyspace_meter, shard_map(l->shard),
                              cmd->database
                                  ? redis_keyspace_in(l, cmd->database, name)
@@ -137,7 +139,7 @@ static __attribute__((noinline)) void end_unusual(struct redis_cmd *cmd)
     /* The client meant the commands after a blocked one to wait, too. */
     if (t->blocked || cmd->what->start == redis_wait)
         c->arrivals[0].us = c->arrivals[1].us = now;
-    if (cmd->done)
+    if (cmd->state == CMD_DONE)
         count(c, kind, t->outcome, us);
     else if (!t->paused && kind != METER_OTHER && us >= METER_ABANDONED_US)
         count(c, kind, METER_FAILED, us);
@@ -147,8 +149,8 @@ void redis_outcome_end(struct redis_cmd *cmd)
 {
     const struct redis_timing *t = &cmd->timing;
 
-    if (cmd->done && !cmd->replayed && !t->blocked &&
-        cmd->what->start != redis_wait)
+    if (cmd->state == CMD_DONE && cmd->batching != CMD_REPLAYED &&
+        !t->blocked && cmd->what->start != redis_wait)
         count(cmd->client, kind_of(cmd->what), t->outcome,
               node_last_us() - t->client_us);
     else

@@ -320,9 +320,9 @@ note_slow_cmd(const struct redis_cmd *cmd, uint32_t us, struct slice reply)
     struct buf hidden = {0};
 
     if (cmd->what->flags & (REDIS_READONLY | REDIS_WRITE))
-        r.request_bytes = cmd->kept;
-    if (cmd->refused != STATUS_OK)
-        r.retried = slice_str(status_name(cmd->refused));
+        r.request_bytes = cmd->counted.kept;
+    if (cmd->retry.refused != STATUS_OK)
+        r.retried = slice_str(status_name(cmd->retry.refused));
     /* Log the slot only for a single-key command that was sent by redis_go(),
      * which sets `answer`. Otherwise op.key may no longer be valid. */
     r.has_slot = cmd->answer && cmd->what->first == 1 && cmd->what->last == 1;

@@ -154,7 +154,7 @@ static void start(struct redis_cmd *cmd, loop_tour_step *visit, bool commands,
     x->cmd = redis_cmd_id(cmd);
     x->done = done;
     /* Charge the memory to the client, which limits its pipelining. */
-    if (!cmd->kept)
+    if (!cmd->counted.kept)
         redis_count_kept(cmd, x->tour.post.bytes);
     loop_tour_start(cmd->client->door->l, &x->tour);
 }

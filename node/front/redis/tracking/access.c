@@ -153,9 +153,9 @@ void redis_tracking_launched(struct redis_client *c,
 void redis_tracking_prepare(struct redis_cmd *cmd)
 {
     if (cmd->op.op != OP_EVAL || eval_is_for_store(&cmd->op) ||
-        !(cmd->is_batch || tracks_reads(cmd->client->tracker)))
+        !(cmd->batching == CMD_BATCH || tracks_reads(cmd->client->tracker)))
         return;
-    if (cmd->replayed)
+    if (cmd->batching == CMD_REPLAYED)
         cmd->client->pipeline.batch->tracks_script = true;
     cmd->op.argument |= EVAL_TRACKED;
     cmd->number = cmd->client->door->tracking->changes;
@@ -248,7 +248,7 @@ void redis_tracking_result(struct redis_cmd *cmd, struct operation_reply *r)
     if (r->status != STATUS_OK)
         return;
     if (cmd->op.op == OP_EVAL && cmd->op.argument & EVAL_TRACKED &&
-        !cmd->is_batch)
+        cmd->batching != CMD_BATCH)
         unwrap(cmd, r);
     if (w.tracker && r->version && leaves_out(w.tracker, cmd))
         operation_keys(&cmd->op, note_own, &w);

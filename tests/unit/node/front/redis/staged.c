@@ -11,6 +11,7 @@
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/shell/scripts.h"
+#include "tests/unit/node/front/redis/client_check.h"
 
 struct staged staged;
 
@@ -168,6 +169,7 @@ int staged_end(void **state UNUSED)
     struct redis *d = staged.door;
 
     for (uint32_t i = 0; i < d->n_clients; i++) {
+        assert_null(redis_client_check(&staged.clients[i]));
         redis_cmds_drop(&staged.clients[i]);
         redis_pubsub_forget(&staged.clients[i]);
         buf_release(&staged.conns[i].out);

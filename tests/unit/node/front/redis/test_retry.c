@@ -43,16 +43,16 @@ static struct queue *queue_of(const char *a, const char *b)
     TAILQ_INIT(&q.client.cmds);
     begin(&q, &q.a, a);
     begin(&q, &q.b, b);
-    q.a.is_retrying = true;
+    q.a.state = CMD_RETRYING;
     return &q;
 }
 
 /* May `a` be asked again, which ended so? */
 static enum redis_verdict look(struct queue *q, enum status why)
 {
-    q->a.refused = why;
+    q->a.retry.refused = why;
     redis_retry_judge(&q->client);
-    return (enum redis_verdict)q->a.verdict;
+    return (enum redis_verdict)q->a.retry.verdict;
 }
 
 static void two_keys(struct redis_cmd *cmd, uint32_t part,
@@ -70,7 +70,8 @@ static void other_keys_do_not_matter(void **state)
     struct queue *q = queue_of("k", "other");
 
     (void)state;
-    q->b.done = q->b.touched = true;
+    q->b.state = CMD_DONE;
+    q->b.effect = CMD_EXECUTED;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
     q->b.buckets = 2;
     q->b.op.key = q->a.op.key; /* not looked at: buckets tell */
@@ -89,12 +90,11 @@ static void what_was_refused_does_not_follow_what_was_executed(void **state)
 
     (void)state;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_WAIT);
-    q->b.is_retrying = true;
+    q->b.state = CMD_RETRYING;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
-    q->b.is_retrying = false;
-    q->b.done = true;
+    q->b.state = CMD_DONE;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
-    q->b.touched = true;
+    q->b.effect = CMD_EXECUTED;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
 }
 
@@ -106,7 +106,7 @@ static void a_long_read_that_waits_for_its_turn_is_not_out(void **state)
     (void)state;
     q->b.is_read = true;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_WAIT);
-    q->b.waits = true;
+    q->b.state = CMD_STREAMING;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
 }
 
@@ -118,7 +118,8 @@ static void what_was_lost_is_before_what_was_executed(void **state)
 
     (void)state;
     assert_int_equal(look(q, LOST), REDIS_RETRY_WAIT);
-    q->b.done = q->b.touched = true;
+    q->b.state = CMD_DONE;
+    q->b.effect = CMD_EXECUTED;
     assert_int_equal(look(q, LOST), REDIS_RETRY_VOID);
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
     q->a.write.lost = true; /* before it was refused */
@@ -132,7 +133,8 @@ static void keys_that_calls_read_count_too(void **state)
     struct buf room = {0};
 
     (void)state;
-    q->b.done = q->b.touched = true;
+    q->b.state = CMD_DONE;
+    q->b.effect = CMD_EXECUTED;
     q->b.op = sample_call("sunionstore d a b", &room);
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
     q->b.op = sample_exec("w", "set d 1", "sunion a k", &room);
@@ -167,11 +169,11 @@ static void every_key_of_a_command_counts(void **state)
     q->b.part_of = two_keys;
     q->b.n_parts = q->b.issued = 2;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_WAIT);
-    q->b.n_again = 1;
+    q->b.retry.n = 1;
     q->b.answered = 1; /* the rest is to be asked again */
     q->b.over[0] = 2;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
-    q->b.touched = true;
+    q->b.effect = CMD_EXECUTED;
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
     q->a.op.key = slice_str("k1"); /* that part was not executed */
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
@@ -184,7 +186,7 @@ static void every_key_of_a_command_counts(void **state)
 static void many_keys(struct redis_cmd *cmd, uint32_t part,
                       struct operation *o)
 {
-    const uint32_t *place = &((const uint32_t *)cmd->state)[part];
+    const uint32_t *place = &((const uint32_t *)cmd->data)[part];
 
     cmd->sum++; /* keys looked at */
     *o = (struct operation){.op = OP_SET,
@@ -208,19 +210,19 @@ static void a_look_behind_costs_as_much_as_there_are_keys(void **state)
         begin(q, &cmds[i], "");
         cmds[i].part_of = many_keys;
         cmds[i].n_parts = cmds[i].issued = KEYS;
-        cmds[i].state = &keys[i * KEYS];
-        cmds[i].is_retrying = i % 2 == 0;
-        cmds[i].n_again = i % 2 ? 0 : KEYS;
-        cmds[i].refused = REFUSED;
+        cmds[i].data = &keys[i * KEYS];
+        cmds[i].state = i % 2 ? CMD_RUNNING : CMD_RETRYING;
+        cmds[i].retry.n = i % 2 ? 0 : KEYS;
+        cmds[i].retry.refused = REFUSED;
     }
-    cmds[0].state = &keys[99 * KEYS]; /* the only two that share keys */
-    cmds[99].touched = true;
+    cmds[0].data = &keys[99 * KEYS]; /* the only two that share keys */
+    cmds[99].effect = CMD_EXECUTED;
     cmds[99].first = cmds[99].answered = KEYS;
     redis_retry_judge(&q->client);
     for (unsigned i = 0; i < CMDS; i++) {
         looked += cmds[i].sum;
-        if (cmds[i].is_retrying)
-            assert_int_equal(cmds[i].verdict,
+        if (cmds[i].state == CMD_RETRYING)
+            assert_int_equal(cmds[i].retry.verdict,
                              i ? REDIS_RETRY_NOW : REDIS_RETRY_NEVER);
     }
     assert_true(looked >= CMDS / 2 * KEYS);
@@ -297,14 +299,14 @@ static void answered(struct queue *q, bool lost, enum status st)
     static struct identity by;
 
     q->b.reply.size = 0;
-    q->b.done = q->b.touched = false;
-    q->b.where = 0;
+    q->b.state = CMD_RUNNING;
+    q->b.effect = CMD_NO_EFFECT;
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
     identity_add(&by, &q->b.write.id);
     q->b.write.by = &by;
     q->b.write.lost = lost;
     redis_result(&q->b, 0, &(struct operation_reply){.status = st});
-    assert_true(q->b.done);
+    assert_true(q->b.state == CMD_DONE);
     assert_null(by.oldest);
 }
 
@@ -328,8 +330,8 @@ static void what_was_made_void_was_not_executed(void **state)
     q->b.write.by = &by;
     q->b.write.lost = q->b.write.voided = true;
     redis_result(&q->b, 0, &not_met);
-    assert_true(q->b.done);
-    assert_false(q->b.touched);
+    assert_true(q->b.state == CMD_DONE);
+    assert_false(q->b.effect != CMD_NO_EFFECT);
     assert_true(is_repeated(&q->b.reply));
     assert_int_equal(q->client.door->given_ups[0].count, 0);
     buf_release(&q->b.reply);
@@ -354,11 +356,11 @@ static void a_refusal_is_told_and_touches_nothing(void **state)
     q->b.answer = no_answer;
     answered(q, false, STATUS_DISK_FULL);
     assert_memory_equal(q->b.reply.data, "-OOM ", 5);
-    assert_false(q->b.touched);
+    assert_false(q->b.effect != CMD_NO_EFFECT);
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
     answered(q, true, STATUS_DISK_FULL);
     assert_memory_equal(q->b.reply.data, "-UNKNOWN ", 9);
-    assert_true(q->b.touched);
+    assert_true(q->b.effect != CMD_NO_EFFECT);
     assert_int_equal(look(q, REFUSED), REDIS_RETRY_NEVER);
     buf_release(&q->b.reply);
 }
@@ -373,10 +375,10 @@ static void no_pop_is_asked_again_for_who_has_gone(void **state)
     q->client.block = (struct redis_block *)&q->b; /* only that it has one */
     q->client.ending = true;
     q->client.count = 2;
-    q->b.begun = INSTANT_NEVER; /* its time is not over */
+    q->b.retry.begun = INSTANT_NEVER; /* its time is not over */
     q->b.answer = no_answer;
     answered(q, false, REFUSED);
-    assert_false(q->b.is_retrying || q->b.touched);
+    assert_false(q->b.state == CMD_RETRYING || q->b.effect != CMD_NO_EFFECT);
     assert_memory_equal(q->b.reply.data, "-CLUSTERDOWN ", 13);
     buf_release(&q->b.reply);
 }
@@ -406,7 +408,7 @@ static void only_what_was_not_executed_is_repeated(void **state)
     struct buf b = {0};
 
     (void)state;
-    half.changed = true;
+    half.effect = CMD_CHANGED_DATA;
     for (unsigned wire = 1; status_known(wire); wire++) {
         enum status st = (enum status)wire;
         enum retry retry = status_retry(st);
@@ -460,11 +462,11 @@ static void a_read_is_early_while_a_write_of_its_key_is_out(void **state)
 
     (void)state;
     TAILQ_INIT(&d->retrying);
-    TAILQ_INSERT_TAIL(&d->retrying, &q->a, in_retrying);
+    TAILQ_INSERT_TAIL(&d->retrying, &q->a, retry.link);
     q->client.retrying = 2; /* one more, of another key */
     *redis_keys_at(&q->client.again,
                    redis_key_hash(d->seed, slice_str("k"))) = 1;
-    q->a.marked = 1;
+    q->a.retry.marked = 1;
     q->b.answer = any_answer;
     for (unsigned turn = 0; turn < 3; turn++) {
         const char *expected = turn ? "+fine" : "-CLUSTERDOWN ";
@@ -474,13 +476,12 @@ static void a_read_is_early_while_a_write_of_its_key_is_out(void **state)
             redis_retry_ends(&q->a);
             q->b.op.key = slice_str("k");
         }
-        q->b.done = false;
-        q->b.where = 0;
+        q->b.state = CMD_RUNNING;
         q->b.reply.size = 0;
         q->b.is_read = true;
         q->client.reads = q->client.reading[0] = 1;
         redis_result(&q->b, 0, &(struct operation_reply){0});
-        assert_true(q->b.done);
+        assert_true(q->b.state == CMD_DONE);
         assert_memory_equal(q->b.reply.data, expected, strlen(expected));
     }
     assert_int_equal(q->client.retrying, 1);
@@ -501,13 +502,13 @@ static void a_get_behind_a_set_ends_with_it(void **state)
         struct redis_cmd get = {0};
         begin(q, &get, "k");
         get.op.op = OP_GET;
-        get.follows = true;
+        get.state = CMD_FOLLOWING;
         get.answer = q->b.answer = any_answer;
-        q->b.is_retrying = true;
+        q->b.state = CMD_RETRYING;
         assert_int_equal(look(q, REFUSED), REDIS_RETRY_NOW);
-        q->b.is_retrying = q->a.is_retrying = false;
+        q->b.state = q->a.state = CMD_RUNNING;
         redis_result(&q->b, 0, &(struct operation_reply){.status = ends[i]});
-        assert_true(q->b.done && get.done);
+        assert_true(q->b.state == CMD_DONE && get.state == CMD_DONE);
         assert_memory_equal(get.reply.data, replies[i], strlen(replies[i]));
         assert_int_equal(q->client.reads, 0);
         buf_release(&get.reply);
@@ -521,7 +522,7 @@ static void a_silent_leader_is_left_unless_it_is_here(void **state)
 {
     const struct operation incr = {.op = OP_INCR}, scan = {.op = OP_SCAN};
     const struct operation large = {.op = OP_SET, .value.size = 1 << 20};
-    struct redis_cmd cmd = {.begun = {1000}};
+    struct redis_cmd cmd = {.retry.begun = {1000}};
     instant now = {3000}, late = {9000};
 
     (void)state;

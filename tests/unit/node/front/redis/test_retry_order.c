@@ -137,10 +137,10 @@ static void begin(uint32_t keys)
     TAILQ_INSERT_TAIL(&w.client.cmds, &w.head, next);
     for (struct redis_cmd *cmd = w.cmds; cmd < w.cmds + CMDS; cmd++) {
         *cmd = (struct redis_cmd){.client = &w.client, .what = &what,
-                                  .buckets = 1, .begun = node_now(),
+                                  .buckets = 1, .retry.begun = node_now(),
                                   .answer = answer, .gather = gather,
                                   .joined = joined};
-        cmd->begun.ms += 1000000; /* never times out */
+        cmd->retry.begun.ms += 1000000; /* never times out */
         cmd->part_of = keys > 1 ? set_of : NULL;
         cmd->n_parts = cmd->issued = keys;
         TAILQ_INSERT_TAIL(&w.client.cmds, cmd, next);
@@ -156,7 +156,7 @@ static void end(void)
     for (unsigned i = 0; i < CMDS; i++) {
         redis_writes_forget(&w.cmds[i]);
         buf_release(&w.cmds[i].reply);
-        free(w.cmds[i].again);
+        free(w.cmds[i].retry.parts);
     }
     redis_senders_release(&w.door.senders);
     uv_close((uv_handle_t *)&w.door.retry, NULL);
@@ -210,7 +210,7 @@ static void check(unsigned mask, uint32_t keys)
                 fail_msg("executed in the order %s", w.written[key]);
     for (unsigned i = 0; i < CMDS; i++) {
         bool overtaken = is_overtaken(mask, keys, i);
-        assert_true(w.cmds[i].done);
+        assert_true(w.cmds[i].state == CMD_DONE);
         assert_int_equal(w.cmds[i].reply.data[0], overtaken ? '-' : '+');
         for (uint32_t key = 0; key < keys && !overtaken; key++)
             assert_non_null(strchr(w.written[key], (int)('a' + i)));
@@ -233,12 +233,13 @@ static void stand_still(void)
     ask_again();
     ask_again();
     for (unsigned i = 0; i < CMDS; i++)
-        w.cmds[i].begun = (instant){1};
+        w.cmds[i].retry.begun = (instant){1};
     ask_again();
     assert_memory_equal(before, w.written, sizeof before);
     assert_null(w.door.senders.v[1]->oldest);
     for (unsigned i = 0; i < CMDS; i++)
-        assert_true(w.cmds[i].done || instant_reached(w.cmds[i].begun, now));
+        assert_true(w.cmds[i].state == CMD_DONE ||
+                    instant_reached(w.cmds[i].retry.begun, now));
     w.pending = 0;
 }
 
@@ -338,10 +339,10 @@ static char pop_is_left(enum status why, bool executed)
     w.client.count = CMDS + 1;
     w.client.block = (struct redis_block *)pop; /* any non-NULL value */
     redis_result(pop, 0, &(struct operation_reply){.status = why});
-    assert_true(pop->is_retrying);
+    assert_true(pop->state == CMD_RETRYING);
     w.client.ending = true;
     ask_again();
-    assert_true(pop->done);
+    assert_true(pop->state == CMD_DONE);
     return (char)pop->reply.data[0];
 }
 
@@ -396,7 +397,7 @@ TEST(who_goes_back_to_waiting_is_not_sent_again)
     redis_result(pop, 0, &(struct operation_reply){.status = STATUS_TIMEOUT});
     w.client.ending = true;
     ask_again();
-    assert_false(pop->is_retrying);
+    assert_false(pop->state == CMD_RETRYING);
     assert_int_equal(w.n_asked, CMDS);
     end();
 }
@@ -450,7 +451,7 @@ TEST(a_script_runs_anew_once_and_only_if_decided)
         r.clock = i == UNDECIDED ? 0 : CLOCK;
         if (i == TWICE)
             redis_result(cmd, 0, &r);
-        assert_false(cmd->done);
+        assert_false(cmd->state == CMD_DONE);
         redis_result(cmd, 0, &r);
         assert_int_equal(w.n_asked, CMDS + (i == TWICE));
         assert_memory_equal(cmd->reply.data, "-CROSSSLOT", 10);

@@ -99,14 +99,14 @@ TEST(a_void_that_is_refused_at_once_waits)
 TEST(an_answer_about_another_slot_settles_nothing)
 {
     const struct operation_reply r = {.status = STATUS_NOT_MET, .clock = 900};
-    struct redis_cmd cmd = {.client = &client, .hurried = true};
+    struct redis_cmd cmd = {.client = &client, .retry.hurried = true};
     struct given_up *e;
 
     identity_init(&by, (const uint8_t *)"sixteen bytes id");
     give_up(0, "k");
     give_up(0, "moved");
     assert_true(redis_settle_first(&cmd, &set));
-    assert_true(cmd.hurried);
+    assert_true(cmd.retry.hurried);
     last = (struct request){0};
     e = given_up_find(&door.given_ups[0], slot_of(slice_str("moved")),
                       node_now());
@@ -115,7 +115,7 @@ TEST(an_answer_about_another_slot_settles_nothing)
     redis_void_answered(&door, 7, &r);
     assert_true(redis_settle_first(&cmd, &set));
     assert_int_equal(last.session.sequence, 1);
-    assert_false(cmd.hurried); /* the outage is over: it may wait */
+    assert_false(cmd.retry.hurried); /* the outage is over: it may wait */
     given_ups_release(&door.given_ups[0]);
 }
 
