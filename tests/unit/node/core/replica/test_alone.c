@@ -14,6 +14,13 @@ static struct shard s;
 static struct replica *r;
 static struct effects fx;
 
+/* peers.c refers to this job. */
+unsigned startup_wait_gossip(const struct shard *x UNUSED,
+                             struct buf *body UNUSED)
+{
+    return 0;
+}
+
 /* ---- replica callbacks ---- */
 
 static struct {
