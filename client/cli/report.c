@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <inttypes.h>
 #include <libsmartcols.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -19,8 +20,8 @@ static void *must(void *p)
 void report_init(struct report *r, const struct report_column *columns,
                  unsigned n)
 {
-    r->table = must(scols_new_table());
-    r->n = n;
+    *r = (struct report){must(scols_new_table()), columns, n,
+                         .rows = must(json_array())};
     scols_table_enable_noheadings(r->table, 0);
     for (unsigned i = 0; i < n; i++)
         must(scols_table_new_column(r->table, columns[i].name, 0,
@@ -29,11 +30,47 @@ void report_init(struct report *r, const struct report_column *columns,
 
 void report_row(struct report *r, const char *const *cells)
 {
-    struct libscols_line *line = must(scols_table_new_line(r->table, NULL));
-
-    for (unsigned i = 0; i < r->n; i++)
-        if (cells[i] && scols_line_set_data(line, i, cells[i]))
+    r->line = must(scols_table_new_line(r->table, NULL));
+    r->row = must(json_object());
+    if (json_array_append_new(r->rows, r->row))
+        abort();
+    for (unsigned i = 0; cells && i < r->n; i++)
+        if (cells[i] && scols_line_set_data(r->line, i, cells[i]))
             abort();
+}
+
+void report_put(struct report *r, const char *member, json_t *value,
+                const char *column, const char *format, ...)
+{
+    unsigned i = 0;
+    char *text;
+    va_list ap;
+
+    if (member)
+        json_object_set(r->row, member, value);
+    json_decref(value);
+    if (!column)
+        return;
+    while (i < r->n && strcmp(r->columns[i].name, column) != 0)
+        i++;
+    assert(i < r->n);
+    va_start(ap, format);
+    if (vasprintf(&text, format, ap) < 0 ||
+        scols_line_refer_data(r->line, i, text))
+        abort();
+    va_end(ap);
+}
+
+void report_number(struct report *r, const char *member, const char *column,
+                   uint32_t value)
+{
+    report_put(r, member, json_integer(value), column, "%" PRIu32, value);
+}
+
+void report_text(struct report *r, const char *member, const char *column,
+                 const char *value)
+{
+    report_put(r, member, json_string(value), column, "%s", value);
 }
 
 void report_print(struct report *r, FILE *out)
@@ -47,10 +84,19 @@ void report_print(struct report *r, FILE *out)
     free(text);
 }
 
+void report_print_as(struct report *r, bool json, FILE *out)
+{
+    if (json)
+        json_print(json_incref(r->rows), out);
+    else
+        report_print(r, out);
+}
+
 void report_release(struct report *r)
 {
     scols_unref_table(r->table);
-    r->table = NULL;
+    json_decref(r->rows);
+    *r = (struct report){0};
 }
 
 /* ---- JSON ---- */

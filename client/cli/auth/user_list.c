@@ -13,14 +13,13 @@ enum { CELLS = 6, NAME_SIZE = ACCESS_NAME_MAX + 1 };
 struct listing {
     struct users users;
     struct report report;
-    json_t *json;
     struct buf cells[CELLS]; /* the row being built */
 };
 
 static int begin(struct cli *cli, struct listing *l, const char *what,
                  const struct report_column *columns, unsigned n)
 {
-    *l = (struct listing){.json = json_array()};
+    *l = (struct listing){0};
     report_init(&l->report, columns, n);
     return users_read(cli, what, &l->users);
 }
@@ -49,16 +48,14 @@ static void end_row(struct listing *l, json_t *j)
     report_row(&l->report, texts);
     for (unsigned i = 0; i < CELLS; i++)
         buf_release(&l->cells[i]);
-    json_array_append_new(l->json, j);
+    json_object_update(l->report.row, j);
+    json_decref(j);
 }
 
 static int end(struct cli *cli, struct listing *l, int code)
 {
-    if (!code && cli->output == OUTPUT_JSON)
-        json_print(json_incref(l->json), cli->out);
-    else if (!code)
-        report_print(&l->report, cli->out);
-    json_decref(l->json);
+    if (!code)
+        report_print_as(&l->report, cli->output == OUTPUT_JSON, cli->out);
     report_release(&l->report);
     users_release(&l->users);
     return code;

@@ -48,7 +48,7 @@ static void moving(const struct line *l, char *text, size_t size)
                  l->incoming ? "come" : "go");
 }
 
-static void print_table(struct cli *cli, const struct survey *s)
+static void print_list(struct cli *cli, const struct survey *s)
 {
     static const struct report_column columns[] = {
         {"GROUP", true}, {"STATE", false}, {"WEIGHT", true}, {"SLOTS", true},
@@ -59,46 +59,28 @@ static void print_table(struct cli *cli, const struct survey *s)
     report_init(&r, columns, ARRAY_LEN(columns));
     for (unsigned i = 1; i < s->map->n_groups; i++) {
         const struct line l = line_of(s, i);
-        char id[16], weight[16], slots[16], size[16], keys[32], voters[32],
-            leader[16], move[64];
-        snprintf(id, sizeof id, "%" PRIu32, l.g->id);
-        snprintf(weight, sizeof weight, "%" PRIu32, l.g->weight);
-        snprintf(slots, sizeof slots, "%u", l.slots);
+        char size[16], move[64];
         size_format(l.now.bytes, size);
-        snprintf(keys, sizeof keys, "%" PRIu64, l.now.keys);
-        snprintf(voters, sizeof voters, "%u/%" PRIu32, l.voters, l.g->wanted);
-        snprintf(leader, sizeof leader, l.now.leader ? "%" PRIu32 : "none",
-                 l.now.leader);
         moving(&l, move, sizeof move);
-        report_row(&r, (const char *const[]){id, state_name(l.g->state), weight,
-                                             slots, size, keys, voters, leader,
-                                             move});
+        report_row(&r, NULL);
+        report_number(&r, "group", "GROUP", l.g->id);
+        report_text(&r, "state", "STATE", state_name(l.g->state));
+        report_number(&r, "weight", "WEIGHT", l.g->weight);
+        report_number(&r, "slots", "SLOTS", l.slots);
+        report_number(&r, "slots_coming", NULL, l.incoming);
+        report_number(&r, "slots_going", NULL, l.outgoing);
+        report_text(&r, NULL, "MOVING", move);
+        report_put(&r, "bytes", json_u64(l.now.bytes), "SIZE", "%s", size);
+        report_put(&r, "keys_estimate", json_u64(l.now.keys), "KEYS",
+                   "%" PRIu64, l.now.keys);
+        report_put(&r, "replicas", json_integer(l.voters), "REPLICAS",
+                   "%u/%" PRIu32, l.voters, l.g->wanted);
+        report_number(&r, "replicas_wanted", NULL, l.g->wanted);
+        report_put(&r, "leader", json_integer(l.now.leader), "LEADER",
+                   l.now.leader ? "%" PRIu32 : "none", l.now.leader);
     }
-    report_print(&r, cli->out);
+    report_print_as(&r, cli->output == OUTPUT_JSON, cli->out);
     report_release(&r);
-}
-
-static void print_json(struct cli *cli, const struct survey *s)
-{
-    json_t *list = json_array();
-
-    for (unsigned i = 1; i < s->map->n_groups; i++) {
-        const struct line l = line_of(s, i);
-        json_t *j = json_object();
-        json_object_set_new(j, "group", json_integer(l.g->id));
-        json_object_set_new(j, "state", json_string(state_name(l.g->state)));
-        json_object_set_new(j, "weight", json_integer(l.g->weight));
-        json_object_set_new(j, "slots", json_integer(l.slots));
-        json_object_set_new(j, "slots_coming", json_integer(l.incoming));
-        json_object_set_new(j, "slots_going", json_integer(l.outgoing));
-        json_object_set_new(j, "bytes", json_u64(l.now.bytes));
-        json_object_set_new(j, "keys_estimate", json_u64(l.now.keys));
-        json_object_set_new(j, "replicas", json_integer(l.voters));
-        json_object_set_new(j, "replicas_wanted", json_integer(l.g->wanted));
-        json_object_set_new(j, "leader", json_integer(l.now.leader));
-        json_array_append_new(list, j);
-    }
-    json_print(list, cli->out);
 }
 
 int group_list(struct cli *cli, const struct group_args *a)
@@ -111,10 +93,7 @@ int group_list(struct cli *cli, const struct group_args *a)
         code = cli_fail(cli, "group list", COAT_NOT_INITIALISED, "");
     if (!code) {
         survey_nodes_promptly(cli, &s);
-        if (cli->output == OUTPUT_JSON)
-            print_json(cli, &s);
-        else
-            print_table(cli, &s);
+        print_list(cli, &s);
     }
     survey_release(&s);
     return code;

@@ -24,9 +24,7 @@ static const char *state_text(const struct map_replica *r)
     return names[r->state];
 }
 
-/* ---- tables ---- */
-
-static void print_nodes(struct cli *cli, const struct cluster_map *map)
+static struct report nodes_report(const struct cluster_map *map)
 {
     static const struct report_column columns[] = {
         {"NODE", true}, {"CLIENTS", false}, {"PEERS", false},
@@ -36,16 +34,20 @@ static void print_nodes(struct cli *cli, const struct cluster_map *map)
     report_init(&r, columns, ARRAY_LEN(columns));
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *n = &map->nodes[i];
-        char id[16], directory[33];
-        const char *cells[] = {id, n->client_address, n->peer_address,
-                               directory};
-        snprintf(id, sizeof id, "%" PRIu32, n->id);
+        char directory[33];
         id_format(n->directory, directory);
-        report_row(&r, cells);
+        report_row(&r, NULL);
+        report_number(&r, "node", "NODE", n->id);
+        report_text(&r, "directory", "DIRECTORY", directory);
+        report_text(&r, "client_address", "CLIENTS", n->client_address);
+        report_text(&r, "peer_address", "PEERS", n->peer_address);
+        if (n->name[0])
+            json_set_bytes(r.row, "name", slice_str(n->name));
     }
-    report_print(&r, cli->out);
-    report_release(&r);
+    return r;
 }
+
+/* ---- tables ---- */
 
 static void group_row(struct report *r, const struct survey *s, unsigned i)
 {
@@ -75,13 +77,14 @@ static void print_table(struct cli *cli, const struct survey *s)
     static const struct report_column columns[] = {
         {"GROUP", true}, {"SLOTS", true}, {"SHARE", true},
         {"ON NODES", false}};
-    struct report r;
+    struct report r = nodes_report(s->map);
     char cluster[33];
 
     id_format(s->map->cluster, cluster);
     fprintf(cli->out, "cluster %s, map epoch %" PRIu64 "\n\n", cluster,
             s->map->epoch);
-    print_nodes(cli, s->map);
+    report_print(&r, cli->out);
+    report_release(&r);
     report_init(&r, columns, ARRAY_LEN(columns));
     for (unsigned i = 0; i < s->map->n_groups; i++)
         group_row(&r, s, i);
@@ -95,27 +98,6 @@ static void print_table(struct cli *cli, const struct survey *s)
 }
 
 /* ---- JSON ---- */
-
-static json_t *nodes_json(const struct cluster_map *map)
-{
-    json_t *list = json_array();
-
-    for (unsigned i = 0; i < map->n_nodes; i++) {
-        const struct map_node *n = &map->nodes[i];
-        json_t *j = json_object();
-        char directory[33];
-        id_format(n->directory, directory);
-        json_object_set_new(j, "node", json_integer(n->id));
-        json_object_set_new(j, "directory", json_string(directory));
-        json_object_set_new(j, "client_address",
-                            json_string(n->client_address));
-        json_object_set_new(j, "peer_address", json_string(n->peer_address));
-        if (n->name[0])
-            json_set_bytes(j, "name", slice_str(n->name));
-        json_array_append_new(list, j);
-    }
-    return list;
-}
 
 static json_t *replicas_json(const struct map_group *g)
 {
@@ -170,12 +152,14 @@ static json_t *slots_json(const struct cluster_map *map)
 static void print_json(struct cli *cli, const struct survey *s)
 {
     json_t *j = json_object(), *keyspaces = json_array();
+    struct report nodes = nodes_report(s->map);
     char cluster[33];
 
     id_format(s->map->cluster, cluster);
     json_object_set_new(j, "cluster", json_string(cluster));
     json_object_set_new(j, "epoch", json_u64(s->map->epoch));
-    json_object_set_new(j, "nodes", nodes_json(s->map));
+    json_object_set(j, "nodes", nodes.rows);
+    report_release(&nodes);
     json_object_set_new(j, "groups", groups_json(s));
     for (unsigned i = 0; i < s->map->n_keyspaces; i++)
         json_array_append_new(keyspaces,

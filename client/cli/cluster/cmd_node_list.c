@@ -1,6 +1,4 @@
 /* cmd_node_list.c - `node list`: prints the nodes and their states. */
-#include <inttypes.h>
-
 #include "client/cli/cluster/cmd_node.h"
 #include "client/cli/report.h"
 
@@ -35,7 +33,7 @@ static void silence(const struct survey *s, const struct map_node *n,
         snprintf(text, size, "a moment");
 }
 
-static void print_table(struct cli *cli, const struct survey *s)
+static void print_list(struct cli *cli, const struct survey *s)
 {
     static const struct report_column columns[] = {
         {"NODE", true}, {"ADDRESS", false}, {"ZONE", false}, {"WEIGHT", true},
@@ -49,48 +47,27 @@ static void print_table(struct cli *cli, const struct survey *s)
     report_init(&r, columns, (unsigned)ARRAY_LEN(columns) - !named);
     for (unsigned i = 0; i < s->map->n_nodes; i++) {
         const struct map_node *n = &s->map->nodes[i];
-        char id[16], weight[16], replicas[16], leads[16], silent[32];
-        snprintf(id, sizeof id, "%" PRIu32, n->id);
-        snprintf(weight, sizeof weight, "%" PRIu32, n->weight);
-        snprintf(replicas, sizeof replicas, "%u", node_replicas(s, n->id));
-        snprintf(leads, sizeof leads, "%u", node_leads(s, n->id));
+        char silent[32];
         silence(s, n, silent, sizeof silent);
-        report_row(&r, (const char *const[]){
-                           id, n->client_address, n->zone, weight,
-                           state_name(n->state), replicas, leads, silent,
-                           n->name});
-    }
-    report_print(&r, cli->out);
-    report_release(&r);
-}
-
-static void print_json(struct cli *cli, const struct survey *s)
-{
-    json_t *list = json_array();
-
-    for (unsigned i = 0; i < s->map->n_nodes; i++) {
-        const struct map_node *n = &s->map->nodes[i];
-        json_t *j = json_object();
-        json_object_set_new(j, "node", json_integer(n->id));
-        json_object_set_new(j, "client_address",
-                            json_string(n->client_address));
-        json_object_set_new(j, "peer_address", json_string(n->peer_address));
+        report_row(&r, NULL);
+        report_number(&r, "node", "NODE", n->id);
+        report_text(&r, "client_address", "ADDRESS", n->client_address);
+        report_text(&r, "peer_address", NULL, n->peer_address);
         if (n->name[0])
-            json_set_bytes(j, "name", slice_str(n->name));
-        json_object_set_new(j, "zone", json_string(n->zone));
-        json_object_set_new(j, "weight", json_integer(n->weight));
-        json_object_set_new(j, "state", json_string(state_name(n->state)));
-        json_object_set_new(j, "replicas",
-                            json_integer(node_replicas(s, n->id)));
-        json_object_set_new(j, "leads", json_integer(node_leads(s, n->id)));
-        json_object_set_new(j, "reachable",
-                            json_boolean(answers(s, n)));
-        json_object_set_new(j, "silent_since",
-                            n->silent_since ? json_u64(n->silent_since)
-                                            : json_null());
-        json_array_append_new(list, j);
+            json_set_bytes(r.row, "name", slice_str(n->name));
+        report_text(&r, NULL, named ? "NAME" : NULL, n->name);
+        report_text(&r, "zone", "ZONE", n->zone);
+        report_number(&r, "weight", "WEIGHT", n->weight);
+        report_text(&r, "state", "STATE", state_name(n->state));
+        report_number(&r, "replicas", "REPLICAS", node_replicas(s, n->id));
+        report_number(&r, "leads", "LEADS", node_leads(s, n->id));
+        json_object_set_new(r.row, "reachable", json_boolean(answers(s, n)));
+        report_put(&r, "silent_since",
+                   n->silent_since ? json_u64(n->silent_since) : json_null(),
+                   "SILENT FOR", "%s", silent);
     }
-    json_print(list, cli->out);
+    report_print_as(&r, cli->output == OUTPUT_JSON, cli->out);
+    report_release(&r);
 }
 
 int node_list(struct cli *cli)
@@ -102,10 +79,7 @@ int node_list(struct cli *cli)
         code = cli_fail(cli, "node list", COAT_NOT_INITIALISED, "");
     if (!code) {
         survey_nodes_promptly(cli, &s);
-        if (cli->output == OUTPUT_JSON)
-            print_json(cli, &s);
-        else
-            print_table(cli, &s);
+        print_list(cli, &s);
     }
     survey_release(&s);
     return code;

@@ -292,20 +292,18 @@ static int change(struct keys *k, const struct keyspace_args *a)
 struct listing {
     const struct coat_client *client;
     struct report report;
-    json_t *json;
 };
 
 static void list_one(const char *name, const struct coat_keyspace *k,
                      void *user)
 {
     struct listing *l = user;
-    json_t *j = json_object();
+    struct report *r = &l->report;
     char keys[24] = "", bytes[24] = "", ttl[32] = "", stream[32] = "";
     const uint64_t stream_ms =
         k->dropping ? 0 : coat_keyspace_stream(l->client, name);
     bool together = k->set & COAT_KEYSPACE_TOGETHER;
     const char *multi = k->set & COAT_KEYSPACE_ATOMIC ? "atomic" : "per-key";
-    const char *evict = keyspace_evict_name(k->set);
 
     if (k->keys_max)
         snprintf(keys, sizeof keys, "%" PRIu64, k->keys_max);
@@ -315,24 +313,22 @@ static void list_one(const char *name, const struct coat_keyspace *k,
         duration_format(k->default_ttl, ttl);
     if (stream_ms)
         duration_format(stream_ms, stream);
-    report_row(&l->report, (const char *const[]){
-                               name, keys, bytes, ttl, together ? "" : multi,
-                               k->set & KEYSPACE_SET_EVICT ? evict : "", stream,
-                               k->dropping ? "being removed"
-                               : together  ? "together"
-                                           : ""});
-    json_object_set_new(j, "name", json_string(name));
-    json_object_set_new(j, "id", json_integer(k->id));
-    json_object_set_new(j, "keys_max", json_u64(k->keys_max));
-    json_object_set_new(j, "bytes_max", json_u64(k->bytes_max));
-    json_object_set_new(j, "default_ttl_ms", json_u64(k->default_ttl));
-    json_object_set_new(j, "evict", json_string(evict));
-    json_object_set_new(j, "stream_ms", json_u64(stream_ms));
-    json_object_set_new(j, "dropping", json_boolean(k->dropping));
-    json_object_set_new(j, "together", json_boolean(together));
-    json_object_set_new(j, "multi_key",
-                        together ? json_null() : json_string(multi));
-    json_array_append_new(l->json, j);
+    report_row(r, NULL);
+    report_text(r, "name", "KEYSPACE", name);
+    report_number(r, "id", NULL, k->id);
+    report_put(r, "keys_max", json_u64(k->keys_max), "KEYS MAX", "%s", keys);
+    report_put(r, "bytes_max", json_u64(k->bytes_max), "BYTES MAX", "%s",
+               bytes);
+    report_put(r, "default_ttl_ms", json_u64(k->default_ttl), "DEFAULT TTL",
+               "%s", ttl);
+    report_text(r, "evict", k->set & KEYSPACE_SET_EVICT ? "EVICT" : NULL,
+                keyspace_evict_name(k->set));
+    report_put(r, "stream_ms", json_u64(stream_ms), "STREAM", "%s", stream);
+    report_put(r, "dropping", json_boolean(k->dropping), "", "%s",
+               k->dropping ? "being removed" : together ? "together" : "");
+    json_object_set_new(r->row, "together", json_boolean(together));
+    report_put(r, "multi_key", together ? json_null() : json_string(multi),
+               "MULTI-KEY", "%s", together ? "" : multi);
 }
 
 /* The node that is asked may be cut off. An old list is of more use than none
@@ -363,8 +359,7 @@ static int list(struct keys *k)
                                                    {"EVICT", false},
                                                    {"STREAM", true},
                                                    {"", false}};
-    struct listing l = {.client = session_client(k->session),
-                        .json = json_array()};
+    struct listing l = {.client = session_client(k->session)};
     enum coat_status rv;
     int code = EXIT_DONE;
 
@@ -375,12 +370,9 @@ static int list(struct keys *k)
     if (rv)
         code = cli_fail(k->cli, "keyspace list", rv,
                         coat_session_detail(k->session));
-    else if (k->cli->output == OUTPUT_JSON)
-        json_print(json_incref(l.json), k->cli->out);
     else
-        report_print(&l.report, k->cli->out);
+        report_print_as(&l.report, k->cli->output == OUTPUT_JSON, k->cli->out);
     report_release(&l.report);
-    json_decref(l.json);
     return code;
 }
 

@@ -36,6 +36,31 @@ static void a_table_has_a_line_per_row(void **state)
     free(text);
 }
 
+/* Broken: the table and the JSON of a listing would disagree. */
+static void a_value_goes_to_its_cell_and_its_member(void **state UNUSED)
+{
+    static const struct report_column columns[] = {{"NAME"}, {"SIZE", true}};
+    struct report r;
+    char *text;
+    size_t size;
+    FILE *f = open_memstream(&text, &size);
+
+    report_init(&r, columns, 2);
+    report_row(&r, NULL);
+    report_put(&r, "bytes", json_u64(2048), "SIZE", "%dK", 2);
+    report_text(&r, NULL, "NAME", "a");
+    report_number(&r, "id", NULL, 7);
+    report_print_as(&r, false, f);
+    report_print_as(&r, true, f);
+    report_release(&r);
+    fclose(f);
+    assert_string_equal(text, "NAME SIZE\n"
+                              "a      2K\n"
+                              "[\n  {\n    \"bytes\": \"2048\",\n"
+                              "    \"id\": 7\n  }\n]\n");
+    free(text);
+}
+
 /* Broken: a reader with 53 bits would see other numbers. */
 static void large_numbers_are_strings(void **state)
 {
@@ -109,6 +134,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_table_has_a_line_per_row),
+        cmocka_unit_test(a_value_goes_to_its_cell_and_its_member),
         cmocka_unit_test(large_numbers_are_strings),
         cmocka_unit_test(bytes_that_are_no_text_become_base64),
         cmocka_unit_test(texts_are_short_and_right),
