@@ -5,8 +5,8 @@ pkg_check_modules(JANSSON REQUIRED IMPORTED_TARGET jansson)
 pkg_check_modules(ZLIB REQUIRED IMPORTED_TARGET zlib)
 
 add_library(coat_cli STATIC
-  cli.c cmd_help.c operands.c parse.c password.c progress.c report.c shell.c
-  suggest.c words.c
+  cli.c cmd_help.c operands.c options.c parse.c password.c progress.c report.c
+  shell.c suggest.c words.c
   admin/activity.c admin/slow_rows.c admin/top_rows.c
   admin/alarms.c admin/ask.c admin/change_map.c admin/copy_progress.c
   admin/current_map.c admin/meta_request.c admin/plan.c

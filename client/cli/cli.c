@@ -8,6 +8,7 @@
 #include <strings.h>
 
 #include "client/cli/operands.h"
+#include "client/cli/options.h"
 #include "client/cli/password.h"
 #include "client/cli/report.h"
 #include "client/cli/suggest.h"
@@ -333,40 +334,39 @@ struct coat_options cli_options(const struct cli *cli)
 
 const char *argp_program_version = "coatcheck " COAT_VERSION;
 
-enum { KEY_TIMEOUT = 256 };
-enum { KEY_TLS = 280, KEY_TLS_CA, KEY_TLS_CERT, KEY_TLS_KEY };
-enum { KEY_USER = 290, KEY_PASSWORD_FILE, KEY_PASSWORD };
+enum { KEY_TIMEOUT = 256, KEY_PASSWORD };
 
-static const struct argp_option options[] = {
-    {"endpoints", 'e', "HOST:PORT,...", 0,
+static const struct option_row rows[] = {
+    {"endpoints", "HOST:PORT,...", OPTION_CASE('e'),
      "Nodes to contact first (default: $COATCHECK_ENDPOINTS, else "
-     "127.0.0.1:7410)", 0},
-    {"ca", KEY_TLS_CA, "FILE", 0,
+     "127.0.0.1:7410)"},
+    {"ca", "FILE", OPTION_TEXT(cli, tls_ca),
      "Use TLS, and trust these certificate authorities (default: "
-     "$COATCHECK_CA)", 0},
-    {"cert", KEY_TLS_CERT, "FILE", 0,
-     "Use TLS, and present this certificate (default: $COATCHECK_CERT)", 0},
-    {"key", KEY_TLS_KEY, "FILE", 0,
-     "Private key for --cert (default: $COATCHECK_KEY)", 0},
-    {"tls-key", 0, NULL, OPTION_ALIAS, NULL, 0}, /* load has its own --key */
-    {"tls", KEY_TLS, NULL, 0,
+     "$COATCHECK_CA)"},
+    {"cert", "FILE", OPTION_TEXT(cli, tls_cert),
+     "Use TLS, and present this certificate (default: $COATCHECK_CERT)"},
+    {"key", "FILE", OPTION_TEXT(cli, tls_key),
+     "Private key for --cert (default: $COATCHECK_KEY)"},
+    {"tls-key", .flags = OPTION_ALIAS}, /* load has its own --key */
+    {"tls", NULL, OPTION_FLAG(cli, tls),
      "Use TLS; without --ca, trust the system's certificate authorities "
-     "(default: $COATCHECK_TLS)", 0},
-    {"keyspace", 'k', "NAME", 0, "Keyspace (default: default)", 0},
-    {"user", KEY_USER, "NAME", 0, "Log in as NAME (default: $COATCHECK_USER)",
-     0},
-    {"password-file", KEY_PASSWORD_FILE, "FILE", 0,
+     "(default: $COATCHECK_TLS)"},
+    {"keyspace", "NAME", OPTION_CASE('k'), "Keyspace (default: default)"},
+    {"user", "NAME", OPTION_TEXT(cli, user),
+     "Log in as NAME (default: $COATCHECK_USER)"},
+    {"password-file", "FILE", OPTION_TEXT(cli, password_file),
      "Read the password or token from the first line of FILE (default: "
-     "$COATCHECK_PASSWORD, then $COATCHECK_PASSWORD_FILE, then a prompt)", 0},
+     "$COATCHECK_PASSWORD, then $COATCHECK_PASSWORD_FILE, then a prompt)"},
     /* Or it would be short for the other, and an error would show it. */
-    {"password", KEY_PASSWORD, "TEXT", OPTION_HIDDEN, NULL, 0},
-    {"output", 'o', "table|json|raw", 0,
+    {"password", "TEXT", OPTION_CASE(KEY_PASSWORD), .flags = OPTION_HIDDEN},
+    {"output", "table|json|raw", OPTION_CASE('o'),
      "Output format: table for people, json for programs, raw for unmodified "
-     "bytes (default: table)", 0},
-    {"timeout", KEY_TIMEOUT, "MS", 0,
-     "Timeout of each request in milliseconds (default: 5000)", 0},
+     "bytes (default: table)"},
+    {"timeout", "MS", OPTION_CASE(KEY_TIMEOUT),
+     "Timeout of each request in milliseconds (default: 5000)"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 struct parse {
     struct cli *cli;
@@ -437,24 +437,6 @@ static error_t take_common(struct cli *cli, int key, char *arg,
             argp_error(state, "-k is empty (omit it to use 'default')");
         cli->keyspace = arg;
         return 0;
-    case KEY_TLS:
-        cli->tls = true;
-        return 0;
-    case KEY_TLS_CA:
-        cli->tls_ca = arg;
-        return 0;
-    case KEY_TLS_CERT:
-        cli->tls_cert = arg;
-        return 0;
-    case KEY_TLS_KEY:
-        cli->tls_key = arg;
-        return 0;
-    case KEY_USER:
-        cli->user = arg;
-        return 0;
-    case KEY_PASSWORD_FILE:
-        cli->password_file = arg;
-        return 0;
     case KEY_PASSWORD:
         argp_error(state, "a password cannot be an argument, because `ps` "
                           "would show it: use --password-file or "
@@ -465,7 +447,7 @@ static error_t take_common(struct cli *cli, int key, char *arg,
     case KEY_TIMEOUT:
         return take_timeout(cli, arg, state);
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, cli, key, arg, state);
     }
 }
 

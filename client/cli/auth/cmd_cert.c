@@ -8,10 +8,10 @@
 #include <unistd.h>
 
 #include "client/cli/auth/cert.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "rpc/tls/tls_pem.h"
 
-enum { KEY_DIR = 300, KEY_DAYS, KEY_FORCE, DIR_SIZE_MAX = 3000 };
+enum { KEY_DIR = 300, DIR_SIZE_MAX = 3000 };
 
 struct verb;
 
@@ -224,15 +224,17 @@ static const struct verb verbs[] = {
 
 /* ---- arguments ---- */
 
-static const struct argp_option options[] = {
-    {"dir", KEY_DIR, "DIR", 0,
+static const struct option_row rows[] = {
+    {"dir", "DIR", OPTION_CASE(KEY_DIR),
      "Directory that holds the authority and receives new files (default: "
-     "certs)", 0},
-    {"days", KEY_DAYS, "N", 0,
-     "Validity in days (default: 365; 3650 for an authority)", 0},
-    {"force", KEY_FORCE, 0, 0, "Overwrite existing files", 0},
+     "certs)"},
+    {"days", "N", OPTION_NUMBER(job, days, parse_u64, 1, CERT_DAYS_MAX),
+     "Validity in days (default: 365; 3650 for an authority)",
+     .error = "--days must be 1 to 36500, not '%.50s'"},
+    {"force", NULL, OPTION_FLAG(job, force), "Overwrite existing files"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static void check_host(const struct job *j, unsigned i,
                        struct argp_state *state)
@@ -292,21 +294,12 @@ static void take_word(struct job *j, const char *arg, struct argp_state *state)
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct job *j = state->input;
-    uint64_t days = 0;
 
     switch (key) {
     case KEY_DIR:
         if (!*arg || strlen(arg) > DIR_SIZE_MAX)
             argp_error(state, "--dir must not be empty");
         j->dir = arg;
-        return 0;
-    case KEY_DAYS:
-        if (!parse_u64(arg, &days) || !days || days > CERT_DAYS_MAX)
-            argp_error(state, "--days must be 1 to 36500, not '%.50s'", arg);
-        j->days = (unsigned)days;
-        return 0;
-    case KEY_FORCE:
-        j->force = true;
         return 0;
     case ARGP_KEY_ARG:
         take_word(j, arg, state);
@@ -315,7 +308,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         check(j, state);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, j, key, arg, state);
     }
 }
 

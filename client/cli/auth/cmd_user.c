@@ -2,14 +2,14 @@
 #include <argp.h>
 
 #include "client/cli/auth/user_list.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "client/cli/password.h"
 #include "client/cli/report.h"
 #include "proto/auth/login.h"
 #include "rpc/tls/secret.h"
 #include "rpc/types.h"
 
-enum { KEY_ROLE = 300, KEY_NEW_FILE, KEY_NO_PASSWORD, KEY_KEEP, KEY_TTL };
+enum { KEY_ROLE = 300, KEY_TTL };
 enum { KEY_REQUESTS = 310, KEY_BYTES, KEY_CONNECTIONS };
 
 enum verb {
@@ -135,6 +135,28 @@ static void check_args(const struct user_args *a, struct argp_state *state)
                    "password options");
 }
 
+static const struct option_row user_rows[] = {
+    {"role", "ROLE", OPTION_CASE(KEY_ROLE),
+     "With add: a role to grant; may be repeated"},
+    {"new-password-file", "FILE", OPTION_TEXT(user_args, new_file),
+     "With add and password: read the new password from the first line of "
+     "FILE; - is standard input (default: prompt)"},
+    {"no-password", NULL, OPTION_FLAG(user_args, no_password),
+     "With add and password: set no password; the user logs in with a token or "
+     "a certificate"},
+    {"keep", NULL, OPTION_FLAG(user_args, keep),
+     "With password: keep the old passwords valid as well"},
+    {"requests", "N", OPTION_CASE(KEY_REQUESTS),
+     "With add and limit: requests per second on each node, or none"},
+    {"bytes", "SIZE", OPTION_CASE(KEY_BYTES),
+     "With add and limit: bytes received and sent per second on each node, "
+     "such as 10M, or none"},
+    {"connections", "N", OPTION_CASE(KEY_CONNECTIONS),
+     "With add and limit: connections to each node, or none"},
+    {0},
+};
+OPTIONS_FOR_ARGP(user_options, user_rows)
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct user_args *a = state->input;
@@ -143,15 +165,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_ROLE:
         a->role_given = true;
         take_role(a, state, arg);
-        return 0;
-    case KEY_NEW_FILE:
-        a->new_file = arg;
-        return 0;
-    case KEY_NO_PASSWORD:
-        a->no_password = true;
-        return 0;
-    case KEY_KEEP:
-        a->keep = true;
         return 0;
     case KEY_TTL:
         if (!parse_lifetime(arg, &a->ttl))
@@ -174,7 +187,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         check_args(a, state);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(user_rows, a, key, arg, state);
     }
 }
 
@@ -415,27 +428,6 @@ static int whoami(struct cli *cli)
     ask_release(&a, 1);
     return code;
 }
-
-static const struct argp_option user_options[] = {
-    {"role", KEY_ROLE, "ROLE", 0, "With add: a role to grant; may be repeated",
-     0},
-    {"new-password-file", KEY_NEW_FILE, "FILE", 0,
-     "With add and password: read the new password from the first line of "
-     "FILE; - is standard input (default: prompt)", 0},
-    {"no-password", KEY_NO_PASSWORD, 0, 0,
-     "With add and password: set no password; the user logs in with a token or "
-     "a certificate", 0},
-    {"keep", KEY_KEEP, 0, 0,
-     "With password: keep the old passwords valid as well", 0},
-    {"requests", KEY_REQUESTS, "N", 0,
-     "With add and limit: requests per second on each node, or none", 0},
-    {"bytes", KEY_BYTES, "SIZE", 0,
-     "With add and limit: bytes received and sent per second on each node, "
-     "such as 10M, or none", 0},
-    {"connections", KEY_CONNECTIONS, "N", 0,
-     "With add and limit: connections to each node, or none", 0},
-    {0},
-};
 
 int cmd_user(struct cli *cli, int argc, char **argv)
 {

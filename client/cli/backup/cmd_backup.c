@@ -19,10 +19,9 @@
 #include "client/cli/backup/backup_restore.h"
 #include "client/cli/backup/backup_series.h"
 #include "client/cli/backup/backup_users.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 
-enum { KEY_BASE = 300, KEY_CONSISTENT, KEY_NO_CONSISTENT, KEY_KEEP, KEY_RATE };
 /* Limits the wait for the map, during which the groups' pinned read views get
  * no keepalive. */
 enum { CONFIRM_MS_MAX = 15000 };
@@ -35,47 +34,33 @@ struct backup_args {
     uint64_t rate, keep;
 };
 
-static const struct argp_option options[] = {
-    {"base", KEY_BASE, "OLD", 0,
+static const struct option_row rows[] = {
+    {"base", "OLD", OPTION_TEXT(backup_args, base),
      "Make an incremental backup of the values written since the backup in "
-     "OLD; a restore needs both", 0},
-    {"consistent", KEY_CONSISTENT, NULL, 0,
+     "OLD; a restore needs both"},
+    {"consistent", NULL, OPTION_FLAG(backup_args, consistent),
      "Fail if the groups cannot be captured at one point in time (default: "
-     "warn, and continue as with --no-consistent)", 0},
-    {"no-consistent", KEY_NO_CONSISTENT, NULL, 0,
+     "warn, and continue as with --no-consistent)"},
+    {"no-consistent", NULL, OPTION_FLAG(backup_args, no_consistent),
      "Capture each group at its own point in time. Writes do not pause, but "
-     "the backup may contain half of a transaction across groups", 0},
-    {"keep", KEY_KEEP, "N", 0,
+     "the backup may contain half of a transaction across groups"},
+    {"keep", "N", OPTION_NUMBER(backup_args, keep, parse_u64, 1, UINT64_MAX),
      "Write the backup to a subdirectory of DIR that is named by the time, "
-     "verify it, and delete all but the newest N such backups", 0},
-    {"rate", KEY_RATE, "SIZE", 0,
-     "Read at most SIZE bytes per second, such as 20M (default: no limit)", 0},
+     "verify it, and delete all but the newest N such backups",
+     .error = "--keep must be at least 1, not '%.50s'"},
+    {"rate", "SIZE",
+     OPTION_NUMBER(backup_args, rate, parse_size, 1024, UINT64_MAX),
+     "Read at most SIZE bytes per second, such as 20M (default: no limit)",
+     .error = "--rate must be a size of at least 1K, such as 20M, not '%.50s'"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct backup_args *a = state->input;
 
     switch (key) {
-    case KEY_BASE:
-        a->base = arg;
-        return 0;
-    case KEY_CONSISTENT:
-        a->consistent = true;
-        return 0;
-    case KEY_NO_CONSISTENT:
-        a->no_consistent = true;
-        return 0;
-    case KEY_KEEP:
-        if (!parse_u64(arg, &a->keep) || !a->keep)
-            argp_error(state, "--keep must be at least 1, not '%.50s'", arg);
-        return 0;
-    case KEY_RATE:
-        if (!parse_size(arg, &a->rate) || a->rate < 1024)
-            argp_error(state, "--rate must be a size of at least 1K, such as "
-                              "20M, not '%.50s'", arg);
-        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1 || (state->arg_num && strcmp(a->path, "verify")))
             argp_error(state, "expected only one directory");
@@ -94,7 +79,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "verify takes only a directory");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
 

@@ -3,49 +3,38 @@
 #include <inttypes.h>
 
 #include "client/cli/archive/moment.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 #include "client/cli/rescue/rescue.h"
 #include "proto/codec/codec.h"
 
-enum {
-    KEY_SKIP_UNLISTED = 300,
-    KEY_AT,
-    KEY_TIMELINE,
-    KEY_ONLY,
-    KEY_INTO,
-    KEY_OVERWRITE,
-    KEY_REMAINING_TTL,
-};
+enum { KEY_ONLY = 300, KEY_INTO };
 
-static const struct argp_option options[] = {
-    {"at", KEY_AT, "TIME", 0,
+static const struct option_row rows[] = {
+    {"at", "TIME", OPTION_TEXT(rescue_options, source.at),
      "Restore an archive's last restore point at or before TIME (default: "
-     "latest)",
-     0},
-    {"timeline", KEY_TIMELINE, "NAME", 0,
-     "Use this timeline of the archive, by name or number", 0},
-    {"skip-unlisted", KEY_SKIP_UNLISTED, NULL, 0,
+     "latest)"},
+    {"timeline", "NAME", OPTION_TEXT(rescue_options, source.timeline),
+     "Use this timeline of the archive, by name or number"},
+    {"skip-unlisted", NULL, OPTION_FLAG(rescue_options, source.skip_unlisted),
      "Restore a backup whose manifest lacks some keyspaces, and skip their "
-     "keys",
-     0},
-    {"only", KEY_ONLY, "KEYSPACE", 0,
+     "keys"},
+    {"only", "KEYSPACE", OPTION_CASE(KEY_ONLY),
      "Restore only this keyspace, into a running cluster. The Redis databases "
-     "are default and db1 to db15",
-     1},
-    {"into", KEY_INTO, "NAME", 0,
+     "are default and db1 to db15", .group = 1},
+    {"into", "NAME", OPTION_CASE(KEY_INTO),
      "The keyspace that --only writes to. If it is missing, it is created with "
-     "the source's settings",
-     1},
-    {"overwrite", KEY_OVERWRITE, NULL, 0,
+     "the source's settings", .group = 1},
+    {"overwrite", NULL, OPTION_FLAG(rescue_options, overwrite),
      "Allow --into a keyspace that has keys: replace those with the same "
-     "names, and keep the others",
-     1},
-    {"remaining-ttl", KEY_REMAINING_TTL, NULL, 0,
+     "names, and keep the others", .group = 1},
+    {"remaining-ttl", NULL, OPTION_FLAG(rescue_options, remaining_ttl),
      "With --only, give keys and hash fields the time to live that they had "
      "left. By default they keep their deadlines, and expired ones are omitted",
-     1},
+     .group = 1},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static const char *keyspace_name(const char *arg, struct argp_state *state)
 {
@@ -61,15 +50,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
     struct restore_options *a = &all->source;
 
     switch (key) {
-    case KEY_AT:
-        a->at = arg;
-        return 0;
-    case KEY_TIMELINE:
-        a->timeline = arg;
-        return 0;
-    case KEY_SKIP_UNLISTED:
-        a->skip_unlisted = true;
-        return 0;
     case KEY_ONLY:
         if (a->only)
             argp_error(state, "--only takes one keyspace: run the command "
@@ -78,12 +58,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_INTO:
         all->into = keyspace_name(arg, state);
-        return 0;
-    case KEY_OVERWRITE:
-        all->overwrite = true;
-        return 0;
-    case KEY_REMAINING_TTL:
-        all->remaining_ttl = true;
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
@@ -102,7 +76,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "--into and --overwrite require --only KEYSPACE");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, all, key, arg, state);
     }
 }
 

@@ -16,6 +16,7 @@
 #include "client/cli/admin/ask.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/cli.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 #include "proto/codec/codec.h"
 #include "proto/map/founding.h"
@@ -29,23 +30,22 @@ struct init_args {
     bool for_restore, standby;
 };
 
-enum { KEY_FOR_RESTORE = 300, KEY_STANDBY };
-
-static const struct argp_option init_options[] = {
-    {"groups", 'g', "N", 0,
+static const struct option_row init_rows[] = {
+    {"groups", "N", OPTION_CASE('g'),
      "Number of data groups, 1 to 1024 (default: one per thread, at least two "
-     "per node, and more as the cluster grows)", 0},
-    {"replicas", 'r', "R", 0,
+     "per node, and more as the cluster grows)"},
+    {"replicas", "R", OPTION_CASE('r'),
      "Replicas of each group, at most one per node (default: 3, or as many as "
-     "there are nodes)", 0},
-    {"for-restore", KEY_FOR_RESTORE, NULL, 0,
+     "there are nodes)"},
+    {"for-restore", NULL, OPTION_FLAG(init_args, for_restore),
      "Serve no clients until a backup has been restored into the cluster (see "
-     "restore)", 0},
-    {"standby", KEY_STANDBY, NULL, 0,
+     "restore)"},
+    {"standby", NULL, OPTION_FLAG(init_args, standby),
      "Make it a read-only copy of another cluster, which `archive run` keeps "
-     "up to date from that cluster's archive", 0},
+     "up to date from that cluster's archive"},
     {0},
 };
+OPTIONS_FOR_ARGP(init_options, init_rows)
 
 static unsigned number(const char *arg, unsigned max, const char *name,
                        struct argp_state *state)
@@ -69,12 +69,6 @@ static error_t init_take(int key, char *arg, struct argp_state *state)
     case 'r':
         a->replicas = number(arg, REPLICA_COUNT_MAX, "replicas", state);
         return 0;
-    case KEY_FOR_RESTORE:
-        a->for_restore = true;
-        return 0;
-    case KEY_STANDBY:
-        a->standby = true;
-        return 0;
     case ARGP_KEY_END:
         if (a->standby && a->for_restore)
             argp_error(state, "--standby cannot be used with --for-restore");
@@ -84,7 +78,7 @@ static error_t init_take(int key, char *arg, struct argp_state *state)
                    arg);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(init_rows, a, key, arg, state);
     }
 }
 

@@ -11,14 +11,14 @@
 #include "client/cli/admin/wait_options.h"
 #include "client/cli/admin/waiting.h"
 #include "client/cli/cluster/cmd_group.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 #include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_move.h"
 #include "proto/map/slot_balance.h"
 
-enum { KEY_TO = 300, KEY_COMPACT, KEY_STOP, PLAN_MS = 1000 };
+enum { KEY_TO = 300, PLAN_MS = 1000 };
 
 struct move_args {
     struct cli *cli;
@@ -542,20 +542,22 @@ int cmd_move(struct cli *cli, int argc, char **argv)
     return a.id ? cancel(cli, &a) : begin_all(cli, &a, plan_slots);
 }
 
+static const struct option_row balance_rows[] = {
+    {"compact", NULL, OPTION_FLAG(move_args, compact),
+     "Give each group one range of slots"},
+    {"stop", NULL, OPTION_FLAG(move_args, stop),
+     "With --compact: start no further moves"},
+    {0},
+};
+OPTIONS_FOR_ARGP(balance_options, balance_rows)
+
 static error_t take_balance(int key, char *arg, struct argp_state *state)
 {
     struct move_args *a = state->input;
 
-    (void)arg;
     switch (key) {
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &a->how;
-        return 0;
-    case KEY_COMPACT:
-        a->compact = true;
-        return 0;
-    case KEY_STOP:
-        a->stop = true;
         return 0;
     case ARGP_KEY_END:
         if (a->stop && (!a->compact || a->how.wait || a->how.dry_run))
@@ -563,15 +565,9 @@ static error_t take_balance(int key, char *arg, struct argp_state *state)
                               "--wait nor --dry-run");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(balance_rows, a, key, arg, state);
     }
 }
-
-static const struct argp_option balance_options[] = {
-    {"compact", KEY_COMPACT, NULL, 0, "Give each group one range of slots", 0},
-    {"stop", KEY_STOP, NULL, 0, "With --compact: start no further moves", 0},
-    {0},
-};
 
 static const struct argp balance_argp = {
     balance_options, take_balance, "",

@@ -5,30 +5,32 @@
 
 #include "client/cli/cluster/cmd_node.h"
 #include "client/cli/cluster/node_operand.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 #include "proto/codec/join.h"
 
-enum { KEY_ZONE = 300, KEY_WEIGHT, KEY_WITH, KEY_FORCE, KEY_CANCEL };
+enum { KEY_ZONE = 300 };
 
-static const struct argp_option options[] = {
-    {"zone", KEY_ZONE, "NAME", 0,
+static const struct option_row rows[] = {
+    {"zone", "NAME", OPTION_CASE(KEY_ZONE),
      "With add: the node's failure domain, such as a rack; replicas are spread "
-     "over zones", 0},
-    {"weight", KEY_WEIGHT, "N", 0,
+     "over zones"},
+    {"weight", "N",
+     OPTION_NUMBER(node_args, weight, parse_u64, 1, MAP_WEIGHT_MAX),
      "With add: the node's relative share of the replicas, 1 to 1000 (default: "
-     "100)", 0},
-    {"with", KEY_WITH, "NODE", 0,
+     "100)", .error = "--weight must be 1 to 1000, not '%.100s'"},
+    {"with", "NODE", OPTION_TEXT(node_args, with_text),
      "With replace: the node that receives the replicas (default: the nodes "
-     "with the fewest)", 0},
-    {"force", KEY_FORCE, 0, 0,
+     "with the fewest)"},
+    {"force", NULL, OPTION_FLAG(node_args, force),
      "With drain, remove, replace: proceed even if a group has no majority or "
      "would have none while the node is stopped, or if the --with node is "
-     "unsuitable", 0},
-    {"cancel", KEY_CANCEL, 0, 0,
-     "With remove: keep a node whose removal has not finished", 0},
+     "unsuitable"},
+    {"cancel", NULL, OPTION_FLAG(node_args, cancel),
+     "With remove: keep a node whose removal has not finished"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static const struct verb {
     const char *name;
@@ -50,16 +52,6 @@ static const struct verb *verb_of(const char *name)
         if (!strcmp(verbs[i].name, name))
             return &verbs[i];
     return NULL;
-}
-
-static uint32_t number(const char *arg, uint64_t max, const char *what,
-                       struct argp_state *state)
-{
-    uint64_t n;
-
-    if (!parse_u64(arg, &n) || !n || n > max)
-        argp_error(state, "%s, not '%.100s'", what, arg);
-    return (uint32_t)n;
 }
 
 static void check(struct node_args *a, struct argp_state *state)
@@ -107,19 +99,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
                               "a-z 0-9 . _ -, not '%.100s'", arg);
         a->zone = arg;
         return 0;
-    case KEY_WEIGHT:
-        a->weight = number(arg, MAP_WEIGHT_MAX, "--weight must be 1 to 1000",
-                           state);
-        return 0;
-    case KEY_WITH:
-        a->with_text = arg;
-        return 0;
-    case KEY_CANCEL:
-        a->cancel = true;
-        return 0;
-    case KEY_FORCE:
-        a->force = true;
-        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num > 1)
             argp_error(state, "expected only one node");
@@ -129,7 +108,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         check(a, state);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
 

@@ -11,12 +11,13 @@
 #include "client/cli/admin/survey.h"
 #include "client/cli/cluster/recover_force.h"
 #include "client/cli/cluster/recover_read.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 #include "proto/map/map_recover.h"
 #include "proto/map/recover.h"
 #include "proto/op/round.h"
 
-enum { KEY_LOST = 300, KEY_FORCE, KEY_PREFER, KEY_NO_READ };
+enum { KEY_LOST = 300, KEY_PREFER };
 
 struct args {
     uint32_t lost[NODE_COUNT_MAX];
@@ -47,6 +48,22 @@ static const char *take_lost(struct args *a, const char *text)
     }
 }
 
+static const struct option_row rows[] = {
+    {"lost", "NODE,...", OPTION_CASE(KEY_LOST),
+     "The numbers of the nodes that are permanently lost, if any"},
+    {"force", NULL, OPTION_FLAG(args, force),
+     "Restart the affected groups from their surviving replicas; writes that "
+     "those replicas lack are lost"},
+    {"prefer", "WHICH", OPTION_CASE(KEY_PREFER),
+     "If the replica with the latest writes has a damaged store and another "
+     "replica does not: continue from the 'sound' or the 'latest' one"},
+    {"no-read", NULL, OPTION_FLAG(args, no_read),
+     "Do not verify the surviving stores first; this is faster, but a damaged "
+     "store may be chosen"},
+    {0},
+};
+OPTIONS_FOR_ARGP(options, rows)
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct args *a = state->input;
@@ -58,9 +75,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
         if (wrong)
             argp_error(state, "--lost %s", wrong);
         return 0;
-    case KEY_FORCE:
-        a->force = true;
-        return 0;
     case KEY_PREFER:
         a->prefer = !strcmp(arg, "sound")    ? PREFER_SOUND
                     : !strcmp(arg, "latest") ? PREFER_LATEST
@@ -68,33 +82,15 @@ static error_t take(int key, char *arg, struct argp_state *state)
         if (a->prefer == PREFER_UNSAID)
             argp_error(state, "--prefer must be sound or latest");
         return 0;
-    case KEY_NO_READ:
-        a->no_read = true;
-        return 0;
     case ARGP_KEY_ARG:
         argp_error(state,
                    "unexpected argument '%s': list the lost nodes with --lost",
                    arg);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
-
-static const struct argp_option options[] = {
-    {"lost", KEY_LOST, "NODE,...", 0,
-     "The numbers of the nodes that are permanently lost, if any", 0},
-    {"force", KEY_FORCE, 0, 0,
-     "Restart the affected groups from their surviving replicas; writes that "
-     "those replicas lack are lost", 0},
-    {"prefer", KEY_PREFER, "WHICH", 0,
-     "If the replica with the latest writes has a damaged store and another "
-     "replica does not: continue from the 'sound' or the 'latest' one", 0},
-    {"no-read", KEY_NO_READ, 0, 0,
-     "Do not verify the surviving stores first; this is faster, but a damaged "
-     "store may be chosen", 0},
-    {0},
-};
 
 static const struct argp argp = {
     options, take, "",

@@ -5,37 +5,32 @@
 #include "client/cli/admin/change_map.h"
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/admin/survey.h"
+#include "client/cli/options.h"
 #include "client/cli/report.h"
 
-enum { KEY_FORCE = 300, KEY_DRY_RUN };
 enum { POLL_MS = 20 };
 
-static const struct argp_option options[] = {
-    {"force", KEY_FORCE, 0, 0,
+static const struct option_row rows[] = {
+    {"force", NULL, OPTION_FLAG(change_map, change.forced),
      "Proceed even if a node does not answer; it must be upgraded before it "
-     "can take part again", 0},
-    {"dry-run", KEY_DRY_RUN, 0, 0,
-     "Change nothing; report whether any node prevents the upgrade", 0},
+     "can take part again"},
+    {"dry-run", NULL, OPTION_FLAG(change_map, dry_run),
+     "Change nothing; report whether any node prevents the upgrade"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct change_map *m = state->input;
 
     switch (key) {
-    case KEY_FORCE:
-        m->change.forced = true;
-        return 0;
-    case KEY_DRY_RUN:
-        m->dry_run = true;
-        return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "unexpected argument '%s': upgrade applies to the "
                    "whole cluster", arg);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, m, key, arg, state);
     }
 }
 

@@ -8,47 +8,16 @@
 #include <unistd.h>
 
 #include "client/cli/demo/demo.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "proto/map/founding.h"
 
 enum {
     KEY_DIR = 300,
-    KEY_NODES,
-    KEY_GROUPS,
-    KEY_BASE_PORT,
-    KEY_SECURE,
     KEY_STANDALONE,
     KEY_NO_STANDALONE,
     KEY_DETACH,
     KEY_STOP,
     KEY_ADDRESSES,
-    KEY_SCRIPT,
-};
-
-static const struct argp_option options[] = {
-    {"dir", KEY_DIR, "DIR", 0,
-     "Keep the cluster in DIR (default: a temporary directory, which is "
-     "removed at the end)", 0},
-    {"nodes", KEY_NODES, "N", 0,
-     "Number of nodes, 1 to 64; resizes an existing cluster (default: 3)", 0},
-    {"groups", KEY_GROUPS, "G", 0,
-     "Number of data groups, 1 to 1024 (default: 6, and more as the cluster "
-     "grows)", 0},
-    {"base-port", KEY_BASE_PORT, "P", 0,
-     "Node n uses six ports from P + 10n (default: 7400)", 0},
-    {"secure", KEY_SECURE, NULL, 0,
-     "Use TLS on every port, and create the user admin", 0},
-    {"standalone", KEY_STANDALONE, NULL, 0, "Look like a single Redis server",
-     0},
-    {"no-standalone", KEY_NO_STANDALONE, NULL, 0,
-     "Undo an earlier --standalone", 0},
-    {"detach", KEY_DETACH, NULL, 0,
-     "Exit once the cluster in DIR is healthy, and leave it running", 0},
-    {"stop", KEY_STOP, NULL, 0, "Stop the detached cluster in DIR", 0},
-    {"addresses", KEY_ADDRESSES, NULL, 0,
-     "Print the addresses of the running cluster in DIR", 0},
-    {"script", KEY_SCRIPT, "NAME", OPTION_HIDDEN, NULL, 0},
-    {0},
 };
 
 /* Zero or NULL where an option is not given. */
@@ -59,16 +28,34 @@ struct args {
     int redis_mode, action; /* argp key of the chosen option */
 };
 
-static unsigned take_number(const struct argp_state *state, const char *option,
-                            const char *arg, unsigned min, unsigned max)
-{
-    uint64_t n = 0;
-
-    if (!parse_u64(arg, &n) || n < min || n > max)
-        argp_error(state, "%s takes a number from %u to %u, not '%s'", option,
-                   min, max, arg);
-    return (unsigned)n;
-}
+static const struct option_row rows[] = {
+    {"dir", "DIR", OPTION_CASE(KEY_DIR),
+     "Keep the cluster in DIR (default: a temporary directory, which is "
+     "removed at the end)"},
+    {"nodes", "N", OPTION_NUMBER(args, nodes, parse_u64, 1, DEMO_NODES_MAX),
+     "Number of nodes, 1 to 64; resizes an existing cluster (default: 3)"},
+    {"groups", "G", OPTION_NUMBER(args, groups, parse_u64, 1, DEMO_GROUPS_MAX),
+     "Number of data groups, 1 to 1024 (default: 6, and more as the cluster "
+     "grows)"},
+    {"base-port", "P",
+     OPTION_NUMBER(args, base_port, parse_u64, DEMO_BASE_PORT_MIN,
+                   DEMO_BASE_PORT_MAX),
+     "Node n uses six ports from P + 10n (default: 7400)"},
+    {"secure", NULL, OPTION_FLAG(args, secure),
+     "Use TLS on every port, and create the user admin"},
+    {"standalone", NULL, OPTION_CASE(KEY_STANDALONE),
+     "Look like a single Redis server"},
+    {"no-standalone", NULL, OPTION_CASE(KEY_NO_STANDALONE),
+     "Undo an earlier --standalone"},
+    {"detach", NULL, OPTION_CASE(KEY_DETACH),
+     "Exit once the cluster in DIR is healthy, and leave it running"},
+    {"stop", NULL, OPTION_CASE(KEY_STOP), "Stop the detached cluster in DIR"},
+    {"addresses", NULL, OPTION_CASE(KEY_ADDRESSES),
+     "Print the addresses of the running cluster in DIR"},
+    {"script", "NAME", OPTION_TEXT(args, script), .flags = OPTION_HIDDEN},
+    {0},
+};
+OPTIONS_FOR_ARGP(options, rows)
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
@@ -79,19 +66,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
         if (!*arg)
             argp_error(state, "--dir is empty");
         a->dir = arg;
-        return 0;
-    case KEY_NODES:
-        a->nodes = take_number(state, "--nodes", arg, 1, DEMO_NODES_MAX);
-        return 0;
-    case KEY_GROUPS:
-        a->groups = take_number(state, "--groups", arg, 1, DEMO_GROUPS_MAX);
-        return 0;
-    case KEY_BASE_PORT:
-        a->base_port = take_number(state, "--base-port", arg,
-                                   DEMO_BASE_PORT_MIN, DEMO_BASE_PORT_MAX);
-        return 0;
-    case KEY_SECURE:
-        a->secure = true;
         return 0;
     case KEY_STANDALONE:
     case KEY_NO_STANDALONE:
@@ -104,15 +78,12 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "use only one of --detach, --stop, --addresses");
         a->action = key;
         return 0;
-    case KEY_SCRIPT:
-        a->script = arg;
-        return 0;
     case ARGP_KEY_END:
         if (a->action && !a->dir)
             argp_error(state, "--detach, --stop and --addresses require --dir");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
 

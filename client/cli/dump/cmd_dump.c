@@ -27,13 +27,14 @@
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
 #include "client/cli/operands.h"
+#include "client/cli/options.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
 #include "proto/op/value_type.h"
 
-enum { KEY_RESUME = 300, KEY_ALL, SAVE_EVERY = 50000 };
+enum { SAVE_EVERY = 50000 };
 
 struct dump_args {
     struct range_options range;
@@ -41,15 +42,16 @@ struct dump_args {
     bool resume, all;
 };
 
-static const struct argp_option options[] = {
-    {"resume", KEY_RESUME, NULL, 0,
+static const struct option_row rows[] = {
+    {"resume", NULL, OPTION_FLAG(dump_args, resume),
      "Continue an earlier dump of the same keys to this file (the position is "
-     "kept in FILE.dumped)", 0},
-    {"all-keyspaces", KEY_ALL, NULL, 0,
+     "kept in FILE.dumped)"},
+    {"all-keyspaces", NULL, OPTION_FLAG(dump_args, all),
      "Dump all keyspaces with their settings, and the function libraries, so "
-     "that load recreates them", 0},
+     "that load recreates them"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static const struct argp_child children[] = {
     {&range_argp, 0, "Which keys:", 5},
@@ -65,13 +67,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &a->range;
         return 0;
-    case KEY_RESUME:
-        a->resume = true;
-        return 0;
-    case KEY_ALL:
-        a->all = true;
-        return 0;
     default:
+        if (options_take(rows, a, key, arg, state) == 0)
+            return 0;
         return operands_file(key, arg, state, "output", a->resume, &a->path);
     }
 }

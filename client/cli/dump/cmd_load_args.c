@@ -4,60 +4,48 @@
 #include <argp.h>
 
 #include "client/cli/operands.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 
 enum { RDB_WINDOW_DEFAULT = 8192, WINDOW_MAX = 65536 };
-enum {
-    KEY_WINDOW = 300,
-    KEY_RESUME,
-    KEY_KEY,
-    KEY_VALUE,
-    KEY_ENCODING,
-    KEY_PAST,
-    KEY_KEEP_GOING,
-    KEY_DRY_RUN,
-    KEY_DATABASE,
-    KEY_SKIP_UNSUPPORTED,
-};
+enum { KEY_WINDOW = 300, KEY_DATABASE };
 
-static const struct argp_option options[] = {
-    {"resume", KEY_RESUME, NULL, 0,
+static const struct option_row rows[] = {
+    {"resume", NULL, OPTION_FLAG(load_args, resume),
      "Continue an earlier load of this file (the position is kept in "
-     "FILE.loaded)",
-     0},
-    {"window", KEY_WINDOW, "N", 0,
-     "Maximum number of outstanding writes (default: 2048; RDB: 8192)",
-     0},
-    {"key", KEY_KEY, "FIELD", 0,
-     "The field that holds the key (default: key)", 1},
-    {"value", KEY_VALUE, "FIELD", 0,
+     "FILE.loaded)"},
+    {"window", "N", OPTION_CASE(KEY_WINDOW),
+     "Maximum number of outstanding writes (default: 2048; RDB: 8192)"},
+    {"key", "FIELD", OPTION_TEXT(load_args, key),
+     "The field that holds the key (default: key)", .group = 1},
+    {"value", "FIELD", OPTION_TEXT(load_args, value),
      "The field that holds the value (default: value; with --key, the whole "
-     "row as a JSON object)", 1},
-    {"encoding", KEY_ENCODING, "NAME", 0,
-     "The file's encoding, if it is not Unicode: windows-1252, latin1, ...", 1},
-    {"past", KEY_PAST, NULL, 0,
-     "Accept rows whose deadline has passed; they delete their keys", 2},
-    {"keep-going", KEY_KEEP_GOING, NULL, 0,
-     "Name each key that the cluster refuses, and continue with the others", 2},
-    {"dry-run", KEY_DRY_RUN, NULL, 0,
+     "row as a JSON object)", .group = 1},
+    {"encoding", "NAME", OPTION_TEXT(load_args, encoding),
+     "The file's encoding, if it is not Unicode: windows-1252, latin1, ...",
+     .group = 1},
+    {"past", NULL, OPTION_FLAG(load_args, past),
+     "Accept rows whose deadline has passed; they delete their keys",
+     .group = 2},
+    {"keep-going", NULL, OPTION_FLAG(load_args, keep_going),
+     "Name each key that the cluster refuses, and continue with the others",
+     .group = 2},
+    {"dry-run", NULL, OPTION_FLAG(load_args, dry_run),
      "RDB: report what the file holds and what cannot be loaded, without "
-     "contacting a cluster", 3},
-    {"database", KEY_DATABASE, "N", 0,
-     "RDB: load only this database; with -k, into that keyspace", 3},
-    {"skip-unsupported", KEY_SKIP_UNSUPPORTED, NULL, 0,
+     "contacting a cluster", .group = 3},
+    {"database", "N", OPTION_CASE(KEY_DATABASE),
+     "RDB: load only this database; with -k, into that keyspace", .group = 3},
+    {"skip-unsupported", NULL, OPTION_FLAG(load_args, skip_unsupported),
      "RDB: leave out unknown types and keys that exceed a limit, and list them",
-     3},
+     .group = 3},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct load_args *a = state->input;
 
     switch (key) {
-    case KEY_RESUME:
-        a->resume = true;
-        return 0;
     case KEY_WINDOW:
         if (!parse_u64(arg, &a->window) || !a->window ||
             a->window > WINDOW_MAX)
@@ -65,33 +53,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
                        arg);
         a->rdb_window = a->window;
         return 0;
-    case KEY_KEY:
-        a->key = arg;
-        return 0;
-    case KEY_VALUE:
-        a->value = arg;
-        return 0;
-    case KEY_ENCODING:
-        a->encoding = arg;
-        return 0;
-    case KEY_PAST:
-        a->past = true;
-        return 0;
-    case KEY_KEEP_GOING:
-        a->keep_going = true;
-        return 0;
-    case KEY_DRY_RUN:
-        a->dry_run = true;
-        return 0;
     case KEY_DATABASE:
         a->one_database = true;
         if (!parse_u64(arg, &a->database))
             argp_error(state, "--database must be a number, not '%s'", arg);
         return 0;
-    case KEY_SKIP_UNSUPPORTED:
-        a->skip_unsupported = true;
-        return 0;
     default:
+        if (options_take(rows, a, key, arg, state) == 0)
+            return 0;
         return operands_file(key, arg, state, "input", a->resume, &a->path);
     }
 }

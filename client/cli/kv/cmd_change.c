@@ -5,7 +5,7 @@
 
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/write_options.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 
 struct change_args {
     const char *words[2], *file;
@@ -33,7 +33,7 @@ static error_t take_words(int key, char *arg, struct argp_state *state,
     }
 }
 
-enum { KEY_NX = 600, KEY_XX, KEY_GT, KEY_LT };
+enum { KEY_NX = 600 };
 
 /* ---- incr ---- */
 
@@ -205,16 +205,19 @@ int cmd_append(struct cli *cli, int argc, char **argv)
 
 /* ---- expire, persist ---- */
 
-static const struct argp_option expire_options[] = {
-    {"nx", KEY_NX, NULL, 0, "Only if the key has no deadline", 0},
-    {"xx", KEY_XX, NULL, 0, "Only if the key has a deadline", 0},
-    {"gt", KEY_GT, NULL, 0,
+static const struct option_row expire_rows[] = {
+    {"nx", NULL, OPTION_BITS(change_args, with.flags, COAT_EXPIRE_NX),
+     "Only if the key has no deadline"},
+    {"xx", NULL, OPTION_BITS(change_args, with.flags, COAT_EXPIRE_XX),
+     "Only if the key has a deadline"},
+    {"gt", NULL, OPTION_BITS(change_args, with.flags, COAT_EXPIRE_GT),
      "Only if the new deadline is later than the current one (no deadline "
-     "counts as infinite)", 0},
-    {"lt", KEY_LT, NULL, 0,
-     "Only if the new deadline is earlier than the current one", 0},
+     "counts as infinite)"},
+    {"lt", NULL, OPTION_BITS(change_args, with.flags, COAT_EXPIRE_LT),
+     "Only if the new deadline is earlier than the current one"},
     {0},
 };
+OPTIONS_FOR_ARGP(expire_options, expire_rows)
 
 static error_t expire_take(int key, char *arg, struct argp_state *state)
 {
@@ -223,18 +226,6 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case ARGP_KEY_INIT:
         state->child_inputs[0] = state->child_inputs[1] = &a->with;
-        return 0;
-    case KEY_NX:
-        a->with.flags |= COAT_EXPIRE_NX;
-        return 0;
-    case KEY_XX:
-        a->with.flags |= COAT_EXPIRE_XX;
-        return 0;
-    case KEY_GT:
-        a->with.flags |= COAT_EXPIRE_GT;
-        return 0;
-    case KEY_LT:
-        a->with.flags |= COAT_EXPIRE_LT;
         return 0;
     case ARGP_KEY_END:
         if (a->n == 2 && !parse_lifetime(a->words[1], &a->with.ttl))
@@ -247,6 +238,8 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
             argp_error(state, "use TIME or --deadline, not both");
         return take_words(key, arg, state, a, 1, "a key and a time");
     default:
+        if (options_take(expire_rows, a, key, arg, state) == 0)
+            return 0;
         return take_words(key, arg, state, a, 1, "a key and a time");
     }
 }

@@ -13,6 +13,7 @@
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
 #include "client/cli/kv/write_options.h"
+#include "client/cli/options.h"
 #include "client/json/document.h"
 #include "proto/call/call_flags.h"
 #include "proto/op/value_type.h"
@@ -25,15 +26,18 @@ struct set_args {
     struct coat_write with;
 };
 
-enum { KEY_KEEP_TTL = 300, KEY_TYPE };
+enum { KEY_TYPE = 300 };
 
-static const struct argp_option set_options[] = {
-    {"file", 'f', "PATH", 0, "Read the value from this file", 0},
-    {"keep-ttl", KEY_KEEP_TTL, NULL, 0, "Keep the key's current deadline", 0},
-    {"type", KEY_TYPE, "TYPE", 0,
-     "string (the default), or json to store a JSON document", 0},
+static const struct option_row set_rows[] = {
+    {"file", "PATH", OPTION_TEXT(set_args, file),
+     "Read the value from this file", .letter = 'f'},
+    {"keep-ttl", NULL, OPTION_BITS(set_args, with.flags, COAT_KEEP_TTL),
+     "Keep the key's current deadline"},
+    {"type", "TYPE", OPTION_CASE(KEY_TYPE),
+     "string (the default), or json to store a JSON document"},
     {0},
 };
+OPTIONS_FOR_ARGP(set_options, set_rows)
 
 static const struct argp_child children_of_set[] = {
     {&write_previous, 0, NULL, 0},
@@ -52,18 +56,12 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
         state->child_inputs[0] = state->child_inputs[1] = &a->with;
         state->child_inputs[2] = &a->with;
         return 0;
-    case 'f':
-        a->file = arg;
-        return 0;
     case KEY_TYPE:
         a->document = !strcasecmp(arg, "json") ||
                       value_type_named(slice_str(arg)) == LAYOUT_TYPE_JSON;
         if (!a->document && strcasecmp(arg, "string") != 0)
             argp_error(state, "--type must be string or json; use `coatcheck "
                        "run` for other types");
-        return 0;
-    case KEY_KEEP_TTL:
-        a->with.flags |= COAT_KEEP_TTL;
         return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num == 0)
@@ -89,7 +87,7 @@ static error_t set_take(int key, char *arg, struct argp_state *state)
                        "--if-value, --if-fence or --previous");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(set_rows, a, key, arg, state);
     }
 }
 
@@ -165,24 +163,20 @@ struct get_args {
     bool stale;
 };
 
-static const struct argp_option get_options[] = {
-    {"file", 'f', "PATH", 0, "Write the value to this file", 0},
-    {"stale", 's', NULL, 0,
-     "Read from any replica; cheaper, but may be out of date", 0},
+static const struct option_row get_rows[] = {
+    {"file", "PATH", OPTION_TEXT(get_args, file),
+     "Write the value to this file", .letter = 'f'},
+    {"stale", NULL, OPTION_FLAG(get_args, stale),
+     "Read from any replica; cheaper, but may be out of date", .letter = 's'},
     {0},
 };
+OPTIONS_FOR_ARGP(get_options, get_rows)
 
 static error_t get_take(int key, char *arg, struct argp_state *state)
 {
     struct get_args *a = state->input;
 
     switch (key) {
-    case 'f':
-        a->file = arg;
-        return 0;
-    case 's':
-        a->stale = true;
-        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
             argp_error(state, "expected only one key");
@@ -192,7 +186,7 @@ static error_t get_take(int key, char *arg, struct argp_state *state)
         argp_error(state, "missing key");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(get_rows, a, key, arg, state);
     }
 }
 

@@ -19,12 +19,12 @@
 
 #include "client/cli/kv/cmd_lock_keeper.h"
 #include "client/cli/kv/keys.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "client/engine/engine.h"
 #include "client/lease.h"
 #include "client/session.h"
 
-enum { KEY_TTL = 300, KEY_WAIT, KEY_OWNER, TTL_DEFAULT = 30000 };
+enum { KEY_WAIT = 300, TTL_DEFAULT = 30000 };
 
 struct lock_args {
     const char *name, *owner;
@@ -32,35 +32,29 @@ struct lock_args {
     char **command;
 };
 
-static const struct argp_option options[] = {
-    {"ttl", KEY_TTL, "TIME", 0,
-     "The lock expires after this time unless renewed (default: 30s)", 0},
-    {"wait", KEY_WAIT, "TIME", 0,
-     "Wait up to this time if the lock is held (default: do not wait)", 0},
-    {"owner", KEY_OWNER, "TEXT", 0,
-     "The holder's name, shown to other clients (default: host and process)",
-     0},
+static const struct option_row rows[] = {
+    {"ttl", "TIME",
+     OPTION_NUMBER(lock_args, ttl, parse_lifetime, 10, UINT64_MAX),
+     "The lock expires after this time unless renewed (default: 30s)",
+     .error = "--ttl must be a time of at least 10ms, not '%s'"},
+    {"wait", "TIME", OPTION_CASE(KEY_WAIT),
+     "Wait up to this time if the lock is held (default: do not wait)"},
+    {"owner", "TEXT", OPTION_TEXT(lock_args, owner),
+     "The holder's name, shown to other clients (default: host and process)"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct lock_args *a = state->input;
 
     switch (key) {
-    case KEY_TTL:
-        if (!parse_lifetime(arg, &a->ttl) || a->ttl < 10)
-            argp_error(state, "--ttl must be a time of at least 10ms, not '%s'",
-                       arg);
-        return 0;
     case KEY_WAIT:
         if (strcmp(arg, "0") != 0 && !parse_duration(arg, &a->wait))
             argp_error(state,
                        "--wait must be a time such as 500 or 10s, not '%s'",
                        arg);
-        return 0;
-    case KEY_OWNER:
-        a->owner = arg;
         return 0;
     case ARGP_KEY_ARG:
         if (a->name) { /* the command begins */
@@ -74,7 +68,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         argp_error(state, "missing lock name");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
 

@@ -7,12 +7,9 @@
 
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 
-enum {
-    KEY_LIMIT = 300, KEY_LIMIT_BYTES, KEY_KEYS, KEY_CURSOR, KEY_SHOW,
-    KEY_DELIMITER, KEY_TYPE,
-};
+enum { KEY_DELIMITER = 300 };
 
 struct scan_args {
     struct range_options range;
@@ -21,24 +18,31 @@ struct scan_args {
     const char *cursor, *delimiter, *type;
 };
 
-static const struct argp_option scan_options[] = {
-    {"delimiter", KEY_DELIMITER, "TEXT", 0,
+static const struct option_row scan_rows[] = {
+    {"delimiter", "TEXT", OPTION_CASE(KEY_DELIMITER),
      "List one level: for keys that contain TEXT after PREFIX, print each "
-     "common prefix once", 0},
-    {"type", KEY_TYPE, "TYPE", 0,
+     "common prefix once"},
+    {"type", "TYPE", OPTION_TEXT(scan_args, type),
      "Only keys of this type: string, hash, set, zset, list, stream, json or "
-     "bloom", 0},
-    {"limit", KEY_LIMIT, "N", 0, "Print at most N keys", 0},
-    {"limit-bytes", KEY_LIMIT_BYTES, "SIZE", 0,
-     "Stop once keys and values add up to SIZE, such as 64K or 20M", 0},
-    {"reverse", 'r', NULL, 0, "List keys in reverse order", 0},
-    {"keys", KEY_KEYS, NULL, 0, "Print only keys, without values", 0},
-    {"cursor", KEY_CURSOR, "TEXT", 0,
-     "Continue an earlier scan of the same keys", 0},
-    {"show-cursor", KEY_SHOW, NULL, 0,
-     "Print the final cursor on standard error", 0},
+     "bloom"},
+    {"limit", "N", OPTION_NUMBER(scan_args, limit, parse_u64, 1, UINT64_MAX),
+     "Print at most N keys",
+     .error = "--limit must be a number above 0, not '%s'"},
+    {"limit-bytes", "SIZE",
+     OPTION_NUMBER(scan_args, limit_bytes, parse_size, 1, UINT64_MAX),
+     "Stop once keys and values add up to SIZE, such as 64K or 20M",
+     .error = "--limit-bytes must be a size such as 20M, not '%s'"},
+    {"reverse", NULL, OPTION_FLAG(scan_args, reverse),
+     "List keys in reverse order", .letter = 'r'},
+    {"keys", NULL, OPTION_FLAG(scan_args, keys),
+     "Print only keys, without values"},
+    {"cursor", "TEXT", OPTION_TEXT(scan_args, cursor),
+     "Continue an earlier scan of the same keys"},
+    {"show-cursor", NULL, OPTION_FLAG(scan_args, show_cursor),
+     "Print the final cursor on standard error"},
     {0},
 };
+OPTIONS_FOR_ARGP(scan_options, scan_rows)
 
 static const struct argp_child children[] = {
     {&range_argp, 0, "Which keys:", 5},
@@ -71,38 +75,14 @@ static error_t scan_take(int key, char *arg, struct argp_state *state)
     struct scan_args *a = state->input;
 
     switch (key) {
-    case KEY_LIMIT:
-        if (!parse_u64(arg, &a->limit) || !a->limit)
-            argp_error(state, "--limit must be a number above 0, not '%s'",
-                       arg);
-        return 0;
-    case KEY_LIMIT_BYTES:
-        if (!parse_size(arg, &a->limit_bytes) || !a->limit_bytes)
-            argp_error(state,
-                       "--limit-bytes must be a size such as 20M, not '%s'",
-                       arg);
-        return 0;
     case KEY_DELIMITER:
         if (!*arg)
             argp_error(state, "--delimiter is empty");
         a->delimiter = arg;
         return 0;
-    case KEY_TYPE:
-        a->type = arg;
-        return 0;
-    case 'r':
-        a->reverse = true;
-        return 0;
-    case KEY_KEYS:
-        a->keys = true;
-        return 0;
-    case KEY_CURSOR:
-        a->cursor = arg;
-        return 0;
-    case KEY_SHOW:
-        a->show_cursor = true;
-        return 0;
     default:
+        if (options_take(scan_rows, a, key, arg, state) == 0)
+            return 0;
         return take_keys(key, arg, state, &a->range);
     }
 }

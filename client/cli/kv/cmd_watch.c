@@ -7,33 +7,40 @@
 
 #include "client/cli/kv/key_hint.h"
 #include "client/cli/kv/range_options.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 #include "proto/op/value_type.h"
 
-enum { KEY_PREFIX = 300, KEY_FROM, KEY_TO, KEY_TAG, KEY_CURSOR, KEY_AFTER,
-       KEY_PREVIOUS, KEY_KEYS, KEY_OLDEST };
 struct watch_args {
     const char *key, *prefix, *from, *to, *tag, *cursor;
     bool previous, keys, oldest;
     uint64_t count, after;
 };
 
-static const struct argp_option options[] = {
-    {"prefix", KEY_PREFIX, "PREFIX", 0, "Keys that begin with PREFIX", 0},
-    {"from", KEY_FROM, "KEY", 0, "This key and those after it", 0},
-    {"to", KEY_TO, "KEY", 0, "Keys before this one", 0},
-    {"tag", KEY_TAG, "KEY", 0,
-     "Only in the group of this key, such as {cart7}", 0},
-    {"cursor", KEY_CURSOR, "TEXT", 0, "Continue an earlier watch", 0},
-    {"after", KEY_AFTER, "VERSION", 0, "Start after this version, taken from "
-     "get -o json or an event; requires a KEY or --tag", 0},
-    {"oldest", KEY_OLDEST, NULL, 0,
-     "Without --cursor, start at the oldest stored change", 0},
-    {"previous", KEY_PREVIOUS, NULL, 0, "Print the previous value, too", 0},
-    {"keys", KEY_KEYS, NULL, 0, "Omit values", 0},
-    {"count", 'n', "N", 0, "Exit after N events", 0},
+static const struct option_row rows[] = {
+    {"prefix", "PREFIX", OPTION_TEXT(watch_args, prefix),
+     "Keys that begin with PREFIX"},
+    {"from", "KEY", OPTION_TEXT(watch_args, from),
+     "This key and those after it"},
+    {"to", "KEY", OPTION_TEXT(watch_args, to), "Keys before this one"},
+    {"tag", "KEY", OPTION_TEXT(watch_args, tag),
+     "Only in the group of this key, such as {cart7}"},
+    {"cursor", "TEXT", OPTION_TEXT(watch_args, cursor),
+     "Continue an earlier watch"},
+    {"after", "VERSION",
+     OPTION_NUMBER(watch_args, after, parse_u64, 1, UINT64_MAX),
+     "Start after this version, taken from get -o json or an event; requires a "
+     "KEY or --tag", .error = "--after must be a version, not '%s'"},
+    {"oldest", NULL, OPTION_FLAG(watch_args, oldest),
+     "Without --cursor, start at the oldest stored change"},
+    {"previous", NULL, OPTION_FLAG(watch_args, previous),
+     "Print the previous value, too"},
+    {"keys", NULL, OPTION_FLAG(watch_args, keys), "Omit values"},
+    {"count", "N", OPTION_NUMBER(watch_args, count, parse_u64, 1, UINT64_MAX),
+     "Exit after N events",
+     .error = "--count must be a number above 0, not '%s'", .letter = 'n'},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 /* The first * ? or [ that is not escaped; the end, if there is none. */
 static const char *wildcard(const char *at)
@@ -77,39 +84,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
     range_refuse_empty(options, "'*'", key, arg, state);
     switch (key) {
-    case KEY_PREFIX:
-        a->prefix = arg;
-        return 0;
-    case KEY_FROM:
-        a->from = arg;
-        return 0;
-    case KEY_TO:
-        a->to = arg;
-        return 0;
-    case KEY_TAG:
-        a->tag = arg;
-        return 0;
-    case KEY_CURSOR:
-        a->cursor = arg;
-        return 0;
-    case KEY_AFTER:
-        if (!parse_u64(arg, &a->after) || !a->after)
-            argp_error(state, "--after must be a version, not '%s'", arg);
-        return 0;
-    case KEY_PREVIOUS:
-        a->previous = true;
-        return 0;
-    case KEY_KEYS:
-        a->keys = true;
-        return 0;
-    case KEY_OLDEST:
-        a->oldest = true;
-        return 0;
-    case 'n':
-        if (!parse_u64(arg, &a->count) || !a->count)
-            argp_error(state, "--count must be a number above 0, not '%s'",
-                       arg);
-        return 0;
     case ARGP_KEY_ARG:
         if (state->arg_num)
             argp_error(state, "expected only one KEY or PREFIX*");
@@ -133,7 +107,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
                               "group has its own versions");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, arg, state);
     }
 }
 

@@ -3,24 +3,26 @@
 
 #include <string.h>
 
+#include "client/cli/options.h"
 #include "proto/base/glob.h"
 
-enum { KEY_PREFIX = 700, KEY_MATCH, KEY_FROM, KEY_TO, KEY_TAG, KEY_STALE };
-
-static const struct argp_option options[] = {
-    {"prefix", KEY_PREFIX, "PREFIX", 0, "Keys that begin with PREFIX", 0},
-    {"match", KEY_MATCH, "PATTERN", 0,
+static const struct option_row rows[] = {
+    {"prefix", "PREFIX", OPTION_TEXT(range_options, prefix),
+     "Keys that begin with PREFIX"},
+    {"match", "PATTERN", OPTION_TEXT(range_options, match),
      "Keys that match: * any bytes, ? one byte, [a-c] or [^a] one byte of a "
-     "set, \\x a literal x", 0},
-    {"from", KEY_FROM, "KEY", 0, "This key and those after it", 0},
-    {"to", KEY_TO, "KEY", 0, "Keys before this one", 0},
-    {"tag", KEY_TAG, "KEY", 0,
+     "set, \\x a literal x"},
+    {"from", "KEY", OPTION_TEXT(range_options, from),
+     "This key and those after it"},
+    {"to", "KEY", OPTION_TEXT(range_options, to), "Keys before this one"},
+    {"tag", "KEY", OPTION_TEXT(range_options, tag),
      "Only in the group of this key, such as {cart7}: cheaper than the whole "
-     "cluster", 0},
-    {"stale", KEY_STALE, NULL, 0,
-     "Read from any replica; may be out of date", 0},
+     "cluster"},
+    {"stale", NULL, OPTION_FLAG(range_options, stale),
+     "Read from any replica; may be out of date"},
     {0},
 };
+OPTIONS_FOR_ARGP(options, rows)
 
 void range_refuse_empty(const struct argp_option *list, const char *all,
                         int key, const char *arg, struct argp_state *state)
@@ -105,24 +107,6 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
     range_refuse_empty(options, "--match '*'", key, arg, state);
     switch (key) {
-    case KEY_PREFIX:
-        r->prefix = arg;
-        return 0;
-    case KEY_MATCH:
-        r->match = arg;
-        return 0;
-    case KEY_FROM:
-        r->from = arg;
-        return 0;
-    case KEY_TO:
-        r->to = arg;
-        return 0;
-    case KEY_TAG:
-        r->tag = arg;
-        return 0;
-    case KEY_STALE:
-        r->stale = true;
-        return 0;
     case ARGP_KEY_END:
         refuse_malformed(r->match, state);
         if (!r->deletes && range_has_bound_outside(r)) {
@@ -132,7 +116,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
         }
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, r, key, arg, state);
     }
 }
 

@@ -6,31 +6,25 @@
 #include <time.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/parse.h"
+#include "client/cli/options.h"
 
-enum {
-    KEY_ABSENT = 500,
-    KEY_PRESENT,
-    KEY_VERSION,
-    KEY_VALUE,
-    KEY_FENCE,
-    KEY_PREVIOUS,
-    KEY_TTL,
-    KEY_DEADLINE,
-    KEY_PAST,
-};
+enum { KEY_VERSION = 500, KEY_VALUE, KEY_FENCE, KEY_PREVIOUS, KEY_PAST };
 
-static const struct argp_option condition_options[] = {
-    {"if-absent", KEY_ABSENT, NULL, 0, "Only if the key does not exist", 0},
-    {"if-present", KEY_PRESENT, NULL, 0, "Only if the key exists", 0},
-    {"if-version", KEY_VERSION, "VERSION", 0,
-     "Only if the key has this version; 0: only if it does not exist", 0},
-    {"if-value", KEY_VALUE, "VALUE", 0, "Only if the key has this value", 0},
-    {"if-fence", KEY_FENCE, "TOKEN", 0,
+static const struct option_row condition_rows[] = {
+    {"if-absent", NULL, OPTION_BITS(coat_write, flags, COAT_IF_ABSENT),
+     "Only if the key does not exist"},
+    {"if-present", NULL, OPTION_BITS(coat_write, flags, COAT_IF_PRESENT),
+     "Only if the key exists"},
+    {"if-version", "VERSION", OPTION_CASE(KEY_VERSION),
+     "Only if the key has this version; 0: only if it does not exist"},
+    {"if-value", "VALUE", OPTION_CASE(KEY_VALUE),
+     "Only if the key has this value"},
+    {"if-fence", "TOKEN", OPTION_CASE(KEY_FENCE),
      "Only if no higher fencing token has been presented for the key (see "
-     "coatcheck lock)", 0},
+     "coatcheck lock)"},
     {0},
 };
+OPTIONS_FOR_ARGP(condition_options, condition_rows)
 
 static error_t take_condition(int key, char *arg, struct argp_state *state)
 {
@@ -38,12 +32,6 @@ static error_t take_condition(int key, char *arg, struct argp_state *state)
     bool absent, present;
 
     switch (key) {
-    case KEY_ABSENT:
-        w->flags |= COAT_IF_ABSENT;
-        return 0;
-    case KEY_PRESENT:
-        w->flags |= COAT_IF_PRESENT;
-        return 0;
     case KEY_VERSION:
         w->flags |= COAT_IF_VERSION;
         if (!parse_u64(arg, &w->if_version))
@@ -68,7 +56,7 @@ static error_t take_condition(int key, char *arg, struct argp_state *state)
             argp_error(state, "these conditions contradict each other");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(condition_rows, w, key, arg, state);
     }
 }
 
@@ -88,16 +76,22 @@ static error_t take_previous(int key, char *arg UNUSED,
     return 0;
 }
 
-static const struct argp_option deadline_options[] = {
-    {"ttl", KEY_TTL, "TIME", 0,
-     "The key expires after this time: 1500 or 1500ms, 90s, 30m, 12h, 7d", 0},
-    {"deadline", KEY_DEADLINE, "MOMENT", 0,
+static const struct option_row deadline_rows[] = {
+    {"ttl", "TIME",
+     OPTION_NUMBER(coat_write, ttl, parse_lifetime, 0, UINT64_MAX),
+     "The key expires after this time: 1500 or 1500ms, 90s, 30m, 12h, 7d",
+     .error = "--ttl must be a time such as 1500ms or 90s, not '%s'"},
+    {"deadline", "MOMENT",
+     OPTION_NUMBER(coat_write, deadline, parse_moment, 0, UINT64_MAX),
      "The key expires at this time: milliseconds since 1970, or "
-     "2030-01-31T12:00:00Z", 0},
-    {"past", KEY_PAST, NULL, 0,
-     "Accept a --deadline in the past; it deletes the key", 0},
+     "2030-01-31T12:00:00Z",
+     .error = "--deadline must be milliseconds since 1970 or a time such as "
+              "2030-01-31T12:00:00Z, not '%s'"},
+    {"past", NULL, OPTION_CASE(KEY_PAST),
+     "Accept a --deadline in the past; it deletes the key"},
     {0},
 };
+OPTIONS_FOR_ARGP(deadline_options, deadline_rows)
 
 static uint64_t wall_ms(void)
 {
@@ -112,20 +106,8 @@ static error_t take_deadline(int key, char *arg, struct argp_state *state)
     struct coat_write *w = state->input;
 
     switch (key) {
-    case KEY_TTL:
-        if (!parse_lifetime(arg, &w->ttl))
-            argp_error(state,
-                       "--ttl must be a time such as 1500ms or 90s, not '%s'",
-                       arg);
-        return 0;
     case KEY_PAST:
         state->hook = w; /* anything but NULL */
-        return 0;
-    case KEY_DEADLINE:
-        if (!parse_moment(arg, &w->deadline))
-            argp_error(state, "--deadline must be milliseconds since 1970 or a "
-                              "time such as 2030-01-31T12:00:00Z, not '%s'",
-                       arg);
         return 0;
     case ARGP_KEY_END:
         if (w->ttl && w->deadline)
@@ -138,7 +120,7 @@ static error_t take_deadline(int key, char *arg, struct argp_state *state)
                            : "");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(deadline_rows, w, key, arg, state);
     }
 }
 

@@ -30,8 +30,8 @@ add_dependencies(coat_program_test coatcheck client_example)
 
 coat_unit_tests(
   example
-  cli/cli cli/cmd_help cli/main cli/operands cli/parse cli/progress cli/report
-  cli/shell cli/suggest cli/words
+  cli/cli cli/cmd_help cli/main cli/operands cli/options cli/parse cli/progress
+  cli/report cli/shell cli/suggest cli/words
   cli/admin/alarms cli/admin/ask cli/admin/change_map cli/admin/copy_progress
   cli/admin/current_map cli/admin/meta_request cli/admin/plan cli/admin/survey
   view/node_load
