@@ -37,8 +37,16 @@ add_library(coat_sim STATIC
   ${root}/client/agent/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_agent coat_core coat_checker)
 
+# For --redis. As objects, these take the place of the parts of coat_shell,
+# coat_rpc and libuv that do I/O: see redis/host.h.
+add_library(coat_sim_redis OBJECT
+  redis/app.c redis/host.c redis/host_scripts.c redis/host_sockets.c
+  redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
+  redis/apps/pipelines.c redis/apps/registers.c)
+target_link_libraries(coat_sim_redis PUBLIC coat_front)
+
 add_executable(sim_run main.c attempt.c shrink.c)
-target_link_libraries(sim_run PRIVATE coat_sim)
+target_link_libraries(sim_run PRIVATE coat_sim coat_sim_redis)
 
 # The same sources again, in two more builds of the pure libraries.
 set(again_sources)
@@ -62,7 +70,8 @@ target_link_libraries(coat_planted PUBLIC coat_checker coat_agent m
   PkgConfig::RAFT)
 # Link all of it, or a file of coat_proto could pull in that library's copy of
 # a source, which has no planted bugs.
-set(all_planted -Wl,--whole-archive coat_planted -Wl,--no-whole-archive)
+set(all_planted -Wl,--whole-archive coat_planted -Wl,--no-whole-archive
+  coat_sim_redis)
 add_executable(sim_planted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
 target_link_libraries(sim_planted PRIVATE ${all_planted})
 add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
@@ -135,7 +144,9 @@ if(COAT_RAFT_ASSERTED)
   target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_agent m
     ${COAT_RAFT_ASSERTED}/lib/libraft.a)
   add_executable(sim_run_asserted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
-  target_link_libraries(sim_run_asserted PRIVATE coat_sim_asserted)
+  target_link_libraries(sim_run_asserted PRIVATE -Wl,--whole-archive
+    coat_sim_asserted ${COAT_RAFT_ASSERTED}/lib/libraft.a
+    -Wl,--no-whole-archive coat_sim_redis)
 endif()
 
 # Under sanitizers these would take many minutes and show nothing more.
@@ -156,6 +167,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(streams --seed 1 --streams --seeds 1)
   sim_sample(archive --seed 1 --archive --seeds 1)
   sim_sample(standby --seed 17 --standby --seeds 1)
+  sim_sample(redis --seed 1 --redis --seeds 6)
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once

@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "tests/sim/course.h"
+#include "tests/sim/redis/scenario.h"
 #include "tests/sim/standby/scenario.h"
 
 struct attempt {
@@ -23,6 +24,7 @@ struct attempt {
     uint64_t retries, repeated; /* of its writes; answered once more */
     uint64_t longest_ms[PHASES]; /* waits in a service trial */
     uint64_t standby[STANDBY_COUNTS];
+    uint64_t redis[APP_KINDS]; /* successful replies of each workload */
 };
 
 struct attempt_options {

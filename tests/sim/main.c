@@ -41,6 +41,7 @@ static const char usage[] =
     "  --standby        a primary and its standbys, which change roles\n"
     "  --addresses      as --moves, and nodes change their addresses\n"
     "  --grow           3 nodes grow to 32 (or --nodes) and shrink again\n"
+    "  --redis          clients send bytes to the real Redis frontend\n"
     "  --service ROW    no storms, but one fault and a bound on every wait:\n"
     "                   a row of service.c, or `all` for each in turn\n"
     "  --verify MS      replicas compare all they have, so often\n"
@@ -69,7 +70,7 @@ enum {
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
     OPT_STREAMS, OPT_ARCHIVE, OPT_STANDBY, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
-    OPT_GROW, OPT_HELP,
+    OPT_GROW, OPT_REDIS, OPT_HELP,
 };
 
 static const struct option options[] = {
@@ -106,6 +107,7 @@ static const struct option options[] = {
     {"standby", no_argument, NULL, OPT_STANDBY},
     {"addresses", no_argument, NULL, OPT_ADDRESSES},
     {"grow", no_argument, NULL, OPT_GROW},
+    {"redis", no_argument, NULL, OPT_REDIS},
     {"service", required_argument, NULL, OPT_SERVICE},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
@@ -120,7 +122,7 @@ struct run {
     double hours;
     uint64_t seeds, seed;
     unsigned jobs;
-    bool shrink, keep_going, hashes, large;
+    bool shrink, keep_going, hashes, large, redis;
     enum wanders wanders;
     const char *tally, *pause_file, *service;
     struct attempt_options attempt;
@@ -135,7 +137,7 @@ struct run {
     uint64_t ms, answered, steps;
     uint64_t faults[FAULT_KINDS];
     uint64_t rows[ROW_KINDS], retries, repeated;
-    uint64_t standby[STANDBY_COUNTS];
+    uint64_t standby[STANDBY_COUNTS], redis_replies[APP_KINDS];
     double began;
 };
 
@@ -222,6 +224,7 @@ static void take(struct run *r, int option)
     case OPT_STANDBY: r->wanders = WANDER_STANDBY; break;
     case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
     case OPT_GROW: r->wanders = WANDER_GROWTH; break;
+    case OPT_REDIS: r->redis = true; break;
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
@@ -256,6 +259,8 @@ static void take(struct run *r, int option)
         bad_usage("--service wants a row of service.c, or all");
     if (r->service && (r->shrink || r->large || r->wanders || s->nodes))
         bad_usage("--service chooses its own cluster and cannot be shrunk");
+    if (r->redis && (r->service || r->large || r->wanders || s->users_ms))
+        bad_usage("--redis cannot be combined with another kind of trial");
     if (r->jobs < 1 || r->jobs > ATTEMPTS_MAX)
         bad_usage("--jobs wants 1 to 64");
 }
@@ -285,6 +290,8 @@ static void print_tally(const struct run *r, FILE *out)
     for (unsigned i = 0; r->wanders == WANDER_STANDBY && i < STANDBY_COUNTS;
          i++)
         fprintf(out, ", %s %" PRIu64, standby_count_names[i], r->standby[i]);
+    for (unsigned i = 0; r->redis && i < APP_KINDS; i++)
+        fprintf(out, ", %s %" PRIu64, app_names[i], r->redis_replies[i]);
     fputc('\n', out);
 }
 
@@ -317,12 +324,17 @@ static void add(struct run *r, const struct attempt *a)
         r->faults[i] += a->faults[i];
     for (unsigned i = 0; i < STANDBY_COUNTS; i++)
         r->standby[i] += a->standby[i];
+    for (unsigned i = 0; i < APP_KINDS; i++) {
+        r->redis_replies[i] += a->redis[i];
+        r->answered += a->redis[i];
+    }
 }
 
 static struct course course_for(const struct run *r, uint64_t seed)
 {
     struct course x =
         r->service ? service_course(service_find(r->service, seed), seed)
+        : r->redis ? redis_course(seed)
         : r->large ? course_large(seed)
                    : course_wandering(seed, r->wanders);
 
@@ -341,7 +353,9 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
         [WANDER_STREAMS] = " --streams", [WANDER_ARCHIVE] = " --archive",
         [WANDER_STANDBY] = " --standby", [WANDER_GROWTH] = " --grow",
     };
-    const char *large = r->large ? " --large" : wanders[r->wanders];
+    const char *large = r->large   ? " --large"
+                        : r->redis ? " --redis"
+                                   : wanders[r->wanders];
     char again[2048];
 
     smaller_command(&r->smaller, seed, again, sizeof again);

@@ -13,7 +13,8 @@
  * come and go in all of them, NAME SEED slots if slots do, too, NAME SEED
  * regroup if groups do as well, NAME SEED types if it takes collections, NAME
  * SEED across if it takes transactions across groups, NAME SEED ROW if it
- * breaks a bound of that row of service.c; or NAME PROGRAM TEST if
+ * breaks a bound of that row of service.c, NAME SEED redis if it is in the
+ * Redis frontend; or NAME PROGRAM TEST if
  * only a unit test can show it (unit_row.h); # begins a comment. --only NAME
  * takes one bug, --max N tries fewer seeds, --jobs N runs so many at once,
  * --quiet is silent about what the first seed found. Ends with 1 if a bug was
@@ -43,6 +44,7 @@ struct row {
     uint64_t losses;                                /* course.losses */
     enum wanders wanders;
     const struct service_row *service;
+    bool redis;
     unsigned started, ended, max, running;
     enum row_state state;
     char text[700]; /* how it was found */
@@ -135,7 +137,8 @@ static bool read_row(const char *line, struct row *r)
                  : !strcmp(loss, "address") ? WANDER_ADDRESSES
                                             : WANDER_SOME;
     r->service = service_find(loss, r->first);
-    return n == 2 || r->losses || r->wanders || r->service;
+    r->redis = !strcmp(loss, "redis");
+    return n == 2 || r->losses || r->wanders || r->service || r->redis;
 }
 
 static unsigned read_rows(const struct asked *a, struct row *rows)
@@ -174,6 +177,7 @@ static void start(struct flight *f, struct row *r)
     bool checking = r->state == CHECKING;
     uint64_t seed = checking ? r->found : r->first + r->started++;
     struct course x = r->service ? service_course(r->service, seed)
+                      : r->redis ? redis_course(seed)
                                  : course_wandering(seed, r->wanders);
 
     x.losses = r->losses;

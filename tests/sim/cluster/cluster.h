@@ -207,7 +207,24 @@ struct sim_node {
     bool stopping;
 };
 
+/* Connects the nodes to real frontends (redis/nodes.h). */
+struct cluster_front {
+    void (*configure)(struct sim_loop *l, struct shard_options *o);
+    void (*started)(struct sim_node *n);
+    /* Its shards have stopped. The frontend calls start_leave() later. */
+    void (*stopped)(struct sim_node *n);
+    void (*died)(struct sim_node *n);
+    void (*before_turn)(struct sim_loop *l);
+    void (*after_turn)(struct sim_loop *l);
+    instant (*wake_at)(struct sim_loop *l);
+    void (*before_step)(struct sim_loop *l, const struct event *e);
+    /* Returns false if the effect is left to effects_carry_out(). */
+    bool (*carry_out)(struct sim_loop *l, const struct effect *e);
+    void (*message)(struct sim_node *n, uint32_t from, struct slice bytes);
+};
+
 struct cluster_options {
+    const struct cluster_front *front; /* NULL: the nodes have none */
     unsigned nodes, groups, replicas; /* data groups; replicas of each */
     unsigned outside;        /* of `nodes`: machines that are none at first */
     unsigned loops;          /* at most, per node */
@@ -402,8 +419,12 @@ void cluster_calm(struct cluster *c);
 
 /* ---- cluster_loop.c ---- */
 
-/* Step the shard, carry everything out; the turn follows. `e->now` is set. */
-void loop_step(struct cluster *c, struct sim_loop *l, struct event *e);
+/* Step the shard, carry everything out; the turn follows. `e->now` is set.
+ * The symbol differs because frontends call the loop_step() of the shell. */
+void loop_step(struct cluster *c, struct sim_loop *l,
+               struct event *e) __asm__("sim_loop_step");
+/* Schedule a turn now. */
+void loop_wake(struct cluster *c, struct sim_loop *l);
 /* Schedule a turn for when the shard, or the log, next needs one. */
 void loop_arm(struct cluster *c, struct sim_loop *l);
 /* A group was stepped from outside (raft/group.h): carry on from there. */
@@ -557,6 +578,12 @@ void network_send(struct cluster *c, struct sim_node *from,
                   unsigned from_shard, uint32_t to, unsigned to_shard,
                   enum channel channel, uint64_t number,
                   struct slice items);
+/* Does `from` believe that it has this connection? */
+bool network_is_up(struct cluster *c, const struct sim_node *from, uint32_t to,
+                   enum channel channel);
+/* From frontend to frontend: cluster_front.message. */
+void network_send_message(struct cluster *c, struct sim_node *from, uint32_t to,
+                          enum channel channel, struct slice bytes);
 /* A node's process is gone: its connections break. */
 void network_node_down(struct cluster *c, struct sim_node *n);
 /* Nothing gets from `from` to `to`; connections break now or later. */

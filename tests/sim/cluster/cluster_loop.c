@@ -25,6 +25,8 @@ void loop_arm(struct cluster *c, struct sim_loop *l)
 
     if (log.us != WAL_NEVER.us)
         at = instant_min(at, (instant){(log.us + 999) / 1000});
+    if (c->o.front)
+        at = instant_min(at, c->o.front->wake_at(l));
     delay = MAX_OF(cluster_until(c, n, at), (uint64_t)1);
     if (c->now + delay >= l->wake_at)
         return;
@@ -40,17 +42,21 @@ static void turn(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
 
     if (dropped)
         return;
+    if (c->o.front)
+        c->o.front->before_turn(l);
     e.wall_ms = cluster_wall(c, n);
     loop_step(c, l, &e);
     if (!n->up)
         return;
+    if (c->o.front)
+        c->o.front->after_turn(l);
     l->turn_pending = false;
     if (l->index == 0)
         effects_pump(c, n);
     loop_arm(c, l);
 }
 
-static void want_turn(struct cluster *c, struct sim_loop *l)
+void loop_wake(struct cluster *c, struct sim_loop *l)
 {
     if (l->turn_pending)
         return;
@@ -65,7 +71,7 @@ static void wake(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
         return;
     if (l->wake_at <= c->now)
         l->wake_at = UINT64_MAX;
-    want_turn(c, l);
+    loop_wake(c, l);
 }
 
 static bool all_stopped(const struct sim_node *n)
@@ -92,7 +98,8 @@ static bool drain(struct cluster *c, struct sim_loop *l)
             return false;
         }
         l->carried = i + 1;
-        effects_carry_out(c, l, &one);
+        if (!c->o.front || !c->o.front->carry_out(l, &one))
+            effects_carry_out(c, l, &one);
     }
     l->fx.n = l->carried = 0;
     l->draining = false;
@@ -107,6 +114,8 @@ void loop_step(struct cluster *c, struct sim_loop *l, struct event *e)
     e->now = cluster_clock(c, n);
     c->count.steps++;
     mix(c, c->now << 12 | (uint64_t)e->type << 6 | n->place << 3 | l->index);
+    if (c->o.front)
+        c->o.front->before_step(l, e);
     shard_step(l->shard, e, &l->fx);
     if (l->draining)
         return; /* whoever carries out, further up, goes on with them */
@@ -117,13 +126,16 @@ void loop_step(struct cluster *c, struct sim_loop *l, struct event *e)
     if (!alive)
         return;
     if (n->stopping && all_stopped(n)) {
-        start_leave(c, n);
-        return;
+        if (!c->o.front) {
+            start_leave(c, n);
+            return;
+        }
+        c->o.front->stopped(n);
     }
     if (c->judge.stepped)
         c->judge.stepped(c->judge.arg, l);
     if (e->type != EVENT_TURN)
-        want_turn(c, l);
+        loop_wake(c, l);
 }
 
 void cluster_carry(struct cluster *c, struct sim_node *n, struct replica *r)

@@ -450,6 +450,8 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         snprintf(o.self.peer_address, sizeof o.self.peer_address,
                  "node%u-%u:7411", n->id, n->boot);
     addresses_advertised(c, n, &o.self);
+    if (c->o.front)
+        c->o.front->configure(l, &o);
     l->shard = shard_new(&o, n->map);
     l->shard->address_confirmed = !c->addresses;
     if (!o.shard)
@@ -521,6 +523,8 @@ void start_node(struct cluster *c, struct sim_node *n)
     }
     cluster_later(c, &n->loops[0], 100, tick, NULL);
     addresses_start(c, n);
+    if (c->o.front)
+        c->o.front->started(n);
     for (unsigned i = 0; n->up && i < n->n_loops; i++)
         loop_step(c, &n->loops[i], &e); /* what starting wanted */
     if (n->up)
@@ -655,6 +659,8 @@ static void end_process(struct cluster *c, struct sim_node *n)
 {
     if (c->judge.died)
         c->judge.died(c->judge.arg, n);
+    if (c->o.front)
+        c->o.front->died(n);
     n->up = false;
     n->stopping = false;
     n->paused_until = 0;

@@ -6,7 +6,7 @@
 #include "node/core/peer/peer_item.h"
 
 enum { GIVE_UP_MS = 1500, RESEND_MS = 200, AGAIN_MS = 2000 };
-enum { TO_ROUTER = 0xffff }; /* destination shard that means the router */
+enum { TO_FRONTEND = 0xfffe, TO_ROUTER }; /* in place of a shard */
 
 void pipe_clear(struct pipe *p)
 {
@@ -127,6 +127,11 @@ static void arrive(struct cluster *c, struct pipe *p, struct sim_frame *f)
         frame_run(c, NULL, f, true);
         return;
     }
+    if (f->to == TO_FRONTEND) {
+        c->o.front->message(to, f->node, buf_slice(&f->items));
+        frame_run(c, NULL, f, true);
+        return;
+    }
     if (f->to >= to->n_loops)
         cluster_fail(c, "node %u has no shard %u", to->id, f->to);
     if (c->again && cluster_odds(c, STREAM_NET, c->again))
@@ -213,7 +218,7 @@ void network_send(struct cluster *c, struct sim_node *from,
         lane_break(c, l);
         return;
     }
-    if (c->judge.sent && to_shard != TO_ROUTER)
+    if (c->judge.sent && to_shard < TO_FRONTEND)
         c->judge.sent(c->judge.arg, from, items);
     p = &l->pipe[side];
     f = xcalloc(1, sizeof *f);
@@ -238,4 +243,23 @@ void network_send_routed(struct cluster *c, struct sim_node *from, uint32_t to,
                          enum channel channel, struct slice message)
 {
     network_send(c, from, 0, to, TO_ROUTER, channel, 0, message);
+}
+
+bool network_is_up(struct cluster *c, const struct sim_node *from, uint32_t to,
+                   enum channel channel)
+{
+    const struct sim_node *target = cluster_node(c, to);
+    const struct lane *l;
+    unsigned side;
+
+    if (!target || target == from)
+        return false;
+    l = lane_of(c, from->place, target->place, channel, &side);
+    return l->told_up[side];
+}
+
+void network_send_message(struct cluster *c, struct sim_node *from, uint32_t to,
+                          enum channel channel, struct slice bytes)
+{
+    network_send(c, from, 0, to, TO_FRONTEND, channel, 0, bytes);
 }

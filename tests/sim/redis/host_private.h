@@ -1,0 +1,35 @@
+/* host_private.h - what the files that implement host.h share. */
+#ifndef TESTS_SIM_REDIS_HOST_PRIVATE_H
+#define TESTS_SIM_REDIS_HOST_PRIVATE_H
+
+#include "node/shell/node.h"
+#include "tests/sim/redis/host.h"
+
+enum { HOST_HANDLES_MAX = 16 };
+
+struct host {
+    struct loop *loop;
+    struct sim_loop *sim;
+    struct listener *listeners[PORT_SENTINEL - PORT_ORDINARY + 1];
+    struct host_handle {
+        uv_handle_t *uv;
+        uv_timer_cb on_timer; /* one of these two is set while it is active */
+        uv_idle_cb on_idle;
+        instant due;
+        uint64_t repeat_ms;
+    } handles[HOST_HANDLES_MAX];
+    unsigned n_handles;
+};
+
+static inline struct host *host_of(const struct loop *l)
+{
+    return l->uv->data;
+}
+
+/* Makes node_now() read the clock of `h`. Returns its loop. */
+struct loop *host_enter(struct host *h);
+
+/* Runs the timers that are due, and the idle handles. */
+void host_uv_run(struct host *h);
+
+#endif

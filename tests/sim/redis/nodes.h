@@ -1,0 +1,27 @@
+/* nodes.h - gives each simulated node a Redis frontend (host.h).
+ *
+ * The frontend has static state, and so do the files of this folder: a process
+ * runs one trial. */
+#ifndef TESTS_SIM_REDIS_NODES_H
+#define TESTS_SIM_REDIS_NODES_H
+
+#include "tests/sim/cluster/cluster.h"
+#include "tests/sim/redis/host.h"
+
+struct nodes_options {
+    bool ordered, sentinel, read_leases;
+    /* As in shard_options. */
+    size_t pending_bytes_max;
+    unsigned reads_max, forwards_max;
+    unsigned overloaded; /* chance in 1,000 that a mailbox is full */
+    void (*on_died)(struct sim_node *n);
+};
+
+extern const struct cluster_front nodes_front;
+
+/* Call before the cluster starts. */
+void nodes_configure(const struct nodes_options *o);
+/* Returns NULL if the node is down. */
+struct host *nodes_host(const struct sim_loop *l);
+
+#endif

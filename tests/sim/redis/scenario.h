@@ -1,0 +1,25 @@
+/* scenario.h - the trial of `--redis`: applications (app.h) use the real Redis
+ * frontend, under faults or during planned changes. */
+#ifndef TESTS_SIM_REDIS_SCENARIO_H
+#define TESTS_SIM_REDIS_SCENARIO_H
+
+#include "tests/sim/course.h"
+
+/* Each NAME has a file apps/NAME.c, which defines NAME_workload. */
+#define APP_LIST(X) X(pipelines) X(registers)
+
+enum {
+#define X(name) APP_##name,
+    APP_LIST(X)
+#undef X
+    APP_KINDS
+};
+extern const char *const app_names[APP_KINDS];
+
+struct course redis_course(uint64_t seed);
+/* Like course_run(), but only once in a process. Counts each workload's
+ * successful replies in `replies`. */
+void redis_trial_run(struct trial *t, const struct course *x,
+                     uint64_t replies[APP_KINDS]);
+
+#endif
