@@ -31,7 +31,7 @@ add_library(coat_core STATIC
   peer/lease.c peer/quiesce.c peer/rejoin.c peer/route/router.c peer/trust.c
   replica/apply.c replica/clock.c replica/inspect.c replica/journal.c
   replica/prefetch.c replica/proposals.c replica/reads.c replica/replica.c
-  replica/retention.c
+  replica/resume.c replica/retention.c
   replica/snapshots_receive.c replica/snapshots_send.c replica/term_table.c
   request/forward_term.c request/overdue.c
   request/blocked.c request/blocked_queues.c

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "node/core/placement.h"
+#include "node/core/replica/resume.h"
 #include "node/core/replica/retention.h"
 #include "node/shell/datadir/orphan_stores.h"
 #include "node/shell/datadir/replica_id.h"
@@ -184,32 +184,6 @@ static void each_group(struct starting *s, const struct wal_recovered *log,
     f->log = log->groups[i];
     f->placed.log = f->log.quarantined ? PLACED_LOG_DAMAGED
                                        : placement_log(f->log.last);
-    if (f->broken || !f->placed.store)
-        return;
-    if (f->log.quarantined) {
-        f->broken = f->log.reason;
-        return;
-    }
-    if (memcmp(f->install_id, f->log.install_id, WAL_INSTALL_ID_BYTES)) {
-        /* Switched, and not RESET yet; anything else is a restored file. */
-        if (f->record.applied_index > f->log.reset_index)
-            f->finish_install = true;
-        else
-            f->broken = "its store is older than its log";
-        return;
-    }
-    if (f->log.first > f->record.applied_index + 1 ||
-        f->log.last < f->record.applied_index) {
-        f->broken = "there is a gap between its store and its log";
-        return;
-    }
-    if (f->log.first <= f->record.applied_index &&
-        wal_recovered_entry(log, f->group, f->record.applied_index).term !=
-            f->record.applied_term) {
-        f->broken = "log and store contradict each other";
-        return;
-    }
-    take_entries(log, f);
 }
 
 /* ---- together ---- */
@@ -232,31 +206,13 @@ static void add_replica(struct loop *l, struct found *f, bool again)
         .slots = f->slots.bytes,
         .map = f->map.bytes,
         .kept = &f->kept,
+        .raft = {.entries = f->entries, .sizes = f->sizes, .n = f->n_entries,
+                 .alone = f->alone, .doubtful = l->doubtful},
     };
-    struct members *m = &r.raft.snapshot.members;
 
-    if (!r.broken && f->what == PLACEMENT_EMPTY) {
-        placement_restore(&r, f->group, f->replica, f->log.term, f->log.vote);
-        r.refused = l->refused;
-        r.raft.doubtful = l->doubtful;
-        if (!again)
-            stores_replace(l, f->group, NULL);
-    } else if (!r.broken && members_decode(f->record.members, m) != STATUS_OK)
-        r.broken = "its member list is damaged";
-    if (!r.broken && !r.empty) {
-        r.raft.term = f->log.term;
-        r.raft.vote = f->log.vote;
-        r.raft.snapshot.index = f->record.applied_index;
-        r.raft.snapshot.term = f->record.applied_term;
-        r.raft.snapshot.members_index = f->record.change_index;
-        r.raft.first_index =
-            f->n_entries ? f->log.first : f->record.applied_index + 1;
-        r.raft.entries = f->entries;
-        r.raft.sizes = f->sizes;
-        r.raft.n = f->n_entries;
-        r.raft.alone = f->alone;
-        r.raft.doubtful = l->doubtful;
-    }
+    resume_raft(&r, f->what == PLACEMENT_EMPTY, &f->log);
+    if (r.empty && !again)
+        stores_replace(l, f->group, NULL);
     log_info("replica_start",
              "group=%u replica=%" PRIu64 " term=%" PRIu64 " applied=%" PRIu64
              " log=%" PRIu64 "..%" PRIu64 " flushed=%" PRIu64 " broken=\"%s\"",
@@ -422,21 +378,22 @@ static bool is_ours(const struct starting *s, const struct found *f)
 }
 
 /* The log is known, too: what becomes of it? */
-static void judge(struct starting *s, struct found *f, bool log_lost)
+static void judge(struct starting *s, struct found *f,
+                  const struct wal_recovered *log)
 {
-    if (!f->in_log && log_lost)
+    struct resume_verdict v;
+
+    if (!f->in_log && log->lost_unnamed)
         f->placed.log = PLACED_LOG_DAMAGED;
     f->what = placement_of(s->n->dir.map, s->node, &f->placed);
-    if (f->placed.differs && !f->broken)
-        f->broken = "its data differs from the other replicas'";
-    if (f->what == PLACEMENT_LOST && !f->broken) {
-        f->broken = f->placed.store ? "its store cannot be matched to a replica"
-                                    : "its store is missing";
-        f->lost = !f->placed.store;
-    } else if (f->what == PLACEMENT_READY && !f->in_log && !f->broken) {
-        f->broken = "its log is missing";
-        f->lost = true;
-    }
+    if (f->broken)
+        return;
+    v = resume_check(f->what, &f->placed, &f->record, f->install_id, log);
+    f->broken = v.broken;
+    f->lost = v.lost;
+    f->finish_install = v.finish_install;
+    if (f->what == PLACEMENT_READY && !v.broken && !v.finish_install)
+        take_entries(log, f);
 }
 
 /* Returns true if a recovery has selected it, and its ID is still the old one.
@@ -504,7 +461,7 @@ static enum status take_log(void *arg, const struct wal_recovered *log)
     if (log->lost_unnamed)
         replicas_log_lost(s->n);
     for (unsigned i = 0; i < s->count; i++)
-        judge(s, &s->v[i], log->lost_unnamed);
+        judge(s, &s->v[i], log);
     return salvage(s, log);
 }
 
@@ -691,10 +648,8 @@ bool start_again(struct loop *l, const struct log_copy *log)
                                          .last = log->info.last};
     if (!f.broken)
         f.broken = log->broken;
-    if (!f.broken && f.placed.store &&
-        (f.log.first > f.record.applied_index + 1 ||
-         f.log.last < f.record.applied_index))
-        f.broken = "there is a gap between its store and its log";
+    if (!f.broken && f.placed.store)
+        f.broken = resume_gap(&f.log, f.record.applied_index);
     f.entries = log->entries;
     f.sizes = log->sizes;
     f.n_entries = f.broken ? 0 : log->n;

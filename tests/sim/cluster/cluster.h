@@ -124,6 +124,7 @@ struct sim_replica {
     enum replica_step step;
     uint64_t ticket;   /* of COMING, FORGETTING, or of restoring `salvage` */
     bool born;         /* of COMING: it begins a new group */
+    bool lost;         /* it was added, but must not start empty */
     bool rests;        /* no shard has it: it is an earlier one's */
     struct mem_store *open; /* `current`, unless an install is under way */
     struct install *install;

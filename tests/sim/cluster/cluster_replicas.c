@@ -50,6 +50,7 @@ struct placed replicas_placed(const struct sim_replica *r,
         .group = r->group,
         .replica = r->id,
         .epoch = r->epoch,
+        .differs = r->aside,
         .store = mem_table_record(&r->current->live).applied_index > 0,
         .log = log->lost_unnamed ? PLACED_LOG_DAMAGED : PLACED_LOG_NONE,
     };
@@ -166,6 +167,8 @@ static void begin(struct cluster *c, struct sim_loop *l, void *arg,
         return;
     }
     placement_restore(&o, r->group, r->id, 0, 0);
+    o.broken = r->lost ? "its store is missing" : NULL;
+    o.lost = o.store_damaged = r->lost;
     o.refused = l->node->lineage.refused;
     if (c->judge.started)
         c->judge.started(c->judge.arg, l->node, &o);
@@ -195,7 +198,7 @@ static void begin_log(struct cluster *c, struct sim_node *n,
 }
 
 static void create_replica(struct cluster *c, struct sim_node *n,
-                           const struct map_group *g, bool born)
+                           const struct map_group *g, enum placement what)
 {
     struct sim_replica *r = &n->replicas[n->n_replicas++];
 
@@ -203,12 +206,16 @@ static void create_replica(struct cluster *c, struct sim_node *n,
     *r = (struct sim_replica){.group = g->id,
                               .id = map_replica_on(g, n->id)->id,
                               .epoch = n->map->epoch,
-                              .born = born};
+                              .born = what == PLACEMENT_BORN,
+                              .lost = what == PLACEMENT_LOST};
     r->current = r->open = no_store();
     cluster_say(c, "node %u group %u: replica %" PRIu64 " comes", n->id, g->id,
                 r->id);
     c->count.made++;
-    begin_log(c, n, r);
+    if (r->lost)
+        loop_letter(c, &n->loops[0], loop_of(n, g->id), begin, of_group(g->id));
+    else
+        begin_log(c, n, r);
 }
 
 /* ---- following the cluster map ---- */
@@ -218,7 +225,8 @@ void replicas_follow(struct cluster *c, struct sim_node *n)
     addresses_map(c, n);
     for (unsigned i = 0; n->up && i < n->n_replicas; i++) {
         struct sim_replica *r = &n->replicas[i];
-        struct placed p = {r->group, r->id, r->epoch, true, PLACED_LOG_FILLED};
+        struct placed p = {.group = r->group, .replica = r->id,
+                           .epoch = r->epoch};
         if (r->step == STEP_NONE &&
             placement_of(n->map, n->id, &p) == PLACEMENT_OLD) {
             remove_replica(c, n, r);
@@ -230,10 +238,17 @@ void replicas_follow(struct cluster *c, struct sim_node *n)
     for (unsigned i = 0; n->up && i < n->map->n_groups; i++) {
         const struct map_group *g = &n->map->groups[i];
         struct placed p = {.group = g->id};
-        enum placement what = placement_of(n->map, n->id, &p);
-        if (!cluster_replica(n, g->id) &&
-            (what == PLACEMENT_EMPTY || what == PLACEMENT_BORN))
-            create_replica(c, n, g, what == PLACEMENT_BORN);
+        struct wal_group_info info;
+        enum placement what;
+        if (cluster_replica(n, g->id))
+            continue;
+        /* Damage can undo the removal of an earlier replica's log. */
+        if (wal_group(n->journal.wal, g->id, &info) && info.quarantined)
+            p.log = PLACED_LOG_DAMAGED;
+        what = placement_of(n->map, n->id, &p);
+        if (what == PLACEMENT_EMPTY || what == PLACEMENT_BORN ||
+            (what == PLACEMENT_LOST && n->victim && n->damaged))
+            create_replica(c, n, g, what);
     }
 }
 

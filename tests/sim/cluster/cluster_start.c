@@ -2,8 +2,8 @@
  *
  * Follows node/shell/start.c: the store's group record says what is applied,
  * the log holds what comes behind, a switched store without its RESET is
- * finished. Nothing here damages a disk, so a replica that has to stay out is
- * a failure. */
+ * finished. A replica that has to stay out fails the trial, unless its disk was
+ * damaged. */
 #include <assert.h>
 #include <inttypes.h>
 #include <limits.h>
@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "node/core/replica/resume.h"
 #include "node/machine/machine.h"
 #include "proto/base/planted.h"
 #include "raft/wal/recovery.h"
@@ -168,32 +169,24 @@ static bool is_selected(const struct sim_node *n, const struct sim_replica *r)
     return row && row->was == r->id;
 }
 
-/* As each_group() in node/shell/start.c. */
+/* As judge() in node/shell/start.c. */
 static void take_log(struct cluster *c, struct sim_node *n,
                      const struct wal_recovered *log, struct sim_replica *r,
                      struct found *f)
 {
     const struct wal_recovered_group *g = recovered_group(log, r->group);
-    uint64_t applied = mem_table_record(&r->open->live).applied_index;
+    struct group_record record = mem_table_record(&r->open->live);
+    struct placed p = replicas_placed(r, log);
+    struct resume_verdict v = resume_check(placement_of(n->map, n->id, &p), &p,
+                                           &record, r->install_id, log);
 
-    if (!g) {
-        f->broken = "its log is missing";
-        f->lost = true;
-    } else if (g->quarantined) {
-        f->broken = g->reason;
-    } else if (r->salvage && is_selected(n, r)) {
-        f->broken = "its recovery was interrupted";
-    } else if (r->aside) {
-        f->broken = "its data differs from the other replicas'";
-    } else if (r->unreadable && cluster_odds(c, STREAM_START, 500)) {
-        f->broken = "its store cannot be opened";
-    } else if (memcmp(r->install_id, g->install_id, WAL_INSTALL_ID_BYTES)) {
-        f->finish_install = applied > g->reset_index;
-        if (!f->finish_install)
-            f->broken = "its store is older than its log";
-    } else if (g->first > applied + 1 || g->last < applied) {
-        f->broken = "there is a gap between its store and its log";
-    }
+    if (!v.broken && r->salvage && is_selected(n, r))
+        v.broken = "its recovery was interrupted";
+    if (!v.broken && r->unreadable && cluster_odds(c, STREAM_START, 500))
+        v = (struct resume_verdict){.broken = "its store cannot be opened"};
+    f->broken = v.broken;
+    f->lost = v.lost;
+    f->finish_install = v.finish_install;
     if (g)
         f->log = *g;
     salvage(log, r, f->broken);
@@ -202,7 +195,7 @@ static void take_log(struct cluster *c, struct sim_node *n,
                      "node %u group %u: %s; log %" PRIu64 "..%" PRIu64
                      ", store at %" PRIu64,
                      n->id, r->group, f->broken, f->log.first, f->log.last,
-                     applied);
+                     record.applied_index);
     if (f->broken) {
         c->count.quarantines++;
         cluster_say(c, "node %u group %u stays out: %s", n->id, r->group,
@@ -295,36 +288,19 @@ static struct replica_restore restore_of(const struct sim_node *n,
         .broken = f->broken,
         .damage = r->damage,
         .lost = f->lost,
-        .store_damaged = r->aside || r->unreadable,
+        .store_damaged = r->aside || r->unreadable || !record.applied_index,
         .salvage = r->salvage,
         .record = record,
         .flushed = mem_table_record(&r->open->flushed).applied_index,
         .slots = mem_table_single(&r->open->live, LAYOUT_SLOTS),
         .map = mem_table_single(&r->open->live, LAYOUT_MAP),
         .kept = &f->kept,
+        .raft = {.entries = f->entries, .sizes = f->sizes, .n = f->n,
+                 .alone = alone},
     };
-    enum status st;
 
-    if (f->empty) {
-        placement_restore(&o, r->group, r->id, f->log.term, f->log.vote);
-        return o;
-    }
-    st = members_decode(record.members, &o.raft.snapshot.members);
     mem_table_kept(&r->open->live, &f->kept);
-
-    assert(st == STATUS_OK);
-    if (f->broken)
-        return o;
-    o.raft.term = f->log.term;
-    o.raft.vote = f->log.vote;
-    o.raft.snapshot.index = record.applied_index;
-    o.raft.snapshot.term = record.applied_term;
-    o.raft.snapshot.members_index = record.change_index;
-    o.raft.first_index = f->n ? f->log.first : record.applied_index + 1;
-    o.raft.entries = f->entries;
-    o.raft.sizes = f->sizes;
-    o.raft.n = f->n;
-    o.raft.alone = alone;
+    resume_raft(&o, f->empty, &f->log);
     return o;
 }
 

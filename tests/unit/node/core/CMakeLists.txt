@@ -49,6 +49,10 @@ coat_unit_tests(
   watch/key_events watch/recent watch/watch_index
   LIBS coat_core)
 coat_unit_tests(
+  replica/resume
+  WITH ${root}/tests/unit/raft/wal/disk.c ${root}/tests/unit/raft/wal/story.c
+  LIBS coat_core)
+coat_unit_tests(
   replica/journal
   WITH ${root}/tests/unit/raft/wal/disk.c
   LIBS coat_core)
