@@ -45,7 +45,8 @@ add_library(coat_sim_redis OBJECT
   redis/apps/pipelines.c redis/apps/registers.c)
 target_link_libraries(coat_sim_redis PUBLIC coat_front)
 
-add_executable(sim_run main.c attempt.c shrink.c)
+set(run_sources main.c attempt.c coverage.c shrink.c)
+add_executable(sim_run ${run_sources})
 target_link_libraries(sim_run PRIVATE coat_sim coat_sim_redis)
 
 # The same sources again, in two more builds of the pure libraries.
@@ -72,7 +73,7 @@ target_link_libraries(coat_planted PUBLIC coat_checker coat_agent m
 # a source, which has no planted bugs.
 set(all_planted -Wl,--whole-archive coat_planted -Wl,--no-whole-archive
   coat_sim_redis)
-add_executable(sim_planted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
+add_executable(sim_planted EXCLUDE_FROM_ALL ${run_sources})
 target_link_libraries(sim_planted PRIVATE ${all_planted})
 add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
 target_link_libraries(sim_table PRIVATE ${all_planted})
@@ -143,7 +144,7 @@ if(COAT_RAFT_ASSERTED)
     ${COAT_RAFT_ASSERTED}/include)
   target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_agent m
     ${COAT_RAFT_ASSERTED}/lib/libraft.a)
-  add_executable(sim_run_asserted EXCLUDE_FROM_ALL main.c attempt.c shrink.c)
+  add_executable(sim_run_asserted EXCLUDE_FROM_ALL ${run_sources})
   target_link_libraries(sim_run_asserted PRIVATE -Wl,--whole-archive
     coat_sim_asserted ${COAT_RAFT_ASSERTED}/lib/libraft.a
     -Wl,--no-whole-archive coat_sim_redis)
@@ -156,7 +157,7 @@ if(NOT COAT_SANITIZE)
     coat_test(sim_sample_${name} sim sim_run --seeds 2 ${ARGN})
   endfunction()
   sim_sample(storms --seed 1)
-  sim_sample(moves --seed 3 --moves)
+  sim_sample(moves --seed 3 --moves --level-1) # with an upgrade
   sim_sample(slots --seed 5 --slots)
   sim_sample(groups --seed 7 --regroup)
   sim_sample(types --seed 9 --types)

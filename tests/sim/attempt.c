@@ -35,6 +35,8 @@ static void report(void)
     result.hash = trial.c.hash;
     result.faults_planned = trial.faults.n;
     memcpy(result.faults, trial.faults.count, sizeof result.faults);
+    memcpy(result.faults_at_old_level, trial.faults.at_old_level,
+           sizeof result.faults_at_old_level);
     result.crashes = trial.c.count.crashes;
     result.installs = trial.c.count.installs;
     result.log_reads = trial.c.count.log_reads;

@@ -17,7 +17,7 @@ struct attempt {
     uint64_t answered, refused, unknown;
     uint64_t steps, hash;
     unsigned faults_planned;
-    unsigned faults[FAULT_KINDS];
+    unsigned faults[FAULT_KINDS], faults_at_old_level[FAULT_KINDS];
     unsigned crashes, installs, log_reads, quarantines, changes, restarts;
     uint64_t promises;
     uint64_t rows[ROW_KINDS];   /* outcomes of each row of the data API */

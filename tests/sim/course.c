@@ -115,10 +115,10 @@ static void draw_moves(struct course *x, uint64_t seed, bool always)
     rng_init(&rng, seed * 0xd1342543de82ef95u + 235657);
     x->o.moves = (!rng_below(&rng, 2) || always) && x->o.nodes > 1 &&
                  !x->o.victims && !x->o.segment_bytes;
+    /* Of those that start at level 1, the ones with moves are upgraded. */
+    x->o.level = rng_below(&rng, 8) ? FEATURE_LEVEL : 1;
     if (!x->o.moves)
         return;
-    /* Some begin with nodes of an earlier release. */
-    x->o.level = rng_below(&rng, 4) ? FEATURE_LEVEL : 1;
     x->o.outside = (unsigned)rng_below(&rng, 3);
     x->o.nodes += x->o.outside;
     x->clients = MAX_OF(x->clients, x->o.nodes);
@@ -152,8 +152,7 @@ static void draw_groups(struct course *x, uint64_t seed, enum wanders what)
         x->askers[ROW_backups] = ASKERS_OF_ROW_MAX;
 }
 
-/* Collections need the newest feature level, which only those trials come to in
- * which nodes come and go. Gives what else does. */
+/* Adds the workloads of collections. Gives what comes and goes. */
 static enum wanders draw_types(struct course *x, uint64_t seed)
 {
     static const enum wanders with[] = {WANDER_NODES, WANDER_SLOTS,
@@ -245,7 +244,6 @@ static struct course draw(uint64_t seed, enum wanders what)
     for (unsigned i = 0; i < ROW_tenants; i++)
         x.askers[i] = (unsigned)rng_below(&rng, ASKERS_OF_ROW_MAX + 1);
     o->recent_bytes = rng_below(&rng, 2) ? 0 : 200 << 10;
-    o->level = 1; /* member lists are the faults' alone: fault `change` */
     if (o->nodes > 1)
         x.finale_ms = 3000 + (unsigned)rng_below(&rng, 6000);
     draw_more(&x, seed);
@@ -305,7 +303,7 @@ static struct course draw_archive(uint64_t seed)
     return x;
 }
 
-struct course course_wandering(uint64_t seed, enum wanders what)
+struct course course_base(uint64_t seed, enum wanders what)
 {
     bool addresses = what == WANDER_ADDRESSES;
     struct course x = draw(seed, addresses ? WANDER_NODES : what);
@@ -326,6 +324,23 @@ struct course course_wandering(uint64_t seed, enum wanders what)
     return x;
 }
 
+struct course course_wandering(uint64_t seed, enum wanders what)
+{
+    struct course x = course_base(seed, what);
+
+    if (what < WANDER_TYPES || what > WANDER_STREAMS || seed % 4 != 2)
+        return x;
+    /* Disk damage takes the place of moves, as in draw_moves(). */
+    x.o.victims = (x.o.replicas - 1) / 2;
+    x.o.moves = x.o.slots = x.o.regroups = false;
+    x.o.nodes -= x.o.outside;
+    x.o.outside = 0;
+    x.o.level = FEATURE_LEVEL;
+    if (seed % 8 == 2) /* permanent losses would be too rare otherwise */
+        x.losses = UINT64_MAX;
+    return x;
+}
+
 struct course course_large(uint64_t seed)
 {
     struct course x = course_of(seed);
@@ -338,7 +353,6 @@ struct course course_large(uint64_t seed)
     x.o.moves &= !x.o.victims;
     x.o.slots &= x.o.moves;
     x.o.regroups &= x.o.moves;
-    x.o.level = x.o.moves ? FEATURE_LEVEL : 1;
     return x;
 }
 
@@ -449,6 +463,24 @@ static void progress(struct trial *t)
     }
 }
 
+/* Returns true if a damaged replica has yet to be rebuilt. A node that has lost
+ * its identity needs an operator, and so does all damage at level 1. */
+static bool awaits_repair(struct trial *t)
+{
+    bool waits = false;
+
+    for (unsigned i = 0; i < t->c.o.victims; i++) {
+        struct sim_node *n = &t->c.nodes[i];
+        if (cluster_is_out(n) || n->map->level < LEVEL_OF_MEMBERS)
+            return false;
+        for (unsigned k = 0; k < n->n_replicas; k++)
+            waits |= !invariants_counts(n, n->replicas[k].group);
+        for (unsigned k = 0; n->damaged && k < n->map->n_groups; k++)
+            waits |= placement_lacks(n->map, n->map->groups[k].id);
+    }
+    return waits;
+}
+
 /* NULL: for nothing. */
 static const char *waits_for(struct trial *t)
 {
@@ -458,6 +490,8 @@ static const char *waits_for(struct trial *t)
         what = addresses_waits(&t->c);
     if (!what)
         what = steward_waits(&t->c);
+    if (!what && awaits_repair(t))
+        what = "a damaged replica is rebuilt";
     if (!what && !invariants_converged(&t->invariants))
         what = "equal replicas";
     return what ? what : rows_unsettled(&t->rows);
@@ -465,7 +499,8 @@ static const char *waits_for(struct trial *t)
 
 static void converge(struct trial *t)
 {
-    uint64_t end = t->c.now + (t->c.o.moves ? MOVED_MS : CONVERGED_MS);
+    bool moves = t->c.o.moves || (t->c.o.victims && t->c.o.level != 1);
+    uint64_t end = t->c.now + (moves ? MOVED_MS : CONVERGED_MS);
     const char *what;
 
     while ((what = waits_for(t))) {

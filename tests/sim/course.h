@@ -56,7 +56,10 @@ enum wanders {
     WANDER_ADDRESSES, /* as NODES, and nodes change their addresses */
     WANDER_GROWTH, /* as TYPES or ACROSS, from 3 to 32 nodes (growth.h) */
 };
+/* From TYPES to STREAMS, every fourth seed has disk damage instead of moves. */
 struct course course_wandering(uint64_t seed, enum wanders what);
+/* The same without that exception, for trials that depend on moves. */
+struct course course_base(uint64_t seed, enum wanders what);
 /* The cluster that speed is measured with: 5 nodes, 8 groups. */
 struct course course_large(uint64_t seed);
 

@@ -24,10 +24,10 @@ struct growth {
 struct course growth_course(uint64_t seed)
 {
     struct course x =
-        course_wandering(seed, seed % 2 ? WANDER_TYPES : WANDER_ACROSS);
+        course_base(seed, seed % 2 ? WANDER_TYPES : WANDER_ACROSS);
 
     if (x.o.segment_bytes) /* huge transactions take too long */
-        x = course_wandering(seed, WANDER_ACROSS);
+        x = course_base(seed, WANDER_ACROSS);
     x.o.nodes = CLUSTER_NODES_MAX;
     x.o.outside = x.o.nodes - FOUNDERS;
     x.o.replicas = FOUNDERS;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "tests/sim/attempt.h"
+#include "tests/sim/coverage.h"
 #include "tests/sim/planted.h"
 #include "tests/sim/service.h"
 #include "tests/sim/shrink.h"
@@ -44,6 +45,9 @@ static const char usage[] =
     "  --redis          clients send bytes to the real Redis frontend\n"
     "  --service ROW    no storms, but one fault and a bound on every wait:\n"
     "                   a row of service.c, or `all` for each in turn\n"
+    "  --coverage       kinds of trial in turn; fail unless each fault\n"
+    "                   meets each level and workload that it should\n"
+    "  --level-1        start at feature level 1 in all seeds, not one of 8\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
     "  --retain         logs are kept for absent members, within tight limits\n"
@@ -67,6 +71,7 @@ enum {
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
+    OPT_COVERAGE, OPT_LEVEL_1,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
     OPT_STREAMS, OPT_ARCHIVE, OPT_STANDBY, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
@@ -109,6 +114,8 @@ static const struct option options[] = {
     {"grow", no_argument, NULL, OPT_GROW},
     {"redis", no_argument, NULL, OPT_REDIS},
     {"service", required_argument, NULL, OPT_SERVICE},
+    {"coverage", no_argument, NULL, OPT_COVERAGE},
+    {"level-1", no_argument, NULL, OPT_LEVEL_1},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
     {"retain", no_argument, NULL, OPT_RETAIN},
@@ -122,7 +129,7 @@ struct run {
     double hours;
     uint64_t seeds, seed;
     unsigned jobs;
-    bool shrink, keep_going, hashes, large, redis;
+    bool shrink, keep_going, hashes, large, redis, must_cover;
     enum wanders wanders;
     const char *tally, *pause_file, *service;
     struct attempt_options attempt;
@@ -138,6 +145,7 @@ struct run {
     uint64_t faults[FAULT_KINDS];
     uint64_t rows[ROW_KINDS], retries, repeated;
     uint64_t standby[STANDBY_COUNTS], redis_replies[APP_KINDS];
+    struct coverage coverage;
     double began;
 };
 
@@ -226,6 +234,8 @@ static void take(struct run *r, int option)
     case OPT_GROW: r->wanders = WANDER_GROWTH; break;
     case OPT_REDIS: r->redis = true; break;
     case OPT_SERVICE: r->service = optarg; break;
+    case OPT_COVERAGE: r->must_cover = true; break;
+    case OPT_LEVEL_1: s->level_1 = true; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
     case OPT_RETAIN: s->retain = true; break;
@@ -253,6 +263,18 @@ static void take(struct run *r, int option)
     case OPT_HELP: fputs(usage, stdout); exit(0);
     default: bad_usage("unknown option");
     }
+}
+
+static void check_options(const struct run *r)
+{
+    const struct smaller *s = &r->smaller;
+
+    if (r->must_cover && (r->service || r->redis || r->large || r->wanders))
+        bad_usage("--coverage chooses its own kinds of trial");
+    if (s->level_1 &&
+        (r->service || r->redis || r->must_cover ||
+         (r->wanders > WANDER_TYPES && r->wanders != WANDER_ADDRESSES)))
+        bad_usage("this kind of trial cannot start at level 1");
     if (s->nodes > CLUSTER_NODES_MAX || s->groups > CLUSTER_FIRST_GROUPS_MAX)
         bad_usage("at most 32 nodes and 8 groups");
     if (r->service && !service_find(r->service, 0))
@@ -309,6 +331,7 @@ static void append_tally(const struct run *r, const char *text)
 
 static void add(struct run *r, const struct attempt *a)
 {
+    coverage_add(&r->coverage, a);
     r->done++;
     r->failed += a->failed;
     r->ms += a->ms;
@@ -330,13 +353,18 @@ static void add(struct run *r, const struct attempt *a)
     }
 }
 
+static enum wanders kind_for(const struct run *r, uint64_t seed)
+{
+    return r->must_cover ? coverage_kind(seed) : r->wanders;
+}
+
 static struct course course_for(const struct run *r, uint64_t seed)
 {
     struct course x =
         r->service ? service_course(service_find(r->service, seed), seed)
         : r->redis ? redis_course(seed)
         : r->large ? course_large(seed)
-                   : course_wandering(seed, r->wanders);
+                   : course_wandering(seed, kind_for(r, seed));
 
     smaller_apply(&r->smaller, &x);
     return x;
@@ -355,7 +383,7 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
     };
     const char *large = r->large   ? " --large"
                         : r->redis ? " --redis"
-                                   : wanders[r->wanders];
+                                   : wanders[kind_for(r, seed)];
     char again[2048];
 
     smaller_command(&r->smaller, seed, again, sizeof again);
@@ -411,6 +439,21 @@ static bool end_one(struct run *r)
     return !a.failed || r->keep_going;
 }
 
+/* Prints the table after a long run. Returns false if it fails the run. */
+static bool report_coverage(const struct run *r)
+{
+    enum { LONG_RUN_SEEDS = 100 };
+    unsigned empty;
+
+    if (!r->must_cover && (r->done < LONG_RUN_SEEDS || r->service || r->redis))
+        return true;
+    empty = coverage_print(&r->coverage);
+    if (!empty || !r->must_cover || r->failed)
+        return true;
+    printf("FAILED: %u cells of the table are 0\n", empty);
+    return false;
+}
+
 int main(int argc, char **argv)
 {
     struct run r = {.seed = (uint64_t)time(NULL) * 1000003u, .jobs = 1};
@@ -420,6 +463,7 @@ int main(int argc, char **argv)
         take(&r, option);
     if (optind < argc)
         bad_usage("unknown argument");
+    check_options(&r);
     r.began = now_seconds();
     r.next = r.seed;
     for (start_some(&r); r.n_flight && end_one(&r);)
@@ -429,5 +473,5 @@ int main(int argc, char **argv)
     print_tally(&r, stdout);
     append_tally(&r, NULL);
     smaller_release(&r.smaller);
-    return r.failed ? 1 : 0;
+    return !report_coverage(&r) || r.failed;
 }

@@ -1,8 +1,8 @@
 /* leases.h - switches and checks read leases (cluster_options.leases).
  *
  * Leases are switched on and off during the trial. If the trial has a simulated
- * operator (steward.h), it changes the cluster map. Other trials stay at
- * feature level 1 and set shard_options.read_leases on each shard.
+ * operator (steward.h), it changes the cluster map. Other trials set
+ * shard_options.read_leases on each shard.
  *
  * Invariant: while a leader holds a lease, no replica has led a higher term of
  * its group. An election within a lease is rare even with a bug, so we also

@@ -52,10 +52,9 @@ struct sim_node *any_victim(struct happening *h)
 {
     struct sim_node *n;
 
-    if (!h->c->o.victims)
-        return NULL;
-    n = &h->c->nodes[draw(h, h->c->o.victims - 1)];
-    return n->stranger ? NULL : n;
+    n = h->c->o.victims ? &h->c->nodes[draw(h, h->c->o.victims - 1)] : NULL;
+    h->missed = !n || n->stranger;
+    return h->missed ? NULL : n;
 }
 
 uint32_t any_group(struct happening *h, unsigned first)
@@ -168,6 +167,14 @@ static void (*const functions[FAULT_KINDS])(struct happening *h) = {
 #undef X
 };
 
+static bool is_upgraded(const struct cluster *c)
+{
+    for (unsigned i = 0; i < c->o.nodes; i++)
+        if (c->nodes[i].map && c->nodes[i].map->level == FEATURE_LEVEL)
+            return true;
+    return false;
+}
+
 static void strike(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
                    bool dropped)
 {
@@ -177,9 +184,12 @@ static void strike(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
     if (dropped)
         return;
     rng_init(&h.rng, f->seed);
-    f->of->count[f->kind]++;
     cluster_say(c, "fault %u: %s", f->number, fault_names[f->kind]);
     functions[f->kind](&h);
+    if (h.missed)
+        return;
+    f->of->count[f->kind]++;
+    f->of->at_old_level[f->kind] += !is_upgraded(c);
 }
 
 /* One of kinds first .. end - 1. */

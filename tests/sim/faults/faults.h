@@ -40,7 +40,7 @@
     X(slow_store, 4)   /* stores answer late, refuse, cannot checkpoint */     \
     X(slow_mail, 3)    /* letters between a node's shards take long */         \
     X(transfer, 6)     /* leadership is handed over */                         \
-    X(change, 4)       /* a voter becomes a standby, or one again */           \
+    X(change, 4)       /* a voter becomes a standby, or back (level 1) */      \
     X(flush, 4)        /* a node's stores are flushed */                       \
     X(flip, 3)         /* a bit of the log flips (victims only) */             \
     X(misdirect, 2)    /* a write went elsewhere (victims only) */             \
@@ -152,6 +152,7 @@ struct faults {
     unsigned n_skip;
     uint64_t only; /* of losses, a bit each, in any seed; 0: as the seed says */
     unsigned count[FAULT_KINDS]; /* that happened */
+    unsigned at_old_level[FAULT_KINDS]; /* ... below FEATURE_LEVEL */
 };
 
 void faults_init(struct faults *f, struct cluster *c);

@@ -69,7 +69,8 @@ void fault_flip(struct happening *h)
 {
     struct sim_node *n = any_victim(h);
 
-    if (!n || !disk_flip(&n->disk, &h->rng))
+    h->missed = !n || !disk_flip(&n->disk, &h->rng);
+    if (h->missed)
         return;
     cluster_say(h->c, "a bit flips in the log of node %u", n->id);
     damaged(h, n);
@@ -79,7 +80,8 @@ void fault_misdirect(struct happening *h)
 {
     struct sim_node *n = any_victim(h);
 
-    if (!n || !disk_misdirect(&n->disk, &h->rng))
+    h->missed = !n || !disk_misdirect(&n->disk, &h->rng);
+    if (h->missed)
         return;
     cluster_say(h->c, "a write of node %u went elsewhere", n->id);
     damaged(h, n);

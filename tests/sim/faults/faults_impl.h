@@ -21,6 +21,7 @@ struct happening {
     struct cluster *c;
     unsigned heals; /* of the cluster, when it began */
     struct rng rng;
+    bool missed; /* it could not happen, and is not counted */
 };
 
 #define X(name, weight) void fault_##name(struct happening *h);
@@ -47,7 +48,7 @@ static inline bool over(const struct happening *h)
 }
 
 struct sim_node *any_node(struct happening *h);
-/* A node whose disk may be damaged, or NULL. */
+/* A node whose disk may be damaged, or NULL: the fault has missed. */
 struct sim_node *any_victim(struct happening *h);
 /* One that there is, from `first` on: 0 with the meta group, 1 without. */
 uint32_t any_group(struct happening *h, unsigned first);

@@ -22,7 +22,8 @@ void fault_shorten(struct happening *h)
 {
     struct sim_node *n = victim_down(h);
 
-    if (!n || !disk_shorten(&n->disk, &h->rng))
+    h->missed = !n || !disk_shorten(&n->disk, &h->rng);
+    if (h->missed)
         return;
     n->damaged = true;
     cluster_say(h->c, "a file of node %u's log has lost its end", n->id);
@@ -42,7 +43,8 @@ void fault_unread(struct happening *h)
 {
     struct sim_node *n = victim_down(h);
 
-    if (!n || !disk_wear(&n->disk, &h->rng))
+    h->missed = !n || !disk_wear(&n->disk, &h->rng);
+    if (h->missed)
         return;
     n->damaged = true;
     cluster_say(h->c, "the disk of node %u cannot read all of its log", n->id);

@@ -291,7 +291,13 @@ static struct member *any_change(struct changing *k, struct members *to,
 }
 
 /* Not where disks may be damaged: a minority would not be one any more. Nor
- * where lists follow the map: nobody else changes them then. */
+ * where lists follow the map: nobody else changes them then. Unit tests that
+ * name no level get this fault too. */
+static bool may_change(const struct cluster *c)
+{
+    return !c->o.victims && !c->o.moves && c->o.level < LEVEL_OF_MEMBERS;
+}
+
 static void change(struct changing *k, struct sim_node *n)
 {
     struct happening *h = &k->h;
@@ -303,7 +309,7 @@ static void change(struct changing *k, struct sim_node *n)
         return;
     ask_for_the_impossible(h, n, r);
     r = leader_on(n, k->group);
-    if (!r || h->c->o.victims || h->c->o.moves)
+    if (!r || !may_change(h->c))
         return;
     to = *group_members(r->raft);
     m = any_change(k, &to, r->id);
@@ -343,6 +349,7 @@ void fault_change(struct happening *h)
     struct changing *k;
     uint32_t group;
 
+    h->missed = !may_change(h->c);
     if (!any_leader(h, &group))
         return;
     k = xcalloc(1, sizeof *k);

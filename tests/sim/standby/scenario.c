@@ -28,7 +28,7 @@ const char *const standby_count_names[STANDBY_COUNTS] = {
 
 static struct course draw_region(uint64_t seed)
 {
-    struct course x = course_wandering(seed, WANDER_ACROSS);
+    struct course x = course_base(seed, WANDER_ACROSS);
 
     x.o.groups = MIN_OF(x.o.groups, 4u);
     x.o.contiguous = true;
