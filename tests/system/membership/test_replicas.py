@@ -9,7 +9,7 @@ from harness import test
 def placed(c, group):
     """Returns the nodes that have a voter of `group`."""
     return {n for (g, n), r in c.replicas_seen().items()
-            if g == group and r["role"] in ("leader", "follower")}
+            if g == group and r["role"] in ("leader", "follower", "candidate")}
 
 
 def data_of(c, group, node):
