@@ -17,6 +17,7 @@
 #include "rpc/listener.h"
 #include "rpc/net/memory.h"
 #include "tests/sim/fail.h"
+#include "tests/unit/node/front/redis/client_check.h"
 
 enum { TICK_MS = 100, CLIENT_PENDING_MAX = 48 << 20, FINISH_ROUNDS = 100 };
 
@@ -225,12 +226,27 @@ void host_before_turn(struct host *h)
     host_uv_run(h);
 }
 
+static void check_clients(const struct redis *d)
+{
+    char text[80];
+
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        const struct redis_client *c = d->clients[i];
+        const char *wrong = c->conn ? redis_client_check(c) : NULL;
+        if (!wrong)
+            continue;
+        snprintf(text, sizeof text, "a Redis client's `%s` is wrong", wrong);
+        sim_fail(text);
+    }
+}
+
 void host_after_turn(struct host *h)
 {
     struct loop *l = host_enter(h);
 
     conn_set_flush(l->conns);
     frontends_turn(l);
+    check_clients(redis_of(l));
     conn_set_flush(l->conns);
     if (frontends_want_turn(l))
         turns_within(&l->turns, 0);
