@@ -97,6 +97,7 @@ async function countsOnce() {
   assert.strictEqual(sizes.reduce((a, b) => a + b), 90);
   const keys = await Promise.all(nodes.map((n) => n.keys('*')));
   assert.strictEqual(new Set(keys.flat()).size, 90);
+  console.log(`${keys.flat().length - 90} repeated keys`);
   await r.flushall();
   await r.quit();
 }

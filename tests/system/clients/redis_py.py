@@ -116,8 +116,10 @@ def counts_once(port):
     for i in range(90):
         assert r.set(f"pc{i}", i)
     assert r.dbsize(target_nodes=RedisCluster.PRIMARIES) == 90
-    assert len(set(r.keys("pc*", target_nodes=RedisCluster.PRIMARIES))) == 90
-    assert len(set(r.scan_iter("pc*"))) == 90
+    listed = r.keys("pc*", target_nodes=RedisCluster.PRIMARIES)
+    scanned = list(r.scan_iter("pc*"))
+    assert len(set(listed)) == len(set(scanned)) == 90
+    print(len(listed + scanned) - 2 * 90, "repeated keys")
     assert r.delete(*[f"pc{i}" for i in range(90)]) == 90
     r.close()
 

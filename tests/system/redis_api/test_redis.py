@@ -13,6 +13,7 @@ from cluster import Cluster, expect, program, wait_until
 from harness import shared_cluster, skip, test
 from paths import SYSTEM_TESTS
 from real_servers import RealRedis
+from redis_api.test_redis_scan import stable_cluster, terms, wait_stable
 from resp import Error, Resp, encode, tool_options
 from tools import absent
 
@@ -488,15 +489,22 @@ def hiredis_works():
     expect(out == "hiredis: ok\n", out)
 
 
+def run_counting_client(name, *command):
+    """The client prints how many keys its listings have repeated. Only an
+    election during its run excuses any."""
+    with stable_cluster() as c:
+        empty(c).close()
+        before = wait_stable(c)
+        out = run([*command, str(redis_port(c)), str(c.nodes[1].seed_port)])
+        expect(out.endswith(f" repeated keys\n{name}: ok\n"), out)
+        expect(out.startswith("0 ") or terms(c) != before, out)
+
+
 @test(plain="its program is given a port only")
 def python3_redis_works():
     """Breaks if Python's client, alone or for Redis Cluster, does not work."""
-    c = shared_cluster()
-    empty(c).close()
-    out = run(["/usr/bin/python3",
-               os.path.join(SYSTEM_TESTS, "clients", "redis_py.py"),
-               str(redis_port(c)), str(c.nodes[1].seed_port)])
-    expect(out == "python3-redis: ok\n", out)
+    run_counting_client("python3-redis", "/usr/bin/python3",
+                        os.path.join(SYSTEM_TESTS, "clients", "redis_py.py"))
 
 
 def node_modules():
@@ -510,11 +518,8 @@ def node_modules():
 @test(plain="its program is given a port only")
 def ioredis_works():
     """Breaks if this client, alone or as a Cluster, does not work."""
-    c = shared_cluster()
-    empty(c).close()
-    out = run(["node", os.path.join(node_modules(), "ioredis.js"),
-               str(redis_port(c)), str(c.nodes[1].seed_port)])
-    expect(out == "ioredis: ok\n", out)
+    run_counting_client("ioredis", "node",
+                        os.path.join(node_modules(), "ioredis.js"))
 
 
 @test(ci=True, plain="its program is given a port only")

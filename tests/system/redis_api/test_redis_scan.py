@@ -1,5 +1,7 @@
 """test_redis_scan.py - SCAN, KEYS and DBSIZE across a cluster. Cursors work on
 every node, and Redis Cluster clients count each key once."""
+import contextlib
+import os
 import re
 import subprocess
 
@@ -98,14 +100,37 @@ def list_shares(nodes):
     return all(b"listing:all" not in r.ask("INFO", "cluster") for r in nodes)
 
 
-def each_sees_a_share(c, nodes, keys, wait=True):
-    """No key is ever missed. Only an election excuses a duplicate: one during
-    the check or, without `wait`, a recent one."""
-    before = terms(c)
+def all_list_shares(c):
+    loops = int(os.environ["COATCHECKD_THREADS"])
+    return list_shares([Resp(node.cluster_port) for node in c.nodes.values()
+                        for _ in range(loops)])
+
+
+@contextlib.contextmanager
+def stable_cluster():
+    """The shared cluster or, if that lists all keys after a recent election, a
+    new one, which is quicker than waiting."""
+    c = shared_cluster()
     c.wait_homes()
-    if wait:
-        wait_until(lambda: list_shares(nodes), 90, "nodes list their shares")
-    stable = list_shares(nodes)
+    with contextlib.nullcontext(c) if all_list_shares(c) else Cluster() as c:
+        yield c
+
+
+def wait_stable(c, nodes=None):
+    """Waits until the shares do not overlap, on these connections or on new
+    ones. Returns the terms for which that holds."""
+    def stable():
+        before = terms(c)
+        c.wait_homes()
+        return ((list_shares(nodes) if nodes else all_list_shares(c)) and
+                terms(c) == before and before)
+    return wait_until(stable, 90, "nodes list their shares")
+
+
+def each_sees_a_share(c, nodes, keys):
+    """No key is ever missed. Only an election during the check excuses a
+    duplicate."""
+    before = wait_stable(c, nodes)
     sizes = [r.ask("DBSIZE") for r in nodes]
     listed = sorted(k for r in nodes for k in r.ask("KEYS", "*"))
     scanned = sorted(k for r in nodes for k in scan([r], 50))
@@ -113,7 +138,7 @@ def each_sees_a_share(c, nodes, keys, wait=True):
     expect(set(scanned) == set(keys), "SCANs of all nodes are all keys")
     if terms(c) == before:
         expect(sum(sizes) == len(keys) and all(sizes), f"DBSIZE: {sizes}")
-        expect(listed == scanned == keys or not stable, "each key once")
+        expect(listed == scanned == keys, "each key once")
 
 
 def estimate(r):
@@ -125,24 +150,24 @@ def estimate(r):
 def clients_of_redis_cluster_count_each_key_once():
     """Breaks if cluster clients, which sum over all masters, count keys twice,
     or if ordinary clients see only some keys."""
-    c = shared_cluster()
-    c.wait_homes()
-    nodes, keys = fill(c, 600)
-    act_like_cluster_clients(nodes)
-    each_sees_all(nodes, keys)
-    slots = Resp(c.nodes[1].seed_port).ask("CLUSTER", "SLOTS")
-    ports = {owner[1] for _, _, owner in slots}
-    expect(ports == {n.cluster_port for n in c.nodes.values()}, f"{ports}")
-    shares = [Resp(port) for port in ports]
-    each_sees_a_share(c, shares, keys, wait=False)
-    out = subprocess.run(
-        ["redis-cli", *tool_options(shares[0].port), "--cluster", "info",
-         f"127.0.0.1:{shares[0].port}"],
-        capture_output=True, timeout=60, check=True).stdout
-    expect(b"[OK] 600 keys in 3 masters." in out, out)
-    expect(nodes[0].ask("FLUSHALL") == "OK", "FLUSHALL")
-    for r in nodes + shares:
-        r.close()
+    with stable_cluster() as c:
+        c.wait_homes()
+        nodes, keys = fill(c, 600)
+        act_like_cluster_clients(nodes)
+        each_sees_all(nodes, keys)
+        slots = Resp(c.nodes[1].seed_port).ask("CLUSTER", "SLOTS")
+        ports = {owner[1] for _, _, owner in slots}
+        expect(ports == {n.cluster_port for n in c.nodes.values()}, f"{ports}")
+        shares = [Resp(port) for port in ports]
+        each_sees_a_share(c, shares, keys)
+        out = subprocess.run(
+            ["redis-cli", *tool_options(shares[0].port), "--cluster", "info",
+             f"127.0.0.1:{shares[0].port}"],
+            capture_output=True, timeout=60, check=True).stdout
+        expect(b"[OK] 600 keys in 3 masters." in out, out)
+        expect(nodes[0].ask("FLUSHALL") == "OK", "FLUSHALL")
+        for r in nodes + shares:
+            r.close()
 
 
 def a_tag_is_in_one_share(c, masters):
@@ -152,14 +177,14 @@ def a_tag_is_in_one_share(c, masters):
                    for node in c.nodes.values())
 
     c.set("{a}1", b"1")
-    before, count, stable = terms(c), -reads(), list_shares(masters)
+    before, count = wait_stable(c, masters), -reads()
     for _ in range(10):
         lists = [[k for r in masters for k in r.ask("KEYS", "{a}*")],
                  [k for r in masters
                   for k in r.ask("SCAN", 0, "MATCH", "{a}*")[1]]]
         expect(all(lists), f"the key is missed: {lists}")
     count += reads()
-    if stable and terms(c) == before:
+    if terms(c) == before:
         expect(lists == [[b"{a}1"]] * 2 and count < 100, (lists, count))
 
 
