@@ -160,7 +160,7 @@ def grow(c, spare):
     c.nodes[5].kill()
     time.sleep(8)
     c.nodes[5].start().wait_ready()
-    ask(c, "node", "add", c.nodes[12].endpoint, "--wait", seconds=900)
+    ask(c, "node", "add", spare[max(spare)].endpoint, "--wait", seconds=900)
     return moment
 
 
@@ -178,6 +178,21 @@ def check_and_delete_others(c, hammer):
     hammer.verify()
     for prefix in "hammer", "bull:", "Cluster clients":
         ask(c, "del", "--prefix", prefix, seconds=300)
+
+
+@test(full=True, plain=PLAIN)
+def three_nodes_grow_to_six_and_back_with_the_default_timeouts():
+    """Breaks if growth under load works only with a long election timeout."""
+    with three_of(6) as (c, spare):
+        hammer = Hammer(c, KEYS // 50)
+        hammer.wait()
+        with writing(c, 1, pause=0.2) as writers:
+            grow(c, spare)
+            expect_even_leaders(c)
+            shrink(c, spare)
+            wait_steps(writers)
+        check_and_delete_others(c, hammer)
+        check_all_steps(c, writers)
 
 
 @test(full=True, plain=PLAIN, alone="it runs twelve nodes")

@@ -237,6 +237,34 @@ def a_slow_disk_loses_its_leaders_and_a_hung_one_its_probes():
         c.wait_homes()
 
 
+def others_take_over_from_a_busy_log(c, node):
+    """Hangs the node's disk under load. A fast log is synced on the event loop,
+    so the node may fall silent instead of handing over."""
+    others = [n for n in c.nodes.values() if n is not node]
+    c.wait_homes()
+    hammer = Hammer(c, keys=10**9, concurrency=4)
+    hammer.wait_acknowledged(1000)
+    with slow_syncs(node, 600000) as strace:
+        def taken_over():
+            if strace.poll() is not None:
+                raise Skipped("strace cannot attach")
+            return sum(metric(n, "coatcheck_groups", role="leader")
+                       for n in others) == c.groups + 1
+        wait_until(taken_over, 60, "the other nodes lead all groups")
+        hammer.wait_acknowledged(hammer.acknowledged() + 1000)
+    hammer.interrupt()
+    c.wait_healthy()
+    hammer.verify(endpoint=node.number)
+
+
+@test(full=True)
+def the_others_take_over_when_a_disk_hangs_under_load():
+    """Breaks if a leader that cannot sync keeps its groups or its clients."""
+    for threads in "1", "2":
+        with Cluster(groups=3, options=("--threads", threads)) as c:
+            others_take_over_from_a_busy_log(c, c.nodes[c.homes()[0]])
+
+
 @test(full=True)
 def status_does_not_wait_for_a_node_that_is_reported_down():
     """Breaks if `status` waits for its whole timeout because a node is

@@ -11,7 +11,8 @@ import cluster
 from cluster import Cluster, Hammer, expect, wait_until
 from harness import skip, test
 from history.agents import ask
-from monitoring.test_alarms import slow_syncs, wait_not_leading
+from monitoring.test_alarms import (others_take_over_from_a_busy_log,
+                                    slow_syncs, wait_not_leading)
 from paths import SYSTEM_TESTS
 from redis_api.test_redis_once import Counting, check
 from redis_grammar import dump_payload
@@ -548,6 +549,7 @@ def a_hung_disk_is_noticed_beside_the_third_release():
         wait_until(lambda: writes_nothing(node), 60, "the log is idle")
         with slow_syncs(node, 600000) as strace:
             wait_not_leading(node, strace, "disk_hung")
+        others_take_over_from_a_busy_log(c, node)
         node.kill()
         node.daemon = THIRD
         node.start().wait_ready()
