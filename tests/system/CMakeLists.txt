@@ -43,6 +43,10 @@ add_library(read_depth MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/read_depth.c)
 target_compile_options(read_depth PRIVATE -fno-sanitize=all)
 target_link_options(read_depth PRIVATE -fno-sanitize=all)
+# Records syncs: failures/power.py, which loads it too.
+add_library(power_loss MODULE programs/power_loss.c)
+target_compile_options(power_loss PRIVATE -fno-sanitize=all)
+target_link_options(power_loss PRIVATE -fno-sanitize=all)
 # Tests compile these against an installed library. This target only gives
 # tests/lint their compile commands.
 add_library(installed_library_users OBJECT EXCLUDE_FROM_ALL
@@ -54,7 +58,8 @@ add_custom_target(system_test_programs)
 add_dependencies(system_test_programs coatcheckd coatcheckd_failpoints coatcheck
   coatcheck_shared coatcheck_static coatcheck_texts coatcheckd_manual hammer
   recorder ledger candidate pipeline alter count_trees watchers coat_check burst
-  client_example_epoll client_example_mirror client_example_pool read_depth)
+  client_example_epoll client_example_mirror client_example_pool read_depth
+  power_loss)
 if(HIREDIS_FOUND)
   add_dependencies(system_test_programs redis_hiredis)
 endif()

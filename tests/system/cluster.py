@@ -63,7 +63,7 @@ def setup(build, options=()):
                      "hammer", "recorder", "ledger", "candidate",
                      "pipeline", "coat_check", "alter", "redis_hiredis",
                      "watchers", "client_example_mirror", "count_trees",
-                     "client_example_epoll", "burst",
+                     "client_example_epoll", "burst", "libpower_loss.so",
                      "client_example_pool", "libread_depth.so"):
             path = os.path.join(base, name)
             if name in files and os.access(path, os.X_OK):
@@ -429,7 +429,7 @@ class Cluster:
                 node.process.wait()
 
     def kill_all_and_start(self):
-        """At once, as a power cut would."""
+        """At once. The kernel keeps what they have not synced."""
         for node in self.nodes.values():
             node.process.kill()
         for node in self.nodes.values():

@@ -146,6 +146,7 @@ class Writer(threading.Thread):
         self.pause = pause
         self.counter = tag + "steps"
         self.steps, self.sent, self.acknowledged = [], [], []
+        self.missing = 0  # the most acknowledged steps that a read has lacked
         self.stopping = threading.Event()
         self.connection = self.error = None
 
@@ -156,7 +157,9 @@ class Writer(threading.Thread):
                                      ("GET", self.counter)])
         if watched != "OK" or isinstance(count, Error):
             return f"{watched}, {count}"
-        if int(count or 0) == len(self.steps):
+        count = int(count or 0)
+        self.missing = max(self.missing, len(self.acknowledged) - count)
+        if count == len(self.steps):
             return None
         reply = execute(r, self.steps[-1])
         return None if isinstance(reply, list) else f"EXEC: {reply}"
@@ -199,11 +202,11 @@ class Writer(threading.Thread):
 
 
 @contextlib.contextmanager
-def writing(c, seed, pause=0.02):
-    """Runs all workloads during the block, and yields their writers. Each
+def writing(c, seed, pause=0.02, workloads=WORKLOADS):
+    """Runs the workloads during the block, and yields their writers. Each
     waits for `pause` seconds between its steps."""
     writers = [Writer(c, workload, number, seed, pause)
-               for number, workload in enumerate(WORKLOADS)]
+               for number, workload in enumerate(workloads)]
     for w in writers:
         w.start()
     try:
