@@ -251,7 +251,7 @@ static int check_gap(const struct archive_plan *p)
         return cli_error(p->cli, EXIT_REFUSED, "restore: %s. Give --at the "
                          "exact time of a restore point; `coatcheck archive "
                          "list --around TIME` shows them", gap.text);
-    if (gap.kind == TIME_GAP_BEFORE)
+    if (gap.kind == TIME_GAP_AHEAD)
         fprintf(p->cli->err, "coatcheck: restore: warning: %s\n", gap.text);
     return 0;
 }

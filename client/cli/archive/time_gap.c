@@ -111,6 +111,69 @@ static bool find_before(struct search *s, struct archive_log b)
     return false;
 }
 
+enum speed { SPEED_UNKNOWN, SPEED_NORMAL, SPEED_HALF };
+
+/* Cuts are paced by a monotonic clock, so their spacing shows the speed of the
+ * cluster's. Double speed proves nothing: load and a backlog look the same. */
+static enum speed speed_between(const struct archive_log *a,
+                                const struct archive_log *b,
+                                uint64_t interval_ms)
+{
+    const uint64_t ms = b->time_ms - a->time_ms;
+    const uint64_t idle_ms = archive_idle_interval(interval_ms);
+
+    if (ms > interval_ms * 3 / 8 && ms < interval_ms * 5 / 8)
+        return SPEED_HALF;
+    if (ms < interval_ms * 3 / 2 || (!b->items && ms + interval_ms > idle_ms &&
+                                     ms < idle_ms + interval_ms))
+        return SPEED_NORMAL;
+    return SPEED_UNKNOWN;
+}
+
+/* Returns true if, from cut `first` on, the clock runs at half speed before it
+ * runs normally; `to_ms` says when. Distant cuts are only sampled. */
+static bool find_half_speed(struct search *s, uint64_t first)
+{
+    enum { RUN = 4, SAMPLE = 2 * RUN }; /* one late cut cannot cause a run */
+    const uint64_t last = s->timeline->last;
+    uint64_t interval_ms = 0;
+    enum speed speed = SPEED_UNKNOWN;
+    struct archive_log a = {0}, b;
+    unsigned run = 0;
+
+    for (uint64_t at = first, n = 1; at <= last; at++, n++) {
+        const enum speed before = speed;
+
+        if (!read_cut(s, at, &b))
+            return false;
+        if (at == first || b.catalog_sequence != a.catalog_sequence)
+            interval_ms = interval_at(s, &b);
+        if (!interval_ms)
+            return false;
+        speed = a.sequence + 1 == at ? speed_between(&a, &b, interval_ms)
+                                     : SPEED_UNKNOWN;
+        run = speed == before ? run + 1 : 1;
+        s->to_ms = b.time_ms;
+        if (speed != SPEED_UNKNOWN && run == RUN)
+            return speed == SPEED_HALF;
+        if (speed == SPEED_UNKNOWN && n % SAMPLE == 0 && at + SAMPLE < last)
+            at = MIN_OF(at + (at - first) / SAMPLE, last - SAMPLE);
+        a = b;
+    }
+    return false;
+}
+
+static void check_speed(struct search *s, uint64_t first, struct time_gap *out)
+{
+    if (s->failed || !find_half_speed(s, first))
+        return;
+    out->kind = TIME_GAP_AHEAD;
+    snprintf(out->text, sizeof out->text, "the cluster's clock was probably "
+             "ahead at %s: it ran at half speed at '%s', as it does after a "
+             "jump. The state that you want may bear a later time",
+             moment_format(s->ms).text, moment_format(s->to_ms).text);
+}
+
 bool time_gap_find(struct archive_index *x, const struct indexed_timeline *t,
                    uint64_t ms, struct time_gap *out)
 {
@@ -124,9 +187,13 @@ bool time_gap_find(struct archive_index *x, const struct indexed_timeline *t,
     if (!archive_index_find(x, t, ms, &at))
         return false;
     if (!read_cut(&s, at, &cut) || cut.time_ms == ms ||
-        !read_cut(&s, at + 1, &cut) || !find_before(&s, cut))
+        !read_cut(&s, at + 1, &cut))
         return !s.failed;
-    out->kind = ms < s.to_ms ? TIME_GAP_AROUND : TIME_GAP_BEFORE;
+    if (!find_before(&s, cut)) {
+        check_speed(&s, at, out);
+        return !s.failed;
+    }
+    out->kind = ms < s.to_ms ? TIME_GAP_AROUND : TIME_GAP_AHEAD;
     snprintf(out->text, sizeof out->text, "%s is %s a gap: there is no restore "
              "point between '%s' and '%s'. Either the cluster could take none, "
              "or its clock jumped ahead, and the state that you want bears a "

@@ -3,7 +3,8 @@
  * Either the cluster took no cuts then, or its clock jumped forward; the
  * archive does not show which. After a jump, the clock runs at half speed until
  * it is right again (node/core/replica/clock.h). So the times of the cuts after
- * a gap may be too late, for as long again as the gap. Blocking. */
+ * a gap may be too late, for as long again as the gap. A sole voter follows a
+ * jump at double speed, without a gap; only the half speed shows. Blocking. */
 #ifndef CLIENT_CLI_ARCHIVE_TIME_GAP_H
 #define CLIENT_CLI_ARCHIVE_TIME_GAP_H
 
@@ -13,7 +14,7 @@ struct time_gap {
     enum {
         TIME_GAP_NONE,
         TIME_GAP_AROUND, /* the time is in a gap */
-        TIME_GAP_BEFORE, /* one ended so recently that times may be wrong */
+        TIME_GAP_AHEAD,  /* the clock may have been ahead then */
     } kind;
     char text[512]; /* for the user, unless there is none */
 };

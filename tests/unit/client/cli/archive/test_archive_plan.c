@@ -76,7 +76,7 @@ static void jump(uint64_t interval_ms)
 static void must_choose_quietly(const char *at, uint64_t cut)
 {
     assert_int_equal(make_plan(at, NULL, 0), cut);
-    assert_null(strstr(printed, "gap"));
+    assert_null(strstr(printed, "clock"));
 }
 
 /* Breaks if a clock jump makes a restore return an old state in silence. */
@@ -103,6 +103,34 @@ FIXTURE_TEST(a_time_soon_after_a_gap_gets_a_warning)
         must_say(printed, "soon after a gap");
     }
     must_choose_quietly("1700000222500", 122);
+}
+
+static void spaced_cuts(uint64_t first, uint64_t last, uint64_t ms)
+{
+    for (uint64_t cut = first; cut <= last; cut++) {
+        sample.late_ms += ms - 1000;
+        sample_cut(cut);
+    }
+}
+
+/* Breaks if a sole voter's jump is missed, or a backlog is taken for one. */
+FIXTURE_TEST(a_clock_at_half_speed_gets_a_warning)
+{
+    sample.interval_ms = 1000;
+    two_bases();
+    spaced_cuts(21, 30, 4000);
+    spaced_cuts(31, 90, 2000);
+    spaced_cuts(91, 92, 500);
+    must_choose_quietly("1700000070500", 35);
+    spaced_cuts(93, 100, 500);
+    assert_int_equal(make_plan("1700000070500", NULL, 0), 35);
+    must_say(printed, "probably ahead");
+    spaced_cuts(101, 110, 1000);
+    assert_int_equal(make_plan("1700000181200", NULL, 0), 92);
+    must_say(printed, "probably ahead");
+    must_choose_quietly("1700000012500", 12);
+    must_choose_quietly("1700000025", 21);
+    must_choose_quietly("1700000186500", 101);
 }
 
 FIXTURE_TEST(a_long_interval_is_no_gap)
