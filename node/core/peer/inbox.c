@@ -35,8 +35,8 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
         return false;
     p->heard = s->now;
     spread_node(s);
+    startup_wait_on_gossip(s, p, wall_ms, in);
     timekeeper_on_clock(s, p, wall_ms);
-    startup_wait_on_gossip(s, p, in);
     p->nearly_full = p->short_of_space = false;
     p->history_limit = 0;
     for (uint32_t i = 0; i < n; i++) {

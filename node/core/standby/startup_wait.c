@@ -14,7 +14,6 @@ enum {
      * It has the current map after this time. */
     CATCH_UP_MS = 5000,
     REVIEW_MS = 250,
-    DISK_STALL_MS = 1000,
     ROW_VALID_MS = 2 * GOSSIP_EVERY_MS,
     ITEM_BYTES = 20,
 };
@@ -49,17 +48,42 @@ bool startup_wait_needs_agent(const struct shard *s)
 {
     const struct startup_wait *all = &s->jobs->startup;
 
-    return all->groups.waiting || !all->groups.checked ||
-           !instant_reached(s->now, all->waits_until);
+    return all->groups.waiting || all->groups.wants_renewal ||
+           !all->groups.checked || !instant_reached(s->now, all->waits_until);
 }
 
 /* ---- signs of life ---- */
 
-static bool disk_is_stalled(const struct shard *s)
+/* Returns for how long the log has made no progress. */
+static uint64_t stalled_ms(const struct shard *s)
 {
-    return s->jobs->write_age.ms >= DISK_STALL_MS &&
-           instant_since(s->now, s->jobs->startup.persisted).ms >=
-               DISK_STALL_MS;
+    return MIN_OF(s->jobs->write_age.ms,
+                  instant_since(s->now, s->jobs->startup.persisted).ms);
+}
+
+static instant backdate(instant t, uint64_t ms)
+{
+    return (instant){t.ms - MIN_OF(t.ms, ms)};
+}
+
+/* Returns the offset of a clock that shows `wall_ms` now; see clock.h. */
+static int64_t offset_of(const struct shard *s, uint64_t wall_ms)
+{
+    return (int64_t)MIN_OF(wall_ms, (uint64_t)INT64_MAX / 2) -
+           (int64_t)s->now.ms;
+}
+
+/* Gossip may have been queued. If the sender's clock was set back instead, its
+ * next CLOCK_TOLD_MAX messages look old, which is too few for an outage. */
+static instant sent_at(const struct shard *s, const struct peer *p,
+                       uint64_t wall_ms)
+{
+    const int64_t offset = offset_of(s, wall_ms);
+    int64_t usual;
+
+    if (!told_clock_offset(&p->told, &usual) || usual < offset)
+        return s->now;
+    return backdate(s->now, (uint64_t)(usual - offset));
 }
 
 /* Returns when `node` was last known to work, or 0. */
@@ -68,7 +92,7 @@ static instant worked_at(const struct shard *s, uint32_t node, uint32_t group)
     const struct peer *p;
 
     if (node == s->o.node)
-        return disk_is_stalled(s) ? (instant){0} : s->now;
+        return backdate(s->now, stalled_ms(s));
     p = peers_with(s, node, group);
     return p ? p->worked : (instant){0};
 }
@@ -189,6 +213,7 @@ static void review_group(struct shard *s, const struct map_group *g,
         w->applies = map_startup_wait(s->map);
         w->since = s->now;
         w->first_renewal_ms = 0;
+        w->asked_until = w->answers_until = (instant){0};
         if (!instant_reached(s->now, w->until))
             w->state = WAIT_WAITING;
     }
@@ -221,13 +246,14 @@ static void review(struct shard *s)
         review_group(s, g, w);
         if (w->state != WAIT_DOWN)
             shard_wake_by(&due, w->until);
+        sum.wants_renewal |= !instant_reached(s->now, w->asked_until);
         sum.checked |= w->state == WAIT_CHECKED;
         if (w->state == WAIT_DOWN) {
             sum.down_blocks |= w->applies;
         } else if (w->state == WAIT_WAITING) {
             sum.waiting = true;
             sum.waiting_blocks |= w->applies;
-            sum.leads_waiting |= shard_leads(s, g->id);
+            sum.wants_renewal |= shard_leads(s, g->id);
         }
     }
     all->groups = sum;
@@ -272,13 +298,13 @@ void startup_wait_turn(struct shard *s)
         review(s);
 }
 
-static unsigned add_row(struct buf *body, uint32_t row, bool wanted)
+static unsigned add_row(struct buf *body, uint32_t row, uint64_t value)
 {
-    if (wanted) {
-        buf_u32(body, row);
-        buf_u64(body, 0);
-    }
-    return wanted;
+    if (!value)
+        return 0;
+    buf_u32(body, row);
+    buf_u64(body, value);
+    return 1;
 }
 
 unsigned startup_wait_gossip(const struct shard *s, struct buf *body)
@@ -288,36 +314,55 @@ unsigned startup_wait_gossip(const struct shard *s, struct buf *body)
 
     if (!map_startup_wait(s->map))
         return 0;
-    n = add_row(body, GOSSIP_STALLED, disk_is_stalled(s));
-    n += add_row(body, GOSSIP_WAITS, g->leads_waiting);
+    n = add_row(body, GOSSIP_STALLED, stalled_ms(s));
+    n += add_row(body, GOSSIP_WAITS, g->wants_renewal);
     return n + add_row(body, GOSSIP_STARTED,
                        s->map->level < LEVEL_OF_SERVING_PEERS && g->checked &&
                            !g->waiting);
 }
 
-void startup_wait_on_gossip(struct shard *s, struct peer *p, struct reader rows)
+void startup_wait_on_gossip(struct shard *s, struct peer *p, uint64_t wall_ms,
+                            struct reader rows)
 {
     struct startup_wait *all = &s->jobs->startup;
     const instant valid_until = instant_add(s->now, MS(ROW_VALID_MS));
-    bool stalled = false;
+    instant worked = sent_at(s, p, wall_ms);
 
     while (reader_left(&rows)) {
         const uint32_t row = reader_u32(&rows);
+        const uint64_t value = reader_u64(&rows);
         struct group_wait *w = wait_of(s, row);
 
-        reader_u64(&rows);
         if (w)
             w->led = s->now;
-        stalled |= row == GOSSIP_STALLED;
+        if (row == GOSSIP_STALLED)
+            worked = backdate(worked, value);
         if (row == GOSSIP_WAITS)
             all->waits_until = valid_until;
         /* It cannot be asked, and a rolling upgrade must not wait. */
         if (row == GOSSIP_STARTED && p->level < LEVEL_OF_SERVING_PEERS)
             all->started_until = valid_until;
     }
-    if (!stalled)
-        p->worked = s->now;
+    p->worked.ms = MAX_OF(p->worked.ms, worked.ms);
     all->stale |= all->groups.down_blocks;
+}
+
+/* Returns true if the agent has just looked on behalf of a peer whose clock has
+ * this offset. Otherwise requests that, for as long as the peer asks. */
+static bool await_renewal(const struct shard *s, struct group_wait *w,
+                          int64_t offset)
+{
+    const bool covered = offset < w->asked_offset + OUTAGE_MS;
+
+    if (covered && !instant_reached(s->now, w->answers_until))
+        return true;
+    if (!covered || instant_reached(s->now, w->asked_until)) {
+        w->asked_offset = offset;
+        w->first_renewal_ms = 0;
+        w->answers_until = (instant){0};
+    }
+    w->asked_until = instant_add(s->now, MS(ROW_VALID_MS));
+    return false;
 }
 
 bool startup_wait_on_item(struct shard *s, struct peer *p, enum item_type type,
@@ -327,7 +372,7 @@ bool startup_wait_on_item(struct shard *s, struct peer *p, enum item_type type,
     const uint32_t group = reader_u32(&in);
     const uint64_t since_ms = reader_u64(&in);
     const uint64_t wall_ms = reader_u64(&in);
-    const struct group_wait *w = wait_of(s, group);
+    struct group_wait *w = wait_of(s, group);
 
     if (body.size != ITEM_BYTES)
         return false;
@@ -338,10 +383,12 @@ bool startup_wait_on_item(struct shard *s, struct peer *p, enum item_type type,
             end_wait(s, group, "peer");
         return true;
     }
+    if ((w->state != WAIT_CHECKED && !PLANTED(ANY_PEER_ENDS_WAIT)) ||
+        !knows_voters(s, map_group_find(s->map, group)))
+        return true;
     /* If our wall clock is behind, we may have been paused with the sender. */
-    if ((w->state == WAIT_CHECKED || PLANTED(ANY_PEER_ENDS_WAIT)) &&
-        knows_voters(s, map_group_find(s->map, group)) &&
-        wall_ms < s->timekeeper.wall_ms + OUTAGE_MS)
+    if (wall_ms < s->timekeeper.wall_ms + OUTAGE_MS ||
+        (shard_leads(s, group) && await_renewal(s, w, offset_of(s, wall_ms))))
         peers_tell(p, ITEM_SERVED, body);
     return true;
 }
@@ -354,10 +401,19 @@ void startup_wait_on_renewal(struct shard *s, struct replica *r,
     struct group_wait *w = wait_of(s, r->group);
     uint64_t now_ms;
 
-    if (!w || w->state != WAIT_WAITING)
+    if (!w ||
+        (w->state != WAIT_WAITING && instant_reached(s->now, w->asked_until)))
         return;
-    if (!w->first_renewal_ms && timekeeper_stamp(s, r, &now_ms))
-        w->first_renewal_ms = MAX_OF(now_ms, r->applied_clock_ms + 1);
-    else if (w->first_renewal_ms && from_ms >= w->first_renewal_ms)
+    if (!w->first_renewal_ms) {
+        if (timekeeper_stamp(s, r, &now_ms))
+            w->first_renewal_ms = MAX_OF(now_ms, r->applied_clock_ms + 1);
+        return;
+    }
+    if (from_ms < w->first_renewal_ms)
+        return;
+    if (w->state == WAIT_WAITING)
         end_wait(s, r->group, "agent");
+    else
+        w->answers_until = instant_add(s->now, MS(ROW_VALID_MS));
+    w->asked_until = (instant){0};
 }

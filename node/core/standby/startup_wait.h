@@ -10,9 +10,13 @@
  * The wait ends with a renewal that the agent prepared during it, when the time
  * is up, or when a peer confirms that the group is CHECKED there. Peers are
  * asked, because an announcement may have been queued since before the outage.
+ * A peer cannot confirm a wall clock jump that it has not seen. The leader then
+ * requests a renewal, keeps serving, and answers once it has come.
  *
  * New writes get UNAVAILABLE, which clients retry as they did during the
  * outage. Those that were in progress get UNKNOWN.
+ *
+ * GOSSIP_STALLED has the stall's length in ms. GOSSIP_WAITS requests a renewal.
  *
  *   SERVED_ASK  u32 group | u64 `since` | u64 wall clock if `jumped`, or 0
  *   SERVED      the same bytes; a refusal is not sent */
@@ -35,6 +39,10 @@ struct group_wait {
     instant until; /* it is down from then on, without further signs of life */
     instant ask_at;
     uint64_t first_renewal_ms; /* the group clock; see startup_wait.c */
+    /* At a leader that is asked by peers whose wall clocks are ahead: */
+    int64_t asked_offset;  /* of those clocks */
+    instant asked_until;   /* it wants a renewal for them */
+    instant answers_until; /* it has got one */
 };
 
 struct startup_wait {
@@ -47,7 +55,7 @@ struct startup_wait {
     struct wait_summary {
         bool waiting, checked;            /* some group is in that state */
         bool down_blocks, waiting_blocks; /* and the wait applies to it */
-        bool leads_waiting;
+        bool wants_renewal;               /* of a group that is led here */
     } groups;
 };
 
@@ -74,8 +82,8 @@ void startup_wait_before(struct shard *s, const struct event *e);
 void startup_wait_turn(struct shard *s);
 /* Call when the map or a replica's role has changed. */
 void startup_wait_wake(struct shard *s);
-/* `rows` are all the rows of a GOSSIP. */
-void startup_wait_on_gossip(struct shard *s, struct peer *p,
+/* `rows` are all the rows of a GOSSIP. Call before timekeeper_on_clock(). */
+void startup_wait_on_gossip(struct shard *s, struct peer *p, uint64_t wall_ms,
                             struct reader rows);
 /* Handles SERVED_ASK and SERVED. Returns false if the item is malformed. */
 bool startup_wait_on_item(struct shard *s, struct peer *p, enum item_type type,

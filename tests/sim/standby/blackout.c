@@ -6,7 +6,7 @@
 #include "tests/sim/faults/outage.h"
 
 enum {
-    /* Clocks drift, and a stalled disk is noticed after a second. */
+    /* Clocks drift, and messages are delayed. */
     OUTAGE_MS = STANDBY_QUIET_MARGIN_MS + 2500,
     WATCH_MS = 4000,
     AGENT_MS = 10000, /* far below the limit of the wait */

@@ -89,6 +89,38 @@ FIXTURE_TEST(every_long_loss_of_the_majority_waits)
     }
 }
 
+FIXTURE_TEST(a_hung_disk_counts_from_its_first_write)
+{
+    start(trial_three());
+    ask((struct archive_request){ARCHIVE_START, .interval_ms = 100});
+    for (unsigned i = 0; i < 2; i++) {
+        outage(OUTAGE_HUNG_DISK, i ? 7 : 3, 2500);
+        must_serve();
+        outage(OUTAGE_HUNG_DISK, i ? 7 : 3, 4400);
+        must_wait_for_agent();
+    }
+}
+
+FIXTURE_TEST(queued_gossip_counts_from_when_it_was_sent)
+{
+    start(trial_three());
+    for (unsigned i = 0; i < 3; i++) {
+        strike(OUTAGE_FROZEN, 1u << i, 3000);
+        trial_run(&t, 600);
+        outage(OUTAGE_FROZEN, 7 ^ 1u << i, LONG_MS);
+        must_wait_for_agent();
+    }
+}
+
+FIXTURE_TEST(clocks_that_step_back_cause_no_wait)
+{
+    start(trial_three());
+    for (unsigned i = 0; i < 3; i++)
+        cluster_skew(&t.c.nodes[i], -9000);
+    outage(OUTAGE_CRASH, 1u << trial_elect(&t, 1)->place, LONG_MS);
+    must_serve();
+}
+
 FIXTURE_TEST(a_cluster_without_a_standby_never_waits)
 {
     start_alone(trial_three());
@@ -200,6 +232,37 @@ FIXTURE_TEST(the_wall_clock_shows_a_hidden_pause)
         trial_run(&t, 1000);
     }
     must_wait_for_agent();
+}
+
+/* Of three nodes, at least one leads neither group. */
+FIXTURE_TEST(the_agent_ends_the_wait_of_one_node_whose_clock_is_ahead)
+{
+    struct cluster_options o = trial_three();
+
+    o.loops = 2;
+    start(o);
+    for (struct sim_node *n = t.c.nodes; n < t.c.nodes + 3; n++) {
+        const struct shard *meta = trial_elect(&t, 0)->loops[0].shard;
+        const uint64_t reading = renew(1, 0);
+
+        cluster_skew(n, 5000);
+        trial_run(&t, 1500);
+        renew(1, reading);
+        renew(1, reading);
+        renew(2, renew(2, 0));
+        trial_run(&t, 2000);
+        assert_true(
+            startup_wait_blocks(n->loops[0].shard, cluster_clock(&t.c, n)));
+        assert_true(startup_wait_needs_agent(meta));
+        if (trial_elect(&t, 1) != n)
+            assert_int_equal(write_to(1), STATUS_OK);
+        renew(1, renew(1, 0));
+        trial_run(&t, 600);
+        must_serve();
+        cluster_skew(n, 0);
+        trial_run(&t, 2000);
+        assert_false(startup_wait_needs_agent(meta));
+    }
 }
 
 FIXTURE_TEST(a_look_from_before_the_outage_ends_no_wait)
