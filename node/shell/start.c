@@ -527,6 +527,25 @@ static enum status finish_installs(struct starting *s)
     return any ? disk_settle(n, false) : STATUS_OK;
 }
 
+/* The saved map can be older than the meta group's store, for example after a
+ * full disk, and there may be no other node to send the newer one. */
+static void adopt_stored_map(struct loop *l, const struct found *f)
+{
+    struct cluster_map *map;
+    struct effect *e;
+
+    if (f->group || !f->readable || f->broken || l->refused ||
+        map_decode(f->map.bytes, &map))
+        return;
+    if (map->epoch <= l->node->dir.map->epoch) {
+        map_free(map);
+        return;
+    }
+    e = effects_add(&l->fx, EFFECT_MAP_SAVE, 0);
+    e->map_save.map = map;
+    e->map_save.give = true;
+}
+
 static enum status make_shards(struct starting *s, char *error)
 {
     struct node *n = s->n;
@@ -546,6 +565,7 @@ static enum status make_shards(struct starting *s, char *error)
         if (!runs(f))
             continue;
         add_replica(loop_of(n, f->group), f, false);
+        adopt_stored_map(loop_of(n, f->group), f);
         replicas_salvaged(n, f->group, f->salvage);
         f->salvage = NULL;
     }
