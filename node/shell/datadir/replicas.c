@@ -208,10 +208,16 @@ static void remove_done(uv_work_t *w, int canceled)
     free(j);
 }
 
-static void remove_files(struct node *n, struct held *h)
+static bool is_discarded(const struct node *n, const struct held *h)
 {
     const struct placed p = {.group = h->group, .replica = h->replica,
                              .epoch = h->epoch};
+
+    return !h->sound && placement_was_discarded(n->dir.map, &p);
+}
+
+static void remove_files(struct node *n, struct held *h)
+{
     struct remove_job *j = xcalloc(1, sizeof *j);
 
     j->work.data = j;
@@ -219,7 +225,7 @@ static void remove_files(struct node *n, struct held *h)
     j->group = h->group;
     j->store = h->store;
     j->closed = h->closed;
-    j->discarded = !h->sound && placement_was_discarded(n->dir.map, &p);
+    j->discarded = is_discarded(n, h);
     j->keep = !j->discarded && placement_lacks(n->dir.map, h->group);
     h->store = NULL;
     h->step = STEP_REMOVING;
@@ -233,9 +239,12 @@ static void forget(struct node *n, struct held *h)
 
     h->step = STEP_FORGETTING;
     n->replicas->awaits = true;
-    h->ticket = wal_group(n->journal.wal, h->group, &unused)
-                    ? wal_forget(n->journal.wal, h->group, node_now_us())
-                    : 0;
+    h->ticket = 0;
+    if (wal_group(n->journal.wal, h->group, &unused)) {
+        if (is_discarded(n, h))
+            salvage_files_link_log(n, h->group);
+        h->ticket = wal_forget(n->journal.wal, h->group, node_now_us());
+    }
     FAILPOINT_PASS(REPLICA_FORGET_AFTER);
 }
 
@@ -408,9 +417,11 @@ static void write_new_id(struct node *n, struct held *h)
 {
     enum status st;
 
-    if (h->salvage)
+    if (h->salvage) {
+        salvage_files_link_log(n, h->group);
         h->ticket =
             wal_salvage_restore(n->journal.wal, h->salvage, node_now_us());
+    }
     drop_salvage(h);
     if (h->ticket > wal_durable(n->journal.wal)) {
         n->replicas->retry = true;

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "node/shell/node.h"
@@ -34,21 +35,46 @@ bool salvage_files_exist(const struct node *n, uint32_t group)
 }
 
 /* walfiles_open() never recycles a segment that has another name. */
-static void link_segments(const struct node *n, const struct wal_recovered *log,
-                          const char *dir)
+static void link_segment(const struct node *n, uint64_t id, const char *dir)
 {
     char from[PATH_SIZE], to[PATH_SIZE + 32];
 
+    snprintf(from, sizeof from, "%s/wal/%016" PRIx64 ".seg", n->dir.path, id);
+    snprintf(to, sizeof to, "%s/%016" PRIx64 ".seg", dir, id);
+    if (link(from, to) && errno != ENOENT && errno != EEXIST)
+        log_warn("damaged_data_not_kept", "path=%s error=\"%s\"", from,
+                 errno_text());
+}
+
+static void link_segments(const struct node *n, const struct wal_recovered *log,
+                          const char *dir)
+{
     if (!log->n_damage || log->damage[0].kind == WAL_DAMAGE_TORN)
         return;
-    for (uint64_t id = log->damage[0].segment; id <= log->last_segment; id++) {
-        snprintf(from, sizeof from, "%s/wal/%016" PRIx64 ".seg", n->dir.path,
-                 id);
-        snprintf(to, sizeof to, "%s/%016" PRIx64 ".seg", dir, id);
-        if (link(from, to) && errno != ENOENT && errno != EEXIST)
-            log_warn("damaged_data_not_kept", "path=%s error=\"%s\"", from,
-                     errno_text());
+    for (uint64_t id = log->damage[0].segment; id <= log->last_segment; id++)
+        link_segment(n, id, dir);
+}
+
+void salvage_files_link_log(const struct node *n, uint32_t group)
+{
+    char dir[PATH_SIZE], wal[PATH_SIZE], *end;
+    uv_fs_t list;
+    uv_dirent_t e;
+    bool ok;
+
+    snprintf(wal, sizeof wal, "%s/wal", n->dir.path);
+    path_of(n, group, folder, dir);
+    ok = uv_fs_scandir(NULL, &list, wal, 0, NULL) >= 0 && !dir_make(dir);
+    while (ok && !uv_fs_scandir_next(&list, &e)) {
+        uint64_t id = strtoull(e.name, &end, 16);
+        if (strcmp(end, ".seg") != 0)
+            continue;
+        link_segment(n, id, dir);
+        wal_mark_damaged(n->journal.wal, id);
     }
+    uv_fs_req_cleanup(&list);
+    if (!ok || dir_sync(dir))
+        log_warn("damaged_data_not_kept", "path=%s", wal);
 }
 
 enum status salvage_files_save(const struct node *n,

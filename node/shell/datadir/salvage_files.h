@@ -5,8 +5,8 @@
  *
  *   entries  sealed (datadir.h) with "COATSA": u64 replica ID | the encoded
  *            salvage (raft/wal/salvage.h)
- *   *.seg    hard links to the segments from the first damaged one on. Only
- *            people read them
+ *   *.seg    hard links to the segments from the first damaged one on; a
+ *            recovery adds the others. Only people read them
  *
  * All functions block on the disk. Failures are logged. */
 #ifndef NODE_SHELL_DATADIR_SALVAGE_FILES_H
@@ -26,6 +26,10 @@ MUST_CHECK enum status salvage_files_save(const struct node *n,
                                           const struct wal_recovered *log,
                                           uint64_t replica,
                                           struct wal_salvage *s);
+
+/* Links all segments into groups/N/salvage, and keeps them from being recycled.
+ * Call on the main loop, before a recovery discards the group's entries. */
+void salvage_files_link_log(const struct node *n, uint32_t group);
 
 /* Renames groups/N/salvage, or with `store` all of groups/N, to
  * groups/N.damaged-TIME, which only the operator deletes. Returns false if the
