@@ -163,6 +163,8 @@ enum status store_open(struct store_env *env,
         return status;
     o = store_env_open_options(env);
     rocksdb_options_set_create_if_missing(o, create);
+    if (options->no_compaction)
+        rocksdb_options_set_disable_auto_compactions(o, 1);
     family_options[0] = o;
     /* The thread that RocksDB makes here wakes for each store, again and again,
      * to flush a log that has nothing: let it do that for many at once. */
@@ -183,6 +185,7 @@ enum status store_open(struct store_env *env,
     s->cf = cf;
     s->dir = xstrdup(options->dir);
     s->tag = options->tag;
+    s->no_compaction = options->no_compaction;
     s->active = table_new();
     s->rows = row_cache_new(&env->rows, env->row_seed ^ options->tag);
     s->pages = page_cache_new(&env->rows, env->row_seed);

@@ -58,6 +58,7 @@ enum store_mode {
 struct store_options {
     const char *dir;      /* copied; its parent directory exists */
     enum store_mode mode;
+    bool no_compaction;   /* for a damaged store: its tables only accumulate */
     uint64_t tag;         /* names the store in store_env_stats and logs: the
                            * group's id */
     void (*on_closed)(void *arg); /* may be NULL; called once, on the thread

@@ -19,6 +19,11 @@ bool store_is_halted(struct store *s)
     return store_background_status(s) == STATUS_IO_ERROR;
 }
 
+bool store_cannot_compact(struct store *s)
+{
+    return s->no_compaction || store_background_status(s) == STATUS_CORRUPT;
+}
+
 enum status store_checkpoint(struct store *s, const char *dir, char *error,
                              size_t error_size)
 {

@@ -10,6 +10,9 @@
 /* Has a compaction met an error that is neither damage nor a full disk? Then
  * flushes and checkpoints fail until the store is opened again. */
 bool store_is_halted(struct store *s);
+/* Returns true if a compaction has reached damage, now or before the store was
+ * reopened. It can then flush only if it is opened with `no_compaction`. */
+bool store_cannot_compact(struct store *s);
 
 /* Flush and link all live files into the new directory `dir` (same file
  * system; must not exist; its parent must). The copy is synced and holds the

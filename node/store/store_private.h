@@ -142,6 +142,7 @@ struct store {
     rocksdb_column_family_handle_t *cf;
     char *dir;
     uint64_t tag;
+    bool no_compaction;
     void (*on_closed)(void *arg);
     void *arg;
     atomic_uint refs;

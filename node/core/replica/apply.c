@@ -628,7 +628,10 @@ void apply_on_applied(struct shard *s, const struct event *e,
         return;
     case STATUS_CORRUPT:
         r->apply.state = APPLY_IDLE;
-        replica_stop(s, r, REPLICA_QUARANTINED, "the store is damaged", fx);
+        if (!r->reopens && replica_tolerates(s, r, STATUS_CORRUPT))
+            replica_unwritable(s, r, fx); /* reopens it without compactions */
+        else
+            replica_stop(s, r, REPLICA_QUARANTINED, "the store is damaged", fx);
         return;
     case STATUS_STALLED:
     case STATUS_DISK_FULL:

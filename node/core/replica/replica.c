@@ -117,10 +117,26 @@ void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
     replica_publish_term(s, r);
 }
 
+/* Returns true if the group is known to have no majority without `r`. */
+static bool is_indispensable(const struct shard *s, const struct replica *r)
+{
+    const struct members *m = group_members(r->raft);
+    unsigned others = 0;
+
+    if (r->role != GROUP_LEADER)
+        return members_sole_voter(m, r->id);
+    for (unsigned i = 0; i < m->n; i++) {
+        uint64_t id = m->v[i].replica;
+        instant heard = id == r->id ? (instant){0} : group_heard(r->raft, id);
+        others += members_is_voter(m, id) && heard.ms &&
+                  s->now.ms < heard.ms + 2 * s->o.election.ms;
+    }
+    return others <= members_voters(m) / 2;
+}
+
 bool replica_tolerates(const struct shard *s, struct replica *r, enum status st)
 {
-    if (st != STATUS_CORRUPT || !r->raft ||
-        !members_sole_voter(group_members(r->raft), r->id))
+    if (st != STATUS_CORRUPT || !r->raft || !is_indispensable(s, r))
         return false;
     if (!replica_has_bad_block(r))
         snapshots_found_damage(s, r);
@@ -727,8 +743,11 @@ void replica_on_flushed(struct shard *s, const struct event *e,
         r->store_bytes = e->flushed.bytes;
     if (e->flushed.status != STATUS_OK)
         r->flush_again = instant_add(s->now, MS(FLUSH_AGAIN_MS));
-    if (r->raft && r->mode == REPLICA_SERVING)
+    if (r->raft && r->mode == REPLICA_SERVING) {
         note_flush(r, e->flushed.status);
+        if (!r->reopens && replica_tolerates(s, r, e->flushed.status))
+            replica_unwritable(s, r, fx); /* reopens it without compactions */
+    }
     if (rests(r))
         r->flushed = MAX_OF(r->flushed, MIN_OF(e->flushed.index, r->applied));
     if (!r->raft || e->flushed.index <= r->flushed)

@@ -464,6 +464,8 @@ static void store_failed(struct shard *s, const struct read *x, enum status st,
     struct replica *r = shard_find(s, x->group);
 
     if (r && r->id == x->replica && replica_tolerates(s, r, st)) {
+        if (!members_sole_voter(group_members(r->raft), r->id))
+            st = STATUS_UNAVAILABLE; /* another replica may have the block */
         replies_refuse(s, x->from, x->op, x->group, st, fx);
         return;
     }

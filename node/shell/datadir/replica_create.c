@@ -37,8 +37,8 @@ static void make(uv_work_t *w)
 
     b->status = stores_create(b->n, b->group, &b->first, b->error);
     if (b->status == STATUS_OK)
-        b->status = stores_open_apart(b->n, b->group, install_id, &b->store,
-                                      b->error);
+        b->status = stores_open_apart(b->n, b->group, false, install_id,
+                                      &b->store, b->error);
 }
 
 static void run_begin(struct loop *to, struct post *p)

@@ -6,6 +6,7 @@
 #include "node/shell/node.h"
 #include "node/shell/store/stores.h"
 #include "node/store/store.h"
+#include "node/store/store_files.h"
 #include "node/store/store_view.h"
 #include "proto/base/log.h"
 
@@ -16,6 +17,7 @@ struct reopening {
     reopen_done *done;
     struct store *old, *opened;
     bool closed;  /* `old` is closed, but may still have readers */
+    bool damaged; /* a compaction would only fail again */
     bool working; /* while set, a worker owns the other fields */
     enum status status;
 };
@@ -25,8 +27,8 @@ static void open_store(struct reopening *r)
     uint8_t install_id[WAL_INSTALL_ID_BYTES];
     char error[DATADIR_ERROR_SIZE] = "";
 
-    r->status = stores_open_apart(r->l->node, r->group, install_id, &r->opened,
-                                  error);
+    r->status = stores_open_apart(r->l->node, r->group, r->damaged, install_id,
+                                  &r->opened, error);
     if (r->status != STATUS_OK)
         log_error("store_refused", "group=%u error=\"%s\"", r->group, error);
 }
@@ -38,6 +40,10 @@ static void work(uv_work_t *w)
     if (r->old && !r->closed && store_flush_wait(r->old) != STATUS_OK)
         log_warn("store_not_flushed",
                  "group=%u why=\"the remaining data is in the log\"", r->group);
+    if (r->old && !r->closed && store_cannot_compact(r->old)) {
+        log_error("compactions_disabled", "group=%u", r->group);
+        r->damaged = true;
+    }
     if (store_close_last(&r->old, &r->closed))
         open_store(r);
 }

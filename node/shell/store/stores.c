@@ -190,11 +190,12 @@ bool stores_rebuild_current(const struct node *n, uint32_t group,
 }
 
 enum status stores_open_apart(struct node *n, uint32_t group,
-                              uint8_t *install_id, struct store **out,
-                              char *error)
+                              bool no_compaction, uint8_t *install_id,
+                              struct store **out, char *error)
 {
     char path[STORES_PATH_SIZE];
-    struct store_options o = {.dir = path, .mode = STORE_OPEN, .tag = group};
+    struct store_options o = {.dir = path, .mode = STORE_OPEN, .tag = group,
+                              .no_compaction = no_compaction};
     enum status st = stores_current(n, group, path, install_id);
 
     if (st != STATUS_OK) {
@@ -213,7 +214,7 @@ enum status stores_open(struct loop *l, uint32_t group, uint8_t *install_id,
 {
     struct store *store;
     enum status st =
-        stores_open_apart(l->node, group, install_id, &store, error);
+        stores_open_apart(l->node, group, false, install_id, &store, error);
 
     if (st == STATUS_OK)
         stores_replace(l, group, store);

@@ -25,6 +25,7 @@ MUST_CHECK enum status stores_open(struct loop *l, uint32_t group,
                                    uint8_t *install_id, char *error);
 /* Like stores_open(), but gives the store to the caller. Any thread. */
 MUST_CHECK enum status stores_open_apart(struct node *n, uint32_t group,
+                                         bool no_compaction,
                                          uint8_t *install_id,
                                          struct store **out, char *error);
 /* Creates a group's first store with the records in `set`, then flushes and

@@ -233,7 +233,7 @@ static void start(struct store *s)
 
 enum status store_flush_begin(struct store *s)
 {
-    unsigned tables = store_tables_l0(s);
+    unsigned tables = s->no_compaction ? 0 : store_tables_l0(s);
     bool too_many = tables >= s->env->options.stall_tables;
     enum status status = STATUS_OK;
 

@@ -36,13 +36,14 @@ void store_measure(struct store *s)
             store_property(s, "rocksdb.estimate-pending-compaction-bytes"),
         .file_bytes = store_property(s, "rocksdb.live-sst-files-size")};
     uint64_t before = atomic_exchange(&s->load.file_bytes, b.file_bytes);
-    unsigned pressure = pressure_of_backlog(&b);
+    unsigned pressure = s->no_compaction ? 0 : pressure_of_backlog(&b);
 
     if (pressure && store_background_status(s) != STATUS_OK)
         pressure = 0;
     atomic_fetch_add(&s->env->load.file_bytes, b.file_bytes - before);
     atomic_store(&s->load.pressure, pressure);
-    atomic_store(&s->load.in_debt, b.debt_bytes || pressure);
+    atomic_store(&s->load.in_debt,
+                 !s->no_compaction && (b.debt_bytes || pressure));
     atomic_store(&s->load.measured_ms, store_now_ms());
 }
 

@@ -302,7 +302,8 @@ static void *thread_main(void *arg)
         usleep(WAIT_US);
     }
     began = store_now_ms();
-    compact(s);
+    if (!s->no_compaction)
+        compact(s);
     if (has_deletes(r->working.deleted, 1)) {
         atomic_store(&r->took_ms, store_now_ms() - began);
         atomic_store(&r->ended_ms, store_now_ms());

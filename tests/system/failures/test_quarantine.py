@@ -8,8 +8,7 @@ import shutil
 import struct
 
 from cluster import Cluster, expect, wait_until
-from failures.test_damage import flip_bytes_in_tables
-from failures.test_recover import report_of, wait_in_step
+from failures.test_recover import damage_store, report_of, wait_in_step
 from harness import test
 from membership.test_moves import ask
 from wire import crc32c
@@ -30,7 +29,7 @@ def version(c, key):
 
 
 def files(node, pattern):
-    return glob.glob(os.path.join(node.data, pattern))
+    return glob.glob(os.path.join(node.data, pattern), recursive=True)
 
 
 def damage(node, text, pattern="wal/*.seg"):
@@ -57,6 +56,18 @@ def recover(c, *more):
     done = c.cli("recover", "--force", *more, seconds=150)
     expect(done.code == 0, done.text + done.err)
     return done.text
+
+
+def wait_status(c, text):
+    wait_until(lambda: text in c.cli("status").text, 20, f"status says {text}")
+
+
+def wait_kept(node, text):
+    def has(path):
+        with open(path, "rb") as f:
+            return text in f.read(1 << 22)
+    wait_until(lambda: any(map(has, files(node, "*/*.damaged-*/**/*.seg"))),
+               10, f"a segment with {text} is kept")
 
 
 def wait_rebuilt(c):
@@ -169,12 +180,17 @@ def truncate_log(node):
         os.truncate(path, 4096)
 
 
-def mark_as_differing(node):
-    with open(f"{node.data}/groups/1/replica", "r+b") as f:
+def reseal(node, name, change):
+    """Changes a small file of group 1, and keeps its checksum valid."""
+    with open(f"{node.data}/groups/1/{name}", "r+b") as f:
         old = f.read()
-        body = old[12:28] + struct.pack("<Q", 1)
+        body = change(old[12:])
         f.seek(8)
         f.write(struct.pack("<I", crc32c(old[:8] + body)) + body)
+
+
+def mark_as_differing(node):
+    reseal(node, "replica", lambda old: old[:16] + struct.pack("<Q", 1))
 
 
 def bring_back_an_old_log(node):
@@ -232,23 +248,28 @@ def a_store_that_cannot_be_opened_costs_only_itself():
             must_have(new, range(20))
 
 
+def damage_a_block(c):
+    """Fills node 1's store. Returns all keys, and the unreadable ones."""
+    node, keys = c.nodes[1], [f"k{i:02}" for i in range(40)]
+    for key in keys:
+        c.set(key, os.urandom(3000))
+    damage_store(node)
+    c.wait_leader(1)
+    bad = []
+    for key in keys:
+        if c.cli("get", key).code:
+            bad.append(key)
+        expect("replica_stopped" not in node.said(), "a read stops it")
+    expect(0 < len(bad) < 10, f"unreadable: {bad}")
+    return keys, bad
+
+
 @test(full=True)
 def a_damaged_block_of_the_only_store_costs_only_its_keys():
     """Breaks if reading or changing such a key takes all others away."""
     with Cluster(nodes=1, groups=1) as c:
-        node, keys = c.nodes[1], [f"k{i}" for i in range(40)]
-        for key in keys:
-            c.set(key, os.urandom(3000))
-        expect(node.stop() == 0, "it stops")
-        flip_bytes_in_tables(node, most=1)
-        node.start().wait_ready()
-        c.wait_leader(1)
-        bad = []
-        for key in keys:
-            if c.cli("get", key).code:
-                bad.append(key)
-            expect("replica_stopped" not in node.said(), "a read stops it")
-        expect(0 < len(bad) < 10, f"unreadable: {bad}")
+        node = c.nodes[1]
+        keys, bad = damage_a_block(c)
         c.cli("--timeout", "1000", "run", "APPEND", bad[0], "x")
         entry = wait_until(lambda: re.search(
             r"entry (\d+) \(see --skip-entry", c.cli("status").text), 30,
@@ -258,3 +279,217 @@ def a_damaged_block_of_the_only_store_costs_only_its_keys():
         node.start().wait_ready()
         expect(all(c.get(key) for key in keys if key not in bad), "the others")
         c.set("new", b"1")
+
+
+@test(full=True)
+def the_only_store_outlives_a_compaction_of_its_damaged_block():
+    """Breaks if writes stop it, or if its other keys cannot be copied out. This
+    build flushes often, so more tables accumulate than normally stall it."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        node.daemon = "coatcheckd_failpoints"
+        keys, bad = damage_a_block(c)
+        for count in (100, 10):
+            for i in range(count):
+                c.set(f"z{i}", bytes(600_000))
+            expect("compactions_disabled" in node.said(), "one has failed")
+            c.kill_all_and_start()
+        wait_status(c, "damaged block")
+        before = next(k for k in reversed(keys)
+                      if not c.cli("count", "--to", k).code)
+        after = next(k for k in keys if not c.cli("count", "--from", k).code)
+        dump = os.path.join(c.folder, "dump")
+        with Cluster(nodes=1, groups=1) as new:
+            for part in (("--to", before), ("--from", after, "--to", "z")):
+                ask(c, "dump", dump, *part)
+                ask(new, "load", dump)
+            for key in keys[keys.index(before):keys.index(after)]:
+                if not (done := c.cli("-o", "raw", "get", key)).code:
+                    new.set(key, done.out)
+            saved = ask(new, "scan", "--keys").split()
+        expect(set(keys) - set(saved) == set(bad), f"{saved} without {bad}")
+
+
+@test(full=True)
+def reading_a_copied_block_does_not_cost_the_majority():
+    """Breaks if a client's retries quarantine one leader after another."""
+    with Cluster(groups=1) as c:
+        keys = [f"k{i:02}" for i in range(40)]
+        for key in keys:
+            c.set(key, os.urandom(3000) + f"{key}!".encode())
+        wait_in_step(c)
+        for node in c.nodes.values():
+            expect(node.stop() == 0, "it stops")
+            damage(node, b"k20!", "groups/1/store-*/*.sst")
+        c.kill_all_and_start()
+        c.wait_leader(1)
+        expect(c.cli("--timeout", "6000", "get", "k20").code, "it is damaged")
+        expect(c.get("k05"), "the others are served")
+        c.set("new", b"1")
+
+
+@test(full=True)
+def the_log_of_an_unusable_store_is_kept():
+    """Breaks if a recovery discards the only copy of acknowledged writes."""
+    for name, reason in (("MANIFEST-*", "cannot be opened"),
+                         ("*.sst", "records are missing or damaged")):
+        with Cluster(nodes=1, groups=2) as c:
+            node = c.nodes[1]
+            write(c, range(20))
+            node.kill()
+            for path in files(node, f"groups/1/store-0/{name}"):
+                with open(path, "r+b") as f:
+                    os.pwrite(f.fileno(), bytes([f.read(11)[10] ^ 1]), 10)
+            node.start().wait_ready()
+            wait_status(c, reason)
+            expect("group 1 is gone" in recover(c), "the loss is told")
+            for i in range(20):
+                wait_kept(node, b"value %02d" % i)
+            write(c, range(20))
+            must_have(c, range(20))
+
+
+@test(full=True)
+def the_log_of_a_replica_that_is_passed_over_is_kept():
+    """Breaks if only a start preserves a quarantined replica's entries."""
+    with Cluster(groups=1) as c:
+        for i in range(40):
+            c.set(f"k{i}", os.urandom(3000))
+        ask(c, "pause")
+        wait_in_step(c)
+        damage_store(c.nodes[1])
+        c.set("new", b"not flushed")
+        wait_in_step(c)
+        wait_until(lambda: c.cli("--timeout", "1000", "scan", "--stale",
+                                 endpoint=1) and
+                   "replica_stopped" in c.nodes[1].said(), 30, "it stops")
+        c.nodes.pop(3).kill()
+        wait_until(lambda: not c.cli("recover", "--force", "--lost", "3",
+                                     "--prefer", "sound").code, 20,
+                   "the group is known to have no leader")
+        wait_kept(c.nodes[1], b"not flushed")
+
+
+def copy_over(source, target):
+    shutil.rmtree(target, ignore_errors=True)
+    shutil.copytree(source, target)
+
+
+@test(full=True)
+def a_store_that_is_older_than_its_log_continues():
+    """Breaks if a store from before a reset of the log has no way out, or if
+    the entries that do not continue it are discarded."""
+    for install, reason in ((0, "gap between"), (1, "older than its log")):
+        with Cluster(nodes=1, groups=1) as c:
+            node = c.nodes[1]
+            store, old = f"{node.data}/groups/1/store-0", f"{c.folder}/old"
+            write(c, range(3))
+            expect(node.stop() == 0, "it stops")
+            copy_over(store, old)
+            node.start().wait_ready()
+            write(c, [3])
+            expect(node.stop() == 0, "it stops")
+            mark_as_differing(node)
+            node.start().wait_ready()
+            recover(c)  # resets the log, as a snapshot does
+            write(c, [4])
+            issued = version(c, "k4")
+            expect(node.stop() == 0, "it stops")
+            for path in files(node, "groups/*.damaged-*"):
+                shutil.rmtree(path)
+            copy_over(old, store)
+            if install:
+                reseal(node, "CURRENT", lambda body: b"\1" + body[1:])
+            node.start().wait_ready()
+            wait_status(c, reason)
+            recover(c)
+            write(c, [5])
+            expect(version(c, "k5") > issued, "versions rise")
+            c.kill_all_and_start()
+            keys = ask(c, "scan", "--keys").split()
+            expect({"k0", "k1", "k2", "k5"} <= set(keys), f"it has {keys}")
+            wait_kept(node, b"value 04")
+
+
+@test(full=True)
+def a_store_that_contradicts_its_log_continues():
+    """Breaks if a log with other terms has no way out, or is applied."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        expect(node.stop() == 0, "it stops")
+        copy_over(node.data, f"{c.folder}/start")
+        node.start().wait_ready()
+        write(c, range(10, 30))
+        node.kill()
+        os.rename(f"{node.data}/wal", f"{node.data}.wal")
+        copy_over(f"{c.folder}/start", node.data)
+        for i in range(2):
+            node.start().wait_ready()
+            write(c, [i])
+            expect(node.stop() == 0, "it stops")
+        bring_back_an_old_log(node)
+        node.start().wait_ready()
+        wait_status(c, "contradict each other")
+        recover(c)
+        write(c, [2])
+        c.kill_all_and_start()
+        must_have(c, range(3))
+
+
+@test(full=True)
+def a_log_that_becomes_unreadable_is_salvaged_by_a_restart():
+    """Breaks if its group is given up, or if the advice does not work."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        node.daemon = "coatcheckd_failpoints"
+        node.environment = {"COAT_FAILPOINT": "apply_before=error@30+"}
+        c.kill_all_and_start()
+        c.wait_leader(1)
+        for last in range(30):
+            c.cli("--timeout", "3000", "set", f"k{last}", f"value {last:02}")
+            if "replica_stopped" in node.said():
+                break
+        damage(node, b"value %02d" % last)  # which each reopening reads
+        wait_status(c, "its log cannot be read")
+        done = c.cli("recover", "--force")
+        expect(done.code and "restart that node" in done.err, done.err)
+        node.environment = {}
+        expect(node.stop() == 0, "it stops")
+        node.start().wait_ready()
+        recover(c)
+        must_have(c, range(last))
+
+
+@test(full=True)
+def an_outdated_map_costs_only_a_restart():
+    """Breaks if a replica that the saved map lacks is deleted or stays out."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        old = shutil.copy(f"{node.data}/map", c.folder)
+        ask(c, "group", "add", "--wait")
+        write(c, range(20))
+        expect(node.stop() == 0, "it stops")
+        for name in ("map", "copies/map"):
+            shutil.copy(old, f"{node.data}/{name}")
+        node.start().wait_ready()
+        wait_status(c, "out of date: restart the node")
+        expect(node.stop() == 0, "it stops")
+        node.start().wait_ready()
+        must_have(c, range(20))
+
+
+@test(full=True)
+def a_replica_starts_once_the_open_file_limit_is_raised():
+    """Breaks if a replica that was refused stays out of service."""
+    with Cluster(nodes=1, groups=1) as c:
+        node = c.nodes[1]
+        write(c, range(20))
+        node.prefix = ["prlimit", "--nofile=320"]  # enough for one more
+        c.kill_all_and_start()
+        ask(c, "group", "add", "2")
+        wait_status(c, "open files is too low")
+        expect(node.stop() == 0, "it stops")
+        node.prefix = []
+        node.start().wait_ready()
+        wait_rebuilt(c)
+        must_have(c, range(20))
