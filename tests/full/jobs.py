@@ -22,7 +22,7 @@ SEEDS = {  # options of sim_run
     "two-hours": "--seed 1 --hours 2",
     "across": "--across --seed 1 --seeds 60",
     "addresses": "--addresses --seed 1 --seeds 40",
-    "fault-coverage": "--coverage --seed 1 --seeds 300",
+    "fault-coverage": "--coverage --seed 1 --seeds 600",
     "grow-small": "--grow --nodes 9 --seed 2 --seeds 8",
     "types": "--types --seed 1 --seeds 80",
     "failing-stores":
