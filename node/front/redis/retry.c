@@ -18,6 +18,7 @@
 #include "node/core/request/readpath.h"
 #include "node/core/txn/progress.h"
 #include "node/front/redis/across.h"
+#include "node/front/redis/admin/share.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
@@ -492,6 +493,7 @@ void redis_leaders_changed(struct loop *l)
     redis_tracking_retry(d);
     redis_notify_tick(d);
     redis_broadcast_tick(d);
+    redis_share_update(d);
 }
 
 /* ---- what comes back ---- */

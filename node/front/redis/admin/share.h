@@ -19,7 +19,7 @@
 
 enum { SHARE_SETTLE_MS = 30000, SHARE_LEADER_MS = 10000, SHARE_TAGS = 1024 };
 
-/* Observes the map and the leaders. Call it at every tick. */
+/* Observes the map and the leaders. Call it at every tick and leader change. */
 void redis_share_update(struct redis *d);
 /* Returns the tag, below SHARE_TAGS, for a listing that starts now. 0 means
  * that it must cover all keys. */

@@ -75,6 +75,17 @@ FIXTURE_TEST(a_home_lists_its_groups_whoever_leads)
     assert_lists("14");
 }
 
+/* Breaks if a client misses keys because it read the slot map while another
+ * node led for less than a tick. */
+FIXTURE_TEST(a_short_stand_in_is_noticed)
+{
+    assert_lists("14");
+    leaders[3] = leaders[6] = 1;
+    redis_frontend.leaders_changed(&staged.loop);
+    leaders[3] = leaders[6] = 3;
+    assert_lists_all_until_settled("14");
+}
+
 /* Breaks if a client whose slot map lacks node 3 misses its keys. */
 FIXTURE_TEST(all_keys_are_listed_after_a_node_returns)
 {
