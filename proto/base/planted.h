@@ -289,6 +289,21 @@
     X(STREAM_SEAM_SKIPS, "events are lost between the disk and the ring")      \
     X(STREAM_TRIM_UNSEEN, "a stream's reader does not check for a trim")       \
     X(STREAM_NOT_INHERITED, "a stream's setting does not move with slots")     \
+    /* the Redis frontend */                                                   \
+    X(PIPELINE_GAP, "an ordered pipeline goes on after a failed write")        \
+    X(PIPELINE_UNORDERED, "an ordered connection orders only each key")        \
+    X(WRITES_UNCHAINED, "a later write can overtake a refused one")            \
+    X(REREAD_SKIPPED, "a retried read does not repeat later ones")             \
+    X(EXEC_OVERTAKES_READ, "a MULTI of reads does not wait for earlier reads") \
+    X(ABSENCE_UNWATCHED, "WATCH misses a key that came and went")              \
+    X(SHARE_ONLY_LED, "a node lists only the groups that it leads")            \
+    X(READONLY_LISTS_SHARE, "READONLY makes SCAN list a part of the keys")     \
+    X(POP_FAILS_IN_OUTAGE, "a blocking pop ends with CLUSTERDOWN")             \
+    X(MESSAGES_NOT_HELD, "scripts' messages are delivered as they arrive")     \
+    X(PUBLISH_BEFORE_LINKS, "a starting node publishes without its links")     \
+    X(CUT_OFF_SAYS_MASTER, "ROLE says master at a node that is cut off")       \
+    X(CUT_OFF_SENTINEL_OPEN, "a sentinel that is cut off keeps answering")     \
+    X(MASTER_NAME_RETURNS, "a master name moves back without a fault")         \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

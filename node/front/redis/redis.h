@@ -349,6 +349,7 @@ const char *redis_overfull_error(const struct redis_client *c, bool one);
 struct redis_plan {
     uint64_t buckets; /* of its keys */
     bool alone, crosses;
+    bool logged;      /* it goes through the log, even if it only reads */
 };
 struct redis_plan redis_plan_of(const struct redis_client *c,
                                 const struct redis_command *what,

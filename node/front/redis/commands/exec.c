@@ -326,7 +326,7 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
         return redis_launch(
             c, m->writes ? &writing : &reading, a,
             (struct redis_plan){m->watches.n ? UINT64_MAX : m->buckets,
-                                m->alone || !m->key.size, crosses(c)});
+                                m->alone || !m->key.size, crosses(c), true});
     redis_stats_exec(c, a, false);
     m->phase = REDIS_REPLYING;
     return true;

@@ -159,6 +159,7 @@ static void add_data(struct unit *u)
 
     u->calls++;
     redis_each_key(what, &s->a, room, add_key, u);
+    u->step.multi = s->in_multi;
     u->step.group = u->spread.group;
     u->step.several = u->spread.several;
     u->step.crosses = u->spread.several &&

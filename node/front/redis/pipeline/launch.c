@@ -12,6 +12,7 @@
 #include "node/front/redis/reply/outage.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/base/planted.h"
 #include "proto/call/call_names.h"
 #include "proto/slot.h"
 
@@ -102,6 +103,32 @@ static bool is_being_read(const struct redis_client *c,
     return false;
 }
 
+/* A transaction of reads runs at its place in the log. Returns true if an
+ * earlier read outside the log could run later, and so see a newer value. */
+static bool may_overtake_read(const struct redis_client *c, uint64_t buckets)
+{
+    const struct redis_cmd *cmd;
+
+    TAILQ_FOREACH(cmd, &c->cmds, next)
+        if (cmd->counted.reading && cmd->buckets & buckets &&
+            cmd->op.op != OP_EXEC)
+            return !PLANTED(EXEC_OVERTAKES_READ);
+    return false;
+}
+
+static bool waits_for_reads(const struct redis_client *c,
+                            const struct redis_command *what,
+                            const struct redis_args *a, struct redis_plan plan)
+{
+    if (!(what->flags & REDIS_WRITE))
+        return plan.logged && may_overtake_read(c, plan.buckets);
+    for (uint64_t left = plan.buckets; left; left &= left - 1)
+        if (c->reading[__builtin_ctzll(left)] &&
+            is_being_read(c, what, a, (unsigned)__builtin_ctzll(left)))
+            return true;
+    return false;
+}
+
 /* Returns true if the command must wait for all earlier ones because its
  * connection is strictly ordered. Pub/sub commands are exempt, because
  * redis_pubsub_first() orders them. */
@@ -140,15 +167,11 @@ static bool may_start(struct redis_client *c, const struct redis_command *what,
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;
     }
-    if (!(what->flags & REDIS_WRITE) || !c->reads)
-        return true;
-    for (uint64_t left = plan.buckets; left; left &= left - 1)
-        if (c->reading[__builtin_ctzll(left)] &&
-            is_being_read(c, what, a, (unsigned)__builtin_ctzll(left))) {
-            c->stalled_for = plan.buckets;
-            redis_stall(c, REDIS_STALL_BUCKETS);
-            return false;
-        }
+    if (c->reads && waits_for_reads(c, what, a, plan)) {
+        c->stalled_for = plan.buckets;
+        redis_stall(c, REDIS_STALL_BUCKETS);
+        return false;
+    }
     return true;
 }
 

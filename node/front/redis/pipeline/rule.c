@@ -11,12 +11,12 @@ enum { WAITS_IN_GROUP = 2, WAITS_ACROSS = 4, WAITS_ORDERED = 2 };
  * costs more than one commit per write. */
 enum { LARGE_WRITE_BYTES = 64 << 10 };
 
-static bool overwrites_read(const struct rule *r, const struct rule_step *s)
+static bool waits_for_read(const struct rule *r, const struct rule_step *s)
 {
     if (s->kind == RULE_SCRIPT)
         return r->read_buckets;
     if (s->kind != RULE_WRITE)
-        return false;
+        return s->multi && s->buckets & r->plain_buckets;
     if (!s->key)
         return s->buckets & r->read_buckets;
     return s->buckets & r->wide_buckets ||
@@ -33,7 +33,7 @@ static bool must_wait(const struct rule *r, const struct rule_step *s)
         return true;
     if (last->kind == RULE_SCRIPT && !last->crosses)
         return s->kind != RULE_SCRIPT || s->group != last->group;
-    return overwrites_read(r, s);
+    return waits_for_read(r, s);
 }
 
 bool rule_would_cross(const struct rule *r, const struct rule_step *s)
@@ -51,13 +51,14 @@ void rule_add(struct rule *r, const struct rule_step *s)
         r->group = s->group;
     if (r->steps++ && must_wait(r, s)) {
         r->waits++;
-        r->read_buckets = r->wide_buckets = 0;
+        r->read_buckets = r->wide_buckets = r->plain_buckets = 0;
         redis_keys_release(&r->read_keys);
     }
     r->last = *s;
     if (s->kind != RULE_READ || r->ordered || r->waits >= WAITS_ACROSS)
         return;
     r->read_buckets |= s->buckets;
+    r->plain_buckets |= s->multi ? 0 : s->buckets;
     if (s->key)
         *redis_keys_at(&r->read_keys, s->key) = 1;
     else

@@ -15,6 +15,7 @@ struct rule_step {
     bool several;     /* the keys are in several groups */
     bool crosses;     /* needs the coordinator even without a batch */
     bool alone;       /* runs with no other command in flight */
+    bool multi;
     uint64_t buckets;
     uint64_t key;     /* hash of the only key, or 0 */
     size_t bytes;     /* request size */
@@ -33,9 +34,9 @@ struct rule {
     /* What would still be in flight if the commands were sent one by one: the
      * latest command, and the reads since a command last had to wait. */
     struct rule_step last;
-    /* Bit masks of the key hashes (redis_bucket()) of all reads in flight, and
-     * of those that do not have exactly one key. */
-    uint64_t read_buckets, wide_buckets;
+    /* Bit masks of the key hashes (redis_bucket()) of all reads in flight, of
+     * those that do not have exactly one key, and of those outside MULTI. */
+    uint64_t read_buckets, wide_buckets, plain_buckets;
     struct redis_keys read_keys;
 };
 

@@ -43,19 +43,31 @@ ANSWERING_TEST(a_finished_read_of_several_keys_holds_them)
     assert_begins("set b 9");
 }
 
+/* Breaks if the EXEC runs in the log before the GET reads the store: another
+ * client's write in between would make the values go backward. */
+ANSWERING_TEST(a_transaction_of_reads_waits_for_earlier_reads)
+{
+    assert_true(says("get a") && says("get b") && says("multi") &&
+                says("get a"));
+    assert_false(says("exec"));
+    find(0, "1");
+    assert_begins("exec");
+    assert_asks("GET:a GET:b EXEC:a");
+}
+
 /* Gives a read-only transaction an outdated reply, so that its EXEC is sent
  * again as request 3. */
 static void read_a_transaction_twice(void)
 {
-    assert_true(says("get a") && says("multi") && says("strlen a") &&
-                says("ping"));
+    assert_true(says("multi") && says("strlen a") && says("exec"));
+    assert_true(says("multi") && says("strlen a") && says("ping"));
     assert_false(says("exec"));
     refuse(0, STATUS_MOVED);
-    assert_asks("GET:a EXEC:a GET:a");
+    assert_asks("EXEC:a EXEC:a EXEC:a");
     answer(1, true, 1);
-    find(2, "22");
+    answer(2, true, 2);
     assert_asks("EXEC:a");
-    staged_hears(client, "$2\r\n22\r\n" OK Q Q);
+    staged_hears(client, OK Q "*1\r\n:2\r\n" OK Q Q);
 }
 
 ANSWERING_TEST(a_transaction_replies_with_its_last_answers)

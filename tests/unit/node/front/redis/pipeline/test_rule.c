@@ -51,6 +51,17 @@ TEST(each_kind_of_wait_leads_to_a_batch)
     }
 }
 
+TEST(a_transaction_of_reads_waits_only_for_plain_reads)
+{
+    struct rule r = {0};
+
+    for (unsigned i = 0; i < 4; i++) {
+        rule_add(&r, &(struct rule_step){.multi = i != 2, .buckets = 1});
+        assert_int_equal(r.waits, i == 3);
+    }
+    rule_release(&r);
+}
+
 TEST(a_round_needs_more_waits_than_a_group)
 {
     assert_true(batches(false, "ra wa rb wb", 1));
