@@ -24,6 +24,7 @@ SEEDS = {  # options of sim_run
     "addresses": "--addresses --seed 1 --seeds 40",
     "fault-coverage": "--coverage --seed 1 --seeds 600",
     "grow-small": "--grow --nodes 9 --seed 2 --seeds 8",
+    "redis": "--redis --seed 1000 --seeds 3000",
     "types": "--types --seed 1 --seeds 80",
     "failing-stores":
         "--types --reads-stall --writes-fail --seed 81 --seeds 20",

@@ -42,7 +42,9 @@ target_link_libraries(coat_sim PUBLIC coat_agent coat_core coat_checker)
 add_library(coat_sim_redis OBJECT
   redis/app.c redis/host.c redis/host_scripts.c redis/host_sockets.c
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
-  redis/apps/pipelines.c redis/apps/registers.c)
+  redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
+  redis/apps/messages.c redis/apps/pipelines.c redis/apps/queues.c
+  redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
 target_link_libraries(coat_sim_redis PUBLIC coat_front)
 
 set(run_sources main.c attempt.c coverage.c shrink.c)
@@ -69,10 +71,23 @@ target_compile_definitions(coat_planted PUBLIC COAT_PLANT=1)
 target_compile_options(coat_planted PUBLIC -O2)
 target_link_libraries(coat_planted PUBLIC coat_checker coat_agent m
   PkgConfig::RAFT)
+# Of the frontend, only the files with planted bugs are compiled again. Run CMake
+# again after adding that include to a file.
+add_library(coat_front_planted OBJECT EXCLUDE_FROM_ALL)
+get_target_property(sources coat_front SOURCES)
+list(FILTER sources INCLUDE REGEX "^front/redis/")
+foreach(source ${sources})
+  file(STRINGS ${root}/node/${source} included REGEX "^#include.*/planted.h")
+  if(included)
+    target_sources(coat_front_planted PRIVATE ${root}/node/${source})
+  endif()
+endforeach()
+target_compile_definitions(coat_front_planted PRIVATE COAT_PLANT=1)
+target_link_libraries(coat_front_planted PUBLIC coat_front)
 # Link all of it, or a file of coat_proto could pull in that library's copy of
 # a source, which has no planted bugs.
 set(all_planted -Wl,--whole-archive coat_planted -Wl,--no-whole-archive
-  coat_sim_redis)
+  coat_front_planted coat_sim_redis)
 add_executable(sim_planted EXCLUDE_FROM_ALL ${run_sources})
 target_link_libraries(sim_planted PRIVATE ${all_planted})
 add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
@@ -130,8 +145,6 @@ planted_tests(
 planted_tests(
   raft/wal/recovery_unread
   WITH tests/unit/raft/wal/disk.c tests/unit/raft/wal/story.c)
-planted_tests(node/front/redis/retry_cluster
-  WITH node/front/redis/keys.c node/front/redis/retry_order.c)
 target_link_libraries(planted_turns PRIVATE PkgConfig::LIBUV)
 
 # One with a libraft that has its assertions and sanitizers (raft/README.md).
@@ -145,9 +158,10 @@ if(COAT_RAFT_ASSERTED)
   target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_agent m
     ${COAT_RAFT_ASSERTED}/lib/libraft.a)
   add_executable(sim_run_asserted EXCLUDE_FROM_ALL ${run_sources})
+  # These come first, because the frontend brings the ordinary libraries along.
   target_link_libraries(sim_run_asserted PRIVATE -Wl,--whole-archive
-    coat_sim_asserted ${COAT_RAFT_ASSERTED}/lib/libraft.a
-    -Wl,--no-whole-archive coat_sim_redis)
+    coat_sim_asserted -Wl,--no-whole-archive
+    ${COAT_RAFT_ASSERTED}/lib/libraft.a coat_sim_redis)
 endif()
 
 # Under sanitizers these would take many minutes and show nothing more.
@@ -168,7 +182,8 @@ if(NOT COAT_SANITIZE)
   sim_sample(streams --seed 1 --streams --seeds 1)
   sim_sample(archive --seed 1 --archive --seeds 1)
   sim_sample(standby --seed 17 --standby --seeds 1)
-  sim_sample(redis --seed 1 --redis --seeds 6)
+  sim_sample(redis --seed 0 --redis --seeds 27) # each workload in three trials
+  sim_sample(redis_more --seed 27 --redis --seeds 216) # in CI
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once

@@ -12,6 +12,7 @@
 #include <sys/random.h>
 
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 
 /* A name that nobody has: without one nothing could be told apart. */
 static void name_new(uint8_t *client)
@@ -69,8 +70,8 @@ bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
     struct shard *shard = c->door->l->shard;
     const struct cluster_map *map = shard_map(shard);
     struct redis_write *w = redis_write_place(cmd, part);
-    const bool chained =
-        map->level >= LEVEL_OF_CHAINED_WRITES && !redis_is_keyed(cmd);
+    const bool chained = map->level >= LEVEL_OF_CHAINED_WRITES &&
+                         !redis_is_keyed(cmd) && !PLANTED(WRITES_UNCHAINED);
 
     if (chained && !w->lost && !w->voided &&
         !write_chains_admit(&c->chains, map->epoch, group,

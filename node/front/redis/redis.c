@@ -27,6 +27,7 @@
 #include "node/front/redis/stats/traffic.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 #include "rpc/listener.h"
 
 enum {
@@ -451,8 +452,9 @@ struct redis_client *redis_accept(struct redis *d, struct stream *stream,
 
     c->id = redis_client_next_id(d);
     c->port = port;
-    c->pipeline.ordered =
-        port == REDIS_PORT_ORDINARY && d->l->node->o.redis_ordered;
+    c->pipeline.ordered = port == REDIS_PORT_ORDINARY &&
+                          d->l->node->o.redis_ordered &&
+                          !PLANTED(PIPELINE_UNORDERED);
     c->protocol = 2;
     c->since_ms = node_now().ms;
     c->heard = d->l->ticks;

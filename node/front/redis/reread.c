@@ -2,6 +2,7 @@
 #include "node/front/redis/reread.h"
 
 #include "node/front/redis/retry_private.h"
+#include "proto/base/planted.h"
 
 static bool may_share_key(const struct redis_cmd *a, const struct redis_cmd *b)
 {
@@ -22,6 +23,7 @@ void redis_outdate_later(struct redis_cmd *cmd)
         cmd->read.outdated = false;
     for (struct redis_cmd *x = cmd; (x = TAILQ_NEXT(x, next));) {
         if (!x->is_read || x->read.outdated || !may_share_key(cmd, x) ||
+            PLANTED(REREAD_SKIPPED) ||
             (x->part_of ? !x->anew : !x->answer || is_unsent(x)))
             continue;
         x->read.outdated = true;

@@ -226,7 +226,8 @@ static void check_bounds(struct invariants *v, struct sim_loop *l)
     const struct shard *s = l->shard;
     enum { SEGMENTS_MANY = 2000 };
 
-    if (s->pending_bytes > s->o.pending_bytes_max)
+    /* Trials with frontends vary this limit from turn to turn. */
+    if (s->pending_bytes > s->o.pending_bytes_max && !v->c->o.front)
         cluster_fail(v->c, "node %u: too many pending bytes", l->node->id);
     if (s->read_pool.out > s->o.reads_max)
         cluster_fail(v->c, "node %u: too many reads", l->node->id);

@@ -210,6 +210,7 @@ struct sim_node {
 
 /* Connects the nodes to real frontends (redis/nodes.h). */
 struct cluster_front {
+    void (*advertise)(struct map_node *m); /* sets its Redis addresses */
     void (*configure)(struct sim_loop *l, struct shard_options *o);
     void (*started)(struct sim_node *n);
     /* Its shards have stopped. The frontend calls start_leave() later. */

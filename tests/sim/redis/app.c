@@ -13,6 +13,7 @@ enum {
     SHOWN_BYTES = 160,
     ANSWERED_MS = 80000, /* beyond the timeout of a transaction */
     LATE_READ_MS = 300,
+    RACE_MS = 8,
 };
 
 struct apps apps;
@@ -28,6 +29,13 @@ unsigned app_draw(unsigned n)
 uint64_t app_now(void)
 {
     return apps.trial->c.now;
+}
+
+unsigned app_pause(unsigned ms)
+{
+    uint64_t period = (app_now() + app_draw(ms)) / apps.period_ms + 1;
+
+    return (unsigned)(period * apps.period_ms - app_now()) + app_draw(RACE_MS);
 }
 
 static void later(struct app *a, unsigned ms, task_fn *run)
@@ -249,6 +257,8 @@ static bool connect_anywhere(struct app *a)
     struct cluster *c = &apps.trial->c;
     struct sim_node *n = &c->nodes[app_draw(c->o.nodes)];
 
+    if (a->node && app_draw(8)) /* it often waits for its node to return */
+        n = a->node;
     return !cluster_is_out(n) && app_connect(a, n, PORT_ORDINARY);
 }
 
@@ -283,7 +293,7 @@ static void step(struct cluster *c UNUSED, struct sim_loop *l UNUSED, void *arg,
 
     if (dropped)
         return;
-    later(a, 1 + app_draw(w->pause_ms), step);
+    later(a, app_pause(w->pause_ms), step);
     if (!apps.loading)
         return;
     if (!a->connection) {

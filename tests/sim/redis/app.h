@@ -61,6 +61,10 @@ extern struct apps {
     bool faults;    /* the trial has faults */
     bool stable;    /* it has neither faults nor planned changes */
     unsigned depth; /* of the longest pipelines */
+    unsigned period_ms; /* steps bunch up at its multiples, so they race */
+    /* If set, the only fault is that this node is cut off for a while. */
+    const struct sim_node *only_victim;
+    uint64_t outage_from, outage_until;
 } apps;
 
 /* ---- for workloads ---- */
@@ -68,6 +72,8 @@ extern struct apps {
 /* Returns a random number below `n`. */
 unsigned app_draw(unsigned n);
 uint64_t app_now(void);
+/* Returns a random delay of up to about `ms`. */
+unsigned app_pause(unsigned ms);
 #define app_fail(...) cluster_fail(&apps.trial->c, __VA_ARGS__)
 
 /* Sends a command, whose arguments are separated by spaces. `on_reply` may be

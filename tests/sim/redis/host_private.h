@@ -5,7 +5,7 @@
 #include "node/shell/node.h"
 #include "tests/sim/redis/host.h"
 
-enum { HOST_HANDLES_MAX = 16 };
+enum { HOST_HANDLES_MAX = 64 };
 
 struct host {
     struct loop *loop;
@@ -13,8 +13,9 @@ struct host {
     struct listener *listeners[PORT_SENTINEL - PORT_ORDINARY + 1];
     struct host_handle {
         uv_handle_t *uv;
-        uv_timer_cb on_timer; /* one of these two is set while it is active */
+        uv_timer_cb on_timer; /* one of these three is set while it is active */
         uv_idle_cb on_idle;
+        uv_close_cb on_close;
         instant due;
         uint64_t repeat_ms;
     } handles[HOST_HANDLES_MAX];

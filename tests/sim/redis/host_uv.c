@@ -61,6 +61,12 @@ int uv_idle_stop(uv_idle_t *idle)
     return set(idle, (struct host_handle){0});
 }
 
+void uv_close(uv_handle_t *handle, uv_close_cb close_cb)
+{
+    assert(close_cb);
+    set(handle, (struct host_handle){.on_close = close_cb});
+}
+
 void uv_unref(uv_handle_t *handle UNUSED)
 {
 }
@@ -87,6 +93,13 @@ void host_uv_run(struct host *h)
     for (unsigned i = 0; i < h->n_handles; i++)
         if (h->handles[i].on_idle)
             h->handles[i].on_idle((uv_idle_t *)h->handles[i].uv);
+    for (unsigned i = h->n_handles; i-- > 0;) {
+        struct host_handle x = h->handles[i];
+        if (!x.on_close)
+            continue;
+        h->handles[i] = h->handles[--h->n_handles];
+        x.on_close(x.uv);
+    }
 }
 
 instant host_wake_at(const struct host *h)

@@ -5,10 +5,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/budget.h"
+
 enum {
     ANSWERS_MS = 3000, /* as in node/shell/stop.c */
     /* A real node's last frames outlive it in the kernel. Ours would not. */
     LAST_FRAMES_MS = 10,
+    CROWDED_BYTES = 1000,
 };
 
 struct store_read {
@@ -203,11 +206,28 @@ static bool is_for_host(struct origin o)
     return !(o.conn >> 62) && o.conn % 2;
 }
 
+/* The core reports a lost reply to a write as UNKNOWN. A leader whose link is
+ * full answers a read with BUSY. */
+static void deliver_reply(struct sim_loop *l, const struct effect *e)
+{
+    struct effect copy = *e;
+
+    if (!e->reply.to.tag &&
+        cluster_odds(l->cluster, STREAM_NET, options.lost_replies)) {
+        if (e->reply.op == OP_GET || e->reply.op == OP_LOOK)
+            copy.reply.reply = (struct reply){.status = STATUS_BUSY};
+        else if (operation_is_write(e->reply.op))
+            copy.reply.reply = (struct reply){.status = STATUS_UNKNOWN};
+    }
+    host_deliver(nodes_host(l), &copy);
+}
+
 static bool carry_out(struct sim_loop *l, const struct effect *e)
 {
-    if (e->type == EFFECT_PUBLISH ||
-        (e->type == EFFECT_REPLY && is_for_host(e->reply.to)))
+    if (e->type == EFFECT_PUBLISH)
         host_deliver(nodes_host(l), e);
+    else if (e->type == EFFECT_REPLY && is_for_host(e->reply.to))
+        deliver_reply(l, e);
     else if (e->type == EFFECT_EVALUATE)
         evaluate(l, e);
     else if (e->type != EFFECT_READ || !is_for_host(e->read.from))
@@ -219,6 +239,11 @@ static bool carry_out(struct sim_loop *l, const struct effect *e)
 
 static void before_turn(struct sim_loop *l)
 {
+    /* As if other clients had nearly filled the queues, until the next turn. */
+    l->shard->o.pending_bytes_max =
+        cluster_odds(l->cluster, STREAM_MAIL, options.crowded)
+            ? cluster_draw(l->cluster, STREAM_MAIL, CROWDED_BYTES)
+            : budget(BUDGET_PENDING_WRITES);
     host_before_turn(nodes_host(l));
 }
 
@@ -234,13 +259,16 @@ static instant wake_at(struct sim_loop *l)
 
 /* ---- starting and stopping ---- */
 
-static void configure(struct sim_loop *l, struct shard_options *o)
+static void advertise(struct map_node *m)
 {
-    snprintf(o->self.redis_address, ADDRESS_MAX, "host%u:%d", l->node->id,
-             PORT_ORDINARY);
-    snprintf(o->self.redis_cluster_address, ADDRESS_MAX, "host%u:%d",
-             l->node->id, PORT_CLUSTER);
-    o->pending_bytes_max = options.pending_bytes_max;
+    snprintf(m->redis_address, ADDRESS_MAX, "host%u:%d", m->id, PORT_ORDINARY);
+    snprintf(m->redis_cluster_address, ADDRESS_MAX, "host%u:%d", m->id,
+             PORT_CLUSTER);
+}
+
+static void configure(struct sim_loop *l UNUSED, struct shard_options *o)
+{
+    advertise(&o->self);
     o->reads_max = options.reads_max;
     o->read_leases = options.read_leases;
     o->forwards_max = options.forwards_max;
@@ -313,6 +341,7 @@ static void on_died(struct sim_node *n)
 }
 
 const struct cluster_front nodes_front = {
+    .advertise = advertise,
     .configure = configure,
     .started = on_started,
     .stopped = on_stopped,

@@ -10,16 +10,16 @@
 
 struct nodes_options {
     bool ordered, sentinel, read_leases;
-    /* As in shard_options. */
-    size_t pending_bytes_max;
-    unsigned reads_max, forwards_max;
-    unsigned overloaded; /* chance in 1,000 that a mailbox is full */
+    unsigned reads_max, forwards_max; /* as in shard_options */
+    /* Chances in 1,000 that a mailbox, or the queues of writes, are full. */
+    unsigned overloaded, crowded;
+    unsigned lost_replies; /* of the shards, in 1,000 */
     void (*on_died)(struct sim_node *n);
 };
 
 extern const struct cluster_front nodes_front;
 
-/* Call before the cluster starts. */
+/* Call before the cluster starts, and again to change the chances. */
 void nodes_configure(const struct nodes_options *o);
 /* Returns NULL if the node is down. */
 struct host *nodes_host(const struct sim_loop *l);

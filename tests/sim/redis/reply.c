@@ -71,6 +71,13 @@ bool reply_starts(const struct resp *r, const char *prefix)
            !memcmp(r->text.data, prefix, strlen(prefix));
 }
 
+uint32_t reply_node(const struct resp *host)
+{
+    if (!reply_starts(host, "host"))
+        sim_fail("a reply names an unknown host");
+    return (uint32_t)strtoul((const char *)host->text.data + 4, NULL, 10);
+}
+
 bool reply_is_outage(const struct resp *r)
 {
     return r->type == '-' &&

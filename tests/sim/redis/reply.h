@@ -20,6 +20,8 @@ void reply_release(struct resp *r);
 /* Fails the trial if there is no such item. */
 const struct resp *reply_item(const struct resp *r, size_t i);
 bool reply_starts(const struct resp *r, const char *prefix);
+/* Returns the ID of the node with this host name. */
+uint32_t reply_node(const struct resp *host);
 
 /* In these two, NULL stands for a reply that was lost with its connection. */
 static inline bool reply_is_ok(const struct resp *r)

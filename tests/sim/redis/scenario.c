@@ -7,7 +7,9 @@
 
 enum {
     CHANGE_EVERY_MS = 400,
+    VIEW_BYTES = 2000,     /* an entry writes twice that; a value must fit */
     LONG_STORM_MS = 14000, /* commands time out after 5 and 10 s */
+    FEEDS_END_MS = 80000,
     SETTLED_MS = 120000,
 };
 
@@ -62,35 +64,46 @@ struct course redis_course(uint64_t seed)
     o->regroups = o->moves && !below(&rng, 4);
     o->entry_bytes = below(&rng, 2) ? 600u << below(&rng, 4) : 0;
     o->part_bytes = below(&rng, 3) ? 120 << 10 : 500 + below(&rng, 1000);
+    o->view_bytes = below(&rng, 2) ? 0 : VIEW_BYTES << below(&rng, 3);
     x.depth = 4u << below(&rng, 4);
     x.every_ms = 400u << below(&rng, 3);
-    x.storm_ms = 2000 + below(&rng, 2000);
-    if (has_faults(seed))
-        x.storm_ms = below(&rng, 3) ? x.storm_ms + 2000 : LONG_STORM_MS;
+    x.storm_ms = (has_faults(seed) ? 4000 : 2000) + below(&rng, 2000);
+    if (seed % 3 == 1 && !below(&rng, 3)) {
+        o->level = LEVEL_OF_CHAINED_WRITES - 1;
+        o->view_bytes = VIEW_BYTES;
+        o->entry_bytes = 0;
+        o->moves = o->slots = o->regroups; /* with these, the level rises */
+    } else if (seed % 3 == 2 && below(&rng, 3)) {
+        x.storm_ms = LONG_STORM_MS;
+        o->nodes = below(&rng, 2) ? 3 : 5;
+        o->groups = MAX_OF(o->groups, 2u);
+    }
     return x;
 }
 
 /* Returns a bit for each workload. A few at a time keep a trial short, and
  * leave some without the locks of transactions. */
-static unsigned draw_workloads(struct rng *rng)
+static unsigned draw_workloads(struct rng *rng, uint64_t seed)
 {
     unsigned chosen = 1u << (below(rng, 3) ? APP_pipelines : APP_registers);
 
-    for (unsigned i = 0; i < 2; i++)
+    if (below(rng, 2))
         chosen |= 1u << below(rng, APP_KINDS);
-    return chosen;
+    return chosen | 1u << seed / 3 % APP_KINDS;
 }
 
-static struct nodes_options draw_nodes(struct rng *rng)
+static struct nodes_options draw_nodes(struct rng *rng, unsigned chosen)
 {
     struct nodes_options o = {.on_died = apps_on_died};
 
     o.ordered = !below(rng, 3);
     o.read_leases = !below(rng, 4);
-    o.pending_bytes_max = below(rng, 3) ? 0 : 2000u << below(rng, 4);
+    o.crowded = below(rng, 3) ? 0 : 200;
     o.reads_max = below(rng, 4) ? 0 : 16u << below(rng, 3);
     o.forwards_max = below(rng, 4) ? 0 : 16u << below(rng, 3);
-    o.overloaded = below(rng, 4) ? 0 : 20;
+    /* A node with a full mailbox drops messages. */
+    o.overloaded = below(rng, 4) || chosen >> APP_messages & 1 ? 0 : 20;
+    o.sentinel = chosen >> APP_sentinels & 1;
     return o;
 }
 
@@ -122,6 +135,8 @@ static void restart_node(struct happening *h)
     struct sim_node *n = any_node(h);
 
     cluster_say(h->c, "stop node %u", n->id);
+    for (unsigned i = 0; i < h->c->o.nodes; i++) /* clients are back first */
+        network_dial_lag(h->c, n->place, i, (unsigned)draw(h, 400));
     start_stop(h->c, n);
     cluster_later(h->c, NULL, 200, rise, n);
 }
@@ -144,50 +159,103 @@ static void run_changes(struct trial *t, unsigned ms)
         else
             transfer_leader(&h);
         restarted |= kind == 0;
-        trial_run(t, 1 + draw(&h, UINT64_C(2) * CHANGE_EVERY_MS));
+        trial_run(t, app_pause(2 * CHANGE_EVERY_MS));
     }
     trial_wait(t, SETTLED_MS, all_nodes_run, NULL, "a restart");
+    trial_run(t, CHANGE_EVERY_MS);
 }
 
 /* ---- faults ---- */
 
-/* The usual faults seldom outlast the frontend's retries. */
-static void run_long_outage(struct trial *t)
+static void block_links(struct cluster *c, const struct sim_node *n,
+                        bool silently)
 {
-    struct sim_node *n = &t->c.nodes[app_draw(t->c.o.nodes)];
-    uint64_t end;
+    for (unsigned i = 0; i < c->o.nodes; i++) {
+        network_block(c, n->place, i, true, !silently);
+        network_block(c, i, n->place, true, !silently);
+    }
+}
 
-    trial_run(t, 500 + app_draw(1000));
-    end = t->c.now + 4500 + app_draw(7000);
-    cluster_say(&t->c, "node %u is cut off", n->id);
-    for (; t->c.now < end; trial_run(t, 100)) /* other faults unblock links */
-        trial_isolate(t, n, true);
-    cluster_say(&t->c, "node %u is connected again", n->id);
+/* The usual faults seldom outlast the frontend's retries. */
+static void run_long_outage(struct trial *t, struct sim_node *n)
+{
+    bool silently = app_draw(2);
+    /* Two of five nodes take only some groups with them. */
+    struct sim_node *second = t->c.o.nodes < 5 || apps.only_victim
+                                  ? n
+                                  : &t->c.nodes[(n->place + 1) % t->c.o.nodes];
+
+    apps.outage_from = t->c.now + 500 + app_draw(1000);
+    apps.outage_until = apps.outage_from + 4500 + app_draw(7000);
+    cluster_run(&t->c, apps.outage_from);
+    cluster_say(&t->c, "cut off: nodes %u and %u", n->id, second->id);
+    for (; t->c.now < apps.outage_until; trial_run(t, 100)) {
+        block_links(&t->c, n, silently); /* other faults may unblock them */
+        block_links(&t->c, second, silently);
+    }
+    cluster_say(&t->c, "they are connected again");
     trial_isolate(t, n, false);
+    trial_isolate(t, second, false);
+}
+
+static void lose_replies(unsigned in_1000)
+{
+    apps.nodes.lost_replies = in_1000;
+    nodes_configure(&apps.nodes);
 }
 
 static void run_faults(struct trial *t, const struct course *x)
 {
+    struct sim_node *n = &t->c.nodes[app_draw(t->c.o.nodes)];
     uint64_t end = t->c.now + x->storm_ms;
-    bool is_long = x->storm_ms == LONG_STORM_MS;
 
-    faults_plan(&t->faults, x->storm_ms,
-                (uint64_t)x->every_ms * (is_long ? 3 : 1));
-    if (is_long)
-        run_long_outage(t);
+    if (x->storm_ms < LONG_STORM_MS) {
+        faults_plan(&t->faults, x->storm_ms, x->every_ms);
+        if (!app_draw(3) || x->o.level < LEVEL_OF_CHAINED_WRITES)
+            lose_replies(30 + app_draw(150));
+    } else {
+        if (t->c.o.nodes >= 3 && app_draw(t->c.o.nodes) < 2)
+            apps.only_victim = n;
+        else
+            faults_plan(&t->faults, x->storm_ms, UINT64_C(3) * x->every_ms);
+        run_long_outage(t, n);
+    }
     cluster_run(&t->c, end);
+    lose_replies(0);
 }
 
 /* ---- the trial ---- */
 
-static bool addresses_are_known(struct trial *t, void *arg UNUSED)
+static bool leaders_are_preferred(struct trial *t, void *arg UNUSED)
 {
-    for (unsigned i = 0; i < t->c.o.nodes; i++) {
-        const struct cluster_map *map = t->c.nodes[i].map;
-        for (unsigned k = 0; k < map->n_nodes; k++)
-            if (!map->nodes[k].redis_cluster_address[0])
-                return false;
+    const struct cluster_map *map = steward_map(&t->c);
+
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        const struct sim_node *n = trial_leader(t, map->groups[i].id);
+        if (!n || n->id != map->groups[i].replicas[0].node)
+            return false;
     }
+    return true;
+}
+
+/* The controller may yet move a leader because of the load. */
+static void run_stable(struct trial *t, unsigned ms)
+{
+    while (ms--) {
+        trial_run(t, 1);
+        apps.stable &= leaders_are_preferred(t, NULL);
+    }
+}
+
+/* A fault may have stopped a replica, which soon starts again by itself. */
+static bool no_replica_is_stopped(struct trial *t, void *arg UNUSED)
+{
+    for (struct sim_node *n = t->c.nodes; n < t->c.nodes + t->c.o.nodes; n++)
+        for (unsigned i = 0; i < n->n_replicas; i++) {
+            const struct replica *r = trial_replica(n, n->replicas[i].group);
+            if (r && r->mode == REPLICA_FAILED)
+                return false;
+        }
     return true;
 }
 
@@ -197,6 +265,7 @@ static void settle(struct trial *t)
     const char *what;
 
     trial_verify(t, false);
+    trial_wait(t, SETTLED_MS, no_replica_is_stopped, NULL, "all replicas");
     while ((what = steward_waits(&t->c)) ||
            !invariants_converged(&t->invariants)) {
         if (t->c.now >= end)
@@ -205,22 +274,42 @@ static void settle(struct trial *t)
     }
 }
 
+/* A feed of changes outlives its last client by a minute, so only some trials
+ * with one wait until all queues are empty. */
+static void check_leftovers(struct trial *t, unsigned chosen)
+{
+    uint64_t end = t->c.now + FEEDS_END_MS;
+
+    if (chosen & (1u << APP_messages | 1u << APP_caches) && app_draw(20))
+        return;
+    while (t->c.now < end && invariants_left_over(&t->invariants))
+        trial_run(t, 500);
+    trial_judge(t);
+}
+
 void redis_trial_run(struct trial *t, const struct course *x,
                      uint64_t replies[APP_KINDS])
 {
+    struct cluster_options o = x->o;
     unsigned chosen;
     struct rng rng;
 
     rng_init(&rng, x->o.seed * 0xd1342543de82ef95u + 303);
-    chosen = draw_workloads(&rng);
-    apps = (struct apps){.trial = t, .nodes = draw_nodes(&rng),
+    chosen = draw_workloads(&rng, x->o.seed);
+    apps = (struct apps){.trial = t, .nodes = draw_nodes(&rng, chosen),
                          .faults = has_faults(x->o.seed), .depth = x->depth};
     apps.stable = !apps.faults && !x->o.moves;
+    if (x->storm_ms == LONG_STORM_MS && o.nodes == 5)
+        apps.nodes.ordered = below(&rng, 3);
+    apps.period_ms = below(&rng, 3) ? 100 : 1;
     nodes_configure(&apps.nodes);
     t->faults.skip = x->skip;
     t->faults.n_skip = x->n_skip;
-    trial_start(t, &x->o);
-    trial_wait(t, SETTLED_MS, addresses_are_known, NULL, "Redis addresses");
+    if (chosen >> APP_generated & 1) /* a command must fit within this limit */
+        o.view_bytes = o.view_bytes ? 64 << 10 : 0;
+    trial_start(t, &o);
+    trial_wait(t, SETTLED_MS, leaders_are_preferred, NULL, "preferred leaders");
+    trial_run(t, 200); /* all frontends have seen them */
     for (unsigned i = 0; i < APP_KINDS; i++) {
         if (!(chosen >> i & 1))
             continue;
@@ -228,11 +317,16 @@ void redis_trial_run(struct trial *t, const struct course *x,
             apps_call(workloads[i]->prepare);
         apps_add(workloads[i], &replies[i]);
     }
+    if (!below(&rng, 3)) { /* a busy cluster, which is no fault */
+        t->c.delay_max = 2 + below(&rng, 6);
+        t->c.disk_max = below(&rng, 10);
+        t->c.store_max = below(&rng, 6);
+    }
     apps.loading = true;
     if (apps.faults)
         run_faults(t, x);
     else if (apps.stable)
-        trial_run(t, x->storm_ms);
+        run_stable(t, x->storm_ms);
     else
         run_changes(t, x->storm_ms);
     apps.loading = false;
@@ -243,5 +337,5 @@ void redis_trial_run(struct trial *t, const struct course *x,
         if (chosen >> i & 1 && workloads[i]->check)
             apps_call(workloads[i]->check);
     apps_close();
-    trial_judge(t);
+    check_leftovers(t, chosen);
 }

@@ -6,7 +6,9 @@
 #include "tests/sim/course.h"
 
 /* Each NAME has a file apps/NAME.c, which defines NAME_workload. */
-#define APP_LIST(X) X(pipelines) X(registers)
+#define APP_LIST(X)                                                            \
+    X(pipelines) X(registers) X(conflicts) X(scans) X(queues) X(messages)      \
+    X(caches) X(sentinels) X(generated)
 
 enum {
 #define X(name) APP_##name,

@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/admin/share.h"
+#include "proto/base/planted.h"
 #include "proto/slot.h"
 
 const char redis_no_cluster[] =
@@ -150,7 +151,8 @@ bool redis_is_clustered(const struct redis_client *c)
 {
     static const char word[] = "cluster";
 
-    if (redis_is_standalone(c) || redis_sees_all_nodes(c))
+    if (redis_is_standalone(c) ||
+        (redis_sees_all_nodes(c) && !PLANTED(READONLY_LISTS_SHARE)))
         return false;
     return c->port == REDIS_PORT_CLUSTER || c->clustered ||
            (c->name && !strncmp(c->name, word, sizeof word - 1));
@@ -172,6 +174,8 @@ bool redis_sees_group(const struct redis_client *c, const struct map_group *g)
     if (!redis_is_clustered(c))
         return true;
     master = redis_master_of(l, g);
+    if (PLANTED(SHARE_ONLY_LED))
+        return !master || master == l->node->id;
     return !master || master == l->node->id ||
            redis_share_home(shard_map(l->shard), g) == l->node->id;
 }

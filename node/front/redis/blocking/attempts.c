@@ -8,6 +8,7 @@
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/role.h"
+#include "proto/base/planted.h"
 
 enum {
     ENDS_AT_ONCE = 64,     /* concurrent reads of streams' last entries */
@@ -339,7 +340,7 @@ static bool waits_through_outage(const struct redis_block *b)
     const struct redis_client *c = b->cmd->client;
 
     return c->port == REDIS_PORT_ORDINARY && !c->clustered && !c->over_http &&
-           !reads_history(b);
+           !reads_history(b) && !PLANTED(POP_FAILS_IN_OUTAGE);
 }
 
 /* Returns true if the command continues although its call failed with `why`. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/planted.h"
 #include "proto/call/call_names.h"
 #include "proto/call/exec.h"
 
@@ -75,7 +76,7 @@ void redis_watched_read(struct redis_cmd *cmd, uint32_t i, struct operation *o)
     cmd->database = w->v[i].database;
     *o = (struct operation){.op = OP_GET, .flags = OPERATION_META,
                             .key = key_of(w, i)};
-    if (redis_has_rounds(cmd->client->door->l))
+    if (redis_has_rounds(cmd->client->door->l) && !PLANTED(ABSENCE_UNWATCHED))
         o->flags |= OPERATION_ABSENCE;
 }
 

@@ -11,6 +11,7 @@
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/reply/outage.h"
 #include "node/front/redis/retry_private.h"
+#include "proto/base/planted.h"
 
 enum {
     HOLD_MS = 5000,    /* longest hold; as long as for a leaderless group */
@@ -38,7 +39,8 @@ void redis_order_failed(struct redis_client *c,
 {
     /* A command inside the reply of an EXEC does not undo the transaction. */
     if (c->pipeline.ordered && what->flags & REDIS_WRITE &&
-        redis_is_outage(why) && !redis_multi_is_replying(c))
+        redis_is_outage(why) && !redis_multi_is_replying(c) &&
+        !PLANTED(PIPELINE_GAP))
         c->pipeline.refuse_until = arrived(c);
 }
 

@@ -38,6 +38,7 @@
 #include "node/shell/post.h"
 #include "node/shell/scripts.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 
 enum {
     /* Limit on all queries in flight; a single one may exceed it. */
@@ -411,7 +412,7 @@ bool redis_broadcast_is_connected(struct redis *d)
     if (atomic_load(&e->connected))
         return true;
     if (l->index || !l->shard ||
-        (e->connect_ticks < CONNECT_TICKS &&
+        (e->connect_ticks < CONNECT_TICKS && !PLANTED(PUBLISH_BEFORE_LINKS) &&
          !links_reach_all(l->node, shard_map(l->shard))))
         return false;
     interest_connected(redis_reporter_interest(d), node_now());

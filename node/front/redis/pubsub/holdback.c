@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/planted.h"
+
 enum { IDLE_TICKS = 2 * MESSAGE_MARK_LIFE_MS / 100 };
 
 struct holdback_source {
@@ -55,7 +57,8 @@ struct holdback_item *holdback_next(struct holdback *h)
         const struct holdback_source *other = x ? find(h, x->after) : NULL;
         if (!x)
             continue;
-        if (x->after.number <= (other ? other->delivered.number : 0))
+        if (x->after.number <= (other ? other->delivered.number : 0) ||
+            PLANTED(MESSAGES_NOT_HELD))
             return take(s);
         /* Give up on the oldest missing message first. That may release the
          * other batches in order. */

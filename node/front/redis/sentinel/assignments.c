@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 
 static void drop_unlisted(struct sentinel_assignments *a)
@@ -60,7 +61,9 @@ sentinel_assignments_master(const struct sentinel_assignments *a,
     const struct sentinel_node *node =
         entry ? sentinel_view_keeper(v, entry->node) : NULL;
 
-    return node ? node : sentinel_view_choose(v, name);
+    return node && !PLANTED(MASTER_NAME_RETURNS)
+               ? node
+               : sentinel_view_choose(v, name);
 }
 
 void sentinel_assignments_unlist(struct sentinel_assignments *a)

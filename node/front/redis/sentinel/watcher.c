@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "proto/base/planted.h"
+
 /* ---- other nodes ---- */
 
 static struct sentinel_peer *find(const struct sentinel_watcher *w,
@@ -199,8 +201,9 @@ static void update_outage(struct sentinel_watcher *w)
     if (w->state != SENTINEL_DOWN || !w->was_up.ms)
         w->was_up = w->stepped;
     w->cut_off |= has_passed(w, w->had_quorum, SENTINEL_EVICT_MS);
-    w->cut_off &= !w->informed;
-    w->out_of_service = has_passed(w, w->was_up, SENTINEL_EVICT_MS);
+    w->cut_off &= !w->informed && !PLANTED(CUT_OFF_SENTINEL_OPEN);
+    w->out_of_service = has_passed(w, w->was_up, SENTINEL_EVICT_MS) &&
+                        !PLANTED(CUT_OFF_SAYS_MASTER);
 }
 
 bool sentinel_watcher_step(struct sentinel_watcher *w,

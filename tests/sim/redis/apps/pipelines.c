@@ -10,7 +10,7 @@
 #include "tests/sim/redis/app.h"
 
 enum { APPS = 4, KEYS = 8, OPS_MAX = 4000, DIGITS = 4 };
-enum form { PLAIN, MULTI, SCRIPT, FUNCTION, FORMS };
+enum form { PLAIN, MULTI, MGET, SCRIPT, FUNCTION, FORMS };
 
 /* Runs the command ARGV[i + 1] on KEYS[i]. A write also has ARGV[1]. */
 #define LUA_BODY                                                               \
@@ -35,7 +35,7 @@ static unsigned final[KEYS][OPS_MAX + 1]; /* the write at each place */
 
 static bool is_string(unsigned key)
 {
-    return key % 2;
+    return key % 2 == 0;
 }
 
 static const char *command(const struct sent_op *o, unsigned i)
@@ -54,11 +54,11 @@ static void on_reply(struct app *a UNUSED, const struct resp *r, unsigned id)
     o->outage = r && reply_is_outage(r);
     o->next_sent = n_ops;
     for (unsigned i = 0; o->done && i < o->n_keys; i++) {
-        const struct resp *length = o->form == PLAIN ? r : reply_item(r, i);
-        if (length->type != ':' || length->number >= (int64_t)n_ops * DIGITS)
-            app_fail("operation %u gets no valid length", id);
-        o->lengths[i] =
-            (unsigned)length->number / (is_string(o->keys[i]) ? DIGITS : 1);
+        const struct resp *item = o->form == PLAIN ? r : reply_item(r, i);
+        size_t n = o->form == MGET ? item->text.size : (size_t)item->number;
+        if (!strchr(o->form == MGET ? "$_" : ":", item->type))
+            app_fail("operation %u gets a reply of the wrong type", id);
+        o->lengths[i] = (unsigned)n / (is_string(o->keys[i]) ? DIGITS : 1);
     }
 }
 
@@ -69,13 +69,19 @@ static void send_op(struct app *a, unsigned id)
 
     if (o->writes)
         snprintf(number, sizeof number, " %0*u", DIGITS, id);
+    if (o->form == MGET) {
+        app_send(a, on_reply, id, "MGET log%u log%u", o->keys[0], o->keys[1]);
+        return;
+    }
     if (o->form >= SCRIPT) {
         if (o->n_keys == 2)
             snprintf(second, sizeof second, " log%u", o->keys[1]);
         app_send(a, on_reply, id, "%s %u log%u%s%s %s %s",
-                 o->form == SCRIPT ? "EVAL " LUA_BODY : "FCALL each", o->n_keys,
-                 o->keys[0], second, o->writes ? number : " -", command(o, 0),
-                 command(o, 1));
+                 o->form == FUNCTION   ? "FCALL each"
+                 : o->writes || id % 2 ? "EVAL " LUA_BODY
+                                       : "EVAL_RO " LUA_BODY,
+                 o->n_keys, o->keys[0], second, o->writes ? number : " -",
+                 command(o, 0), command(o, 1));
         return;
     }
     if (o->form == MULTI)
@@ -90,8 +96,8 @@ static void send_op(struct app *a, unsigned id)
 static void step(struct app *a)
 {
     unsigned n = 1 + app_draw(app_draw(4) ? 4 : apps.depth);
-    unsigned reads = app_draw(2) ? app_draw(5) : 0; /* of four */
-    bool plain = app_draw(2);
+    unsigned reads = app_draw(2) ? app_draw(5) : a->index % 2 * 4; /* of 4 */
+    bool plain = !app_draw(3);
 
     bursts++;
     for (; n && n_ops < OPS_MAX - 1; n--) {
@@ -104,6 +110,12 @@ static void step(struct app *a)
         o->n_keys = o->form != PLAIN && pairs ? 1 + app_draw(2) : 1;
         o->keys[0] = app_draw(n_keys);
         o->keys[1] = (o->keys[0] + 1 + app_draw(n_keys - 1)) % n_keys;
+        if (o->form == MGET) {
+            o->writes = false;
+            o->n_keys = 2;
+            o->keys[0] &= ~1u;
+            o->keys[1] &= ~1u;
+        }
         cluster_say(&apps.trial->c, "operation %u", n_ops);
         send_op(a, n_ops++);
     }
@@ -111,7 +123,7 @@ static void step(struct app *a)
 
 static void prepare(struct app *a)
 {
-    n_keys = 2 + app_draw(KEYS - 1);
+    n_keys = app_draw(2) ? 3 : 2 + app_draw(KEYS - 1);
     forms = app_draw(1 << FORMS);
     pairs = app_draw(3);
     if (forms >> FUNCTION & 1)
@@ -263,5 +275,5 @@ static void check(struct app *a)
 }
 
 const struct app_workload pipelines_workload = {
-    .apps = APPS, .pause_ms = 250, .prepare = prepare, .step = step,
+    .apps = APPS, .pause_ms = 180, .prepare = prepare, .step = step,
     .check = check};

@@ -93,6 +93,7 @@ static void step(struct app *a)
 {
     unsigned n = 1 + app_draw(app_draw(4) ? 4 : 2 * apps.depth);
     unsigned usual = app_draw(GETSET + 1), others = app_draw(3);
+    unsigned large = apps.trial->c.o.view_bytes ? 2 : 6; /* one in so many */
 
     for (; n && n_ops < OPS_MAX; n--) {
         struct sent_op *o = &ops[n_ops];
@@ -100,7 +101,7 @@ static void step(struct app *a)
         o->kind = app_draw(3) < others ? app_draw(kinds) : usual;
         o->keys[0] = app_draw(KEYS);
         o->keys[1] = o->kind >= MSET ? app_draw(KEYS) : o->keys[0];
-        send_op(a, n_ops++, app_draw(6) ? 1 : (int)app_draw(VALUE_BYTES));
+        send_op(a, n_ops++, app_draw(large) ? 1 : (int)app_draw(VALUE_BYTES));
     }
 }
 

@@ -60,9 +60,6 @@ coat_unit_tests(
   redis/pubsub/broadcast
   WITH redis/talk.c ${root}/node/front/redis/pubsub/broadcast_message.c
   LIBS coat_daemon_test)
-coat_unit_tests(redis/retry_cluster
-  WITH ${root}/node/front/redis/keys.c ${root}/node/front/redis/retry_order.c
-  LIBS coat_sim)
 
 target_link_options(unit_node_front_redis_retry_order PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
