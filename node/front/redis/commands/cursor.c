@@ -12,8 +12,9 @@
 enum {
     GROUP_SHIFT = 43,
     ALL_SHIFT = 42,
+    AFTER_SHIFT = 41,
     TRY_SHIFT = 40,
-    TRIES = 1 << (ALL_SHIFT - TRY_SHIFT),
+    TRIES = 1 << (AFTER_SHIFT - TRY_SHIFT),
     BEGINNING = 1,      /* the hash of a group's beginning */
     NEAR_LOOKS = 1000,  /* at places of other groups */
 };
@@ -56,6 +57,11 @@ struct redis_cursors *redis_cursors_new(void)
 
 /* ---- numbers ---- */
 
+static bool is_after_key(struct slice place)
+{
+    return place.size > 1 && !place.data[place.size - 1];
+}
+
 /* Of a place behind a key, which is written with a zero byte at its end, it is
  * the key's: so a search finds it by the key. */
 static uint64_t hash_of(unsigned database, struct slice key)
@@ -64,7 +70,7 @@ static uint64_t hash_of(unsigned database, struct slice key)
 
     if (!key.size)
         return BEGINNING;
-    if (key.size > 1 && !key.data[key.size - 1])
+    if (is_after_key(key))
         key.size--;
     hash = redis_key_hash(HASH_SEED + database, key) & HASH_MASK;
     return hash > BEGINNING ? hash : BEGINNING + 1;
@@ -184,6 +190,7 @@ uint64_t redis_cursors_put(struct redis_cursors *t, uint32_t group,
     uint64_t number = (group ? (uint64_t)((group - 1) % GROUP_COUNT_MAX)
                                    << GROUP_SHIFT
                              : UINT64_C(1) << ALL_SHIFT) |
+                      (uint64_t)is_after_key(next) << AFTER_SHIFT |
                       hash_of(database, next);
     struct position *p;
 

@@ -5,10 +5,13 @@
  * need one no more. So nothing may depend on what a node remembers: a cursor's
  * number follows from its place alone,
  *
- *     1 << 42 | try << 40 | 40 bits of a hash of database and key
+ *     1 << 42 | after << 41 | try << 40 | 40 bits of a hash of database and key
  *
  * and is the same on every node and after a restart. All numbers are below
  * 2^53: some clients keep them as doubles (node-redis 4), others in 63 bits.
+ *
+ * The place just `after` a key has that key's hash. Without the bit, a node
+ * that remembers it would skip the key for another node's cursor.
  *
  * A scan of a node's share adds tag << 43 (share.h), which the functions below
  * do not take.

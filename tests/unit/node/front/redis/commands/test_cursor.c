@@ -59,6 +59,19 @@ TEST(a_number_follows_from_its_place)
     redis_cursors_free(other);
 }
 
+/* Breaks if a scan that changes nodes skips a key, because another scan has
+ * stopped just after that key there. */
+TEST(the_places_at_and_after_a_key_differ_on_all_nodes)
+{
+    struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
+    uint64_t at = redis_cursors_put(t, CURSORS_ALL, 0, slice_str("key"));
+
+    redis_cursors_put(other, CURSORS_ALL, 0, slice_of("key\0", 4));
+    assert_false(finds(other, at, "key"));
+    redis_cursors_free(t);
+    redis_cursors_free(other);
+}
+
 /* Broken: what somebody else scans would push a scan out of the table. */
 TEST(a_running_scan_holds_one_place)
 {
