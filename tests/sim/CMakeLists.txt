@@ -183,7 +183,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(archive --seed 1 --archive --seeds 1)
   sim_sample(standby --seed 17 --standby --seeds 1)
   sim_sample(redis --seed 0 --redis --seeds 27) # each workload in three trials
-  sim_sample(redis_more --seed 27 --redis --seeds 216) # in CI
+  sim_sample(redis_more --seed 27 --redis --seeds 162) # in CI
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once

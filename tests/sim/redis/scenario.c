@@ -226,9 +226,10 @@ static void run_faults(struct trial *t, const struct course *x)
 
 /* ---- the trial ---- */
 
-static bool leaders_are_preferred(struct trial *t, void *arg UNUSED)
+/* `arg` is the map that names them, or NULL for the newest. */
+static bool leaders_are_preferred(struct trial *t, void *arg)
 {
-    const struct cluster_map *map = steward_map(&t->c);
+    const struct cluster_map *map = arg ? arg : steward_map(&t->c);
 
     for (unsigned i = 1; i < map->n_groups; i++) {
         const struct sim_node *n = trial_leader(t, map->groups[i].id);
@@ -238,12 +239,13 @@ static bool leaders_are_preferred(struct trial *t, void *arg UNUSED)
     return true;
 }
 
-/* The controller may yet move a leader because of the load. */
+/* The controller may prefer other leaders, now or since the start. */
 static void run_stable(struct trial *t, unsigned ms)
 {
     while (ms--) {
         trial_run(t, 1);
-        apps.stable &= leaders_are_preferred(t, NULL);
+        apps.stable &= leaders_are_preferred(t, NULL) &&
+                       leaders_are_preferred(t, t->c.initial);
     }
 }
 
