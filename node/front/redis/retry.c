@@ -343,9 +343,10 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     }
     free(parts);
     buf_release(&room);
-    /* The rest of it, before what is behind it begins. */
+    /* The rest of it, before what is behind it begins. If all parts were
+     * refused at once, a blocking command is already waiting again. */
     if (rest && cmd->generation == generation && cmd->part_of &&
-        cmd->state != CMD_DONE)
+        cmd->state != CMD_DONE && cmd->state != CMD_BLOCKED)
         redis_issue(cmd);
     redis_resume(c);
 }
