@@ -25,10 +25,10 @@
  *              A number is written as this makes it: no plus, no leading
  *              zeroes. NOT_A_NUMBER, OVERFLOW; keeps the deadline. With
  *              EXPIRE_NX a TTL or DEADLINE is that of a key without one
- *   INCR_FLOAT the same with `argument` as the bits of a double
- *              that reads back as the same number, with an exponent only below
- *              1e-7 and from 1e21; NOT_A_NUMBER (also when the text is longer
- *              than 64 bytes), OVERFLOW
+ *   INCR_FLOAT the same with `argument` as the bits of a double. From level 9
+ *              it adds as HINCRBYFLOAT if the larger magnitude is in [1e-7,
+ *              1e21); otherwise as doubles, giving the shortest exact text.
+ *              NOT_A_NUMBER (also for a text over 64 bytes), OVERFLOW
  *   APPEND     put `value` behind the present one (missing: empty). The reply's
  *              argument is the new length. VALUE_TOO_LARGE; keeps the deadline
  *   SET_RANGE  overwrite from offset `argument` on, zero-padded. As APPEND; an

@@ -111,8 +111,8 @@ bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
  * copies; one with GOSSIP_PULSES that it understands ITEM_PULSE. One with
  * GOSSIP_HISTORY has its limit (history/trimmer.h) in place of the term. For
  * standby/startup_wait.h, GOSSIP_STALLED says that its log makes no progress,
- * GOSSIP_WAITS that it leads a waiting group, and GOSSIP_STARTED (below level
- * 9) that no group waits.
+ * GOSSIP_WAITS that a group it leads needs a renewal, and GOSSIP_STARTED (below
+ * level 9) that no group waits.
  * Within a FANOUT, GOSSIP_PULSES is implied. */
 enum {
     GOSSIP_DISK_FULL = 0x7fffffff,
