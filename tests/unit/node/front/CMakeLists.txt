@@ -70,6 +70,8 @@ target_link_options(unit_node_front_redis_admin_share PRIVATE
   -Wl,--wrap=shard_leader_node)
 target_link_options(unit_node_front_redis_pipeline_redirect PRIVATE
   -Wl,--wrap=detector_suspects_node)
+target_link_options(unit_node_front_redis_reply_outage PRIVATE
+  -Wl,--wrap=conn_peer_has_ended)
 foreach(t across commands_admission reread commands_several tracking_tracking
         reply_outage pipeline_redirect)
   foreach(f authorize_request shard_leader_node shard_clock conn_memory

@@ -24,6 +24,7 @@ static struct map_keyspace keyspace;
 static struct request asked[ASKED_MAX];
 static unsigned n_asked;
 static uint32_t leader_shift; /* node g + leader_shift leads group g */
+static enum status refusal;   /* if not OK, each request gets it at once */
 static char news[512];
 
 /* ---- mocks installed with --wrap ---- */
@@ -56,7 +57,7 @@ enum status request(struct login_context *p UNUSED, const struct request *q,
     snprintf(news + at, sizeof news - at, "%s%s%s:%.*s", at ? " " : "",
              names[o->op], o->flags & OPERATION_ANY_GROUP ? "*" : "",
              (int)o->key.size, (const char *)o->key.data);
-    return STATUS_OK;
+    return refusal;
 }
 
 uint32_t leader_of(const void *shard UNUSED, uint32_t group)
@@ -92,6 +93,7 @@ static inline int answering_begin(void **state)
     staged.node.transaction_bytes_max = 1 << 20;
     client = staged_client();
     n_asked = leader_shift = 0;
+    refusal = STATUS_OK;
     news[0] = 0;
     return 0;
 }

@@ -36,3 +36,23 @@ ANSWERING_TEST(other_clients_keep_their_errors)
     client->port = REDIS_PORT_CLUSTER;
     assert_code(STATUS_TIMEOUT, "-TRYAGAIN ");
 }
+
+bool has_ended(const void *conn) IN_PLACE_OF(conn_peer_has_ended);
+
+bool has_ended(const void *conn UNUSED)
+{
+    return false;
+}
+
+/* Breaks if the last retry sends the probes of a command that has just blocked,
+ * so that their refusal reaches the client. */
+ANSWERING_TEST(a_pop_on_several_groups_stays_blocked)
+{
+    refusal = STATUS_UNAVAILABLE;
+    client->polls = true; /* so that it probes each group */
+    assert_begins("blpop a b c 0");
+    TAILQ_FIRST(&client->cmds)->retry.hurried = true; /* no further retries */
+    redis_on_retry(&staged.door->retry);
+    staged_hears(client, "");
+    assert_int_equal(TAILQ_FIRST(&client->cmds)->state, CMD_BLOCKED);
+}
