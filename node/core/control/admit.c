@@ -258,6 +258,8 @@ static enum status admit(struct shard *s, const struct replica *r,
         c.epoch = map->epoch;
     else if (c.epoch)
         controller_on_request(s, c.epoch != map->epoch || has_pending(r));
+    if (!dry_run && c.kind == MAP_REPLICA_FIRST)
+        controller_on_transfer(s, c.group);
     st = c.kind == MAP_LEVEL      ? admit_level(s, map, &c)
          : c.kind == MAP_NODE_ADD ? admit_directory(s, map, &c.row)
                                   : STATUS_OK;

@@ -62,6 +62,8 @@ struct controller {
     instant proposed_at;
     instant balanced_at;         /* PLAN_LOAD has been pending since then */
     instant yields_until;        /* see controller_on_request() */
+    uint32_t transferred;        /* the group of controller_on_transfer() */
+    instant transferred_until;
     struct leader_holds holds;
     struct stalls stalls;
     struct buf text;
@@ -486,6 +488,25 @@ bool controller_yields(const struct shard *s)
     return !instant_reached(s->now, s->jobs->controller->yields_until);
 }
 
+void controller_on_transfer(struct shard *s, uint32_t group)
+{
+    struct controller *c = s->jobs->controller;
+
+    c->transferred = group;
+    c->transferred_until = instant_add(s->now, MS(CONTROLLER_YIELD_MS));
+}
+
+static bool undoes_transfer(const struct shard *s, const struct plan *p)
+{
+    const struct controller *c = s->jobs->controller;
+    bool same_group = p->change.group == c->transferred;
+
+    for (unsigned i = 0; i < p->n_chain; i++)
+        same_group |= p->chain[i].group == c->transferred;
+    return same_group && p->change.kind == MAP_REPLICA_FIRST &&
+           !instant_reached(s->now, c->transferred_until);
+}
+
 static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
                  struct effects *fx)
 {
@@ -506,7 +527,8 @@ static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
         instant_since(s->now, c->balanced_at).ms < LOAD_NOTICE_MS)
         return;
     c->balanced_at = s->now;
-    if (p.verdict != PLAN_CHANGE || controller_yields(s))
+    if (p.verdict != PLAN_CHANGE || controller_yields(s) ||
+        undoes_transfer(s, &p))
         return;
     /* If only a part of a chain commits, later steps even out the counts. */
     do

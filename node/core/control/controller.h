@@ -39,6 +39,9 @@ void controller_decided(struct shard *s, const struct reply *r);
 enum { CONTROLLER_YIELD_MS = 3000 };
 void controller_on_request(struct shard *s, bool may_lose);
 bool controller_yields(const struct shard *s);
+/* Called for a requested leader transfer. Balancing leaves that group alone for
+ * CONTROLLER_YIELD_MS, or it could revert the request before it is executed. */
+void controller_on_transfer(struct shard *s, uint32_t group);
 
 /* Calls stalls_describe() if this shard leads the meta group. */
 void controller_describe_stall(const struct shard *s, char *text, size_t size);

@@ -192,3 +192,19 @@ FIXTURE_TEST(stale_requests_stop_no_change)
         trial_run(&t, 100);
     }
 }
+
+/* Breaks if balancing reverts `leader transfer` before the command sees it. */
+FIXTURE_TEST(a_requested_leader_leads_before_it_is_moved_again)
+{
+    start(3, 4);
+    for (unsigned i = 0; i < 12; i++) {
+        const uint32_t group = 4 - i % 4; /* balancing prefers low IDs */
+        const struct map_replica to =
+            *map_replica_on(map_group_find(newest(), group), 1 + i / 4);
+
+        CHANGE(MAP_REPLICA_FIRST, .group = group, .replica = to.id);
+        trial_run(&t, CONTROLLER_YIELD_MS - 500);
+        assert_int_equal(trial_elect(&t, group)->id, to.node);
+        settle();
+    }
+}
