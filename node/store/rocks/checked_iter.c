@@ -47,7 +47,10 @@ void checked_iter_open(struct checked_iter *w, struct store *s,
                                .options = options_of(o->lower, o->upper, o),
                                .counts = rocksdb_perfcontext_create()};
     rocksdb_readoptions_set_snapshot(w->options, base->snapshot);
-    rocksdb_readoptions_set_readahead_size(w->options, ahead);
+    /* RocksDB 7.8's automatic readahead ignores the read tier. An explicit size
+     * replaces it with a buffer that only real reads fill. */
+    rocksdb_readoptions_set_readahead_size(
+        w->options, o->tier == STORE_CACHE_ONLY ? 1 : ahead);
     w->it = rocksdb_create_iterator(w->store->db, w->options);
     w->gaps = base->gaps;
     if (o->tier == STORE_CACHE_ONLY)

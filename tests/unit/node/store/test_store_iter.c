@@ -1,6 +1,7 @@
 /* test_store_iter.c - walks stop exactly at their bounds, in both ways. */
 #include "tests/unit/node/store/fixture.h"
 
+#include <fcntl.h>
 #include <stdio.h>
 
 #include "node/store/store_iter.h"
@@ -194,4 +195,28 @@ LETTERS_TEST(a_cold_scan_is_incomplete_not_empty)
     assert_int_equal(store_iter_status(it), STATUS_OK);
     assert_int_equal(n, 100);
     store_iter_free(it);
+}
+
+static unsigned readaheads;
+
+/* Replaces the C library's function, which RocksDB calls. */
+ssize_t readahead(int fd UNUSED, off64_t offset UNUSED, size_t count UNUSED)
+{
+    readaheads++;
+    return 0;
+}
+
+TEST_WITH(a_cache_only_walk_does_not_read_ahead, fixture_setup,
+          fixture_teardown)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+
+    put_many(s, "k", 200);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    readaheads = 0;
+    assert_int_equal(walk_to(s, "l", STORE_ANY), STATUS_OK);
+    assert_true(readaheads > 0);
+    readaheads = 0;
+    assert_int_equal(walk_to(s, "l", STORE_CACHE_ONLY), STATUS_OK);
+    assert_int_equal(readaheads, 0);
 }
