@@ -8,6 +8,7 @@ add_library(coat_store STATIC
   memory/page_cache.c memory/row_cache.c memory/table.c memory/table_iter.c
   memory/table_memory.c memory/table_node.c memory/table_ranges.c
   memory/table_read.c
+  rocks/cached_iter.c
   rocks/checked_iter.c rocks/key_gaps.c rocks/sst_check.c
   rocks/large_values.c rocks/paced_file.c rocks/patient.c
   rocks/rocks_error.c rocks/sst_bounds.c rocks/sst_writer.c

@@ -10,15 +10,15 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/store/rocks/cached_iter.h"
 #include "node/store/rocks/large_values.h"
 #include "node/store/store_private.h"
-#include "node/store/tombstones/skipping_iter.h"
 
 enum { ACTIVE, IMMUTABLE, ROCKS, SOURCES };
 
 struct store_iter {
     struct store_view *view;
-    struct skipping_iter rocks;
+    struct cached_iter rocks;
     struct buf bounds;              /* lower, then upper */
     struct slice lower, upper;      /* of them; empty: none */
     const struct table_view *views[ROCKS]; /* NULL: nothing there */
@@ -66,7 +66,7 @@ struct store_iter *store_iter_new(struct store_view *v,
     it->upper = slice_of(it->bounds.data + lower, upper);
     below.lower = it->lower;
     below.upper = it->upper;
-    skipping_iter_open(&it->rocks, v, &below);
+    cached_iter_open(&it->rocks, v, &below);
     return it;
 }
 
@@ -75,7 +75,7 @@ void store_iter_free(struct store_iter *it)
     if (!it)
         return;
     store_value_release(&it->read);
-    skipping_iter_close(&it->rocks);
+    cached_iter_close(&it->rocks);
     buf_release(&it->bounds);
     store_view_unref(it->view);
     free(it);
@@ -89,7 +89,7 @@ static void load(struct store_iter *it, int i)
     struct slice key = {0};
 
     if (i == ROCKS) {
-        key = it->rocks.files.key;
+        key = it->rocks.key;
     } else if (it->views[i] && table_iter_valid(&it->tables[i])) {
         key = table_iter_key(&it->tables[i]);
         if (it->upper.size && slice_compare(key, it->upper) >= 0)
@@ -103,7 +103,7 @@ static void load(struct store_iter *it, int i)
 static void step(struct store_iter *it, int i)
 {
     if (i == ROCKS)
-        skipping_iter_step(&it->rocks, false);
+        cached_iter_step(&it->rocks, false);
     else if (it->back)
         table_iter_prev(&it->tables[i]);
     else
@@ -115,7 +115,7 @@ static void step(struct store_iter *it, int i)
 static void seek(struct store_iter *it, int i, struct slice key)
 {
     if (i == ROCKS) {
-        skipping_iter_seek(&it->rocks, key, it->back);
+        cached_iter_seek(&it->rocks, key, it->back);
     } else if (it->views[i]) {
         if (it->back)
             table_iter_seek_back(&it->tables[i], key);
@@ -185,7 +185,7 @@ static void pass_tombstone(struct store_iter *it, int i)
     struct slice limit = {0};
 
     if (at(it, ROCKS, it->keys[i])) {
-        skipping_iter_step(&it->rocks, true);
+        cached_iter_step(&it->rocks, true);
         load(it, ROCKS);
     }
     for (int older = i + 1; older < SOURCES; older++) {
@@ -218,7 +218,7 @@ static void win(struct store_iter *it, int i, enum table_answer answer)
     size_t size;
 
     if (i == ROCKS) {
-        it->value = checked_iter_value(&it->rocks.files);
+        it->value = cached_iter_value(&it->rocks);
         if (large_values_head_parse(it->keys[i], it->value, &size, &begin))
             answer = TABLE_PATCHED;
     }
@@ -236,7 +236,8 @@ static void settle(struct store_iter *it)
     enum table_answer answer;
     int i;
 
-    store_value_release(&it->read);
+    if (it->read.bytes.data)
+        store_value_release(&it->read);
     for (;;) {
         it->winner = -1;
         if (store_iter_status(it) != STATUS_OK)
@@ -276,7 +277,7 @@ void store_iter_first(struct store_iter *it)
 void store_iter_last(struct store_iter *it)
 {
     it->back = true;
-    skipping_iter_seek(&it->rocks, it->upper, true);
+    cached_iter_seek(&it->rocks, it->upper, true);
     load(it, ROCKS);
     for (int i = 0; i < ROCKS; i++) {
         if (!it->views[i])
@@ -371,5 +372,6 @@ size_t store_iter_size(const struct store_iter *it)
 
 enum status store_iter_status(const struct store_iter *it)
 {
-    return it->status != STATUS_OK ? it->status : it->rocks.files.status;
+    return it->status != STATUS_OK ? it->status
+                                   : cached_iter_status(&it->rocks);
 }

@@ -34,6 +34,8 @@ struct store_iter_options {
                            * Large values are not read then: store_get_some */
     bool keep_cache;      /* do not put what is read into the block cache:
                            * for scans of everything */
+    bool cache_range;     /* the scan may be repeated (cached_iter.h); only
+                           * for the owner of an open store */
 };
 
 /* A new iterator, not positioned (invalid). Copies the bounds. MAY WAIT. Give

@@ -14,6 +14,7 @@ struct store_base *store_base_new(struct store *s)
 
     atomic_init(&b->refs, 1);
     b->store = s;
+    b->number = s->base ? s->base->number + 1 : 0;
     b->snapshot = rocksdb_create_snapshot(s->db);
     b->gaps = key_gaps_new();
     b->dead_runs = dead_runs_new();

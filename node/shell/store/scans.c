@@ -130,7 +130,7 @@ static enum status walk(struct scan_run *run, struct store_view *view,
     bool headers = on_loop || scan_run_header(run) || budgets_are_reduced();
     struct store_iter_options o = {.lower = buf_slice(&run->lower),
                                    .upper = buf_slice(&run->upper),
-                                   .tier = tier,
+                                   .tier = tier, .cache_range = on_loop,
                                    .want = headers ? LAYOUT_HEADS_BYTES : 0};
     struct string_pages pages = {.store = store_view_store(view), .view = view,
                                  .keyspace = run->keyspace};

@@ -6,6 +6,7 @@ coat_unit_tests(
   store_preload store_read store_scrub store_view store_write write_set
   memory/page_cache memory/row_cache memory/table memory/table_iter
   memory/table_memory memory/table_node memory/table_ranges memory/table_read
+  rocks/cached_iter
   rocks/checked_iter rocks/key_gaps rocks/large_values rocks/paced_file rocks/patient
   rocks/rocks_error rocks/sst_bounds rocks/sst_writer rocks/store_compact
   rocks/store_flush rocks/store_ingest rocks/store_pool rocks/store_reclaim
