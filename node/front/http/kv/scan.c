@@ -16,6 +16,7 @@
 enum {
     PAGES_BYTES = 1 << 20, /* total size of one page from every group */
     PAGE_BYTES_MIN = 4096,
+    LINES_BYTES = 12 << 10, /* enough for most short scans */
     PACE_BYTES = 16 << 10, /* output between checks of the user's limit */
 };
 
@@ -80,13 +81,16 @@ static void format_entry(struct scan_stream *s, const struct coat_entry *e)
     bool string = !strcmp(type, "string");
     uint64_t length = coat_scan_length(s->scan);
 
-    if (!strcmp(type, "prefix")) {
+    if (!string && !strcmp(type, "prefix")) {
         buf_u8(&s->lines, '{');
         kv_format_bytes(&s->lines, "prefix", e->key);
         return;
     }
     kv_format_key(&s->lines, e->key, e->version);
-    kv_format_string(&s->lines, ",\"type\":", type);
+    if (string)
+        json_text_raw(&s->lines, ",\"type\":\"string\"");
+    else
+        kv_format_string(&s->lines, ",\"type\":", type);
     if (e->deadline)
         kv_format_number(&s->lines, ",\"expires_at_ms\":", e->deadline);
     else
@@ -113,6 +117,8 @@ static void on_entry(const struct coat_entry *e, void *user)
         shed(&s->stream);
         return;
     }
+    if (!s->lines.cap)
+        (void)buf_reserve(&s->lines, LINES_BYTES);
     format_entry(s, e);
     end_line(s);
     s->count++;
