@@ -106,6 +106,7 @@ struct session_record *session_record_append(struct sessions *s,
 {
     struct session_record *r = xcalloc(1, sizeof *r);
 
+    s->result_client = SESSION_NOBODY;
     if (c->tail)
         c->tail->next = r;
     else
@@ -265,6 +266,20 @@ struct slice sessions_recall(struct sessions *s, const struct session *q)
                                     : reply_of(s, client, q->sequence);
 }
 
+/* The write before `q` is usually the latest, whose result needs no index. */
+static struct slice reply_before(struct sessions *s, uint32_t client,
+                                 const struct session *q)
+{
+    const struct session_client *c = &s->clients[client];
+
+    if (c->open && s->result_client == client) {
+        const uint8_t *at = c->tail->bytes.data + s->result_at;
+        if (get_u64(at) == q->after)
+            return slice_of(at + RESULT_HEADER, get_u32(at + 16));
+    }
+    return reply_of(s, client, q->after);
+}
+
 bool sessions_is_in_order(struct sessions *s, const struct session *q)
 {
     struct operation_reply before;
@@ -276,7 +291,7 @@ bool sessions_is_in_order(struct sessions *s, const struct session *q)
     if (client == SESSION_NOBODY)
         return false;
     return q->after < s->clients[client].acknowledged ||
-           (operation_reply_decode(reply_of(s, client, q->after), &before) ==
+           (operation_reply_decode(reply_before(s, client, q), &before) ==
                 STATUS_OK &&
             session_may_continue(before.status));
 }
@@ -322,6 +337,7 @@ struct buf *sessions_remember(struct sessions *s, const struct session *q)
     }
     charge(s, c, r, -record_cost(r)); /* counted again when it is whole */
     s->result_at = r->bytes.size;
+    s->result_client = client;
     buf_u64(&r->bytes, q->sequence);
     buf_u64(&r->bytes, q->not_after);
     buf_u32(&r->bytes, 0);
@@ -379,6 +395,7 @@ void session_result_remove(struct sessions *s, struct session_row row,
     uint8_t *at = r->bytes.data + row.offset;
     const size_t size = RESULT_HEADER + get_u32(at + 16);
 
+    s->result_client = SESSION_NOBODY;
     if (r->index)
         reopen(c, r, set);
     unindex_record(s, row.client, r);

@@ -69,6 +69,7 @@ struct sessions {
     uint32_t n_touched, cap_touched;
     uint32_t last;                  /* place + 1 of the client seen last */
     size_t result_at;               /* of sessions_remember(), in its bytes */
+    uint32_t result_client;         /* whose tail record has that result */
     size_t bytes;
     size_t inherited_bytes;         /* not part of bytes */
     uint32_t extra_drops;           /* of expired records, for this entry */
