@@ -11,6 +11,7 @@ struct loop;
 /* Zero-initialized is idle. It must outlive the loop's work. */
 struct slot_meter {
     bool busy;
+    uint64_t rests_until_ms;
 };
 
 /* Measures the group's store if that is due and the meter is idle. */
