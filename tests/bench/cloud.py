@@ -46,7 +46,8 @@ def start_cluster(o: Namespace, stack: contextlib.ExitStack, build: str,
                   mode: str) -> Cluster:
     # Starts a cluster on emulated volumes. Limits the zero-filling of new log
     # segments, which would use up a volume's bandwidth.
-    c = stack.enter_context(common.cluster_of(build, o.groups, [
+    groups = o.groups or (6 if mode == "cluster" else 1)
+    c = stack.enter_context(common.cluster_of(build, groups, [
         "--segment-fill-mib", "1", *MODES[mode]]))
     for node in c.nodes.values():
         node.environment = o.volume
@@ -62,9 +63,9 @@ def start_cluster(o: Namespace, stack: contextlib.ExitStack, build: str,
 
 def keys_apart(clusters: list[Cluster]) -> list[str]:
     """Two keys that share a group in none of the clusters, whose releases may
-    place slots differently."""
-    places = list(map(Placement, clusters))
-    first, second = places[0].apart("a", "b")
+    place slots differently. Clusters of one group do not count."""
+    places = [Placement(c) for c in clusters if c.groups > 1]
+    first, second = places[0].apart("a", "b") if places else "ab"
     while any(p.group_of(first) == p.group_of(second) for p in places):
         second += "b"
     return [first, second]
@@ -153,12 +154,10 @@ def options() -> Namespace:
     p.add_argument("--only", nargs="+", choices=workloads([]),
                    default=workloads([]), help="these rows")
     add_side_options(p)
-    p.set_defaults(**(COUNT if p.parse_args().count else CLOUD))
+    p.set_defaults(groups=0, **(COUNT if p.parse_args().count else CLOUD))
     o = p.parse_args()
     if min(o.round_trip_ms, o.iops, o.mb_s) < 0:
         p.error("--round-trip-ms, --iops and --mb-s cannot be negative")
-    if o.groups < 2:
-        p.error("--groups: work across groups needs at least 2")
     o.clients = max(work.clients for work in workloads([]).values())
     o.volume = volume(o)
     return o
@@ -182,6 +181,7 @@ def main() -> int:
         for name, (port, seconds) in zip(names, turns):
             expect(measure(o, port, Workload("", put), seconds)[0] >= o.sync_ms,
                    f"{name} answers a SET in less time than a sync takes")
+        common.attract_leaders(clusters)
         before = list(map(leaders, clusters))
         works = workloads(keys_apart(clusters))
         rows = [row for name, work in works.items() if name in o.only

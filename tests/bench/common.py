@@ -206,18 +206,38 @@ def wait_known(c):
     cluster.wait_until(known, 30, "CLUSTER NODES knows all nodes")
 
 
-def cluster_of(build: str, groups: int, options: list[str]) -> cluster.Cluster:
-    """Three nodes of any build, not yet started. From now on, all clusters use
+def cluster_of(build: str, groups: int, options: list[str],
+               nodes: int = 3) -> cluster.Cluster:
+    """Nodes of any build, not yet started. From now on, all clusters use
     the command line of that build."""
     for name in ("coatcheckd", "coatcheck"):
         if not any(map(os.path.isfile, glob.iglob(
                 f"{glob.escape(build)}/**/{name}", recursive=True))):
             sys.exit(f"there is no {name} in {build}")
     cluster.setup(build)
-    c = cluster.Cluster(nodes=3, groups=groups, options=options, start=False)
+    c = cluster.Cluster(nodes, groups, options=options, start=False)
     for node in c.nodes.values():
         node.has_cluster_port = False  # older builds lack the option
     return c
+
+
+def attract_leaders(clusters: list[cluster.Cluster]) -> None:
+    """Reads through each cluster's first node until it leads all data groups,
+    as a running program would have caused. Older builds never get there."""
+    def has_followed(c: cluster.Cluster) -> bool:
+        with contextlib.closing(Resp(c.nodes[1].redis_port)) as r:
+            for key in range(200):
+                r.ask("GET", key)
+        return all(node == 1 for (group, node), r in c.replicas_seen().items()
+                   if group and r["role"] == "leader")
+
+    start = time.monotonic()
+    while sum(map(has_followed, clusters)) < len(clusters):
+        if time.monotonic() > start + 60:
+            print("note: not all leaders have followed the clients")
+            return
+        time.sleep(0.1)
+    print(f"leaders followed the clients in {time.monotonic() - start:.0f} s")
 
 
 def has_leases(c: cluster.Cluster) -> bool:

@@ -111,8 +111,9 @@ def argument(word: str) -> str:
     return value(int(word[1:])) if word[0] == "#" else word
 
 
-def script(job: Job, http: bool) -> bytes:
-    """The input of job_load."""
+def script(job: Job, http: bool, waits: bool) -> bytes:
+    """The input of job_load. With `waits`, a round trip that writes also waits
+    until the primary and one replica have synced."""
     if http:
         text = (f"GET /v1/kv?prefix={widen_fields(job.prefix)}&reverse=1&"
                 f"limit={POINTS} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
@@ -122,6 +123,8 @@ def script(job: Job, http: bool) -> bytes:
         each = [encode(map(argument, widen_fields(command, caller).split()))
                 for caller in range(job.depth)
                 for command in step.lstrip("?").split(";")]
+        if waits and not step.startswith(("get ", "hgetall ", "zrange ")):
+            each.append(encode(["waitaof", 1, 1, 0]))
         out += b"%s %d %d\n%s" % (b"?" if step[0] == "?" else b"r", len(each),
                                   sum(map(len, each)), b"".join(each))
     return out
