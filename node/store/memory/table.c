@@ -427,7 +427,7 @@ static void take_out(struct table *t, struct path *p, unsigned from,
         drop_leaf(t, p);
 }
 
-void table_delete_once(struct table *t, struct slice key)
+bool table_remove(struct table *t, struct slice key)
 {
     struct path p;
     unsigned at;
@@ -438,10 +438,16 @@ void table_delete_once(struct table *t, struct slice key)
             !p.node[p.leaf]->records[at]->tombstone) {
             reclaim(t);
             take_out(t, &p, at, at + 1);
-            return;
+            return true;
         }
     }
-    table_delete(t, key);
+    return false;
+}
+
+void table_delete_once(struct table *t, struct slice key)
+{
+    if (!table_remove(t, key))
+        table_delete(t, key);
 }
 
 static void erase(struct table *t, struct slice begin, struct slice end)

@@ -53,6 +53,10 @@ void table_unref(struct table *t);
 void table_put(struct table *t, struct slice key, struct slice value);
 void table_delete(struct table *t, struct slice key);
 
+/* Removes the key's value, and leaves no tombstone. The key must not lie below.
+ * Returns false if the table has no value for it. */
+bool table_remove(struct table *t, struct slice key);
+
 /* The same as delete, of a key that does not lie below if it is here: then no
  * tombstone stays. */
 void table_delete_once(struct table *t, struct slice key);

@@ -215,7 +215,7 @@ static void freeze(struct store *s)
     s->immutable_view = table_view_take(s->immutable);
     s->active = table_new();
     buf_clear(&s->immutable_estimate);
-    /* RocksDB makes no file of nothing (table_delete_once). */
+    /* RocksDB makes no file of nothing (table_remove). */
     if (s->estimate.changed || !table_count(s->immutable))
         key_estimate_encode(&s->estimate, &s->immutable_estimate);
     s->estimate.changed = false;
@@ -271,6 +271,7 @@ bool store_flush_busy(struct store *s)
     }
     pthread_mutex_unlock(&s->lock);
     store_view_unref(old);
+    key_filter_maintain(s);
     store_estimate_look(s, false);
     return false;
 }

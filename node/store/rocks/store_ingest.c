@@ -65,6 +65,7 @@ static enum status write_files(struct store *s, const struct table_view *v,
             break;
         value = (struct slice){0};
         answer = table_iter_value(&it, &value);
+        key_filter_flush(s, key, answer == TABLE_DELETED);
         sst_writer_add(f, key, answer, value);
         piece += RECORD_BYTES + key.size + value.size + f->anew;
         f->anew = 0;

@@ -89,6 +89,18 @@ void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
         s->reclaim.flush = s->tables_frozen + 1;
 }
 
+void store_reclaim_note_removed(struct store *s)
+{
+    struct store_reclaim *r = &s->reclaim;
+
+    /* Deletes have not paused. A flush now would write short-lived keys to a
+     * file, and their deletes would call for the next flush. */
+    r->last_ms = store_now_ms();
+    /* The key estimate is otherwise checked only after a flush. */
+    if (!r->recount_ms)
+        r->recount_ms = r->last_ms + s->env->options.reclaim_after_ms;
+}
+
 void store_reclaim_trimmed(struct store *s, struct slice begin,
                            struct slice end, uint64_t bytes, bool urgent)
 {
@@ -454,6 +466,10 @@ bool store_reclaim_look(struct store *s)
     struct store_reclaim *r = &s->reclaim;
     uint64_t now = store_now_ms();
 
+    if (r->recount_ms && now >= r->recount_ms) {
+        r->recount_ms = 0;
+        store_estimate_look(s, false);
+    }
     if (atomic_load(&r->works)) {
         hurry_for_scans(s);
         return false;

@@ -63,7 +63,7 @@ TEST_WITH(compactions_rest_for_writes_alone, fixture_setup, fixture_teardown)
                      STATUS_OK);
     store_value_release(&v);
     assert_int_equal(f->env->file_reads, 0);
-    assert_int_equal(store_get(f->store, NULL, slice_str("x"), STORE_ANY, &v),
+    assert_int_equal(store_get(f->store, NULL, slice_str("l"), STORE_ANY, &v),
                      STATUS_NOT_FOUND);
     assert_int_equal(f->env->file_reads, 1);
 }

@@ -120,10 +120,10 @@ TEST(lent_memory_leaves_the_row_caches)
     fill_row_cache(7000);
     store_env_lend(f.env, &borrowed, 3 * MIB);
     store_env_tick(f.env);
-    assert_int_equal(f.env->rows.bytes_max, 3 * MIB);
+    assert_int_equal(f.env->rows.bytes_max + f.env->filter_bytes, 3 * MIB);
     assert_true(f.env->rows.wanted);
     store_env_lend(f.env, &borrowed, 0);
     store_env_tick(f.env);
-    assert_int_equal(f.env->rows.bytes_max, 6 * MIB);
+    assert_int_equal(f.env->rows.bytes_max + f.env->filter_bytes, 6 * MIB);
     fixture_release(&f);
 }

@@ -153,6 +153,7 @@ TEST(reclaiming_needs_deletes_and_a_cooldown)
     fixture_init(&f, &soon);
     fixture_open(&f);
     put(f.store, "dkey", "v");
+    flush(f.store);
     del(f.store, "r-session"); /* internal records do not count */
     usleep(5000);
     assert_false(store_reclaim_look(f.store));
@@ -259,6 +260,7 @@ TEST(it_begins_although_more_is_deleted)
     fixture_init(&f, &soon);
     fixture_open(&f);
     put(f.store, "dkey", "v");
+    flush(f.store);
     del(f.store, "dkey");
     usleep(5000);
     assert_true(store_reclaim_look(f.store));
