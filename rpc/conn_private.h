@@ -4,7 +4,7 @@
 
 #include <sys/queue.h>
 
-#include "rpc/conn.h"
+#include "rpc/conn_hold.h"
 
 enum {
     READ_SIZE = 64 * 1024,  /* the shared read buffer */
@@ -84,6 +84,8 @@ struct conn {
     struct buf flight;
     size_t flight_at;
     size_t counted; /* of it, in set->pending */
+    conn_hold_check *hold; /* or NULL */
+    size_t hold_bytes;     /* size of `out` when `hold` was set */
     uint64_t sent;
     size_t begun; /* offset in `out` of the frame of conn_begin, or NO_FRAME */
 

@@ -1,6 +1,9 @@
 """test_redis_multi.py - MULTI ... EXEC is atomic and executed once, and WATCH
 loses no update, among clients of several nodes and while leaders die."""
+import socket
+import struct
 import threading
+import time
 
 from cluster import Cluster, expect, wait_until
 from harness import test
@@ -135,3 +138,25 @@ def redis_transactions_are_executed_once_when_leaders_die():
             finally:
                 clients.stop()
             check(door, clients)
+
+
+def segments_received(r):
+    """The connection's tcpi_data_segs_in."""
+    info = r.socket.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 160)
+    return struct.unpack_from("I", info, 152)[0]
+
+
+@test
+def a_transaction_is_answered_in_one_send():
+    """Breaks if OK and QUEUED leave before the result, except at a tick."""
+    with Cluster(1, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.ask("SET", "n", 0)
+        before, began = segments_received(r), time.monotonic()
+        for _ in range(20):
+            r.pipeline(transaction(("INCR", "n"), ("EXPIRE", "n", 600)))
+            r.pipeline(transaction(("INCR", "n"), ("PING",)))
+        sends = segments_received(r) - before
+        ticks = 2 + (time.monotonic() - began) / 0.1
+        expect(40 <= sends <= 40 + ticks, f"{sends} sends for 40 transactions")
+        expect(r.ask("GET", "n") == b"40", "each was executed")

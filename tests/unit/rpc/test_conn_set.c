@@ -359,3 +359,58 @@ TEST(a_connection_may_have_a_smaller_limit)
     buf_release(&f);
     bench_close(&b);
 }
+
+static bool keeps_holding;
+
+static bool check_hold(const void *user UNUSED)
+{
+    return keeps_holding;
+}
+
+static uint64_t writes_after_flush(struct bench *b)
+{
+    conn_set_flush(b->set);
+    return conn_set_stats(b->set).writes;
+}
+
+static void hold_reply(struct bench *b)
+{
+    assert_int_equal(reply(b, 1), STATUS_OK);
+    keeps_holding = true;
+    conn_hold(b->conn, check_hold);
+}
+
+/* Breaks if held output takes a write of its own, or never leaves. */
+TEST(held_output_leaves_with_the_next_or_when_released)
+{
+    struct bench b;
+
+    bench_open(&b, conn_options_default());
+    hold_reply(&b);
+    assert_int_equal(writes_after_flush(&b), 0);
+    assert_int_equal(writes_after_flush(&b), 0);
+    assert_int_equal(reply(&b, 2), STATUS_OK);
+    assert_int_equal(writes_after_flush(&b), 1);
+    expect_flushed(&b);
+
+    hold_reply(&b);
+    assert_int_equal(writes_after_flush(&b), 1);
+    keeps_holding = false;
+    assert_int_equal(writes_after_flush(&b), 2);
+
+    hold_reply(&b);
+    conn_finish(b.conn, STATUS_CLOSED, NULL);
+    assert_int_equal(writes_after_flush(&b), 3);
+    bench_close(&b);
+}
+
+TEST(much_output_is_not_held)
+{
+    struct bench b;
+
+    bench_open(&b, conn_options_default());
+    while (conn_pending(b.conn) <= CONN_HOLD_BYTES_MAX)
+        hold_reply(&b);
+    assert_int_equal(writes_after_flush(&b), 1);
+    bench_close(&b);
+}

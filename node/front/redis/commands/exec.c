@@ -6,6 +6,7 @@
 #include "node/front/redis/retry_private.h"
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
+#include "rpc/conn_hold.h"
 
 enum {
     REPLY_BYTES = 1 << 20, /* output after which EXEC yields the loop */
@@ -414,12 +415,36 @@ static bool reply(struct redis_client *c)
     return true;
 }
 
+/* Returns true while EXEC's reply can be expected soon, and no message or
+ * invalidation can be among the held output. */
+static bool reply_is_near(const void *client)
+{
+    const struct redis_client *c = client;
+
+    return (c->count || redis_multi_is_replying(c)) &&
+           c->multi->exec_tick == c->door->l->ticks && !c->block &&
+           !c->retrying && !c->subscriber.all && !c->tracker;
+}
+
+/* Lets the unsent OK and QUEUED replies leave with that of the running EXEC.
+ * Replies to earlier commands are never delayed. */
+static void hold_replies(struct redis_client *c)
+{
+    if (!c->multi->first_reply || !c->count || c->over_http)
+        return;
+    c->multi->exec_tick = c->door->l->ticks;
+    conn_hold(c->conn, reply_is_near);
+}
+
 bool redis_multi_exec(struct redis_client *c, const struct redis_args *a)
 {
     struct redis_multi *m = c->multi;
 
-    if (m->phase == REDIS_OPEN && !decide(c, a))
-        return false;
+    if (m->phase == REDIS_OPEN) {
+        if (!decide(c, a))
+            return false;
+        hold_replies(c);
+    }
     if (m->phase == REDIS_DECIDING && c->count) {
         redis_stall(c, REDIS_STALL_EMPTY);
         return false;

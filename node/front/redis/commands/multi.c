@@ -79,7 +79,8 @@ void redis_multi_end(struct redis_client *c)
     blob_unref(m->request);
     *m = (struct redis_multi){.key = emptied(&m->key),
                               .calls = emptied(&m->calls),
-                              .keyless = emptied(&m->keyless)};
+                              .keyless = emptied(&m->keyless),
+                              .exec_tick = m->exec_tick};
 }
 
 void redis_multi_free(struct redis_client *c)
@@ -108,6 +109,7 @@ void redis_multi(struct redis_client *c, const struct redis_args *a,
     }
     redis_multi_of(c)->phase = REDIS_OPEN;
     c->multi->offset = c->taken;
+    c->multi->first_reply = !c->count && !conn_pending(c->conn);
     resp_simple(out, "OK");
 }
 

@@ -59,6 +59,8 @@ struct redis_multi {
     /* PUBLISH commands for the leader to send; not in `n_calls` */
     uint32_t n_messages;
     uint64_t offset;      /* of MULTI in the input, like `c->taken` */
+    bool first_reply;     /* no earlier reply was unsent or owed at MULTI */
+    unsigned exec_tick;   /* when replies were last held; outlasts the EXEC */
     uint64_t buckets;
     struct redis_spread spread;
     struct buf key;       /* routing key */

@@ -52,6 +52,7 @@ coat_unit_tests(
   doors
   redis/admin/cluster redis/pipeline/redirect
   redis/commands/several redis/admin/share redis/reply/outage
+  redis/commands/exec
   redis/pubsub/deliveries
   redis/tracking/tracking
   WITH redis/staged.c
@@ -73,7 +74,7 @@ target_link_options(unit_node_front_redis_pipeline_redirect PRIVATE
 target_link_options(unit_node_front_redis_reply_outage PRIVATE
   -Wl,--wrap=conn_peer_has_ended)
 foreach(t across commands_admission reread commands_several tracking_tracking
-        reply_outage pipeline_redirect)
+        reply_outage pipeline_redirect commands_exec)
   foreach(f authorize_request shard_leader_node shard_clock conn_memory
           turns_within)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
@@ -81,11 +82,11 @@ foreach(t across commands_admission reread commands_several tracking_tracking
 endforeach()
 foreach(t backpressure pubsub_deliveries database admin_cluster across reread
         commands_admission commands_several tracking_tracking
-        admin_share pipeline_redirect reply_outage)
+        admin_share pipeline_redirect reply_outage commands_exec)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map authorize_internal links_send_message progress_reported
-          conn_gather links_reach_all)
+          conn_gather conn_hold links_reach_all)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
   endforeach()
 endforeach()

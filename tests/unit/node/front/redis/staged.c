@@ -29,6 +29,7 @@ void close_conn(struct conn *c, enum status why, const char *detail)
 void peer_of(const struct conn *c, char *text) IN_PLACE_OF(conn_peer);
 void pause_conn(struct conn *c) IN_PLACE_OF(conn_pause);
 void gather_conn(struct conn *c) IN_PLACE_OF(conn_gather);
+void hold_conn(struct conn *c, conn_hold_check *check) IN_PLACE_OF(conn_hold);
 void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
 instant progress_staged(const void *shard, struct slice keyspace)
     IN_PLACE_OF(progress_reported);
@@ -44,6 +45,12 @@ bool reach_all(const struct node *n, const struct cluster_map *map)
 struct buf *begin_bytes(struct conn *c)
 {
     return c->closed ? NULL : &c->out;
+}
+
+void hold_conn(struct conn *c, conn_hold_check *check)
+{
+    c->hold = check;
+    c->hold_bytes = c->out.size;
 }
 
 void end_bytes(struct conn *c UNUSED)

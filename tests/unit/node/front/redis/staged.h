@@ -7,12 +7,15 @@
 #define TESTS_UNIT_NODE_FRONT_REDIS_STAGED_H
 
 #include "node/front/redis/redis.h"
+#include "rpc/conn_hold.h"
 
 enum { STAGED_CLIENTS = 64 };
 
 struct conn {
     struct buf out;  /* output that the test has not consumed */
     bool paused, closed;
+    conn_hold_check *hold;
+    size_t hold_bytes;
 };
 
 extern struct staged {
