@@ -76,6 +76,8 @@ static const struct command commands[] = {
     {"replace-after", "set when a silent node is replaced", cmd_replace_after},
     {"copies", "set how many replicas are copied at once", cmd_copies},
     {"auto-groups", "add groups as nodes and data grow", cmd_auto_groups},
+    {"follow-clients", "move leaders to their clients' node",
+     cmd_follow_clients},
     {"move-rate", "set how fast slots are copied", cmd_move_rate},
     {"bench", "measure throughput and latency", cmd_bench,
      .heading = "Tools"},

@@ -79,6 +79,8 @@ json_t *plan_json(const struct plan_reply *m)
     json_object_set_new(j, "complete", json_boolean(!m->cut));
     json_object_set_new(j, "bytes_to_copy", json_u64(plan_bytes_ahead(m)));
     json_object_set_new(j, "lines", lines);
+    if (m->leaders[0])
+        json_object_set_new(j, "leaders", json_string(m->leaders));
     if (m->advice[0])
         json_object_set_new(j, "advice", json_string(m->advice));
     return j;

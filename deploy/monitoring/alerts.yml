@@ -381,8 +381,12 @@ groups:
           summary: "{{ $labels.instance }}: 1% of the log's syncs take {{ $value | humanizeDuration }} or longer"
           description: "check what else uses the disk, or give the node a faster one"
       # Counted per group, because restarting one node changes many leaders twice.
+      # Leaders that follow their clients change more often in a rolling restart, in which no node restarts twice.
       - alert: CoatcheckLeadersChange
-        expr: increase(coatcheck_leader_changes_total[15m]) / (sum without (role) (coatcheck_groups) > 0) >= 4
+        expr: >
+          increase(coatcheck_leader_changes_total[15m]) / (sum without (role) (coatcheck_groups) > 0) >= 4
+          unless on (job, cluster, namespace, service)
+          max by (job, cluster, namespace, service) (resets(process_cpu_seconds_total[20m])) == 1
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }}: its groups have had {{ $value | humanize }} new leaders each within 15 minutes"

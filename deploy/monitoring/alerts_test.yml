@@ -149,6 +149,9 @@ tests:
       - {series: 'coatcheck_groups{instance="bad", role="leader"}', values: '2+0x20'}
       - {series: 'coatcheck_leader_changes_total{instance="good"}', values: '0+1x20'}
       - {series: 'coatcheck_groups{instance="good", role="follower"}', values: '60+0x20'}
+      - {series: 'coatcheck_leader_changes_total{instance="good", cluster="restarted"}', values: '0+1x20'}
+      - {series: 'coatcheck_groups{instance="good", cluster="restarted", role="leader"}', values: '2+0x20'}
+      - {series: 'process_cpu_seconds_total{instance="other", cluster="restarted"}', values: '50+1x3 0+1x16'}
     promql_expr_test:
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'
         eval_time: 16m

@@ -88,6 +88,7 @@ struct request {
                                    here they need not be copied; or NULL */
     bool internal_keyspace;     /* the shell's own read in
                                    EVAL_STORE_KEYSPACE, which has no name */
+    bool stationary;            /* its client uses this node, whichever leads */
 };
 
 static inline enum read_mode read_mode_of(const struct operation *o)
@@ -339,7 +340,8 @@ struct event {
             duration write_age;  /* the oldest wal write not durable yet */
             uint32_t sync_us;    /* the last small sync; 0: none yet */
             duration sync_age;   /* the small sync that is in flight */
-            duration loop_cpu;   /* used by the main loop since the last one */
+            duration loop_cpu;   /* used by this loop since the last one; the
+                                    first also counts the main loop */
             bool nearly_full;    /* refuse what adds data */
             bool short_of_space; /* soon it will: copy nothing more here */
             bool log_full;       /* refuse deletes, too: the log's last space

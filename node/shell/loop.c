@@ -130,7 +130,9 @@ static void run_event(struct loop *to, struct post *p)
     struct event_post *e = CONTAINER_OF(p, struct event_post, post);
 
     e->event.now = node_now();
-    if (e->event.type == EVENT_DISK && !to->index) /* either may be late */
+    if (e->event.type == EVENT_DISK && to->index)
+        e->event.disk.loop_cpu = node_cpu_since_last();
+    else if (e->event.type == EVENT_DISK) /* either may be late */
         e->event.disk.loop_cpu.ms += node_cpu_since_last().ms;
     loop_step(to, &e->event);
     free(e);

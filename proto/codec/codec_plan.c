@@ -47,6 +47,7 @@ void plan_reply_encode(const struct plan_reply *m, struct buf *out)
     reply.has_paused = reply.paused = m->paused;
     reply.has_cut = reply.cut = m->cut;
     reply.advice = m->advice[0] ? (char *)(uintptr_t)m->advice : NULL;
+    reply.leaders = m->leaders[0] ? (char *)(uintptr_t)m->leaders : NULL;
     reply.n_lines = m->n;
     reply.lines = list;
     for (unsigned i = 0; i < m->n; i++) {
@@ -101,6 +102,7 @@ enum status plan_reply_decode(struct slice bytes, struct plan_reply *out)
         out->paused = m->paused;
         out->cut |= m->cut;
         snprintf(out->advice, sizeof out->advice, "%s", m->advice ?: "");
+        snprintf(out->leaders, sizeof out->leaders, "%s", m->leaders ?: "");
     }
     arena_release(&arena);
     return m ? STATUS_OK : STATUS_BAD_MESSAGE;

@@ -85,6 +85,7 @@ static Coat__Wire__MapGroup *group_fill(struct arena *a,
     to->has_settle = (to->settle = from->settle) != 0;
     to->has_floor = (to->floor = from->floor) != 0;
     to->has_state = (to->state = from->state) != GROUP_SERVING;
+    to->has_leader_reason = (to->leader_reason = from->leader_reason) != 0;
     to->has_placing = to->placing = from->placing;
     to->has_linger = (to->linger = from->linger_ms) != 0;
     to->has_empty_since = (to->empty_since = from->empty_since) != 0;
@@ -228,6 +229,7 @@ static void settings_fill(const struct cluster_map *from,
     to->has_next_group = from->next_group != last_group + 1;
     to->has_level = (to->level = from->level) != 1;
     to->has_paused = to->paused = from->paused;
+    to->has_ignores_clients = to->ignores_clients = from->ignores_clients;
     to->has_read_leases = to->read_leases = from->read_leases;
     to->has_restoring = to->restoring = from->restoring;
     to->has_last_backup = (to->last_backup = from->last_backup_ms) != 0;
@@ -344,6 +346,7 @@ static bool group_read(const Coat__Wire__MapGroup *from, struct map_group *to)
     to->settle = from->settle;
     to->floor = from->floor;
     to->state = (enum group_state)from->state;
+    to->leader_reason = (enum leader_reason)from->leader_reason;
     to->placing = from->placing;
     to->linger_ms = from->linger;
     to->empty_since = from->empty_since;
@@ -451,6 +454,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->next_replica = from->next_replica;
     to->level = from->level;
     to->paused = from->paused;
+    to->ignores_clients = from->ignores_clients;
     to->read_leases = from->read_leases;
     to->restoring = from->restoring;
     to->backup = from->backup;

@@ -45,8 +45,9 @@ struct plan_reply {
     bool cut;              /* the list is truncated */
     struct plan_line *lines;
     unsigned n;
-    /* Not a line, because scripts wait until there are none. */
+    /* Not lines, because scripts wait until there are none. */
     char advice[PLAN_TEXT_MAX + 1];
+    char leaders[PLAN_TEXT_MAX + 1]; /* whether they follow their clients */
 };
 void plan_reply_release(struct plan_reply *m);
 

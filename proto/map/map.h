@@ -84,6 +84,13 @@ enum group_state {
     GROUP_LEAVING = 2, /* its slots go to the others, then it goes */
 };
 
+/* Why a group has its preferred leader. Stored, from level 9 on. */
+enum leader_reason {
+    LEADER_ON_REQUEST = 0, /* or since the group's creation */
+    LEADER_FOR_BALANCE = 1,
+    LEADER_FOR_CLIENTS = 2, /* balancing leaves it there */
+};
+
 /* Groups come and go: map_group.h. */
 struct map_group {
     uint32_t id;     /* 0 is the meta group; 1..., never reused */
@@ -96,6 +103,7 @@ struct map_group {
     uint64_t floor;  /* ... with versions above this one. While that is not
                         known: the last entry that it had when it was chosen */
     enum group_state state;
+    enum leader_reason leader_reason;
     bool placing;        /* slots are still to come to it, or to go from it */
     uint64_t linger_ms;  /* of a LEAVING one: so long it stays without slots, */
     uint64_t empty_since; /* ... from here on; meta group's clock; 0: not yet */
@@ -188,6 +196,7 @@ struct cluster_map {
     bool has_standby;          /* one has announced itself. Level 8 */
     bool compacting;           /* see MAP_COMPACT. Level 8 */
     uint64_t group_bytes;      /* see MAP_AUTO_GROUPS; 0: off. Level 8 */
+    bool ignores_clients;      /* see MAP_FOLLOW_CLIENTS. Level 9 */
     struct map_role role;
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */

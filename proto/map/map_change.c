@@ -206,6 +206,12 @@ static enum status replica_add(struct cluster_map *map, struct map_group *g,
     return STATUS_OK;
 }
 
+static void stop_following(struct map_group *g)
+{
+    if (g->leader_reason == LEADER_FOR_CLIENTS)
+        g->leader_reason = LEADER_FOR_BALANCE;
+}
+
 static enum status replica_leave(struct cluster_map *map, struct map_group *g,
                                  struct map_replica *r,
                                  const struct map_change *c, struct outcome *o)
@@ -230,6 +236,8 @@ static enum status replica_leave(struct cluster_map *map, struct map_group *g,
     }
     if (stays)
         g->replicas[stays - g->replicas].state = REPLICA_ACTIVE;
+    if (r == g->replicas)
+        stop_following(g);
     r->state = REPLICA_LEAVING;
     return STATUS_OK;
 }
@@ -278,6 +286,12 @@ static enum status replica_change(struct cluster_map *map, struct map_group *g,
         if (r->state == REPLICA_LEAVING)
             return refuse(o, STATUS_INVALID, "the replica is being removed");
         o->same = !place;
+        if (map->level >= LEVEL_OF_FOLLOWING && (place || c->value)) {
+            if (c->value > LEADER_FOR_CLIENTS)
+                return refuse(o, STATUS_INVALID, "unknown reason to lead");
+            o->same &= g->leader_reason == c->value;
+            g->leader_reason = (enum leader_reason)c->value;
+        }
         put_first(g, place);
         return STATUS_OK;
     }
@@ -370,6 +384,12 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
             return refuse(o, STATUS_INVALID, "read leases must be on or off");
         o->same = map->read_leases == c->value;
         map->read_leases = c->value;
+        return STATUS_OK;
+    case MAP_FOLLOW_CLIENTS:
+        o->same = map->ignores_clients == !c->value;
+        map->ignores_clients = !c->value;
+        for (unsigned i = 0; !o->same && i < map->n_groups; i++)
+            stop_following(&map->groups[i]);
         return STATUS_OK;
     case MAP_COMPACT:
         if (c->value && map->role.kind != CLUSTER_PRIMARY)
@@ -468,6 +488,8 @@ unsigned map_change_level(enum map_change_kind kind)
         return LEVEL_OF_ARCS;
     if (kind == MAP_AUTO_GROUPS)
         return LEVEL_OF_AUTO_GROUPS;
+    if (kind == MAP_FOLLOW_CLIENTS)
+        return LEVEL_OF_FOLLOWING;
     if (kind == MAP_BACKUP_DONE)
         return LEVEL_OF_BACKUP_TIME;
     if (kind == MAP_READ_LEASES)

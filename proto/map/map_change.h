@@ -46,7 +46,8 @@ enum map_change_kind {
     /* Removes `replica`, which is no longer a Raft member. INVALID unless it is
      * leaving. */
     MAP_REPLICA_REMOVE,
-    /* Makes `replica` the preferred leader. */
+    /* Makes `replica` the preferred leader. From feature level 9, `value` is
+     * the enum leader_reason. */
     MAP_REPLICA_FIRST,
     /* Sets the target number of voters of `group` to `value`. INVALID below 3,
      * which would tolerate no failure. */
@@ -107,7 +108,10 @@ enum map_change_kind {
     /* Lets the planner add groups for new nodes, and when the average group
      * exceeds `value` bytes; 0 turns that off. Feature level 8. */
     MAP_AUTO_GROUPS,
-    MAP_CHANGE_LAST = MAP_AUTO_GROUPS,
+    /* `value` 1 lets leaders follow their clients; 0 leaves them all to
+     * balancing. Feature level 9. */
+    MAP_FOLLOW_CLIENTS,
+    MAP_CHANGE_LAST = MAP_FOLLOW_CLIENTS,
 };
 /* Recovery of groups that have lost their majority; see map_recover.h. */
 enum {

@@ -8,7 +8,8 @@ connection at a surviving node. For each group that the failed node led:
   longest  the library's slowest write, including those under way at the signal
 
 A second load with a journal runs beside them; in the end everything that it had
-acknowledged is read back. With --elections, no node fails."""
+acknowledged is read back. With --elections, no node fails. With --gathered, the
+failing node leads every group, including the meta group."""
 import argparse
 import collections
 import concurrent.futures
@@ -81,6 +82,14 @@ def started(o: argparse.Namespace, build: str) -> Iterator[Cluster]:
         stack.enter_context(c).start()
         c.wait_homes()
         yield c
+
+
+def gather(c: Cluster, node: int) -> None:
+    """The library's writes would spread the leaders, so balancing is paused."""
+    for words in [("pause",), *(("leader", "transfer", str(group), str(node))
+                                for group in range(c.groups + 1))]:
+        done = c.cli(*words)
+        expect(done.code == 0, f"{' '.join(words)}: {done.err}")
 
 
 def burn_cpu() -> None:
@@ -175,6 +184,8 @@ def measure_waits(o: argparse.Namespace, build: str) -> None:
         keys = key_of_each_group(c)
         beside = Hammer(c, keys=1_000_000_000, concurrency=2)
         for turn, fault in enumerate(["kill"] * o.kills + ["pause"] * o.pauses):
+            if o.gathered:
+                gather(c, turn % 3 + 1)
             found = one_failure(c, keys, o.rate, fault, turn)
             for client, values in found.items():
                 times[fault, client] += values
@@ -241,6 +252,8 @@ def main() -> int:
     p.add_argument("--rate", type=common.positive(int), default=200,
                    help="writes per second and group (200)")
     p.add_argument("--threads", type=common.positive(int), default=1)
+    p.add_argument("--gathered", action="store_true",
+                   help="the failing node leads all groups")
     p.add_argument("--baseline", metavar="DIR", help="a build to compare with")
     p.add_argument("--delay-ms", type=common.positive(float),
                    help="between the nodes, in each direction")

@@ -189,6 +189,40 @@ static void follow_load(struct growth *g)
     cluster_fail(&t->c, "no leader has moved for load");
 }
 
+static bool has_following_leader(struct cluster *c)
+{
+    const struct cluster_map *map = steward_map(c);
+
+    for (unsigned i = 0; map && i < map->n_groups; i++)
+        if (map->groups[i].leader_reason == LEADER_FOR_CLIENTS)
+            return true;
+    return false;
+}
+
+/* Runs until leaders start or stop to follow their clients, and starts a storm
+ * before they have moved. The clients' node changes, as some may be unfit. */
+static void follow_clients(struct growth *g, bool stationary)
+{
+    static const char *const nodes[FOUNDERS] = {"1", "2", "3"};
+    struct trial *t = g->t;
+
+    cluster_say(&t->c, "growth: clients use %s",
+                stationary ? "one node" : "the leaders");
+    start_clients(t);
+    skew_add(&g->skew, steward_map(&t->c), 0);
+    for (unsigned ms = 0; has_following_leader(&t->c) != stationary;
+         ms += STEP_MS) {
+        if (ms >= PHASE_MS)
+            cluster_fail(&t->c, "the leaders ignore their clients");
+        for (unsigned i = 0; i < CLUSTER_GROUPS_MAX; i++)
+            g->skew.entries[i] =
+                stationary ? nodes[ms / CALM_MS % FOUNDERS] : NULL;
+        skew_run(&g->skew, t, STEP_MS);
+    }
+    storm(g);
+    course_calm(t);
+}
+
 void growth_run(struct trial *t, const struct course *x)
 {
     struct growth g = {.t = t, .x = x};
@@ -199,6 +233,8 @@ void growth_run(struct trial *t, const struct course *x)
     t->faults.weights[FAULT_rows] = 0;
     resize(&g, FOUNDERS + (unsigned)cluster_random(&t->c, some));
     check_shares(&g);
+    follow_clients(&g, true);
+    follow_clients(&g, false);
     resize(&g, most);
     check_shares(&g);
     follow_load(&g);

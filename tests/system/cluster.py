@@ -537,14 +537,13 @@ class Cluster:
         return home
 
     def wait_homes(self, seconds=60):
-        """As wait_home(), of all groups."""
-        homes = self.homes()
-
+        """As wait_home(), of all groups. Clients may change the homes."""
         def at_home():
             seen = self.replicas_seen()
             return all(seen.get((group, node), {}).get("role") == "leader"
-                       for group, node in homes.items())
-        wait_until(at_home, seconds, f"groups are led by these: {homes}")
+                       for group, node in self.homes().items())
+        wait_until(at_home, seconds,
+                   f"groups are led by these: {self.homes()}")
 
     def unhealthy(self, committed=None):
         """Why the cluster is not healthy: a text, empty if it is. With the

@@ -141,6 +141,8 @@ void plan_print(struct cli *cli, const struct plan_reply *m, bool dry_run)
     else if (!m->n)
         fprintf(cli->out, "no changes are running or planned\n");
     plan_print_advice(cli, m);
+    if (m->leaders[0])
+        fprintf(cli->err, "note: %s\n", m->leaders);
 }
 
 int plan_show(struct cli *cli, const char *what, struct slice reply)

@@ -1,5 +1,6 @@
 /* cmd_settings.c - the commands that change a setting of the cluster: pause,
- * resume, replace-after, copies, auto-groups, move-rate and read-leases. */
+ * resume, replace-after, copies, auto-groups, move-rate, read-leases and
+ * follow-clients. */
 #include <argp.h>
 #include <string.h>
 
@@ -7,6 +8,7 @@
 #include "client/cli/admin/survey.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
+#include "proto/levels.h"
 
 static const struct argp pause_argp = {
     .args_doc = "",
@@ -385,4 +387,41 @@ int cmd_read_leases(struct cli *cli, int argc, char **argv)
     if (!code && t.change.value && cli->output != OUTPUT_JSON)
         fputs(LEASE_ASSUMPTION "\n", cli->out);
     return code;
+}
+
+/* ---- follow-clients ---- */
+
+static const struct argp follow_argp = {
+    .parser = take_switch,
+    .args_doc = "[on|off]",
+    .children = cli_common,
+    .doc =
+    "Lead each group on the node that receives nine tenths of its requests "
+    "(default: on). Without an argument, print the setting.\v"
+    "This saves forwarding, but that node's failure then interrupts all those "
+    "groups. With off, the leaders are spread again.",
+};
+
+static uint64_t read_following(const struct cluster_map *map)
+{
+    return map->level >= LEVEL_OF_FOLLOWING && !map->ignores_clients;
+}
+
+static void print_following(struct cli *cli, uint64_t on)
+{
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{sb}", "follow_clients", on != 0), cli->out);
+    else
+        fprintf(cli->out, "leaders %s their clients\n",
+                on ? "follow" : "do not follow");
+}
+
+int cmd_follow_clients(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_FOLLOW_CLIENTS},
+                        .read = read_following, .print = print_following};
+
+    if (cli_parse(cli, &follow_argp, argc, argv, &t))
+        return EXIT_USAGE;
+    return set_or_print(cli, "follow-clients", &t);
 }

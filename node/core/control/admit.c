@@ -213,6 +213,7 @@ static bool is_internal_change(const struct map_change *c)
            c->kind == MAP_MOVE_TAKEN || c->kind == MAP_MOVE_END ||
            c->kind == MAP_GROUP_SERVES || c->kind == MAP_GROUP_PLACED ||
            c->kind == MAP_GROUP_REMOVE ||
+           (c->kind == MAP_REPLICA_FIRST && c->value) ||
            (c->kind == MAP_REPLICA_LEAVE && c->value);
 }
 

@@ -32,6 +32,14 @@ static const struct group_facts *facts_of(const struct balance *p,
     return SORTED_FIND(p->facts->groups, p->facts->n_groups, group, group);
 }
 
+const struct group_facts *balance_recent_facts(const struct balance *p,
+                                               uint32_t group)
+{
+    const struct group_facts *f = facts_of(p, group);
+
+    return f && f->reported_ms + FACTS_OLD_MS >= p->clock_ms ? f : NULL;
+}
+
 unsigned balance_wanted(const struct cluster_map *map,
                         const struct map_group *g)
 {
@@ -531,7 +539,7 @@ const struct map_replica *balance_leader(const struct balance *p,
     const struct map_replica *first = balance_preferred(g);
     unsigned from = place_of(p, first->node);
 
-    if (!balance_counts_leader(p->map, g))
+    if (!balance_counts_leader(p->map, g) || balance_follows(g))
         return NULL;
     for (unsigned k = 0; k < g->n_replicas; k++) {
         const struct map_replica *r = &g->replicas[k];

@@ -49,6 +49,18 @@ bool balance_counts_leader(const struct cluster_map *map,
  * because it was chosen recently (leaders/leader_holds.h). */
 bool balance_is_held(const struct balance *p, const struct map_group *g);
 
+/* Returns true if the preferred leader of `g` must stay with its clients
+ * (leaders/leader_follow.h). It still counts in `leads`. */
+static inline bool balance_follows(const struct map_group *g)
+{
+    return g->leader_reason == LEADER_FOR_CLIENTS &&
+           g->replicas[0].state == REPLICA_ACTIVE;
+}
+
+/* Returns the group's facts, or NULL if no leader has reported recently. */
+const struct group_facts *balance_recent_facts(const struct balance *p,
+                                               uint32_t group);
+
 /* Returns true if `free_bytes` is enough for a replica of size `bytes`, with
  * headroom for data that is written during the copy. */
 bool balance_suffices(uint64_t free_bytes, uint64_t bytes);

@@ -36,6 +36,8 @@ struct heard_node {
     uint32_t *hears; /* the nodes that this node hears from */
     unsigned n_hears;
     instant reported_at;    /* when `hears` was reported */
+    unsigned cpu_percent, cpu_shard; /* of its busiest shard */
+    instant cpu_at;
 };
 struct heard_group {
     uint32_t group;
@@ -160,6 +162,17 @@ static void record_peers(struct shard *s, uint32_t node,
     n->reported_at = s->now;
 }
 
+static void record_cpu(const struct shard *s, struct heard_node *n,
+                       unsigned shard, unsigned percent)
+{
+    if (shard != n->cpu_shard && percent < n->cpu_percent &&
+        is_recent(s, n->cpu_at))
+        return;
+    n->cpu_percent = percent;
+    n->cpu_shard = shard;
+    n->cpu_at = s->now;
+}
+
 static void heard_group(struct shard *s, uint32_t node,
                         const struct group_facts *f)
 {
@@ -215,9 +228,8 @@ static void heard(struct shard *s, uint32_t node, unsigned shard,
     heard_broken(s, node, shard, t);
     if (!s->jobs->controller->leads)
         return;
-    if (shard)
-        heard_node(s, node, t->free_bytes);
-    else
+    record_cpu(s, heard_node(s, node, t->free_bytes), shard, t->cpu_percent);
+    if (!shard)
         record_peers(s, node, t);
     for (unsigned i = 0; i < t->n_hears; i++)
         if (map_node_find(s->map, t->hears[i]))
@@ -355,6 +367,7 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
                 s, clock_ms - MIN_OF(clock_ms, c->nodes[i].before_ms),
                 c->nodes[i].at),
             .free_bytes = c->nodes[i].free_bytes,
+            .cpu_percent = c->nodes[i].cpu_percent,
             .slow = fitness_of(s, c->nodes[i].node) == FITNESS_SLOW,
             .hung = fitness_of(s, c->nodes[i].node) == FITNESS_HUNG,
             .loops = loops_of(s, c->nodes[i].node)};
@@ -362,6 +375,8 @@ struct facts controller_facts(const struct shard *s, uint64_t clock_ms)
     for (unsigned i = 0; i < c->n_groups; i++) {
         groups[i] = c->groups[i].facts;
         groups[i].reported_ms = to_group_clock(s, clock_ms, c->groups[i].at);
+        groups[i].backs_off =
+            leader_holds_backs_off(&c->holds, groups[i].group, s->now.ms);
         groups[i].held =
             leader_holds_has(&c->holds, groups[i].group, s->now.ms);
     }

@@ -52,7 +52,8 @@ static void add_group(struct spread *s, const struct map_group *g, bool held)
         return;
     t.from = position_of(s, g->id, leader);
     s->loop_leads[t.from.loop]++;
-    if (held || g->sealed || !s->loops[t.from.node] || !balance_is_settled(g))
+    if (held || balance_follows(g) || g->sealed || !s->loops[t.from.node] ||
+        !balance_is_settled(g))
         return;
     for (unsigned k = 1; k < g->n_replicas; k++) {
         t.replica = &g->replicas[k];

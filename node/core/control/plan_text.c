@@ -7,6 +7,7 @@
 #include "node/core/control/auto_groups.h"
 #include "node/core/control/balance.h"
 #include "node/core/control/dry_run.h"
+#include "node/core/control/leaders/leader_follow.h"
 #include "node/core/control/planner_groups.h"
 #include "node/core/control/safety_check.h"
 #include "node/core/control/space.h"
@@ -481,6 +482,7 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
     reason(&p, clock_ms, out);
     if (p.why == PLAN_NO_SPACE)
         lacks_space(map, facts, &p, out);
+    leader_follow_describe(&places, out);
     auto_groups_describe(&places, out);
 }
 
@@ -505,6 +507,12 @@ static const char *cause(enum plan_reason why)
         return "the groups are too large";
     case PLAN_ZONE:
         return "too many replicas are in one zone";
+    case PLAN_CLIENTS:
+        return "its clients use that node";
+    case PLAN_CLIENTS_LEFT:
+        return "its clients use other nodes";
+    case PLAN_SATURATED:
+        return "scans or scripts saturate that node";
     default:
         return "nodes have unequal loads";
     }
@@ -562,6 +570,9 @@ static void step(const struct plan *p, const struct facts *facts,
         plan_reply_add(out, &at, "%s: node %u becomes leader (node %u has %u%% "
                        "of its share of the load)", name, from, p->node,
                        p->load_percent);
+    else if (p->why == PLAN_CLIENTS_LEFT || p->why == PLAN_SATURATED)
+        plan_reply_add(out, &at, "%s: its leader may leave node %u (%s)", name,
+                       from, cause(p->why));
     else if (c->kind == MAP_REPLICA_FIRST)
         plan_reply_add(out, &at, "%s: node %u becomes leader (%s)", name, from,
                        cause(p->why));

@@ -6,6 +6,7 @@
 #include "node/core/control/balance.h"
 #include "node/core/control/leader_spread.h"
 #include "node/core/control/leaders/leader_chain.h"
+#include "node/core/control/leaders/leader_follow.h"
 #include "node/core/control/planner_groups.h"
 #include "node/core/control/succession.h"
 #include "proto/base/planted.h"
@@ -602,7 +603,8 @@ static struct plan balance(struct planner *t)
 /* Evens out the counts of leaders. Held groups move only if `any` is set. */
 static struct plan leaders(struct planner *t, bool any)
 {
-    struct map_change c = {.kind = MAP_REPLICA_FIRST, .epoch = t->map->epoch};
+    struct map_change c = {.kind = MAP_REPLICA_FIRST, .epoch = t->map->epoch,
+                           .value = LEADER_FOR_BALANCE};
     /* leader_spread_next() may swap two leaders in two steps. It runs first, or
      * balance_leader() could undo the first step. */
     const struct map_replica *r =
@@ -633,6 +635,8 @@ static struct plan room_to_lead(struct planner *t)
             return (struct plan){0};
         uneven |= balance_leads_too_many(&t->places, i);
     }
+    for (unsigned i = 1; i < t->map->n_groups; i++)
+        uneven &= !balance_follows(&t->map->groups[i]);
     for (unsigned i = 1; uneven && i < t->map->n_groups; i++) {
         const struct map_group *g = &t->map->groups[i];
         if (may_move(t, g) && balance_better_leaders(&t->places, g, &r, &heir))
@@ -706,6 +710,8 @@ struct plan planner_next(const struct cluster_map *map,
         p = groups(&t);
     if (!p.verdict && !t.fills && t.places.copies < map_copies(map))
         p = balance(&t);
+    if (!p.verdict)
+        p = leader_follow_next(&t.places);
     if (!p.verdict)
         p = leaders(&t, false);
     if (!p.verdict)

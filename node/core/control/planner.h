@@ -15,7 +15,7 @@
  *      replica, if there are enough nodes.
  *   4. Correct the number of replicas per group and per zone.
  *   5. Add, remove and reweight groups (auto_groups.h, planner_groups.h).
- *   6. Balance replicas, then preferred leaders, then bytes.
+ *   6. Balance replicas, then leaders (leaders/leader_follow.h), then bytes.
  *   7. Move leaders away from a busy node (leaders/leader_chain.h).
  *
  * The planner never replaces two replicas of a group concurrently, unless the
@@ -54,6 +54,7 @@ struct node_facts {
     bool alone;          /* no other node hears it: down or cut off */
     unsigned loops;      /* number of event loops; 0 if unknown */
     bool slow, hung;     /* see jobs/fitness/fitness.h */
+    unsigned cpu_percent; /* of its busiest event loop; from level 9 */
 };
 
 /* The state of a replica, as reported by its group's leader. */
@@ -89,6 +90,17 @@ struct group_load {
     uint32_t low, high;
 };
 
+/* A group's recent requests; see leaders/client_meter.h. */
+struct group_clients {
+    bool known;
+    uint32_t node;         /* the main entry node, or 0 */
+    uint32_t at_node, all; /* numbers of requests */
+    uint32_t costly;       /* the scans and scripts among `all` */
+    /* A bit for each interval in which `node` had two thirds of the requests,
+     * and for each in which no node had. Bit 0 is the newest. */
+    uint16_t gathered, spread;
+};
+
 struct group_facts {
     uint32_t group;
     uint64_t term;         /* term of the reporting leader */
@@ -103,8 +115,9 @@ struct group_facts {
     struct replica_facts replicas[REPLICA_ROWS_MAX];
     struct move_facts move;
     struct group_load load;
-    bool held; /* set by the controller; see leaders/leader_holds.h */
+    bool held, backs_off; /* set by the controller: leaders/leader_holds.h */
     /* The rest is reported from feature level 9. */
+    struct group_clients clients;
     struct large_slots large; /* may list slots that have moved away */
     /* These change while a slot move advances, and while a replica does. */
     uint32_t move_progress, copy_progress;
@@ -168,6 +181,9 @@ enum plan_reason {
     PLAN_LOAD,         /* `node` has `load_percent` of its share of the load */
     PLAN_ZONE_AWAITED, /* only the absent `node` keeps the zones of `group` */
     PLAN_NO_SPACE,     /* `node` cannot store the next slots of `group` */
+    PLAN_CLIENTS,      /* the clients of `group` use the node of `replica` */
+    PLAN_CLIENTS_LEFT, /* they no longer do */
+    PLAN_SATURATED,    /* they do, but that node is too busy */
 };
 
 enum { PLAN_CHAIN_MAX = 11 };

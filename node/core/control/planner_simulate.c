@@ -23,6 +23,8 @@ static void ideal(struct group_facts *out, const struct cluster_map *map,
             out[i].leader = f->leader;
             out[i].load = f->load;
             out[i].held = f->held;
+            out[i].clients = f->clients;
+            out[i].backs_off = f->backs_off;
         }
         for (unsigned k = 0; k < g->n_replicas; k++) {
             const struct map_replica *r = &g->replicas[k];

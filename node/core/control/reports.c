@@ -18,6 +18,7 @@ enum {
     LISTED = 1, VOTER = 2, IS_IN_STEP = 4, BROKEN = 8, AWAITED = 16,
     /* optional parts of a group */
     HAS_MOVE = 1, HAS_LOAD = 2, HAS_LARGE = 4, HAS_PROGRESS = 8,
+    HAS_CLIENTS = 16,
     /* A store is measured when its size has changed by both of these. */
     CHANGE_BYTES = 8 << 20, CHANGE_PART = 16,
 };
@@ -46,6 +47,7 @@ static void encode_group(const struct group_facts *f, struct buf *out)
     buf_u8(out, (uint8_t)((f->move.id ? HAS_MOVE : 0) |
                           (f->load.known ? HAS_LOAD : 0) |
                           (f->large.n ? HAS_LARGE : 0) |
+                          (f->clients.known ? HAS_CLIENTS : 0) |
                           (progress ? HAS_PROGRESS : 0)));
     for (unsigned i = 0; i < f->n; i++) {
         const struct replica_facts *r = &f->replicas[i];
@@ -76,6 +78,14 @@ static void encode_group(const struct group_facts *f, struct buf *out)
         buf_u32(out, f->move_progress);
         buf_u32(out, f->copy_progress);
     }
+    if (f->clients.known) {
+        buf_u32(out, f->clients.node);
+        buf_u32(out, f->clients.at_node);
+        buf_u32(out, f->clients.all);
+        buf_u32(out, f->clients.costly);
+        buf_u16(out, f->clients.gathered);
+        buf_u16(out, f->clients.spread);
+    }
 }
 
 void node_report_encode(const struct node_report *t, struct buf *out)
@@ -92,6 +102,8 @@ void node_report_encode(const struct node_report *t, struct buf *out)
     buf_u32(out, t->n_groups);
     for (unsigned i = 0; i < t->n_groups; i++)
         encode_group(&t->groups[i], out);
+    if (t->cpu_percent)
+        buf_u8(out, (uint8_t)t->cpu_percent);
 }
 
 /* Reads a count of rows of at least `size` bytes each. Fails the reader and
@@ -167,6 +179,15 @@ static void decode_group(struct reader *in, struct group_facts *f)
         f->move_progress = reader_u32(in);
         f->copy_progress = reader_u32(in);
     }
+    if (parts & HAS_CLIENTS) {
+        f->clients.known = true;
+        f->clients.node = reader_u32(in);
+        f->clients.at_node = reader_u32(in);
+        f->clients.all = reader_u32(in);
+        f->clients.costly = reader_u32(in);
+        f->clients.gathered = reader_u16(in);
+        f->clients.spread = reader_u16(in);
+    }
     /* Ignore an unknown reason for waiting, which a later release may send. */
     if (f->awaited && why <= MEMBERS_NEXT_REASON_LAST)
         f->why = (enum members_next_reason)why;
@@ -191,6 +212,10 @@ bool node_report_decode(struct slice body, struct node_report *out)
     out->groups = xcalloc(out->n_groups, sizeof *out->groups);
     for (unsigned i = 0; i < out->n_groups; i++)
         decode_group(&in, &out->groups[i]);
+    if (reader_left(&in)) {
+        out->cpu_percent = reader_u8(&in);
+        in.failed |= !out->cpu_percent;
+    }
     if (!in.failed && !reader_left(&in))
         return true;
     node_report_release(out);
@@ -265,6 +290,10 @@ static void collect_group(struct shard *s, const struct replica *r,
     mover_facts(s, r, &f->move);
     if (r->group && s->map->level >= LEVEL_OF_LOAD_REPORTS)
         f->load = load_meter_read(&r->jobs->load, r->term, s->now.ms);
+    if (r->group && s->map->level >= LEVEL_OF_FOLLOWING) {
+        f->clients = client_meter_read(&r->jobs->clients, r->term, s->now.ms);
+        f->clients.known = s->now.ms >= r->jobs->load.pinned_until_ms;
+    }
     if (s->map->level < LEVEL_OF_SLOT_SIZES)
         return;
     f->large = r->jobs->large;
@@ -275,6 +304,8 @@ static void collect_group(struct shard *s, const struct replica *r,
 void node_report_collect(struct shard *s, struct node_report *out)
 {
     *out = (struct node_report){.free_bytes = s->free_bytes};
+    if (s->map->level >= LEVEL_OF_FOLLOWING)
+        out->cpu_percent = s->jobs->cpu.percent;
     collect_nodes(s, out);
     out->broken = xcalloc(s->n_replicas, sizeof *out->broken);
     out->groups = xcalloc(s->n_replicas, sizeof *out->groups);

@@ -13,13 +13,16 @@
  *   u32 n | n x group:
  *     u32 group | u64 term | u64 epoch | u64 bytes | u8 changing |
  *     u8 replicas | u8 why members wait |
- *     u8 parts (1: move, 2: load, 4: large slots, 8: progress)
+ *     u8 parts (1: move, 2: load, 4: large slots, 8: progress, 16: clients)
  *     for each replica: u64 replica | u8 flags
  *     for a move into the group: u64 id | u32 pass | u64 bytes copied |
  *       u8 why it waits
  *     for a known load, from level 8: u32 lowest rate | u32 highest rate
  *     for large slots, from level 9: u8 n | n x {u16 slot | u32 MiB}
  *     for progress, from level 9: u32 of the move | u32 of new replicas
+ *     for clients, from level 9: u32 node | u32 at that node | u32 all |
+ *       u32 costly | u16 gathered | u16 spread
+ *   from level 9, unless it is 0: u8 CPU percent of the shard's event loop
  *
  * It is sent only to nodes that support feature level 2. The earliest such
  * releases ignore "why members wait" and unknown flags. Moves need level 3. */
@@ -44,6 +47,7 @@ struct node_report {
     struct broken_replica *broken;
     struct group_facts *groups; /* groups that it leads; reported_ms is unset */
     unsigned n_hears, n_broken, n_groups;
+    unsigned cpu_percent;
 };
 void node_report_release(struct node_report *t);
 

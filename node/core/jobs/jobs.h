@@ -7,6 +7,7 @@
 #define NODE_CORE_JOBS_JOBS_H
 
 #include "node/core/control/controller.h"
+#include "node/core/control/leaders/client_meter.h"
 #include "node/core/control/leaders/load_meter.h"
 #include "node/core/history/archive_requests.h"
 #include "node/core/history/cut_driver.h"
@@ -53,6 +54,7 @@ struct jobs {
     struct slowdown slowdown;
     struct log_pacing pacing;
     struct fitness_state *fitness;
+    struct cpu_meter cpu;
     /* Age of the oldest pending log write at the last check. */
     duration write_age;
 };
@@ -77,6 +79,7 @@ struct group_jobs {
     } keyless; /* the latest run of entries from propose_own_now() */
     struct group_slowdown slowdown;
     struct load_meter load;
+    struct client_meter clients;
     struct large_slots large;
     uint64_t measured_bytes; /* the store's size when `large` was measured */
     struct group_log_pacing pacing;

@@ -53,13 +53,15 @@ void forward_encode(struct buf *out, const struct forward *f)
     if (f->session.chained)
         buf_u64(out, f->session.after);
     operation_encode(&f->operation, out);
-    if (f->sender || f->forwarder.replica)
+    if (f->sender || f->forwarder.replica || f->entry_node)
         buf_u32(out, f->sender);
     if (f->forwarder.replica) {
         buf_u32(out, f->forwarder.group);
         buf_u64(out, f->forwarder.replica);
         buf_u64(out, f->forwarder.term);
     }
+    if (f->entry_node)
+        buf_u32(out, f->entry_node);
     item_end(out, begun);
 }
 
@@ -84,13 +86,14 @@ bool forward_decode(struct slice body, struct forward *out)
     out->session.after = chained ? get_u64(session.data + SESSION_BYTES) : 0;
     out->sender = reader_left(&r) ? reader_u32(&r) : 0;
     out->forwarder = (struct replica_term){0};
-    if (reader_left(&r)) {
+    if (reader_left(&r) > sizeof out->entry_node) {
         out->forwarder.group = reader_u32(&r);
         out->forwarder.replica = reader_u64(&r);
         out->forwarder.term = reader_u64(&r);
         if (!out->forwarder.replica)
             return false;
     }
+    out->entry_node = reader_left(&r) ? reader_u32(&r) : 0;
     return !r.failed && !reader_left(&r);
 }
 

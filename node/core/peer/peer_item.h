@@ -69,7 +69,8 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
  * the session, or 0 | session | operation (both as in
  * proto/op/operation.h) | to programs of level 6: u32 sender, a hash of the
  * client's connection | optionally u32 group, u64 replica, u64 term: the
- * forwarder's replica (request/forward_term.h).
+ * forwarder's replica (request/forward_term.h) | optionally, from level 9: u32
+ * entry node (control/leaders/client_meter.h).
  * FORWARD_REPLY: u64 id | u32 hint group | u32 hint node | u32 refused |
  * operation reply.
  *
@@ -88,6 +89,7 @@ struct forward {
     uint32_t keyspace;
     uint32_t sender; /* 0: it is left out, unless more follows */
     struct replica_term forwarder; /* replica 0: it is left out */
+    uint32_t entry_node;           /* 0: it is left out */
     struct operation operation;
     struct session session;
 };

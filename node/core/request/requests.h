@@ -22,6 +22,7 @@ struct routed {
     instant deadline;
     uint16_t slot;
     uint32_t group;
+    uint32_t entry_node; /* or 0; see control/leaders/client_meter.h */
     /* If forwarded: how many refused writes the sender knew of (FORWARD in
      * peer_item.h). */
     uint32_t seen;

@@ -111,6 +111,7 @@ void txn_participant_send(struct shard *s, const struct coordinator *c,
     const struct routed q = {.from = coordinator_origin(s, &p->ticket),
                              .keyspace = c->keyspace, .operation = &o,
                              .session = &none, .group = p->group,
+                             .entry_node = c->entry_node,
                              .deadline = instant_add(s->now, wait)};
 
     p->sent = s->now;

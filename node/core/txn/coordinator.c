@@ -171,6 +171,7 @@ void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
         return;
     }
     c = coordinator_of(s, r, q->keyspace);
+    c->entry_node = q->entry_node;
     x = deferred_new_in(sizeof *x, q);
     TAILQ_INSERT_TAIL(&c->queue, x, in_queue);
     if (c->round && c->round->returning)

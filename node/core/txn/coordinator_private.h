@@ -169,6 +169,8 @@ struct coordinator {
     TAILQ_HEAD(, txn) queue;
     instant next_sweep;
     struct txn_round *round;  /* the current round, or NULL */
+    /* Of the latest transaction. Participants count it for the round. */
+    uint32_t entry_node;
     unsigned members_max;     /* transaction limit of the next round */
     unsigned members_fit;     /* estimate of how many one entry can decide */
     /* Time in rounds with a backlog: in the current window, and as a share of

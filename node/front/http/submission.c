@@ -85,6 +85,7 @@ static void attempt(struct submission *s)
     s->waiting = false;
     all->places[place].generation++;
     q.from = (struct origin){.conn = conn_of(all, place), .id = place};
+    q.stationary = true;
     if (q.operation.value.size <= LARGE_BYTES)
         q.deadline = instant_min(q.deadline, instant_add(now, MS(ATTEMPT_MS)));
     turns_within(&l->turns, 0); /* wake the loop to propose the write */

@@ -8,6 +8,7 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/across.h"
+#include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
@@ -418,6 +419,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
                  id_of(cmd, part), 0},
         .operation = *o,
         .memory = cmd->large,
+        .stationary = !redis_is_clustered(c),
     };
 
     if (refused.status == STATUS_OK && !c->pass.who) /* it makes no database */

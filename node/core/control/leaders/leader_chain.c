@@ -54,15 +54,6 @@ static unsigned loop_of(const struct graph *s, unsigned at, uint32_t group)
     return s->hosts[at].first_loop + group % s->hosts[at].loops;
 }
 
-static const struct group_facts *facts_of(const struct balance *p,
-                                          uint32_t group)
-{
-    const struct group_facts *f =
-        SORTED_FIND(p->facts->groups, p->facts->n_groups, group, group);
-
-    return f && f->reported_ms + FACTS_OLD_MS >= p->clock_ms ? f : NULL;
-}
-
 static void add_hosts(struct graph *s)
 {
     const struct balance *p = s->p;
@@ -91,7 +82,8 @@ static double add_loads(struct graph *s)
 
     for (unsigned i = 1; i < map->n_groups; i++) {
         const struct map_replica *first = balance_preferred(&map->groups[i]);
-        const struct group_facts *f = facts_of(s->p, map->groups[i].id);
+        const struct group_facts *f =
+            balance_recent_facts(s->p, map->groups[i].id);
         struct host *h;
         if (first && (!f || f->leader != first->node))
             s->hosts[place_of(s, first->node)].usable = false;
@@ -120,7 +112,7 @@ static bool is_in_step(const struct group_facts *f, uint64_t replica)
 static void add_group(struct graph *s, const struct map_group *g, bool any)
 {
     const struct map_replica *first = balance_preferred(g);
-    const struct group_facts *f = facts_of(s->p, g->id);
+    const struct group_facts *f = balance_recent_facts(s->p, g->id);
     struct edge e = {.transfer.group = g->id};
 
     if (!first)
@@ -130,7 +122,7 @@ static void add_group(struct graph *s, const struct map_group *g, bool any)
     s->loop_leads[e.from_loop]++;
     /* A new leader would have to repeat a part of a slot move. */
     if (!f || g->sealed || !balance_is_settled(g) || !s->hosts[e.from].usable ||
-        (!any && balance_is_held(s->p, g)) ||
+        balance_follows(g) || (!any && balance_is_held(s->p, g)) ||
         (s->goal == GOAL_LOAD && map_move_of(s->p->map, g->id)))
         return;
     e.low = f->load.low;
@@ -286,6 +278,7 @@ static struct plan plan_of(const struct graph *s, const struct edge *e)
     p.replica = e->transfer.replica;
     p.change = (struct map_change){.kind = MAP_REPLICA_FIRST, .group = p.group,
                                    .replica = p.replica,
+                                   .value = LEADER_FOR_BALANCE,
                                    .epoch = s->p->map->epoch};
     return p;
 }

@@ -9,10 +9,14 @@
 /* A hold doubles if the last one ended less than so many of its lengths ago. */
 enum { REMEMBERED_LENGTHS = 3 };
 
+enum { BACKOFF_MS = 5000, BACKOFF_MS_MAX = 1024 * BACKOFF_MS };
+
 struct leader_hold {
     uint32_t group;
     uint64_t preferred, exempt; /* replica IDs */
     uint64_t length_ms, until_ms;
+    bool follows;
+    uint64_t backoff_ms, backoff_until_ms;
 };
 
 void leader_holds_release(struct leader_holds *h)
@@ -30,15 +34,28 @@ static void begin(struct leader_hold *x, uint64_t now_ms)
     x->until_ms = now_ms + x->length_ms;
 }
 
+static void back_off(struct leader_hold *x, uint64_t now_ms)
+{
+    if (!x->backoff_ms || now_ms >= x->backoff_until_ms + LEADER_HOLD_MS)
+        x->backoff_ms = BACKOFF_MS;
+    else if (x->backoff_ms < BACKOFF_MS_MAX)
+        x->backoff_ms *= 4;
+    x->backoff_until_ms = now_ms + x->backoff_ms;
+}
+
 static void observe(struct leader_hold *x, const struct map_group *g,
                     uint64_t now_ms)
 {
     const struct map_replica *before = map_replica_find(g, x->preferred);
     const struct map_replica *first = balance_preferred(g);
 
+    if (x->follows && (first != before || !balance_follows(g)))
+        back_off(x, now_ms);
+    x->follows = balance_follows(g);
     if (!first || first == before)
         return;
-    if (before && before->state == REPLICA_ACTIVE && first->id != x->exempt)
+    if (before && before->state == REPLICA_ACTIVE && first->id != x->exempt &&
+        !x->follows)
         begin(x, now_ms);
     x->preferred = first->id;
     x->exempt = 0;
@@ -78,4 +95,12 @@ bool leader_holds_has(const struct leader_holds *h, uint32_t group,
     const struct leader_hold *x = SORTED_FIND(h->groups, h->n, group, group);
 
     return x && now_ms < x->until_ms;
+}
+
+bool leader_holds_backs_off(const struct leader_holds *h, uint32_t group,
+                            uint64_t now_ms)
+{
+    const struct leader_hold *x = SORTED_FIND(h->groups, h->n, group, group);
+
+    return x && now_ms < x->backoff_until_ms;
 }

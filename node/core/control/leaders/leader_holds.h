@@ -4,6 +4,10 @@
  * leader. The hold doubles if the leader moves again soon after it, so the
  * cluster stops chasing a periodic load.
  *
+ * A group that stops following its clients to a node backs off before it
+ * follows any again: for 5 s at first, and four times as long if that repeats.
+ * A rolling restart thus causes no delay, but restless clients do.
+ *
  * Every node derives the holds from the maps that it sees, so the meta group's
  * next leader knows them. Only the node that proposes a transfer knows that it
  * merely evens out counts; the others hold that group too. Pure. */
@@ -30,5 +34,7 @@ void leader_holds_exempt(struct leader_holds *h, uint32_t group,
                          uint64_t replica);
 bool leader_holds_has(const struct leader_holds *h, uint32_t group,
                       uint64_t now_ms);
+bool leader_holds_backs_off(const struct leader_holds *h, uint32_t group,
+                            uint64_t now_ms);
 
 #endif

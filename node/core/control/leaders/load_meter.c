@@ -3,7 +3,7 @@
 
 #include <string.h>
 
-enum { SAMPLE_MS = 2000, WINDOW_SAMPLES = 3 };
+enum { SAMPLE_MS = 2000, WINDOW_SAMPLES = 3, CPU_WINDOW_MS = 10000 };
 
 struct group_load load_meter_read(struct load_meter *m, uint64_t term,
                                   uint64_t now_ms)
@@ -29,4 +29,15 @@ struct group_load load_meter_read(struct load_meter *m, uint64_t term,
         load.high = MAX_OF(load.high, rate);
     }
     return load;
+}
+
+void cpu_meter_add(struct cpu_meter *m, uint64_t used_ms, uint64_t now_ms)
+{
+    const uint64_t ms = now_ms - MIN_OF(now_ms, m->began_ms);
+
+    m->used_ms += used_ms;
+    if (ms >= CPU_WINDOW_MS)
+        *m = (struct cpu_meter){
+            .began_ms = now_ms,
+            .percent = (unsigned)(100 * MIN_OF(m->used_ms, ms) / ms)};
 }

@@ -37,4 +37,11 @@ static inline void load_meter_count(struct load_meter *m, size_t bytes)
 struct group_load load_meter_read(struct load_meter *m, uint64_t term,
                                   uint64_t now_ms);
 
+/* The CPU use of an event loop. Zero-initialised is idle. */
+struct cpu_meter {
+    uint64_t began_ms, used_ms;
+    unsigned percent; /* of the last complete ten seconds */
+};
+void cpu_meter_add(struct cpu_meter *m, uint64_t used_ms, uint64_t now_ms);
+
 #endif

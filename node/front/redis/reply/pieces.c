@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/reply/answer.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/retry_private.h"
@@ -37,6 +38,7 @@ static void send_own(const struct redis_cmd *cmd, struct operation o,
         .keyspace =
             redis_keyspace_in(cmd->client->door->l, cmd->database, keyspace),
         .operation = o,
+        .stationary = !redis_is_clustered(c),
         .deadline = instant_add(now, MS(REDIS_GIVE_UP_MS))};
 
     redis_hurry(c->door);

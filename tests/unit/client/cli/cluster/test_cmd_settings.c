@@ -71,6 +71,10 @@ TEST(read_leases_go_on_and_off)
     struct run *r;
 
     e = t->f.endpoints;
+    EXPECT(0, "leaders follow their clients\n", "follow-clients");
+    EXPECT(0, "leaders do not follow their clients\n", "follow-clients", "off");
+    EXPECT(0, "{\n  \"follow_clients\": false\n}\n", "-o", "json",
+           "follow-clients");
     EXPECT(0, "read leases are off\n", "read-leases");
     r = RUN("-e", e, "read-leases", "on");
     assert_has(r->out, "stale data");

@@ -157,13 +157,16 @@ TEST(a_forward_may_carry_a_term)
     assert_int_equal(got.forwarder.group, 3);
     assert_int_equal(got.forwarder.replica, 17);
     assert_int_equal(got.forwarder.term, f.forwarder.term);
-    for (unsigned cut = 1; cut < TERM_BYTES; cut++)
-        assert_false(forward_ok(slice_of(body.data, body.size - cut)));
+    for (unsigned cut = 1; cut < TERM_BYTES; cut++) /* but for an entry node */
+        assert_int_equal(forward_ok(slice_of(body.data, body.size - cut)),
+                         TERM_BYTES - cut == sizeof f.entry_node);
     buf_clear(&b);
     f.forwarder.replica = 0;
+    f.entry_node = 5;
     forward_encode(&b, &f);
     assert_true(forward_decode(only_item(&b, ITEM_FORWARD), &got));
     assert_int_equal(got.forwarder.replica, 0);
+    assert_int_equal(got.entry_node, 5);
     buf_release(&b);
 }
 
