@@ -19,6 +19,7 @@ enum {
     BYTES_MAX = 64 << 20, /* an event loop allocates and frees it */
     CACHE_SHARE = 4,      /* all filters get a quarter of the row caches */
     MISFIT_FACTOR = 8,    /* too large or too full by this much: drop it */
+    TINY_BYTES = 64 << 10, /* most files that opening a store scans */
     MISSES_MIN = 256,
     MISS_BYTES = 4096, /* bytes of files that one miss justifies scanning */
     PIECE_BYTES = 256 << 10,
@@ -132,13 +133,18 @@ static bool scan(struct store *s, char kind)
            !atomic_load(&s->closing);
 }
 
+static void build(struct store *s)
+{
+    if (scan(s, LAYOUT_DATA) && scan(s, LAYOUT_DEADLINE))
+        atomic_store(&s->filter.complete, true);
+}
+
 static void *scan_thread(void *arg)
 {
     struct store *s = arg;
 
     (void)patient_begin();
-    if (scan(s, LAYOUT_DATA) && scan(s, LAYOUT_DEADLINE))
-        atomic_store(&s->filter.complete, true);
+    build(s);
     atomic_store(&s->env->filter_busy, false);
     return NULL;
 }
@@ -160,9 +166,11 @@ static bool allocate(struct store *s, uint64_t bytes)
     return true;
 }
 
-void key_filter_create(struct store *s)
+void key_filter_open(struct store *s)
 {
-    atomic_store(&s->filter.complete, allocate(s, BYTES_MIN));
+    if (atomic_load(&s->load.file_bytes) <= TINY_BYTES &&
+        !key_estimate_keys(&s->estimate) && allocate(s, BYTES_MIN))
+        build(s);
 }
 
 void key_filter_release(struct store *s)

@@ -75,6 +75,9 @@ static void maintain(void)
 
 FILTER_TEST(short_lived_keys_leave_no_tombstone_and_need_no_flush)
 {
+    put_record(f.store, 1); /* as when a node creates a replica */
+    flush();
+    fixture_reopen(&f);
     for (unsigned i = 0; i < PROBES; i++) {
         expect(f.store, NULL, key('d', i), NULL);
         put(f.store, key('d', i), "v");
