@@ -172,7 +172,8 @@ static const struct argp_option options[] = {
      "running and empty; give the same list to all nodes", 0},
     {"initial-groups", OPT_INITIAL_GROUPS, "N", 0,
      "number of data groups that the founders create, 1 to 1024 (default: one "
-     "per thread, at least two per founder, and more as the cluster grows)", 0},
+     "in standalone mode, otherwise one per thread and at least two per "
+     "founder; more as the cluster grows)", 0},
     {"initial-replicas", OPT_INITIAL_REPLICAS, "N", 0,
      "replicas of each group that the founders create (default: 3, at most one "
      "per founder)", 0},

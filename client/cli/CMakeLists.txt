@@ -29,7 +29,8 @@ add_library(coat_cli STATIC
   archive/inspect_salvage.c archive/agent/marker_watch.c
   archive/agent/presence.c archive/agent/successor.c
   cluster/cmd_cluster.c cluster/cmd_group.c cluster/cmd_group_change.c
-  cluster/cmd_group_list.c cluster/cmd_group_replicas.c cluster/cmd_health.c
+  cluster/cmd_group_list.c cluster/cmd_group_merge.c
+  cluster/cmd_group_replicas.c cluster/cmd_health.c
   cluster/compact.c
   cluster/cmd_map.c cluster/cmd_move.c cluster/cmd_node.c cluster/cmd_node_add.c
   cluster/cmd_node_change.c cluster/cmd_node_list.c cluster/cmd_node_wait.c

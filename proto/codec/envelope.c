@@ -151,6 +151,7 @@ void founding_status_encode(const struct founding_status *m, struct buf *out)
     SET_BYTES(f, plan, m->plan);
     SET_NUMBER(f, ready, m->ready);
     SET_NUMBER(f, threads, m->threads);
+    SET_NUMBER(f, standalone, m->standalone);
     pack(&f.base, out);
 }
 
@@ -167,7 +168,7 @@ enum status founding_status_decode(struct slice bytes,
             .zone = borrow(bytes, f->zone), .weight = f->weight,
             .map = borrow(bytes, f->map), .has_admin = f->has_admin,
             .plan = borrow(bytes, f->plan), .ready = f->ready,
-            .threads = f->threads};
+            .threads = f->threads, .standalone = f->standalone};
     return finish(&a, f);
 }
 

@@ -239,6 +239,7 @@ static void settings_fill(const struct cluster_map *from,
     to->has_startup_wait = (to->startup_wait = from->startup_wait_ms) != 0;
     to->has_has_standby = to->has_standby = from->has_standby;
     to->has_compacting = to->compacting = from->compacting;
+    to->has_on_demand = to->on_demand = from->on_demand;
     to->has_group_bytes = (to->group_bytes = from->group_bytes) != 0;
     to->has_copies_fixed = to->copies_fixed = from->copies_fixed;
     to->has_backup = (to->backup = from->backup) != 0;
@@ -464,6 +465,7 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
     to->startup_wait_ms = from->startup_wait;
     to->has_standby = from->has_standby;
     to->compacting = from->compacting;
+    to->on_demand = from->on_demand;
     to->group_bytes = from->group_bytes;
     to->copies_fixed = from->copies_fixed;
     to->recovered = from->recovered;

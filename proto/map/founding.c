@@ -55,6 +55,7 @@ static enum status read_node(struct founder *f, const struct node_status *s)
     f->uptime_ms = s->uptime_ms;
     f->has_admin = x.has_admin;
     f->ready = x.ready;
+    f->standalone = x.standalone;
     if (s->cluster.size != ID_BYTES)
         return f->map ? STATUS_BAD_MESSAGE : STATUS_OK;
     memcpy(f->cluster, s->cluster.data, ID_BYTES);
@@ -335,10 +336,28 @@ unsigned founding_groups(unsigned nodes, uint64_t threads)
     return MAX_OF((unsigned)groups, 2 * nodes);
 }
 
+static bool is_on_demand(const struct map_plan *plan, const struct founder *v,
+                         unsigned n)
+{
+    bool by_default = !plan->data_groups;
+
+    for (unsigned i = 0; i < n; i++)
+        by_default &= v[i].standalone;
+    return plan->on_demand || by_default;
+}
+
 static unsigned groups_of(const struct map_plan *plan, const struct founder *v,
                           unsigned n)
 {
-    return plan->data_groups ?: founding_groups(n, threads_of(v, n));
+    /* These cannot add groups while they load, and may need every disk. */
+    const bool spreads =
+        (plan->restoring || plan->standby) && n > (plan->replicas ?: 3);
+
+    if (plan->data_groups)
+        return plan->data_groups;
+    if (is_on_demand(plan, v, n) && !spreads)
+        return 1;
+    return founding_groups(n, threads_of(v, n));
 }
 
 static int compare_leaders(const void *x, const void *y)
@@ -369,7 +388,8 @@ enum status founding_map(const struct founder *v, unsigned n,
 
     plan.nodes = rows;
     plan.n_nodes = n;
-    plan.auto_groups = !plan.data_groups;
+    plan.on_demand = is_on_demand(&plan, v, n);
+    plan.auto_groups = !plan.data_groups || plan.on_demand;
     plan.data_groups = groups_of(&plan, v, n);
     plan.level = FEATURE_LEVEL;
     for (unsigned i = 0; i < n; i++) {
@@ -406,8 +426,9 @@ void founding_describe(const struct founder *v, unsigned n,
     for (unsigned i = 0; i < n; i++)
         set ^= get_u64(v[i].row.directory);
     snprintf(text, FOUNDING_PLAN_SIZE,
-             "%u founders (set %016" PRIx64 "), %u groups, %u replicas, %s "
+             "%u founders (set %016" PRIx64 "), %u groups%s, %u replicas, %s "
              "initial admin", n, set, groups_of(plan, v, n),
+             is_on_demand(plan, v, n) ? " on demand" : "",
              plan->replicas ? plan->replicas : 3, has_admin ? "an" : "no");
 }
 

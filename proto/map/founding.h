@@ -25,7 +25,7 @@ enum {
 struct founding_status {
     struct slice zone, map, plan;
     uint32_t weight, threads;
-    bool has_admin, ready;
+    bool has_admin, ready, standalone;
 };
 
 void founding_status_encode(const struct founding_status *m, struct buf *out);
@@ -45,7 +45,7 @@ struct founder {
     uint8_t cluster[ID_BYTES];     /* set unless the state is BLANK */
     struct cluster_map *map;       /* owned; set if ACCEPTED or CREATED, except
                                       by releases below LEVEL_OF_BOOTSTRAP */
-    bool has_admin, ready;
+    bool has_admin, ready, standalone;
     char plan[FOUNDING_PLAN_SIZE];
 };
 
@@ -86,7 +86,8 @@ unsigned founding_groups(unsigned nodes, uint64_t threads);
 
 /* map_initial() for these founders. `plan` gives the cluster ID, `restoring`,
  * and the numbers of groups and replicas (0: the default). The default number
- * of groups also turns automatic groups on. */
+ * of groups also turns automatic groups on, and so does `on_demand`. That is
+ * the default if all founders are in standalone mode. */
 MUST_CHECK enum status founding_map(const struct founder *v, unsigned n,
                                     struct map_plan plan,
                                     struct cluster_map **out, const char **why);

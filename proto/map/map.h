@@ -197,6 +197,7 @@ struct cluster_map {
     bool compacting;           /* see MAP_COMPACT. Level 8 */
     uint64_t group_bytes;      /* see MAP_AUTO_GROUPS; 0: off. Level 8 */
     bool ignores_clients;      /* see MAP_FOLLOW_CLIENTS. Level 9 */
+    bool on_demand;            /* see MAP_ON_DEMAND. Level 9 */
     struct map_role role;
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */
@@ -292,6 +293,7 @@ struct map_plan {
     bool restoring;               /* it gets a backup first. Level 3 or later */
     bool standby;                 /* implies `restoring`. Level 7 or later */
     bool auto_groups;             /* ignored below level 8 */
+    bool on_demand;               /* level 9 or later */
 };
 
 /* The initial map of a cluster: epoch 1, the keyspace "default", group 0 with

@@ -372,6 +372,11 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         o->same = map->group_bytes == c->value;
         map->group_bytes = c->value;
         return STATUS_OK;
+    case MAP_ON_DEMAND:
+        o->same = map->group_bytes && map->on_demand == (c->value != 0);
+        map->group_bytes = map->group_bytes ?: GROUP_BYTES_USUAL;
+        map->on_demand = c->value != 0;
+        return STATUS_OK;
     case MAP_MOVE_RATE:
         if (c->value < MOVE_RATE_MIN || c->value > MOVE_RATE_MAX)
             return refuse(o, STATUS_INVALID,
@@ -457,12 +462,17 @@ static enum status restore(struct cluster_map *map, const struct map_change *c,
     return STATUS_OK;
 }
 
+static bool changes_groups(enum map_change_kind kind)
+{
+    return kind == MAP_GROUP_MERGE ||
+           (kind >= MAP_GROUP_ADD && kind <= MAP_GROUP_REMOVE);
+}
+
 /* Returns true for changes that a restore forbids, because it distributes
  * records by the slot owners in the map. */
 static bool moves_slots(enum map_change_kind kind)
 {
-    return kind == MAP_MOVE_BEGIN ||
-           (kind >= MAP_GROUP_ADD && kind <= MAP_GROUP_REMOVE);
+    return kind == MAP_MOVE_BEGIN || changes_groups(kind);
 }
 
 /* A standby's agent splits files by the slot owners, and its catalog is the
@@ -490,6 +500,8 @@ unsigned map_change_level(enum map_change_kind kind)
         return LEVEL_OF_AUTO_GROUPS;
     if (kind == MAP_FOLLOW_CLIENTS)
         return LEVEL_OF_FOLLOWING;
+    if (kind == MAP_ON_DEMAND || kind == MAP_GROUP_MERGE)
+        return LEVEL_OF_ON_DEMAND;
     if (kind == MAP_BACKUP_DONE)
         return LEVEL_OF_BACKUP_TIME;
     if (kind == MAP_READ_LEASES)
@@ -525,7 +537,7 @@ enum status map_change_apply(struct cluster_map *map,
         rv = map_move_change(map, c, &o.id, &o.same, &o.why);
     else if (c->kind >= MAP_RESTORE_BEGIN && c->kind <= MAP_RESTORED)
         rv = restore(map, c, &o);
-    else if (c->kind >= MAP_GROUP_ADD && c->kind <= MAP_GROUP_REMOVE)
+    else if (changes_groups(c->kind))
         rv = map_group_change(map, c, &o.id, &o.same, &o.why);
     else if (c->kind >= MAP_PAUSE)
         rv = setting(map, c, &o);

@@ -111,7 +111,11 @@ enum map_change_kind {
     /* `value` 1 lets leaders follow their clients; 0 leaves them all to
      * balancing. Feature level 9. */
     MAP_FOLLOW_CLIENTS,
-    MAP_CHANGE_LAST = MAP_FOLLOW_CLIENTS,
+    /* Turns automatic groups on. With `value` 1, they are added for load
+     * instead of for nodes. Feature level 9. */
+    MAP_ON_DEMAND,
+    MAP_GROUP_MERGE, /* see map_group.h. Feature level 9 */
+    MAP_CHANGE_LAST = MAP_GROUP_MERGE,
 };
 /* Recovery of groups that have lost their majority; see map_recover.h. */
 enum {

@@ -25,6 +25,15 @@ bool map_group_is_created(const struct map_group *g)
     return false;
 }
 
+unsigned map_groups_staying(const struct cluster_map *map)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 1; i < map->n_groups; i++)
+        n += map->groups[i].state != GROUP_LEAVING;
+    return n;
+}
+
 void map_owners_after_moves(const struct cluster_map *map, uint32_t *owner)
 {
     memcpy(owner, map->owner, sizeof map->owner);
@@ -184,6 +193,33 @@ static enum status leave(struct cluster_map *map, struct map_group *g,
     return STATUS_OK;
 }
 
+/* Returns the newest group that is BORN, or else the newest that serves. */
+static struct map_group *next_to_merge(struct cluster_map *map)
+{
+    struct map_group *found = map->groups;
+
+    for (struct map_group *g = found + 1; g < map->groups + map->n_groups; g++)
+        if (g->state == GROUP_BORN || g->state == found->state)
+            found = g;
+    return found;
+}
+
+static enum status merge(struct cluster_map *map, const struct map_change *c,
+                         bool *same, const char **why)
+{
+    enum status st = STATUS_OK;
+
+    if (!c->value || c->value > map_groups_staying(map))
+        return refuse(STATUS_INVALID, "the number of groups to keep must be "
+                      "from 1 to the number that the cluster has", why);
+    *same = map->on_demand;
+    /* Only the first call can fail, so a refusal changes nothing. */
+    while (!st && map_groups_staying(map) > c->value)
+        st = leave(map, next_to_merge(map), c->replica, same, why);
+    map->on_demand |= !st;
+    return st;
+}
+
 static bool is_used(const struct cluster_map *map, uint32_t group)
 {
     for (unsigned i = 0; i < map->n_moves; i++)
@@ -228,6 +264,8 @@ enum status map_group_change(struct cluster_map *map,
     struct map_group *g =
         found && c->group ? &map->groups[found - map->groups] : NULL;
 
+    if (c->kind == MAP_GROUP_MERGE)
+        return merge(map, c, same, why);
     if (c->kind == MAP_GROUP_ADD && !c->group)
         return add(map, c, NULL, id, why);
     if (found && !g)

@@ -32,6 +32,8 @@
  * WEIGHT  sets the weight of `group` to `value`, which rebalances slots
  * LEAVE   schedules the removal of `group`, `value` ms after its last slot
  *         has left. INVALID if no other group is serving
+ * MERGE   LEAVE for the newest groups, until `value` stay; they linger for
+ *         `replica` ms. Sets `on_demand`, or they would be added again
  * KEEP    cancels LEAVE; the group gets its share of slots back
  * PLACED  no more slots need to move for `group`, as of time `value` on the
  *         meta group's clock
@@ -40,6 +42,9 @@ MUST_CHECK enum status map_group_change(struct cluster_map *map,
                                         const struct map_change *c,
                                         uint64_t *id, bool *same,
                                         const char **why);
+
+/* Counts the data groups that are not being removed. */
+unsigned map_groups_staying(const struct cluster_map *map);
 
 /* Returns true once the group's first replica exists and can take requests. */
 bool map_group_is_created(const struct map_group *g);

@@ -176,6 +176,8 @@ static const char *plan_check(const struct map_plan *p)
         return "there are fewer nodes than replicas requested";
     if (p->standby && p->level && p->level < LEVEL_OF_STANDBY)
         return "a standby needs feature level 7 on all nodes";
+    if (p->on_demand && p->level && p->level < LEVEL_OF_ON_DEMAND)
+        return "groups on demand need feature level 9 on all nodes";
     return NULL;
 }
 
@@ -213,6 +215,7 @@ static struct cluster_map *build(const struct map_plan *p)
     m->copies = COPIES_USUAL;
     if (p->auto_groups && m->level >= LEVEL_OF_AUTO_GROUPS)
         m->group_bytes = GROUP_BYTES_USUAL;
+    m->on_demand = p->on_demand;
     m->move_rate = MOVE_RATE_USUAL;
     m->n_groups = p->data_groups + 1;
     m->groups = xcalloc(m->n_groups, sizeof *m->groups);

@@ -27,13 +27,17 @@
 struct init_args {
     unsigned groups;   /* 0: by the nodes and their threads */
     unsigned replicas; /* 0: min(3, nodes) */
-    bool for_restore, standby;
+    bool for_restore, standby, on_demand;
 };
 
 static const struct option_row init_rows[] = {
     {"groups", "N", OPTION_CASE('g'),
-     "Number of data groups, 1 to 1024 (default: one per thread, at least two "
-     "per node, and more as the cluster grows)"},
+     "Number of data groups, 1 to 1024 (default: --on-demand in standalone "
+     "mode; otherwise one per thread, at least two per node, and more as the "
+     "cluster grows)"},
+    {"on-demand", NULL, OPTION_FLAG(init_args, on_demand),
+     "Start with one group, or with --groups, and add more only for data or "
+     "load"},
     {"replicas", "R", OPTION_CASE('r'),
      "Replicas of each group, at most one per node (default: 3, or as many as "
      "there are nodes)"},
@@ -357,6 +361,7 @@ static int propose(struct init *in, const struct founding_action *a)
 {
     const struct map_plan plan = {.data_groups = in->args.groups,
                                   .replicas = in->args.replicas,
+                                  .on_demand = in->args.on_demand,
                                   .restoring = in->args.for_restore,
                                   .standby = in->args.standby};
     uint64_t uptime_ms = UINT64_MAX;
@@ -446,6 +451,9 @@ static void note_wishes(const struct init *in, const struct cluster_map *map)
         fprintf(in->cli->err, note, "groups", in->args.groups, groups);
     if (in->args.replicas && in->args.replicas != replicas)
         fprintf(in->cli->err, note, "replicas", in->args.replicas, replicas);
+    if (in->args.on_demand && !map->on_demand)
+        fputs("coatcheck: cluster init: --on-demand has no effect: the cluster "
+              "exists; see `coatcheck group merge`\n", in->cli->err);
     if (in->args.for_restore && !map->restoring)
         fputs("coatcheck: cluster init: --for-restore has no effect: the "
               "cluster is already serving\n", in->cli->err);

@@ -13,9 +13,10 @@ static const struct argp_option options[] = {
      "With add: the group's relative share of the slots, 1 to 1000 (default: "
      "100)", 0},
     {"linger", KEY_LINGER, "TIME", 0,
-     "With remove: how long to keep the group's replicas after its slots have "
-     "moved, so that they can redirect clients with an old map (default: 5m). "
-     "Unless this is 0, they also stay until their change streams expire", 0},
+     "With remove or merge: how long to keep a group's replicas after its "
+     "slots have moved, so that they can redirect clients with an old map "
+     "(default: 5m). Unless this is 0, they also stay until their change "
+     "streams expire", 0},
     {0},
 };
 
@@ -26,6 +27,7 @@ static const struct verb {
 } verbs[] = {
     {"list", "", 0, 0, group_list},
     {"add", "[N]", 0, 1, group_change},
+    {"merge", "[N]", 0, 1, group_merge},
     {"remove", "GROUP", 1, 1, group_change},
     {"keep", "GROUP", 1, 1, group_change},
     {"weight", "GROUP N", 2, 2, group_change},
@@ -57,7 +59,7 @@ static void find_verb(struct parsing *p, const char *name,
         if (!strcmp(verbs[i].name, name))
             p->verb = &verbs[i];
     if (!p->verb)
-        argp_error(state, "expected list, add, remove, keep, weight or "
+        argp_error(state, "expected list, add, merge, remove, keep, weight or "
                           "replicas, not '%.50s'", name);
     p->a.verb = name;
 }
@@ -68,20 +70,21 @@ static void check(struct parsing *p, struct argp_state *state)
     const char *last = p->n ? p->operands[p->n - 1] : NULL;
 
     if (!p->verb)
-        argp_error(state,
-                   "expected list, add, remove, keep, weight or replicas");
+        argp_error(state, "expected list, add, merge, remove, keep, weight or "
+                          "replicas");
     if (p->n < p->verb->least)
         argp_error(state, "group %s %s", a->verb, p->verb->operands);
     if (p->verb->run == group_list && (a->how.wait || a->how.dry_run))
         argp_error(state, "--wait and --dry-run do not apply to list");
     if (a->weight && strcmp(a->verb, "add") != 0)
         argp_error(state, "--weight applies only to add");
-    if (p->linger && strcmp(a->verb, "remove") != 0)
-        argp_error(state, "--linger applies only to remove");
-    if (!strcmp(a->verb, "add"))
+    if (p->linger && strcmp(a->verb, "remove") != 0 &&
+        p->verb->run != group_merge)
+        argp_error(state, "--linger applies only to remove and merge");
+    if (!strcmp(a->verb, "add") || p->verb->run == group_merge)
         a->value = last ? number(last, 1, GROUP_COUNT_MAX,
-                                 "the number of groups to add must be 1 to "
-                                 "1024", state)
+                                 "the number of groups must be 1 to 1024",
+                                 state)
                         : 1;
     else if (p->n)
         a->group = (uint32_t)number(p->operands[0], 1, UINT32_MAX,
@@ -136,15 +139,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take,
-    "list\nadd [N]\nremove|keep GROUP\nweight GROUP N\nreplicas GROUP N",
-    "Keys are spread over groups, each of which has replicas on several nodes. "
-    "A group executes its writes in sequence, so more groups give more write "
-    "throughput. add creates N groups (default: 1), which take their share of "
-    "the slots from the others. remove moves a group's slots to the others and "
-    "deletes its data a few minutes later; until then, keep cancels the "
-    "removal. weight gives a group a larger or smaller share (default: 100). "
-    "replicas sets a group's number of replicas, 3 to 7: 3 tolerate one failed "
-    "node, 5 tolerate two.\v"
+    "list\nadd|merge [N]\nremove|keep GROUP\nweight GROUP N\nreplicas GROUP N",
+    "Change the groups over which the keys are spread. add creates N groups "
+    "(default: 1), which take their share of the slots. merge prints its cost, "
+    "then removes all but N groups (default: 1). remove moves a group's slots "
+    "to the others and deletes its data a few minutes later; until then, keep "
+    "cancels the removal. weight changes a group's share (default: 100). "
+    "replicas sets its number of replicas, 3 to 7: 3 tolerate one failed node, "
+    "5 tolerate two.\v"
     "Clients are served throughout. Slots move in the background: see "
     "`coatcheck group list` and `coatcheck plan`. A change that cannot be "
     "completed safely is refused before anything is changed: exit code 4.",

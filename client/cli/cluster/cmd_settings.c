@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "client/cli/admin/change_map.h"
+#include "client/cli/admin/current_map.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
@@ -217,62 +218,76 @@ int cmd_copies(struct cli *cli, int argc, char **argv)
 
 static error_t take_group_size(int key, char *arg, struct argp_state *state)
 {
-    struct setting *t = state->input;
-    uint64_t *bytes = &t->change.value;
+    struct map_change *c = state->input;
 
     if (key != ARGP_KEY_ARG)
         return ARGP_ERR_UNKNOWN;
     if (state->arg_num)
-        argp_error(state, "expected only one of on, off and SIZE");
-    t->off = !strcmp(arg, "off");
-    if (!strcmp(arg, "on"))
-        *bytes = GROUP_BYTES_USUAL;
-    else if (!t->off && (!parse_size(arg, bytes) || *bytes < GROUP_BYTES_MIN ||
-                         *bytes > INT64_MAX))
-        argp_error(state, "expected on, off or a SIZE from 1M, such as 10G, "
-                   "not '%.50s'", arg);
+        argp_error(state, "expected only one argument");
+    c->kind = MAP_AUTO_GROUPS;
+    if (!strcmp(arg, "on-demand"))
+        *c = (struct map_change){.kind = MAP_ON_DEMAND, .value = 1};
+    else if (!strcmp(arg, "per-thread"))
+        c->kind = MAP_ON_DEMAND;
+    else if (!strcmp(arg, "on"))
+        c->value = GROUP_BYTES_USUAL;
+    else if (strcmp(arg, "off") != 0 &&
+             (!parse_size(arg, &c->value) || c->value < GROUP_BYTES_MIN ||
+              c->value > INT64_MAX))
+        argp_error(state, "expected on, off, per-thread, on-demand or a SIZE "
+                   "from 1M, such as 10G, not '%.50s'", arg);
     return 0;
 }
 
 static const struct argp groups_argp = {
     .parser = take_group_size,
-    .args_doc = "[on|off|SIZE]",
+    .args_doc = "[on|off|SIZE|per-thread|on-demand]",
     .children = cli_common,
     .doc =
-    "Let the cluster add groups when it gains nodes or threads, and when most "
-    "groups exceed SIZE (on: 25G). Without an argument, print the setting.\v"
+    "Let the cluster add groups when most groups exceed SIZE (on: 25G). With "
+    "per-thread, it also adds them when it gains nodes or threads; with "
+    "on-demand, when they would relieve a saturated leader. Without an "
+    "argument, print the setting.\v"
     "This is on in a new cluster that was formed without --groups. Groups are "
     "never removed automatically, and `group remove` turns the setting off.",
 };
 
-static uint64_t read_group_size(const struct cluster_map *map)
+static void print_auto_groups(struct cli *cli, const struct cluster_map *map)
 {
-    return map->group_bytes;
-}
-
-static void print_group_size(struct cli *cli, uint64_t bytes)
-{
+    const uint64_t bytes = map->group_bytes;
     char text[16];
 
     size_format(bytes, text);
     if (cli->output == OUTPUT_JSON)
-        json_print(json_pack("{sbsI}", "auto_groups", bytes != 0, "group_bytes",
-                             (json_int_t)bytes), cli->out);
+        json_print(json_pack("{sbsIsb}", "auto_groups", bytes != 0,
+                             "group_bytes", (json_int_t)bytes, "on_demand",
+                             map->on_demand), cli->out);
     else if (bytes)
-        fprintf(cli->out, "groups are added for new nodes, and when most "
-                "exceed %s\n", text);
+        fprintf(cli->out, "groups are added for %s, and when most exceed %s\n",
+                map->on_demand ? "a saturated leader" : "new nodes", text);
     else
         fputs("automatic groups are off\n", cli->out);
 }
 
 int cmd_auto_groups(struct cli *cli, int argc, char **argv)
 {
-    struct setting t = {.change = {.kind = MAP_AUTO_GROUPS},
-                        .read = read_group_size, .print = print_group_size};
+    struct change_map m = {.what = "auto-groups"};
+    struct survey s = {0};
+    int code;
 
-    if (cli_parse(cli, &groups_argp, argc, argv, &t))
+    if (cli_parse(cli, &groups_argp, argc, argv, &m.change))
         return EXIT_USAGE;
-    return set_or_print(cli, "auto-groups", &t);
+    code = m.change.kind ? change_map(cli, &m) : EXIT_DONE;
+    if (!code)
+        code = survey_map(cli, &s);
+    if (!code && !s.map)
+        code = cli_fail(cli, m.what, COAT_NOT_INITIALISED, "");
+    if (!code && s.map && s.map->epoch < m.epoch)
+        code = current_map_need(cli, m.what, &s);
+    if (!code && s.map)
+        print_auto_groups(cli, s.map);
+    survey_release(&s);
+    return code;
 }
 
 /* ---- move-rate ---- */

@@ -61,15 +61,17 @@ static bool initialise(struct demo *d)
 {
     struct demo_string groups = demo_format("%u", d->config.groups);
 
-    demo_say(d, "creating the cluster: %s groups, %u replicas each",
-             groups.text, d->config.nodes < 3 ? d->config.nodes : 3);
+    demo_say(d, "creating the cluster: %s group%s, %u replicas each",
+             groups.text, d->config.groups == 1 ? "" : "s",
+             d->config.nodes < 3 ? d->config.nodes : 3);
     if (!demo_run(d, d->cli->out,
                   DEMO_WORDS("--timeout", "60000", "cluster", "init",
                              "--groups", groups.text)))
         return false;
     if (d->config.auto_groups &&
         !demo_run(d, NULL,
-                  DEMO_WORDS("--timeout", "60000", "auto-groups", "on")))
+                  DEMO_WORDS("--timeout", "60000", "auto-groups",
+                             d->config.standalone ? "on-demand" : "on")))
         return false;
     d->config.initialised = true;
     return demo_write_config(d);

@@ -35,8 +35,8 @@ static const struct option_row rows[] = {
     {"nodes", "N", OPTION_NUMBER(args, nodes, parse_u64, 1, DEMO_NODES_MAX),
      "Number of nodes, 1 to 64; resizes an existing cluster (default: 3)"},
     {"groups", "G", OPTION_NUMBER(args, groups, parse_u64, 1, DEMO_GROUPS_MAX),
-     "Number of data groups, 1 to 1024 (default: 6, and more as the cluster "
-     "grows)"},
+     "Number of data groups, 1 to 1024 (default: 6, or 1 with --standalone, "
+     "and more as the cluster grows)"},
     {"base-port", "P",
      OPTION_NUMBER(args, base_port, parse_u64, DEMO_BASE_PORT_MIN,
                    DEMO_BASE_PORT_MAX),
@@ -179,13 +179,13 @@ static bool configure(struct demo *d, const struct args *a)
     loops = c->nodes * demo_node_threads(d);
     if (!loops)
         return demo_fail(d, "COATCHECKD_THREADS takes a number from 1 to 64");
-    groups = MAX_OF(founding_groups(c->nodes, loops), 6u);
+    if (a->redis_mode)
+        c->standalone = a->redis_mode == KEY_STANDALONE;
+    groups = c->standalone ? 1 : MAX_OF(founding_groups(c->nodes, loops), 6u);
     c->groups = a->groups ?: c->groups ?: groups;
     c->auto_groups = !a->groups && c->groups == groups;
     c->base_port = a->base_port ?: c->base_port ?: 7400;
     c->secure |= a->secure;
-    if (a->redis_mode)
-        c->standalone = a->redis_mode == KEY_STANDALONE;
     return !d->temporary || has_temporary_space(d);
 }
 

@@ -13,8 +13,8 @@ image:
 replicas: 3
 
 # These two apply only when the cluster is formed. With `groups: auto`, the
-# cluster adds groups as it gains nodes and data; a number keeps them fixed. To
-# change that later, run `coatcheck auto-groups`.
+# cluster adds groups as it grows, and in standalone mode it starts with one. A
+# number keeps them fixed. To change that later, run `coatcheck auto-groups`.
 groups: auto
 replicationFactor: 3
 

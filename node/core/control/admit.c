@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "node/core/control/auto_groups.h"
 #include "node/core/control/controller.h"
 #include "node/core/control/planner.h"
 #include "node/core/control/safety_check.h"
@@ -11,7 +12,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
-#include "proto/map/map_change.h"
+#include "proto/map/map_group.h"
 
 static PRINTF(3, 4) enum status refuse(struct shard *s, enum status why,
                                        const char *fmt, ...)
@@ -186,7 +187,8 @@ static bool moves_slots(const struct map_change *c)
 {
     return c->kind == MAP_GROUP_ADD || c->kind == MAP_GROUP_WEIGHT ||
            c->kind == MAP_GROUP_LEAVE || c->kind == MAP_GROUP_KEEP ||
-           c->kind == MAP_MOVE_BEGIN || c->kind == MAP_COMPACT;
+           c->kind == MAP_MOVE_BEGIN || c->kind == MAP_COMPACT ||
+           c->kind == MAP_GROUP_MERGE;
 }
 
 static enum status admit_space(struct shard *s, const struct cluster_map *map,
@@ -194,8 +196,15 @@ static enum status admit_space(struct shard *s, const struct cluster_map *map,
 {
     struct facts facts = controller_facts(s, 0);
     struct space_shortage lack = space_for(c, map, &facts);
+    const bool undone = c->kind == MAP_GROUP_MERGE &&
+                        c->value < map_groups_staying(map) &&
+                        auto_groups_would_split(map, &facts, c->value);
 
     controller_facts_free(&facts);
+    if (undone && !lack.node)
+        return refuse(s, STATUS_DENIED,
+                      "the data would soon need more groups again: keep more "
+                      "of them, or run `coatcheck auto-groups off` first");
     return !lack.node
                ? STATUS_OK
                : refuse(s, STATUS_DENIED,

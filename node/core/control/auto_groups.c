@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/control/demand_meter.h"
+#include "node/core/control/leaders/leader_follow.h"
 #include "node/core/control/space.h"
 #include "proto/base/sorted.h"
 #include "proto/levels.h"
@@ -21,7 +23,11 @@ struct need {
     unsigned serving; /* those that have their replicas */
     unsigned wanted;
     uint64_t bytes;   /* of all replicas, without their large slots */
-    uint64_t median;  /* size of a group, if that decides `wanted`; else 0 */
+    uint64_t median;  /* size of a group */
+    bool moving;      /* slots are moving, so sizes and loads are unknown */
+    struct demand demand; /* of the leader that needs more groups most */
+    unsigned useful;      /* loops that could take over some of its load */
+    enum plan_reason why; /* what decides `wanted` */
 };
 
 static const struct node_facts *facts_of(const struct balance *p, unsigned at)
@@ -37,37 +43,107 @@ static int compare_sizes(const void *x, const void *y)
     return *a < *b ? -1 : *a > *b;
 }
 
-/* Counts the groups. Returns the lower median of their sizes, or 0 while slots
- * are moving. */
-static uint64_t count_groups(const struct balance *p, struct need *n)
+static uint64_t largest_slot(const struct group_facts *f)
+{
+    uint64_t bytes = 0;
+
+    for (unsigned i = 0; i < f->large.n; i++)
+        bytes = MAX_OF(bytes, (uint64_t)f->large.v[i].mib << 20);
+    return MIN_OF(bytes, f->bytes);
+}
+
+/* Counts the groups, and finds the lower median of their sizes. On demand,
+ * there may be too few groups for the median to hide one huge slot. */
+static void count_groups(const struct balance *p, struct need *n)
 {
     uint64_t sizes[GROUP_COUNT_MAX];
-    bool moving = p->map->n_moves;
 
+    n->moving = p->map->n_moves;
     for (unsigned i = 1; i < p->map->n_groups; i++) {
         const struct map_group *g = &p->map->groups[i];
         const struct group_facts *f =
             SORTED_FIND(p->facts->groups, p->facts->n_groups, group, g->id);
 
-        moving |= g->placing;
+        n->moving |= g->placing;
         n->bytes += f ? space_spread_bytes(f) * balance_staying(g) : 0;
         n->groups += g->state != GROUP_LEAVING;
         if (g->state == GROUP_SERVING)
-            sizes[n->serving++] = f ? f->bytes : 0;
+            sizes[n->serving++] =
+                f ? f->bytes - (p->map->on_demand ? largest_slot(f) : 0) : 0;
     }
-    if (moving || !n->serving)
-        return 0;
+    if (n->moving || !n->serving)
+        return;
     qsort(sizes, n->serving, sizeof *sizes, compare_sizes);
-    return sizes[(n->serving - 1) / 2];
+    n->median = sizes[(n->serving - 1) / 2];
+}
+
+static void want(struct need *n, uint64_t groups, enum plan_reason why)
+{
+    if (groups <= n->wanted)
+        return;
+    n->wanted = (unsigned)MIN_OF(groups, (uint64_t)GROUP_COUNT_MAX);
+    n->why = why;
+}
+
+/* Returns true if `groups` of `bytes` each leave nodes unused, and must spread
+ * now: a slot move needs twice its size free. */
+static bool outgrows_disks(const struct cluster_map *map,
+                           const struct facts *facts, uint64_t groups,
+                           uint64_t bytes)
+{
+    bool is_short = false;
+    unsigned nodes = 0;
+
+    for (unsigned i = 0; i < facts->n_nodes; i++) {
+        const struct node_facts *f = &facts->nodes[i];
+        const struct map_node *node = map_node_find(map, f->node);
+
+        nodes += node && node->state != NODE_LEAVING && !node->silent_since;
+        for (unsigned k = 1; k < map->n_groups; k++)
+            is_short |= f->free_bytes && f->free_bytes / 2 < bytes &&
+                        map_replica_on(&map->groups[k], f->node);
+    }
+    return is_short && groups * map->groups[1].wanted < nodes;
+}
+
+static unsigned useful_loops(const struct balance *p, const struct need *n,
+                             const struct group_facts *f)
+{
+    const struct node_facts *node =
+        SORTED_FIND(p->facts->nodes, p->facts->n_nodes, node, f->leader);
+
+    return node && leader_follow_binds(f) ? node->loops : n->loops;
+}
+
+static void add_demand(const struct balance *p, struct need *n)
+{
+    for (unsigned i = 0; i < p->facts->n_groups && !n->moving; i++) {
+        const struct group_facts *f = &p->facts->groups[i];
+        const struct demand *d = &f->demand;
+
+        if (!f->group || d->groups != n->serving ||
+            f->reported_ms + FACTS_OLD_MS < p->clock_ms)
+            continue;
+        if (d->seconds == n->demand.seconds
+                ? d->cpu_percent < n->demand.cpu_percent
+                : d->seconds < n->demand.seconds)
+            continue;
+        n->demand = *d;
+        n->useful = useful_loops(p, n, f);
+    }
+    if (n->demand.seconds >= DEMAND_SECONDS)
+        want(n, MIN_OF(2 * n->serving, n->useful), PLAN_MORE_LOAD);
+    if (outgrows_disks(p->map, p->facts, n->serving, n->median))
+        want(n, n->nodes, PLAN_MORE_DATA);
 }
 
 static struct need need_of(const struct balance *p)
 {
     const uint64_t limit = p->map->group_bytes ?: GROUP_BYTES_USUAL;
     struct need n = {0};
-    const uint64_t median = count_groups(p, &n);
     uint64_t wanted;
 
+    count_groups(p, &n);
     for (unsigned i = 0; i < p->map->n_nodes; i++) {
         const struct node_facts *f = facts_of(p, i);
 
@@ -77,18 +153,39 @@ static struct need need_of(const struct balance *p)
         n.loops += f && f->loops ? f->loops : 1;
     }
     /* A second node stores nothing until there is a third. */
-    n.wanted = n.nodes == 2 ? 0 : founding_groups(n.nodes, n.loops);
-    if (median <= limit || !n.nodes)
+    if (n.nodes == 2)
+        n.loops /= 2;
+    if (p->map->on_demand)
+        add_demand(p, &n);
+    else if (n.nodes != 2)
+        want(&n, founding_groups(n.nodes, n.loops), PLAN_MORE_NODES);
+    if (n.median <= limit || !n.nodes)
         return n;
     /* At least double the groups. The next median is then that of a new one,
      * and not of a store that has yet to free the space of its moved slots. */
-    wanted = n.serving * ((median + median / 4) / limit + 1);
-    wanted = (wanted + n.nodes - 1) / n.nodes * n.nodes;
-    if (wanted > n.wanted) {
-        n.wanted = (unsigned)MIN_OF(wanted, (uint64_t)GROUP_COUNT_MAX);
-        n.median = median;
-    }
+    wanted = n.serving * ((n.median + n.median / 4) / limit + 1);
+    want(&n, (wanted + n.nodes - 1) / n.nodes * n.nodes, PLAN_MORE_DATA);
     return n;
+}
+
+bool auto_groups_would_split(const struct cluster_map *map,
+                             const struct facts *facts, uint64_t groups)
+{
+    uint64_t bytes = 0, largest = 0;
+
+    for (unsigned i = 0; i < facts->n_groups; i++) {
+        const struct group_facts *f = &facts->groups[i];
+
+        if (!map_slots_of(map, f->group))
+            continue;
+        bytes += f->bytes;
+        largest = MAX_OF(largest, largest_slot(f));
+    }
+    bytes = (bytes - largest) / groups;
+    /* The merge itself takes up to `bytes` of the free space. */
+    return map->group_bytes &&
+           (bytes + bytes / 4 > map->group_bytes ||
+            outgrows_disks(map, facts, groups, 2 * bytes));
 }
 
 /* Returns a wait for a node that could not take its share of the groups. */
@@ -148,19 +245,61 @@ struct plan auto_groups_next(const struct balance *p, bool *fills)
         return next;
     return (struct plan){
         .verdict = PLAN_CHANGE,
-        .why = n.median ? PLAN_MORE_DATA : PLAN_MORE_NODES,
+        .why = n.why,
         .change = {.kind = MAP_GROUP_ADD, .epoch = p->map->epoch}};
 }
 
 static void format_need(const struct need *n, char *text, size_t size)
 {
-    if (n->median)
+    if (n->why == PLAN_MORE_LOAD)
+        snprintf(text, size, "a saturated leader needs %u groups, not %u",
+                 n->wanted, n->groups);
+    else if (n->why == PLAN_MORE_DATA)
         snprintf(text, size, "the data needs %u groups, not %u of about %"
                  PRIu64 " MiB", n->wanted, n->groups, n->median >> 20);
     else
         snprintf(text, size, "%u node%s with %u thread%s can use %u groups, "
                  "not just %u", n->nodes, n->nodes == 1 ? "" : "s", n->loops,
                  n->loops == 1 ? "" : "s", n->wanted, n->groups);
+}
+
+/* Says why a saturated leader gets no more groups, or not yet. */
+static void format_saturation(const struct need *n, char *text, size_t size)
+{
+    const struct demand *d = &n->demand;
+
+    if (d->multi_slot_percent > DEMAND_MULTI_SLOT_PERCENT)
+        snprintf(text, size, ", but %u%% of its load spans several slots",
+                 d->multi_slot_percent);
+    else if (d->hot_slot_percent > DEMAND_HOT_SLOT_PERCENT)
+        snprintf(text, size, ", but %u%% of its load is on one slot",
+                 d->hot_slot_percent);
+    else if (!d->seconds)
+        snprintf(text, size, ", but serves few keys");
+    else if (n->groups >= n->loops)
+        snprintf(text, size, ": add nodes or threads");
+    else if (n->groups >= n->useful)
+        snprintf(text, size, ": spread its clients over the nodes, or add "
+                 "threads");
+    else
+        snprintf(text, size, ", and needs more groups if that lasts another "
+                 "%d s", DEMAND_SECONDS - d->seconds);
+}
+
+static void describe_demand(const struct need *n, uint64_t limit,
+                            struct plan_reply *out)
+{
+    char load[48] = "the load is being measured", reason[64] = "";
+
+    if (n->demand.groups)
+        snprintf(load, sizeof load, "the busiest leader uses %u%% of a core",
+                 n->demand.cpu_percent);
+    if (n->demand.cpu_percent >= DEMAND_CPU_PERCENT)
+        format_saturation(n, reason, sizeof reason);
+    snprintf(out->advice, sizeof out->advice, "keep %u group%s: %" PRIu64
+             " of %" PRIu64 " MiB per group; %s%s", n->groups,
+             n->groups == 1 ? "" : "s", n->median >> 20, limit >> 20, load,
+             reason);
 }
 
 void auto_groups_describe(const struct balance *p, struct plan_reply *out)
@@ -171,8 +310,14 @@ void auto_groups_describe(const struct balance *p, struct plan_reply *out)
     struct plan_line at = {.kind = PLAN_LINE_WAITING, .node = next.node};
     char why[100];
 
-    if (n.groups >= n.wanted || !may_grow(p))
+    if (!may_grow(p))
         return;
+    if (n.groups >= n.wanted) {
+        if (p->map->on_demand && p->map->group_bytes && !n.moving &&
+            n.groups == n.serving)
+            describe_demand(&n, p->map->group_bytes, out);
+        return;
+    }
     format_need(&n, why, sizeof why);
     if (!p->map->group_bytes) {
         snprintf(out->advice, sizeof out->advice,

@@ -101,6 +101,15 @@ struct group_clients {
     uint16_t gathered, spread;
 };
 
+/* The load of the event loop that leads a group; see demand_meter.h. */
+struct demand {
+    uint16_t groups;  /* that were serving meanwhile; 0: not measured */
+    uint16_t seconds; /* for which more groups would have helped */
+    uint8_t cpu_percent;
+    /* Shares of the requests; both are 0 if there were too few. */
+    uint8_t multi_slot_percent, hot_slot_percent;
+};
+
 struct group_facts {
     uint32_t group;
     uint64_t term;         /* term of the reporting leader */
@@ -121,6 +130,7 @@ struct group_facts {
     struct large_slots large; /* may list slots that have moved away */
     /* These change while a slot move advances, and while a replica does. */
     uint32_t move_progress, copy_progress;
+    struct demand demand;
 };
 
 struct facts {
@@ -174,6 +184,7 @@ enum plan_reason {
     /* Reasons to add a group automatically, and to wait with that. */
     PLAN_MORE_NODES,
     PLAN_MORE_DATA,
+    PLAN_MORE_LOAD,
     PLAN_JOINING,      /* more nodes may join until `at_ms` */
     PLAN_NODE_ABSENT,  /* `node` is unreachable, drained or leaving */
     PLAN_NODE_FULL,    /* `node` lacks disk space or open files */

@@ -18,7 +18,7 @@ enum {
     LISTED = 1, VOTER = 2, IS_IN_STEP = 4, BROKEN = 8, AWAITED = 16,
     /* optional parts of a group */
     HAS_MOVE = 1, HAS_LOAD = 2, HAS_LARGE = 4, HAS_PROGRESS = 8,
-    HAS_CLIENTS = 16,
+    HAS_CLIENTS = 16, HAS_DEMAND = 32,
     /* A store is measured when its size has changed by both of these. */
     CHANGE_BYTES = 8 << 20, CHANGE_PART = 16,
 };
@@ -46,6 +46,7 @@ static void encode_group(const struct group_facts *f, struct buf *out)
     buf_u8(out, (uint8_t)f->why);
     buf_u8(out, (uint8_t)((f->move.id ? HAS_MOVE : 0) |
                           (f->load.known ? HAS_LOAD : 0) |
+                          (f->demand.groups ? HAS_DEMAND : 0) |
                           (f->large.n ? HAS_LARGE : 0) |
                           (f->clients.known ? HAS_CLIENTS : 0) |
                           (progress ? HAS_PROGRESS : 0)));
@@ -85,6 +86,13 @@ static void encode_group(const struct group_facts *f, struct buf *out)
         buf_u32(out, f->clients.costly);
         buf_u16(out, f->clients.gathered);
         buf_u16(out, f->clients.spread);
+    }
+    if (f->demand.groups) {
+        buf_u16(out, f->demand.groups);
+        buf_u16(out, f->demand.seconds);
+        buf_u8(out, f->demand.cpu_percent);
+        buf_u8(out, f->demand.multi_slot_percent);
+        buf_u8(out, f->demand.hot_slot_percent);
     }
 }
 
@@ -187,6 +195,13 @@ static void decode_group(struct reader *in, struct group_facts *f)
         f->clients.costly = reader_u32(in);
         f->clients.gathered = reader_u16(in);
         f->clients.spread = reader_u16(in);
+    }
+    if (parts & HAS_DEMAND) {
+        f->demand.groups = reader_u16(in);
+        f->demand.seconds = reader_u16(in);
+        f->demand.cpu_percent = reader_u8(in);
+        f->demand.multi_slot_percent = reader_u8(in);
+        f->demand.hot_slot_percent = reader_u8(in);
     }
     /* Ignore an unknown reason for waiting, which a later release may send. */
     if (f->awaited && why <= MEMBERS_NEXT_REASON_LAST)
@@ -297,6 +312,7 @@ static void collect_group(struct shard *s, const struct replica *r,
     if (s->map->level < LEVEL_OF_SLOT_SIZES)
         return;
     f->large = r->jobs->large;
+    f->demand = s->jobs->demand.result;
     f->move_progress = r->jobs->mover.progress;
     f->copy_progress = copy_progress(s, r, f);
 }

@@ -13,7 +13,8 @@
  *   u32 n | n x group:
  *     u32 group | u64 term | u64 epoch | u64 bytes | u8 changing |
  *     u8 replicas | u8 why members wait |
- *     u8 parts (1: move, 2: load, 4: large slots, 8: progress, 16: clients)
+ *     u8 parts (1: move, 2: load, 4: large slots, 8: progress, 16: clients,
+ *       32: demand)
  *     for each replica: u64 replica | u8 flags
  *     for a move into the group: u64 id | u32 pass | u64 bytes copied |
  *       u8 why it waits
@@ -22,6 +23,8 @@
  *     for progress, from level 9: u32 of the move | u32 of new replicas
  *     for clients, from level 9: u32 node | u32 at that node | u32 all |
  *       u32 costly | u16 gathered | u16 spread
+ *     for the demand, from level 9: u16 groups | u16 seconds |
+ *       3 x u8 percent (CPU, several slots, hottest slot)
  *   from level 9, unless it is 0: u8 CPU percent of the shard's event loop
  *
  * It is sent only to nodes that support feature level 2. The earliest such

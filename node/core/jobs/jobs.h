@@ -7,6 +7,7 @@
 #define NODE_CORE_JOBS_JOBS_H
 
 #include "node/core/control/controller.h"
+#include "node/core/control/demand_meter.h"
 #include "node/core/control/leaders/client_meter.h"
 #include "node/core/control/leaders/load_meter.h"
 #include "node/core/history/archive_requests.h"
@@ -41,6 +42,7 @@ struct jobs {
     struct leaving leaving;
     struct members_jobs members;
     struct controller *controller;
+    struct demand_meter demand;
     struct verify_jobs verify;
     struct mover mover;
     struct users_job users;

@@ -3,6 +3,7 @@
 #include "node/core/request/script_queue.h"
 
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/jobs/jobs.h"
 #include "node/core/order/final_refusal.h"
 #include "node/core/request/forward_term.h"
 #include "node/core/request/propose.h"
@@ -365,11 +366,14 @@ static void note_uses(struct shard *s, const struct script_batch *batch)
 {
     const struct script_run *h = &batch->script_run;
 
-    for (unsigned i = 0; evictor_bytes(s) && i < h->done; i++) {
+    for (unsigned i = 0; i < h->done; i++) {
         const struct operation exec = {.op = OP_EXEC,
                                        .value = buf_slice(&h->tasks[i].exec)};
-        if (!h->tasks[i].refusal)
-            evictor_note(s, batch->queue->group, h->keyspace, &exec);
+        if (h->tasks[i].refusal)
+            continue;
+        evictor_note(s, batch->queue->group, h->keyspace, &exec);
+        if (demand_meter_is_due(&s->jobs->demand))
+            demand_meter_sample(&s->jobs->demand, h->keyspace, &exec);
     }
 }
 

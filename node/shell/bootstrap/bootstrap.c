@@ -362,6 +362,7 @@ void bootstrap_status(const struct node *n, struct buf *out)
         &(struct founding_status){
             .zone = slice_str(n->o.zone), .weight = n->o.weight,
             .threads = n->n_loops, .map = buf_slice(&map),
+            .standalone = n->o.redis_standalone,
             .has_admin = n->o.initial_admin_password_file[0],
             .plan = slice_str(b ? b->plan : ""),
             .ready = b && b->ready && !n->expected_by[0]},

@@ -42,6 +42,12 @@ static void burst(struct skew *k, struct trial *t, uint32_t group)
     }
     q.stationary = entry;
     for (unsigned i = 0; i < (k->burst ? k->burst : BURST); i++) {
+        char other[32];
+
+        if (k->spread) {
+            snprintf(other, sizeof other, "absent-%u", (unsigned)k->sent);
+            q.operation.key = slice_str(other);
+        }
         if (!n || !n->up || n->paused_until > t->c.now)
             break;
         q.from = (struct origin){.conn = SKEW_CONN, .id = ++k->sent};

@@ -16,6 +16,7 @@ struct skew {
     unsigned burst;             /* requests per group in 100 ms; 0: 40 */
     struct operation operation; /* if set, it is sent instead of a read */
     uint64_t sent, turns;
+    bool spread;                /* each request has another key */
 };
 
 /* Makes all groups busy whose preferred leader is `node` (0: any). */

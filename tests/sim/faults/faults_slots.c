@@ -3,6 +3,7 @@
 #include "tests/sim/faults/faults_impl.h"
 
 #include "proto/map/map_move.h"
+#include "proto/levels.h"
 #include "tests/sim/faults/steward.h"
 
 /* Selects all slots of `group`, or those in a random range. */
@@ -74,6 +75,12 @@ void fault_group(struct happening *h)
         change.group = any_group(h, 1);
     if (change.kind == MAP_GROUP_LEAVE)
         change.value = 1 + draw(h, LINGER_MS);
+    if (change.kind == MAP_GROUP_LEAVE && change.value % 4 == 0 &&
+        map->level >= LEVEL_OF_ON_DEMAND && !h->c->o.grows) {
+        change.kind = MAP_GROUP_MERGE;
+        change.replica = change.value;
+        change.value = 1 + change.group % 2;
+    }
     if (change.kind == MAP_GROUP_WEIGHT)
         change.value = 1 + draw(h, WEIGHT_MAX);
     cluster_say(h->c, "group %u: change of kind %d, value %u", change.group,

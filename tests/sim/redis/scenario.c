@@ -1,6 +1,7 @@
 /* scenario.c - see scenario.h. */
 #include "tests/sim/redis/scenario.h"
 
+#include "proto/map/map_group.h"
 #include "tests/sim/faults/faults_impl.h"
 #include "tests/sim/faults/steward.h"
 #include "tests/sim/redis/app.h"
@@ -163,6 +164,32 @@ static void run_changes(struct trial *t, unsigned ms)
     }
     trial_wait(t, SETTLED_MS, all_nodes_run, NULL, "a restart");
     trial_run(t, CHANGE_EVERY_MS);
+}
+
+/* Adds or merges groups until `groups` of them share the slots. */
+static void resize(struct trial *t, unsigned groups)
+{
+    const uint64_t end = t->c.now + SETTLED_MS;
+
+    for (; t->c.now < end; trial_run(t, 100)) {
+        const struct cluster_map *map = steward_map(&t->c);
+        struct map_change c = {.kind = MAP_GROUP_ADD, .epoch = map->epoch};
+
+        if (map_groups_staying(map) > groups)
+            c = (struct map_change){.kind = MAP_GROUP_MERGE, .value = groups,
+                                    .replica = 2000};
+        if (map_groups_staying(map) != groups)
+            steward_ask(&t->c, &c);
+        else if (!steward_waits(&t->c))
+            return;
+    }
+    app_fail("waited in vain for %u groups", groups);
+}
+
+static void run_growth(struct trial *t)
+{
+    resize(t, 6);
+    resize(t, 1);
 }
 
 /* ---- faults ---- */
@@ -329,6 +356,8 @@ void redis_trial_run(struct trial *t, const struct course *x,
         run_faults(t, x);
     else if (apps.stable)
         run_stable(t, x->storm_ms);
+    else if (o.regroups && o.groups == 1)
+        run_growth(t);
     else
         run_changes(t, x->storm_ms);
     apps.loading = false;

@@ -126,6 +126,15 @@ static bool is_costly(const struct entry *e)
     return 100 * e->costly > SHARE_COSTLY * e->requests;
 }
 
+bool leader_follow_binds(const struct group_facts *f)
+{
+    const struct group_clients *c = &f->clients;
+    const struct entry e = {.requests = c->at_node, .costly = c->costly};
+
+    return c->known && has_share(c, f->leader, SHARE_TO_FOLLOW) &&
+           !is_costly(&e);
+}
+
 /* Returns the node of the group's clients if it does not follow them yet. */
 static uint32_t wanted_node(const struct totals *s, const struct map_group *g,
                             const struct group_facts *f)

@@ -19,6 +19,10 @@
  * PLAN_DONE. */
 struct plan leader_follow_next(const struct balance *p);
 
+/* Returns true if the group's clients use its leader's node, which would gain
+ * nothing by forwarding their requests. */
+bool leader_follow_binds(const struct group_facts *f);
+
 /* Sets `out->leaders` if leaders follow their clients, or are kept from it. */
 void leader_follow_describe(const struct balance *p, struct plan_reply *out);
 

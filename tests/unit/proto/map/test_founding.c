@@ -198,3 +198,43 @@ TEST(founders_must_agree_and_be_ready)
     assert_false(founding_agreed(v, 2, v[0].plan, why));
     world_free(w);
 }
+
+TEST(standalone_founders_start_with_one_group)
+{
+    static const struct {
+        struct map_plan plan;
+        unsigned standalone, groups;
+        bool on_demand, automatic;
+    } cases[] = {
+        {{.data_groups = 0}, 3, 1, true, true},
+        {{.data_groups = 0}, 2, 12, false, true},
+        {{.data_groups = 1}, 3, 1, false, false},
+        {{.on_demand = true}, 0, 1, true, true},
+        {{.on_demand = true, .data_groups = 5}, 0, 5, true, true},
+        {{.standby = true}, 3, 1, true, true},
+        {{.restoring = true, .replicas = 1}, 3, 12, true, true},
+    };
+    struct world *w = world_new(1, 3);
+    struct cluster_map *m;
+    const char *why;
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        struct map_plan plan = cases[i].plan;
+
+        plan.cluster[0] = 1;
+        for (unsigned k = 0; k < 3; k++) {
+            w->nodes[k].threads = 4;
+            w->nodes[k].standalone = k < cases[i].standalone;
+        }
+        assert_int_equal(founding_map(w->nodes, 3, plan, &m, &why), STATUS_OK);
+        assert_int_equal(m->n_groups - 1, cases[i].groups);
+        assert_int_equal(m->on_demand, cases[i].on_demand);
+        assert_int_equal(m->group_bytes != 0, cases[i].automatic);
+        map_free(m);
+    }
+    w->nodes[1].level = LEVEL_OF_ON_DEMAND - 1;
+    assert_int_equal(founding_map(w->nodes, 3, cases[3].plan, &m, &why),
+                     STATUS_INVALID);
+    assert_non_null(strstr(why, "level 9"));
+    world_free(w);
+}

@@ -227,3 +227,25 @@ TEST(random_group_changes_keep_the_map_valid)
     }
     map_free(m);
 }
+
+/* Breaks if a merge keeps a group without slots, or is not safe to repeat. */
+TEST(a_merge_keeps_the_oldest_serving_groups)
+{
+    struct cluster_map *m = sample_map(3, 4, 0);
+    uint64_t epoch;
+
+    map_activate(m);
+    assert_int_equal(apply(m, MAP_GROUP_LEAVE, 1, 0), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_ADD, 0, 0), STATUS_OK);
+    assert_int_equal(apply(m, MAP_GROUP_MERGE, 0, 0), STATUS_INVALID);
+    assert_int_equal(apply(m, MAP_GROUP_MERGE, 0, 5), STATUS_INVALID);
+    assert_false(m->on_demand);
+    epoch = m->epoch;
+    for (unsigned i = 0; i < 2; i++)
+        assert_int_equal(apply(m, MAP_GROUP_MERGE, 0, 1), STATUS_OK);
+    assert_int_equal(m->epoch, epoch + 1);
+    assert_int_equal(map_groups_staying(m), 1);
+    assert_int_equal(m->groups[2].state, GROUP_SERVING);
+    assert_true(m->on_demand);
+    map_free(m);
+}

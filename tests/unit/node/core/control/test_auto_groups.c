@@ -1,5 +1,8 @@
 /* test_auto_groups.c - when the planner adds groups, and how many. */
+#include "node/core/control/auto_groups.h"
+#include "node/core/control/demand_meter.h"
 #include "node/core/control/plan_text.h"
+#include "proto/map/map_group.h"
 #include "tests/unit/node/core/control/planner_rig.h"
 
 #define GIB (UINT64_C(1) << 30)
@@ -177,5 +180,100 @@ TEST(copies_follow_the_nodes)
     s->map->level = 7;
     assert_int_equal(map_copies(s->map), 2);
     assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_INVALID);
+    release(s);
+}
+
+static struct context *on_demand(unsigned nodes, unsigned groups,
+                                 uint64_t bytes)
+{
+    struct context *s = context(nodes, groups);
+
+    s->map->group_bytes = GROUP_BYTES_USUAL;
+    s->map->on_demand = true;
+    all_told(s);
+    for (unsigned g = 1; g <= groups; g++)
+        s->groups[g].bytes = bytes;
+    return s;
+}
+
+TEST(on_demand_data_is_a_reason_and_nodes_are_none)
+{
+    struct context *s = on_demand(9, 1, GIB);
+
+    s->nodes[0].loops = 16;
+    assert_true(plan_says(s, "keep 1 group: 1024 of 25600 MiB per group"));
+    assert_int_equal(final_groups(s), 1);
+    assert_int_equal(final_groups(on_demand(3, 1, 26 * GIB)), 3);
+
+    s = on_demand(3, 1, 90 * GIB); /* nearly all in one database */
+    s->groups[1].large = (struct large_slots){1, {{7, 80 << 10}}};
+    assert_int_equal(final_groups(s), 1);
+
+    for (unsigned nodes = 3; nodes <= 6; nodes++) { /* small disks */
+        s = on_demand(nodes, 1, 5 * GIB);
+        s->nodes[0].free_bytes = 9 * GIB;
+        assert_int_equal(final_groups(s), nodes == 3 ? 1 : nodes);
+    }
+}
+
+TEST(a_saturated_leader_doubles_the_groups_up_to_the_threads)
+{
+    static const struct {
+        unsigned groups;
+        struct demand demand;
+        const char *text;
+    } cases[] = {
+        {1, {1, DEMAND_SECONDS, 95}, "needs 2 groups, not 1: adding them"},
+        {2, {2, DEMAND_SECONDS, 95}, "needs 3 groups, not 2: adding them"},
+        {3, {3, DEMAND_SECONDS, 95}, "95% of a core: add nodes or threads"},
+        {2, {1, DEMAND_SECONDS, 95}, "the load is being measured"},
+        {1, {1, 100, 95}, "if that lasts another 200 s"},
+        {1, {1, 0, 95, 40}, "40% of its load spans several slots"},
+        {1, {1, 0, 95, 0, 70}, "70% of its load is on one slot"},
+        {1, {1, 0, 95}, "serves few keys"},
+    };
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        struct context *s = on_demand(3, cases[i].groups, GIB);
+
+        s->groups[1].demand = cases[i].demand;
+        assert_true(plan_says(s, cases[i].text));
+        assert_int_equal(
+            planner_next(s->map, &s->facts, NOW).why == PLAN_MORE_LOAD, i < 2);
+        release(s);
+    }
+}
+
+/* Breaks if groups are added whose leaders would return to the same thread. */
+TEST(clients_at_one_node_can_use_only_its_threads)
+{
+    struct context *s = on_demand(3, 1, GIB);
+
+    s->groups[1].leader = 1;
+    s->groups[1].demand = (struct demand){1, DEMAND_SECONDS, 95};
+    s->groups[1].clients = (struct group_clients){true, 1, 9500, 10000};
+    s->nodes[0].loops = 1;
+    assert_true(plan_says(s, "spread its clients over the nodes"));
+    s->nodes[0].loops = 2;
+    assert_true(plan_says(s, "needs 2 groups"));
+    s->nodes[0].loops = 1;
+    s->groups[1].clients.costly = 9000;
+    assert_true(plan_says(s, "needs 2 groups"));
+    release(s);
+}
+
+TEST(a_merge_is_not_undone)
+{
+    const struct map_change merge = {.kind = MAP_GROUP_MERGE, .value = 2};
+    struct context *s = grown(6, 5 * GIB);
+
+    assert_true(auto_groups_would_split(s->map, &s->facts, 1));
+    assert_false(auto_groups_would_split(s->map, &s->facts, 2));
+    assert_int_equal(map_change_apply(s->map, &merge, NULL, NULL), STATUS_OK);
+    run(s);
+    assert_int_equal(map_groups_staying(s->map), 2);
+    assert_int_equal(s->map->group_bytes, GROUP_BYTES_USUAL);
+    s->map->group_bytes = 0;
+    assert_false(auto_groups_would_split(s->map, &s->facts, 1));
     release(s);
 }

@@ -4,8 +4,10 @@
 
 #include <stdio.h>
 
+#include "node/core/control/demand_meter.h"
 #include "proto/map/map_change.h"
 #include "proto/map/map_group.h"
+#include "tests/sim/clients/skew.h"
 
 static struct trial t;
 
@@ -147,6 +149,33 @@ TEST(group_changes_survive_crashes)
         wait_settled(2);
         end();
     }
+}
+
+/* Would break: a leader's load does not reach the controller; or a merge is
+ * undone for spare nodes, or loses keys in a crash. */
+TEST(a_saturated_group_divides_and_merges_again)
+{
+    struct cluster_options o = trial_three();
+    struct skew load = {.keys[1] = "absent", .burst = 120, .spread = true};
+
+    o.level = FEATURE_LEVEL;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    change((struct map_change){.kind = MAP_ON_DEMAND, .value = 1});
+    trial_elect(&t, 1)->tick_cpu_ms = 90;
+    skew_run(&load, &t, UINT64_C(1000) * (DEMAND_SECONDS - 10));
+    assert_int_equal(map_groups_staying(newest()), 1);
+    skew_run(&load, &t, 11000);
+    clients_run(&t.clients);
+    wait_settled(2);
+    change((struct map_change){.kind = MAP_GROUP_MERGE, .value = 1});
+    trial_run(&t, 600);
+    crash_and_start(trial_leader(&t, 1));
+    wait_settled(1);
+    clients_stop(&t.clients);
+    trial_run(&t, 30000);
+    assert_int_equal(map_groups_staying(newest()), 1);
+    end();
 }
 
 static bool has_two_voters(struct trial *x, void *arg UNUSED)

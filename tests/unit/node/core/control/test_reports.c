@@ -27,6 +27,7 @@ static struct node_report sample(void)
                                        .move = {6, 2, 1234, MOVE_FULL},
                                        .load = {true, 70, 90},
                                        .large = {1, {{16383, 260}}},
+                                       .demand = {1000, 300, 95, 7, 20},
                                        .move_progress = 4,
                                        .copy_progress = 5};
     t.groups[1].replicas[0] = (struct replica_facts){21, true, true, true,
@@ -51,6 +52,9 @@ TEST(a_report_round_trips)
     assert_int_equal(got.groups[1].large.v[0].mib, 260);
     assert_int_equal(got.groups[1].move_progress, 4);
     assert_int_equal(got.groups[1].copy_progress, 5);
+    assert_int_equal(got.groups[1].demand.groups, 1000);
+    assert_int_equal(got.groups[1].demand.seconds, 300);
+    assert_int_equal(got.groups[1].demand.hot_slot_percent, 20);
     assert_int_equal(got.n_hears, 2);
     assert_int_equal(got.hears[1], 3);
     assert_int_equal(got.broken[0].group, 4);
