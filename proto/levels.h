@@ -72,6 +72,7 @@ enum {
     LEVEL_OF_CHAINED_WRITES = 9, /* a session names the write before it */
     LEVEL_OF_FOLLOWING = 9, /* leaders follow their clients */
     LEVEL_OF_ON_DEMAND = 9, /* groups on demand, and MAP_GROUP_MERGE */
+    LEVEL_OF_UNLOGGED = 9, /* requests that change nothing skip the log */
     LEVEL_OF_SERVING_PEERS = 9, /* peers are asked to end a startup wait */
     LEVEL_OF_SLOT_SIZES = 9, /* leaders report large slots, and progress */
     LEVEL_OF_STOPPED_PLACING = 9, /* a cancelled move is not planned again */

@@ -298,6 +298,7 @@ TESTED_BY = {
     "node/core/txn/commit.c": "coordinator",
     "node/core/txn/decide.c": "coordinator",
     "node/core/txn/gather.c": "coordinator",
+    "node/core/txn/optimistic.c": "unlogged",
     "node/core/txn/peek.c": "short_round",
     "node/core/txn/download.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",

@@ -79,9 +79,18 @@ bool engine_may_resend(const struct coat_client *c, const struct request *r)
            request_is_repeatable(r) && r->attempts < c->settings.attempts_max;
 }
 
+void engine_ignore_replies(struct coat_client *c, struct request *r)
+{
+    (void)calls_take(&c->calls, r->id);
+    if (calls_add(&c->calls, r->deadline, r, &r->id))
+        assert(!"no room for a call where one was taken");
+}
+
 void engine_resend(struct coat_client *c, struct request *r)
 {
     assert(r->place == REQUEST_SENT && engine_may_resend(c, r));
+    if (request_is_write(r) && !r->order.doubtful)
+        engine_ignore_replies(c, r); /* see session.only_attempt */
     if (request_is_write(r))
         order_doubt(&c->order, &r->order);
     engine_ready(c, r);

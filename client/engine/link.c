@@ -87,7 +87,8 @@ static bool link_send(struct link *l, struct request *r)
                      ? settle_void_of(c, r)
                      : buf_slice(&r->payload);
     if (engine_is_chained(c, r))
-        parts[n++] = operate_request_after(engine_after(r), after);
+        parts[n++] =
+            operate_request_after(engine_after(r), !r->order.doubtful, after);
     reporter_sending(l, r, now);
     if (conn_send(conn, &header, parts, n, CONN_NORMAL))
         return false;

@@ -236,9 +236,7 @@ void settle_renew(struct coat_client *c, struct request *r,
     identity_forget(r->by, &r->session);
     r->by = NULL;
     /* Its old copies may still be answered, with that result. */
-    (void)calls_take(&c->calls, r->id);
-    if (calls_add(&c->calls, r->deadline, r, &r->id))
-        assert(!"no room for a call where one was taken");
+    engine_ignore_replies(c, r);
     r->attempts -= o != NULL; /* that try does not count */
     r->pauses = r->quick = 0;
     r->refusal = STATUS_OK;

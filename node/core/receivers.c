@@ -12,6 +12,7 @@
 #include "node/core/order/parked.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/script_queue.h"
+#include "node/core/request/unlogged.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/watch/remember.h"
 #include "proto/base/log.h"
@@ -74,6 +75,9 @@ void receivers_deliver(struct shard *s, struct origin to, enum op op,
         break;
     case RECEIVER_SPREAD:
         spread_again(s);
+        break;
+    case RECEIVER_UNLOGGED:
+        unlogged_on_confirmed(s, to.id, r->status, fx);
         break;
     }
     if (r->status == STATUS_INVALID || r->status == STATUS_WRONG_NODE)

@@ -27,6 +27,7 @@ enum receiver {
     RECEIVER_REMEMBER,
     RECEIVER_SCRIPT_QUEUE,
     RECEIVER_SPREAD,
+    RECEIVER_UNLOGGED,
 };
 
 typedef void receivers_fn(struct shard *s, struct origin to, enum op op,

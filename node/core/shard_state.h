@@ -112,6 +112,7 @@ struct shard {
     struct large_writes *large_writes;     /* large_write.h */
     struct wait_slot *waiting;   /* wait_slot.h */
     struct blocked *blocked;   /* blocked.h */
+    struct unlogged *unlogged; /* request/unlogged.h */
     struct script_queue *evaluations; /* script_queue.h */
     struct wait_script *evaluation_order; /* wait_script.h */
     struct coordinators *coordinators; /* txn/coordinator.h */

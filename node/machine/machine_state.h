@@ -183,6 +183,8 @@ uint64_t machine_deadline(const struct operation *o, uint64_t clock_ms,
                           uint64_t kept);
 /* Is the deadline that `o` gives not after the clock? */
 bool machine_due(const struct operation *o, uint64_t clock_ms);
+/* Returns true if the EXPIRE_* `flags` let the deadline `now` become `then`. */
+bool machine_may_expire(uint32_t flags, uint64_t now, uint64_t then);
 void machine_expire(struct doing *d, const struct operation *o,
                     struct result *r);
 /* Give the key another deadline by writing the header alone. */

@@ -57,10 +57,11 @@ MUST_CHECK enum status error_reply_decode(struct slice bytes,
 
 /* `*why` (may be NULL) is set: NULL, or what exactly is wrong; static text. */
 void operate_request_encode(const struct operate_request *m, struct buf *out);
-/* Returns the field that makes a session chained, to be sent after an encoded
- * request. It is written to `room`, which has OPERATE_AFTER_BYTES. */
-struct slice operate_request_after(uint64_t after, uint8_t *room);
-enum { OPERATE_AFTER_BYTES = 11 };
+/* Returns the fields that make a session chained, to be sent after an encoded
+ * request. They are written to `room`, which has OPERATE_AFTER_BYTES. */
+struct slice operate_request_after(uint64_t after, bool only_attempt,
+                                   uint8_t *room);
+enum { OPERATE_AFTER_BYTES = 13 };
 void operate_reply_encode(const struct operate_reply *m, struct buf *out);
 MUST_CHECK enum status operate_request_decode(struct slice bytes,
                                               struct operate_request *m,

@@ -4,17 +4,24 @@
 #include "proto/codec/codec.h"
 #include "proto/codec/codec_parts.h"
 
-struct slice operate_request_after(uint64_t after, uint8_t *room)
+struct slice operate_request_after(uint64_t after, bool only_attempt,
+                                   uint8_t *room)
 {
+    uint8_t *at = wire_put_varint(room + 1, after);
+
     room[0] = 4 << 3 | WIRE_VARINT;
-    return slice_of(room, (size_t)(wire_put_varint(room + 1, after) - room));
+    if (only_attempt) {
+        *at++ = 5 << 3 | WIRE_VARINT;
+        *at++ = 1;
+    }
+    return slice_of(room, (size_t)(at - room));
 }
 
 void operate_request_encode(const struct operate_request *m, struct buf *out)
 {
     size_t size = operation_bytes(&m->operation);
     uint8_t *at = buf_reserve(out, m->keyspace.size + size + SESSION_BYTES +
-                                       4 * WIRE_FIELD_MAX);
+                                       5 * WIRE_FIELD_MAX);
     struct buf session = {0};
 
     at = wire_put_text(at, 1, m->keyspace);
@@ -27,7 +34,8 @@ void operate_request_encode(const struct operate_request *m, struct buf *out)
         buf_release(&session);
     }
     if (m->session.chained)
-        at += operate_request_after(m->session.after, at).size;
+        at += operate_request_after(m->session.after, m->session.only_attempt,
+                                    at).size;
     encode_end(out, at);
 }
 
@@ -59,7 +67,7 @@ enum status operate_request_decode(struct slice bytes,
     struct wire_field f;
     struct slice operation = {0}, session = {0};
     bool has_operation = false, chained = false;
-    uint64_t after = 0;
+    uint64_t after = 0, only_attempt = 0;
     const char *reason = NULL;
     enum status st;
 
@@ -75,6 +83,8 @@ enum status operate_request_decode(struct slice bytes,
         } else if (f.number == 4) {
             wire_take_u64(&r, &f, &after);
             chained = true;
+        } else if (f.number == 5) {
+            wire_take_u64(&r, &f, &only_attempt);
         }
     }
     st = r.failed || !has_operation ? STATUS_BAD_MESSAGE
@@ -88,6 +98,7 @@ enum status operate_request_decode(struct slice bytes,
     if (m->session.sequence) {
         m->session.chained = chained;
         m->session.after = after;
+        m->session.only_attempt = chained && only_attempt;
     }
     if (st == STATUS_OK && m->session.sequence &&
         !operation_is_write(m->operation.op)) {

@@ -261,8 +261,17 @@ struct session {
      * was executed or acknowledged (SAFETY, Order). 0: no such condition. */
     uint64_t after;
     bool chained;          /* the client sets `after` wherever order matters */
+    /* With `chained`: no earlier attempt can have been or still be executed,
+     * and the client ignores this one's reply once it sends another. */
+    bool only_attempt;
 };
 enum { SESSION_BYTES = 40, SESSION_AHEAD_MAX_MS = 300000 };
+
+/* Returns true if a group accepts the session's time limit at `clock_ms`. */
+static inline bool session_is_timely(const struct session *s, uint64_t clock_ms)
+{
+    return s->not_after - clock_ms <= SESSION_AHEAD_MAX_MS;
+}
 
 /* Returns true if a write with this cached result satisfies a later write's
  * `after`. Others may be sent again, to the coordinator if nowhere else. */

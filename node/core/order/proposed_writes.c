@@ -43,13 +43,30 @@ uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
     return w && r->number < w->n ? w->seq[r->number] : 0;
 }
 
-void proposed_writes_note(struct shard *s, uint64_t conn,
-                          const struct replica *r, uint64_t seq)
+static uint64_t *forwarded_seq(struct replica *r, struct origin from)
 {
-    struct proposed_writes *w = sent_of(s, conn);
+    uint64_t hash = from.conn * 31 + origin_sender(from);
+
+    return &r->forwarded_seqs[hash % ARRAY_LEN(r->forwarded_seqs)];
+}
+
+bool proposed_writes_is_pending(struct shard *s, struct origin from,
+                                struct replica *r)
+{
+    return proposed_writes_last(s, from.conn, r) > r->done_seq &&
+           (!(from.conn & ORIGIN_PEER) ||
+            *forwarded_seq(r, from) > r->done_seq);
+}
+
+void proposed_writes_note(struct shard *s, struct origin from,
+                          struct replica *r, uint64_t seq)
+{
+    struct proposed_writes *w = sent_of(s, from.conn);
 
     if (!w)
         return;
+    if (from.conn & ORIGIN_PEER)
+        *forwarded_seq(r, from) = seq;
     if (r->number >= w->n) {
         unsigned n = s->n_replicas > r->number ? s->n_replicas : r->number + 1;
         w->seq = xrealloc(w->seq, n * sizeof *w->seq);

@@ -33,9 +33,14 @@ struct proposed_writes {
 uint64_t proposed_writes_last(struct shard *s, uint64_t conn,
                               const struct replica *r);
 
-/* Records that `conn` has a write in batch `seq` of `r`. */
-void proposed_writes_note(struct shard *s, uint64_t conn,
-                          const struct replica *r, uint64_t seq);
+/* Records that `from` has a write in batch `seq` of `r`. */
+void proposed_writes_note(struct shard *s, struct origin from,
+                          struct replica *r, uint64_t seq);
+
+/* Returns true if `from` may have a write that `r` has not applied yet. Unlike
+ * proposed_writes_last(), it distinguishes the clients of a remote shard. */
+bool proposed_writes_is_pending(struct shard *s, struct origin from,
+                                struct replica *r);
 
 /* Returns true if the write `q` would overtake one that may have to be resent.
  * For forwarded writes, see FORWARD in peer_item.h. */

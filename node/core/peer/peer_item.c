@@ -35,7 +35,7 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body)
     return !r->failed;
 }
 
-enum { FORWARD_CHAINED_BYTES = SESSION_BYTES + 8 };
+enum { FORWARD_CHAINED_BYTES = SESSION_BYTES + 9 };
 
 void forward_encode(struct buf *out, const struct forward *f)
 {
@@ -50,8 +50,10 @@ void forward_encode(struct buf *out, const struct forward *f)
                                        : 0);
     if (f->session.sequence)
         session_encode(&f->session, out);
-    if (f->session.chained)
+    if (f->session.chained) {
         buf_u64(out, f->session.after);
+        buf_u8(out, f->session.only_attempt);
+    }
     operation_encode(&f->operation, out);
     if (f->sender || f->forwarder.replica || f->entry_node)
         buf_u32(out, f->sender);
@@ -77,6 +79,8 @@ bool forward_decode(struct slice body, struct forward *out)
     out->keyspace = reader_u32(&r);
     session = reader_bytes(&r, reader_u32(&r));
     chained = session.size == FORWARD_CHAINED_BYTES;
+    if (chained && session.data[SESSION_BYTES + 8] > 1)
+        return false;
     if (chained)
         session.size = SESSION_BYTES;
     if (r.failed || session_decode(session, &out->session) != STATUS_OK ||
@@ -84,6 +88,7 @@ bool forward_decode(struct slice body, struct forward *out)
         return false;
     out->session.chained = chained;
     out->session.after = chained ? get_u64(session.data + SESSION_BYTES) : 0;
+    out->session.only_attempt = chained && session.data[SESSION_BYTES + 8];
     out->sender = reader_left(&r) ? reader_u32(&r) : 0;
     out->forwarder = (struct replica_term){0};
     if (reader_left(&r) > sizeof out->entry_node) {

@@ -80,8 +80,8 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
  * earlier one of the same group was refused is known, and is refused too: else
  * it would overtake the earlier one.
  *
- * A chained session (level 9) ends with a further u64 `after`, and is exempt
- * from that rule. */
+ * A chained session (level 9) ends with u64 after | u8 only_attempt, and is
+ * exempt from that rule. */
 struct forward {
     uint64_t id;
     uint32_t remaining_ms;

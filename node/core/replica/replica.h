@@ -158,6 +158,8 @@ struct replica {
 
     bool dirty;                /* on the shard's list for this turn */
     struct replica *dirty_next;
+    /* The last batch with a forwarded write, by a hash of its sender. */
+    uint64_t forwarded_seqs[251];
 };
 
 /* What replicas tell the shard that uses them: replica/ itself calls nobody

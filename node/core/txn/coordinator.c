@@ -34,6 +34,7 @@ static void rounds_free(struct txn_round *round)
         struct txn_round *next = round->next;
         script_run_release(&round->run);
         free(round->run.tasks);
+        buf_release(&round->check.keys);
         remote_free(round->remote);
         free(round);
         round = next;
@@ -248,6 +249,8 @@ void coordinator_on_reply(struct shard *s, struct origin to,
             c->progress = progress;
             decide_on_reply(s, c, r, fx);
         }
+        if (c->round)
+            optimistic_on_reply(&c->round->check, to.id, r);
         if (c->cleaning == to.id)
             c->cleaning = 0;
         for (unsigned i = 0; i < c->n_participants; i++) {

@@ -3,6 +3,7 @@
  *   coordinator.c  lifecycle and queue
  *   gather.c       a round until it is decided: locks, records, passes
  *   peek.c         which fetches take locks
+ *   optimistic.c   rounds that write nothing, and need no locks
  *   pass_time.c    the time of a pass; groups with wrong clocks
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       COMMITs, including those of earlier coordinators
@@ -109,6 +110,16 @@ enum txn_round_state {
     TXN_COMMITTING,
 };
 
+/* The check that an optimistic round's keys are unchanged. */
+struct version_check {
+    /* Of struct remote_key. An absent key gets its token as `deadline`. */
+    struct buf keys;
+    uint64_t due_ms;       /* their earliest deadline */
+    uint64_t first_ticket; /* the keys' reads have consecutive IDs */
+    size_t waiting;
+    bool again, failed;
+};
+
 struct txn_round {
     struct txn_round *next; /* link in the list of ended rounds */
     enum txn_round_state state;
@@ -134,10 +145,12 @@ struct txn_round {
          * slots should be known by then. 0: every fetch takes locks. */
         unsigned lock_at;
         bool active;        /* records are being read without locks */
+        bool optimistic;    /* the round may end without locks */
         bool failed;        /* the unlocked records are unusable */
         size_t bytes;
         struct slot_set slots; /* slots of the fetches so far */
     } peek;
+    struct version_check check;
 
     uint64_t ticket;        /* ID of the entry in flight; 0 if none */
     /* Unanswered log entries that store a large commit's writes ahead of its
@@ -214,6 +227,8 @@ struct coordinators {
         uint32_t keyspace;
         instant at;
     } reports[TXN_REPORTS_MAX];
+    /* Consecutive calls that wrote nothing, by a hash of their first key. */
+    uint8_t idle_writes[1024];
     struct buf value;             /* scratch */
     instant next;
 };
@@ -272,6 +287,8 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
                     struct effects *fx);
 void gather_on_reply(struct shard *s, struct coordinator *c,
                      struct txn_participant *p, const struct reply *r);
+/* Call after a round's last pass. */
+void gather_size_next_round(struct coordinator *c);
 /* Fills the rows requested from `p`. Returns false if `records` is
  * malformed. */
 bool gather_records(struct remote *remote, struct txn_participant *p,
@@ -292,6 +309,20 @@ void peek_give_up(struct coordinator *c);
 void peek_on_reply(struct txn_round *round, struct txn_participant *p,
                    const struct reply *r);
 
+/* ---- optimistic.c ---- */
+
+/* Returns true if the round is expected to write nothing, and its replies need
+ * not be cached. optimistic_note() records the outcomes that it goes by. */
+bool optimistic_is_possible(const struct shard *s, const struct coordinator *c);
+void optimistic_note(const struct shard *s, const struct txn *x, bool wrote);
+/* Call after the last pass, until the round has ended. Returns false if the
+ * round must take locks. */
+bool optimistic_advance(struct shard *s, struct coordinator *c,
+                        struct effects *fx);
+/* Handles the reply to a version check, and ignores other tickets. */
+void optimistic_on_reply(struct version_check *v, uint64_t ticket,
+                         const struct reply *r);
+
 /* ---- pass_time.c ---- */
 
 /* Records the group clock that `p` reported with its locks. Call it before
@@ -306,6 +337,7 @@ uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
 
 /* ---- decide.c ---- */
 
+bool txn_round_has_writes(const struct txn_round *round);
 /* Advances a round that is STAGING, READY or COMMITTING. */
 void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx);
 /* Handles the result of a command in the round's entry; NULL if unknown. */

@@ -246,7 +246,7 @@ static void add_decisions(struct shard *s, struct coordinator *c,
     buf_release(&header);
 }
 
-static bool has_writes(const struct txn_round *round)
+bool txn_round_has_writes(const struct txn_round *round)
 {
     for (unsigned i = 0; i < round->run.n_writes; i++)
         if (round->run.writes[i].size)
@@ -281,7 +281,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
     uint8_t flags[TXN_ROUND_MAX] = {0};
     unsigned i = 0;
 
-    if (PLANTED(READS_UNDECIDED) && !has_writes(round)) {
+    if (PLANTED(READS_UNDECIDED) && !txn_round_has_writes(round)) {
         round->clock_ms = round->run.clock_ms;
         decided(s, c, round->n, fx);
         return;
@@ -297,6 +297,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
                                         : &nothing));
         outcome.operation.argument = flags[i] | (i ? OUTCOME_FOLLOWS : 0);
         outcome.session = *session;
+        optimistic_note(s, round->members[i], flags[i]);
         if (!entry_writer_add(&entry, &outcome))
             break;
     }

@@ -467,7 +467,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
  * round must have their records fetched again. If that is costly, later rounds
  * take fewer, until one has room left. While there is a backlog, rounds grow by
  * a quarter, as far as their entry has room. */
-static void size_next_round(struct coordinator *c)
+void gather_size_next_round(struct coordinator *c)
 {
     const struct script_run *run = &c->round->run;
     size_t bytes = 0;
@@ -560,6 +560,8 @@ static void end_pass(struct shard *s, struct coordinator *c,
         round->state = TXN_GATHERING;
         return;
     }
+    if (round->peek.optimistic && optimistic_advance(s, c, fx))
+        return;
     /* Records read without locks may have changed, so even an error is not
      * final. Fetch them again under locks, and rerun. */
     if (round->peek.active && !PLANTED(PEEK_COUNTS)) {
@@ -589,7 +591,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
         return;
     }
     next->slow |= run->next == STATUS_INCOMPLETE;
-    size_next_round(c);
+    gather_size_next_round(c);
     if (keep_decided(s, round))
         round->state = run->large ? TXN_STAGING : TXN_READY;
     else

@@ -86,8 +86,12 @@ static uint64_t latest_clock(struct shard *s, struct coordinator *c,
     const struct txn_participant *reference = reference_of(s, c);
     uint64_t latest = own_ms;
 
+    for (unsigned i = 0;
+         c->round->peek.optimistic && i < remote_groups(c->round->remote); i++)
+        latest =
+            MAX_OF(latest, remote_group(c->round->remote, i)->grant.clock_ms);
     if (!reference)
-        return own_ms;
+        return latest;
     if (distance(offset_of(s, own_ms), reference->offset) > GROUP_SKEW_MAX_MS)
         latest = 0;
     for (unsigned i = 0; i < c->n_participants; i++) {

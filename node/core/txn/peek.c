@@ -2,8 +2,8 @@
  *
  * Each fetch that locks more slots costs a commit. A round with scripts
  * therefore finds its keys by PEEKS, which read without locks, and then locks
- * them all together and reads them again. A pass over peeked records never
- * decides a transaction. See docs/internals/transactions.md, "Undeclared keys".
+ * them all together and reads them again. Only optimistic.c answers from peeked
+ * records. See docs/internals/transactions.md, "Undeclared keys".
  *
  * A round's DEPTH is the number of its last fetch that named a new slot. Once a
  * round reaches the depth of recent rounds, it takes locks even if more keys
@@ -26,6 +26,8 @@ void peek_begin(const struct shard *s, struct coordinator *c)
 {
     struct txn_round *round = c->round;
 
+    if (optimistic_is_possible(s, c) && remote_peek(round->remote))
+        round->peek.active = round->peek.optimistic = true;
     if (s->map->level < LEVEL_OF_SHORT_ROUNDS || round->slow ||
         !has_script(round))
         return;
@@ -41,7 +43,7 @@ static void lock_peeked(struct coordinator *c)
 
     if (!round->peek.active)
         return;
-    round->peek.active = round->peek.failed = false;
+    round->peek.active = round->peek.optimistic = round->peek.failed = false;
     /* Choose the transactions' time again; the old one ignored the clocks of
      * groups that were not locked. */
     round->time_ms = 0;
@@ -56,7 +58,8 @@ void peek_end(struct coordinator *c)
 
 void peek_give_up(struct coordinator *c)
 {
-    c->depths[0] = 1;
+    if (!c->round->peek.optimistic)
+        c->depths[0] = 1;
     peek_end(c);
 }
 
@@ -66,6 +69,8 @@ void peek_plan(struct coordinator *c)
     const unsigned fetch = round->passes + 1;
     bool widens;
 
+    if (round->peek.optimistic && !remote_peek(round->remote))
+        peek_end(c);
     if (!round->peek.lock_at)
         return;
     /* Lock from now on if all slots are needed, or if the script's keys differ
@@ -91,7 +96,10 @@ void peek_on_reply(struct txn_round *round, struct txn_participant *p,
     if (!p->has_granted) /* running the transactions needs the quotas */
         remote_group(round->remote, p->number)->grant =
             lock_grant_of(&r->operation);
-    round->peek.bytes += r->value.size;
+    if (round->peek.optimistic)
+        round->fetched += r->value.size;
+    else
+        round->peek.bytes += r->value.size;
     /* Fall back to locking if the records are too large, malformed or
      * inconsistent, or need a second reply: without locks, two replies may show
      * different states. */

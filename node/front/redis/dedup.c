@@ -86,6 +86,7 @@ bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
     else if (chained)
         w->chain = write_chains_add(&c->chains, map->epoch, group, w->by,
                                     w->voided, out);
+    out->only_attempt = out->chained && !w->lost;
     return true;
 }
 

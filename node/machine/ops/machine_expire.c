@@ -110,7 +110,7 @@ static bool later(uint64_t a, uint64_t b)
     return b && (!a || a > b);
 }
 
-static bool allowed(uint32_t flags, uint64_t now, uint64_t then)
+bool machine_may_expire(uint32_t flags, uint64_t now, uint64_t then)
 {
     if (flags & OPERATION_EXPIRE_NX && now)
         return false;
@@ -173,7 +173,7 @@ void machine_expire(struct doing *d, const struct operation *o,
     }
     deadline = machine_deadline(o, d->s->clock_ms, 0);
     if (o->flags & EXPIRE_IF &&
-        !allowed(o->flags, c.v.expire_at_ms, deadline)) {
+        !machine_may_expire(o->flags, c.v.expire_at_ms, deadline)) {
         r->status = STATUS_NOT_MET;
         return;
     }

@@ -129,6 +129,15 @@ bool remote_is_torn(const struct remote *t);
 /* Discards all records that were read without locks, and queues them again. */
 void remote_drop_peeked(struct remote *t);
 
+struct remote_key {
+    struct slice key;
+    uint64_t version, deadline; /* both 0 if the key is absent */
+};
+/* Appends a remote_key for each user key, and returns their earliest deadline
+ * or UINT64_MAX. Returns 0 if a key is not fetched, or has fields that expire,
+ * since that changes no version. */
+uint64_t remote_peeked_keys(const struct remote *t, struct buf *out);
+
 /* A record or key listing to fetch, and the group to fetch it from. */
 struct remote_wanted {
     struct remote_row *row;

@@ -72,3 +72,26 @@ void remote_drop_peeked(struct remote *t)
     t->torn = false;
     buf_release(&others);
 }
+
+uint64_t remote_peeked_keys(const struct remote *t, struct buf *out)
+{
+    uint64_t due = UINT64_MAX;
+
+    for (size_t at = 0; at < t->all.size; at += ROW) {
+        const struct remote_row *row = row_at(&t->all, at);
+        struct layout_value v = {0};
+        struct remote_key k;
+        if (row->name.data[0] != LAYOUT_DATA)
+            continue;
+        if (!lock_item_key(&(struct lock_item){0, row->name}, &k.key) ||
+            (row->state != ABSENT &&
+             layout_value_parse(slice_of(row->data, row->have), &v)) ||
+            v.flags & LAYOUT_FIELD_DEADLINES)
+            return 0;
+        k.version = v.version;
+        k.deadline = v.expire_at_ms;
+        due = k.deadline ? MIN_OF(due, k.deadline) : due;
+        buf_append(out, &k, sizeof k);
+    }
+    return due;
+}

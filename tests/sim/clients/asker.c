@@ -324,6 +324,10 @@ static void send(struct asker *x, struct sim_loop *l, instant deadline)
 
     if (operation_is_write(x->o.op))
         q.session = x->session;
+    if (q.session.sequence && x->attempts == 1 && !x->open && x->id % 4) {
+        q.session.chained = q.session.only_attempt = true;
+        x->only_attempt = x->generation;
+    }
     q.from = (struct origin){
         .conn = (uint64_t)x->generation << 32 | x->place, .id = x->id};
     loop_request(x->of->c, l, &q);
@@ -426,6 +430,16 @@ static _Noreturn void bad(const struct asker *x, const struct reply *r,
                  r->version, r->clock, what);
 }
 
+/* Returns true if the reply may come from no entry. It is then not cached, and
+ * its clock is the leader's own. */
+static bool may_be_unlogged(const struct asker *x, const struct reply *r)
+{
+    if (x->o.op == OP_LOOK)
+        return x->o.flags & OPERATION_ANY_GROUP;
+    return x->only_attempt == x->generation &&
+           (r->status != STATUS_OK || !r->version);
+}
+
 /* Every answer to a write is that of its first execution. */
 static void same_as_first(struct asker *x, const struct reply *r)
 {
@@ -435,6 +449,8 @@ static void same_as_first(struct asker *x, const struct reply *r)
 
     if (r->status == STATUS_WRONG_VERSION && !r->clock)
         return; /* of no execution: a door has not heard of the level */
+    if (may_be_unlogged(x, r))
+        return;
     if (!f->known) {
         *f = (struct first_answer){true,        r->status, r->version,
                                    r->argument, r->clock,  value};
@@ -454,7 +470,8 @@ static void not_before_it_was_asked(struct asker *x, const struct reply *r)
 
     if (is_of_group(x->o.op) || x->o.flags & OPERATION_STALE)
         return;
-    if (r->clock < x->floor_clock)
+    if (r->clock < x->floor_clock &&
+        !(x->o.flags & OPERATION_ANY_GROUP && may_be_unlogged(x, r)))
         bad(x, r, "the group clock went back");
     if (write && r->clock > x->session.not_after)
         bad(x, r, "executed after its not_after");
@@ -472,7 +489,9 @@ static void finish(struct asker *x, const struct reply *r)
         r->status != STATUS_WRONG_VERSION &&
         r->status != STATUS_TOO_LARGE) { /* a door or a leader said so */
         not_before_it_was_asked(x, r);
-        rows_heard(x, r);
+        rows_heard(x, may_be_unlogged(x, r)
+                          ? &(struct reply){.version = r->version}
+                          : r);
         if (!is_of_group(x->o.op))
             h->leader = x->of->c->nodes[x->at].id;
     }
@@ -579,6 +598,8 @@ void asker_replied(struct asker *x, struct sim_node *n, const struct effect *e)
     if (e->reply.op != x->o.op &&
         (!is_of_group(x->o.op) || e->reply.op != OP_SCAN)) /* it is read so */
         bad(x, r, "an answer to something else");
+    if (!current && e->reply.to.conn >> 32 == x->only_attempt)
+        return;
     if (x->of->read_only || e->reply.to.conn >> 32 <= x->lost_generation) {
         discard(x, r, current);
         return;

@@ -64,6 +64,7 @@ struct asker {
     struct session session;
     bool stamped;          /* its not_after was chosen */
     bool fleeting;         /* ... to come soon */
+    uint32_t only_attempt; /* the last generation sent with that flag */
     bool open;             /* it may have been executed */
     bool twice;            /* ... and its second answer is to come */
     unsigned attempts;

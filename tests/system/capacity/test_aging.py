@@ -44,8 +44,9 @@ def costs_do_not_grow_once_the_log_is_trimmed():
         while not all(metric(node, "coatcheck_store_flushes_total", cause="log")
                       for node in c.nodes.values()):
             expect(load.steps < 5 * STEPS, "the log is never trimmed")
-            # This fills the log, but neither a store nor the archive.
-            load.run({load.queue: [["SET", "{q}no", "x" * 8000, "XX"]] * 500})
+            # This fills the log, but neither a store nor the archive. A call
+            # of this size is logged even if it changes nothing.
+            load.run({load.queue: [["RPUSHX", "{q}no", "x" * 8000]] * 500})
             load.step()
         phase(load)
         aged = phase(load)

@@ -43,7 +43,7 @@ def script(body, *words):
 
 def writes():
     """(name, commands that load it, commands under test)."""
-    yield "SET NX", strings("a"), [("SET", x, "v", "NX") for x in keys("a")]
+    yield "SET XX", strings("a"), [("SET", x, "v", "XX") for x in keys("a")]
     yield "HSET", pairs("HSET", "b"), [("HSET", "b", i, "v") for i in SOME]
     yield "MULTI", strings("c"), [
         ("MULTI",), *(("APPEND", x, "v") for x in keys("c")), ("EXEC",)]

@@ -86,6 +86,29 @@ FIXTURE_TEST(a_write_at_a_deposed_leader_runs_once)
     assert_int_equal(t->f.repeated, 1);
 }
 
+/* That reply may be unlogged, and the second attempt may still execute. */
+FIXTURE_TEST(a_resent_write_ignores_the_reply_to_its_first_attempt)
+{
+    static struct answer a;
+    struct request *r = NULL;
+    uint64_t id;
+
+    old->mute = true;
+    set_start(t, "k", "1", &a);
+    UNTIL(t->f.n_log == 2);
+    for (struct peer *p = t->c->peers; p; p = p->next)
+        for (unsigned i = 0; i < p->n_links; i++)
+            if (p->links[i] && p->links[i]->sent.count &&
+                request_is_write(p->links[i]->sent.first))
+                r = p->links[i]->sent.first;
+    assert_non_null(r);
+    id = r->id;
+    engine_resend(t->c, r);
+    UNTIL(r->place == REQUEST_SENT);
+    engine_reply(t->c, r->link, id, &(struct outcome){.clock = 1});
+    assert_false(a.done);
+}
+
 FIXTURE_TEST(a_write_without_an_id_stays)
 {
     static struct answer a;

@@ -68,7 +68,7 @@ TEST(connection_reuse_is_safe_while_slots_move)
         q.slot++;
     slot_hints_set_owner(s, q.slot, 2);
     r->moved_seq = r->done_seq + 1; /* as if a batch were in flight */
-    proposed_writes_note(s, later, r, r->done_seq + 1);
+    proposed_writes_note(s, (struct origin){.conn = later}, r, r->done_seq + 1);
     assert_false(slot_hints_overtakes(s, &q));
     assert_int_equal(proposed_writes_last(s, later, r), r->done_seq + 1);
     q.from.conn = later;
