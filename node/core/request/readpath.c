@@ -242,15 +242,15 @@ bool readpath_submit(struct shard *s, struct replica *r,
     return true;
 }
 
-void readpath_confirm(struct shard *s, struct replica *r,
-                      const struct request *q, bool confirmed,
-                      struct effects *fx)
+struct read *readpath_confirm(struct shard *s, struct replica *r,
+                              const struct request *q, bool confirmed,
+                              struct effects *fx)
 {
     struct read *x = read_new(&s->read_pool, 0);
 
     if (!x) {
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_BUSY, fx);
-        return;
+        return NULL;
     }
     x->op = OP_BACKUP;
     x->may_lease = q->operation.op == OP_LOOK;
@@ -261,6 +261,7 @@ void readpath_confirm(struct shard *s, struct replica *r,
     shard_wake_by(&s->earliest, q->deadline);
     read_list_add(&r->reads.next, x);
     shard_mark(s, r);
+    return x;
 }
 
 /* Is a round in flight that nobody waits for? A hedge leaves one behind. Its

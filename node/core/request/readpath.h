@@ -43,10 +43,11 @@ void readpath_ask_store(const struct replica *r, struct read *x,
 /* Replies OK to `q`, without reading, once a ReadIndex round has confirmed that
  * `r` still led after `q` arrived. Replies BUSY if too many reads wait. If
  * already `confirmed`, it waits only for the read index. A lease may replace
- * the round if the operation of `q` is OP_LOOK. */
-void readpath_confirm(struct shard *s, struct replica *r,
-                      const struct request *q, bool confirmed,
-                      struct effects *fx);
+ * the round if the operation of `q` is OP_LOOK. Returns the queued read, which
+ * is valid until the reply, or NULL after BUSY. */
+struct read *readpath_confirm(struct shard *s, struct replica *r,
+                              const struct request *q, bool confirmed,
+                              struct effects *fx);
 /* Starts a ReadIndex round for the waiting reads, unless one is running. A
  * lease or forwarded terms (forward_term.h) may make the round unnecessary. */
 void readpath_start(struct shard *s, struct replica *r, struct effects *fx);

@@ -19,7 +19,7 @@ struct unlogged_write {
     STAILQ_ENTRY(unlogged_write) by_age;
     struct unlogged_write *later; /* used by log_earlier() */
     enum { WAITING, ANSWERED, REFUSED, LOGGED } state;
-    bool in_round; /* a ReadIndex round refers to it */
+    struct read *read; /* refers to it until its ReadIndex round ends */
     struct routed q;
     struct session session;
     size_t size;
@@ -61,7 +61,7 @@ void unlogged_free(struct unlogged *u)
 void unlogged_turn(struct shard *s)
 {
     while (s->unlogged->by_session.count > WRITES_KEPT &&
-           !STAILQ_FIRST(&s->unlogged->by_age)->in_round)
+           !STAILQ_FIRST(&s->unlogged->by_age)->read)
         forget_oldest(s->unlogged);
 }
 
@@ -143,6 +143,10 @@ static void log_earlier(struct shard *s, struct replica *r,
         struct routed outcome = w->q;
         outcome.operation = &o;
         propose_write(s, r, &outcome, fx);
+        /* The entry now answers it, and may fail. Reads run in order, so this
+         * keeps the connection's later ones from being answered first. */
+        if (w->read)
+            w->read->after = proposed_writes_last(s, w->q.from.conn, r);
     }
     if (first && !proposals_open_empty(&r->proposals)) /* a script must wait */
         proposed_writes_note(s, q->from, r, r->proposals.open.seq);
@@ -202,10 +206,9 @@ bool unlogged_submit(struct shard *s, struct replica *r, const struct routed *q,
         return false;
     }
     w->state = WAITING;
-    w->in_round = true;
-    readpath_confirm(s, r,
-                     &(struct request){.from = self, .deadline = q->deadline},
-                     false, fx);
+    w->read = readpath_confirm(
+        s, r, &(struct request){.from = self, .deadline = q->deadline}, false,
+        fx);
     return true;
 }
 
@@ -217,7 +220,7 @@ void unlogged_on_confirmed(struct shard *s, uint64_t id, enum status st,
     const struct unlogged_write *before = find(s, q, w->session.after);
     struct reply reply = {0};
 
-    w->in_round = false;
+    w->read = NULL;
     if (w->state != WAITING)
         return;
     if (st == STATUS_OK && before && before->state == REFUSED)

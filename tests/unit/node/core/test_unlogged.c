@@ -209,6 +209,27 @@ CACHED_TEST(a_poll_overtakes_no_write_of_its_connection)
     assert_int_equal(told[n_asked - 1].r.status, STATUS_BUSY);
 }
 
+/* The third request has the poll's reply logged. If that entry is lost, the
+ * poll runs again and may pop, which the read must then see. */
+CACHED_TEST(a_read_overtakes_no_poll_of_its_connection)
+{
+    struct sim_node *nodes[] = {leader_of(Y), trial_other(&sim, leader_of(Y))};
+
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        sim.c.nodes[i].disk.lag_ms = 100;
+    for (unsigned i = 0; i < 2; i++) {
+        const uint64_t first = 1 + 2 * i;
+        struct told *poll = attempt(nodes[i], call("lpop Y"), ONLY, first, 0);
+        struct told *read = ask(nodes[i], 1, call("llen Y"), 0);
+        struct told *write =
+            attempt(nodes[i], call("incr {Y}2"), ONLY, first + 1, first);
+        text_of(read);
+        assert_true(poll->answered);
+        text_of(write);
+        assert_int_equal(write->r.status, STATUS_OK);
+    }
+}
+
 CACHED_TEST(a_poll_waits_for_no_write_of_others)
 {
     struct sim_node *n = trial_other(&sim, leader_of(Y));
