@@ -69,6 +69,11 @@ bool balance_counts_leader(const struct cluster_map *map,
     return g->id || map->level < LEVEL_OF_LOAD_REPORTS;
 }
 
+uint64_t balance_leader_reason(const struct cluster_map *map)
+{
+    return map->level >= LEVEL_OF_FOLLOWING ? LEADER_FOR_BALANCE : 0;
+}
+
 bool balance_is_held(const struct balance *p, const struct map_group *g)
 {
     const struct group_facts *f = facts_of(p, g->id);

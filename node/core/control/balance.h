@@ -57,6 +57,9 @@ static inline bool balance_follows(const struct map_group *g)
            g->replicas[0].state == REPLICA_ACTIVE;
 }
 
+/* Returns the `value` of a MAP_REPLICA_FIRST that balances leaders. */
+uint64_t balance_leader_reason(const struct cluster_map *map);
+
 /* Returns the group's facts, or NULL if no leader has reported recently. */
 const struct group_facts *balance_recent_facts(const struct balance *p,
                                                uint32_t group);

@@ -278,7 +278,7 @@ static struct plan plan_of(const struct graph *s, const struct edge *e)
     p.replica = e->transfer.replica;
     p.change = (struct map_change){.kind = MAP_REPLICA_FIRST, .group = p.group,
                                    .replica = p.replica,
-                                   .value = LEADER_FOR_BALANCE,
+                                   .value = balance_leader_reason(s->p->map),
                                    .epoch = s->p->map->epoch};
     return p;
 }
