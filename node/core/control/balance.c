@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "proto/base/planted.h"
+#include "node/core/control/leaders/client_meter.h"
 #include "proto/base/sorted.h"
 #include "proto/levels.h"
 #include "proto/map/map_zones.h"
@@ -38,6 +39,26 @@ const struct group_facts *balance_recent_facts(const struct balance *p,
     const struct group_facts *f = facts_of(p, group);
 
     return f && f->reported_ms + FACTS_OLD_MS >= p->clock_ms ? f : NULL;
+}
+
+/* Returns true if `r` is on the node that the group's clients use. Of equally
+ * good replicas, another is removed, or their requests would be forwarded. */
+static bool has_clients(const struct balance *p, const struct map_group *g,
+                        const struct map_replica *r)
+{
+    const struct group_facts *f = facts_of(p, g->id);
+
+    if (balance_follows(g))
+        return r == g->replicas;
+    return f && f->clients.node == r->node &&
+           client_meter_lasts(f->clients.gathered);
+}
+
+/* Returns a factor for the gain of moving `r` that only breaks ties. */
+static double tie_factor(const struct balance *p, const struct map_group *g,
+                         const struct map_replica *r)
+{
+    return has_clients(p, g, r) ? 0.999 : 1;
 }
 
 unsigned balance_wanted(const struct cluster_map *map,
@@ -399,10 +420,11 @@ double balance_better(const struct balance *p, const struct map_group *g,
 
     for (unsigned k = 0; k < g->n_replicas; k++) {
         const struct map_replica *r = &g->replicas[k];
+        const double factor = tie_factor(p, g, r);
         unsigned from = place_of(p, r->node);
         for (unsigned i = 0; i < p->map->n_nodes; i++) {
             unsigned at = p->order[i];
-            double gain = less(p, from) - more(p, at);
+            double gain = factor * (less(p, from) - more(p, at));
             if (gain <= best + 1e-9 || !balance_is_healthy(p, from))
                 break; /* the remaining nodes have higher loads */
             if (!can_take(p, at, g) || !suits_zones(p, g, r, at))
@@ -419,8 +441,10 @@ double balance_better(const struct balance *p, const struct map_group *g,
 bool balance_better_zone(const struct balance *p, const struct map_group *g,
                          const struct map_replica **out, uint32_t *heir)
 {
-    for (unsigned k = 0; k < g->n_replicas; k++) {
-        const struct map_replica *r = &g->replicas[k];
+    const unsigned first = has_clients(p, g, g->replicas);
+
+    for (unsigned k = first; k < first + g->n_replicas; k++) {
+        const struct map_replica *r = &g->replicas[k % g->n_replicas];
         unsigned zone = p->zone[place_of(p, r->node)];
         if (in_zone(p, g, zone, NULL) <= zone_share(p, g) ||
             !balance_is_healthy(p, place_of(p, r->node)))
@@ -508,11 +532,12 @@ bool balance_better_bytes(const struct balance *p, const struct map_group *g,
         return false;
     for (unsigned k = 0; k < g->n_replicas; k++) {
         const struct map_replica *r = &g->replicas[k];
+        const double factor = tie_factor(p, g, r);
         unsigned from = place_of(p, r->node);
         for (unsigned at = 0; at < p->map->n_nodes; at++) {
-            double gain =
-                at == from ? 0 : bytes_gain(p, from, at, (double)f->bytes);
-            if (gain <= best || less(p, from) < more(p, at) - 1e-9 ||
+            double gain = factor * bytes_gain(p, from, at, (double)f->bytes);
+            if (at == from || gain <= best ||
+                less(p, from) < more(p, at) - 1e-9 ||
                 !balance_is_healthy(p, from) || !can_take(p, at, g) ||
                 !suits_zones(p, g, r, at))
                 continue;
@@ -572,7 +597,9 @@ static bool is_more_expendable(const struct balance *p,
         return near_a > near_b;
     if (balance_is_healthy(p, at) != balance_is_healthy(p, bt))
         return balance_is_healthy(p, bt);
-    return is_less_loaded(p, bt, at);
+    if (is_less_loaded(p, at, bt) || is_less_loaded(p, bt, at))
+        return is_less_loaded(p, bt, at);
+    return has_clients(p, g, b);
 }
 
 const struct map_replica *balance_spare(const struct balance *p,

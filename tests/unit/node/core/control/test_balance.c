@@ -152,3 +152,42 @@ TEST(a_silent_replica_is_dropped_first)
                      2);
     map_free(s.map);
 }
+
+static void assert_first_stays(struct context *s)
+{
+    const struct map_group *g = &s->map->groups[1];
+    const struct map_replica *r;
+    uint32_t heir;
+
+    assert_true(balance_better(&s->places, g, &r, &heir) > 0);
+    assert_ptr_not_equal(r, g->replicas);
+    assert_true(balance_better_bytes(&s->places, g, &r, &heir));
+    assert_ptr_not_equal(r, g->replicas);
+    assert_true(balance_better_zone(&s->places, g, &r, &heir));
+    assert_ptr_not_equal(r, g->replicas);
+    assert_ptr_not_equal(balance_spare(&s->places, g), g->replicas);
+}
+
+/* Would break: a new node gets the one replica that saves forwarding, although
+ * any other would do as well. */
+TEST(of_equal_replicas_the_one_at_the_clients_stays)
+{
+    struct group_facts f[2] = {{.group = 1, .bytes = 1u << 30},
+                               {.group = 2, .bytes = 1u << 30}};
+    struct map_group *g;
+    struct context s;
+
+    begin(&s, 4, 2);
+    g = &s.map->groups[1];
+    s.map->nodes[3].zone[0] = 'b';
+    s.facts.groups = f;
+    s.facts.n_groups = 2;
+    count(&s);
+    g->leader_reason = LEADER_FOR_CLIENTS;
+    assert_first_stays(&s);
+    g->leader_reason = LEADER_ON_REQUEST; /* it has always led there */
+    f[0].clients = (struct group_clients){.node = g->replicas[0].node,
+                                          .gathered = 0x3ff};
+    assert_first_stays(&s);
+    map_free(s.map);
+}
