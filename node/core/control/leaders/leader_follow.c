@@ -152,21 +152,28 @@ static uint32_t wanted_node(const struct totals *s, const struct map_group *g,
     return balance_follows(g) && g->replicas[0].node == node ? 0 : node;
 }
 
+static bool is_fit(const struct totals *s, uint32_t node)
+{
+    const struct node_facts n = node_of(s, node);
+
+    return balance_is_healthy(s->p, place_of(s, node)) && n.loops &&
+           n.free_bytes && !n.hidden && !n.slow && !n.hung;
+}
+
 /* Returns why `node` must not lead the group now, or NULL. */
 static const char *obstacle(const struct totals *s, const struct map_group *g,
                             const struct group_facts *f, uint32_t node)
 {
-    const struct node_facts n = node_of(s, node);
     const struct entry *e = &s->nodes[place_of(s, node)];
 
     if (!map_replica_on(g, node))
         return "it has no replica there";
-    if (!balance_is_healthy(s->p, place_of(s, node)) || !n.loops ||
-        !n.free_bytes || n.hidden || n.slow || n.hung)
+    if (!is_fit(s, node))
         return "that node is drained, unreachable, slow or short of space";
     if (g->sealed || !balance_is_settled(g) || map_move_of(s->p->map, g->id))
         return "its replicas or slots are moving";
-    if (is_costly(e) && n.cpu_percent + e->cpu_to_gain >= CPU_TO_FOLLOW)
+    if (is_costly(e) &&
+        node_of(s, node).cpu_percent + e->cpu_to_gain >= CPU_TO_FOLLOW)
         return "scans or scripts would saturate that node";
     if (g->leader_reason == LEADER_ON_REQUEST && balance_is_held(s->p, g))
         return "its leader was recently transferred";
@@ -240,10 +247,15 @@ void leader_follow_describe(const struct balance *p, struct plan_reply *out)
     for (unsigned i = 1; i < p->map->n_groups; i++) {
         const struct map_group *g = &p->map->groups[i];
         const struct group_facts *f = facts_of(p, g);
-        const uint32_t node = f ? wanted_node(&s, g, f) : 0;
+        const uint32_t first = g->replicas[0].node;
+        /* The mark stays while the node cannot lead. */
+        const bool away = f && balance_follows(g) && f->leader != first &&
+                          !is_fit(&s, first);
+        const uint32_t wanted = f ? wanted_node(&s, g, f) : 0;
+        const uint32_t node = !wanted && away ? first : wanted;
         const char *why = node ? obstacle(&s, g, f, node) : NULL;
 
-        following += balance_follows(g);
+        following += balance_follows(g) && !away;
         if (why && !kept[0])
             snprintf(kept, sizeof kept, "; group %u does not follow them to "
                      "node %u: %s", g->id, node, why);

@@ -239,6 +239,8 @@ FOLLOW_TEST(pause_drain_fitness_and_the_setting_come_first)
     change(drain);
     run(3, "2");
     assert_int_equal(led_by(2), 0);
+    assert_plan_says("0 of 3 leaders follow");
+    assert_plan_says("drained");
 }
 
 FOLLOW_TEST(a_requested_transfer_is_held)
