@@ -276,7 +276,7 @@ static void format_saturation(const struct need *n, char *text, size_t size)
                  d->hot_slot_percent);
     else if (!d->seconds)
         snprintf(text, size, ", but serves few keys");
-    else if (n->groups >= n->loops)
+    else if (n->groups >= n->useful && n->useful >= n->loops)
         snprintf(text, size, ": add nodes or threads");
     else if (n->groups >= n->useful)
         snprintf(text, size, ": spread its clients over the nodes, or add "

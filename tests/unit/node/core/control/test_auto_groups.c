@@ -260,6 +260,14 @@ TEST(clients_at_one_node_can_use_only_its_threads)
     s->groups[1].clients.costly = 9000;
     assert_true(plan_says(s, "needs 2 groups"));
     release(s);
+
+    s = on_demand(3, 3, GIB); /* more nodes would lead none of them */
+    s->groups[1].leader = 1;
+    s->groups[1].demand = (struct demand){3, DEMAND_SECONDS, 95};
+    s->groups[1].clients = (struct group_clients){true, 1, 9500, 10000};
+    s->nodes[0].loops = 1;
+    assert_true(plan_says(s, "spread its clients over the nodes"));
+    release(s);
 }
 
 TEST(a_merge_is_not_undone)
