@@ -203,8 +203,9 @@ static enum status admit_space(struct shard *s, const struct cluster_map *map,
     controller_facts_free(&facts);
     if (undone && !lack.node)
         return refuse(s, STATUS_DENIED,
-                      "the data would soon need more groups again: keep more "
-                      "of them, or run `coatcheck auto-groups off` first");
+                      "the data or the load would soon need more groups again: "
+                      "keep more of them, or run `coatcheck auto-groups off` "
+                      "first");
     return !lack.node
                ? STATUS_OK
                : refuse(s, STATUS_DENIED,

@@ -172,7 +172,11 @@ bool auto_groups_would_split(const struct cluster_map *map,
                              const struct facts *facts, uint64_t groups)
 {
     uint64_t bytes = 0, largest = 0;
+    struct balance p;
+    struct need n;
 
+    balance_count(&p, map, facts, 0);
+    n = need_of(&p);
     for (unsigned i = 0; i < facts->n_groups; i++) {
         const struct group_facts *f = &facts->groups[i];
 
@@ -185,6 +189,7 @@ bool auto_groups_would_split(const struct cluster_map *map,
     /* The merge itself takes up to `bytes` of the free space. */
     return map->group_bytes &&
            (bytes + bytes / 4 > map->group_bytes ||
+            (n.demand.seconds >= DEMAND_SECONDS && n.useful > groups) ||
             outgrows_disks(map, facts, groups, 2 * bytes));
 }
 

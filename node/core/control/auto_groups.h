@@ -26,8 +26,8 @@ struct plan auto_groups_next(const struct balance *p, bool *fills);
  * are off. With groups on demand, the advice also says why none are. */
 void auto_groups_describe(const struct balance *p, struct plan_reply *out);
 
-/* Returns true if the data is so large that a merge into `groups` groups would
- * soon be undone. */
+/* Returns true if the data or the measured load would soon undo a merge into
+ * `groups` groups. */
 bool auto_groups_would_split(const struct cluster_map *map,
                              const struct facts *facts, uint64_t groups);
 

@@ -285,3 +285,20 @@ TEST(a_merge_is_not_undone)
     assert_false(auto_groups_would_split(s->map, &s->facts, 1));
     release(s);
 }
+
+/* Breaks if a merge removes groups that the planner adds again at once. */
+TEST(a_merge_does_not_race_with_growth_for_load)
+{
+    const struct map_change add = {.kind = MAP_GROUP_ADD};
+    struct context *s = on_demand(3, 1, GIB);
+
+    assert_int_equal(map_change_apply(s->map, &add, NULL, NULL), STATUS_OK);
+    assert_false(auto_groups_would_split(s->map, &s->facts, 1));
+    s->groups[1].demand = (struct demand){1, DEMAND_SECONDS, 95};
+    assert_true(auto_groups_would_split(s->map, &s->facts, 1));
+    s->groups[1].leader = 1; /* its clients can use only this one thread */
+    s->groups[1].clients = (struct group_clients){true, 1, 9500, 10000};
+    s->nodes[0].loops = 1;
+    assert_false(auto_groups_would_split(s->map, &s->facts, 1));
+    release(s);
+}
