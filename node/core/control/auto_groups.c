@@ -52,8 +52,17 @@ static uint64_t largest_slot(const struct group_facts *f)
     return MIN_OF(bytes, f->bytes);
 }
 
-/* Counts the groups, and finds the lower median of their sizes. On demand,
- * there may be too few groups for the median to hide one huge slot. */
+/* Returns the size that counts for growth. On demand, there may be too few
+ * groups for the median to hide one huge slot, so that must be known. */
+static uint64_t size_of(const struct cluster_map *map,
+                        const struct group_facts *f)
+{
+    if (!map->on_demand)
+        return f->bytes;
+    return f->unmeasured ? 0 : f->bytes - largest_slot(f);
+}
+
+/* Counts the groups, and finds the lower median of their sizes. */
 static void count_groups(const struct balance *p, struct need *n)
 {
     uint64_t sizes[GROUP_COUNT_MAX];
@@ -68,8 +77,7 @@ static void count_groups(const struct balance *p, struct need *n)
         n->bytes += f ? space_spread_bytes(f) * balance_staying(g) : 0;
         n->groups += g->state != GROUP_LEAVING;
         if (g->state == GROUP_SERVING)
-            sizes[n->serving++] =
-                f ? f->bytes - (p->map->on_demand ? largest_slot(f) : 0) : 0;
+            sizes[n->serving++] = f ? size_of(p->map, f) : 0;
     }
     if (n->moving || !n->serving)
         return;

@@ -128,6 +128,7 @@ struct group_facts {
     /* The rest is reported from feature level 9. */
     struct group_clients clients;
     struct large_slots large; /* may list slots that have moved away */
+    bool unmeasured;          /* `large` predates much of `bytes` */
     /* These change while a slot move advances, and while a replica does. */
     uint32_t move_progress, copy_progress;
     struct demand demand;

@@ -17,8 +17,10 @@ static void ideal(struct group_facts *out, const struct cluster_map *map,
         out[i] = (struct group_facts){.group = g->id, .reported_ms = clock_ms,
                                       .epoch = map->epoch,
                                       .bytes = f ? f->bytes : 0};
-        if (f)
+        if (f) {
             out[i].large = f->large;
+            out[i].unmeasured = f->unmeasured;
+        }
         if (f && f->reported_ms + FACTS_OLD_MS >= clock_ms) {
             out[i].leader = f->leader;
             out[i].load = f->load;

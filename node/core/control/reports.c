@@ -18,9 +18,11 @@ enum {
     LISTED = 1, VOTER = 2, IS_IN_STEP = 4, BROKEN = 8, AWAITED = 16,
     /* optional parts of a group */
     HAS_MOVE = 1, HAS_LOAD = 2, HAS_LARGE = 4, HAS_PROGRESS = 8,
-    HAS_CLIENTS = 16, HAS_DEMAND = 32,
+    HAS_CLIENTS = 16, HAS_DEMAND = 32, UNMEASURED = 64,
     /* A store is measured when its size has changed by both of these. */
     CHANGE_BYTES = 8 << 20, CHANGE_PART = 16,
+    /* That is overdue when it has grown by both of these. */
+    OVERDUE_BYTES = 1 << 30, OVERDUE_PART = 8,
 };
 
 void node_report_release(struct node_report *t)
@@ -48,6 +50,7 @@ static void encode_group(const struct group_facts *f, struct buf *out)
                           (f->load.known ? HAS_LOAD : 0) |
                           (f->demand.groups ? HAS_DEMAND : 0) |
                           (f->large.n ? HAS_LARGE : 0) |
+                          (f->unmeasured ? UNMEASURED : 0) |
                           (f->clients.known ? HAS_CLIENTS : 0) |
                           (progress ? HAS_PROGRESS : 0)));
     for (unsigned i = 0; i < f->n; i++) {
@@ -181,6 +184,7 @@ static void decode_group(struct reader *in, struct group_facts *f)
         f->load.low = reader_u32(in);
         f->load.high = reader_u32(in);
     }
+    f->unmeasured = parts & UNMEASURED;
     if (parts & HAS_LARGE)
         decode_large(in, &f->large);
     if (parts & HAS_PROGRESS) {
@@ -301,6 +305,8 @@ static uint32_t copy_progress(const struct shard *s, const struct replica *r,
 static void collect_group(struct shard *s, const struct replica *r,
                           struct group_facts *f)
 {
+    const uint64_t measured = r->jobs->measured_bytes;
+
     members_facts(s, r, f);
     mover_facts(s, r, &f->move);
     if (r->group && s->map->level >= LEVEL_OF_LOAD_REPORTS)
@@ -312,6 +318,8 @@ static void collect_group(struct shard *s, const struct replica *r,
     if (s->map->level < LEVEL_OF_SLOT_SIZES)
         return;
     f->large = r->jobs->large;
+    f->unmeasured = f->bytes > measured + MAX_OF(measured / OVERDUE_PART,
+                                                 (uint64_t)OVERDUE_BYTES);
     f->demand = s->jobs->demand.result;
     f->move_progress = r->jobs->mover.progress;
     f->copy_progress = copy_progress(s, r, f);

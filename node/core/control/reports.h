@@ -14,7 +14,7 @@
  *     u32 group | u64 term | u64 epoch | u64 bytes | u8 changing |
  *     u8 replicas | u8 why members wait |
  *     u8 parts (1: move, 2: load, 4: large slots, 8: progress, 16: clients,
- *       32: demand)
+ *       32: demand; 64 is only a flag: unmeasured)
  *     for each replica: u64 replica | u8 flags
  *     for a move into the group: u64 id | u32 pass | u64 bytes copied |
  *       u8 why it waits

@@ -6,6 +6,7 @@
 #include "node/core/control/reports.h"
 #include "node/core/control/stalls.h"
 #include "node/core/vitals.h"
+#include "proto/codec/plan_reply.h"
 #include "proto/map/map_zones.h"
 #include "tests/sim/faults/steward.h"
 
@@ -122,6 +123,45 @@ FIXTURE_TEST(a_large_slot_stays)
     assert_int_equal(map_slots_of(newest(), 2), SLOT_COUNT / 2);
     assert_int_equal(newest()->owner[SLOT_COUNT - 9], 1);
     assert_int_equal(newest()->owner[SLOT_COUNT - 10], 2);
+}
+
+static bool wants_groups(void)
+{
+    struct plan_reply m;
+    bool found = false;
+
+    ask_op(trial_elect(&t, 0), "",
+           (struct operation){.op = OP_PLAN, .key = slice_str("-")}, NULL);
+    assert_int_equal(plan_reply_decode(buf_slice(&asking.value), &m),
+                     STATUS_OK);
+    for (unsigned i = 0; i < m.n; i++)
+        found |= strstr(m.lines[i].text, "the data needs") != NULL;
+    plan_reply_release(&m);
+    return found || newest()->n_groups > 2;
+}
+
+/* Breaks if a restarted leader's size is judged before its slots are measured:
+ * a cluster with one huge database would be divided. */
+FIXTURE_TEST(growth_on_demand_waits_for_the_slot_sizes)
+{
+    const uint64_t bytes = UINT64_C(26) << 30;
+    struct cluster_options o = trial_three();
+    struct sim_node *n;
+
+    o.groups = 1;
+    o.level = FEATURE_LEVEL;
+    trial_start(&t, &o);
+    asking_begin(&t);
+    trial_run(&t, 15000);
+    CHANGE(MAP_ON_DEMAND, .value = 1);
+    n = trial_elect(&t, 1);
+    trial_replica(n, 1)->store_bytes = bytes;
+    trial_run(&t, 2000);
+    assert_false(wants_groups());
+    node_report_set_sizes(loop_of(n, 1)->shard, 1, bytes,
+                          &(struct large_slots){0});
+    trial_run(&t, 2000);
+    assert_true(wants_groups());
 }
 
 FIXTURE_TEST(a_stalled_move_can_be_cancelled)
