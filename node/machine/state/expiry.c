@@ -271,7 +271,10 @@ uint64_t expiry_sample(const struct expiry *x, struct slice key, uint64_t seed)
 
 bool expiry_wants_walk(const struct expiry *x)
 {
-    return x->walk.size || x->stale >= MAX_OF(x->stale_min, 2 * x->alive);
+    if (!x->walk.size)
+        return x->stale >= MAX_OF(x->stale_min, 2 * x->alive);
+    /* After a restart or much growth, `alive` was too low. */
+    return x->sought + x->stale >= 2 * x->met;
 }
 
 void expiry_walk(struct expiry *x, uint64_t applied)
@@ -279,6 +282,7 @@ void expiry_walk(struct expiry *x, uint64_t applied)
     assert(!x->looking);
     if (!x->walk.size) {
         copy(&x->walk, buf_slice(&x->floor));
+        x->sought = x->stale;
         x->written = x->stale = x->met = 0;
     }
     x->looking = true;

@@ -123,6 +123,7 @@ struct expiry {
 
     uint64_t written;    /* lines since the last walk began, or PURGE */
     uint64_t stale;      /* estimate of new stale lines since that walk */
+    uint64_t sought;     /* that estimate when the walk began */
     uint64_t alive;      /* true lines that it has met */
     uint64_t met;        /* ... the one under way so far */
     uint64_t stale_min;  /* as above; tests take less */

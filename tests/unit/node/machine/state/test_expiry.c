@@ -305,3 +305,24 @@ TEST(the_bound_is_a_bound_and_all_is_swept)
         buf_release(&w.next);
     }
 }
+
+/* Breaks if a few renewals after a restart make a leader read all its keys. */
+TEST(a_walk_reads_only_as_much_as_its_stale_lines_justify)
+{
+    const struct slice more = slice_str("x next");
+    struct expiry x;
+    unsigned pages = 0;
+
+    expiry_init(&x);
+    expiry_empty(&x);
+    for (unsigned round = 1; round <= 2; round++) {
+        x.stale += STALE_LINES_MIN;
+        for (; pages < 1000 && expiry_wants_walk(&x); pages++) {
+            expiry_walk(&x, 1);
+            expiry_walked(&x, SWEEP_LINES_MAX, &more);
+        }
+        assert_int_equal(pages,
+                         round * STALE_LINES_MIN / 2 / SWEEP_LINES_MAX + 1);
+    }
+    expiry_release(&x);
+}
