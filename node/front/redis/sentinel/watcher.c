@@ -145,6 +145,16 @@ bool sentinel_watcher_receive(struct sentinel_watcher *w, uint32_t node,
 
 /* ---- this node ---- */
 
+/* Returns true if this node has no data, so that no leader could follow the
+ * clients that a master name brings here. */
+static bool is_spare(const struct sentinel_input *in)
+{
+    for (unsigned i = 1; in->map->on_demand && i < in->map->n_groups; i++)
+        if (map_replica_on(&in->map->groups[i], in->self))
+            return false;
+    return in->map->on_demand;
+}
+
 static enum sentinel_state next_state(const struct sentinel_watcher *w,
                                       const struct sentinel_input *in)
 {
@@ -156,7 +166,7 @@ static enum sentinel_state next_state(const struct sentinel_watcher *w,
         return SENTINEL_ESTABLISHED;
     if (in->slow)
         return SENTINEL_AVOIDED;
-    if (w->state < SENTINEL_RETURNING)
+    if (w->state < SENTINEL_RETURNING || is_spare(in))
         return SENTINEL_RETURNING;
     if (w->state == SENTINEL_RETURNING && w->informed &&
         (has_passed(w, w->state_since, SENTINEL_HOLD_MS) ||

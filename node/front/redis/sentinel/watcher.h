@@ -6,7 +6,8 @@
  * A node runs these timers itself, so all sentinels see a name move at the same
  * moment. The hold keeps clients away from a node that fails repeatedly. It is
  * skipped if no node is established, as when a cluster starts; NEW lets all
- * nodes skip it before the first one is.
+ * nodes skip it before the first one is. With groups on demand, a node without
+ * data stays RETURNING.
  *
  * A node is reachable if this node hears it, or hears a node that does. One
  * broken link therefore moves no name.

@@ -147,6 +147,24 @@ TEST(a_name_returns_only_after_the_hold)
     assert_named("21", "121", "121");
 }
 
+/* Breaks if a failover sends clients to a node that can lead no group. */
+TEST(a_name_moves_to_a_node_with_data)
+{
+    static struct map_group groups[2];
+
+    start(FEATURE_LEVEL);
+    groups[0] = meta;
+    groups[1] = (struct map_group){.id = 1, .n_replicas = 2,
+                                   .replicas = {{.node = 1}, {.node = 3}}};
+    map.groups = groups;
+    map.n_groups = 2;
+    map.on_demand = true;
+    run(2000);
+    members[0].dead = true;
+    run(5000);
+    assert_named("1", "13", "13");
+}
+
 /* Breaks if a node resumes after a pause and claims master names that have
  * moved. */
 TEST(a_paused_node_knows_that_it_was_away)
