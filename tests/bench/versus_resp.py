@@ -207,6 +207,7 @@ class Ours(RespSide):
         c = stack.enter_context(common.cluster_of(
             build, o.groups, room + common.memory_options(o) + MODES[mode]))
         c.start()
+        c.cli("follow-clients", "off")  # older builds never follow
         c.wait_homes()
         if mode == "cluster":
             common.wait_known(c)
