@@ -68,6 +68,12 @@ enum {
     /* INCREX, DELEX, DIGEST, and SET with IFNE, IFDEQ or IFDNE. */
     LEVEL_OF_VALUE_CONDITIONS = 8,
 
+    LEVEL_OF_ATOMIC_FLUSH = 9, /* FLUSHDB is a transaction */
+    LEVEL_OF_BULK_BUILD = 9, /* large results are built page by page */
+    LEVEL_OF_KEY_PATTERNS = 9, /* a LOCK carries the pattern of KEYS */
+    LEVEL_OF_LONG_ENTRIES = 9, /* no page limit per call; progress reports */
+    LEVEL_OF_PAGE_TRANSFER = 9, /* RENAME and COPY move pages */
+    LEVEL_OF_SLOW_LANE = 9, /* large rounds run beside the others */
     LEVEL_OF_DECIMAL_FLOATS = 9, /* INCRBYFLOAT adds as HINCRBYFLOAT does */
     LEVEL_OF_CHAINED_WRITES = 9, /* a session names the write before it */
     LEVEL_OF_FOLLOWING = 9, /* leaders follow their clients */
