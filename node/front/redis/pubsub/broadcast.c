@@ -351,7 +351,7 @@ static void read_marks(struct broadcast_job *x)
 static void send_marks(struct redis *d, uint32_t node,
                        const struct holdback_item *order)
 {
-    uint8_t marks[2 * MESSAGE_MARK_BYTES];
+    uint8_t marks[2 * MESSAGE_MARK_BYTES] = {0};
     const struct broadcast_message_row row = {
         .text = slice_of(marks, sizeof marks), .silent = true};
     struct buf query = {0};
