@@ -19,6 +19,8 @@ struct turns {
     uv_idle_t idle;
     void (*run)(void *arg);
     void *arg;
+    uint64_t busy_ns; /* the clock, less all time that was spent waiting */
+    uint64_t minute, longest_ns[2]; /* in that minute, and in the one before */
 };
 
 /* From now on `run` is called with `arg` behind every poll. */
@@ -28,5 +30,8 @@ void turns_init(struct turns *t, uv_loop_t *uv, void (*run)(void *arg),
 void turns_within(struct turns *t, uint64_t ms);
 /* No turn but for what there is to read. */
 void turns_unset(struct turns *t);
+/* Returns the longest iteration of the last one to two minutes, without the
+ * time for which it waited for events. */
+uint64_t turns_longest_us(const struct turns *t);
 
 #endif

@@ -259,6 +259,11 @@ HISTOGRAM(read_round_duration, v->shards.counts.read_round)
 HISTOGRAM(apply_duration, v->meter.apply)
 HISTOGRAM(sync_duration, v->meter.sync)
 
+SOURCE(longest_turn)
+{
+    expose_us(x, NULL, s->v->longest_turn_us);
+}
+
 /* ---- transactions across groups ---- */
 
 NUMBER(transactions, v->shards.counts.transactions)
@@ -540,6 +545,9 @@ static const struct metric metrics[] = {
      "Groups that this node leads and whose write rate is limited."},
     {"coatcheck_log_sync_duration_seconds", "histogram", sync_duration,
      "Time to write to the log, including fdatasync."},
+    {"coatcheck_loop_iteration_max_seconds", "gauge", longest_turn,
+     "Longest iteration of an event loop in the last one to two minutes. All "
+     "of the loop's requests wait for it."},
 
     {"coatcheck_coordinated_transactions_total", "counter", transactions,
      "Transactions that coordinators on this node have decided."},

@@ -227,6 +227,8 @@ void vitals_of_loop(struct loop *l, struct vitals *v)
     if (v->depth == VITALS_HEALTH)
         return;
     meter_merge(&v->meter, &l->meter);
+    v->longest_turn_us =
+        MAX_OF(v->longest_turn_us, turns_longest_us(&l->turns));
     if (!l->index) {
         v->access_epoch = rights_access(l->rights)->epoch;
         add_caches(l->node, v);

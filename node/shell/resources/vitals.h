@@ -77,6 +77,7 @@ struct vitals {
 
     /* Only with VITALS_METRICS or above: */
     uint64_t access_epoch;
+    uint64_t longest_turn_us;
     struct meter meter;
     struct conn_traffic peer_traffic;
     uint64_t peers_turned_away;

@@ -92,6 +92,26 @@ FIXTURE_TEST(what_lies_in_the_sockets_is_read_before_a_turn_that_is_late)
     assert_string_equal(x.seen, "rt");
 }
 
+/* Breaks if the metric counts the wait for events, or misses work. */
+FIXTURE_TEST(the_longest_iteration_excludes_waiting)
+{
+    uint64_t begin, before;
+
+    turns_within(&x.turns, 0);
+    run_until_a_turn();
+    begin = uv_hrtime();
+    while (uv_hrtime() - begin < 3000000)
+        ;
+    before = uv_metrics_idle_time(&x.uv);
+    turns_within(&x.turns, 20);
+    while (uv_is_active((uv_handle_t *)&x.turns.timer))
+        run_until_a_turn();
+    assert_true(turns_longest_us(&x.turns) >= 3000);
+    assert_true(turns_longest_us(&x.turns) <
+                (uv_hrtime() - begin - uv_metrics_idle_time(&x.uv) + before) /
+                        1000 + 10000);
+}
+
 FIXTURE_TEST(a_turn_that_was_set_comes_without_traffic)
 {
     turns_within(&x.turns, 1);
