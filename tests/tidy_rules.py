@@ -186,6 +186,7 @@ PURE_SYMBOLS = (
     r"v?snprintf|__v?snprintf_chk|__mem(cpy|move|set)_chk|qsort|bsearch|"
     r"strto(u?ll?|ull)|__isoc23_strtou?ll?|__ctype_b_loc|"
     r"strtod|"  # no locale is ever set: node/machine/ops/machine_number.c
+    r"(get|make|swap)context|mmap|mprotect|munmap|"  # node/machine/pause.c
     r"sqrt|"  # IEEE 754 fixes its result, unlike that of sin or pow
     r"__errno_location|"  # for the range of what strtod has read
     r"XXH.*|crc32_iscsi|crc64_jones_refl|crc16_t10dif.*|protobuf_c_.*|raft_.*|"

@@ -36,6 +36,7 @@ struct shard_options {
     size_t view_bytes_max;    /* of records that an entry may look at, behind
                                  which they are cut off: equal on all replicas.
                                  0: VIEW_BYTES_MAX, always but in tests */
+    unsigned pause_interval;  /* of long entries; 0: PAUSE_INTERVAL */
     size_t transaction_bytes_max; /* of a request to a coordinator, and of its
                                      writes; 0: TRANSACTION_BYTES_MAX */
     unsigned reads_max;       /* 0: 65,536 */

@@ -1,6 +1,7 @@
 /* shard_options.c - the defaults of a shard's options. See shard.h. */
 #include "node/core/budget.h"
 #include "node/core/shard.h"
+#include "node/machine/pause.h"
 #include "node/machine/view.h"
 #include "proto/levels.h"
 
@@ -27,6 +28,8 @@ void shard_options_complete(struct shard_options *o)
         o->part_bytes = 120u << 10;
     if (!o->view_bytes_max)
         o->view_bytes_max = VIEW_BYTES_MAX;
+    if (!o->pause_interval)
+        o->pause_interval = PAUSE_INTERVAL;
     if (!o->transaction_bytes_max)
         o->transaction_bytes_max = TRANSACTION_BYTES_MAX;
     if (!o->reads_max)

@@ -56,6 +56,7 @@ struct shard {
     struct group **dead;       /* stopped; effects may still point into them */
     unsigned n_dead;
     size_t apply_left;         /* this turn's apply budget, in log bytes */
+    uint64_t turns;            /* loop iterations so far */
     bool apply_waiting;        /* some replica waits for the next turn */
     instant asked_at;          /* when one last did what clients had asked for
                                   in one piece */
@@ -84,6 +85,7 @@ struct shard {
 
     instant next_gossip, next_sweep, next_deadline, next_hedge, next_update;
     instant next_stall;
+    instant next_progress;     /* the next report about a long entry */
     instant next_apply;        /* of what followers have put off */
     instant next_pulse;        /* quiesce.h; so are these: */
     instant pulses_until;      /* no peer wants a pulse after this */

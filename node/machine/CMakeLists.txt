@@ -1,7 +1,7 @@
 # The state machine turns log entries into writes, without a clock or I/O.
 add_library(coat_machine STATIC
   apply_host.c command.c digest.c machine.c machine_needs.c operations.c
-  overlay.c page_prefetch.c paged_string.c read_hint.c scan_run.c view.c
+  overlay.c page_prefetch.c paged_string.c pause.c read_hint.c scan_run.c view.c
   ../store/layout.c ../store/write_set.c
   calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
   calls/scratch_host.c calls/scratch_rows.c calls/script_context.c

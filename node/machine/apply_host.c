@@ -438,11 +438,10 @@ static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
                                    struct overlay_row **out)
 {
     struct apply_host *h = c->on;
+    enum status st = is_refused(c) ? c->stop : count_lookup(h);
 
-    if (is_refused(c))
-        return c->stop;
-    if (count_lookup(h) != STATUS_OK)
-        return STATUS_TOO_LARGE;
+    if (st != STATUS_OK)
+        return st;
     *out = overlay_page_row(h->overlay, h->doing->keyspace, tree, page);
     if ((*out)->note.call == h->call)
         return STATUS_OK;
@@ -451,11 +450,7 @@ static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
         h->prepaid--;
     else
         h->sum.work++;
-    return ++h->pages > (h->trial           ? TRIAL_PAGES
-                         : h->doing->commit ? UINT32_MAX
-                                            : CALL_PAGES_MAX)
-               ? STATUS_TOO_LARGE
-               : STATUS_OK;
+    return ++h->pages > pages_max(h) ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
 static enum status read_page(struct call *c, uint64_t tree, uint32_t page,

@@ -4,6 +4,7 @@
 #define NODE_MACHINE_APPLY_LIMITS_H
 
 #include "node/machine/apply_host.h"
+#include "proto/levels.h"
 
 enum {
     WORK_BYTES = 4096,
@@ -13,6 +14,9 @@ enum {
     FREED_PAGE_BYTES = 1024,
     TRIAL_PAGES = 64,
     TRIAL_BYTES = 256 << 10,
+    LOOKUP_STEPS = 12, /* for pause_point(), */
+    STEP_COPY_BYTES = 512,
+    STEP_SCAN_BYTES = 32,
 };
 
 static inline bool is_over(const struct apply_host *h)
@@ -22,9 +26,23 @@ static inline bool is_over(const struct apply_host *h)
            (h->trial || !h->doing->commit);
 }
 
-/* Counts one access to a key or page. Repeated accesses count too. */
+/* Returns how many pages one call may touch, besides its command's limits. */
+static inline uint32_t pages_max(const struct apply_host *h)
+{
+    if (h->trial)
+        return TRIAL_PAGES;
+    return h->doing->commit || h->doing->s->entry.level >= LEVEL_OF_LONG_ENTRIES
+               ? UINT32_MAX
+               : CALL_PAGES_MAX;
+}
+
+/* Counts one access to a key or page. Repeated accesses count too. A cancelled
+ * entry stops here, as if it lacked the record. */
 static inline enum status count_lookup(struct apply_host *h)
 {
+    pause_point(LOOKUP_STEPS);
+    if (pause_is_cancelled())
+        return STATUS_INCOMPLETE;
     h->sum.work += ++h->sum.lookups % WORK_LOOKUPS == 0;
     return is_over(h) ? STATUS_TOO_LARGE : STATUS_OK;
 }
@@ -36,6 +54,7 @@ static inline enum status charge(struct apply_host *h, struct overlay_row *row,
 {
     struct host_charge *was;
 
+    pause_point(size / STEP_COPY_BYTES);
     if (row->note.command != h->command || size > row->note.held) {
         was = (void *)buf_grow(&h->charges, sizeof *was);
         *was = (struct host_charge){row, row->note.command, row->note.held};
@@ -103,6 +122,7 @@ static inline size_t count_scanned(struct call *c, size_t size)
     struct apply_host *h = c->on;
     size_t most = h->trial ? TRIAL_BYTES : CALL_SCAN_MAX;
 
+    pause_point(size / STEP_SCAN_BYTES);
     h->sum.work += size / CALL_SCAN_PAGE;
     if (h->trial || !h->doing->commit)
         h->sum.scanned += size;

@@ -40,6 +40,7 @@ void machine_step_init(struct machine_step *s, uint64_t seed)
 
 void machine_step_release(struct machine_step *s)
 {
+    assert(!machine_is_paused(s));
     write_set_release(&s->set);
     write_set_release(&s->images);
     view_release(&s->view);
@@ -64,6 +65,7 @@ static void keep_little(struct buf *b)
 void machine_step_begin(struct machine_step *s, const struct machine *m,
                         uint64_t clock_ms)
 {
+    assert(!machine_is_paused(s));
     write_set_clear(&s->set);
     s->uncounted = 0;
     view_clear(&s->view);
@@ -541,29 +543,35 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
         machine_calls_entry(s->calling);
 }
 
-enum status machine_apply(struct machine *m, struct machine_step *s,
-                          uint64_t index, struct slice entry,
-                          struct result *results, unsigned n_results,
-                          uint64_t *clock_ms)
+/* Runs the entry's remaining commands. Returns false if one lacks records. */
+static bool apply_commands(struct machine *m, struct machine_step *s)
 {
     const struct command *c = &s->command;
 
-    if (!s->waits)
-        begin_entry(m, s, index, entry);
-    assert(s->index == index);
     /* machine_needs() has read the whole entry without an error. */
     while (s->waits || entry_next(&s->entry, &s->command)) {
         uint32_t at = s->entry.position;
         struct result result;
-        apply_once(m, s, c, (index + m->version_offset) << 10 | (at & 1023),
+        apply_once(m, s, c, (s->index + m->version_offset) << 10 | (at & 1023),
                    &result);
         if (s->waits)
-            return STATUS_INCOMPLETE;
+            return false;
         if (c->operation.op == OP_JOIN)
             machine_joined(m, s, c->operation.argument);
-        if (results && at < n_results)
-            results[at] = result;
+        if (s->run.results && at < s->run.n_results && !pause_is_cancelled())
+            s->run.results[at] = result;
     }
+    return true;
+}
+
+static void apply_entry(void *step)
+{
+    struct machine_step *s = step;
+    struct machine *m = s->run.m;
+
+    s->run.status = STATUS_INCOMPLETE;
+    if (!apply_commands(m, s))
+        return;
     /* Marks are made of what each entry has written. */
     if (s->unwritten && (s->needs_each || m->move.phase != MOVE_NONE))
         machine_calls_write(s, true);
@@ -571,13 +579,33 @@ enum status machine_apply(struct machine *m, struct machine_step *s,
     if (s->gained)
         machine_gain(m, s);
     s->clock_ms = MAX_OF(s->clock_ms, s->next_clock_ms);
-    sessions_entry_end(&m->sessions, index, s->clock_ms, &s->set);
+    sessions_entry_end(&m->sessions, s->index, s->clock_ms, &s->set);
     if (m->images.on) /* for the cached replies */
         images_record(m, s, m->images.cut);
     keyspaces_write(&m->keyspaces, &s->set);
     if (m->move.phase != MOVE_NONE)
-        machine_mark(m, s, entry, s->entry_records, s->entry_pass);
+        machine_mark(m, s, s->run.entry, s->entry_records, s->entry_pass);
     parts_drop_idle(&m->parts, s->clock_ms, &s->set);
-    *clock_ms = s->clock_ms;
-    return s->entry.status;
+    s->run.status = s->entry.status;
+}
+
+enum status machine_apply(struct machine *m, struct machine_step *s,
+                          uint64_t index, struct slice entry,
+                          struct result *results, unsigned n_results,
+                          uint64_t *clock_ms)
+{
+    if (!s->waits && !machine_is_paused(s))
+        begin_entry(m, s, index, entry);
+    assert(s->index == index);
+    s->run.m = m;
+    s->run.entry = entry;
+    s->run.results = results;
+    s->run.n_results = n_results;
+    if (!s->needs_calls) /* other operations are short: save two system calls */
+        apply_entry(s);
+    else if (!pause_run(&s->pause, apply_entry, s))
+        return STATUS_INCOMPLETE;
+    if (s->run.status != STATUS_INCOMPLETE)
+        *clock_ms = s->clock_ms;
+    return s->run.status;
 }

@@ -58,6 +58,7 @@
 #include "node/machine/history/event_log.h"
 #include "node/machine/history/images.h"
 #include "node/machine/move/move.h"
+#include "node/machine/pause.h"
 #include "node/machine/result.h"
 #include "node/machine/standby/gate.h"
 #include "node/machine/standby/replay_state.h"
@@ -162,6 +163,14 @@ struct saved_row {
 struct machine_step {
     size_t bytes_max;          /* of records that an entry may look at */
     struct peek peek;          /* for its calls */
+    struct pause pause;        /* by default, the step never pauses */
+    struct {                   /* the arguments of machine_apply() */
+        struct machine *m;
+        struct slice entry;
+        struct result *results;
+        unsigned n_results;
+        enum status status;
+    } run;
     struct calling *calling;   /* machine_call.c's; NULL until there is one */
     struct assembly assembly;
     machine_wants_value *wants_value; /* NULL: never */
@@ -310,25 +319,31 @@ MUST_CHECK enum status machine_fetched(struct machine_step *s,
  *
  * INCOMPLETE: a call waits for records, and the commands before it have their
  * results. Fetch machine_missing(), give that to machine_found(), and call this
- * again with the same entry. Who gives the step up has to load the state
- * anew. */
+ * again with the same entry. If machine_is_paused(), let other work run
+ * instead of fetching. To give the step up, call pause_cancel() while the entry
+ * and the machine still exist, and load the state again. */
 MUST_CHECK enum status machine_apply(struct machine *m, struct machine_step *s,
                                      uint64_t index, struct slice entry,
                                      struct result *results, unsigned n_results,
                                      uint64_t *clock_ms);
 
+static inline bool machine_is_paused(const struct machine_step *s)
+{
+    return s->pause.suspended;
+}
+
 /* While a call waits: what a later entry of the step lacks is missing, too.
  * False: enough for one round. */
 bool machine_try(struct machine *m, struct machine_step *s, struct slice entry);
-/* Gives how many keys; they are good until machine_found(). With none, the
- * call only pauses: let other work run first. */
+/* Gives how many keys; they are good until machine_found(). */
 unsigned machine_missing(struct machine_step *s, const struct slice **keys,
                          const uint32_t **wants);
 /* STATUS_CORRUPT, STATUS_WRONG_VERSION: damage in the store. */
 MUST_CHECK enum status machine_found(struct machine_step *s,
                                      const struct fetched *records);
-/* No more entries are applied: the step's set gets what it still lacks. */
-void machine_step_end(struct machine_step *s);
+/* No more entries are applied: the step's set gets what it still lacks.
+ * Returns false after a pause; call it again. */
+bool machine_step_end(struct machine_step *s);
 
 /* Has the step looked at and written so much that it has to end with this
  * entry? (The next one's records could have been cut if it came alone.) */

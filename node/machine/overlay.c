@@ -7,6 +7,7 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
+#include "node/machine/pause.h"
 #include "proto/base/arena.h"
 #include "proto/base/memory.h"
 #include "proto/base/planted.h"
@@ -17,6 +18,7 @@ enum {
     MISSING_MAX = 16384, /* records per fetch */
     PATCHES_MAX = 64,    /* undo records beyond which a page copy is cheaper */
     GROWTH_BYTES = 64,   /* spare room in a user key's first edit */
+    ROW_STEPS = 8,       /* for pause_point(): to free, undo or write a row */
 };
 
 /* An undo record: the previous state of a row's edit. */
@@ -98,6 +100,7 @@ void overlay_free_records(struct overlay *d)
     for (size_t i = 0; i < d->n; i++) /* overlap the cache misses */
         memory_prefetch_line(blob_of(row_at(d, i)->below.data));
     for (size_t i = 0; i < d->n; i++) {
+        pause_point(ROW_STEPS);
         unref_data(row_at(d, i)->below.data);
         unref_data(row_at(d, i)->edit.data);
     }
@@ -335,7 +338,7 @@ static void load(struct overlay *d, struct overlay_row *row, uint32_t want)
                                        slice_of(at, in_set->size)},
                      NULL))
             assert(!"a record of this step that cannot be read");
-    } else if (d->peek.ask) {
+    } else if (d->peek.ask && !pause_is_cancelled()) {
         d->peek.ask(d->peek.arg, d->peek.group, row->key, fetch_want(row, want),
                     peeked, &p);
     }
@@ -416,6 +419,7 @@ static void follow(struct overlay *d, const struct write_record *r)
 {
     struct overlay_row *row = overlay_row(d, r->key);
 
+    pause_point(ROW_STEPS);
     assert(row->edit.kind == OVERLAY_UNCHANGED && !row->edit.moved);
     if (r->op == WRITE_PATCH) {
         struct layout_value v;
@@ -470,6 +474,7 @@ void overlay_rollback(struct overlay *d, size_t mark)
 {
     while (d->undo.size > mark) {
         const struct undo *u = undo_at(d, d->undo.size -= sizeof *u);
+        pause_point(ROW_STEPS);
         if (PLANTED(CALL_HALF_TAKEN_BACK) && !is_user_key(u->row)) {
             drop_edit(d, &u->edit);
             u->row->saved = u->saved;
@@ -682,6 +687,7 @@ static void write_list(struct overlay *d, struct buf *list,
         struct overlay_row *row = rows[i];
         struct view_row *seen = view ? view_find(view, row->key) : NULL;
         struct view_state unseen;
+        pause_point(ROW_STEPS + row->edit.size / 512);
         write_row(row, set, seen ? &seen->now : &unseen);
         drop_edit(d, &row->edit);
         row->edit = (struct overlay_edit){0};

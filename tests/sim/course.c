@@ -83,6 +83,14 @@ static void draw_newest(struct course *x, uint64_t seed)
                                           &rng, ASKERS_OF_ROW_MAX);
 }
 
+unsigned course_pause_interval(uint64_t seed)
+{
+    struct rng rng;
+
+    rng_init(&rng, seed * 0xd1342543de82ef95u + 401);
+    return rng_below(&rng, 2) ? 0 : 100u << rng_below(&rng, 6);
+}
+
 static void draw_lull(struct course *x, uint64_t seed)
 {
     struct rng rng;
@@ -248,6 +256,7 @@ static struct course draw(uint64_t seed, enum wanders what)
         x.finale_ms = 3000 + (unsigned)rng_below(&rng, 6000);
     draw_more(&x, seed);
     draw_newest(&x, seed);
+    x.o.pause_interval = course_pause_interval(seed);
     draw_lull(&x, seed);
     draw_leases(&x, seed);
     if (what == WANDER_TYPES)

@@ -72,4 +72,7 @@ void course_calm(struct trial *t);
 /* Run it, from trial_init() on. The caller releases `t`. */
 void course_run(struct trial *t, const struct course *x);
 
+/* Returns 0 for half of the seeds. In the others, even small entries pause. */
+unsigned course_pause_interval(uint64_t seed);
+
 #endif

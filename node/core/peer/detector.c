@@ -91,12 +91,6 @@ void detector_on_disk(struct shard *s, duration write_age)
         add_jitter(s);
 }
 
-void detector_on_work(struct shard *s, size_t bytes)
-{
-    if (bytes >= DETECTOR_LARGE_BYTES)
-        expect_stalls(s);
-}
-
 void detector_watch(struct shard *s, struct peer *p)
 {
     struct liveness *l = &p->liveness;

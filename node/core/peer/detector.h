@@ -36,9 +36,6 @@ enum {
     DETECTOR_NEAR_MISS_MS = 60 * 1000,
     DETECTOR_STALLS_MS = 5000,
     DETECTOR_JITTER_MAX_MS = 60 * 1000,
-    /* An entry or request of this size may stall an event loop. The size is
-     * chosen so that the entries of a large write reach it. */
-    DETECTOR_LARGE_BYTES = 200 << 10,
 };
 
 /* The detector's state for one peer. */
@@ -83,8 +80,6 @@ void detector_watch(struct shard *s, struct peer *p);
 
 /* Records that a frame has arrived from `p`. */
 void detector_heard(struct shard *s, struct peer *p);
-/* Records that entries or requests of this size are being received or sent. */
-void detector_on_work(struct shard *s, size_t bytes);
 /* Records how late this shard is in sending its node heartbeats. */
 void detector_on_own_pulse(struct shard *s, duration late);
 /* Records the age of the oldest log write in flight. */

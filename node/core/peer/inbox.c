@@ -102,9 +102,6 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     }
     if (message_decode(body, &m) != STATUS_OK)
         return false;
-    for (unsigned i = 0; i < m->n_entries; i++)
-        if (m->entries[i].payload)
-            detector_on_work(s, m->entries[i].payload->size);
     quiesce_vouch(s, r);
     lease_enforce(s, r);
     if (group_receive(r->raft, s->now, m, &s->raft_fx) == STATUS_BAD_MESSAGE)
@@ -206,8 +203,6 @@ void inbox_on_frame(struct shard *s, const struct event *e,
         return;
     prefetch_messages(s, e->frame.items);
     while (item_next(&in, &type, &body)) {
-        if (type == ITEM_FORWARD)
-            detector_on_work(s, body.size);
         if (on_item(s, p, type, body, fx))
             continue;
         log_warn("item_refused", "node=%u type=%d size=%zu", p->node,

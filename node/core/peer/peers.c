@@ -261,7 +261,6 @@ void peers_flush(struct shard *s, struct effects *fx)
         p->dirty = false;
         if (p->out[CHANNEL_BULK].size && p->node != s->o.node)
             detector_watch(s, p);
-        detector_on_work(s, p->out[CHANNEL_BULK].size);
         p->beyond = p->full ? p->beyond + p->raft.size : 0;
         p->lock_bytes = p->full ? p->lock_bytes : 0;
         bulk = p->up[CHANNEL_BULK] &&

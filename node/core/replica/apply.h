@@ -11,7 +11,8 @@
  * they need, and executes them into one write set, which also carries the group
  * record. Results are delivered once the store has accepted it. A call that
  * needs records which are not in memory returns the step to FETCHING, in the
- * middle of an entry and as often as necessary.
+ * middle of an entry and as often as necessary. A long entry is PAUSED until
+ * the next loop iteration, again and again (node/machine/pause.h).
  *
  * Invariants: an applied entry is committed and durable on this node. The group
  * record in the store describes exactly the entries that the store holds. */
@@ -24,7 +25,13 @@
 struct replica;
 struct shard;
 
-enum apply_state { APPLY_IDLE, APPLY_FETCHING, APPLY_WRITING, APPLY_STALLED };
+enum apply_state {
+    APPLY_IDLE,
+    APPLY_FETCHING,
+    APPLY_WRITING,
+    APPLY_STALLED,
+    APPLY_PAUSED,
+};
 
 /* A command's result, which is delivered once its writes are in the store. */
 struct settled {
@@ -40,11 +47,13 @@ struct applying {
     uint64_t last;             /* index of the step's last entry */
     uint64_t term;             /* term of that entry */
     uint64_t next;             /* index of the next entry to execute */
-    struct buf results;        /* partial results of `next` during a fetch */
+    struct buf results;        /* partial results of `next` while it waits */
+    instant paused_at;         /* the step's first pause, or INSTANT_NEVER */
     uint64_t bytes;            /* log bytes in the step */
     /* How often the entry limit of a step was halved because the fetched
      * records were too large. */
     unsigned halved;
+    uint64_t turn;             /* shard.turns when it last executed */
     uint64_t done_seq;         /* last proposal done once this step ends */
     uint64_t clock_ms;
     uint64_t change_index;     /* index of a membership change, or 0 */
@@ -80,6 +89,8 @@ static inline struct machine_step *applying_step(struct applying *a)
 /* Starts applying a batch of committed entries (a step), unless one is under
  * way. */
 void apply_more(struct shard *s, struct replica *r, struct effects *fx);
+/* Like apply_more(), but resumes a paused step. Call once per iteration. */
+void apply_turn(struct shard *s, struct replica *r, struct effects *fx);
 /* Like apply_more(), but a follower collects a stream of small entries for up
  * to APPLY_GATHER_MS. A step costs little more for many entries than for one,
  * and no client waits for it. */

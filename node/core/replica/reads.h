@@ -9,9 +9,9 @@
  * LOCKING  an OP_LOCK, until its locks are applied (txn/participant.h)
  *
  * A read's index is the highest commit index known when its round started,
- * which is not before it arrived. Reads leave READY in order. Memory comes from
- * a pool shared by the shard, keys up to READ_KEY_INLINE bytes need no malloc.
- * Pure.
+ * which is not before it arrived. Reads leave READY in order, except during a
+ * long entry (readpath.c). Memory comes from a pool shared by the shard, keys
+ * up to READ_KEY_INLINE bytes need no malloc. Pure.
  *
  * Source: Ongaro's thesis, section 6.4; hazard L3 (no read index before the
  * barrier of the term committed) is raft/group's. */

@@ -25,12 +25,13 @@ struct replica *replica_new(struct shard *s, const struct replica_restore *o)
 
     r->group = o->group;
     r->id = o->replica;
-    r->apply.stalled_at = INSTANT_NEVER;
+    r->apply.stalled_at = r->apply.paused_at = INSTANT_NEVER;
     machine_init(&r->machine, r->group);
     r->machine.sessions.seed = rng_next(&s->rng);
     for (unsigned i = 0; i < ARRAY_LEN(r->apply.steps); i++) {
         machine_step_init(&r->apply.steps[i], rng_next(&s->rng));
         r->apply.steps[i].bytes_max = s->o.view_bytes_max;
+        r->apply.steps[i].pause.interval = s->o.pause_interval;
         r->apply.steps[i].peek =
             (struct peek){s->o.peek, s->o.peek_arg, r->group, s->o.peek_expect};
     }
@@ -46,6 +47,7 @@ void replica_free(struct shard *s, struct replica *r)
     struct read_list *lists[] = {&r->reads.next, &r->reads.asking,
                                  &r->reads.ready};
 
+    pause_cancel(&applying_step(&r->apply)->pause);
     for (unsigned i = 0; i < ARRAY_LEN(lists); i++) {
         struct read *x;
         while ((x = read_list_pop(lists[i])))

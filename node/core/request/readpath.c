@@ -433,11 +433,54 @@ static void answer_users(struct shard *s, const struct replica *r,
     replies_send(s, x->from, x->op, &reply, fx);
 }
 
+/* Returns true if reads may run on the applied state, although later entries
+ * are committed. Only this leader acknowledges the entries of its term, and
+ * only once it has applied them (SAFETY, Reads). */
+static bool may_pass_entries(const struct replica *r)
+{
+    return r->apply.state != APPLY_IDLE && r->role == GROUP_LEADER &&
+           r->apply.paused_at.ms != INSTANT_NEVER.ms &&
+           r->applied >= r->lead_floor;
+}
+
+/* Moves the ready reads that need not wait for a long entry to the front. */
+static void pass_entries(struct shard *s, struct replica *r)
+{
+    struct read_list passing, waiting;
+    bool blocked = false;
+    struct read *x;
+
+    read_list_init(&passing);
+    read_list_init(&waiting);
+    while ((x = read_list_pop(&r->reads.ready))) {
+        const bool own = x->from.conn & ORIGIN_SELF;
+        const bool polls = own && x->from.tag == RECEIVER_UNLOGGED;
+        const bool reads = x->op == OP_GET || x->op == OP_LOOK ||
+                           (x->op == OP_SCAN && !x->backup && !x->archive);
+        const bool follows_write =
+            x->after > r->done_seq &&
+            (own || proposed_writes_is_pending(s, x->from, r));
+
+        /* Any later read may be from that write's connection (unlogged.c). */
+        blocked |= polls && follows_write;
+        if (blocked || follows_write || !(polls || (reads && !own))) {
+            read_list_add(&waiting, x);
+            continue;
+        }
+        x->index = x->after = 0;
+        read_list_add(&passing, x);
+    }
+    read_list_move(&r->reads.ready, &passing);
+    read_list_move(&r->reads.ready, &waiting);
+}
+
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct read *x;
 
     overdue_run(s, r, fx);
+    if (may_pass_entries(r))
+        pass_entries(s, r);
     while ((x = reads_runnable(&r->reads, r->applied, r->done_seq))) {
         if (x->op == OP_GET || x->op == OP_LOOK || x->op == OP_SCAN) {
             readpath_read(s, r, x, fx);

@@ -5,6 +5,8 @@
 
 enum { LONG_ROUND_MS = 500 };
 
+#define ALL_KEYSPACES UINT32_MAX
+
 /* Records that the keyspace's transactions have just made progress. A new
  * keyspace replaces the oldest report. */
 static void remember(struct shard *s, uint32_t keyspace)
@@ -21,11 +23,14 @@ static void remember(struct shard *s, uint32_t keyspace)
 instant progress_reported(const struct shard *s, struct slice keyspace)
 {
     const struct map_keyspace *k = map_keyspace_named(s->map, keyspace);
+    instant at = {0};
 
-    for (unsigned i = 0; k && i < TXN_REPORTS_MAX; i++)
-        if (s->coordinators->reports[i].keyspace == k->id)
-            return s->coordinators->reports[i].at;
-    return (instant){0};
+    for (unsigned i = 0; k && i < TXN_REPORTS_MAX; i++) {
+        const struct progress_report *r = &s->coordinators->reports[i];
+        if (r->keyspace == k->id || r->keyspace == ALL_KEYSPACES)
+            at.ms = MAX_OF(at.ms, r->at.ms);
+    }
+    return at;
 }
 
 bool progress_on_report(struct shard *s, struct slice body)
@@ -67,20 +72,35 @@ static bool is_advancing(const struct shard *s, const struct coordinator *c)
            (round->state == TXN_RUNNING || is_recent(s, c->progress));
 }
 
-void progress_report(struct shard *s, struct coordinator *c)
+/* Peers learn of it only from feature level `level` on. */
+static void report(struct shard *s, uint32_t keyspace, unsigned level)
 {
     uint8_t body[4];
+
+    remember(s, keyspace);
+    if (s->map->level < level)
+        return;
+    put_u32(body, keyspace);
+    for (unsigned i = 0; i < s->n_peers; i++)
+        peers_tell(&s->peers[i], ITEM_PROGRESS, slice_of(body, sizeof body));
+}
+
+void progress_report(struct shard *s, struct coordinator *c)
+{
     bool due = instant_reached(s->now, c->next_report);
 
     if (due)
         c->next_report = instant_add(s->now, MS(PROGRESS_EVERY_MS));
     shard_wake_by(&s->coordinators->next, c->next_report);
-    if (!due || !is_advancing(s, c))
+    if (due && is_advancing(s, c))
+        report(s, c->keyspace, LEVEL_OF_PROGRESS);
+}
+
+void progress_report_entry(struct shard *s, instant began)
+{
+    if (instant_since(s->now, began).ms < PROGRESS_EVERY_MS ||
+        !instant_reached(s->now, s->next_progress))
         return;
-    remember(s, c->keyspace);
-    if (s->map->level < LEVEL_OF_PROGRESS)
-        return;
-    put_u32(body, c->keyspace);
-    for (unsigned i = 0; i < s->n_peers; i++)
-        peers_tell(&s->peers[i], ITEM_PROGRESS, slice_of(body, sizeof body));
+    s->next_progress = instant_add(s->now, MS(PROGRESS_EVERY_MS));
+    report(s, ALL_KEYSPACES, LEVEL_OF_LONG_ENTRIES);
 }

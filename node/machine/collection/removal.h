@@ -1,8 +1,8 @@
 /* removal.h - removes a large range from a collection in steps.
  *
- * A call runs without a pause, and holds every page that it reads. So a call
- * that ends by removing many elements only records their places, and its host
- * removes them step by step before it runs another call. Decision 0121.
+ * A call holds every page that it reads. So a call that ends by removing many
+ * elements only records their places, and its host removes them step by step
+ * before it runs another call. Decision 0121.
  *
  * The sizes below shape the pages: they change only with a feature level. */
 #ifndef NODE_MACHINE_COLLECTION_REMOVAL_H

@@ -4,11 +4,7 @@
  * Records in the store's memory are read immediately. A call that needs any
  * other record is rolled back, and its command waits: the records are fetched,
  * and the entry resumes at this call. The following calls get a dry run (trial)
- * first, so that the same fetch covers their records too.
- *
- * A command also pauses after much work: between its calls, or between the
- * steps of a large removal (removal.h). It then waits with nothing to fetch, so
- * that the event loop can do other work. Pauses change no result. */
+ * first, so that the same fetch covers their records too. */
 #include <assert.h>
 #include <stdlib.h>
 
@@ -28,12 +24,9 @@ enum {
     TRIAL_BYTES_MAX = 4096,
     /* Work units after which an apply batch takes no more entries. */
     STEP_WORK = 16384,
-    PAUSE_WORK = 2048,        /* work of a removal between two pauses */
-    /* Effort counts the pages and words of calls, each a few microseconds. */
-    PAUSE_EFFORT = 16384,
-    /* Apply batches with this much effort add up toward a pause, because a
-     * large transaction has many of them in a row. */
-    HEAVY_EFFORT = 2048,
+    CALL_STEPS = 32, /* of any call, for pause_point() */
+    /* With so many lookups, a step's end may be long enough to pause. */
+    LONG_END_LOOKUPS = 1024,
 };
 
 /* State for running Redis commands during one apply step (batch of entries). */
@@ -44,9 +37,6 @@ struct calling {
     struct buf messages;     /* to publish; see struct script_task */
     struct buf discarded;      /* discarded replies of dry runs */
     uint64_t entry_work, entry_bytes, step_work, step_lookups;
-    uint64_t unpaused_work;  /* removal work since the last pause */
-    uint64_t step_effort, unpaused_effort;
-    bool paused;             /* the last call did not start */
     /* Dry runs still allowed before the missing records are fetched. */
     unsigned trials;
     /* A command has run, and waits for the values that its watch events
@@ -95,10 +85,8 @@ void machine_calls_clear(struct calling *x)
 {
     overlay_clear(x->host.overlay);
     page_prefetch_clear(&x->prefetch);
-    if (x->step_effort < HEAVY_EFFORT)
-        x->unpaused_effort = 0;
-    x->step_work = x->step_lookups = x->step_effort = 0;
-    x->open = x->listing = x->paused = false;
+    x->step_work = x->step_lookups = 0;
+    x->open = x->listing = false;
 }
 
 void machine_calls_entry(struct calling *x)
@@ -148,12 +136,11 @@ struct overlay *machine_calls_overlay(struct machine_step *s)
     return x->host.overlay;
 }
 
-void machine_step_end(struct machine_step *s)
+static void end_step(void *step)
 {
+    struct machine_step *s = step;
     struct calling *x = s->calling;
 
-    if (!x)
-        return;
     assert(!s->waits);
     if (s->unwritten)
         machine_calls_write(s, true);
@@ -164,6 +151,15 @@ void machine_step_end(struct machine_step *s)
     release_if_large(&x->answer);
     release_if_large(&x->messages);
     release_if_large(&x->discarded);
+}
+
+bool machine_step_end(struct machine_step *s)
+{
+    if (s->calling && s->calling->step_lookups >= LONG_END_LOOKUPS)
+        return pause_run(&s->pause, end_step, s);
+    if (s->calling)
+        end_step(s);
+    return true;
 }
 
 /* ---- before applying ---- */
@@ -254,7 +250,6 @@ static enum status remove_some(struct calling *x, const struct call_words *w,
     charges = (const void *)h->charges.data;
     for (size_t i = 0; i < h->charges.size / sizeof *charges; i++)
         overlay_free_original(h->overlay, charges[i].row);
-    x->unpaused_work += h->sum.work;
     h->sum.work = work;
     return st;
 }
@@ -295,32 +290,16 @@ static enum status run(struct calling *x, const struct operation *o,
     const uint64_t clock_ms =
         replays ? MIN_OF(ran_ms, s->clock_ms) : s->clock_ms;
     struct call_words w;
-    const uint64_t work = h->sum.work;
     enum status st;
 
-    x->paused = !h->trial && x->unpaused_effort >= PAUSE_EFFORT;
-    if (x->paused) {
-        x->unpaused_effort = 0;
-        return STATUS_INCOMPLETE;
-    }
+    pause_point(CALL_STEPS + o->value.size / 16);
     st = call_decode(o, &x->words, &w);
     if (st == STATUS_OK && !replays)
         w.kind = call_at_level(w.kind, s->entry.level);
-    if (st == STATUS_OK && !removal_is_pending(&h->removal)) {
+    if (st == STATUS_OK && !removal_is_pending(&h->removal))
         st = run_words(x, &w, call_seed_of(o), clock_ms, out);
-        if (st != STATUS_INCOMPLETE && !h->trial) {
-            uint64_t effort = w.n + h->sum.work - MIN_OF(work, h->sum.work);
-            x->step_effort += effort;
-            x->unpaused_effort += effort;
-        }
-    }
-    while (st == STATUS_OK && removal_is_pending(&h->removal)) {
-        if (x->unpaused_work >= PAUSE_WORK) {
-            x->unpaused_work = 0;
-            return STATUS_INCOMPLETE;
-        }
+    while (st == STATUS_OK && removal_is_pending(&h->removal))
         st = remove_some(x, &w, clock_ms);
-    }
     return st;
 }
 
@@ -387,8 +366,7 @@ static void wait_for_fetch(struct doing *d, struct reader rest)
     struct calling *x = d->s->calling;
 
     d->s->waits = true;
-    x->trials =
-        x->paused || removal_is_pending(&x->host.removal) ? 0 : TRIALS_MAX;
+    x->trials = removal_is_pending(&x->host.removal) ? 0 : TRIALS_MAX;
     try_list(x, d, x->host.route, rest);
     try_commands(d->m, d->s, d->s->entry);
 }

@@ -241,6 +241,7 @@ struct cluster_options {
     bool contiguous;         /* a group owns one range of slots: small maps */
     unsigned victims;        /* nodes whose disk may be damaged */
     size_t recent_bytes;     /* of changes kept for watches; 0: as usual */
+    unsigned pause_interval; /* shard_options.pause_interval */
     size_t view_bytes;       /* shard_options.view_bytes_max */
     struct skipped_entry skipped; /* given up; index 0: that comes later */
     uint32_t segment_bytes;  /* of a file of the log; 0: SEGMENT_BYTES */

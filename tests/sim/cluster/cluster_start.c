@@ -404,6 +404,7 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .retained_entries_max = c->o.retained_entries,
         .recent_bytes_max = c->o.recent_bytes,
         .view_bytes_max = c->o.view_bytes,
+        .pause_interval = c->o.pause_interval,
         .part_bytes = c->o.part_bytes,
         .self = *map_node_find(n->map, n->id),
         .skipped = {c->o.skipped},

@@ -49,7 +49,7 @@ void fault_stop(struct happening *h)
 /* A node that is to stand still while it asks others whether it still leads:
  * what they say before they elect another comes when it goes on, beside what
  * its clients have asked since. */
-struct pause {
+struct node_pause {
     struct sim_node *node;
     uint64_t ms, at_last;
     struct happening h;
@@ -69,7 +69,7 @@ static bool has_asked(const struct sim_node *n)
 static void stand_still(struct cluster *c, struct sim_loop *none UNUSED,
                         void *arg, bool dropped)
 {
-    struct pause *p = arg;
+    struct node_pause *p = arg;
 
     if (dropped || over(&p->h)) {
         free(p);
@@ -89,14 +89,14 @@ static void stand_still(struct cluster *c, struct sim_loop *none UNUSED,
 void fault_pause(struct happening *h)
 {
     enum { PATIENCE_MS = 100 };
-    struct pause *p = xmalloc(sizeof *p);
+    struct node_pause *p = xmalloc(sizeof *p);
     struct sim_node *n = any_node(h);
     uint64_t ms = draw(h, 3) ? draw(h, 1500) : draw(h, 10000);
     uint32_t group;
     bool asking = draw(h, 1);
     struct sim_node *leader = asking ? any_leader(h, &group) : NULL;
 
-    *p = (struct pause){leader ? leader : n, ms,
+    *p = (struct node_pause){leader ? leader : n, ms,
                         h->c->now + (leader ? PATIENCE_MS : 0), *h};
     stand_still(h->c, NULL, p, false);
 }

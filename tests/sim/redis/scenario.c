@@ -51,6 +51,7 @@ struct course redis_course(uint64_t seed)
     rng_init(&rng, seed * 0xd1342543de82ef95u + 301);
     o->seed = seed;
     o->front = &nodes_front;
+    o->pause_interval = course_pause_interval(seed);
     o->level = FEATURE_LEVEL;
     o->wall_offset_ms = INT64_C(1800000000000);
     o->across = o->contiguous = true;

@@ -20,7 +20,7 @@ struct rig {
     struct mem_table store;
     uint64_t index;            /* of the last entry */
     uint64_t clock;            /* the state's */
-    unsigned pauses;           /* rounds that fetched nothing */
+    unsigned pauses;           /* of entries and steps, in all */
     unsigned level;            /* with which entries are marked; 0: none */
     struct entry_writer entry; /* the open one */
     struct buf entries[RIG_ENTRIES];
@@ -37,6 +37,7 @@ static inline void rig_init(struct rig *r, uint64_t seed)
     memset(r->m.slots, 0xff, sizeof r->m.slots);
     r->m.expiry.next_due = UINT64_MAX;
     machine_step_init(&r->step, seed);
+    r->step.pause.interval = PAUSE_INTERVAL;
 }
 
 static inline void rig_release(struct rig *r)
@@ -117,9 +118,14 @@ static inline void rig_execute(struct rig *r, struct slice entry,
                                RIG_RESULTS, &r->clock)) == STATUS_INCOMPLETE) {
         const struct slice *keys;
         const uint32_t *wants;
-        unsigned n = machine_missing(&r->step, &keys, &wants);
-        struct fetched *got = rig_answers(r, keys, wants, n, bytes_max);
-        r->pauses += !n;
+        struct fetched *got;
+        unsigned n;
+        if (machine_is_paused(&r->step)) {
+            r->pauses++;
+            continue;
+        }
+        n = machine_missing(&r->step, &keys, &wants);
+        got = rig_answers(r, keys, wants, n, bytes_max);
         assert_int_equal(machine_found(&r->step, got), STATUS_OK);
         free(got);
         r->rounds++;
@@ -138,7 +144,8 @@ static inline void rig_apply_within(struct rig *r, size_t bytes_max)
     rig_fetch(r, bytes_max);
     for (unsigned i = 0; i < r->n; i++)
         rig_execute(r, buf_slice(&r->entries[i]), bytes_max);
-    machine_step_end(&r->step);
+    while (!machine_step_end(&r->step))
+        r->pauses++;
     mem_table_apply(&r->store, &r->step.set);
     r->n = 0;
 }

@@ -38,7 +38,8 @@ coat_unit_tests(
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
-  command digest operations paged_string read_hint scan_listing scan_run view
+  command digest operations paged_string pause read_hint scan_listing scan_run
+  view
   move/copy_page move/move move/move_next
   state/due_filter state/sessions_index state/written
   LIBS coat_machine)
@@ -51,6 +52,23 @@ coat_unit_tests(
   standby/replay_page
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
+
+# Only for tests/run --full, because it compiles the state machine again.
+get_target_property(counted coat_machine SOURCES)
+list(TRANSFORM counted PREPEND ${root}/node/machine/)
+file(GLOB json_sources ${root}/proto/json/*.c)
+add_library(coat_counted OBJECT EXCLUDE_FROM_ALL ${counted} ${json_sources})
+target_compile_options(coat_counted PRIVATE -O1 -g0 -Wno-error
+  -fsanitize-coverage=trace-pc)
+target_link_libraries(coat_counted PUBLIC coat_proto)
+add_executable(work_per_turn EXCLUDE_FROM_ALL work_per_turn.c)
+target_link_libraries(work_per_turn PRIVATE coat_counted test_runner coat_caller
+  coat_sim coat_command_docs)
+add_test(NAME work_per_turn COMMAND sh -c
+  "'${CMAKE_COMMAND}' --build '${CMAKE_BINARY_DIR}' --target work_per_turn >&2 \
+   && '$<TARGET_FILE:work_per_turn>'")
+set_tests_properties(work_per_turn PROPERTIES TIMEOUT 900 LABELS full
+  RUN_SERIAL ON)
 
 # Built on demand: ninja calls_bench (see tests/bench/README.md).
 add_executable(calls_bench EXCLUDE_FROM_ALL

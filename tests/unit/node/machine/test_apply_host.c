@@ -213,8 +213,12 @@ RIG_TEST(too_many_pages_leave_nothing)
     says("COPY k c", "!TOO_LARGE");
     assert_int_equal(r->store.n, rows);
     assert_int_equal(r->m.trees, 1);
-    says("LTRIM k 1000 -1", "+OK");
+    r->level = LEVEL_OF_LONG_ENTRIES; /* has no limit on pages */
     says("COPY k c", "1");
+    r->level = LEVEL_OF_LONG_ENTRIES - 1;
+    says("COPY k d", "!TOO_LARGE");
+    says("LTRIM k 1000 -1", "+OK");
+    says("COPY k d", "1");
 }
 
 RIG_TEST(an_entry_that_has_done_enough_is_busy)

@@ -140,7 +140,8 @@ static inline void side_run(struct side *g)
         rig_fetch(r, VIEW_BYTES_MAX);
         for (; i < r->n && (i == first || !machine_step_full(&r->step)); i++)
             rig_execute(r, buf_slice(&r->entries[i]), VIEW_BYTES_MAX);
-        machine_step_end(&r->step);
+        while (!machine_step_end(&r->step))
+            r->pauses++;
         mem_table_apply(&r->store, &r->step.set);
         side_put_record(g);
     }

@@ -173,28 +173,6 @@ TEST(repeated_stalls_depose_a_node_only_once)
     }
 }
 
-TEST(a_stall_after_a_large_entry_causes_no_election)
-{
-    static const uint8_t value[DETECTOR_LARGE_BYTES];
-    struct cluster_options o = trial_three();
-    struct request q = {.from = {.conn = ORIGIN_SELF},
-                        .operation = {.op = OP_SET, .key = slice_str("large"),
-                                      .value = slice_of(value, sizeof value)}};
-    struct sim_node *n;
-
-    o.segment_bytes = 1 << 20;
-    trial_start(&t, &o);
-    trial_run(&t, 9000);
-    n = trial_leader(&t, 1);
-    q.deadline = instant_add(cluster_clock(&t.c, n), MS(5000));
-    loop_request(&t.c, &n->loops[0], &q);
-    trial_run(&t, 100);
-    n->paused_until = t.c.now + 380;
-    trial_run(&t, 1000);
-    assert_ptr_equal(trial_leader(&t, 1), n);
-    trial_release(&t);
-}
-
 /* Followers wait for the leader's read lease to expire even if its connections
  * close, since the leader may not have noticed and still serve reads. */
 TEST(an_election_waits_for_lease_promises)

@@ -76,7 +76,8 @@ static bool fill_a_step(struct rig *r, const char *line, unsigned times)
     rig_fetch(r, VIEW_BYTES_MAX);
     rig_execute(r, entry, VIEW_BYTES_MAX);
     full = machine_step_full(&r->step);
-    machine_step_end(&r->step);
+    while (!machine_step_end(&r->step))
+        r->pauses++;
     mem_table_apply(&r->store, &r->step.set);
     r->n = 0;
     assert_int_equal(r->results[0].status, STATUS_OK);
@@ -131,18 +132,19 @@ RIG_TEST(a_list_goes_on_behind_an_error)
 
 /* Would break: a large MULTI blocks heartbeats, or a pause repeats or skips a
  * call. */
-RIG_TEST(a_long_list_pauses_between_its_calls)
+RIG_TEST(a_long_list_pauses_anywhere)
 {
     struct rig *r = *state;
     struct buf lines = {0};
 
     r->step.peek = (struct peek){peek_all, r, 1};
-    for (unsigned i = 0; i < 40; i++) /* an LCS counts as 1,024 pages */
+    r->step.pause.interval = 1;
+    for (unsigned i = 0; i < 40; i++)
         buf_append(&lines, "INCR k; LCS k k; ", 17);
     buf_append(&lines, "INCR k", 7);
     rig_exec(r, (struct exec){0}, (const char *)lines.data);
     assert_non_null(strstr(rig_ends(r), "16 '16' 17 '17'"));
-    assert_int_equal(r->pauses, 2);
+    assert_true(r->pauses > 2 * 81); /* so also within the calls */
     says("GET k", "'41'");
     buf_release(&lines);
 }
