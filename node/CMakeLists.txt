@@ -46,7 +46,7 @@ add_library(coat_shell STATIC
   shell/store/inline_reads.c shell/store/move_reader.c
   shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
   shell/store/reopen.c shell/store/scans.c shell/store/stores.c
-  shell/store/string_pages.c
+  shell/store/page_fill.c shell/store/string_pages.c
   shell/store/verify.c shell/store/view_job.c shell/store/worker_reads.c
   shell/wal/disk.c shell/wal/disk_probe.c
   shell/wal/group_commit.c shell/wal/log_trim.c

@@ -452,7 +452,8 @@ static void arm(struct loop *l)
     instant wake = l->shard ? shard_wake_at(l->shard) : INSTANT_NEVER;
     wal_instant log = wal ? wal_wake_at(wal) : WAL_NEVER;
 
-    if (l->index < l->node->n_loops && frontends_want_turn(l))
+    if (l->index < l->node->n_loops &&
+        (frontends_want_turn(l) || stores_want_turn(l)))
         wake = (instant){0};
     if (log.us != WAL_NEVER.us)
         wake = instant_min(wake, (instant){(log.us + 999) / 1000});

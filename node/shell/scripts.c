@@ -37,6 +37,7 @@ struct job {
     /* The job is killed once scripts.kills differs from this. */
     unsigned kills;
     struct store_reader reader;
+    struct page_fill fill;
     struct scratch_host *scratch;  /* set only while a command runs */
     bool prefetches;             /* call script_prefetch() before the run */
     /* A read of this job had to wait for the disk. */
@@ -116,6 +117,7 @@ struct libraries *scripts_libraries(const struct scripts *s)
 static void job_free(struct job *j)
 {
     library_set_unref(j->libraries);
+    page_fill_release(&j->fill);
     free(j);
 }
 
@@ -210,6 +212,7 @@ static void work(struct job *j, struct interpreter *lua)
     j->begun = node_now();
     j->reader = store_reader_of(j->view);
     j->reader.batches = &batches;
+    j->reader.fill = &j->fill;
     if (instant_reached(j->begun, j->script_run->deadline))
         j->script_run->next = STATUS_TIMEOUT;
     else
@@ -289,6 +292,8 @@ static void run_done(struct loop *to, struct post *p)
             instant_add(node_now(), MS(INLINE_READS_AFTER_MS));
     to->meter.scripts_on_threads += j->script_run->done;
     report_result(to, j->script_run);
+    if (to->stores)
+        page_fill_enqueue(stores_page_fill(to), &j->fill);
     job_free(j);
 }
 

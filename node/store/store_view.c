@@ -57,6 +57,7 @@ static struct store_view *view_new(struct store *s, bool whole)
     if (s->immutable)
         v->immutable = table_view_ref(s->immutable_view);
     v->number = ++s->views_taken;
+    v->page_version = page_cache_version(s->pages);
     v->base = store_base_ref(s->base);
     atomic_fetch_add(&s->views, 1);
     return v;
@@ -121,6 +122,18 @@ void store_view_unref(struct store_view *v)
 struct store *store_view_store(const struct store_view *v)
 {
     return v->store;
+}
+
+struct blob *store_view_page(const struct store_view *v, struct slice key)
+{
+    return layout_is_page_key(key)
+               ? page_cache_share(v->store->pages, key, v->page_version)
+               : NULL;
+}
+
+uint64_t store_view_cache_bytes(const struct store_view *v)
+{
+    return v->store->env->rows.bytes_max;
 }
 
 bool store_close_last(struct store **s, bool *closed)

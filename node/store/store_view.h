@@ -34,6 +34,12 @@ void store_view_unref(struct store_view *v);
 /* The store it is a view of; borrowed. */
 struct store *store_view_store(const struct store_view *v);
 
+/* Gives a reference to the view's page if the page cache has it, else NULL.
+ * Quicker than store_get(), which also tries this first. */
+struct blob *store_view_page(const struct store_view *v, struct slice key);
+/* Returns the capacity of the node's row and page caches. */
+uint64_t store_view_cache_bytes(const struct store_view *v);
+
 /* Close `*s` (NULL is legal) for who needs its directory afterwards. False:
  * somebody still reads it; call again later, with the same `*closed`, which is
  * false at first. True: it is gone, and `*s` NULL. WAITS for the disk. */

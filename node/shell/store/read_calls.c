@@ -41,6 +41,8 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
         st = store_get_some(r->store, r->view, key, want, STORE_ANY, &r->value);
     else
         st = inline_reads_get(r->near, r->store, key, want, &r->value);
+    if (st == STATUS_OK && r->fill)
+        page_fill_note(r->fill, r->view, key, &r->value);
     *record = r->value.bytes;
     *size = r->value.size;
     r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
@@ -48,6 +50,28 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
                  st != STATUS_INCOMPLETE && st != STATUS_STALLED;
     r->stalled |= st == STATUS_STALLED;
     return st;
+}
+
+struct blob *store_reader_share(void *arg, struct slice key)
+{
+    struct store_reader *r = arg;
+    struct blob *page;
+
+    if (!r->view)
+        return store_page(r->store, key);
+    /* After a miss, read_batches_get() decides how far the call continues. */
+    if (r->batches && r->batches->run.missed)
+        return NULL;
+    page = store_view_page(r->view, key);
+    if (!page)
+        return NULL;
+    store_value_release(&r->value);
+    r->value = (struct store_value){.size = page->size, .page = page};
+    if (r->fill)
+        page_fill_note(r->fill, r->view, key, &r->value);
+    if (r->batches)
+        r->batches->run.before++;
+    return page;
 }
 
 enum status store_reader_walk(void *arg, struct slice lower, struct slice upper,
@@ -106,6 +130,7 @@ struct call_job {
     struct call_piece piece;
     struct read_call_context context;
     struct read_batches batches;
+    struct page_fill fill;
     size_t delivered; /* read_calls.delivered when this attempt was queued */
     size_t produced;
 };
@@ -140,6 +165,8 @@ static enum status call_once(struct call_job *j)
     if (is_in_burst(j))
         return STATUS_BUSY;
     r.batches = &j->batches;
+    r.fill = &j->fill;
+    page_fill_release(r.fill); /* of the previous attempt */
     /* near the memory limit, run one command at a time */
     locked = memory_limit_lock();
     st = read_call_run(
@@ -251,6 +278,7 @@ static void call_done(void *job)
     frontends_reading(j->job.l, j->from, false);
     loop_step(j->job.l, &e);
     read_call_context_release(&j->context);
+    page_fill_enqueue(stores_page_fill(j->job.l), &j->fill);
 }
 
 /* Queues the read-only command for a worker. Takes the view. */
@@ -271,6 +299,7 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
     j->from = e->read.from;
     j->context.seed = k->context.seed;
     j->context.bytes_max = budget(BUDGET_READ_CALL);
+    j->context.share = store_reader_share;
     j->context.walk = store_reader_walk;
     j->look = *look;
     j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);
@@ -288,11 +317,6 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
 }
 
 /* ---- on the loop ---- */
-
-static struct blob *share_page(void *arg, struct slice key)
-{
-    return store_page(((struct store_reader *)arg)->store, key);
-}
 
 /* Handles a request for the next piece of a long reply. Cursor 0 releases the
  * reader's pinned views instead. */
@@ -383,7 +407,7 @@ void read_calls_init(struct read_calls *k)
 {
     uint64_t seeds[2] = {uv_hrtime() ^ (uintptr_t)k, node_wall_ms()};
 
-    *k = (struct read_calls){.context.share = share_page,
+    *k = (struct read_calls){.context.share = store_reader_share,
                              .views.release = store_view_unref};
     if (getrandom(seeds, sizeof seeds, 0) != sizeof seeds)
         seeds[1] ^= seeds[0];

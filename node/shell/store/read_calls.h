@@ -11,6 +11,7 @@
 #include "node/machine/calls/read_call.h"
 #include "node/machine/page_prefetch.h"
 #include "node/shell/store/inline_reads.h"
+#include "node/shell/store/page_fill.h"
 #include "node/shell/store/pinned_views.h"
 #include "proto/base/rng.h"
 
@@ -27,6 +28,7 @@ struct store_reader {
     struct store_view *view;
     struct inline_reads *near;
     struct read_batches *batches;    /* optional; requires a view */
+    struct page_fill *fill;          /* optional; requires a view */
     struct store_value value;      /* result of the last read */
     bool failed;                   /* the store could not be read */
     bool stalled;                  /* the store was temporarily unreadable */
@@ -36,6 +38,8 @@ struct store_reader store_reader_of(struct store_view *view);
 /* A scratch_host_read, whose `arg` is a struct store_reader. */
 enum status store_reader_read(void *arg, struct slice key, uint32_t want,
                               struct slice *record, size_t *size);
+/* Returns a cached page, borrowed until the next read, or NULL. */
+scratch_host_share store_reader_share;
 /* Iterates over a range. `arg` is a struct store_reader with a view. */
 scratch_host_walk store_reader_walk;
 /* Call before releasing the view. */

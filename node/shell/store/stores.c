@@ -47,6 +47,7 @@ struct stores {
     struct inline_reads near;
     struct readahead ahead;
     struct read_calls looks;
+    struct page_fill fill;
     struct worker_reads workers;
     struct slot_meter meter;
 };
@@ -263,6 +264,16 @@ struct inline_reads *stores_inline_reads(const struct loop *l)
     return &l->stores->near;
 }
 
+struct page_fill *stores_page_fill(const struct loop *l)
+{
+    return &l->stores->fill;
+}
+
+bool stores_want_turn(const struct loop *l)
+{
+    return l->stores && l->stores->fill.missed.size;
+}
+
 bool stores_are_cold(const struct loop *l)
 {
     const struct inline_reads *near = &l->stores->near;
@@ -427,6 +438,8 @@ static void preload(struct loop *l)
 void stores_turn(struct loop *l)
 {
     inline_reads_turn(&l->stores->near);
+    if (stores_want_turn(l))
+        page_fill_step(&l->stores->fill, l);
     if (l->stores->ahead.loaded)
         preload(l);
 }
@@ -604,6 +617,7 @@ void stores_close(struct loop *l)
     struct stores *s = l->stores;
 
     read_calls_release(&s->looks);
+    page_fill_release(&s->fill);
     stores_flush_all(l);
     for (unsigned i = 0; i < s->n_slots; i++) {
         reopen_cancel(s->v[i].reopening);

@@ -14,6 +14,7 @@ struct effect;
 struct log_copy;
 struct loop;
 struct node;
+struct page_fill;
 struct store;
 struct stores;
 struct write_set;
@@ -35,6 +36,10 @@ MUST_CHECK enum status stores_create(struct node *n, uint32_t group,
 struct store *stores_find(const struct loop *l, uint32_t group);
 /* Returns the state for reading stores directly on the loop. */
 struct inline_reads *stores_inline_reads(const struct loop *l);
+/* Returns the queue of pages that the loop has yet to cache. */
+struct page_fill *stores_page_fill(const struct loop *l);
+/* Returns true if stores_turn() has work left. */
+bool stores_want_turn(const struct loop *l);
 /* Returns true if reads have recently blocked on the disk. */
 bool stores_are_cold(const struct loop *l);
 /* Returns the size of the group's store in memory and on disk; 0 without

@@ -2,7 +2,11 @@
  *
  * A tree's pages are numbered from 0 without large gaps, so the hash table
  * holds RUNS of 64 consecutive pages. A million elements need about a thousand
- * runs, few enough to stay in the CPU cache. */
+ * runs, few enough to stay in the CPU cache.
+ *
+ * Other threads search the table without a lock, in page_cache_share(). The
+ * owner unlinks memory, and frees it only once it has seen `searching` at zero.
+ * A search that overlaps a change may miss, which is harmless. */
 #include "node/store/memory/page_cache.h"
 
 #include <assert.h>
@@ -16,24 +20,37 @@ enum {
     TIDY_RUNS = 64,
     SWEPT_FOR_WRITE = 32,  /* buckets to sweep per write; 7/8 may be empty */
     PREFETCH_BYTES = 1024, /* the size of a leaf page */
+    UNLINKED_MAX = 8192,   /* see page_cache_is_blocked() */
 };
 
 struct run {
     uint64_t tree;
     uint32_t keyspace, first;
-    struct run *next;              /* in its bucket or in the dead list */
-    uint64_t read, dirty, present; /* a bit for each page */
+    struct run *_Atomic next; /* in its bucket */
+    _Atomic uint64_t version; /* the cache's, when a page was last added */
+    /* A bit for each page. A race may lose an update of `read`. */
+    _Atomic uint64_t read;
+    uint64_t dirty, present;
     uint32_t clean_bytes, dirty_bytes;
-    /* Links of the dirty list; prev_dirty is NULL if not on it. */
+    /* Links of the dirty list; prev_dirty is NULL if not on it. The dead list
+     * uses next_dirty too. */
     struct run *next_dirty, **prev_dirty;
-    struct blob *pages[RUN_PAGES];
+    struct blob *_Atomic pages[RUN_PAGES];
+};
+
+/* A page or an allocation that a search may still be looking at. */
+struct unlinked {
+    struct blob *page;
+    void *memory;
 };
 
 struct page_cache {
     struct row_budget *budget;
     uint64_t seed;
-    struct run **buckets;
-    size_t n_buckets, n_runs;
+    struct run *_Atomic *_Atomic buckets;
+    atomic_size_t n_buckets; /* grows after `buckets` */
+    size_t n_runs;
+    uint64_t version;      /* counts the changes of pages, cached or not */
     size_t hand;           /* the bucket that is swept next */
     struct run *dirty;
     struct run *dead;      /* removed, and not freed yet */
@@ -44,6 +61,8 @@ struct page_cache {
     uint64_t drained_bytes; /* lower bound on bytes shared with memtables */
     size_t written;        /* pages written since page_cache_tidy() */
     uint64_t credit;       /* bytes reserved from the budget */
+    atomic_uint searching; /* threads inside page_cache_share() */
+    struct buf unlinked;   /* an array of struct unlinked */
 };
 
 struct name {
@@ -73,55 +92,115 @@ static uint32_t weight(const struct blob *page)
     return page->size + PAGE_EXTRA_BYTES;
 }
 
+/* ---- freeing beside searches ---- */
+
+static void release(struct unlinked u)
+{
+    blob_unref(u.page);
+    if (u.memory) /* free(NULL) takes jemalloc's slow path */
+        free(u.memory);
+}
+
+static void release_when_unseen(struct page_cache *c, struct unlinked u)
+{
+    if (atomic_load(&c->searching))
+        buf_append(&c->unlinked, &u, sizeof u);
+    else
+        release(u);
+}
+
+static void release_unlinked(struct page_cache *c)
+{
+    const struct unlinked *v = (const void *)c->unlinked.data;
+
+    if (!v || atomic_load(&c->searching))
+        return;
+    for (size_t i = 0; i < c->unlinked.size / sizeof *v; i++)
+        release(v[i]);
+    buf_release(&c->unlinked);
+}
+
 /* ---- runs ---- */
 
-static inline struct run **bucket_of(const struct page_cache *c, struct name n)
+static inline struct run *_Atomic *bucket_of(const struct page_cache *c,
+                                             struct name n)
 {
     uint64_t hash = layout_page_hash(c->seed, n.keyspace, n.tree,
                                      n.number - n.number % RUN_PAGES);
+    size_t i = hash & (c->n_buckets - 1); /* load this before `buckets` */
 
-    return &c->buckets[hash & (c->n_buckets - 1)];
+    return atomic_load(&c->buckets) + i; /* GCC's [] is no atomic load */
+}
+
+static inline bool holds(const struct run *r, struct name n)
+{
+    return r->first == n.number - n.number % RUN_PAGES && r->tree == n.tree &&
+           r->keyspace == n.keyspace;
 }
 
 /* Returns the hash chain link to the run (64 consecutive pages) that holds page
  * `n`. The link is NULL if there is no such run. */
-static inline struct run **place_of(const struct page_cache *c, struct name n)
+static inline struct run *_Atomic *place_of(const struct page_cache *c,
+                                            struct name n)
 {
-    uint32_t first = n.number - n.number % RUN_PAGES;
-    struct run **at = bucket_of(c, n);
+    struct run *_Atomic *at = bucket_of(c, n);
 
-    while (*at && ((*at)->first != first || (*at)->tree != n.tree ||
-                   (*at)->keyspace != n.keyspace))
-        at = &(*at)->next;
+    for (struct run *r; (r = *at) && !holds(r, n);)
+        at = &r->next;
     return at;
+}
+
+/* Returns the run of page `n`, or NULL. Any thread. */
+static inline struct run *find(const struct page_cache *c, struct name n)
+{
+    struct run *r = *bucket_of(c, n);
+
+    while (r && !holds(r, n))
+        r = r->next;
+    return r;
+}
+
+static void set_read(struct run *r, uint64_t which)
+{
+    atomic_store_explicit(&r->read, which, memory_order_relaxed);
+}
+
+/* Fills an empty place. A search that sees the page sees the version too. */
+static void set_page(struct page_cache *c, struct run *r, unsigned i,
+                     struct blob *page)
+{
+    atomic_store_explicit(&r->version, c->version, memory_order_relaxed);
+    atomic_store_explicit(&r->pages[i], page, memory_order_release);
+    r->present |= bit(i);
 }
 
 static void grow(struct page_cache *c)
 {
-    struct run **old = c->buckets, *next;
+    struct run *_Atomic *old = c->buckets, *next;
     size_t n = c->n_buckets;
 
-    c->n_buckets *= 4;
-    c->buckets = xcalloc(c->n_buckets, sizeof(struct run *));
+    c->buckets = xcalloc(4 * n, sizeof(struct run *));
+    c->n_buckets = 4 * n;
     for (size_t i = 0; i < n; i++)
         for (struct run *r = old[i]; r; r = next) {
             next = r->next;
             r->next = NULL;
             *place_of(c, (struct name){r->tree, r->keyspace, r->first}) = r;
         }
-    free(old);
+    release_when_unseen(c, (struct unlinked){.memory = (void *)old});
 }
 
 static struct run *run_for(struct page_cache *c, struct name n)
 {
-    struct run **at = place_of(c, n), *r = *at;
+    struct run *_Atomic *at = place_of(c, n), *r = *at;
 
     if (r)
         return r;
-    r = *at = xcalloc(1, sizeof *r);
+    r = xcalloc(1, sizeof *r);
     r->tree = n.tree;
     r->keyspace = n.keyspace;
     r->first = n.number - n.number % RUN_PAGES;
+    *at = r;
     c->clean_bytes += sizeof *r;
     if (++c->n_runs * 2 > c->n_buckets)
         grow(c);
@@ -145,13 +224,13 @@ static void mark_clean(struct page_cache *c, struct run *r)
 
 /* Unlinks the pages at `at` from the hash table; free_dead() frees them
  * later. */
-static void retire_run(struct page_cache *c, struct run **at)
+static void retire_run(struct page_cache *c, struct run *_Atomic *at)
 {
     struct run *r = *at;
 
     mark_clean(c, r);
     *at = r->next;
-    r->next = c->dead;
+    r->next_dirty = c->dead;
     c->dead = r;
     c->n_runs--;
 }
@@ -160,7 +239,8 @@ static void drop(struct page_cache *c, struct run *r, uint64_t which)
 {
     for (which &= r->present; which; which &= which - 1) {
         unsigned i = (unsigned)__builtin_ctzll(which);
-        uint32_t bytes = weight(r->pages[i]);
+        struct blob *page = atomic_exchange(&r->pages[i], NULL);
+        uint32_t bytes = weight(page);
         if (r->dirty & bit(i)) {
             r->dirty_bytes -= bytes;
             c->dirty_bytes -= bytes;
@@ -171,8 +251,7 @@ static void drop(struct page_cache *c, struct run *r, uint64_t which)
              * keep it a lower bound. */
             page_cache_flushed(c, bytes);
         }
-        blob_unref(r->pages[i]);
-        r->pages[i] = NULL;
+        release_when_unseen(c, (struct unlinked){.page = page});
         r->present &= ~bit(i);
         r->dirty &= ~bit(i);
     }
@@ -182,10 +261,10 @@ static void free_dead(struct page_cache *c, size_t most)
 {
     for (; c->dead && most; most--) {
         struct run *r = c->dead;
-        c->dead = r->next;
+        c->dead = r->next_dirty;
         drop(c, r, r->present);
         c->clean_bytes -= sizeof *r;
-        free(r);
+        release_when_unseen(c, (struct unlinked){.memory = r});
     }
 }
 
@@ -253,11 +332,11 @@ static bool adjust_credit(struct page_cache *c, uint64_t more)
 static void sweep(struct page_cache *c, uint64_t bytes, size_t most)
 {
     for (; most && c->clean_bytes > bytes; most--) {
-        struct run **at = &c->buckets[c->hand++ & (c->n_buckets - 1)];
+        struct run *_Atomic *at = &c->buckets[c->hand++ & (c->n_buckets - 1)];
         while (*at) {
             struct run *r = *at;
             drop(c, r, ~(r->read | r->dirty));
-            r->read = 0;
+            set_read(r, 0);
             if (r->present) {
                 at = &r->next;
                 continue;
@@ -275,6 +354,7 @@ void page_cache_tidy(struct page_cache *c)
 {
     size_t written = c->written;
 
+    release_unlinked(c);
     if (!c->clean_bytes && !c->credit)
         return;
     c->written = 0;
@@ -312,23 +392,58 @@ void page_cache_free(struct page_cache *c)
         while (c->buckets[i])
             retire_run(c, &c->buckets[i]);
     free_dead(c, SIZE_MAX);
+    release_unlinked(c);
     assert(!c->clean_bytes && !c->dirty_bytes);
     (void)adjust_credit(c, 0);
-    free(c->buckets);
+    free((void *)c->buckets);
     free(c);
 }
 
 struct blob *page_cache_get(struct page_cache *c, struct slice key)
 {
     struct name n = name_of(key);
-    struct run *r = *place_of(c, n);
+    struct run *r = find(c, n);
     struct blob *page = r ? r->pages[n.number % RUN_PAGES] : NULL;
 
     if (page) { /* prefetch the page, which the caller will search */
         memory_prefetch(page, PREFETCH_BYTES);
-        r->read |= bit(n.number % RUN_PAGES);
+        set_read(r, r->read | bit(n.number % RUN_PAGES));
     }
     return page;
+}
+
+uint64_t page_cache_version(const struct page_cache *c)
+{
+    return c->version;
+}
+
+/* A cached page is current. If it was added no later than `version`, it has
+ * been current ever since. */
+struct blob *page_cache_share(struct page_cache *c, struct slice key,
+                              uint64_t version)
+{
+    struct name n = name_of(key);
+    unsigned i = n.number % RUN_PAGES;
+    struct blob *page;
+    struct run *r;
+
+    atomic_fetch_add(&c->searching, 1);
+    r = find(c, n);
+    page = r ? r->pages[i] : NULL;
+    if (page)
+        memory_prefetch(page, PREFETCH_BYTES);
+    page = page && r->version <= version ? blob_ref(page) : NULL;
+    if (page && !(r->read & bit(i)))
+        set_read(r, r->read | bit(i));
+    atomic_fetch_sub(&c->searching, 1);
+    return page;
+}
+
+bool page_cache_is_blocked(struct page_cache *c)
+{
+    release_unlinked(c);
+    return c->unlinked.data &&
+           c->unlinked.size > UNLINKED_MAX * sizeof(struct unlinked);
 }
 
 /* Looks up `n` pages. Each step of a lookup can miss the CPU cache, so it is
@@ -337,24 +452,25 @@ struct blob *page_cache_get(struct page_cache *c, struct slice key)
 static void find_all(const struct page_cache *c, const struct slice *keys,
                      unsigned n, const struct blob **pages)
 {
-    struct run **buckets[PAGE_CACHE_EXPECT_MAX];
+    struct run *_Atomic *buckets[PAGE_CACHE_EXPECT_MAX];
     struct name names[PAGE_CACHE_EXPECT_MAX];
 
     assert(n <= PAGE_CACHE_EXPECT_MAX);
     for (unsigned i = 0; i < n; i++) {
         names[i] = name_of(keys[i]);
         buckets[i] = bucket_of(c, names[i]);
-        memory_prefetch_line(buckets[i]);
+        memory_prefetch_line((const void *)buckets[i]);
     }
     for (unsigned i = 0; i < n; i++) {
         const struct run *r = *buckets[i];
         if (!r)
             continue;
         MEMORY_PREFETCH_MEMBERS(r, tree, prev_dirty);
-        memory_prefetch_line(&r->pages[names[i].number % RUN_PAGES]);
+        memory_prefetch_line(
+            (const void *)&r->pages[names[i].number % RUN_PAGES]);
     }
     for (unsigned i = 0; i < n; i++) {
-        const struct run *r = *place_of(c, names[i]);
+        const struct run *r = find(c, names[i]);
         pages[i] = r ? r->pages[names[i].number % RUN_PAGES] : NULL;
         memory_prefetch_line(pages[i]);
     }
@@ -404,9 +520,8 @@ struct blob *page_cache_keep(struct page_cache *c, struct slice key,
     }
     r = run_for(c, n);
     assert(!r->pages[i]);
-    r->pages[i] = blob_copy(value);
-    r->present |= bit(i);
-    r->read &= ~bit(i);
+    set_page(c, r, i, blob_copy(value));
+    set_read(r, r->read & ~bit(i));
     r->clean_bytes += weight(r->pages[i]);
     c->clean_bytes += weight(r->pages[i]);
     return r->pages[i];
@@ -421,8 +536,8 @@ void page_cache_write(struct page_cache *c, struct slice key, struct blob *page)
     assert(page->size <= PAGE_CACHE_BYTES_MAX);
     blob_ref(page);
     drop(c, r, bit(i));
-    r->pages[i] = page;
-    r->present |= bit(i);
+    c->version++;
+    set_page(c, r, i, page);
     r->dirty |= bit(i);
     r->dirty_bytes += weight(page);
     c->dirty_bytes += weight(page);
@@ -439,8 +554,9 @@ void page_cache_write(struct page_cache *c, struct slice key, struct blob *page)
 void page_cache_remove(struct page_cache *c, struct slice key)
 {
     struct name n = name_of(key);
-    struct run **at = place_of(c, n);
+    struct run *_Atomic *at = place_of(c, n);
 
+    c->version++;
     if (!*at)
         return;
     drop(c, *at, bit(n.number % RUN_PAGES));
@@ -452,7 +568,7 @@ void page_cache_remove(struct page_cache *c, struct slice key)
 
 /* Removes the pages in [begin, end) from the hash table entry at `at`. Returns
  * false if the whole entry was removed, so that `*at` is now its successor. */
-static bool remove_within(struct page_cache *c, struct run **at,
+static bool remove_within(struct page_cache *c, struct run *_Atomic *at,
                           struct slice begin, struct slice end)
 {
     uint8_t room[LAYOUT_PAGE_KEY_BYTES];
@@ -481,13 +597,14 @@ void page_cache_remove_range(struct page_cache *c, struct slice begin,
 {
     if (begin.data[0] > LAYOUT_PAGE || end.data[0] < LAYOUT_PAGE)
         return;
+    c->version++;
     if (layout_is_page_key(begin) && layout_is_page_key(end)) {
         struct name n = name_of(begin), behind = name_of(end);
         uint32_t first = n.number / RUN_PAGES, last = behind.number / RUN_PAGES;
         if (n.tree == behind.tree && n.keyspace == behind.keyspace &&
             last - first < c->n_buckets) {
             for (uint32_t i = first; i <= last; i++) {
-                struct run **at;
+                struct run *_Atomic *at;
                 n.number = i * RUN_PAGES;
                 at = place_of(c, n);
                 if (*at)
@@ -497,7 +614,7 @@ void page_cache_remove_range(struct page_cache *c, struct slice begin,
         }
     }
     for (size_t i = 0; i < c->n_buckets; i++)
-        for (struct run **at = &c->buckets[i]; *at;)
+        for (struct run *_Atomic *at = &c->buckets[i]; *at;)
             if (remove_within(c, at, begin, end))
                 at = &(*at)->next;
 }
@@ -533,7 +650,7 @@ uint64_t page_cache_covered_bytes(const struct page_cache *c)
 bool page_cache_is_dirty(const struct page_cache *c, struct slice key)
 {
     struct name n = name_of(key);
-    const struct run *r = *place_of(c, n);
+    const struct run *r = find(c, n);
 
     return r && r->dirty & bit(n.number % RUN_PAGES);
 }

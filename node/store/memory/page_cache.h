@@ -12,8 +12,8 @@
  *
  * All keys except range bounds must satisfy layout_is_page_key().
  *
- * Pure. All functions except page_cache_get() and page_cache_peek() need the
- * store's lock. All except page_cache_drain() run on the store's own thread. */
+ * Pure. Functions that change the cache need the store's lock. All except
+ * page_cache_drain() and page_cache_share() run on the store's own thread. */
 #ifndef NODE_STORE_MEMORY_PAGE_CACHE_H
 #define NODE_STORE_MEMORY_PAGE_CACHE_H
 
@@ -34,6 +34,17 @@ void page_cache_free(struct page_cache *c);
 
 /* Returns the page, borrowed until the cache changes, or NULL on a miss. */
 struct blob *page_cache_get(struct page_cache *c, struct slice key);
+
+/* Returns a number that grows with each write or removal. */
+uint64_t page_cache_version(const struct page_cache *c);
+/* Gives a reference to the page as it was at that `version`, or returns NULL.
+ * It also misses once one of 64 neighbors has been written. Any thread. It
+ * takes no lock, so neither the caller nor the store's thread waits. */
+struct blob *page_cache_share(struct page_cache *c, struct slice key,
+                              uint64_t version);
+/* Returns true if writes must pause, because a thread that was preempted in
+ * page_cache_share() keeps thousands of replaced pages from being freed. */
+bool page_cache_is_blocked(struct page_cache *c);
 
 /* Prefetches into the CPU cache (memory.h) what writing these pages will touch.
  * `n` is at most PAGE_CACHE_EXPECT_MAX. */

@@ -40,7 +40,7 @@ coat_unit_tests(
 coat_unit_tests(
   datadir/orphan_stores datadir/salvage_files datadir/replica_id
   snapshot/installs
-  store/string_pages
+  store/page_fill store/string_pages
   store/fetched store/inline_reads store/readahead store/reopen store/stores
   store/verify
   wal/log_trim wal/logread wal/walfiles wal/walopen

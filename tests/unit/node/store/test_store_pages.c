@@ -221,6 +221,29 @@ STORE_TEST(a_page_is_not_copied)
     blob_unref(page);
 }
 
+/* Breaks if workers read cached pages from the files, or see later writes. */
+STORE_TEST(a_view_uses_the_cached_pages_that_have_not_changed)
+{
+    struct store *s = ((struct fixture *)*state)->store;
+    uint32_t marks[PAGES];
+    struct write_set w = {0};
+    struct store_view *view;
+
+    for (uint32_t i = 0; i < PAGES; i++)
+        add_page(&w, i, marks[i] = i + 1, 100, true);
+    apply(s, &w);
+    assert_int_equal(store_flush_wait(s), STATUS_OK);
+    view = store_view_take(s);
+    s->env->file_reads = 0;
+    assert_all(s, view, marks);
+    assert_int_equal(s->env->file_reads, 0);
+    add_page(&w, PAGES - 1, 999, 100, true);
+    apply(s, &w);
+    assert_all(s, view, marks);
+    assert_in_range(s->env->file_reads, 1, 64);
+    store_view_unref(view);
+}
+
 /* Breaks if a large sorted set is flushed over and over, or its dirty pages
  * grow without bound. */
 TEST(pages_count_for_the_node_alone)

@@ -1,6 +1,8 @@
 /* test_page_cache.c - the page cache's correctness and memory budget. */
 #include "tests/unit/node/store/fixture.h"
 
+#include <pthread.h>
+
 #include "node/store/memory/page_cache.h"
 #include "proto/base/rng.h"
 
@@ -241,4 +243,90 @@ FIXTURE_TEST(pages_and_rows_share_the_budget)
     assert_in_range(count_kept(10000), 6 * SEGMENT / KIB, 10 * SEGMENT / KIB);
     row_cache_free(rows);
     blob_unref(value);
+}
+
+static uint32_t shared_mark(uint64_t tree, uint32_t number, uint64_t version)
+{
+    uint8_t room[LAYOUT_PAGE_KEY_BYTES];
+    struct blob *page = page_cache_share(
+        cache, layout_page_key(room, 1, tree, number), version);
+    uint32_t mark = page ? get_u32(page->data) : 0;
+
+    blob_unref(page);
+    return mark;
+}
+
+/* Breaks if a view sees a later page, however that came into the cache. */
+FIXTURE_TEST(only_pages_of_that_version_are_shared)
+{
+    uint64_t version;
+
+    for (uint64_t tree = 0; tree < 4; tree++)
+        write_page(key(tree, 0), 1, KIB);
+    version = page_cache_version(cache);
+    page_cache_remove(cache, key(1, 0));
+    keep_page(key(1, 0), 2, KIB);
+    assert_int_equal(shared_mark(1, 0, version), 0);
+    version = page_cache_version(cache);
+    page_cache_remove_range(cache, key(2, 0), key(2, 9));
+    keep_page(key(2, 0), 2, KIB);
+    assert_int_equal(shared_mark(2, 0, version), 0);
+    version = page_cache_version(cache);
+    write_page(key(3, 0), 2, KIB);
+    assert_int_equal(shared_mark(3, 0, version), 0);
+    assert_int_equal(shared_mark(0, 0, version), 1);
+    assert_int_equal(shared_mark(3, 0, page_cache_version(cache)), 2);
+}
+
+/* Each page holds the version at which it was written. */
+struct race {
+    _Atomic uint64_t version;
+    atomic_uint trees, hits, wrong;
+    atomic_bool over;
+};
+
+static void *search(void *arg)
+{
+    struct race *x = arg;
+
+    for (uint32_t i = 0; !x->over; i++) {
+        uint64_t version = x->version;
+        uint32_t mark = shared_mark(i % x->trees, i % 2, version);
+        x->hits += mark != 0;
+        x->wrong += mark > version;
+    }
+    return NULL;
+}
+
+/* Under a sanitizer, this also finds races and uses of freed memory while the
+ * table grows, and pages are replaced, evicted and removed. */
+FIXTURE_TEST(threads_search_while_the_owner_writes)
+{
+    struct race x = {.trees = 1};
+    pthread_t threads[2];
+    struct rng rng;
+
+    rng_init(&rng, 2);
+    for (unsigned i = 0; i < ARRAY_LEN(threads); i++)
+        assert_int_equal(pthread_create(&threads[i], NULL, search, &x), 0);
+    for (unsigned i = 0; i < 100000 || !x.hits; i++) {
+        unsigned trees = 1 + i / 64 % 2000;
+        uint64_t tree = rng_below(&rng, trees);
+        x.trees = trees;
+        if (i % 7 == 0)
+            page_cache_remove_range(cache, key(tree, 0), key(tree, 9));
+        else
+            write_page(key(tree, i % 2),
+                       (uint32_t)page_cache_version(cache) + 1, KIB);
+        x.version = page_cache_version(cache);
+        if (i % 100 == 0) {
+            page_cache_drain(cache, ignore, NULL);
+            page_cache_tidy(cache);
+        }
+    }
+    x.over = true;
+    for (unsigned i = 0; i < ARRAY_LEN(threads); i++)
+        pthread_join(threads[i], NULL);
+    assert_int_equal(x.wrong, 0);
+    assert_false(page_cache_is_blocked(cache));
 }
