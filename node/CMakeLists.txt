@@ -27,6 +27,7 @@ add_library(coat_shell STATIC
   shell/peer/mail.c
   shell/peer/join_probe.c shell/peer/links.c shell/peer/locate.c
   shell/peer/routing.c shell/peer/tunnel.c
+  shell/resources/idle.c
   shell/resources/activity.c shell/resources/keyspace_meter.c
   shell/resources/cgroup.c shell/resources/memory_limit.c
   shell/resources/threads.c

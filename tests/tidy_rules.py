@@ -43,7 +43,7 @@ PURE = [
     "node/front/redis/tracking/prefixes.",
     "node/front/redis/pubsub/interest.", "node/front/redis/pubsub/recipients.",
     "node/store/layout.", "node/store/write_set.", "node/store/memory/table",
-    "node/store/memory/row_cache.",
+    "node/store/memory/row_cache.", "node/shell/resources/idle.",
 ]
 
 # The libraries. Their subfolders group files by subject, and are no layers. No

@@ -273,6 +273,10 @@ MUST_CHECK enum status store_flush_wait(struct store *s);
  * a second. Owner only. */
 bool store_reclaim_look(struct store *s);
 
+/* Makes store_reclaim_look() flush and compact without the usual pause: where
+ * deletes are pending or, with `all`, everything but history. Owner only. */
+void store_reclaim_now(struct store *s, bool all);
+
 /* History is trimmed too often to compact after each delete. This requests it
  * for a trimmed range of `bytes` > 0. It is ignored while an earlier compaction
  * is under way. `urgent` suspends the pacing of compactions. Owner only. */
@@ -284,8 +288,8 @@ void store_reclaim_trimmed(struct store *s, struct slice begin,
 uint64_t store_file_bytes(struct store *s, struct slice begin,
                           struct slice end);
 
-/* Give back some memory of pages that are deleted or beyond the budget, as each
- * apply does. Cheap: call it from a timer. Owner only. */
+/* Give back some cache memory that holds deleted records or is beyond the
+ * budget. Cheap: call it from a timer. Owner only. */
 void store_tidy(struct store *s);
 
 /* ---- measure ---- */
@@ -308,6 +312,15 @@ struct store_stats {
 
 /* Costs a few microseconds; takes RocksDB's mutex. Any thread. */
 void store_stats(struct store *s, struct store_stats *out);
+
+struct store_usage {
+    uint64_t keys;  /* as keys_estimate */
+    uint64_t bytes; /* in files and memtables, including deleted records */
+    uint64_t written_bytes, deleted_pages; /* since the store was opened */
+};
+
+/* Returns false while the keys are being counted. Cheap. Owner only. */
+bool store_usage(struct store *s, struct store_usage *out);
 
 /* Of keys_estimate, add those of one keyspace to `sum` (key_estimate.h). Any
  * thread. */

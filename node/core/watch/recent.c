@@ -43,6 +43,12 @@ void recent_reset(struct recent *h, uint64_t version)
     h->begin = h->through = version;
 }
 
+void recent_trim(struct recent *h, size_t bytes)
+{
+    while (h->n && h->bytes - chunk_at(h, 0)->cap >= bytes)
+        drop_first(h);
+}
+
 static void grow(struct recent *h)
 {
     unsigned cap = h->cap ? h->cap * 2 : 8;

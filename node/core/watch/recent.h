@@ -48,6 +48,9 @@ void recent_release(struct recent *h);
 /* Forget everything; from now on changes above `version` are kept. */
 void recent_reset(struct recent *h, uint64_t version);
 
+/* Drops the oldest chunks, but keeps at least `bytes`. */
+void recent_trim(struct recent *h, size_t bytes);
+
 /* The change as it is kept, and told: what was before is left out where the
  * event is too large with it (WATCH_HAD_LARGE). Borrows `c`'s bytes. */
 struct watch_event recent_event(const struct change *c, size_t bytes_max);

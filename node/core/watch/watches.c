@@ -473,6 +473,22 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
     buf_release(&value);
 }
 
+bool watches_trim(struct shard *s, uint32_t group, uint64_t wall_ms)
+{
+    struct replica *r = shard_find(s, group);
+
+    if (!r)
+        return true;
+    /* The applied clock stands still in a group without writes. */
+    if (r->watched->listed_until > MAX_OF(r->applied_clock_ms, wall_ms))
+        return false;
+    for (const struct watch *w = r->watched->first; w; w = w->next)
+        if (w->state != WATCH_LIVE)
+            return false;
+    recent_trim(&r->watched->recent, RECENT_BYTES_MIN);
+    return true;
+}
+
 /* The shard ends: what is in flight will not be answered. */
 void watches_release(struct shard *s, struct replica *r)
 {

@@ -166,6 +166,10 @@ void watches_listed(struct shard *s, struct replica *r);
 /* The replica's state is another one: nothing before it is known. */
 void watches_reset(struct replica *r);
 
+/* Cuts a group's history to RECENT_BYTES_MIN. Returns false, and does nothing,
+ * while a watch is behind, or one for previous values may still resume. */
+bool watches_trim(struct shard *s, uint32_t group, uint64_t wall_ms);
+
 /* The turn ends: emit what waits, a part for each at most. */
 void watches_turn(struct shard *s, struct effects *fx);
 bool watches_want_turn(const struct shard *s);

@@ -36,9 +36,20 @@ static uint64_t anonymous_bytes(void)
     return (resident - file_backed) * (uint64_t)sysconf(_SC_PAGESIZE);
 }
 
-/* Sets whether jemalloc keeps freed pages. By default it keeps them for
- * seconds, and an idle thread's indefinitely. A decay time of 0 returns them
- * immediately, which costs page faults. */
+/* Without its background thread, jemalloc returns freed pages only during later
+ * allocations, so an idle node would keep them. */
+static void purge_in_background(void)
+{
+    size_t threads = 1;
+    bool enabled = true;
+
+    mallctl("max_background_threads", NULL, NULL, &threads, sizeof threads);
+    mallctl("background_thread", NULL, NULL, &enabled, sizeof enabled);
+}
+
+/* Sets whether jemalloc keeps freed pages. By default it keeps them for ten
+ * seconds. A decay time of 0 returns them immediately, which costs page
+ * faults. */
 static void retain_freed_pages(bool retain)
 {
     ssize_t decay_ms = 0;
@@ -133,6 +144,8 @@ bool memory_limit_start(const struct node_options *o, bool is_new, char *error,
              plan.store.blocks >> 20, plan.store.rows >> 20,
              2 * plan.store.tables >> 20, plan.limit >> 20,
              plan.limited ? "cgroup" : "machine");
+    if (mallctl)
+        purge_in_background();
     memory_limit_tick();
     return true;
 }

@@ -10,9 +10,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/watch/watches.h"
 #include "node/shell/cold/prefetch.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
+#include "node/shell/resources/idle.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/resources/slot_meter.h"
 #include "node/shell/start.h"
@@ -38,6 +40,7 @@ struct slot {
     uint64_t restart_ticket;
     bool reopen_wanted;
     struct reopening *reopening; /* has `store` meanwhile */
+    struct idle idle;            /* of `store` */
 };
 
 struct stores {
@@ -90,6 +93,7 @@ struct store *stores_replace(struct loop *l, uint32_t group,
         old = x->store;
         x->store = store;
         x->flushing = false;
+        x->idle = (struct idle){0};
         return old;
     }
     if (s->n_slots == s->cap) {
@@ -522,6 +526,7 @@ static void reopened(struct loop *l, uint32_t group, enum status status,
 
     x->reopening = NULL;
     x->store = store;
+    x->idle = (struct idle){0};
     x->reopen_wanted = false;
     x->restart_wanted = status == STATUS_OK;
     if (status != STATUS_OK && l->shard)
@@ -540,9 +545,25 @@ static void restart(struct loop *l, struct slot *x)
     }
 }
 
+static void look_if_idle(struct loop *l, struct slot *x)
+{
+    struct store_usage usage;
+    enum idle_work work = store_usage(x->store, &usage)
+                              ? idle_look(&x->idle, &usage, node_now().ms)
+                              : IDLE_NOTHING;
+
+    if (work == IDLE_COMPACT_DELETED || work == IDLE_COMPACT_ALL)
+        store_reclaim_now(x->store, work == IDLE_COMPACT_ALL);
+    else if (work == IDLE_TRIM_HISTORY &&
+             watches_trim(l->shard, x->group, node_wall_ms()))
+        idle_history_trimmed(&x->idle);
+}
+
 /* What was deleted gives its space back, behind a flush if need be. */
 static void reclaim(struct loop *l, struct slot *x)
 {
+    if (x->store)
+        look_if_idle(l, x);
     if (x->store && !x->flushing && store_reclaim_look(x->store))
         want_flush(l, x->group, true);
 }

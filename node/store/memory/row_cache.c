@@ -17,6 +17,7 @@ enum {
     SEGMENTS_MAX = 65536, /* what a slot can name */
     UNIT = 8,
     KEPT_BYTES_MAX = ROW_SEGMENT_BYTES / 2,
+    SHRINK_SEGMENTS = 16, /* per call */
 };
 
 struct row_segment {
@@ -181,17 +182,12 @@ static void slot_remove(struct row_cache *c, uint32_t hole)
     c->count--;
 }
 
-/* Room for one more slot. */
-static bool index_grow(struct row_cache *c)
+/* The caller adjusts the budget. */
+static void index_resize(struct row_cache *c, uint32_t slots)
 {
-    uint32_t slots = c->mask ? 2 * (c->mask + 1) : SLOTS_MIN;
     uint32_t old_slots = c->mask ? c->mask + 1 : 0;
     uint64_t *old = c->slots;
 
-    if (c->mask && c->count < (c->mask + 1) / 4 * 3)
-        return true;
-    if (!take(c, (uint64_t)(slots - old_slots) * sizeof *old))
-        return false;
     c->slots = xcalloc(slots, sizeof *c->slots);
     c->mask = slots - 1;
     for (uint32_t i = 0; i < old_slots; i++) {
@@ -203,6 +199,18 @@ static bool index_grow(struct row_cache *c)
         c->slots[at] = old[i];
     }
     free(old);
+}
+
+/* Room for one more slot. */
+static bool index_grow(struct row_cache *c)
+{
+    uint32_t slots = c->mask ? 2 * (c->mask + 1) : SLOTS_MIN;
+
+    if (c->mask && c->count < (c->mask + 1) / 4 * 3)
+        return true;
+    if (!take(c, (uint64_t)slots * sizeof *c->slots - index_bytes(c)))
+        return false;
+    index_resize(c, slots);
     return true;
 }
 
@@ -255,7 +263,8 @@ static struct row *row_add(struct row_cache *c, uint32_t bytes,
 enum keep { KEEP_NONE, KEEP_READ, KEEP_ALL };
 
 /* Take the oldest segment out. Records that are kept move to the newest one, as
- * long as they fit. The budget is the caller's. */
+ * long as they fit; KEEP_ALL adds one if need be. The budget is the
+ * caller's. */
 static void oldest_drop(struct row_cache *c, enum keep keep)
 {
     uint32_t number = c->first, kept = 0;
@@ -271,6 +280,8 @@ static void oldest_drop(struct row_cache *c, enum keep keep)
         if (i == UINT32_MAX)
             continue; /* removed, or replaced */
         kept += bytes;
+        if (keep == KEEP_ALL && !newest_has(c, bytes))
+            segment_add(c);
         if ((keep == KEEP_ALL ||
              (keep == KEEP_READ && r->read && kept <= KEPT_BYTES_MAX)) &&
             newest_has(c, bytes)) {
@@ -504,6 +515,25 @@ void row_cache_share(struct row_cache *c)
     atomic_store(&c->budget->wanted, false);
     oldest_drop(c, KEEP_NONE);
     atomic_fetch_sub(&c->budget->bytes, sizeof(struct row_segment));
+}
+
+static bool is_sparse(const struct row_cache *c)
+{
+    uint64_t segments = c->next - c->first;
+
+    return segments > 2 && c->live < segments * ROW_SEGMENT_BYTES / 4;
+}
+
+void row_cache_shrink(struct row_cache *c)
+{
+    uint64_t before = bytes_of(c);
+
+    for (unsigned i = 0; i < SHRINK_SEGMENTS && is_sparse(c); i++)
+        oldest_drop(c, KEEP_ALL);
+    if (c->count < c->mask / 32 && c->mask >= 8 * SLOTS_MIN - 1)
+        index_resize(c, (c->mask + 1) / 8);
+    if (before > bytes_of(c))
+        atomic_fetch_sub(&c->budget->bytes, before - bytes_of(c));
 }
 
 bool row_cache_has_room(const struct row_cache *c)

@@ -95,6 +95,10 @@ void row_cache_clear(struct row_cache *c);
  * share. Cheap. */
 void row_cache_share(struct row_cache *c);
 
+/* Frees some memory if three quarters of it hold removed records. Loses no
+ * record. Takes a few milliseconds at most; cheap if there is nothing to do. */
+void row_cache_shrink(struct row_cache *c);
+
 /* Is there room for a segment more at least, without anything having to go here
  * or in other caches? */
 bool row_cache_has_room(const struct row_cache *c);

@@ -410,3 +410,20 @@ void store_stats(struct store *s, struct store_stats *out)
     if (partial) /* entries, until the keys are counted */
         out->keys_estimate += store_property(s, "rocksdb.estimate-num-keys");
 }
+
+bool store_usage(struct store *s, struct store_usage *out)
+{
+    bool counted;
+
+    pthread_mutex_lock(&s->lock);
+    counted = !s->estimate.partial;
+    *out = (struct store_usage){
+        .keys = key_estimate_keys(&s->estimate),
+        .bytes = atomic_load(&s->load.file_bytes) +
+                 atomic_load(&s->active_bytes) +
+                 atomic_load(&s->flushing_bytes),
+        .written_bytes = s->written_bytes,
+        .deleted_pages = s->reclaim.deleted_pages};
+    pthread_mutex_unlock(&s->lock);
+    return counted;
+}

@@ -82,6 +82,27 @@ static void size_caches(struct store_env *e)
         rocksdb_cache_set_capacity(e->cache, want);
 }
 
+/* After the files have shrunk to half, most cached blocks are of deleted
+ * tables. Evicts the least recently used, down to what the files could fill. */
+static void evict_dead_blocks(struct store_env *e)
+{
+    const uint64_t files = atomic_load(&e->load.file_bytes);
+    const uint64_t keep = files * CACHE_BYTES_PER_FILE_BYTE;
+    uint64_t size, used;
+
+    e->load.peak_bytes = MAX_OF(e->load.peak_bytes, files);
+    if (files >= e->load.peak_bytes / 2)
+        return;
+    size = rocksdb_cache_get_capacity(e->cache);
+    used = rocksdb_cache_get_usage(e->cache);
+    if (used > keep + SHRINK_BYTES) {
+        rocksdb_cache_set_capacity(e->cache, used - SHRINK_BYTES);
+        rocksdb_cache_set_capacity(e->cache, size);
+    }
+    if (rocksdb_cache_get_usage(e->cache) >= used) /* done, or all pinned */
+        e->load.peak_bytes = files;
+}
+
 static unsigned node_pressure(struct store_env *e)
 {
     struct env_load *load = &e->load;
@@ -119,5 +140,6 @@ void store_env_lend(struct store_env *e, uint64_t *borrowed, uint64_t bytes)
 unsigned store_env_tick(struct store_env *e)
 {
     size_caches(e);
+    evict_dead_blocks(e);
     return node_pressure(e);
 }

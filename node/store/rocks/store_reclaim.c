@@ -13,7 +13,8 @@
  * This covers every kind of record, needs no pause in the deletes, and works
  * after a restart.
  *
- * Trimmed history, when the owner asks for it (store_reclaim_trimmed()).
+ * The owner, for trimmed history (store_reclaim_trimmed()), or when the store
+ * has shrunk and is quiet (store_reclaim_now()).
  *
  * Any compaction keeps the deleted records that an older view still needs, and
  * RocksDB does not revisit them later. So this module waits for such views, and
@@ -21,7 +22,7 @@
  *
  * Deletes from before the store was opened are known only from the files that
  * contain tombstones. Their ranges usually span the whole store, so they are
- * compacted only once, and only when space is scarce. */
+ * compacted only once, when space is scarce or the owner asks for all. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -50,6 +51,7 @@ enum {
     WHOLE_FLUSHES = 8,   /* this and the next two: see struct compaction_plan */
     KEY_BYTES = 16 << 10,
     LEAST_BYTES = 1 << 20,
+    RANGE_PAGES_MAX = 4096, /* a longer range may extend past its tree */
 };
 
 /* The record kinds to reclaim: BULK_KINDS kinds of data, then the indexes.
@@ -81,8 +83,22 @@ static bool widen(struct store_reclaim *r, struct slice begin, struct slice end)
     return true;
 }
 
+/* Returns the number of pages in a deleted range, or 0 if it is unknown. */
+static uint32_t pages_in(struct slice begin, struct slice end)
+{
+    const size_t tree = LAYOUT_PAGE_KEY_BYTES - 4;
+    uint32_t pages;
+
+    if (!layout_is_page_key(begin) || !layout_is_page_key(end) ||
+        memcmp(begin.data, end.data, tree) != 0)
+        return 0;
+    pages = get_be32(end.data + tree) - get_be32(begin.data + tree);
+    return pages ? MIN_OF(pages, (uint32_t)RANGE_PAGES_MAX) : 1;
+}
+
 void store_reclaim_note(struct store *s, struct slice begin, struct slice end)
 {
+    s->reclaim.deleted_pages += pages_in(begin, end);
     if (begin.size && begin.data[0] == LAYOUT_HISTORY)
         s->reclaim.trim_flush = s->tables_frozen + 1;
     else if (begin.size && widen(&s->reclaim, begin, end))
@@ -112,6 +128,19 @@ void store_reclaim_trimmed(struct store *s, struct slice begin,
     }
     if (!r->taken_ms && !atomic_load(&r->works))
         (void)key_ranges_add(&r->trimmed, begin, end, bytes);
+}
+
+void store_reclaim_now(struct store *s, bool all)
+{
+    struct store_reclaim *r = &s->reclaim;
+
+    r->hurried = true;
+    r->all |= all;
+    pthread_mutex_lock(&s->lock);
+    /* Keys that were removed without a tombstone still take memory there. */
+    if (atomic_load(&s->active_bytes))
+        r->flush = s->tables_frozen + 1;
+    pthread_mutex_unlock(&s->lock);
 }
 
 void store_reclaim_scanned(struct store *s, struct slice low, struct slice high,
@@ -439,10 +468,17 @@ static bool take(struct store *s, uint64_t now)
     }
     if (!r->began_ms || now >= r->began_ms + s->env->options.reclaim_after_ms)
         take_scanned(s, &r->working.scanned);
-    if (deletes_are_due(s, now))
+    if (r->all) {
+        static const uint8_t bounds[] = {0, LAYOUT_HISTORY};
+        (void)key_ranges_add(&r->working.scanned, slice_of(bounds, 1),
+                             slice_of(bounds + 1, 1), UINT32_MAX);
+        r->earlier = false;
+    }
+    if (r->hurried || deletes_are_due(s, now))
         take_deleted(r);
     else if (!r->working.scanned.n)
         return false;
+    r->hurried = r->all = false;
     r->taken_ms = now;
     r->taken = r->flush;
     r->sequence = 0;

@@ -432,6 +432,43 @@ TEST(a_slow_watch_is_cut_off_with_bounded_memory)
     stop();
 }
 
+/* Breaks if trimming an idle group's history ends a running watch, or the four
+ * minutes in which a watch for previous values can resume. */
+TEST(the_history_is_trimmed_only_when_no_watch_needs_it)
+{
+    struct cluster_options o = trial_three();
+    struct sim_node *leader;
+    struct watched *d;
+    struct shard *s;
+
+    start(&o, 2);
+    trial_run(&t, 5000); /* leadership has settled */
+    watchers[1].previous = true;
+    trial_wait(&t, 3000, all_known, NULL, "watches to begin");
+    leader = trial_elect(&t, 1);
+    s = loop_of(leader, 1)->shard;
+    d = leader_replica()->watched;
+    s->o.recent_bytes_max = 8 << 20;
+    watchers[0].slow = 5000;
+    trial_run(&t, 400);
+    for (unsigned i = 0; i < 150; i++) { /* 3 MB with the previous values */
+        set_large(leader, 10000);
+        trial_run(&t, 10);
+    }
+    assert_false(watches_trim(s, 1, d->listed_until));
+    watchers[0].slow = 0;
+    trial_wait(&t, 10000, all_told, NULL, "all to be told");
+    assert_false(watches_trim(s, 1, d->listed_until - 1));
+    assert_true(d->recent.bytes > 2 << 20);
+    assert_true(watches_trim(s, 1, d->listed_until));
+    assert_int_equal(d->recent.bytes, RECENT_BYTES_MIN);
+    set_large(leader, 10);
+    trial_run(&t, 1000);
+    assert_int_equal(watchers[0].told, 151);
+    assert_int_equal(watchers[0].ends + watchers[1].ends, 0);
+    stop();
+}
+
 /* Broken: who asks what was before is not told, or is told something else; one
  * who does not ask pays for it. */
 TEST(what_was_before_is_told_to_who_asks)

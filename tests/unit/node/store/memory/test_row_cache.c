@@ -379,6 +379,34 @@ static void each_key_is_expected_in_its_own_cache(void **state UNUSED)
     row_cache_free(empty);
 }
 
+/* Breaks if deletes free no memory, or the remaining rows go with them. */
+static void shrinking_frees_only_removed_rows(void **state)
+{
+    enum { MANY = 100000, EVERY = 100 };
+    struct row_budget budget = {.bytes_max = 64 * MIB};
+    struct row_cache *c = row_cache_new(&budget, 1);
+    uint64_t full;
+    char k[32];
+
+    (void)state;
+    for (unsigned i = 0; i < MANY; i++)
+        put(c, i, i + i / EVERY);
+    full = atomic_load(&budget.bytes);
+    row_cache_shrink(c);
+    assert_int_equal(atomic_load(&budget.bytes), full);
+    for (unsigned i = MANY / 25; i < MANY; i++)
+        if (i % EVERY)
+            row_cache_remove(c, key_of(k, i));
+    for (unsigned i = 0; i < 10; i++)
+        row_cache_shrink(c);
+    assert_true(atomic_load(&budget.bytes) < full / 4);
+    for (unsigned i = 0; i < MANY; i++)
+        assert_int_equal(has(c, i, i + i / EVERY),
+                         i < MANY / 25 || i % EVERY == 0);
+    row_cache_free(c);
+    assert_int_equal(atomic_load(&budget.bytes), 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -393,6 +421,7 @@ int main(void)
         cmocka_unit_test(a_row_follows_writes_while_it_is_read),
         cmocka_unit_test(a_pinned_value_is_not_written_over),
         cmocka_unit_test(a_hollow_cache_does_not_grow),
+        cmocka_unit_test(shrinking_frees_only_removed_rows),
         cmocka_unit_test(there_is_room_only_while_nothing_has_to_go),
     };
 

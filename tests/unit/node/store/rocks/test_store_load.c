@@ -127,3 +127,42 @@ TEST(lent_memory_leaves_the_row_caches)
     assert_int_equal(f.env->rows.bytes_max + f.env->filter_bytes, 6 * MIB);
     fixture_release(&f);
 }
+
+static uint64_t cached_with(uint64_t file_mib)
+{
+    f.env->load.file_bytes = file_mib * MIB;
+    for (unsigned tick = 0; tick < 10; tick++)
+        store_env_tick(f.env);
+    assert_int_equal(rocksdb_cache_get_capacity(f.env->cache), 64 * MIB);
+    return rocksdb_cache_get_usage(f.env->cache);
+}
+
+/* Breaks if an emptied node keeps dead blocks, or a quiet one loses any. */
+TEST(blocks_are_evicted_only_when_the_files_shrink)
+{
+    uint64_t warm;
+
+    fixture_init(&f, &(struct store_env_options){.row_cache_bytes = 1});
+    fixture_open(&f);
+    for (unsigned pass = 0; pass < 2; pass++) {
+        for (unsigned i = 0; i < 200; i++) {
+            static char value[100000];
+            struct store_value v;
+            char key[16];
+            (void)snprintf(key, sizeof key, "d%04u", i);
+            memset(value, 'v', sizeof value - 1);
+            if (!pass)
+                put(f.store, key, value);
+            assert_int_equal(
+                store_get(f.store, NULL, slice_str(key), STORE_ANY, &v),
+                STATUS_OK);
+            store_value_release(&v);
+        }
+        assert_int_equal(store_flush_wait(f.store), STATUS_OK);
+    }
+    warm = cached_with(3);
+    assert_true(warm > 18 * MIB);
+    assert_int_equal(cached_with(2), warm);
+    assert_true(cached_with(0) <= 4 * MIB);
+    fixture_release(&f);
+}

@@ -375,3 +375,74 @@ TEST(a_restart_compacts_nothing_where_no_key_went)
     assert_false(f.store->reclaim.thread_made);
     fixture_release(&f);
 }
+
+/* Asks for a compaction during a long pause, and waits for it. */
+static void reclaim_now(struct store *s, bool all)
+{
+    atomic_store(&s->reclaim.took_ms, 3600000);
+    atomic_store(&s->reclaim.ended_ms, store_now_ms());
+    assert_false(store_reclaim_look(s));
+    assert_false(atomic_load(&s->reclaim.works));
+    store_reclaim_now(s, all);
+    while (store_reclaim_look(s))
+        flush(s);
+    while (atomic_load(&s->reclaim.works))
+        sched_yield();
+}
+
+/* Breaks if an idle store keeps deleted records: after point or range deletes,
+ * before or after a restart. */
+TEST(an_idle_store_does_not_wait_for_the_pause)
+{
+    for (unsigned i = 0; i < 4; i++) {
+        const bool restarts = i / 2;
+        struct fixture f;
+        uint64_t before;
+        fixture_init(&f, &soon);
+        fixture_open(&f);
+        put_many(f.store, "dkey0.", RECORDS);
+        put(f.store, "dkey1", "stays");
+        flush(f.store);
+        before = bytes_on_disk(f.store);
+        (i % 2 ? delete_singly : delete_as_range)(f.store);
+        if (restarts) {
+            flush(f.store);
+            fixture_reopen(&f);
+        }
+        reclaim_now(f.store, restarts);
+        assert_true(bytes_on_disk(f.store) < before / 10);
+        expect(f.store, NULL, "dkey1", "stays");
+        assert_false(store_reclaim_look(f.store));
+        assert_false(atomic_load(&f.store->reclaim.works));
+        fixture_release(&f);
+    }
+}
+
+/* Such keys leave no tombstone, so nothing else would ask for a flush. */
+TEST(an_idle_store_frees_keys_that_never_reached_a_file)
+{
+    uint8_t first[LAYOUT_PAGE_KEY_BYTES], end[LAYOUT_PAGE_KEY_BYTES];
+    struct write_set w = {0};
+    struct store_usage u;
+    struct fixture f;
+
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    put_many(f.store, "dkey0.", RECORDS);
+    assert_true(store_usage(f.store, &u));
+    assert_int_equal(u.keys, RECORDS);
+    delete_singly(f.store);
+    assert_true(store_usage(f.store, &u));
+    assert_int_equal(u.keys, 0);
+    assert_true(MIN_OF(u.bytes, u.written_bytes) > (uint64_t)RECORDS * 1000);
+    reclaim_now(f.store, false);
+    write_set_delete(&w, layout_page_key(first, 0, 1, 5));
+    write_set_delete_range(&w, layout_page_key(first, 0, 1, 10),
+                           layout_page_key(end, 0, 1, 310));
+    assert_int_equal(store_apply(f.store, &w), STATUS_OK);
+    write_set_release(&w);
+    assert_true(store_usage(f.store, &u));
+    assert_true(u.bytes < (uint64_t)RECORDS * 50);
+    assert_int_equal(u.deleted_pages, 301);
+    fixture_release(&f);
+}
