@@ -6,7 +6,8 @@
  *
  * Deletes, to free space (deleted_keys.h). Work starts a while after the last
  * delete. A pause follows that is many times as long as the work took, so a
- * trickle of deletes costs little. A mass delete ends the pause.
+ * trickle of deletes costs little. In a store without other load, it lasts an
+ * hour. A mass delete ends the pause.
  *
  * Scans, which report the tombstones that they step over (skipping_iter.h). A
  * range is compacted once it has cost them enough: see tombstone_threshold().
@@ -37,6 +38,7 @@ enum {
     SCARCE_TIMES = 5,
     REST_MS_MIN = 60000,
     SCARCE_MS_MIN = 1000,
+    TRICKLE_MS = 3600000, /* the pause while is_trickle() */
     /* Compaction normally waits until deletes have paused for reclaim_after_ms.
      * After this many times that long, it starts anyway. */
     LONG_TIMES = 30,
@@ -331,6 +333,7 @@ static bool has_deletes(const struct deleted_keys *by_kind, uint64_t count)
 
 static void *thread_main(void *arg)
 {
+    static const uint8_t bodies[] = {LARGE_VALUES_KIND, LARGE_VALUES_KIND + 1};
     struct store *s = arg;
     struct store_reclaim *r = &s->reclaim;
     atomic_bool *busy = &s->env->reclaim_busy;
@@ -349,6 +352,9 @@ static void *thread_main(void *arg)
         atomic_store(&r->took_ms, store_now_ms() - began);
         atomic_store(&r->ended_ms, store_now_ms());
     }
+    atomic_store(&r->ended_flush, atomic_load(&s->tables_flushed));
+    atomic_store(&r->body_bytes, store_file_bytes(s, slice_of(bodies, 1),
+                                                  slice_of(bodies + 1, 1)));
     release_working(r);
     pthread_mutex_lock(&s->lock);
     key_ranges_release(&r->scanned); /* drop the now stale tombstone counts */
@@ -419,6 +425,23 @@ static void begin(struct store *s)
         atomic_store(&r->works, false); /* the next delete triggers a retry */
 }
 
+/* Returns true if nothing was flushed since the last compaction, and the
+ * pending deletes cannot free half of what another one would rewrite. */
+static bool is_trickle(struct store *s)
+{
+    const struct store_reclaim *r = &s->reclaim;
+    const uint64_t files = atomic_load(&s->load.file_bytes);
+    uint64_t freed = atomic_load(&r->body_bytes);
+
+    for (unsigned i = 0; i < BULK_KINDS; i++) {
+        if (r->deleted[i].ranges.size)
+            return false;
+        freed += r->deleted[i].span.weight * LARGE_VALUES_BYTES;
+    }
+    return atomic_load(&r->ended_flush) == atomic_load(&s->tables_flushed) &&
+           2 * freed < MIN_OF(files, (uint64_t)STORE_COMPACT_BYTES_MAX);
+}
+
 static bool is_pausing(struct store *s, uint64_t now)
 {
     struct store_reclaim *r = &s->reclaim;
@@ -427,6 +450,8 @@ static bool is_pausing(struct store *s, uint64_t now)
     uint64_t least = scarce ? SCARCE_MS_MIN : REST_MS_MIN;
     uint64_t ended = atomic_load(&r->ended_ms);
 
+    if (!scarce && is_trickle(s))
+        least = TRICKLE_MS;
     return ended &&
            now < ended + MAX_OF(times * atomic_load(&r->took_ms), least);
 }

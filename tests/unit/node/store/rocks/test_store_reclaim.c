@@ -446,3 +446,25 @@ TEST(an_idle_store_frees_keys_that_never_reached_a_file)
     assert_int_equal(u.deleted_pages, 301);
     fixture_release(&f);
 }
+
+/* Breaks if a few expiring keys have a quiet store rewritten every minute. */
+TEST(a_trickle_of_deletes_waits_longer_than_many)
+{
+    struct store_reclaim *r;
+    struct fixture f;
+
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    r = &f.store->reclaim;
+    put_many(f.store, "dkey0.", RECORDS);
+    reclaim_now(f.store, false);
+    del(f.store, "dkey0.0007");
+    usleep(5000);
+    atomic_store(&r->took_ms, 1);
+    atomic_store(&r->ended_ms, store_now_ms() - 61000);
+    assert_false(store_reclaim_look(f.store));
+    delete_singly(f.store);
+    usleep(5000);
+    assert_true(store_reclaim_look(f.store));
+    fixture_release(&f);
+}
