@@ -38,6 +38,12 @@ static struct slice rest_of(struct reader *r)
     return reader_bytes(r, reader_left(r));
 }
 
+static void sized(struct slice bytes, struct buf *out)
+{
+    buf_u32(out, (uint32_t)bytes.size);
+    buf_append(out, bytes.data, bytes.size);
+}
+
 /* ---- routing ---- */
 
 uint16_t round_slot(uint32_t keyspace)
@@ -92,6 +98,29 @@ void lock_item_encode(const struct lock_item *item, struct buf *out)
     buf_append(out, item->name.data, item->name.size);
 }
 
+void lock_list_encode(const struct lock_list *list, struct buf *name)
+{
+    buf_u8(name, (uint8_t)list->kind);
+    buf_u32(name, list->group);
+    sized(list->prefix, name);
+    if (list->kind == LOCK_MATCHES)
+        sized(list->pattern, name);
+    buf_append(name, list->from.data, list->from.size);
+}
+
+struct lock_list lock_list_of(struct slice name)
+{
+    struct reader r = reader_of(name);
+    struct lock_list list = {.kind = reader_u8(&r)};
+
+    list.group = reader_u32(&r);
+    list.prefix = reader_bytes(&r, reader_u32(&r));
+    if (list.kind == LOCK_MATCHES)
+        list.pattern = reader_bytes(&r, reader_u32(&r));
+    list.from = rest_of(&r);
+    return r.failed ? (struct lock_list){0} : list;
+}
+
 static bool name_fits(struct slice name)
 {
     struct reader r = reader_of(name);
@@ -110,8 +139,8 @@ static bool name_fits(struct slice name)
                name.data[1 + TOKEN_BYTES] == DATA;
     case LOCK_LIST:
     case LOCK_HINTS:
-        (void)reader_u32(&r);
-        name = reader_bytes(&r, reader_u32(&r));
+    case LOCK_MATCHES:
+        name = lock_list_of(name).prefix;
         return name.size >= PREFIX_BYTES && name.data[0] == DATA;
     default:
         return false;
@@ -282,12 +311,6 @@ enum status commit_check(const struct operation *o, const char **why)
             st = STATUS_BAD_MESSAGE;
     }
     return st;
-}
-
-static void sized(struct slice bytes, struct buf *out)
-{
-    buf_u32(out, (uint32_t)bytes.size);
-    buf_append(out, bytes.data, bytes.size);
 }
 
 void decision_encode(const struct decision *d, struct buf *out)

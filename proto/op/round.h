@@ -125,12 +125,26 @@ enum lock_name {
      * size | data key | lock_record}, of the keys in locked slots. */
     LOCK_LIST = 'L',
     LOCK_HINTS = 'H', /* level 7: like LOCK_LIST, with unlocked slots */
+    /* Level 9: like LOCK_LIST, with u32 size | a pattern (glob.h) after the
+     * prefix. The participant may omit the keys that do not match it. */
+    LOCK_MATCHES = 'M',
 };
 
 static inline bool lock_name_is_list(struct slice name)
 {
-    return name.data[0] == LOCK_LIST || name.data[0] == LOCK_HINTS;
+    return name.data[0] == LOCK_LIST || name.data[0] == LOCK_HINTS ||
+           name.data[0] == LOCK_MATCHES;
 }
+
+struct lock_list {
+    enum lock_name kind;
+    uint32_t group;
+    struct slice prefix, pattern, from;
+};
+
+void lock_list_encode(const struct lock_list *list, struct buf *name);
+/* The result borrows from `name`. If that is malformed, its prefix is empty. */
+struct lock_list lock_list_of(struct slice name);
 
 enum lock_mode {
     LOCK_NAMED, /* lock the slots of the named keys */

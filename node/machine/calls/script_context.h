@@ -114,6 +114,7 @@ struct script_context {
     bool guessed;
     bool counts_all;         /* DBSIZE or RANDOMKEY is walking all slots */
     bool lists;              /* the script has listed keys */
+    struct slice pattern;    /* of the walk; empty if its prefix is enough */
     struct script_scan *scan; /* the SCAN that has more pages, or NULL */
     uint64_t expired_ms;     /* latest deadline of a key omitted as expired */
     struct buf *messages;    /* to publish; see struct script_task */

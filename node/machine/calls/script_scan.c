@@ -241,6 +241,9 @@ static const char *find(struct listing *x)
                       "1 to 15, or a pattern with a hash tag before its first "
                       "wildcard";
     } else if (prefix.size <= KEY_BYTES_MAX) {
+        bool all = x->pattern.size == prefix.size + 1 &&
+                   x->pattern.data[prefix.size] == '*';
+        c->pattern = all ? slice_str("") : x->pattern;
         c->lists = true;
         c->counts_all =
             x->samples && !slot_is_decided(c->keyspace, buf_slice(&prefix));

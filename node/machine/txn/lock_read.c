@@ -1,6 +1,7 @@
 /* lock_read.c - see lock_read.h. */
 #include "node/machine/txn/lock_read.h"
 
+#include "proto/base/glob.h"
 #include "proto/op/round.h"
 #include "proto/slot.h"
 
@@ -8,6 +9,7 @@ enum {
     LOOP_ITEMS_BYTES = 16 << 10,
     LOOP_BYTES = 256 << 10,
     LIST_KEYS = 65536, /* keys visited per reply */
+    MATCH_STEPS = 8,   /* per byte of a key and of the pattern */
 };
 
 struct reading {
@@ -40,8 +42,18 @@ struct listing {
     struct reading *x;
     struct buf keys; /* u32 size | key */
     size_t bytes;
-    bool hints;
+    struct lock_list asked;
 };
+
+/* Returns false if `key` does not match. A costly match is left to the script,
+ * which has a time limit. */
+static bool may_match(const struct lock_list *list, struct slice key)
+{
+    int64_t steps = MATCH_STEPS * (int64_t)(key.size + list->pattern.size);
+
+    return list->kind != LOCK_MATCHES ||
+           glob_go_on(&(struct glob){0}, list->pattern, key, &steps) != GLOB_NO;
+}
 
 /* Adds a key to the listing if the transaction may read it. The key that ends a
  * full reply is always added, because the next request resumes there. */
@@ -54,7 +66,8 @@ static bool list_key(void *arg, struct slice key, struct slice record)
 
     (void)record;
     x->more = ++x->visited >= LIST_KEYS || list->bytes >= LOCK_REPLY_BYTES / 2;
-    if (list->hints || may_read(x, user) || x->more) {
+    if (x->more || list->asked.kind == LOCK_HINTS ||
+        (may_match(&list->asked, user) && may_read(x, user))) {
         buf_u32(&list->keys, (uint32_t)key.size);
         buf_append(&list->keys, key.data, key.size);
         list->bytes += key.size + x->want;
@@ -66,11 +79,10 @@ static enum status list(struct reading *x, struct slice name,
                         scratch_host_read *read, scratch_host_walk *walk,
                         void *arg)
 {
-    struct reader r = reader_of(slice_of(name.data + 5, name.size - 5));
-    struct slice prefix = reader_bytes(&r, reader_u32(&r));
-    struct slice from = reader_bytes(&r, reader_left(&r)), record;
-    struct listing found = {.x = x, .hints = name.data[0] == LOCK_HINTS};
+    struct listing found = {.x = x, .asked = lock_list_of(name)};
+    struct slice prefix = found.asked.prefix, from = found.asked.from, record;
     struct buf end = {0}, bytes = {0};
+    struct reader r;
     enum status st;
     size_t size;
 

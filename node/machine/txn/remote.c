@@ -32,6 +32,10 @@ enum {
     /* Bytes to fetch of a record that may not be needed. */
     GUESS_BYTES = 128 << 10,
     DOUBLINGS_MAX = 10,
+    /* Each pattern costs the participants a walk, so further listings share one
+     * without a pattern. */
+    PATTERNS_MAX = 4,
+    PATTERN_BYTES_MAX = 256,
 };
 
 struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max)
@@ -343,21 +347,16 @@ bool remote_group_of(struct remote *t, struct slice key, unsigned *number)
 
 /* ---- lists ---- */
 
-static struct slice list_name(struct remote *t, uint8_t kind, uint32_t group,
-                              struct slice prefix, struct slice from)
+static struct slice list_name(struct remote *t, struct lock_list list)
 {
     buf_clear(&t->name);
-    buf_u8(&t->name, kind);
-    buf_u32(&t->name, group);
-    buf_u32(&t->name, (uint32_t)prefix.size);
-    buf_append(&t->name, prefix.data, prefix.size);
-    buf_append(&t->name, from.data, from.size);
+    lock_list_encode(&list, &t->name);
     return buf_slice(&t->name);
 }
 
 static struct slice prefix_of(const struct remote_row *list)
 {
-    return slice_of(list->name.data + 9, get_u32(list->name.data + 5));
+    return lock_list_of(list->name).prefix;
 }
 
 static struct slice user_part(struct slice key)
@@ -390,15 +389,30 @@ static bool is_cut_off(const struct remote_row *list)
     return list->list.keys_max && list->list.keys > list->list.keys_max;
 }
 
-enum status remote_walk(struct remote *t, struct slice prefix,
-                        uint32_t keys_max, scratch_host_record *visit,
-                        void *arg)
+/* Finds or adds the row of a whole listing. Its name has `keys_max` in place of
+ * the group, so that listings with different limits are cached separately. Only
+ * the names of the listing's per-group parts are sent. */
+static struct remote_row *find_list(struct remote *t, struct slice prefix,
+                                    struct slice pattern, uint32_t keys_max)
 {
-    /* Put `keys_max` in the row's name, so that listings with different limits
-     * are cached separately. This name stays local; only the names of the
-     * listing's per-group parts are sent. */
-    struct remote_row *list =
-        find(t, list_name(t, LOCK_LIST, keys_max, prefix, slice_str("")), true);
+    struct lock_list list = {LOCK_MATCHES, keys_max, prefix, pattern};
+    struct remote_row *row = find(t, list_name(t, list), false);
+
+    if (row)
+        return row;
+    if (pattern.size && pattern.size <= PATTERN_BYTES_MAX &&
+        t->patterns < PATTERNS_MAX)
+        t->patterns++;
+    else
+        list.kind = LOCK_LIST;
+    return find(t, list_name(t, list), true);
+}
+
+enum status remote_walk(struct remote *t, struct slice prefix,
+                        struct slice pattern, uint32_t keys_max,
+                        scratch_host_record *visit, void *arg)
+{
+    struct remote_row *list = find_list(t, prefix, pattern, keys_max);
     enum status st = list ? check_list(t, list) : STATUS_INCOMPLETE;
 
     t->reads++;
@@ -462,9 +476,10 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
     if (!slot_is_decided(t->keyspace, user_part(prefix)))
         bytes /= groups;
     t->reads_ahead++;
-    list = row_new(t, &t->memory,
-                   list_name(t, hints ? LOCK_HINTS : LOCK_LIST, 0, prefix,
-                             slice_str("")));
+    list = row_new(
+        t, &t->memory,
+        list_name(t, (struct lock_list){.kind = hints ? LOCK_HINTS : LOCK_LIST,
+                                        .prefix = prefix}));
     if (list)
         list->list.left = (uint32_t)bytes;
     remote_want_row(t, list, USUAL_BYTES);
@@ -475,11 +490,12 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
 static void want_part(struct remote *t, struct remote_row *whole,
                       unsigned number, struct slice from, uint32_t left)
 {
-    struct remote_row *part =
-        row_new(t, &t->memory,
-                list_name(t, whole->name.data[0], t->groups[number].id,
-                          prefix_of(whole), from));
+    struct lock_list list = lock_list_of(whole->name);
+    struct remote_row *part;
 
+    list.group = t->groups[number].id;
+    list.from = from;
+    part = row_new(t, &t->memory, list_name(t, list));
     if (!part)
         return;
     part->group = (uint16_t)number;

@@ -82,9 +82,10 @@ bool remote_lacks(struct remote *t, struct slice key);
 
 /* Like scratch_host_walk, for the data keys with `prefix`, in any order. Fails
  * like remote_read(), or with TOO_LARGE beyond `keys_max` keys (0: no
- * limit). */
+ * limit). It may omit user keys that do not match `pattern`, unless that is
+ * empty. */
 MUST_CHECK enum status remote_walk(struct remote *t, struct slice prefix,
-                                   uint32_t keys_max,
+                                   struct slice pattern, uint32_t keys_max,
                                    scratch_host_record *visit, void *arg);
 
 /* Gets the participant from which a user key was fetched, or returns false. */

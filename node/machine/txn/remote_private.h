@@ -74,6 +74,7 @@ struct remote {
     bool predicted;     /* this run has guessed a command's reply */
     size_t speculated;  /* bytes of large records requested after the guess */
     uint32_t reads_ahead;
+    uint32_t patterns;  /* key listings with a pattern */
     /* Bytes read again after the first COSTLY_PASSES runs. */
     uint64_t reread;
     /* The first key missed in each of the last two runs of the transactions. */

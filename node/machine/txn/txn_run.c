@@ -58,9 +58,10 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
     struct pass *x = arg;
-    enum status st = remote_walk(x->r->remote, lower,
-                                 x->context.counts_all ? COUNTED_KEYS_MAX : 0,
-                                 visit, visit_arg);
+    bool filters = !x->r->level || x->r->level >= LEVEL_OF_KEY_PATTERNS;
+    enum status st = remote_walk(
+        x->r->remote, lower, filters ? x->context.pattern : slice_str(""),
+        x->context.counts_all ? COUNTED_KEYS_MAX : 0, visit, visit_arg);
 
     (void)upper;
     if (st == STATUS_TOO_LARGE)

@@ -151,6 +151,54 @@ ROUNDS_TEST(a_list_has_each_key_once)
     assert_int_equal(keys_matching("?"), 2);
 }
 
+static bool count_key(void *n, struct slice key UNUSED,
+                      struct slice record UNUSED)
+{
+    return ++*(unsigned *)n;
+}
+
+/* Returns how many keys the round has after it has listed `pattern`. */
+static unsigned keys_fetched(const char *pattern)
+{
+    unsigned n = 0;
+
+    while (remote_walk(w.run.remote, KEY(""), slice_str(pattern), 0, count_key,
+                       &n) == STATUS_INCOMPLETE)
+        fetch_wanted_rows();
+    return n;
+}
+
+/* Would break: KEYS ships the whole database while all slots are locked, or a
+ * loop over patterns walks it for each. */
+ROUNDS_TEST(a_list_fetches_only_matches)
+{
+    unsigned group;
+
+    across("mset a:x 1 b:x 1 c:x 1 a:y 1 b:y 1 other 1");
+    assert_int_equal(keys_matching("*:x"), 3);
+    assert_false(remote_group_of(w.run.remote, slice_str("a:y"), &group));
+    assert_int_equal(keys_fetched("*:x"), 3);
+    assert_int_equal(keys_fetched("*:y"), 5);
+    assert_int_equal(keys_fetched("*:1"), 5);
+    assert_int_equal(keys_fetched("*:2"), 5);
+    assert_int_equal(keys_fetched("*:3"), 6);
+    w.run.level = LEVEL_OF_KEY_PATTERNS - 1;
+    assert_int_equal(keys_matching("*:x"), 3);
+    assert_true(remote_group_of(w.run.remote, slice_str("a:y"), &group));
+}
+
+ROUNDS_TEST(a_pattern_spans_replies_and_costly_keys)
+{
+    static char key[20000];
+
+    for (unsigned i = 0; i < 140; i++) {
+        snprintf(key, sizeof key, "{a}%019000u", i);
+        set(key, "v");
+    }
+    assert_int_equal(keys_matching("*[02468]"), 70);
+    assert_int_equal(keys_matching("*00000000000000000000007"), 1);
+}
+
 /* Would break: KEYS misses the keys of a slot that is moving. */
 ROUNDS_TEST(a_list_needs_all_slots)
 {
@@ -169,8 +217,9 @@ ROUNDS_TEST(a_list_ends_when_the_round_gives_up)
     set("a", "1");
     add_script("keys", "*");
     round_begin();
-    assert_int_equal(remote_walk(w.run.remote, KEY(""), 0, NULL, NULL),
-                     STATUS_INCOMPLETE);
+    assert_int_equal(
+        remote_walk(w.run.remote, KEY(""), slice_str(""), 0, NULL, NULL),
+        STATUS_INCOMPLETE);
     remote_give_up(w.run.remote);
     fetch_wanted_rows();
     assert_true(remote_is_full(w.run.remote));
