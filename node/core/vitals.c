@@ -51,6 +51,12 @@ static uint64_t age_of(const struct shard *s, const struct lock *k)
     return k->seen.ms ? instant_since(s->now, k->seen).ms : 0;
 }
 
+/* Both lanes number their rounds from one counter. */
+static uint64_t number_of(const struct lock *k)
+{
+    return k->round.number & ~ROUND_SLOW_LANE;
+}
+
 /* Adds the slot locks of the leader `r` to `sum`. Followers are not counted, as
  * they may just lack the entry that released a lock. */
 static void add_locks(const struct shard *s, const struct replica *r,
@@ -72,7 +78,7 @@ static void add_locks(const struct shard *s, const struct replica *r,
         *oldest = (struct lock_vitals){
             .group = r->group,
             .coordinator = s->map->owner[round_slot(k->keyspace)],
-            .slots = slots, .round = k->round.number, .age_ms = age_of(s, k)};
+            .slots = slots, .round = number_of(k), .age_ms = age_of(s, k)};
         space = map_keyspace_find(s->map, k->keyspace);
         snprintf(oldest->keyspace, sizeof oldest->keyspace, "%s",
                  space ? space->name : "?");
@@ -102,7 +108,7 @@ void vitals_list_locks(const struct shard *s, struct buf *all)
                 k->round.number ? place_for(all, age_of(s, k)) : NULL;
             if (to)
                 *to = (struct lock_status){r->group, k->keyspace,
-                                           k->round.number, age_of(s, k),
+                                           number_of(k), age_of(s, k),
                                            k->slots};
         }
     }

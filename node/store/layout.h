@@ -17,7 +17,7 @@
  *   'h'                            until when changes are listed with what was
  *                                  before (at most one)
  *   'k' keyspace:u32be             a keyspace's limits and what it holds here
- *   'l' keyspace:u32be             the slots that a transaction has locked
+ *   'l' keyspace:u32be [lane:u8]   the slots that a transaction has locked
  *                                  (node/machine/state/locks.h)
  *   'n'                            the number of the group's last tree
  *   'o' keyspace:u32be rank:u64be userkey

@@ -209,6 +209,8 @@
     X(PEEK_KEPT, "a peeked record is not replaced once it is locked")          \
     X(PEEK_PAGE_UNLOCKED, "a page is kept although its key is not locked")     \
     X(PEEK_TORN, "a pass reads pages of two versions of a tree")               \
+    X(LANES_SHARE_SLOTS, "a round locks a slot that the other lane holds")     \
+    X(LANES_SHARE_DECISION, "a round overwrites the other lane's decision")    \
     /* who waits for elements */                                               \
     X(WOKEN_TOO_EARLY, "one is woken for what is kept for another")            \
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \

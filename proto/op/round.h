@@ -5,6 +5,10 @@
  * ROUNDS, by two-phase commit. A group whose keys a round uses is one of its
  * PARTICIPANTS. docs/internals/transactions.md describes the protocol.
  *
+ * From level 9 on, a keyspace has two LANES, each with one round at a time. A
+ * round's number names its lane. "Another round" below is one of the same lane.
+ * No round gets a slot that the other lane holds.
+ *
  * Between nodes; `argument` is the participant's group:
  *
  *   LOCK     round | u8 mode | n times {u32 want | u32 size | name}
@@ -73,9 +77,14 @@ enum {
     GROUP_SKEW_MAX_MS = 10000,
 };
 
+enum txn_lane { TXN_LANE_QUICK, TXN_LANE_SLOW, TXN_LANES };
+
+/* Set in the numbers of the slow lane's rounds. */
+#define ROUND_SLOW_LANE (UINT64_C(1) << 63)
+
 /* Identifies a round: a batch of transactions across groups that commit
- * together. Numbers increase within a keyspace. The random half keeps ids
- * unique if a recovery causes numbers to be reused. */
+ * together. Numbers increase within a lane. The random half keeps ids unique
+ * if a recovery causes numbers to be reused. */
 struct round_id {
     uint64_t number, random;
 };
@@ -83,6 +92,11 @@ struct round_id {
 static inline bool round_id_equal(struct round_id a, struct round_id b)
 {
     return a.number == b.number && a.random == b.random;
+}
+
+static inline enum txn_lane round_lane(struct round_id id)
+{
+    return id.number & ROUND_SLOW_LANE ? TXN_LANE_SLOW : TXN_LANE_QUICK;
 }
 
 void round_id_encode(struct round_id id, struct buf *out);

@@ -40,6 +40,7 @@ struct participant {
     unsigned n_pending;
     uint32_t releases; /* locks.releases, when reads were last looked at */
     unsigned wide;     /* reads that wait and have several keys, at most */
+    struct slot_set locked; /* room for participant_check_read()'s result */
 };
 
 /* The data of a quarantined or lost replica, for jobs/recover.h. */

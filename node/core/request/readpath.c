@@ -146,7 +146,7 @@ static bool evades_hold(const struct replica *r, const struct read *x)
 enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
 {
     struct read *x = (struct read *)(uintptr_t)token;
-    const struct replica *r = shard_find(s, x->group);
+    struct replica *r = shard_find(s, x->group);
     const struct move *move;
 
     if (!r || has_other_store(r, x) || r->mode != REPLICA_SERVING ||

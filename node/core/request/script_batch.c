@@ -10,6 +10,7 @@
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
+#include "node/core/txn/participant.h"
 
 enum {
     TRIES_MAX = 8,
@@ -113,18 +114,17 @@ static void answer(struct shard *s, struct script_request *x,
 static void note_locks(const struct replica *r, struct script_batch *batch)
 {
     struct script_run *h = &batch->script_run;
-    const struct lock *k = locks_find(&r->machine.locks, h->keyspace);
+    const bool releasing = participant_is_releasing(r, h->keyspace);
 
     batch->releases = r->participant.releases;
     h->replays = r->machine.gate.mode != GATE_OPEN;
-    h->has_locks = k && (k->round.number || k->released > r->applied) &&
-                   !PLANTED(LOCKED_READ);
+    h->has_locks = !PLANTED(LOCKED_READ) &&
+                   (releasing ||
+                    locks_slots(&r->machine.locks, h->keyspace, &h->locked));
     /* A transaction has released its locks, but its writes are not stored yet,
      * so treat all slots as locked. */
-    if (h->has_locks && k->released > r->applied)
+    if (releasing)
         memset(h->locked.bits, UINT8_MAX, sizeof h->locked.bits);
-    else if (h->has_locks)
-        h->locked = k->slots;
 }
 
 void script_batch_run(struct shard *s, struct replica *r,

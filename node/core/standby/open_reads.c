@@ -27,17 +27,18 @@ static bool operation_uses(const struct operation *o, struct avoiding *a)
 static bool lock_uses(const struct replica *r, const struct operation *o,
                       struct avoiding *a)
 {
-    const struct lock *k = locks_held(&r->machine.locks, a->keyspace);
     const uint16_t slots[] = {a->open.now, a->open.before};
     struct lock_request request;
     struct lock_item item;
+    const struct lock *k;
     struct slice key;
 
+    if (lock_request_decode(o->value, &request) != STATUS_OK)
+        return false;
+    k = locks_held(&r->machine.locks, a->keyspace, round_lane(request.round));
     for (unsigned i = 0; k && i < ARRAY_LEN(slots); i++)
         if (slots[i] && slot_set_has(&k->slots, slots[i] - 1))
             return true;
-    if (lock_request_decode(o->value, &request) != STATUS_OK)
-        return false;
     for (struct reader in = reader_of(request.items);
          lock_item_read(&in, &item);)
         if (lock_item_key(&item, &key) && !is_closed(a, key))

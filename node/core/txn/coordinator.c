@@ -41,25 +41,31 @@ static void rounds_free(struct txn_round *round)
     }
 }
 
-static void coordinator_free(struct coordinator *c)
+static void coordinator_release(struct coordinator *c)
 {
-    for (struct txn *x = TAILQ_FIRST(&c->queue), *next; x; x = next) {
-        next = TAILQ_NEXT(x, in_queue);
-        deferred_free(&x->request);
-    }
     rounds_free(c->round);
     for (unsigned i = 0; i < c->n_participants; i++)
         txn_participant_release(&c->participants[i]);
     free(c->participants);
-    free(c);
+}
+
+static void lanes_free(struct txn_lanes *lanes)
+{
+    for (struct txn *x = TAILQ_FIRST(&lanes->queue), *next; x; x = next) {
+        next = TAILQ_NEXT(x, in_queue);
+        deferred_free(&x->request);
+    }
+    coordinator_release(&lanes->quick);
+    coordinator_release(&lanes->slow);
+    free(lanes);
 }
 
 void coordinators_free(struct coordinators *all)
 {
     while (all->first) {
-        struct coordinator *c = all->first;
-        all->first = c->next;
-        coordinator_free(c);
+        struct txn_lanes *lanes = all->first->lanes;
+        all->first = lanes->slow.next;
+        lanes_free(lanes);
     }
     rounds_free(all->spent);
     deferred_clear(&all->answered);
@@ -74,7 +80,7 @@ struct replica *coordinator_leader(const struct shard *s,
 {
     struct replica *r = shard_find(s, c->group);
 
-    return !c->ends.ms && r && r->raft && r->role == GROUP_LEADER &&
+    return !c->lanes->ends.ms && r && r->raft && r->role == GROUP_LEADER &&
                    r->id == c->replica && r->term == c->term &&
                    ((r->given == c->given &&
                      slots_own(r->slots, round_slot(c->keyspace))) ||
@@ -96,25 +102,31 @@ static void find_tag(uint16_t slot, uint8_t tag[2])
 
 static struct coordinator *coordinator_of(struct shard *s,
                                           const struct replica *r,
-                                          uint32_t keyspace)
+                                          uint32_t keyspace, enum txn_lane lane)
 {
     struct coordinator *c = s->coordinators->first;
+    struct txn_lanes *lanes;
 
-    while (c && (c->keyspace != keyspace || coordinator_leader(s, c) != r))
+    while (c && (c->keyspace != keyspace || c->lane != lane ||
+                 coordinator_leader(s, c) != r))
         c = c->next;
     if (c)
         return c;
-    c = xmalloc(sizeof *c);
-    *c = (struct coordinator){.next = s->coordinators->first,
+    lanes = xcalloc(1, sizeof *lanes);
+    lanes->next_sweep = INSTANT_NEVER;
+    TAILQ_INIT(&lanes->queue);
+    c = &lanes->quick;
+    *c = (struct coordinator){.next = &lanes->slow, .lanes = lanes,
                               .keyspace = keyspace, .group = r->group,
                               .replica = r->id, .term = r->term,
                               .members_max = TXN_ROUND_MAX,
-                              .window_began = s->now,
-                              .given = r->given, .next_sweep = INSTANT_NEVER};
+                              .window_began = s->now, .given = r->given};
     find_tag(round_slot(keyspace), c->tag);
-    TAILQ_INIT(&c->queue);
+    lanes->slow = *c;
+    lanes->slow.lane = TXN_LANE_SLOW;
+    lanes->slow.next = s->coordinators->first;
     s->coordinators->first = c;
-    return c;
+    return lane == TXN_LANE_SLOW ? &lanes->slow : c;
 }
 
 /* ---- replies ---- */
@@ -130,10 +142,10 @@ void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
         for (struct txn *y = x;
              !x->must_refuse && (y = TAILQ_NEXT(y, in_queue));)
             y->must_refuse |= !y->in_round && txn_sender(y) == txn_sender(x);
-        c->next_sweep = s->now;
-        coordinator_wake(s, 0);
+        c->lanes->next_sweep = s->now;
     }
-    TAILQ_REMOVE(&c->queue, x, in_queue);
+    coordinator_wake(s, 0); /* the other lane may have waited for `x` */
+    TAILQ_REMOVE(&c->lanes->queue, x, in_queue);
     s->coordinators->n_txns--;
     s->coordinators->bytes -= x->request.bytes;
     deferred_push(&s->coordinators->answered, &x->request);
@@ -171,15 +183,16 @@ void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
         replies_refuse(s, q->from, routed_op(q), q->group, st, fx);
         return;
     }
-    c = coordinator_of(s, r, q->keyspace);
-    c->entry_node = q->entry_node;
+    c = coordinator_of(s, r, q->keyspace, TXN_LANE_QUICK);
+    c->entry_node = c->lanes->slow.entry_node = q->entry_node;
     x = deferred_new_in(sizeof *x, q);
-    TAILQ_INSERT_TAIL(&c->queue, x, in_queue);
+    x->slow = x->request.bytes > TXN_QUICK_BYTES;
+    TAILQ_INSERT_TAIL(&c->lanes->queue, x, in_queue);
     if (c->round && c->round->returning)
         c->round->returning--;
     all->n_txns++;
     all->bytes += x->request.bytes;
-    shard_wake_by(&c->next_sweep, q->deadline);
+    shard_wake_by(&c->lanes->next_sweep, q->deadline);
     coordinator_wake(s, 0);
 }
 
@@ -225,14 +238,16 @@ bool coordinator_resolve(struct shard *s, struct replica *r,
                          const struct routed *q, struct effects *fx)
 {
     struct reader in = reader_of(q->operation->value);
+    const struct round_id round = round_id_read(&in);
     uint32_t group = (uint32_t)q->operation->argument;
     bool owns = slots_own(r->slots, q->slot);
     struct txn_participant *p;
 
     if (owns && group && map_group_find(s->map, group)) {
-        p = txn_participant_of(coordinator_of(s, r, q->keyspace), group);
+        p = txn_participant_of(
+            coordinator_of(s, r, q->keyspace, round_lane(round)), group);
         if (p->state == PARTICIPANT_IDLE)
-            txn_participant_resolve(s, p, round_id_read(&in));
+            txn_participant_resolve(s, p, round);
     }
     replies_refuse(s, q->from, OP_RESOLVE, q->group,
                    owns ? STATUS_OK : STATUS_MOVED, fx);
@@ -305,7 +320,7 @@ static void count_busy(const struct shard *s, struct coordinator *c,
     for (unsigned i = 0; busy && i < remote_groups(round->remote); i++)
         busy = !remote_group(round->remote, i)->lost;
     if (busy)
-        c->busy_ms += MIN_OF(c->last_round.ms, (uint64_t)BUSY_ROUND_MS);
+        c->busy_ms += MIN_OF(c->lanes->last_round.ms, (uint64_t)BUSY_ROUND_MS);
     if (instant_since(s->now, c->window_began).ms < BUSY_WINDOW_MS)
         return;
     c->busy_percent = busy_percent(s, c);
@@ -318,7 +333,8 @@ void coordinator_add_vitals(const struct shard *s,
 {
     for (struct coordinator *c = s->coordinators->first; c; c = c->next) {
         const struct map_keyspace *k = map_keyspace_find(s->map, c->keyspace);
-        if (!k || c->ends.ms || busy_percent(s, c) <= busiest->busy_percent)
+        if (!k || c->lanes->ends.ms ||
+            busy_percent(s, c) <= busiest->busy_percent)
             continue;
         busiest->busy_percent = busy_percent(s, c);
         snprintf(busiest->keyspace, sizeof busiest->keyspace, "%s", k->name);
@@ -343,9 +359,9 @@ void txn_round_end(struct shard *s, struct coordinator *c)
     all->spent = round;
     c->round = NULL;
     c->idle_since = s->now;
-    c->last_round = instant_since(s->now, round->began);
+    c->lanes->last_round = instant_since(s->now, round->began);
     count_busy(s, c, round);
-    shard_wake_by(&c->next_sweep, instant_add(s->now, MS(SWEEP_MS)));
+    shard_wake_by(&c->lanes->next_sweep, instant_add(s->now, MS(SWEEP_MS)));
     coordinator_wake(s, 0);
 }
 
@@ -367,24 +383,28 @@ void coordinator_resume(struct shard *s, struct replica *r)
 /* Returns true if a backup is pausing `c`. A backup that waits for another
  * keyspace's locks keeps renewing the pause, so each coordinator limits it. The
  * limit grows with a round's duration, so that other coordinators have time to
- * finish their rounds. */
+ * finish their rounds. It starts once both lanes are idle. Until then, a slow
+ * round defeats the backup anyway, so the quick lane continues. */
 static bool is_paused(struct shard *s, struct coordinator *c,
                       const struct replica *r)
 {
+    struct txn_lanes *l = c->lanes;
     uint64_t limit_ms =
-        MIN_OF(PAUSE_MS + c->last_round.ms, (uint64_t)PAUSE_MAX_MS);
+        MIN_OF(PAUSE_MS + l->last_round.ms, (uint64_t)PAUSE_MAX_MS);
 
-    if (c->pause_ends.ms && instant_reached(s->now, c->pause_ends))
-        c->next_pause = instant_add(s->now, MS(2 * limit_ms));
-    if (TAILQ_EMPTY(&c->queue) || instant_reached(s->now, r->rounds_paused) ||
-        !instant_reached(s->now, c->next_pause)) {
-        c->pause_ends = (instant){0};
+    if (l->pause_ends.ms && instant_reached(s->now, l->pause_ends))
+        l->next_pause = instant_add(s->now, MS(2 * limit_ms));
+    if (TAILQ_EMPTY(&l->queue) || instant_reached(s->now, r->rounds_paused) ||
+        !instant_reached(s->now, l->next_pause) || l->slow.round) {
+        l->pause_ends = (instant){0};
         return false;
     }
-    if (!c->pause_ends.ms)
-        c->pause_ends = instant_add(s->now, MS(limit_ms));
+    if (l->quick.round)
+        return true;
+    if (!l->pause_ends.ms)
+        l->pause_ends = instant_add(s->now, MS(limit_ms));
     shard_wake_by(&s->coordinators->next,
-                  instant_min(c->pause_ends, r->rounds_paused));
+                  instant_min(l->pause_ends, r->rounds_paused));
     return true;
 }
 
@@ -408,9 +428,12 @@ void coordinator_purged(struct shard *s, uint32_t group)
         return;
     for (unsigned i = 0; i < s->map->n_keyspaces; i++) {
         uint32_t id = s->map->keyspaces[i].id;
-        if (keyspaces_is_purged(&r->machine.keyspaces, id) &&
-            slots_own(r->slots, round_slot(id)))
-            clean_all(s, coordinator_of(s, r, id));
+        if (!keyspaces_is_purged(&r->machine.keyspaces, id) ||
+            !slots_own(r->slots, round_slot(id)))
+            continue;
+        clean_all(s, coordinator_of(s, r, id, TXN_LANE_QUICK));
+        if (s->map->level >= LEVEL_OF_SLOW_LANE)
+            clean_all(s, coordinator_of(s, r, id, TXN_LANE_SLOW));
     }
 }
 
@@ -423,10 +446,12 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
                   struct effects *fx)
 {
     instant soon = instant_add(s->now, MS(SWEEP_MS)), next = INSTANT_NEVER;
-    const bool busy = progress_sends_chunks(s, c);
+    const bool busy = progress_sends_chunks(s, &c->lanes->quick) ||
+                      progress_sends_chunks(s, &c->lanes->slow);
     struct slot_set refused = {0};
 
-    for (struct txn *x = TAILQ_FIRST(&c->queue), *behind; x; x = behind) {
+    for (struct txn *x = TAILQ_FIRST(&c->lanes->queue), *behind; x;
+         x = behind) {
         uint16_t sender = txn_sender(x) * UINT64_C(0x9e3779b97f4a7c15) >> 50;
         instant end = x->request.q.deadline;
         enum status why = all;
@@ -455,7 +480,7 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
         else
             next = instant_min(next, end.ms > soon.ms ? end : soon);
     }
-    c->next_sweep = next;
+    c->lanes->next_sweep = next;
 }
 
 /* Winds down a deposed coordinator. A round whose decision may be committed is
@@ -467,17 +492,17 @@ static void step_down(struct shard *s, struct coordinator *c,
     const struct replica *r = shard_find(s, c->group);
     bool moved = r && r->raft && r->role == GROUP_LEADER && r->term == c->term;
 
-    if (!c->ends.ms)
-        c->ends = instant_add(s->now, MS(LINGER_MS));
+    if (!c->lanes->ends.ms)
+        c->lanes->ends = instant_add(s->now, MS(LINGER_MS));
     if (round && round->state == TXN_DECIDING &&
-        instant_reached(s->now, c->ends))
+        instant_reached(s->now, c->lanes->ends))
         decide_on_reply(s, c, NULL, fx);
     else if (round && round->state < TXN_DECIDING &&
              (round->state != TXN_RUNNING || round->ran))
         txn_round_end(s, c);
     sweep(s, c, moved ? STATUS_MOVED : STATUS_NOT_LEADER, fx);
-    if (!instant_reached(s->now, c->ends))
-        shard_wake_by(&s->coordinators->next, c->ends);
+    if (!instant_reached(s->now, c->lanes->ends))
+        shard_wake_by(&s->coordinators->next, c->lanes->ends);
 }
 
 /* Returns false if the coordinator has no work left and can be freed. */
@@ -488,7 +513,7 @@ static bool advance(struct shard *s, struct coordinator *c, struct effects *fx)
 
     if (!r)
         step_down(s, c, fx);
-    else if (instant_reached(s->now, c->next_sweep))
+    else if (instant_reached(s->now, c->lanes->next_sweep))
         sweep(s, c, STATUS_OK, fx);
     if (c->round && c->round->state == TXN_COMMITTING) {
         /* Send the COMMITs first, so that the next round's lock requests can
@@ -507,11 +532,11 @@ static bool advance(struct shard *s, struct coordinator *c, struct effects *fx)
     sends = txn_participants_advance(s, c, fx);
     if (c->round || sends)
         progress_report(s, c);
-    if (!TAILQ_EMPTY(&c->queue))
-        shard_wake_by(&s->coordinators->next, c->next_sweep);
-    return c->round || !TAILQ_EMPTY(&c->queue) ||
+    if (!TAILQ_EMPTY(&c->lanes->queue))
+        shard_wake_by(&s->coordinators->next, c->lanes->next_sweep);
+    return c->round || !TAILQ_EMPTY(&c->lanes->queue) ||
            ((cleans || sends) &&
-            !(c->ends.ms && instant_reached(s->now, c->ends)));
+            !(c->lanes->ends.ms && instant_reached(s->now, c->lanes->ends)));
 }
 
 void coordinator_turn(struct shard *s, struct effects *fx)
@@ -528,12 +553,14 @@ void coordinator_turn(struct shard *s, struct effects *fx)
     uploads_expire(all, s->now);
     downloads_expire(all, s->now);
     while ((c = *at)) {
-        if (advance(s, c, fx)) {
-            at = &c->next;
+        struct txn_lanes *lanes = c->lanes;
+        bool busy = advance(s, &lanes->quick, fx);
+        if (advance(s, &lanes->slow, fx) || busy) {
+            at = &lanes->slow.next;
             continue;
         }
-        *at = c->next;
-        coordinator_free(c);
+        *at = lanes->slow.next;
+        lanes_free(lanes);
     }
     if (all->value.cap > ENTRY_BYTES_MAX)
         buf_release(&all->value);

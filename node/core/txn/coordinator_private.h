@@ -1,6 +1,7 @@
 /* coordinator_private.h - shared by the files that implement coordinator.h.
  *
  *   coordinator.c  lifecycle and queue
+ *   lanes.c        which transactions may run beside a slow round
  *   gather.c       a round until it is decided: locks, records, passes
  *   peek.c         which fetches take locks
  *   optimistic.c   rounds that write nothing, and need no locks
@@ -32,6 +33,7 @@ enum {
     /* Chunks of a large commit logged or sent per awaited reply. */
     TXN_BURST_CHUNKS = 8,
     TXN_BURST_BYTES = 1 << 20, /* a burst also ends at this size */
+    TXN_QUICK_BYTES = 1 << 20, /* total request size of a normal round */
     TXN_REPORTS_MAX = 64,  /* keyspaces whose progress reports are kept */
 };
 
@@ -46,6 +48,8 @@ struct txn {
      * its sender was refused. */
     bool must_refuse;
     bool slow;         /* large or long-running, so it must run alone */
+    bool outgrown;     /* needs the slow lane, even without being `slow` */
+    uint64_t blocker;  /* number of the slow round that has its slots, or 0 */
 };
 
 /* Bounds on a clock's offset from this node's monotonic clock, in ms. */
@@ -129,6 +133,11 @@ struct txn_round {
     bool is_full;           /* had no room for more transactions */
     bool has_backlog;       /* ... and left some waiting */
     bool locks_all;
+    /* The slots wanted so far; only if `slow`, or in the slow lane. */
+    struct slot_set slots;
+    /* Number of a round of the other lane, or 0. For a quick round, the one
+     * whose slots it has met; for a slow round, the one that it waits for. */
+    uint64_t blocker;
     /* The current pass (a run of all its transactions) has finished. */
     bool ran;
     unsigned passes;
@@ -172,15 +181,14 @@ struct txn_round {
 
 struct coordinator {
     struct coordinator *next;
+    struct txn_lanes *lanes;
+    enum txn_lane lane;
     uint32_t keyspace, group;
     uint64_t replica, term;
     /* The replica's count of slot ownership changes (replica.given) at
      * creation. A further change deposes this coordinator. */
     uint32_t given;
-    instant ends;             /* when to exit, once deposed; else 0 */
     uint8_t tag[2];           /* a hash tag that maps to round_slot() */
-    TAILQ_HEAD(, txn) queue;
-    instant next_sweep;
     struct txn_round *round;  /* the current round, or NULL */
     /* Of the latest transaction. Participants count it for the round. */
     uint32_t entry_node;
@@ -195,15 +203,24 @@ struct coordinator {
      * all its slots; see peek.c. */
     unsigned depths[2];
     instant idle_since;
-    duration last_round;      /* duration of the previous transaction round */
     instant progress;         /* when a request of its own last succeeded */
     instant next_report;
-    instant pause_ends;       /* latest end of the pause for a backup, or 0 */
-    instant next_pause;       /* earliest start of the next pause */
     struct txn_participant *participants;
     unsigned n_participants;
     /* ID of the pending deletion of old decisions, or 0. */
     uint64_t cleaning;
+};
+
+/* A keyspace's two coordinators, which begin and end together. They follow each
+ * other in the shard's list. */
+struct txn_lanes {
+    struct coordinator quick, slow;
+    TAILQ_HEAD(, txn) queue;
+    instant next_sweep;
+    instant ends;        /* when to exit, once deposed; else 0 */
+    duration last_round; /* duration of the previous transaction round */
+    instant pause_ends;  /* latest end of the pause for a backup, or 0 */
+    instant next_pause;  /* earliest start of the next pause */
 };
 
 struct download;
@@ -276,6 +293,31 @@ void txn_round_dismiss(struct txn_round *round, unsigned from);
 
 /* Ends the round. Participants without a pending COMMIT are sent an abort. */
 void txn_round_end(struct shard *s, struct coordinator *c);
+
+/* ---- lanes.c ---- */
+
+enum txn_lane lanes_choose(const struct shard *s, const struct txn *x);
+
+/* A pass over the queue. Set `next` to its first transaction, and the rest to
+ * zero. Free `senders` afterward. */
+struct lanes_cursor {
+    struct txn *next;
+    /* Hash set of the senders whose further transactions have to wait. */
+    uint64_t *senders;
+    size_t size;
+};
+
+/* Returns the next transaction that may run in the lane of `c`, or NULL. */
+struct txn *lanes_next(struct shard *s, const struct coordinator *c,
+                       struct lanes_cursor *at);
+/* Returns false if the round must do without `w`, because the slow lane has its
+ * slot. Otherwise, records the slot as the round's. */
+bool lanes_claim(struct coordinator *c, const struct remote_wanted *w);
+/* Returns true if the round must not send its LOCKs yet. */
+bool lanes_delay_locks(const struct coordinator *c);
+/* Returns true if `x`, which the round has postponed, now waits for the end of
+ * the slow round. */
+bool lanes_block(const struct txn_round *round, struct txn *x);
 
 /* ---- gather.c ---- */
 

@@ -1,10 +1,10 @@
 /* decide.c - writes a transaction round's decision to the coordinator's log,
  * and replies to the transactions. See coordinator.h.
  *
- * Each participant has one decision: the first chunk of its COMMIT. It is an
- * ordinary key in the coordinator's slot, so it moves with the slot. The next
- * round overwrites it only after that participant has granted new locks, which
- * proves that it has finished the earlier round.
+ * Each participant has one decision per lane: the first chunk of its COMMIT. It
+ * is an ordinary key in the coordinator's slot, so it moves with the slot. The
+ * lane's next round overwrites it only after that participant has granted new
+ * locks, which proves that it has finished the earlier round.
  *
  * A coordinator's entries all bypass the open batch, so they enter the log in
  * the order in which they were created. */
@@ -34,7 +34,10 @@ struct slice decision_key(const struct coordinator *c, uint32_t group,
     room[0] = '{';
     memcpy(room + 1, c->tag, sizeof c->tag);
     room[3] = '}';
-    room[4] = staged ? 's' : 'd';
+    if (c->lane == TXN_LANE_QUICK || PLANTED(LANES_SHARE_DECISION))
+        room[4] = staged ? 's' : 'd';
+    else
+        room[4] = staged ? 'S' : 'D';
     put_be32(room + 5, c->keyspace);
     put_be32(room + 9, group);
     return slice_of(room, DECISION_KEY_BYTES);
@@ -385,8 +388,8 @@ static void leave_undecided(struct shard *s, struct coordinator *c,
         txn_participant_release(p);
         *p = (struct txn_participant){.group = p->group};
     }
-    if (!c->ends.ms)
-        c->ends = s->now;
+    if (!c->lanes->ends.ms)
+        c->lanes->ends = s->now;
     fail_round(s, c, STATUS_UNKNOWN, fx);
 }
 
@@ -445,14 +448,15 @@ void decide_on_reply(struct shard *s, struct coordinator *c,
  * either this round was full, or one new request has arrived for each reply
  * that it sent. Clients often send a new request right after a reply. If the
  * next round began with the first such request, the others would wait a whole
- * round. */
+ * round. A slow round stays, since transactions wait for its end. */
 static bool next_is_due(const struct shard *s, const struct coordinator *c)
 {
     const struct replica *r = coordinator_leader(s, c);
     const struct txn_round *round = c->round;
 
-    return r && instant_reached(s->now, r->rounds_paused) &&
-           !round->run.large && !TAILQ_EMPTY(&c->queue) &&
+    return r && c->lane == TXN_LANE_QUICK && !round->run.large &&
+           instant_reached(s->now, r->rounds_paused) &&
+           !TAILQ_EMPTY(&c->lanes->queue) &&
            (round->is_full || !round->returning);
 }
 

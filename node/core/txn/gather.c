@@ -11,7 +11,6 @@ enum {
     NAMED_KEYS_USUAL = 1024,
     /* Locks an eighth of the slots, for which other clients have to wait. */
     NAMED_KEYS_MAX = 2048,
-    QUICK_BYTES = 1 << 20,   /* total request size of a normal round */
     MEMBERS_GROWTH = 4,      /* growth factor of `members_max` */
     /* Records assigned per turn. So many random keys have nearly all slots. */
     DISTRIBUTED_MAX = 8 * SLOT_COUNT,
@@ -41,26 +40,6 @@ static const char too_large[] =
     "written";
 
 /* ---- choosing a round's transactions ---- */
-
-/* Senders whose next transaction has to wait. */
-struct waiting {
-    uint64_t senders[MEMBERS_USUAL];
-    unsigned n;
-};
-
-static bool must_wait(struct shard *s, struct waiting *w, const struct txn *x)
-{
-    for (unsigned i = 0; i < w->n; i++)
-        if (w->senders[i] == txn_sender(x))
-            return true;
-    if (!x->must_refuse && instant_reached(s->now, x->again) &&
-        !(x->slow && s->coordinators->slow))
-        return false;
-    if (!instant_reached(s->now, x->again))
-        shard_wake_by(&s->coordinators->next, x->again);
-    w->senders[w->n++] = txn_sender(x);
-    return true;
-}
 
 /* Replies to `x` without running it if possible, as for a duplicate with a
  * cached reply. Returns true if it replied. */
@@ -128,8 +107,11 @@ static struct txn_round *round_new(struct shard *s, struct coordinator *c,
     struct txn_round *round = xcalloc(1, sizeof *round);
 
     all->last_round =
-        MAX_OF(all->last_round + 1, r->clock.last_ms << ROUNDS_A_MS_BITS);
+        MAX_OF(all->last_round + 1,
+               r->clock.last_ms << ROUNDS_A_MS_BITS & ~ROUND_SLOW_LANE);
     round->id = (struct round_id){all->last_round, rng_next(&s->rng)};
+    if (c->lane == TXN_LANE_SLOW)
+        round->id.number |= ROUND_SLOW_LANE;
     round->began = s->now;
     round->slow = slow;
     round->remote = remote_new(c->keyspace, rng_next(&s->rng),
@@ -169,24 +151,22 @@ static bool is_full(const struct coordinator *c, unsigned keys)
 void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
                   struct effects *fx)
 {
-    struct waiting waiting;
+    struct lanes_cursor at = {.next = TAILQ_FIRST(&c->lanes->queue)};
     struct naming named = {0};
-    struct txn *x = TAILQ_FIRST(&c->queue), *next;
     size_t bytes = 0;
+    struct txn *x;
 
-    if (x && r->applied < r->lead_floor) {
+    if (at.next && r->applied < r->lead_floor) {
         coordinator_wake(s, TXN_AGAIN_MS);
         return;
     }
     if (waits_for_release(s, c))
         return;
-    for (waiting.n = 0; x && waiting.n < MEMBERS_USUAL; x = next) {
-        next = TAILQ_NEXT(x, in_queue);
-        x->slow |= x->request.bytes > QUICK_BYTES;
-        if (must_wait(s, &waiting, x) || is_answered(s, c, r, x, fx))
+    while ((x = lanes_next(s, c, &at))) {
+        if (is_answered(s, c, r, x, fx))
             continue;
         bytes += x->request.bytes;
-        if (c->round && (x->slow || bytes > QUICK_BYTES))
+        if (c->round && (x->slow || bytes > TXN_QUICK_BYTES))
             break;
         if (!c->round)
             c->round = round_new(s, c, r, x->slow);
@@ -195,16 +175,18 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
         named.remote = c->round->remote;
         /* Collect the keys now, unless the request is large. The worker thread
          * then finds them while running it. */
-        if (bytes <= QUICK_BYTES)
+        if (bytes <= TXN_QUICK_BYTES)
             want_named(&named, &x->request.operation);
-        if (x->slow || is_full(c, named.keys))
+        if (x->slow || c->lane == TXN_LANE_SLOW || is_full(c, named.keys))
             break;
     }
+    free(at.senders);
     if (!c->round)
         return;
     c->round->is_full = x != NULL;
-    c->round->has_backlog = x && waiting.n < MEMBERS_USUAL &&
-                            (!x->in_round || TAILQ_NEXT(x, in_queue));
+    c->round->has_backlog =
+        x &&
+        (!x->in_round || (at.next && lanes_choose(s, at.next) == c->lane));
     peek_begin(s, c);
 }
 
@@ -253,20 +235,21 @@ static void join_all(const struct shard *s, struct coordinator *c,
 static bool distribute(const struct shard *s, struct coordinator *c)
 {
     struct remote *remote = c->round->remote;
-    struct slot_set *slots = c->round->slow ? xcalloc(1, sizeof *slots) : NULL;
     unsigned left = DISTRIBUTED_MAX;
     struct remote_wanted w;
 
     for (; left && remote_next(remote, &w); left--) {
         const struct remote_group *g;
+        if (!lanes_claim(c, &w)) {
+            remote_decline(w.row);
+            continue;
+        }
         if (w.whom == REMOTE_OF_ALL) {
             join_all(s, c, &w);
             continue;
         }
         if (w.whom != REMOTE_OF_GROUP)
             w.number = join(s, c, slot_hints_group(s, w.slot));
-        if (slots && w.whom != REMOTE_OF_GROUP)
-            slot_set_add(slots, w.slot);
         if (w.whom == REMOTE_LIST_SLOT) {
             remote_list_at(remote, w.row, w.number);
             continue;
@@ -279,8 +262,8 @@ static bool distribute(const struct shard *s, struct coordinator *c)
     }
     /* If nearly all slots are needed, lock them all. That costs each group one
      * log entry, instead of one per lock request. */
-    c->round->locks_all |= slots && slot_set_count(slots) >= NEARLY_ALL_SLOTS;
-    free(slots);
+    c->round->locks_all |=
+        c->round->slow && slot_set_count(&c->round->slots) >= NEARLY_ALL_SLOTS;
     return left;
 }
 
@@ -313,7 +296,9 @@ static void send_lock(struct shard *s, struct coordinator *c,
     txn_participant_send(
         s, c, p, OP_LOCK,
         MS(MAX_OF(p->patience.ms,
-                  round->slow ? (uint64_t)SLOW_PATIENCE_MS : 0)),
+                  round->slow || c->lane == TXN_LANE_SLOW
+                      ? (uint64_t)SLOW_PATIENCE_MS
+                      : 0)),
         fx);
 }
 
@@ -369,7 +354,8 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
         p->patience =
             MS(MIN_OF(2 * p->patience.ms, (uint64_t)TXN_PATIENCE_MAX_MS));
     if (r->status == STATUS_STALE_REQUEST)
-        all->last_round = MAX_OF(all->last_round, r->version);
+        all->last_round =
+            MAX_OF(all->last_round, r->version & ~ROUND_SLOW_LANE);
     if (r->status == STATUS_NOT_MET && r->value.size == ROUND_ID_BYTES &&
         !p->commit_ticket)
         txn_participant_resolve(s, p, round_id_read(&holder));
@@ -399,6 +385,8 @@ static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
         coordinator_wake(s, 1);
         return false;
     }
+    if (lanes_delay_locks(c))
+        return false;
     for (unsigned i = 0; i < c->n_participants; i++) {
         struct txn_participant *p = &c->participants[i];
         if (p->state != PARTICIPANT_LOCKING)
@@ -453,6 +441,8 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
         .n = round->n, .tasks = xcalloc(round->n, sizeof(struct script_task))};
     run->time_us = round->time_us;
+    run->quick_lane = c->lane == TXN_LANE_QUICK && !round->slow &&
+                      s->map->level >= LEVEL_OF_SLOW_LANE;
     for (unsigned i = 0; i < round->n; i++)
         run->tasks[i] = (struct script_task){
             .operation = &round->members[i]->request.operation,
@@ -508,7 +498,7 @@ static unsigned keep_decided(struct shard *s, struct txn_round *round)
             continue;
         }
         x->in_round = false;
-        if (t.verdict != TASK_POSTPONED)
+        if (t.verdict != TASK_POSTPONED || lanes_block(round, x))
             continue;
         /* A group was excluded for clock skew. Retry the transaction alone, as
          * the clocks of its own groups may agree. */
@@ -538,6 +528,28 @@ static void refuse_for_skew(struct shard *s, struct coordinator *c,
     txn_answer(s, c, x, &reply, fx);
 }
 
+/* Prepares the fetch of the records that the last pass lacked. */
+static void continue_gathering(struct shard *s, struct coordinator *c)
+{
+    struct txn_round *round = c->round;
+
+    if (round->passes >= PASSES_OF_CHAIN && round->run.quick_lane) {
+        round->members[0]->outgrown = true;
+        txn_round_end(s, c);
+        return;
+    }
+    if (round->passes >= PASSES_TOGETHER)
+        txn_round_dismiss(round, 1);
+    if (round->passes >= PASSES_OF_CHAIN + remote_counts(round->remote)->stalls)
+        remote_read_ahead(round->remote, s->map->n_groups - 1,
+                          s->map->level >= SINCE_7,
+                          instant_since(s->now, round->began).ms >= LATE_MS);
+    if (round->passes >= PASSES_OF_CHAIN)
+        peek_end(c);
+    peek_plan(c);
+    round->state = TXN_GATHERING;
+}
+
 static void end_pass(struct shard *s, struct coordinator *c,
                      const struct replica *r, struct effects *fx)
 {
@@ -547,17 +559,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
 
     if (run->lacks && !PLANTED(GUESS_COUNTS) &&
         (round->passes < PASSES_TOGETHER || !run->done)) {
-        if (round->passes >= PASSES_TOGETHER)
-            txn_round_dismiss(round, 1);
-        if (round->passes >=
-            PASSES_OF_CHAIN + remote_counts(round->remote)->stalls)
-            remote_read_ahead(
-                round->remote, s->map->n_groups - 1, s->map->level >= SINCE_7,
-                instant_since(s->now, round->began).ms >= LATE_MS);
-        if (round->passes >= PASSES_OF_CHAIN)
-            peek_end(c);
-        peek_plan(c);
-        round->state = TXN_GATHERING;
+        continue_gathering(s, c);
         return;
     }
     if (round->peek.optimistic && optimistic_advance(s, c, fx))
@@ -570,9 +572,10 @@ static void end_pass(struct shard *s, struct coordinator *c,
         return;
     }
     /* The transaction needs the higher limits of a `slow` round, so convert
-     * this one. A new round would have to fetch a long chain of dependent keys
-     * again, one by one. */
-    if (run->next == STATUS_INCOMPLETE && round->passes >= PASSES_OF_CHAIN &&
+     * this one. A new round would have to fetch everything again, and a long
+     * chain of dependent keys one by one. */
+    if (run->next == STATUS_INCOMPLETE && !run->quick_lane &&
+        (c->lane == TXN_LANE_SLOW || round->passes >= PASSES_OF_CHAIN) &&
         !s->coordinators->slow && !round->skew[0]) {
         s->coordinators->slow = round;
         round->slow = next->slow = true;
@@ -590,7 +593,8 @@ static void end_pass(struct shard *s, struct coordinator *c,
         refuse_for_skew(s, c, r, fx);
         return;
     }
-    next->slow |= run->next == STATUS_INCOMPLETE;
+    next->outgrown |= run->next == STATUS_INCOMPLETE && run->outgrown;
+    next->slow |= run->next == STATUS_INCOMPLETE && !run->outgrown;
     gather_size_next_round(c);
     if (keep_decided(s, round))
         round->state = run->large ? TXN_STAGING : TXN_READY;
@@ -619,7 +623,7 @@ void gather_advance(struct shard *s, struct coordinator *c, struct replica *r,
         return;
     if (has_orphan(s, c->round)) {
         /* Have the next sweep refuse the transactions whose sender is gone. */
-        c->next_sweep = s->now;
+        c->lanes->next_sweep = s->now;
         txn_round_end(s, c);
     } else if (remote_is_full(c->round->remote) && !c->round->slow) {
         /* The fetched records exceed their memory limit. Other transactions may

@@ -58,7 +58,7 @@ bool optimistic_is_possible(const struct shard *s, const struct coordinator *c)
         has_session |= q->session.sequence != 0;
     }
     /* Only the log checks the order of chained writes. */
-    for (x = TAILQ_FIRST(&c->queue); x && has_session;
+    for (x = TAILQ_FIRST(&c->lanes->queue); x && has_session;
          x = TAILQ_NEXT(x, in_queue))
         if (x->request.session.after)
             return false;

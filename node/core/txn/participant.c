@@ -29,6 +29,7 @@ enum {
 
 struct pending_lock {
     uint32_t keyspace;
+    enum txn_lane lane;
     uint64_t seq; /* the write batch with the last proposed locks */
     struct slot_set slots;
 };
@@ -40,28 +41,43 @@ void participant_release(struct participant *p)
 }
 
 static const struct slot_set *pending_of(const struct replica *r,
-                                         uint32_t keyspace)
+                                         uint32_t keyspace, enum txn_lane lane)
 {
     const struct participant *p = &r->participant;
 
     for (unsigned i = 0; i < p->n_pending; i++)
-        if (p->pending[i].keyspace == keyspace &&
+        if (p->pending[i].keyspace == keyspace && p->pending[i].lane == lane &&
             p->pending[i].seq > r->done_seq)
             return &p->pending[i].slots;
     return NULL;
 }
 
-/* Returns true if the state machine has released `k`, but the transaction's
- * writes are not readable in the store yet. */
+static const struct slot_set *held_of(const struct replica *r,
+                                      uint32_t keyspace, enum txn_lane lane)
+{
+    const struct lock *k = locks_held(&r->machine.locks, keyspace, lane);
+
+    return k ? &k->slots : NULL;
+}
+
 static bool is_releasing(const struct replica *r, const struct lock *k)
 {
-    return k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
+    return k && k->released > r->applied && !PLANTED(RELEASED_BEFORE_STORED);
+}
+
+bool participant_is_releasing(const struct replica *r, uint32_t keyspace)
+{
+    const struct locks *l = &r->machine.locks;
+
+    return is_releasing(r, locks_find(l, keyspace, TXN_LANE_QUICK)) ||
+           is_releasing(r, locks_find(l, keyspace, TXN_LANE_SLOW));
 }
 
 /* Returns true if the lock holder's last COMMIT is proposed but not stored. */
-static bool is_committing(const struct replica *r, uint32_t keyspace)
+static bool is_committing(const struct replica *r, uint32_t keyspace,
+                          enum txn_lane lane)
 {
-    const struct lock *k = locks_find(&r->machine.locks, keyspace);
+    const struct lock *k = locks_find(&r->machine.locks, keyspace, lane);
 
     return k && (k->release_seq > r->done_seq || is_releasing(r, k));
 }
@@ -69,14 +85,16 @@ static bool is_committing(const struct replica *r, uint32_t keyspace)
 /* ---- LOCK ---- */
 
 static void note_pending(struct replica *r, uint32_t keyspace,
-                         const struct slot_set *slots)
+                         enum txn_lane lane, const struct slot_set *slots)
 {
     struct participant *p = &r->participant;
     struct pending_lock *x = NULL;
 
     for (unsigned i = 0; i < p->n_pending; i++)
-        if (p->pending[i].seq > r->done_seq ? p->pending[i].keyspace == keyspace
-                                            : !x)
+        if (p->pending[i].seq > r->done_seq
+                ? p->pending[i].keyspace == keyspace &&
+                      p->pending[i].lane == lane
+                : !x)
             x = &p->pending[i];
     if (!x) {
         p->pending = xrealloc(p->pending, (p->n_pending + 1) * sizeof *x);
@@ -84,7 +102,7 @@ static void note_pending(struct replica *r, uint32_t keyspace,
         x->seq = 0;
     }
     if (x->seq <= r->done_seq)
-        *x = (struct pending_lock){.keyspace = keyspace};
+        *x = (struct pending_lock){.keyspace = keyspace, .lane = lane};
     x->seq = r->proposals.open.seq;
     for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
         x->slots.bits[i] |= slots->bits[i];
@@ -123,7 +141,8 @@ static enum status prepare(struct shard *s, struct replica *r,
                            struct effects *fx)
 {
     static const struct slot_set none;
-    const struct lock *k = locks_held(&r->machine.locks, keyspace);
+    const enum txn_lane lane = round_lane(request->round);
+    const struct lock *k = locks_held(&r->machine.locks, keyspace, lane);
     struct operation o = {.op = OP_PREPARE, .argument = keyspace};
     struct slot_set slots;
     struct buf value = {0};
@@ -141,16 +160,16 @@ static enum status prepare(struct shard *s, struct replica *r,
     buf_release(&value);
     if (!proposed)
         return STATUS_BUSY;
-    note_pending(r, keyspace, &slots);
+    note_pending(r, keyspace, lane, &slots);
     *after = r->proposals.open.seq;
     return STATUS_OK;
 }
 
 static void refuse_lock(struct shard *s, const struct replica *r,
-                        struct origin to, uint32_t keyspace, enum status why,
-                        struct effects *fx)
+                        struct origin to, uint32_t keyspace, enum txn_lane lane,
+                        enum status why, struct effects *fx)
 {
-    const struct lock *k = locks_find(&r->machine.locks, keyspace);
+    const struct lock *k = locks_find(&r->machine.locks, keyspace, lane);
     struct reply reply = {.status = why, .has_value = true};
     struct buf holder = {0};
 
@@ -191,6 +210,14 @@ static struct lock_request request_of(const struct read *x)
     return request;
 }
 
+/* Like round_lane(), without decoding the whole request. */
+static enum txn_lane lane_of(const struct read *x)
+{
+    struct reader in = reader_of(read_operation(x).value);
+
+    return round_lane(round_id_read(&in));
+}
+
 /* Starts reading the records for lock requests whose locks are now stored. A
  * request that takes no locks (LOCK_PEEK) waits only until the previous
  * transaction round's writes are stored; before that it would find the wrong
@@ -199,15 +226,16 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
 {
     for (unsigned left = r->reads.locking.n; left; left--) {
         struct read *x = read_list_pop(&r->reads.locking);
-        const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
+        const enum txn_lane lane = lane_of(x);
+        const struct lock *k = locks_held(&r->machine.locks, x->keyspace, lane);
         struct lock_request request;
         enum status st;
         if (x->yields)
             /* So that participant_turn() proposes the delayed lock. */
             shard_mark(s, r);
         if (x->yields || x->after > r->done_seq ||
-            (k && k->changed > r->applied) || is_committing(r, x->keyspace) ||
-            open_reads_stops(r, x)) {
+            (k && k->changed > r->applied) ||
+            is_committing(r, x->keyspace, lane) || open_reads_stops(r, x)) {
             read_list_add(&r->reads.locking, x);
             continue;
         }
@@ -218,7 +246,8 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
             readpath_ask_store(r, x, fx);
             continue;
         }
-        refuse_lock(s, r, x->from, x->keyspace, st ? st : STATUS_BUSY, fx);
+        refuse_lock(s, r, x->from, x->keyspace, lane, st ? st : STATUS_BUSY,
+                    fx);
         read_free(&s->read_pool, x);
     }
 }
@@ -237,6 +266,32 @@ static bool is_contended(const struct shard *s, const struct replica *r,
             gate_is_open(&r->machine.gate, r->applied_clock_ms));
 }
 
+/* Returns true if a LOCK of the slow lane must wait for the quick round that
+ * has its slots. The coordinator keeps later ones off them. If other requests
+ * wait, a slow round also begins only between two quick ones: a request with
+ * slots of both lanes might otherwise never find them all unlocked. */
+static bool waits_for_quick(const struct shard *s, const struct replica *r,
+                            uint32_t keyspace,
+                            const struct lock_request *request)
+{
+    static const struct slot_set none;
+    const struct slot_set *held, *pending;
+    struct slot_set wanted;
+
+    if (round_lane(request->round) == TXN_LANE_QUICK)
+        return false;
+    held = held_of(r, keyspace, TXN_LANE_QUICK);
+    pending = pending_of(r, keyspace, TXN_LANE_QUICK);
+    if (participant_is_releasing(r, keyspace) ||
+        (held && !held_of(r, keyspace, TXN_LANE_SLOW) &&
+         is_contended(s, r, keyspace)))
+        return true;
+    return (held || pending) &&
+           slots_of(s, r, keyspace, request, &none, &wanted) &&
+           ((held && slot_set_overlaps(held, &wanted)) ||
+            (pending && slot_set_overlaps(pending, &wanted)));
+}
+
 /* Returns OK if `round` may take locks. Unlike locks_admit(), it ignores a
  * holder that is committing. If that commit fails, the state machine refuses
  * the new locks. */
@@ -246,7 +301,7 @@ static enum status admit(const struct shard *s, const struct replica *r,
     enum status st = locks_admit(&r->machine.locks, keyspace, round);
 
     return st == STATUS_NOT_MET && s->map->level >= LEVEL_OF_SHORT_ROUNDS &&
-                   is_committing(r, keyspace)
+                   is_committing(r, keyspace, round_lane(round))
                ? STATUS_OK
                : st;
 }
@@ -258,6 +313,7 @@ bool participant_lock(struct shard *s, struct replica *r,
                                  .deadline = q->deadline};
     struct lock_request request;
     enum status st = lock_request_decode(q->operation->value, &request);
+    const enum txn_lane lane = round_lane(request.round);
     uint64_t after = 0;
     bool yields = false;
     struct read *x;
@@ -267,20 +323,21 @@ bool participant_lock(struct shard *s, struct replica *r,
     if (st == STATUS_OK)
         st = admit(s, r, q->keyspace, request.round);
     if (st == STATUS_OK && request.mode != LOCK_PEEK) {
-        yields = (is_committing(r, q->keyspace) ||
-                  !locks_held(&r->machine.locks, q->keyspace)) &&
+        yields = (is_committing(r, q->keyspace, lane) ||
+                  !held_of(r, q->keyspace, lane)) &&
                  is_contended(s, r, q->keyspace) && !PLANTED(LOCK_OVERTAKES);
+        yields = yields || waits_for_quick(s, r, q->keyspace, &request);
         if (!yields)
             st = prepare(s, r, q->keyspace, &request, &after, fx);
     }
     if (st != STATUS_OK) {
-        refuse_lock(s, r, q->from, q->keyspace, st, fx);
+        refuse_lock(s, r, q->from, q->keyspace, lane, st, fx);
         return true;
     }
     x = readpath_new(s, r, &read, q->keyspace, fx);
     if (!x)
         return true;
-    if (PLANTED(GRANT_BEFORE_COMMIT) && is_committing(r, q->keyspace)) {
+    if (PLANTED(GRANT_BEFORE_COMMIT) && is_committing(r, q->keyspace, lane)) {
         readpath_ask_store(r, x, fx);
         return true;
     }
@@ -301,16 +358,17 @@ static void resume_locks(struct shard *s, struct replica *r, struct effects *fx)
     for (unsigned left = r->reads.locking.n;
          left && (x = read_list_pop(&r->reads.locking)); left--) {
         enum status st = STATUS_OK;
-        if (x->yields && !is_committing(r, x->keyspace)) {
+        if (x->yields && !is_committing(r, x->keyspace, lane_of(x))) {
             const struct lock_request request = request_of(x);
-            x->yields = false;
-            st = prepare(s, r, x->keyspace, &request, &x->after, fx);
+            x->yields = waits_for_quick(s, r, x->keyspace, &request);
+            if (!x->yields)
+                st = prepare(s, r, x->keyspace, &request, &x->after, fx);
         }
         if (st == STATUS_OK) {
             read_list_add(&r->reads.locking, x);
             continue;
         }
-        refuse_lock(s, r, x->from, x->keyspace, st, fx);
+        refuse_lock(s, r, x->from, x->keyspace, lane_of(x), st, fx);
         read_free(&s->read_pool, x);
     }
     read_locked(s, r, fx);
@@ -319,8 +377,9 @@ static void resume_locks(struct shard *s, struct replica *r, struct effects *fx)
 static enum status check_lock_read(const struct replica *r, struct read *x,
                                    struct read_call *out)
 {
-    const struct lock *k = locks_held(&r->machine.locks, x->keyspace);
     const struct lock_request request = request_of(x);
+    const struct lock *k =
+        locks_held(&r->machine.locks, x->keyspace, round_lane(request.round));
 
     out->locked = k ? &k->slots : NULL;
     /* Not the group's cut number: that cut may not be released yet. */
@@ -338,10 +397,21 @@ static enum status check_lock_read(const struct replica *r, struct read *x,
                : STATUS_BUSY;
 }
 
-enum status participant_check_read(const struct replica *r, struct read *x,
+/* Returns the lane's locked slots, unless the locks are not stored yet. A read
+ * that has waited for the previous round is ordered before those. */
+static const struct slot_set *stored_of(const struct replica *r,
+                                        uint32_t keyspace, enum txn_lane lane)
+{
+    const struct lock *k = locks_held(&r->machine.locks, keyspace, lane);
+
+    return k && (k->began <= r->applied || k->chunk) ? &k->slots : NULL;
+}
+
+enum status participant_check_read(struct replica *r, struct read *x,
                                    struct read_call *out)
 {
-    const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
+    const struct slot_set *quick = stored_of(r, x->keyspace, TXN_LANE_QUICK);
+    const struct slot_set *slow = stored_of(r, x->keyspace, TXN_LANE_SLOW);
 
     if (x->op == OP_LOCK)
         return open_reads_stops(r, x) ? STATUS_BUSY
@@ -349,15 +419,15 @@ enum status participant_check_read(const struct replica *r, struct read *x,
     out->open = open_reads_slot(r, x);
     if (x->stale || pieces_is_continuation(&out->operation) ||
         PLANTED(LOCKED_READ))
-        k = NULL;
-    /* Ignore locks that are not stored yet. A read that has waited for the
-     * previous transaction round's locks is ordered before these new ones. */
-    out->locked = k && k->round.number && (k->began <= r->applied || k->chunk)
-                      ? &k->slots
-                      : NULL;
+        return STATUS_OK;
+    out->locked = quick ? quick : slow;
+    if (quick && slow &&
+        locks_slots(&r->machine.locks, x->keyspace, &r->participant.locked))
+        out->locked = &r->participant.locked;
     /* Refuse the read if the store may hold only part of a large transaction's
      * writes. */
-    return k && is_releasing(r, k) && x->partial != r->machine.locks.partial
+    return x->partial != r->machine.locks.partial &&
+                   participant_is_releasing(r, x->keyspace)
                ? STATUS_BUSY
                : STATUS_OK;
 }
@@ -399,7 +469,7 @@ bool participant_commit(struct shard *s, struct replica *r,
     script_order_follow(s, handover.published);
     logged.operation = &o;
     propose_write(s, r, &logged, fx);
-    k = locks_held(&r->machine.locks, q->keyspace);
+    k = locks_held(&r->machine.locks, q->keyspace, round_lane(c.round));
     if (k && round_id_equal(k->round, c.round) && c.chunk + 1 >= c.chunks &&
         r->proposals.waiting > waiting)
         k->release_seq = r->proposals.open.seq;
@@ -418,16 +488,33 @@ bool participant_is_locked(const struct replica *r)
 
 struct locked_slots {
     uint32_t keyspace;
-    const struct slot_set *held, *pending; /* either may be NULL */
+    const struct slot_set *sets[2 * TXN_LANES];
+    unsigned n;
 };
+
+static struct locked_slots locked_of(const struct replica *r, uint32_t keyspace,
+                                     bool with_pending)
+{
+    struct locked_slots m = {.keyspace = keyspace};
+
+    for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
+        if ((m.sets[m.n] = held_of(r, keyspace, lane)))
+            m.n++;
+        if (with_pending && (m.sets[m.n] = pending_of(r, keyspace, lane)))
+            m.n++;
+    }
+    return m;
+}
 
 static bool is_free(void *arg, struct slice key)
 {
     const struct locked_slots *m = arg;
     uint16_t slot = slot_in(m->keyspace, key);
 
-    return !(m->held && slot_set_has(m->held, slot)) &&
-           !(m->pending && slot_set_has(m->pending, slot));
+    for (unsigned i = 0; i < m->n; i++)
+        if (slot_set_has(m->sets[i], slot))
+            return false;
+    return true;
 }
 
 /* Returns true if `o` may use a locked key. It must then wait rather than be
@@ -442,16 +529,14 @@ static bool may_conflict(const struct operation *o, struct locked_slots *m)
  * exempt: they wait when they hit a lock (script_queue.h). */
 bool participant_blocks(const struct replica *r, const struct routed *q)
 {
-    const struct lock *k = locks_held(&r->machine.locks, q->keyspace);
-    struct locked_slots m = {q->keyspace, k ? &k->slots : NULL,
-                             pending_of(r, q->keyspace)};
+    struct locked_slots m = locked_of(r, q->keyspace, true);
     const struct operation *o = q->operation;
     struct operation whole;
 
     if (r->machine.open_slot.now && open_reads_blocks(r, q))
         return true;
-    if (!(m.held || m.pending) || !operation_is_write(o->op) ||
-        o->op == OP_EVAL || o->flags & OPERATION_ANY_GROUP)
+    if (!m.n || !operation_is_write(o->op) || o->op == OP_EVAL ||
+        o->flags & OPERATION_ANY_GROUP)
         return false;
     return may_conflict(o, &m) ||
            (o->op == OP_JOIN &&
@@ -459,13 +544,17 @@ bool participant_blocks(const struct replica *r, const struct routed *q)
             may_conflict(&whole, &m));
 }
 
-/* Returns true if the scan `x` must wait for the locks `k`. It need not if they
- * were taken after it began, unless their writes are partly applied. */
-static bool stops_scan(const struct replica *r, const struct lock *k,
+/* Returns true if the scan `x` must wait for locks. It need not if they were
+ * taken after it began, unless their writes are partly applied. */
+static bool stops_scan(const struct replica *r, uint32_t keyspace,
                        const struct read *x)
 {
-    return is_releasing(r, k) ||
-           (k->round.number && (k->began <= x->index || k->chunk));
+    for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
+        const struct lock *k = locks_held(&r->machine.locks, keyspace, lane);
+        if (k && (k->began <= x->index || k->chunk))
+            return true;
+    }
+    return participant_is_releasing(r, keyspace);
 }
 
 static bool stops_backup(const struct replica *r, const struct read *x)
@@ -478,7 +567,7 @@ static bool stops_backup(const struct replica *r, const struct read *x)
         ask.what != BACKUP_PIN)
         return false;
     for (unsigned i = 0; i < l->n; i++)
-        if (stops_scan(r, &l->v[i], x))
+        if (stops_scan(r, l->v[i].keyspace, x))
             return true;
     return false;
 }
@@ -505,22 +594,22 @@ static bool is_wide(const struct read *x)
     return call_kind_of(&o)->last != 1 || operation_reads_any(&o);
 }
 
-static bool stops_read(const struct replica *r, const struct lock *k,
-                       struct read *x)
+static bool stops_read(const struct replica *r, struct read *x)
 {
     const struct operation o = read_operation(x);
-    struct locked_slots m = {x->keyspace, k->round.number ? &k->slots : NULL};
+    struct locked_slots m = locked_of(r, x->keyspace, false);
 
     if (pieces_is_continuation(&o)) /* continues reading an earlier view */
         return false;
     x->wide = is_wide(x);
-    return is_releasing(r, k) || (m.held && may_conflict(&o, &m)) ||
-           follows_wide(r, x);
+    return participant_is_releasing(r, x->keyspace) ||
+           (m.n && may_conflict(&o, &m)) || follows_wide(r, x);
 }
 
 bool participant_defers_read(struct replica *r, struct read *x)
 {
-    const struct lock *k = locks_find(&r->machine.locks, x->keyspace);
+    const struct locks *l = &r->machine.locks;
+    const bool had_rounds = SORTED_FIND(l->v, l->n, keyspace, x->keyspace);
 
     x->partial = r->machine.locks.partial;
     if (open_slot_any(open_reads_slot(r, x)) &&
@@ -528,8 +617,8 @@ bool participant_defers_read(struct replica *r, struct read *x)
         x->wide = is_wide(x);
     else if (!r->machine.locks.n || x->stale || PLANTED(LOCKED_READ) ||
              !(x->backup          ? stops_backup(r, x)
-               : x->op == OP_SCAN ? k && stops_scan(r, k, x)
-                                  : k && stops_read(r, k, x)))
+               : x->op == OP_SCAN ? stops_scan(r, x->keyspace, x)
+                                  : had_rounds && stops_read(r, x)))
         return false;
     r->participant.wide += x->wide;
     read_list_add(&r->reads.locked, x);

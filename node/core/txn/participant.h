@@ -13,6 +13,9 @@
  * request is waiting for the locks, the LOCK yields instead: its PREPARE is
  * proposed only after those requests have resumed, so they cannot starve.
  *
+ * A LOCK of the slow lane also waits for the quick round that holds its slots.
+ * A quick LOCK never waits for the slow lane: it does not get those slots.
+ *
  * Locks held for RESOLVE_AFTER_MS may have lost their coordinator. The leader
  * then keeps asking the current coordinator to finish their round. It asks
  * almost immediately if the coordinator's group has just changed leaders. */
@@ -35,9 +38,9 @@ void participant_release(struct participant *p);
 route_serve participant_lock, participant_commit;
 
 /* Sets `out->locked` to the locked slots, for a read-only Redis command or a
- * coordinator's fetch. If the result is not OK, reply with it. */
-MUST_CHECK enum status participant_check_read(const struct replica *r,
-                                              struct read *x,
+ * coordinator's fetch. They are valid until the next call or change of `r`. If
+ * the result is not OK, reply with it. */
+MUST_CHECK enum status participant_check_read(struct replica *r, struct read *x,
                                               struct read_call *out);
 
 /* Adds the group's clock and remaining quota to the reply to the lock request
@@ -49,6 +52,10 @@ void participant_grant(const struct shard *s, const struct read *x,
 
 /* Returns true if the group has applied or proposed locks in any keyspace. */
 bool participant_is_locked(const struct replica *r);
+
+/* Returns true if the state machine has released locks of the keyspace, but the
+ * transactions' writes are not readable in the store yet. */
+bool participant_is_releasing(const struct replica *r, uint32_t keyspace);
 
 /* Returns true if the write `q` must wait for a slot lock. */
 bool participant_blocks(const struct replica *r, const struct routed *q);

@@ -113,6 +113,8 @@ struct script_run {
     /* Only for transactions across groups (txn/txn_run.h): */
     struct remote *remote; /* NULL for a run within one group */
     size_t writes_max;     /* byte limit on writes if `slow` is set */
+    bool quick_lane;       /* stop a task that would hold up the others */
+    bool outgrown;         /* if `next` is INCOMPLETE: that was the reason */
     bool lacks;            /* tasks[done] ran with records missing */
     bool killed;           /* tasks[done] also received a SCRIPT KILL */
     bool large;            /* one task's writes need several entries */

@@ -45,9 +45,11 @@ enum status machine_round_known(const struct machine *m,
 bool machine_is_locked(const struct machine *m, uint32_t keyspace,
                        struct slice key)
 {
-    const struct lock *k = locks_held(&m->locks, keyspace);
+    const struct locks *l = &m->locks;
 
-    return k && slot_set_has(&k->slots, slot_in(keyspace, key));
+    return (locks_held(l, keyspace, TXN_LANE_QUICK) ||
+            locks_held(l, keyspace, TXN_LANE_SLOW)) &&
+           locks_holder(l, keyspace, slot_in(keyspace, key));
 }
 
 /* Locks slots for a batch of cross-group transactions, except slots that the
@@ -91,8 +93,8 @@ void machine_commit(struct doing *d, const struct operation *o,
                     struct result *r)
 {
     struct locks *locks = &d->m->locks;
-    struct lock *k = locks_held(locks, d->keyspace);
     struct machine_step *s = d->s;
+    struct lock *k;
     struct commit c;
     bool holds, due;
 
@@ -100,6 +102,7 @@ void machine_commit(struct doing *d, const struct operation *o,
         assert(!"a command that machine_needs() did not let pass");
     if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace))
         return;
+    k = locks_held(locks, d->keyspace, round_lane(c.round));
     holds = k && round_id_equal(k->round, c.round);
     due = holds && c.chunks && c.chunk == k->chunk;
     /* A standby's rounds only read: the final cut waits for all others. */
@@ -117,7 +120,7 @@ void machine_commit(struct doing *d, const struct operation *o,
     /* End the apply batch here, so that waiting reads see a state without these
      * locks. */
     s->ends |= holds;
-    k = locks_held(locks, d->keyspace);
+    k = locks_held(locks, d->keyspace, round_lane(c.round));
     r->version = k != NULL;
     r->argument = k && round_id_equal(k->round, c.round) ? k->chunk + 1 : 0;
 }

@@ -255,10 +255,9 @@ static void apply_key(struct replaying *x, const struct copy_item *i)
  * retried if it reads more. It cannot have read a slot that is already open. */
 static void break_lock(struct doing *d, const struct copy_item *i)
 {
-    const struct lock *k = locks_held(&d->m->locks, keyspace_of(i));
+    const struct lock *k = locks_holder(&d->m->locks, keyspace_of(i), i->mark);
 
-    if (k && slot_set_has(&k->slots, (uint16_t)i->mark) &&
-        i->mark + 1 != d->m->open_slot.now && !PLANTED(REPLAY_UNDER_LOCK))
+    if (k && i->mark + 1 != d->m->open_slot.now && !PLANTED(REPLAY_UNDER_LOCK))
         locks_finish(&d->m->locks, k->keyspace, k->round, d->s->index,
                      &d->s->set);
 }

@@ -5,7 +5,7 @@
 
 #include "node/store/layout.h"
 
-enum { FORMAT = 1, FORMAT_WITH_CUTS = 2, KEY_BYTES = 5 };
+enum { FORMAT = 1, FORMAT_WITH_CUTS = 2, KEY_BYTES_QUICK = 5, KEY_BYTES = 6 };
 
 void locks_release(struct locks *l)
 {
@@ -14,23 +14,27 @@ void locks_release(struct locks *l)
                         .releases = l->releases + 1};
 }
 
-static struct lock *find_or_add(struct locks *l, uint32_t keyspace)
+static struct lock *find_or_add(struct locks *l, uint32_t keyspace,
+                                enum txn_lane lane)
 {
     unsigned at = SORTED_PLACE(l->v, l->n, keyspace, keyspace);
+    struct lock *k = locks_find(l, keyspace, lane);
 
-    if (at < l->n && l->v[at].keyspace == keyspace)
-        return &l->v[at];
+    if (k)
+        return k;
+    at += locks_find(l, keyspace, TXN_LANE_QUICK) != NULL;
     l->v = xrealloc(l->v, (l->n + 1) * sizeof *l->v);
     memmove(l->v + at + 1, l->v + at, (l->n++ - at) * sizeof *l->v);
-    l->v[at] = (struct lock){.keyspace = keyspace};
+    l->v[at] = (struct lock){.keyspace = keyspace, .lane = lane};
     return &l->v[at];
 }
 
-static struct slice key_of(uint8_t at[KEY_BYTES], uint32_t keyspace)
+static struct slice key_of(uint8_t at[KEY_BYTES], const struct lock *k)
 {
     at[0] = LAYOUT_LOCK;
-    put_be32(at + 1, keyspace);
-    return slice_of(at, KEY_BYTES);
+    put_be32(at + 1, k->keyspace);
+    at[KEY_BYTES_QUICK] = (uint8_t)k->lane;
+    return slice_of(at, k->lane ? KEY_BYTES : KEY_BYTES_QUICK);
 }
 
 static void store(struct lock *k, uint64_t index, struct write_set *set)
@@ -49,8 +53,31 @@ static void store(struct lock *k, uint64_t index, struct write_set *set)
     }
     if (k->round.number)
         slot_set_encode(&k->slots, &value);
-    write_set_put(set, key_of(key, k->keyspace), buf_slice(&value));
+    write_set_put(set, key_of(key, k), buf_slice(&value));
     buf_release(&value);
+}
+
+const struct lock *locks_holder(const struct locks *l, uint32_t keyspace,
+                                unsigned slot)
+{
+    for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
+        const struct lock *k = locks_held(l, keyspace, lane);
+        if (k && slot_set_has(&k->slots, slot))
+            return k;
+    }
+    return NULL;
+}
+
+bool locks_slots(const struct locks *l, uint32_t keyspace, struct slot_set *out)
+{
+    const struct lock *quick = locks_held(l, keyspace, TXN_LANE_QUICK);
+    const struct lock *slow = locks_held(l, keyspace, TXN_LANE_SLOW);
+
+    if (quick || slow)
+        *out = (quick ? quick : slow)->slots;
+    for (unsigned i = 0; quick && slow && i < SLOT_SET_BYTES; i++)
+        out->bits[i] |= slow->slots.bits[i];
+    return quick || slow;
 }
 
 bool locks_overlap(const struct locks *l, const struct slot_set *slots)
@@ -65,7 +92,7 @@ bool locks_overlap(const struct locks *l, const struct slot_set *slots)
 enum status locks_admit(const struct locks *l, uint32_t keyspace,
                         struct round_id round)
 {
-    const struct lock *k = locks_find(l, keyspace);
+    const struct lock *k = locks_find(l, keyspace, round_lane(round));
 
     if (!k)
         return STATUS_OK;
@@ -80,8 +107,11 @@ void locks_acquire(struct locks *l, uint32_t keyspace, struct round_id round,
                    const struct slot_set *slots, uint64_t cut, uint64_t index,
                    struct write_set *set)
 {
-    struct lock *k = find_or_add(l, keyspace);
+    struct lock *k = find_or_add(l, keyspace, round_lane(round));
+    struct slot_set taken = {0};
 
+    if (!PLANTED(LANES_SHARE_SLOTS))
+        locks_slots(l, keyspace, &taken);
     if (!k->round.number) {
         k->began = index;
         k->first_cut = cut;
@@ -89,7 +119,7 @@ void locks_acquire(struct locks *l, uint32_t keyspace, struct round_id round,
     k->last_cut = MAX_OF(k->last_cut, cut);
     k->round = round;
     for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
-        k->slots.bits[i] |= slots->bits[i];
+        k->slots.bits[i] |= slots->bits[i] & (uint8_t)~taken.bits[i];
     store(k, index, set);
 }
 
@@ -104,11 +134,12 @@ void locks_advance(struct locks *l, struct lock *k, uint64_t index,
 void locks_finish(struct locks *l, uint32_t keyspace, struct round_id round,
                   uint64_t index, struct write_set *set)
 {
-    struct lock *k = find_or_add(l, keyspace);
+    struct lock *k = find_or_add(l, keyspace, round_lane(round));
     uint64_t finished = MAX_OF(k->finished, round.number);
 
     if (round_id_equal(k->round, round)) {
-        *k = (struct lock){.keyspace = keyspace, .released = index};
+        *k = (struct lock){.keyspace = keyspace, .lane = k->lane,
+                           .released = index};
         l->releases++;
     } else if (finished == k->finished) {
         return;
@@ -127,7 +158,7 @@ void locks_drop(struct locks *l, uint32_t first, uint32_t last,
         if (l->v[i].keyspace < first || l->v[i].keyspace > last)
             l->v[n++] = l->v[i];
         else
-            write_set_delete(set, key_of(key, l->v[i].keyspace));
+            write_set_delete(set, key_of(key, &l->v[i]));
     l->releases += l->n - n;
     l->n = n;
 }
@@ -147,11 +178,13 @@ enum status locks_load(struct locks *l, struct slice key, struct slice value)
         k.first_cut = reader_u64(&r);
         k.last_cut = reader_u64(&r);
     }
-    if (r.failed || key.size != KEY_BYTES ||
+    if (key.size == KEY_BYTES && key.data[KEY_BYTES_QUICK] == TXN_LANE_SLOW)
+        k.lane = TXN_LANE_SLOW;
+    if (r.failed || (!k.lane && key.size != KEY_BYTES_QUICK) ||
         slot_set_decode(reader_bytes(&r, reader_left(&r)), &k.slots))
         return STATUS_CORRUPT;
     k.keyspace = get_be32(key.data + 1);
     if (!PLANTED(LOCKS_FORGOTTEN))
-        *find_or_add(l, k.keyspace) = k;
+        *find_or_add(l, k.keyspace, k.lane) = k;
     return STATUS_OK;
 }

@@ -1,8 +1,8 @@
 /* locks.h - the slots that transactions across groups have locked in a group.
  *
- * In each keyspace, at most one transaction round (proto/op/round.h) holds
- * locks. From its PREPARE to its last COMMIT, no other command reads, writes or
- * expires a key of those slots in that keyspace. Each keyspace that ever had a
+ * In each lane of a keyspace, at most one round (proto/op/round.h) holds locks.
+ * From its PREPARE to its last COMMIT, no other command or round reads, writes
+ * or expires a key of those slots in that keyspace. Each lane that ever had a
  * round here has one record 'l' (store/layout.h):
  *
  *   u8 format | 3 x 0 | u32 next chunk | u64 finished | round | slots
@@ -21,6 +21,7 @@
 
 struct lock {
     uint32_t keyspace;
+    enum txn_lane lane;
     uint32_t chunk;        /* next log entry of the lock holder's commit */
     uint64_t finished;     /* transaction rounds up to this cannot lock again */
     struct round_id round; /* the holder; number 0: none */
@@ -40,7 +41,7 @@ struct lock {
 
 /* Zero-initialized is empty. */
 struct locks {
-    struct lock *v; /* sorted by keyspace */
+    struct lock *v; /* sorted by keyspace and lane */
     unsigned n;
     /* `partial` counts applied commit entries that kept the locks because more
      * follow; `releases` counts lock releases. Neither is stored. */
@@ -49,34 +50,50 @@ struct locks {
 
 void locks_release(struct locks *l);
 
-/* Returns the keyspace's lock state, or NULL if it never had a transaction
- * round. Valid until a keyspace is added or dropped. */
-static inline struct lock *locks_find(const struct locks *l, uint32_t keyspace)
+/* Returns the lane's lock state, or NULL if it never had a transaction round.
+ * Valid until a lane is added or dropped. */
+static inline struct lock *locks_find(const struct locks *l, uint32_t keyspace,
+                                      enum txn_lane lane)
 {
-    return l->n ? SORTED_FIND(l->v, l->n, keyspace, keyspace) : NULL;
+    for (unsigned at = SORTED_PLACE(l->v, l->n, keyspace, keyspace);
+         at < l->n && l->v[at].keyspace == keyspace; at++)
+        if (l->v[at].lane == lane)
+            return &l->v[at];
+    return NULL;
 }
 
 /* Like locks_find(), but returns NULL unless locks are currently held. */
-static inline struct lock *locks_held(const struct locks *l, uint32_t keyspace)
+static inline struct lock *locks_held(const struct locks *l, uint32_t keyspace,
+                                      enum txn_lane lane)
 {
-    struct lock *k = locks_find(l, keyspace);
+    struct lock *k = locks_find(l, keyspace, lane);
 
     return k && k->round.number ? k : NULL;
 }
 
+/* Returns the lock that holds `slot`, or NULL. */
+const struct lock *locks_holder(const struct locks *l, uint32_t keyspace,
+                                unsigned slot);
+
+/* Sets `out` to the slots that both lanes hold. Returns false, and leaves it
+ * unchanged, if no round holds locks. */
+bool locks_slots(const struct locks *l, uint32_t keyspace,
+                 struct slot_set *out);
+
 /* Returns true if any of `slots` (NULL: all) is locked in any keyspace. */
 bool locks_overlap(const struct locks *l, const struct slot_set *slots);
 
-/* Returns OK if the transaction round may lock slots, NOT_MET if another holds
- * locks, or STALE_REQUEST if it is committing or has finished. */
+/* Returns OK if the transaction round may lock slots, NOT_MET if another of its
+ * lane holds locks, or STALE_REQUEST if it is committing or has finished. */
 MUST_CHECK enum status locks_admit(const struct locks *l, uint32_t keyspace,
                                    struct round_id round);
 
 /* The next functions apply the entry at `index` and write the record to
  * `set`. */
 
-/* Locks `slots` for `round`, which must have passed locks_admit(). `cut` is the
- * group's cut number, or 0 if it records no images. */
+/* Locks `slots`, except those of the other lane, for `round`, which must have
+ * passed locks_admit(). `cut` is the group's cut number, or 0 if it records no
+ * images. */
 void locks_acquire(struct locks *l, uint32_t keyspace, struct round_id round,
                    const struct slot_set *slots, uint64_t cut, uint64_t index,
                    struct write_set *set);

@@ -546,6 +546,12 @@ bool remote_next(struct remote *t, struct remote_wanted *out)
     return true;
 }
 
+void remote_decline(struct remote_row *row)
+{
+    row->state = ELSEWHERE;
+    row->wanted = row->optional = false;
+}
+
 struct lock_item remote_ask(struct remote_row *row, unsigned number)
 {
     row->group = (uint16_t)number;

@@ -156,6 +156,10 @@ struct remote_wanted {
 /* Dequeues the oldest row to fetch. Returns false if there is none. */
 bool remote_next(struct remote *t, struct remote_wanted *out);
 
+/* Declines a row of REMOTE_OF_SLOT or REMOTE_OF_ALL, so that reading it gives
+ * UNAVAILABLE. */
+void remote_decline(struct remote_row *row);
+
 /* Queues this participant's part of a key listing. */
 void remote_list_at(struct remote *t, struct remote_row *list, unsigned number);
 

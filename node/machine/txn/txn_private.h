@@ -25,6 +25,7 @@ struct pass {
     unsigned task, place;
     size_t bytes;                  /* logged size of all writes */
     uint64_t work;                 /* pages that the writes touch */
+    size_t cost;                   /* of the current task's reads, in bytes */
     uint32_t calls;                /* writing calls of the current task */
     /* How many of `calls` consume or trim a stream, and so may exceed the
      * quota. */

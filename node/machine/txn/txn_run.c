@@ -12,6 +12,11 @@ enum {
     ROUND_WORK = 16384,   /* pages that the calls of one entry may touch */
     GUESS_SLOW_MS = 750,  /* extra script time after a missing record */
     COMMANDS_MS = 20000,  /* time limit of a transaction without scripts */
+    /* A task in the quick lane may read 8,192 keys, 512 pages or 4 MiB, which
+     * takes it some tens of milliseconds at most. */
+    QUICK_COST = 4 << 20,
+    KEY_COST = 512,
+    PAGE_COST = 8192,
 };
 
 /* ---- records ---- */
@@ -33,15 +38,28 @@ static void guess(struct pass *x)
                              (uint64_t)SCRIPT_CONTEXT_SLOW_MS);
 }
 
+/* Stops the task, which must start again in the slow lane. */
+static enum status outgrow(struct pass *x)
+{
+    x->r->outgrown = true;
+    script_context_stop(&x->context, STATUS_INCOMPLETE, NULL);
+    return STATUS_TOO_LARGE;
+}
+
 static enum status read_record(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size)
 {
     struct pass *x = arg;
     enum status st = remote_read(x->r->remote, key, want, record, size);
 
+    x->cost += MAX_OF(MIN_OF(*size, (size_t)want),
+                      (size_t)(layout_is_page_key(key) ? PAGE_COST : KEY_COST));
+    if (st == STATUS_INCOMPLETE)
+        guess(x);
+    if (x->r->quick_lane && x->cost > QUICK_COST)
+        return outgrow(x);
     if (st != STATUS_INCOMPLETE)
         return st;
-    guess(x);
     if (remote_hint(x->r->remote, key, record, size))
         return STATUS_OK;
     return *size || layout_is_page_key(key) ? st : STATUS_NOT_FOUND;
@@ -59,11 +77,16 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
 {
     struct pass *x = arg;
     bool filters = !x->r->level || x->r->level >= LEVEL_OF_KEY_PATTERNS;
-    enum status st = remote_walk(
-        x->r->remote, lower, filters ? x->context.pattern : slice_str(""),
-        x->context.counts_all ? COUNTED_KEYS_MAX : 0, visit, visit_arg);
+    uint32_t keys_max = x->context.counts_all ? COUNTED_KEYS_MAX
+                        : x->r->quick_lane    ? QUICK_COST / KEY_COST
+                                              : 0;
+    enum status st = remote_walk(x->r->remote, lower,
+                                 filters ? x->context.pattern : slice_str(""),
+                                 keys_max, visit, visit_arg);
 
     (void)upper;
+    if (st == STATUS_TOO_LARGE && !x->context.counts_all)
+        return outgrow(x);
     if (st == STATUS_TOO_LARGE)
         script_context_stop(&x->context, STATUS_INVALID, too_many_keys);
     if (st != STATUS_INCOMPLETE)
@@ -296,6 +319,7 @@ static void begin(struct pass *x, struct script_task *t, const struct eval *e)
     if (c->slow && t->operation->op != OP_EVAL)
         c->limit_ms = COMMANDS_MS;
     x->calls = x->drains = 0;
+    x->cost = 0;
 }
 
 /* Runs one transaction. Returns false if no more may follow it in this run. */
@@ -334,6 +358,8 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK;
     x->bytes += TXN_RUN_OUTCOME_BYTES + answer->size;
     r->large |= x->bytes > TXN_RUN_DECISION_BYTES;
+    if (r->large && r->quick_lane && !x->place)
+        outgrow(x);
     if (c->stop == STATUS_INCOMPLETE ||
         (x->place && (r->large || x->bytes > r->bytes_max))) {
         r->next = x->place || !c->stop ? STATUS_OK : STATUS_INCOMPLETE;

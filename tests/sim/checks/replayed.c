@@ -153,7 +153,6 @@ static const struct mem_table *store_of(const struct replayed *x,
                                         struct slice key)
 {
     const struct backup_manifest *m = &x->catalog;
-    const struct lock *lock;
     struct slice name;
     uint32_t keyspace;
     uint16_t slot;
@@ -170,9 +169,9 @@ static const struct mem_table *store_of(const struct replayed *x,
             : !SORTED_FIND(m->keyspaces, m->n_keyspaces, id, keyspace))
         return NULL;
     slot = slot_in(keyspace, name);
-    lock = locks_held(&s->locks[s->owner[slot]], keyspace);
-    return lock && slot_set_has(&lock->slots, slot) ? NULL
-                                                    : s->tables[s->owner[slot]];
+    return locks_holder(&s->locks[s->owner[slot]], keyspace, slot)
+               ? NULL
+               : s->tables[s->owner[slot]];
 }
 
 static bool has_row(const struct mem_table *t, const struct mem_row *row)

@@ -10,10 +10,13 @@
  * absent, must therefore find counter 0 unchanged since the watch began.
  *
  * Some transactions set long values between their increments, so that they are
- * sent in parts, and staged and committed in chunks. */
+ * sent in parts, and staged and committed in chunks in the slow lane. They also
+ * increment two twins, which must stay equal. The twins have their own slots in
+ * groups 1 and 2, so that both lanes hold locks there at once. */
 #include "tests/sim/rows/rows.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "proto/call/answer.h"
@@ -38,11 +41,13 @@ struct pairing {
     unsigned reads, adds;   /* a bit for each counter */
     /* Read the increment back early, to race its commit. */
     bool hurries;
+    bool twins;             /* it increments them */
     uint64_t began, floor[COUNTERS];
 };
 
 struct pairs_row {
     struct tally tally[COUNTERS];
+    uint64_t twins;         /* their highest value in a reply */
     struct pairing of[ASKERS_OF_ROW_MAX];
     struct buf history;     /* array of struct request_seen */
     uint64_t ticks;
@@ -69,6 +74,15 @@ static struct slice flag_of(const struct rows *r)
     return rows_key(r, 1, "flag");
 }
 
+static struct slice twin_of(const struct rows *r, unsigned twin)
+{
+    static char names[2][64];
+
+    snprintf(names[twin], sizeof *names, "{%s}twin%u",
+             r->clients->keys[twin % r->groups * KEYS_PER_GROUP + 1], twin);
+    return slice_str(names[twin]);
+}
+
 /* ---- requests ---- */
 
 static void begin(struct asker *x, unsigned reads, unsigned adds)
@@ -78,6 +92,7 @@ static void begin(struct asker *x, unsigned reads, unsigned adds)
 
     k->reads = reads & ~adds;
     k->adds = adds;
+    k->twins = false;
     k->began = ++s->ticks << TICK_BITS;
     for (unsigned i = 0; i < COUNTERS; i++) {
         k->floor[i] = s->tally[i].heard;
@@ -117,7 +132,7 @@ static unsigned add_others(struct asker *x, unsigned counter, bool large,
 
 static void ask_exec(struct asker *x, unsigned reads, unsigned adds)
 {
-    const struct pairing *k = &((struct pairs_row *)x->row)->of[x->number];
+    struct pairing *k = &((struct pairs_row *)x->row)->of[x->number];
     unsigned first = (unsigned)__builtin_ctz(reads | adds);
     struct buf checks = {0}, calls = {0}, value = {0};
     struct exec e = {.n_checks = k->watch == WATCH_EXEC};
@@ -134,6 +149,9 @@ static void ask_exec(struct asker *x, unsigned reads, unsigned adds)
                        key_of(x->of, i).data);
         e.n_calls += 1 + add_others(x, i, large, &calls);
     }
+    k->twins = x->of->c->o.across && adds && (large || !asker_below(x, 4));
+    for (unsigned i = 0; k->twins && i < 2; i++, e.n_calls++)
+        asker_add_call(&calls, "incr %s", twin_of(x->of, i).data);
     /* Delete the flag before any other request can see it. */
     if (adds & 1 && !asker_below(x, 4)) {
         asker_add_call(&calls, "del %s", flag_of(x->of).data);
@@ -225,6 +243,12 @@ static void record_numbers(struct asker *x, const struct reply *r)
         (adds ? tally_added : tally_read)(&s->tally[i], x, k->floor[i], n);
         seen.place[i] = 2 * n + !adds;
     }
+    if (k->twins) {
+        uint64_t n = number_of(x, &in);
+        if (n != number_of(x, &in))
+            rows_fail(x, "only one twin has reached %" PRIu64, n);
+        s->twins = MAX_OF(s->twins, n);
+    }
     if (k->watch == WATCH_READ)
         k->watched = seen.place[0] / 2;
     if (k->watch == WATCH_EXEC && k->watched != seen.place[0] / 2)
@@ -299,7 +323,16 @@ static void quiet(struct rows *r, void *row)
     size_t n = s->history.size / sizeof(struct request_seen);
     struct layout_value v;
     bool moved = n;
+    int64_t twins[2];
 
+    for (unsigned i = 0; i < 2; i++) {
+        rows_stored(r, twin_of(r, i), &v);
+        twins[i] = rows_number(r, v.bytes);
+    }
+    if (twins[0] != twins[1] || (uint64_t)twins[0] < s->twins)
+        cluster_fail(r->c, "pairs: the twins are %" PRId64 " and %" PRId64
+                     " after a reply of %" PRIu64, twins[0], twins[1],
+                     s->twins);
     for (size_t round = 0; moved; round++) {
         if (round > n)
             cluster_fail(r->c, "pairs: %s", "the orders have a cycle");

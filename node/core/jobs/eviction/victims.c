@@ -40,7 +40,6 @@ static uint64_t front_of(const struct eviction_line *line)
 static bool choose_first(struct eviction *e, const struct machine *m,
                          struct reader lines, bool more, struct buf *out)
 {
-    const struct lock *lock = locks_held(&m->locks, e->keyspace);
     struct progress *p = &e->p;
     struct eviction_line line;
     bool locked = false, stopped = false;
@@ -48,7 +47,7 @@ static bool choose_first(struct eviction *e, const struct machine *m,
     while (!stopped && eviction_next(&lines, &line)) {
         uint16_t slot = slot_in(e->keyspace, line.key);
         bool away = m->move.phase != MOVE_NONE && !slots_own(m->slots, slot);
-        bool held = !away && lock && slot_set_has(&lock->slots, slot);
+        bool held = !away && locks_holder(&m->locks, e->keyspace, slot);
         stopped = !away && !held && !may_take(p, &line);
         if (!locked)
             continue_at(e, &line, !held && !stopped);
@@ -74,11 +73,12 @@ static bool choose_first(struct eviction *e, const struct machine *m,
 static bool choose_unused(struct eviction *e, const struct machine *m,
                           struct reader lines, bool more, struct buf *out)
 {
-    const struct lock *lock = locks_held(&m->locks, e->keyspace);
+    struct slot_set locked;
+    const bool has_locks = locks_slots(&m->locks, e->keyspace, &locked);
     struct progress *p = &e->p;
     struct eviction_line line = {0};
 
-    if (lock && !memcmp(lock->slots.bits, m->slots, sizeof lock->slots.bits))
+    if (has_locks && !memcmp(locked.bits, m->slots, sizeof locked.bits))
         return false;
     /* After the last row, the hand has yet to see the first. */
     if (!reader_left(&lines))
@@ -86,7 +86,7 @@ static bool choose_unused(struct eviction *e, const struct machine *m,
     while (eviction_next(&lines, &line)) {
         const uint16_t slot = slot_in(e->keyspace, line.key);
         if ((m->move.phase != MOVE_NONE && !slots_own(m->slots, slot)) ||
-            (lock && slot_set_has(&lock->slots, slot)))
+            (has_locks && slot_set_has(&locked, slot)))
             continue;
         p->front = FRONT_UNKNOWN;
         if (!amount_is_zero(amount_less(p->pledge, p->taken)) &&

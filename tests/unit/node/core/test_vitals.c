@@ -136,7 +136,8 @@ static void lock_slot(struct sim_node *n, uint32_t keyspace, uint64_t age_ms)
     slot_set_add(&slots, keyspace);
     locks_acquire(locks, keyspace, (struct round_id){4711 + keyspace, 1},
                   &slots, 0, 1, &set);
-    locks_find(locks, keyspace)->seen.ms = n->loops[0].shard->now.ms - age_ms;
+    locks_find(locks, keyspace, TXN_LANE_QUICK)->seen.ms =
+        n->loops[0].shard->now.ms - age_ms;
     write_set_release(&set);
 }
 

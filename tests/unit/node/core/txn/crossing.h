@@ -237,7 +237,7 @@ static inline struct told *commit(uint64_t round, const char *key,
 
 static inline bool is_released(struct trial *trial UNUSED, void *replica)
 {
-    return !locks_held(&((struct replica *)replica)->machine.locks, 0);
+    return !locks_overlap(&((struct replica *)replica)->machine.locks, NULL);
 }
 
 /* Waits until the state machine has released the locks. Returns true if the
@@ -248,7 +248,8 @@ static inline bool catches_release(const char *key)
 
     sim.c.store_max = 20;
     trial_wait(&sim, 400, is_released, r, "a release");
-    return locks_find(&r->machine.locks, 0)->released > r->applied;
+    return locks_find(&r->machine.locks, 0, TXN_LANE_QUICK)->released >
+           r->applied;
 }
 
 #endif

@@ -188,7 +188,9 @@ static bool has_reached(struct trial *trial UNUSED, void *state)
 {
     const struct coordinator *c = coordinating()->coordinators->first;
 
-    return c && c->round && c->round->state >= *(enum txn_round_state *)state;
+    while (c && !c->round)
+        c = c->next;
+    return c && c->round->state >= *(enum txn_round_state *)state;
 }
 
 /* Runs a cross-group transaction once for each state of the commit protocol,

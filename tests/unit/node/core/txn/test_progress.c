@@ -76,8 +76,8 @@ CROSSING_TEST(a_coordinator_without_a_majority_falls_silent)
 
 static bool has_first_chunks(struct trial *trial UNUSED, void *replica)
 {
-    const struct lock *k =
-        locks_held(&((struct replica *)replica)->machine.locks, 0);
+    const struct lock *k = locks_held(
+        &((struct replica *)replica)->machine.locks, 0, TXN_LANE_SLOW);
 
     return k && k->chunk;
 }

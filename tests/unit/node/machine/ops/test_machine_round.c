@@ -146,7 +146,8 @@ FIXTURE_TEST(locked_slots_are_not_frozen)
     commit(5, 0, 1, "set a 1");
     assert_int_equal(side_step(&g, 1000, &n.step), STATUS_OK);
     assert_int_equal(prepare(0, 6, "a"), STATUS_OK);
-    assert_int_equal(slot_set_count(&locks_held(&r->m.locks, 0)->slots), 0);
+    assert_int_equal(
+        slot_set_count(&locks_held(&r->m.locks, 0, TXN_LANE_QUICK)->slots), 0);
     side_release(target);
     free(target);
 }

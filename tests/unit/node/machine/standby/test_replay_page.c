@@ -295,10 +295,10 @@ FIXTURE_TEST(a_page_ends_the_locks_on_its_slots)
     run(standby);
     says(primary, "set other 1");
     follow(WHOLE);
-    assert_non_null(locks_held(&standby->r.m.locks, 0));
+    assert_non_null(locks_held(&standby->r.m.locks, 0, TXN_LANE_QUICK));
     says(primary, "set k 1");
     follow(WHOLE);
-    assert_null(locks_held(&standby->r.m.locks, 0));
+    assert_null(locks_held(&standby->r.m.locks, 0, TXN_LANE_QUICK));
 }
 
 FIXTURE_TEST(late_and_early_pages_change_nothing)

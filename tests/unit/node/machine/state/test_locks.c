@@ -51,7 +51,7 @@ FIXTURE_TEST(one_round_locks_at_a_time_and_only_once)
     assert_int_equal(locks_admit(&l, 3, (struct round_id){7, 2}),
                      STATUS_NOT_MET);
     assert_int_equal(locks_admit(&l, 4, late), STATUS_OK);
-    locks_advance(&l, locks_held(&l, 3), 11, &set);
+    locks_advance(&l, locks_held(&l, 3, TXN_LANE_QUICK), 11, &set);
     assert_int_equal(locks_admit(&l, 3, holder), STATUS_STALE_REQUEST);
     locks_finish(&l, 3, holder, 12, &set);
     assert_false(locks_overlap(&l, NULL));
@@ -73,6 +73,40 @@ FIXTURE_TEST(an_abort_concerns_only_its_round)
     assert_int_equal(locks_admit(&l, 3, late), STATUS_STALE_REQUEST);
 }
 
+FIXTURE_TEST(the_lanes_share_neither_slots_nor_records)
+{
+    const struct round_id slow = {ROUND_SLOW_LANE | 8, 1};
+    struct slot_set slots = only(100);
+    struct mem_table store = {0};
+
+    take(4, 1);
+    locks_acquire(&l, 3, slow, &slots, 0, 9, &set);
+    take(3, 100);
+    take(3, 200);
+    slots = only(200);
+    locks_acquire(&l, 3, slow, &slots, 0, 11, &set);
+    mem_table_apply(&store, &set);
+    locks_release(&l);
+    for (unsigned i = 0; i < store.n; i++)
+        assert_int_equal(locks_load(&l, mem_row_key(&store.v[i]),
+                                    mem_row_value(&store.v[i])),
+                         STATUS_OK);
+    assert_int_equal(locks_holder(&l, 3, 100)->lane, TXN_LANE_SLOW);
+    assert_int_equal(slot_set_count(&locks_holder(&l, 3, 100)->slots), 1);
+    assert_int_equal(slot_set_count(&locks_holder(&l, 3, 200)->slots), 1);
+    assert_true(locks_slots(&l, 3, &slots));
+    assert_int_equal(slot_set_count(&slots), 2);
+    locks_finish(&l, 3, holder, 12, &set);
+    assert_true(is_locked(100) && !is_locked(200));
+    locks_finish(&l, 3, slow, 13, &set);
+    assert_int_equal(locks_admit(&l, 3, slow), STATUS_STALE_REQUEST);
+    assert_int_equal(locks_admit(&l, 3, late), STATUS_OK);
+    locks_drop(&l, 3, 3, &set);
+    mem_table_apply(&store, &set);
+    assert_int_equal(store.n, 1);
+    mem_table_release(&store);
+}
+
 FIXTURE_TEST(the_records_bring_it_back)
 {
     struct mem_table store = {0};
@@ -81,7 +115,7 @@ FIXTURE_TEST(the_records_bring_it_back)
 
     for (uint32_t keyspace = 4; keyspace; keyspace--)
         take(keyspace, keyspace);
-    locks_advance(&l, locks_held(&l, 1), 11, &set);
+    locks_advance(&l, locks_held(&l, 1, TXN_LANE_QUICK), 11, &set);
     locks_finish(&l, 4, holder, 12, &set);
     locks_drop(&l, 2, 3, &set);
     assert_int_equal(l.n, 2);
@@ -94,7 +128,7 @@ FIXTURE_TEST(the_records_bring_it_back)
         assert_int_equal(locks_load(&l, key, value), STATUS_OK);
     }
     assert_true(is_locked(1) && !is_locked(2) && !is_locked(4));
-    assert_int_equal(locks_held(&l, 1)->chunk, 1);
+    assert_int_equal(locks_held(&l, 1, TXN_LANE_QUICK)->chunk, 1);
     assert_int_equal(locks_admit(&l, 4, holder), STATUS_STALE_REQUEST);
 
     assert_int_equal(locks_load(&l, slice_of(key.data, 4), value),

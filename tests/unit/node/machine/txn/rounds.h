@@ -94,7 +94,7 @@ static inline const struct slot_set *lock_slots(struct rig *r,
     rig_do(r, NOW, (struct operation){.op = OP_PREPARE, .key = slice_str(""),
                                       .value = buf_slice(&value)});
     buf_release(&value);
-    return &locks_held(&r->m.locks, 0)->slots;
+    return &locks_held(&r->m.locks, 0, TXN_LANE_QUICK)->slots;
 }
 
 static inline void fetch_row(struct remote_row *row, unsigned number)

@@ -32,7 +32,8 @@ static unsigned locked_slots(void)
     unsigned n = 0;
 
     for (unsigned g = 0; g < GROUPS; g++)
-        n += slot_set_count(&locks_held(&w.groups[g].m.locks, 0)->slots);
+        n += slot_set_count(
+            &locks_held(&w.groups[g].m.locks, 0, TXN_LANE_QUICK)->slots);
     return n;
 }
 
@@ -177,6 +178,7 @@ ROUNDS_TEST(a_list_fetches_only_matches)
     across("mset a:x 1 b:x 1 c:x 1 a:y 1 b:y 1 other 1");
     assert_int_equal(keys_matching("*:x"), 3);
     assert_false(remote_group_of(w.run.remote, slice_str("a:y"), &group));
+    round_begin();
     assert_int_equal(keys_fetched("*:x"), 3);
     assert_int_equal(keys_fetched("*:y"), 5);
     assert_int_equal(keys_fetched("*:1"), 5);

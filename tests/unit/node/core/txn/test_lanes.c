@@ -1,0 +1,238 @@
+/* test_lanes.c - quick rounds beside a slow one, in a simulated cluster. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/txn/coordinator_private.h"
+#include "proto/call/eval.h"
+
+enum { SOON_MS = 100 };
+
+static const struct txn_lanes *lanes(void)
+{
+    const struct coordinator *c =
+        leader_of(X)->loops[0].shard->coordinators->first;
+
+    return c ? c->lanes : NULL;
+}
+
+/* Returns a key in the group of `key`, but in another slot. */
+static const char *beside(const char *key)
+{
+    static char other[2];
+
+    other[0] = 'A';
+    while (other[0] == key[0] || group_of(other) != group_of(key))
+        other[0]++;
+    return other;
+}
+
+/* Sends a script that computes for a long time, and then increments Y. */
+static struct told *slow_increment(unsigned conn)
+{
+    const struct slice words[] = {slice_str("sssi"), slice_str("1"),
+                                  slice_str(Y)};
+    struct operation o;
+
+    buf_clear(&room);
+    assert_null(eval_encode(words, ARRAY_LEN(words), false, &room, &o));
+    o.flags |= OPERATION_ANY_GROUP;
+    return ask(leader_of(X), conn, o, 0);
+}
+
+static bool slow_runs(struct trial *trial UNUSED, void *arg UNUSED)
+{
+    return lanes() && lanes()->slow.round &&
+           lanes()->slow.round->state == TXN_RUNNING;
+}
+
+static struct told *begin_slow_round(void)
+{
+    struct told *x = slow_increment(1);
+
+    trial_wait(&sim, 1000, slow_runs, NULL, "a slow round");
+    return x;
+}
+
+static struct told *increment(unsigned conn, const char *key)
+{
+    return ask(leader_of(X), conn, multi("incr %s; incr %s", key, Z), 0);
+}
+
+static const char *soon(struct told *x)
+{
+    trial_wait(&sim, SOON_MS, is_told, x, "a quick answer");
+    return x->text;
+}
+
+CROSSING_TEST(a_slow_round_holds_up_only_its_slots_and_its_sender)
+{
+    struct told *slow = begin_slow_round();
+    struct told *same_sender = increment(1, X), *same_slot = increment(2, Y);
+    struct told *behind = increment(2, X);
+
+    assert_string_equal(soon(increment(3, beside(Y))), "[1 1]");
+    assert_string_equal(soon(ask(leader_of(Z), 4, on_key(OP_GET, Z), 0)), "1");
+    assert_false(slow->answered || same_sender->answered ||
+                 same_slot->answered || behind->answered);
+    assert_string_equal(text_of(slow), "1");
+    assert_int_equal(text_of(same_sender)[1], '1');
+    assert_int_equal(text_of(same_slot)[1], '2');
+    assert_string_equal(text_of(behind), "[2 4]");
+}
+
+/* Would break: waiting transactions fill the quick rounds again and again, or
+ * hide those behind them in the queue. */
+CROSSING_TEST(waiting_transactions_cost_no_rounds)
+{
+    const struct replica *r = replica_of(Z);
+    struct told *slow = begin_slow_round();
+    uint64_t applied;
+
+    for (unsigned i = 0; i < 300; i++)
+        increment(10 + i, Y);
+    assert_string_equal(soon(increment(2, X)), "[1 1]");
+    trial_run(&sim, 50);
+    applied = r->applied;
+    trial_run(&sim, 200);
+    assert_false(slow->answered);
+    assert_in_range(r->applied - applied, 0, 1);
+    assert_string_equal(text_of(&told[300]), "[301 301]");
+}
+
+CROSSING_TEST(quick_rounds_do_not_starve_a_slow_one)
+{
+    struct told *slow, *x[2] = {increment(2, Y), increment(3, Y)};
+
+    slow = slow_increment(1);
+    for (unsigned ms = 0; !slow_runs(&sim, NULL); ms++, trial_run(&sim, 1)) {
+        assert_true(ms < 3 * SOON_MS);
+        for (unsigned i = 0; i < 2; i++)
+            x[i] = x[i]->answered ? increment(2 + i, Y) : x[i];
+    }
+    text_of(slow);
+    assert_int_equal(slow->r.status, STATUS_OK);
+}
+
+CROSSING_TEST(later_slow_rounds_do_not_pass_a_waiting_transaction)
+{
+    struct told *quick, *later;
+
+    begin_slow_round();
+    quick = increment(2, Y);
+    later = ask(leader_of(X), 3,
+                multi("incr %s; set {%s}1 %050000d", Y, Y, 0), 0);
+    assert_string_equal(text_of(quick), "[2 1]");
+    assert_string_equal(text_of(later), "[3 +OK]");
+}
+
+static bool has_slow_record(const char *key)
+{
+    return locks_find(&replica_of(key)->machine.locks, 0, TXN_LANE_SLOW);
+}
+
+/* Would break: a short request holds up the quick lane with large writes. */
+CROSSING_TEST(a_round_that_outgrows_its_lane_starts_again)
+{
+    done(X, multi("setrange %s 50000 x; bitop not %s %s", Y, Y, Y));
+    assert_string_equal(done(X, multi("rename %s %s", Y, Z))->text, "[+OK]");
+    assert_true(has_slow_record(Z));
+    assert_string_equal(done(X, multi("exists %s; strlen %s", Y, Z))->text,
+                        "[0 50001]");
+}
+
+static int start_below_level(void **state UNUSED)
+{
+    crossing_begin_at(3, LEVEL_OF_SLOW_LANE - 1);
+    return 0;
+}
+
+TEST_WITH(below_its_level_there_is_one_lane, start_below_level, crossing_end)
+{
+    struct told *slow = slow_increment(1);
+
+    trial_run(&sim, 200);
+    assert_string_equal(text_of(increment(2, X)), "[1 1]");
+    assert_string_equal(slow->text, "1");
+    assert_false(has_slow_record(Y));
+}
+
+/* The slow round is decided in the old lane, and the next one beside it. */
+TEST_WITH(a_round_outlasts_the_upgrade, start_below_level, crossing_end)
+{
+    struct cluster_map *map = (void *)leader_of(X)->loops[0].shard->map;
+    struct told *old = slow_increment(1), *large;
+
+    trial_run(&sim, 200);
+    map->level = LEVEL_OF_SLOW_LANE;
+    large = ask(leader_of(X), 2,
+                multi("incr %s; set {%s}1 %050000d", Y, Y, 0), 0);
+    assert_string_equal(text_of(old), "1");
+    assert_string_equal(text_of(large), "[2 +OK]");
+    assert_true(has_slow_record(Y));
+    map->level = LEVEL_OF_SLOW_LANE - 1;
+}
+
+/* ---- participants; the test is the coordinator ---- */
+
+static struct told *lock_slow(uint64_t round, const char *key)
+{
+    struct buf name = {0}, value = {0};
+
+    layout_data_key_append(&name, 0, slice_str(key));
+    lock_request_begin((struct round_id){ROUND_SLOW_LANE | round, 1},
+                       LOCK_NAMED, &value);
+    lock_item_encode(&(struct lock_item){0, buf_slice(&name)}, &value);
+    buf_release(&name);
+    return tell_group(key, OP_LOCK, &value);
+}
+
+CROSSING_TEST(a_slow_lock_waits_for_the_quick_round_on_its_slot)
+{
+    const struct locks *locks = &replica_of(Y)->machine.locks;
+    struct told *x;
+
+    lock(5, Y);
+    soon(lock_slow(6, beside(Y)));
+    x = lock_slow(6, Y);
+    trial_run(&sim, SOON_MS);
+    assert_false(x->answered);
+    commit(5, Y, 0, 1, multi("incr %s", Y));
+    soon(x);
+    assert_int_equal(lock_grant_of(&x->r).slots, 2);
+    lock(7, Y);
+    assert_int_equal(told[n_asked - 1].r.status, STATUS_OK);
+    assert_int_equal(lock_grant_of(&told[n_asked - 1].r).slots, 0);
+    assert_int_equal(locks_holder(locks, 0, slot_of(slice_str(Y)))->lane,
+                     TXN_LANE_SLOW);
+}
+
+/* Would break: the lanes take turns, and a request with slots of both never
+ * runs. */
+CROSSING_TEST(a_request_with_slots_of_both_lanes_gets_its_turn)
+{
+    struct operation both;
+    struct told *x, *next;
+
+    soon(lock_slow(4, Y));
+    lock(5, beside(Y));
+    both = multi("incr %s; incr %s", Y, beside(Y));
+    both.flags = 0;
+    both.key = slice_str(Y);
+    x = ask(leader_of(Y), 1, both, 0);
+    text_of(commit(ROUND_SLOW_LANE | 4, Y, 0, 1, multi("incr %s", Y)));
+    next = lock_slow(6, Y);
+    trial_run(&sim, 50);
+    commit(5, Y, 0, 1, multi("incr %s", beside(Y)));
+    assert_string_equal(soon(x), "[2 2]");
+    soon(next);
+    assert_int_equal(next->r.status, STATUS_OK);
+}
+
+CROSSING_TEST(locks_of_an_earlier_coordinator_only_postpone)
+{
+    struct told *waits;
+
+    soon(lock_slow(4, Y));
+    waits = increment(1, Y);
+    assert_string_equal(soon(increment(2, beside(Y))), "[1 1]");
+    assert_string_equal(text_of(waits), "[1 2]");
+}
