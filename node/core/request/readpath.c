@@ -467,7 +467,8 @@ static void pass_entries(struct shard *s, struct replica *r)
             read_list_add(&waiting, x);
             continue;
         }
-        x->index = x->after = 0;
+        x->index = MIN_OF(x->index, r->applied); /* earlier locks stop scans */
+        x->after = 0;
         read_list_add(&passing, x);
     }
     read_list_move(&r->reads.ready, &passing);

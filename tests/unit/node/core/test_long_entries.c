@@ -2,6 +2,7 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/txn/progress.h"
+#include "proto/op/scan.h"
 
 enum { WRITER, READER, OTHER };
 
@@ -54,7 +55,7 @@ static struct told *begin_long_entry(struct sim_node *slow)
     o.key = slice_str(Y);
     buf_release(&lines);
     set_interval(slow, 10);
-    x = ask(leader_of(Y), WRITER, o, 1);
+    x = ask(leader_of(Y), WRITER, o, n_asked);
     trial_wait(&sim, 500, is_paused, slow, "a pause");
     trial_run(&sim, 50);
     return x;
@@ -97,6 +98,29 @@ LONG_TEST(a_read_waits_only_for_the_writes_of_its_connection)
     assert_false(entry->answered);
     assert_string_equal(text_of(own), "1001");
     assert_string_equal(text_of(forwarded), "2");
+}
+
+/* Breaks if a scan misses a transaction whose client may have its reply. */
+LONG_TEST(a_scan_passes_an_entry_but_no_lock)
+{
+    struct buf value = {0};
+    struct operation o = {.op = OP_SCAN};
+
+    scan_encode(&(struct scan){.group = group_of(Y)}, &value);
+    o.value = buf_slice(&value);
+    for (unsigned locked = 0; locked < 2; locked++) {
+        struct told *entry, *scan;
+        if (locked)
+            lock(1, neighbor);
+        entry = begin_long_entry(leader_of(Y));
+        scan = ask(leader_of(Y), READER, o, 0);
+        trial_run(&sim, 200);
+        assert_false(entry->answered);
+        assert_int_equal(scan->answered, !locked);
+        text_of(entry);
+        text_of(scan);
+    }
+    buf_release(&value);
 }
 
 /* Breaks if a new leader serves the state before an acknowledged write. */
