@@ -304,6 +304,8 @@ TESTED_BY = {
     "node/core/txn/download.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
     "node/core/watch/watch_parts.c": "watches",
+    "node/machine/calls/scratch_trees.c": "transfer",
+    "node/machine/ops/machine_stage.c": "transfer",
     "node/machine/types/dump/dump.c": "restore",
     "node/machine/state/eviction.c": "machine_evict",
     "node/settings.c": "config",

@@ -6,7 +6,7 @@ add_library(coat_machine STATIC
   calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
   calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
   calls/script_run.c calls/script_scan.c calls/script_store.c
-  calls/library_set.c calls/library_store.c
+  calls/library_set.c calls/library_store.c calls/scratch_trees.c
   collection/collection.c collection/packed.c collection/page.c
   collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c
@@ -33,7 +33,8 @@ add_library(coat_machine STATIC
   state/expiry.c state/keyspaces.c state/locks.c state/parts.c state/reclaim.c
   state/sessions.c state/sessions_import.c state/sessions_index.c
   state/due_filter.c state/tree_owner.c state/written.c
-  ops/no_change.c
+  ops/no_change.c ops/machine_stage.c
+  txn/split_pages.c txn/transfer.c types/assign_pages.c
   txn/lock_read.c txn/predict.c txn/remote_peek.c txn/remote_time.c
   txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c

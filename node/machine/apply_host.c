@@ -426,12 +426,40 @@ static void record_key_event(struct call *c, struct slice key,
 
 /* ---- pages ---- */
 
+enum { COPY_IN_ENTRY_BYTES = 32 << 20 };
+
 static enum status new_tree(struct call *c, struct slice key, uint64_t *tree)
 {
     struct apply_host *h = c->on;
 
     *tree = machine_plant(h->doing, key);
     return *tree ? STATUS_OK : STATUS_OVERFLOW;
+}
+
+/* Leaves a large copy to the transaction coordinator, which needs little memory
+ * for it, and lets the group's other writes continue. */
+static enum status clone_tree(struct call *c,
+                              const struct layout_collection *head,
+                              uint64_t *copy UNUSED)
+{
+    const struct doing *d = ((struct apply_host *)c->on)->doing;
+
+    return head->bytes > COPY_IN_ENTRY_BYTES && !d->commit &&
+                   d->s->entry.level >= LEVEL_OF_PAGE_TRANSFER
+               ? STATUS_CROSS_GROUP
+               : STATUS_OK;
+}
+
+static void adopt_tree(struct call *c, struct slice key, uint64_t tree)
+{
+    machine_tree_owner(((struct apply_host *)c->on)->doing, tree, key);
+}
+
+static bool tracks_pages(struct call *c)
+{
+    const struct machine *m = ((struct apply_host *)c->on)->doing->m;
+
+    return m->images.on || m->move.phase == MOVE_OUT;
 }
 
 static inline enum status page_row(struct call *c, uint64_t tree, uint32_t page,
@@ -614,6 +642,8 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
         read_key, write_key, remove_key, expire_key,  rename_key,
         new_tree,    read_page, write_page, remove_page, record_key_event,
         patch_page, .allows = allows, .defer = defer, .may_page = may_page,
+        .clone_tree = clone_tree, .adopt_tree = adopt_tree,
+        .tracks_pages = tracks_pages,
         .assembles = count_assembled, .scans = count_scanned, .applies = true};
     const bool is_step = removal_is_pending(&h->removal);
     const struct apply_host_mark mark = apply_host_mark(h);

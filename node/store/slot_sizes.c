@@ -40,7 +40,7 @@ static struct bound bound_at(const struct store_iter *it)
     name = key = store_iter_key(it);
     if (key.data[0] == LAYOUT_OWNER) {
         name = store_iter_value(it);
-        skip = 1;
+        skip = name.size && name.data[0] ? 17 : 1; /* a staged tree's round */
     }
     if (key.size < LAYOUT_DATA_PREFIX_BYTES || name.size < skip)
         return b;

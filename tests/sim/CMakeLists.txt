@@ -23,7 +23,7 @@ add_library(coat_sim STATIC
   rows/row_evaluation.c rows/row_expiry.c rows/row_large.c rows/row_leftover.c
   rows/row_lock.c rows/row_pair.c rows/row_queue.c rows/row_scan.c
   rows/row_stream.c rows/row_tenant.c rows/row_token.c rows/row_watch.c
-  rows/row_consumer.c rows/rows.c rows/stored_calls.c
+  rows/row_consumer.c rows/row_rename.c rows/rows.c rows/stored_calls.c
   standby/agent.c standby/blackout.c standby/bucket.c standby/cuts.c standby/loading.c
   standby/operator.c standby/readers.c standby/roles.c standby/scenario.c
   standby/shipping.c standby/world.c

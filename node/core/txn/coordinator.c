@@ -210,6 +210,8 @@ static void propose_no_op(struct shard *s, struct replica *r,
     o.value = buf_slice(value);
     outcome.operation = &o;
     outcome.asked = OP_DELETE;
+    s->coordinators->cancelled_until =
+        MAX_OF(s->coordinators->cancelled_until, q->session->not_after);
     propose_write(s, r, &outcome, fx);
 }
 
@@ -266,6 +268,8 @@ void coordinator_on_reply(struct shard *s, struct origin to,
         }
         if (c->round)
             optimistic_on_reply(&c->round->check, to.id, r);
+        if (c->round)
+            staging_on_reply(s, c, to.id, r);
         if (c->cleaning == to.id)
             c->cleaning = 0;
         for (unsigned i = 0; i < c->n_participants; i++) {

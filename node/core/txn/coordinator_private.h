@@ -6,6 +6,7 @@
  *   peek.c         which fetches take locks
  *   optimistic.c   rounds that write nothing, and need no locks
  *   pass_time.c    the time of a pass; groups with wrong clocks
+ *   staging.c      pages of large collections, before the decision
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       COMMITs, including those of earlier coordinators
  *   progress.c     reports about long rounds
@@ -21,6 +22,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
+#include "node/core/txn/staging.h"
 #include "node/machine/txn/remote.h"
 #include "node/machine/txn/txn_run.h"
 
@@ -160,6 +162,7 @@ struct txn_round {
         struct slot_set slots; /* slots of the fetches so far */
     } peek;
     struct version_check check;
+    struct staging pages;
 
     uint64_t ticket;        /* ID of the entry in flight; 0 if none */
     /* Unanswered log entries that store a large commit's writes ahead of its
@@ -238,6 +241,8 @@ struct coordinators {
      * them. */
     struct txn_round *spent;
     struct deferred_queue answered;
+    /* The latest end of a session whose write was cancelled here. */
+    uint64_t cancelled_until;
     struct upload *uploads;
     struct download *downloads;
     struct progress_report {

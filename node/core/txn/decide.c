@@ -211,8 +211,13 @@ static size_t stage(struct shard *s, struct coordinator *c, struct effects *fx)
 static void stage_burst(struct shard *s, struct coordinator *c,
                         struct effects *fx)
 {
+    const enum status st = staging_advance(s, c, fx);
     size_t bytes = 0, size;
 
+    if (st != STATUS_OK && st != STATUS_INCOMPLETE)
+        fail_round(s, c, st, fx);
+    if (st != STATUS_OK)
+        return;
     while (c->round && c->round->in_flight < TXN_BURST_CHUNKS &&
            bytes < TXN_BURST_BYTES && (size = stage(s, c, fx)))
         bytes += size;
@@ -300,6 +305,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
                                         : &nothing));
         outcome.operation.argument = flags[i] | (i ? OUTCOME_FOLLOWS : 0);
         outcome.session = *session;
+        staging_extend_session(s, c, &outcome.session);
         optimistic_note(s, round->members[i], flags[i]);
         if (!entry_writer_add(&entry, &outcome))
             break;

@@ -18,6 +18,7 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/pieces.h"
 #include "proto/op/absence.h"
+#include "proto/op/staging.h"
 #include "proto/slot.h"
 
 enum {
@@ -25,6 +26,7 @@ enum {
     RESOLVE_SOON_MS = 10,
     /* If the expiry sweep is this late, assume that it waits for slot locks. */
     SWEEP_LATE_MS = 100,
+    FLOODED_MS = 4000, /* staged pages excuse a stalled store this long */
 };
 
 struct pending_lock {
@@ -464,6 +466,12 @@ bool participant_commit(struct shard *s, struct replica *r,
 
     if (s->stopping || commit_decode(q->operation->value, &c) != STATUS_OK)
         return false;
+    if (commit_is_staging(&c) && s->nearly_full) {
+        replies_refuse(s, q->from, OP_COMMIT, r->group, STATUS_DISK_FULL, fx);
+        return true;
+    }
+    if (commit_is_staging(&c))
+        r->staging_until = instant_add(s->now, MS(FLOODED_MS));
     clock_saw(&r->clock, s->now, c.clock_ms);
     script_order_time_used(r, s->now, handover.time_us);
     script_order_follow(s, handover.published);

@@ -117,6 +117,17 @@ struct call_host {
      * means CALL_SCAN_MAX. */
     size_t (*scans)(struct call *c, size_t size);
 
+    /* Called before COPY reads a collection's pages. May set `*copy` to a new
+     * tree that already has the same pages. May be NULL. */
+    enum status (*clone_tree)(struct call *c,
+                              const struct layout_collection *head,
+                              uint64_t *copy);
+    /* Makes `key` the owner of a staged tree (assign.h). May be NULL. */
+    void (*adopt_tree)(struct call *c, struct slice key, uint64_t tree);
+    /* Returns true if written pages are noted for the archive or a slot move.
+     * NULL means never. */
+    bool (*tracks_pages)(struct call *c);
+
     bool applies;      /* every replica runs the call on its event loop */
     size_t answer_max; /* 0: CALL_ANSWER_MAX */
     /* If nonzero, replicas do not run the command but receive the values that

@@ -255,14 +255,10 @@ static void record_key_event(struct call *c, struct slice key,
 
 /* ---- pages ---- */
 
-/* Allocates a temporary tree ID. These count down from UINT64_MAX, so they
- * never collide with those of stored trees. */
 static enum status new_tree(struct call *c, struct slice key, uint64_t *tree)
 {
-    struct scratch_host *d = c->on;
-
     (void)key;
-    *tree = UINT64_MAX - ++d->trees;
+    *tree = scratch_rows_new_tree(c->on, 0);
     return STATUS_OK;
 }
 
@@ -403,6 +399,7 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
     if (d->setup.answer_max) {
         d->host = host;
         d->host.answer_max = d->setup.answer_max;
+        d->host.clone_tree = d->setup.clones ? scratch_rows_clone : NULL;
         if (d->setup.pages_max == SCRATCH_HOST_ASSIGNED)
             d->host.assign_max = d->setup.answer_max;
     }

@@ -54,6 +54,9 @@ struct scratch_host_setup {
     size_t bytes_max;   /* memory limit; more is TOO_LARGE */
     uint64_t pages_max; /* pages per call; more is TOO_LARGE */
     bool recycles;      /* reuse the memory of overwritten records */
+    /* COPY does not read a collection's pages, but clones its tree. It stops
+     * with CROSS_GROUP unless the limit is SCRATCH_HOST_ASSIGNED. */
+    bool clones;
     size_t answer_max;  /* see struct call_host */
     struct call_piece *piece; /* passed to call_run_piece() */
 };
@@ -105,6 +108,15 @@ struct scratch_host_found {
 MUST_CHECK enum status scratch_host_find(struct scratch_host *d,
                                          struct slice key, uint32_t want,
                                          struct scratch_host_found *out);
+
+/* Like scratch_host_find(), for a page. Unless `reads` is set, it finds only
+ * pages that calls have written. */
+MUST_CHECK enum status scratch_host_page(struct scratch_host *d, uint64_t tree,
+                                         uint32_t page, bool reads,
+                                         struct scratch_host_found *out);
+/* Returns the stored tree that has the other pages of `tree`: itself, or the
+ * one that it is a clone of. Returns 0 if calls have written all its pages. */
+uint64_t scratch_host_base(const struct scratch_host *d, uint64_t tree);
 
 /* Writes a record, as a separate call. Returns OK or TOO_LARGE. */
 MUST_CHECK enum status scratch_host_put(struct scratch_host *d,

@@ -38,6 +38,7 @@ void scratch_host_free(struct scratch_host *d)
         return;
     release_records(d);
     buf_release(&d->shared);
+    buf_release(&d->bases);
     buf_release(&d->key);
     buf_release(&d->undo);
     buf_release(&d->outgrown);
@@ -59,7 +60,7 @@ void scratch_host_reset(struct scratch_host *d,
     }
     d->slots = SLOTS_LEAST;
     d->n = 0;
-    d->trees = d->script_scanned = 0;
+    d->trees = d->script_scanned = d->bases.size = 0;
     d->relied = d->fields_due = UINT64_MAX;
     d->undo.size = d->undo_call = d->outgrown.size = 0;
     if (setup->recycles)
@@ -122,9 +123,24 @@ struct row *scratch_rows_add(struct scratch_host *d, uint64_t hash,
     return row;
 }
 
+/* Returns the key under which the store has the row's record. */
+static struct slice stored_key(const struct scratch_host *d, struct slice key,
+                               uint8_t room[LAYOUT_PAGE_KEY_BYTES])
+{
+    uint64_t base = 0;
+
+    if (d->bases.size && layout_is_page_key(key))
+        base =
+            scratch_host_base(d, get_be64(key.data + LAYOUT_DATA_PREFIX_BYTES));
+    return base ? layout_page_key(room, d->setup.keyspace, base,
+                                  get_be32(key.data + LAYOUT_OWNER_KEY_BYTES))
+                : key;
+}
+
 enum status scratch_rows_load(struct scratch_host *d, struct row *row,
                               uint32_t want)
 {
+    uint8_t room[LAYOUT_PAGE_KEY_BYTES];
     struct slice record;
     enum status st;
     uint8_t *copy;
@@ -132,7 +148,8 @@ enum status scratch_rows_load(struct scratch_host *d, struct row *row,
 
     if (!row->now.present || row->now.have >= MIN_OF(row->now.size, want))
         return STATUS_OK;
-    st = d->setup.read(d->setup.arg, row->key, want, &record, &size);
+    st = d->setup.read(d->setup.arg, stored_key(d, row->key, room), want,
+                       &record, &size);
     if (st == STATUS_NOT_FOUND) {
         row->now = (struct scratch_record){0};
         return STATUS_OK;

@@ -39,6 +39,7 @@ struct scratch_host {
     struct buf key;
     struct buf shared;  /* referenced pages, as struct blob pointers */
     uint64_t call, pages, written, trees;
+    struct buf bases;   /* u64 by temporary tree: see scratch_host_base() */
     uint64_t turn, relied;
     uint64_t scanned, script_scanned; /* by the call, and by the script */
     /* The earliest hash field deadline seen, ignoring those that the current
@@ -70,6 +71,14 @@ static inline bool scratch_rows_is_unread(const struct row *row)
 /* Ensures that at least `want` bytes of the row's record are loaded. */
 MUST_CHECK enum status scratch_rows_load(struct scratch_host *d,
                                          struct row *row, uint32_t want);
+
+/* Allocates a temporary tree ID. These count down from UINT64_MAX, so they
+ * never collide with those of stored trees. */
+uint64_t scratch_rows_new_tree(struct scratch_host *d, uint64_t base);
+/* Implements call_host.clone_tree. */
+enum status scratch_rows_clone(struct call *c,
+                               const struct layout_collection *head,
+                               uint64_t *copy);
 
 /* Marks the start of a call. */
 void scratch_rows_begin(struct scratch_host *d);

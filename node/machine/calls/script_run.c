@@ -6,6 +6,7 @@
 #include "node/machine/calls/library_store.h"
 #include "node/machine/calls/script_store.h"
 #include "node/machine/standby/replay_state.h"
+#include "node/machine/txn/transfer.h"
 #include "node/machine/txn/txn_run.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -350,6 +351,7 @@ void script_run_release(struct script_run *r)
     for (unsigned i = 0; i < r->n_writes; i++)
         buf_release(&r->writes[i]);
     free(r->writes);
+    transfers_free(r);
 }
 
 void script_run_reset(struct script_run *r)

@@ -24,6 +24,7 @@ enum {
 };
 
 struct remote;
+struct transfer;
 
 enum task_verdict {
     TASK_DECIDED,
@@ -120,6 +121,8 @@ struct script_run {
     bool large;            /* one task's writes need several entries */
     struct buf *writes;    /* encoded writes (proto/op/round.h), per group */
     unsigned n_writes;
+    /* Pages to stage first (txn/transfer.h). If any, the run is `large`. */
+    struct transfer *transfers;
 };
 
 /* Runs the tasks in order and stores the results in `r`. `tools` are borrowed

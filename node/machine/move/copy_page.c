@@ -133,7 +133,7 @@ static enum status check_tree(const struct copy_item *i)
     if (i->key.size != COPY_PAGE_KEY_BYTES) {
         st = tree_owner_parse(&o, i->key, i->value);
         tree_owner_release(&o);
-        return i->kind == COPY_RECORD ? st : STATUS_CORRUPT;
+        return i->kind == COPY_RECORD && !o.round.number ? st : STATUS_CORRUPT;
     }
     if (get_be32(i->key.data + COPY_TREE_KEY_BYTES) == UINT32_MAX)
         return STATUS_CORRUPT;

@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "node/machine/ops/machine_stage.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
@@ -104,6 +105,10 @@ void machine_commit(struct doing *d, const struct operation *o,
         return;
     k = locks_held(locks, d->keyspace, round_lane(c.round));
     holds = k && round_id_equal(k->round, c.round);
+    if (commit_is_staging(&c)) {
+        machine_stage(d, &c, holds ? k : NULL, r);
+        return;
+    }
     due = holds && c.chunks && c.chunk == k->chunk;
     /* A standby's rounds only read: the final cut waits for all others. */
     if (due && d->m->gate.mode != GATE_STANDBY &&

@@ -200,6 +200,7 @@ enum status reclaim_slots(const struct copy_source *in,
     struct tree_owner o = {0};
     size_t begun = out->size;
     unsigned seen = 0, read = 0;
+    bool waits = false;
     uint64_t version;
 
     begin(&k, from, LAYOUT_OWNER_KEY_BYTES);
@@ -215,8 +216,10 @@ enum status reclaim_slots(const struct copy_source *in,
             in->next(in->of);
             continue;
         }
-        k.status = st == STATUS_NOT_FOUND ? STATUS_OK : st;
-        if (!add_tree(&k, (struct reclaim_line){.keyspace = o.keyspace,
+        k.status =
+            st == STATUS_NOT_FOUND ? tree_owner_is_staging(&o, in, &waits) : st;
+        if (waits || /* at the cursor, since the round may yet be aborted */
+            !add_tree(&k, (struct reclaim_line){.keyspace = o.keyspace,
                                                 .tree = o.tree}))
             break;
     }

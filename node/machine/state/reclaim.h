@@ -9,7 +9,8 @@
  *   audit      the owner records 'w', because a plain SET overwrites without
  *              reading, and trees can die during a move. A tree is dead if
  *              its key no longer refers to it. Only slots owned in the same
- *              view are audited, as others may be incomplete
+ *              view are audited, as others may be incomplete. The audit waits
+ *              at a staged tree until its round has ended
  *
  * A dead tree never revives (tree_owner.h), so a view of any age is safe, and
  * applying reads nothing. Trees that moved to another group may return, so they

@@ -4,6 +4,8 @@
 #include "node/machine/machine.h"
 #include "proto/slot.h"
 
+enum { STAGED = 1 }; /* format of an owner record */
+
 void tree_owner_release(struct tree_owner *o)
 {
     buf_release(&o->value);
@@ -12,17 +14,53 @@ void tree_owner_release(struct tree_owner *o)
 enum status tree_owner_parse(struct tree_owner *o, struct slice key,
                              struct slice value)
 {
-    if (key.size != LAYOUT_OWNER_KEY_BYTES || value.size < 2 ||
-        value.size - 1 > KEY_BYTES_MAX)
-        return STATUS_CORRUPT;
-    if (value.data[0])
+    struct reader r = reader_of(value);
+    const uint8_t format = reader_u8(&r);
+    struct slice name;
+
+    o->round = format == STAGED ? round_id_read(&r) : (struct round_id){0};
+    name = reader_bytes(&r, reader_left(&r));
+    if (format > STAGED)
         return STATUS_WRONG_VERSION;
+    if (key.size != LAYOUT_OWNER_KEY_BYTES || r.failed || !name.size ||
+        name.size > KEY_BYTES_MAX || (format == STAGED && !o->round.number))
+        return STATUS_CORRUPT;
     o->keyspace = get_be32(key.data + 1);
     o->tree = get_be64(key.data + 5);
-    o->slot = slot_in(o->keyspace, slice_of(value.data + 1, value.size - 1));
+    o->slot = slot_in(o->keyspace, name);
     buf_clear(&o->value);
-    buf_append(&o->value, value.data, value.size);
+    buf_u8(&o->value, 0);
+    buf_append(&o->value, name.data, name.size);
     return o->tree ? STATUS_OK : STATUS_CORRUPT;
+}
+
+void tree_owner_encode_staged(struct round_id round, struct slice key,
+                              struct buf *out)
+{
+    buf_u8(out, STAGED);
+    round_id_encode(round, out);
+    buf_append(out, key.data, key.size);
+}
+
+enum status tree_owner_is_staging(const struct tree_owner *o,
+                                  const struct copy_source *in, bool *out)
+{
+    const uint8_t kind = LAYOUT_LOCK;
+    enum status st = STATUS_OK;
+    struct locks locks = {0};
+    struct slice key;
+
+    *out = false;
+    if (!o->round.number)
+        return STATUS_OK;
+    for (in->seek(in->of, slice_of(&kind, 1));
+         st == STATUS_OK && in->key(in->of, &key) && key.data[0] == kind;
+         in->next(in->of))
+        st = locks_load(&locks, key, in->value(in->of));
+    for (unsigned i = 0; i < locks.n; i++)
+        *out |= round_id_equal(locks.v[i].round, o->round);
+    locks_release(&locks);
+    return st;
 }
 
 enum status tree_named_by(struct slice record, uint64_t *tree)

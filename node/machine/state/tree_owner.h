@@ -2,18 +2,24 @@
  *
  * Pages do not identify their key or slot; the tree's owner record 'w' does,
  * and no pages exist without one. A tree is live while that key's record refers
- * to it. A dead tree never becomes live again. Pure. */
+ * to it. A dead tree never becomes live again.
+ *
+ * The owner record is u8 0 | key. A tree that a round stages for a key
+ * (proto/op/staging.h) has u8 1 | round | key, until the COMMIT makes it live.
+ * It is dead once that round holds no locks. Pure. */
 #ifndef NODE_MACHINE_STATE_TREE_OWNER_H
 #define NODE_MACHINE_STATE_TREE_OWNER_H
 
 #include "node/machine/move/copy_run.h"
+#include "proto/op/round.h"
 
 /* A parsed owner record. Zero it before first use; it can be reused. */
 struct tree_owner {
     uint32_t keyspace;
     uint64_t tree;
     uint16_t slot;
-    struct buf value; /* value of the owner record */
+    struct round_id round; /* that staged it; number 0 if it has been live */
+    struct buf value;      /* value of the owner record, without the round */
 };
 
 void tree_owner_release(struct tree_owner *o);
@@ -27,6 +33,14 @@ MUST_CHECK enum status tree_owner_parse(struct tree_owner *o, struct slice key,
 MUST_CHECK enum status tree_owner_lives(const struct tree_owner *o,
                                         const struct copy_source *in,
                                         uint64_t *version);
+
+void tree_owner_encode_staged(struct round_id round, struct slice key,
+                              struct buf *out);
+/* Sets `*out` if the tree is staged, and its round may still commit. Returns
+ * OK, CORRUPT or WRONG_VERSION. Moves the iterator. */
+MUST_CHECK enum status tree_owner_is_staging(const struct tree_owner *o,
+                                             const struct copy_source *in,
+                                             bool *out);
 
 /* Gets the ID of the tree to which a key's record refers, or 0. Returns OK,
  * CORRUPT or WRONG_VERSION. */

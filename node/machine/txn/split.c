@@ -10,8 +10,9 @@
  *   a large BF.LOADCHUNK        by several smaller chunks
  *   all else                    by an ASSIGN of each key that it wrote
  *
- * The replacements run on the scratch host too. The order of a set depends on
- * how it was made, and later calls must find what the replicas will. */
+ * The order of a set depends on how it was made, and later calls must find what
+ * the replicas will. So the replicas get the scratch host's pages
+ * (split_pages.c), or the replacements run on the scratch host too. */
 #include "node/machine/txn/txn_private.h"
 
 #include <inttypes.h>
@@ -19,6 +20,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/assign.h"
+#include "node/machine/txn/transfer.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_check.h"
 #include "proto/slot.h"
@@ -102,6 +104,7 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work)
 
 void split_rollback(struct pass *x)
 {
+    transfers_free(x->r); /* an earlier task with one would have been last */
     for (unsigned i = 0; i < x->r->n_writes; i++)
         if (x->segments[i].task == x->task + 1)
             x->r->writes[i].size = x->segments[i].began;
@@ -215,6 +218,9 @@ static enum status assign_all(struct pass *x, const struct buf *changes)
 
     for (size_t i = 0; i < changes->size / sizeof *v && !st && !c->stop; i++) {
         const struct slice words[] = {slice_str("extract"), v[i].key};
+        st = split_pages(x, &v[i]);
+        if (st != STATUS_NOT_MET)
+            continue;
         buf_clear(&extracted);
         st = scratch_host_run(
             c->scratch, &(struct call_words){call_kind(CALL_EXTRACT), words, 2},
@@ -436,7 +442,7 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
     if (replayed) {
         scratch_host_limit(c->scratch, CALL_PAGES_MAX);
         st = scratch_host_run(c->scratch, w, chance, c->clock_ms, answer);
-        /* A RESTORE that is too large to replay stops with CROSS_GROUP. */
+        /* A large RESTORE, or a COPY of a tree, stops with CROSS_GROUP. */
         replayed = st != STATUS_CROSS_GROUP;
     }
     /* Replicas rebuild a large RESTORE's value piece by piece. Use the hash

@@ -5,6 +5,7 @@
 
 #include "node/machine/txn/remote.h"
 #include "node/machine/txn/txn_run.h"
+#include "proto/base/planted.h"
 
 /* The open segment (size-limited run of commands) in a participant's writes. */
 struct segment {
@@ -62,6 +63,21 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work);
 
 /* Removes the writes recorded for the current task. */
 void split_rollback(struct pass *x);
+
+/* ---- split_pages.c ---- */
+
+static inline bool pass_moves_pages(const struct script_run *r)
+{
+    return (!r->level || r->level >= LEVEL_OF_PAGE_TRANSFER) &&
+           !PLANTED(SPLIT_NOT_REPLAYED);
+}
+
+/* Records a changed key's whole value for its participant. Returns NOT_MET if
+ * that must be done without pages: it is no collection, the level is too low,
+ * or only its elements fit into the writes. Otherwise returns a status like a
+ * call's. */
+enum status split_pages(struct pass *x,
+                        const struct scratch_host_change *change);
 
 /* ---- transact.c ---- */
 

@@ -408,6 +408,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
             .read = read_record, .walk = walk, .arg = &x, .recycles = true,
             .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
             .seed = r->seed, .answer_max = most, .level = r->level,
+            .clones = pass_moves_pages(r),
             .bytes_max = r->slow ? 3 * most : most})};
     remote_pass(r->remote);
     for (; x.task < r->n && run_task(&x, &r->tasks[x.task], &answer); x.task++)

@@ -27,7 +27,7 @@ bool assign_head_decode(struct slice bytes, struct assign_head *out)
     out->deadline = reader_u64(&r);
     out->note = reader_bytes(&r, reader_left(&r));
     return !r.failed &&
-           (out->type <= LAYOUT_TYPE_LAST || out->type == ASSIGN_ABSENT) &&
+           (out->type <= LAYOUT_TYPE_LAST || out->type >= ASSIGN_REWRITE) &&
            MAX_OF(out->events[0], out->events[1]) < KEY_EVENT_NEXT &&
            out->note.size <= COLLECTION_NOTE_MAX;
 }
@@ -94,8 +94,10 @@ void call_assign(struct call *c)
     }
     if (head.type == LAYOUT_TYPE_BYTES)
         assign_string(c, &head);
-    else if (head.type != ASSIGN_ABSENT)
+    else if (head.type <= LAYOUT_TYPE_LAST)
         assign_elements(c, &head);
+    else if (head.type != ASSIGN_ABSENT)
+        assign_pages(c, &head);
     else if (call_read(c, c->words[1], 0, &h))
         call_remove(c, c->words[1]);
     else

@@ -132,6 +132,40 @@ void call_key_rename(struct call *c)
         answer_ok(c->out);
 }
 
+void key_write_with_tree(struct call *c, struct slice key, const struct held *h,
+                         uint64_t tree)
+{
+    uint8_t *body = call_alloc(c, h->body.size);
+    struct held to = *h;
+
+    if (!body)
+        return;
+    to.body = slice_of(memcpy(body, h->body.data, h->body.size), h->body.size);
+    put_u64(h->flags & LAYOUT_FIELD_DEADLINES ? body + LAYOUT_FIELDS_BYTES
+                                              : body,
+            tree);
+    call_write(c, key, &to);
+}
+
+static void copy_collection(struct call *c, const struct held *source)
+{
+    struct layout_collection head;
+    uint64_t tree = 0;
+
+    if (c->host->clone_tree && !call_over(c) &&
+        !layout_collection_parse(source->flags, source->body, &head) &&
+        head.tree)
+        call_stop(c, c->host->clone_tree(c, &head, &tree));
+    if (tree)
+        key_write_with_tree(c, c->words[2], source, tree);
+    else
+        collection_copy(c, c->words[1], c->words[2]);
+    /* The transaction coordinator copies a collection of any size. */
+    if (c->stop == STATUS_TOO_LARGE && c->host->applies &&
+        call_allows(c, LEVEL_OF_PAGE_TRANSFER))
+        c->stop = STATUS_CROSS_GROUP;
+}
+
 /* COPY. This code does not know its database number and rejects any DB option,
  * so the caller must remove one that names the current database. */
 void call_key_copy(struct call *c)
@@ -155,7 +189,7 @@ void call_key_copy(struct call *c)
     else if (copies && source.type == LAYOUT_TYPE_PAGED)
         string_copy_pages(c, from, to);
     else if (copies)
-        collection_copy(c, from, to);
+        copy_collection(c, &source);
     if (copies)
         call_key_event(c, to, KEY_EVENT_COPY_TO);
     answer_integer(c->out, copies);

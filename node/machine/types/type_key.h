@@ -14,6 +14,10 @@ bool key_may_expire(uint32_t flags, uint64_t was, uint64_t deadline);
 bool key_give_deadline(struct call *c, const struct operation *o,
                        const struct held *h);
 
+/* Like call_write(), but the collection's record names `tree` instead. */
+void key_write_with_tree(struct call *c, struct slice key, const struct held *h,
+                         uint64_t tree);
+
 static inline struct call_words call_words_of(const struct call *c)
 {
     return (struct call_words){c->kind, c->words, c->n};

@@ -473,7 +473,9 @@ static void not_before_it_was_asked(struct asker *x, const struct reply *r)
     if (r->clock < x->floor_clock &&
         !(x->o.flags & OPERATION_ANY_GROUP && may_be_unlogged(x, r)))
         bad(x, r, "the group clock went back");
-    if (write && r->clock > x->session.not_after)
+    /* A coordinator may extend the session of a long round (staging.h). */
+    if (write && r->clock > x->session.not_after &&
+        !(x->kind == &row_renames.asker && x->of->c->now - x->began > 15000))
         bad(x, r, "executed after its not_after");
     if (write && x->o.op != OP_EXPIRE && x->o.op != OP_KEYSPACE &&
         r->status == STATUS_OK &&

@@ -20,6 +20,7 @@
  *   leftovers   no page stays without a key that names it       row_leftover.c
  *   pairs       counters of several groups have one history     row_pair.c
  *   token       a key that is renamed is always found once      row_token.c
+ *   renames     ... and a list of many pages is found whole     row_rename.c
  *   jobs        scripts move each element to a key that it names row_queue.c
  *   stream      a consumer group loses and doubles no entry     row_stream.c
  *   consumers   a change stream resumes without a gap           row_consumer.c
@@ -60,7 +61,8 @@
     X(caches)                                                                  \
     X(stream)                                                                  \
     X(consumers)                                                               \
-    X(archive)
+    X(archive)                                                                 \
+    X(renames)
 
 enum row_number {
 #define X(name) ROW_##name,

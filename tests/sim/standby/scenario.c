@@ -54,6 +54,7 @@ struct course standby_course(uint64_t seed)
         x.askers[optional[i]] = rng_below(&rng, 4) ? 0 : ASKERS_OF_ROW_MAX;
     x.askers[ROW_counters] = x.askers[ROW_bank] = ASKERS_OF_ROW_MAX;
     x.askers[ROW_collections] = ASKERS_OF_ROW_MAX;
+    x.askers[ROW_renames] = seed % 3 == 2 ? 2 : 0;
     x.asker_pause_max += 30;
     x.standby = true;
     x.rounds = seed % 2 ? 1 : 2;

@@ -33,6 +33,34 @@ def renames_keep_their_order_while_archiving():
             expect(r.ask("LLEN", "g") == 503, "native and HTTP renames")
 
 
+@test(ci=True)
+def a_collection_above_the_transaction_size_is_renamed_and_archived():
+    """Breaks if RENAME or COPY is limited to a transaction's 16 MiB, or if a
+    restore lacks pages that were staged before the commit."""
+    script = "return redis.call('rename', KEYS[1], KEYS[2])"
+    fields = {str(i): f"{i:08}" * 500 for i in range(5000)}
+
+    def holds_all(cluster, key):
+        with closing(Resp(cluster.nodes[1].redis_port)) as reader:
+            values = reader.pipeline([("HGET", key, f) for f in fields])
+        return values == [value.encode() for value in fields.values()]
+
+    with Cluster(1, 2, options=["--memory-mib", "128", *API]) as c:
+        ask(c, "archive", "start", "--every", "100ms")
+        with Agent(c) as agent, closing(Resp(c.nodes[1].redis_port)) as r:
+            agent.wait_restorable()
+            r.pipeline([("HSET", "a", *item) for item in fields.items()])
+            replies = r.pipeline([
+                ("MULTI",), ("RENAME", "a", "b"), ("EXPIRE", "b", 999),
+                ("EXEC",), ("EVAL", script, "2", "b", "c"),
+                ("COPY", "c", "a"), ("EXISTS", "b"), ("PERSIST", "c")])
+            expect(replies[3:] == [["OK", 1], "OK", 1, 0, 1], replies)
+            agent.wait_shipped()
+        with Cluster(1, 3, init=WAITING, options=API) as new:
+            ask(new, "restore", agent.path)
+            expect(holds_all(new, "a") and holds_all(new, "c"), "all fields")
+
+
 @test
 def a_retry_after_a_restore_gets_its_cached_reply():
     """Breaks if a write from after the base runs again."""

@@ -50,6 +50,7 @@ coat_unit_tests(
   flat_record ops/machine_assemble history/images history/images_record
   ops/machine_call ops/machine_evict ops/machine_round
   standby/replay_page
+  transfer
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
 

@@ -43,6 +43,8 @@ TEST(a_damaged_owner_is_refused)
     assert_int_equal(tree_owner_parse(&o, key, slice_of("\0", 1)),
                      STATUS_CORRUPT);
     assert_int_equal(tree_owner_parse(&o, key, slice_str("\1k")),
+                     STATUS_CORRUPT);
+    assert_int_equal(tree_owner_parse(&o, key, slice_str("\2k")),
                      STATUS_WRONG_VERSION);
     assert_int_equal(tree_owner_parse(&o, slice_str("w"), slice_of("\0k", 2)),
                      STATUS_CORRUPT);

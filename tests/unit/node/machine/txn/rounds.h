@@ -10,8 +10,10 @@
 
 #include "node/machine/txn/lock_read.h"
 #include "node/machine/txn/remote.h"
+#include "node/machine/txn/transfer.h"
 #include "node/machine/txn/txn_run.h"
 #include "proto/call/eval.h"
+#include "proto/op/staging.h"
 #include "tests/sim/cluster/cluster.h"
 
 enum { GROUPS = 3, TAKES = 8, NOW = 1000 };
@@ -24,6 +26,7 @@ static struct {
     struct script_run run;   /* the last run; a test may set its limits */
     bool peeks;              /* if set, records are fetched without locks */
     unsigned passes, n;
+    unsigned staged;         /* trees that were staged */
     /* A fake clock, which advances by `step_ms` whenever it is read. */
     uint64_t now_ms, step_ms;
     struct operation asked[TAKES];
@@ -252,8 +255,69 @@ static inline bool round_pass(void)
     return !w.run.lacks;
 }
 
+static inline const struct result *tell_commit(struct rig *r,
+                                               const struct commit *c)
+{
+    struct buf value = {0};
+
+    commit_encode(c, &value);
+    rig_do(r, NOW, (struct operation){.op = OP_COMMIT, .key = slice_str(""),
+                                      .value = buf_slice(&value)});
+    buf_release(&value);
+    return &r->results[0];
+}
+
+static inline const struct result *stage(struct rig *r, enum staging_step step,
+                                         struct slice operations)
+{
+    return tell_commit(
+        r, &(struct commit){w.id, 0, step, STAGING_CHUNKS, operations});
+}
+
+static inline void fill_batch(const struct transfer *t)
+{
+    struct rig *r = &w.groups[remote_group(w.run.remote, t->source)->id];
+    struct buf request = {0}, reply = {0};
+    struct read_call l = {.slots = r->m.slots};
+
+    lock_request_begin(w.id, LOCK_NAMED, &request);
+    if (t->base)
+        transfer_ask(&w.run, &request);
+    l.operation.value = buf_slice(&request);
+    assert_int_equal(lock_read_run(&l, READ_CALL_ON_WORKER, read_stored,
+                                   look_walk, &r->store, &reply),
+                     STATUS_OK);
+    assert_true(transfer_fill(&w.run, buf_slice(&reply)));
+    buf_release(&request);
+    buf_release(&reply);
+}
+
+/* Carries out the run's transfers. Each batch's first request is repeated
+ * after the others, as if it were late. */
+static inline void round_stage(void)
+{
+    for (struct transfer *t; (t = w.run.transfers); w.staged++) {
+        struct rig *r = &w.groups[remote_group(w.run.remote, t->target)->id];
+        struct slice calls;
+        uint16_t place;
+        transfer_new_tree(&w.run, &t->batch);
+        t->tree = stage(r, STAGING_NEW_TREE, buf_slice(&t->batch))->argument;
+        for (buf_clear(&t->batch); t->done < t->pages; buf_clear(&t->batch)) {
+            struct reader in, late;
+            fill_batch(t);
+            in = late = reader_of(buf_slice(&t->batch));
+            while (segment_read(&in, &place, &calls))
+                assert_true(stage(r, STAGING_PAGES, calls)->argument);
+            if (segment_read(&late, &place, &calls))
+                stage(r, STAGING_PAGES, calls);
+        }
+        transfer_finish(&w.run);
+    }
+}
+
 static inline void round_commit(void)
 {
+    round_stage();
     for (unsigned i = 0; i < w.run.n_writes; i++) {
         struct buf value = {0};
         commit_encode(&(struct commit){w.id, NOW, 0, 1}, &value);

@@ -200,6 +200,7 @@ ROUNDS_TEST(a_large_restore_is_committed_in_pieces)
     uint16_t place;
 
     w.run.slow = true;
+    w.run.level = LEVEL_OF_PAGE_TRANSFER - 1;
     assert_string_equal(restore_fields(2, ""), "+OK");
     assert_non_null(strstr(restore_fields(FIELDS, ""), "-BUSYKEY"));
     w.run.writes_max = 512 << 10;
@@ -221,4 +222,13 @@ ROUNDS_TEST(a_large_restore_is_committed_in_pieces)
     assert_string_equal(rig_says(r, "hlen a"), "40000");
     assert_string_equal(rig_says(r, "pttl a"), "700");
     assert_string_equal(rig_says(r, "hpttl a fields 2 1 40000"), "[-1 500]");
+}
+
+ROUNDS_TEST(a_large_restore_is_staged)
+{
+    w.run.slow = true;
+    assert_string_equal(restore_fields(40000, ""), "+OK");
+    assert_int_equal(w.staged, 1);
+    assert_string_equal(rig_says(rig_of("a"), "hpttl a fields 2 1 40000"),
+                        "[-1 500]");
 }
