@@ -46,6 +46,11 @@ void conn_input_append(struct conn *c, const uint8_t *data, size_t size)
 {
     size_t now = c->in.size + size, all = c->wanted + READ_SIZE;
 
+    /* A command of many small arguments only ever asks for the next one. Grow
+     * in proportion, or every read would copy all of it; but by little,
+     * because the room counts toward `partial_max`. */
+    if (c->memory && c->wanted < now + READ_SIZE)
+        all = MAX_OF(all, c->in.cap + c->in.cap / 8);
     if (now > c->in.cap && c->wanted > LARGE && c->wanted <= UINT32_MAX / 2 &&
         now >= c->wanted / 8 && now <= all) {
         struct blob *memory = blob_new(all);

@@ -135,3 +135,32 @@ TEST(allocation_follows_received_bytes)
     buf_release(&first);
     bench_close(&b); /* with the message incomplete */
 }
+
+static unsigned moves;
+
+/* Like a parser of many small arguments, it only ever wants one more byte. */
+static size_t take_blindly(struct conn *c, struct slice bytes, size_t *wanted)
+{
+    static size_t cap;
+
+    moves += c->in.cap != cap;
+    cap = c->in.cap;
+    *wanted = bytes.size + 1;
+    return 0;
+}
+
+/* Breaks if a SADD of a million members takes seconds to arrive. */
+TEST(a_message_of_unknown_size_is_rarely_copied)
+{
+    static const uint8_t piece[10000];
+    struct bench b;
+
+    bench_open_bytes(&b, conn_options_default(), take_blindly);
+    for (size_t sent = sizeof piece; sent <= 2 * (size_t)BIG;
+         sent += sizeof piece) {
+        raw_send(b.fd, slice_of(piece, sizeof piece));
+        BENCH_UNTIL(&b, conn_set_stats(b.set).bytes_in == sent);
+    }
+    assert_in_range(moves, 1, 35);
+    bench_close(&b);
+}
