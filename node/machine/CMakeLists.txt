@@ -8,7 +8,7 @@ add_library(coat_machine STATIC
   calls/script_run.c calls/script_scan.c calls/script_store.c
   calls/library_set.c calls/library_store.c calls/scratch_trees.c
   collection/collection.c collection/packed.c collection/page.c
-  collection/deadline_index.c collection/field_deadlines.c
+  collection/bulk.c collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c
   collection/tree_change.c collection/long_member.c collection/removal.c
   machine_load.c history/history.c
@@ -34,7 +34,7 @@ add_library(coat_machine STATIC
   state/sessions.c state/sessions_import.c state/sessions_index.c
   state/due_filter.c state/tree_owner.c state/written.c
   ops/no_change.c ops/machine_stage.c
-  txn/split_pages.c txn/transfer.c types/assign_pages.c
+  txn/deferred.c txn/split_pages.c txn/transfer.c types/assign_pages.c
   txn/lock_read.c txn/predict.c txn/remote_peek.c txn/remote_time.c
   txn/remote.c txn/split.c txn/transact.c txn/txn_run.c
   types/assign.c types/float80.c types/lcs.c types/number.c types/sort.c types/stream_id.c

@@ -570,14 +570,14 @@ static bool allows(struct call *c, unsigned level)
     return h->doing->s->entry.level >= level;
 }
 
-/* Returns true if a string may be split into pages. The log entry's feature
- * level decides, even in a cross-group commit. The coordinator need not agree,
- * because both forms of a string produce the same replies. */
-static bool may_page(struct call *c)
+/* The log entry's feature level decides how values are divided into pages, even
+ * in a cross-group commit. The coordinator need not agree, because all forms
+ * produce the same replies. */
+static bool may_page(struct call *c, unsigned level)
 {
     const struct apply_host *h = c->on;
 
-    return h->doing->s->entry.level >= SINCE_7;
+    return h->doing->s->entry.level >= level;
 }
 
 /* Accepts a large removal to run in steps after the command, or returns false.
@@ -617,6 +617,28 @@ void apply_host_rollback(struct apply_host *h, const struct apply_host_mark *m)
     s->n_made = m->n_made;
     h->doing->m->trees = m->trees;
     h->sum = m->sum;
+}
+
+void apply_host_discard_dead(struct apply_host *h,
+                             const struct apply_host_mark *m)
+{
+    const struct doing *d = h->doing;
+    const uint64_t base = (uint64_t)d->m->group << MACHINE_TREE_BITS;
+    struct overlay *o = h->overlay;
+    struct write_record r;
+
+    if (d->m->trees == m->trees || d->s->entry.level < LEVEL_OF_BULK_BUILD)
+        return;
+    for (size_t at = m->records; write_set_next(&d->s->set, &at, &r);) {
+        const uint64_t tree = r.op == WRITE_PUT && r.key.data[0] == LAYOUT_DEAD
+                                  ? get_be64(r.key.data + 13)
+                                  : 0;
+
+        if (tree <= base + m->trees || tree > base + d->m->trees)
+            continue;
+        for (uint32_t page = get_u32(r.value.data); page--; pause_point(4))
+            overlay_discard(o, overlay_page_row(o, d->keyspace, tree, page));
+    }
 }
 
 struct ownership_check {

@@ -81,6 +81,11 @@ struct apply_host_mark apply_host_mark(struct apply_host *h);
 void apply_host_rollback(struct apply_host *h,
                          const struct apply_host_mark *m);
 
+/* Discards the pages of trees that were both created and deleted since the
+ * command's start `m`, so that a temporary result never reaches the store. */
+void apply_host_discard_dead(struct apply_host *h,
+                             const struct apply_host_mark *m);
+
 /* Executes a Redis command like call_run(), under its own savepoint. Unless it
  * returns OK it is rolled back, but still counts toward the work limit, except
  * when it only lacked a record (INCOMPLETE). If the command has deferred a

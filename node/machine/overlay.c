@@ -594,6 +594,12 @@ void overlay_remove(struct overlay *d, struct overlay_row *row)
     row->edit = (struct overlay_edit){.kind = OVERLAY_REMOVED};
 }
 
+void overlay_discard(struct overlay *d, struct overlay_row *row)
+{
+    overlay_remove(d, row);
+    row->edit.kind = OVERLAY_UNCHANGED;
+}
+
 void overlay_free_original(struct overlay *d, struct overlay_row *row)
 {
     if (is_user_key(row) || row->edit.kind == OVERLAY_UNCHANGED)

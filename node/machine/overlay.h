@@ -114,6 +114,8 @@ uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
 uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
                        size_t offset);
 void overlay_remove(struct overlay *d, struct overlay_row *row);
+/* Drops the edit of a record that is not stored, so that nothing is written. */
+void overlay_discard(struct overlay *d, struct overlay_row *row);
 /* Frees the unedited copy of an edited page; a rollback will read it again.
  * Must not be used while a Redis command is running. */
 void overlay_free_original(struct overlay *d, struct overlay_row *row);

@@ -25,10 +25,14 @@ enum {
  * take about as long. At 0, loops end early, and all results are arbitrary. */
 struct doc_budget {
     size_t left;
+    /* If set, is called as the work proceeds, so that it can be paused. */
+    void (*on_work)(size_t bytes);
 };
 
 static inline bool doc_spend(struct doc_budget *b, size_t bytes)
 {
+    if (b->on_work)
+        b->on_work(bytes);
     b->left -= MIN_OF(bytes, b->left);
     return b->left;
 }

@@ -3,25 +3,23 @@
 
 #include <stdlib.h>
 
-static int by_position(const void *a, const void *b)
+int doc_splice_compare(const struct doc_splice *x, const struct doc_splice *y)
 {
-    const struct doc_splice *x = a, *y = b;
-
     if (x->range.data != y->range.data)
         return x->range.data < y->range.data ? -1 : 1;
     return (x->range.size < y->range.size) - (x->range.size > y->range.size);
 }
 
-size_t doc_splices_sort(struct doc_splice *splices, size_t n, size_t *size)
+size_t doc_splices_prune(struct doc_budget *b, struct doc_splice *splices,
+                         size_t n, size_t *size)
 {
     const uint8_t *next = NULL;
     size_t kept = 0;
 
-    if (n > 1)
-        qsort(splices, n, sizeof *splices, by_position);
     for (size_t i = 0; i < n; i++) {
         const struct doc_splice s = splices[i];
 
+        doc_spend(b, 0);
         if (kept && s.range.data < next)
             continue;
         next = s.range.data + MAX_OF(s.range.size, (size_t)1);
@@ -39,7 +37,8 @@ static uint8_t *copy(uint8_t *to, const uint8_t *from, const uint8_t *end)
     return to + size;
 }
 
-struct slice doc_splices_apply(const struct doc_splice *splices, size_t n,
+struct slice doc_splices_apply(struct doc_budget *b,
+                               const struct doc_splice *splices, size_t n,
                                struct slice document, uint8_t *room)
 {
     const uint8_t *from = document.data, *end = from + document.size;
@@ -48,6 +47,7 @@ struct slice doc_splices_apply(const struct doc_splice *splices, size_t n,
     for (size_t i = 0; i < n; i++) {
         const struct doc_splice *s = &splices[i];
 
+        doc_spend(b, 0);
         to = copy(to, from, s->range.data);
         from = s->range.data + s->range.size;
         if (s->with.size)

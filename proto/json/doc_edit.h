@@ -10,12 +10,17 @@ struct doc_splice {
     struct slice range, with;
 };
 
-/* Sorts splices, and drops those that repeat another or lie inside one. Returns
- * how many remain. `*size` is the document's size, and becomes the result's,
- * plus at most one byte per removal. */
-size_t doc_splices_sort(struct doc_splice *splices, size_t n, size_t *size);
-/* Copies the document to `room` with sorted splices, and returns the result. */
-struct slice doc_splices_apply(const struct doc_splice *splices, size_t n,
+/* The order of splices. The next two functions require it, and report their
+ * progress to the budget without spending it. */
+int doc_splice_compare(const struct doc_splice *x, const struct doc_splice *y);
+/* Drops splices that repeat another or lie inside one. Returns how many remain.
+ * `*size` is the document's size, and becomes the result's, plus at most one
+ * byte per removal. */
+size_t doc_splices_prune(struct doc_budget *b, struct doc_splice *splices,
+                         size_t n, size_t *size);
+/* Copies the document to `room` with pruned splices, and returns the result. */
+struct slice doc_splices_apply(struct doc_budget *b,
+                               const struct doc_splice *splices, size_t n,
                                struct slice document, uint8_t *room);
 
 /* Appends `target` with a merge patch applied (RFC 7396). `target` is empty if

@@ -213,7 +213,7 @@ static bool parse_value(struct parser *p, unsigned depth)
 {
     uint8_t c = peek(p);
 
-    if (!p->budget->left)
+    if (!doc_spend(p->budget, 0)) /* doc_parse() has paid in advance */
         return false;
     switch (c) {
     case '[':

@@ -25,6 +25,7 @@ static bool reply_is_too_large(const struct call *c)
 
 bool call_over(struct call *c)
 {
+    pause_point(2);
     if (reply_is_too_large(c))
         call_stop(c, STATUS_TOO_LARGE);
     return c->stop != STATUS_OK || c->failed;
@@ -86,6 +87,7 @@ void call_arity_error(struct call *c)
 
 bool call_integer(struct call *c, uint32_t i, const char *error, int64_t *out)
 {
+    pause_point(1);
     if (call_word_integer(c->words[i], out))
         return true;
     call_error(c, "%s",
@@ -138,6 +140,7 @@ bool call_text_double(struct slice text, double *out)
     enum { TEXT_MAX = 5 * 1024 };
     char copy[TEXT_MAX + 1], *end;
 
+    pause_point(1 + text.size / 4);
     if (is_short_decimal(text, out))
         return true;
     if (!text.size || text.size > TEXT_MAX || isspace(text.data[0]))
@@ -206,10 +209,21 @@ void *call_alloc(struct call *c, size_t size)
     return at;
 }
 
+void *call_fill(void *at, uint8_t byte, size_t size)
+{
+    for (size_t done = 0, n; done < size; done += n) {
+        n = MIN_OF(size - done, (size_t)CALL_PAUSE_BYTES);
+        memset((uint8_t *)at + done, byte, n);
+        call_pause_bytes(n);
+    }
+    return at;
+}
+
 struct slice call_keep(struct call *c, struct slice bytes)
 {
     void *at = bytes.size ? call_alloc(c, bytes.size) : NULL;
 
+    call_pause_bytes(bytes.size);
     return at ? slice_of(memcpy(at, bytes.data, bytes.size), bytes.size)
               : slice_str("");
 }

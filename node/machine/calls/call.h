@@ -18,6 +18,7 @@
 #define NODE_MACHINE_CALLS_CALL_H
 
 #include "node/machine/paged_string.h"
+#include "node/machine/pause.h"
 #include "node/store/layout.h"
 #include "proto/base/arena.h"
 #include "proto/base/rng.h"
@@ -34,6 +35,7 @@ struct removal;
 enum {
     HELD_WHOLE = INT32_MAX,        /* as `want`: read the whole string */
     CALL_MEMORY_MAX = 256 << 20,   /* total for call_alloc() */
+    CALL_PAUSE_BYTES = 64 << 10,   /* of a string, between pause points */
     CALL_PAGES_MAX = 65536,        /* pages that a writing call may touch */
     CALL_SCAN_MAX = 128 << 20,     /* see call_scans() */
     CALL_SCAN_PAGE = CALL_SCAN_MAX / CALL_PAGES_MAX, /* counts as one page */
@@ -101,9 +103,9 @@ struct call_host {
     /* Returns true if the host will perform the removal after the call
      * (removal.h). NULL means never. */
     bool (*defer)(struct call *c, const struct removal *r);
-    /* Returns true if a long string may be split into pages. No reply depends
-     * on this. NULL means never. */
-    bool (*may_page)(struct call *c);
+    /* Returns true if values may be divided into pages as this feature level
+     * does it. No reply depends on this. NULL means never. */
+    bool (*may_page)(struct call *c, unsigned level);
     /* Gets `size` bytes at offset `at` of a string that is not split into pages
      * and that the command has read. The range must exist, and is valid until
      * the host is used again. May be NULL. */
@@ -182,7 +184,7 @@ void call_stop(struct call *c, enum status why);
 
 /* Returns true if the command has been aborted or has failed, and aborts it if
  * its reply is too large. Loops that are not bounded by stored data must check
- * this. */
+ * this. It is also a pause point. */
 bool call_over(struct call *c);
 /* Like call_over(), but returns false if the command only lacks records.
  * Continuing then finds the other missing ones, so that one fetch gets all. */
@@ -197,8 +199,15 @@ void call_wrong_type(struct call *c);
 /* Fails the command with Redis' "wrong number of arguments" error. */
 void call_arity_error(struct call *c);
 
+/* A pause point for hashing, copying or comparing a string of `size` bytes. */
+static inline void call_pause_bytes(size_t size)
+{
+    pause_point(1 + size / 64);
+}
+
 static inline bool call_is(const struct call *c, uint32_t i, const char *word)
 {
+    pause_point(1);
     return i < c->n && call_word_is(c->words[i], word);
 }
 
@@ -208,6 +217,11 @@ static inline bool call_is(const struct call *c, uint32_t i, const char *word)
 static inline bool call_allows(struct call *c, unsigned level)
 {
     return !c->host->allows || c->host->allows(c, level);
+}
+
+static inline bool call_may_page(struct call *c, unsigned level)
+{
+    return c->host->may_page && c->host->may_page(c, level);
 }
 
 /* Returns true if a hash field with this deadline (0: none) has not expired. */
@@ -251,6 +265,8 @@ size_t call_scans(struct call *c, size_t size);
 /* Allocates memory that is freed when the call ends. At the limit, stops the
  * call with TOO_LARGE and returns NULL. */
 void *call_alloc(struct call *c, size_t size);
+/* Like memset(), with pause points. */
+void *call_fill(void *at, uint8_t byte, size_t size);
 /* Copies `bytes` with call_alloc(). Returns an empty slice on failure. */
 struct slice call_keep(struct call *c, struct slice bytes);
 

@@ -343,11 +343,11 @@ static bool allows(struct call *c, unsigned level)
     return false;
 }
 
-static bool may_page(struct call *c)
+static bool may_page(struct call *c, unsigned level)
 {
     const struct scratch_host *d = c->on;
 
-    return !d->setup.level || d->setup.level >= SINCE_7;
+    return !d->setup.level || d->setup.level >= level;
 }
 
 /* Checks the memory limit when a string is joined from its pages. The result

@@ -164,6 +164,11 @@ struct collection *collection_create(struct call *c, struct slice key,
     return k;
 }
 
+struct paged *collection_paged(const struct collection *k)
+{
+    return k->paged;
+}
+
 uint64_t collection_count(const struct collection *k)
 {
     return k->paged ? k->paged->ordered->count : k->packed.page.n;
@@ -572,6 +577,7 @@ void collection_walk(struct collection *k, uint64_t from, uint64_t n,
     uint32_t first = (uint32_t)from, count = within(k, from, n);
     struct element e;
 
+    pause_point(1);
     if (k->paged) {
         paged_walk(k->paged, first, count, backwards, visit, arg);
         return;

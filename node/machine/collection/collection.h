@@ -59,6 +59,9 @@ MUST_CHECK bool collection_roots(uint16_t flags, struct slice body,
                                  struct layout_collection *head,
                                  struct paged_roots *out);
 
+/* Returns the collection's trees (paged.h), or NULL while it is packed. */
+struct paged *collection_paged(const struct collection *k);
+
 uint64_t collection_count(const struct collection *k);
 /* Returns true if the collection existed when opened or was written since. */
 bool collection_exists(const struct collection *k);

@@ -79,6 +79,7 @@ int packed_set_order(struct slice a, struct slice b)
 
 static inline bool read_at(struct packed *p, uint32_t place, struct cell *out)
 {
+    pause_point(1);
     if (cell_read(page_string(&p->page, place), p->has, out) && !out->apart)
         return true;
     call_stop(p->call, STATUS_CORRUPT);
@@ -135,6 +136,7 @@ bool packed_find(struct packed *p, struct slice name, uint32_t *place)
     size_t name_at = cell_form_at(p->has) + 2, last = name.size - 1;
     struct cell c;
 
+    pause_point(1 + p->page.n / 8);
     if (p->type == LAYOUT_TYPE_SET || p->type == LAYOUT_TYPE_STREAM) {
         *place = place_of(p, &(struct element){.name = name}, 0);
         return *place < p->page.n && read_at(p, *place, &c) &&

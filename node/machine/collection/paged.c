@@ -185,6 +185,16 @@ static void release(struct paged *p, const struct cell *c)
         pager_drop(&p->pager, get_u32(c->e.value.data));
 }
 
+void paged_admit(struct paged *p, struct cell *c,
+                 uint8_t name[CELL_APART_BYTES],
+                 uint8_t value[CELL_APART_BYTES])
+{
+    if (p->ordered->order == TREE_BY_HASH)
+        set_apart(p, c, CELL_NAME_APART, name);
+    set_apart(p, c, CELL_VALUE_APART, value);
+    p->bytes += cell_weight(c, p->ordered->has);
+}
+
 /* Puts `e` into the first tree at p->path, replacing `old` if not NULL. */
 static void store(struct paged *p, const struct element *e,
                   const struct cell *old)
@@ -196,10 +206,7 @@ static void store(struct paged *p, const struct element *e,
         return;
     if (old)
         release(p, old);
-    if (p->ordered->order == TREE_BY_HASH)
-        set_apart(p, &c, CELL_NAME_APART, name);
-    set_apart(p, &c, CELL_VALUE_APART, value);
-    p->bytes += cell_weight(&c, p->ordered->has);
+    paged_admit(p, &c, name, value);
     p->sought = false;
     tree_splice(&p->trees[0], &p->path, old != NULL, &c);
 }
@@ -208,6 +215,7 @@ static void store(struct paged *p, const struct element *e,
 
 uint64_t paged_hash(uint64_t seed, struct slice name)
 {
+    call_pause_bytes(name.size);
     return XXH3_64bits_withSeed(name.data, name.size, seed) >>
            (64 - PAGED_HASH_BITS);
 }
@@ -233,6 +241,15 @@ static enum located locate_key(struct paged *p, const struct element *key,
     if (!tree_cell(p->ordered, path, out) || element_compare(&out->e, key))
         return ABSENT;
     return is_ref(p, out) ? ABSENT : FOUND;
+}
+
+bool paged_seek_new(struct paged *p, const struct element *e,
+                    struct tree_path *out)
+{
+    struct cell there;
+    enum located l = locate_key(p, e, out, &there);
+
+    return l == ABSENT || (l == FOUND && pager_damaged(&p->pager));
 }
 
 /* Sets p->path to where the cell for `name` is or belongs in the first tree. */
@@ -470,6 +487,7 @@ static bool visit_cell(void *arg, const struct cell *c)
     struct element e;
 
     v->hash = c->hash;
+    call_pause_bytes(cell_weight(c, 0));
     if (element_of(v->p, c, &e) && v->visit && !v->visit(v->arg, &e))
         v->visit = NULL;
     if (!call_over(call))

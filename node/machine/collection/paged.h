@@ -108,4 +108,16 @@ void paged_insert(struct paged *p, uint32_t place, bool replace,
 uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
                     collection_visit *visit, void *arg);
 
+/* ---- for bulk.c ---- */
+
+/* Prepares a cell for the first tree: counts its size, and moves a long name or
+ * value to its own page. `name` and `value` hold the references. */
+void paged_admit(struct paged *p, struct cell *c,
+                 uint8_t name[CELL_APART_BYTES],
+                 uint8_t value[CELL_APART_BYTES]);
+/* Seeks the place of a short member that the tree by score must lack. Returns
+ * false if the call has stopped. */
+MUST_CHECK bool paged_seek_new(struct paged *p, const struct element *e,
+                               struct tree_path *out);
+
 #endif

@@ -256,6 +256,29 @@ bool tree_cell(struct tree *t, const struct tree_path *path, struct cell *out)
     return false;
 }
 
+bool tree_bound(struct tree *t, const struct tree_path *path, struct cell *out)
+{
+    struct tree_child next;
+
+    if (tree_cell(t, path, out))
+        return true;
+    for (unsigned level = 1; level < t->height; level++) {
+        const struct tree_step *s = &path->steps[level];
+
+        if (s->at + 1 == s->page.n)
+            continue;
+        if (!tree_child(t, &s->page, s->at + 1, &next))
+            return false;
+        if (t->order == TREE_BY_KEY)
+            return cell_read(next.key, t->has, out) || pager_damaged(t->pager);
+        if (next.key.size < sizeof out->hash)
+            return pager_damaged(t->pager);
+        out->hash = get_u64(next.key.data);
+        return true;
+    }
+    return false;
+}
+
 /* ---- walking ---- */
 
 struct walk {
@@ -285,6 +308,7 @@ static bool walk_page(struct walk *w, const struct tree_child *page,
         if (!level) {
             if (!cell_read(page_string(&p, at), t->has, &c))
                 break;
+            pause_point(1);
             if (!w->visit(w->arg, &c))
                 return false;
             n--;
@@ -347,6 +371,7 @@ static uint32_t copy_page(struct copy *y, const struct tree_child *page,
     for (uint32_t i = 0; i < p.n; i++) {
         struct slice s = page_string(&p, i);
         uint8_t *at = copy ? copy + (s.data - p.data) : NULL;
+        pause_point(1);
         if (level && tree_child(t, &p, i, &child)) {
             uint32_t below = copy_page(y, &child, level - 1);
             if (at)

@@ -86,6 +86,12 @@ uint32_t tree_place(struct tree *t, const struct tree_path *path);
 MUST_CHECK bool tree_cell(struct tree *t, const struct tree_path *path,
                           struct cell *out);
 
+/* Gets a lower bound of the cells from `path` on, in a sorted tree: a new cell
+ * that follows the previous one and is less than `*out` belongs at `path`.
+ * Returns false at the tree's end, or if the call has stopped. */
+MUST_CHECK bool tree_bound(struct tree *t, const struct tree_path *path,
+                           struct cell *out);
+
 /* Returns false to end the walk. Must not change the tree. */
 typedef bool tree_visit(void *arg, const struct cell *c);
 /* Visits `n` cells from position `from`, in reverse if `backwards`. The range
@@ -99,6 +105,15 @@ void tree_walk(struct tree *t, uint32_t from, uint32_t n, bool backwards,
  * and must preserve the order. */
 void tree_splice(struct tree *t, struct tree_path *path, uint32_t drop,
                  const struct cell *cell);
+/* Gets the next cell, valid until the next call. Returns false if there is
+ * none. Must not change the tree. */
+typedef bool tree_source(void *arg, struct cell *out);
+/* Inserts cells at `path`, until the source ends or the leaf has to be split.
+ * The tree must not be empty, and the source must have a first cell. If `more`
+ * will follow these cells, the leaf is split after them, so that it is left
+ * full. */
+void tree_extend(struct tree *t, struct tree_path *path, bool more,
+                 tree_source *next, void *arg);
 /* Visits and removes `n` cells from position `from`. The range must be
  * valid. */
 void tree_cut(struct tree *t, uint32_t from, uint32_t n, tree_visit *visit,

@@ -109,9 +109,9 @@ static bool differ(const struct page *p, uint32_t at)
 
 /* Returns the index at which to split a page, or 0 if it cannot be split. At
  * either end of the tree the split is uneven, so that appends leave full
- * pages. */
+ * pages. For the same reason, it follows the new cell if `more` will follow. */
 static uint32_t split_at(const struct tree *t, const struct tree_path *path,
-                         unsigned level)
+                         unsigned level, bool more)
 {
     const struct tree_step *s = &path->steps[level];
     bool first = !s->at, last = s->at + (level ? 2 : 1) == s->page.n;
@@ -122,6 +122,8 @@ static uint32_t split_at(const struct tree *t, const struct tree_path *path,
         last = last && path->steps[up].at + 1 == path->steps[up].page.n;
     }
     at = last ? n - 1 : first ? 1 : n / 2;
+    if (more && !level)
+        at = MIN_OF(s->at + 1, n - 1);
     if (level || t->order != TREE_BY_HASH)
         return at;
     for (uint32_t by = 0; by < n; by++) {
@@ -209,10 +211,11 @@ static bool add_root(struct tree *t, struct tree_path *path, uint32_t count)
 
 /* Splits a page and updates its parent. All counts are correct before and
  * after. Returns false if the page was not split. */
-static bool split(struct tree *t, struct tree_path *path, unsigned level)
+static bool split(struct tree *t, struct tree_path *path, unsigned level,
+                  bool more)
 {
     struct tree_step *s = &path->steps[level], *parent = s + 1, right;
-    uint32_t at = split_at(t, path, level), moved = s->page.n - at;
+    uint32_t at = split_at(t, path, level, more), moved = s->page.n - at;
     size_t stays = page_used_after(&s->page, at, moved, 0), size;
     uint8_t string[STRING_BYTES_MAX], *data;
 
@@ -322,7 +325,45 @@ void tree_splice(struct tree *t, struct tree_path *path, uint32_t drop,
     if (!cell && !level)
         note_thin(t, path);
     while (cell && is_overfull(t, &path->steps[level].page, level) &&
-           split(t, path, level))
+           split(t, path, level, false))
+        level++;
+}
+
+void tree_extend(struct tree *t, struct tree_path *path, bool more,
+                 tree_source *next, void *arg)
+{
+    struct tree_step *leaf = &path->steps[0];
+    struct page grown = leaf->page;
+    uint8_t cells[LARGE_BYTES + CELL_BYTES_MAX], *data;
+    uint16_t ends[STRINGS_MAX + 2];
+    uint32_t n = 0;
+    struct cell c;
+
+    /* Collect the cells first, so that the page is resized only once. */
+    for (ends[0] = 0; (!n || !is_overfull(t, &grown, 0)) && next(arg, &c);) {
+        const size_t size = cell_write(cells + ends[n], t->has, &c).size;
+
+        ends[n + 1] = (uint16_t)(ends[n] + size);
+        grown.used += 2 + (uint32_t)size;
+        grown.n++;
+        if (ends[++n] > LARGE_BYTES)
+            break;
+    }
+    if (n > UINT32_MAX - t->count)
+        call_stop(t->pager->call, STATUS_TOO_LARGE);
+    data = resize(t, leaf, grown.used);
+    for (uint32_t i = 0; data && i < n; i++)
+        if (!page_splice(&leaf->page, data, leaf->at + i, 0,
+                         slice_of(cells + ends[i], ends[i + 1] - ends[i])))
+            pager_damaged(t->pager);
+    for (unsigned up = 1; up < t->height; up++)
+        recount(t, &path->steps[up], n);
+    if (pager_stopped(t->pager))
+        return;
+    t->count += n;
+    leaf->at += n - 1;
+    for (unsigned level = 0; is_overfull(t, &path->steps[level].page, level) &&
+                             split(t, path, level, more);)
         level++;
 }
 

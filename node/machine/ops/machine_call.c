@@ -459,6 +459,8 @@ static void end(struct calling *x, enum status st, struct slice answer,
     x->entry_bytes += h->sum.bytes + answer.size;
     x->step_work += h->sum.work + h->sum.freed;
     x->step_lookups += h->sum.lookups;
+    if (st == STATUS_OK)
+        apply_host_discard_dead(h, &x->began);
     x->open = false;
     r->status = st == STATUS_OK ? count(h->doing, &h->sum) : st;
     if (r->status != STATUS_OK) {

@@ -232,6 +232,15 @@ static enum status assign_all(struct pass *x, const struct buf *changes)
     return st;
 }
 
+enum status split_assign(struct pass *x, struct slice key)
+{
+    struct scratch_host_change change = {key};
+
+    scratch_host_limit(x->context.scratch, SCRATCH_HOST_ASSIGNED);
+    return assign_all(
+        x, &(struct buf){.data = (void *)&change, .size = sizeof change});
+}
+
 /* ---- single elements ---- */
 
 static enum status move_element(struct pass *x, const struct call_words *w,
@@ -435,9 +444,14 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
 {
     struct pass *x = CONTAINER_OF(c, struct pass, context);
     bool replayed = w->kind->traits & CALL_WRITES && is_replayed(x, w);
+    const bool defers = w->kind->traits & CALL_WRITES &&
+                        deferred_prepare(x, w, replayed, &chance);
     size_t at = answer->size;
     enum status st = STATUS_OK;
 
+    if (c->stop)
+        return c->stop;
+    replayed &= !defers;
     /* A call that replicas will replay must obey the usual page limit. */
     if (replayed) {
         scratch_host_limit(c->scratch, CALL_PAGES_MAX);
@@ -464,7 +478,7 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
     x->drains += call_drains(w->kind->number);
     if (replayed && !is_too_long(w, answer->size - at))
         record_call(x, w, chance, scratch_host_work(c->scratch));
-    else
+    else if (!defers || !deferred_record(x, w))
         st = replace(x, w, slice_of(answer->data + at, answer->size - at));
     return st == STATUS_INCOMPLETE ? STATUS_OK : st;
 }

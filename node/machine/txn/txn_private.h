@@ -3,6 +3,7 @@
 #ifndef NODE_MACHINE_TXN_TXN_PRIVATE_H
 #define NODE_MACHINE_TXN_TXN_PRIVATE_H
 
+#include "node/machine/txn/deferred.h"
 #include "node/machine/txn/remote.h"
 #include "node/machine/txn/txn_run.h"
 #include "proto/base/planted.h"
@@ -20,6 +21,7 @@ struct pass {
     struct script_run *r;
     struct scratch_host *nothing;  /* empty store, for guessing replies */
     struct predictor *predictor;   /* NULL until it is needed */
+    struct deferred deferred;
     struct segment *segments;      /* by participant */
     /* The current transaction's index among all (`task`), and among those that
      * have a result in this round (`place`). */
@@ -60,6 +62,9 @@ enum status split_call(struct script_context *c, const struct call_words *w,
 
 /* Add an operation to the writes of its key's participant. */
 void split_record(struct pass *x, const struct operation *o, uint64_t work);
+
+/* Records the key's whole value for its participant, without key events. */
+MUST_CHECK enum status split_assign(struct pass *x, struct slice key);
 
 /* Removes the writes recorded for the current task. */
 void split_rollback(struct pass *x);

@@ -5,7 +5,7 @@
 #include <math.h>
 
 #include "node/machine/calls/functions.h"
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 
 void assign_head_encode(const struct assign_head *h, struct buf *out)
 {
@@ -57,6 +57,9 @@ static void assign_elements(struct call *c, const struct assign_head *head)
     struct reader r = reader_of(c->words[3]);
     struct collection *k = head->first ? collection_create(c, key, head->type)
                                        : collection_open(c, key, head->type);
+    struct bulk b = {k, value_types[head->type].shape == LAYOUT_TYPE_LIST
+                            ? BULK_AT_TAIL
+                            : BULK_BY_NAME};
 
     while (k && reader_left(&r) && !call_aborted(c)) {
         struct element e = {0};
@@ -70,11 +73,10 @@ static void assign_elements(struct call *c, const struct assign_head *head)
             memcpy(&e.score, &score, sizeof score);
         if (r.failed || isnan(e.score))
             call_syntax_error(c);
-        else if (value_types[head->type].shape == LAYOUT_TYPE_LIST)
-            collection_insert(k, collection_count(k), e.value);
         else
-            collection_put(k, &e);
+            bulk_add(&b, &e);
     }
+    bulk_end(&b);
     if (!k)
         return;
     if (head->note.size)

@@ -33,6 +33,8 @@ static int64_t find_bit(struct slice value, bool bit, int64_t from, int64_t to)
     const uint64_t others = bit ? 0 : UINT64_MAX;
 
     while (from <= to) {
+        if (from % 4096 == 0)
+            call_pause_bytes(4096 / 8);
         if (from % 64 == 0 && from + 63 <= to &&
             get_u64(value.data + from / 8) == others)
             from += 64;
@@ -124,9 +126,14 @@ static void combine(enum logic how, uint8_t *result, struct slice source)
 {
     size_t i = 0;
 
-    for (; i + 8 <= source.size; i += 8)
-        put_u64(result + i,
-                combined(how, get_u64(result + i), get_u64(source.data + i)));
+    while (i + 8 <= source.size) {
+        const size_t end = MIN_OF(source.size, i + CALL_PAUSE_BYTES);
+
+        call_pause_bytes(end - i);
+        for (; i + 8 <= end; i += 8)
+            put_u64(result + i, combined(how, get_u64(result + i),
+                                         get_u64(source.data + i)));
+    }
     for (; i < source.size; i++)
         result[i] = (uint8_t)combined(how, result[i], source.data[i]);
 }
@@ -197,6 +204,8 @@ static void count_bits(uint8_t *once, uint8_t *seen, struct slice source)
     for (; i + 8 <= source.size; i += 8) {
         uint64_t bits = get_u64(source.data + i);
 
+        if (i % 4096 == 0)
+            call_pause_bytes(4096);
         put_u64(once + i,
                 (get_u64(once + i) & ~bits) | (bits & ~get_u64(seen + i)));
     }
@@ -211,7 +220,7 @@ static void exactly_one(struct bitop *b)
 
     if (!seen)
         return;
-    memset(seen, 0, b->size);
+    call_fill(seen, 0, b->size);
     for (uint32_t i = 3; i < b->call->n; i++)
         count_bits(b->result, seen, read_source(b, i));
 }
@@ -252,9 +261,9 @@ void call_bitop(struct call *c)
     result = size && !call_over(c) ? call_alloc(c, size) : NULL;
     if (!result)
         return;
-    memset(result, 0, size); /* a short source continues with zeroes */
+    call_fill(result, 0, size); /* a short source continues with zeroes */
     if (how == AND)
-        memset(result, UINT8_MAX, shortest);
+        call_fill(result, UINT8_MAX, shortest);
     b = (struct bitop){.call = c, .size = size, .result = result};
     if (compares)
         compare_first(&b, how);
@@ -406,6 +415,7 @@ static bool run_fields(struct string_value *s, const struct fields *all,
         uint8_t bytes[FIELD_BYTES_MAX];
         int64_t old, next;
 
+        pause_point(8);
         string_get(s, at, size, bytes);
         old = get_field(slice_of(bytes, size), f);
         if (f->action == GET) {

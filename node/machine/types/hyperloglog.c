@@ -48,6 +48,7 @@ static uint8_t rank_of(struct slice element, size_t *index)
 {
     uint64_t hash = murmur64a(element, 0xadc83b19);
 
+    call_pause_bytes(element.size);
     *index = hash % REGISTERS;
     return (uint8_t)(1 + __builtin_ctzll(hash >> INDEX_BITS |
                                          1ULL << (RANK_MAX - 1)));
@@ -169,6 +170,7 @@ static bool is_dense(const struct held *h)
 /* Merges a key's registers into `s`. Returns false if the call has failed. */
 static bool merge(struct call *c, const struct held *h, struct sketch *s)
 {
+    pause_point(h->present ? REGISTERS / 16 : 1);
     if (is_dense(h)) {
         s->dense = true;
         for (size_t i = 0; i < REGISTERS; i += 4)

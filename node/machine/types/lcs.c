@@ -30,12 +30,15 @@ static bool match(const struct lcs *x, size_t i, size_t k)
 static void fill(const struct lcs *x)
 {
     for (size_t i = 0; i <= x->a.size; i++)
-        for (size_t k = 0; k <= x->b.size; k++)
+        for (size_t k = 0; k <= x->b.size; k++) {
+            if (k % 256 == 0)
+                pause_point(32);
             *cell(x, i, k) =
                 (uint16_t)(!i || !k         ? 0
                            : match(x, i, k) ? *cell(x, i - 1, k - 1) + 1
                                             : MAX_OF(*cell(x, i - 1, k),
                                                      *cell(x, i, k - 1)));
+        }
 }
 
 /* Backtracks over the next run of common bytes, leaving `*i` and `*k` at its
@@ -45,6 +48,7 @@ static size_t next_run(const struct lcs *x, size_t *i, size_t *k)
     size_t n = 0;
 
     while (*i && *k && !match(x, *i, *k)) {
+        pause_point(1);
         if (*cell(x, *i - 1, *k) > *cell(x, *i, *k - 1))
             --*i;
         else

@@ -7,7 +7,7 @@
 #include <ctype.h>
 #include <stdlib.h>
 
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 
 /* A BY or GET pattern. Its key is `before` + the element + `after`. */
 struct pattern {
@@ -191,6 +191,7 @@ static bool to_score(struct slice text, double *out)
 
 static void weigh(struct sorting *x, struct item *item)
 {
+    call_pause_bytes(item->name.size);
     item->weight = item->name;
     item->weighed = !x->has_by || find(x, &x->by, item->name, &item->weight);
     if (x->alpha)
@@ -207,6 +208,7 @@ static int compare(const void *first, const void *second)
     const struct item *a = first, *b = second;
     int order = (a->score > b->score) - (a->score < b->score);
 
+    call_pause_bytes(order ? 0 : a->weight.size + a->name.size);
     if (!order)
         order = a->weighed - b->weighed;
     if (!order)
@@ -220,6 +222,7 @@ static void reverse(struct item *items, uint64_t n)
 {
     for (uint64_t i = 0; i < n / 2; i++) {
         struct item other = items[n - 1 - i];
+        pause_point(1);
         items[n - 1 - i] = items[i];
         items[i] = other;
     }
@@ -263,7 +266,7 @@ static void emit_results(struct sorting *x)
     const struct pattern *gets = x->n_gets ? x->gets : &itself;
     uint64_t each = MAX_OF(x->n_gets, 1u), all = x->n * each;
     struct call *c = x->c;
-    struct collection *stored = NULL;
+    struct bulk stored = {.place = BULK_AT_TAIL};
     struct slice value;
 
     if (all > RESULTS_MAX) {
@@ -271,7 +274,7 @@ static void emit_results(struct sorting *x)
         return;
     }
     if (x->store) {
-        stored = collection_create(c, c->words[x->store], LAYOUT_TYPE_LIST);
+        stored.k = collection_create(c, c->words[x->store], LAYOUT_TYPE_LIST);
         answer_integer(c->out, (int64_t)all);
     } else {
         answer_begin(c->out, ANSWER_ARRAY, (uint32_t)all);
@@ -280,15 +283,16 @@ static void emit_results(struct sorting *x)
         bool found = find(x, &gets[i % each], x->items[i / each].name, &value);
         if (call_over(c))
             continue; /* keep requesting missing records */
-        if (stored)
-            collection_insert(stored, i, value);
+        if (stored.k)
+            bulk_add(&stored, &(struct element){.value = value});
         else if (found)
             answer_bytes(c->out, value);
         else
             answer_null(c->out);
     }
-    if (stored)
-        collection_end(stored, KEY_EVENT_SORTSTORE);
+    bulk_end(&stored);
+    if (stored.k)
+        collection_end(stored.k, KEY_EVENT_SORTSTORE);
 }
 
 void call_key_sort(struct call *c)

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "node/machine/calls/call.h"
 #include "proto/call/answer.h"
 
 static bool parse_number(const uint8_t *at, size_t size, uint64_t *out)
@@ -23,6 +24,7 @@ bool stream_id_parse(struct slice text, uint64_t missing, stream_id *out)
     size_t size = dash ? (size_t)(dash - text.data) : text.size;
     uint64_t ms, number = missing;
 
+    pause_point(1 + text.size / 16);
     if (!parse_number(text.data, size, &ms) ||
         (dash && !parse_number(dash + 1, text.size - size - 1, &number)))
         return false;

@@ -2,7 +2,7 @@
  * and field expiry is in type_hash_expiry.c. */
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 #include "node/machine/types/float80.h"
 #include "proto/base/decimal.h"
 
@@ -16,15 +16,16 @@ static struct collection *open_hash(struct call *c)
 void call_hset(struct call *c)
 {
     struct collection *k = c->n % 2 ? NULL : open_hash(c);
-    int64_t added = 0;
+    struct bulk b = {k};
+    int64_t added;
 
     if (c->n % 2)
         call_arity_error(c);
     if (!k)
         return;
     for (uint32_t i = 2; i < c->n; i += 2)
-        added += collection_put(k, &(struct element){.name = c->words[i],
-                                                     .value = c->words[i + 1]});
+        bulk_add(&b, &(struct element){c->words[i], c->words[i + 1]});
+    added = (int64_t)bulk_end(&b);
     collection_end(k, KEY_EVENT_HSET);
     if (c->kind->number == CALL_HMSET)
         answer_ok(c->out);

@@ -2,7 +2,7 @@
  * do inside MULTI. */
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 #include "node/machine/collection/removal.h"
 
 static struct collection *open_list(struct call *c, uint32_t i)
@@ -43,12 +43,14 @@ void call_push(struct call *c)
     unsigned number = c->kind->number;
     bool left = number == CALL_LPUSH || number == CALL_LPUSHX;
     struct collection *k = open_list(c, 1);
+    struct bulk b = {k, left ? BULK_AT_HEAD : BULK_AT_TAIL};
 
     if (!k)
         return;
     if (length(k) || number == CALL_LPUSH || number == CALL_RPUSH)
         for (uint32_t i = 2; i < c->n && !call_over(c); i++)
-            push(k, left, c->words[i]);
+            bulk_add(&b, &(struct element){.value = c->words[i]});
+    bulk_end(&b);
     collection_end(k, left ? KEY_EVENT_LPUSH : KEY_EVENT_RPUSH);
     answer_integer(c->out, length(k));
 }

@@ -140,6 +140,21 @@ static struct slice scanned_score(struct call *c, double score,
                                    : answer_double_text(score, text));
 }
 
+static bool matches(struct slice pattern, struct slice name)
+{
+    enum { STEPS = 4096 };
+    struct glob g = {0};
+    enum glob_verdict verdict;
+
+    do {
+        int64_t left = STEPS;
+
+        verdict = glob_go_on(&g, pattern, name, &left);
+        pause_point((size_t)(STEPS - left) / 8);
+    } while (verdict == GLOB_OPEN);
+    return verdict == GLOB_YES;
+}
+
 static bool answer_scanned(void *arg, const struct element *e)
 {
     enum { STEPS_MAX = 1 << 30 };
@@ -152,7 +167,7 @@ static bool answer_scanned(void *arg, const struct element *e)
         call_stop(c, STATUS_TOO_LARGE);
         return false;
     }
-    if ((s->pattern && !glob_match(*s->pattern, e->name)) ||
+    if ((s->pattern && !matches(*s->pattern, e->name)) ||
         !call_is_live(c, e->deadline))
         return true;
     answer_bytes(c->out, e->name);
@@ -215,6 +230,7 @@ static uint32_t draw(struct call *c, uint64_t bound)
 {
     uint64_t drawn;
 
+    pause_point(4); /* includes the cache misses of using the number */
     do
         drawn = rng_next(&c->rng);
     while (drawn - drawn % bound > 0 - bound);
@@ -246,7 +262,7 @@ static uint32_t *draw_different(struct call *c, uint32_t count, uint32_t n)
 
     if (!places || !table)
         return NULL;
-    memset(table, 0, slots * sizeof *table);
+    call_fill(table, 0, slots * sizeof *table);
     for (uint32_t i = 0; i < n; i++) {
         uint32_t other = i + draw(c, count - i);
         struct moved *here = moved_of(table, slots, i);
@@ -429,6 +445,7 @@ static int last_first(const void *a, const void *b)
 {
     uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
 
+    pause_point(1);
     return x > y ? -1 : x < y;
 }
 

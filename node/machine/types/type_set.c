@@ -4,30 +4,31 @@
 
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 #include "node/machine/collection/packed.h"
 #include "node/machine/collection/paged.h"
+#include "proto/levels.h"
 
 static struct collection *open_set(struct call *c, uint32_t i)
 {
     return collection_open(c, c->words[i], LAYOUT_TYPE_SET);
 }
 
-static bool add(struct collection *k, struct slice member)
-{
-    return collection_put(k, &(struct element){.name = member});
-}
-
 void call_sadd(struct call *c)
 {
     struct collection *k = open_set(c, 1);
     bool adds = c->kind->number == CALL_SADD;
+    struct bulk b = {k};
     int64_t n = 0;
 
     if (!k)
         return;
     for (uint32_t i = 2; i < c->n; i++)
-        n += adds ? add(k, c->words[i]) : collection_remove(k, c->words[i]);
+        if (adds)
+            bulk_add(&b, &(struct element){.name = c->words[i]});
+        else
+            n += collection_remove(k, c->words[i]);
+    n += (int64_t)bulk_end(&b);
     collection_end(k, adds ? KEY_EVENT_SADD : KEY_EVENT_SREM);
     answer_integer(c->out, n);
 }
@@ -50,7 +51,7 @@ void call_smove(struct call *c)
                        : collection_remove(from, member);
     if (from != to && (there || call_over(c))) {
         collection_end(from, KEY_EVENT_SREM);
-        add(to, member);
+        collection_put(to, &(struct element){.name = member});
         collection_end(to, KEY_EVENT_SADD);
     }
     answer_integer(c->out, there);
@@ -97,13 +98,17 @@ static bool names_grow(struct names *s)
 
     if (!all || !table)
         return false;
-    if (s->n)
-        memcpy(all, s->all, s->n * sizeof *all);
+    s->table = call_fill(table, 0, 2 * room * sizeof *table);
+    for (uint32_t i = 0; i < s->n; i++) {
+        pause_point(1);
+        all[i] = s->all[i];
+    }
     s->all = all;
-    s->table = memset(table, 0, 2 * room * sizeof *table);
     s->room = (uint32_t)room;
-    for (uint32_t i = 0; i < s->n; i++)
+    for (uint32_t i = 0; i < s->n; i++) {
+        pause_point(2);
         *slot_of(s, all[i].bytes, all[i].hash) = i + 1;
+    }
     return true;
 }
 
@@ -212,9 +217,11 @@ static void subtract(struct algebra *a)
             collection_walk(a->sets[i], 0, UINT64_MAX, false, mark_removed, s);
             continue;
         }
-        for (struct name *m = s->all; m < s->all + s->n; m++)
+        for (struct name *m = s->all; m < s->all + s->n; m++) {
+            pause_point(1);
             m->removed =
                 m->removed || collection_find(a->sets[i], m->bytes, NULL);
+        }
     }
 }
 
@@ -246,13 +253,44 @@ static void store_names(struct call *c, const struct name *all, uint32_t n,
                         enum key_event key_event)
 {
     struct collection *k = collection_create(c, c->words[1], LAYOUT_TYPE_SET);
+    struct bulk b = {k};
 
     if (!k)
         return;
     for (uint32_t i = 0; i < n && !call_over(c); i++)
-        add(k, all[i].bytes);
+        bulk_add(&b, &(struct element){.name = all[i].bytes});
+    bulk_end(&b);
     collection_end(k, key_event);
     answer_integer(c->out, n);
+}
+
+static bool store_member(void *arg, const struct element *e)
+{
+    bulk_add(arg, e);
+    return true;
+}
+
+/* Stores a union and returns true if one bulk insertion can take all members.
+ * That finds the duplicates itself, so no table of names is needed. */
+static bool stored_union(const struct algebra *a)
+{
+    struct call *c = a->c;
+    struct bulk b = {0};
+    uint64_t n = 0;
+
+    for (uint32_t i = 0; i < a->n; i++)
+        n += collection_count(a->sets[i]);
+    if (c->kind->number != CALL_SUNIONSTORE || n > BULK_QUEUE_MAX ||
+        !call_may_page(c, LEVEL_OF_BULK_BUILD))
+        return false;
+    b.k = collection_create(c, c->words[1], LAYOUT_TYPE_SET);
+    if (!b.k)
+        return true;
+    for (uint32_t i = 0; i < a->n && !call_aborted(c); i++)
+        collection_walk(a->sets[i], 0, UINT64_MAX, false, store_member, &b);
+    answer_integer(c->out, (int64_t)bulk_end(&b));
+    collection_end(b.k, KEY_EVENT_SUNIONSTORE);
+    return true;
 }
 
 static bool answer_member(void *arg, const struct element *e)
@@ -295,7 +333,8 @@ void call_set_algebra(struct call *c)
     uint32_t first = c->kind->traits & CALL_STORES ? 2 : 1, n = 0;
     enum key_event key_event = KEY_EVENT_SINTERSTORE;
 
-    if (!open_all(&a, first, c->n - first) || answered_whole(&a))
+    if (!open_all(&a, first, c->n - first) || answered_whole(&a) ||
+        stored_union(&a))
         return;
     if (number == CALL_SUNION || number == CALL_SUNIONSTORE) {
         key_event = KEY_EVENT_SUNIONSTORE;
@@ -306,9 +345,11 @@ void call_set_algebra(struct call *c)
     } else {
         intersect(&a);
     }
-    for (uint32_t i = 0; i < a.result.n; i++)
+    for (uint32_t i = 0; i < a.result.n; i++) {
+        pause_point(1);
         if (!a.result.all[i].removed)
             a.result.all[n++] = a.result.all[i];
+    }
     if (c->kind->traits & CALL_STORES)
         store_names(c, a.result.all, n, key_event);
     else

@@ -174,6 +174,7 @@ static struct slice fields_of(struct call *c, uint32_t from)
         size += 4 + c->words[i].size;
     begin = at = call_alloc(c, size);
     for (uint32_t i = from; begin && i < c->n; i++) {
+        call_pause_bytes(c->words[i].size);
         put_u32(at, (uint32_t)c->words[i].size);
         if (c->words[i].size)
             memcpy(at + 4, c->words[i].data, c->words[i].size);

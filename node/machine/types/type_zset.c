@@ -15,8 +15,10 @@ static struct collection *open_zset(struct call *c, uint32_t i)
 enum { NX = 1, XX = 2, GT = 4, LT = 8, CH = 16, INCR = 32 };
 
 struct adding {
+    struct call *c;
+    struct collection *k;
     unsigned options;
-    int64_t added, changed;
+    uint64_t updated;
     bool done;    /* no option prevented the last update */
     double score; /* resulting score, if `done` */
 };
@@ -53,55 +55,65 @@ static uint32_t add_options(struct call *c, unsigned *options)
     return c->failed ? 0 : i;
 }
 
-static void add_one(struct call *c, struct collection *k, struct adding *a,
-                    struct element e)
+/* Returns true if it has added a member. */
+static bool add_one(void *arg, const struct element *given)
 {
-    struct element old;
-    bool found = collection_find(k, e.name, &old);
+    struct adding *a = arg;
+    struct element e = *given, old;
+    bool found = collection_find(a->k, e.name, &old);
 
     a->done = false;
     if (a->options & (found ? NX : XX))
-        return;
+        return false;
     if (found && a->options & INCR)
         e.score += old.score;
     if (isnan(e.score)) {
-        call_error(c, "ERR resulting score is not a number (NaN)");
-        return;
+        call_error(a->c, "ERR resulting score is not a number (NaN)");
+        return false;
     }
     if (found && ((a->options & GT && e.score <= old.score) ||
                   (a->options & LT && e.score >= old.score)))
-        return;
+        return false;
     a->done = true;
     a->score = e.score;
     if (found && e.score == old.score)
-        return;
-    collection_put(k, &e);
-    a->added += !found;
-    a->changed++;
+        return false;
+    collection_put(a->k, &e);
+    a->updated += found;
+    return !found;
 }
 
 void call_zadd(struct call *c)
 {
-    struct adding a = {0};
+    struct adding a = {c};
     uint32_t first = add_options(c, &a.options);
     uint32_t n = (c->n - first) / 2;
     double *scores = first ? call_alloc(c, n * sizeof *scores) : NULL;
-    struct collection *k;
+    struct bulk b = {.put = add_one, .arg = &a};
+    uint64_t added;
 
     if (!scores)
         return;
     for (uint32_t i = 0; i < n; i++)
         if (!call_double(c, first + 2 * i, NULL, &scores[i]))
             return;
-    k = open_zset(c, 1);
-    if (!k)
+    a.k = b.k = open_zset(c, 1);
+    if (!a.k)
         return;
-    for (uint32_t i = 0; i < n && !c->failed; i++)
-        add_one(c, k, &a, (struct element){.name = c->words[first + 2 * i + 1],
-                                           .score = scores[i]});
-    collection_end(k, a.options & INCR ? KEY_EVENT_ZINCR : KEY_EVENT_ZADD);
+    for (uint32_t i = 0; i < n && !c->failed; i++) {
+        const struct element e = {.name = c->words[first + 2 * i + 1],
+                                  .score = scores[i]};
+
+        if (a.options & XX)
+            add_one(&a, &e);
+        else
+            bulk_add(&b, &e);
+    }
+    added = bulk_end(&b);
+    collection_end(a.k, a.options & INCR ? KEY_EVENT_ZINCR : KEY_EVENT_ZADD);
     if (!(a.options & INCR))
-        answer_integer(c->out, a.options & CH ? a.changed : a.added);
+        answer_integer(c->out,
+                       (int64_t)(added + (a.options & CH ? a.updated : 0)));
     else if (a.done)
         answer_double(c->out, a.score);
     else

@@ -2,7 +2,7 @@
 #ifndef NODE_MACHINE_TYPES_ZSET_H
 #define NODE_MACHINE_TYPES_ZSET_H
 
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 
 /* Orders members by score, then by name. */
 static inline int zset_compare(const struct element *a, const struct element *b)

@@ -148,6 +148,7 @@ static bool belongs(const struct combining *m, const struct element *e,
         struct element other = *e;
         bool found = s->k == m->sources[0].k ||
                      collection_find(s->k, e->name, &other);
+        pause_point(1);
         if (found == (m->how == DIFF))
             return false;
         if (found)
@@ -177,6 +178,7 @@ static int by_count(const void *a, const void *b)
     const struct source *x = a, *y = b;
     uint64_t nx = collection_count(x->k), ny = collection_count(y->k);
 
+    pause_point(1);
     if (nx != ny)
         return nx < ny ? -1 : 1;
     return (x->place > y->place) - (x->place < y->place);
@@ -187,6 +189,7 @@ static int by_name(const void *a, const void *b)
     const struct member *x = a, *y = b;
     int order = slice_compare(x->name, y->name);
 
+    call_pause_bytes(MIN_OF(x->name.size, y->name.size));
     return order ? order : (x->source > y->source) - (x->source < y->source);
 }
 
@@ -199,6 +202,7 @@ static int by_score(const void *a, const void *b)
 {
     struct element x = element_of(a), y = element_of(b);
 
+    call_pause_bytes(x.score == y.score ? MIN_OF(x.name.size, y.name.size) : 0);
     return zset_compare(&x, &y);
 }
 
@@ -210,6 +214,7 @@ static void merge(struct combining *m)
     qsort(m->members, m->n, sizeof *m->members, by_name);
     for (uint64_t i = 0; i < m->n; i++) {
         const struct member *next = &m->members[i];
+        call_pause_bytes(next->name.size);
         if (n && slice_equal(m->members[n - 1].name, next->name))
             m->members[n - 1].score =
                 aggregated(m->aggregate, m->members[n - 1].score, next->score);
@@ -231,8 +236,10 @@ static bool combine(struct combining *m)
         call_stop(m->c, STATUS_TOO_LARGE);
         return false;
     }
-    for (uint32_t i = 0; i < walks && !m->counts; i++)
+    for (uint32_t i = 0; i < walks && !m->counts; i++) {
+        pause_point(1);
         m->room += MIN_OF(collection_count(m->sources[i].k), MEMBERS_MAX);
+    }
     m->members = call_alloc(m->c, m->room * sizeof *m->members);
     if (!m->members)
         return false;
@@ -259,13 +266,15 @@ static void store(const struct combining *m)
                                                 [DIFF] = KEY_EVENT_ZDIFFSTORE};
     struct collection *to =
         collection_create(m->c, m->c->words[1], LAYOUT_TYPE_ZSET);
+    struct bulk b = {to};
 
     if (!to)
         return;
     for (uint64_t i = 0; i < m->n && !call_over(m->c); i++) {
         struct element e = element_of(&m->members[i]);
-        collection_put(to, &e);
+        bulk_add(&b, &e);
     }
+    bulk_end(&b);
     collection_end(to, key_events[m->how]);
 }
 

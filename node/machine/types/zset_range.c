@@ -244,14 +244,14 @@ void call_zremrange(struct call *c)
 
 struct storing {
     struct call *c;
-    struct collection *to;
+    struct bulk to;
 };
 
 static bool store(void *arg, const struct element *e)
 {
-    const struct storing *s = arg;
+    struct storing *s = arg;
 
-    collection_put(s->to, e);
+    bulk_add(&s->to, e);
     return !call_over(s->c);
 }
 
@@ -259,13 +259,14 @@ void call_zrangestore(struct call *c)
 {
     struct range r;
     struct collection *k = open_range(c, 2, &r);
-    struct storing s = {c, NULL};
+    struct storing s = {c};
 
     if (k)
-        s.to = collection_create(c, c->words[1], LAYOUT_TYPE_ZSET);
-    if (!s.to)
+        s.to.k = collection_create(c, c->words[1], LAYOUT_TYPE_ZSET);
+    if (!s.to.k)
         return;
     collection_walk(k, r.from, r.n, false, store, &s);
-    collection_end(s.to, KEY_EVENT_ZRANGESTORE);
+    bulk_end(&s.to);
+    collection_end(s.to.k, KEY_EVENT_ZRANGESTORE);
     answer_integer(c->out, (int64_t)r.n);
 }

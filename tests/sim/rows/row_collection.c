@@ -17,6 +17,7 @@
 #include "tests/sim/rows/stored_calls.h"
 
 enum { KEYS = 3, GROUPS = 3, STEPS_MAX = 4, COUNTED = 1 };
+enum { INTEGER_BYTES = 9 }; /* of an answer */
 static const char counted[] = "boxes";
 
 struct box {
@@ -36,6 +37,7 @@ struct collector {
     enum model_pair verb;
     unsigned name;
     bool pops;                  /* an SPOP of keys[1] follows that command */
+    bool drops;                 /* and then a DEL of that key */
 };
 
 struct collections {
@@ -164,7 +166,8 @@ static void ask_exec(struct asker *x, uint32_t group)
 }
 
 /* Sends a command on two keys. For sets an SPOP may follow, because its choice
- * of member depends on how the set was built. */
+ * of member depends on how the set was built, and then a DEL, which makes the
+ * set a temporary one. */
 static void ask_pair(struct asker *x, uint32_t group)
 {
     struct collections *s = x->row;
@@ -197,7 +200,10 @@ static void ask_pair(struct asker *x, uint32_t group)
     }
     operation_encode(&o, &calls);
     asker_add_call(&calls, "spop %s", keys[1].data);
-    ask_calls(x, group, o.key, &calls, 2);
+    k->drops = k->name % 4 == 0;
+    if (k->drops)
+        asker_add_call(&calls, "del %s", keys[1].data);
+    ask_calls(x, group, o.key, &calls, 2 + k->drops);
 }
 
 static void next(struct asker *x)
@@ -218,7 +224,7 @@ static void next(struct asker *x)
     }
     k->n = 1;
     k->group = group;
-    k->paired = k->pops = false;
+    k->paired = k->pops = k->drops = false;
     if (x->of->c->o.across && what >= 2 && what < 12)
         what = 3;
     k->keys[0] = (unsigned)asker_below(x, KEYS);
@@ -270,12 +276,20 @@ static void check_calls(struct asker *x, const struct reply *r)
     expect(x, r, STATUS_OK);
     buf_clear(&s->expected);
     if (x->o.op == OP_EXEC)
-        answer_begin(&s->expected, ANSWER_ARRAY, k->n);
+        answer_begin(&s->expected, ANSWER_ARRAY, k->n + k->drops);
     if (k->paired)
         model_pair_do(k->verb, k->name, &boxes[k->keys[0]].is,
                       &boxes[k->keys[1]].is, &s->expected);
-    if (k->pops)
-        model_popped(&boxes[k->keys[1]].is, r->value, &s->expected);
+    if (k->pops) {
+        struct slice told = r->value;
+
+        told.size -= k->drops ? MIN_OF(told.size, (size_t)INTEGER_BYTES) : 0;
+        model_popped(&boxes[k->keys[1]].is, told, &s->expected);
+    }
+    if (k->drops) {
+        answer_integer(&s->expected, boxes[k->keys[1]].is.present);
+        boxes[k->keys[1]].is = (struct model){0};
+    }
     for (unsigned i = 0; i < k->n && !k->paired; i++)
         model_do(&boxes[k->keys[i]].is, &k->steps[i], &s->expected);
     if (!slice_equal(r->value, buf_slice(&s->expected)))

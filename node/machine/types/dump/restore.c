@@ -13,6 +13,7 @@
  * the value in chunks (txn/split.c). */
 #include "node/machine/calls/assign.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/collection/bulk.h"
 #include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/hash_fields.h"
 #include "node/machine/types/json/json_value.h"
@@ -29,6 +30,7 @@ struct restoring {
     uint64_t items, bytes;
 
     struct collection *k; /* NULL: the payload is only verified */
+    struct bulk elements; /* of a hash, set, sorted set or list */
     struct stream_state stream;
     struct slice group, consumer;
     struct buf gathered; /* a document's text, or a filter's bytes */
@@ -185,7 +187,7 @@ static void put_document(struct restoring *r, struct slice text)
     struct call *c = r->c;
     const struct json_value v = {.key = c->words[1], .deadline = r->deadline};
     const size_t granted = call_scans(c, 0);
-    struct doc_budget budget = {granted};
+    struct doc_budget budget = json_value_budget(granted);
     struct doc_parsed parsed;
     uint8_t *room;
     struct held h;
@@ -247,6 +249,15 @@ static bool count_item(struct restoring *r, const struct rdb_item *item)
     return r->items <= CALL_RESTORE_STEP_ITEMS && r->bytes <= VALUE_BYTES_MAX;
 }
 
+static bool put_named(void *arg, const struct element *e)
+{
+    struct restoring *r = arg;
+
+    require(r, hash_fields_put(r->c, r->k, e), /* for sets, too */
+            "a member or field occurs twice");
+    return true;
+}
+
 static bool put_item(void *arg, const struct rdb_item *item)
 {
     struct restoring *r = arg;
@@ -265,11 +276,8 @@ static bool put_item(void *arg, const struct rdb_item *item)
         put_document(r, item->value);
     else if (r->type == RDB_BLOOM)
         put_filter_item(r, item);
-    else if (r->type == RDB_LIST)
-        collection_insert(r->k, collection_count(r->k), item->value);
     else
-        require(r, hash_fields_put(r->c, r->k, &e), /* for sets, too */
-                "a member or field occurs twice");
+        bulk_add(&r->elements, &e);
     return !call_aborted(r->c);
 }
 
@@ -290,8 +298,13 @@ static bool open_collection(struct restoring *r)
 
 static void read_value(struct restoring *r, struct rdb_parser *p, uint8_t code)
 {
-    bool ok = rdb_value_read(p, code, put_item, r);
+    bool ok;
 
+    r->elements =
+        (struct bulk){r->k, r->type == RDB_LIST ? BULK_AT_TAIL : BULK_BY_NAME,
+                      put_named, r, .copies = true};
+    ok = rdb_value_read(p, code, put_item, r);
+    bulk_end(&r->elements);
     if (p->work)
         call_scans(r->c, p->work);
     if (p->in.error == rdb_too_large)

@@ -57,13 +57,15 @@ void geo_answer_distance(struct buf *out, double distance)
 
 /* ---- the calls ---- */
 
-struct add_options {
+struct adding {
+    struct collection *k;
     bool nx, xx, ch;
+    uint64_t updated;
 };
 
 /* Parses GEOADD's options. Returns the index of the first longitude, or 0 on an
  * error. */
-static uint32_t parse_add_options(struct call *c, struct add_options *o)
+static uint32_t parse_add_options(struct call *c, struct adding *o)
 {
     uint32_t i = 2;
 
@@ -82,33 +84,48 @@ static uint32_t parse_add_options(struct call *c, struct add_options *o)
     return c->failed ? 0 : i;
 }
 
+/* Returns true if it has added a member. */
+static bool add_one(void *arg, const struct element *e)
+{
+    struct adding *o = arg;
+    struct element old;
+    bool found = collection_find(o->k, e->name, &old);
+
+    if (found ? o->nx || old.score == e->score : o->xx)
+        return false;
+    collection_put(o->k, e);
+    o->updated += found;
+    return !found;
+}
+
 void call_geoadd(struct call *c)
 {
-    struct add_options o = {0};
+    struct adding o = {0};
     uint32_t first = parse_add_options(c, &o), n = (c->n - first) / 3;
     struct geo_point *points = first ? call_alloc(c, n * sizeof *points) : NULL;
-    struct collection *k;
-    int64_t count = 0;
+    struct bulk b = {.put = add_one, .arg = &o};
+    uint64_t added;
 
     if (!points)
         return;
     for (uint32_t i = 0; i < n; i++)
         if (!geo_parse_point(c, first + 3 * i, &points[i]))
             return;
-    k = collection_open(c, c->words[1], LAYOUT_TYPE_ZSET);
-    if (!k)
+    o.k = b.k = collection_open(c, c->words[1], LAYOUT_TYPE_ZSET);
+    if (!o.k)
         return;
     for (uint32_t i = 0; i < n && !call_aborted(c); i++) {
-        struct element old, e = {.name = c->words[first + 3 * i + 2],
-                                 .score = geohash_score(points[i])};
-        bool found = collection_find(k, e.name, &old);
-        if (found ? o.nx || old.score == e.score : o.xx)
-            continue;
-        collection_put(k, &e);
-        count += !found || o.ch;
+        const struct element e = {.name = c->words[first + 3 * i + 2],
+                                  .score = geohash_score(points[i])};
+
+        if (o.xx)
+            add_one(&o, &e);
+        else
+            bulk_add(&b, &e);
     }
-    collection_end(k, KEY_EVENT_ZADD);
-    answer_integer(c->out, count);
+    added = bulk_end(&b);
+    collection_end(o.k, KEY_EVENT_ZADD);
+    answer_integer(c->out, (int64_t)(added + (o.ch ? o.updated : 0)));
 }
 
 /* Implements GEOPOS and GEOHASH. */

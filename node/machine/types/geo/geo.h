@@ -2,7 +2,7 @@
 #ifndef NODE_MACHINE_TYPES_GEO_GEO_H
 #define NODE_MACHINE_TYPES_GEO_GEO_H
 
-#include "node/machine/collection/collection.h"
+#include "node/machine/collection/bulk.h"
 #include "node/machine/types/geo/geohash.h"
 
 /* These parse from argument `i` on, and return false if the call has failed. */

@@ -234,6 +234,7 @@ static int compare(const void *left, const void *right)
 {
     const struct match *a = left, *b = right;
 
+    pause_point(1);
     if (a->order != b->order)
         return a->order < b->order ? -1 : 1;
     return (a->number > b->number) - (a->number < b->number);
@@ -278,6 +279,7 @@ static bool consider(void *arg, const struct element *e)
     struct search *s = arg;
     double meters;
 
+    pause_point(8 + s->shape.n_vertices / 4);
     if (!geo_contains(&s->shape, geohash_point(e->score), &meters))
         return true;
     if (s->n == s->room && !make_room(s))
@@ -348,15 +350,17 @@ static void store(const struct search *s)
     struct call *c = s->c;
     struct collection *to =
         collection_create(c, c->words[s->store], LAYOUT_TYPE_ZSET);
+    struct bulk b = {to};
 
     if (!to)
         return;
     for (size_t i = 0; i < s->n && !call_over(c); i++) {
         const struct match *m = &s->matches[i];
-        collection_put(to, &(struct element){
+        bulk_add(&b, &(struct element){
             .name = m->name,
             .score = s->store_distance ? m->meters / s->unit : m->score});
     }
+    bulk_end(&b);
     collection_end(to, s->general ? KEY_EVENT_GEOSEARCHSTORE
                                   : KEY_EVENT_GEORADIUSSTORE);
     answer_integer(c->out, (int64_t)s->n);

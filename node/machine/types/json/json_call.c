@@ -1,6 +1,8 @@
 /* json_call.c - see json_call.h. */
 #include "node/machine/types/json/json_call.h"
 
+#include <stdlib.h>
+
 #include "proto/json/doc_parse.h"
 
 /* Costs, in bytes of the budget. */
@@ -14,7 +16,7 @@ static const char *const type_names[] = {
 void json_call_run(struct call *c, void (*run)(struct json_call *j))
 {
     const size_t granted = call_scans(c, 0);
-    struct json_call j = {.c = c, .budget = {granted}};
+    struct json_call j = {.c = c, .budget = json_value_budget(granted)};
 
     if (granted)
         run(&j);
@@ -107,7 +109,7 @@ static void search(struct json_call *j)
                          MOST - j->searched);
     bool limited = j->c->host->applies || j->c->kind->traits & CALL_WRITES;
     size_t granted = limited ? MIN_OF(most, j->budget.left) : j->budget.left;
-    struct doc_budget part = {granted};
+    struct doc_budget part = json_value_budget(granted);
 
     jsonpath_select(&part, &j->path, j->document.text, &j->found);
     j->searched += granted - part.left;
@@ -197,16 +199,25 @@ void json_call_splice(struct json_call *j, struct slice range,
         buf_append(&j->splices, &s, sizeof s);
 }
 
+static int by_position(const void *a, const void *b)
+{
+    pause_point(1);
+    return doc_splice_compare(a, b);
+}
+
 struct slice json_call_apply(struct json_call *j, struct slice text,
                              struct doc_splice *splices, size_t *n)
 {
     size_t size = text.size;
     uint8_t *room = NULL;
 
-    *n = doc_splices_sort(splices, *n, &size);
+    if (*n > 1)
+        qsort(splices, *n, sizeof *splices, by_position);
+    *n = doc_splices_prune(&j->budget, splices, *n, &size);
     if (json_value_fits(j->c, size) && spend(j, size / 2))
         room = call_alloc(j->c, size);
-    return room ? doc_splices_apply(splices, *n, text, room) : slice_str("");
+    return room ? doc_splices_apply(&j->budget, splices, *n, text, room)
+                : slice_str("");
 }
 
 size_t json_call_save(struct json_call *j, enum key_event event)

@@ -122,6 +122,16 @@ static void put_changes(struct collection *k, const struct json_value *v,
                slice_of(text.data + v->starts[first], size));
 }
 
+static void on_work(size_t bytes)
+{
+    pause_point(1 + bytes / 16);
+}
+
+struct doc_budget json_value_budget(size_t granted)
+{
+    return (struct doc_budget){granted, on_work};
+}
+
 bool json_value_fits(struct call *c, size_t size)
 {
     if (size > DOC_BYTES_MAX)

@@ -11,6 +11,7 @@
 #define NODE_MACHINE_TYPES_JSON_JSON_VALUE_H
 
 #include "node/machine/calls/call.h"
+#include "proto/json/doc.h"
 
 struct json_value {
     struct slice key;
@@ -33,6 +34,8 @@ bool json_value_read(struct call *c, struct json_value *v);
  * and a deadline, and the key's value is replaced, whatever its type. */
 void json_value_write(struct call *c, const struct json_value *v,
                       struct slice text, enum key_event event);
+/* Returns a budget of `granted` bytes whose use has pause points. */
+struct doc_budget json_value_budget(size_t granted);
 /* Fails the call, and returns false, if no document may have this size. */
 bool json_value_fits(struct call *c, size_t size);
 

@@ -38,6 +38,7 @@ static int by_position(const void *a, const void *b)
 {
     const struct jsonpath_match *x = a, *y = b;
 
+    pause_point(1);
     return (x->value.data > y->value.data) - (x->value.data < y->value.data);
 }
 
@@ -209,6 +210,7 @@ JSON_COMMAND(clear)
         struct slice value = j->matches[i].value;
         const char *with = cleared[doc_type_of(value)];
 
+        pause_point(1);
         if (with && !slice_equal(value, slice_str(with)))
             json_call_splice(j, value, slice_str(with));
     }

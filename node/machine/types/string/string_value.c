@@ -8,7 +8,7 @@ enum { PAGE = STRING_PAGE_BYTES, PATCH_BYTES = 4 };
 
 static bool may_page(struct call *c)
 {
-    return c->host->may_page && c->host->may_page(c);
+    return call_may_page(c, SINCE_7);
 }
 
 bool string_open(struct call *c, struct slice key, uint32_t want,

@@ -22,7 +22,7 @@ coat_unit_tests(
 coat_unit_tests(
   calls/args calls/call calls/dispatch calls/scratch_host
   collection/collection collection/packed collection/page collection/paged
-  collection/pager collection/tree
+  collection/bulk collection/pager collection/tree
   collection/deadline_index collection/field_deadlines
   types/assign types/float80 types/lcs types/number types/sort types/stream_id
   types/bitmap types/geo/geo types/geo/geo_search types/geo/geohash types/hyperloglog
@@ -34,7 +34,7 @@ coat_unit_tests(
   types/type_hash types/type_key types/type_list types/type_members
   types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
-  types/string/increx types/json/json
+  types/string/increx types/json/json types/pause_points
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
@@ -50,7 +50,7 @@ coat_unit_tests(
   flat_record ops/machine_assemble history/images history/images_record
   ops/machine_call ops/machine_evict ops/machine_round
   standby/replay_page
-  transfer
+  transfer txn/deferred
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)
 

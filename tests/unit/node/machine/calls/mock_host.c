@@ -296,10 +296,16 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
     return STATUS_OK;
 }
 
+static bool may_page(struct call *c, unsigned level)
+{
+    return ((struct mock_host *)c->on)->level >= level;
+}
+
 static const struct call_host host = {
     .read = read_key, .write = write_key, .remove = remove_key,
     .expire = expire_key, .rename = rename_key, .new_tree = new_tree,
-    .page = read_page, .page_write = write_page, .page_remove = remove_page};
+    .page = read_page, .page_write = write_page, .page_remove = remove_page,
+    .may_page = may_page};
 
 /* ---- calls ---- */
 

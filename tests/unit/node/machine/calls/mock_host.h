@@ -35,6 +35,7 @@ struct mock_host {
     /* Settings: */
     unsigned uncached;  /* percentage of records uncached in each call */
     unsigned pages_max; /* page limit per call; more gives TOO_LARGE */
+    unsigned level;     /* for may_page(); 0: the oldest forms */
     bool damaged;       /* tolerate misuse that damaged data causes */
     bool rolls_back;    /* always roll back a call's writes */
     bool quick;         /* reallocate pages only if necessary */
