@@ -8,8 +8,11 @@
 #include "proto/op/round.h"
 
 enum {
-    BATCH_ENTRIES = 4,    /* a batch has as many bytes as so many entries */
-    BYTES_PER_NUMBER = 128, /* ... and a page number per so many bytes of one */
+    /* A batch has at most as many bytes as so many entries, and a page number
+     * per so many bytes of one. */
+    BATCH_ENTRIES = 4,
+    BYTES_PER_NUMBER = 128,
+    WINDOW_GROWTH = 16, /* also the first window */
 };
 
 static void drop_first(struct script_run *r)
@@ -74,9 +77,22 @@ void transfer_new_tree(const struct script_run *r, struct buf *out)
 static uint32_t batch_end(const struct script_run *r)
 {
     const struct transfer *t = r->transfers;
+    const size_t n = MIN_OF(r->bytes_max / BYTES_PER_NUMBER + 1,
+                            (size_t)(t->window ? t->window : WINDOW_GROWTH));
 
-    return t->done + (uint32_t)MIN_OF(r->bytes_max / BYTES_PER_NUMBER + 1,
-                                      (size_t)(t->pages - t->done));
+    return t->done + (uint32_t)MIN_OF(n, (size_t)(t->pages - t->done));
+}
+
+/* Aims at seven eighths of a batch, going by the last one's `n` page numbers.
+ * The source reads all the pages that are named, even if its reply has room
+ * for only some. */
+static void size_window(const struct script_run *r, uint32_t n)
+{
+    struct transfer *t = r->transfers;
+    const size_t aim = BATCH_ENTRIES * r->bytes_max / 8 * 7;
+
+    t->window = 1 + (uint32_t)(n * aim /
+                               MAX_OF(t->batch.size, aim / WINDOW_GROWTH));
 }
 
 void transfer_ask(const struct script_run *r, struct buf *out)
@@ -154,6 +170,7 @@ bool transfer_fill(struct script_run *r, struct slice records)
         add_segment(t, ASSIGN_REWRITE, &piece, &t->rewrites);
     }
     buf_release(&piece);
+    size_window(r, t->done - first);
     return t->done > first;
 }
 

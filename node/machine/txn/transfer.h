@@ -31,7 +31,8 @@ struct transfer {
 
     uint64_t tree;       /* the new tree; 0 until it exists */
     uint32_t done;       /* pages below this have been in a batch */
-    uint32_t last_page;  /* the highest of those that exists */
+    uint32_t window;     /* page numbers in the next batch; 0: the first */
+    uint32_t last_page;  /* the highest existing one below `done` */
     size_t taken;        /* bytes of `written` below `done` */
     /* Segments (proto/op/round.h). The caller stages each of `batch` with its
      * own COMMIT, and empties it. `rewrites` has an ASSIGN_REWRITE for each

@@ -157,6 +157,18 @@ ROUNDS_TEST(a_result_whose_pages_do_not_fit_is_sent_as_elements)
     buf_release(&line);
 }
 
+/* Would break: the source reads each page from its disk many times. */
+ROUNDS_TEST(a_fetch_names_about_as_many_pages_as_fit)
+{
+    enum { PAGES = 200, ITEM_BYTES = 8 + LAYOUT_PAGE_KEY_BYTES };
+
+    w.run.slow = true;
+    w.run.bytes_max = 16 << 10;
+    fill("rpush a", PAGES, 5000);
+    assert_string_equal(across("rename a b"), "+OK");
+    assert_in_range(w.asked_bytes, PAGES * ITEM_BYTES, 2 * PAGES * ITEM_BYTES);
+}
+
 ROUNDS_TEST(a_page_may_be_larger_than_a_call)
 {
     use_small_entries();

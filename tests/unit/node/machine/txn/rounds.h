@@ -27,6 +27,7 @@ static struct {
     bool peeks;              /* if set, records are fetched without locks */
     unsigned passes, n;
     unsigned staged;         /* trees that were staged */
+    size_t asked_bytes;      /* of the LOCKs that fetched their pages */
     /* A fake clock, which advances by `step_ms` whenever it is read. */
     uint64_t now_ms, step_ms;
     struct operation asked[TAKES];
@@ -284,6 +285,7 @@ static inline void fill_batch(const struct transfer *t)
     if (t->base)
         transfer_ask(&w.run, &request);
     l.operation.value = buf_slice(&request);
+    w.asked_bytes += request.size;
     assert_int_equal(lock_read_run(&l, READ_CALL_ON_WORKER, read_stored,
                                    look_walk, &r->store, &reply),
                      STATUS_OK);
