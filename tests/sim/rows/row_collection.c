@@ -111,6 +111,10 @@ static struct model_step any_step(struct asker *x, const struct model *m,
      * entry may read: it would not suffice to rewrite one. */
     if (!m->present && s.salt % 5 == 0 && !x->of->c->o.view_bytes)
         s.type = MODEL_BITMAP;
+    /* Let some sets start large. */
+    if (!m->present && s.type == LAYOUT_TYPE_SET && s.verb == MODEL_ADD &&
+        s.salt % 2)
+        s.n += 2 * MODEL_STEP_MAX;
     if (s.type == MODEL_BITMAP)
         s.n = MIN_OF(s.n, (unsigned)MODEL_STEP_MAX);
     /* Do not read a key with a deadline: only a write's reply has the clock
@@ -165,6 +169,13 @@ static void ask_exec(struct asker *x, uint32_t group)
               k->n);
 }
 
+/* Returns true if the model is a set that probably has pages. A union with it
+ * is built in bulk, and its coordinator defers it. */
+static bool is_large_set(const struct model *m)
+{
+    return m->present && m->type == LAYOUT_TYPE_SET && m->count > 80;
+}
+
 /* Sends a command on two keys. For sets an SPOP may follow, because its choice
  * of member depends on how the set was built, and then a DEL, which makes the
  * set a temporary one. */
@@ -189,6 +200,9 @@ static void ask_pair(struct asker *x, uint32_t group)
         while (!model_pair_fits(k->verb, from,
                                 &k->boxes[group][k->keys[1]].is));
         k->pops = from->present && from->type == LAYOUT_TYPE_SET;
+        if (is_large_set(from) && k->name % 3 &&
+            model_pair_fits(MODEL_UNION, from, &k->boxes[group][k->keys[1]].is))
+            k->verb = MODEL_UNION;
     }
     for (unsigned i = 0; i < 2; i++)
         keys[i] = key_of(x->of, group, x->number, k->keys[i]);
@@ -237,6 +251,8 @@ static void next(struct asker *x)
     o.key = key_of(x->of, group, x->number, k->keys[0]);
     if (m->present && !m->type && what < 24)
         what = 0;
+    if (x->of->c->o.across && is_large_set(m) && what >= 24)
+        what = 3;
     if (what == 1) {
         o.op = OP_SET;
         o.value = slice_str("plain");
