@@ -110,6 +110,7 @@ add_library(coat_front STATIC
   front/redis/commands/bits.c front/redis/commands/block.c
   front/redis/commands/block_args.c front/redis/commands/cursor.c
   front/redis/commands/exec.c front/redis/commands/several.c
+  front/redis/commands/flush.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
   front/redis/commands/multi.c front/redis/commands/object.c
   front/redis/commands/random_key.c front/redis/admin/share.c

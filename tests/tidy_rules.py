@@ -261,6 +261,8 @@ TESTED_BY = {
     "client/cli/cluster/compact.c": "cmd_move",
     **{f"client/cli/dump/loader/{name}.c": "cmd_load"
        for name in ("load_checkpoint", "load_partial", "load_step", "loader")},
+    "node/machine/calls/script_flush.c": "flush",
+    "node/machine/ops/machine_flush.c": "flusher",
     "node/core/history/footprint.c": "trimmer",
     "node/core/history/history_vitals.c": "trimmer",
     "proto/archive/archive_name.c": "archive_file",

@@ -16,6 +16,7 @@
 #include "node/core/shard_lookup.h"
 #include "node/core/standby/startup_wait.h"
 #include "node/core/timekeeper.h"
+#include "node/core/txn/flusher.h"
 #include "node/core/txn/removals.h"
 #include "node/core/vitals.h"
 #include "proto/base/rng.h"
@@ -119,6 +120,7 @@ struct shard {
     struct wait_script *evaluation_order; /* wait_script.h */
     struct coordinators *coordinators; /* txn/coordinator.h */
     struct removals removals;
+    struct flusher flusher;
     struct script_order script_order;
     struct slot_hints owners;      /* of slots */
     struct backlog backlog;

@@ -7,6 +7,7 @@ add_library(coat_machine STATIC
   calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
   calls/script_run.c calls/script_scan.c calls/script_store.c
   calls/library_set.c calls/library_store.c calls/scratch_trees.c
+  calls/script_flush.c
   collection/collection.c collection/packed.c collection/page.c
   collection/bulk.c collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c
@@ -23,7 +24,7 @@ add_library(coat_machine STATIC
   flat_record.c ops/machine_assemble.c
   ops/machine_access.c ops/machine_call.c ops/machine_condition.c
   ops/machine_copy.c ops/machine_expire.c ops/machine_import.c
-  ops/machine_evict.c state/eviction.c
+  ops/machine_evict.c ops/machine_flush.c state/eviction.c
   ops/machine_keyspace.c ops/machine_map.c ops/machine_move.c
   ops/machine_number.c ops/machine_part.c ops/machine_reclaim.c
   ops/machine_recover.c ops/machine_remember.c ops/machine_round.c

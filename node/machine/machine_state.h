@@ -310,6 +310,13 @@ void machine_outcome(struct doing *d, const struct operation *o,
 void machine_decide(struct doing *d, const struct operation *o,
                     struct result *r);
 
+/* ---- machine_flush.c ---- */
+
+/* Finishes a COMMIT that is due and whose calls have run. Returns false if it
+ * is a flush with keys left, so that the same chunk stays due. */
+bool machine_flush(struct doing *d, const struct lock *k,
+                   const struct commit *c);
+
 /* ---- machine_session.c ---- */
 
 /* Is this the first of its kind? False: `r` is what comes instead. */

@@ -80,7 +80,9 @@ enum status scan_run_state(struct scan_run *r,
                            struct slice slots)
 {
     r->record = *record;
-    r->gone_ms = MAX_OF(r->gone_ms, record->clock_ms);
+    r->gone_ms = r->gone_ms == SCAN_RUN_WITH_EXPIRED
+                     ? 0
+                     : MAX_OF(r->gone_ms, record->clock_ms);
     r->record.members = slice_of(NULL, 0);
     r->status = machine_load_slots(r->slots, slots);
     if (r->status == STATUS_OK && r->scan.key.size &&

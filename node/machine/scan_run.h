@@ -30,6 +30,9 @@ enum {
     SCAN_STEPS_BEFORE_SEEK = 8,
 };
 
+/* A `gone_ms` that makes the page list expired keys too. */
+#define SCAN_RUN_WITH_EXPIRED UINT64_MAX
+
 struct scan_run {
     struct scan scan;
     uint32_t keyspace;

@@ -42,6 +42,7 @@ struct slice layout_single_key(enum layout_kind kind)
     case LAYOUT_DEADLINE:
     case LAYOUT_EVICTION:
     case LAYOUT_FENCE:
+    case LAYOUT_FLUSH:
     case LAYOUT_KEYSPACE:
     case LAYOUT_LOCK:
     case LAYOUT_PART:

@@ -29,6 +29,8 @@
  *                                  (node/machine/state/sessions.h)
  *   't' keyspace:u32be tree:u64be page:u32be
  *                                  a page of a large collection or string
+ *   'u' keyspace:u32be             u64: the version of its last flush by range
+ *                                  (node/machine/ops/machine_flush.h)
  *   'v'                            the group's half of a move of slots (at most
  *                                  one; node/machine/move/move.h)
  *   'w' keyspace:u32be tree:u64be  whose tree it is: u8 0, the user's key
@@ -76,6 +78,7 @@ enum layout_kind {
     LAYOUT_SESSION = 'r',
     LAYOUT_SLOTS = 's',
     LAYOUT_PAGE = 't',
+    LAYOUT_FLUSH = 'u',
     LAYOUT_MOVE = 'v',
     LAYOUT_OWNER = 'w',
     LAYOUT_DEADLINE = 'x',

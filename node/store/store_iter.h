@@ -21,8 +21,8 @@ struct store_iter;
 /* A STORE_CACHE_ONLY iterator never waits. It ends with INCOMPLETE where it
  * would need the disk, or after this many tombstones in memory or in the files.
  *
- * Use it only where no range was ever deleted, such as the data keys of a
- * keyspace that is not purged. It ignores the files' range tombstones, because
+ * Use it only where no range was ever deleted, or where the caller can
+ * recognize deleted records. It ignores the files' range tombstones, because
  * RocksDB can otherwise drop a cache miss and omit keys (checked_iter.h). */
 enum { STORE_ITER_TOMBSTONES_MAX = 256 };
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "proto/call/function.h"
+#include "proto/op/flushdb.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
@@ -115,6 +116,9 @@ static const char *for_call(const struct holder *h, const struct operation *o)
     struct reader r = reader_of(o->value);
     struct slice first = eval_word(&r);
 
+    if (flushdb_is_step(o))
+        return named(h, flushdb_kind_of(o) == FLUSHDB_ALL ? "flushall"
+                                                          : "flushdb");
     if (!k)
         return "unknown";
     if (k->number == CALL_MESSAGE)
@@ -166,7 +170,7 @@ const char *denials_operation(const struct holder *h, const struct operation *o)
     struct exec exec;
     struct eval eval;
 
-    switch (o->op) {
+    switch (flushdb_is_step(o) ? OP_CALL : o->op) {
     case OP_TRANSACT:
         return for_transaction(h, o->value);
     case OP_SCAN:

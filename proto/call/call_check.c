@@ -8,6 +8,7 @@
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
 #include "proto/call/function.h"
+#include "proto/op/flushdb.h"
 #include "proto/op/round.h"
 
 /* ---- keys ---- */
@@ -336,7 +337,9 @@ static unsigned level_of_list(struct slice checks, struct slice calls)
             level = LEVEL_OF_ROUNDS;
     r = reader_of(calls);
     while (operation_decode(&r, &inside) == STATUS_OK)
-        if (inside.op != OP_EVAL)
+        if (flushdb_is_step(&inside))
+            level = MAX_OF(level, (unsigned)LEVEL_OF_ATOMIC_FLUSH);
+        else if (inside.op != OP_EVAL)
             level = MAX_OF(level, level_of_call(&inside));
     return level;
 }

@@ -2,6 +2,7 @@
 #include "proto/call/call_flags.h"
 #include "proto/call/call_names.h"
 #include "proto/call/eval.h"
+#include "proto/op/flushdb.h"
 
 const char eval_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -142,7 +143,8 @@ static enum status decode_multi(struct reader *r, uint32_t items_max,
         if (operation_decode(r, &step) != STATUS_OK ||
             step.flags & (CALL_CONDITIONS | CALL_EXPIRY | OPERATION_META) ||
             (step.op == OP_EVAL ? (uint8_t)step.argument != EVAL_SCRIPT
-                                : step.op != OP_CALL && step.op != OP_LOOK))
+                                : step.op != OP_CALL && step.op != OP_LOOK &&
+                                      !flushdb_is_step(&step)))
             return STATUS_BAD_MESSAGE;
     return r->failed || reader_left(r) ? STATUS_BAD_MESSAGE : STATUS_OK;
 }
@@ -248,7 +250,8 @@ static bool keys_of_steps(const struct eval *e, operation_key *visit, void *arg)
     while (on && reader_left(&r) && operation_decode(&r, &step) == STATUS_OK) {
         if (step.op == OP_EVAL && eval_decode(&step, &script) == STATUS_OK)
             on = keys_of_script(&script, visit, arg);
-        else if (step.op != OP_EVAL && !call_decode(&step, &room, &w))
+        else if (step.op != OP_EVAL && !flushdb_is_step(&step) &&
+                 !call_decode(&step, &room, &w))
             on = call_keys(&w, visit_word,
                            &(struct visiting){visit, arg, w.words});
     }

@@ -79,8 +79,10 @@ enum eval_flag {
      * another that the sender still holds. Feature level 7. */
     EVAL_SILENT = 1 << 18,
     EVAL_RULES = 1 << 19, /* `grants` has command rules. Feature level 7. */
+    /* After a FLUSHALL, the sender will empty the other databases. */
+    EVAL_MAY_FLUSH_ALL = 1 << 20,
     EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH |
-                     EVAL_SILENT | EVAL_RULES,
+                     EVAL_SILENT | EVAL_RULES | EVAL_MAY_FLUSH_ALL,
 };
 
 /* These overlap neither enum call_use nor EXEC_PUBLISHED. */

@@ -6,6 +6,7 @@
 #include "proto/call/call_check.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
+#include "proto/op/flushdb.h"
 #include "proto/slot.h"
 
 /* The store key format, repeated from node/store/layout.h. */
@@ -306,6 +307,8 @@ enum status commit_check(const struct operation *o, const char **why)
         st = operation_decode(&r, &inside);
         if (st == STATUS_OK && inside.op == OP_CALL && !inside.flags)
             st = call_check_logged(&inside, why);
+        else if (st == STATUS_OK && flushdb_kind_of(&inside))
+            continue;
         else if (inside.op != OP_GET || inside.flags != OPERATION_IF_FENCE ||
                  !inside.key.size)
             st = STATUS_BAD_MESSAGE;

@@ -57,8 +57,8 @@
  *   round    u64 number | u64 random
  *   segment  u16 place of its transaction | u32 size | operations
  *
- * The operations of a COMMIT are calls (calls.h), and GETs that only present a
- * fence. Pure; decoders check bounds. */
+ * The operations of a COMMIT are calls (calls.h), GETs that only present a
+ * fence, and flushes (flushdb.h). Pure; decoders check bounds. */
 #ifndef PROTO_OP_ROUND_H
 #define PROTO_OP_ROUND_H
 

@@ -13,6 +13,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/watch/key_events.h"
 #include "node/core/watch/watches.h"
+#include "node/machine/ops/machine_flush.h"
 #include "proto/base/planted.h"
 #include "proto/op/key_filter.h"
 #include "proto/slot.h"
@@ -282,8 +283,20 @@ static void note_key_events(struct blocked *b, struct queue *q,
     queue_mark(b, q);
     TAILQ_FOREACH(w, &q->waits, in_queue)
         for (unsigned i = 0; i < n && w->quiet; i++)
-            w->quiet = !key_filter_matches(blob_slice(w->filter),
+            w->quiet = !change_is_flush(changes[i].kind, changes[i].key) &&
+                       !key_filter_matches(blob_slice(w->filter),
                                            changes[i].keyspace, changes[i].key);
+}
+
+static void note_flush(struct blocked *b, uint32_t group,
+                       const struct change *c)
+{
+    struct wait *w;
+
+    LIST_FOREACH(w, &b->all, in_all)
+        if (w->queue->group == group && w->queue->keyspace == c->keyspace &&
+            w->queue->size)
+            note_change(b, w->queue, c);
 }
 
 void blocked_changed(struct shard *s, const struct replica *r,
@@ -300,7 +313,9 @@ void blocked_changed(struct shard *s, const struct replica *r,
                           cannot_consume(r, AWAIT_ELEMENTS));
     note_key_events(b, queue_find(s, r->group, 0, slice_of("", 0)), changes, n);
     for (unsigned i = 0; i < n; i++)
-        if (changes[i].kind <= CHANGE_EXPIRE)
+        if (change_is_flush(changes[i].kind, changes[i].key))
+            note_flush(b, r->group, &changes[i]);
+        else if (changes[i].kind <= CHANGE_EXPIRE)
             note_change(b, queue_find(s, r->group, changes[i].keyspace,
                                       changes[i].key), &changes[i]);
 }

@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "proto/call/answer.h"
+#include "proto/op/flushdb.h"
 
 enum {
     COMMIT_MS = 2000, /* timeout before a COMMIT is resent */
@@ -160,6 +161,7 @@ static void send_chunks(struct shard *s, const struct coordinator *c,
         txn_participant_send(s, c, p, OP_COMMIT, MS(COMMIT_MS + p->patience.ms),
                              fx);
     } while (p->ticket && !p->found.size && !p->is_struggling &&
+             !flushdb_kind_in(next.operations) && /* it takes several tries */
              ++next.chunk < end && at - p->segment < bytes_max);
 }
 

@@ -443,6 +443,8 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
     run->time_us = round->time_us;
     run->quick_lane = c->lane == TXN_LANE_QUICK && !round->slow &&
                       s->map->level >= LEVEL_OF_SLOW_LANE;
+    run->quota_keys = k && !k->evict ? k->keys_max : 0;
+    run->quota_bytes = k && !k->evict ? k->bytes_max : 0;
     for (unsigned i = 0; i < round->n; i++)
         run->tasks[i] = (struct script_task){
             .operation = &round->members[i]->request.operation,

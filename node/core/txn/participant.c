@@ -476,6 +476,8 @@ bool participant_commit(struct shard *s, struct replica *r,
     script_order_time_used(r, s->now, handover.time_us);
     script_order_follow(s, handover.published);
     logged.operation = &o;
+    if (flusher_commit(s, r, &logged, fx))
+        return true;
     propose_write(s, r, &logged, fx);
     k = locks_held(&r->machine.locks, q->keyspace, round_lane(c.round));
     if (k && round_id_equal(k->round, c.round) && c.chunk + 1 >= c.chunks &&

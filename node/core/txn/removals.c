@@ -5,12 +5,14 @@
 #include <xxhash.h>
 
 #include "node/core/shard_state.h"
+#include "node/machine/ops/machine_flush.h"
 #include "node/machine/state/eviction.h"
 #include "proto/base/arena.h"
 #include "proto/base/hash_table.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 #include "proto/op/absence.h"
+#include "proto/op/flushdb.h"
 
 enum { BUCKETS = 32768, CHECK_VERSION_BEFORE_KEY = 16 };
 
@@ -68,6 +70,8 @@ void removals_changed(struct shard *s, const struct replica *r,
         uint64_t hash;
         if (c->kind != CHANGE_DELETE && c->kind != CHANGE_EXPIRE)
             continue;
+        if (change_is_flush(c->kind, c->key))
+            removals_forget(s, shard_find(s, r->group));
         hash = hash_of(s, c->keyspace, c->key);
         b = &t->buckets[hash % BUCKETS];
         *b = (struct removal_bucket){hash, ++t->token,
@@ -161,6 +165,8 @@ static void note_command(struct checking *x, const struct command *c)
         for (r = reader_of(calls_of(o)); !operation_decode(&r, &inside);)
             if (inside.op == OP_CALL)
                 operation_named_keys(&inside, note_written, x);
+            else if (flushdb_kind_of(&inside) == FLUSHDB_RANGE)
+                x->all_written = true;
     } else if (o->op == OP_JOIN && !operation_decode(&r, &inside) &&
                (inside.op == OP_TRANSACT || operation_has_calls(inside.op))) {
         x->all_written = true; /* a write sent in parts may name any key */

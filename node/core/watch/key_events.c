@@ -3,6 +3,7 @@
 
 #include <assert.h>
 
+#include "node/machine/ops/machine_flush.h"
 #include "proto/op/await.h"
 #include "proto/op/key_filter.h"
 
@@ -53,6 +54,10 @@ uint64_t key_events_reply(const struct recent *h, uint64_t after,
             break;
         }
         told = e.version;
+        if (change_is_flush(e.kind, e.key)) {
+            d.missing |= every_change;
+            continue;
+        }
         if (filter && !key_filter_matches(*filter, keyspace, e.key))
             continue;
         if (out->size - begun >= KEY_EVENTS_BYTES_MAX) {

@@ -2,6 +2,7 @@
 #include "node/core/watch/watch_filter.h"
 
 #include "node/core/watch/move_marks.h"
+#include "node/machine/ops/machine_flush.h"
 
 struct watch_event watch_filter_of(const struct watch *w,
                                    const struct watch_event *e)
@@ -38,6 +39,8 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
 {
     if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->key_events))
         return false;
+    if (change_is_flush(e->kind, e->key))
+        return keyspace == w->range.keyspace;
     return watch_is_mark(e->kind)
                ? move_marks_for(w, e) != MARK_OF_OTHERS
                : watch_range_has(&w->range, keyspace, e->key);
@@ -51,6 +54,8 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                    ? "slots have moved, and this client library cannot follow "
                      "them"
                    : NULL;
+    if (change_is_flush(e->kind, e->key))
+        return "the keyspace was flushed while no watch was open";
     if (w->keys_only)
         return NULL;
     if (kind == RECENT_LARGE)

@@ -12,6 +12,7 @@
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watch_filter.h"
 #include "node/core/watch/watch_private.h"
+#include "node/machine/ops/machine_flush.h"
 #include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 #include "proto/op/scan.h"
@@ -148,6 +149,7 @@ void watch_compacted(struct shard *s, struct watch *w,
 void watches_end_all(struct shard *s, struct replica *r, enum status why,
                      struct effects *fx)
 {
+    r->watched->flush_index = 0;
     while (r->watched->first)
         watch_end(s, r->watched->first, why, fx);
 }
@@ -237,6 +239,13 @@ static bool has_position(const struct replica *r, uint32_t keyspace,
              event_logs_cover(&r->machine.events, keyspace, m->after)));
 }
 
+static bool must_wait(struct shard *s, const struct replica *r,
+                      const struct watch *w)
+{
+    return r->watched->skipped_value || r->watched->flush_index > r->applied ||
+           (w->previous && !remember_stands(s, r));
+}
+
 void watches_begin(struct shard *s, struct replica *r, struct origin from,
                    uint32_t keyspace, struct slice request,
                    struct effects *fx)
@@ -286,7 +295,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->after = m.after;
     if (m.flags & WATCH_FROM_NOW) {
         w->after = d->recent.through;
-        w->waits = d->skipped_value || (w->previous && !remember_stands(s, r));
+        w->waits = must_wait(s, r, w);
     }
     else if (PLANTED(WATCH_SKIPS))
         w->after = d->recent.through;
@@ -391,8 +400,7 @@ void watches_listed(struct shard *s, struct replica *r)
     struct watched *d = r->watched;
 
     for (struct watch *w = d->first; w && d->waiting; w = w->next) {
-        if (!w->waits || d->skipped_value ||
-            (w->previous && !remember_stands(s, r)))
+        if (!w->waits || must_wait(s, r, w))
             continue;
         w->waits = false;
         d->waiting--;
@@ -400,6 +408,20 @@ void watches_listed(struct shard *s, struct replica *r)
         w->owned = d->owned;
         if (!recent_find(&d->recent, w->after, &w->at))
             assert(!"the end of the history");
+        watch_wake(s, w);
+    }
+}
+
+/* Sends the watches of a keyspace to read the flush at `place`, which ends
+ * them (watch_filter.h). */
+static void on_flush(struct shard *s, struct watched *d, uint32_t keyspace,
+                     struct recent_place place)
+{
+    for (struct watch *w = d->first; w; w = w->next) {
+        if (w->state != WATCH_LIVE || w->range.keyspace != keyspace)
+            continue;
+        w->state = WATCH_BEHIND;
+        w->at = place;
         watch_wake(s, w);
     }
 }
@@ -417,7 +439,10 @@ void watches_changed(struct shard *s, struct replica *r,
         if (!d->count)
             continue;
         m.event = recent_event(c, bytes_max);
-        watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
+        if (change_is_flush(c->kind, c->key))
+            on_flush(s, d, c->keyspace, m.place);
+        else
+            watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
     }
     recent_reached(&d->recent, machine_version(&r->machine, r->applied));
     if (r->apply.steps[r->apply.step].reowned)

@@ -130,6 +130,9 @@ struct watched {
         size_t used;
     } spare, reserve;
     uint32_t owned;           /* watch_owned() of the replica's slots */
+    /* The last flush by range that this leader has logged. It names no keys, so
+     * watches from now on begin after it. */
+    uint64_t flush_index;
 };
 
 struct watches *watches_new(void);

@@ -2,6 +2,7 @@
 #include "node/front/redis/across.h"
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
 #include "proto/op/round.h"
@@ -130,6 +131,10 @@ void redis_mark_route(const struct redis_cmd *cmd, struct operation *o)
         !cmd->client->over_http &&
         shard_map(cmd->client->door->l->shard)->level >= SINCE_7)
         o->argument |= EVAL_LONG_REPLY;
+    if (o->op == OP_EVAL && !eval_is_for_store(o) && redis_may_flush_all(cmd)) {
+        o->argument |= EVAL_MAY_FLUSH_ALL;
+        cmd->client->may_flush_all = true;
+    }
 }
 
 /* ---- rerouting a refused command ---- */

@@ -13,6 +13,7 @@
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/retry_private.h"
@@ -162,7 +163,7 @@ static void remove_cmd(struct redis_cmd *cmd)
     TAILQ_REMOVE(&c->cmds, cmd, next);
     c->count--;
     if (!c->count) {
-        c->alone = c->rerouted = false;
+        c->alone = c->rerouted = c->may_flush_all = false;
         c->pipeline.script_group = 0;
     }
     pool_give(c->door, cmd);
@@ -386,7 +387,8 @@ bool redis_is_write(const struct redis_cmd *cmd, enum op op)
 static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
 {
     struct redis_client *c = cmd->client;
-    enum status st = redis_database_for(cmd, o);
+    enum status st =
+        redis_is_flushing(cmd) ? STATUS_OK : redis_database_for(cmd, o);
 
     if (st == STATUS_OK && c->block && redis_role_stops_pop(cmd))
         st = STATUS_READONLY;
@@ -450,7 +452,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         redis_retry_later(cmd, part, STATUS_BUSY);
         return;
     }
-    if (o->op == OP_EVAL && !cmd->write.lost)
+    if (o->op == OP_EVAL && !cmd->write.lost && !redis_is_flushing(cmd))
         q.operation.argument |= EVAL_FIRST;
     /* A void changes nothing, and a script's key need not be its sender's. */
     if (write && redis_write_place(cmd, part)->voided)

@@ -170,6 +170,7 @@ struct redis_client {
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
     bool rerouted;          /* one has changed its route: across.h */
+    bool may_flush_all;     /* one may run FLUSHALL, so SELECT must wait */
     struct redis_multi *multi; /* NULL: it has not used one; multi.h */
     struct redis_block *block; /* its command may block: block.h; or NULL */
     bool polls;             /* its last blocking command has timed out */

@@ -22,6 +22,7 @@
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -214,7 +215,8 @@ static void finish_part(struct redis_cmd *cmd, uint32_t part,
         if (cmd->client->tracker || cmd->op.op == OP_EVAL)
             redis_tracking_result(cmd, &r);
         redis_tell_follower(cmd, r.status);
-        if (cmd->op.op == OP_EVAL && redis_pieces_download(cmd, &r))
+        if (cmd->op.op == OP_EVAL &&
+            (redis_flush_follows(cmd, &r) || redis_pieces_download(cmd, &r)))
             return;
         out = redis_begin(cmd);
         if (round_is_refusal(&r))

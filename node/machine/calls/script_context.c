@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/machine/calls/script_flush.h"
 #include "node/machine/calls/script_scan.h"
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
@@ -393,8 +394,7 @@ static void help_only(struct script_context *c, const struct slice *words,
 }
 
 /* How scripts handle the Redis commands that are not calls. Unlike Valkey, we
- * refuse FLUSHALL, FLUSHDB, MOVE and SWAPDB, because our transactions cannot
- * contain them. */
+ * refuse MOVE and SWAPDB, because a transaction has one database. */
 static const struct other {
     const char *name;
     int arity;           /* if negative, `run` checks it */
@@ -415,6 +415,12 @@ static int by_name(const void *name, const void *other)
 static const struct other *other_named(struct slice name)
 {
     return bsearch(&name, others, ARRAY_LEN(others), sizeof *others, by_name);
+}
+
+static bool is_refused(const struct script_context *c, other_function *run)
+{
+    return !run || (run == script_flush && c->level &&
+                    c->level < LEVEL_OF_ATOMIC_FLUSH);
 }
 
 /* ---- commands ---- */
@@ -477,10 +483,11 @@ bool script_context_command(struct script_context *c, const struct slice *words,
                             "from script");
     if (c->eval->flags & EVAL_RULES && deny(c, words, n, answer))
         return true;
-    if (other && !other->run)
+    if (other && is_refused(c, other->run))
         return fail(answer, not_allowed);
-    if (read_only && (other ? other->run == publish
-                            : w.kind->traits & CALL_WRITES))
+    if (read_only &&
+        (other ? other->run == publish || other->run == script_flush
+               : w.kind->traits & CALL_WRITES))
         return fail(answer, "ERR Write commands are not allowed from read-only "
                             "scripts.");
     if (!other && is_below_level_8(c) && call_words_level(&w) >= SINCE_8)
@@ -498,6 +505,8 @@ static bool may_run(const struct script_context *c, other_function *run,
         return script_scan_is_allowed(c, words, n);
     if (run == script_scan_dbsize || run == script_scan_randomkey)
         return eval_may(c->eval, USE_READ, slice_str(""));
+    if (run == script_flush)
+        return !is_refused(c, run) && script_flush_is_allowed(c);
     if (run == publish)
         return n > 1 && may_publish(c, words[1]);
     /* Allow only HELP of administrative commands, because a script does not
@@ -533,9 +542,13 @@ static void run_step(struct script_context *c, const struct operation *o,
 {
     struct call_words w;
     struct eval script;
-    enum status st =
-        o->op == OP_EVAL ? eval_decode(o, &script) : call_decode(o, room, &w);
+    enum status st;
 
+    if (flushdb_is_step(o)) {
+        script_flush_step(c, flushdb_kind_of(o), answer);
+        return;
+    }
+    st = o->op == OP_EVAL ? eval_decode(o, &script) : call_decode(o, room, &w);
     if (st != STATUS_OK) {
         script_context_stop(c, st, NULL);
     } else if (o->op == OP_EVAL && script.flags & EVAL_UNKNOWN) {

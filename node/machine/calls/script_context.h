@@ -97,6 +97,8 @@ struct script_context {
     enum status (*run_call)(struct script_context *c,
                             const struct call_words *w, uint32_t chance,
                             struct buf *answer);
+    /* Empties the keyspace. NULL within one group. */
+    void (*flush)(struct script_context *c);
     uint64_t begun_ms;       /* spent_ms() when the script began */
 
     /* OK while running. INCOMPLETE means that the script must run again with
@@ -113,6 +115,7 @@ struct script_context {
     /* Some records were missing, so the script will run again. */
     bool guessed;
     bool counts_all;         /* DBSIZE or RANDOMKEY is walking all slots */
+    unsigned flushed;        /* the highest enum flushdb_kind that ran */
     bool lists;              /* the script has listed keys */
     struct slice pattern;    /* of the walk; empty if its prefix is enough */
     struct script_scan *scan; /* the SCAN that has more pages, or NULL */

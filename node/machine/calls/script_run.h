@@ -116,6 +116,8 @@ struct script_run {
     size_t writes_max;     /* byte limit on writes if `slow` is set */
     bool quick_lane;       /* stop a task that would hold up the others */
     bool outgrown;         /* if `next` is INCOMPLETE: that was the reason */
+    /* The quotas that refuse writes, or 0. All is free after a flush. */
+    uint64_t quota_keys, quota_bytes;
     bool lacks;            /* tasks[done] ran with records missing */
     bool killed;           /* tasks[done] also received a SCRIPT KILL */
     bool large;            /* one task's writes need several entries */

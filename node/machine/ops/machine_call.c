@@ -16,6 +16,7 @@
 #include "proto/call/call_flags.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
+#include "proto/op/flushdb.h"
 
 enum {
     /* Most calls to dry-run before their missing records are fetched. */
@@ -199,6 +200,8 @@ static void commit_need(struct noting *n, struct slice value)
     while (operation_decode(&r, &o) == STATUS_OK)
         if (o.op == OP_CALL)
             call_need(n, &o);
+        else if (flushdb_kind_of(&o) == FLUSHDB_RANGE)
+            (void)machine_purge_need(n->m, n->s, n->keyspace, &o);
         else
             machine_fence_need(n->s, n->keyspace, &o);
 }

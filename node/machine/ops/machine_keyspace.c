@@ -90,9 +90,11 @@ static void forget_rows(struct machine_step *s, uint32_t first, uint32_t last)
 void machine_purge(struct doing *d, uint32_t first, uint32_t last)
 {
     const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_FENCE, LAYOUT_PAGE,
-                             LAYOUT_OWNER};
-    /* Without trees it writes what releases write that know none. */
-    unsigned n = d->m->trees ? ARRAY_LEN(kinds) : 2;
+                             LAYOUT_OWNER, LAYOUT_FLUSH};
+    /* Write the same as earlier releases, which know fewer kinds. */
+    unsigned n = d->s->entry.level >= LEVEL_OF_ATOMIC_FLUSH ? ARRAY_LEN(kinds)
+                 : d->m->trees                              ? 4
+                                                            : 2;
     uint8_t begin[LAYOUT_DATA_PREFIX_BYTES], end[LAYOUT_DATA_PREFIX_BYTES];
     struct buf behind = {0};
 

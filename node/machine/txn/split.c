@@ -23,6 +23,7 @@
 #include "node/machine/txn/transfer.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_check.h"
+#include "proto/op/flushdb.h"
 #include "proto/slot.h"
 
 enum {
@@ -108,6 +109,26 @@ void split_rollback(struct pass *x)
     for (unsigned i = 0; i < x->r->n_writes; i++)
         if (x->segments[i].task == x->task + 1)
             x->r->writes[i].size = x->segments[i].began;
+}
+
+void split_flush(struct pass *x)
+{
+    const struct operation o = flushdb_operation(FLUSHDB_THIS);
+
+    split_rollback(x);
+    for (unsigned i = 0; i < x->r->n_writes; i++) {
+        const struct remote_group *g = remote_group(x->r->remote, i);
+        struct buf *out = &x->r->writes[i];
+        if (g->lost || !g->grant.slots)
+            continue;
+        /* The segment counts as full, so that the flush is a chunk of its
+         * own. */
+        x->segments[i] = (struct segment){out->size, out->size, x->task + 1,
+                                          SEGMENT_WORK + 1};
+        buf_u16(out, (uint16_t)x->place);
+        buf_u32(out, (uint32_t)operation_bytes(&o));
+        operation_encode(&o, out);
+    }
 }
 
 static void record_call(struct pass *x, const struct call_words *w,

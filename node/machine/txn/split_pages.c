@@ -118,7 +118,7 @@ enum status split_pages(struct pass *x,
 
     buf_clear(&x->name);
     layout_data_key_append(&x->name, r->keyspace, change->key);
-    if (!pass_moves_pages(r) ||
+    if (!pass_moves_pages(x) ||
         !pass_record(x, buf_slice(&x->name), 0, &found) ||
         layout_value_parse(found.record, &v) || !layout_public_type(v.type) ||
         layout_collection_parse(v.flags, v.bytes, &head))

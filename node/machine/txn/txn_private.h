@@ -66,15 +66,19 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work);
 /* Records the key's whole value for its participant, without key events. */
 MUST_CHECK enum status split_assign(struct pass *x, struct slice key);
 
+/* Replaces the writes recorded for the current task with a flush. */
+void split_flush(struct pass *x);
+
 /* Removes the writes recorded for the current task. */
 void split_rollback(struct pass *x);
 
 /* ---- split_pages.c ---- */
 
-static inline bool pass_moves_pages(const struct script_run *r)
+/* Not after a flush, which would delete the pages that go ahead of it. */
+static inline bool pass_moves_pages(const struct pass *x)
 {
-    return (!r->level || r->level >= LEVEL_OF_PAGE_TRANSFER) &&
-           !PLANTED(SPLIT_NOT_REPLAYED);
+    return (!x->r->level || x->r->level >= LEVEL_OF_PAGE_TRANSFER) &&
+           !x->context.flushed && !PLANTED(SPLIT_NOT_REPLAYED);
 }
 
 /* Records a changed key's whole value for its participant. Returns NOT_MET if

@@ -1,6 +1,8 @@
 /* txn_run.c - see txn_run.h. */
 #include "node/machine/txn/txn_private.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "node/machine/standby/read_only.h"
@@ -50,7 +52,10 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
                                struct slice *record, size_t *size)
 {
     struct pass *x = arg;
-    enum status st = remote_read(x->r->remote, key, want, record, size);
+    /* A flushed key is still fetched, to learn its group. */
+    bool gone = x->context.flushed && key.data[0] == LAYOUT_DATA;
+    enum status st =
+        remote_read(x->r->remote, key, gone ? 0 : want, record, size);
 
     x->cost += MAX_OF(MIN_OF(*size, (size_t)want),
                       (size_t)(layout_is_page_key(key) ? PAGE_COST : KEY_COST));
@@ -58,6 +63,10 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
         guess(x);
     if (x->r->quick_lane && x->cost > QUICK_COST)
         return outgrow(x);
+    if (gone && (st == STATUS_OK || st == STATUS_INCOMPLETE)) {
+        *size = 0;
+        return STATUS_NOT_FOUND;
+    }
     if (st != STATUS_INCOMPLETE)
         return st;
     if (remote_hint(x->r->remote, key, record, size))
@@ -80,11 +89,14 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
     uint32_t keys_max = x->context.counts_all ? COUNTED_KEYS_MAX
                         : x->r->quick_lane    ? QUICK_COST / KEY_COST
                                               : 0;
-    enum status st = remote_walk(x->r->remote, lower,
-                                 filters ? x->context.pattern : slice_str(""),
-                                 keys_max, visit, visit_arg);
+    enum status st;
 
     (void)upper;
+    if (x->context.flushed)
+        return STATUS_OK;
+    st = remote_walk(x->r->remote, lower,
+                     filters ? x->context.pattern : slice_str(""), keys_max,
+                     visit, visit_arg);
     if (st == STATUS_TOO_LARGE && !x->context.counts_all)
         return outgrow(x);
     if (st == STATUS_TOO_LARGE)
@@ -105,6 +117,57 @@ bool pass_record(struct pass *x, struct slice key, uint32_t want,
     else if (st != STATUS_NOT_FOUND && st != STATUS_INCOMPLETE)
         script_context_stop(&x->context, st, NULL);
     return st == STATUS_OK;
+}
+
+static struct scratch_host_setup scratch_setup(struct pass *x)
+{
+    const struct script_run *r = x->r;
+    size_t most = r->slow ? r->writes_max : SCRIPT_RUN_QUICK_BYTES;
+
+    return (struct scratch_host_setup){
+        .read = read_record, .walk = walk, .arg = x, .recycles = true,
+        .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
+        .seed = r->seed, .answer_max = most, .level = r->level,
+        .clones = pass_moves_pages(x), .bytes_max = r->slow ? 3 * most : most};
+}
+
+/* ---- FLUSHDB ---- */
+
+static bool visit_none(void *arg UNUSED, struct slice key UNUSED,
+                       struct slice record UNUSED)
+{
+    return false;
+}
+
+/* Locks all slots, by listing a prefix that has no hash tag and no keys. */
+static enum status lock_all(struct pass *x)
+{
+    char prefix[24];
+    enum status st;
+
+    snprintf(prefix, sizeof prefix, "\xff%016" PRIx64, x->r->seed);
+    buf_clear(&x->name);
+    layout_data_key_append(&x->name, x->r->keyspace, slice_str(prefix));
+    st = remote_walk(x->r->remote, buf_slice(&x->name), slice_str(""), 0,
+                     visit_none, NULL);
+    if (st != STATUS_INCOMPLETE)
+        return st;
+    guess(x);
+    return STATUS_OK;
+}
+
+/* Discards all that the pass has read and written, so no task may follow. */
+static void flush(struct script_context *c)
+{
+    struct pass *x = CONTAINER_OF(c, struct pass, context);
+    const struct scratch_host_setup setup = scratch_setup(x);
+
+    script_context_stop(c, x->r->quick_lane ? outgrow(x) : lock_all(x), NULL);
+    scratch_host_reset(c->scratch, &setup);
+    scratch_host_begin_script(c->scratch);
+    deferred_send_all(x); /* only forgets its keys, which are now absent */
+    x->calls = x->drains = 0;
+    split_flush(x);
 }
 
 /* ---- MULTI ---- */
@@ -256,7 +319,11 @@ static void check_limits(struct pass *x)
     int64_t keys, weight;
 
     scratch_host_growth(x->context.scratch, &keys, &weight);
-    for (unsigned i = 0; i < remote_groups(t); i++) {
+    if (x->context.flushed &&
+        ((x->r->quota_keys && keys > (int64_t)x->r->quota_keys) ||
+         (x->r->quota_bytes && weight > (int64_t)x->r->quota_bytes)))
+        script_context_stop(&x->context, STATUS_QUOTA, NULL);
+    for (unsigned i = 0; !x->context.flushed && i < remote_groups(t); i++) {
         const struct remote_group *g = remote_group(t, i);
         if (!g->lost && (!drains || g->grant.overdrawn) &&
             ((keys > 0 && x->keys + keys > (int64_t)g->grant.keys_left) ||
@@ -356,7 +423,8 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
         check_limits(x);
     if (c->stop == STATUS_UNAVAILABLE)
         t->verdict = TASK_POSTPONED;
-    r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK;
+    r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK || c->flushed;
+    reply.expire_at = c->flushed ? c->flushed : reply.expire_at;
     x->bytes += TXN_RUN_OUTCOME_BYTES + answer->size;
     r->large |= x->bytes > TXN_RUN_DECISION_BYTES;
     if (r->large && r->quick_lane && !x->place)
@@ -393,6 +461,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
 {
     size_t most = r->slow ? r->writes_max : SCRIPT_RUN_QUICK_BYTES;
     struct pass x = {.r = r};
+    const struct scratch_host_setup setup = scratch_setup(&x);
     struct buf answer = {0};
 
     r->n_writes = remote_groups(r->remote);
@@ -405,15 +474,13 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
         .memory_max = r->slow ? MAX_OF(2 * most,
                                        script_context_slow_memory(tools))
                               : 0,
-        .scratch = scratch_host_new(&(struct scratch_host_setup){
-            .read = read_record, .walk = walk, .arg = &x, .recycles = true,
-            .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
-            .seed = r->seed, .answer_max = most, .level = r->level,
-            .clones = pass_moves_pages(r),
-            .bytes_max = r->slow ? 3 * most : most})};
+        .flush = flush, .scratch = scratch_host_new(&setup)};
     remote_pass(r->remote);
-    for (; x.task < r->n && run_task(&x, &r->tasks[x.task], &answer); x.task++)
+    while (x.task < r->n && run_task(&x, &r->tasks[x.task], &answer) &&
+           !x.context.flushed) {
         buf_clear(&answer);
+        x.task++;
+    }
     r->next_us = x.context.next_us;
     scratch_host_free(x.context.scratch);
     scratch_host_free(x.nothing);

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/machine/ops/machine_flush.h"
 #include "node/machine/scan_run.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/loop.h"
@@ -60,6 +61,32 @@ static enum status state_of(struct scan_run *run, struct scan_job *j)
     store_value_release(&slots);
     store_value_release(&group);
     return st;
+}
+
+/* Gets the version of the keyspace's last flush by range, or 0. An iterator on
+ * the loop may return older records, although they are deleted (store_iter.h).
+ * Workers read the mark too, so that it enters the cache. */
+static enum status read_flush_mark(struct store_view *view, uint32_t keyspace,
+                                   enum store_tier tier, uint64_t *version)
+{
+    uint8_t key[LAYOUT_DATA_PREFIX_BYTES];
+    struct store_value mark = {0};
+    enum status st =
+        store_get(store_view_store(view), tier == STORE_ANY ? view : NULL,
+                  flush_mark_key(key, keyspace), tier, &mark);
+    struct reader r = reader_of(mark.bytes);
+
+    *version = st == STATUS_OK ? reader_u64(&r) : 0;
+    store_value_release(&mark);
+    return st == STATUS_NOT_FOUND ? STATUS_OK : st;
+}
+
+static bool is_older(struct slice record, uint64_t version)
+{
+    struct layout_value v;
+
+    return version &&
+           (layout_value_parse(record, &v) != STATUS_OK || v.version < version);
 }
 
 /* Offer the iterator's record to the page. A value is read in full only if the
@@ -137,7 +164,8 @@ static enum status walk(struct scan_run *run, struct store_view *view,
     struct store_iter *it = store_iter_new(view, &o);
     bool reverse = run->scan.flags & SCAN_REVERSE;
     instant end = instant_add(node_now(), MS(PAGE_MS_MAX));
-    enum status st;
+    uint64_t flushed;
+    enum status st = read_flush_mark(view, run->keyspace, tier, &flushed);
     unsigned n = 0;
     size_t bytes = 0;
 
@@ -147,9 +175,10 @@ static enum status walk(struct scan_run *run, struct store_view *view,
         store_iter_last(it);
     else
         store_iter_first(it);
-    while (store_iter_valid(it)) {
+    while (st == STATUS_OK && store_iter_valid(it)) {
         struct slice key = store_iter_key(it);
-        if (on_loop && (n == LOOP_KEYS_MAX || !fits_loop(run, it, &bytes))) {
+        if (on_loop && (n == LOOP_KEYS_MAX || !fits_loop(run, it, &bytes) ||
+                        is_older(store_iter_value(it), flushed))) {
             run->status = STATUS_INCOMPLETE;
             break;
         }
@@ -161,7 +190,7 @@ static enum status walk(struct scan_run *run, struct store_view *view,
         }
         advance(it, scan_run_seek(run), reverse);
     }
-    st = store_iter_status(it);
+    st = st != STATUS_OK ? st : store_iter_status(it);
     store_iter_free(it);
     store_value_release(&pages.page);
     run->read_arg = NULL;
@@ -230,7 +259,7 @@ static bool looks_short(struct slice request)
 }
 
 /* Returns false if a worker must read the page. The shard refuses scans of a
- * purged keyspace, so the range has no range tombstones (store_iter.h). */
+ * purged keyspace, so only a flush can have left range tombstones. */
 static bool read_on_loop(struct scan_job *j)
 {
     struct inline_reads *reads = stores_inline_reads(j->job.l);

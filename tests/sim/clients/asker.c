@@ -146,6 +146,8 @@ static bool crosses(const struct asker *x)
 
 static unsigned heard_of(const struct asker *x, uint32_t group, enum op op)
 {
+    if (x->o.flags & OPERATION_ANY_GROUP && x->kind == &row_flushes.asker)
+        return HEARD_FLUSH_COORDINATOR;
     if (x->o.flags & OPERATION_ANY_GROUP)
         return x->keyspace.size ? HEARD_OTHER_COORDINATOR : HEARD_COORDINATOR;
     if (!x->of->slots_move || !group)

@@ -25,6 +25,7 @@
  *   stream      a consumer group loses and doubles no entry     row_stream.c
  *   consumers   a change stream resumes without a gap           row_consumer.c
  *   archive     every cut is a state that the cluster had       row_archive.c
+ *   flushes     a flush removes all earlier keys at one moment  row_flush.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -62,7 +63,8 @@
     X(stream)                                                                  \
     X(consumers)                                                               \
     X(archive)                                                                 \
-    X(renames)
+    X(renames)                                                                 \
+    X(flushes)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -79,6 +81,7 @@ enum {
     WATCHER_PLACE = 300,
     CONSUMER_PLACE = 310,
     SLEEPER_PLACE = 320,
+    FLUSH_PLACE = 339,
     AGENT_PLACE = 340,
     BANK_ACCOUNTS = 4,
 };
@@ -111,12 +114,13 @@ ROW_LIST(X)
 /* What was heard of a group, by whomever; or, where slots move, of keys with
  * one tag, wherever they are: their clock and versions do not go back either.
  * Then pages of scans are of a group, and what lives together is by itself. So
- * are the coordinators: that of "default", and that of one other keyspace. */
+ * are the coordinators: that of "default", and those of two other keyspaces. */
 enum {
     HEARD_IN_PAGES = CLUSTER_GROUPS_MAX,
     HEARD_TOGETHER = 2 * CLUSTER_GROUPS_MAX,
     HEARD_COORDINATOR,
     HEARD_OTHER_COORDINATOR,
+    HEARD_FLUSH_COORDINATOR,
     HEARD_COUNT,
 };
 struct heard {

@@ -25,7 +25,6 @@ NOT_IN_SCRIPTS = set("""acl auth bgsave client config discard eval eval_ro
     evalsha evalsha_ro exec fcall fcall_ro function hello latency module monitor
     multi psubscribe punsubscribe quit reset role save script ssubscribe
     subscribe sunsubscribe unsubscribe unwatch watch""".split())
-FLUSHES = {"flushall", "flushdb"}
 ENDS_MULTI = {"discard", "exec", "quit", "reset"}
 
 
@@ -71,12 +70,12 @@ def every_command_is_allowed_unless_listed():
             name = words[0]
             if name not in ENDS_MULTI:
                 reply = with_arguments(lambda *w: queue(r, *w), words)
-                expect((reply != "QUEUED") == (name in NOT_IN_MULTI | FLUSHES),
+                expect((reply != "QUEUED") == (name in NOT_IN_MULTI),
                        f"{words} in MULTI: {reply}")
         for run in ("EVAL", CALL, 0), ("FCALL", "call", 0):
             for words, reply in zip(table,
                                     r.pipeline([run + w for w in table])):
-                if words[0] in NOT_IN_SCRIPTS | FLUSHES and "HELP" not in words:
+                if words[0] in NOT_IN_SCRIPTS and "HELP" not in words:
                     fails(reply, "not allowed from script")
                 else:
                     expect(not is_refused(reply), f"{words}: {reply}")

@@ -47,7 +47,7 @@ def every_command_reads_like_the_primary_or_is_refused():
 
 
 @test(full=True)
-def an_interrupted_flush_is_not_reported_as_refused():
+def a_flush_during_a_switch_is_whole_or_absent():
     keys = 100_000
     with regions() as (east, west), \
             concurrent.futures.ThreadPoolExecutor() as pool:
@@ -56,10 +56,10 @@ def an_interrupted_flush_is_not_reported_as_refused():
                     for i in range(keys // 1000)])
         wait_caught_up(east, west)
         flush = pool.submit(redis(east).ask, "FLUSHALL")
-        wait_until(lambda: not e.ask("EXISTS", "{0}0"), 30, "the first batch")
         switch(east, west)
         reply, left = flush.result(), redis(west).ask("DBSIZE")
-        expect(reply.startswith("UNKNOWN") or (reply == "OK" and not left),
+        outcomes = {"OK": [0], "UNKNOWN": [0, keys], "READONLY": [keys]}
+        expect(left in outcomes.get(reply.split()[0], []),
                f"{reply} with {left} keys left")
         expect_equal(west, east)
 

@@ -6,6 +6,7 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/function.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
@@ -254,6 +255,17 @@ static bool add_script(struct redis_client *c, const struct redis_command *what,
     return true;
 }
 
+/* Only the coordinator can flush, and only in an EVAL. */
+static void add_flush(struct redis_multi *m, const struct redis_command *what)
+{
+    const struct operation o = redis_flush_step(what);
+
+    operation_encode(&o, &m->calls);
+    m->n_calls++;
+    m->writes = m->scripts = m->spread.several = true;
+    m->buckets = UINT64_MAX;
+}
+
 static bool leaves_database(const struct redis_client *c,
                             const struct redis_command *what,
                             const struct redis_args *a)
@@ -275,7 +287,8 @@ static bool logs_in(const struct redis_command *what,
 
 static bool uses_data(const struct redis_command *what)
 {
-    return what->call || what->flags & (REDIS_SCRIPT | REDIS_PUBSUB);
+    return what->call ||
+           what->flags & (REDIS_SCRIPT | REDIS_PUBSUB | REDIS_FLUSHES);
 }
 
 /* Returns an error if the command is not allowed after MULTI, else NULL. */
@@ -290,7 +303,7 @@ static const char *queue_refusal(const struct redis_client *c,
     if (c->multi->logs_in && uses_data(what))
         return "ERR Command not allowed inside a transaction: a command on "
                "keys or channels cannot follow a login";
-    if (what->flags & REDIS_FLUSHES)
+    if (what->flags & REDIS_FLUSHES && !redis_flush_is_atomic(c->door->l))
         return "ERR Command not allowed inside a transaction: it operates on "
                "all keys";
     return leaves_database(c, what, a)
@@ -349,6 +362,8 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             added = add_call(c, what, a, out);
         else if (what->flags & REDIS_SCRIPT)
             added = add_script(c, what, a, out);
+        else if (what->flags & REDIS_FLUSHES && redis_flush_fits(a))
+            add_flush(c->multi, what);
         else
             add_keyless(c->multi, a);
         c->multi->logs_in |= logs_in(what, a);

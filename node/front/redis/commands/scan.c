@@ -12,6 +12,7 @@
 
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/admin/share.h"
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "proto/base/glob.h"
 
@@ -259,7 +260,7 @@ void redis_randomkey(struct redis_cmd *cmd, const struct redis_args *a)
     redis_go_parts(cmd, 1, redis_walk_ask, random_gather, random_joined);
 }
 
-/* ---- FLUSHDB, FLUSHALL ---- */
+/* ---- FLUSHDB and FLUSHALL below LEVEL_OF_ATOMIC_FLUSH ---- */
 
 /* The keys of a page as one transaction that deletes them. */
 static void delete_page(struct key_walk_part *p, struct scan_page *page)
@@ -325,8 +326,7 @@ static void flush(struct redis_cmd *cmd, const struct redis_args *a,
     const struct cluster_map *map;
     struct key_walk *w;
 
-    if (a->n > 2 || (a->n == 2 && !redis_arg_is(a, 1, "ASYNC") &&
-                     !redis_arg_is(a, 1, "SYNC"))) {
+    if (!redis_flush_fits(a)) {
         redis_fail(cmd, "ERR syntax error");
         return;
     }
@@ -334,6 +334,10 @@ static void flush(struct redis_cmd *cmd, const struct redis_args *a,
     if (!map)
         return;
     redis_audit_flush(cmd->client, cmd->what, true);
+    if (redis_flush_is_atomic(cmd->client->door->l)) {
+        redis_flush_start(cmd);
+        return;
+    }
     w = redis_walk_all(cmd, map, databases, false);
     w->flags = SCAN_KEYS_ONLY;
     w->keys_max = FLUSH_KEYS;

@@ -5,6 +5,7 @@
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/retry_private.h"
@@ -71,6 +72,7 @@ void redis_reply(struct loop *l, const struct effect *e)
     enum op op = e->reply.op;
     bool write = cmd && redis_is_write(cmd, op);
     struct operation_reply instead;
+    struct operation unused;
     struct buf room = {0};
 
     if (e->reply.to.tag) {
@@ -87,6 +89,8 @@ void redis_reply(struct loop *l, const struct effect *e)
         (!write && !redis_accept_value(cmd, r->value.size))) {
         instead = (struct operation_reply){.status = STATUS_BUSY};
         r = &instead;
+    } else if (redis_is_flushing(cmd)) {
+        redis_part_operation(cmd, part, &unused); /* selects its database */
     } else if (r->status == STATUS_NO_KEYSPACE) {
         instead = *r;
         if (op == OP_LOOK || (op == OP_EXEC && cmd->is_read))

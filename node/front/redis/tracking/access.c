@@ -250,6 +250,9 @@ void redis_tracking_result(struct redis_cmd *cmd, struct operation_reply *r)
     if (cmd->op.op == OP_EVAL && cmd->op.argument & EVAL_TRACKED &&
         cmd->batching != CMD_BATCH)
         unwrap(cmd, r);
+    if (w.tracker && w.tracker->options & TRACKER_ON && cmd->crosses &&
+        cmd->op.op == OP_EVAL && r->expire_at) /* it ran FLUSHDB */
+        tracker_flush_soon(w.tracker);
     if (w.tracker && r->version && leaves_out(w.tracker, cmd))
         operation_keys(&cmd->op, note_own, &w);
 }

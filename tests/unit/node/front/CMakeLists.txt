@@ -10,7 +10,7 @@ coat_unit_tests(
   redis/commands/bits redis/commands/block redis/commands/key
   redis/commands/key_walk redis/commands/multi redis/commands/rename
   redis/commands/scan redis/commands/scan_page redis/commands/script
-  redis/commands/function
+  redis/commands/flush redis/commands/function
   redis/commands/string redis/commands/watch
   redis/pubsub/notify redis/pubsub/pubsub redis/pubsub/push
   redis/tracking/command

@@ -49,7 +49,7 @@ TEST(malformed_scripts_are_refused)
     assert_null(encode("3", &o));
     for (cut = o; cut.value.size--;)
         assert_int_equal(operation_check(&cut, NULL), STATUS_BAD_MESSAGE);
-    o.argument |= 1 << 20;
+    o.argument |= 1u << 31;
     assert_int_equal(operation_check(&o, NULL), STATUS_BAD_MESSAGE);
     o.argument = EVAL_LOAD;
     assert_int_equal(operation_check(&o, NULL), STATUS_BAD_MESSAGE);

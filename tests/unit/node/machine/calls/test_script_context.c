@@ -109,7 +109,7 @@ LUA_RIG_TEST(commands_without_keys_are_few)
 {
     SAYS("return {redis.call('ping'), redis.call('time'), "
          "redis.call('ECHO', 'a')}", "[+PONG ['1000' '0'] 'a']");
-    fails("redis.call('flushall')", "not allowed from script");
+    fails("redis.call('swapdb', 0, 1)", "not allowed from script");
     SAYS("return redis.call('xread', 'block', 0, 'streams', 'k', 0)", "null");
     fails("redis.call('time', 1)", "Wrong number of args");
     SAYS("return redis.call('blmpop', 0, 1, 'k', 'left')", "null");

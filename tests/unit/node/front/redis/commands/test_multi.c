@@ -36,7 +36,6 @@ TEST(what_is_refused_spoils_all)
         {"get", "-ERR wrong number of arguments for 'get' command"},
         {"set \"\" v", "-ERR the key is empty"},
         {"save", NOT_INSIDE},
-        {"flushdb", NOT_INSIDE ": it operates on all keys"},
         {"select 2", NOT_INSIDE ": a transaction cannot change its database"}};
     int fd = talk_open();
 

@@ -1,0 +1,31 @@
+/* flush.h - FLUSHDB and FLUSHALL as transactions across groups
+ * (proto/op/flushdb.h). Below their feature level, scan.c deletes page by page.
+ *
+ * A transaction has one database. So FLUSHALL sends one for each, all at once.
+ * Inside a MULTI or script it empties that transaction's database, and the
+ * others are emptied before the reply. */
+#ifndef NODE_FRONT_REDIS_COMMANDS_FLUSH_H
+#define NODE_FRONT_REDIS_COMMANDS_FLUSH_H
+
+#include "node/front/redis/redis.h"
+
+bool redis_flush_is_atomic(const struct loop *l);
+
+/* Returns true if the arguments of FLUSHDB or FLUSHALL are valid. */
+bool redis_flush_fits(const struct redis_args *a);
+/* Returns the step of a MULTI for FLUSHDB or FLUSHALL. */
+struct operation redis_flush_step(const struct redis_command *what);
+
+/* Runs FLUSHDB or FLUSHALL, and replies. */
+void redis_flush_start(struct redis_cmd *cmd);
+/* Returns true if the parts of `cmd` are flushes. They create no database. */
+bool redis_is_flushing(const struct redis_cmd *cmd);
+
+/* Returns true if a script or MULTI that `cmd` sends may run FLUSHALL. */
+bool redis_may_flush_all(const struct redis_cmd *cmd);
+/* Takes the final result of a script or MULTI, and audits its flush, if any.
+ * Returns true if other databases must follow; it then replies later. */
+bool redis_flush_follows(struct redis_cmd *cmd,
+                         const struct operation_reply *r);
+
+#endif

@@ -1,0 +1,29 @@
+/* machine_flush.h - what others must know of a participant's part in a flush
+ * (proto/op/flushdb.h).
+ *
+ * A range deletion names no keys. It lists one change instead: a DELETE of the
+ * empty key. It also stores the keyspace's flush mark, a record 'u'
+ * (store/layout.h). Pure. */
+#ifndef NODE_MACHINE_OPS_MACHINE_FLUSH_H
+#define NODE_MACHINE_OPS_MACHINE_FLUSH_H
+
+#include "node/machine/machine.h"
+
+/* Returns true if the holder of the locks `k` may delete its keyspace as a
+ * range: nothing in the state needs to see each key. */
+bool machine_may_flush_range(const struct machine *m, const struct lock *k);
+
+static inline bool change_is_flush(enum change_kind kind, struct slice key)
+{
+    return kind == CHANGE_DELETE && !key.size;
+}
+
+static inline struct slice
+flush_mark_key(uint8_t room[LAYOUT_DATA_PREFIX_BYTES], uint32_t keyspace)
+{
+    room[0] = LAYOUT_FLUSH;
+    put_be32(room + 1, keyspace);
+    return slice_of(room, LAYOUT_DATA_PREFIX_BYTES);
+}
+
+#endif

@@ -1,0 +1,149 @@
+/* test_flusher.c - a flush in its participants: by range, or page by page. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/watch/watches.h"
+#include "proto/call/eval.h"
+#include "proto/op/flushdb.h"
+
+enum { MANY = 5000, WATCHER = 20 };
+
+static unsigned deletes; /* that the watch was told */
+
+/* Adds `n` keys to the group of `tag`. */
+static void fill(const char *tag, unsigned n)
+{
+    struct buf line = {0};
+
+    for (unsigned i = 0; i < n; i++) {
+        char pair[32];
+        buf_append(&line, pair,
+                   (size_t)snprintf(pair, sizeof pair, " {%s}%u v", tag, i));
+        if (i % 1000 != 999 && i + 1 < n)
+            continue;
+        assert_string_equal(
+            done(X, multi("mset%.*s", (int)line.size, line.data))->text,
+            "[+OK]");
+        buf_clear(&line);
+    }
+    buf_release(&line);
+    trial_run(&sim, 500);
+}
+
+/* Sends a MULTI of a flush and an INCR of Y. */
+static struct told *flush(void)
+{
+    struct operation o = flushdb_operation(FLUSHDB_THIS);
+    struct buf steps = {0};
+    char line[16];
+
+    operation_encode(&o, &steps);
+    snprintf(line, sizeof line, "incr %s", Y);
+    o = typed_call(line, &room);
+    operation_encode(&o, &steps);
+    buf_clear(&room);
+    eval_encode_multi(&(struct exec){.n_calls = 2, .calls = buf_slice(&steps)},
+                      &room);
+    buf_release(&steps);
+    o = eval_of_multi(slice_str(""), buf_slice(&room));
+    o.flags = OPERATION_ANY_GROUP;
+    return ask(leader_of(X), 0, o, 1);
+}
+
+static unsigned rows_of(const char *key, enum layout_kind kind)
+{
+    return asking_rows(leader_of(key), group_of(key), kind);
+}
+
+static uint64_t count_deletes(void *arg UNUSED, struct sim_node *n UNUSED,
+                              const struct effect *e)
+{
+    struct watch_event event;
+    struct watch_part part;
+
+    assert_int_equal(watch_part_decode(e->watch.part, &part), STATUS_OK);
+    while (watch_part_event(&part, &event))
+        deletes += event.kind == CHANGE_DELETE;
+    return 0;
+}
+
+/* Watches all keys in the group of Y; from now on if `after` is 0. */
+static struct told *watch(uint64_t after)
+{
+    struct buf body = {0};
+    struct told *x;
+
+    deletes = 0;
+    sim.c.judge.part = count_deletes;
+    watch_encode(&(struct watch_request){.group = group_of(Y), .after = after,
+                                         .flags = after ? 0 : WATCH_FROM_NOW,
+                                         .kind = WATCH_PREFIX},
+                 &body);
+    x = ask(leader_of(Y), WATCHER,
+            (struct operation){.op = OP_WATCH, .value = buf_slice(&body)}, 0);
+    buf_release(&body);
+    trial_run(&sim, 200);
+    return x;
+}
+
+/* Breaks if the work of a flush grows with the number of keys. */
+CROSSING_TEST(many_keys_go_in_one_entry)
+{
+    uint64_t before;
+
+    fill(Y, MANY);
+    fill(Z, 3);
+    before = replica_of(Y)->applied;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_in_range(replica_of(Y)->applied - before, 1, 7);
+    assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
+    assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
+    assert_int_equal(rows_of(Z, LAYOUT_DATA), 0);
+}
+
+CROSSING_TEST(an_open_watch_is_told_each_key)
+{
+    struct told *watching;
+
+    fill(Y, MANY);
+    watching = watch(0);
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    trial_run(&sim, 500);
+    assert_int_equal(deletes, MANY);
+    assert_false(watching->answered);
+    assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
+}
+
+/* Breaks if such a watch continues, so that its client keeps deleted keys. */
+CROSSING_TEST(a_watch_that_was_away_is_compacted)
+{
+    uint64_t after;
+
+    fill(Y, MANY);
+    after = replica_of(Y)->watched->recent.through;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_string_equal(text_of(watch(after)), "!COMPACTED");
+}
+
+static bool has_deletes(struct trial *trial UNUSED, void *arg UNUSED)
+{
+    return deletes;
+}
+
+CROSSING_TEST(a_flush_is_completed_after_all_nodes_crash)
+{
+    fill(Y, MANY);
+    fill(Z, MANY);
+    watch(0);
+    flush();
+    trial_wait(&sim, 5000, has_deletes, NULL, "the first page");
+    assert_true(deletes < MANY);
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        start_crash(&sim.c, &sim.c.nodes[i]);
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        start_node(&sim.c, &sim.c.nodes[i]);
+    leader_of(X);
+    trial_run(&sim, 8000);
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
+    assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
+    assert_int_equal(rows_of(Z, LAYOUT_DATA), 0);
+}
