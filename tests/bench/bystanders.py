@@ -1,4 +1,4 @@
-"""bystanders.py - how long other clients wait during a large MSET or DEL.
+"""bystanders.py - how long other clients wait during one large command.
 
 Each bystander repeats one request on keys of its own, at every node. The table
 shows its longest wait in seconds. Exits 1 if any request fails."""
@@ -15,6 +15,7 @@ from resp import Error, Resp, encode
 
 SECONDS_MAX = 600
 MSET_KEYS = 250_000  # limit per MSET; several MSETs share one MULTI
+SADD_MEMBERS = 100_000
 PIPELINES: dict[str, Callable[[str], list[list[str]]]] = {
     "GET": lambda key: [["GET", key]],
     "SET": lambda key: [["SET", key, "v"]],
@@ -74,10 +75,18 @@ def measure(c: Cluster, commands: list[list[str]],
     return [name, *(f"{figure:.2f}" for figure in figures)]
 
 
+def load_set(c: Cluster, key: str, members: int) -> None:
+    redis = Resp(c.nodes[1].redis_port, seconds=SECONDS_MAX)
+    for i in range(0, members, SADD_MEMBERS):
+        redis.ask("SADD", key, *range(i, min(i + SADD_MEMBERS, members)))
+    redis.close()
+
+
 def main() -> int:
     p = common.arguments(__doc__.split("\n")[0])
     p.add_argument("--keys", type=common.positive(int), default=200_000)
     p.add_argument("--value-size", type=common.positive(int), default=32)
+    p.add_argument("--members", type=common.positive(int), default=1_000_000)
     o = p.parse_args()
     common.begin(o)
     keys, value = [f"key:{i}" for i in range(o.keys)], "v" * o.value_size
@@ -89,8 +98,12 @@ def main() -> int:
     errors: list[str] = []
     with Cluster(3, o.groups, options=["--http-api"]) as c:
         c.wait_homes()
-        rows = [measure(c, commands, errors)
-                for commands in (mset, mset, [["DEL", *keys]])]
+        rows = [measure(c, commands, errors) for commands in
+                (mset, [["DEL", *keys]], mset, [["FLUSHDB"]])]
+        load_set(c, "{a}set", o.members)  # "a" and "b" are in different groups
+        rows += [measure(c, [command], errors) for command in
+                 (["SUNIONSTORE", "{a}union", "{a}set"],
+                  ["RENAME", "{a}union", "{b}union"])]
     common.print_table(["command", "seconds", "CPU seconds", *KINDS], rows)
     print(f"{len(errors)} requests failed", *sorted(set(errors)), sep="\n")
     return 1 if errors else 0

@@ -30,7 +30,7 @@
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
 #   transactions  work across groups, as a ratio to the same within a group
-#   bystanders how long other clients wait during a large MSET or DEL
+#   bystanders how long other clients wait during one large command
 #   limits     one user's p99 while another, limited or not, floods the node
 #   listing    how long one level of a million keys takes to list
 #   archive    the archive's lag under load, and the time to catch up
