@@ -139,6 +139,38 @@ CROSSING_TEST(a_round_that_outgrows_its_lane_starts_again)
                         "[0 50001]");
 }
 
+static bool slow_commits(struct trial *trial UNUSED, void *replica)
+{
+    const struct lock *k = locks_held(
+        &((struct replica *)replica)->machine.locks, 0, TXN_LANE_SLOW);
+
+    return k && k->chunk;
+}
+
+/* Would break: a quick round overwrites the slow round's decision, so the next
+ * coordinator aborts a transaction that is partly applied. */
+CROSSING_TEST(the_next_coordinator_finishes_both_lanes)
+{
+    struct sim_node *victim = leader_of(X);
+    struct buf lines = {0};
+
+    for (unsigned i = 0; i < 80; i++) {
+        char line[8100];
+        int n = snprintf(line, sizeof line, "set {%s}%u %08000d;", Y, i, 0);
+        buf_append(&lines, line, (size_t)n);
+    }
+    ask(victim, 1, multi("%.*s incr %s", (int)lines.size, lines.data, Y), 0);
+    buf_release(&lines);
+    trial_wait(&sim, 10000, slow_commits, replica_of(Y), "the first chunk");
+    assert_string_equal(text_of(increment(2, beside(Y))), "[1 1]");
+    assert_true(slow_commits(&sim, replica_of(Y)));
+    start_crash(&sim.c, victim);
+    start_node(&sim.c, victim);
+    trial_run(&sim, 5000);
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
+    assert_string_equal(done(Y, on_key(OP_GET, beside(Y)))->text, "1");
+}
+
 static int start_below_level(void **state UNUSED)
 {
     crossing_begin_at(3, LEVEL_OF_SLOW_LANE - 1);

@@ -184,10 +184,16 @@ static void check_progress(struct state s)
 static struct state *states;
 static uint32_t *table, n_states;
 
-static void visit(const struct state *from, const struct state *s)
+static void visit(const struct state *from, struct state *s)
 {
     uint64_t at;
 
+    /* Forget the messages that can have no further effect. */
+    for (unsigned n = 1; n < ROUNDS; n++)
+        for (unsigned g = 0; g < GROUPS; g++)
+            if (n <= s->group[g].finished[lane_of(n)] &&
+                n != s->group[g].holder[lane_of(n)])
+                s->round[n].commit[g] = s->round[n].abort[g] = 0;
     if (from && !memcmp(from, s, sizeof *s))
         return;
     for (at = XXH3_64bits(s, sizeof *s); table[at %= 2 * STATES_MAX]; at++)
