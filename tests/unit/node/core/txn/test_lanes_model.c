@@ -13,6 +13,7 @@
 
 enum { QUICK, SLOW, LANES, GROUPS = 2, SLOTS = 2, PER_LANE = 2 };
 enum { ROUNDS = 1 + LANES * PER_LANE, STATES_MAX = 1 << 20 }; /* 0: none */
+enum { TABLE_SIZE = 2 * STATES_MAX };
 
 enum mistake {
     NO_MISTAKE,
@@ -196,7 +197,7 @@ static void visit(const struct state *from, struct state *s)
                 s->round[n].commit[g] = s->round[n].abort[g] = 0;
     if (from && !memcmp(from, s, sizeof *s))
         return;
-    for (at = XXH3_64bits(s, sizeof *s); table[at %= 2 * STATES_MAX]; at++)
+    for (at = XXH3_64bits(s, sizeof *s); table[at %= TABLE_SIZE]; at++)
         if (!memcmp(&states[table[at] - 1], s, sizeof *s))
             return;
     assert_true(n_states < STATES_MAX);
@@ -232,7 +233,7 @@ static void expand(const struct state *from)
 static const char *explore(enum mistake planted)
 {
     states = xmalloc(STATES_MAX * sizeof *states);
-    table = xcalloc(2 * (size_t)STATES_MAX, sizeof *table);
+    table = xcalloc(TABLE_SIZE, sizeof *table);
     mistake = planted;
     violation = NULL;
     n_states = 0;
