@@ -211,10 +211,11 @@ RIG_TEST(too_many_pages_leave_nothing)
     says("LLEN k", "32768");
     rows = r->store.n;
     says("COPY k c", "!TOO_LARGE");
+    says("SORT k BY nosort STORE c", "!TOO_LARGE");
     assert_int_equal(r->store.n, rows);
     assert_int_equal(r->m.trees, 1);
     r->level = LEVEL_OF_LONG_ENTRIES; /* has no limit on pages */
-    says("COPY k c", "1");
+    says("SORT k BY nosort STORE c", "32768");
     r->level = LEVEL_OF_LONG_ENTRIES - 1;
     says("COPY k d", "!TOO_LARGE");
     says("LTRIM k 1000 -1", "+OK");

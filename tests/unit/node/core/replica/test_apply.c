@@ -523,15 +523,17 @@ TEST(a_replica_whose_flushes_fail_goes_on)
 static struct sim_node *behind;
 static uint64_t yielded_at; /* its applied index when it first yielded */
 
+/* Ignores pauses inside a step, which every replica takes. */
 static void note_yield(void *arg, struct sim_loop *l)
 {
-    if (l == loop_of(behind, 1) && l->shard->apply_waiting && !yielded_at)
+    if (l == loop_of(behind, 1) && l->shard->apply_waiting && !yielded_at &&
+        trial_replica(behind, 1)->apply.state != APPLY_PAUSED)
         yielded_at = trial_replica(behind, 1)->applied;
     steps.others.stepped(arg, l);
 }
 
 /* Lets a follower fall behind by `entries` transactions of `commands` commands.
- * Returns how many of them it then applies in one turn. */
+ * Returns how many of them it then applies before a turn's budget runs out. */
 static uint64_t applied_in_a_turn(unsigned entries, unsigned commands)
 {
     struct replica *r = trial_replica(behind, 1);
