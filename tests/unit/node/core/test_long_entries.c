@@ -46,7 +46,9 @@ static struct told *begin_long_entry(struct sim_node *slow)
     struct told *x;
 
     for (unsigned i = 0; i < 1000; i++) {
-        buf_append(&lines, ";incr " + !i, 6 - !i);
+        if (i)
+            buf_u8(&lines, ';');
+        buf_append(&lines, "incr ", 5);
         buf_append(&lines, Y, 1);
     }
     buf_u8(&lines, 0);
