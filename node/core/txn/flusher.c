@@ -24,6 +24,7 @@ enum {
     DEL_BYTES = 2048,
     WATCH_LAG = 4,       /* entries that a watch may be behind */
     WATCH_WAIT_MS = 100, /* per page, for a watch that is further behind */
+    RESTARTS_MAX = 4,    /* for new watches; then no more keys are skipped */
     NOTIFIES_DEL = 1,    /* the class `g` of notify-keyspace-events */
 };
 
@@ -33,7 +34,13 @@ struct flush {
     uint32_t group, keyspace;
     uint64_t replica, term;
     struct commit commit; /* without its operations */
-    struct buf cursor;    /* all keys before it have their DELs in the log */
+    /* All keys before the cursor have their DELs in the log, unless some that
+     * nobody watched were skipped. Then a range deletion must follow. */
+    struct buf cursor;
+    bool skipped, at_end;
+    uint64_t last_watch;  /* its number in the index, at the first skip */
+    unsigned restarts;
+    uint64_t range_index; /* of the range deletion, once it is in the log */
     instant logged;       /* time of the last page */
     /* While a page is read, the scan and the COMMIT that waits for it. */
     struct buf request;
@@ -108,14 +115,58 @@ static struct flush *flush_for(struct shard *s, const struct replica *r,
 /* ---- watches and notifications ---- */
 
 static bool may_use_range(const struct shard *s, const struct replica *r,
-                          const struct lock *k)
+                          const struct flush *f)
 {
-    if (s->map->notify & NOTIFIES_DEL)
-        return false;
+    return !(s->map->notify & NOTIFIES_DEL) &&
+           machine_may_flush_range(&r->machine,
+                                   due_lock(r, f->keyspace, &f->commit));
+}
+
+/* Returns the first watched range that the cursor has not passed, or NULL. */
+static const struct watch_range *next_watched(const struct replica *r,
+                                              const struct flush *f)
+{
+    const struct watch_range *first = NULL;
+
     for (const struct watch *w = r->watched->first; w; w = w->next)
-        if (w->range.keyspace == k->keyspace)
-            return false;
-    return machine_may_flush_range(&r->machine, k);
+        if (w->range.keyspace == f->keyspace && !f->at_end &&
+            (w->range.no_end ||
+             slice_compare(buf_slice(&f->cursor), w->range.end) < 0) &&
+            (!first || slice_compare(w->range.begin, first->begin) < 0))
+            first = &w->range;
+    return first;
+}
+
+static void skip_unwatched(const struct replica *r, struct flush *f)
+{
+    const struct watch_range *next = next_watched(r, f);
+
+    if (!next || f->restarts >= RESTARTS_MAX ||
+        slice_compare(next->begin, buf_slice(&f->cursor)) <= 0)
+        return;
+    if (!f->skipped)
+        f->last_watch = r->watched->index.number;
+    f->skipped = true;
+    buf_clear(&f->cursor);
+    buf_append(&f->cursor, next->begin.data, next->begin.size);
+}
+
+/* Returns true if a watch has begun since keys were skipped. */
+static bool has_new_watch(const struct replica *r, const struct flush *f)
+{
+    for (const struct watch *w = r->watched->first; w; w = w->next)
+        if (w->range.keyspace == f->keyspace && w->range.number > f->last_watch)
+            return true;
+    return false;
+}
+
+/* Lets the open watches pass the range deletion: it has none of their keys. */
+static void exempt_watches(struct replica *r, uint32_t keyspace)
+{
+    for (struct watch *w = r->watched->first; w; w = w->next)
+        if (w->range.keyspace == keyspace)
+            w->flushes_listed =
+                MIN_OF(w->flushes_listed, r->watched->recent.through);
 }
 
 /* Returns true if more pages might push a watch out of the history. */
@@ -158,20 +209,18 @@ static void read_page(const struct shard *s, struct flush *f, bool range,
 bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,
                     struct effects *fx)
 {
-    const struct lock *k;
     struct flush *f;
     struct commit c;
 
     if (commit_decode(q->operation->value, &c) != STATUS_OK ||
         !flushdb_kind_in(c.operations))
         return false;
-    k = due_lock(r, q->keyspace, &c);
-    if (!k || r->machine.gate.mode == GATE_STANDBY) {
+    if (!due_lock(r, q->keyspace, &c) || r->machine.gate.mode == GATE_STANDBY) {
         propose_write(s, r, q, fx); /* its reply names the chunk that is due */
         return true;
     }
     f = flush_for(s, r, q->keyspace, &c);
-    if (f->request.size ||
+    if (f->request.size || f->range_index > r->applied ||
         (instant_since(s->now, f->logged).ms < WATCH_WAIT_MS &&
          outruns_watch(r, q->keyspace))) {
         replies_refuse(s, q->from, OP_COMMIT, r->group, STATUS_BUSY, fx);
@@ -181,7 +230,7 @@ bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,
                                 .deadline = q->deadline,
                                 .keyspace = q->keyspace};
     f->slot = q->slot;
-    read_page(s, f, may_use_range(s, r, k), fx);
+    read_page(s, f, may_use_range(s, r, f) && !next_watched(r, f), fx);
     return true;
 }
 
@@ -261,28 +310,44 @@ static enum status log_page(struct shard *s, struct replica *r, struct flush *f,
     bool failed = e->scanned.status != STATUS_OK ||
                   scan_page_decode(e->scanned.page, &page) != STATUS_OK;
     bool more = failed || page.flags & SCAN_PAGE_MORE;
-    bool range =
-        more && may_use_range(s, r, due_lock(r, f->keyspace, &f->commit));
+    bool may = may_use_range(s, r, f);
+    bool range = may && (more || f->skipped) && !next_watched(r, f);
 
+    if (f->skipped && (!may || has_new_watch(r, f))) {
+        buf_clear(&f->cursor);
+        f->skipped = f->at_end = false;
+        f->restarts++;
+        return STATUS_BUSY;
+    }
     if (failed && !range) {
         (void)replica_tolerates(s, r, e->scanned.status);
         return STATUS_UNAVAILABLE;
     }
     if (s->stopping || s->log_full ||
         !submit(s, r, f,
-                range ? FLUSHDB_RANGE : more ? FLUSHDB_PAGE : FLUSHDB_LAST_PAGE,
+                range                ? FLUSHDB_RANGE
+                : more || f->skipped ? FLUSHDB_PAGE
+                                     : FLUSHDB_LAST_PAGE,
                 &page, fx)) {
         r->watched->flush_index = flush_index;
         return STATUS_BUSY;
     }
     shard_wake_by(&s->earliest, f->waiter.deadline);
     f->logged = s->now;
-    if (more && !range) {
+    if (range) {
+        f->range_index = r->watched->flush_index;
+        exempt_watches(r, f->keyspace);
+    } else if (more) {
         buf_clear(&f->cursor);
         buf_append(&f->cursor, page.next.data, page.next.size);
-    } else if (keyspaces_counted(&r->machine.keyspaces, f->keyspace)) {
-        tenancy_tell_soon(s, true);
+        if (may)
+            skip_unwatched(r, f);
+    } else {
+        f->at_end = f->skipped;
     }
+    if ((range || !more) &&
+        keyspaces_counted(&r->machine.keyspaces, f->keyspace))
+        tenancy_tell_soon(s, true);
     return STATUS_OK;
 }
 

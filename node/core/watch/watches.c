@@ -293,6 +293,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
         w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
     w->owned = d->owned;
     w->after = m.after;
+    w->flushes_listed = UINT64_MAX;
     if (m.flags & WATCH_FROM_NOW) {
         w->after = d->recent.through;
         w->waits = must_wait(s, r, w);
@@ -413,7 +414,7 @@ void watches_listed(struct shard *s, struct replica *r)
 }
 
 /* Sends the watches of a keyspace to read the flush at `place`, which ends
- * them (watch_filter.h). */
+ * those that it did not tell their keys (watch_filter.h). */
 static void on_flush(struct shard *s, struct watched *d, uint32_t keyspace,
                      struct recent_place place)
 {

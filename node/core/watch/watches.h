@@ -83,6 +83,7 @@ struct watch {
     bool greeted, in_flight, dirty;
     uint32_t progress_ms;
     uint64_t after;           /* has been told everything up to here */
+    uint64_t flushes_listed;  /* flushes after this version listed its keys */
     struct recent_place at;  /* of BEHIND */
     struct buf out, sending;  /* parts; `out` begins with its header */
     uint32_t out_events;

@@ -66,23 +66,45 @@ static uint64_t count_deletes(void *arg UNUSED, struct sim_node *n UNUSED,
     return 0;
 }
 
-/* Watches all keys in the group of Y; from now on if `after` is 0. */
-static struct told *watch(uint64_t after)
+/* Watches a prefix in the group of Y; from now on if `after` is 0. */
+static struct told *watch_prefix(const char *prefix, uint64_t after)
 {
     struct buf body = {0};
     struct told *x;
 
-    deletes = 0;
     sim.c.judge.part = count_deletes;
     watch_encode(&(struct watch_request){.group = group_of(Y), .after = after,
                                          .flags = after ? 0 : WATCH_FROM_NOW,
-                                         .kind = WATCH_PREFIX},
+                                         .kind = WATCH_PREFIX,
+                                         .begin = slice_str(prefix)},
                  &body);
     x = ask(leader_of(Y), WATCHER,
             (struct operation){.op = OP_WATCH, .value = buf_slice(&body)}, 0);
     buf_release(&body);
+    return x;
+}
+
+static struct told *watch(uint64_t after)
+{
+    struct told *x = watch_prefix("", after);
+
+    deletes = 0;
     trial_run(&sim, 200);
     return x;
+}
+
+/* Watches the keys of fill(Y) whose numbers start with `digits`. */
+static struct told *watch_numbers(const char *digits, uint64_t after)
+{
+    char prefix[32];
+
+    snprintf(prefix, sizeof prefix, "{%s}%s", Y, digits);
+    return watch_prefix(prefix, after);
+}
+
+static bool has_deletes(struct trial *trial UNUSED, void *arg UNUSED)
+{
+    return deletes;
 }
 
 /* Breaks if the work of a flush grows with the number of keys. */
@@ -113,6 +135,46 @@ CROSSING_TEST(an_open_watch_is_told_each_key)
     assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
 }
 
+/* Breaks if a watch of a few keys makes a flush delete all keys one by one. */
+CROSSING_TEST(keys_that_nobody_watches_go_by_range)
+{
+    struct told *watching[2];
+
+    fill(Y, 4 * MANY);
+    deletes = 0;
+    watching[0] = watch_numbers("1999", 0);
+    watching[1] = watch_numbers("9999", 0);
+    trial_run(&sim, 200);
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    trial_run(&sim, 500);
+    assert_int_equal(deletes, 11 + 1);
+    assert_false(watching[0]->answered || watching[1]->answered);
+    assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
+    assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
+}
+
+/* Breaks if a watch passes the range deletion that removed its keys. */
+CROSSING_TEST(a_watch_of_skipped_keys_restarts_the_pages)
+{
+    struct told *late, *flushing;
+    uint64_t after;
+
+    fill(Y, 4 * MANY);
+    after = replica_of(Y)->watched->recent.through;
+    deletes = 0;
+    watch_numbers("10000", 0); /* in the first page */
+    watch_numbers("5", 0);
+    watch_numbers("9", 0);
+    trial_run(&sim, 200);
+    flushing = flush();
+    trial_wait(&sim, 5000, has_deletes, NULL, "the first page");
+    late = watch_numbers("3999", after);
+    assert_string_equal(text_of(flushing), "[+OK 1]");
+    trial_run(&sim, 500);
+    assert_false(late->answered);
+    assert_int_equal(deletes, 1 + 2 * 1111 + 1);
+}
+
 /* Breaks if such a watch continues, so that its client keeps deleted keys. */
 CROSSING_TEST(a_watch_that_was_away_is_compacted)
 {
@@ -122,11 +184,6 @@ CROSSING_TEST(a_watch_that_was_away_is_compacted)
     after = replica_of(Y)->watched->recent.through;
     assert_string_equal(text_of(flush()), "[+OK 1]");
     assert_string_equal(text_of(watch(after)), "!COMPACTED");
-}
-
-static bool has_deletes(struct trial *trial UNUSED, void *arg UNUSED)
-{
-    return deletes;
 }
 
 CROSSING_TEST(a_flush_is_completed_after_all_nodes_crash)
