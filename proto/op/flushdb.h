@@ -12,7 +12,8 @@
 enum flushdb_kind {
     FLUSHDB_NONE,
     /* Steps. A successful transaction's reply has the highest that it ran as
-     * its `expire_at`. After ALL, the sender empties the other databases. */
+     * its `expire_at`, and with THIS its keyspace in the upper half. After ALL,
+     * the sender empties the other databases. */
     FLUSHDB_THIS,
     FLUSHDB_ALL,
     /* Only in a participant's log: */

@@ -21,6 +21,7 @@
 #include "proto/backup/backup.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
+#include "proto/op/flushdb.h"
 #include "rpc/listener.h"
 #include "rpc/net/memory.h"
 #include "rpc/net/pipe.h"
@@ -561,6 +562,19 @@ static bool start_listening(struct loop *l, char *error)
     return native_of(l)->socket != NULL;
 }
 
+static void audit_script_flush(const struct loop *l, const struct client *c,
+                               const struct operation_reply *r)
+{
+    const uint32_t id = (uint32_t)(r->expire_at >> 32);
+    const struct map_keyspace *k;
+
+    if (r->status != STATUS_OK || (uint32_t)r->expire_at != FLUSHDB_THIS)
+        return;
+    k = map_keyspace_find(shard_map(l->shard), id);
+    audit_flush(login_context_name(&c->pass), c->pass.from, "flushdb",
+                slice_str(k ? k->name : "?"), true);
+}
+
 /* From the shard: other than what the door has refused by itself. */
 static void reply(struct loop *l, const struct effect *e)
 {
@@ -568,8 +582,10 @@ static void reply(struct loop *l, const struct effect *e)
 
     if (e->reply.op == OP_EVAL) {
         c = native_client(native_of(l), e->reply.to.conn);
-        if (c)
+        if (c) {
             authorize_audit_script(&c->pass, &e->reply.reply.operation);
+            audit_script_flush(l, c, &e->reply.reply.operation);
+        }
     } else if (operation_is(e->reply.op, KIND_META) &&
                operation_is_write(e->reply.op)) {
         c = native_client(native_of(l), e->reply.to.conn);

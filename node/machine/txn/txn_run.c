@@ -9,6 +9,7 @@
 #include "proto/base/planted.h"
 #include "proto/call/pieces.h"
 #include "proto/op/download_id.h"
+#include "proto/op/flushdb.h"
 
 enum {
     ROUND_WORK = 16384,   /* pages that the calls of one entry may touch */
@@ -424,7 +425,10 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     if (c->stop == STATUS_UNAVAILABLE)
         t->verdict = TASK_POSTPONED;
     r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK || c->flushed;
-    reply.expire_at = c->flushed ? c->flushed : reply.expire_at;
+    if (c->flushed)
+        reply.expire_at = c->flushed == FLUSHDB_ALL
+                              ? FLUSHDB_ALL
+                              : (uint64_t)r->keyspace << 32 | FLUSHDB_THIS;
     x->bytes += TXN_RUN_OUTCOME_BYTES + answer->size;
     r->large |= x->bytes > TXN_RUN_DECISION_BYTES;
     if (r->large && r->quick_lane && !x->place)

@@ -86,10 +86,14 @@ def flushes_are_audited_without_users():
         same(Resp(c.nodes[1].redis_port).ask("FLUSHALL"), "OK")
         same(run(h, "FLUSHDB", query="?keyspace=s"), "OK")
         done(c, "keyspace", "drop", "s")
+        done(c, "keyspace", "create", "t")
+        done(c, "--keyspace", "t", "run", "EVAL",
+             "return redis.call('flushdb')", "0")
         for what in (("delete_all", "default"), ("flushall", "*"),
+                     ("flushdb", "t"),
                      ("flushdb", "s"), ("keyspace_drop", "s")):
             audited(c, "audit_flush", "", *what)
-        same(c.nodes[1].said().count("audit_flush"), 4)
+        same(c.nodes[1].said().count("audit_flush"), 5)
 
 
 @test(full=True, plain=OWN_USERS)
