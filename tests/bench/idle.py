@@ -4,6 +4,8 @@ Measures an idle, empty cluster of GROUPS groups. Unless KEYS is 0, it then
 loads the keys and, at given times, measures either idle nodes or 50 clients
 that read random keys. Reads may speed up compactions; `--gets-at` without a
 time omits them. Resource use is read from /proc, at no cost to the nodes."""
+import glob
+import os
 import sys
 import time
 
@@ -28,10 +30,13 @@ def rest(c, o, when):
     for n, node in c.nodes.items():
         cpu, read, fetched, written = (
             (b - a) / seconds for a, b in zip(before[n], counters(node)))
+        tables = sum(map(os.path.getsize,
+                         glob.glob(f"{node.data}/groups/*/*/*.sst")))
         print(f"{when}: idle node {n}: {cpu * 100:.2f}% of a core, reads "
               f"{read / 2**20:.2f} MiB/s (from the disk {fetched / 2**20:.2f}),"
               f" writes {written / 2**20:.2f} MiB/s, "
-              f"{common.resident(node) / 2**20:.0f} MiB resident", flush=True)
+              f"{common.resident(node) / 2**20:.0f} MiB resident, "
+              f"{tables / 2**20:.1f} MiB of tables", flush=True)
 
 
 def gets(c, o, when):
@@ -47,6 +52,9 @@ def gets(c, o, when):
 
 def after_load(c, o):
     figures.load(c, o)
+    if o.flush:
+        flushed = c.cli("run", "EVAL", "return redis.call('flushdb')", "0")
+        assert flushed.code == 0, flushed.err
     loaded = time.monotonic()
     moments = [(at, gets) for at in o.gets_at] + \
         [(at, rest) for at in o.idle_at]
@@ -72,6 +80,8 @@ def main():
                    metavar="S", help="seconds after the load (20 80 140)")
     p.add_argument("--duration", type=seconds, default=4,
                    help="seconds of gets at each of them (4)")
+    p.add_argument("--flush", action="store_true",
+                   help="run FLUSHDB after the load")
     p.add_argument("--pipeline", type=int, default=1, help="of the gets")
     o = p.parse_args()
     common.begin(o)
