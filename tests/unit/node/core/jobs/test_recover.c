@@ -5,7 +5,9 @@
 
 #include "node/core/jobs/jobs.h"
 #include "proto/op/keyspace.h"
+#include "proto/op/round.h"
 #include "proto/slot.h"
+#include "tests/unit/proto/typed_call.h"
 
 enum { KEYS = 12 };
 
@@ -119,6 +121,69 @@ TEST(survivors_serve_after_a_recovery)
         assert_nothing_older_is_missing(since);
         end();
     }
+}
+
+static bool both_lanes_lock(struct trial *x, void *group)
+{
+    const struct locks *l =
+        &trial_replica(&x->c.nodes[0], *(uint32_t *)group)->machine.locks;
+    const struct lock *slow = locks_held(l, 0, TXN_LANE_SLOW);
+
+    return slow && slow->chunk && locks_held(l, 0, TXN_LANE_QUICK);
+}
+
+/* Would break: a lane's slots stay locked, or a large transaction stays half
+ * applied. Both rounds are in the coordinator's group, so the survivor has the
+ * slow one's decision. The quick one has none. */
+TEST(a_recovery_finishes_the_rounds_of_both_lanes)
+{
+    uint64_t since[CLUSTER_GROUPS_MAX];
+    struct buf name = {0}, value = {0}, lines = {0};
+    char keys[2][2] = {"A", "A"}, line[8100];
+    struct operation o;
+    uint32_t group;
+    struct left x;
+
+    start(1, 3);
+    trial_run(&t, 3000);
+    group = t.c.initial->owner[round_slot(0)];
+    for (unsigned i = 0; i < 2; i++)
+        while (t.c.initial->owner[slot_in(0, slice_str(keys[i]))] != group ||
+               (i && keys[1][0] == keys[0][0]))
+            keys[i][0]++;
+    layout_data_key_append(&name, 0, slice_str(keys[0]));
+    lock_request_begin((struct round_id){5, 1}, LOCK_NAMED, &value);
+    lock_item_encode(&(struct lock_item){0, buf_slice(&name)}, &value);
+    ask_op(trial_other(&t, trial_elect(&t, group)), "",
+           (struct operation){.op = OP_LOCK, .argument = group,
+                              .key = slice_str(""), .value = buf_slice(&value)},
+           NULL);
+    for (unsigned i = 0; i < 80; i++)
+        buf_append(&lines, line,
+                   (size_t)snprintf(line, sizeof line, "set {%s}%u %08000d;",
+                                    keys[1], i, 0));
+    buf_append(&lines, line,
+               1 + (size_t)snprintf(line, sizeof line, "incr %s", keys[1]));
+    o = typed_exec((struct exec){0}, (const char *)lines.data, &value);
+    o.flags = OPERATION_ANY_GROUP;
+    asking_send(trial_elect(&t, group), "", &o, NULL);
+    trial_wait(&t, 2000, both_lanes_lock, &group, "locks in both lanes");
+    lose_most();
+    assert_true(both_lanes_lock(&t, &group));
+    seal(&x);
+    resume(&x, since);
+    settle();
+    trial_wait(&t, 20000, serves, NULL, "groups that serve");
+    for (unsigned i = 0; i < 2; i++) {
+        o = (struct operation){.op = OP_INCR, .key = slice_str(keys[i]),
+                               .argument = 1};
+        assert_int_equal(ask_op(&t.c.nodes[0], "", o, NULL)->status, STATUS_OK);
+        assert_int_equal(asking.reply.argument, 1 + i);
+    }
+    buf_release(&name);
+    buf_release(&value);
+    buf_release(&lines);
+    end();
 }
 
 /* Restarts `n` with a damaged log. A missing end affects every group. */

@@ -4,6 +4,7 @@
 #include "node/core/watch/watches.h"
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
+#include "proto/op/keyspace.h"
 
 enum { MANY = 5000, WATCHER = 20 };
 
@@ -120,6 +121,56 @@ CROSSING_TEST(many_keys_go_in_one_entry)
     assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
     assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
     assert_int_equal(rows_of(Z, LAYOUT_DATA), 0);
+}
+
+static enum status set_fenced(uint64_t token)
+{
+    struct operation o = on_key(OP_SET, Y);
+
+    o.value = slice_str("1");
+    o.flags = OPERATION_IF_FENCE;
+    o.fence = token;
+    return done(Y, o)->r.status;
+}
+
+/* Breaks if a former lock holder can write again after a flush. */
+CROSSING_TEST(fencing_tokens_outlast_a_range_deletion)
+{
+    fill(Y, 500);
+    assert_int_equal(set_fenced(7), STATUS_OK);
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
+    assert_int_equal(set_fenced(6), STATUS_FENCED);
+    assert_int_equal(set_fenced(7), STATUS_OK);
+}
+
+/* Breaks if flushed keys still count as usage, or stay in the index. */
+CROSSING_TEST(eviction_starts_afresh_after_a_range_deletion)
+{
+    enum { LIMIT = 600, KEYS = 500 };
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("default")};
+    char tag[16];
+
+    keyspace_change_encode(
+        &(struct keyspace_change){
+            .action = KEYSPACE_ALTER, .keys_max = LIMIT,
+            .set = KEYSPACE_SET_KEYS | KEYSPACE_SET_EVICT_OLDEST},
+        &room);
+    o.value = buf_slice(&room);
+    assert_int_equal(ask_op(leader_of(X), "", o, NULL)->status, STATUS_OK);
+    trial_run(&sim, 2000);
+    fill(Y, KEYS);
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
+    assert_int_equal(rows_of(Y, LAYOUT_EVICTION), 1);
+    fill(Y, KEYS);
+    trial_run(&sim, 2000);
+    assert_int_equal(rows_of(Y, LAYOUT_DATA), KEYS + 1);
+    snprintf(tag, sizeof tag, "%s}more{", Y);
+    fill(tag, LIMIT - KEYS + 20);
+    trial_run(&sim, 2000);
+    assert_in_range(rows_of(Y, LAYOUT_DATA), KEYS, LIMIT);
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "!NOT_FOUND");
 }
 
 CROSSING_TEST(an_open_watch_is_told_each_key)

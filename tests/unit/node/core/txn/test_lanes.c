@@ -3,6 +3,7 @@
 
 #include "node/core/txn/coordinator_private.h"
 #include "proto/call/eval.h"
+#include "proto/op/keyspace.h"
 
 enum { SOON_MS = 100 };
 
@@ -267,4 +268,48 @@ CROSSING_TEST(locks_of_an_earlier_coordinator_only_postpone)
     waits = increment(1, Y);
     assert_string_equal(soon(increment(2, beside(Y))), "[1 1]");
     assert_string_equal(text_of(waits), "[1 2]");
+}
+
+static uint32_t change_jobs(enum keyspace_action action)
+{
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("jobs")};
+
+    buf_clear(&room);
+    keyspace_change_encode(&(struct keyspace_change){.action = action}, &room);
+    o.value = buf_slice(&room);
+    assert_int_equal(ask_op(leader_of(X), "", o, NULL)->status, STATUS_OK);
+    return (uint32_t)asking.reply.argument;
+}
+
+/* Would break: a lane's locks outlive their keyspace. No coordinator releases
+ * them, and they stop backups and slot moves for good. */
+CROSSING_TEST(a_dropped_keyspace_loses_the_locks_of_both_lanes)
+{
+    const uint32_t keyspace = change_jobs(KEYSPACE_CREATE);
+    const struct machine *m = &replica_of(Y)->machine;
+    struct buf name = {0}, value = {0};
+
+    trial_run(&sim, 2000);
+    for (unsigned slow = 0; slow < 2; slow++) {
+        struct operation o = {.op = OP_LOCK, .argument = group_of(Y),
+                              .key = slice_str("")};
+        layout_data_key_append(&name, keyspace,
+                               slice_str(slow ? Y : beside(Y)));
+        lock_request_begin((struct round_id){slow * ROUND_SLOW_LANE | 5, 1},
+                           LOCK_NAMED, &value);
+        lock_item_encode(&(struct lock_item){0, buf_slice(&name)}, &value);
+        o.value = buf_slice(&value);
+        ask_op(trial_other(&sim, leader_of(Y)), "jobs", o, NULL);
+        buf_release(&name);
+        buf_release(&value);
+    }
+    change_jobs(KEYSPACE_DROP);
+    while (!keyspaces_is_purged(&m->keyspaces, keyspace)) {
+        assert_non_null(locks_held(&m->locks, keyspace, TXN_LANE_QUICK));
+        assert_non_null(locks_held(&m->locks, keyspace, TXN_LANE_SLOW));
+        trial_run(&sim, 1);
+    }
+    trial_run(&sim, 2000);
+    assert_false(locks_overlap(&m->locks, NULL));
+    assert_int_equal(asking_rows(leader_of(Y), group_of(Y), LAYOUT_LOCK), 0);
 }

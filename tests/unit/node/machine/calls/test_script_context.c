@@ -17,6 +17,18 @@ LUA_RIG_TEST(level_7_knows_no_commands_of_level_8)
                            "-ERR syntax error 1]"));
 }
 
+/* Would break: a script logs a flush that replicas of 0.3.0 cannot apply. */
+LUA_RIG_TEST(level_8_allows_no_flush)
+{
+    lua_rig_clear(t);
+    t->script_run.level = 8;
+    lua_rig_script(t, "return {redis.pcall('flushdb'), "
+                      "redis.pcall('flushall'), redis.call('incr', 'k')}", "0");
+    assert_has(lua_rig_run(t),
+               "[-ERR This Redis command is not allowed from script "
+               "-ERR This Redis command is not allowed from script 1]");
+}
+
 static const char *limited(const char *source)
 {
     static const char grants[] = "\1\1r\1\1b\2\1b\2\1w";
