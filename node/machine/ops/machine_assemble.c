@@ -1,6 +1,7 @@
 /* machine_assemble.c - see machine_assemble.h. */
 #include "node/machine/ops/machine_assemble.h"
 
+#include "node/machine/apply_host.h"
 #include "node/machine/paged_string.h"
 #include "proto/call/call_keys.h"
 
@@ -218,7 +219,24 @@ static struct old_value *old_value_of(const struct assembly *a,
 struct saving_keys {
     struct source from;
     const struct call_words *call;
+    size_t held; /* bytes in the overlay, or requested for it */
 };
+
+/* Requests the old value of a flat string. A command stops writing at the first
+ * one that it lacks, so it would otherwise run again for each of its keys. */
+static void load_flat(struct saving_keys *x, struct overlay_row *row)
+{
+    struct overlay *overlay = x->from.overlay;
+    struct overlay_record r;
+
+    if (x->held > APPLY_HOST_PREVIOUS_BYTES ||
+        overlay_read(overlay, row, LAYOUT_VALUE_HEADER_BYTES, &r) ||
+        r.size <= r.bytes.size || r.size > WATCH_PREVIOUS_BYTES_MAX)
+        return;
+    x->held += r.size;
+    x->from.waits |=
+        overlay_read(overlay, row, r.size, &r) == STATUS_INCOMPLETE;
+}
 
 static bool save_key(void *arg, uint32_t place, unsigned use)
 {
@@ -232,6 +250,8 @@ static bool save_key(void *arg, uint32_t place, unsigned use)
     if (!(use & USE_WRITE) || !key.size || key.size > KEY_BYTES_MAX)
         return true;
     row = row_of(&x->from, key);
+    if (x->call->kind->last != 1)
+        load_flat(x, row);
     if (find(&x->from, row, &string) == STATUS_OK && !x->from.waits &&
         string.size <= WATCH_PREVIOUS_BYTES_MAX && !old_value_of(a, row) &&
         (!is_wanted(&x->from, key, string.size) ||
@@ -244,7 +264,8 @@ static bool save_key(void *arg, uint32_t place, unsigned use)
 bool machine_assemble_before(struct doing *d, struct overlay *overlay,
                              const struct call_words *w)
 {
-    struct saving_keys x = {{d->s, overlay, d->keyspace}, w};
+    struct saving_keys x = {{d->s, overlay, d->keyspace}, w,
+                            overlay_bytes(overlay)};
 
     call_keys(w, save_key, &x);
     return !x.from.waits;

@@ -58,6 +58,22 @@ RIG_TEST(calls_of_an_entry_share_their_rounds)
     assert_in_range(r->rounds, 2, 6);
 }
 
+/* Breaks if a watch that wants previous values makes a command fetch them one
+ * by one, and run again each time. */
+RIG_TEST(the_old_values_of_a_call_share_a_fetch)
+{
+    struct rig *r = *state;
+
+    rig_do(r, 1000, (struct operation){.op = OP_REMEMBER, .argument = 500});
+    for (unsigned i = 0; i < 3; i++) {
+        r->rounds = 0;
+        assert_string_equal(rig_many(r, i < 2 ? "MSET" : "DEL", 200, 8),
+                            i < 2 ? "+OK" : "100");
+        assert_true(r->step.previous);
+        assert_in_range(r->rounds, 1, 2);
+    }
+}
+
 /* Applies one entry with `times` copies of the command `line`. Returns true if
  * that was so much work that no further entry may be applied in the same
  * batch. */
