@@ -211,6 +211,7 @@
     X(PEEK_TORN, "a pass reads pages of two versions of a tree")               \
     X(LANES_SHARE_SLOTS, "a round locks a slot that the other lane holds")     \
     X(LANES_SHARE_DECISION, "a round overwrites the other lane's decision")    \
+    X(FLUSH_ENDS_EARLY, "a flush releases its locks before its last page")     \
     /* who waits for elements */                                               \
     X(WOKEN_TOO_EARLY, "one is woken for what is kept for another")            \
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \

@@ -118,7 +118,7 @@ void machine_commit(struct doing *d, const struct operation *o,
         return;
     if (due)
         record_commit(d, k, &c);
-    due = due && machine_flush(d, k, &c);
+    due = due && (machine_flush(d, k, &c) || PLANTED(FLUSH_ENDS_EARLY));
     if (due && c.chunk + 1 < c.chunks)
         locks_advance(locks, k, s->index, &s->set);
     else if (due || !c.chunks)
