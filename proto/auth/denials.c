@@ -117,8 +117,8 @@ static const char *for_call(const struct holder *h, const struct operation *o)
     struct slice first = eval_word(&r);
 
     if (flushdb_is_step(o))
-        return named(h, flushdb_kind_of(o) == FLUSHDB_ALL ? "flushall"
-                                                          : "flushdb");
+        return named(h, flushdb_kind_of(o) == FLUSHDB_THIS ? "flushdb"
+                                                           : "flushall");
     if (!k)
         return "unknown";
     if (k->number == CALL_MESSAGE)

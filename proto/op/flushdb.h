@@ -20,7 +20,14 @@ enum flushdb_kind {
     FLUSHDB_PAGE,      /* DELs follow, and the chunk stays due */
     FLUSHDB_LAST_PAGE, /* the last DELs follow */
     FLUSHDB_RANGE,     /* delete all keys at once */
+    /* What FLUSHALL sends to each database, as the only step of a MULTI without
+     * EVAL_FIRST. Only a PART is a write. See node/core/txn/flushall.c. */
+    FLUSHDB_HOLD,    /* lock all slots, and reply */
+    FLUSHDB_PART,    /* flush, under the locks of the sender's HOLD if any */
+    FLUSHDB_RELEASE, /* end the sender's HOLD, or the wait after its ALL */
 };
+
+enum { FLUSHDB_HOLD_MS = 1000 }; /* after that, a HOLD ends by itself */
 
 static inline struct operation flushdb_operation(enum flushdb_kind kind)
 {
@@ -32,15 +39,16 @@ static inline struct operation flushdb_operation(enum flushdb_kind kind)
 static inline enum flushdb_kind flushdb_kind_of(const struct operation *o)
 {
     if (o->op != OP_DELETE || o->flags || o->key.size || o->value.size ||
-        (uint32_t)o->argument || o->argument >> 32 > FLUSHDB_RANGE)
+        (uint32_t)o->argument || o->argument >> 32 > FLUSHDB_RELEASE)
         return FLUSHDB_NONE;
     return (enum flushdb_kind)(o->argument >> 32);
 }
 
 static inline bool flushdb_is_step(const struct operation *o)
 {
-    return flushdb_kind_of(o) == FLUSHDB_THIS ||
-           flushdb_kind_of(o) == FLUSHDB_ALL;
+    enum flushdb_kind kind = flushdb_kind_of(o);
+
+    return kind == FLUSHDB_THIS || kind == FLUSHDB_ALL || kind >= FLUSHDB_HOLD;
 }
 
 /* Returns the kind of the first of a COMMIT's encoded operations. */

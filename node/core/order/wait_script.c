@@ -8,6 +8,7 @@
 #include "node/core/request/large_write.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
@@ -76,9 +77,11 @@ static bool is_unordered(const struct routed *q)
 {
     enum op op = q->operation->op;
 
+    /* A FLUSHALL's requests must reach all its coordinators at once. */
     return !q->group || op == OP_WATCH || op == OP_LEAVE || op == OP_BACKUP ||
            op == OP_RESTORE || op == OP_ARCHIVE ||
-           read_mode_of(q->operation) == READ_STALE;
+           read_mode_of(q->operation) == READ_STALE ||
+           coordinator_flushall_step(q->operation);
 }
 
 /* Returns true for a script or a cross-group transaction. An OP_DELETE with the

@@ -307,6 +307,8 @@ bool txn_participants_advance(struct shard *s, struct coordinator *c,
 {
     bool sends = false;
 
+    if (flushall_is_held(s, c->round))
+        return true;
     for (unsigned i = 0; i < c->n_participants; i++) {
         struct txn_participant *p = &c->participants[i];
         if (p->state < PARTICIPANT_LOOKING_UP)

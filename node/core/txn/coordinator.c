@@ -194,6 +194,7 @@ void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
     all->bytes += x->request.bytes;
     shard_wake_by(&c->lanes->next_sweep, q->deadline);
     coordinator_wake(s, 0);
+    flushall_receive(s, c, r, x, fx);
 }
 
 /* Proposes the no-op that cancels an abandoned write (proto/given_up.h). */

@@ -7,6 +7,8 @@
  *
  *   GATHERING <-> RUNNING   lock and fetch; run a pass (machine/txn/txn_run.h)
  *      |
+ *   HELD                    only for FLUSHALL (flushall.c)
+ *      |
  *   STAGING                 only if the writes are too large for one entry
  *      |
  *   DECIDING                one entry: each OUTCOME, then the DECIDE
@@ -31,6 +33,7 @@
 #define NODE_CORE_TXN_COORDINATOR_H
 
 #include "node/core/request/routes.h"
+#include "proto/op/flushdb.h"
 
 struct coordinators;
 struct coordinator_vitals;
@@ -44,6 +47,9 @@ void coordinators_free(struct coordinators *all);
 route_serve coordinator_submit, coordinator_resolve;
 /* Serves a piece of a script's long reply. It replies before returning. */
 route_serve coordinator_download;
+
+/* Returns HOLD, PART or RELEASE for these requests of a FLUSHALL, else NONE. */
+enum flushdb_kind coordinator_flushall_step(const struct operation *o);
 
 /* Handles a reply to RECEIVER_COORDINATOR. */
 void coordinator_on_reply(struct shard *s, struct origin to,

@@ -9,6 +9,7 @@
  *   staging.c      pages of large collections, before the decision
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       COMMITs, including those of earlier coordinators
+ *   flushall.c     rounds that wait for those of other databases
  *   progress.c     reports about long rounds
  *   upload.c       requests that arrive in parts
  *   download.c     replies that are fetched in pieces */
@@ -110,6 +111,7 @@ struct txn_participant {
 enum txn_round_state {
     TXN_GATHERING,
     TXN_RUNNING,
+    TXN_HELD, /* without members; see flushall.c */
     TXN_STAGING,
     TXN_READY, /* the decision can be proposed */
     TXN_DECIDING,
@@ -163,6 +165,8 @@ struct txn_round {
     } peek;
     struct version_check check;
     struct staging pages;
+    uint64_t holder;        /* the sender that it waits for; see flushall.c */
+    instant held_until;
 
     uint64_t ticket;        /* ID of the entry in flight; 0 if none */
     /* Unanswered log entries that store a large commit's writes ahead of its
@@ -385,7 +389,7 @@ uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
 /* ---- decide.c ---- */
 
 bool txn_round_has_writes(const struct txn_round *round);
-/* Advances a round that is STAGING, READY or COMMITTING. */
+/* Advances a round that is HELD, STAGING, READY or COMMITTING. */
 void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx);
 /* Handles the result of a command in the round's entry; NULL if unknown. */
 void decide_on_reply(struct shard *s, struct coordinator *c,
@@ -450,6 +454,20 @@ bool txn_participants_advance(struct shard *s, struct coordinator *c,
 /* Handles a reply for a participant that is not LOCKING. */
 void txn_participant_on_reply(struct shard *s, struct txn_participant *p,
                               const struct reply *r);
+
+/* ---- flushall.c ---- */
+
+/* These hold the round if its transaction asks for that. */
+void flushall_after_pass(struct shard *s, struct coordinator *c,
+                         const struct replica *r, struct effects *fx);
+void flushall_after_decision(struct shard *s, struct txn_round *round);
+/* `round` may be NULL. */
+bool flushall_is_held(struct shard *s, const struct txn_round *round);
+/* Call when `x` was queued. If it is a PART or RELEASE, this may add it to a
+ * round or answer it. */
+void flushall_receive(struct shard *s, struct coordinator *c,
+                      const struct replica *r, struct txn *x,
+                      struct effects *fx);
 
 /* ---- progress.c ---- */
 

@@ -375,10 +375,11 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
     s->counts.transactions += executed;
     round->state = TXN_COMMITTING;
     round->returning = executed;
+    flushall_after_decision(s, round);
     /* Reply now, unless the transaction is large. That is answered once the
      * participants have applied it, or the sender's next command would wait
      * long for the locks. */
-    if (!round->run.large)
+    if (!round->run.large || flushall_is_held(s, round))
         answer_members(s, c, fx);
 }
 
@@ -495,7 +496,11 @@ void decide_advance(struct shard *s, struct coordinator *c, struct effects *fx)
 {
     struct txn_round *round = c->round;
 
-    if (round->state == TXN_COMMITTING && !waits_for_commit(s, c)) {
+    if (flushall_is_held(s, round))
+        return;
+    if (round->state == TXN_HELD) {
+        txn_round_end(s, c);
+    } else if (round->state == TXN_COMMITTING && !waits_for_commit(s, c)) {
         answer_members(s, c, fx);
         txn_round_end(s, c);
     } else if (round->ticket || round->state == TXN_COMMITTING) {

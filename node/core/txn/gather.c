@@ -598,10 +598,12 @@ static void end_pass(struct shard *s, struct coordinator *c,
     next->outgrown |= run->next == STATUS_INCOMPLETE && run->outgrown;
     next->slow |= run->next == STATUS_INCOMPLETE && !run->outgrown;
     gather_size_next_round(c);
-    if (keep_decided(s, round))
+    if (keep_decided(s, round)) {
         round->state = run->large ? TXN_STAGING : TXN_READY;
-    else
+        flushall_after_pass(s, c, r, fx);
+    } else {
         txn_round_end(s, c);
+    }
     if (run->next != STATUS_OK && run->next != STATUS_INCOMPLETE)
         txn_refuse(s, c, next, run->next, fx); /* no thread was available */
 }

@@ -379,7 +379,8 @@ static enum status check(const struct loop *l, const struct operation *o)
 /* An EXEC of reads goes through the log, but may be repeated as they may. */
 bool redis_is_write(const struct redis_cmd *cmd, enum op op)
 {
-    return operation_is_write(op) && !(op == OP_EXEC && cmd->is_read);
+    return operation_is_write(op) && !(op == OP_EXEC && cmd->is_read) &&
+           !(op == OP_EVAL && redis_flush_is_locking(cmd));
 }
 
 /* A write may have to wait for its database, for what was given up, and for

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
+#include "node/front/redis/commands/flush.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 
@@ -72,8 +73,10 @@ bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
     struct redis_write *w = redis_write_place(cmd, part);
     const bool chained = map->level >= LEVEL_OF_CHAINED_WRITES &&
                          !redis_is_keyed(cmd) && !PLANTED(WRITES_UNCHAINED);
+    /* The parts of a FLUSHALL run in parallel, and have no order. */
+    const bool alone = c->alone || redis_is_flushing(cmd);
 
-    if (chained && !w->lost && !w->voided &&
+    if (chained && !w->lost && !w->voided && !redis_is_flushing(cmd) &&
         !write_chains_admit(&c->chains, map->epoch, group,
                             w->by ? w->by : sender_of(senders, group)))
         return false;
@@ -81,7 +84,7 @@ bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
     redis_write_session(senders, w, group, now, shard_clock(shard), out);
     if (redis_is_keyed(cmd))
         *out = c->gateway.session;
-    else if (chained && c->alone)
+    else if (chained && alone)
         out->chained = !w->voided;
     else if (chained)
         w->chain = write_chains_add(&c->chains, map->epoch, group, w->by,

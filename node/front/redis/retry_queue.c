@@ -2,6 +2,7 @@
  * detects reads that overtook a retrying write. */
 #include <stdlib.h>
 
+#include "node/front/redis/commands/flush.h"
 #include "node/front/redis/retry_private.h"
 #include "proto/call/call_keys.h"
 
@@ -116,7 +117,10 @@ static struct retry_entry *entries_of(struct redis_client *c, unsigned *n)
     *n = 0;
     TAILQ_FOREACH(cmd, &c->cmds, next)
         v[(*n)++] = (struct retry_entry){
-            .command = cmd, .buckets = cmd->buckets, .is_read = cmd->is_read,
+            .command = cmd, .is_read = cmd->is_read,
+            /* What follows a script's FLUSHALL is in other databases than the
+             * later commands, which may be waiting for it. */
+            .buckets = redis_is_flushing(cmd) ? 0 : cmd->buckets,
             .all_keys = cmd->what && cmd->what->flags & REDIS_ALONE,
             .executed = cmd->effect != CMD_NO_EFFECT,
             .in_flight = is_in_flight(cmd),

@@ -29,7 +29,7 @@ void script_flush_step(struct script_context *c, enum flushdb_kind kind,
         answer_text(answer, ANSWER_ERROR, slice_str(script_context_no_right));
     } else if (c->read_only) {
         script_context_stop(c, STATUS_READONLY, NULL);
-    } else if (kind == FLUSHDB_ALL && !(c->eval->flags & EVAL_MAY_FLUSH_ALL)) {
+    } else if (kind != FLUSHDB_THIS && !(c->eval->flags & EVAL_MAY_FLUSH_ALL)) {
         script_context_stop(c, STATUS_INVALID,
                             "ERR This client cannot run FLUSHALL in a script "
                             "or transaction. Use FLUSHDB: nothing was written");

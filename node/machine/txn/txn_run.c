@@ -426,8 +426,9 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
         t->verdict = TASK_POSTPONED;
     r->large = x->bytes > r->bytes_max || x->work > ROUND_WORK || c->flushed;
     if (c->flushed)
-        reply.expire_at = c->flushed == FLUSHDB_ALL
-                              ? FLUSHDB_ALL
+        reply.expire_at = c->flushed == FLUSHDB_ALL ||
+                                  c->flushed == FLUSHDB_HOLD
+                              ? c->flushed
                               : (uint64_t)r->keyspace << 32 | FLUSHDB_THIS;
     x->bytes += TXN_RUN_OUTCOME_BYTES + answer->size;
     r->large |= x->bytes > TXN_RUN_DECISION_BYTES;

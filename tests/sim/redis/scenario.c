@@ -37,6 +37,12 @@ static bool has_faults(uint64_t seed)
     return seed % 3;
 }
 
+/* FLUSHALL would disturb the other workloads, so it has its own trials. */
+static bool has_flushes(uint64_t seed)
+{
+    return seed % 1000 >= 970;
+}
+
 static unsigned below(struct rng *rng, unsigned n)
 {
     return (unsigned)rng_below(rng, n);
@@ -70,7 +76,9 @@ struct course redis_course(uint64_t seed)
     x.depth = 4u << below(&rng, 4);
     x.every_ms = 400u << below(&rng, 3);
     x.storm_ms = (has_faults(seed) ? 4000 : 2000) + below(&rng, 2000);
-    if (seed % 3 == 1 && !below(&rng, 3)) {
+    if (has_flushes(seed) && seed % 4 != 1) {
+        o->moves = o->slots = o->regroups = false;
+    } else if (seed % 3 == 1 && !has_flushes(seed) && !below(&rng, 3)) {
         o->level = LEVEL_OF_CHAINED_WRITES - 1;
         o->view_bytes = VIEW_BYTES;
         o->entry_bytes = 0;
@@ -89,9 +97,11 @@ static unsigned draw_workloads(struct rng *rng, uint64_t seed)
 {
     unsigned chosen = 1u << (below(rng, 3) ? APP_pipelines : APP_registers);
 
+    if (has_flushes(seed))
+        return 1u << APP_flushes;
     if (below(rng, 2))
-        chosen |= 1u << below(rng, APP_KINDS);
-    return chosen | 1u << seed / 3 % APP_KINDS;
+        chosen |= 1u << below(rng, APP_flushes);
+    return chosen | 1u << seed / 3 % APP_flushes;
 }
 
 static struct nodes_options draw_nodes(struct rng *rng, unsigned chosen)

@@ -1,9 +1,9 @@
 /* flush.h - FLUSHDB and FLUSHALL as transactions across groups
  * (proto/op/flushdb.h). Below their feature level, scan.c deletes page by page.
  *
- * A transaction has one database. So FLUSHALL sends one for each, all at once.
- * Inside a MULTI or script it empties that transaction's database, and the
- * others are emptied before the reply. */
+ * A transaction has one database. So FLUSHALL first locks all databases, and
+ * then sends a transaction to each. Inside a MULTI or script it empties that
+ * transaction's database, which stays locked until the others are. */
 #ifndef NODE_FRONT_REDIS_COMMANDS_FLUSH_H
 #define NODE_FRONT_REDIS_COMMANDS_FLUSH_H
 
@@ -20,6 +20,8 @@ struct operation redis_flush_step(const struct redis_command *what);
 void redis_flush_start(struct redis_cmd *cmd);
 /* Returns true if the parts of `cmd` are flushes. They create no database. */
 bool redis_is_flushing(const struct redis_cmd *cmd);
+/* Returns true if they only lock or unlock, and so need no session. */
+bool redis_flush_is_locking(const struct redis_cmd *cmd);
 
 /* Returns true if a script or MULTI that `cmd` sends may run FLUSHALL. */
 bool redis_may_flush_all(const struct redis_cmd *cmd);

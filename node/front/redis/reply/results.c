@@ -91,6 +91,8 @@ void redis_reply(struct loop *l, const struct effect *e)
         r = &instead;
     } else if (redis_is_flushing(cmd)) {
         redis_part_operation(cmd, part, &unused); /* selects its database */
+        instead = (struct operation_reply){.status = STATUS_TIMEOUT};
+        r = !write && status_retry(r->status) == RETRY_UNSAFE ? &instead : r;
     } else if (r->status == STATUS_NO_KEYSPACE) {
         instead = *r;
         if (op == OP_LOOK || (op == OP_EXEC && cmd->is_read))

@@ -201,6 +201,8 @@ static void crash_in_each_state(const char *key, int padding)
 
     for (enum txn_round_state state = 0; state <= TXN_COMMITTING; state++) {
         struct sim_node *victim = leader_of(key);
+        if (state == TXN_HELD) /* only a FLUSHALL gets there */
+            continue;
         trial_wait(&sim, 10000, is_idle, NULL, "the end of all rounds");
         ask(leader_of(X), 2, increments(padding), ++n);
         trial_wait(&sim, 1000, has_reached, &state, "a state of a round");
@@ -208,7 +210,7 @@ static void crash_in_each_state(const char *key, int padding)
         trial_run(&sim, 1500);
         /* The crash may leave Z locked. Cover both triggers for releasing it: a
          * read, and the next transaction. */
-        if (state % 2)
+        if (n % 2 == 0)
             done(Z, on_key(OP_GET, Z));
         assert_incremented(insist(padding, n), n);
         start_node(&sim.c, victim);

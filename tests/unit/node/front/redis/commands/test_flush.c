@@ -83,6 +83,20 @@ TEST(flushall_in_a_script_empties_the_other_databases)
     talk_close(fd);
 }
 
+TEST(concurrent_flushalls_empty_every_database)
+{
+    int fd = talk_open(), other = talk_open();
+
+    talk(fd, "select 5\r\n", OK);
+    fill(fd);
+    fill(other);
+    talk_send(other, "flushall\r\ndbsize\r\n");
+    talk(fd, "flushall\r\ndbsize\r\n", OK ":0\r\n");
+    talk_expect(other, OK ":0\r\n");
+    talk_close(fd);
+    talk_close(other);
+}
+
 TEST(a_flush_breaks_the_watches_of_its_keys)
 {
     int fd = talk_open(), other = talk_open();
