@@ -65,6 +65,7 @@ struct shipper {
     struct slot_set covered[QUERY_SEAL + 1];
     struct archive_log log;
     struct buf items;
+    struct buf flushes; /* for archive_image_admit() */
 
     /* A ring, in the order of the log. */
     struct upload uploads[ARCHIVE_UPLOADS_MAX];
@@ -103,6 +104,7 @@ void shipper_free(struct shipper *s)
     buf_release(&s->cuts);
     buf_release(&s->previous_groups);
     buf_release(&s->items);
+    buf_release(&s->flushes);
     free(s->timeline);
     free(s);
 }
@@ -135,6 +137,7 @@ static void begin_cut(struct shipper *s)
         .time_ms = cut->time_ms, .previous_id = cut->previous_id,
         .catalog_sequence = cut->catalog_sequence};
     memset(s->covered, 0, sizeof s->covered);
+    buf_clear(&s->flushes);
     s->source_count = archive_cut_group_count(cut);
     s->sources = xcalloc(s->source_count, sizeof *s->sources);
     for (unsigned i = 0; i < s->source_count; i++) {
@@ -211,6 +214,7 @@ static struct archive_request request_of(const struct shipper *s,
     share = MAX_OF(PAGES_BYTES / s->source_count, (uint32_t)PAGE_BYTES_MIN);
     return (struct archive_request){
         .kind = ARCHIVE_IMAGES, .group = q->source->group,
+        .sequence = FEATURE_LEVEL,
         .from = s->cut.previous_number, .to = s->cut.number,
         .bytes = MIN_OF(share, (uint32_t)ARCHIVE_PAGE_BYTES),
         .at = q->source->next};
@@ -392,6 +396,12 @@ static void add_row(struct shipper *s, const struct archive_image *row)
     struct copy_item item = row->item;
     size_t before = s->items.size;
 
+    if (!archive_image_admit(&s->flushes, row))
+        return;
+    if (item.kind == COPY_FLUSH) {
+        item.value = slice_str("");
+        s->log.flushes++;
+    }
     item.mark = row->slot;
     copy_item_append(&item, &s->items);
     s->log.items++;

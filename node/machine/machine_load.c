@@ -112,7 +112,7 @@ static enum status check_slots(struct slice record)
     if (record.data[0] != SLOT_TABLE_FORMAT)
         return STATUS_WRONG_VERSION;
     return record.size == SLOT_TABLE_RECORD_BYTES &&
-                   open_slot_stored(record).now <= SLOT_COUNT
+                   open_slot_stored(record).now % OPEN_FLUSH <= SLOT_COUNT
                ? STATUS_OK
                : STATUS_CORRUPT;
 }

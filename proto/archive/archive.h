@@ -63,7 +63,9 @@ enum archive_kind {
     /* ---- to a data group; see images.h ---- */
 
     ARCHIVE_SEAL,   /* of the cut with the number `to` */
-    ARCHIVE_IMAGES, /* between the cut numbers `from` and `to`, after `at` */
+    /* Between the cut numbers `from` and `to`, after `at`. `sequence` is the
+     * agent's feature level, or 0 if that is below 9. */
+    ARCHIVE_IMAGES,
 
     /* To group 0. `at` has the rest of a request of proto/standby/standby.h. */
     ARCHIVE_STANDBY,

@@ -7,6 +7,7 @@
 
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
+#include "proto/levels.h"
 #include "proto/limits.h"
 
 #define MAGIC "ccarchiv"
@@ -28,7 +29,7 @@ _Static_assert(sizeof(struct archive_label) == 40, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
 _Static_assert(sizeof(struct archive_timeline) == 104, "format");
 _Static_assert(sizeof(struct archive_base) == 72, "format");
-_Static_assert(sizeof(struct archive_log) == 104, "format");
+_Static_assert(sizeof(struct archive_log) == 120, "format");
 
 static uint32_t header_crc(const struct header *h)
 {
@@ -74,10 +75,10 @@ static bool inflate_body(struct slice body, uint32_t size, struct buf *out)
     return ok;
 }
 
-static void encode(enum kind kind, struct slice fields, struct slice body,
-                   struct buf *out)
+static void encode_at(uint32_t level, enum kind kind, struct slice fields,
+                      struct slice body, struct buf *out)
 {
-    struct header h = {.level = LEVEL_OF_ARCHIVE, .kind = kind};
+    struct header h = {.level = level, .kind = kind};
     size_t start = out->size;
 
     assert(body.size <= ARCHIVE_FILE_BYTES_MAX);
@@ -92,6 +93,12 @@ static void encode(enum kind kind, struct slice fields, struct slice body,
     }
     h.crc = header_crc(&h);
     memcpy(out->data + start, &h, sizeof h);
+}
+
+static void encode(enum kind kind, struct slice fields, struct slice body,
+                   struct buf *out)
+{
+    encode_at(LEVEL_OF_ARCHIVE, kind, fields, body, out);
 }
 
 static enum status decode_header(struct slice file, enum kind kind,
@@ -196,23 +203,20 @@ static enum status check_items(const struct buf *items)
 }
 
 /* The body of a log file is its items, followed by its catalog. */
-struct log_fields {
-    struct archive_log log;
-    uint64_t catalog_size;
-};
-
 void archive_log_encode(const struct archive_log *l, struct slice catalog,
                         struct slice items, struct buf *out)
 {
-    const struct log_fields fields = {*l, catalog.size};
+    struct archive_log fields = *l;
     struct buf joined = {0};
 
+    fields.catalog_size = catalog.size;
     if (catalog.size) {
         buf_append(&joined, items.data, items.size);
         buf_append(&joined, catalog.data, catalog.size);
     }
-    encode(KIND_LOG, slice_of(&fields, sizeof fields),
-           catalog.size ? buf_slice(&joined) : items, out);
+    encode_at(l->flushes ? LEVEL_OF_ATOMIC_FLUSH : LEVEL_OF_ARCHIVE, KIND_LOG,
+              slice_of(&fields, sizeof fields),
+              catalog.size ? buf_slice(&joined) : items, out);
     buf_release(&joined);
 }
 
@@ -230,14 +234,14 @@ enum status archive_log_decode_header(struct slice file,
 enum status archive_log_decode(struct slice file, struct archive_log *out,
                                struct buf *catalog, struct buf *items)
 {
-    struct log_fields fields;
+    struct archive_log fields;
     enum status rv = decode(file, KIND_LOG, &fields, sizeof fields, items);
 
     if (rv != STATUS_OK)
         return rv;
     if (fields.catalog_size > items->size)
         return STATUS_CORRUPT;
-    *out = fields.log;
+    *out = fields;
     items->size -= fields.catalog_size;
     if (catalog)
         buf_clear(catalog);

@@ -157,7 +157,8 @@ MUST_CHECK enum status archive_base_decode(struct slice file,
 /* A cut's changes are the items (copy_item.h) of the parts 0 to `parts` - 1,
  * followed by those of the log file itself. An item's `mark` is its slot, as in
  * images.h. Items are ordered by slot, and within a slot as they must be
- * applied: a key may occur more than once. */
+ * applied: a key may occur more than once. Before them comes one COPY_FLUSH for
+ * each keyspace that was emptied; such a file has level 9. */
 struct archive_log {
     uint64_t sequence, number, id, time_ms; /* as in struct archive_cut */
     uint64_t previous_id;
@@ -168,6 +169,8 @@ struct archive_log {
     uint64_t puts, deletes;  /* of user keys */
     uint64_t items, bytes;   /* in all parts and this file, inflated */
     uint64_t parts;
+    uint64_t catalog_size;   /* set by archive_log_encode() */
+    uint64_t flushes;        /* its COPY_FLUSH items */
 };
 /* `catalog` is empty unless catalog_sequence == sequence. */
 void archive_log_encode(const struct archive_log *l, struct slice catalog,

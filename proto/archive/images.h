@@ -8,6 +8,7 @@
  *   COMPACTED  the seal, or some images from cut `from` on, were trimmed
  *   NOT_FOUND  the group is past cut `to`, but did not take part in it
  *   INVALID    `at` is not a position between the cuts
+ *   WRONG_VERSION  the images have a flush, which the agent's level lacks
  *
  *   seal  u64 id | u64 version | u64 clock | slots (slot_set.h)
  *   page  u64 id | u32 size, rows | next
@@ -33,7 +34,11 @@ void archive_seal_encode(const struct archive_seal *s, struct buf *out);
 MUST_CHECK enum status archive_seal_decode(struct slice bytes,
                                            struct archive_seal *out);
 
-/* The last state of a record between cut `cut` and the group's next one. */
+/* The last state of a record between cut `cut` and the group's next one.
+ *
+ * Or a COPY_FLUSH, whose value is the slots (slot_set.h) that the group emptied
+ * with a range deletion. It supersedes their keys and trees with a lower cut,
+ * or with the same cut and a lower `since`. Its `slot` is SLOT_COUNT. */
 struct archive_image {
     uint16_t slot;  /* SLOT_COUNT for a record that every group needs */
     uint64_t cut;
@@ -44,10 +49,15 @@ void archive_image_append(const struct archive_image *i, struct buf *out);
 /* Decodes the next row, borrowing from the input. Fails with BAD_MESSAGE. */
 MUST_CHECK enum status archive_image_read(struct reader *in,
                                           struct archive_image *out);
-/* Compares by slot, cut and `since`. To merge the pages of several groups,
- * keep each group's order among rows that are equal by this. */
+/* Compares by slot, cut and `since`, but flushes come first. To merge the pages
+ * of several groups, keep each group's order among equal rows. */
 int archive_image_compare(const struct archive_image *a,
                           const struct archive_image *b);
+
+/* Returns true if an image belongs in its log file, which has one flush per
+ * keyspace, and no superseded images. Call it for the images of all groups, in
+ * order. `flushes` keeps its state, and is empty at the start of each file. */
+bool archive_image_admit(struct buf *flushes, const struct archive_image *i);
 
 /* Some of the images with `from` <= cut < `to`, in the order to apply them. */
 struct archive_page {

@@ -32,7 +32,8 @@ enum status copy_item_read(struct reader *r, struct copy_item *out)
     if (!kind || kind > COPY_KIND_LAST)
         return STATUS_WRONG_VERSION;
     out->kind = kind;
-    return STATUS_OK;
+    return kind != COPY_FLUSH || key == COPY_FLUSH_KEY_BYTES ? STATUS_OK
+                                                             : STATUS_CORRUPT;
 }
 
 void copy_position_after(const struct copy_item *i, struct buf *at)
@@ -111,8 +112,18 @@ unsigned copy_items_level(struct slice items)
     uint8_t level = 0;
 
     while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK)
-        if (copy_item_is_data(&i) && i.value.size > TYPE_AT &&
-            i.value.data[TYPE_AT] < LAYOUT_TYPES)
+        if (i.kind == COPY_FLUSH)
+            level = MAX_OF(level, (uint8_t)LEVEL_OF_ATOMIC_FLUSH);
+        else if (copy_item_is_data(&i) && i.value.size > TYPE_AT &&
+                 i.value.data[TYPE_AT] < LAYOUT_TYPES)
             level = MAX_OF(level, value_types[i.value.data[TYPE_AT]].level);
     return level < LEVEL_OF_DOCUMENTS ? 0 : level;
+}
+
+const char *copy_needs_upgrade(unsigned level)
+{
+    return level < LEVEL_OF_ATOMIC_FLUSH
+               ? COPY_NEEDS_UPGRADE
+               : "the archive has a FLUSHDB that needs feature level 9: "
+                 "upgrade all nodes, then run `coatcheck upgrade`";
 }

@@ -29,6 +29,7 @@ enum {
     /* Header size of a user key's record, and the offset of its version. */
     COPY_VALUE_HEADER_BYTES = 20,
     COPY_VALUE_VERSION_AT = 4,
+    COPY_FLUSH_KEY_BYTES = 5,
     COPY_TREE_KEY_BYTES = 13,
     COPY_PAGE_KEY_BYTES = 17,
     COPY_PAGE_SLOT_BYTES = 2,
@@ -47,7 +48,10 @@ enum copy_kind {
     /* Incremental backups only: just the record's header, because an earlier
      * backup has the value with the same version. */
     COPY_SAME,
-    COPY_KIND_LAST = COPY_SAME,
+    /* Archives only (level 9): deletes all keys and trees of a keyspace. The
+     * key is 'u' keyspace. Fencing tokens stay. */
+    COPY_FLUSH,
+    COPY_KIND_LAST = COPY_FLUSH,
 };
 
 struct copy_item {
@@ -84,9 +88,10 @@ bool copy_item_is_data(const struct copy_item *i);
 /* Returns true for the record of a tree or of a tree page. */
 bool copy_item_is_tree(const struct copy_item *i);
 
-/* Returns the feature level that the types of these items' keys need, or 0 if
- * level 7 has them all. */
+/* Returns the feature level that these items need, or 0 if level 7 will do. */
 unsigned copy_items_level(struct slice items);
+/* Returns the message for a cluster that is below such a level. */
+const char *copy_needs_upgrade(unsigned level);
 #define COPY_NEEDS_UPGRADE                                                     \
     "JSON documents and Bloom filters need feature level 8: upgrade all "      \
     "nodes, then run `coatcheck upgrade`"

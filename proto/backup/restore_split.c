@@ -168,14 +168,17 @@ bool restore_split_wants(const struct backup_manifest *m, uint32_t keyspace)
 }
 
 /* Returns true for a cached reply or client record that is so old that groups
- * would refuse a retry (both store their time at the same offset), and for
- * keyspace settings that a later catalog replaces. */
+ * would refuse a retry (both store their time at the same offset), for
+ * keyspace settings that a later catalog replaces, and for the flush of a
+ * dropped keyspace. */
 static bool is_outdated(const struct restore_split *s,
                         const struct copy_item *i)
 {
     if (i->kind == COPY_RESULT || i->kind == COPY_CLIENT)
         return i->value.size >= 16 &&
                get_u64(i->value.data + 8) + LATE_MS < s->now_ms;
+    if (i->kind == COPY_FLUSH)
+        return !restore_split_wants(s->catalog, get_be32(i->key.data + 1));
     return s->replays && i->key.data[0] == KEYSPACE_KIND;
 }
 

@@ -272,7 +272,8 @@ static bool changes_catalog(const struct archive_log *cut)
 
 static bool is_idle(const struct archive_log *cut)
 {
-    return !cut->puts && !cut->deletes && !changes_catalog(cut);
+    return !cut->puts && !cut->deletes && !cut->flushes &&
+           !changes_catalog(cut);
 }
 
 static json_t *listing_json(const struct listing *l)
@@ -282,8 +283,9 @@ static json_t *listing_json(const struct listing *l)
     for (size_t i = 0; i < l->count; i++) {
         const struct archive_log *c = &l->cuts[i];
         json_t *point = json_pack(
-            "{s:o, s:o, s:o, s:b}", "sequence", json_u64(c->sequence), "puts",
-            json_u64(c->puts), "deletes", json_u64(c->deletes),
+            "{s:o, s:o, s:o, s:o, s:b}", "sequence", json_u64(c->sequence),
+            "puts", json_u64(c->puts), "deletes", json_u64(c->deletes),
+            "flushes", json_u64(c->flushes),
             "catalog_changed", changes_catalog(c));
         inspect_set_time(point, "time", c->time_ms);
         json_array_append_new(points, point);
@@ -299,11 +301,13 @@ static void add_row(struct report *r, const struct listing *l, size_t i)
 {
     const struct archive_log *cut = &l->cuts[i];
     const struct moment_text time = moment_format(cut->time_ms);
-    bool in_burst = cut->deletes && l->burst.first <= i && i < l->burst.end;
-    char puts[24], deletes[24], note[80];
+    bool in_burst = (cut->deletes || cut->flushes) && l->burst.first <= i &&
+                    i < l->burst.end;
+    char puts[24], deletes[32], note[80];
 
     snprintf(puts, sizeof puts, "%" PRIu64, cut->puts);
-    snprintf(deletes, sizeof deletes, "%" PRIu64, cut->deletes);
+    snprintf(deletes, sizeof deletes, "%" PRIu64 "%s", cut->deletes,
+             cut->flushes ? "+flush" : "");
     snprintf(note, sizeof note, "%s%s%s", in_burst ? "<- burst of deletes" : "",
              in_burst && changes_catalog(cut) ? "; " : "",
              changes_catalog(cut) ? "keyspaces or users changed" : "");

@@ -17,7 +17,7 @@
 /* A store key is its kind, its keyspace and the user's key. */
 enum { KEYSPACE_AT = 1, USER_KEY_AT = 5 };
 
-/* The last abandoned change of a key. */
+/* The last abandoned change of a key, or flush of a keyspace. */
 struct change {
     struct hash_table_item item;
     uint64_t time_ms;
@@ -70,6 +70,40 @@ static struct change *find(struct salvage *s, struct slice key, bool create)
     return c;
 }
 
+static bool is_flush(const struct change *c)
+{
+    return c->size == COPY_FLUSH_KEY_BYTES;
+}
+
+/* A flush deletes the keyspace's keys, or conflicts with their changes. */
+static void note_flush(struct salvage *s, struct slice key, uint64_t time_ms,
+                       bool abandoned)
+{
+    for (size_t i = 0; i < s->table.count; i++) {
+        struct change *c = s->changes[i];
+        if (get_be32(c->key + KEYSPACE_AT) != get_be32(key.data + KEYSPACE_AT))
+            continue;
+        if (!abandoned) {
+            c->conflict = true;
+        } else if (!c->deleted) {
+            c->deleted = true;
+            c->time_ms = time_ms;
+        }
+    }
+}
+
+/* A later change of any key conflicts with its keyspace's abandoned flush. */
+static void mark_flush(struct salvage *s, struct slice key)
+{
+    uint8_t flush[COPY_FLUSH_KEY_BYTES] = {'u'};
+    struct change *c;
+
+    put_be32(flush + KEYSPACE_AT, get_be32(key.data + KEYSPACE_AT));
+    c = find(s, slice_of(flush, sizeof flush), false);
+    if (c)
+        c->conflict = true;
+}
+
 static void note_items(struct salvage *s, const struct archive_reader *r,
                        bool abandoned)
 {
@@ -80,8 +114,12 @@ static void note_items(struct salvage *s, const struct archive_reader *r,
     while (reader_left(&in) && copy_item_read(&in, &item) == STATUS_OK) {
         struct change *c;
 
-        if (item.key.size <= USER_KEY_AT || !copy_item_is_data(&item))
+        if (item.kind == COPY_FLUSH)
+            note_flush(s, item.key, r->log.time_ms, abandoned);
+        else if (item.key.size <= USER_KEY_AT || !copy_item_is_data(&item))
             continue;
+        else if (!abandoned)
+            mark_flush(s, item.key);
         c = find(s, item.key, abandoned);
         if (c && abandoned) {
             c->time_ms = r->log.time_ms;
@@ -189,7 +227,7 @@ static void print_change(const struct salvage *s, const struct change *c,
                          const char *keyspace)
 {
     struct slice key = slice_of(c->key + USER_KEY_AT, c->size - USER_KEY_AT);
-    const char *kind = c->deleted ? "delete" : "put";
+    const char *kind = is_flush(c) ? "flush" : c->deleted ? "delete" : "put";
     FILE *out = s->cli->out;
     json_t *j;
 

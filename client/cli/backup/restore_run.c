@@ -80,7 +80,7 @@ static int check_level(struct cli *cli, const struct cluster_map *map,
     return map->level >= needed
                ? 0
                : cli_error(cli, EXIT_REFUSED, "restore: nothing was restored: "
-                           COPY_NEEDS_UPGRADE);
+                           "%s", copy_needs_upgrade(needed));
 }
 
 static void warn_of_level(struct cli *cli, const struct cluster_map *map,

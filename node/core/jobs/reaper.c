@@ -137,6 +137,16 @@ static bool may_sweep(struct shard *s, const struct replica *r,
             PLANTED(STANDBY_SWEEPS));
 }
 
+/* The same for stale lines, which a standby drops too. */
+static bool may_walk(struct shard *s, const struct replica *r,
+                     uint64_t *clock_ms)
+{
+    return r->machine.gate.mode == GATE_STANDBY
+               ? s->map->level >= LEVEL_OF_ATOMIC_FLUSH &&
+                     timekeeper_stamp(s, r, clock_ms)
+               : may_sweep(s, r, clock_ms);
+}
+
 /* Returns true if clients see when keys are removed, or limits count them. */
 static bool is_observed(const struct shard *s, const struct replica *r)
 {
@@ -203,6 +213,10 @@ static void reap(struct shard *s, struct replica *r, struct effects *fx)
         lead(s, r, clock_ms, fx);
         return;
     }
+    if (may_walk(s, r, &clock_ms))
+        walk(r, fx);
+    if (x->looking)
+        return;
     if (x->sets >= FILL_READS + g->filled / LINES_PER_READ &&
         fill(s, r, r->applied_clock_ms, fx))
         return;
@@ -370,7 +384,7 @@ static void on_walked(struct shard *s, struct replica *r,
     struct expiry *x = &r->machine.expiry;
     unsigned alive;
     uint64_t clock_ms = s->now.ms;
-    bool ok = r->raft && may_sweep(s, r, &clock_ms) &&
+    bool ok = r->raft && may_walk(s, r, &clock_ms) &&
               propose_sweep(s, r, e, true, &alive, fx);
 
     expiry_walked(x, ok ? alive : 0, ok ? &e->due.next : NULL);

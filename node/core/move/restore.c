@@ -99,7 +99,8 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
     else if (copy_check(buf_slice(&value), &read) != STATUS_OK)
         answer(s, q, STATUS_CORRUPT, "not valid backup records", fx);
     else if (s->map->level < copy_items_level(ask->items))
-        answer(s, q, STATUS_WRONG_VERSION, COPY_NEEDS_UPGRADE, fx);
+        answer(s, q, STATUS_WRONG_VERSION,
+               copy_needs_upgrade(copy_items_level(ask->items)), fx);
     else if (s->map->level < SINCE_5 && copy_has_types(buf_slice(&value)))
         answer(s, q, STATUS_WRONG_VERSION,
                "the backup contains Redis data types: upgrade all nodes first",

@@ -665,6 +665,11 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     case STATUS_STALLED:
         store_failed(s, x, reply.status, fx);
         break;
+    case STATUS_DENIED: /* see image_read() */
+        reply.status = STATUS_WRONG_VERSION;
+        reply.detail = "this agent is too old to archive a FLUSHDB: upgrade it";
+        replies_send(s, x->from, OP_SCAN, &reply, fx);
+        break;
     default: /* what was asked for cannot be, or not here */
         replies_refuse(s, x->from, OP_SCAN, x->group, reply.status, fx);
         break;

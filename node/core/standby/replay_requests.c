@@ -43,8 +43,9 @@ static enum status admit_items(struct shard *s, struct replica *r,
     buf_reserve(out, page.size);
     buf_append(out, page.data, COPY_HEAD_BYTES);
     for (struct copy_reader in = copy_reader_of(page); copy_next(&in, &i);) {
-        const bool has_slot = i.kind != COPY_HERE && i.mark < SLOT_COUNT;
-        if (has_slot && get_be32(i.key.data + 1) != keyspace) {
+        const bool in_keyspace = i.kind == COPY_FLUSH ||
+                                 (i.kind != COPY_HERE && i.mark < SLOT_COUNT);
+        if (in_keyspace && get_be32(i.key.data + 1) != keyspace) {
             keyspace = get_be32(i.key.data + 1);
             st = keyspace == EVAL_STORE_KEYSPACE
                      ? STATUS_OK
@@ -52,7 +53,7 @@ static enum status admit_items(struct shard *s, struct replica *r,
         }
         if (st != STATUS_OK && st != STATUS_NO_KEYSPACE)
             return st;
-        if (st == STATUS_OK || !has_slot)
+        if (st == STATUS_OK || !in_keyspace)
             copy_item_append(&i, out);
     }
     return STATUS_OK;
@@ -92,7 +93,8 @@ static void take_page(struct shard *s, struct replica *r,
              replay_page_check(buf_slice(&page)) != STATUS_OK)
         fail(s, q, STATUS_CORRUPT, "the log file has an invalid record", fx);
     else if (s->map->level < copy_items_level(request->items))
-        fail(s, q, STATUS_WRONG_VERSION, COPY_NEEDS_UPGRADE, fx);
+        fail(s, q, STATUS_WRONG_VERSION,
+             copy_needs_upgrade(copy_items_level(request->items)), fx);
     else
         propose_page(s, r, q, buf_slice(&page), fx);
     buf_release(&page);

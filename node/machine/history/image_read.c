@@ -3,7 +3,10 @@
  * Rows are stored by cut and then slot, but are sent by slot and then cut. A
  * request usually spans one cut; void cuts add more, which are merged here. A
  * position is the store key of the next row. A row of cached replies can exceed
- * a frame, so a position within one ends with a u16: the replies sent. */
+ * a frame, so a position within one ends with a u16: the replies sent.
+ *
+ * A cut's flushes are stored last, but are sent first, in a pass of their own.
+ */
 #include "node/machine/history/image_read.h"
 
 #include "node/machine/history/image_row.h"
@@ -12,6 +15,7 @@
 #include "proto/archive/archive.h"
 #include "proto/archive/images.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 
 enum { EXHAUSTED = UINT16_MAX };
 
@@ -27,7 +31,8 @@ struct merge {
     struct slice at;        /* the store key in request->at */
     struct image_key start; /* `at` parsed, or zeroed */
     uint16_t replies_sent;  /* of that row */
-    size_t limit;           /* of the page, in bytes */
+    uint16_t end;           /* the pass covers the slots below this */
+    size_t empty, limit;    /* sizes of the page, in bytes */
     struct buf runs, scratch;
     struct slice key;       /* at the iterator */
     struct image_key row;   /* `key`, parsed */
@@ -103,7 +108,7 @@ static struct run *next_run(const struct merge *m)
     struct run *runs = (void *)m->runs.data, *best = NULL;
 
     for (size_t i = 0; i < m->runs.size / sizeof *runs; i++)
-        if (runs[i].slot < (best ? best->slot : EXHAUSTED))
+        if (runs[i].slot < (best ? best->slot : m->end))
             best = &runs[i];
     return best;
 }
@@ -150,17 +155,16 @@ static bool append_replies(struct merge *m, struct archive_image *image,
 static struct slice append_rows(struct merge *m, struct buf *out)
 {
     const struct copy_source *view = m->view;
-    const size_t empty = out->size;
 
     for (struct run *run, *last = NULL; (run = next_run(m)); last = run) {
         struct archive_image image;
 
         if (run != last && !seek(m, run->cut, run->slot))
             break; /* a read error, which the caller checks for */
-        if (out->size > empty && out->size + view->size(view->of) > m->limit)
+        if (out->size > m->empty && out->size + view->size(view->of) > m->limit)
             return m->key;
         image = (struct archive_image){
-            m->row.slot, m->row.cut, m->row.since,
+            MIN_OF(m->row.slot, (uint16_t)SLOT_COUNT), m->row.cut, m->row.since,
             image_item(&m->row, view->value(view->of), &m->scratch)};
         if (m->row.key.data[0] != LAYOUT_SESSION)
             archive_image_append(&image, out);
@@ -171,6 +175,30 @@ static struct slice append_rows(struct merge *m, struct buf *out)
             load_row(m) && m->row.cut == run->cut ? m->row.slot : EXHAUSTED;
     }
     return slice_str("");
+}
+
+/* Appends flushes, and then other rows. Returns the next position. */
+static struct slice append_passes(struct merge *m, struct buf *out)
+{
+    m->empty = out->size;
+    if (!m->at.size || m->start.slot == IMAGE_SLOT_FLUSH) {
+        struct slice next;
+
+        m->start.slot = IMAGE_SLOT_FLUSH;
+        m->end = EXHAUSTED;
+        find_runs(m);
+        if (m->runs.size && m->request->sequence < LEVEL_OF_ATOMIC_FLUSH)
+            m->status = STATUS_DENIED;
+        next = append_rows(m, out);
+        if (next.size)
+            return next;
+        m->at = slice_str("");
+        m->start = (struct image_key){0};
+        buf_clear(&m->runs);
+    }
+    m->end = IMAGE_SLOT_FLUSH;
+    find_runs(m);
+    return append_rows(m, out);
 }
 
 static enum status read_page(const struct copy_source *view,
@@ -196,9 +224,8 @@ static enum status read_page(const struct copy_source *view,
     m.status = read_seal(view, request->from, request->to, &seal);
     if (m.status != STATUS_OK)
         return m.status;
-    find_runs(&m);
     archive_page_begin(seal.id, out);
-    archive_page_end(append_rows(&m, out), out);
+    archive_page_end(append_passes(&m, out), out);
     buf_release(&m.runs);
     buf_release(&m.scratch);
     return m.status;

@@ -21,7 +21,7 @@ enum status image_key_parse(struct slice key, struct image_key *out)
         .patch = at[20],
         .key = slice_of(at + IMAGE_PREFIX_BYTES, key.size - IMAGE_PREFIX_BYTES),
     };
-    return out->slot <= IMAGE_SLOT_ALL ? STATUS_OK : STATUS_CORRUPT;
+    return out->slot <= IMAGE_SLOT_FLUSH ? STATUS_OK : STATUS_CORRUPT;
 }
 
 struct copy_item image_item(const struct image_key *k, struct slice value,
@@ -29,7 +29,9 @@ struct copy_item image_item(const struct image_key *k, struct slice value,
 {
     struct copy_item item = {COPY_RECORD, 0, k->key, value};
 
-    if (!value.size) {
+    if (k->slot == IMAGE_SLOT_FLUSH) {
+        item.kind = COPY_FLUSH;
+    } else if (!value.size) {
         item.kind = COPY_GONE;
     } else if (k->patch) {
         item.kind = COPY_SAME;

@@ -13,6 +13,9 @@
  * Images cover keys ('d'), fencing tokens ('f'), trees ('t', as in
  * copy_item.h), the tree counter ('n') and cached replies ('r').
  *
+ * A flush by range has one image: the key 'u' keyspace in IMAGE_SLOT_FLUSH,
+ * whose value is the group's slots (proto/archive/images.h).
+ *
  * A SEAL is written with its cut, but counts only once `sealed` has reached it.
  * Pure. */
 #ifndef NODE_MACHINE_HISTORY_IMAGE_ROW_H
@@ -26,6 +29,7 @@ enum {
     IMAGE_CUT_KEY_BYTES = 10,
     IMAGE_PREFIX_BYTES = IMAGE_CUT_KEY_BYTES + 11,
     IMAGE_SLOT_ALL = SLOT_COUNT, /* 'n' and 'r', which every group needs */
+    IMAGE_SLOT_FLUSH,
 };
 
 struct image_key {
@@ -62,9 +66,9 @@ static inline struct slice image_prefix(uint8_t at[IMAGE_PREFIX_BYTES],
 /* Fails with CORRUPT if `key` is not the key of an image. */
 MUST_CHECK enum status image_key_parse(struct slice key, struct image_key *out);
 
-/* Converts an image to a COPY_RECORD, COPY_GONE or COPY_SAME item. The last
- * applies only to a record of the same version. The item borrows from the key,
- * `value` and `scratch`. */
+/* Converts an image to a COPY_RECORD, COPY_GONE, COPY_FLUSH or COPY_SAME item.
+ * The last applies only to a record of the same version. The item borrows from
+ * the key, `value` and `scratch`. */
 struct copy_item image_item(const struct image_key *k, struct slice value,
                             struct buf *scratch);
 

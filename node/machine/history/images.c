@@ -1,6 +1,7 @@
 /* images.c - see images.h. images_record.c writes the images. */
 #include "node/machine/history/image_row.h"
 #include "node/machine/machine_state.h"
+#include "node/machine/ops/machine_flush.h"
 #include "proto/base/invariant.h"
 
 static void put_state(const struct machine *m, struct machine_step *s)
@@ -146,6 +147,26 @@ void images_take(struct doing *d, uint64_t version)
         return;
     d->m->images.since = version;
     put_state(d->m, d->s);
+}
+
+/* A new `since` separates the images before the flush from those after it. */
+void images_flush(struct doing *d, const struct lock *k)
+{
+    struct images *images = &d->m->images;
+    const struct image_key at = {k->last_cut, IMAGE_SLOT_FLUSH, d->version};
+    uint8_t key[IMAGE_PREFIX_BYTES + LAYOUT_DATA_PREFIX_BYTES];
+
+    if (!images->on || at.cut < images->trimmed)
+        return;
+    INVARIANT(at.since > images->since);
+    images->since = at.since;
+    put_state(d->m, d->s);
+    image_prefix(key, &at);
+    flush_mark_key(key + IMAGE_PREFIX_BYTES, k->keyspace);
+    buf_clear(&d->s->key);
+    slot_set_encode(&k->slots, &d->s->key);
+    write_set_put(&d->s->set, slice_of(key, sizeof key), buf_slice(&d->s->key));
+    d->m->imaged_ms = d->s->clock_ms;
 }
 
 void images_entry_end(struct machine *m, struct machine_step *s)

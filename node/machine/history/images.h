@@ -25,7 +25,7 @@ struct images {
     uint64_t sealed;   /* images below this are final */
     uint64_t trimmed;  /* images and seals below this are missing */
     uint64_t archived; /* as the latest CUT reported it */
-    uint64_t since;    /* the version at which the group last took slots */
+    uint64_t since;    /* the version at which it last took slots or flushed */
 };
 
 /* Returns the cut number to pass on to other groups, or 0. */
@@ -35,6 +35,7 @@ static inline uint64_t images_current_cut(const struct images *images)
 }
 
 struct doing;
+struct lock;
 struct machine;
 struct machine_step;
 struct result;
@@ -65,6 +66,10 @@ void images_inherit(struct doing *d, uint64_t cut);
 /* Notes that the group takes slots at `version`. Slots from a backup have no
  * images, so they leave a gap. */
 void images_take(struct doing *d, uint64_t version);
+
+/* Records that the round of `k` has deleted its keyspace as a range. Call it
+ * after images_record(). */
+void images_flush(struct doing *d, const struct lock *k);
 
 /* Records the entry's writes, and seals the cuts that no lock holds open. */
 void images_entry_end(struct machine *m, struct machine_step *s);

@@ -199,6 +199,10 @@ static enum status check_item(const struct copy_item *i, unsigned flags)
         break;
     case COPY_SAME:
         return flags & COPY_REPLAY ? check_patch(i) : STATUS_CORRUPT;
+    case COPY_FLUSH:
+        if (!(flags & COPY_REPLAY) || i->key.data[0] != LAYOUT_FLUSH)
+            return STATUS_CORRUPT;
+        break;
     }
     return i->value.size ? STATUS_CORRUPT : STATUS_OK;
 }

@@ -23,8 +23,7 @@ bool machine_may_flush_range(const struct machine *m, const struct lock *k)
 {
     const struct group_keyspace *g = keyspaces_find(&m->keyspaces, k->keyspace);
 
-    return !m->images.on && !(g && (g->stream_ms || g->counting)) &&
-           holds_all(m, k);
+    return !(g && (g->stream_ms || g->counting)) && holds_all(m, k);
 }
 
 static void delete_kind(struct doing *d, enum layout_kind kind)
@@ -40,29 +39,44 @@ static void delete_kind(struct doing *d, enum layout_kind kind)
     buf_release(&end);
 }
 
+static void forget_rows(struct doing *d)
+{
+    struct view *view = &d->s->view;
+
+    for (unsigned i = 0; i < view->n; i++) {
+        struct view_row *row = &view->rows[i];
+        const uint8_t *key = view->bytes.data + row->offset;
+        if (key[0] == LAYOUT_DATA && get_be32(key + 1) == d->keyspace)
+            row->now = (struct view_state){.present = false};
+    }
+}
+
 /* Fences stay. So do the rows of deadlines and of dead trees, which later find
- * nothing. The view is now wrong, but no command follows in this step. */
-static void delete_all(struct doing *d)
+ * nothing. Calls do not see the deletion, but none follows in this step. */
+void machine_flush_range(struct doing *d, uint64_t version)
 {
     struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
-    uint8_t key[LAYOUT_DATA_PREFIX_BYTES], version[8];
+    uint8_t key[LAYOUT_DATA_PREFIX_BYTES], mark[8];
 
     if (d->s->unwritten)
         machine_calls_write(d->s, true);
     delete_kind(d, LAYOUT_DATA);
+    forget_rows(d);
     if (d->m->trees) {
         delete_kind(d, LAYOUT_PAGE);
         delete_kind(d, LAYOUT_OWNER);
     }
     if (g && g->evict)
         machine_drop_index(d, g->id);
-    if (g)
-        keyspaces_count(&d->m->keyspaces, g, -(int64_t)g->keys,
-                        -(int64_t)g->bytes);
-    put_u64(version, d->version);
+    if (g) {
+        keyspaces_count(&d->m->keyspaces, g, (int64_t)(0 - g->keys),
+                        (int64_t)(0 - g->bytes));
+        g->counting = false;
+    }
+    put_u64(mark, version);
     write_set_put(&d->s->set, flush_mark_key(key, d->keyspace),
-                  slice_of(version, sizeof version));
-    machine_change(d, CHANGE_DELETE, slice_str(""), (struct piece){0}, NULL);
+                  slice_of(mark, sizeof mark));
+    d->s->ends = true;
 }
 
 bool machine_flush(struct doing *d, const struct lock *k,
@@ -75,6 +89,8 @@ bool machine_flush(struct doing *d, const struct lock *k,
     if (kind != FLUSHDB_RANGE || d->s->entry.position || d->s->entry.left ||
         !machine_may_flush_range(d->m, k))
         return false;
-    delete_all(d);
+    machine_flush_range(d, d->version);
+    machine_change(d, CHANGE_DELETE, slice_str(""), (struct piece){0}, NULL);
+    images_flush(d, k);
     return true;
 }

@@ -9,9 +9,15 @@
 
 #include "node/machine/machine.h"
 
+struct doing;
+
 /* Returns true if the holder of the locks `k` may delete its keyspace as a
  * range: nothing in the state needs to see each key. */
 bool machine_may_flush_range(const struct machine *m, const struct lock *k);
+
+/* Deletes the keys and trees of d->keyspace, and resets its usage and eviction
+ * index. `version` is above those of the deleted keys. */
+void machine_flush_range(struct doing *d, uint64_t version);
 
 static inline bool change_is_flush(enum change_kind kind, struct slice key)
 {

@@ -16,6 +16,7 @@
 
 #include "node/machine/move/copy_page.h"
 #include "node/machine/move/move_cleanup.h"
+#include "node/machine/ops/machine_flush.h"
 #include "node/machine/standby/replay_page.h"
 #include "node/machine/state/reclaim.h"
 #include "node/machine/state/tree_owner.h"
@@ -66,6 +67,8 @@ enum status machine_import_need(struct machine *m, struct machine_step *s,
     while (copy_next(&r, &item)) {
         if (r.head.flags & COPY_OWNED)
             replay_page_need(s, &item);
+        if (item.kind == COPY_FLUSH)
+            (void)machine_purge_need(m, s, keyspace, o);
         if (!copy_item_is_data(&item))
             continue;
         written_note(&m->written, item.key, s->needs_index);
@@ -330,6 +333,18 @@ static void import_record(struct doing *d, const struct copy_item *i,
         import_fence(d, i, mode);
 }
 
+/* Replays a flush in a restore. `version` is above those of all its records. */
+static void import_flush(struct doing *d, const struct copy_item *i,
+                         uint64_t version)
+{
+    struct move_held *held;
+
+    d->keyspace = get_be32(i->key.data + 1);
+    machine_flush_range(d, version);
+    held = move_held_of(&d->m->move, d->keyspace);
+    held->keys = held->bytes = 0;
+}
+
 /* ---- a page ---- */
 
 static void import_item(struct doing *d, const struct copy_item *i,
@@ -363,6 +378,7 @@ static void import_item(struct doing *d, const struct copy_item *i,
                                    get_u64(i->value.data + 8),
                                    d->s->clock_ms);
         break;
+    case COPY_FLUSH: /* see the callers */
     case COPY_HERE:
         break;
     }
@@ -409,6 +425,8 @@ void machine_import(struct doing *d, const struct operation *o,
         return;
     }
     while (copy_next(&page, &item)) {
+        if (item.kind == COPY_FLUSH)
+            import_flush(d, &item, page.head.version + 1);
         import_item(d, &item,
                     is_first_copy(&page.head) ? IMPORT_FIRST : IMPORT_AGAIN);
         any = true;

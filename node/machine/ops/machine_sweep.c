@@ -129,7 +129,8 @@ static bool sweep_line(struct doing *d, const struct sweep_line *told)
     }
     d->keyspace = line->keyspace;
     now = row ? deadline_now(s, row, line->kind) : told->held;
-    due = line->kind != LAYOUT_FIELDS && !machine_live(now, s->clock_ms);
+    due = line->kind != LAYOUT_FIELDS && !machine_live(now, s->clock_ms) &&
+          (d->m->gate.mode != GATE_STANDBY || PLANTED(STANDBY_SWEEPS));
     if (now == line->deadline && !due) {
         /* The line is true, and early, or HSWEEP has left fields: whoever
          * proposed it has passed it by and has to come back. */

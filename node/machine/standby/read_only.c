@@ -6,6 +6,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/state/eviction.h"
 #include "proto/call/eval.h"
+#include "proto/levels.h"
 
 typedef bool rule(const struct doing *d, const struct operation *o);
 
@@ -101,6 +102,14 @@ static bool is_not_standby(const struct doing *d,
     return d->m->gate.mode != GATE_STANDBY;
 }
 
+/* In a standby, a SWEEP only drops stale lines, which a flush leaves. */
+static bool sweeps_lines(const struct doing *d,
+                         const struct operation *o UNUSED)
+{
+    return d->m->gate.mode == GATE_STANDBY &&
+           d->s->entry.level >= LEVEL_OF_ATOMIC_FLUSH;
+}
+
 /* A deposed primary finishes its moves, or frozen slots would stay unreadable.
  * A standby takes its slots by a move, but gives none away. */
 static bool may_move(const struct doing *d, const struct operation *o)
@@ -146,6 +155,7 @@ static rule *const rules[OP_LAST + 1] = {
 
     /* These change no record that a client can read. */
     [OP_EVICT] = evicts_nothing,
+    [OP_SWEEP] = sweeps_lines,
     [OP_DISCARD] = always,
     [OP_RECLAIM] = always,
     [OP_TRIM] = always,

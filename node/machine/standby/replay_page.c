@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/machine/machine_state.h"
+#include "node/machine/ops/machine_flush.h"
 #include "node/machine/state/tree_owner.h"
 #include "proto/levels.h"
 #include "proto/slot.h"
@@ -28,6 +29,7 @@ struct replaying {
     struct copy_reader items; /* after the span */
     struct buf orphans;
     uint64_t version; /* the highest of the primary */
+    bool flushed;     /* by an item so far */
 };
 
 /* ---- items ---- */
@@ -72,7 +74,8 @@ static bool is_valid(const struct copy_item *i)
 
     if (i->kind == COPY_HERE || kind == LAYOUT_KEYSPACE)
         return false;
-    if (kind == LAYOUT_SESSION || kind == LAYOUT_NEXT_TREE)
+    if (kind == LAYOUT_SESSION || kind == LAYOUT_NEXT_TREE ||
+        i->kind == COPY_FLUSH)
         return i->mark == SLOT_COUNT;
     if (layout_is_page_key(i->key))
         return i->mark < SLOT_COUNT &&
@@ -187,7 +190,8 @@ static void bury_orphans(struct replaying *x)
         if (o->adopted)
             continue;
         d->keyspace = o->keyspace;
-        if (o->slot == x->span.open_slot || o->slot + 1 == d->m->open_slot.now)
+        if (o->slot == x->span.open_slot ||
+            o->slot == open_slot_number(d->m->open_slot))
             d->m->blind = d->s->index;
         else
             machine_bury(d, &(struct layout_collection){.tree = o->tree});
@@ -200,7 +204,8 @@ static void start_tracking(const struct replaying *x)
 {
     struct machine *m = x->d->m;
 
-    if (x->span.open_slot + 1 == m->open_slot.now)
+    if (x->span.open_slot != REPLAY_NO_SLOT &&
+        x->span.open_slot == open_slot_number(m->open_slot))
         return;
     m->replay.torn = (struct torn_trees){0};
     if (x->span.open_slot != REPLAY_NO_SLOT &&
@@ -217,7 +222,10 @@ static void track(const struct replaying *x, const struct copy_item *i)
 
     if (!torn->version || i->mark != x->span.open_slot)
         return;
-    if (copy_item_is_tree(i)) {
+    /* After a flush, a group that deleted key by key may still send changes of
+     * an older tree, whose other pages are gone. */
+    if (copy_item_is_tree(i) && !x->flushed &&
+        !(x->d->m->open_slot.now & OPEN_FLUSH)) {
         torn->keyspace = keyspace_of(i);
         torn->tree = get_be64(i->key.data + LAYOUT_DATA_PREFIX_BYTES);
     }
@@ -257,15 +265,39 @@ static void break_lock(struct doing *d, const struct copy_item *i)
 {
     const struct lock *k = locks_holder(&d->m->locks, keyspace_of(i), i->mark);
 
-    if (k && i->mark + 1 != d->m->open_slot.now && !PLANTED(REPLAY_UNDER_LOCK))
+    if (k && i->mark != open_slot_number(d->m->open_slot) &&
+        !PLANTED(REPLAY_UNDER_LOCK))
         locks_finish(&d->m->locks, k->keyspace, k->round, d->s->index,
                      &d->s->set);
+}
+
+static void apply_flush(struct replaying *x, const struct copy_item *i)
+{
+    struct doing *d = x->d;
+
+    d->keyspace = keyspace_of(i);
+    if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace))
+        return;
+    for (unsigned lane = 0; lane < TXN_LANES; lane++) {
+        const struct lock *k = locks_held(&d->m->locks, d->keyspace, lane);
+        if (k)
+            locks_finish(&d->m->locks, k->keyspace, k->round, d->s->index,
+                         &d->s->set);
+    }
+    machine_flush_range(d, MAX_OF(d->version, x->version + 1));
+    machine_change(d, CHANGE_DELETE, slice_str(""), (struct piece){0}, NULL)
+        ->key_event = KEY_EVENT_NONE;
+    x->flushed = true;
 }
 
 static void apply_item(struct replaying *x, const struct copy_item *i)
 {
     struct doing *d = x->d;
 
+    if (i->kind == COPY_FLUSH) {
+        apply_flush(x, i);
+        return;
+    }
     if (i->mark == SLOT_COUNT) {
         d->m->sessions.extra_drops++;
         machine_import_owned(d, i);
@@ -283,13 +315,24 @@ static void apply_item(struct replaying *x, const struct copy_item *i)
         note_orphan(x, i, get_be64(i->key.data + LAYOUT_DATA_PREFIX_BYTES));
 }
 
+/* Returns true if the page may end within a file that has a flush. */
+static bool ends_in_flush(const struct replaying *x)
+{
+    const struct replay_position to = x->span.to;
+
+    return (to.part || to.item) && !replay_is_abandoned(to) &&
+           (x->flushed || (x->d->m->open_slot.now & OPEN_FLUSH &&
+                           to.sequence == x->span.from.sequence));
+}
+
 /* To readers, an open slot is like a large transaction that is partly applied,
  * so it uses the same counters. */
-static void set_open_slot(struct doing *d, uint16_t slot)
+static void set_open_slot(struct doing *d, uint16_t slot, bool flush)
 {
     struct machine *m = d->m;
     struct open_slot *o = &m->open_slot;
-    const uint16_t now = slot == REPLAY_NO_SLOT ? 0 : slot + 1;
+    const uint16_t now = (uint16_t)((slot == REPLAY_NO_SLOT ? 0 : slot + 1) |
+                                    (flush ? OPEN_FLUSH : 0));
 
     if (o->index != d->s->index)
         o->before = o->now;
@@ -341,7 +384,7 @@ enum status replay_page_apply(struct doing *d, struct slice page)
     if (x.orphans.size)
         bury_orphans(&x);
     buf_release(&x.orphans);
-    set_open_slot(d, x.span.open_slot);
+    set_open_slot(d, x.span.open_slot, ends_in_flush(&x));
     gate_raise_versions(d, x.version);
     m->sessions.extra_drops += SESSION_DROPS;
     m->replay.position = x.span.to;
@@ -360,6 +403,6 @@ bool replay_page_hides(const struct doing *d, struct slice key)
 {
     const struct open_slot *o = &d->m->open_slot;
 
-    return o->index == d->s->index ||
+    return o->index == d->s->index || o->now & OPEN_FLUSH ||
            (o->now && o->now == slot_in(d->keyspace, key) + 1);
 }

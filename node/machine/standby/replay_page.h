@@ -5,7 +5,7 @@
  * Besides storing the records, a page:
  *
  *   - lists each changed key, without a value or key event, for client
- *     tracking, blocked reads and WATCH
+ *     tracking, blocked reads and WATCH; or a flush, as machine_flush.h says
  *   - buries the trees that no key refers to any more
  *   - ends the rounds that have locked a slot that it changes
  *   - notes which trees of an open slot may be torn

@@ -3,6 +3,7 @@
  * A page that ends within a slot leaves that slot OPEN: its keys are between
  * two cuts, and its trees may be torn. Nothing may read an open slot. It is
  * stored in the slot table's record, so that workers find it in their view.
+ * A flush changes all slots, so nothing may be read until its file has ended.
  *
  *   '~Kp'  u8 format | u64 first epoch | u64 stream version | position |
  *          in format 2 (level 8): the fields of torn_trees
@@ -40,7 +41,10 @@ void replay_state_store(const struct replay_state *state,
 MUST_CHECK enum status replay_state_load(struct replay_state *state,
                                          struct slice record);
 
-/* Slots are given as their number plus 1, so a zeroed struct has none. */
+enum { OPEN_FLUSH = 0x8000 };
+
+/* Slots are given as their number plus 1, so a zeroed struct has none.
+ * OPEN_FLUSH is added within a file that has a flush (level 9). */
 struct open_slot {
     uint16_t now;
     uint16_t before; /* before the entry at `index`; not stored */
@@ -64,7 +68,16 @@ static inline bool open_slot_any(struct open_slot o)
 
 static inline bool open_slot_is(struct open_slot o, uint16_t slot)
 {
-    return o.now == slot + 1 || o.before == slot + 1;
+    return o.now == slot + 1 || o.before == slot + 1 ||
+           (o.now | o.before) & OPEN_FLUSH;
+}
+
+/* Returns the slot within which the last page ended, or REPLAY_NO_SLOT. */
+static inline uint16_t open_slot_number(struct open_slot o)
+{
+    const unsigned n = o.now % OPEN_FLUSH;
+
+    return (uint16_t)(n ? n - 1 : REPLAY_NO_SLOT);
 }
 
 /* Returns the open slot in a slot table's record, of which the first

@@ -26,9 +26,8 @@ static enum status read_state(struct search *s)
 
     if (view->get(view->of, counter.key, &counter.value, &size))
         copy_item_append(&counter, &s->counter);
-    if (view->get(view->of, layout_single_key(LAYOUT_SLOTS), &record, &size) &&
-        open_slot_stored(record).now)
-        s->reply.open_slot = open_slot_stored(record).now - 1;
+    if (view->get(view->of, layout_single_key(LAYOUT_SLOTS), &record, &size))
+        s->reply.open_slot = open_slot_number(open_slot_stored(record));
     return view->get(view->of, replay_state_key(), &record, &size)
                ? replay_state_load(&s->state, record)
                : STATUS_OK;

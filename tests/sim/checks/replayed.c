@@ -17,13 +17,32 @@ static void must(const struct replayed *x, enum status st)
 
 /* ---- replay ---- */
 
+static void add_flush(uint32_t keyspace, struct write_set *set)
+{
+    static const uint8_t kinds[] = {LAYOUT_DATA, LAYOUT_PAGE, LAYOUT_OWNER};
+    uint8_t begin[LAYOUT_DATA_PREFIX_BYTES];
+    struct buf end = {0};
+
+    put_be32(begin + 1, keyspace);
+    for (unsigned i = 0; i < ARRAY_LEN(kinds); i++) {
+        begin[0] = kinds[i];
+        buf_clear(&end);
+        layout_prefix_end(&end, slice_of(begin, sizeof begin));
+        write_set_delete_range(set, slice_of(begin, sizeof begin),
+                               buf_slice(&end));
+    }
+    buf_release(&end);
+}
+
 static void add_write(const struct replayed *x, const struct copy_item *i,
                       struct write_set *set)
 {
     const struct mem_row *old = mem_table_get(&x->records, i->key);
     uint8_t key[LAYOUT_OWNER_KEY_BYTES];
 
-    if (i->kind == COPY_GONE) {
+    if (i->kind == COPY_FLUSH) {
+        add_flush(get_be32(i->key.data + 1), set);
+    } else if (i->kind == COPY_GONE) {
         write_set_delete(set, i->key);
     } else if (i->kind == COPY_SAME) {
         if (old && get_u64(mem_row_value(old).data + COPY_VALUE_VERSION_AT) ==

@@ -42,6 +42,7 @@ struct flush_row {
     struct writes flushes, batches[CLUSTER_GROUPS_MAX][BATCHES];
     struct flushing of[ASKERS_OF_ROW_MAX];
     struct {
+        struct cluster *c;     /* a switch may have demoted it */
         struct sim_node *node; /* NULL: it is closed */
         uint32_t group;
         uint64_t request;
@@ -83,14 +84,15 @@ static void toggle_watch(struct asker *x, struct flush_row *s)
     s->watch.node = NULL;
     s->watch.request++;
     if (n) {
-        if (n->up && n->paused_until <= c->now)
-            loop_step(c, loop_of(n, s->watch.group), &e);
+        if (n->up && n->paused_until <= s->watch.c->now)
+            loop_step(s->watch.c, loop_of(n, s->watch.group), &e);
         return;
     }
     s->watch.group = rows_owner(x->of, s->keyspace, counter(x->of, 1));
     n = cluster_node(c, x->of->heard[s->watch.group].leader);
     if (!s->watch.group || !n || !n->up || !n->map || n->paused_until > c->now)
         return;
+    s->watch.c = c;
     s->watch.node = n;
     s->watch.value = -1;
     watch_encode(&(struct watch_request){.group = s->watch.group,

@@ -55,6 +55,7 @@ struct course standby_course(uint64_t seed)
     x.askers[ROW_counters] = x.askers[ROW_bank] = ASKERS_OF_ROW_MAX;
     x.askers[ROW_collections] = ASKERS_OF_ROW_MAX;
     x.askers[ROW_renames] = seed % 3 == 2 ? 2 : 0;
+    x.askers[ROW_flushes] = seed % 5 == 3 ? ASKERS_OF_ROW_MAX : 0;
     x.asker_pause_max += 30;
     x.standby = true;
     x.rounds = seed % 2 ? 1 : 2;
@@ -103,7 +104,7 @@ static void add_workload(struct world *w, const struct course *x)
 
     memcpy(askers, x->askers, sizeof askers);
     if (w->n_workloads) /* their keyspaces exist already */
-        askers[ROW_tenants] = askers[ROW_caches] = 0;
+        askers[ROW_tenants] = askers[ROW_caches] = askers[ROW_flushes] = 0;
     if (keys->c->o.groups == 1)
         askers[ROW_token] = 0;
     w->rows = &w->workloads[w->n_workloads++];

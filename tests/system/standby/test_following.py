@@ -1,15 +1,19 @@
 """test_following.py - a standby's agent loads a base and applies the log,
 whatever happens to the agent or the archive."""
 import glob
+import json
 import os
 import random
 import signal
 import time
 
+from backups.test_backup import WAITING
 from cluster import Cluster, expect
 from harness import test
 from history.agents import ask
+from history.test_replay import run_all
 from history.writers import writing
+from resp import Resp
 from standby.regions import (expect_equal, primary, regions, role_of,
                              standby_of, start_agent, wait_caught_up)
 
@@ -55,6 +59,33 @@ def a_standby_equals_its_primary_despite_its_agents():
         expect_equal(east, west)
         west.agent.stop()
         expect(not role_of(west)["agent"], "a stop frees the lease")
+
+
+@test(ci=True)
+def a_flush_is_one_item_for_standbys_and_restores():
+    """Breaks if a FLUSHDB is archived key by key, or if a standby or a restore
+    keeps an earlier key or loses a later one."""
+    with regions() as (east, west):
+        r, path = Resp(east.nodes[1].redis_port), east.agent.path
+        run_all(r, *[("SET", f"k{i}", "old", "EX", "900") for i in range(2000)],
+                ("RPUSH", "list", *["x" * 100] * 500))
+        wait_caught_up(east, west)
+        before = ask(east, "dump", "-")
+        run_all(r, ("MULTI",), ("FLUSHDB",), ("SET", "k1", "new"),
+                ("RPUSH", "list", *["y" * 100] * 300), ("EXEC",))
+        expect_equal(east, west)
+        expect(Resp(west.nodes[1].redis_port).ask("DBSIZE") == 3, "three keys")
+        listed, = json.loads(ask(east, "-o", "json", "archive", "list", path,
+                                 "--around", "latest"))
+        expect([sum(int(p[what]) for p in listed["points"])
+                for what in ("flushes", "deletes")] == [1, 0], listed)
+        ask(east, "archive", "verify", path)
+        for at, want in ((listed["before_deletes"], before),
+                         ("latest", ask(east, "dump", "-"))):
+            with Cluster(1, 5, init=WAITING) as c:
+                ask(c, "restore", path, "--at", at)
+                expect(sorted(ask(c, "dump", "-").splitlines()[1:]) ==
+                       sorted(want.splitlines()[1:]), f"the keys at {at}")
 
 
 @test(full=True)

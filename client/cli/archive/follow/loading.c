@@ -199,7 +199,8 @@ static bool await_level(struct loading *l)
     struct standby_status now = *l->status;
 
     while (now.level < l->plan.level) {
-        follow_fail(&l->trouble, STANDBY_TROUBLE_LEVEL, COPY_NEEDS_UPGRADE);
+        follow_fail(&l->trouble, STANDBY_TROUBLE_LEVEL, "%s",
+                    copy_needs_upgrade(l->plan.level));
         send_trouble(l);
         agent_sleep(l->agent, MS(REPORT_MS));
         if (agent_call_role(&l->agent->calls, &now) != STATUS_OK)

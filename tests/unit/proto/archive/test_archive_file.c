@@ -36,6 +36,7 @@ TEST(a_log_file_round_trips_at_any_size)
         archive_log_encode(&header, users, buf_slice(&in), &file);
         assert_false(
             archive_log_decode(buf_slice(&file), &log, &catalog, &items));
+        log.catalog_size -= users.size;
         assert_memory_equal(&log, &header, sizeof log);
         assert_true(slice_equal(buf_slice(&items), buf_slice(&in)));
         assert_true(slice_equal(buf_slice(&catalog), users));

@@ -19,7 +19,7 @@ TEST(items_round_trip)
     struct reader r;
 
     for (unsigned i = 0; i < COPY_KIND_LAST; i++) {
-        in[i] = item((enum copy_kind)(i + 1), slice_of(data_key, 5 + i % 4));
+        in[i] = item((enum copy_kind)(i + 1), slice_of(data_key, 5 + i % 3));
         copy_item_append(&in[i], &b);
     }
     r = reader_of(buf_slice(&b));

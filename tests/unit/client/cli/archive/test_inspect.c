@@ -110,6 +110,38 @@ FIXTURE_TEST(salvage_lists_lost_keys)
     must_say(printed, "k20");
 }
 
+/* Replaces a log file of the current timeline by one with only a flush. */
+static void put_flush(uint64_t cut)
+{
+    static const uint8_t key[COPY_FLUSH_KEY_BYTES] = {'u'};
+    const struct archive_log log = {
+        .sequence = cut, .number = cut, .id = sample.ids + cut,
+        .previous_id = sample.ids + cut - 1, .time_ms = SAMPLE_TIME(cut),
+        .flushes = 1};
+    struct buf items = {0}, file = {0};
+
+    copy_item_append(&(struct copy_item){COPY_FLUSH, SLOT_COUNT,
+                                         slice_of(key, sizeof key),
+                                         slice_str("")}, &items);
+    archive_log_encode(&log, slice_str(""), buf_slice(&items), &file);
+    sample_put(archive_log_name(sample.timeline.text, cut), &file);
+    buf_release(&items);
+}
+
+FIXTURE_TEST(salvage_follows_flushes_on_both_sides)
+{
+    put_flush(19);
+    sample_child(2, 17);
+    sample_cuts(18, 18);
+    must_end(inspect_salvage(begin(), &sample.index, NULL), 0,
+             "delete\tconflict\tdefault\tk18\n"
+             "put\t-\tdefault\tk20\n"
+             "flush\tconflict\tdefault\t\n");
+    put_flush(19);
+    must_end(inspect_salvage(begin(), &sample.index, NULL), 0,
+             "put\tconflict\tdefault\tk20\n");
+}
+
 FIXTURE_TEST(a_base_needs_its_files_and_its_log)
 {
     unlink(sample_log_path(11));

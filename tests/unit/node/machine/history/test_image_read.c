@@ -80,6 +80,7 @@ static enum status page_at(uint64_t from, uint64_t to, uint32_t bytes,
 {
     return request((struct archive_request){ARCHIVE_IMAGES, .from = from,
                                             .to = to, .bytes = bytes,
+                                            .sequence = FEATURE_LEVEL,
                                             .at = at});
 }
 
@@ -123,6 +124,30 @@ FIXTURE_TEST(pages_of_any_size_merge_the_cuts_by_slot)
         expect_rows(30, 40, bytes, "");
     }
     assert_int_equal(expect_rows(10, 20, 1, "cdeijl"), 6);
+}
+
+/* Each flush has the run of slots that starts at its letter. */
+FIXTURE_TEST(flushes_precede_the_rows_of_all_cuts)
+{
+    static const struct image_key flushes[] = {{10, IMAGE_SLOT_FLUSH, 8},
+                                               {21, IMAGE_SLOT_FLUSH, 9},
+                                               {21, IMAGE_SLOT_FLUSH, 10},
+                                               {35, IMAGE_SLOT_FLUSH, 11}};
+    uint8_t key[IMAGE_PREFIX_BYTES + COPY_FLUSH_KEY_BYTES] = {
+        [IMAGE_PREFIX_BYTES] = LAYOUT_FLUSH};
+    struct buf value = {0};
+
+    for (unsigned i = 0; i < ARRAY_LEN(flushes); i++) {
+        image_prefix(key, &flushes[i]);
+        buf_u16(&value, (uint16_t)('A' + i));
+        buf_u16(&value, 999);
+        store_row(slice_of(key, sizeof key), &value);
+    }
+    for (uint32_t bytes = 0; bytes < 800; bytes += 7) {
+        expect_rows(10, 50, bytes, "ABCDabcdefghijklm");
+        expect_rows(30, 40, bytes, "D");
+        expect_rows(40, 50, bytes, "bhm");
+    }
 }
 
 /* Stores a session record under cut 30. Its client's item is 'C', and its

@@ -141,6 +141,35 @@ TEST(a_history_equals_its_final_state)
         }
 }
 
+/* Breaks if an item after a flush sees the record from before it. */
+TEST(a_flush_resets_usage_and_the_eviction_index)
+{
+    static const uint8_t key[] = {LAYOUT_FLUSH, 0, 0, 0, KEYSPACE};
+    struct buf flush = {0};
+
+    copy_item_append(&(struct copy_item){COPY_FLUSH, SLOT_COUNT,
+                                         slice_of(key, sizeof key),
+                                         slice_str("")}, &flush);
+    for (size_t page_bytes = 1; page_bytes < 500; page_bytes += 50) {
+        struct buf expected = {0}, got = {0};
+        begin(page_bytes, EVICT_LAST);
+        change(COPY_RECORD, "both", 3, 0, 10);
+        finish(&expected, 1);
+        begin(page_bytes, EVICT_LAST);
+        change(COPY_RECORD, "both", 1, 0, 90);
+        change(COPY_RECORD, "before", 2, 0, 90);
+        assert_int_equal(restore_split_log(&split, ++cut, 0, buf_slice(&flush)),
+                         STATUS_OK);
+        change(COPY_SAME, "before", 2, 6000, 0);
+        change(COPY_RECORD, "both", 3, 0, 10);
+        finish(&got, 1);
+        assert_true(slice_equal(buf_slice(&got), buf_slice(&expected)));
+        buf_release(&expected);
+        buf_release(&got);
+    }
+    buf_release(&flush);
+}
+
 TEST(the_largest_record_fits_a_page)
 {
     static char name[KEY_BYTES_MAX + 1];

@@ -106,8 +106,9 @@ TEST(copy_check_finds_what_cannot_be_applied)
                      STATUS_CORRUPT);
     assert_int_equal(checked(COPY_SAME, buf_slice(&key), slice_str("")),
                      STATUS_CORRUPT); /* valid only in backups */
-    assert_int_equal(checked(COPY_SAME + 1, buf_slice(&key), slice_str("")),
-                     STATUS_WRONG_VERSION);
+    assert_int_equal(
+        checked(COPY_KIND_LAST + 1, buf_slice(&key), slice_str("")),
+        STATUS_WRONG_VERSION);
 
     buf_clear(&value);
     buf_u64(&value, 1);

@@ -9,6 +9,7 @@
 #include "proto/backup/restore.h"
 #include "proto/base/crc.h"
 #include "proto/base/rng.h"
+#include "proto/op/flushdb.h"
 #include "proto/op/keyed_session.h"
 #include "proto/op/keyspace.h"
 #include "proto/standby/replay_torn.h"
@@ -16,7 +17,7 @@
 enum { WHOLE = 1 << 22, PAGES_MAX = 1024 };
 
 static struct side sides[2], *primary, *standby;
-static uint64_t now, epoch, cut;
+static uint64_t now, epoch, cut, shipped;
 static struct buf pages[PAGES_MAX];
 static unsigned page_count;
 
@@ -49,7 +50,7 @@ static void switch_roles(void)
     standby = &sides[1 - epoch % 2];
     set_mode(standby, GATE_STANDBY);
     set_mode(primary, GATE_OPEN);
-    add_cut(primary, ++cut);
+    add_cut(primary, shipped = ++cut);
     run(primary);
 }
 
@@ -101,17 +102,18 @@ static void archive(size_t page_bytes)
 {
     static struct cluster_map map = {.n_groups = 1};
     const struct archive_request request = {
-        .kind = ARCHIVE_IMAGES, .from = cut, .to = cut + 1, .bytes = WHOLE};
+        .kind = ARCHIVE_IMAGES, .sequence = FEATURE_LEVEL, .from = shipped,
+        .to = cut + 1, .bytes = WHOLE};
     struct table_walk walk = {.t = &primary->r.store};
     const struct copy_source store = table_source(&walk);
     struct replay_split split = {.epoch = epoch, .page_bytes = page_bytes,
                                  .on_page = on_page};
-    struct buf reply = {0}, items = {0};
+    struct buf reply = {0}, items = {0}, flushes = {0};
     struct archive_image image;
     struct archive_page page;
 
     free_pages();
-    add_cut(primary, ++cut);
+    add_cut(primary, shipped = ++cut);
     run(primary);
     assert_int_equal(image_read(&store, &request, &reply), STATUS_OK);
     assert_int_equal(archive_page_decode(buf_slice(&reply), &page), STATUS_OK);
@@ -119,6 +121,10 @@ static void archive(size_t page_bytes)
     for (struct reader in = reader_of(page.rows); reader_left(&in);) {
         assert_int_equal(archive_image_read(&in, &image), STATUS_OK);
         image.item.mark = image.slot;
+        if (!archive_image_admit(&flushes, &image))
+            continue;
+        if (image.item.kind == COPY_FLUSH)
+            image.item.value = slice_str("");
         copy_item_append(&image.item, &items);
     }
     replay_split_init(&split, &map);
@@ -130,6 +136,7 @@ static void archive(size_t page_bytes)
     replay_split_release(&split);
     buf_release(&reply);
     buf_release(&items);
+    buf_release(&flushes);
 }
 
 static enum status send_page(struct side *g, unsigned i)
@@ -241,6 +248,99 @@ FIXTURE_TEST(both_groups_stay_equal_over_many_switches)
             switch_roles();
     }
     assert_true(primary->r.m.trees > 50);
+}
+
+static void flush(void)
+{
+    const struct operation o = flushdb_operation(FLUSHDB_RANGE);
+    const struct commit c = {.round = {now, 1}, .chunks = 1, .cut = cut};
+    struct slot_set slots;
+    struct buf value = {0};
+
+    memset(&slots, 0xff, sizeof slots);
+    prepare_encode(c.round, &slots, &value);
+    add_encoded(primary, OP_PREPARE, 0, &value);
+    run(primary);
+    commit_encode(&c, &value);
+    operation_encode(&o, &value);
+    add_encoded(primary, OP_COMMIT, 0, &value);
+    run(primary);
+    assert_int_equal(rig_rows(&primary->r, LAYOUT_DATA), 0);
+}
+
+/* Sweeps every line of the deadline index. */
+static void sweep(struct side *g)
+{
+    struct sweep_line line = {.held = SWEEP_UNKNOWN};
+    struct buf value = {0};
+
+    sweep_begin(&value);
+    for (unsigned i = 0; i < g->r.store.n; i++)
+        if (!layout_deadline_key_parse(mem_row_key(&g->r.store.v[i]), &line.of))
+            sweep_add(&value, &line);
+    add_encoded(g, OP_SWEEP, 0, &value);
+    run(g);
+}
+
+/* Files have writes before and after their flushes, and void cuts. */
+FIXTURE_TEST(a_standby_follows_flushes)
+{
+    struct rng rng;
+
+    rng_init(&rng, 2);
+    for (unsigned round = 1; round <= 60; round++) {
+        for (unsigned i = 0; i < 20; i++) {
+            write_randomly(&rng);
+            if (rng_below(&rng, 20) == 0)
+                flush();
+            if (rng_below(&rng, 20) == 0) {
+                add_cut(primary, ++cut);
+                run(primary);
+            }
+        }
+        sweep(primary);
+        follow(round % 2 ? WHOLE : rng_next(&rng) % 9000);
+        sweep(standby);
+        side_restart(standby);
+        must_be_equal();
+    }
+}
+
+/* The keys exist at both cuts, so no read may miss them. */
+FIXTURE_TEST(reads_wait_for_the_end_of_a_file_with_a_flush)
+{
+    says(primary, "mset {a}1 old {a}2 old {a}3 old");
+    follow(WHOLE);
+    add_prepare(standby, 1, "other");
+    run(standby);
+    says(primary, "set {a}4 old");
+    flush();
+    says(primary, "set a new");
+    says(primary, "set b new");
+    archive(1);
+    assert_int_equal(page_count, 3); /* the flush, and two keys */
+    for (unsigned i = 0; i < page_count; i++) {
+        assert_int_equal(send_page(standby, i), STATUS_OK);
+        assert_null(locks_held(&standby->r.m.locks, 0, TXN_LANE_QUICK));
+        side_restart(standby);
+        assert_string_equal(says(standby, "exists a"),
+                            i + 1 < page_count ? "!BUSY" : "1");
+    }
+    must_be_equal();
+}
+
+FIXTURE_TEST(an_older_agent_gets_no_images_with_a_flush)
+{
+    const struct archive_request request = {.kind = ARCHIVE_IMAGES, .from = cut,
+                                            .to = cut + 1};
+    struct table_walk walk = {.t = &primary->r.store};
+    const struct copy_source store = table_source(&walk);
+    struct buf reply = {0};
+
+    flush();
+    archive(WHOLE);
+    assert_int_equal(image_read(&store, &request, &reply), STATUS_DENIED);
+    buf_release(&reply);
 }
 
 /* Records can have higher versions than their cut, which here has none. */
