@@ -568,6 +568,9 @@ static void audit_script_flush(const struct loop *l, const struct client *c,
     const uint32_t id = (uint32_t)(r->expire_at >> 32);
     const struct map_keyspace *k;
 
+    if (r->status == STATUS_OK && r->expire_at == FLUSHDB_ALL)
+        audit_flush(login_context_name(&c->pass), c->pass.from, "flushall",
+                    slice_str(""), true);
     if (r->status != STATUS_OK || (uint32_t)r->expire_at != FLUSHDB_THIS)
         return;
     k = map_keyspace_find(shard_map(l->shard), id);
