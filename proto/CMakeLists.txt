@@ -56,7 +56,7 @@ add_library(coat_proto STATIC
   rdb/bloom.c
   rdb/rdb_file.c rdb/rdb_io.c rdb/rdb_pack.c rdb/rdb_stream.c rdb/rdb_value.c
   rdb/rdb_cbor.c rdb/rdb_module.c rdb/rdb_template.c rdb/rdb_writer.c
-  text/base64.c text/json_scan.c text/utf8.c
+  text/base64.c text/json_scan.c text/unicode.c text/utf8.c
   $<TARGET_OBJECTS:coat_pb>)
 add_dependencies(coat_proto coat_pb)
 set_property(TARGET coat_proto PROPERTY POSITION_INDEPENDENT_CODE ON)

@@ -11,6 +11,7 @@
 #include <zlib.h>
 
 #include "proto/rdb/rdb_file.h"
+#include "proto/text/unicode.h"
 
 static bool fail(struct text_in *t, const char *why)
 {
@@ -95,40 +96,11 @@ static const char *other_kind(struct slice s)
     return rdb_file_may_start_with(s) ? NULL : server_kind(s);
 }
 
-/* By its byte-order mark, of *mark bytes, or by where the zeros are: both
- * formats begin with characters that have one. */
-static const char *told_encoding(struct slice s, size_t *mark)
-{
-    const uint8_t *d = s.data;
-
-    *mark = 0;
-    if (s.size >= 3 && !memcmp(d, "\xef\xbb\xbf", 3)) {
-        *mark = 3;
-        return "UTF-8";
-    }
-    if (s.size >= 4 && !memcmp(d, "\xff\xfe\0\0", 4)) {
-        *mark = 4;
-        return "UTF-32LE";
-    }
-    if (s.size >= 4 && !memcmp(d, "\0\0\xfe\xff", 4)) {
-        *mark = 4;
-        return "UTF-32BE";
-    }
-    if (s.size >= 2 && (!memcmp(d, "\xff\xfe", 2) ||
-                        !memcmp(d, "\xfe\xff", 2))) {
-        *mark = 2;
-        return d[0] == 0xff ? "UTF-16LE" : "UTF-16BE";
-    }
-    if (s.size >= 4 && !d[0] != !d[1] && !d[0] == !d[2] && !d[1] == !d[3])
-        return d[0] ? "UTF-16LE" : "UTF-16BE";
-    return NULL;
-}
-
 static bool choose_decoder(struct text_in *t)
 {
     size_t mark;
     const char *why = other_kind(buf_slice(&t->raw));
-    const char *told = told_encoding(buf_slice(&t->raw), &mark);
+    const struct unicode_form *told = unicode_detect(buf_slice(&t->raw), &mark);
 
     t->checked = true;
     if (why)
@@ -138,7 +110,7 @@ static bool choose_decoder(struct text_in *t)
     if (t->is_rdb)
         return true;
     if (told)
-        t->encoding = told;
+        t->encoding = told->name;
     if (!t->encoding && t->as_is)
         return true;
     t->decoder = iconv_open("UTF-8", t->encoding ? t->encoding : "UTF-8");

@@ -15,6 +15,8 @@
 #include "client/cli/kv/write_options.h"
 #include "client/cli/options.h"
 #include "client/json/document.h"
+#include "proto/json/doc.h"
+#include "proto/text/unicode.h"
 #include "proto/call/call_flags.h"
 #include "proto/op/value_type.h"
 
@@ -134,7 +136,9 @@ int cmd_set(struct cli *cli, int argc, char **argv)
 {
     struct set_args a = {0};
     struct keys k = {0};
-    struct buf value = {0};
+    struct buf value = {0}, room = {0};
+    struct slice text;
+    const char *why;
     const struct coat_reply *reply;
     enum coat_status rv;
     int code = EXIT_USAGE;
@@ -142,16 +146,23 @@ int cmd_set(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &set_argp, argc, argv, &a))
         return EXIT_USAGE;
     code = keys_read_value(cli, a.value, a.file, &value);
+    text = buf_slice(&value);
+    /* A larger file was not read to its end, and is refused as too large. */
+    if (!code && a.document && text.size <= DOC_BYTES_MAX &&
+        (why = unicode_to_utf8(&text, &room)))
+        code = cli_error(cli, EXIT_USAGE, "set: %s", why);
     if (code || !keys_open(&k, cli)) {
         buf_release(&value);
+        buf_release(&room);
         return code ? code : EXIT_USAGE;
     }
-    rv = keys_wait(&k, set_submit(&k, &a, buf_slice(&value)), &reply);
+    rv = keys_wait(&k, set_submit(&k, &a, text), &reply);
     if (rv == COAT_OK || reply->has_value)
         write_print(&k, slice_str(a.key), reply, "ok");
     if (rv)
         code = keys_fail(&k, "set", slice_str(a.key), rv);
     keys_close(&k);
+    buf_release(&room);
     buf_release(&value);
     return code;
 }

@@ -9,7 +9,7 @@ coat_unit_tests(
   backup/restore_split
   base/crc base/decimal base/glob
   standby/diagnosis
-  text/base64 text/json_scan text/utf8
+  text/base64 text/json_scan text/unicode text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
   call/function
   codec/activity codec/top

@@ -9,6 +9,8 @@
 #include "node/front/http/kv/kv.h"
 #include "node/front/http/kv/pool.h"
 #include "node/front/http/kv/query.h"
+#include "proto/text/json_scan.h"
+#include "proto/text/unicode.h"
 
 #define MERGE_PATCH "application/merge-patch+json"
 
@@ -114,19 +116,56 @@ static const char *take_headers(struct key_request *k,
     return NULL;
 }
 
-/* Accepts the default types of curl and fetch(), but no other patch format:
- * merging a JSON Patch (RFC 6902) would replace the document with it. */
-static bool is_merge_patch(const struct http_request *r)
+/* Returns true if the object whose members begin at `at` has the strings "op"
+ * and "path", as an operation of JSON Patch (RFC 6902) does. */
+static bool is_patch_operation(struct slice text, size_t at)
 {
-    struct slice rest, type;
+    struct buf string = {0};
+    unsigned name = 0, found = 0;
 
-    if (!http_field(r, "content-type", &rest))
+    for (size_t depth = 1; depth && at < text.size;) {
+        const uint8_t c = text.data[at++];
+        depth += c == '{';
+        depth -= c == '}';
+        buf_clear(&string);
+        if (c != '"' || json_scan_string(text, &at, &string) || depth > 1)
+            continue;
+        at = json_blanks(text, at);
+        if (at < text.size && text.data[at] == ':')
+            name = slice_equal(buf_slice(&string), slice_str("op")) |
+                   slice_equal(buf_slice(&string), slice_str("path")) << 1;
+        else
+            found |= name;
+    }
+    buf_release(&string);
+    return found == 3;
+}
+
+/* Accepts the default types of curl and fetch(), but no JSON Patch, whatever
+ * its type: merging one would replace the document with it. An empty array is
+ * one too, unless the request names a path or the type of merge patches. */
+static bool is_merge_patch(const struct http_request *r,
+                           const struct kv_query *q, struct slice body)
+{
+    struct slice rest, type = slice_str("text/plain");
+    size_t at = json_blanks(body, 0);
+    uint8_t first = 0;
+
+    if (http_field(r, "content-type", &rest)) {
+        rest = http_cut(&rest, ';');
+        type = http_cut(&rest, ' ');
+    }
+    if (at < body.size && body.data[at] == '[') {
+        at = json_blanks(body, at + 1);
+        first = at < body.size ? body.data[at] : 0;
+    }
+    if (first == '{' && is_patch_operation(body, at + 1))
+        return false;
+    if (http_is(type, MERGE_PATCH))
         return true;
-    rest = http_cut(&rest, ';');
-    type = http_cut(&rest, ' ');
-    return http_is(type, MERGE_PATCH) || http_is(type, "application/json") ||
-           http_is(type, "application/x-www-form-urlencoded") ||
-           http_is(type, "text/plain");
+    return (first != ']' || q->text[KV_PATH].size > 1) &&
+           (http_is(type, "application/json") || http_is(type, "text/plain") ||
+            http_is(type, "application/x-www-form-urlencoded"));
 }
 
 static struct coat_write options_of(const struct key_request *k,
@@ -215,21 +254,25 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
 /* Starts the request. Returns false if `k` is no longer needed, because an
  * error was sent, the request must wait, or kv_keyed_write() took over. */
 static bool start(struct key_request *k, const struct http_request *r,
-                  struct kv_query *q)
+                  struct kv_query *q, struct buf *text)
 {
     const char *why =
         kv_query_parse(r, k->operation, q) ? take_headers(k, r) : q->error;
-    struct slice idempotency_key;
+    struct slice idempotency_key, body = r->body;
     enum coat_status st;
 
     if (!why)
         why = idempotency_key_parse(r, &idempotency_key);
+    if (!why && q->document)
+        why = unicode_to_utf8(&body, text);
     if (why) {
         kv_fail(k->x, COAT_INVALID, why);
         return false;
     }
-    if (k->operation == KV_PATCH && !is_merge_patch(r)) {
-        exchange_refuse(k->x, 415, "PATCH takes a merge patch (RFC 7396)",
+    if (k->operation == KV_PATCH && !is_merge_patch(r, q, body)) {
+        exchange_refuse(k->x, 415,
+                        "PATCH takes a merge patch (RFC 7396), not a JSON "
+                        "Patch (RFC 6902); to store an array, use PUT",
                         "Accept-Patch: " MERGE_PATCH "\r\n");
         return false;
     }
@@ -237,10 +280,10 @@ static bool start(struct key_request *k, const struct http_request *r,
     /* A path of one character is the root. */
     k->removes_key = k->operation == KV_DELETE && q->text[KV_PATH].size <= 1;
     if (idempotency_key.size && k->operation != KV_GET) {
-        const struct document_request d = document_of(k, q, r->body);
+        const struct document_request d = document_of(k, q, body);
         struct buf room = {0};
         struct operation o =
-            k->document ? document_encode(&d, &room) : write_of(k, q, r->body);
+            k->document ? document_encode(&d, &room) : write_of(k, q, body);
         kv_keyed_write(k->x, idempotency_key, q, &o, k->removes_key);
         buf_release(&room);
         return false;
@@ -248,7 +291,7 @@ static bool start(struct key_request *k, const struct http_request *r,
     k->client = kv_pool_acquire(k->x, r, k->operation, q);
     if (!k->client)
         return false;
-    st = submit(k, q, r->body);
+    st = submit(k, q, body);
     if (st) {
         fail(k, st, coat_client_refusal(k->client->library));
         kv_pool_release(k->client);
@@ -265,12 +308,14 @@ void kv_key(struct exchange *x, const struct http_request *r)
         [HTTP_PATCH] = KV_PATCH,
     };
     struct key_request *k = xmalloc(sizeof *k);
+    struct buf text = {0};
     struct kv_query q;
 
     *k = (struct key_request){.x = x, .operation = operations[r->method]};
-    if (start(k, r, &q))
+    if (start(k, r, &q, &text))
         exchange_defer(x, &events, k);
     else
         free(k);
     buf_release(&q.storage);
+    buf_release(&text);
 }
