@@ -44,7 +44,8 @@ add_library(coat_cli STATIC
   dump/collection_rows_dump.c dump/collection_rows_load.c dump/hash_rows.c
   dump/hash_order.c dump/jsonl.c dump/keyspace_rows.c dump/library_rows.c
   dump/loader/load_checkpoint.c dump/loader/load_expiry.c
-  dump/loader/load_partial.c dump/loader/load_step.c dump/loader/loader.c
+  dump/loader/load_partial.c dump/loader/load_repeats.c
+  dump/loader/load_step.c dump/loader/loader.c
   dump/rdb/rdb_check.c dump/rdb/rdb_input.c dump/rdb/rdb_load.c
   file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c
   file/rows.c file/temp_file.c file/text_in.c

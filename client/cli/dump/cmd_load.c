@@ -22,6 +22,7 @@
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/loader/load_expiry.h"
 #include "client/cli/dump/loader/load_partial.h"
+#include "client/cli/dump/loader/load_repeats.h"
 #include "client/cli/dump/loader/load_step.h"
 #include "client/cli/dump/loader/loader.h"
 #include "client/cli/dump/rdb/rdb_load.h"
@@ -58,6 +59,7 @@ struct load {
     uint64_t first_line;    /* of the last row's key */
     uint64_t failed_row, failed_line;
     struct load_partial partial;
+    struct load_repeats repeats;
 };
 
 /* ---- keyspaces ---- */
@@ -273,7 +275,8 @@ static enum coat_status collect(void *arg, const struct coat_bytes *words,
 }
 
 /* A load that keeps going would delete one key after another while the cluster
- * refuses their elements. So it replaces a small collection atomically. */
+ * refuses their elements. So it replaces a small collection atomically. So does
+ * --type json, or readers would miss each document for a moment. */
 static enum coat_status collection_submit(struct load *l, struct load_write *s)
 {
     struct collection_load *c = &l->collection;
@@ -282,7 +285,7 @@ static enum coat_status collection_submit(struct load *l, struct load_write *s)
     struct operation o;
     enum coat_status rv;
 
-    if (!l->args->keep_going || !c->first || c->more ||
+    if (!(l->args->keep_going || l->args->documents) || !c->first || c->more ||
         c->elements > ATOMIC_ELEMENTS ||
         collection_row_run(c, &l->record, collect, collect, &x)) {
         buf_release(&x.calls);
@@ -324,6 +327,9 @@ static int row_write(struct load *l, bool collection)
     enum coat_status rv;
 
     l->further += !first;
+    if (first && !l->args->step)
+        load_repeats_add(&l->repeats, l->keyspace, buf_slice(&r->key),
+                         l->rows.line);
     if (l->args->step)
         l->passed = !load_step_keeps(l->args->step, &l->collection, collection,
                                      &r->deadline);
@@ -464,6 +470,7 @@ static int row_take(struct load *l)
     const struct fields *f = &l->rows.fields;
     bool collection =
         !l->columns.key && !l->columns.value && collection_row_is(f);
+    const bool document = l->args->documents && !collection;
     const char *why = NULL;
     int code;
 
@@ -482,6 +489,8 @@ static int row_take(struct load *l)
         why = l->columns.why;
     else if (collection)
         why = collection_row_read(&l->collection, f, buf_slice(&l->record.key));
+    else if (document)
+        why = collection_row_document(&l->collection, &l->record);
     if (why)
         return row_error(l, why);
     if (!l->columns.one_keyspace &&
@@ -489,10 +498,11 @@ static int row_take(struct load *l)
         loader_drain(l->out);
         keyspace_enter(l, l->record.keyspace);
     }
-    if (collection &&
+    l->collection.takes_default = document && !l->record.persist && !l->fades;
+    if ((collection || document) &&
         (code = loader_check_type(l->out, l->collection.type, l->rows.line)))
         return code;
-    code = l->out->failed ? EXIT_DONE : row_write(l, collection);
+    code = l->out->failed ? EXIT_DONE : row_write(l, collection || document);
     if (!code && !collection)
         name_unused(l);
     return code;
@@ -571,6 +581,9 @@ static int file_open(struct load *l)
         return cli_error(l->cli, EXIT_USAGE, "load: %s: %s", a->path,
                          l->rows.in.why);
     l->rows.in.is_rdb |= rdb_is_cut_short(a->path, &l->rows.in);
+    if (l->rows.in.is_rdb && a->documents)
+        return cli_error(l->cli, EXIT_USAGE,
+                         "load: --type does not apply to an RDB file");
     if (l->rows.in.is_rdb)
         return EXIT_DONE;
     if (a->dry_run || a->one_database || a->skip_unsupported)
@@ -584,6 +597,8 @@ static int file_open(struct load *l)
     /* Other fields of the same rows are other keys. */
     rows_sum(&l->rows, slice_str(a->key ? a->key : "key"));
     rows_sum(&l->rows, slice_str(a->value ? a->value : a->key ? "" : "value"));
+    if (a->documents)
+        rows_sum(&l->rows, slice_str("json"));
     if (l->args->resume)
         return state_load(l);
     state_drop(l); /* of another load: --resume shall not go on there */
@@ -616,6 +631,7 @@ static void load_close(struct load *l)
     record_release(&l->record);
     collection_load_release(&l->collection);
     load_partial_release(&l->partial);
+    load_repeats_release(&l->repeats);
     buf_release(&l->begun);
 }
 
@@ -634,6 +650,7 @@ static int finish(struct load *l, int code)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
                 "and were not written (with --past, such rows delete their "
                 "keys)\n", l->over);
+    load_repeats_report(&l->repeats, l->cli->err);
     if (!code && !l->out->failed && !l->out->refused) {
         state_drop(l);
         return EXIT_DONE;

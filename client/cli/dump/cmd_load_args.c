@@ -2,12 +2,13 @@
 #include "client/cli/dump/cmd_load_args.h"
 
 #include <argp.h>
+#include <strings.h>
 
 #include "client/cli/operands.h"
 #include "client/cli/options.h"
 
 enum { RDB_WINDOW_DEFAULT = 8192, WINDOW_MAX = 65536 };
-enum { KEY_WINDOW = 300, KEY_DATABASE };
+enum { KEY_WINDOW = 300, KEY_DATABASE, KEY_TYPE };
 
 static const struct option_row rows[] = {
     {"resume", NULL, OPTION_FLAG(load_args, resume),
@@ -20,6 +21,9 @@ static const struct option_row rows[] = {
     {"value", "FIELD", OPTION_TEXT(load_args, value),
      "The field that holds the value (default: value; with --key, the whole "
      "row as a JSON object)", .group = 1},
+    {"type", "TYPE", OPTION_CASE(KEY_TYPE),
+     "string (the default), or json to store each value as a JSON document",
+     .group = 1},
     {"encoding", "NAME", OPTION_TEXT(load_args, encoding),
      "The file's encoding, if it is not Unicode: windows-1252, latin1, ...",
      .group = 1},
@@ -57,6 +61,11 @@ static error_t take(int key, char *arg, struct argp_state *state)
         a->one_database = true;
         if (!parse_u64(arg, &a->database))
             argp_error(state, "--database must be a number, not '%s'", arg);
+        return 0;
+    case KEY_TYPE:
+        a->documents = !strcasecmp(arg, "json");
+        if (!a->documents && strcasecmp(arg, "string") != 0)
+            argp_error(state, "--type must be string or json, not '%s'", arg);
         return 0;
     default:
         if (options_take(rows, a, key, arg, state) == 0)

@@ -10,6 +10,7 @@ enum { LOAD_WINDOW_DEFAULT = 2048 };
 struct load_args {
     const char *path, *key, *value, *encoding;
     bool resume, past, keep_going;
+    bool documents; /* --type json */
     /* Both are set by --window, but RDB files have their own default. */
     uint64_t window, rdb_window;
     /* Only for RDB files. */

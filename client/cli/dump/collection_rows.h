@@ -94,6 +94,7 @@ struct collection_load {
     uint64_t elements;   /* elements of this collection so far */
     uint64_t states;     /* stream state rows of this collection so far */
     bool state;          /* the current row holds stream state */
+    bool takes_default;  /* its keyspace's default TTL applies */
     unsigned type;
     struct load_deadlines deadlines; /* expired hash fields are left out */
     bool kept; /* load_step.h has passed a row of this key */
@@ -120,6 +121,9 @@ bool collection_row_is(const struct fields *f);
  * is valid until the next call. */
 const char *collection_row_read(struct collection_load *l,
                                 const struct fields *f, struct slice key);
+/* Likewise for a row whose value is to become a document. */
+const char *collection_row_document(struct collection_load *l,
+                                    const struct record *r);
 /* Runs the commands that write the parsed row, and stops at the first error.
  * The first row replaces the key; a TTL counts from the last row.
  *

@@ -237,6 +237,21 @@ const char *collection_row_read(struct collection_load *l,
     return why || !l->state ? why : state_read(l, f);
 }
 
+const char *collection_row_document(struct collection_load *l,
+                                    const struct record *r)
+{
+    l->first = true;
+    l->state = false;
+    l->elements = 1;
+    l->type = JSON;
+    buf_clear(&l->key);
+    buf_append(&l->key, r->key.data, r->key.size);
+    buf_clear(&l->texts);
+    buf_u32(&l->texts, (uint32_t)r->value.size);
+    buf_append(&l->texts, r->value.data, r->value.size);
+    return module_check(l, true);
+}
+
 /* ---- commands ---- */
 
 struct writing {
@@ -456,5 +471,5 @@ enum coat_status collection_row_run(struct collection_load *l,
     if (r->ttl && !l->more)
         return expire(&to, "PEXPIRE", r->ttl);
     w[0] = word("PERSIST"); /* override the keyspace's default TTL */
-    return run(arg, w, 2, NULL);
+    return l->takes_default ? COAT_OK : run(arg, w, 2, NULL);
 }

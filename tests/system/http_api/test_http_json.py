@@ -68,6 +68,18 @@ def check_errors_change_nothing(h):
         ask(h, method, "text", 409, says="WRONG_TYPE")
         ask(h, method, "", 400, says="KEY_EMPTY")
     ask(h, "PATCH", "e", 415, b"[]", Content_Type="application/json-patch+json")
+    patch = b' [{"value":{"op":1}, "path":"/a", "op":"add"}]'
+    for kind in ("application/json", "application/merge-patch+json"):
+        ask(h, "PATCH", "e", 415, patch, "RFC 6902", Content_Type=kind)
+    ask(h, "PATCH", "e", 415, b"[ ]", "RFC 6902")
+    for body in (b'[{"op":"add","x":{"path":"/"}}]', b'["op","path"]'):
+        ask(h, "PATCH", "list", 204, body)
+        same(ask(h, "GET", "list", 200).body, body)
+    for encoding in ("utf-8-sig", "utf-16"):
+        ask(h, "PUT", "list", 204, '["ü"]'.encode(encoding))
+        same(ask(h, "GET", "list", 200).body.decode(), '["ü"]')
+    ask(h, "PUT", "e", 400, b"\xff\xfe1", "UTF-16")
+    ask(h, "DELETE", "list", 204)
     ask(h, "PATCH", "e", 403, b"1", Sec_Fetch_Site="cross-site")
     expect("PATCH" in ask(h, "POST", "e", 405).headers["Allow"], "Allow")
     ask(h, "GET", "e", 304, If_None_Match=tag)
@@ -239,3 +251,34 @@ def the_command_line_gets_sets_and_lists_documents():
         fails("another type", "get", "b")
         same(c.cli("scan", "--type", "json").text, "d\t\t(ReJSON-RL)\n")
         same(c.cli("scan", "--type", "bloom").text, "b\t\t(MBbloom--)\n")
+
+
+@test(ci=True)
+def files_are_stored_as_documents():
+    """Breaks if rows stay strings, or a row replaces another in silence."""
+    with Cluster(nodes=1, groups=2) as c:
+        def load(text, *options):
+            return c.cli("load", "--type", "json", *options, "-",
+                         stdin=text.encode())
+
+        def stored(key):
+            got = json.loads(c.cli("-o", "json", "get", key).text)
+            return got["type"], got["value"], bool(got.get("ttl_ms"))
+
+        c.cli("set", "--type", "json", "w", "-", stdin='["ü"]'.encode("utf-16"))
+        same(stored("w"), ("ReJSON-RL", '["ü"]', False))
+        done(c, "set", "k1", "a string")
+        rows = [f'{{"sku":"k{i}","price":1.50}}' for i in (*range(900), 7, 8)]
+        r = load("\n".join(rows), "--key", "sku")
+        expect(r.code == 0 and 'line 901 repeats the key "k7"' in r.err
+               and "in all: 2\n" in r.err, r.err)
+        same(stored("k1"), ("ReJSON-RL", rows[1], False))
+        r = load('{"key":"t","value":[1],"ttl_ms":900000}\n'
+                 '{"key":"k1","value":"no JSON"}')
+        expect(r.code == 2 and "line 2" in r.err and "repeats" not in r.err,
+               r.err)
+        same((stored("t"), stored("k1")[1]),
+             (("ReJSON-RL", "[1]", True), rows[1]))
+        done(c, "keyspace", "alter", "default", "--default-ttl", "1h")
+        load('{"key":"a","value":1}\n{"key":"b","value":2,"persist":true}')
+        same((stored("a")[2], stored("b")[2]), (True, False))
