@@ -70,6 +70,9 @@ enum {
 
     LEVEL_OF_ATOMIC_FLUSH = 9, /* FLUSHDB is a transaction */
     LEVEL_OF_BULK_BUILD = 9, /* large results are built page by page */
+    LEVEL_OF_CHANNEL_GRANTS = 9, /* a channel rule needs no rights on keys */
+    LEVEL_OF_EXACT_KEYS = 9, /* in the rules of users */
+    LEVEL_OF_VOLATILE_LRU = 9,
     LEVEL_OF_KEY_PATTERNS = 9, /* a LOCK carries the pattern of KEYS */
     LEVEL_OF_LONG_ENTRIES = 9, /* no page limit per call; progress reports */
     LEVEL_OF_PAGE_TRANSFER = 9, /* RENAME and COPY move pages */

@@ -127,16 +127,21 @@ enum evict_policy {
     EVICT_NONE = 0,
     EVICT_TTL = 1,    /* those that expire soonest */
     EVICT_OLDEST = 2, /* those that were written longest ago */
-    EVICT_LAST = EVICT_OLDEST, /* the last that has its own index and number */
+    EVICT_LAST = EVICT_OLDEST, /* the last that is stored without a mark */
     /* Those that were not used recently. It is stored as OLDEST plus a mark,
      * which earlier releases ignore. Data groups know it only as OLDEST. */
     EVICT_UNUSED,
+    /* The same, but only keys with a deadline. It is stored as TTL plus a mark,
+     * except in data groups, where it has its own index. */
+    EVICT_VOLATILE_LRU,
 };
 
-/* Returns the policy whose index and stored number `policy` uses. */
+/* Returns the policy that a release without `policy` sees in its place. */
 static inline uint8_t evict_base(uint8_t policy)
 {
-    return policy == EVICT_UNUSED ? EVICT_OLDEST : policy;
+    return policy == EVICT_UNUSED         ? EVICT_OLDEST
+           : policy == EVICT_VOLATILE_LRU ? EVICT_TTL
+                                          : policy;
 }
 
 /* See keyspace.h. */
