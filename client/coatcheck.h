@@ -50,6 +50,7 @@
  *    ends COAT_TIMEOUT and is not executed. (Not with at_most_once.)
  *
  * SIZES. Keys are 1 to 65,535 bytes, values 0 to 16 MiB, of any content.
+ * `coatcheck value-limit` raises the limit for values, up to 128 MiB.
  *
  * TIMES are in milliseconds, accurate to about 10 ms.
  *
@@ -466,7 +467,7 @@ enum coat_status coat_incr_float(struct coat_client *client,
  * deadline stays, unless `with` gives another one. The reply's `number` is the
  * new size.
  *
- *   COAT_VALUE_TOO_LARGE  the result would be larger than 16 MiB
+ *   COAT_VALUE_TOO_LARGE  the result would exceed the value limit
  *   COAT_NOT_MET, COAT_FENCED */
 enum coat_status coat_append(struct coat_client *client, struct coat_bytes key,
                              struct coat_bytes value,

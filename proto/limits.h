@@ -4,7 +4,7 @@
 
 enum {
     KEY_BYTES_MAX = 65535,
-    VALUE_BYTES_MAX = 16 * 1024 * 1024,
+    VALUE_BYTES_MAX = 16 * 1024 * 1024, /* unless raised: value_limit.h */
     KEYSPACE_NAME_MAX = 64,
     KEYSPACE_COUNT_MAX = 1024,
     KEYSPACE_DROPPING_MAX = 64, /* being dropped at the same time */

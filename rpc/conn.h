@@ -52,6 +52,11 @@ struct conn_events {
      * before asking again makes sense; or 0 and has the connection paused, to
      * be given the same bytes again later. `bytes` is borrowed until return. */
     size_t (*on_bytes)(struct conn *c, struct slice bytes, size_t *wanted);
+    /* The header of a frame above the connection's limit, but within
+     * LARGE_FRAME_PAYLOAD_MAX. Either raises the limit, or refuses the request,
+     * whose payload is then dropped as it arrives. NULL: such a frame ends the
+     * connection. */
+    void (*on_large)(struct conn *c, const struct frame_header *header);
     /* This side has dialled: who speaks another protocol is a server, is named
      * as that and told nothing. */
     bool dialled;
@@ -76,7 +81,7 @@ struct conn_options {
     size_t pending_max;
     /* ... but those of CONN_CONTROL only while this much more waits. */
     size_t reserve;
-    /* Largest payload accepted; at most FRAME_PAYLOAD_MAX. */
+    /* Largest payload accepted; at most LARGE_FRAME_PAYLOAD_MAX. */
     uint32_t payload_max;
     /* Memory for beginnings of frames, and what is read ahead, of all
      * connections together; beyond it the one that has most is told BUSY and
@@ -162,7 +167,7 @@ void conn_set_user(struct conn *c, void *user);
  *
  * STATUS_BUSY     too much waits already; nothing was kept. on_drain will say.
  * STATUS_CLOSED   it is being closed; nothing was kept.
- * STATUS_INVALID  the payload is above FRAME_PAYLOAD_MAX; nothing was kept. */
+ * STATUS_INVALID  the payload is too large for a frame; nothing was kept. */
 MUST_CHECK enum status conn_send(struct conn *c,
                                  const struct frame_header *header,
                                  const struct slice *parts, unsigned n,
@@ -178,7 +183,7 @@ MUST_CHECK struct buf *conn_begin(struct conn *c,
                                   const struct frame_header *header,
                                   enum conn_priority priority);
 /* Fill in length and checksum.
- * STATUS_INVALID  the payload is above FRAME_PAYLOAD_MAX; nothing was kept. */
+ * STATUS_INVALID  the payload is too large for a frame; nothing was kept. */
 MUST_CHECK enum status conn_end(struct conn *c);
 /* Forget the frame that was begun. */
 void conn_undo(struct conn *c);

@@ -3,7 +3,7 @@
  * Pure. All integers little-endian:
  *
  *   offset size
- *        0    4  payload length, at most FRAME_PAYLOAD_MAX
+ *        0    4  payload length, at most LARGE_FRAME_PAYLOAD_MAX
  *        4    4  CRC32C over bytes 0..3, 8..23 and the payload
  *        8    1  version (PROTOCOL_VERSION)
  *        9    1  kind (enum frame_kind)
@@ -21,10 +21,10 @@
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
 #include "proto/base/time.h"
-#include "proto/limits.h"
+#include "proto/value_limit.h"
 #include "rpc/types.h"
 
-enum { FRAME_HEADER_SIZE = 24, FRAME_SIZE_MAX = 24 + FRAME_PAYLOAD_MAX };
+enum { FRAME_HEADER_SIZE = 24 };
 
 struct frame_header {
     uint64_t id;
@@ -55,8 +55,8 @@ enum frame_result {
  *                   wrong length is seen from 4 bytes on, a wrong version or
  *                   kind from 10.
  *
- * `payload_max` is at most FRAME_PAYLOAD_MAX. Cost: one CRC over the frame,
- * once it is complete. */
+ * `payload_max` is at most LARGE_FRAME_PAYLOAD_MAX. Cost: one CRC over the
+ * frame, once it is complete. */
 MUST_CHECK enum frame_result frame_parse(struct slice bytes,
                                          uint32_t payload_max,
                                          struct frame_header *header,
@@ -70,7 +70,7 @@ enum status frame_status(enum frame_result r);
 
 /* Write the header of a frame whose payload is the `n` parts one after the
  * other, `at` being FRAME_HEADER_SIZE bytes. The parts together are at most
- * FRAME_PAYLOAD_MAX. */
+ * LARGE_FRAME_PAYLOAD_MAX. */
 void frame_encode(uint8_t *at, const struct frame_header *header,
                   const struct slice *parts, unsigned n);
 

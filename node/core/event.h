@@ -199,6 +199,7 @@ struct event {
             uint64_t number; /* of this connection; never used again */
             unsigned shard;  /* of PEER_FULL and this node's own id: which */
             bool full;       /* of PEER_FULL, of the bulk channel */
+            uint8_t value_steps_max; /* of PEER_UP: see shard_options */
             bool knows_parts; /* of PEER_UP: a release that takes large
                                  commands in parts (parts.h) */
             bool older;      /* of PEER_UP: it does not know all that clients

@@ -39,6 +39,8 @@ struct shard_options {
     unsigned pause_interval;  /* of long entries; 0: PAUSE_INTERVAL */
     size_t transaction_bytes_max; /* of a request to a coordinator, and of its
                                      writes; 0: TRANSACTION_BYTES_MAX */
+    uint8_t value_steps_max;  /* the value limit that its memory can carry */
+    uint8_t value_steps;      /* ... and that it asks for, if none was set */
     unsigned reads_max;       /* 0: 65,536 */
     unsigned forwards_max;    /* 0: 65,536 */
     size_t read_key_bytes_max; /* of keys that are being read; 0: 32 MiB */

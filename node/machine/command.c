@@ -11,6 +11,8 @@ enum {
     PLACES = 1024, /* at least twice ENTRY_COMMANDS_MAX, a power of two */
     CLIENT_ID_BYTES = 16,
     KEEP_BYTES = 1 << 20,
+    LIMIT_SHIFT = 2, /* in an entry's flags */
+    PEAK_SHIFT = 5,
 };
 _Static_assert(PLACES >= 2 * ENTRY_COMMANDS_MAX, "a table half empty");
 
@@ -139,6 +141,12 @@ void entry_mark_level(uint8_t *entry, unsigned level)
         entry[0] = (uint8_t)MIN_OF(level, (unsigned)FEATURE_LEVEL);
 }
 
+void entry_mark_limit(uint8_t *entry, struct value_limit limit)
+{
+    entry[1] |= (uint8_t)(limit.steps << LIMIT_SHIFT |
+                          limit.peak_steps << PEAK_SHIFT);
+}
+
 struct blob *entry_with_leader(struct blob *entry, uint32_t id)
 {
     struct blob *copy = blob_new(entry->size + ENTRY_LEADER_BYTES);
@@ -163,10 +171,14 @@ struct entry_reader entry_reader_of(struct slice entry)
 {
     struct entry_reader r = {.bytes = reader_of(entry)};
     size_t table, trailer;
+    uint8_t flags;
 
     r.level = reader_u8(&r.bytes);
     r.joins = entry_joins(entry);
-    trailer = reader_u8(&r.bytes) & ENTRY_HAS_LEADER ? ENTRY_LEADER_BYTES : 0;
+    flags = reader_u8(&r.bytes);
+    r.limit = (struct value_limit){flags >> LIMIT_SHIFT & VALUE_LIMIT_STEPS_MAX,
+                                   flags >> PEAK_SHIFT};
+    trailer = flags & ENTRY_HAS_LEADER ? ENTRY_LEADER_BYTES : 0;
     table = (size_t)reader_u16(&r.bytes) * ENTRY_CLIENT_BYTES;
     r.left = reader_u32(&r.bytes);
     r.clock_ms = reader_u64(&r.bytes);

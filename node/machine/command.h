@@ -20,6 +20,9 @@
  * it is the feature level that the leader knew. A command whose result differs
  * between levels goes by it, so that old entries replay as they first ran.
  *
+ * From level 9 on, the upper six bits of `flags` are the value limit that the
+ * leader knew: three for its steps, then three for its peak.
+ *
  * ENTRY_JOINS is set if a command is a JOIN (parts.h): what that means depends
  * on the entries before, which have to be applied first. From level 7 on, a
  * leader's first entries carry its id (history/leader_ids.h).
@@ -33,6 +36,7 @@
 #include <stdint.h>
 
 #include "proto/op/operation.h"
+#include "proto/value_limit.h"
 
 enum {
     COMMAND_LEVEL = 1,
@@ -90,6 +94,8 @@ void entry_writer_write(struct entry_writer *w, uint64_t clock_ms,
                         uint8_t *at);
 /* Record the cluster's feature level in a written entry. */
 void entry_mark_level(uint8_t *entry, unsigned level);
+/* Record the cluster's value limit in a written entry. */
+void entry_mark_limit(uint8_t *entry, struct value_limit limit);
 /* Takes a written entry, and gives a copy that carries a leader's id. */
 struct blob *entry_with_leader(struct blob *entry, uint32_t id);
 /* Returns the leader id in an entry, or 0. */
@@ -105,6 +111,7 @@ struct entry_reader {
     enum status status;  /* OK, CORRUPT, WRONG_VERSION */
     bool joins;
     uint8_t level;
+    struct value_limit limit;
 };
 
 /* Start; look at `status` for an unknown level. */

@@ -99,6 +99,7 @@ struct node_options {
     uint64_t compaction_rate;     /* bytes per second; 0: no limit */
     unsigned conns_max;           /* of clients; 0: CLIENTS_MAX */
     unsigned election_ms;         /* 0: 500 */
+    uint8_t value_steps;          /* see shard_options */
     uint64_t disk_reserve_bytes;  /* free space below which sets are refused */
     uint64_t disk_quota_bytes;    /* of the data directory; 0: the disk's */
     uint64_t history_bytes;       /* 0: a tenth of the disk or quota */

@@ -27,7 +27,7 @@ enum retry { RETRY_NO, RETRY_SAFE, RETRY_UNSAFE };
     X(INVALID, 3, RETRY_NO, "invalid request")                                 \
     X(KEY_EMPTY, 4, RETRY_NO, "the key is empty")                              \
     X(KEY_TOO_LARGE, 5, RETRY_NO, "the key is longer than 65535 bytes")        \
-    X(VALUE_TOO_LARGE, 6, RETRY_NO, "the value is larger than 16 MiB")         \
+    X(VALUE_TOO_LARGE, 6, RETRY_NO, "the value exceeds the value-limit")       \
     X(NO_KEYSPACE, 7, RETRY_NO, "no such keyspace")                            \
     X(NOT_LEADER, 8, RETRY_SAFE, "this node does not lead the group")          \
     X(MOVED, 9, RETRY_SAFE, "the slot belongs to another group")               \

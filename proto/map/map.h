@@ -25,6 +25,7 @@
 #include "proto/limits.h"
 #include "proto/map/map_role.h"
 #include "proto/slot_set.h"
+#include "proto/value_limit.h"
 
 enum replica_state {
     REPLICA_CREATING = 0, /* may be created on its node */
@@ -203,6 +204,7 @@ struct cluster_map {
     uint64_t group_bytes;      /* see MAP_AUTO_GROUPS; 0: off. Level 8 */
     bool ignores_clients;      /* see MAP_FOLLOW_CLIENTS. Level 9 */
     bool on_demand;            /* see MAP_ON_DEMAND. Level 9 */
+    struct value_limit value_limit; /* see MAP_VALUE_LIMIT. Level 9 */
     struct map_role role;
     uint64_t recovered;     /* the epoch at which a group was last sealed
                                (map_recover.h); 0: never */

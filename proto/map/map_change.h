@@ -115,6 +115,9 @@ enum map_change_kind {
      * instead of for nodes. Feature level 9. */
     MAP_ON_DEMAND,
     MAP_GROUP_MERGE, /* see map_group.h. Feature level 9 */
+    /* Strings and elements may have `value` bytes (proto/value_limit.h).
+     * Feature level 9. */
+    MAP_VALUE_LIMIT,
     MAP_CHANGE_LAST = MAP_GROUP_MERGE,
 };
 /* Recovery of groups that have lost their majority; see map_recover.h. */

@@ -165,7 +165,7 @@ bool operation_is_new(const struct operation *o);
  * operation_check(). */
 unsigned operation_level(const struct operation *o);
 
-/* The most bytes that its value may have. */
+/* The most bytes that its value may have, under the highest value limit. */
 size_t operation_value_max(const struct operation *o);
 
 /* An IMPORT's value may be larger than a client's: the largest record. So may

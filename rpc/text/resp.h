@@ -45,8 +45,10 @@ struct resp_parser {
     const uint8_t *base;
     struct resp_arg *args;
     uint32_t n_args;
-    char error[80];
+    char error[112];
     bool refused_payload; /* with `error`: it was too large for RESTORE */
+    /* The caller's: bytes beyond RESP_BULK_MAX and RESP_COMMAND_MAX. */
+    uint32_t raised;
 
     uint32_t cap;
     uint32_t at;       /* everything before is parsed */

@@ -51,6 +51,7 @@ struct peer {
     uint64_t history_limit;    /* as in struct shard, by its last gossip */
     unsigned pressure;         /* store pressure; see jobs/fitness/slowdown.h */
     instant pressure_until;
+    uint8_t value_steps_max;   /* see shard_options */
     bool knows_parts;          /* supports large commands sent in parts */
     bool older;                /* its release lacks some key operations */
     /* Highest feature level it supports; 0 if unknown. */

@@ -25,6 +25,7 @@
 #include "proto/call/answer.h"
 #include "proto/call/calls.h"
 #include "proto/call/key_event.h"
+#include "proto/value_limit.h"
 
 struct assembled;
 struct call;
@@ -131,7 +132,8 @@ struct call_host {
     bool (*tracks_pages)(struct call *c);
 
     bool applies;      /* every replica runs the call on its event loop */
-    size_t answer_max; /* 0: CALL_ANSWER_MAX */
+    struct value_limit limit;
+    size_t answer_max; /* 0: CALL_ANSWER_MAX, plus room for the limit's peak */
     /* If nonzero, replicas do not run the command but receive the values that
      * it wrote (assign.h), in at most this many bytes. If 0, they run it, in
      * one step of their event loops. */

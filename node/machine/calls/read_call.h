@@ -15,6 +15,7 @@ struct read_call {
     /* A validated read-only command (OP_LOOK) or transaction read (OP_LOCK). */
     struct operation operation;
     uint32_t keyspace;
+    struct value_limit limit;
     uint64_t clock_ms;     /* deadlines up to this time have expired */
     uint64_t due_ms;       /* keys that expire by this time are not served */
     uint64_t now_ms;       /* reference time for reported TTLs */

@@ -58,6 +58,7 @@ struct scratch_host_setup {
      * with CROSS_GROUP unless the limit is SCRATCH_HOST_ASSIGNED. */
     bool clones;
     size_t answer_max;  /* see struct call_host */
+    struct value_limit limit;
     struct call_piece *piece; /* passed to call_run_piece() */
 };
 
