@@ -40,7 +40,7 @@ static const struct command commands[] = {
     {"keyspace", "create, alter, drop and list keyspaces", cmd_keyspace},
     {"load", "import JSON lines, CSV, TSV or a Redis RDB file", cmd_load,
      .bulk = true, .heading = "Import, export and backup"},
-    {"dump", "export keys as JSON lines", cmd_dump, .bulk = true},
+    {"dump", "export keys as JSON lines or RDB", cmd_dump, .bulk = true},
     {"backup", "back up the cluster into a directory", cmd_backup,
      .bulk = true},
     {"archive", "back up the cluster continuously", cmd_archive},

@@ -19,10 +19,7 @@ enum {
     OPCODE_FREQ,
     OPCODE_AUX,
     OPCODE_RESIZE,
-    OPCODE_DEADLINE_MS,
-    OPCODE_DEADLINE_SECONDS,
-    OPCODE_DATABASE,
-    OPCODE_END,
+    OPCODE_DEADLINE_SECONDS = 253,
     VERSION_OF_CHECKSUMS = 5,
 };
 
@@ -213,11 +210,11 @@ static bool read_record(struct rdb_file *f)
     case OPCODE_AUX:
         read_aux(f);
         return false;
-    case OPCODE_DEADLINE_MS:
+    case RDB_OPCODE_DEADLINE_MS:
     case OPCODE_DEADLINE_SECONDS:
         read_deadline(f, f->code == OPCODE_DEADLINE_SECONDS);
         return false;
-    case OPCODE_DATABASE:
+    case RDB_OPCODE_DATABASE:
         f->database = rdb_read_length(&p->in);
         return false;
     case RDB_OPCODE_FUNCTION_PRE_GA:
@@ -256,7 +253,7 @@ bool rdb_file_next(struct rdb_file *f)
     while (!in->error) {
         f->offset = rdb_offset(in);
         f->code = rdb_read_u8(in);
-        if (f->code == OPCODE_END) {
+        if (f->code == RDB_OPCODE_END) {
             read_end(f);
             break;
         }

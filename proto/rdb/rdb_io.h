@@ -22,6 +22,9 @@ enum {
 enum {
     RDB_OPCODE_FUNCTION = 245,        /* followed by a library's source */
     RDB_OPCODE_FUNCTION_PRE_GA = 246, /* used by Redis 7.0 release candidates */
+    RDB_OPCODE_DEADLINE_MS = 252,
+    RDB_OPCODE_DATABASE = 254,
+    RDB_OPCODE_END = 255,
 };
 
 /* CRC-64 with the Jones polynomial, as Redis uses it: "123456789" gives

@@ -186,6 +186,34 @@ void rdb_module_write_document(struct slice text, struct buf *out)
     buf_u8(out, END);
 }
 
+void rdb_module_write_filter_fields(const struct bloom *b, uint64_t layer,
+                                    struct buf *out)
+{
+    const struct bloom_layer *l = b->layers + layer;
+
+    if (layer) {
+        write_unsigned(out, l[-1].items);
+    } else {
+        rdb_write_length(out, BLOOM_ID + BLOOM_ENCODING);
+        write_unsigned(out, b->items);
+        write_unsigned(out, b->n_layers);
+        write_unsigned(out, b->options);
+        write_unsigned(out, b->expansion);
+    }
+    if (layer == b->n_layers) {
+        buf_u8(out, END);
+        return;
+    }
+    write_unsigned(out, l->capacity);
+    write_double(out, l->error);
+    write_unsigned(out, l->hashes);
+    write_double(out, l->bits_per_item);
+    write_unsigned(out, l->bits);
+    write_unsigned(out, l->exponent);
+    buf_u8(out, STRING);
+    rdb_write_length(out, l->bytes);
+}
+
 void rdb_module_write_filter(struct slice header, struct slice bits,
                              struct buf *out)
 {
@@ -195,22 +223,12 @@ void rdb_module_write_filter(struct slice header, struct slice bits,
     if (bloom_decode(header, &b))
         assert(!"an invalid header");
     buf_u8(out, RDB_CODE_MODULE);
-    rdb_write_length(out, BLOOM_ID + BLOOM_ENCODING);
-    write_unsigned(out, b.items);
-    write_unsigned(out, b.n_layers);
-    write_unsigned(out, b.options);
-    write_unsigned(out, b.expansion);
-    for (const struct bloom_layer *l = b.layers; b.n_layers--; l++) {
-        write_unsigned(out, l->capacity);
-        write_double(out, l->error);
-        write_unsigned(out, l->hashes);
-        write_double(out, l->bits_per_item);
-        write_unsigned(out, l->bits);
-        write_unsigned(out, l->exponent);
-        buf_u8(out, STRING);
-        rdb_write_string(out, reader_bytes(&r, l->bytes));
-        write_unsigned(out, l->items);
+    for (uint64_t i = 0; i < b.n_layers; i++) {
+        const struct slice bytes = reader_bytes(&r, b.layers[i].bytes);
+
+        rdb_module_write_filter_fields(&b, i, out);
+        buf_append(out, bytes.data, bytes.size);
     }
-    buf_u8(out, END);
+    rdb_module_write_filter_fields(&b, b.n_layers, out);
     assert(!r.failed);
 }

@@ -6,6 +6,7 @@
 #ifndef PROTO_RDB_RDB_MODULE_H
 #define PROTO_RDB_RDB_MODULE_H
 
+#include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_value.h"
 
 /* Returns RDB_JSON, RDB_BLOOM or RDB_OTHER. */
@@ -23,5 +24,9 @@ bool rdb_module_skip(struct rdb_parser *p);
 void rdb_module_write_document(struct slice text, struct buf *out);
 void rdb_module_write_filter(struct slice header, struct slice bits,
                              struct buf *out);
+/* For a filter of any size: appends what precedes the bytes of a layer, after
+ * the code. For `n_layers`, appends the end. */
+void rdb_module_write_filter_fields(const struct bloom *b, uint64_t layer,
+                                    struct buf *out);
 
 #endif

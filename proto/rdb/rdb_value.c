@@ -32,7 +32,7 @@ static const struct encoding {
     [RDB_CODE_SET] = {true, RDB_SET},
     [RDB_CODE_ZSET] = {true, RDB_ZSET},
     [RDB_CODE_HASH] = {true, RDB_HASH},
-    [5] = {true, RDB_ZSET, RDB_UNPACKED, BINARY_SCORE},
+    [RDB_CODE_ZSET_BINARY] = {true, RDB_ZSET, RDB_UNPACKED, BINARY_SCORE},
     [RDB_CODE_MODULE] = {true, RDB_OTHER},
     [9] = {true, RDB_HASH, RDB_ZIPMAP},
     [10] = {true, RDB_LIST, RDB_ZIPLIST},

@@ -39,6 +39,7 @@ enum rdb_code {
     RDB_CODE_SET = 2,
     RDB_CODE_ZSET = 3,
     RDB_CODE_HASH = 4,
+    RDB_CODE_ZSET_BINARY = 5,
     RDB_CODE_MODULE = 7,
     RDB_CODE_STREAM = 15,
     RDB_CODE_STREAM_2 = 19,      /* adds counts of entries added and read */

@@ -10,9 +10,6 @@
 
 enum { NODE_ENTRIES = 100, NODE_BYTES = 4096 }; /* Redis' defaults */
 
-/* The latest hash field deadline that Redis accepts. */
-#define FIELD_DEADLINE_MAX ((UINT64_C(1) << 48) - 1)
-
 /* A GROUP, CONSUMER or PENDING item. Its name is in the writer's `names`. */
 struct kept {
     enum rdb_item_kind kind;
@@ -26,7 +23,7 @@ void rdb_writer_start(struct rdb_writer *w, enum rdb_type type)
     w->type = type;
     w->items = w->bytes = w->nodes = w->node.entries = 0;
     w->has_deadlines = false;
-    w->earliest = FIELD_DEADLINE_MAX;
+    w->earliest = RDB_FIELD_DEADLINE_MAX;
     w->entries = (struct rdb_entries){0};
     w->stream = (struct rdb_item){0};
     buf_clear(&w->body);
@@ -62,39 +59,52 @@ size_t rdb_item_bytes_max(enum rdb_type type, const struct rdb_item *item)
 
 /* ---- the entries of streams ---- */
 
-static void write_raw_id(struct buf *out, rdb_id id)
+void rdb_write_raw_id(struct buf *out, rdb_id id)
 {
     put_be64(buf_grow(out, 8), (uint64_t)(id >> 64));
     put_be64(buf_grow(out, 8), (uint64_t)id);
 }
 
-static void write_id(struct buf *out, rdb_id id)
+void rdb_write_id(struct buf *out, rdb_id id)
 {
     rdb_write_length(out, (uint64_t)(id >> 64));
     rdb_write_length(out, (uint64_t)id);
 }
 
+static void add_text(const struct rdb_writer *w, struct buf *items,
+                     struct slice text)
+{
+    const size_t digits = text.size == 16378 ? 2 : text.size == 2097146 ? 3 : 0;
+
+    rdb_listpack_add_text(items, text);
+    if (digits && w->short_trailers) { /* 00 ff ff becomes 7f ff */
+        items->size--;
+        items->data[items->size - digits] = 0x7f;
+    }
+}
+
 /* Appends the entry's field names as listpack items; returns their number. */
-static uint64_t add_names(struct buf *items, struct slice entry)
+static uint64_t add_names(const struct rdb_writer *w, struct buf *items,
+                          struct slice entry)
 {
     uint64_t n = 0;
 
     for (struct reader r = reader_of(entry); reader_left(&r) && !r.failed;
          n++) {
-        rdb_listpack_add_text(items, next_text(&r));
+        add_text(w, items, next_text(&r));
         next_text(&r);
     }
     return n;
 }
 
-static void node_close(struct rdb_writer *w)
+void rdb_writer_end_node(struct rdb_writer *w)
 {
     if (!w->node.entries)
         return;
     /* Patch the entry count. */
     w->node.items.data[0] = (uint8_t)w->node.entries;
     rdb_write_length(&w->body, sizeof(rdb_id));
-    write_raw_id(&w->body, w->node.base);
+    rdb_write_raw_id(&w->body, w->node.base);
     rdb_listpack_finish(buf_slice(&w->node.items), w->node.n_items, &w->body);
     w->node.entries = 0;
     w->nodes++;
@@ -107,8 +117,8 @@ static void node_open(struct rdb_writer *w, const struct rdb_item *first)
 
     buf_clear(items);
     buf_clear(&w->node.names);
-    n = add_names(&w->node.names, first->value);
-    rdb_listpack_add_integer(items, 0); /* entry count; set by node_close() */
+    n = add_names(w, &w->node.names, first->value);
+    rdb_listpack_add_integer(items, 0); /* entry count; set at the end */
     rdb_listpack_add_integer(items, 0); /* deleted entries */
     rdb_listpack_add_integer(items, (int64_t)n);
     buf_append(items, w->node.names.data, w->node.names.size);
@@ -126,11 +136,11 @@ static void add_entry(struct rdb_writer *w, const struct rdb_item *entry)
 
     if (w->node.entries == NODE_ENTRIES ||
         items->size + entry->value.size > NODE_BYTES)
-        node_close(w);
+        rdb_writer_end_node(w);
     if (!w->node.entries++)
         node_open(w, entry);
     start = items->size;
-    n = add_names(items, entry->value);
+    n = add_names(w, items, entry->value);
     same = slice_equal(slice_of(items->data + start, items->size - start),
                        buf_slice(&w->node.names));
     items->size = start;
@@ -145,8 +155,8 @@ static void add_entry(struct rdb_writer *w, const struct rdb_item *entry)
         struct slice name = next_text(&r);
 
         if (!same)
-            rdb_listpack_add_text(items, name);
-        rdb_listpack_add_text(items, next_text(&r));
+            add_text(w, items, name);
+        add_text(w, items, next_text(&r));
     }
     n_items = same ? 3 + n : 4 + 2 * n;
     rdb_listpack_add_integer(items, (int64_t)n_items);
@@ -157,6 +167,18 @@ static void add_entry(struct rdb_writer *w, const struct rdb_item *entry)
      * arrives. */
     w->stream.id = entry->id;
     w->stream.count++;
+}
+
+void rdb_writer_counters(const struct rdb_writer *w, uint8_t code,
+                         struct buf *out)
+{
+    rdb_write_length(out, w->entries.count);
+    rdb_write_id(out, w->stream.id);
+    if (code >= RDB_CODE_STREAM_2) {
+        rdb_write_id(out, w->entries.first);
+        rdb_write_id(out, w->stream.max_deleted);
+        rdb_write_length(out, w->stream.count);
+    }
 }
 
 /* ---- adding ---- */
@@ -179,7 +201,7 @@ static void write_score(struct buf *out, double score)
 static void add_element(struct rdb_writer *w, const struct rdb_item *item)
 {
     if (w->type == RDB_HASH) {
-        rdb_write_length(&w->body, MIN_OF(item->time, FIELD_DEADLINE_MAX));
+        rdb_write_length(&w->body, MIN_OF(item->time, RDB_FIELD_DEADLINE_MAX));
         w->has_deadlines |= item->time != 0;
         if (item->time)
             w->earliest = MIN_OF(w->earliest, item->time);
@@ -267,7 +289,7 @@ static void write_pending(const struct kept *k, size_t n, struct buf *out)
     qsort(sorted, count, sizeof *sorted, compare_ids);
     rdb_write_length(out, count);
     for (size_t i = 0; i < count; i++) {
-        write_raw_id(out, sorted[i].id);
+        rdb_write_raw_id(out, sorted[i].id);
         buf_u64(out, sorted[i].time);
         rdb_write_length(out, sorted[i].count);
     }
@@ -285,12 +307,12 @@ static void write_groups(const struct rdb_writer *w, uint8_t code,
     rdb_write_length(out, groups);
     for (; n; n--, k++) {
         if (k->kind == RDB_ITEM_PENDING) {
-            write_raw_id(out, k->id);
+            rdb_write_raw_id(out, k->id);
             continue;
         }
         rdb_write_string(out, name_of(w, k));
         if (k->kind == RDB_ITEM_GROUP) {
-            write_id(out, k->id);
+            rdb_write_id(out, k->id);
             if (code >= RDB_CODE_STREAM_2)
                 rdb_write_length(out, k->count);
             write_pending(k, n, out);
@@ -354,17 +376,11 @@ static unsigned write_stream(struct rdb_writer *w, struct buf *out)
 {
     uint8_t code = stream_code(w);
 
-    node_close(w);
+    rdb_writer_end_node(w);
     buf_u8(out, code);
     rdb_write_length(out, w->nodes);
     buf_append(out, w->body.data, w->body.size);
-    rdb_write_length(out, w->entries.count);
-    write_id(out, w->stream.id);
-    if (code >= RDB_CODE_STREAM_2) {
-        write_id(out, w->entries.first);
-        write_id(out, w->stream.max_deleted);
-        rdb_write_length(out, w->stream.count);
-    }
+    rdb_writer_counters(w, code, out);
     write_groups(w, code, out);
     keep_current(w);
     return code == RDB_CODE_STREAM     ? RDB_VERSION_REDIS_5

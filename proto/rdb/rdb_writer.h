@@ -16,12 +16,18 @@
 
 #include "proto/rdb/rdb_stream.h"
 
+/* The latest hash field deadline that Redis accepts. */
+#define RDB_FIELD_DEADLINE_MAX ((UINT64_C(1) << 48) - 1)
+
 /* Zero-initialized is valid. */
 struct rdb_writer {
     enum rdb_type type;
     uint64_t items; /* added since the last payload */
     size_t bytes;   /* approximate payload size so far */
     bool has_deadlines;
+    /* Set this for Redis 8.8, Valkey 9.1 and later, which encode a stream's
+     * strings of 16,378 and 2,097,146 bytes in one byte less. */
+    bool short_trailers;
 
     struct buf body;
     uint64_t earliest;
@@ -47,5 +53,14 @@ void rdb_writer_release(struct rdb_writer *w);
 
 /* An upper bound for what the item adds to a payload. */
 size_t rdb_item_bytes_max(enum rdb_type type, const struct rdb_item *item);
+
+/* For a stream of any size: the caller adds only entries, takes the finished
+ * nodes out of `body`, and writes the rest itself. */
+void rdb_writer_end_node(struct rdb_writer *w);
+/* Appends what is between the nodes and the groups. */
+void rdb_writer_counters(const struct rdb_writer *w, uint8_t code,
+                         struct buf *out);
+void rdb_write_id(struct buf *out, rdb_id id);
+void rdb_write_raw_id(struct buf *out, rdb_id id);
 
 #endif

@@ -48,13 +48,17 @@ def conda_program(package, name, build=None):
 
 
 class RealRedis:
-    """A running server, with its `port` and its `folder`."""
+    """A running server, with its `port` and its `folder`. It starts with the
+    data of the file `rdb`, if one is given."""
 
-    def __init__(self, package=REDIS_7, *options):
+    def __init__(self, package=REDIS_7, *options, rdb=None):
+        self.rdb = rdb
         self.command = [server_program(package), *options]
 
     def __enter__(self):
         self.folder = tempfile.mkdtemp(prefix="coatcheck-redis-")
+        if self.rdb:
+            shutil.copy(self.rdb, os.path.join(self.folder, "dump.rdb"))
         self.port = free_base_port(1) + 13
         log = os.path.join(self.folder, "server.log")
         self.process = subprocess.Popen(
@@ -68,8 +72,8 @@ class RealRedis:
                 with open(log) as f:
                     raise Failure(f"the real server ended: {f.read()[-500:]}")
             try:
-                Resp(self.port).close()
-                return True
+                with contextlib.closing(Resp(self.port)) as r:
+                    return not self.rdb or r.ask("PING") == "PONG"
             except OSError:
                 return False
         wait_until(up, 30, "the real server listens")

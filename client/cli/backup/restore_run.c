@@ -25,11 +25,11 @@ static uint64_t wall_clock_ms(void)
     return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
 }
 
-/* The temporary node of `--only` does not know the time. */
+/* A temporary node does not know the time. */
 static uint64_t now_ms_of(const struct survey *s,
                           const struct restore_options *o)
 {
-    return o->only ? wall_clock_ms() : s->clock_ms;
+    return o->temporary ? wall_clock_ms() : s->clock_ms;
 }
 
 /* ---- checks ---- */
@@ -124,7 +124,7 @@ static int refuse_keyspace(struct cli *cli, const struct backup_manifest *m,
                      size < sizeof names ? "" : "...");
 }
 
-/* Removes the users and all keyspaces but one. */
+/* Removes all keyspaces but one. */
 static int keep_only(struct cli *cli, struct backup_manifest *m,
                      const char *name)
 {
@@ -133,8 +133,6 @@ static int keep_only(struct cli *cli, struct backup_manifest *m,
             continue;
         m->keyspaces[0] = m->keyspaces[i];
         m->n_keyspaces = 1;
-        m->notify = 0;
-        buf_clear(&m->access);
         return 0;
     }
     return refuse_keyspace(cli, m, name);
@@ -149,6 +147,10 @@ static int prepare_catalog(struct cli *cli, const struct cluster_map *map,
 
     origin.access = buf_slice(&m->access);
     code = o->on_origin ? o->on_origin(&origin, o->user) : 0;
+    if (o->temporary) {
+        m->notify = 0;
+        buf_clear(&m->access);
+    }
     if (!code && o->only)
         code = keep_only(cli, m, o->only);
     if (!code)
@@ -310,7 +312,7 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
         code = prepare_catalog(cli, s.map, m, o, origin);
     if (!code) {
         g.clock_ms = now_ms_of(&s, o);
-        g.temporary = o->only != NULL;
+        g.temporary = o->temporary;
         warn_of_clocks(cli, m, g.clock_ms);
         code = check(cli, chain);
     }
@@ -399,7 +401,7 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
         code = choose_cut(p, s.map);
     if (!code) {
         g.clock_ms = now_ms_of(&s, p->options);
-        g.temporary = p->options->only != NULL;
+        g.temporary = p->options->temporary;
         out->resumed = p->ticket;
         print_choice(p, g.clock_ms);
         code = archive_plan_verify(p);

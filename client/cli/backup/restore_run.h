@@ -20,8 +20,9 @@ struct restore_options {
     const char *timeline; /* NULL: the one that has that moment */
     /* Restore only the keyspace with this name, and no users. NULL: all. */
     const char *only;
-    /* Optional. With `only`, is called before anything is restored. Returns an
-     * exit code. */
+    bool temporary; /* the cluster is a temp_node.h, and gets no users */
+    /* Optional. Is called before anything is restored. Returns an exit
+     * code. */
     int (*on_origin)(const struct restore_origin *origin, void *user);
     void *user;
     bool skip_unlisted;

@@ -1,4 +1,5 @@
-/* cmd_dump.c - the command dump: keys as JSON lines, in key order.
+/* cmd_dump.c - the command dump: keys as JSON lines, in key order, or as an RDB
+ * file (rdb/rdb_dump.h).
  *
  * A dump takes its file's place when it is whole (atomic_file.h). For --resume
  * a file beside it remembers how many bytes of it are good, a cursor, and which
@@ -18,10 +19,11 @@
 
 #include "client/cli/admin/current_map.h"
 #include "client/cli/dump/beside.h"
-#include "client/cli/dump/collection_rows.h"
 #include "client/cli/dump/jsonl.h"
+#include "client/cli/dump/key_reader.h"
 #include "client/cli/dump/keyspace_rows.h"
 #include "client/cli/dump/library_rows.h"
+#include "client/cli/dump/rdb/rdb_dump.h"
 #include "client/cli/dump/transfer.h"
 #include "client/cli/file/atomic_file.h"
 #include "client/cli/kv/keys.h"
@@ -30,6 +32,7 @@
 #include "client/cli/options.h"
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
+#include "client/cli/rescue/rescue.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
 #include "proto/op/value_type.h"
@@ -40,6 +43,8 @@ struct dump_args {
     struct range_options range;
     const char *path;
     bool resume, all;
+    struct rdb_dump_options rdb;
+    struct restore_options backup;
 };
 
 static const struct option_row rows[] = {
@@ -49,6 +54,28 @@ static const struct option_row rows[] = {
     {"all-keyspaces", NULL, OPTION_FLAG(dump_args, all),
      "Dump all keyspaces with their settings, and the function libraries, so "
      "that load recreates them"},
+    {"backup", "LOCATION", OPTION_TEXT(dump_args, backup.location),
+     "Read this backup or archive through a temporary node, instead of a "
+     "cluster"},
+    {"at", "TIME", OPTION_TEXT(dump_args, backup.at),
+     "With --backup, read an archive's last restore point at or before TIME "
+     "(default: latest)"},
+    {"timeline", "NAME", OPTION_TEXT(dump_args, backup.timeline),
+     "With --backup, use this timeline of the archive"},
+    {"rdb", "SERVER", OPTION_TEXT(dump_args, rdb.server),
+     "Write an RDB file for this server: " RDB_TARGET_FORM ". It has databases "
+     "0 to 15 and the function libraries, or only the keyspace of -k",
+     .group = 1},
+    {"database", "N",
+     OPTION_NUMBER(dump_args, rdb.database, parse_u64, 0, 15),
+     "With --rdb, write the keyspace of -k as database N (default: its own "
+     "number, or 0)", .group = 1},
+    {"dry-run", NULL, OPTION_FLAG(dump_args, rdb.dry_run),
+     "With --rdb, count the keys and list what the server cannot represent. "
+     "Needs no FILE", .group = 1},
+    {"skip-unsupported", NULL, OPTION_FLAG(dump_args, rdb.skip_unsupported),
+     "With --rdb, leave out what the server cannot represent, instead of "
+     "writing nothing", .group = 1},
     {0},
 };
 OPTIONS_FOR_ARGP(options, rows)
@@ -59,6 +86,24 @@ static const struct argp_child children[] = {
     {0},
 };
 
+static void check_args(struct dump_args *a, struct argp_state *state)
+{
+    struct rdb_dump_options *o = &a->rdb;
+
+    if (o->server && !rdb_target_parse(o->server, &o->target))
+        argp_error(state, "--rdb takes " RDB_TARGET_FORM ", not '%.80s'; add "
+                   "+json, or for Redis +bloom, if it has that module",
+                   o->server);
+    if (!o->server && (o->dry_run || o->skip_unsupported ||
+                       o->database != RDB_DUMP_ANY_DATABASE))
+        argp_error(state, "--database, --dry-run and --skip-unsupported "
+                          "require --rdb SERVER");
+    if (a->resume && (o->server || a->backup.location))
+        argp_error(state, "--resume does not work with --rdb or --backup");
+    if (!a->backup.location && (a->backup.at || a->backup.timeline))
+        argp_error(state, "--at and --timeline require --backup LOCATION");
+}
+
 static error_t take(int key, char *arg, struct argp_state *state)
 {
     struct dump_args *a = state->input;
@@ -66,8 +111,14 @@ static error_t take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case ARGP_KEY_INIT:
         state->child_inputs[0] = &a->range;
+        a->rdb.database = RDB_DUMP_ANY_DATABASE;
         return 0;
     default:
+        if (key == ARGP_KEY_END)
+            check_args(a, state);
+        if (a->rdb.dry_run && !a->path &&
+            (key == ARGP_KEY_NO_ARGS || key == ARGP_KEY_END))
+            return 0;
         if (options_take(rows, a, key, arg, state) == 0)
             return 0;
         return operands_file(key, arg, state, "output", a->resume, &a->path);
@@ -79,17 +130,11 @@ static const struct argp argp = {
     "Write all keys, or some, as JSON lines that load reads: "
     "{\"key\":\"k\",\"value\":\"v\"}, in key order; with deadline_ms if the "
     "key expires. Hashes, lists and the other collections have a type and "
-    "elements instead of a value. FILE is replaced only when the dump is "
-    "complete.\v"
+    "elements instead of a value. With --rdb, write a file for Redis or Valkey "
+    "instead. FILE is replaced only when the dump is complete.\v"
     "A dump is not a snapshot: each page of keys is linearizable, see "
     "coatcheck scan --help.",
     children, NULL, NULL};
-
-/* One to dump. */
-struct space {
-    char name[KEYSPACE_NAME_MAX + 1];
-    struct coat_keyspace settings;
-};
 
 /* Where keys come from. A name does not say that: it may be given again. */
 struct source {
@@ -107,7 +152,7 @@ struct dump {
     int code;             /* one of them could not be written */
     struct atomic_file file;
     FILE *out;
-    struct space *spaces; /* of --all-keyspaces */
+    struct dump_space *spaces; /* of --all-keyspaces */
     unsigned n_spaces;
     const char *keyspace; /* the one under way; NULL: not said */
     struct source source; /* ... as its scan began */
@@ -123,7 +168,8 @@ struct dump {
 };
 
 /* By the session's map. `space` NULL: the keyspace of -k. */
-static struct source source_of(const struct dump *d, const struct space *space)
+static struct source source_of(const struct dump *d,
+                               const struct dump_space *space)
 {
     const struct coat_client *c = session_client(d->keys.session);
     const struct map_keyspace *k;
@@ -139,7 +185,7 @@ static struct source source_of(const struct dump *d, const struct space *space)
 }
 
 /* Is it what the dump that goes on has read? */
-static bool is_as_saved(const struct dump *d, const struct space *space)
+static bool is_as_saved(const struct dump *d, const struct dump_space *space)
 {
     const struct source now = source_of(d, space), *was = &d->saved;
 
@@ -154,7 +200,7 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
     /* fflush() succeeds when there is nothing left to write, also after an
      * error: what it did not take is lost. */
     if (d->out == d->cli->out || ferror(d->out) || fflush(d->out) ||
-        atomic_file_is_given(d->args->path))
+        atomic_file_is_given(d->args->path) || d->args->backup.location)
         return;
     cursor = coat_scan_cursor(scan);
     beside_write(d->args->path, "dumped",
@@ -286,32 +332,6 @@ static int file_open(struct dump *d)
     return EXIT_DONE;
 }
 
-static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
-                            struct coat_answer **answer)
-{
-    return coat_run_wait(((struct keys *)arg)->session, words, n, NULL, answer);
-}
-
-static enum coat_status look(void *arg, struct slice key, bool value,
-                             const struct coat_reply **out)
-{
-    struct keys *k = arg;
-    enum coat_status rv = (value ? coat_get : coat_look)(
-        session_client(k->session), COAT_BYTES(key.data, key.size), NULL,
-        coat_session_reply, k->session);
-
-    return keys_wait(k, rv, out);
-}
-
-static enum coat_status version_of(void *arg, struct slice key, uint64_t *out)
-{
-    const struct coat_reply *reply;
-    enum coat_status rv = look(arg, key, false, &reply);
-
-    *out = rv ? 0 : reply->version;
-    return rv == COAT_NOT_FOUND ? COAT_OK : rv;
-}
-
 /* Gives the exit code. */
 static int collection_write(struct dump *d, const char *keyspace,
                             const char *type, const struct coat_entry *e,
@@ -319,9 +339,8 @@ static int collection_write(struct dump *d, const char *keyspace,
 {
     const struct collection_dump c = {
         keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
-        run, version_of, &d->runs, look, persist};
+        .persist = persist};
     const enum layout_type known = value_type_named(slice_str(type));
-    enum coat_status rv;
 
     if (known < LAYOUT_TYPES)
         d->level = MAX_OF(d->level, value_types[known].level);
@@ -332,20 +351,7 @@ static int collection_write(struct dump *d, const char *keyspace,
         if (!keys_open_lasting_pinned(&d->runs, &d->its))
             return EXIT_USAGE;
     }
-    rv = collection_rows_write(&c, d->out);
-    if (rv == COAT_BUSY)
-        return keys_fail_with(&d->runs, "dump", c.key, rv,
-                              "cannot dump a long list that keeps changing: "
-                              "use `coatcheck backup`");
-    if (rv == COAT_WRONG_TYPE)
-        return keys_fail_with(&d->runs, "dump", c.key, rv,
-                              "cannot dump a key whose type keeps changing: "
-                              "use `coatcheck backup`");
-    if (rv == COAT_IO_ERROR && !strcmp(type, "list"))
-        return cli_error(d->cli, EXIT_REFUSED,
-                         "dump: cannot copy a long list to a temporary file: "
-                         "check that TMPDIR is writable and has space");
-    return rv ? keys_fail(&d->runs, "dump", c.key, rv) : EXIT_DONE;
+    return key_reader_read(&d->runs, c, d->out);
 }
 
 /* May keys that are loaded into the keyspace under way get a default ttl? */
@@ -390,12 +396,12 @@ static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
 }
 
 /* Begin the file, with the keyspaces before `end`: nothing was in them. */
-static int spaces_begin(struct dump *d, const struct space *end)
+static int spaces_begin(struct dump *d, const struct dump_space *end)
 {
     bool new = !d->cursor;
     int code = file_open(d);
 
-    for (const struct space *s = d->spaces; !code && new && s < end; s++)
+    for (const struct dump_space *s = d->spaces; !code && new && s < end; s++)
         keyspace_row_write(d->out, s->name, &s->settings);
     return code;
 }
@@ -403,7 +409,7 @@ static int spaces_begin(struct dump *d, const struct space *end)
 /* The keys of one keyspace; `space` NULL: the one of -k, without its settings.
  * Until the first one is there the file is as it was: another dump may be in
  * it, and the cluster not there. */
-static int space_dump(struct dump *d, const struct space *space)
+static int space_dump(struct dump *d, const struct dump_space *space)
 {
     struct coat_scan_options o = range_scan(&d->args->range);
     struct coat_scan *scan = NULL;
@@ -528,23 +534,53 @@ static int one_dump(struct dump *d)
     return is_as_saved(d, NULL) ? space_dump(d, NULL) : misfit(d);
 }
 
+static int rdb_file_dump(struct dump *d, uint64_t now_ms)
+{
+    struct rdb_dump r = {.keys = &d->keys, .options = &d->args->rdb,
+                         .range = &d->args->range, .now_ms = now_ms};
+    int code = spaces_list(d);
+
+    if (!code && !d->cli->keyspace)
+        code = spaces_confirm(d);
+    r.spaces = d->spaces;
+    r.n_spaces = d->n_spaces;
+    if (!code)
+        code = rdb_dump_check(&r);
+    if (!code && !r.options->dry_run) {
+        if (!r.count && !r.libraries)
+            code = nothing(d);
+        if (!code)
+            code = file_open(d);
+        if (!code)
+            code = rdb_dump_write(&r, d->out, &d->progress);
+    }
+    d->count = r.count;
+    rdb_dump_release(&r);
+    return code;
+}
+
 /* All is there, or it ends here. */
 static int file_end(struct dump *d, int code)
 {
     bool keeps = d->file.part != NULL;
+    bool resumes = !d->args->rdb.server && !d->args->backup.location;
 
     if (d->out)
         progress_end(&d->progress, d->count);
     /* What standard output lost is told at the end of the program. */
     if (!d->file.f)
         return code;
+    if (keeps && !resumes && (code || ferror(d->out))) {
+        code = code ? code : unwritten(d, EXIT_REFUSED);
+        (void)unlink(d->file.part);
+    }
     if (!code && !atomic_file_end(&d->file))
         return unwritten(d, EXIT_REFUSED);
     if (!code)
         beside_drop(d->args->path, "dumped");
     else if (keeps)
-        fprintf(d->cli->err, "coatcheck: dump: %s is unchanged; continue with "
-                "--resume\n", d->args->path);
+        fprintf(d->cli->err, "coatcheck: dump: %s is unchanged%s\n",
+                d->args->path, resumes ? "; continue with --resume" : "");
     atomic_file_leave(&d->file);
     return code;
 }
@@ -564,22 +600,18 @@ int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level)
     return code;
 }
 
-int cmd_dump(struct cli *cli, int argc, char **argv)
+static int dump_from(struct cli *cli, uint64_t now_ms, void *args)
 {
-    struct dump_args a = {0};
-    struct dump d = {.cli = cli, .args = &a};
-    int code;
+    const struct dump_args *a = args;
+    struct dump d = {.cli = cli, .args = a};
+    int code = a->resume ? state_load(&d) : EXIT_DONE;
 
-    if (cli_parse(cli, &argp, argc, argv, &a))
-        return EXIT_USAGE;
-    if (a.all && cli->keyspace)
-        return cli_error(cli, EXIT_USAGE,
-                         "dump: use --all-keyspaces or -k, not both");
-    code = a.resume ? state_load(&d) : EXIT_DONE;
     if (!code && !keys_open_lasting_pinned(&d.keys, cli))
         code = EXIT_USAGE;
     if (!code) {
-        code = a.all ? spaces_dump(&d) : one_dump(&d);
+        code = a->rdb.server ? rdb_file_dump(&d, now_ms)
+               : a->all      ? spaces_dump(&d)
+                             : one_dump(&d);
         code = file_end(&d, code);
     }
     if (d.keys.session)
@@ -589,4 +621,29 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
     free(d.begun);
     free(d.spaces);
     return code;
+}
+
+int cmd_dump(struct cli *cli, int argc, char **argv)
+{
+    struct dump_args a = {0};
+    const char *suffix;
+
+    if (cli_parse(cli, &argp, argc, argv, &a))
+        return EXIT_USAGE;
+    if (a.all && cli->keyspace)
+        return cli_error(cli, EXIT_USAGE,
+                         "dump: use --all-keyspaces or -k, not both");
+    if (a.rdb.database != RDB_DUMP_ANY_DATABASE && !cli->keyspace)
+        return cli_error(cli, EXIT_USAGE, "dump: --database requires -k");
+    if (a.rdb.server && !a.rdb.dry_run && !strcmp(a.path, "-") &&
+        cli->out_is_terminal)
+        return cli_error(cli, EXIT_USAGE, "dump: an RDB file is binary: name a "
+                         "file, or redirect the output");
+    suffix = a.rdb.server ? NULL : strrchr(a.path, '.');
+    if (suffix && !strcmp(suffix, ".rdb"))
+        fprintf(cli->err, "coatcheck: dump: warning: %s gets JSON lines, which "
+                "Redis cannot load; for an RDB file, add --rdb SERVER\n",
+                a.path);
+    return a.backup.location ? rescue_read(cli, &a.backup, dump_from, &a)
+                             : dump_from(cli, 0, &a);
 }

@@ -45,6 +45,16 @@ typedef enum coat_status collection_run(void *arg,
 
 /* ---- dump ---- */
 
+/* Receives a key in pages, instead of its rows. */
+struct collection_sink {
+    /* Starts the key anew. `type` is NULL if the key is gone. */
+    void (*start)(void *arg, const char *type, uint64_t deadline);
+    /* `page` has a row's elements or `state`, as the commands return them; a
+     * hash's are those of hash_rows.h. A string comes in ranges. */
+    void (*page)(void *arg, const struct coat_answer *page, bool state);
+    void *arg;
+};
+
 struct collection_dump {
     const char *keyspace; /* NULL: omit the field */
     const char *type;     /* from coat_scan_type() */
@@ -60,6 +70,8 @@ struct collection_dump {
     enum coat_status (*look)(void *arg, struct slice key, bool value,
                              const struct coat_reply **out);
     bool persist; /* for jsonl_write(), if the key has become a string */
+    /* If set, `out` is not used, and `type` may be "string". */
+    const struct collection_sink *sink;
 };
 
 /* Writes the key's rows, or none if it was deleted. The rows contain every

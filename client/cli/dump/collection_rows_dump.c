@@ -22,11 +22,30 @@ struct reading {
     unsigned count;          /* elements per request */
     char place[PLACE_BYTES]; /* the cursor, stream ID or index to read next */
     bool more;
+    bool whole;              /* write a page only if it is the only one */
     bool empty;              /* a stream without entries, or no key at all */
     bool state;              /* writing a stream's state, after its entries */
 };
 
 static const struct coat_answer no_items = {.kind = COAT_ANSWER_ARRAY};
+
+/* `type` is TYPES if the key is gone. */
+static void sink_start(const struct collection_dump *d, unsigned type)
+{
+    if (d->sink)
+        d->sink->start(d->sink->arg,
+                       type < TYPES ? value_type_name(type) : NULL,
+                       d->deadline);
+}
+
+/* Returns false if there is no sink. */
+static bool sink_page(const struct collection_dump *d,
+                      const struct coat_answer *page, bool state)
+{
+    if (d->sink)
+        d->sink->page(d->sink->arg, page, state);
+    return d->sink;
+}
 
 /* Appends all strings in `a`, as base64 if `packed`. Otherwise returns false if
  * a string is not UTF-8. */
@@ -133,6 +152,10 @@ static void rows_write(struct reading *r, const struct coat_answer *items,
     struct coat_answer row = {.items = items->items};
     size_t bytes = 0;
 
+    if (sink_page(r->d, items, r->state)) {
+        r->from += r->state ? 0 : items->n / each;
+        return;
+    }
     for (size_t i = 0; i + each <= items->n; i += each) {
         const struct coat_answer one = {.n = each, .items = &items->items[i]};
         size_t size = bytes_of(&one);
@@ -248,11 +271,10 @@ static const struct coat_answer *parse_page(struct reading *r,
     return r->type == STREAM ? a : &a->items[1];
 }
 
-/* Reads one page of a collection and writes its rows to `out`. If `out` is
- * NULL, writes them to `whole`, but only if this is the only page. Returns
+/* Reads one page of a collection and writes its rows to `out`. Returns
  * COAT_WRONG_TYPE if the key was replaced. It does so too, and sets r->empty,
  * if a stream reads as empty, since the key may be gone. */
-static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
+static enum coat_status read_some(struct reading *r, FILE *out)
 {
     const struct coat_answer *items;
     struct coat_answer *answer;
@@ -277,14 +299,14 @@ static enum coat_status read_some(struct reading *r, FILE *out, FILE *whole)
         rv = stream_end_write(r, items, out);
     else if (r->type == HASH)
         rv = hash_write(r, items, out);
-    else if (out || !r->more)
-        rows_write(r, items, out ? out : whole);
+    else if (!r->whole || !r->more)
+        rows_write(r, items, out);
     coat_answer_free(answer);
     if (rv != COAT_TOO_LARGE || r->type != HASH || before.count == 1)
         return rv;
     *r = before;
     r->count /= 2;
-    return read_some(r, out, whole);
+    return read_some(r, out);
 }
 
 static enum coat_status read_all(struct reading *r, FILE *out)
@@ -292,9 +314,9 @@ static enum coat_status read_all(struct reading *r, FILE *out)
     enum coat_status rv;
 
     do
-        rv = read_some(r, out, NULL);
-    while (!rv && r->more && !ferror(out));
-    if (rv == COAT_WRONG_TYPE && r->from) /* terminate the rows written */
+        rv = read_some(r, out);
+    while (!rv && r->more && !(out && ferror(out)));
+    if (rv == COAT_WRONG_TYPE && r->from && out) /* terminate its rows */
         row_write(r, &no_items, false, out);
     return rv;
 }
@@ -317,18 +339,22 @@ static enum coat_status read_unchanged(struct reading r, FILE *out)
 {
     const struct collection_dump *d = r.d;
     uint64_t before = 0, after = 0;
-    FILE *aside = temp_file_stream();
+    FILE *aside = d->sink ? NULL : temp_file_stream();
     enum coat_status rv =
-        aside ? d->version(d->arg, d->key, &before) : COAT_IO_ERROR;
+        aside || d->sink ? d->version(d->arg, d->key, &before) : COAT_IO_ERROR;
 
+    sink_start(d, LIST);
+    r.whole = false;
     if (!rv)
         rv = read_all(&r, aside);
     if (!rv)
         rv = d->version(d->arg, d->key, &after);
     if (!rv && (before != after || !after))
         rv = after ? COAT_BUSY : COAT_OK;
-    else if (!rv && !copy_file(aside, out))
+    else if (!rv && aside && !copy_file(aside, out))
         rv = COAT_IO_ERROR;
+    if (!after)
+        sink_start(d, TYPES);
     if (aside)
         fclose(aside);
     return rv;
@@ -361,7 +387,7 @@ static enum coat_status read_document(struct reading *r, FILE *out)
     enum coat_status rv = ask_part(r, 0, &text);
 
     if (!rv)
-        row_write(r, &(struct coat_answer){.n = 1, .items = text}, false, out);
+        rows_write(r, &(struct coat_answer){.n = 1, .items = text}, out);
     coat_answer_free(text);
     return rv;
 }
@@ -429,10 +455,12 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
             bytes = 0;
         }
         snprintf(r->place, sizeof r->place, "%" PRId64, a->items[0].integer);
-        json_array_append_new(
-            elements, json_pack("[oo]", json_base64(slice_str(r->place)),
-                                json_base64(chunk_of(a))));
-        bytes += chunk_of(a).size;
+        if (!sink_page(r->d, a, false)) {
+            json_array_append_new(
+                elements, json_pack("[oo]", json_base64(slice_str(r->place)),
+                                    json_base64(chunk_of(a))));
+            bytes += chunk_of(a).size;
+        }
         rv = ask_part(r, a->items[0].integer, &a);
         more = !rv && a->items[0].integer &&
                bloom_chunk_offset(&first, a->items[0].integer,
@@ -446,7 +474,7 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
         rv = COAT_IO_ERROR;
     if (aside)
         fclose(aside);
-    if (!rv)
+    if (!rv && !r->d->sink)
         row_print(r, "elements_base64", elements, false, out);
     else
         json_decref(elements);
@@ -461,13 +489,15 @@ static enum coat_status read_as(struct reading *r, FILE *out)
 
     if (r->type >= TYPES)
         return COAT_WRONG_VERSION;
+    sink_start(r->d, r->type);
     if (r->type == JSON || r->type == BLOOM)
         return (r->type == JSON ? read_document : read_filter)(r, out);
     r->count = COLLECTION_ROW_ELEMENTS;
     r->place[0] = r->type == STREAM ? '-' : '0';
     if (r->type != LIST)
         return read_all(r, out);
-    rv = read_some(r, NULL, out);
+    r->whole = true;
+    rv = read_some(r, out);
     if (rv || !r->more)
         return rv;
     rv = COAT_BUSY;
@@ -489,6 +519,62 @@ static enum coat_status read_string(const struct collection_dump *d, FILE *out)
     return rv == COAT_NOT_FOUND ? COAT_OK : rv;
 }
 
+/* Passes `size` bytes of a string to the sink, or fewer if it has shrunk. */
+static enum coat_status read_ranges(const struct collection_dump *d,
+                                    uint64_t size)
+{
+    enum coat_status rv = COAT_OK;
+
+    sink_start(d, BYTES);
+    for (uint64_t at = 0; !rv && at < size; at += COLLECTION_ROW_BYTES) {
+        char first[PLACE_BYTES], last[PLACE_BYTES];
+        struct coat_bytes w[4] = {word("GETRANGE"), {d->key.data, d->key.size}};
+        struct coat_answer *a = NULL;
+
+        snprintf(first, sizeof first, "%" PRIu64, at);
+        snprintf(last, sizeof last, "%" PRIu64, at + COLLECTION_ROW_BYTES - 1);
+        w[2] = word(first);
+        w[3] = word(last);
+        rv = d->run(d->arg, w, ARRAY_LEN(w), &a);
+        if (!rv && a->kind != COAT_ANSWER_BYTES)
+            rv = COAT_WRONG_TYPE;
+        if (!rv)
+            sink_page(d, &(struct coat_answer){.n = 1, .items = a}, false);
+        coat_answer_free(a);
+    }
+    return rv;
+}
+
+/* Reads a long string in ranges. If it changes meanwhile, reads it whole; a
+ * bitmap that is too long for that stays as it was read. */
+static enum coat_status sink_string(struct collection_dump *d,
+                                    const struct coat_reply *seen)
+{
+    const uint64_t version = seen->version, size = (uint64_t)seen->number;
+    enum coat_status rv = COAT_WRONG_VERSION;
+    struct coat_answer whole = {.kind = COAT_ANSWER_BYTES};
+    uint64_t after = 0;
+    bool has_ranges;
+
+    d->deadline = seen->deadline;
+    if (size > COLLECTION_ROW_BYTES && !(rv = read_ranges(d, size)))
+        rv = d->version(d->arg, d->key, &after);
+    has_ranges = !rv;
+    if (rv ? rv != COAT_WRONG_VERSION : after == version)
+        return rv;
+    rv = d->look(d->arg, d->key, true, &seen);
+    if (has_ranges && (rv == COAT_TOO_LARGE || rv == COAT_VALUE_TOO_LARGE))
+        return COAT_OK;
+    sink_start(d, TYPES);
+    if (rv)
+        return rv == COAT_NOT_FOUND ? COAT_OK : rv;
+    d->deadline = seen->deadline;
+    whole.bytes = seen->value;
+    sink_start(d, BYTES);
+    sink_page(d, &(struct coat_answer){.n = 1, .items = &whole}, false);
+    return COAT_OK;
+}
+
 /* Looks up the key's type and retries if it changes during the read. XRANGE
  * cannot distinguish an empty stream from a missing key, so an empty reply
  * counts as a stream only if the key's version is the same before and after it.
@@ -499,25 +585,30 @@ enum coat_status collection_rows_write(const struct collection_dump *d,
 {
     struct collection_dump now = *d;
     struct reading r = {.d = &now, .type = type_of(slice_str(d->type))};
-    enum coat_status rv = read_as(&r, out);
+    enum coat_status rv = d->sink && !strcmp(d->type, "string")
+                              ? COAT_WRONG_TYPE
+                              : read_as(&r, out);
     uint64_t version = 0; /* version before the last read; 0: unknown */
 
     for (unsigned i = 1; i <= TYPE_TRIES && rv == COAT_WRONG_TYPE; i++) {
         const struct coat_reply *seen;
         bool was_empty = r.empty;
+        sink_start(d, TYPES);
         rv = d->look(d->arg, d->key, false, &seen);
         if (rv)
             return rv == COAT_NOT_FOUND ? COAT_OK : rv;
         r = (struct reading){.d = &now};
         if (!seen->value.size) {
-            rv = read_string(d, out);
+            rv = d->sink ? sink_string(&now, seen) : read_string(d, out);
             continue;
         }
         r.type = *(const uint8_t *)seen->value.data;
         now.deadline = seen->deadline;
         if (was_empty && r.type == STREAM &&
-            (seen->version == version || i == TYPE_TRIES))
+            (seen->version == version || i == TYPE_TRIES)) {
+            sink_start(&now, STREAM);
             return stream_end_write(&r, &no_items, out);
+        }
         version = seen->version;
         rv = read_as(&r, out);
     }

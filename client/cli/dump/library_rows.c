@@ -41,13 +41,13 @@ static struct slice field_of(const struct coat_answer *library,
     return slice_str("");
 }
 
-static void add_row(const struct coat_answer *library, struct buf *rows)
+static void add_row(void *rows, struct slice name, struct slice code)
 {
     json_t *j = json_object();
     char *text;
 
-    json_set_bytes(j, "library", field_of(library, "library_name"));
-    json_set_bytes(j, "code", field_of(library, "library_code"));
+    json_set_bytes(j, "library", name);
+    json_set_bytes(j, "code", code);
     text = json_dumps(j, JSON_COMPACT);
     if (!text)
         abort(); /* out of memory */
@@ -57,7 +57,7 @@ static void add_row(const struct coat_answer *library, struct buf *rows)
     json_decref(j);
 }
 
-int library_rows_fetch(struct keys *k, struct buf *rows)
+int library_visit_all(struct keys *k, library_visit *visit, void *arg)
 {
     const struct coat_bytes words[] = {COAT_STR("FUNCTION"), COAT_STR("LIST"),
                                        COAT_STR("WITHCODE")};
@@ -69,9 +69,15 @@ int library_rows_fetch(struct keys *k, struct buf *rows)
         return EXIT_DONE;
     code = run(k, words, ARRAY_LEN(words), "dump: function libraries", &all);
     for (size_t i = 0; !code && i < all->n; i++)
-        add_row(&all->items[i], rows);
+        visit(arg, field_of(&all->items[i], "library_name"),
+              field_of(&all->items[i], "library_code"));
     coat_answer_free(all);
     return code;
+}
+
+int library_rows_fetch(struct keys *k, struct buf *rows)
+{
+    return library_visit_all(k, add_row, rows);
 }
 
 bool library_row_is(const struct fields *f)

@@ -14,6 +14,10 @@
 #include "client/cli/file/fields.h"
 #include "client/cli/kv/keys.h"
 
+typedef void library_visit(void *arg, struct slice name, struct slice code);
+/* Visits the cluster's libraries; `k` is as for library_rows_fetch(). */
+MUST_CHECK int library_visit_all(struct keys *k, library_visit *visit,
+                                 void *arg);
 /* Append a row for each of the cluster's libraries. The session has a map, and
  * uses the default keyspace. */
 MUST_CHECK int library_rows_fetch(struct keys *k, struct buf *rows);

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "client/cli/archive/moment.h"
@@ -157,6 +158,7 @@ static int extract(struct rescue *r)
     if (!code) {
         source.on_origin = on_origin;
         source.user = r;
+        source.temporary = true;
         code = restore_run(&node.cli, &source, &result->source);
         r->partly_extracted = code && (repeated || result->source.began);
     }
@@ -302,5 +304,47 @@ int rescue_run(struct cli *cli, const struct rescue_options *o,
                         " %s", r.workspace.path);
     workspace_close(&r.workspace, code && resumable);
     *out = r.state.result;
+    return code;
+}
+
+/* ---- dump --backup ---- */
+
+static int on_clock(const struct restore_origin *origin, void *clock_ms)
+{
+    *(uint64_t *)clock_ms = origin->clock_ms;
+    return 0;
+}
+
+int rescue_read(struct cli *cli, const struct restore_options *source,
+                rescue_reader *read, void *user)
+{
+    const uint64_t unique[] = {(uint64_t)getpid(), (uint64_t)time(NULL)};
+    struct restore_options o = *source;
+    struct restore_result result;
+    struct workspace workspace;
+    struct temp_node node;
+    uint64_t clock_ms = 0;
+    int code = workspace_open(&workspace, cli, slice_of(unique, sizeof unique));
+
+    if (code)
+        return code;
+    snprintf(interrupt_message, sizeof interrupt_message,
+             "\ncoatcheck: dump: interrupted: delete %s\n", workspace.path);
+    handle_interrupts(on_interrupt);
+    fprintf(cli->err, "restoring into a temporary node in %s\n",
+            workspace.path);
+    o.temporary = true;
+    o.on_origin = on_clock;
+    o.user = &clock_ms;
+    code = temp_node_start(&node, cli, &workspace);
+    if (!code)
+        code = restore_run(&node.cli, &o, &result);
+    node.cli.keyspace = cli->keyspace;
+    if (!code)
+        code = read(&node.cli, MAX_OF(clock_ms, (uint64_t)time(NULL) * 1000),
+                    user);
+    temp_node_stop(&node, code != 0);
+    workspace_close(&workspace, false);
+    handle_interrupts(SIG_DFL);
     return code;
 }

@@ -32,4 +32,13 @@ struct rescue_result {
 MUST_CHECK int rescue_run(struct cli *cli, const struct rescue_options *o,
                           struct rescue_result *out);
 
+/* `node` has the caller's keyspace. Its clock is far behind, so it has keys
+ * that have expired by `now_ms`. Returns an exit code. */
+typedef int rescue_reader(struct cli *node, uint64_t now_ms, void *user);
+/* For `dump --backup`: restores all of `source` into a temporary node, calls
+ * `read`, and deletes the node. Needs no cluster, and does not resume. */
+MUST_CHECK int rescue_read(struct cli *cli,
+                           const struct restore_options *source,
+                           rescue_reader *read, void *user);
+
 #endif

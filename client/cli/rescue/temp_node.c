@@ -142,9 +142,9 @@ int temp_node_start(struct temp_node *n, const struct cli *user,
              "unix:/proc/self/fd/%d/temporary-node", w->fd);
     demo_find_programs(&programs);
     if (!programs.daemon.text[0])
-        return cli_error(&n->cli, EXIT_REFUSED, "restore: --only needs the "
-                         "program coatcheckd, next to coatcheck or in PATH: "
-                         "install it, or run this command on a node");
+        return cli_error(&n->cli, EXIT_REFUSED, "restore: the temporary node "
+                         "needs the program coatcheckd, next to coatcheck or "
+                         "in PATH: install it, or run this command on a node");
     if (!spawn(n, programs.daemon.text))
         return cli_error(&n->cli, EXIT_REFUSED, "restore: cannot start a "
                          "temporary node in %s: %s", w->path, strerror(errno));

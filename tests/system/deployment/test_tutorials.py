@@ -123,9 +123,9 @@ def the_c_tutorial_works_as_written():
 @test(full=True, plain=PLAIN)
 def the_migration_guide_works_as_written():
     """Breaks if a command or its output changes, and the page does not. The
-    steps with RedisShake are not run: see test_migration.py."""
-    with RealRedis(REDIS_7, "--repl-diskless-sync-delay", "0") as old, \
-            RealRedis() as new:
+    steps with RedisShake and the new server are not run: see test_migration.py
+    and test_rdb_export.py."""
+    with RealRedis(REDIS_7, "--repl-diskless-sync-delay", "0") as old:
         Resp(old.port).pipeline([
             ["SET", "greeting", "hello", "EX", 9999], ["MOVE", "absent", 1],
             ["ZADD", "scores", 10, "ann", 7, "bob"],
@@ -133,6 +133,4 @@ def the_migration_guide_works_as_written():
             ["XGROUP", "CREATE", "orders", "packers", 0],
             ["FUNCTION", "LOAD", "#!lua name=shop\n"
              "redis.register_function('answer', function() return 42 end)"]])
-        follow("how-to/migrate-from-redis.md", (old, new))
-        expect(Resp(new.port).pipeline([["DBSIZE"], ["FCALL", "answer", 0]]) ==
-               [3, 42], "the keys and the function came back")
+        follow("how-to/migrate-from-redis.md", (old,), steps_min=9)

@@ -42,7 +42,7 @@ coat_unit_tests(
   cli/cluster/cmd_settings cli/cluster/cmd_status cli/cluster/cmd_upgrade
   cli/cluster/recover_read
   cli/dump/beside cli/dump/cmd_dump cli/dump/cmd_load cli/dump/jsonl
-  cli/dump/rdb/rdb
+  cli/dump/rdb/rdb cli/dump/rdb/rdb_output
   cli/dump/keyspace_rows
   cli/dump/library_rows
   cli/file/atomic_file cli/file/columns cli/file/csv cli/file/fields

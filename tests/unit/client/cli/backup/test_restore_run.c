@@ -21,7 +21,8 @@ enum status faulty_split(struct restore_split *s, uint64_t cut, uint32_t part,
 static int restore(struct daemon *d, const char *location, const char *only,
                    struct restore_result *out)
 {
-    const struct restore_options o = {.location = location, .only = only};
+    const struct restore_options o = {
+        .location = location, .only = only, .temporary = only};
     char endpoint[32];
     struct cli cli = {.endpoints = endpoint, .timeout = 30000, .out = stdout,
                       .err = fmemopen(printed, sizeof printed - 1, "w")};
