@@ -18,9 +18,8 @@ from security.test_users import add, done, log_in
 LONG = random.Random(2).randbytes(2500000)
 SERVERS = {REDIS_7: "redis-7.0", VALKEY_9: "valkey-9.1",
            "redis-server=8": "redis-8.8", "redis-server=7.2": "redis-7.2",
-           "redis-server=7.4": "redis-7.4", "valkey-server=8.1": "valkey-8.1",
-           "valkey-server=9.0": "valkey-9.0"}
-NO_FIELD_TTLS = "redis-7.0", "redis-7.2", "valkey-8.1"
+           "redis-server=7.4": "redis-7.4", "valkey-server=9.0": "valkey-9.0"}
+NO_FIELD_TTLS = "redis-7.0", "redis-7.2"
 
 
 def dump(c, server, *arguments, **how):
