@@ -87,7 +87,8 @@ coat_unit_tests(cli/auth/users cli/kv/cmd_run LIBS coat_daemon_test)
 coat_unit_tests(cli/backup/cmd_restore LIBS coat_program_test coat_daemon_test)
 coat_unit_tests(cli/dump/collection_rows LIBS coat_cli coat_caller)
 coat_unit_tests(cli/dump/hash_rows LIBS coat_cli)
-coat_unit_tests(cli/dump/hash_order cli/dump/loader/load_expiry LIBS coat_cli)
+coat_unit_tests(cli/dump/hash_order cli/dump/loader/load_expiry
+  cli/dump/loader/load_repeats LIBS coat_cli)
 coat_unit_tests(answer LIBS coat_client)
 coat_unit_tests(
   engine/pieces
