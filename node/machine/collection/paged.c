@@ -9,6 +9,8 @@
 
 /* Size limit of a scan reply if the collection has long members. */
 enum { SCAN_BYTES = 4 << 20 };
+enum { BUCKET_SHIFT = PAGED_HASH_BITS - PAGED_BUCKET_BITS };
+enum { LEVEL_OF_SHORT_CURSORS = SINCE_9 };
 
 static const enum cell_apart parts[] = {CELL_NAME_APART, CELL_VALUE_APART};
 
@@ -611,45 +613,128 @@ void paged_insert(struct paged *p, uint32_t place, bool replace,
         store(p, &(struct element){.value = value}, replace ? &old : NULL);
 }
 
-/* Returns how many of the elements fit in one scan reply; at least one. Below
- * feature level 7 all `n` are returned, as older releases do, because replicas
- * cache the reply to a MULTI and must agree on it. */
-static uint32_t scan_length(struct paged *p, uint32_t from, uint32_t n)
+/* ---- scans ---- */
+
+/* Like call_allows(), but never stops the call: a scan works at any level.
+ * Replicas cache the reply to a MULTI, so it must be that of the level. */
+static bool scans_as_of(struct paged *p, unsigned level)
 {
     struct call *c = p->pager.call;
+    enum status stop = c->stop;
+    bool allowed = call_allows(c, level);
+
+    c->stop = stop;
+    return allowed;
+}
+
+/* Returns how many of the elements fit in one scan reply; at least one. Below
+ * feature level 7 all `n` are returned. */
+static uint32_t scan_length(struct paged *p, uint32_t from, uint32_t n)
+{
     struct budget b = {p, p->long_members ? SCAN_BYTES : VALUE_BYTES_MAX,
                        p->type == LAYOUT_TYPE_SET ? 5 : 10};
-    enum status stop = c->stop;
-    bool allowed = p->long_members || call_allows(c, SINCE_7);
 
-    /* Undo call_allows()'s abort: the scan works at any level. */
-    c->stop = stop;
     if (p->type == LAYOUT_TYPE_ZSET)
         b.framing += ANSWER_DOUBLE_SIZE;
-    if (allowed && p->bytes + (uint64_t)n * b.framing > b.bytes)
-        n = fitting(&p->trees[0], from, n, b);
-    return n + !n;
+    if (n > 1 && (p->long_members || scans_as_of(p, SINCE_7)) &&
+        p->bytes + (uint64_t)n * b.framing > b.bytes)
+        n = MAX_OF(fitting(&p->trees[0], from, n, b), 1);
+    return n;
+}
+
+/* Returns true if Redis would return the whole collection, ignoring COUNT. */
+static bool is_small(const struct paged *p)
+{
+    return p->trees[0].count <= (p->type == LAYOUT_TYPE_ZSET ? 128 : 512) &&
+           p->bytes <= 128 << 10;
+}
+
+/* Returns true if a nonzero cursor is a bucket's number. Otherwise it is an
+ * element's hash plus one, which on rare occasions is just as low. */
+static bool is_bucket(struct tree *t, uint64_t cursor)
+{
+    struct tree_path path;
+    struct cell c;
+
+    return cursor < 1 << PAGED_BUCKET_BITS &&
+           !(tree_seek_hash(t, cursor - 1, &path) && tree_cell(t, &path, &c) &&
+             c.hash == cursor - 1);
+}
+
+/* The search for a page's end between two buckets. */
+struct page_end {
+    struct tree *t;
+    uint64_t lowest; /* the tree's lowest hash; saves calls of is_bucket() */
+    uint32_t wanted, seen;
+    uint64_t bucket; /* of the last element seen */
+    uint32_t length; /* the best end so far; 0: none */
+    uint64_t cursor;
+};
+
+static bool find_end(void *arg, const struct cell *c)
+{
+    struct page_end *e = arg;
+    uint64_t bucket = c->hash >> BUCKET_SHIFT;
+
+    if (e->seen && bucket != e->bucket &&
+        (e->bucket < e->lowest || is_bucket(e->t, e->bucket + 1))) {
+        e->length = e->seen;
+        e->cursor = e->bucket + 1;
+    }
+    e->bucket = bucket;
+    e->seen++;
+    return e->length < e->wanted;
+}
+
+/* Returns the length of a page of about `n` elements that ends with a bucket,
+ * and sets its cursor. Returns 0 if the first bucket is too large. */
+static uint32_t whole_buckets(struct paged *p, uint32_t from, uint32_t n,
+                              uint64_t *cursor)
+{
+    struct tree *t = &p->trees[0];
+    uint32_t left = t->count - from;
+    uint64_t slack = 16 + 4 * (t->count >> PAGED_BUCKET_BITS);
+    uint32_t most = scan_length(p, from, (uint32_t)MIN_OF(n + slack, left));
+    struct page_end e = {.t = t, .wanted = n};
+    struct tree_path path;
+    struct cell first;
+
+    if (most == left && n == left)
+        return left;
+    if (tree_seek_place(t, 0, &path) && tree_cell(t, &path, &first))
+        e.lowest = first.hash;
+    tree_walk(t, from, most + (most < left), false, find_end, &e);
+    if (most == left && e.length < n)
+        return left;
+    *cursor = e.cursor;
+    return e.length;
 }
 
 uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
                     collection_visit *visit, void *arg)
 {
     struct visitor v = {.p = p, .visit = visit, .arg = arg};
+    bool buckets = scans_as_of(p, LEVEL_OF_SHORT_CURSORS);
     struct tree *t = &p->trees[0];
     struct tree_path path;
-    uint32_t place, n;
+    uint32_t place, n, whole;
+    uint64_t next = 0;
     struct cell c;
 
+    if (buckets && cursor && is_bucket(t, cursor))
+        cursor <<= BUCKET_SHIFT;
+    if (buckets && is_small(p))
+        count = t->count;
     if (!tree_seek_hash(t, cursor, &path))
         return 0;
     place = tree_place(t, &path);
     n = (uint32_t)MIN_OF(MAX_OF(count, 1), t->count - place);
-    if (n > 1)
-        n = scan_length(p, place, n);
+    whole = buckets ? whole_buckets(p, place, n, &next) : 0;
+    n = whole ? whole : scan_length(p, place, n);
     tree_walk(t, place, n, false, visit_cell, &v);
-    if (!n || pager_stopped(&p->pager) ||
+    if (whole || !n || pager_stopped(&p->pager) ||
         !tree_seek_place(t, place + n - 1, &path))
-        return 0;
+        return next;
     /* A cursor cannot separate cells with equal hashes, so visit them all. */
     for (path.steps[0].at++; tree_cell(t, &path, &c) && c.hash == v.hash;
          path.steps[0].at++, n++)

@@ -19,6 +19,10 @@
  * changes, so a client that only chooses names cannot predict it. Names with
  * equal hashes share a leaf; beyond 64 KiB the result is TOO_LARGE.
  *
+ * A scan's cursor is the last hash plus one. From level 9 on, it is the number
+ * of the next bucket (a hash's upper 24 bits), unless one bucket exceeds a
+ * page. A lower level reads that number as a hash, so it only repeats elements.
+ *
  * The functions mirror collection.h, but positions must be in range. */
 #ifndef NODE_MACHINE_COLLECTION_PAGED_H
 #define NODE_MACHINE_COLLECTION_PAGED_H
@@ -26,7 +30,7 @@
 #include "node/machine/collection/tree.h"
 
 enum { PAGED_BYTES = 18 + PAGER_BYTES, PAGED_HASH_BITS = 52 };
-enum { PAGED_BYTES_MAX = PAGED_BYTES + 4 };
+enum { PAGED_BYTES_MAX = PAGED_BYTES + 4, PAGED_BUCKET_BITS = 24 };
 #define PAGED_ANY_SIZE SIZE_MAX
 
 struct paged {

@@ -70,6 +70,7 @@ static void find_and_remove_twins(struct call *c, void *arg)
     unsigned n = 0;
 
     assert_int_equal(paged_hash(t->seed, twin(name, t->seed, 1)), hash);
+    /* Their bucket is too large for a page, so the cursor is a hash. */
     assert_int_equal(collection_scan(k, hash, 1, count, &n), hash + 1);
     assert_int_equal(n, t->to);
     for (unsigned i = 0; i < t->to; i++) {
@@ -170,7 +171,7 @@ MOCK_TEST(a_scan_outlives_growth_copies_and_a_new_tree)
     assert_int_equal(mock_do(s, put_scores, &(unsigned){1000}), STATUS_OK);
     do {
         assert_int_equal(mock_do(s, scan_on, scan), STATUS_OK);
-        assert_true(scan->cursor <= (uint64_t)1 << 52); /* fits a double */
+        assert_true(scan->cursor <= INT32_MAX);
         if (++steps == 5)
             assert_int_equal(mock_do(s, put_scores, &(unsigned){8000}), 0);
         if (steps == 10)
@@ -186,6 +187,59 @@ MOCK_TEST(a_scan_outlives_growth_copies_and_a_new_tree)
         assert_int_equal(scan->seen[i], 1);
     mock_check(s);
     free(scan);
+}
+
+/* Returns a name with this hash, by undoing the steps of XXH3 for 8 bytes. */
+static struct slice name_with_hash(uint8_t name[8], uint64_t seed,
+                                   uint64_t hash)
+{
+    const uint64_t prime = 0x9FB21C651E98DF25;
+    uint64_t inverse = prime, h = hash << (64 - PAGED_HASH_BITS);
+
+    for (unsigned i = 0; i < 5; i++)
+        inverse *= 2 - prime * inverse;
+    h = (h ^ h >> 28 ^ h >> 56) * inverse;
+    h = (h ^ ((h >> 35) + 8)) * inverse;
+    for (unsigned i = 0; i < 63; i++) /* this step's 64th power is identity */
+        h ^= XXH_rotl64(h, 49) ^ XXH_rotl64(h, 24);
+    h ^= (get_u64(XXH3_kSecret + 8) ^ get_u64(XXH3_kSecret + 16)) -
+         (seed ^ (uint64_t)__builtin_bswap32((uint32_t)seed) << 32);
+    put_u64(name, XXH_rotl64(h, 32));
+    assert_int_equal(paged_hash(seed, slice_of(name, 8)), hash);
+    return slice_of(name, 8);
+}
+
+static void scan_low_hashes(struct call *c, void *arg)
+{
+    const uint64_t bucket = (uint64_t)1
+                            << (PAGED_HASH_BITS - PAGED_BUCKET_BITS);
+    const uint64_t hashes[] = {1, 5, bucket, 2 * bucket, 3 * bucket};
+    struct collection *k = collection_open(c, key, LAYOUT_TYPE_SET);
+    uint8_t name[8];
+    unsigned n = 0;
+
+    for (size_t i = 0; i < ARRAY_LEN(hashes); i++)
+        collection_put(k, &(struct element){name_with_hash(
+                              name, *(uint64_t *)arg, hashes[i])});
+    /* The cursor 2 of level 8 follows the hash 1. */
+    assert_int_equal(collection_scan(k, 2, 1, count, &n), 1);
+    assert_int_equal(n, 1);
+    /* So no page may end before bucket 2. */
+    assert_int_equal(collection_scan(k, 1, 1, count, &n), 3);
+    assert_int_equal(n, 3);
+    collection_end(k, KEY_EVENT_NONE);
+}
+
+/* Would break: a scan that spans the upgrade skips elements, or one that begins
+ * later never ends. */
+MOCK_TEST(a_low_hash_is_not_taken_for_a_bucket)
+{
+    struct mock_host *s = *state;
+    uint64_t seed;
+
+    mock_fill(s, "SADD k", "#", 0, 600);
+    seed = mock_shape(s, "k").seed;
+    assert_int_equal(mock_do(s, scan_low_hashes, &seed), STATUS_OK);
 }
 
 MOCK_TEST(a_cut_names_the_pages_of_both_trees_at_once)

@@ -52,12 +52,24 @@ MOCK_TEST(a_large_one_is_scanned_in_steps)
         char *rest;
         cursor = strtoull(mock_reply(s, "SSCAN s %llu", cursor) + 2, &rest, 10);
         assert_int_equal(tally(rest + 1, times), 10);
+        assert_true(cursor <= INT32_MAX);
     } while (++steps < 200 && cursor);
     assert_int_equal(steps, 100);
     for (size_t i = 0; i < ARRAY_LEN(times); i++)
         assert_int_equal(times[i], 1);
     says(s, "SSCAN s 0 COUNT 9223372036854775807 MATCH 77[7]", "['0' ['777']]");
     says(s, "SSCAN s -1", "['0' []]");
+}
+
+/* Would break: programs that read only the first page, which works in Redis. */
+MOCK_TEST(what_redis_keeps_in_a_listpack_is_one_page)
+{
+    struct mock_host *s = *state;
+
+    mock_fill(s, "HSET h", "# #", 0, 512);
+    says(s, "HSCAN h 0 COUNT 1 MATCH 511", "['0' ['511' '511']]");
+    mock_fill(s, "HSET h", "# #", 512, 513);
+    assert_null(strstr(mock_reply(s, "HSCAN h 0 NOVALUES"), "['0' ["));
 }
 
 MOCK_TEST(a_pattern_cannot_keep_a_node_busy)
