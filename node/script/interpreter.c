@@ -1,6 +1,7 @@
 /* interpreter.c - see interpreter.h. */
 #include "node/script/interpreter.h"
 
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -24,6 +25,7 @@ struct interpreter {
     const struct library_set *libraries;
     int opened;         /* registry reference: callback tables by library */
     uint64_t version;   /* version of `libraries` that `opened` reflects */
+    size_t counted;     /* its part of `total_bytes` */
 
     /* The current script: */
     struct slice source;       /* for FCALL, the function's name */
@@ -39,10 +41,25 @@ struct interpreter *interpreter_new(void)
     return xcalloc(1, sizeof(struct interpreter));
 }
 
+static atomic_size_t total_bytes;
+
+static void count_memory(struct interpreter *i, size_t bytes)
+{
+    atomic_fetch_add_explicit(&total_bytes, bytes - i->counted,
+                              memory_order_relaxed);
+    i->counted = bytes;
+}
+
+size_t interpreter_total_bytes(void)
+{
+    return atomic_load(&total_bytes);
+}
+
 void interpreter_free(struct interpreter *i)
 {
     if (!i)
         return;
+    count_memory(i, 0);
     sandbox_close(&i->sandbox);
     free(i);
 }
@@ -300,6 +317,7 @@ static void clean_up(struct interpreter *i, bool stopped)
         sandbox_close(s);
     if (s->text.cap > KEPT_SCRATCH)
         buf_release(&s->text);
+    count_memory(i, s->used);
 }
 
 static const char too_many_similar_strings[] =

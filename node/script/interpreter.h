@@ -17,6 +17,10 @@ struct interpreter;
 struct interpreter *interpreter_new(void);
 void interpreter_free(struct interpreter *i);
 
+/* Returns the memory that all Lua states kept after their last scripts. Any
+ * thread. */
+size_t interpreter_total_bytes(void);
+
 /* Sets the libraries for FCALL. Borrows `set` for as long as scripts run.
  * Different sets must have different versions. With NULL, FCALL stops with
  * UNAVAILABLE. */

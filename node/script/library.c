@@ -177,8 +177,7 @@ void library_push_globals(lua_State *L)
 {
     static const char *const shared[] = {
         "log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING",
-        "REDIS_VERSION", "REDIS_VERSION_NUM", "SERVER_NAME", "VALKEY_VERSION",
-        "VALKEY_VERSION_NUM"};
+        "SERVER_NAME", "VALKEY_VERSION", "VALKEY_VERSION_NUM"};
 
     lua_newtable(L);
     lua_newtable(L);

@@ -3,6 +3,7 @@
 #include "node/script/sandbox.h"
 
 #include "node/script/sha.h"
+#include "node/script/versions.h"
 #include "proto/base/log.h"
 
 enum {
@@ -240,8 +241,7 @@ void redis_api_open(lua_State *L)
         {"LOG_NOTICE", LOG_NOTICE}, {"LOG_WARNING", LOG_WARNING},
         {"REPL_NONE", 0},           {"REPL_AOF", 1},
         {"REPL_SLAVE", 2},          {"REPL_REPLICA", 2},
-        {"REPL_ALL", REPL_ALL},     {"REDIS_VERSION_NUM", 0x07000f},
-        {"VALKEY_VERSION_NUM", 0x090000},
+        {"REPL_ALL", REPL_ALL},     {"VALKEY_VERSION_NUM", VALKEY_VERSION_NUM},
     };
 
     luaL_register(L, "redis", functions);
@@ -249,9 +249,7 @@ void redis_api_open(lua_State *L)
         lua_pushinteger(L, constants[i].number);
         lua_setfield(L, -2, constants[i].name);
     }
-    lua_pushliteral(L, "7.0.15");
-    lua_setfield(L, -2, "REDIS_VERSION");
-    lua_pushliteral(L, "9.0.0");
+    lua_pushliteral(L, VALKEY_VERSION);
     lua_setfield(L, -2, "VALKEY_VERSION");
     lua_pushliteral(L, "valkey");
     lua_setfield(L, -2, "SERVER_NAME");

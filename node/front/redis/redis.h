@@ -68,9 +68,6 @@ struct acl_job;
 struct redis_block;
 struct redis_multi;
 
-/* As whom we pass: clients look at it to know what they may use. */
-#define REDIS_VERSION "7.0.15"
-
 enum {
     REDIS_NAME_MAX = 4096,  /* of CLIENT SETNAME, SETINFO */
     REDIS_DATABASES = 16,

@@ -374,7 +374,9 @@ static void query(struct script_context *c, const struct slice *words,
         script_context_stop(c, STATUS_INCOMPLETE, NULL);
     } else if (bytes > VALUE_BYTES_MAX) {
         script_context_too_large(c);
-    } else if (c->guessed && resets && call_word_is(words[0], "SLOWLOG")) {
+    } else if (c->guessed && resets &&
+               (call_word_is(words[0], "SLOWLOG") ||
+                call_word_is(words[0], "COMMANDLOG"))) {
         answer_ok(answer); /* skip the reset: this run will be repeated */
     } else if (c->tools->query &&
                !(resets && call_word_is(words[0], "CLUSTER"))) {

@@ -385,6 +385,7 @@ void redis_cluster(struct redis_client *c, const struct redis_args *a,
         {"nodes", cluster_nodes},
         {"info", cluster_info},
         {"myid", cluster_myid},
+        {"myshardid", cluster_myid}, /* each node is a shard */
         {"keyslot", cluster_keyslot},
     };
     bool needs_cluster = !redis_arg_is(a, 1, "KEYSLOT"); /* as in Valkey */

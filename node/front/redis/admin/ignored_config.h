@@ -1,21 +1,24 @@
-/* ignored_config.h - Redis settings that only control Redis's memory layout.
+/* ignored_config.h - Redis settings that CONFIG SET accepts without effect.
  *
- * Programs set them at startup, and that must not fail. They have no effect
- * here. A node reports the last value that was set, until it stops. Any
+ * They tune Redis' own encodings, files, sockets and watchdogs. Programs set
+ * them at startup, and that must not fail. If a value could mislead a program,
+ * CONFIG GET reports what really holds, or nothing. Otherwise a node reports
+ * the last value that was set, until it stops. Names ignore case. Any
  * thread. */
 #ifndef NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
 #define NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
 
 #include "proto/base/bytes.h"
 
-/* Returns the name of setting `i`, or NULL past the end. Aliases have their own
- * indexes. */
-const char *redis_ignored_config_name(unsigned i);
-/* Looks up a setting, ignoring case. Returns false if the name is unknown. */
-bool redis_ignored_config_find(struct slice name, unsigned *i);
-int64_t redis_ignored_config_get(unsigned i);
-void redis_ignored_config_set(unsigned i, int64_t value);
-/* Parses an integer with an optional Redis size suffix, such as "kb". */
-bool redis_ignored_config_parse(struct slice text, int64_t *out);
+/* Visits the names and values for CONFIG GET. */
+void redis_ignored_config_list(void (*visit)(void *arg, const char *name,
+                                             const char *value),
+                               void *arg);
+bool redis_ignored_config_has(struct slice name);
+
+/* These need a name that redis_ignored_config_has(). The first returns a static
+ * error if `value` is invalid, else NULL; the second needs a valid one. */
+const char *redis_ignored_config_refusal(struct slice name, struct slice value);
+void redis_ignored_config_set(struct slice name, struct slice value);
 
 #endif

@@ -17,6 +17,7 @@
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/totals.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "node/script/interpreter.h"
 #include "node/script/sources.h"
 #include "node/shell/resources/activity.h"
 #include "node/shell/scripts.h"
@@ -37,22 +38,46 @@ static void line(struct buf *b, const char *fmt, ...)
     buf_append(b, "\r\n", 2);
 }
 
+/* Writes fields that never change, given with spaces between them. Most
+ * describe work that a node never does, such as forking. */
+static void constants(struct buf *b, const char *fields)
+{
+    while (*fields) {
+        int n = (int)strcspn(fields, " ");
+        line(b, "%.*s", n, fields);
+        fields += n + (fields[n] == ' ');
+    }
+}
+
+struct redis_version redis_info_version(const struct redis_client *c)
+{
+    const struct loop *l = c->door->l;
+
+    return redis_version_at(l->shard ? shard_map(l->shard)->level : 0);
+}
+
 void redis_info_server(struct redis_client *c, struct buf *b)
 {
     static const char *const ports[REDIS_PORTS] = {"ordinary", "cluster",
                                                    "sentinel"};
     const struct node *n = c->door->l->node;
     uint64_t up = (node_now().ms - n->started_ms) / 1000;
+    struct redis_version version = redis_info_version(c);
     struct utsname os = {0};
 
     uname(&os);
-    line(b, "redis_version:%s", REDIS_VERSION);
+    line(b, "redis_version:%s", version.text);
+    line(b, "server_name:%s", version.is_valkey ? "valkey" : "coatcheck");
+    if (version.is_valkey)
+        line(b, "valkey_version:%s", VALKEY_VERSION);
+    constants(b, "redis_git_sha1:00000000 redis_git_dirty:0 redis_build_id:0");
     line(b, "redis_mode:%s", redis_mode(c));
-    line(b, "server_name:coatcheck");
+    line(b, "server_mode:%s", redis_mode(c));
     line(b, "coatcheck_version:%s", COAT_VERSION);
     line(b, "coatcheck_port:%s", ports[c->port]);
     line(b, "os:%s %s %s", os.sysname, os.release, os.machine);
     line(b, "arch_bits:%u", (unsigned)sizeof(void *) * 8);
+    line(b, "multiplexing_api:epoll");
     line(b, "process_id:%ld", (long)getpid());
     line(b, "run_id:%016" PRIx64 "%016" PRIx64 "%08x",
          get_u64(n->dir.directory), get_u64(n->dir.directory + 8),
@@ -61,6 +86,8 @@ void redis_info_server(struct redis_client *c, struct buf *b)
     line(b, "server_time_usec:%" PRIu64, node_wall_ms() * 1000);
     line(b, "uptime_in_seconds:%" PRIu64, up);
     line(b, "uptime_in_days:%" PRIu64, up / 86400);
+    line(b, "hz:%d", REDIS_TICKS);
+    line(b, "configured_hz:%d", REDIS_TICKS);
 }
 
 static void info_clients(struct redis_client *c, struct buf *b)
@@ -78,13 +105,16 @@ static void total_clients(const struct redis_totals *t, struct buf *b)
 }
 
 /* Writes a size twice: in bytes, and in human-readable form. */
-static void memory_lines(struct buf *b, const char *name, unsigned long bytes)
+static void memory_lines(struct buf *b, const char *name, uint64_t bytes)
 {
-    bool large = bytes >= 1UL << 30;
+    static const char units[] = "BKMGTPE";
+    double size = (double)bytes;
+    unsigned unit = 0;
 
-    line(b, "%s:%lu", name, bytes);
-    line(b, "%s_human:%.2f%c", name,
-         (double)bytes / (large ? 1 << 30 : 1 << 20), large ? 'G' : 'M');
+    for (; size >= 1024; unit++)
+        size /= 1024;
+    line(b, "%s:%" PRIu64, name, bytes);
+    line(b, "%s_human:%.*f%c", name, unit ? 2 : 0, size, units[unit]);
 }
 
 static void info_memory(struct redis_client *c, struct buf *b)
@@ -102,10 +132,15 @@ static void info_memory(struct redis_client *c, struct buf *b)
     line(b, "used_memory_peak_perc:%.2f%%",
          peak ? 100.0 * (double)resident / (double)peak : 0);
     memory_lines(b, "total_system_memory", uv_get_total_memory());
-    line(b, "maxmemory:%" PRIu64, limit);
+    memory_lines(b, "used_memory_lua", interpreter_total_bytes());
+    memory_lines(b, "maxmemory", limit);
     line(b, "maxmemory_policy:%s", policy);
     line(b, "number_of_cached_scripts:%u",
          sources_count(scripts_sources(c->door->l->node->scripts)));
+    /* The ratio is that of used_memory_rss to used_memory. */
+    constants(b, "mem_fragmentation_ratio:1.00 mem_fragmentation_bytes:0 "
+                 "mem_replication_backlog:0 mem_clients_slaves:0 "
+                 "active_defrag_running:0");
 }
 
 static void total_memory(const struct redis_totals *t, struct buf *b)
@@ -116,13 +151,16 @@ static void total_memory(const struct redis_totals *t, struct buf *b)
 static void info_persistence(struct redis_client *c, struct buf *b)
 {
     (void)c;
-    line(b, "loading:0");
-    line(b, "rdb_changes_since_last_save:0");
-    line(b, "rdb_bgsave_in_progress:0");
+    constants(b, "loading:0 async_loading:0 rdb_changes_since_last_save:0 "
+                 "rdb_bgsave_in_progress:0");
     line(b, "rdb_last_save_time:%" PRIu64, node_wall_ms() / 1000);
-    line(b, "rdb_last_bgsave_status:ok");
-    line(b, "aof_enabled:1");
-    line(b, "aof_rewrite_in_progress:0");
+    /* A node stops if it cannot write its log. */
+    constants(b, "rdb_last_bgsave_status:ok rdb_last_bgsave_time_sec:-1 "
+                 "rdb_current_bgsave_time_sec:-1 rdb_saves:0 aof_enabled:1 "
+                 "aof_rewrite_in_progress:0 aof_rewrite_scheduled:0 "
+                 "aof_last_rewrite_time_sec:-1 aof_current_rewrite_time_sec:-1 "
+                 "aof_last_bgrewrite_status:ok aof_rewrites:0 "
+                 "aof_last_write_status:ok aof_delayed_fsync:0");
 }
 
 static void total_persistence(const struct redis_totals *t, struct buf *b)
@@ -160,6 +198,8 @@ static void total_stats(const struct redis_totals *t, struct buf *b)
 static void info_stats(struct redis_client *c, struct buf *b)
 {
     redis_tracking_info(c->door, true, b);
+    constants(b, "sync_full:0 sync_partial_ok:0 sync_partial_err:0 "
+                 "latest_fork_usec:0 total_forks:0 migrate_cached_sockets:0");
 }
 
 static void info_replication(struct redis_client *c, struct buf *b)
@@ -172,7 +212,12 @@ static void info_replication(struct redis_client *c, struct buf *b)
         line(b, "coatcheck_role:%s",
              cluster_role_name(shard_map(l->shard)->role.kind));
     }
-    line(b, "connected_slaves:0");
+    /* As in ROLE, there is no stream for Redis replicas. */
+    constants(b, "connected_slaves:0 master_failover_state:no-failover "
+                 "master_replid:0000000000000000000000000000000000000000 "
+                 "master_repl_offset:0 second_repl_offset:-1 "
+                 "repl_backlog_active:0 repl_backlog_size:0 "
+                 "repl_backlog_first_byte_offset:0 repl_backlog_histlen:0");
 }
 
 static void info_cpu(struct redis_client *c, struct buf *b)
@@ -183,6 +228,8 @@ static void info_cpu(struct redis_client *c, struct buf *b)
     getrusage(RUSAGE_SELF, &u);
     line(b, "used_cpu_sys:%ld.%06ld", u.ru_stime.tv_sec, u.ru_stime.tv_usec);
     line(b, "used_cpu_user:%ld.%06ld", u.ru_utime.tv_sec, u.ru_utime.tv_usec);
+    constants(b, "used_cpu_sys_children:0.000000 "
+                 "used_cpu_user_children:0.000000");
 }
 
 /* Writes INFO's Commandstats section. The mean duration leaves out commands

@@ -210,7 +210,7 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, "server");
     resp_bulk_text(out, "redis");
     resp_bulk_text(out, "version");
-    resp_bulk_text(out, REDIS_VERSION);
+    resp_bulk_text(out, redis_info_version(c).text);
     resp_bulk_text(out, "proto");
     resp_integer(out, c->protocol);
     resp_bulk_text(out, "id");
@@ -479,13 +479,11 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     uint64_t limit;
     const char *policy = redis_maxmemory(c, &limit);
     const char *const pairs[][2] = {
-        {"save", ""},
         {"appendonly", "yes"},
         {"appendfsync", "always"},
         {"maxmemory", maxmemory},
         {"maxmemory-policy", policy},
         {"databases", databases},
-        {"timeout", "0"},
         {"cluster-enabled", redis_claims_cluster(c) ? "yes" : "no"},
         {"port", port},
         {"bind", at->host},
@@ -507,10 +505,7 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     snprintf(number, sizeof number, "%" PRIu64, redis_tracking_keys_max());
     visit(arg, REDIS_TRACKING_KEYS_MAX, number);
     redis_slowlog_settings(c->door->l->node, visit, arg);
-    for (unsigned i = 0; redis_ignored_config_name(i); i++) {
-        number[resp_from_integer(number, redis_ignored_config_get(i))] = 0;
-        visit(arg, redis_ignored_config_name(i), number);
-    }
+    redis_ignored_config_list(visit, arg);
 }
 
 struct getting {
@@ -561,7 +556,6 @@ static const char *refusal_of(const struct redis_client *c,
                               const struct redis_args *a, uint32_t i)
 {
     struct wish w = {redis_arg(a, i), redis_arg(a, i + 1), false};
-    unsigned tuning;
     int64_t value;
 
     if (call_word_is(w.name, REDIS_TRACKING_KEYS_MAX))
@@ -570,10 +564,8 @@ static const char *refusal_of(const struct redis_client *c,
                    : "argument must be a non-negative integer";
     if (redis_slowlog_is_setting(w.name))
         return redis_slowlog_refusal(w.name, w.value);
-    if (redis_ignored_config_find(w.name, &tuning))
-        return redis_ignored_config_parse(w.value, &value)
-                   ? NULL
-                   : "argument couldn't be parsed into an integer";
+    if (redis_ignored_config_has(w.name))
+        return redis_ignored_config_refusal(w.name, w.value);
     settings(c, compare_wish, &w);
     if (w.is_so)
         return NULL;
@@ -581,13 +573,17 @@ static const char *refusal_of(const struct redis_client *c,
         return "use `coatcheck keyspace alter NAME --bytes-max SIZE`";
     if (call_word_is(w.name, "maxmemory-policy"))
         return "use `coatcheck keyspace alter NAME --evict POLICY`";
+    if (call_word_is(w.name, "appendonly") ||
+        call_word_is(w.name, "appendfsync"))
+        return "every write is synced to disk before its reply";
+    if (call_word_is(w.name, "requirepass"))
+        return "use ACL SETUSER or `coatcheck user`";
     return "change settings in the configuration of coatcheckd";
 }
 
 static void config_set(struct redis_client *c, const struct redis_args *a,
                        struct buf *out)
 {
-    unsigned tuning;
     int64_t value;
     char text[200];
 
@@ -607,9 +603,8 @@ static void config_set(struct redis_client *c, const struct redis_args *a,
         return;
     }
     for (uint32_t i = 2; i < a->n; i += 2)
-        if (redis_ignored_config_find(redis_arg(a, i), &tuning) &&
-            redis_ignored_config_parse(redis_arg(a, i + 1), &value))
-            redis_ignored_config_set(tuning, value);
+        if (redis_ignored_config_has(redis_arg(a, i)))
+            redis_ignored_config_set(redis_arg(a, i), redis_arg(a, i + 1));
         else if (call_word_is(redis_arg(a, i), REDIS_TRACKING_KEYS_MAX) &&
                  resp_to_integer(redis_arg(a, i + 1), &value))
             redis_tracking_set_keys_max((uint64_t)value);

@@ -5,8 +5,16 @@
 
 enum { GET_DEFAULT = 10 };
 
-static const char threshold_name[] = "slowlog-log-slower-than";
-static const char length_name[] = "slowlog-max-len";
+/* Each setting has a name from Redis and one from Valkey. */
+static const char *const threshold_names[] = {
+    "slowlog-log-slower-than", "commandlog-execution-slower-than"};
+static const char *const length_names[] = {
+    "slowlog-max-len", "commandlog-slow-execution-max-len"};
+
+static bool is_named(struct slice name, const char *const names[2])
+{
+    return call_word_is(name, names[0]) || call_word_is(name, names[1]);
+}
 
 /* ---- SLOWLOG ---- */
 
@@ -34,12 +42,12 @@ static void get(struct redis_client *c, const struct redis_args *a,
     int64_t count = GET_DEFAULT;
     unsigned n;
 
-    if (a->n > 3) {
+    if (a->n > 3 && redis_arg_is(a, 0, "SLOWLOG")) {
         redis_error(out, "ERR unknown subcommand or wrong number of arguments "
                          "for 'get'. Try SLOWLOG HELP.");
         return;
     }
-    if (a->n == 3 &&
+    if (a->n >= 3 &&
         (!resp_to_integer(redis_arg(a, 2), &count) || count < -1)) {
         redis_error(out, "ERR count should be greater than or equal to -1");
         return;
@@ -76,6 +84,43 @@ void redis_slowlog(struct redis_client *c, const struct redis_args *a,
     redis_sub(subs, ARRAY_LEN(subs), "slowlog", c, a, out);
 }
 
+/* ---- COMMANDLOG ---- */
+
+/* The last argument names the log. Those of large requests and replies are
+ * always empty. */
+static void of_log(struct redis_client *c, const struct redis_args *a,
+                   struct buf *out)
+{
+    bool slow = redis_arg_is(a, a->n - 1, "SLOW");
+
+    if (!slow && !redis_arg_is(a, a->n - 1, "LARGE-REQUEST") &&
+        !redis_arg_is(a, a->n - 1, "LARGE-REPLY"))
+        redis_error(out, "ERR type should be one of the following: slow, "
+                         "large-request, large-reply");
+    else if (slow && redis_arg_is(a, 1, "GET"))
+        get(c, a, out);
+    else if (slow)
+        (redis_arg_is(a, 1, "LEN") ? len : reset)(c, a, out);
+    else if (redis_arg_is(a, 1, "GET"))
+        resp_array(out, 0);
+    else if (redis_arg_is(a, 1, "LEN"))
+        resp_integer(out, 0);
+    else
+        resp_simple(out, "OK");
+}
+
+void redis_commandlog(struct redis_client *c, const struct redis_args *a,
+                      struct buf *out)
+{
+    static const struct redis_sub subs[] = {
+        {"get", of_log},
+        {"len", of_log},
+        {"reset", of_log},
+    };
+
+    redis_sub(subs, ARRAY_LEN(subs), "commandlog", c, a, out);
+}
+
 /* ---- CONFIG ---- */
 
 void redis_slowlog_settings(struct node *n,
@@ -85,16 +130,17 @@ void redis_slowlog_settings(struct node *n,
 {
     char number[RESP_INTEGER_SIZE + 1];
 
-    number[resp_from_integer(number, n->slow_log.threshold_us)] = 0;
-    visit(arg, threshold_name, number);
-    number[resp_from_integer(number, n->slow_log.length_max)] = 0;
-    visit(arg, length_name, number);
+    for (unsigned i = 0; i < 2; i++) {
+        number[resp_from_integer(number, n->slow_log.threshold_us)] = 0;
+        visit(arg, threshold_names[i], number);
+        number[resp_from_integer(number, n->slow_log.length_max)] = 0;
+        visit(arg, length_names[i], number);
+    }
 }
 
 bool redis_slowlog_is_setting(struct slice name)
 {
-    return call_word_is(name, threshold_name) ||
-           call_word_is(name, length_name);
+    return is_named(name, threshold_names) || is_named(name, length_names);
 }
 
 const char *redis_slowlog_refusal(struct slice name, struct slice value)
@@ -104,7 +150,7 @@ const char *redis_slowlog_refusal(struct slice name, struct slice value)
     _Static_assert(SLOW_LOG_LENGTH_MAX == 10000, "the error names it");
     if (!resp_to_integer(value, &n))
         return "argument couldn't be parsed into an integer";
-    if (call_word_is(name, threshold_name))
+    if (is_named(name, threshold_names))
         return n < -1 ? "argument must be between -1 and 9223372036854775807 "
                         "inclusive"
                       : NULL;
@@ -119,8 +165,8 @@ void redis_slowlog_set(struct node *n, struct slice name, struct slice value)
 
     if (!resp_to_integer(value, &number))
         return;
-    if (call_word_is(name, threshold_name))
+    if (is_named(name, threshold_names))
         n->slow_log.threshold_us = number;
-    else if (call_word_is(name, length_name))
+    else if (is_named(name, length_names))
         slow_log_set_length_max(&n->slow_log, (unsigned)number);
 }

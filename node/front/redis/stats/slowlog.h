@@ -1,10 +1,10 @@
-/* slowlog.h - SLOWLOG, and the two settings of the slow log in CONFIG. */
+/* slowlog.h - SLOWLOG, COMMANDLOG, and the slow log's settings in CONFIG. */
 #ifndef NODE_FRONT_REDIS_STATS_SLOWLOG_H
 #define NODE_FRONT_REDIS_STATS_SLOWLOG_H
 
 #include "node/front/redis/redis.h"
 
-redis_now redis_slowlog;
+redis_now redis_slowlog, redis_commandlog;
 
 /* Visit the settings' names and values. */
 void redis_slowlog_settings(struct node *n,

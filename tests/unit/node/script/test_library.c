@@ -45,6 +45,7 @@ LUA_RIG_TEST(loading_sees_only_the_means_to_register)
     assert_has(load("server.x = 1"), "readonly table");
     assert_has(load("server.log(9, 'x')"), "functions: ERR Invalid debug");
     assert_has(load("local v = server.SERVER_NAME"), "No functions registered");
+    assert_has(load("local v = redis.REDIS_VERSION"), "No functions");
     SAYS("return math.floor(server.VALKEY_VERSION_NUM / 65536)", "9");
     load("local r = server.register_function r('f', function() r('g', r) end)");
     assert_has(FCALL("f", "0"), "can only be called on FUNCTION LOAD");

@@ -31,10 +31,23 @@ LUA_RIG_TEST(helpers_answer_as_in_redis)
          "'da39a3ee5e6b4b0d3255bfef95601890afd80709'");
     SAYS("redis.set_repl(redis.REPL_NONE) return {redis.replicate_commands(), "
          "redis.REDIS_VERSION, redis.acl_check_cmd('get', 'k')}",
-         "[1 '7.0.15' 1]");
+         "[1 '7.2.4' 1]");
     fails("redis.setresp(4)", "must be 2 or 3");
     fails("redis.set_repl(9)", "Invalid replication flags");
     fails("redis.acl_check_cmd('nothing')", "Invalid command passed");
+}
+
+/* Would break: a script's result depends on the release of its leader. */
+LUA_RIG_TEST(the_version_follows_the_feature_level)
+{
+    static const char script[] =
+        "return {redis.REDIS_VERSION, server.REDIS_VERSION_NUM}";
+
+    lua_rig_clear(t);
+    t->script_run.level = SINCE_8;
+    lua_rig_script(t, script, "0");
+    assert_string_equal(lua_rig_run(t), "['7.0.15' 458767]");
+    SAYS(script, "['7.2.4' 459268]");
 }
 
 static char logged[512];

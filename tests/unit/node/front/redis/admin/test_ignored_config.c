@@ -17,6 +17,24 @@ TEST(what_tunes_memory_is_taken_and_told)
     talk_close(fd);
 }
 
+/* Breaks if a program is told that the node writes RDB files or closes idle
+ * connections. */
+TEST(a_misleading_value_is_accepted_but_not_reported)
+{
+    int fd = talk_open();
+
+    talk(fd, "config set save '900 1' timeout 5 lua-time-limit 10000 "
+             "loglevel debug rdbcompression NO\r\n"
+             "config get save timeout loglevel rdbcompression\r\n",
+         "+OK\r\n*6\r\n$4\r\nsave\r\n$0\r\n\r\n"
+         "$14\r\nrdbcompression\r\n$2\r\nno\r\n$7\r\ntimeout\r\n$1\r\n0\r\n");
+    talk(fd, "config set rdbchecksum 1\r\nconfig set appendfsync no\r\n",
+         FAILED "'rdbchecksum') - argument must be 'yes' or 'no'\r\n"
+         FAILED "'appendfsync') - every write is synced to disk before its "
+                "reply\r\n");
+    talk_close(fd);
+}
+
 /* Breaks if CONFIG SET accepts a limit such as maxmemory without enforcing
  * it. */
 TEST(all_else_is_refused_as_a_whole)

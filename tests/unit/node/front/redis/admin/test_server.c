@@ -19,7 +19,7 @@ TEST(hello_chooses_the_version)
 
     talk(fd, "get nothing\r\nhello 3 setname me\r\n",
          "$-1\r\n%7\r\n$6\r\nserver\r\n$5\r\nredis\r\n$7\r\nversion\r\n"
-         "$6\r\n7.0.15\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:");
+         "$5\r\n7.2.4\r\n$5\r\nproto\r\n:3\r\n$2\r\nid\r\n:");
     talk_close(fd);
     fd = talk_open();
     talk(fd, "hello 4\r\n", "-NOPROTO unsupported protocol version\r\n");
@@ -91,6 +91,38 @@ TEST(a_client_can_say_who_it_is)
     talk_close(fd);
 }
 
+/* Would break: tools that use these when they see Valkey's version. */
+TEST(the_command_log_is_the_slow_log)
+{
+    int fd = talk_open();
+
+    talk(fd, "config set commandlog-slow-execution-max-len 0\r\n"
+             "config get slowlog-max-len\r\n",
+         "+OK\r\n*2\r\n$15\r\nslowlog-max-len\r\n$1\r\n0\r\n");
+    talk(fd, "commandlog reset slow\r\ncommandlog len SLOW\r\n"
+             "commandlog get -1 slow\r\ncommandlog get 5 large-reply\r\n"
+             "commandlog len large-request\r\ncommandlog get x slow\r\n"
+             "commandlog len fast\r\n",
+         "+OK\r\n:0\r\n*0\r\n*0\r\n:0\r\n"
+         "-ERR count should be greater than or equal to -1\r\n"
+         "-ERR type should be one of the following: slow, large-request, "
+         "large-reply\r\n");
+    talk_close(fd);
+}
+
+TEST(info_counts_the_memory_of_lua)
+{
+    int fd = talk_open();
+    char reply[2000];
+
+    talk(fd, "eval 'return 1' 1 k\r\n", ":1\r\n");
+    talk_send(fd, "info memory\r\n");
+    talk_read_reply(fd, reply, sizeof reply);
+    must_contain(reply, "\r\nused_memory_lua:");
+    assert_null(strstr(reply, "used_memory_lua:0"));
+    talk_close(fd);
+}
+
 /* Would break: redis-benchmark and client libraries stop at once. */
 TEST(the_questions_of_tools_are_answered)
 {
@@ -111,13 +143,17 @@ TEST(the_questions_of_tools_are_answered)
          "$4\r\npath\r\n$0\r\n\r\n$4\r\nargs\r\n*0\r\n");
     talk(fd, "config get APPENDO*\r\n",
          "*2\r\n$10\r\nappendonly\r\n$3\r\nyes\r\n");
-    talk_send(fd, "config set save 1\r\n");
+    talk_send(fd, "config set port 1\r\n");
     talk_expect(fd, "-ERR CONFIG SET failed ");
     talk_close(fd);
     fd = talk_open();
     talk_send(fd, "info\r\n");
     talk_read_reply(fd, reply, sizeof reply);
-    must_contain(reply, "# Server\r\nredis_version:7.0.15\r\n");
+    must_contain(reply, "# Server\r\nredis_version:7.2.4\r\n"
+                        "server_name:valkey\r\nvalkey_version:9.0.0\r\n");
+    must_contain(reply, "\r\nmaxmemory:0\r\nmaxmemory_human:0B\r\n");
+    must_contain(reply, "\r\nmem_fragmentation_ratio:1.00\r\n");
+    must_contain(reply, "\r\nmaster_repl_offset:0\r\n");
     must_contain(reply, "\r\nloading:0\r\n");
     must_contain(reply, "\r\nused_memory_peak_human:");
     must_contain(reply, "\r\nblocked_clients:0\r\n");
