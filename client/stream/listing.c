@@ -5,6 +5,7 @@
 
 #include "client/stream/cursor.h"
 #include "proto/base/glob.h"
+#include "proto/op/sparse_string.h"
 #include "proto/slot.h"
 
 /* Also accepts plain names for the types that Redis names after modules. */
@@ -165,7 +166,9 @@ bool listing_record(const struct coat_scan *s, struct scan_page *page,
     do {
         if (!scan_page_record(page, out))
             return false;
-    } while (!scan_wants_type(&s->listing, out->type));
+    } while (!scan_wants_type(&s->listing, out->type == SPARSE_LISTED_TYPE
+                                               ? LAYOUT_TYPE_BYTES
+                                               : out->type));
     prefix = scan_common_prefix(&s->listing, out->key);
     if (prefix.size)
         *out = (struct scan_record){.key = prefix};

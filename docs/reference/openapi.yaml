@@ -531,7 +531,8 @@ components:
         version: {type: string, pattern: "^[0-9]+$"}
         type:
           type: string
-          enum: [string, hash, set, zset, list, stream, ReJSON-RL, MBbloom--]
+          enum: [string, hash, set, zset, list, stream, ReJSON-RL, MBbloom--,
+                 bitmap]
         value: {type: string}
         value_base64: {type: string, contentEncoding: base64}
         size: {type: integer, description: Only in scans.}

@@ -311,7 +311,9 @@ static enum status put(struct apply_host *h, const struct found *f,
     if (to->body.size) /* the old and new bodies may overlap */
         memmove(at + HEADER, to->body.data, to->body.size);
     layout_value_header(at, &v);
-    record_change(h, f->row, CHANGE_PUT, to->type, value, &old);
+    record_change(h, f->row, CHANGE_PUT,
+                  v.flags & SPARSE_RECORD_FLAG ? SPARSE_LISTED_TYPE : v.type,
+                  value, &old);
     return STATUS_OK;
 }
 

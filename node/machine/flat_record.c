@@ -3,6 +3,17 @@
 
 enum { HEADER = LAYOUT_VALUE_HEADER_BYTES };
 
+size_t record_length(struct slice record, size_t size)
+{
+    struct layout_collection head;
+    struct layout_value v;
+
+    return record_is_paged(record) && !layout_value_parse(record, &v) &&
+                   !layout_collection_parse(v.flags, v.bytes, &head)
+               ? paged_string_length(&head)
+               : layout_weight(record, size);
+}
+
 enum status flat_record_new(struct slice record, size_t want,
                             paged_string_source *source, void *arg,
                             struct blob **out)
@@ -18,7 +29,10 @@ enum status flat_record_new(struct slice record, size_t want,
     if (st != STATUS_OK)
         return st;
     want = MAX_OF(want, (size_t)HEADER);
-    flat = blob_new(MIN_OF(want, (size_t)HEADER + string.size));
+    want = MIN_OF(want, (size_t)HEADER + string.size);
+    if (want - HEADER > VALUE_BYTES_MAX)
+        return STATUS_VALUE_TOO_LARGE;
+    flat = blob_new(want);
     v.type = LAYOUT_TYPE_BYTES;
     v.flags = 0;
     layout_value_header(flat->data, &v);

@@ -13,6 +13,16 @@ static inline bool record_is_paged(struct slice record)
            record.data[1] == LAYOUT_TYPE_PAGED;
 }
 
+/* Like layout_weight(), but returns a sparse string's length. */
+size_t record_length(struct slice record, size_t size);
+
+/* Returns true if `record` holds a paged string that can be read as a whole. */
+static inline bool record_flattens(struct slice record)
+{
+    return record_is_paged(record) &&
+           record_length(record, record.size) <= VALUE_BYTES_MAX;
+}
+
 /* Joins a string that is stored in pages into an ordinary record, and returns
  * its first `want` bytes, at least the header. `record` must be whole, and
  * `source` must read from the state that it came from. Fails like

@@ -256,7 +256,10 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         record.value = v.bytes;
         record.value_size = (uint32_t)(size - LAYOUT_VALUE_HEADER_BYTES);
     } else if (v.type == LAYOUT_TYPE_PAGED) {
-        record.value_size = (uint32_t)layout_weight(value, size);
+        record.value_size = (uint32_t)record_length(value, size);
+        if (v.flags & SPARSE_RECORD_FLAG && r->writer.values)
+            record = (struct scan_record){
+                key, .type = r->scan.typeless ? 0 : SPARSE_LISTED_TYPE};
     } else if (!r->scan.typeless) {
         record.type = v.type;
         record.length = length_of(r, &v);
@@ -267,7 +270,7 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
                          (r->writer.values ? record.value_size : 0)))
         return stop(r, key, false);
     r->counted++;
-    if (v.type == LAYOUT_TYPE_PAGED && r->writer.values)
+    if (v.type == LAYOUT_TYPE_PAGED && r->writer.values && record.value_size)
         return add_paged(r, &record, value);
     scan_writer_add(&r->writer, &record);
     return true;

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "proto/base/crc.h"
+#include "proto/op/sparse_string.h"
 
 /* The group record: format:u8 zero:u8 members_size:u16 format_level:u32
  * applied_index:u64 applied_term:u64 change_index:u64 clock_ms:u64 members,
@@ -172,6 +173,7 @@ static unsigned known_flags(uint8_t type)
 {
     return LAYOUT_TREE |
            (type == LAYOUT_TYPE_HASH ? LAYOUT_FIELD_DEADLINES : 0) |
+           (type == LAYOUT_TYPE_PAGED ? SPARSE_RECORD_FLAG : 0) |
            (type == LAYOUT_TYPE_ZSET ? LAYOUT_LONG_MEMBERS : 0);
 }
 
@@ -183,7 +185,7 @@ enum status layout_value_parse(struct slice value, struct layout_value *out)
         (value.data[0] != LAYOUT_VALUE_TYPED || !value.data[1] ||
          (value.data[1] > LAYOUT_TYPE_LAST &&
           (value.data[1] != LAYOUT_TYPE_PAGED ||
-           get_u16(value.data + 2) != LAYOUT_TREE)) ||
+           !(get_u16(value.data + 2) & LAYOUT_TREE))) ||
          get_u16(value.data + 2) & ~known_flags(value.data[1])))
         return STATUS_WRONG_VERSION;
     out->type = value.data[1];

@@ -3,6 +3,7 @@
 
 #include "proto/levels.h"
 #include "proto/limits.h"
+#include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
 #include "proto/slot.h"
 
@@ -106,7 +107,7 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
 
 unsigned copy_items_level(struct slice items)
 {
-    enum { TYPE_AT = 1 };
+    enum { TYPE_AT = 1, FLAGS_AT = 2, FLAGS_END = 4 };
     struct reader r = reader_of(items);
     struct copy_item i;
     uint8_t level = 0;
@@ -114,6 +115,9 @@ unsigned copy_items_level(struct slice items)
     while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK)
         if (i.kind == COPY_FLUSH)
             level = MAX_OF(level, (uint8_t)LEVEL_OF_ATOMIC_FLUSH);
+        else if (copy_item_is_data(&i) && i.value.size >= FLAGS_END &&
+                 get_u16(i.value.data + FLAGS_AT) & SPARSE_RECORD_FLAG)
+            level = MAX_OF(level, (uint8_t)LEVEL_OF_SPARSE_STRINGS);
         else if (copy_item_is_data(&i) && i.value.size > TYPE_AT &&
                  i.value.data[TYPE_AT] < LAYOUT_TYPES)
             level = MAX_OF(level, value_types[i.value.data[TYPE_AT]].level);
@@ -124,6 +128,7 @@ const char *copy_needs_upgrade(unsigned level)
 {
     return level < LEVEL_OF_ATOMIC_FLUSH
                ? COPY_NEEDS_UPGRADE
-               : "the archive has a FLUSHDB that needs feature level 9: "
-                 "upgrade all nodes, then run `coatcheck upgrade`";
+               : "the data has a bitmap above 16 MiB, or a FLUSHDB that needs "
+                 "feature level 9: upgrade all nodes, then run `coatcheck "
+                 "upgrade`";
 }

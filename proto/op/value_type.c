@@ -2,6 +2,7 @@
 #include "proto/op/value_type.h"
 
 #include "proto/call/calls.h"
+#include "proto/op/sparse_string.h"
 
 static_assert(LAYOUT_TYPES <= 8, "a scan's filter has one bit per type");
 
@@ -14,6 +15,8 @@ const struct value_type value_types[LAYOUT_TYPES] = {
 
 const char *value_type_name(unsigned type)
 {
+    if (type == SPARSE_LISTED_TYPE)
+        return SPARSE_LISTED_NAME;
     return type < LAYOUT_TYPES ? value_types[type].name : "unknown";
 }
 

@@ -19,6 +19,7 @@
 
 #include "client/cli/admin/current_map.h"
 #include "client/cli/dump/beside.h"
+#include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/dump/key_reader.h"
 #include "client/cli/dump/keyspace_rows.h"
@@ -35,7 +36,6 @@
 #include "client/cli/rescue/rescue.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
-#include "proto/op/value_type.h"
 
 enum { SAVE_EVERY = 50000 };
 
@@ -340,10 +340,8 @@ static int collection_write(struct dump *d, const char *keyspace,
     const struct collection_dump c = {
         keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
         .persist = persist};
-    const enum layout_type known = value_type_named(slice_str(type));
 
-    if (known < LAYOUT_TYPES)
-        d->level = MAX_OF(d->level, value_types[known].level);
+    d->level = MAX_OF(d->level, level_of_type(type_of(slice_str(type))));
     if (!d->runs.session) {
         d->its = *d->cli;
         if (d->keyspace)

@@ -13,7 +13,8 @@
  * A document has one element: its text, as a string, so that no JSON library
  * alters its numbers. A filter's elements are BF.SCANDUMP's [iterator, chunk].
  *
- * For the deadlines of hash fields, see hash_rows.h.
+ * For the deadlines of hash fields, see hash_rows.h. For sparse strings, see
+ * bitmap_rows.h.
  *
  * A stream's metadata and consumer groups follow its entries, in rows without
  * elements: "state" or state_base64 holds records of XINFO EXPORT.
@@ -108,6 +109,7 @@ struct collection_load {
     bool state;          /* the current row holds stream state */
     bool takes_default;  /* its keyspace's default TTL applies */
     unsigned type;
+    int64_t length;      /* of a bitmap */
     struct load_deadlines deadlines; /* expired hash fields are left out */
     bool kept; /* load_step.h has passed a row of this key */
     struct buf key;

@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "client/cli/dump/bitmap_rows.h"
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/jsonl.h"
@@ -100,7 +101,10 @@ static void row_print(struct reading *r, const char *name, json_t *elements,
     if (r->d->keyspace)
         json_object_set_new(j, "keyspace", json_string(r->d->keyspace));
     json_set_bytes(j, "key", r->d->key);
-    json_object_set_new(j, "type", json_string(value_type_name(r->type)));
+    json_object_set_new(j, "type",
+                        json_string(r->type == BITMAP
+                                        ? SPARSE_LISTED_NAME
+                                        : value_type_name(r->type)));
     if (r->from)
         json_object_set_new(j, "from", json_integer((json_int_t)r->from));
     if (more)
@@ -482,6 +486,36 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
     return rv;
 }
 
+static void append_part(void *elements, uint64_t offset, struct slice bytes)
+{
+    char number[PLACE_BYTES];
+
+    snprintf(number, sizeof number, "%" PRIu64, offset);
+    json_array_append_new(elements,
+                          json_pack("[oo]", json_base64(slice_str(number)),
+                                    json_base64(bytes)));
+}
+
+/* Writes a row for each range that it reads. */
+static enum coat_status read_bitmap(struct reading *r, FILE *out)
+{
+    uint64_t length, at = 0;
+    enum coat_status rv = bitmap_rows_length(r->d, &length);
+
+    while (!rv && at < length && !ferror(out)) {
+        json_t *elements = json_array();
+
+        if (!r->from)
+            append_part(elements, length, slice_str(""));
+        rv = bitmap_rows_next(r->d, length, &at, append_part, elements);
+        if (!rv || rv == COAT_WRONG_TYPE)
+            row_print(r, "elements_base64", elements, !rv && at < length, out);
+        else
+            json_decref(elements);
+    }
+    return rv;
+}
+
 /* Writes the key's rows, provided that it still has the type r->type. */
 static enum coat_status read_as(struct reading *r, FILE *out)
 {
@@ -489,6 +523,8 @@ static enum coat_status read_as(struct reading *r, FILE *out)
 
     if (r->type >= TYPES)
         return COAT_WRONG_VERSION;
+    if (r->type == BITMAP) /* a sink gets it as a string */
+        return r->d->sink ? COAT_WRONG_TYPE : read_bitmap(r, out);
     sink_start(r->d, r->type);
     if (r->type == JSON || r->type == BLOOM)
         return (r->type == JSON ? read_document : read_filter)(r, out);
@@ -516,6 +552,8 @@ static enum coat_status read_string(const struct collection_dump *d, FILE *out)
         jsonl_write(out, d->keyspace, d->key,
                     slice_of(got->value.data, got->value.size), got->deadline,
                     d->persist);
+    if (rv == COAT_VALUE_TOO_LARGE)
+        return read_bitmap(&(struct reading){.d = d, .type = BITMAP}, out);
     return rv == COAT_NOT_FOUND ? COAT_OK : rv;
 }
 
@@ -556,7 +594,6 @@ static enum coat_status sink_string(struct collection_dump *d,
     uint64_t after = 0;
     bool has_ranges;
 
-    d->deadline = seen->deadline;
     if (size > COLLECTION_ROW_BYTES && !(rv = read_ranges(d, size)))
         rv = d->version(d->arg, d->key, &after);
     has_ranges = !rv;
@@ -598,12 +635,13 @@ enum coat_status collection_rows_write(const struct collection_dump *d,
         if (rv)
             return rv == COAT_NOT_FOUND ? COAT_OK : rv;
         r = (struct reading){.d = &now};
+        now.deadline = seen->deadline;
         if (!seen->value.size) {
-            rv = d->sink ? sink_string(&now, seen) : read_string(d, out);
+            rv = d->sink ? sink_string(&now, seen) : read_string(&now, out);
             continue;
         }
-        r.type = *(const uint8_t *)seen->value.data;
-        now.deadline = seen->deadline;
+        r.type = type_of(
+            slice_str(value_type_name(*(const uint8_t *)seen->value.data)));
         if (was_empty && r.type == STREAM &&
             (seen->version == version || i == TYPE_TRIES)) {
             sink_start(&now, STREAM);

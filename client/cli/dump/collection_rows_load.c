@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
+#include "client/cli/dump/bitmap_rows.h"
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/loader/load_partial.h"
@@ -211,8 +212,8 @@ const char *collection_row_read(struct collection_load *l,
     const char *why;
 
     if (type == TYPES)
-        return "\"type\" must be hash, set, zset, list, stream, ReJSON-RL or "
-               "MBbloom--";
+        return "\"type\" must be hash, set, zset, list, stream, bitmap, "
+               "ReJSON-RL or MBbloom--";
     if (more.size && !slice_equal(more, slice_str("true")) &&
         !slice_equal(more, slice_str("false")))
         return "\"more\" must be true or false";
@@ -234,6 +235,8 @@ const char *collection_row_read(struct collection_load *l,
     why = elements_read(l, f);
     if (type == JSON || type == BLOOM)
         why = module_check(l, !why);
+    else if (type == BITMAP)
+        why = bitmap_rows_check(l, !why);
     return why || !l->state ? why : state_read(l, f);
 }
 
@@ -286,6 +289,12 @@ static enum coat_status add(const struct writing *w,
         return rv;
     rv = w->run(w->arg, words, n, NULL);
     return rv ? rv : expire(w, "PEXPIREAT", w->r->deadline);
+}
+
+static enum coat_status add_part(void *arg, const struct coat_bytes *words,
+                                 size_t n, struct coat_answer **answer UNUSED)
+{
+    return add(arg, words, n);
 }
 
 /* Returns the size of the next element of `in`. */
@@ -454,6 +463,8 @@ enum coat_status collection_row_run(struct collection_load *l,
         rv = add_in_order(&to);
     else if (!rv && l->type == JSON)
         rv = add_document(&to);
+    else if (!rv && l->type == BITMAP)
+        rv = bitmap_rows_run(l, add_part, &to);
     else if (!rv && l->texts.size)
         rv = l->state ? import_state(&to)
                       : add_elements(&to, buf_slice(&l->texts));

@@ -6,6 +6,7 @@
 #include <assert.h>
 
 #include "client/coatcheck.h"
+#include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
 
 enum { PLACE_BYTES = 48 }; /* buffer size for a cursor, stream ID or number */
@@ -15,6 +16,7 @@ enum {
 #define X(constant, number, ...) constant = (number),
     VALUE_TYPE_TABLE(X)
 #undef X
+    BITMAP, /* a sparse string; only in dumps */
     TYPES,
 };
 static const struct {
@@ -28,6 +30,7 @@ static const struct {
     [STREAM] = {"XRANGE", "XADD", 0},
     [JSON] = {"JSON.GET", "JSON.SET", 1},
     [BLOOM] = {"BF.SCANDUMP", "BF.LOADCHUNK", 2},
+    [BITMAP] = {"GETRANGE", "SETRANGE", 2},
 };
 static_assert(ARRAY_LEN(types) == TYPES, "each type needs a form in dumps");
 
@@ -36,7 +39,17 @@ static inline unsigned type_of(struct slice name)
 {
     unsigned t = value_type_named(name);
 
-    return t == BYTES ? TYPES : t;
+    if (slice_equal(name, slice_str(SPARSE_LISTED_NAME)))
+        return BITMAP;
+    return t == BYTES || t == LAYOUT_TYPES ? TYPES : t;
+}
+
+/* Returns the feature level that a type needs, or 0 if it is unknown. */
+static inline uint8_t level_of_type(unsigned type)
+{
+    return type == BITMAP        ? LEVEL_OF_SPARSE_STRINGS
+           : type < LAYOUT_TYPES ? value_types[type].level
+                                 : 0;
 }
 
 static inline struct coat_bytes word(const char *text)

@@ -157,7 +157,7 @@ static void event_json(struct cli *cli, const struct coat_watch *watch,
     json_set_bytes(j, "key", slice_of(e->key.data, e->key.size));
     json_object_set_new(j, "version", json_u64(e->version));
     json_object_set_new(j, "group", json_integer(e->group));
-    if (e->kind == COAT_EVENT_PUT && e->type && e->type < LAYOUT_TYPES)
+    if (e->kind == COAT_EVENT_PUT && e->type && e->type != COAT_PUT_OMITTED)
         json_object_set_new(j, "type", json_string(value_type_name(e->type)));
     else if (e->type == COAT_PUT_OMITTED)
         json_object_set_new(j, "value_omitted", json_true());

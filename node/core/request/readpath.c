@@ -19,6 +19,7 @@
 #include "node/core/txn/participant.h"
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
+#include "node/machine/flat_record.h"
 #include "proto/base/planted.h"
 #include "proto/call/lookups.h"
 
@@ -556,14 +557,16 @@ static void give_value(const struct read *x, const struct event *e,
                        const struct layout_value *v, struct reply *reply)
 {
     if (v->type && !x->meta) {
-        reply->status = STATUS_WRONG_TYPE;
+        /* The store has joined a paged string, unless it is too long. */
+        reply->status = v->type == LAYOUT_TYPE_PAGED ? STATUS_VALUE_TOO_LARGE
+                                                     : STATUS_WRONG_TYPE;
         return;
     }
     reply->has_value = !x->meta || layout_public_type(v->type);
     reply->version = v->version;
     reply->expire_at = v->expire_at_ms;
     if (x->meta)
-        reply->argument = layout_weight(
+        reply->argument = record_length(
             e->read.record, MAX_OF(e->read.size, e->read.record.size));
     if (reply->has_value)
         reply->value = v->type ? layout_type_byte(v->type) : v->bytes;
@@ -632,7 +635,8 @@ void readpath_on_read(struct shard *s, const struct event *e,
         return;
     }
     if (reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND ||
-        reply.status == STATUS_WRONG_TYPE)
+        reply.status == STATUS_WRONG_TYPE ||
+        reply.status == STATUS_VALUE_TOO_LARGE)
         replies_send(s, x->from, OP_GET, &reply, fx);
     else if (reply.status == STATUS_BUSY) /* no memory for the value */
         replies_refuse(s, x->from, OP_GET, x->group, STATUS_BUSY, fx);

@@ -3,6 +3,7 @@
 
 #include "node/core/watch/move_marks.h"
 #include "node/machine/ops/machine_flush.h"
+#include "proto/op/sparse_string.h"
 
 struct watch_event watch_filter_of(const struct watch *w,
                                    const struct watch_event *e)
@@ -13,7 +14,7 @@ struct watch_event watch_filter_of(const struct watch *w,
         return move_marks_view(e);
     if (w->keys_only) {
         out.value = slice_of(NULL, 0);
-        if (out.type == LAYOUT_TYPE_PAGED)
+        if (out.type == LAYOUT_TYPE_PAGED || out.type == SPARSE_LISTED_TYPE)
             out.type = LAYOUT_TYPE_BYTES;
     }
     if (!w->previous) {

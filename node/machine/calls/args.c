@@ -279,13 +279,14 @@ const char *args_offset(const struct call_words *w, int64_t *at)
     return *at < 0 ? "ERR offset is out of range" : NULL;
 }
 
-const char *args_bit(const struct call_words *w, int64_t *at, bool *bit)
+const char *args_bit(const struct call_words *w, size_t bytes_max, int64_t *at,
+                     bool *bit)
 {
     int64_t v = 0;
 
     *bit = false;
     if (!call_word_integer(w->words[2], at) || *at < 0 ||
-        *at >= (int64_t)VALUE_BYTES_MAX * 8)
+        *at >= (int64_t)bytes_max * 8)
         return "ERR bit offset is not an integer or out of range";
     if (w->n > 3 && (!call_word_integer(w->words[3], &v) || v < 0 || v > 1))
         return "ERR bit is not an integer or out of range";

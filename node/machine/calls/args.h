@@ -15,6 +15,8 @@
 #define ARGS_NO_SUCH_KEY "ERR no such key"
 #define ARGS_TOO_LONG                                                         \
     "ERR string exceeds maximum allowed size (proto-max-bulk-len)"
+#define ARGS_TOO_LONG_TO_READ                                                 \
+    "ERR the string is too long to be read at once: read parts with GETRANGE"
 #define ARGS_OTHER_DATABASE                                                   \
     "ERR COPY to another database is not possible: its keys are decided "      \
     "elsewhere"
@@ -67,7 +69,8 @@ const char *args_copy(const struct call_words *w, bool *replace,
 const char *args_offset(const struct call_words *w, int64_t *at);
 /* Parses the bit offset of GETBIT or SETBIT, which must lie within the maximum
  * value size, and SETBIT's new bit. */
-const char *args_bit(const struct call_words *w, int64_t *at, bool *bit);
+const char *args_bit(const struct call_words *w, size_t bytes_max, int64_t *at,
+                     bool *bit);
 
 /* An inclusive range. Negative offsets count from the end. */
 struct args_range {

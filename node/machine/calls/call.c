@@ -10,6 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/machine/calls/args.h"
+
 void call_stop(struct call *c, enum status why)
 {
     if (c->stop == STATUS_OK)
@@ -354,7 +356,12 @@ bool call_read(struct call *c, struct slice key, uint32_t want,
         return out->present;
     if (call_is_paged(c, out, &s)) {
         want = MIN_OF(want, s.size);
-        bytes = want ? prefix_of(c, &s, want) : out->body.data;
+        if (want <= VALUE_BYTES_MAX)
+            bytes = want ? prefix_of(c, &s, want) : out->body.data;
+        else if (c->kind->number == CALL_EXTRACT) /* its reply is not shown */
+            call_stop(c, STATUS_VALUE_TOO_LARGE);
+        else
+            call_error(c, ARGS_TOO_LONG_TO_READ);
     }
     *out = !bytes ? (struct held){0}
                   : (struct held){.present = true, .version = out->version,

@@ -129,17 +129,25 @@ static enum status read_value(struct doing *d, struct slice key, size_t size,
     return st == STATUS_NOT_FOUND ? STATUS_CORRUPT : st;
 }
 
+size_t current_length(const struct current *c)
+{
+    return c->v.type == LAYOUT_TYPE_PAGED ? paged_string_length(&c->holds)
+                                          : current_weight(c);
+}
+
 enum status machine_assemble(struct doing *d, struct slice key, size_t want,
                              struct current *c)
 {
-    const size_t size = MIN_OF(want, (size_t)c->holds.bytes);
+    const size_t size = MIN_OF(want, current_length(c));
     struct piece value = {0};
-    enum status st = size ? read_value(d, key, size, &value) : STATUS_OK;
+    enum status st = size > VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
+                     : size ? read_value(d, key, size, &value)
+                            : STATUS_OK;
 
     if (st != STATUS_OK)
         return st;
     c->assembled = true;
-    c->size = (uint32_t)c->holds.bytes;
+    c->size = (uint32_t)current_length(c);
     c->cut = size < c->size;
     c->value = value;
     c->v.bytes = machine_bytes(d->s, value);
@@ -287,7 +295,8 @@ static void list_new_value(struct source *from, struct made_change *c)
 {
     struct paged_string string;
 
-    if (find(from, row_of(from, c->key), &string) != STATUS_OK)
+    if (find(from, row_of(from, c->key), &string) != STATUS_OK ||
+        paged_string_is_sparse(&string))
         return;
     c->wanted = c->wanted || is_wanted(from, c->key, string.size);
     if (c->wanted && list(from, &string, &c->value))

@@ -21,11 +21,15 @@ void machine_assemble_clear(struct assembly *a);
 
 /* ---- operations ---- */
 
+/* Like current_weight(), but returns a sparse string's length. */
+size_t current_length(const struct current *c);
+
 /* Fills in `c`, the paged record of `key`, with the string's size and its first
  * `want` bytes. Errors:
  *   INCOMPLETE  the step waits for pages; the command will run again
  *   BUSY        the entry has assembled too much
- *   CORRUPT     the record or a page is invalid */
+ *   CORRUPT     the record or a page is invalid
+ *   VALUE_TOO_LARGE  no value may have so many bytes */
 MUST_CHECK enum status machine_assemble(struct doing *d, struct slice key,
                                         size_t want, struct current *c);
 /* Frees the values assembled for a transaction that must wait and run again. */

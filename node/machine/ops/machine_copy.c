@@ -5,6 +5,7 @@
 #include "node/machine/machine_state.h"
 
 #include "node/machine/ops/machine_assemble.h"
+#include "proto/op/sparse_string.h"
 
 static bool has_tree(const struct current *c)
 {
@@ -17,8 +18,9 @@ static bool look_up_keys(struct doing *d, const struct operation *o,
                          struct result *r)
 {
     machine_current(d, o->key, from);
-    /* The copy is not split into pages. */
-    if (from->v.type == LAYOUT_TYPE_PAGED) {
+    /* The copy is not split into pages, unless it is sparse. */
+    if (from->v.type == LAYOUT_TYPE_PAGED &&
+        !(from->v.flags & SPARSE_RECORD_FLAG)) {
         r->status = machine_assemble(d, o->key, VIEW_WHOLE, from);
         if (r->status != STATUS_OK)
             return false;
@@ -33,7 +35,7 @@ static bool look_up_keys(struct doing *d, const struct operation *o,
             r->status = STATUS_NOT_MET;
         r->version = from->v.version;
         r->expire_at = from->v.expire_at_ms;
-        r->argument = current_weight(from);
+        r->argument = current_length(from);
         return false;
     }
     machine_current(d, o->value, to);
@@ -82,7 +84,9 @@ static void put_record(struct doing *d, const struct operation *o,
                      deadline, from, &value);
     c = machine_change(d, CHANGE_PUT, o->value, value, to);
     c->key_event = o->op == OP_RENAME ? KEY_EVENT_RENAME_TO : KEY_EVENT_COPY_TO;
-    c->type = layout_public_type(from->v.type);
+    c->type = from->v.flags & SPARSE_RECORD_FLAG
+                  ? SPARSE_LISTED_TYPE
+                  : layout_public_type(from->v.type);
 }
 
 static void copy_tree(struct doing *d, const struct operation *o,
@@ -120,5 +124,5 @@ void machine_copy(struct doing *d, const struct operation *o, struct result *r)
         return;
     r->version = d->version;
     r->expire_at = from.v.expire_at_ms;
-    r->argument = current_weight(&from);
+    r->argument = current_length(&from);
 }

@@ -155,7 +155,7 @@ void machine_get(struct doing *d, const struct operation *o, struct result *r)
     if (!c.present)
         r->status = STATUS_NOT_FOUND;
     else if (o->flags & OPERATION_META)
-        r->argument = current_weight(&c);
+        r->argument = current_length(&c);
     else
         r->value = c.value;
     if (layout_public_type(c.v.type))

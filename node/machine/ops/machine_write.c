@@ -47,7 +47,7 @@ static void name_key_events(struct made_change *c, const struct operation *o)
 static size_t bytes_needed(const struct operation *o, const struct current *c)
 {
     const bool may_equal =
-        o->flags & OPERATION_IF_VALUE && o->if_value.size == c->holds.bytes;
+        o->flags & OPERATION_IF_VALUE && o->if_value.size == current_length(c);
 
     return machine_whole(o) || may_equal ? VIEW_WHOLE : 0;
 }
@@ -208,7 +208,7 @@ void machine_delete(struct doing *d, const struct operation *o,
 static bool changes_pages(const struct doing *d, const struct operation *o,
                           const struct current *c)
 {
-    const size_t old = current_weight(c);
+    const size_t old = current_length(c);
     const size_t end = o->op == OP_SET_BIT  ? o->argument / 16 + 1
                        : o->op == OP_APPEND ? old + o->value.size
                                             : o->argument + o->value.size;

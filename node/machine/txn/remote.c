@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <xxhash.h>
 
+#include "node/machine/paged_string.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
@@ -582,7 +583,9 @@ static bool note_tree(struct remote *t, struct remote_row *row)
         tree->tree.ahead_after =
             v.flags & LAYOUT_LONG_MEMBERS ? LONG_TREE_PASSES : TREE_PASSES;
         tree->tree.element_bytes =
-            (uint32_t)(head.bytes / MAX_OF(head.count, 1));
+            v.type == LAYOUT_TYPE_PAGED
+                ? STRING_PAGE_BYTES
+                : (uint32_t)(head.bytes / MAX_OF(head.count, 1));
     }
     return true;
 }

@@ -120,7 +120,8 @@ enum status split_pages(struct pass *x,
     layout_data_key_append(&x->name, r->keyspace, change->key);
     if (!pass_moves_pages(x) ||
         !pass_record(x, buf_slice(&x->name), 0, &found) ||
-        layout_value_parse(found.record, &v) || !layout_public_type(v.type) ||
+        layout_value_parse(found.record, &v) ||
+        !(layout_public_type(v.type) || v.flags & SPARSE_RECORD_FLAG) ||
         layout_collection_parse(v.flags, v.bytes, &head))
         return STATUS_NOT_MET;
     t.base = scratch_host_base(x->context.scratch, head.tree);

@@ -62,7 +62,7 @@ static struct blob *flatten(struct pass *x, struct slice key, uint32_t want,
     if (st == STATUS_OK)
         *f = (struct fetched){true,
                               LAYOUT_VALUE_HEADER_BYTES +
-                                  layout_weight(found.record, found.size),
+                                  record_length(found.record, found.size),
                               blob_slice(flat)};
     else if (st == STATUS_TOO_LARGE)
         script_context_too_large(&x->context);

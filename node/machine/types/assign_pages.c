@@ -77,7 +77,10 @@ static void write_record(struct call *c, uint64_t tree, uint64_t deadline,
     h.flags = reader_u16(r);
     h.size = reader_u32(r);
     h.body = reader_bytes(r, h.size);
-    r->failed |= !h.type || h.type > LAYOUT_TYPE_LAST ||
+    r->failed |= !h.type ||
+                 (h.type > LAYOUT_TYPE_LAST &&
+                  (h.type != LAYOUT_TYPE_PAGED ||
+                   h.flags != (LAYOUT_TREE | SPARSE_RECORD_FLAG))) ||
                  layout_collection_parse(h.flags, h.body, &head) != STATUS_OK ||
                  (tree && !c->host->adopt_tree);
     if (r->failed)
@@ -109,7 +112,7 @@ static void rewrite_pages(struct call *c, uint64_t tree, struct reader *r)
     uint8_t *at;
 
     if (r->failed || !c->host->tracks_pages || !c->host->tracks_pages(c) ||
-        !call_read(c, c->words[1], 0, &h) || !h.type ||
+        !call_read_record(c, c->words[1], 0, &h) || !h.type ||
         layout_collection_parse(h.flags, h.body, &head) || head.tree != tree)
         return;
     for (uint32_t i = first; i < end && !call_aborted(c); i++)

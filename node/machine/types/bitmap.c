@@ -7,7 +7,7 @@
 #include "node/machine/types/type_string.h"
 
 enum {
-    BITS_MAX = VALUE_BYTES_MAX * 8,
+    SOURCE_COST = 64,    /* BITOP: per source and page, for call_scans() */
     FIELD_BYTES_MAX = 9, /* an unaligned 64-bit field spans this many */
     READ_AHEAD = 16,     /* BITPOS: pages prefetched per page searched */
 };
@@ -138,11 +138,14 @@ static void combine(enum logic how, uint8_t *result, struct slice source)
         result[i] = (uint8_t)combined(how, result[i], source.data[i]);
 }
 
+/* The part of the result that is being computed: all of it, or one page. */
 struct bitop {
     struct call *call;
-    size_t size;     /* length of the longest source */
+    size_t at, size;
     uint8_t *result;
     uint8_t *buffer; /* for one paged source at a time */
+    uint8_t *seen;   /* for ONE */
+    struct slice *parts; /* of the sources, if `size` is one page */
 };
 
 static size_t source_size(struct call *c, uint32_t i)
@@ -166,6 +169,8 @@ static struct slice read_source(struct bitop *b, uint32_t i)
 
     if (call_aborted(c))
         return slice_str("");
+    if (b->parts)
+        return b->parts[i];
     call_read_record(c, c->words[i], HELD_WHOLE, &h);
     if (call_is_paged(c, &h, &paged)) {
         if (!b->buffer)
@@ -216,13 +221,94 @@ static void count_bits(uint8_t *once, uint8_t *seen, struct slice source)
 
 static void exactly_one(struct bitop *b)
 {
-    uint8_t *seen = call_alloc(b->call, b->size);
-
-    if (!seen)
+    if (!b->seen && !(b->seen = call_alloc(b->call, b->size)))
         return;
-    call_fill(seen, 0, b->size);
+    call_fill(b->seen, 0, b->size);
     for (uint32_t i = 3; i < b->call->n; i++)
-        count_bits(b->result, seen, read_source(b, i));
+        count_bits(b->result, b->seen, read_source(b, i));
+}
+
+/* `shortest` is the size of the shortest source, or of its part. */
+static void compute(struct bitop *b, enum logic how, size_t shortest)
+{
+    call_fill(b->result, 0, b->size); /* a short source continues with zeroes */
+    if (how == AND || how == NOT)
+        call_fill(b->result, UINT8_MAX, how == AND ? shortest : b->size);
+    if (how == DIFF || how == DIFF1 || how == ANDOR)
+        compare_first(b, how);
+    else if (how == ONE)
+        exactly_one(b);
+    else
+        combine_from(b, 3, how);
+}
+
+struct source {
+    struct string_value value;
+    size_t hole_end; /* of the last hole found; SIZE_MAX: no bytes follow */
+};
+
+/* Sets b->parts to the sources' bytes in the current page, and `*shortest` to
+ * the least size. Returns the offset up to which all sources are zero. */
+static size_t read_parts(struct bitop *b, struct source *sources,
+                         size_t *shortest)
+{
+    size_t hole_end = SIZE_MAX;
+
+    *shortest = b->size;
+    for (uint32_t i = 3; i < b->call->n; i++) {
+        struct source *s = &sources[i];
+        struct slice span = {0};
+
+        if (b->at >= s->hole_end) {
+            span = string_span(&s->value, b->at, STRING_SPARSE_MAX);
+            s->hole_end = b->at + (span.data ? 0 : span.size);
+            if (s->hole_end >= s->value.size)
+                s->hole_end = SIZE_MAX;
+        }
+        b->parts[i] = span.data
+                          ? slice_of(span.data, MIN_OF(span.size, b->size))
+                          : slice_str("");
+        *shortest = MIN_OF(*shortest, b->parts[i].size);
+        hole_end = MIN_OF(hole_end, s->hole_end);
+    }
+    return hole_end;
+}
+
+/* Writes a sparse result. Except for NOT, it skips the holes that all sources
+ * have in common. */
+static void bitop_by_pages(struct call *c, enum logic how, size_t size)
+{
+    struct source *sources = call_alloc(c, c->n * sizeof *sources);
+    struct string_value to;
+    struct bitop b = {.call = c, .result = call_alloc(c, STRING_PAGE_BYTES),
+                      .parts = call_alloc(c, c->n * sizeof *b.parts)};
+
+    if (call_over(c))
+        return;
+    for (uint32_t i = 3; i < c->n; i++) {
+        sources[i].hole_end = 0;
+        if (string_open(c, c->words[i], HELD_WHOLE, &sources[i].value))
+            string_select_all(&sources[i].value);
+    }
+    if (call_over(c))
+        return;
+    string_create(c, c->words[2], size, &to);
+    b.seen = call_alloc(c, STRING_PAGE_BYTES);
+    while (b.at < size && !call_aborted(c) &&
+           call_scans(c, (size_t)c->n * SOURCE_COST)) {
+        size_t shortest, hole_end;
+
+        b.size = MIN_OF(size - b.at, (size_t)STRING_PAGE_BYTES);
+        hole_end = read_parts(&b, sources, &shortest);
+        if (hole_end > b.at && how != NOT) {
+            b.at = hole_end;
+            continue;
+        }
+        compute(&b, how, shortest);
+        string_put(&to, b.at, slice_of(b.result, b.size));
+        b.at += b.size;
+    }
+    string_save(&to, KEY_EVENT_SET);
 }
 
 void call_bitop(struct call *c)
@@ -258,19 +344,15 @@ void call_bitop(struct call *c)
         call_remove(c, key);
         call_key_event(c, key, KEY_EVENT_DEL);
     }
+    if (size > STRING_DENSE_MAX) {
+        bitop_by_pages(c, how, size);
+        return;
+    }
     result = size && !call_over(c) ? call_alloc(c, size) : NULL;
     if (!result)
         return;
-    call_fill(result, 0, size); /* a short source continues with zeroes */
-    if (how == AND)
-        call_fill(result, UINT8_MAX, shortest);
     b = (struct bitop){.call = c, .size = size, .result = result};
-    if (compares)
-        compare_first(&b, how);
-    else if (how == ONE)
-        exactly_one(&b);
-    else
-        combine_from(&b, 3, how);
+    compute(&b, how, shortest);
     string_write(c, key, slice_of(result, size), 0, KEY_EVENT_SET);
 }
 
@@ -314,7 +396,7 @@ static bool parse_field(struct call *c, uint32_t i, struct field *f)
                       "Note that u64 is not supported but i64 is.");
     else if (!integer_after(offset, in_fields, &f->at) || f->at < 0 ||
              __builtin_mul_overflow(f->at, in_fields ? f->bits : 1, &f->at) ||
-             f->at >= BITS_MAX)
+             f->at / 8 >= (int64_t)string_bit_bytes_max(c))
         call_error(c, "ERR bit offset is not an integer or out of range");
     else if (f->action != GET)
         call_integer(c, i + 2, NULL, &f->operand);
@@ -347,7 +429,7 @@ static bool parse_fields(struct call *c, struct fields *all)
     }
     if (all->written && c->kind->number == CALL_BITFIELD_RO)
         call_error(c, "ERR BITFIELD_RO only supports the GET subcommand");
-    if (all->written > VALUE_BYTES_MAX)
+    if (all->written > string_bit_bytes_max(c))
         call_error(c, ARGS_TOO_LONG);
     return !call_over(c);
 }

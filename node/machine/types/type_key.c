@@ -147,7 +147,7 @@ void key_write_with_tree(struct call *c, struct slice key, const struct held *h,
     call_write(c, key, &to);
 }
 
-static void copy_collection(struct call *c, const struct held *source)
+static void copy_tree(struct call *c, const struct held *source)
 {
     struct layout_collection head;
     uint64_t tree = 0;
@@ -158,6 +158,8 @@ static void copy_collection(struct call *c, const struct held *source)
         call_stop(c, c->host->clone_tree(c, &head, &tree));
     if (tree)
         key_write_with_tree(c, c->words[2], source, tree);
+    else if (source->type == LAYOUT_TYPE_PAGED)
+        string_copy_pages(c, c->words[1], c->words[2]);
     else
         collection_copy(c, c->words[1], c->words[2]);
     /* The transaction coordinator copies a collection of any size. */
@@ -186,10 +188,11 @@ void call_key_copy(struct call *c)
     copies = source.present && (replace || !target.present);
     if (copies && source.type == LAYOUT_TYPE_BYTES)
         call_write(c, to, &source);
-    else if (copies && source.type == LAYOUT_TYPE_PAGED)
+    else if (copies && source.type == LAYOUT_TYPE_PAGED &&
+             !(source.flags & SPARSE_RECORD_FLAG))
         string_copy_pages(c, from, to);
     else if (copies)
-        copy_collection(c, &source);
+        copy_tree(c, &source);
     if (copies)
         call_key_event(c, to, KEY_EVENT_COPY_TO);
     answer_integer(c->out, copies);

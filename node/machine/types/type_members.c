@@ -56,7 +56,7 @@ void call_members_memory(struct call *c)
         if (i + 1 == c->n || !call_is(c, i, "SAMPLES") ||
             !call_integer(c, i + 1, NULL, &samples) || samples < 0)
             call_syntax_error(c);
-    if (c->failed || !call_read(c, c->words[2], 0, &h)) {
+    if (c->failed || !call_read_record(c, c->words[2], 0, &h)) {
         answer_null(c->out);
         return;
     }

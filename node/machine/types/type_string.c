@@ -346,7 +346,10 @@ void call_string_incrbyfloat(struct call *c)
 static void patch(struct string_value *s, int64_t at, struct slice bytes,
                   enum key_event key_event)
 {
-    if (at > VALUE_BYTES_MAX - (int64_t)bytes.size) {
+    /* Only bit commands extend a string beyond the limit of values. */
+    const size_t most = MAX_OF(s->size, (size_t)VALUE_BYTES_MAX);
+
+    if (at > (int64_t)most - (int64_t)bytes.size) {
         call_error(s->call, ARGS_TOO_LONG);
     } else if (string_edit(s, (size_t)at + bytes.size)) {
         string_put(s, (size_t)at, bytes);
@@ -396,6 +399,8 @@ static void answer_range(struct string_value *s, size_t at, size_t size)
         string_select(s, at, at + size);
         if (!call_over(c))
             answer_bytes(c->out, string_span(s, at, at + size));
+    } else if (size > VALUE_BYTES_MAX) {
+        call_error(c, ARGS_TOO_LONG_TO_READ);
     } else if ((bytes = call_alloc(c, size)) &&
                call_assemble(c, &s->paged, at, size, bytes)) {
         answer_bytes(c->out, slice_of(bytes, size));
@@ -431,7 +436,7 @@ void call_string_getbit(struct call *c)
     int64_t at;
     bool unused;
 
-    if (call_fails(c, args_bit(&w, &at, &unused)) ||
+    if (call_fails(c, args_bit(&w, string_bit_bytes_max(c), &at, &unused)) ||
         !string_open(c, c->words[1], (uint32_t)(at / 8 + 1), &s))
         return;
     string_select(&s, (size_t)at / 8, (size_t)at / 8 + 1);
@@ -447,7 +452,7 @@ void call_string_setbit(struct call *c)
     int64_t at;
     bool bit;
 
-    if (call_fails(c, args_bit(&w, &at, &bit)) ||
+    if (call_fails(c, args_bit(&w, string_bit_bytes_max(c), &at, &bit)) ||
         !string_open(c, c->words[1], HELD_WHOLE, &s) ||
         !string_edit(&s, (size_t)at / 8 + 1))
         return;

@@ -100,7 +100,8 @@ static bool take(struct scan_run *run, struct store_view *view,
     struct store_value whole = {0};
     bool locked, more;
 
-    if (record_is_paged(value))
+    if (record_is_paged(value) &&
+        record_length(value, size) <= STRING_DENSE_MAX)
         flat_size = LAYOUT_VALUE_HEADER_BYTES + layout_weight(value, size);
     if ((value.size == size && flat_size <= SCAN_PAGE_BYTES_MAX) ||
         !scan_run_needs_value(run, key, flat_size))

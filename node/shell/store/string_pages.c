@@ -53,7 +53,7 @@ enum status string_pages_flatten(struct string_pages *p,
     enum status st = STATUS_INCOMPLETE;
     struct blob *flat = NULL;
 
-    if (p->view || layout_weight(value->bytes, value->size) <= INLINE_BYTES_MAX)
+    if (p->view || record_length(value->bytes, value->size) <= INLINE_BYTES_MAX)
         st = flat_record_new(value->bytes, SIZE_MAX, string_pages_read, p,
                              &flat);
     store_value_release(&p->page);

@@ -37,11 +37,11 @@ static void get(struct read_job *j, size_t want)
 {
     j->status = store_get_some(store_view_store(j->view), j->view,
                                buf_slice(&j->key), want, STORE_ANY, &j->value);
-    j->paged = j->want == SIZE_MAX && record_is_paged(j->value.bytes);
+    j->paged = j->want == SIZE_MAX && record_flattens(j->value.bytes);
     if (!j->paged)
         return;
     if (want != SIZE_MAX) {
-        j->value.size = layout_weight(j->value.bytes, j->value.size);
+        j->value.size = record_length(j->value.bytes, j->value.size);
         return;
     }
     j->status = string_pages_flatten(

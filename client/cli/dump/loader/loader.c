@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/loader/load_expiry.h"
 #include "client/cli/dump/loader/load_partial.h"
 #include "client/engine/engine.h"
@@ -64,13 +65,13 @@ int loader_check_type(struct loader *l, unsigned type, uint64_t line)
 {
     int code;
 
-    if (value_types[type].level < LEVEL_OF_DOCUMENTS)
+    if (level_of_type(type) < LEVEL_OF_DOCUMENTS)
         return EXIT_DONE;
     code = loader_await_map(l);
-    if (code || l->client->routes.map->level >= value_types[type].level)
+    if (code || l->client->routes.map->level >= level_of_type(type))
         return code;
-    return cli_error(l->cli, EXIT_REFUSED,
-                     "load: line %" PRIu64 ": " COPY_NEEDS_UPGRADE, line);
+    return cli_error(l->cli, EXIT_REFUSED, "load: line %" PRIu64 ": %s", line,
+                     copy_needs_upgrade(level_of_type(type)));
 }
 
 void loader_start(struct loader *l)

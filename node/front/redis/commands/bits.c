@@ -5,6 +5,7 @@
 
 #include "node/front/redis/call.h"
 #include "node/machine/calls/args.h"
+#include "proto/op/sparse_string.h"
 
 static bool answer_argument(struct redis_cmd *cmd,
                             const struct operation_reply *r, struct buf *out)
@@ -19,11 +20,19 @@ static bool answer_argument(struct redis_cmd *cmd,
 void redis_setbit(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
+    const struct shard *s = cmd->client->door->l->shard;
+    const bool sparse = s && shard_map(s)->level >= LEVEL_OF_SPARSE_STRINGS;
     int64_t at;
     bool bit;
 
-    if (redis_fails(cmd, args_bit(&w, &at, &bit)))
+    if (redis_fails(cmd,
+                    args_bit(&w, sparse ? STRING_SPARSE_MAX : STRING_DENSE_MAX,
+                             &at, &bit)))
         return;
+    if (at / 8 >= STRING_DENSE_MAX) { /* beyond the native operation */
+        redis_call(cmd, a);
+        return;
+    }
     cmd->op = (struct operation){.op = OP_SET_BIT, .key = redis_arg(a, 1),
                                  .argument = (uint64_t)(2 * at + bit)};
     redis_go(cmd, answer_argument);
@@ -50,7 +59,7 @@ void redis_getbit(struct redis_cmd *cmd, const struct redis_args *a)
     const struct call_words w = redis_words(cmd, a);
     bool unused;
 
-    if (!redis_fails(cmd, args_bit(&w, &cmd->sum, &unused)))
+    if (!redis_fails(cmd, args_bit(&w, STRING_DENSE_MAX, &cmd->sum, &unused)))
         ask_value(cmd, a, answer_bit);
 }
 

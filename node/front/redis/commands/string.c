@@ -8,6 +8,7 @@
 #include "node/front/redis/call.h"
 #include "node/machine/calls/args.h"
 #include "node/store/layout.h"
+#include "proto/op/sparse_string.h"
 
 enum { FLOAT_TEXT_MAX = 5 * 1024 }; /* as in Redis, with the NUL */
 
@@ -344,6 +345,7 @@ void redis_getrange(struct redis_cmd *cmd, const struct redis_args *a)
 void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
+    const struct shard *s = cmd->client->door->l->shard;
     struct slice value = redis_arg(a, 3);
     int64_t at;
 
@@ -352,7 +354,10 @@ void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
     if (!value.size) { /* changes nothing, makes nothing */
         redis_strlen(cmd, a);
     } else if (at > VALUE_BYTES_MAX - (int64_t)value.size) {
-        fail_if_string(cmd, a, ARGS_TOO_LONG);
+        if (s && shard_map(s)->level >= LEVEL_OF_SPARSE_STRINGS)
+            redis_call(cmd, a); /* the string may be that long already */
+        else
+            fail_if_string(cmd, a, ARGS_TOO_LONG);
     } else {
         cmd->op = (struct operation){.op = OP_SET_RANGE, .key = redis_arg(a, 1),
                                      .value = value, .argument = (uint64_t)at};

@@ -11,6 +11,15 @@ static bool may_page(struct call *c)
     return call_may_page(c, SINCE_7);
 }
 
+size_t string_bit_bytes_max(struct call *c)
+{
+    /* A cross-group commit has no level of its own, but allows everything. */
+    return call_may_page(c, LEVEL_OF_SPARSE_STRINGS) ||
+                   (c->host->applies && call_allows(c, LEVEL_OF_SPARSE_STRINGS))
+               ? STRING_SPARSE_MAX
+               : STRING_DENSE_MAX;
+}
+
 bool string_open(struct call *c, struct slice key, uint32_t want,
                  struct string_value *s)
 {
@@ -58,29 +67,63 @@ void string_select(struct string_value *s, size_t at, size_t end)
     call_stop(c, c->host->read_range(c, s->key, at, end - at, &s->window));
 }
 
-/* Reads a page of the string. Returns an empty slice if it is not stored (all
- * zeroes) or the command is aborted. */
-static struct slice read_page(struct string_value *s, uint32_t page)
+void string_select_all(struct string_value *s)
 {
-    struct call *c = s->call;
-    struct slice bytes = {0};
-    enum status st;
+    if (!s->is_paged && s->window.size < s->size)
+        load_prefix(s, s->size);
+}
 
-    if (!paged_string_has(&s->paged, page) || call_aborted(c))
-        return bytes;
-    st = c->host->page(c, s->paged.tree, page, &bytes);
-    if (st == STATUS_OK && !paged_string_fits(&s->paged, page, bytes.size))
-        st = STATUS_CORRUPT;
-    call_stop(c, st);
-    return st == STATUS_OK ? bytes : (struct slice){0};
+static enum status from_host(void *arg, uint64_t tree, uint32_t page,
+                             struct slice *out)
+{
+    struct call *c = arg;
+
+    return call_aborted(c) ? STATUS_INCOMPLETE
+                           : c->host->page(c, tree, page, out);
+}
+
+/* Reads a page of the string. It is empty if it is not stored (all zeroes), is
+ * not in memory, or the command is aborted. So is a directory. */
+static struct string_page read_page(struct string_value *s, uint32_t page)
+{
+    struct string_page found;
+
+    call_stop(s->call,
+              paged_string_page(&s->paged, page, from_host, s->call, &found));
+    return found;
+}
+
+static struct slice read_directory(struct string_value *s, uint32_t page)
+{
+    struct slice links;
+
+    call_stop(s->call, paged_string_directory(&s->paged, page, from_host,
+                                              s->call, &links));
+    return links;
+}
+
+static size_t link_offset(uint32_t index)
+{
+    return (size_t)(index % DIRECTORY_PAGES) * LINK_BYTES;
 }
 
 /* The offset of the first stored page from `page` on, but at most `end`. */
-static size_t next_stored(const struct paged_string *p, uint32_t page,
-                          size_t end)
+static size_t next_stored(struct string_value *s, uint32_t page, size_t end)
 {
-    while ((size_t)page * PAGE < end && !paged_string_has(p, page))
+    const struct paged_string *p = &s->paged;
+    const bool sparse = paged_string_is_sparse(p);
+
+    while (!sparse && (size_t)page * PAGE < end && !paged_string_has(p, page))
         page += get_u64(p->stored + (size_t)page / 64 * 8) ? 1 : 64 - page % 64;
+    while (sparse && (size_t)page * PAGE < end) {
+        const struct slice links = read_directory(s, page);
+        const uint32_t next = page - page % DIRECTORY_PAGES + DIRECTORY_PAGES;
+
+        for (; links.size && page < next; page++)
+            if (get_u32(links.data + link_offset(page)))
+                return MIN_OF((size_t)page * PAGE, end);
+        page = next;
+    }
     return MIN_OF((size_t)page * PAGE, end);
 }
 
@@ -93,12 +136,12 @@ struct slice string_span(struct string_value *s, size_t at, size_t end)
     assert(at < end);
     if (at >= s->size)
         return (struct slice){.size = end - at};
-    bytes = s->is_paged ? read_page(s, page) : s->window;
+    bytes = s->is_paged ? read_page(s, page).bytes : s->window;
     skip = s->is_paged ? at % PAGE : at - s->window_at;
     if (skip < bytes.size)
         return slice_of(bytes.data + skip, MIN_OF(bytes.size - skip, end - at));
     if (s->is_paged)
-        end = next_stored(&s->paged, page + 1, MIN_OF(end, s->size));
+        end = next_stored(s, page + 1, MIN_OF(end, s->size));
     return (struct slice){.size = end - at};
 }
 
@@ -127,33 +170,68 @@ static struct slice trimmed(struct slice bytes, size_t least)
     return bytes;
 }
 
+/* Writes `bytes` at offset `at` of a page, and pads it to at least `size`. */
+static void write_page(struct string_value *s, struct string_page old,
+                       size_t size, size_t at, struct slice bytes)
+{
+    struct call *c = s->call;
+    const size_t kept = old.bytes.size;
+    uint8_t *data = NULL;
+
+    size = MAX_OF(size, kept);
+    if (call_over(c))
+        return;
+    if (c->host->page_patch && bytes.size <= PATCH_BYTES &&
+        at + PATCH_BYTES <= kept)
+        call_stop(c, c->host->page_patch(c, s->paged.tree, old.number, size, at,
+                                         &data));
+    else
+        call_stop(c, c->host->page_write(c, s->paged.tree, old.number, size,
+                                         kept, &data));
+    if (call_over(c))
+        return;
+    memset(data + kept, 0, size - kept);
+    memcpy(data + at, bytes.data, bytes.size);
+}
+
+/* Enters a newly stored page into a sparse string's directory. */
+static void link_page(struct string_value *s, uint32_t page, uint32_t number)
+{
+    struct paged_string *p = &s->paged;
+    uint8_t *root = p->stored + link_offset(page / DIRECTORY_PAGES);
+    const struct slice links = read_directory(s, page);
+    uint8_t link[LINK_BYTES];
+
+    if (call_over(s->call))
+        return;
+    if (!links.size)
+        put_u32(root, ++p->numbers);
+    p->used += 1 + !links.size;
+    put_u32(link, number + 1);
+    write_page(s, (struct string_page){get_u32(root) - 1, links}, PAGE,
+               link_offset(page), slice_of(link, sizeof link));
+}
+
 /* Writes `bytes` at offset `at` of a page, unless that changes nothing. */
 static void put_in_page(struct string_value *s, uint32_t page, size_t at,
                         struct slice bytes)
 {
-    struct call *c = s->call;
-    const struct slice old = read_page(s, page);
-    uint8_t *data = NULL;
-    size_t size;
+    struct string_page old = read_page(s, page);
+    const size_t size = old.bytes.size;
 
-    bytes = trimmed(bytes, old.size - MIN_OF(at, old.size));
-    size = MAX_OF(old.size, at + bytes.size);
-    if (call_over(c) || !bytes.size ||
-        (size == old.size && !memcmp(old.data + at, bytes.data, bytes.size)))
+    bytes = trimmed(bytes, size - MIN_OF(at, size));
+    if (call_over(s->call) || !bytes.size ||
+        (at + bytes.size <= size &&
+         !memcmp(old.bytes.data + at, bytes.data, bytes.size)))
         return;
-    if (c->host->page_patch && bytes.size <= PATCH_BYTES &&
-        at + PATCH_BYTES <= old.size)
-        call_stop(c, c->host->page_patch(c, s->paged.tree, page, size, at,
-                                         &data));
-    else
-        call_stop(c, c->host->page_write(c, s->paged.tree, page, size, old.size,
-                                         &data));
-    if (call_over(c))
-        return;
-    if (at > old.size)
-        memset(data + old.size, 0, at - old.size);
-    memcpy(data + at, bytes.data, bytes.size);
-    s->paged.stored[page / 8] |= (uint8_t)(1 << page % 8);
+    if (!paged_string_is_sparse(&s->paged)) {
+        old.number = page;
+        s->paged.stored[page / 8] |= (uint8_t)(1 << page % 8);
+    } else if (!size) {
+        old.number = s->paged.numbers++;
+        link_page(s, page, old.number);
+    }
+    write_page(s, old, at + bytes.size, at, bytes);
 }
 
 void string_put(struct string_value *s, size_t at, struct slice bytes)
@@ -182,7 +260,8 @@ static void new_tree(struct string_value *s)
 
 static bool needs_pages(struct string_value *s)
 {
-    return !s->is_paged && s->size > STRING_FLAT_MAX && may_page(s->call) &&
+    return !s->is_paged && s->size > STRING_FLAT_MAX &&
+           (may_page(s->call) || s->size > STRING_DENSE_MAX) &&
            !call_over(s->call);
 }
 
@@ -192,18 +271,39 @@ static void convert(struct string_value *s)
     string_put(s, 0, s->window);
 }
 
+/* If a paged string becomes sparse, its pages keep their numbers. */
+static void grow_paged(struct string_value *s)
+{
+    const struct paged_string was = s->paged;
+
+    s->paged.size = (uint32_t)s->size;
+    if (paged_string_is_sparse(&was) || !paged_string_is_sparse(&s->paged))
+        return;
+    s->paged = (struct paged_string){was.tree, (uint32_t)s->size,
+                                     .numbers = paged_string_pages(&was)};
+    for (uint32_t page = 0; page < paged_string_pages(&was); page++)
+        if (paged_string_has(&was, page))
+            link_page(s, page, page);
+}
+
+void string_create(struct call *c, struct slice key, size_t size,
+                   struct string_value *s)
+{
+    *s = (struct string_value){.call = c, .key = key, .size = size};
+    new_tree(s);
+}
+
 bool string_edit(struct string_value *s, size_t size)
 {
     struct call *c = s->call;
 
-    assert(size <= VALUE_BYTES_MAX);
-    if (!s->is_paged && s->window.size < s->size)
-        load_prefix(s, s->size);
+    assert(size <= STRING_SPARSE_MAX);
+    string_select_all(s);
     if (call_over(c))
         return false;
     s->size = MAX_OF(s->size, size);
     if (s->is_paged) {
-        s->paged.size = (uint32_t)s->size;
+        grow_paged(s);
     } else if (s->size > s->window.size && needs_pages(s)) {
         convert(s); /* to pages now, to avoid allocating the padding */
     } else if ((s->edited = call_alloc(c, s->size + 1))) {
@@ -225,6 +325,7 @@ void string_save(struct string_value *s, enum key_event key_event)
     if (s->is_paged) {
         h.type = LAYOUT_TYPE_PAGED;
         h.flags = LAYOUT_TREE;
+        h.flags |= paged_string_is_sparse(&s->paged) ? SPARSE_RECORD_FLAG : 0;
         h.body = paged_string_body(&s->paged, body);
     }
     h.size = (uint32_t)h.body.size;
@@ -241,9 +342,8 @@ void string_copy_pages(struct call *c, struct slice from, struct slice to)
     if (!string_open(c, from, 0, &source) || call_over(c))
         return;
     assert(source.is_paged);
-    copy = source;
-    copy.key = to;
-    new_tree(&copy);
+    string_create(c, to, source.size, &copy);
+    copy.deadline = source.deadline;
     for (size_t at = 0; at < source.size; at += span.size) {
         span = string_span(&source, at, source.size);
         if (span.data)

@@ -25,6 +25,9 @@ struct string_value {
     struct paged_string paged;
 };
 
+/* Returns the length that bit commands may address at the call's level. */
+size_t string_bit_bytes_max(struct call *c);
+
 /* Opens a string; an absent key is empty. The command may use only its first
  * `want` bytes. Below feature level 7 they are all read now, so that they count
  * toward the command's limits as on older replicas. Returns false after a
@@ -35,6 +38,8 @@ bool string_open(struct call *c, struct slice key, uint32_t want,
 /* Declares that the call will read only the bytes [at, end), and no other
  * key. */
 void string_select(struct string_value *s, size_t at, size_t end);
+/* Declares that the call will read all of it. Other keys may be read too. */
+void string_select_all(struct string_value *s);
 /* Copies bytes to `out`, with zeroes past the string's end. */
 void string_get(struct string_value *s, size_t at, size_t size, uint8_t *out);
 /* Returns a borrowed, non-empty prefix of the range [at, end). If its `data` is
@@ -42,9 +47,13 @@ void string_get(struct string_value *s, size_t at, size_t size, uint8_t *out);
 struct slice string_span(struct string_value *s, size_t at, size_t end);
 
 /* Prepares the string for changes, and pads it with zeroes to at least `size`
- * bytes (at most VALUE_BYTES_MAX). Returns false if the call has failed or
+ * bytes (at most STRING_SPARSE_MAX). Returns false if the call has failed or
  * stopped. */
 MUST_CHECK bool string_edit(struct string_value *s, size_t size);
+/* Begins a paged string of `size` zeroes, ready for changes. string_save()
+ * makes it the value of `key`, which the call must have read. */
+void string_create(struct call *c, struct slice key, size_t size,
+                   struct string_value *s);
 /* Overwrites bytes, which must lie within the string. */
 void string_put(struct string_value *s, size_t at, struct slice bytes);
 /* Write the key's record, and report the event unless it is NONE. Required if

@@ -2,6 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/backup/copy_item.h"
+#include "proto/op/sparse_string.h"
 #include "proto/slot.h"
 
 static const uint8_t data_key[] = {'d', 0, 0, 0, 7, 'c', 'i', 't', 'y'};
@@ -83,4 +84,20 @@ TEST(keys_have_their_slots)
     assert_true(copy_item_is_data(&cut));
     cut.key = slice_of(fence, sizeof fence);
     assert_false(copy_item_is_data(&cut));
+}
+
+/* Breaks if a cluster below level 9 accepts a backup with a sparse string. */
+TEST(a_sparse_string_needs_its_level)
+{
+    uint8_t record[COPY_VALUE_HEADER_BYTES] = {3, 128, 1};
+    struct copy_item i = {COPY_RECORD, 0, slice_of(data_key, sizeof data_key),
+                          slice_of(record, sizeof record)};
+    struct buf b = {0};
+
+    copy_item_append(&i, &b);
+    assert_int_equal(copy_items_level(buf_slice(&b)), 0);
+    put_u16(record + 2, 1 | SPARSE_RECORD_FLAG);
+    copy_item_append(&i, &b);
+    assert_int_equal(copy_items_level(buf_slice(&b)), LEVEL_OF_SPARSE_STRINGS);
+    buf_release(&b);
 }

@@ -79,7 +79,7 @@ CALLER_TEST(a_bad_field_changes_nothing)
 
     assert_says(c, "bitfield k set u8 0 1 get u8 #9223372036854775807",
                 "-ERR bit offset is not an integer or out of range");
-    assert_non_null(strstr(caller_says(c, "bitfield k set u8 134217727 1"),
+    assert_non_null(strstr(caller_says(c, "bitfield k set u8 4294967295 1"),
                            "maximum allowed size"));
     assert_says(c, "bitfield_ro k set u8 0 1",
                 "-ERR BITFIELD_RO only supports the GET subcommand");

@@ -337,3 +337,122 @@ ROUNDS_TEST(the_default_ttl_does_not_depend_on_the_form)
         across("setbit a 1 1; setbit b 999999 1; pttl a; pttl b"),
         "[0 0 -1 -1]");
 }
+
+/* ---- sparse strings ---- */
+
+#define BAD_OFFSET "-ERR bit offset is not an integer or out of range"
+
+RIG_TEST(high_offsets_need_level_9)
+{
+    struct rig *r = *state;
+
+    r->level = 8;
+    assert_string_equal(rig_says(r, "setbit k 134217728 2"), BAD_OFFSET);
+    assert_string_equal(rig_says(r, "getbit k 134217728"), BAD_OFFSET);
+    assert_string_equal(rig_says(r, "bitfield k get u1 134217728"), BAD_OFFSET);
+    assert_memory_equal(rig_says(r, "bitfield k set u2 134217727 1"),
+                        "-ERR string exceeds", 19);
+    r->level = 9;
+    assert_number(r, "setbit k 4294967295 1", 0);
+    assert_string_equal(rig_says(r, "setbit k 4294967296 1"), BAD_OFFSET);
+    assert_memory_equal(rig_says(r, "bitfield k set u2 4294967295 1"),
+                        "-ERR string exceeds", 19);
+}
+
+RIG_TEST(a_sparse_string_costs_its_written_pages)
+{
+    static const char *const whole[] = {"get k", "getdel k", "dump k",
+                                        "getrange k 0 -1", "pfcount k"};
+    struct rig *r = *state;
+    struct operation o = rig_op(OP_GET, "k", "", 0);
+
+    r->level = 9;
+    rig_says(r, "setbit k 200000 1"); /* this page outlives the dense form */
+    rig_says(r, "setbit k 4294967295 1");
+    assert_int_equal(rig_rows(r, LAYOUT_PAGE), 4);
+    assert_number(r, "memory usage k", 1 + 4 * STRING_PAGE_BYTES);
+    assert_number(r, "strlen k", STRING_SPARSE_MAX);
+    assert_number(r, "bitpos k 1", 200000);
+    rig_says(r, "setbit k 4294967294 1");
+    assert_true(write_set_bytes(&r->step.set) < STRING_PAGE_BYTES + 1024);
+    for (size_t i = 0; i < ARRAY_LEN(whole); i++)
+        assert_memory_equal(rig_says(r, whole[i]), "-ERR the string is", 18);
+    o.op = OP_APPEND;
+    assert_int_equal(rig_do(r, NOW, o)->status, STATUS_VALUE_TOO_LARGE);
+    assert_int_equal(rig_do(r, NOW, rig_op(OP_RENAME, "k", "a", 0))->status, 0);
+    assert_int_equal(rig_do(r, NOW, rig_op(OP_COPY, "a", "b", 0))->status, 0);
+    assert_number(r, "bitop xor c a b", STRING_SPARSE_MAX);
+    assert_int_equal(rig_rows(r, LAYOUT_PAGE), 8);
+    assert_number(r, "bitcount b", 3);
+}
+
+static char *shifted(const char *text, int shift)
+{
+    static char out[400];
+    char *to = out, *end;
+
+    for (; *text; text++) {
+        if (*text != '@') {
+            *to++ = *text;
+            continue;
+        }
+        to += sprintf(to, "%ld", strtol(text + 1, &end, 10) + 8L * shift);
+        text = end - 1;
+    }
+    *to = 0;
+    return out;
+}
+
+/* The same bits, near the start of flat strings and across a boundary between
+ * directories of sparse ones, in one group and in several. */
+ROUNDS_TEST(sparse_strings_answer_like_flat_ones)
+{
+    enum { SHIFT = (256 << 20) - 5 * STRING_PAGE_BYTES };
+    static const char *const calls[] = {
+        "setbit K B 1", "setbit K B 0", "bitfield K incrby i64 B -77 get u9 B",
+        "getbit K B", "copy K K replace", "rename K K", "bitop and K K K",
+        "bitop or K K K K", "bitop xor K K K", "bitop diff K K K K",
+        "bitop diff1 K K K", "bitop andor K K K K", "bitop one K K K K"};
+    struct buf line = {0};
+    struct rig flat;
+
+    rig_init(&flat, 1);
+    rng_init(&rng, 3);
+    flat.level = w.one.level = w.run.level = 9;
+    rig_of("a")->level = rig_of("b")->level = rig_of("c")->level = 9;
+    for (int i = 0; i < 300; i++) {
+        const char *c = calls[below(below(2) ? ARRAY_LEN(calls) : 3)];
+        const bool is_bitop = !strncmp(c, "bitop", 5);
+        const char *end = "; bitcount a; bitcount b; bitcount c;";
+        const char *text;
+
+        buf_clear(&line);
+        for (; *c; c++) {
+            text = *c == 'K'   ? line_of("%c", 'a' + below(3))
+                   : *c == 'B' ? line_of("@%d", any_offset() * 8 + below(8))
+                               : line_of("%c", *c);
+            buf_append(&line, text, strlen(text));
+        }
+        buf_append(&line, end, strlen(end) + 1);
+        text = (const char *)line.data;
+        if (is_bitop) { /* its reply is the length */
+            rig_exec(&flat, (struct exec){0}, shifted(text, 0));
+            rig_ends(&flat);
+            rig_exec(&w.one, (struct exec){0}, shifted(text, SHIFT));
+            rig_ends(&w.one);
+            across(shifted(text, SHIFT));
+            text = end + 2;
+        }
+        rig_exec(&flat, (struct exec){0}, shifted(text, 0));
+        rig_ends(&flat);
+        rig_exec(&w.one, (struct exec){0}, shifted(text, SHIFT));
+        rig_ends(&w.one);
+        across(shifted(text, SHIFT));
+        assert_int_equal(flat.results[0].status, STATUS_OK);
+        if (!slice_equal(rig_value(&flat, 0), rig_value(&w.one, 0)) ||
+            !slice_equal(rig_value(&flat, 0), reply_of(0).value))
+            fail_msg("%d: %s", i, line.data);
+    }
+    rig_release(&flat);
+    buf_release(&line);
+}
