@@ -43,8 +43,9 @@ add_library(coat_machine STATIC
   types/stream/stream_delete.c types/stream/stream_group.c types/stream/stream_info.c
   types/dump/dump.c types/dump/restore.c types/string/string_value.c
   types/string/increx.c
-  types/json/json_array.c types/json/json_call.c types/json/json_read.c
-  types/json/json_scalar.c types/json/json_value.c types/json/json_write.c
+  types/json/json_array.c types/json/json_call.c types/json/json_index.c
+  types/json/json_read.c types/json/json_scalar.c types/json/json_seek.c
+  types/json/json_summary.c types/json/json_value.c types/json/json_write.c
   types/bitmap.c types/geo/geo.c types/geo/geo_search.c types/geo/geohash.c
   types/hyperloglog.c types/geo/trig.c
   types/type_hash.c types/type_key.c types/type_list.c types/type_members.c

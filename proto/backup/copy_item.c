@@ -3,6 +3,7 @@
 
 #include "proto/levels.h"
 #include "proto/limits.h"
+#include "proto/op/operation_table.h"
 #include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
 #include "proto/slot.h"
@@ -105,6 +106,20 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
     return STATUS_OK;
 }
 
+/* A document's form shows in the size of its collection's note, which follows
+ * the header of a tree (node/machine/types/json/json_index.h). */
+static uint8_t level_of_record(struct slice record, enum layout_type type)
+{
+    enum { FLAG_OF_TREE_AT = 2, NOTE_SIZE_AT = COPY_VALUE_HEADER_BYTES + 29 };
+    enum { INDEX_NOTE_BYTES = 8 };
+
+    if (type == LAYOUT_TYPE_JSON && record.size > NOTE_SIZE_AT &&
+        record.data[FLAG_OF_TREE_AT] & 1 &&
+        record.data[NOTE_SIZE_AT] == INDEX_NOTE_BYTES)
+        return SINCE_9;
+    return value_types[type].level;
+}
+
 unsigned copy_items_level(struct slice items)
 {
     enum { TYPE_AT = 1, FLAGS_AT = 2, FLAGS_END = 4 };
@@ -120,7 +135,8 @@ unsigned copy_items_level(struct slice items)
             level = MAX_OF(level, (uint8_t)LEVEL_OF_SPARSE_STRINGS);
         else if (copy_item_is_data(&i) && i.value.size > TYPE_AT &&
                  i.value.data[TYPE_AT] < LAYOUT_TYPES)
-            level = MAX_OF(level, value_types[i.value.data[TYPE_AT]].level);
+            level = MAX_OF(level,
+                           level_of_record(i.value, i.value.data[TYPE_AT]));
     return level < LEVEL_OF_DOCUMENTS ? 0 : level;
 }
 
@@ -128,7 +144,6 @@ const char *copy_needs_upgrade(unsigned level)
 {
     return level < LEVEL_OF_ATOMIC_FLUSH
                ? COPY_NEEDS_UPGRADE
-               : "the data has a bitmap above 16 MiB, or a FLUSHDB that needs "
-                 "feature level 9: upgrade all nodes, then run `coatcheck "
-                 "upgrade`";
+               : "the backup or archive has data that needs feature level 9: "
+                 "upgrade all nodes, then run `coatcheck upgrade`";
 }

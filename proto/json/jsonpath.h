@@ -41,4 +41,13 @@ void jsonpath_select(struct doc_budget *b, struct jsonpath *path,
 struct slice jsonpath_select_parent(struct doc_budget *b, struct jsonpath *path,
                                     struct slice document, struct buf *matches);
 
+/* A segment of a singular path. */
+struct jsonpath_step {
+    struct slice name; /* in quotes; empty for an index */
+    int64_t index;
+    unsigned next; /* 0 after the last */
+};
+struct jsonpath_step jsonpath_step_at(const struct jsonpath *path,
+                                      unsigned segment);
+
 #endif

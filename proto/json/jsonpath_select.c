@@ -220,3 +220,13 @@ struct slice jsonpath_select_parent(struct doc_budget *b, struct jsonpath *path,
     visit(&s, path->first, &(struct doc_node){.text = document}, 0);
     return t->kind == TERM_NAME ? literal_of(path, t) : slice_str("");
 }
+
+struct jsonpath_step jsonpath_step_at(const struct jsonpath *path,
+                                      unsigned segment)
+{
+    const struct term *s = term_at(path, segment), *t = term_at(path, s->child);
+
+    return (struct jsonpath_step){
+        t->kind == TERM_NAME ? literal_of(path, t) : slice_str(""), t->start,
+        s->next};
+}

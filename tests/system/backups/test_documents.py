@@ -216,6 +216,8 @@ def an_edit_of_a_large_document_adds_little_to_the_archive():
         for edit in (("JSON.NUMINCRBY", "k", "$.n", 1),
                      ("JSON.SET", "k", "$.list[5000]", f'"{"x" * 200}"'),
                      ("JSON.ARRINSERT", "k", "$.list", 0, SMALL),
-                     ("JSON.DEL", "k", "$.list[2000]")):
+                     ("JSON.DEL", "k", "$.list[2000]"),
+                     ("JSON.MSET", "k", "$.list[0]", 1, "k", "$.n", 1),
+                     ("JSON.NUMINCRBY", "k", "$..[?@==1]", 1)):
             size = added_by(*edit)
-            expect(0 < size < 32 << 10, f"{edit[0]} adds {size} bytes")
+            expect(0 < size < 16 << 10, f"{edit[0]} adds {size} bytes")

@@ -132,3 +132,15 @@ def the_work_on_documents_is_bounded_per_request():
         refused(r.ask("EVAL", "for i = 1, 1000 do redis.pcall(unpack(ARGV)) "
                       "end", 1, "k", *costly), "too much")
         same(r.ask("EXISTS", "k"), 1)
+
+
+@test(ci=True)
+def a_transaction_makes_ten_thousand_edits():
+    """Breaks if an edit counts as work on the whole document."""
+    event = json.dumps({"text": "x" * 90})
+    with Cluster(1, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.ask("JSON.SET", "k", "$", '{"events":[]}')
+        same(r.pipeline([("MULTI",),
+                         *[("JSON.ARRAPPEND", "k", "events", event)] * 10_000,
+                         ("EXEC",)])[-1], list(range(1, 10_001)))

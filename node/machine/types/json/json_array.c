@@ -40,7 +40,7 @@ static bool parse_values(struct json_call *j)
 
 static void insert(struct json_call *j, const struct jsonpath_match *m)
 {
-    int64_t n = doc_count(&j->budget, m->value);
+    int64_t n = json_call_length(j, m);
     int64_t index = appends(j) ? n : j->integers[0];
     struct slice all = buf_slice(&j->scratch);
     struct doc_node next;
@@ -50,7 +50,7 @@ static void insert(struct json_call *j, const struct jsonpath_match *m)
     if (index == n)
         json_call_splice(j, json_call_end_of(m->value),
                          slice_of(all.data + !n, all.size - 1 - !n));
-    else if (doc_element(&j->budget, m->value, index, &next))
+    else if (json_call_element(j, m, index, &next))
         json_call_splice(j, slice_of(next.text.data, 0),
                          slice_of(all.data + 1, all.size - 1));
     else
@@ -60,6 +60,7 @@ static void insert(struct json_call *j, const struct jsonpath_match *m)
 
 JSON_COMMAND(arrinsert)
 {
+    j->shallow = true;
     if (json_call_integers(j, 3, !appends(j)) && json_call_open(j) &&
         parse_values(j) && json_call_select(j))
         json_call_each(j, DOC_ARRAY, insert);
@@ -75,8 +76,8 @@ static void pop(struct json_call *j, const struct jsonpath_match *m)
     struct doc_node node;
 
     if (index)
-        index = nearest(index, doc_count(&j->budget, m->value));
-    if (!doc_element(&j->budget, m->value, index, &node)) {
+        index = nearest(index, json_call_length(j, m));
+    if (!json_call_element(j, m, index, &node)) {
         answer_null(j->c->out);
         return;
     }
@@ -87,6 +88,7 @@ static void pop(struct json_call *j, const struct jsonpath_match *m)
 
 JSON_COMMAND(arrpop)
 {
+    j->shallow = true;
     j->integers[0] = -1;
     if (json_call_ends_at(j, 4) && json_call_integers(j, 3, 1) &&
         json_call_open(j) && json_call_select(j))
@@ -102,16 +104,36 @@ static void remove_between(struct json_call *j, const uint8_t *start,
                          slice_str(""));
 }
 
+static void trim_by_index(struct json_call *j, int64_t first, int64_t kept)
+{
+    const struct json_node array = j->excerpt.node;
+    struct json_index *x = &j->document.index;
+    struct json_node from = array, to = array;
+
+    if (!kept || !json_seek_element(x, first, &from))
+        from.start = array.end - 1;
+    if (from.start > array.start + 1)
+        json_call_edit(j, array.start + 1, from.start, slice_str(""));
+    if (kept && json_seek_element(x, first + kept, &to))
+        json_call_edit(j, to.start - 1, array.end - 1, slice_str(""));
+    answer_integer(j->c->out, kept);
+}
+
 static void trim(struct json_call *j, const struct jsonpath_match *m)
 {
     const uint8_t *start = m->value.data + 1;
     const uint8_t *end = json_call_end_of(m->value).data;
-    int64_t n = doc_count(&j->budget, m->value);
+    int64_t n = json_call_length(j, m);
     int64_t first = j->integers[0] < n ? nearest(j->integers[0], n) : n;
     int64_t kept = nearest(j->integers[1], n) + 1 - first;
     struct doc_node node;
-    bool more = kept > 0 && doc_element(&j->budget, m->value, first, &node);
+    bool more;
 
+    if (j->excerpt.text.size) {
+        trim_by_index(j, first, n && kept > 0 ? kept : 0);
+        return;
+    }
+    more = kept > 0 && doc_element(&j->budget, m->value, first, &node);
     answer_integer(j->c->out, more ? kept : 0);
     remove_between(j, start, more ? node.text.data - 1 : end);
     while (more && kept--)
@@ -122,6 +144,7 @@ static void trim(struct json_call *j, const struct jsonpath_match *m)
 
 JSON_COMMAND(arrtrim)
 {
+    j->shallow = true;
     if (json_call_integers(j, 3, 2) && json_call_open(j) && json_call_select(j))
         json_call_each(j, DOC_ARRAY, trim);
     json_call_save(j, KEY_EVENT_JSON_ARRTRIM);

@@ -27,6 +27,7 @@ void json_call_run(struct call *c, void (*run)(struct json_call *j))
     buf_release(&j.found);
     buf_release(&j.splices);
     buf_release(&j.scratch);
+    buf_release(&j.edits);
 }
 
 static bool spend(struct json_call *j, size_t bytes)
@@ -95,7 +96,7 @@ bool json_call_read(struct json_call *j, uint32_t i)
     /* Read even if another key is missing, so that one fetch gets all. */
     json_value_open(j->c, j->c->words[i], v);
     if (v->exists && !call_aborted(j->c) && j->budget.left)
-        json_value_read(j->c, v);
+        json_value_load(j->c, v, &j->budget);
     return spend(j, DOCUMENT_COST + v->text.size / 2);
 }
 
@@ -118,17 +119,104 @@ static void search(struct json_call *j)
         call_stop(j->c, STATUS_TOO_LARGE);
 }
 
+/* Reads a node into `excerpt`, and returns it as a match. */
+static struct jsonpath_match read_excerpt(struct json_call *j,
+                                          struct json_node node, bool shallow)
+{
+    enum { KEPT = 3 }; /* at each end, so that no splice touches the gap */
+    struct json_index *x = &j->document.index;
+    struct json_excerpt *e = &j->excerpt;
+    const size_t margin = node.depth > 0;
+    const uint8_t *name;
+
+    json_seek_end(x, &node);
+    *e = (struct json_excerpt){.node = node, .start = node.name - margin};
+    if (shallow && node.length && node.end - node.start > 2 * (size_t)KEPT) {
+        struct buf text = {0};
+
+        e->gap_at = node.start + KEPT - e->start;
+        e->gap = node.end - node.start - 2 * (size_t)KEPT;
+        json_index_render(x, e->start, node.end + margin,
+                          &(struct json_edit){node.start + KEPT, e->gap}, 1,
+                          &text);
+        e->text = call_keep(j->c, buf_slice(&text));
+        buf_release(&text);
+    } else {
+        e->text = json_index_read(x, e->start, node.end + margin - e->start);
+    }
+    if (!spend(j, 0))
+        return (struct jsonpath_match){slice_str(""), slice_str("")};
+    name = e->text.data + margin;
+    return (struct jsonpath_match){
+        slice_of(name, node.start - node.name - (node.start > node.name)),
+        slice_of(name + (node.start - node.name),
+                 node.end - node.start - e->gap),
+        node.depth};
+}
+
+/* Follows a singular path through the index, up to the segment `until`. */
+static void seek(struct json_call *j, unsigned until)
+{
+    struct json_node node = {0};
+
+    if (json_seek_path(&j->document.index, &j->path, until, &node)) {
+        const struct jsonpath_match m = read_excerpt(j, node, j->shallow);
+
+        buf_append(&j->found, &m, spend(j, 0) ? sizeof m : 0);
+    }
+}
+
 bool json_call_select(struct json_call *j)
 {
+    struct json_value *v = &j->document;
+
     buf_clear(&j->found);
-    if (j->document.exists)
-        search(j);
-    else
+    j->excerpt = (struct json_excerpt){0};
+    if (!v->exists) {
         call_error(j->c, "ERR could not perform this operation on a key that "
                          "doesn't exist");
+    } else if (v->index.k && j->path.singular &&
+               (j->path.first || j->shallow)) {
+        seek(j, 0);
+    } else {
+        if (v->index.k && !v->text.size)
+            v->text = json_index_read(&v->index, 0, v->index.size);
+        search(j);
+    }
     j->matches = (const void *)j->found.data;
     j->n = j->found.size / sizeof *j->matches;
     return spend(j, 0);
+}
+
+struct slice json_call_select_parent(struct json_call *j)
+{
+    if (!j->document.index.k)
+        return jsonpath_select_parent(&j->budget, &j->path, j->document.text,
+                                      &j->found);
+    seek(j, j->path.last);
+    return jsonpath_step_at(&j->path, j->path.last).name;
+}
+
+int64_t json_call_length(struct json_call *j, const struct jsonpath_match *m)
+{
+    if (j->excerpt.text.size)
+        return j->excerpt.node.length;
+    return doc_type_of(m->value) == DOC_STRING
+               ? (int64_t)doc_unquote(&j->budget, m->value, &j->scratch).size
+               : doc_count(&j->budget, m->value);
+}
+
+bool json_call_element(struct json_call *j, const struct jsonpath_match *m,
+                       int64_t index, struct doc_node *out)
+{
+    struct json_node node = j->excerpt.node;
+
+    if (!j->excerpt.text.size)
+        return doc_element(&j->budget, m->value, index, out);
+    if (!json_seek_element(&j->document.index, index, &node))
+        return false;
+    *out = (struct doc_node){.text = read_excerpt(j, node, false).value};
+    return true;
 }
 
 bool json_call_open(struct json_call *j)
@@ -220,15 +308,63 @@ struct slice json_call_apply(struct json_call *j, struct slice text,
                 : slice_str("");
 }
 
+void json_call_edit(struct json_call *j, size_t start, size_t end,
+                    struct slice with)
+{
+    const struct json_edit e = {start, end - start, with};
+
+    buf_append(&j->edits, &e, sizeof e);
+}
+
+static size_t offset_of(const struct json_excerpt *e, const uint8_t *p)
+{
+    const size_t at = (size_t)(p - e->text.data);
+
+    return e->start + at + (at > e->gap_at ? e->gap : 0);
+}
+
+/* Turns splices into edits, with the commas that doc_splices_apply() drops. */
+static void add_edits(struct json_call *j, struct doc_splice *splices, size_t n)
+{
+    const struct json_excerpt whole = {j->document.text};
+    const struct json_excerpt *e = j->excerpt.text.size ? &j->excerpt : &whole;
+    const uint8_t *end = e->text.data;
+
+    if (n > 1)
+        qsort(splices, n, sizeof *splices, by_position);
+    n = doc_splices_prune(&j->budget, splices, n, &(size_t){0});
+    for (size_t i = 0; i < n; i++) {
+        const struct doc_splice *s = &splices[i];
+        const uint8_t *start = s->range.data;
+        const bool follows_comma = start > end && start[-1] == ',';
+
+        end = start + s->range.size;
+        if (!s->with.size && follows_comma)
+            start--;
+        else if (!s->with.size)
+            end += *end == ',';
+        pause_point(1);
+        json_call_edit(j, offset_of(e, start), offset_of(e, end), s->with);
+    }
+}
+
 size_t json_call_save(struct json_call *j, enum key_event event)
 {
     struct doc_splice *splices = (void *)j->splices.data;
     size_t n = j->splices.size / sizeof *splices;
 
-    if (n && spend(j, 0))
+    if (j->document.index.k && spend(j, 0)) {
+        add_edits(j, splices, n);
+        n = j->edits.size / sizeof(struct json_edit);
+        if (n)
+            json_value_edit(j->c, &j->document, (void *)j->edits.data, n,
+                            event);
+    } else if (n && spend(j, 0)) {
         json_value_write(j->c, &j->document,
                          json_call_apply(j, j->document.text, splices, &n),
                          event);
+    }
     buf_clear(&j->splices);
+    buf_clear(&j->edits);
     return n;
 }

@@ -159,6 +159,7 @@ JSON_COMMAND(type)
 {
     size_t begun;
 
+    j->shallow = true;
     if (!json_call_ends_at(j, 3) || !json_call_open(j) ||
         (j->document.exists && !json_call_select(j)))
         return;
@@ -185,17 +186,14 @@ static void describe(struct json_call *j, enum doc_type type,
 
 static void length(struct json_call *j, const struct jsonpath_match *m)
 {
-    answer_integer(
-        j->c->out,
-        doc_type_of(m->value) == DOC_STRING
-            ? (int64_t)doc_unquote(&j->budget, m->value, &j->scratch).size
-            : doc_count(&j->budget, m->value));
+    answer_integer(j->c->out, json_call_length(j, m));
 }
 
 JSON_COMMAND(length)
 {
     unsigned number = j->c->kind->number;
 
+    j->shallow = true;
     describe(j,
              number == CALL_JSON_STRLEN   ? DOC_STRING
              : number == CALL_JSON_ARRLEN ? DOC_ARRAY

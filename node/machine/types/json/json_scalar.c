@@ -36,18 +36,19 @@ JSON_COMMAND(toggle)
 
 static void append(struct json_call *j, const struct jsonpath_match *m)
 {
-    size_t size = doc_unquote(&j->budget, m->value, &j->scratch).size;
+    int64_t size = json_call_length(j, m);
 
     if (j->value.size > 2)
         json_call_splice(j, json_call_end_of(m->value),
                          slice_of(j->value.data + 1, j->value.size - 2));
-    answer_integer(j->c->out, (int64_t)size + j->integers[0]);
+    answer_integer(j->c->out, size + j->integers[0]);
 }
 
 JSON_COMMAND(strappend)
 {
     uint32_t n = j->c->n;
 
+    j->shallow = true;
     if (!json_call_ends_at(j, 4) || !json_call_path(j, n == 4 ? 2 : n) ||
         !json_call_read(j, 1) || !parse_operand(j, n - 1, DOC_STRING) ||
         !json_call_select(j))

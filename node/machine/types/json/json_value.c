@@ -4,9 +4,10 @@
 #include <xxhash.h>
 
 #include "node/machine/collection/collection.h"
-#include "proto/json/doc.h"
+#include "proto/op/operation_table.h"
 
-enum { CHUNK_MIN = 2048, CHUNK_MAX = 4096, NOTE_BYTES = 12 };
+enum { CHUNK_MIN = JSON_CHUNK_MIN, CHUNK_MAX = JSON_CHUNK_MAX };
+enum { NOTE_BYTES = 12 };
 
 bool json_value_open(struct call *c, struct slice key, struct json_value *out)
 {
@@ -39,7 +40,8 @@ static bool join(void *arg, const struct element *e)
     return true;
 }
 
-bool json_value_read(struct call *c, struct json_value *v)
+bool json_value_load(struct call *c, struct json_value *v,
+                     struct doc_budget *budget)
 {
     struct collection *k = collection_open(c, v->key, LAYOUT_TYPE_JSON);
     struct joining j = {.v = v};
@@ -48,6 +50,13 @@ bool json_value_read(struct call *c, struct json_value *v)
 
     if (!k)
         return false;
+    if (collection_note(k).size == JSON_INDEX_NOTE_BYTES) {
+        v->index = (struct json_index){c, budget, k};
+        /* If another key is missing, fetch this one at the same time. */
+        if (c->stop == STATUS_INCOMPLETE)
+            json_index_prefetch(&v->index);
+        return json_index_open(&v->index);
+    }
     note = reader_of(collection_note(k));
     j.size = reader_u32(&note);
     n = collection_count(k);
@@ -65,6 +74,16 @@ bool json_value_read(struct call *c, struct json_value *v)
         (v->chunks != n || v->text.size != j.size ||
          XXH3_64bits(v->text.data, j.size) != reader_u64(&note)))
         call_stop(c, STATUS_CORRUPT);
+    return !call_over(c);
+}
+
+bool json_value_read(struct call *c, struct json_value *v)
+{
+    struct doc_budget unlimited = json_value_budget(SIZE_MAX);
+
+    if (json_value_load(c, v, &unlimited) && v->index.k)
+        v->text = json_index_read(&v->index, 0, v->index.size);
+    v->index = (struct json_index){0};
     return !call_over(c);
 }
 
@@ -142,7 +161,11 @@ bool json_value_fits(struct call *c, size_t size)
 void json_value_write(struct call *c, const struct json_value *v,
                       struct slice text, enum key_event event)
 {
-    bool in_place = v->text.size >= CHUNK_MIN && text.size >= CHUNK_MIN;
+    /* A removal must succeed over quota, so it adds no index. */
+    bool indexed = text.size >= MAX_OF(v->text.size, (size_t)CHUNK_MIN) &&
+                   call_may_page(c, SINCE_9);
+    bool in_place = !indexed && v->chunks && v->text.size >= CHUNK_MIN &&
+                    text.size >= CHUNK_MIN;
     uint8_t note[NOTE_BYTES];
     struct collection *k;
 
@@ -152,13 +175,38 @@ void json_value_write(struct call *c, const struct json_value *v,
                  : collection_create(c, v->key, LAYOUT_TYPE_JSON);
     if (!k)
         return;
-    if (in_place)
-        put_changes(k, v, text);
-    else
-        put_chunks(k, 0, 0, text);
-    put_u32(note, (uint32_t)text.size);
-    put_u64(note + 4, XXH3_64bits(text.data, text.size));
-    collection_set_note(k, slice_of(note, sizeof note));
+    if (indexed) {
+        json_index_build(c, k, text);
+    } else {
+        if (in_place)
+            put_changes(k, v, text);
+        else
+            put_chunks(k, 0, 0, text);
+        put_u32(note, (uint32_t)text.size);
+        put_u64(note + 4, XXH3_64bits(text.data, text.size));
+        collection_set_note(k, slice_of(note, sizeof note));
+    }
     collection_set_deadline(k, v->deadline);
     collection_end(k, event);
+}
+
+void json_value_edit(struct call *c, struct json_value *v,
+                     const struct json_edit *edits, size_t n,
+                     enum key_event event)
+{
+    size_t size = v->index.size;
+    struct buf text = {0};
+
+    for (size_t i = 0; i < n; i++)
+        size += edits[i].with.size - edits[i].size;
+    if (call_over(c) || !json_value_fits(c, size))
+        return;
+    if (size >= CHUNK_MIN) {
+        json_index_edit(&v->index, edits, n);
+        collection_end(v->index.k, event);
+        return;
+    }
+    json_index_render(&v->index, 0, v->index.size, edits, n, &text);
+    json_value_write(c, v, buf_slice(&text), event);
+    buf_release(&text);
 }

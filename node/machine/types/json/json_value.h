@@ -6,12 +6,13 @@
  *
  *   u32 size | u64 XXH3 of the text
  *
- * so that damage is detected without parsing. */
+ * so that damage is detected without parsing. From feature level 9 on, a write
+ * gives a document of 2 KiB or more the form of json_index.h instead, unless it
+ * shrinks the text. */
 #ifndef NODE_MACHINE_TYPES_JSON_JSON_VALUE_H
 #define NODE_MACHINE_TYPES_JSON_JSON_VALUE_H
 
-#include "node/machine/calls/call.h"
-#include "proto/json/doc.h"
+#include "node/machine/types/json/json_index.h"
 
 struct json_value {
     struct slice key;
@@ -21,6 +22,7 @@ struct json_value {
     struct slice text;
     uint32_t chunks;
     uint32_t *starts; /* the offset of each chunk, and then the size */
+    struct json_index index;
 };
 
 /* Reads only the key's record. Returns false if the call has stopped, or has
@@ -29,9 +31,17 @@ bool json_value_open(struct call *c, struct slice key, struct json_value *out);
 /* Reads the text of a document that exists. It is valid until the key is
  * written. Returns false if the call has stopped. */
 bool json_value_read(struct call *c, struct json_value *v);
+/* Like json_value_read(), but for an indexed document it only opens `index`,
+ * which will use the budget. */
+bool json_value_load(struct call *c, struct json_value *v,
+                     struct doc_budget *budget);
+/* Changes an indexed document. */
+void json_value_edit(struct call *c, struct json_value *v,
+                     const struct json_edit *edits, size_t n,
+                     enum key_event event);
 /* Stores compact text, which must not point into `v->text`. If that has been
- * read, unchanged chunks at both ends are kept. Otherwise, `v` needs only a key
- * and a deadline, and the key's value is replaced, whatever its type. */
+ * read, unchanged chunks at both ends may be kept. Otherwise, `v` needs only a
+ * key and a deadline, and the key's value is replaced, whatever its type. */
 void json_value_write(struct call *c, const struct json_value *v,
                       struct slice text, enum key_event event);
 /* Returns a budget of `granted` bytes whose use has pause points. */

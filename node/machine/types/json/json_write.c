@@ -67,6 +67,17 @@ static void merge_matches(struct json_call *j)
         json_call_splice(j, done[first].range, done[first].with);
 }
 
+/* Changes only the members that the patch names. */
+static void merge_by_index(struct json_call *j)
+{
+    const struct json_node *node = &j->excerpt.node;
+
+    if (json_call_fits_at(j, node->depth))
+        json_seek_merge(&j->document.index, node, j->value, &j->edits);
+    if (!j->edits.size) /* it still counts as a write */
+        json_call_edit(j, node->start, node->start, slice_str(""));
+}
+
 static void replace_matches(struct json_call *j)
 {
     for (size_t i = 0; i < j->n; i++) {
@@ -90,8 +101,7 @@ static bool add_member(struct json_call *j)
                          "single names and indexes can add a member");
         return false;
     }
-    name = jsonpath_select_parent(&j->budget, &j->path, j->document.text,
-                                  &j->found);
+    name = json_call_select_parent(j);
     parent = (const void *)j->found.data;
     if (!name.size)
         call_error(j->c, "ERR array index out of range");
@@ -119,6 +129,7 @@ static bool put(struct json_call *j, uint32_t i, bool nx, bool xx,
     struct json_value *v = &j->document;
     bool whole;
 
+    j->shallow = true;
     json_call_path(j, i + 1);
     whole = !j->path.first && !merges(j); /* the old text does not matter */
     if (!(whole ? json_value_open(j->c, j->c->words[i], v)
@@ -135,10 +146,13 @@ static bool put(struct json_call *j, uint32_t i, bool nx, bool xx,
     }
     if (!json_call_select(j) || (j->n ? nx : xx || !add_member(j)))
         return false;
-    if (j->n && merges(j) && doc_type_of(j->value) == DOC_OBJECT)
-        merge_matches(j);
-    else
+    if (!j->n || !merges(j) || doc_type_of(j->value) != DOC_OBJECT)
         replace_matches(j);
+    else if (j->excerpt.text.size &&
+             doc_type_of(j->matches->value) == DOC_OBJECT)
+        merge_by_index(j);
+    else
+        merge_matches(j);
     json_call_save(j, event);
     return true;
 }
@@ -182,6 +196,7 @@ JSON_COMMAND(del)
 {
     struct call *c = j->c;
 
+    j->shallow = true;
     if (!json_call_ends_at(j, 3) || !json_call_path(j, 2) ||
         !json_value_open(c, c->words[1], &j->document))
         return;
@@ -204,6 +219,7 @@ JSON_COMMAND(clear)
     static const char *const cleared[DOC_OBJECT + 1] = {
         [DOC_NUMBER] = "0", [DOC_ARRAY] = "[]", [DOC_OBJECT] = "{}"};
 
+    j->shallow = true;
     if (!json_call_ends_at(j, 3) || !json_call_open(j) || !json_call_select(j))
         return;
     for (size_t i = 0; i < j->n; i++) {

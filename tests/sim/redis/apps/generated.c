@@ -59,6 +59,11 @@ static const struct {
     {"stream", "XGROUP CREATE", "g 0 MKSTREAM"},
     {"json", "JSON.SET",
      "$ {\"a\":[1,2],\"n\":1.5,\"s\":\"x\",\"b\":true,\"o\":{\"a\":[]}}"},
+    /* Makes some documents large enough for several chunks. */
+    {"json",
+     "EVAL return\tKEYS[1]:byte(-1)%2==1\tand\tredis.call('json.merge',"
+     "KEYS[1],'$','{\"a\":['..('[1,2],'):rep(1500)..'3],\"s\":\"'.."
+     "('x'):rep(5000)..'\"}') 1", NULL},
 };
 
 struct generator {

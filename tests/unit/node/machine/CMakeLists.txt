@@ -34,7 +34,8 @@ coat_unit_tests(
   types/type_hash types/type_key types/type_list types/type_members
   types/hash_fields types/type_hash_expiry
   types/type_set types/type_stream types/type_string types/type_zset
-  types/string/increx types/json/json types/pause_points
+  types/string/increx types/json/json types/json/json_index
+  types/pause_points
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
