@@ -37,7 +37,7 @@ static json_t *rules_json(const struct cluster_map *map,
             continue;
         j = json_pack("{ssss}", "right", rule_right_name(&rule), "keyspace",
                       rule_keyspace_name(map, &rule));
-        json_set_bytes(j, "prefix", rule.prefix);
+        json_set_bytes(j, rule.exact ? "key" : "prefix", rule.prefix);
         json_array_append_new(all, j);
     }
     return all;

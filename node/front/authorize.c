@@ -218,6 +218,9 @@ void authorize_rights_changed(struct loop *l)
         if (before && before != p->who &&
             (!p->who || !rights_keep_reads(before, p->who)))
             news = LOGIN_READS_LESS;
+        p->lost_channels = before && p->who &&
+                           before->channel_rights & ~p->who->channel_rights &
+                               RIGHT_READ;
         if ((before && before->user && !p->who) ||
             (p->unchecked && authorize_has_users(g))) {
             news = LOGIN_ENDED;
@@ -225,6 +228,7 @@ void authorize_rights_changed(struct loop *l)
             p->created = 0; /* re-enabling the user must not revive the login */
         }
         p->events->news(p, news);
+        p->lost_channels = false;
     }
 }
 
@@ -438,7 +442,7 @@ static enum status send_limited(struct login_context *p,
     channel_rules_encode(p->who, shard_map(p->guard->l->shard)->level, &grants);
     eval_encode_limited(&q->operation, buf_slice(&grants), &value,
                         &limited.operation);
-    if (p->who->denied || p->who->has_channel_rules)
+    if (p->who->denied || p->who->has_channel_rules || p->who->channel_rights)
         limited.operation.argument |= EVAL_RULES;
     if (!has_key_limits(p->who))
         limited.operation.argument &= ~(uint64_t)EVAL_LIMITED;

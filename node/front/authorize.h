@@ -66,6 +66,7 @@ struct login_context {
     struct conn *conn;
     bool inherited; /* see login_context_inherit() */
     bool stranger;
+    bool lost_channels; /* during news(): no rule grants it channels now */
     struct authorizer *guard;
     const struct login_context_events *events;
     struct arrival arrival;

@@ -10,6 +10,10 @@ enum { HEAD_BYTES = 16, AT_EPOCH = 8, FLAG_GUARDED = 1 };
 enum { USER_DISABLED = 1, USER_LIMITED = 2 };
 enum { HAS_COMMANDS = 0x80 }; /* in the byte of rights */
 
+#define ID_EXACT_KEY (ACCESS_CHANNELS - 1)
+/* The pattern "*", to which release 0.3.0 would confine PSUBSCRIBE. */
+#define ID_ALL_CHANNELS (ACCESS_CHANNELS - 2)
+
 #define TEXT(literal) {(const uint8_t *)(literal), sizeof(literal) - 1}
 
 const struct access_role access_builtin_roles[ACCESS_BUILTIN_ROLES] = {
@@ -99,9 +103,13 @@ static void put_commands(struct buf *out, struct slice commands)
 
 void access_rule_encode(const struct access_rule *rule, struct buf *out)
 {
-    buf_u32(out, rule->all_keyspaces ? 0 : rule->keyspace);
+    uint32_t id = rule->all_keyspaces ? 0 : rule->keyspace;
+
+    if (id == ACCESS_CHANNELS && slice_equal(rule->prefix, slice_str("*")))
+        id = ID_ALL_CHANNELS;
+    buf_u32(out, rule->exact ? ID_EXACT_KEY : id);
     buf_u8(out, (uint8_t)rule->rights);
-    buf_u8(out, rule->all_keyspaces);
+    buf_u8(out, rule->all_keyspaces && !rule->exact);
     put_text(out, rule->prefix);
 }
 
@@ -181,6 +189,13 @@ static const char *rule_read(struct reader *r, struct access_rule *out)
         return cut_off;
     if (all_keyspaces > 1 || (all_keyspaces && out->keyspace))
         return "a rule is for one keyspace or for all";
+    out->exact = out->keyspace == ID_EXACT_KEY;
+    if (out->exact) {
+        out->keyspace = 0;
+        out->all_keyspaces = true;
+    } else if (out->keyspace == ID_ALL_CHANNELS) {
+        out->keyspace = ACCESS_CHANNELS;
+    }
     return out->rights && !(out->rights & ~RIGHTS_OF_KEYS)
                ? NULL
                : "a rule must allow reading, writing or both";
@@ -492,12 +507,24 @@ bool access_user_has_role(const struct access_user *u, struct slice role)
     return false;
 }
 
+bool access_user_has_all_channels(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct slice pattern;
+
+    while (access_channel_next(&r, &pattern))
+        if (slice_equal(pattern, slice_str("*")))
+            return true;
+    return false;
+}
+
 bool access_user_has_channel_rules(const struct access_user *u)
 {
     struct reader r = reader_of(u->rules.bytes);
     struct slice pattern;
 
-    return access_channel_next(&r, &pattern);
+    return access_channel_next(&r, &pattern) &&
+           !access_user_has_all_channels(u);
 }
 
 static bool owns_everything(const struct access_user *u)
@@ -510,7 +537,7 @@ static bool owns_everything(const struct access_user *u)
         return false;
     r = reader_of(u->rules.bytes);
     while (access_rule_next(&r, &rule))
-        if (rule.all_keyspaces && !rule.prefix.size)
+        if (rule.all_keyspaces && !rule.prefix.size && !rule.exact)
             rights |= rule.rights;
     return rights == RIGHTS_OF_KEYS;
 }

@@ -70,11 +70,16 @@ struct access_rule {
     bool all_keyspaces;  /* the rule applies to all keyspaces */
     uint32_t keyspace;   /* an id, so a re-created keyspace is not covered */
     struct slice prefix; /* key prefix; empty matches all keys */
+    /* `prefix` is a whole key. Only for a user, and with `all_keyspaces`. */
+    bool exact;
 };
 
-/* A user's channel pattern (channel_rules.h) is stored as the prefix of a READ
- * rule with this ID, which no keyspace gets. Earlier releases take it for a
- * dropped keyspace, so they can still read backups and archives. */
+/* Some rules are stored under IDs that no keyspace gets. Earlier releases take
+ * those for dropped keyspaces, so they can still read backups and archives, and
+ * grant nothing by such a rule.
+ *
+ * A user's channel pattern (channel_rules.h) is the prefix of a READ rule with
+ * this ID. access.c has the others. */
 #define ACCESS_CHANNELS UINT32_MAX
 
 /* A sequence of rules as encoded by access_rule_encode(). */
@@ -180,7 +185,9 @@ const char *access_password_fault(struct slice password);
 unsigned access_user_rights(const struct access *a,
                             const struct access_user *u);
 bool access_user_has_role(const struct access_user *u, struct slice role);
+/* Returns true if the user has channel patterns, and "*" is not among them. */
 bool access_user_has_channel_rules(const struct access_user *u);
+bool access_user_has_all_channels(const struct access_user *u);
 /* Returns true if the record needs ACCESS_FORMAT_EXTENDED. */
 bool access_user_is_extended(const struct access_user *u);
 

@@ -1,8 +1,10 @@
-/* channel_rules.h - confines a user to the channels that match its patterns.
+/* channel_rules.h - the `&pattern` rules of Redis ACLs (access.h).
  *
- * The patterns are the `&pattern` rules of Redis ACLs (access.h). They restrict
- * in addition to the rights on keys, even for an admin. A user without patterns
- * passes every check here. Pure. */
+ * A user with patterns is ALLOWED only the channels that match them, even as an
+ * admin. A user without patterns is allowed all. An allowed channel also needs
+ * the rights on the key of the same name, unless a pattern GRANTS it, which it
+ * does from LEVEL_OF_CHANNEL_GRANTS. No pattern grants a channel that reports
+ * on keys. Pure. */
 #ifndef PROTO_AUTH_CHANNEL_RULES_H
 #define PROTO_AUTH_CHANNEL_RULES_H
 
@@ -21,11 +23,19 @@ bool channel_rules_allow_subscription(const struct holder *h, struct slice name,
 bool channel_rules_allow_operation(const struct holder *h,
                                    const struct operation *o);
 
+/* Returns true if a pattern gives `h` the right to subscribe to `name` (READ)
+ * or to publish on it (WRITE). */
+bool channel_rules_grant(const struct holder *h, enum right right,
+                         struct slice name, bool is_pattern);
+
 /* Appends the patterns to a script's grants (eval.h). Below
  * LEVEL_OF_CHANNEL_RULES, where they can come from a backup or a primary, it
  * denies all publishing instead. */
 void channel_rules_encode(const struct holder *h, unsigned level,
                           struct buf *grants);
 bool channel_rules_allow_script(const struct eval *e, struct slice channel);
+/* Like channel_rules_grant(); `use` is USE_READ or USE_WRITE. */
+bool channel_rules_grant_script(const struct eval *e, unsigned use,
+                                struct slice name, bool is_pattern);
 
 #endif

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/auth/command_rules.h"
-#include "proto/call/calls.h"
+#include "proto/call/eval.h"
 
 enum { RIGHTS_ALL = RIGHTS_OF_KEYS | RIGHTS_OF_CLUSTER, READS = 0, WRITES = 1 };
 
@@ -47,6 +47,7 @@ struct merged_sets {
 
 struct rights {
     atomic_uint owners;
+    unsigned level;
     struct buf bytes;
     struct access access;
     struct holder *holders;  /* parallel to access.users */
@@ -130,7 +131,7 @@ static void grants_make(struct grants *g, const struct access_rules *rules,
         return;
     g->v = xcalloc(rules->n, sizeof *g->v);
     while (access_rule_next(&r, &rule))
-        if (rule.rights & right)
+        if (rule.rights & right && !rule.exact)
             g->v[n++] = (struct grant){
                 rule.all_keyspaces ? RIGHTS_NO_KEYSPACE : rule.keyspace,
                 .prefix = rule.prefix};
@@ -285,6 +286,62 @@ enum status rights_new(struct slice document, struct rights **out)
     return STATUS_OK;
 }
 
+static unsigned exact_rights_of(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct access_rule rule;
+    unsigned rights = 0;
+
+    while (access_rule_next(&r, &rule))
+        rights |= rule.exact ? rule.rights : 0;
+    return rights & u->own;
+}
+
+static bool names_command(const struct access_user *u, const char *name)
+{
+    const struct slice rule = command_rules_last(
+        u->commands, command_row_find(slice_str(name), slice_of("", 0)));
+
+    return rule.size && rule.data[0] == '+';
+}
+
+/* A pattern names only the channels. As in Redis, the right to subscribe or
+ * publish comes from the user's commands, or else from its roles. */
+static unsigned channel_rights_of(const struct holder *h)
+{
+    unsigned rights = h->user->own | h->rights;
+
+    if (!h->has_channel_rules && !access_user_has_all_channels(h->user))
+        return 0;
+    for (unsigned i = 0; i < h->n_sets; i++)
+        rights |= (h->sets[i]->of[READS].n ? RIGHT_READ : 0) |
+                  (h->sets[i]->of[WRITES].n ? RIGHT_WRITE : 0);
+    if (names_command(h->user, "subscribe") ||
+        names_command(h->user, "psubscribe") ||
+        names_command(h->user, "ssubscribe"))
+        rights |= RIGHT_READ;
+    if (names_command(h->user, "publish") || names_command(h->user, "spublish"))
+        rights |= RIGHT_WRITE;
+    return rights & RIGHTS_OF_KEYS;
+}
+
+void rights_set_level(struct rights *t, unsigned level)
+{
+    t->level = level;
+    for (unsigned i = 0; i < t->access.n_users; i++) {
+        struct holder *h = &t->holders[i];
+        h->exact_rights =
+            level >= LEVEL_OF_EXACT_KEYS ? exact_rights_of(h->user) : 0;
+        h->channel_rights =
+            level >= LEVEL_OF_CHANNEL_GRANTS ? channel_rights_of(h) : 0;
+    }
+}
+
+unsigned rights_level(const struct rights *t)
+{
+    return t->level;
+}
+
 struct rights *rights_ref(struct rights *t)
 {
     atomic_fetch_add(&t->owners, 1);
@@ -364,6 +421,37 @@ bool rights_cover(const struct holder *h, enum right right, uint64_t keyspace,
     return false;
 }
 
+/* Reads the next exact key for which `h` has `right`. `r` begins zeroed. */
+static bool next_exact(const struct holder *h, enum right right,
+                       struct reader *r, struct slice *key)
+{
+    struct access_rule rule;
+
+    if (!(h->exact_rights & right))
+        return false;
+    if (!r->at)
+        *r = reader_of(h->user->rules.bytes);
+    while (access_rule_next(r, &rule))
+        if (rule.exact && rule.rights & right && rule.prefix.size) {
+            *key = rule.prefix;
+            return true;
+        }
+    return false;
+}
+
+bool rights_cover_key(const struct holder *h, enum right right,
+                      uint64_t keyspace, struct slice key)
+{
+    struct slice exact;
+
+    if (rights_cover(h, right, keyspace, key))
+        return true;
+    for (struct reader r = {0}; next_exact(h, right, &r, &exact);)
+        if (slice_equal(exact, key))
+            return true;
+    return false;
+}
+
 struct slice rights_span(struct slice begin, struct slice end)
 {
     size_t n = 0;
@@ -397,6 +485,8 @@ static bool loses(const struct holder *before, const struct holder *now,
 
 bool rights_keep_reads(const struct holder *before, const struct holder *now)
 {
+    struct slice key;
+
     /* A watch counts as these commands (denials.c). */
     if (now->denied &&
         (loses(before, now, "get") || loses(before, now, "scan")))
@@ -410,6 +500,9 @@ bool rights_keep_reads(const struct holder *before, const struct holder *now)
                               g->v[k].prefix))
                 return false;
     }
+    for (struct reader r = {0}; next_exact(before, RIGHT_READ, &r, &key);)
+        if (!rights_cover_key(now, RIGHT_READ, RIGHTS_NO_KEYSPACE, key))
+            return false;
     return true;
 }
 
@@ -417,7 +510,7 @@ bool rights_keep_reads(const struct holder *before, const struct holder *now)
 
 enum lack rights_lack_for_scripts(const struct holder *h)
 {
-    return h->n_sets || h->rights & RIGHTS_OF_KEYS ? LACK_NOTHING : LACK_READ;
+    return h->n_sets ? LACK_NOTHING : rights_lack_for_first_script(h);
 }
 
 enum lack rights_lack_for_first_script(const struct holder *h)
@@ -426,29 +519,28 @@ enum lack rights_lack_for_first_script(const struct holder *h)
         for (unsigned of = READS; of <= WRITES; of++)
             if (h->sets[i]->of[of].n > h->sets[i]->of[of].particular)
                 return LACK_NOTHING;
-    return h->rights & RIGHTS_OF_KEYS ? LACK_NOTHING : LACK_READ;
-}
-
-static void add_grant(struct buf *out, unsigned use, struct slice prefix)
-{
-    buf_u8(out, (uint8_t)use);
-    buf_u8(out, (uint8_t)prefix.size);
-    buf_append(out, prefix.data, prefix.size);
+    return (h->rights | h->exact_rights | h->channel_rights) & RIGHTS_OF_KEYS
+               ? LACK_NOTHING
+               : LACK_READ;
 }
 
 void rights_grants(const struct holder *h, uint64_t keyspace, struct buf *out)
 {
     for (unsigned of = READS; of <= WRITES; of++) {
-        unsigned use = of == READS ? USE_READ : USE_WRITE;
-        if (h->rights & (of == READS ? RIGHT_READ : RIGHT_WRITE)) {
-            add_grant(out, use, slice_of("", 0));
+        const uint8_t use = of == READS ? USE_READ : USE_WRITE;
+        const enum right right = of == READS ? RIGHT_READ : RIGHT_WRITE;
+        struct slice key;
+        if (h->rights & right) {
+            eval_add_grant(out, use, slice_of("", 0));
             continue;
         }
+        for (struct reader r = {0}; next_exact(h, right, &r, &key);)
+            eval_add_grant(out, EVAL_GRANT_EXACT | use, key);
         for (unsigned i = 0; i < h->n_sets; i++) {
             const struct grants *g = &h->sets[i]->of[of];
             for (unsigned k = 0; k < g->n; k++)
                 if (k >= g->particular || g->v[k].keyspace == keyspace)
-                    add_grant(out, use, g->v[k].prefix);
+                    eval_add_grant(out, use, g->v[k].prefix);
         }
     }
 }

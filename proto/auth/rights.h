@@ -4,9 +4,10 @@
  * Rights are additive, and anything that no rule allows is denied. The rules of
  * a user's roles are merged and sorted, and redundant rules are dropped.
  * Checking a key takes one binary search, plus one for the user's own rules. A
- * user with access to all keys needs no search.
+ * user with access to all keys needs no search. A user's exact keys are
+ * compared one by one, if no prefix matches.
  *
- * A table is immutable, so any thread may read it. Pure. */
+ * A shared table is immutable, so any thread may read it. Pure. */
 #ifndef PROTO_AUTH_RIGHTS_H
 #define PROTO_AUTH_RIGHTS_H
 
@@ -30,6 +31,9 @@ struct holder {
     unsigned n_sets;
     const struct command_set *denied; /* NULL: no command is; see denials.h */
     bool has_channel_rules;           /* see channel_rules.h */
+    /* READ and WRITE, if the user has them for its exact keys, and for the
+     * channels that match its patterns. 0 without such rules. */
+    uint8_t exact_rights, channel_rights;
     const struct rights_set *sets[ACCESS_USER_ROLES_MAX + 1];
     const struct access_user *user; /* NULL in the unrestricted instance */
 };
@@ -46,6 +50,10 @@ extern const struct holder rights_unrestricted;
 /* Builds a table from a copy of `document`. Fails like access_decode(), and
  * then sets `*out` to NULL. */
 MUST_CHECK enum status rights_new(struct slice document, struct rights **out);
+/* Enables the rules that need the feature level `level`: exact keys, and
+ * grants of channels. A new table has level 0. Call it before sharing `t`. */
+void rights_set_level(struct rights *t, unsigned level);
+unsigned rights_level(const struct rights *t);
 /* Adds a reference. rights_free() drops a reference, and accepts NULL. */
 struct rights *rights_ref(struct rights *t);
 void rights_free(struct rights *t);
@@ -56,10 +64,13 @@ struct slice rights_bytes(const struct rights *t);
  * no such user. The table owns the result. */
 const struct holder *rights_holder(const struct rights *t, struct slice name);
 
-/* Returns true if `h` has `right` (READ or WRITE) for `key`, and therefore for
- * all keys with that prefix. */
+/* Returns true if `h` has `right` (READ or WRITE) for all keys with the prefix
+ * `key`. */
 bool rights_cover(const struct holder *h, enum right right, uint64_t keyspace,
                   struct slice key);
+/* The same for that key alone. An empty key stands for all keys. */
+bool rights_cover_key(const struct holder *h, enum right right,
+                      uint64_t keyspace, struct slice key);
 /* Returns the longest prefix of `begin` shared by all keys in [begin, end). An
  * empty `end` means no upper bound. */
 struct slice rights_span(struct slice begin, struct slice end);
@@ -99,7 +110,8 @@ enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
  * name. */
 enum lack rights_lack_for_call(const struct holder *h, uint64_t keyspace,
                                const struct call_words *w, uint32_t *place);
-/* Checks that `h` may run scripts, which requires any right on any key. */
+/* Checks that `h` may run scripts, which requires any right on any key or
+ * channel. */
 enum lack rights_lack_for_scripts(const struct holder *h);
 /* Checks that `h` may run a script in a keyspace that does not exist yet, which
  * requires a rule for all keyspaces. */

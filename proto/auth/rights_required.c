@@ -1,6 +1,7 @@
 /* rights_required.c - the rights that each operation requires; see rights.h. */
 #include "proto/auth/rights.h"
 
+#include "proto/auth/channel_rules.h"
 #include "proto/base/glob.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
@@ -53,9 +54,10 @@ enum lack rights_lack(const struct holder *h, enum right right)
 static enum lack for_key(const struct holder *h, unsigned rights,
                          uint64_t keyspace, struct slice key)
 {
-    if (rights & RIGHT_WRITE && !rights_cover(h, RIGHT_WRITE, keyspace, key))
+    if (rights & RIGHT_WRITE &&
+        !rights_cover_key(h, RIGHT_WRITE, keyspace, key))
         return LACK_WRITE;
-    if (rights & RIGHT_READ && !rights_cover(h, RIGHT_READ, keyspace, key))
+    if (rights & RIGHT_READ && !rights_cover_key(h, RIGHT_READ, keyspace, key))
         return LACK_READ;
     return LACK_NOTHING;
 }
@@ -104,7 +106,7 @@ static enum lack for_compare(const struct holder *h, uint64_t keyspace,
                              const struct compare *c)
 {
     return c->what == COMPARE_VERSION &&
-                   rights_cover(h, RIGHT_WRITE, keyspace, c->key)
+                   rights_cover_key(h, RIGHT_WRITE, keyspace, c->key)
                ? LACK_NOTHING
                : for_key(h, RIGHT_READ, keyspace, c->key);
 }
@@ -147,7 +149,7 @@ struct key_check {
     struct buf room;
     enum lack lack;
     uint32_t place; /* argument index of the last key checked */
-    bool named;     /* at least one key was checked */
+    bool named;     /* a key or a granted channel was checked */
 };
 
 static bool check_argument(void *arg, uint32_t place, unsigned use)
@@ -192,6 +194,8 @@ static void check_call(struct key_check *x, const struct operation *o)
         /* Only a user with access to all keys may publish on a keyspace
          * notification channel. */
         x->lack = LACK_WRITE;
+    else if (channel_rules_grant(x->h, RIGHT_WRITE, x->w.words[2], false))
+        x->named = true;
     else
         x->lack = for_key(x->h, RIGHT_WRITE, x->keyspace, x->w.words[2]);
 }
@@ -266,9 +270,9 @@ static enum lack for_range(const struct holder *h, uint64_t keyspace,
     if (o->op == OP_SCAN && scan_decode(o->value, &scan) == STATUS_OK)
         may = may_scan(h, keyspace, &scan);
     else if (o->op == OP_WATCH && watch_decode(o->value, &w) == STATUS_OK)
-        may = rights_cover(h, RIGHT_READ, keyspace,
-                           w.kind == WATCH_RANGE ? rights_span(w.begin, w.end)
-                                                 : w.begin);
+        may = (w.kind == WATCH_KEY ? rights_cover_key : rights_cover)(
+            h, RIGHT_READ, keyspace,
+            w.kind == WATCH_RANGE ? rights_span(w.begin, w.end) : w.begin);
     return may ? LACK_NOTHING : LACK_RANGE;
 }
 

@@ -115,8 +115,11 @@ static bool decode_grants(struct eval *e)
         struct slice text = reader_bytes(&r, reader_u8(&r));
         if (use == EVAL_GRANT_RULE || use == EVAL_GRANT_END)
             r.failed |= !rules || !text.size;
-        else if (use == EVAL_GRANT_CHANNEL && rules)
+        else if ((use & ~(USE_READ | USE_WRITE)) == EVAL_GRANT_CHANNEL && rules)
             e->has_channel_rules = true;
+        else if (use == (EVAL_GRANT_EXACT | USE_READ) ||
+                 use == (EVAL_GRANT_EXACT | USE_WRITE))
+            r.failed |= !text.size;
         else
             r.failed |= use != USE_READ && use != USE_WRITE;
     }
@@ -188,7 +191,8 @@ enum status eval_decode(const struct operation *o, struct eval *out)
     return out->n_words > CALL_WORDS_MAX ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
-bool eval_may(const struct eval *e, unsigned use, struct slice key)
+static bool is_granted(const struct eval *e, unsigned use, struct slice key,
+                       bool is_prefix)
 {
     struct reader r = reader_of(e->grants);
 
@@ -197,11 +201,25 @@ bool eval_may(const struct eval *e, unsigned use, struct slice key)
     while (use && reader_left(&r)) {
         unsigned granted = reader_u8(&r);
         struct slice prefix = reader_bytes(&r, reader_u8(&r));
+        if (granted & EVAL_GRANT_CHANNEL ||
+            (granted & EVAL_GRANT_EXACT &&
+             (is_prefix || prefix.size != key.size)))
+            continue;
         if (prefix.size <= key.size &&
             slice_equal(prefix, slice_of(key.data, prefix.size)))
             use &= ~granted;
     }
     return !use;
+}
+
+bool eval_may(const struct eval *e, unsigned use, struct slice key)
+{
+    return is_granted(e, use, key, false);
+}
+
+bool eval_may_scan(const struct eval *e, struct slice prefix)
+{
+    return is_granted(e, USE_READ, prefix, true);
 }
 
 /* ---- keys ---- */

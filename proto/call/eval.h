@@ -19,6 +19,8 @@
  *             u8 EVAL_GRANT_END | u8 size | the user's name
  *             and, from feature level 8, channel rules (channel_rules.h):
  *             u8 EVAL_GRANT_CHANNEL | u8 size | a pattern
+ *             From level 9, that byte also has the uses that the pattern
+ *             grants, and a prefix with EVAL_GRANT_EXACT is a whole key.
  *
  * The first node that receives the request sets the sender id and the grants.
  * For that node's audit log, the `argument` of an OK reply has USE_READ or
@@ -91,6 +93,7 @@ enum {
     EVAL_GRANT_RULE = 16,
     EVAL_GRANT_END = 32,
     EVAL_GRANT_CHANNEL = 64,
+    EVAL_GRANT_EXACT = 128,
 };
 
 /* Loaded scripts are stored under this key, in a hidden keyspace that the
@@ -169,9 +172,11 @@ struct operation eval_of_multi(struct slice key, struct slice value);
  * arguments, watched keys or commands. */
 MUST_CHECK enum status eval_decode(const struct operation *o, struct eval *out);
 
-/* Returns true if the grants allow `use` (enum call_use) of all keys with the
- * prefix `key`. */
+/* Returns true if the grants allow `use` (enum call_use) of `key`. An empty key
+ * stands for all keys. */
 bool eval_may(const struct eval *e, unsigned use, struct slice key);
+/* Returns true if they allow reading all keys that begin with `prefix`. */
+bool eval_may_scan(const struct eval *e, struct slice prefix);
 
 /* Visits the declared nonempty keys, including a MULTI's watched keys and those
  * of its commands. Returns false if `visit` did. */

@@ -124,7 +124,7 @@ void top_hide(struct top_report *t, const struct holder *viewer)
         struct top_row *r = &t->rows[i];
         if (r->kind != TOP_KEY || !r->name.size ||
             (viewer &&
-             rights_cover(viewer, RIGHT_READ, r->keyspace_id, r->name)))
+             rights_cover_key(viewer, RIGHT_READ, r->keyspace_id, r->name)))
             continue;
         r->name.size = 0;
         r->size = r->checksum = 0;

@@ -152,7 +152,7 @@ static struct access_rule *rule_like(struct rules *rules,
     for (unsigned i = 0; i < rules->n; i++) {
         struct access_rule *r = &rules->v[i];
         if (r->all_keyspaces == like->all_keyspaces &&
-            r->keyspace == like->keyspace &&
+            r->keyspace == like->keyspace && r->exact == like->exact &&
             slice_equal(r->prefix, like->prefix))
             return r;
     }

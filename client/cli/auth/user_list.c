@@ -78,11 +78,16 @@ static void word(struct buf *cell, const char *text)
 
 /* Appends a key prefix and "*" to a table cell. NUL becomes "?"; the table
  * escapes other unprintable bytes itself. */
-static void put_prefix(struct buf *cell, struct slice prefix)
+static void put_keys(struct buf *cell, const struct access_rule *rule)
 {
+    const struct slice prefix = rule->prefix;
+
     for (size_t i = 0; i < prefix.size; i++)
         buf_u8(cell, prefix.data[i] ? prefix.data[i] : '?');
-    buf_u8(cell, '*');
+    if (rule->exact)
+        buf_append(cell, " (exact)", strlen(" (exact)"));
+    else
+        buf_u8(cell, '*');
 }
 
 /* Lists the rules, restricted to the rights in the mask `counting`. */
@@ -100,7 +105,7 @@ static void rule_items(struct buf *cell, const struct cluster_map *map,
         snprintf(text, sizeof text, "%s %s/", rule_right_name(&rule),
                  rule_keyspace_name(map, &rule));
         word(cell, text);
-        put_prefix(cell, rule.prefix);
+        put_keys(cell, &rule);
     }
 }
 

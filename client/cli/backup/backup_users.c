@@ -63,6 +63,28 @@ static void warn_of_channel_rules(struct cli *cli, const struct access *a)
         }
 }
 
+static bool needs_level_9(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct access_rule rule;
+
+    while (access_rule_next(&r, &rule))
+        if (rule.exact)
+            return true;
+    return access_user_has_all_channels(u);
+}
+
+static void warn_of_grants(struct cli *cli, const struct access *a)
+{
+    for (unsigned i = 0; i < a->n_users; i++)
+        if (needs_level_9(&a->users[i])) {
+            fprintf(cli->err, "coatcheck: restore: warning: the users' exact "
+                    "keys and channel rules grant nothing below feature level "
+                    "9: run `coatcheck upgrade`\n");
+            return;
+        }
+}
+
 static int plan(struct cli *cli, const struct users *u,
                 struct users_change *c, struct buf *body)
 {
@@ -85,6 +107,8 @@ static int plan(struct cli *cli, const struct users *u,
             all.users[i].created = u->survey.map->epoch;
     if (u->survey.map->level < LEVEL_OF_CHANNEL_RULES)
         warn_of_channel_rules(cli, &all);
+    if (u->survey.map->level < LEVEL_OF_EXACT_KEYS)
+        warn_of_grants(cli, &all);
     buf_u32(body, g->m->next_keyspace);
     buf_u32(body, g->m->next_together);
     access_encode(&all, body);

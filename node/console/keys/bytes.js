@@ -52,6 +52,13 @@ export const fromField = (object, name) =>
   name in object ? fromText(object[name]) : atob(object[`${name}_base64`]);
 
 /**
+ * Returns true if fromField() can read the field.
+ * @param {object} object @param {string} name
+ */
+export const hasField = (object, name) =>
+  name in object || `${name}_base64` in object;
+
+/**
  * Escapes bytes into one printable line, which fromEscaped() reverses. Input
  * beyond `limit` bytes is replaced by an ellipsis.
  * @param {Bytes} bytes

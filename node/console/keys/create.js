@@ -23,8 +23,8 @@ const BY_COMMAND = {
  * @param {import("./keyspace.js").Keyspace} keyspace @param {string} prefix
  */
 export async function createKey(keyspace, prefix) {
-  const name =
-    lineInput("Key", keyspace.mayWrite(prefix) ? prefix : keyspace.writable[0]);
+  const name = lineInput("Key", keyspace.mayWrite(prefix)
+    ? prefix : keyspace.writable[0] ?? keyspace.writableKeys[0]);
   const ttl = ttlInput("Empty: the keyspace's default");
   const content = h("div", { class: "stack" });
   /** Inputs are reused by label, so their text survives a change of type. */

@@ -128,7 +128,8 @@ export function keyDetail(keyspace, key, view, on) {
   const reload = loader(element, async (job) => {
     if (!key) return empty("No key selected", "Select a key to see its value.");
     const name = h("code", {}, toEscaped(key, 200));
-    if (!keyspace.mayRead(key)) return empty("You may not read this key", name);
+    if (!keyspace.mayRead(key) && !keyspace.readableKeys.includes(key))
+      return empty("You may not read this key", name);
     const [type, ttl] = await Promise.all(
       [keyspace.run(["TYPE", key]), keyspace.run(["PTTL", key])]);
     if (type !== lastType) view = { ...view, cursors: [] };

@@ -3,7 +3,7 @@
 import { ApiError, postJson, requestOnce, requestWithRetries } from "../api.js";
 import * as format from "../format.js";
 import {
-  fromArray, fromField, fromText, percentEncode, toArray,
+  fromArray, fromField, fromText, hasField, percentEncode, toArray,
 } from "./bytes.js";
 import { COLLECTIONS, DOCUMENT } from "./types.js";
 
@@ -77,19 +77,22 @@ export class Keyspace {
    * @param {AbortSignal} signal Aborts all requests.
    */
   constructor(row, signal) {
-    /** @param {Record<string, string>[]} rules */
-    const prefixes = (rules) =>
-      [...new Set(rules.map((rule) => fromField(rule, "prefix")))].sort();
+    /** @param {Record<string, string>[]} rules @param {string} name */
+    const values = (rules, name) => [...new Set(rules
+      .filter((rule) => hasField(rule, name))
+      .map((rule) => fromField(rule, name)))].sort();
     /** @type {string} */
     this.name = row.name;
-    this.readable = prefixes(row.read);
-    this.writable = prefixes(row.write);
+    this.readable = values(row.read, "prefix");
+    this.writable = values(row.write, "prefix");
+    this.readableKeys = values(row.read, "key");
+    this.writableKeys = values(row.write, "key");
     this.signal = signal;
   }
 
   /**
-   * Returns true if the user may read the key. This decides only what the UI
-   * offers; the node enforces the rights.
+   * Returns true if the user may read all keys that start with `key`. This
+   * decides only what the UI offers; the node enforces the rights.
    * @param {Bytes} key
    */
   mayRead(key) {
@@ -108,7 +111,8 @@ export class Keyspace {
 
   /** @param {Bytes} key */
   mayWrite(key) {
-    return this.writable.some((prefix) => key.startsWith(prefix));
+    return this.writableKeys.includes(key) ||
+      this.writable.some((prefix) => key.startsWith(prefix));
   }
 
   /** @param {string} path @param {Record<string, Bytes | number>} query */

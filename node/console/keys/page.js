@@ -21,7 +21,9 @@ const SAVED_FOLDER_BYTES = 1024;
 const readablePrefixes = (keyspace) =>
   keyspace.readable.length > 0 && !keyspace.mayRead("") && inline(
     muted("You may read the keys that start with"),
-    keyspace.readable.map((prefix) => h("code", {}, toEscaped(prefix))));
+    keyspace.readable.map((prefix) => h("code", {}, toEscaped(prefix))),
+    keyspace.readableKeys.length > 0 && muted("and the keys"),
+    keyspace.readableKeys.map((key) => h("code", {}, toEscaped(key))));
 
 /** Returns one line for each open folder. @param {KeyList} list */
 const openFolders = ({ expanded }) =>
@@ -95,7 +97,7 @@ function browse(keyspace, chooser, params) {
   const element = h("div", { class: "stack" },
     h("div", { class: "toolbar" }, chooser, controls,
       button("Refresh", refresh, { class: null }),
-      keyspace.writable.length > 0 &&
+      keyspace.writable.length + keyspace.writableKeys.length > 0 &&
         button("New key", create, { class: "primary" })),
     readablePrefixes(keyspace),
     h("div", { class: "key-panels" }, list.element, panel));

@@ -33,8 +33,11 @@ export async function renameKey(keyspace, key) {
     const name = input.read();
     if (!name) throw new Error("A key cannot be empty.");
     if (!keyspace.mayWrite(name))
-      throw new Error("You may write only the keys that start with " +
-        keyspace.writable.map((prefix) => toEscaped(prefix)).join(" or "));
+      throw new Error("You may write only " + [
+        ...keyspace.writable.map((prefix) =>
+          `the keys that start with ${toEscaped(prefix)}`),
+        ...keyspace.writableKeys.map((exact) => `the key ${toEscaped(exact)}`),
+      ].join(" or "));
     if (name !== key && !await run("RENAMENX", name)) {
       if (!await confirmReplace(name))
         throw new Error("Nothing was renamed, because this name is taken.");

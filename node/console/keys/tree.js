@@ -76,11 +76,17 @@ export class KeyTree {
       prefix, depth, entries: [], cursor: "", wanted, error: "", later: [],
       laterCursor: this.filter.delimiter ? "" : null, searches: SEARCHES,
     };
-    // The node would refuse this listing, so offer the readable prefixes.
+    // The node would refuse this listing, so offer what the rules name.
     if (!this.keyspace.mayRead(prefix))
       this.add(level, {
-        entries: this.keyspace.readableUnder(prefix)
-          .map((key) => ({ key, folder: true })),
+        entries: [
+          ...this.keyspace.readableUnder(prefix)
+            .map((key) => ({ key, folder: true })),
+          ...this.keyspace.readableKeys
+            .filter((key) =>
+              key.startsWith(prefix) && !this.keyspace.mayRead(key))
+            .map((key) => ({ key })),
+        ],
         cursor: null,
       });
     this.#levels.set(prefix, level);

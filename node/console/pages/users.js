@@ -3,7 +3,7 @@
 import { ApiError } from "../api.js";
 import { h } from "../dom.js";
 import { bytes, count, plural } from "../format.js";
-import { fromField, toEscaped } from "../keys/bytes.js";
+import { fromField, hasField, toEscaped } from "../keys/bytes.js";
 import { poll } from "../poll.js";
 import {
   badge, card, empty, failure, field, inline, loading, muted, select,
@@ -13,7 +13,7 @@ import { Choices, commandCard, live, noAccess, operands } from "./parts.js";
 
 /**
  * @typedef {{right: string, keyspace: string, prefix?: string,
- *   prefix_base64?: string}} Rule
+ *   prefix_base64?: string, key?: string, key_base64?: string}} Rule
  * @typedef {{requests: number, bytes: number, connections: number}} Limits
  * @typedef {{name: string, enabled: boolean, admin: boolean, roles: string[],
  *   passwords: number, tokens: string[], rules: Rule[],
@@ -31,7 +31,8 @@ const ROWS_MAX = 100;
 /** @param {Rule[]} rules */
 const ruleList = (rules) => rules.length ? rules.map((rule) =>
   h("p", {}, muted(rule.right), " ", h("code", {}, `${rule.keyspace}/`,
-    toEscaped(fromField(rule, "prefix")), "*"))) : "–";
+    hasField(rule, "key") ? `${toEscaped(fromField(rule, "key"))} (exact)`
+      : `${toEscaped(fromField(rule, "prefix"))}*`))) : "–";
 
 /** @param {string[]} names */
 const badges = (names) =>
@@ -43,7 +44,7 @@ const commandRules = (owner) => owner.commands
 
 /** @param {User} user */
 const channelList = ({ channels = [] }) => channels.map((rule) =>
-  h("p", {}, muted("only channels"), " ",
+  h("p", {}, muted("channels"), " ",
     h("code", {}, toEscaped(fromField(rule, "pattern")))));
 
 /** @param {Limits} [limits] */

@@ -295,6 +295,8 @@ static bool may_publish(const struct script_context *c, struct slice channel)
 {
     if (!channel_rules_allow_script(c->eval, channel))
         return false;
+    if (channel_rules_grant_script(c->eval, USE_WRITE, channel, false))
+        return true;
     return channel_is_notification(channel)
                ? !(c->eval->flags & EVAL_LIMITED)
                : eval_may(c->eval, USE_WRITE, channel);
@@ -339,8 +341,8 @@ static void publish(struct script_context *c, const struct slice *words,
 }
 
 /* Checks the sender's rights for PUBSUB; other commands pass. As outside of
- * scripts, a channel counts as the key of the same name, and the list of
- * channels covers all databases. */
+ * scripts, a channel that no rule grants counts as the key of the same name,
+ * and the list of channels covers all databases. */
 static bool may_query(const struct script_context *c, const struct slice *words,
                       uint32_t n)
 {
@@ -348,9 +350,12 @@ static bool may_query(const struct script_context *c, const struct slice *words,
         return true;
     if (call_word_is(words[1], "CHANNELS") ||
         call_word_is(words[1], "SHARDCHANNELS"))
-        return !(c->eval->flags & EVAL_LIMITED);
+        return !(c->eval->flags & EVAL_LIMITED) ||
+               channel_rules_grant_script(
+                   c->eval, USE_READ, n > 2 ? words[2] : slice_str("*"), true);
     for (uint32_t i = 2; i < n; i++)
-        if (!eval_may(c->eval, USE_READ, words[i]))
+        if (!eval_may(c->eval, USE_READ, words[i]) &&
+            !channel_rules_grant_script(c->eval, USE_READ, words[i], false))
             return false;
     return true;
 }

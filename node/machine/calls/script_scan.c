@@ -90,7 +90,7 @@ bool script_scan_is_allowed(const struct script_context *c,
     else if (n > 1)
         x.pattern = words[1];
     glob_prefix(x.pattern, &prefix);
-    may = eval_may(c->eval, USE_READ, buf_slice(&prefix));
+    may = eval_may_scan(c->eval, buf_slice(&prefix));
     buf_release(&prefix);
     return may;
 }
@@ -227,7 +227,7 @@ static const char *find(struct listing *x)
     const char *error = NULL;
 
     glob_prefix(x->pattern, &prefix);
-    if (!eval_may(c->eval, USE_READ, buf_slice(&prefix))) {
+    if (!eval_may_scan(c->eval, buf_slice(&prefix))) {
         c->denied |= USE_READ;
         error = script_context_no_right;
     } else if (!c->lists_any &&

@@ -63,10 +63,17 @@ static void run_follow(struct loop *first, void *arg)
 {
     const struct map_call *c = arg;
     struct node *n = first->node;
+    struct rights *t;
 
     n->access_epoch = c->map->access_epoch;
-    if (is_unknown(first->rights, n->access_epoch) != first->rights_unknown)
-        publish(n, first->rights, !first->rights_unknown);
+    if (is_unknown(first->rights, n->access_epoch) == first->rights_unknown &&
+        rights_level(first->rights) == c->map->level)
+        return;
+    if (rights_new(rights_bytes(first->rights), &t) != STATUS_OK)
+        node_die("users", "cannot copy the table");
+    rights_set_level(t, c->map->level);
+    publish(n, t, is_unknown(t, n->access_epoch));
+    rights_free(t);
 }
 
 void users_follow_map(struct node *n, const struct cluster_map *map)
@@ -98,6 +105,7 @@ void users_save(struct node *n)
 
     if (rights_new(shard_access(n->loops[0].shard), &t) != STATUS_OK)
         node_die("users", "the shard has taken what cannot be read");
+    rights_set_level(t, shard_map(n->loops[0].shard)->level);
     a = rights_access(t);
     log_audit("audit_users", "epoch=%" PRIu64 " users=%u roles=%u", a->epoch,
               a->n_users, a->n_roles);
@@ -213,6 +221,8 @@ enum status users_open(struct node *n, char *error)
         read_initial_admin(n->o.initial_admin_password_file, &t, error))
         return STATUS_DENIED;
     n->access_epoch = n->dir.map ? n->dir.map->access_epoch : 0;
+    if (t && n->dir.map)
+        rights_set_level(t, n->dir.map->level);
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct loop *l = &n->loops[i];
         if (t) {

@@ -1,4 +1,4 @@
-"""test_channel_rules.py - the &pattern rules of ACL SETUSER."""
+"""test_channel_rules.py - the &pattern and ~key rules of ACL SETUSER."""
 import json
 import os
 import subprocess
@@ -13,8 +13,8 @@ from resp import Resp
 from security.test_denials import OWN_USERS
 from security.test_users import add, done, guarded, is_error, log_in, redis_as
 from standby.regions import start_agent, wait_caught_up
-from upgrades.test_mixed_releases import (FOURTH, build_release, change,
-                                          release_path)
+from upgrades.test_mixed_releases import (FIFTH, FOURTH, build_release,
+                                          change, release_path)
 
 FEED = "reset on >sesame ~* resetchannels &news:* +@all"
 PUBLISH = "return redis.call('publish', ARGV[1], 'x')"
@@ -85,7 +85,7 @@ def channel_rules_hold_on_every_port():
 @test(ci=True, plain=OWN_USERS)
 def channel_rules_reach_open_connections():
     """Breaks if a subscription or a queued message outlives its rule, or if
-    the rules replace key rights or stop client-side caching."""
+    key rights replace the rules, or the rules stop client-side caching."""
     with guarded(nodes=1, options=API) as c, \
             Http(c.nodes[1], basic("feed", "sesame")) as h:
         root, switched = (redis_as(c.nodes[1], "root") for _ in range(2))
@@ -114,8 +114,63 @@ def channel_rules_reach_open_connections():
         root.ask("SET", "k", 2)
         same(cache.read()[1], b"__redis__:invalidate")
         set_rules(root, "resetkeys ~pay*")
-        denied(r.ask("PUBLISH", "news:a", 1))
+        same(r.ask("PUBLISH", "news:a", 1), 1)
         denied(r.ask("PUBLISH", "payroll", 1))
+        set_rules(root, "resetchannels")
+        expect(kept.file.read().endswith(b"1\r\n"), "one message, then the end")
+
+
+@test(plain=OWN_USERS)
+def rules_grant_channels_and_exact_keys():
+    """Breaks if a granted channel still needs a key, if it reveals one, or if
+    an exact key counts as a prefix."""
+    with guarded(nodes=1, options=API) as c, \
+            Http(c.nodes[1], basic("feed", "sesame")) as h:
+        root = redis_as(c.nodes[1], "root")
+        set_rules(root, "reset on >sesame &news:* +@all")
+        r, plain, pattern, shard = (redis_as(c.nodes[1], "feed")
+                                    for _ in range(4))
+        plain.ask("SUBSCRIBE", "news:a")
+        pattern.ask("PSUBSCRIBE", "news:*")
+        shard.ask("SSUBSCRIBE", "news:a")
+        events = h.open("POST", "/redis/subscribe/news:b")
+        same(events.readline(), b"data: subscribe,news:b,1\n")
+        same(r.pipeline([["PUBLISH", "news:a", 1], ["SPUBLISH", "news:a", 1],
+                         ["EVAL", PUBLISH, 0, "news:a"],
+                         ["PUBSUB", "NUMSUB", "news:b"],
+                         ["PUBSUB", "SHARDCHANNELS", "news:*"]]),
+             [2, 1, 2, [b"news:b", 1], [b"news:a"]])
+        for database in 0, 3:
+            same(r.pipeline([["SELECT", database], ["MULTI"],
+                             ["PUBLISH", "news:b", 1], ["EXEC"]])[-1], [2])
+        same([s.read()[-1] for s in (plain, pattern, shard)], [b"1"] * 3)
+        with Http(c.nodes[1], basic("feed", "sesame")) as other:
+            same(post(other, "", ["PUBLISH", "news:b", 1]).status, 200)
+        r.ask("SELECT", 0)
+
+        def refused(*words):
+            reply = r.ask(*words)
+            expect(is_error(reply, ("NOPERM", "ERR")) and
+                   ("NOPERM" in reply or "user" in reply), (words, reply))
+
+        refused("GET", "news:a")
+        refused("PUBSUB", "CHANNELS")
+        set_rules(root, "&* ~config")
+        listed = root.ask("ACL", "LIST")[0]
+        expect(listed.endswith(b" ~config &* +@all"), listed)
+        done(c, "user", "show", "feed", words="*/config (exact)")
+        call = "return redis.call(unpack(ARGV))"
+        for before in (), ("EVAL", call, 0):
+            same(r.ask(*before, "SET", "config", 1), "OK")
+            same(r.ask(*before, "PUBSUB", "CHANNELS", "x*"), [])
+            refused(*before, "GET", "config2")
+            refused(*before, "KEYS", "config*")
+            refused(*before, "PUBLISH", "__keyspace@0__:config", "del")
+            refused(*before, "PUBLISH", "__redis__:invalidate", "config")
+        root.ask("CONFIG", "SET", "notify-keyspace-events", "KA")
+        r.ask("PSUBSCRIBE", "__key*")
+        root.pipeline([["SET", "config2", 1], ["SET", "config", 2]] * 2)
+        same([r.read()[2] for _ in range(2)], [b"__keyspace@0__:config"] * 2)
 
 
 @test(full=True, plain=OWN_USERS)
@@ -123,22 +178,26 @@ def channel_rules_decide_as_in_valkey():
     """Breaks if a pattern allows other commands or channels."""
     probes = [(command, channel, *["m"] * ("publish" in command))
               for command in ("publish", "spublish", "subscribe", "ssubscribe",
-                              "psubscribe", "unsubscribe")
-              for channel in ("", "a", "A", "ab", "a*", "a?", "*", "cb")]
+                              "psubscribe", "unsubscribe", "get", "del")
+              for channel in ("", "a", "A", "ab", "a*", "a?", "*", "cb")
+              if channel or command not in ("get", "del")]
     with guarded(nodes=1) as c, RealRedis(VALKEY_9) as real:
         admins = redis_as(c.nodes[1], "root"), Resp(real.port)
         for rules in ("&a", "&a* &cb", "&a?", "&[^a]b", r"&a\*", "&", "&a &*",
-                      "&a allchannels", "&* resetchannels &*b"):
+                      "&a allchannels", "&* resetchannels &*b", "~* &a*",
+                      "~a &*", "~a %R~ab %W~cb &*", r"~a\* ~c* &*"):
             for admin in admins:
-                set_rules(admin, "reset ~* +@all " + rules)
+                set_rules(admin, "reset +@all " + rules)
+            same(*(admin.ask("ACL", "GETUSER", "feed")[7:10:2]
+                   for admin in admins))
             for probe in probes:
                 same(*((rules, probe, admin.ask("ACL", "DRYRUN", "feed", *probe)
                         == "OK") for admin in admins))
 
 
-def of_release_4(**how):
+def of_release(daemon, **how):
     c = Cluster(1, 1, start=False, **how)
-    c.nodes[1].daemon = FOURTH
+    c.nodes[1].daemon = daemon
     return c
 
 
@@ -148,7 +207,8 @@ def channel_rules_wait_for_level_8_and_survive_copies():
     a standby loses it, or if release 4 cannot read them."""
     build_release(4)
     old_cli = release_path(4, "cli")
-    with of_release_4() as east, of_release_4(init=["--standby"]) as west:
+    with of_release(FOURTH) as east, \
+            of_release(FOURTH, init=["--standby"]) as west:
         for c in east, west:
             c.start()
             log_in(c, "root")
@@ -174,6 +234,33 @@ def channel_rules_wait_for_level_8_and_survive_copies():
             with Cluster(1, 1, init=WAITING) as other:
                 done(other, "restore", source)
                 expect_confined(other.nodes[1])
-        with of_release_4(init=WAITING) as other:
+        with of_release(FOURTH, init=WAITING) as other:
             other.start()
             done(other, "restore", folder, words="need feature level 8")
+
+
+@test(full=True, plain=OWN_USERS)
+def grants_wait_for_level_9():
+    """Breaks if a stored pattern grants its channels before the upgrade or not
+    after it, or if release 5 takes an exact key for a prefix."""
+    build_release(5)
+    with of_release(FIFTH) as c, of_release(FIFTH, init=WAITING) as old:
+        c.start()
+        log_in(c, "root")
+        add(c, "root", "admin")
+        set_rules(redis_as(c.nodes[1], "root"), "on >sesame &news:* +@all")
+        change(c, 1, "coatcheckd")
+        root, r = (redis_as(c.nodes[1], name) for name in ("root", "feed"))
+        denied(r.ask("PUBLISH", "news:a", 1))
+        refusal = root.ask("ACL", "SETUSER", "feed", "~config")
+        expect("level 9" in refusal, refusal)
+        done(c, "upgrade")
+        wait_until(lambda: r.ask("PUBLISH", "news:a", 1) == 0, 30, "granted")
+        set_rules(root, "~config &*")
+        folder = os.path.join(c.folder, "backup")
+        done(c, "backup", folder)
+        old.start()
+        done(old, "restore", folder, words="grant nothing")
+        r = redis_as(old.nodes[1], "feed")
+        for words in ("GET", "config2"), ("GET", "config"), ("PUBLISH", 1, 1):
+            expect(is_error(r.ask(*words), "NOPERM"), words)

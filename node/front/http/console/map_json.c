@@ -5,7 +5,7 @@
 
 #include "client/view/group_slots.h"
 #include "client/view/users.h"
-#include "proto/call/calls.h"
+#include "proto/call/eval.h"
 
 static json_t *planned_json(const struct cluster_map *map)
 {
@@ -52,17 +52,18 @@ json_t *map_json_users(const struct cluster_map *map, const struct access *a)
     return json_pack("{so so}", "users", users, "roles", roles);
 }
 
-/* Lists a keyspace's readable and writable key prefixes, from the output of
- * rights_grants(). */
+/* Lists a keyspace's readable and writable prefixes and exact keys, from the
+ * output of rights_grants(). */
 static json_t *keyspace_json(const char *name, struct slice grants)
 {
     json_t *reads = json_array(), *writes = json_array();
 
     for (struct reader r = reader_of(grants); reader_left(&r);) {
-        json_t *list = reader_u8(&r) == USE_READ ? reads : writes;
+        const uint8_t kind = reader_u8(&r);
         json_t *grant = json_object();
-        json_set_bytes(grant, "prefix", reader_bytes(&r, reader_u8(&r)));
-        json_array_append_new(list, grant);
+        json_set_bytes(grant, kind & EVAL_GRANT_EXACT ? "key" : "prefix",
+                       reader_bytes(&r, reader_u8(&r)));
+        json_array_append_new(kind & USE_READ ? reads : writes, grant);
     }
     return json_pack("{ss so so}", "name", name, "read", reads, "write",
                      writes);

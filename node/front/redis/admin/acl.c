@@ -95,7 +95,9 @@ static void append_user(struct buf *line, const struct access *all,
     }
     acl_keys_text(u, line);
     append(line, line->data[line->size - 1] == ' ' ? "" : " ");
-    if (access_user_has_channel_rules(u)) {
+    if (access_user_has_all_channels(u)) {
+        append(line, "&* ");
+    } else if (access_user_has_channel_rules(u)) {
         append(line, "resetchannels ");
         acl_channels_text(u, line);
         append(line, " ");

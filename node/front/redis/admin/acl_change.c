@@ -316,8 +316,8 @@ static void begin(struct acl_job *j)
     }
     acl_edit_init(&j->edit, name,
                   access_user_find(rights_access(j->base), name));
-    j->edit.ignores_channels =
-        shard && shard_map(shard)->level < LEVEL_OF_CHANNEL_RULES;
+    if (shard)
+        j->edit.level = shard_map(shard)->level;
     j->at = 3;
     j->n_made = 0;
     apply_arguments(j);

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "proto/auth/command_rules.h"
+#include "proto/limits.h"
 
 enum { OWN_ALL = RIGHTS_OF_KEYS | RIGHT_ADMIN };
 
@@ -19,7 +20,8 @@ static void append(struct buf *out, const char *text)
 void acl_edit_init(struct acl_edit *e, struct slice name,
                    const struct access_user *before)
 {
-    *e = (struct acl_edit){.user = {.name = name, .disabled = true}};
+    *e = (struct acl_edit){.user = {.name = name, .disabled = true},
+                           .level = FEATURE_LEVEL};
     if (before)
         e->user = *before;
     buf_reserve(&e->rules, 1);
@@ -64,15 +66,15 @@ static const char *append_rule(struct acl_edit *e, struct access_rule rule)
 }
 
 static const char *add_rule(struct acl_edit *e, unsigned rights,
-                            struct slice prefix)
+                            struct slice prefix, bool exact)
 {
-    const struct access_rule rule = {rights, true, 0, prefix};
+    const struct access_rule rule = {rights, true, 0, prefix, exact};
     struct reader r = reader_of(e->user.rules.bytes);
     struct access_rule had;
 
     while (access_rule_next(&r, &had))
         if (had.all_keyspaces && (had.rights & rights) == rights &&
-            slice_equal(had.prefix, prefix))
+            had.exact == exact && slice_equal(had.prefix, prefix))
             return NULL;
     return append_rule(e, rule);
 }
@@ -85,16 +87,22 @@ static const char *add_pattern(struct acl_edit *e, unsigned rights,
 
     for (size_t i = 0; i < pattern.size; i++) {
         if (pattern.data[i] == '*' && i + 1 == pattern.size)
-            return add_rule(e, rights, slice_of(prefix, n));
+            return add_rule(e, rights, slice_of(prefix, n), false);
         if (pattern.data[i] == '\\' && i + 1 < pattern.size)
             i++;
         else if (is_special(pattern.data[i]))
-            break;
+            return "Only exact keys and patterns of the form prefix* are "
+                   "supported";
         if (n == sizeof prefix)
-            return "A prefix has at most 255 bytes";
+            return "A key or prefix has at most 255 bytes";
         prefix[n++] = pattern.data[i];
     }
-    return "Only patterns of the form prefix* are supported";
+    if (!n)
+        return "A key cannot be empty";
+    if (e->level < LEVEL_OF_EXACT_KEYS)
+        return "Exact keys need feature level 9: upgrade all nodes, then run "
+               "`coatcheck upgrade`";
+    return add_rule(e, rights, slice_of(prefix, n), true);
 }
 
 /* Adds a key rule such as "~p*" or "%R~p*". */
@@ -138,17 +146,23 @@ static void reset_rules(struct acl_edit *e, enum kept kept)
 
 static const char *add_channels(struct acl_edit *e, struct slice pattern)
 {
-    struct reader r = reader_of(e->user.rules.bytes);
+    const struct access_rule rule = {RIGHT_READ, .keyspace = ACCESS_CHANNELS,
+                                     .prefix = pattern};
+    struct reader r;
     struct slice had;
 
     if (is(pattern, "*")) {
         reset_rules(e, KEEP_KEYS);
         e->had_channels = false;
         e->all_channels = true;
-        return NULL;
+        return e->level < LEVEL_OF_CHANNEL_GRANTS ? NULL : append_rule(e, rule);
     }
-    if (e->ignores_channels || e->all_channels)
+    if (e->level < LEVEL_OF_CHANNEL_RULES || e->all_channels)
         return NULL;
+    /* The pattern replaces the &* of an earlier command. */
+    if (access_user_has_all_channels(&e->user))
+        reset_rules(e, KEEP_KEYS);
+    r = reader_of(e->user.rules.bytes);
     if (pattern.size > ACCESS_PREFIX_MAX)
         return "A channel pattern has at most 255 bytes";
     for (size_t i = 0; i < pattern.size; i++)
@@ -157,8 +171,7 @@ static const char *add_channels(struct acl_edit *e, struct slice pattern)
     while (access_channel_next(&r, &had))
         if (slice_equal(had, pattern))
             return NULL;
-    return append_rule(
-        e, (struct access_rule){RIGHT_READ, false, ACCESS_CHANNELS, pattern});
+    return append_rule(e, rule);
 }
 
 /* ---- commands ---- */
@@ -248,7 +261,7 @@ static const char *by_name(struct acl_edit *e, struct slice word)
     if (is(word, "on") || is(word, "off")) {
         u->disabled = is(word, "off");
     } else if (is(word, "allkeys")) {
-        return add_rule(e, RIGHTS_OF_KEYS, slice_of("", 0));
+        return add_rule(e, RIGHTS_OF_KEYS, slice_of("", 0), false);
     } else if (is(word, "resetkeys")) {
         if (u->n_roles)
             return has_roles;
@@ -331,11 +344,17 @@ const char *acl_edit_warning(const struct acl_edit *e, const struct access *all,
 {
     const struct access_user *u = &e->user;
 
-    if (word.data[0] == '&' && e->ignores_channels && !is(word, "&*"))
+    if (word.data[0] == '&' && e->level < LEVEL_OF_CHANNEL_RULES &&
+        !is(word, "&*"))
         return "channel patterns are ignored below feature level 8: run "
                "`coatcheck upgrade`, then set them again";
     if (word.data[0] == '&' && e->all_channels && !is(word, "&*"))
         return "the user still has all channels: omit allchannels and &*";
+    if ((word.data[0] == '&' || is(word, "allchannels")) &&
+        e->level < LEVEL_OF_CHANNEL_GRANTS && !has_all_keys(u))
+        return "below feature level 9, a channel also needs the rights on the "
+               "key of the same name: run `coatcheck upgrade`, then repeat "
+               "this rule";
     if (is_among(word, "reset resetchannels") && e->had_channels &&
         !access_user_has_channel_rules(u))
         return "without channel patterns, the user may use every channel that "
@@ -374,7 +393,7 @@ void acl_keys_text(const struct access_user *u, struct buf *out)
                 buf_u8(out, '\\');
             buf_u8(out, rule.prefix.data[i]);
         }
-        append(out, "*");
+        append(out, rule.exact ? "" : "*");
         blank = " ";
     }
 }

@@ -19,7 +19,7 @@ struct acl_edit {
     struct access_user user; /* borrows from the original and the buffers */
     struct buf rules;
     struct buf commands; /* also has coarse rules that are not stored yet */
-    bool ignores_channels; /* set it below LEVEL_OF_CHANNEL_RULES */
+    unsigned level;        /* the cluster's; at first, FEATURE_LEVEL */
     bool had_channels;     /* the user had patterns, and no &* has followed */
     bool all_channels;     /* this edit has &*, and no reset has followed */
 };

@@ -15,9 +15,11 @@
 static enum lack for_key(const struct holder *h, unsigned rights,
                          uint64_t keyspace, struct slice key)
 {
-    if (rights & RIGHT_WRITE && !rights_cover(h, RIGHT_WRITE, keyspace, key))
+    if (rights & RIGHT_WRITE &&
+        !rights_cover_key(h, RIGHT_WRITE, keyspace, key))
         return LACK_WRITE;
-    return rights & RIGHT_READ && !rights_cover(h, RIGHT_READ, keyspace, key)
+    return rights & RIGHT_READ &&
+                   !rights_cover_key(h, RIGHT_READ, keyspace, key)
                ? LACK_READ
                : LACK_NOTHING;
 }
@@ -84,16 +86,17 @@ static bool reports_keys(struct slice channel)
            slice_equal(channel, slice_str("__redis__:invalidate"));
 }
 
-/* Checks `right` on the channels in arguments `first` to `last`. A channel
- * needs the same right as a key of the same name. */
+/* Checks `right` on the channels in arguments `first` to `last`. A channel that
+ * no rule grants needs the same right as a key of the same name. */
 static enum lack for_channels(const struct holder *h, unsigned right,
                               uint64_t keyspace, const struct redis_args *a,
                               uint32_t first, uint32_t last, uint32_t *key)
 {
     for (uint32_t i = first; i <= last; i++) {
         enum lack lack = for_key(h, right, keyspace, redis_arg(a, i));
-        if (!lack || (first == 1 && right == RIGHT_READ &&
-                      reports_keys(redis_arg(a, i))))
+        if (!lack || channel_rules_grant(h, right, redis_arg(a, i), false) ||
+            (first == 1 && right == RIGHT_READ &&
+             reports_keys(redis_arg(a, i))))
             continue;
         *key = i;
         return lack;
@@ -101,14 +104,17 @@ static enum lack for_channels(const struct holder *h, unsigned right,
     return LACK_NOTHING;
 }
 
-/* Returns the right that `h` lacks for PUBSUB. Listing channels requires read
- * access to all databases, because the list covers them all. */
+/* Returns the right that `h` lacks for PUBSUB. The list of channels covers all
+ * databases, so it requires read access to them, or a grant of its pattern. */
 static enum lack for_pubsub(const struct holder *h, uint64_t keyspace,
                             const struct redis_args *a, uint32_t *key)
 {
-    if (redis_arg_is(a, 1, "CHANNELS") || redis_arg_is(a, 1, "SHARDCHANNELS"))
-        return for_key(h, RIGHT_READ, RIGHTS_NO_KEYSPACE, slice_of("", 0));
-    return for_channels(h, RIGHT_READ, keyspace, a, 2, a->n - 1, key);
+    if (!redis_arg_is(a, 1, "CHANNELS") && !redis_arg_is(a, 1, "SHARDCHANNELS"))
+        return for_channels(h, RIGHT_READ, keyspace, a, 2, a->n - 1, key);
+    if (channel_rules_grant(h, RIGHT_READ,
+                            a->n > 2 ? redis_arg(a, 2) : slice_str("*"), true))
+        return LACK_NOTHING;
+    return for_key(h, RIGHT_READ, RIGHTS_NO_KEYSPACE, slice_of("", 0));
 }
 
 /* Returns the right that `h` lacks to run a script on its declared keys; its
@@ -235,7 +241,11 @@ bool redis_may_keep_subscriptions(const struct redis_client *c)
 
     if (!h)
         return !c->subscriber.all || redis_sentinel_is_open(c);
-    if (!h->has_channel_rules || redis_is_sentinel(c))
+    if (redis_is_sentinel(c))
+        return true;
+    if (c->pass.lost_channels && !(h->rights & RIGHT_READ))
+        return !c->subscriber.all;
+    if (!h->has_channel_rules)
         return true;
     for (unsigned space = 0; space < SPACES; space++)
         LIST_FOREACH(s, &c->subscriber.to[space], in_subscriber)

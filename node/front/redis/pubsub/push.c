@@ -106,13 +106,15 @@ static bool may_read(struct pushing *p, const struct holder *h)
 
     if (!h || h->rights & RIGHT_READ)
         return h;
+    if (channel_rules_grant(h, RIGHT_READ, p->message->name, false))
+        return true;
     if (p->message->database >= REDIS_DATABASES)
         p->keyspace = p->message->database - REDIS_DATABASES;
     else if (!p->known)
         p->keyspace = authorize_keyspace(
             p->door->l, redis_keyspace(p->message->database, name));
     p->known = true;
-    return rights_cover(h, RIGHT_READ, p->keyspace, p->acl_key);
+    return rights_cover_key(h, RIGHT_READ, p->keyspace, p->acl_key);
 }
 
 static size_t waiting(const struct redis_client *c)

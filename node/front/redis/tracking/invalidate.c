@@ -398,9 +398,9 @@ static bool matches(const struct tracker *t, const struct invalidation *x)
 
     return prefixes_match(&t->prefixes, x->key) >= 0 && who &&
            (who->rights & RIGHT_READ ||
-            rights_cover(who, RIGHT_READ,
-                         tracking_keyspace(t->client->door, x->database),
-                         x->key));
+            rights_cover_key(who, RIGHT_READ,
+                             tracking_keyspace(t->client->door, x->database),
+                             x->key));
 }
 
 /* Returns true if the client has room for another deferred invalidation. In

@@ -1,9 +1,10 @@
-/* test_channel_rules.c - a user's channel patterns. */
+/* test_channel_rules.c - a user's channel patterns and exact keys. */
 #include "tests/unit/test.h"
 
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
+#include "proto/op/watch.h"
 #include "tests/unit/proto/access_sample.h"
 
 static struct rights *table;
@@ -35,8 +36,11 @@ static int tear_down(void **state UNUSED)
 }
 
 /* Breaks if a pattern counts as a right on keys, or needs a new format. */
-TEST(patterns_only_restrict)
+TEST(patterns_only_restrict_below_level_9)
 {
+    rights_set_level(table, 8);
+    assert_false(
+        channel_rules_grant(user, RIGHT_READ, slice_str("news:a"), false));
     assert_true(channel_rules_allow(user, slice_str("news:a"), false));
     assert_false(channel_rules_allow(user, slice_str("news"), false));
     assert_true(channel_rules_allow(user, slice_str("news:*"), true));
@@ -104,6 +108,153 @@ TEST(scripts_carry_patterns_from_level_8)
     assert_true(script_may_publish(8, "news:a"));
     assert_false(script_may_publish(8, "payroll"));
     assert_false(script_may_publish(7, "payroll"));
+}
+
+/* A user with one rule at level 9, and a script that it has sent. */
+static struct {
+    struct rights *table;
+    const struct holder *h;
+    struct buf value;
+    struct eval script;
+} one;
+
+static void forget(void)
+{
+    rights_free(one.table);
+    buf_release(&one.value);
+    one.table = NULL;
+}
+
+static void become(struct access_user u, struct access_rule rule)
+{
+    const struct slice script[] = {slice_str("return"), slice_str("0")};
+    struct buf document = {0}, bytes = {0}, plain = {0};
+    struct operation o, limited;
+
+    forget();
+    access_rule_encode(&rule, &bytes);
+    u.name = slice_str("u");
+    u.rules = (struct access_rules){1, buf_slice(&bytes)};
+    assert_false(sample_put_user(&document, sample_user("root", "admin")));
+    assert_false(sample_put_user(&document, u));
+    assert_false(rights_new(buf_slice(&document), &one.table));
+    rights_set_level(one.table, 9);
+    one.h = rights_holder(one.table, u.name);
+    buf_clear(&bytes);
+    rights_grants(one.h, 0, &bytes);
+    channel_rules_encode(one.h, 9, &bytes);
+    assert_null(eval_encode(script, 2, false, &plain, &o));
+    eval_encode_limited(&o, buf_slice(&bytes), &one.value, &limited);
+    limited.argument |= EVAL_RULES;
+    assert_false(eval_decode(&limited, &one.script));
+    buf_release(&document);
+    buf_release(&bytes);
+    buf_release(&plain);
+}
+
+static struct access_rule channels(const char *pattern)
+{
+    return (struct access_rule){RIGHT_READ, .keyspace = ACCESS_CHANNELS,
+                                .prefix = slice_str(pattern)};
+}
+
+/* Returns the granted rights, which must be the same in a script. */
+static unsigned granted(const char *channel)
+{
+    const struct slice name = slice_str(channel);
+    const bool reads = channel_rules_grant(one.h, RIGHT_READ, name, false);
+    const bool writes = channel_rules_grant(one.h, RIGHT_WRITE, name, false);
+
+    assert_int_equal(
+        channel_rules_grant_script(&one.script, USE_READ, name, false), reads);
+    assert_int_equal(
+        channel_rules_grant_script(&one.script, USE_WRITE, name, false),
+        writes);
+    return (reads ? RIGHT_READ : 0) | (writes ? RIGHT_WRITE : 0);
+}
+
+static const struct access_user writer = {.own = RIGHTS_OF_KEYS};
+
+/* Breaks if a pattern reveals keys, or lets a user forge news about them. */
+TEST(a_pattern_grants_its_channels_and_no_key)
+{
+    become(writer, channels("news"));
+    assert_int_equal(granted("news"), RIGHTS_OF_KEYS);
+    assert_int_equal(granted("news2"), 0);
+    assert_int_equal(rights_lack_for_first_script(one.h), LACK_NOTHING);
+    assert_false(rights_cover_key(one.h, RIGHT_READ, 0, slice_str("news")));
+    assert_false(eval_may(&one.script, USE_READ, slice_str("news")));
+    become(writer, channels("*"));
+    assert_false(one.h->has_channel_rules);
+    assert_int_equal(granted(""), RIGHTS_OF_KEYS);
+    assert_true(channel_rules_grant(one.h, RIGHT_READ, slice_str("a*"), true));
+    assert_int_equal(granted("__keyspace@0__:k") | granted("__keyevent@0__:") |
+                         granted("__redis__:invalidate"), 0);
+    forget();
+}
+
+/* Breaks if a user with -@all, or a mere reader, can publish. */
+TEST(commands_and_roles_decide_what_a_pattern_grants)
+{
+    struct access_user u = sample_user("u", "reader");
+
+    become((struct access_user){0}, channels("news"));
+    assert_int_equal(granted("news"), 0);
+    assert_int_equal(rights_lack_for_scripts(one.h), LACK_READ);
+    become(u, channels("news"));
+    assert_int_equal(granted("news"), RIGHT_READ);
+    u.commands = slice_str("+@pubsub");
+    become(u, channels("news"));
+    assert_int_equal(granted("news"), RIGHTS_OF_KEYS);
+    forget();
+}
+
+static enum lack lack_for_watch(enum watch_kind kind)
+{
+    const struct watch_request w = {.kind = kind, .begin = slice_str("config"),
+                                    .group = 1,
+                                    .progress_ms = WATCH_PROGRESS_MAX_MS};
+    struct buf value = {0};
+    enum lack lack;
+
+    watch_encode(&w, &value);
+    lack = rights_lack_for(one.h, 0, &(struct operation){
+                               .op = OP_WATCH, .value = buf_slice(&value)});
+    buf_release(&value);
+    return lack;
+}
+
+/* Breaks if an exact key counts as a prefix, here or in release 0.3.0. */
+TEST(an_exact_key_grants_no_other)
+{
+    const struct slice key = slice_str("config"), other = slice_str("config2");
+    struct access_rule rule = {RIGHT_READ, true, 0, key, true};
+    struct reader stored;
+
+    become(writer, rule);
+    assert_true(rights_cover_key(one.h, RIGHT_READ, 5, key));
+    assert_false(rights_cover_key(one.h, RIGHT_WRITE, 5, key));
+    assert_false(rights_cover_key(one.h, RIGHT_READ, 5, other));
+    assert_false(rights_cover(one.h, RIGHT_READ, 5, key));
+    assert_true(eval_may(&one.script, USE_READ, key));
+    assert_false(eval_may(&one.script, USE_WRITE, key));
+    assert_false(eval_may(&one.script, USE_READ, other));
+    assert_false(eval_may_scan(&one.script, key));
+    assert_int_equal(lack_for_watch(WATCH_KEY), LACK_NOTHING);
+    assert_int_equal(lack_for_watch(WATCH_PREFIX), LACK_RANGE);
+    assert_true(rights_keep_reads(one.h, one.h));
+    assert_false(rights_keep_reads(one.h, user));
+    /* The stored rule is for one keyspace, whose ID is never given. */
+    stored = reader_of(one.h->user->rules.bytes);
+    assert_true(reader_u32(&stored) > UINT32_MAX - 64);
+    assert_int_equal(reader_u16(&stored), RIGHT_READ);
+    rights_set_level(one.table, 8);
+    assert_false(rights_cover_key(one.h, RIGHT_READ, 5, key));
+    rule = (struct access_rule){RIGHTS_OF_KEYS, true, 0, slice_str(""), true};
+    become((struct access_user){.own = RIGHTS_OF_KEYS | RIGHT_ADMIN}, rule);
+    assert_int_equal(one.h->rights, 0);
+    assert_false(rights_cover_key(one.h, RIGHT_READ, 0, rule.prefix));
+    forget();
 }
 
 TEST_GROUP(set_up, tear_down)

@@ -13,7 +13,8 @@ enum { ROLES = 3, RULES = 8, WORD = 4, TABLES = 2000, QUESTIONS = 250 };
 /* A small alphabet makes shared prefixes likely; 0xff has no successor. */
 static const uint8_t letters[] = {0, 'a', 'b', 0xfe, 0xff};
 
-static const uint64_t keyspaces[] = {ACCESS_CHANNELS - 1, 0, 1,
+/* The first is the highest ID that a keyspace can get. */
+static const uint64_t keyspaces[] = {UINT32_MAX - 64, 0, 1,
                                      RIGHTS_NO_KEYSPACE};
 
 static struct slice draw(struct rng *rng, uint8_t *at, unsigned most)
@@ -45,7 +46,7 @@ static void draw_table(struct rng *rng, struct drawn *d)
         d->n[r] = (unsigned)rng_below(rng, RULES + 1);
         for (unsigned i = 0; i < d->n[r]; i++) {
             struct access_rule *rule = &d->rules[r][i];
-            rule->rights = 1 + (unsigned)rng_below(rng, 3);
+            *rule = (struct access_rule){1 + (unsigned)rng_below(rng, 3)};
             rule->all_keyspaces = !rng_below(rng, 4);
             rule->keyspace = (uint32_t)keyspaces[rng_below(rng, 3)];
             do

@@ -47,6 +47,7 @@ TEST(rules_mean_what_they_do_in_redis)
             "~a:* %R~b* %W~c* ~d*|-@all +@read", false);
     becomes("~a\\*\\[* &* resetchannels +@connection", "~a\\*\\[*|-@all",
             false);
+    becomes("~a ~a* ~a %R~b\\* +@all", "~a ~a* %R~b\\*|+@all", false);
     becomes("allkeys allcommands", "~*|+@all", true);
     becomes("~a* +@all", "~a*|+@all", false);
     becomes("%R~* +@all", "%R~*|+@all", false);
@@ -63,12 +64,37 @@ TEST(channels_and_keys_are_reset_separately)
     becomes("&a ~k* &b? &a", "~k*&a &b?|-@all", false);
     becomes("&a ~k* resetkeys", "&a|-@all", false);
     becomes("&a ~k* resetchannels &b", "~k*&b|-@all", false);
-    becomes("&a ~k* allchannels", "~k*|-@all", false);
-    becomes("&* &a", "|-@all", false);
-    becomes("allchannels resetkeys &a", "|-@all", false);
+    becomes("&a ~k* allchannels", "~k*&*|-@all", false);
+    becomes("&* &a", "&*|-@all", false);
+    becomes("allchannels resetkeys &a", "&*|-@all", false);
+    becomes("~k &a resetchannels", "~k|-@all", false);
+    becomes("~k &a resetkeys", "&a|-@all", false);
     becomes("&* resetchannels &a", "&a|-@all", false);
     becomes("&* reset &a", "&a|-@all", false);
     becomes("&a ~k* reset", "|-@all", false);
+}
+
+/* Breaks if a rule that grants more is stored before the upgrade, or if a
+ * pattern cannot narrow the &* of an earlier command, as it could in 0.3.0. */
+TEST(exact_keys_and_all_channels_wait_for_level_9)
+{
+    struct acl_edit first, e;
+
+    acl_edit_init(&first, slice_str("u"), NULL);
+    first.level = 8;
+    assert_non_null(strstr(words(&first, "~key"), "level 9"));
+    assert_null(words(&first, "&*"));
+    assert_int_equal(first.user.rules.n, 0);
+    assert_non_null(
+        acl_edit_warning(&first, &(struct access){0}, slice_str("&*")));
+    first.level = 9;
+    assert_null(words(&first, "&*"));
+    assert_true(access_user_has_all_channels(&first.user));
+    acl_edit_init(&e, first.user.name, &first.user);
+    assert_null(words(&e, "&a"));
+    assert_true(access_user_has_channel_rules(&e.user));
+    acl_edit_release(&e);
+    acl_edit_release(&first);
 }
 
 /* Returns true if `word` gets a warning for a user with the rules `before`. */
@@ -106,7 +132,7 @@ TEST(ineffective_rules_get_a_warning)
 TEST(what_is_finer_is_refused)
 {
     static const char *const refused[] = {
-        "~key", "~a*b*", "~a?*", "~[ab]*", "~a\\*", "~", "%~a*", "%X~a*", "%R",
+        "~key?", "~a*b*", "~a?*", "~[ab]*", "~a\\", "~", "%~a*", "%X~a*", "%R",
         "-flushal", "+get|x", "-@danger", "-config|x", "+", "nopass", "#00",
         "(~a*)", ">", "enabled", "&a\nb"};
     const struct access_user with_role = {.name = slice_str("u"), .n_roles = 1};
