@@ -643,6 +643,7 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_EVICT_TTL = 1 << 7,    /* ... keys that expire soonest go */
     COAT_KEYSPACE_EVICT_OLDEST = 1 << 8, /* ... keys written longest ago go */
     COAT_KEYSPACE_EVICT_UNUSED = 1 << 10, /* ... keys not used recently go */
+    COAT_KEYSPACE_EVICT_VOLATILE_LRU = 1 << 11, /* ... only those with a ttl */
 };
 
 /* Limits are keyspace-wide, within a margin: docs/reference/keyspaces.md. */

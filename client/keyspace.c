@@ -14,7 +14,9 @@ _Static_assert(
         (int)COAT_KEYSPACE_EVICT_NONE == (int)KEYSPACE_SET_EVICT_NONE &&
         (int)COAT_KEYSPACE_EVICT_TTL == (int)KEYSPACE_SET_EVICT_TTL &&
         (int)COAT_KEYSPACE_EVICT_OLDEST == (int)KEYSPACE_SET_EVICT_OLDEST &&
-        (int)COAT_KEYSPACE_EVICT_UNUSED == (int)KEYSPACE_SET_EVICT_UNUSED,
+        (int)COAT_KEYSPACE_EVICT_UNUSED == (int)KEYSPACE_SET_EVICT_UNUSED &&
+        (int)COAT_KEYSPACE_EVICT_VOLATILE_LRU ==
+            (int)KEYSPACE_SET_EVICT_VOLATILE_LRU,
     "one number each");
 
 struct keyspace_change keyspace_change_of(enum keyspace_action action,

@@ -202,20 +202,22 @@ enum status archive_cut_decode(struct reader *in, struct archive_cut *out)
 
 /* ---- catalogs ---- */
 
-/* Release 0.2.0 rejects an unknown policy, but ignores a catalog's `base`. So
- * UNUSED is stored as OLDEST, with a 'u' at the keyspace's place in `base`. */
+/* Earlier releases reject an unknown policy, but ignore a catalog's `base`. So
+ * UNUSED is stored as OLDEST, with a 'u' at the keyspace's place in `base`, and
+ * VOLATILE_LRU as TTL with a 'v'. */
 static void mark_policies(struct backup_manifest *m)
 {
     _Static_assert((int)KEYSPACE_COUNT_MAX <= (int)BACKUP_BASE_BYTES_MAX,
                    "a byte for each keyspace");
     for (unsigned i = 0; i < m->n_keyspaces; i++) {
-        if (m->keyspaces[i].evict != EVICT_UNUSED)
+        const uint8_t policy = m->keyspaces[i].evict;
+        if (policy == evict_base(policy))
             continue;
         if (!m->base)
             m->base =
                 memset(xcalloc(1, m->n_keyspaces + 1), '-', m->n_keyspaces);
-        m->base[i] = 'u';
-        m->keyspaces[i].evict = EVICT_OLDEST;
+        m->base[i] = policy == EVICT_UNUSED ? 'u' : 'v';
+        m->keyspaces[i].evict = evict_base(policy);
     }
 }
 
@@ -260,6 +262,8 @@ enum status archive_catalog_decode(struct slice bytes,
          i++)
         if (out->base[i] == 'u' && out->keyspaces[i].evict == EVICT_OLDEST)
             out->keyspaces[i].evict = EVICT_UNUSED;
+        else if (out->base[i] == 'v' && out->keyspaces[i].evict == EVICT_TTL)
+            out->keyspaces[i].evict = EVICT_VOLATILE_LRU;
     out->n_groups = 0;
     return st;
 }

@@ -202,7 +202,7 @@ static bool take_keyspace(struct reader *r, struct map_keyspace *k)
     k->stream_ms = flags & ROW_STREAM ? reader_u64(r) : 0;
     flags ^= k->stream_ms ? ROW_STREAM : 0;
     if (r->failed || !name.size ||
-        flags >> ROW_EVICT_SHIFT > EVICT_UNUSED ||
+        flags >> ROW_EVICT_SHIFT > EVICT_VOLATILE_LRU ||
         ((k->evict || k->counted_late) && !k->counted) ||
         keyspace_check(name) != STATUS_OK)
         return false;

@@ -137,6 +137,8 @@ static void keyspace_fill(const struct map_keyspace *k,
     row->has_counted_late = row->counted_late = k->counted_late;
     row->has_evict = (row->evict = evict_base(k->evict)) != 0;
     row->has_evict_unused = row->evict_unused = k->evict == EVICT_UNUSED;
+    row->has_evict_volatile_lru = row->evict_volatile_lru =
+        k->evict == EVICT_VOLATILE_LRU;
     row->has_keys_max = (row->keys_max = k->keys_max) != 0;
     row->has_bytes_max = (row->bytes_max = k->bytes_max) != 0;
     row->has_default_ttl = (row->default_ttl = k->default_ttl_ms) != 0;
@@ -376,6 +378,8 @@ static bool keyspace_read(const Coat__Wire__MapKeyspace *k,
         .atomic = k->atomic,
         .counted_late = k->counted_late,
         .evict = k->evict == EVICT_OLDEST && k->evict_unused ? EVICT_UNUSED
+                 : k->evict == EVICT_TTL && k->evict_volatile_lru
+                     ? EVICT_VOLATILE_LRU
                  : k->evict <= EVICT_LAST ? (uint8_t)k->evict : EVICT_NONE,
         .keys_max = k->keys_max,
         .bytes_max = k->bytes_max,

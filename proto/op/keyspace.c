@@ -61,35 +61,49 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
     return STATUS_OK;
 }
 
-static const char *const policy_names[] = {
-    [EVICT_NONE] = "none", [EVICT_TTL] = "ttl", [EVICT_OLDEST] = "oldest",
-    [EVICT_UNUSED] = "unused"};
+static const struct {
+    const char *name;
+    uint32_t bit;
+    unsigned level;
+} policies[] = {
+    [EVICT_NONE] = {"none", KEYSPACE_SET_EVICT_NONE, LEVEL_OF_EVICTION},
+    [EVICT_TTL] = {"ttl", KEYSPACE_SET_EVICT_TTL, LEVEL_OF_EVICTION},
+    [EVICT_OLDEST] = {"oldest", KEYSPACE_SET_EVICT_OLDEST, LEVEL_OF_EVICTION},
+    [EVICT_UNUSED] = {"unused", KEYSPACE_SET_EVICT_UNUSED,
+                      LEVEL_OF_EVICT_UNUSED},
+    [EVICT_VOLATILE_LRU] = {"volatile-lru", KEYSPACE_SET_EVICT_VOLATILE_LRU,
+                            LEVEL_OF_VOLATILE_LRU},
+};
 
 static enum evict_policy policy_in(uint32_t set)
 {
-    return set & KEYSPACE_SET_EVICT_TTL      ? EVICT_TTL
-           : set & KEYSPACE_SET_EVICT_OLDEST ? EVICT_OLDEST
-           : set & KEYSPACE_SET_EVICT_UNUSED ? EVICT_UNUSED
-                                             : EVICT_NONE;
+    for (unsigned i = EVICT_TTL; i < ARRAY_LEN(policies); i++)
+        if (set & policies[i].bit)
+            return i;
+    return EVICT_NONE;
 }
 
 const char *keyspace_evict_name(uint32_t set)
 {
-    return policy_names[policy_in(set)];
+    return policies[policy_in(set)].name;
 }
 
 uint32_t keyspace_evict_bit(struct slice name)
 {
-    for (unsigned i = 0; i < ARRAY_LEN(policy_names); i++)
-        if (slice_equal(name, slice_str(policy_names[i])))
-            return keyspace_policy_bit(i);
+    for (unsigned i = 0; i < ARRAY_LEN(policies); i++)
+        if (slice_equal(name, slice_str(policies[i].name)))
+            return policies[i].bit;
     return slice_equal(name, slice_str("lru")) ? KEYSPACE_SET_EVICT_UNUSED : 0;
 }
 
 uint32_t keyspace_policy_bit(enum evict_policy policy)
 {
-    return policy == EVICT_UNUSED ? KEYSPACE_SET_EVICT_UNUSED
-                                  : (uint32_t)KEYSPACE_SET_EVICT_NONE << policy;
+    return policies[policy].bit;
+}
+
+unsigned keyspace_policy_level(enum evict_policy policy)
+{
+    return policies[policy].level;
 }
 
 /* ---- on the map ---- */
@@ -101,9 +115,8 @@ bool keyspace_change_fits_level(const struct cluster_map *map,
             map->level >= LEVEL_OF_ATOMIC_KEYSPACES) &&
            (!(c->set & KEYSPACE_SET_STREAM) ||
             map->level >= LEVEL_OF_CHANGE_STREAMS) &&
-           (!(c->set & KEYSPACE_SET_EVICT_UNUSED) ||
-            map->level >= LEVEL_OF_EVICT_UNUSED) &&
-           (!(c->set & KEYSPACE_SET_EVICT) || map->level >= LEVEL_OF_EVICTION);
+           (!(c->set & KEYSPACE_SET_EVICT) ||
+            map->level >= keyspace_policy_level(policy_in(c->set)));
 }
 
 /* Its place among those that are not being dropped; -1: there is none. */
@@ -410,9 +423,9 @@ enum status keyspace_restore(struct cluster_map *map,
         return STATUS_WRONG_VERSION;
     if (k->stream_ms && map->level < LEVEL_OF_CHANGE_STREAMS)
         return STATUS_WRONG_VERSION;
-    /* Replicas of earlier releases see OLDEST in the same entry, so a refusal
-     * would make them diverge. */
-    if (map->level < LEVEL_OF_EVICT_UNUSED)
+    /* Replicas of earlier releases see the base policy in the same entry, so a
+     * refusal would make them diverge. */
+    if (map->level < keyspace_policy_level(k->evict))
         row.evict = evict_base(k->evict);
     row.state = KEYSPACE_ACTIVE;
     row.atomic = k->atomic && !keyspace_is_together(k->id) &&

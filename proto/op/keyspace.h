@@ -18,8 +18,8 @@
  *
  * The EVICTION POLICY is given by one of the bits EVICT_*. With a policy, a
  * keyspace that is over a limit loses keys instead of refusing writes
- * (see evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION, or UNUSED
- * below LEVEL_OF_EVICT_UNUSED.
+ * (see evictor.h). WRONG_VERSION: given below LEVEL_OF_EVICTION, UNUSED
+ * below LEVEL_OF_EVICT_UNUSED, or VOLATILE_LRU below LEVEL_OF_VOLATILE_LRU.
  * INVALID: the keyspace would have a policy and no limit.
  *
  * STREAM is the retention of the keyspace's change stream in ms, or 0 for none.
@@ -87,10 +87,12 @@ enum keyspace_set {
     KEYSPACE_SET_EVICT_TTL = KEYSPACE_SET_EVICT_NONE << EVICT_TTL,
     KEYSPACE_SET_EVICT_OLDEST = KEYSPACE_SET_EVICT_NONE << EVICT_OLDEST,
     KEYSPACE_SET_EVICT_UNUSED = 1024,
+    KEYSPACE_SET_EVICT_VOLATILE_LRU = 2048,
     KEYSPACE_SET_EVICT = KEYSPACE_SET_EVICT_NONE | KEYSPACE_SET_EVICT_TTL |
-                         KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED,
+                         KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED |
+                         KEYSPACE_SET_EVICT_VOLATILE_LRU,
     KEYSPACE_SET_STREAM = 512,
-    KEYSPACE_SET_ALL = 2047,
+    KEYSPACE_SET_ALL = 4095,
 };
 
 /* Returns true if `ms` is 0, or between one second and 365 days. */
@@ -114,12 +116,15 @@ void keyspace_change_encode(const struct keyspace_change *c, struct buf *out);
 MUST_CHECK enum status keyspace_change_decode(struct slice bytes, bool client,
                                               struct keyspace_change *out);
 
-/* The name of the policy in `set`: "none", "ttl", "oldest" or "unused". */
+/* The name of the policy in `set`, such as "none" or "volatile-lru". */
 const char *keyspace_evict_name(uint32_t set);
 /* The bit of `set` for the policy of that name; 0: there is none. */
 uint32_t keyspace_evict_bit(struct slice name);
 /* The bit of `set` for `policy`. */
 uint32_t keyspace_policy_bit(enum evict_policy policy);
+
+/* The feature level that `policy` needs. */
+unsigned keyspace_policy_level(enum evict_policy policy);
 
 /* Does the map's feature level allow this change? */
 bool keyspace_change_fits_level(const struct cluster_map *map,

@@ -15,6 +15,7 @@
 #include "client/cli/backup/backup_users.h"
 #include "proto/base/crc.h"
 #include "proto/levels.h"
+#include "proto/op/keyspace.h"
 #include "proto/op/round.h"
 
 static uint64_t wall_clock_ms(void)
@@ -53,14 +54,11 @@ static int check_conflicts(struct cli *cli, const struct cluster_map *map,
         const struct map_keyspace *k = &m->keyspaces[i];
         const struct map_keyspace *has =
             map_keyspace_named(map, slice_str(k->name));
-        if (k->evict == EVICT_UNUSED && map->level < LEVEL_OF_EVICT_UNUSED)
+        const unsigned level = keyspace_policy_level(k->evict);
+        if ((k->evict || k->counted_late) && map->level < level)
             return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
-                             "backup's keyspace '%s' needs feature level 8: "
-                             "run `coatcheck upgrade`", k->name);
-        if ((k->evict || k->counted_late) && map->level < LEVEL_OF_EVICTION)
-            return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
-                             "backup's keyspace '%s' needs feature level 6: "
-                             "run `coatcheck upgrade`", k->name);
+                             "backup's keyspace '%s' needs feature level %u: "
+                             "run `coatcheck upgrade`", k->name, level);
         if (k->stream_ms && map->level < LEVEL_OF_CHANGE_STREAMS)
             return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
                              "backup's keyspace '%s' needs feature level 7: "

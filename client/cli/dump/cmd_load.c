@@ -437,13 +437,15 @@ static int space_write(struct load *l)
     }
     snprintf(what, sizeof what, "load: line %" PRIu64 ": keyspace %s",
              l->rows.line, name);
+    const bool unknown =
+        m.status == COAT_WRONG_VERSION || m.status == COAT_INVALID;
     return cli_fail(l->cli, what, m.status,
                     m.status == COAT_EXISTS
                         ? "its settings differ from those in the file: alter "
                           "or drop the keyspace first"
-                    : k.set & KEYSPACE_SET_EVICT_UNUSED &&
-                            (m.status == COAT_WRONG_VERSION ||
-                             m.status == COAT_INVALID)
+                    : k.set & KEYSPACE_SET_EVICT_VOLATILE_LRU && unknown
+                        ? "the policy volatile-lru needs feature level 9"
+                    : k.set & KEYSPACE_SET_EVICT_UNUSED && unknown
                         ? "the policy unused needs feature level 8"
                     : m.status == COAT_WRONG_VERSION &&
                             k.set & KEYSPACE_SET_EVICT

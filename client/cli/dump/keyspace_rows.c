@@ -84,7 +84,8 @@ static const char *policy(const struct fields *f, struct coat_keyspace *k)
                          : keyspace_evict_bit(field_value(f, (unsigned)i));
 
     if (!bit)
-        return "evict must be \"unused\", \"ttl\", \"oldest\" or \"none\"";
+        return "evict must be \"unused\", \"volatile-lru\", \"ttl\", "
+               "\"oldest\" or \"none\"";
     if (bit == KEYSPACE_SET_EVICT_NONE)
         return NULL;
     k->set |= bit;

@@ -34,8 +34,8 @@ static const struct argp_option options[] = {
     {"evict", KEY_EVICT, "POLICY", 0,
      "What happens at a limit: none refuses writes (the default), unused (or "
      "lru) evicts keys that were not used recently and is best for most "
-     "caches, ttl those that expire soonest, oldest those written longest "
-     "ago", 0},
+     "caches, volatile-lru does so only with keys that have a TTL, ttl evicts "
+     "those that expire soonest, oldest those written longest ago", 0},
     {"default-ttl", KEY_TTL, "TIME", 0,
      "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
      "(0: none)", 0},
@@ -71,8 +71,8 @@ static void take_policy(const char *arg, struct argp_state *state,
     unsigned bit = keyspace_evict_bit(slice_str(arg));
 
     if (!bit)
-        argp_error(state, "--evict must be unused, lru, ttl, oldest or none, "
-                   "not '%s'", arg);
+        argp_error(state, "--evict must be unused, lru, volatile-lru, ttl, "
+                   "oldest or none, not '%s'", arg);
     k->set = (k->set & ~(unsigned)KEYSPACE_SET_EVICT) | bit;
 }
 
@@ -207,6 +207,11 @@ static const char *evict_refusal(const struct keys *k,
     const struct cluster_map *map = session_client(k->session)->routes.map;
     bool old = map && map->level < LEVEL_OF_EVICTION;
 
+    if (a->settings.set & KEYSPACE_SET_EVICT_VOLATILE_LRU &&
+        (rv == COAT_WRONG_VERSION ||
+         (rv == COAT_INVALID && map && map->level < LEVEL_OF_VOLATILE_LRU)))
+        return "--evict volatile-lru needs feature level 9: upgrade all nodes, "
+               "then run `coatcheck upgrade`";
     if (a->settings.set & KEYSPACE_SET_EVICT_UNUSED &&
         (rv == COAT_WRONG_VERSION ||
          (rv == COAT_INVALID && map && map->level < LEVEL_OF_EVICT_UNUSED)))

@@ -109,11 +109,14 @@ int target_create(struct cli *cli, struct target *t,
 static uint8_t policy_for(struct cli *cli, const struct target *t,
                           uint8_t policy)
 {
-    if (policy != EVICT_UNUSED || t->level >= LEVEL_OF_EVICT_UNUSED)
+    if (t->level >= keyspace_policy_level(policy))
         return policy;
-    fputs("coatcheck: restore: warning: --evict unused needs feature level 8, "
-          "so the keyspace gets --evict oldest\n", cli->err);
-    return EVICT_OLDEST;
+    fprintf(cli->err, "coatcheck: restore: warning: --evict %s needs feature "
+            "level %u, so the keyspace gets --evict %s\n",
+            keyspace_evict_name(keyspace_policy_bit(policy)),
+            keyspace_policy_level(policy),
+            keyspace_evict_name(keyspace_policy_bit(evict_base(policy))));
+    return evict_base(policy);
 }
 
 int target_configure(struct cli *cli, const struct target *t,

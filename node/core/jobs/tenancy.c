@@ -434,7 +434,7 @@ static enum status tell_policy(struct shard *s, struct replica *r,
     const struct group_keyspace *g = keyspaces_find(&r->jobs->told, k->id);
     const struct keyspace_limits l = {
         .keyspace = k->id, .changed = k->changed,
-        .evict = evict_base(k->evict),
+        .evict = k->evict == EVICT_UNUSED ? EVICT_OLDEST : k->evict,
         .flags = flags_of(k) | evictor_refusals(s, r->group, k->id),
         .stream_ms = k->stream_ms,
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,

@@ -112,7 +112,8 @@ const char *redis_maxmemory(const struct redis_client *c, uint64_t *bytes)
     static const char *const names[] = {[EVICT_NONE] = "noeviction",
                                         [EVICT_TTL] = "volatile-ttl",
                                         [EVICT_OLDEST] = "allkeys-lrm",
-                                        [EVICT_UNUSED] = "allkeys-lru"};
+                                        [EVICT_UNUSED] = "allkeys-lru",
+                                        [EVICT_VOLATILE_LRU] = "volatile-lru"};
     const struct map_keyspace *k = keyspace_of(c->door->l, c->database);
 
     *bytes = k ? k->bytes_max : 0;

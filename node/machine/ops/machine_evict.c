@@ -13,6 +13,8 @@
 static uint64_t rank_of(const struct group_keyspace *g,
                         const struct key_state *k)
 {
+    if (g->evict == EVICT_VOLATILE_LRU && !k->deadline)
+        return 0;
     return g->evict == EVICT_TTL ? k->deadline : k->version;
 }
 

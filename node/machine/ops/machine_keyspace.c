@@ -63,6 +63,10 @@ static void change_map(struct doing *d, const struct operation *o,
     uint32_t id = 0;
 
     r->status = keyspace_change_decode(o->value, false, &c);
+    /* As in release 0.3.0, which does not know the bit. */
+    if (r->status == STATUS_OK && c.set & KEYSPACE_SET_EVICT_VOLATILE_LRU &&
+        map->level < LEVEL_OF_VOLATILE_LRU)
+        r->status = STATUS_INVALID;
     if (r->status == STATUS_OK && map->role.kind != CLUSTER_PRIMARY &&
         c.action != KEYSPACE_PURGED)
         r->status = STATUS_READONLY;

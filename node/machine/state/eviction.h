@@ -3,7 +3,8 @@
  * In a keyspace with an eviction policy, every key that may be evicted has
  * exactly one line in the index (the records 'o', node/store/layout.h), which
  * is written and deleted with the key. Lines are sorted by RANK: the key's
- * version with the policy OLDEST, and its deadline with TTL. A line's value is
+ * version with the policies OLDEST and VOLATILE_LRU, and its deadline with TTL.
+ * With the last two, only keys with a deadline have a line. A line's value is
  *
  *   u64 version | u64 weight | u64 time
  *

@@ -21,6 +21,7 @@ enum {
     BYTES_4 = 80,
     BYTES_5 = 96,
     POLICY_MASK = 3,   /* of the byte `eviction` */
+    STORED_VOLATILE_LRU = 3, /* no group has the policy UNUSED */
     INDEXING = 4,
     COUNTING = 8,
 };
@@ -166,7 +167,7 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
         value.data[1] > 1 || value.data[2] & ~KEYSPACE_LIMIT_FLAGS)
         return STATUS_CORRUPT;
     eviction = value.data[0] >= FORMAT_3 ? value.data[3] : 0;
-    if ((eviction & ~(INDEXING | COUNTING)) > EVICT_LAST ||
+    if (eviction & ~(POLICY_MASK | INDEXING | COUNTING) ||
         (value.data[2] & KEYSPACE_UNCOUNTED &&
          (eviction || value.data[2] & KEYSPACE_COUNTED_LATE)))
         return STATUS_CORRUPT;
@@ -175,6 +176,8 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
     g = find_or_add(k, get_be32(key.data + 1));
     g->flags = value.data[2];
     g->evict = eviction & POLICY_MASK;
+    if (g->evict == STORED_VOLATILE_LRU)
+        g->evict = EVICT_VOLATILE_LRU;
     g->indexing = eviction & INDEXING;
     g->counting = eviction & COUNTING;
     g->changed = get_u64(value.data + 8);
@@ -229,8 +232,8 @@ static void write_living(const struct group_keyspace *g,
     uint8_t *at = put_record(set, g->id, format);
 
     if (format >= FORMAT_3)
-        at[3] = g->evict | (g->indexing ? INDEXING : 0) |
-                (g->counting ? COUNTING : 0);
+        at[3] = MIN_OF(g->evict, STORED_VOLATILE_LRU) |
+                (g->indexing ? INDEXING : 0) | (g->counting ? COUNTING : 0);
     at[2] = g->flags;
     put_u64(at + 8, g->changed);
     put_u64(at + 16, g->keys_max);
@@ -464,7 +467,8 @@ enum status keyspace_limits_decode(struct slice value,
     out->evict = reader_left(&r) ? reader_u8(&r) : EVICT_NONE;
     out->stream_ms = reader_left(&r) ? reader_u64(&r) : 0;
     return r.failed || reader_left(&r) || !out->changed ||
-                   out->evict > EVICT_LAST ||
+                   out->evict > EVICT_VOLATILE_LRU ||
+                   out->evict == EVICT_UNUSED ||
                    (out->flags & KEYSPACE_UNCOUNTED &&
                     (out->evict || out->flags & KEYSPACE_COUNTED_LATE)) ||
                    out->flags & ~KEYSPACE_LIMIT_FLAGS ||

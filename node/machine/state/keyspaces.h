@@ -13,7 +13,8 @@
  *   u64 bytes most | from format 2: u64 default ttl | from 4: u64 overdraft |
  *   from 5: u64 stream | u64 stream changed
  *
- * `eviction` is 0 below format 3: the policy, +4 if indexing, +8 if counting.
+ * `eviction` is 0 below format 3: the policy (3 for VOLATILE_LRU), +4 if
+ * indexing, +8 if counting.
  *
  * Purged ones that follow each other share a record, that of the last; `first`
  * is where they begin (0: it is alone). So there are never more records than

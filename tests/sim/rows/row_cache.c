@@ -15,6 +15,7 @@ enum {
     KEYS = 24,
     ROOMY = KEYS + 1, /* a limit that is never reached */
     LOOK_EVERY_MS = 100,
+    ONLY_EXPIRING = KEYSPACE_SET_EVICT_TTL | KEYSPACE_SET_EVICT_VOLATILE_LRU,
 };
 
 struct cached {
@@ -52,7 +53,7 @@ static void expose(struct cache *k, const struct keyspace_change *c)
         return;
     for (unsigned i = 0; i < KEYS; i++)
         if (c->set & (KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED) ||
-            (c->set & KEYSPACE_SET_EVICT_TTL && k->of[i].expires))
+            (c->set & ONLY_EXPIRING && k->of[i].expires))
             k->of[i].safe = false;
 }
 
@@ -72,6 +73,8 @@ static void draw_settings(struct asker *x, struct keyspace_change *c)
         c->bytes_max = 150 + asker_below(x, 400);
     if (c->set & KEYSPACE_SET_EVICT_OLDEST && (c->keys_max + c->bytes_max) % 2)
         c->set ^= KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED;
+    if (c->set & KEYSPACE_SET_EVICT_TTL && (c->keys_max + c->bytes_max) % 2)
+        c->set ^= ONLY_EXPIRING;
 }
 
 static void ask_meta(struct asker *x, struct cache *k,
@@ -173,7 +176,7 @@ static void on_data_reply(struct asker *x, struct cache *k,
     bool lost = r->status == STATUS_EXPIRED;
 
     if (r->status == STATUS_QUOTA &&
-        k->settings.set & (KEYSPACE_SET_EVICT_NONE | KEYSPACE_SET_EVICT_TTL))
+        k->settings.set & (KEYSPACE_SET_EVICT_NONE | ONLY_EXPIRING))
         return;
     if (r->status == STATUS_NOT_FOUND && c->safe)
         rows_fail(x, "key %u of %s was evicted", k->which, k->name);
@@ -362,7 +365,7 @@ static unsigned check_index(struct rows *r, const struct mem_table *t,
             continue;
         keys++;
         bytes += weight;
-        if (!g->evict || (g->evict == EVICT_TTL && !v.expire_at_ms))
+        if (!g->evict || (g->evict != EVICT_OLDEST && !v.expire_at_ms))
             continue;
         lines++;
         buf_clear(&at);

@@ -146,18 +146,27 @@ def every_kind_of_read_keeps_a_key_in_the_cache():
 
 @test(ci=True)
 def copies_keep_the_policy_unused():
-    """Breaks if a standby, an archive, a backup or a dump has `oldest`."""
+    """Breaks if a standby, an archive, a backup or a dump has `oldest` for
+    `unused`, or `ttl` for `volatile-lru`."""
     with regions((1, 1), (1, 1)) as (c, standby):
         ask(c, "keyspace", "create", "c", "--keys-max=9", "--evict=unused")
-        ask(c, "-k", "c", "set", "k", "v")
+        ask(c, "keyspace", "create", "db1", "--keys-max=9",
+            "--evict=volatile-lru")
+        expect(b"maxmemory_policy:volatile-lru" in connect(c, 1).ask("INFO"),
+               "INFO")
+        for keyspace in "c", "db1":
+            ask(c, "-k", keyspace, "set", "k", "v")
         expect_equal(c, standby)
         c.agent.check_restore()
         path, dump = c.folder + "/copy", ask(c, "dump", "--all-keyspaces", "-")
         ask(c, "backup", path)
         ask(c, "keyspace", "drop", "c")
+        ask(c, "keyspace", "drop", "db1")
         c.cli("load", "-", stdin=dump.encode())
         ask(c, "restore", path, "--only", "c", "--into", "d")
-        expect(policies(c) == {"default": "none", "c": "unused", "d": "unused"},
+        ask(c, "restore", path, "--only", "db1", "--into", "e")
+        expect(policies(c) == {"default": "none", "c": "unused", "d": "unused",
+                               "db1": "volatile-lru", "e": "volatile-lru"},
                policies(c))
 
 

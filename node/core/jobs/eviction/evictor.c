@@ -141,8 +141,14 @@ static struct group_keyspace *record_of(const struct replica *r,
     return g && g->changed == k->changed ? g : NULL;
 }
 
+/* Returns true if the policy evicts only keys with a deadline. */
+static bool needs_deadline(const struct map_keyspace *k)
+{
+    return evict_base(k->evict) == EVICT_TTL;
+}
+
 /* Moves the scan position back if writes have since inserted records before it
- * in the eviction index. */
+ * in the eviction index. A hand stays, and finds those in its next lap. */
 static void rewind_to_lowest(struct eviction *e, const struct replica *r,
                              struct group_keyspace *g)
 {
@@ -151,7 +157,8 @@ static void rewind_to_lowest(struct eviction *e, const struct replica *r,
     struct buf place = {0};
 
     eviction_key_append(&place, e->keyspace, lowest, slice_of("", 0));
-    if (slice_compare(buf_slice(&place), buf_slice(&p->from)) < 0) {
+    if (!eviction_has_hand(e) &&
+        slice_compare(buf_slice(&place), buf_slice(&p->from)) < 0) {
         buf_clear(&p->from);
         buf_append(&p->from, place.data, place.size);
     }
@@ -321,13 +328,14 @@ static void update_hand(const struct shard *s, struct eviction *e,
         keyspaces_counted(&r->machine.keyspaces, k->id);
     const uint64_t keys = g && !g->counting ? g->keys : 0;
 
-    if (k->evict != EVICT_UNUSED) {
+    if (k->evict != EVICT_UNUSED && k->evict != EVICT_VOLATILE_LRU) {
         recent_uses_release(&e->hand.uses);
     } else if (!eviction_has_hand(e)) {
         e->hand = (struct hand){.uses.seed = s->o.seed, .cold = keys};
         recent_uses_fit(&e->hand.uses, 0);
     }
     e->hand.keys = eviction_has_hand(e) ? keys : 0;
+    e->hand.sparse = needs_deadline(k);
 }
 
 /* Divides the memory for recent uses among the hands, by their keys. */
@@ -386,12 +394,13 @@ static void refresh(struct eviction *e, const struct replica *r,
         else if (eviction_has_hand(e))
             hand_wrap(&e->hand);
     }
+    lowest = MIN_OF(g->lowest_rank, p->pending);
     if (eviction_has_hand(e)) {
-        if (p->front == FRONT_NONE && g->keys)
+        if (p->front == FRONT_NONE &&
+            (needs_deadline(k) ? lowest < UINT64_MAX : g->keys > 0))
             p->front = FRONT_UNKNOWN;
         return;
     }
-    lowest = MIN_OF(g->lowest_rank, p->pending);
     if (lowest < UINT64_MAX)
         p->front = MIN_OF(p->front, MAX_OF(k->evict == EVICT_TTL || !lowest
                                                ? lowest
@@ -424,7 +433,7 @@ static struct eviction_plan plan(struct shard *s, const struct replica *r,
         f.own = quota_of(q, r->group);
     }
     p = eviction_plan(&f);
-    p.exhausted &= k->evict == EVICT_TTL &&
+    p.exhausted &= needs_deadline(k) &&
                    (!q || q->n + 1 >= s->map->n_groups ||
                     !quota_is_new(q, s->now));
     if (q && eviction_is_news(&f, &p, &e->p.reported))
@@ -486,7 +495,7 @@ static bool evict(struct shard *s, struct replica *r, struct eviction *e,
     if (!amount_is_zero(p->pledge) ||
         (p->front != FRONT_NONE &&
          instant_since(s->now, p->front_at).ms >= FRONT_MS)) {
-        if (!eviction_has_hand(e))
+        if (k->evict != EVICT_UNUSED)
             rewind_to_lowest(e, r, record_of(r, k));
         scan(s, e, EVICTION_REMOVE, fx);
     }

@@ -6,12 +6,12 @@
  * flight per keyspace. Before it can evict, it counts and indexes the keys that
  * predate the keyspace's limit or policy.
  *
- * With the policy UNUSED, the scans circle through the index, and pass keys
- * that were used recently (hand.h).
+ * With the policies UNUSED and VOLATILE_LRU, the scans circle through the
+ * index, and pass keys that were used recently (hand.h).
  *
  * While such a keyspace is too full, writes wait at the leader
- * (order/wait_slot.h). They are refused only if the policy is TTL and no key
- * has a deadline (tenancy.c). */
+ * (order/wait_slot.h). They are refused only if the policy is TTL or
+ * VOLATILE_LRU, and no key has a deadline (tenancy.c). */
 #ifndef NODE_CORE_JOBS_EVICTION_EVICTOR_H
 #define NODE_CORE_JOBS_EVICTION_EVICTOR_H
 

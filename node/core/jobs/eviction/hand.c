@@ -43,7 +43,11 @@ void hand_note(struct hand *h, const struct operation *o)
 
 void hand_wrap(struct hand *h)
 {
-    h->skip = h->cold ? h->keys / 2 : 0;
+    h->skip = h->cold ? (h->sparse ? h->passed : h->keys) / 2 : 0;
+    h->passed = 0;
+    /* Between two of these, the hand has seen every row. */
+    if (h->sparse && h->barren && ++h->barren_laps > 1)
+        h->barren = MAX_OF(h->barren, h->keys);
 }
 
 void hand_follow(struct hand *h, uint64_t lowest, uint64_t highest, instant now)
@@ -54,7 +58,7 @@ void hand_follow(struct hand *h, uint64_t lowest, uint64_t highest, instant now)
     if (h->lap <= lowest)
         h->wrapped = now;
     else if (instant_since(now, h->wrapped).ms >= HAND_REST_MS)
-        h->barren = h->debt = 0;
+        h->barren = h->barren_laps = h->debt = 0;
 }
 
 static bool must_evict(const struct hand *h)
@@ -68,10 +72,16 @@ bool hand_pass(struct hand *h, struct slice key)
     h->skip = MIN_OF(h->skip, h->keys / 2);
     if (h->skip) {
         h->skip--;
+        h->passed++;
         return true;
     }
     if (must_evict(h) || !recent_uses_spare(&h->uses, key))
         return false;
+    /* The table has room for all keys. If only the few in the index are used,
+     * most would stay first in their buckets, and be spared forever. */
+    if (h->sparse)
+        recent_uses_age(&h->uses, key);
+    h->passed++;
     h->barren++;
     h->run += h->run < HAND_RUN_MAX;
     h->debt += h->debt < HAND_DEBT_MAX;
@@ -81,7 +91,7 @@ bool hand_pass(struct hand *h, struct slice key)
 void hand_evict(struct hand *h)
 {
     if (!must_evict(h))
-        h->barren = 0;
+        h->barren = h->barren_laps = 0;
     h->run = 0;
     h->debt -= MIN_OF(h->debt, (unsigned)HAND_RUN_MAX);
 }

@@ -1,4 +1,4 @@
-/* hand.h - decides which keys the policy UNUSED passes.
+/* hand.h - decides which keys UNUSED and VOLATILE_LRU pass.
  *
  * As in CLOCK and SIEVE, a hand circles through the eviction index from old
  * rows to new ones. It passes the keys that were used again (recent_uses.h),
@@ -31,6 +31,7 @@ struct hand {
     struct recent_uses uses;
     /* Set by the caller: */
     uint64_t keys; /* in the group */
+    bool sparse;   /* only keys with a deadline have a row */
     bool urgent;   /* writes will soon have to wait */
     uint64_t cold; /* uses to note until a new table knows the popular keys */
 
@@ -38,6 +39,9 @@ struct hand {
     instant wrapped; /* when the hand began to wait for other groups */
     uint64_t skip;   /* rows to pass regardless of their use */
     uint64_t barren; /* rows passed since the last unused key */
+    /* The length of a sparse index is unknown, so the hand measures it. */
+    uint64_t passed;      /* rows passed in this lap */
+    unsigned barren_laps; /* laps ended since the last unused key */
     unsigned run, debt;
 };
 

@@ -105,3 +105,13 @@ bool recent_uses_spare(struct recent_uses *u, struct slice key)
     p.bucket[p.at] = p.fingerprint;
     return true;
 }
+
+void recent_uses_age(struct recent_uses *u, struct slice key)
+{
+    const struct place p = find(u, key);
+
+    if (p.at)
+        return;
+    memmove(p.bucket + 1, p.bucket, cell_to_drop(p.bucket) * sizeof *p.bucket);
+    p.bucket[0] = 0;
+}

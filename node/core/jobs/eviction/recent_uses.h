@@ -28,5 +28,7 @@ void recent_uses_note(struct recent_uses *u, struct slice key);
 /* Returns true if the key is first in its bucket. Otherwise clears its REUSED
  * mark, and returns whether that was set. */
 bool recent_uses_spare(struct recent_uses *u, struct slice key);
+/* If the key is first in its bucket, puts an empty cell before it. */
+void recent_uses_age(struct recent_uses *u, struct slice key);
 
 #endif

@@ -45,7 +45,8 @@ struct eviction {
     struct hand hand;     /* it outlasts changes of other settings */
 };
 
-/* Returns true with the policy UNUSED. `from` is then the hand's position. */
+/* Returns true with the policies UNUSED and VOLATILE_LRU. `from` is then the
+ * hand's position. */
 static inline bool eviction_has_hand(const struct eviction *e)
 {
     return e->hand.uses.cells;

@@ -388,30 +388,41 @@ FIXTURE_TEST(changes_read_back_as_written)
 }
 
 /* Would break: replicas of 0.2.0 diverge, or it cannot read an archive. */
-FIXTURE_TEST(unused_is_oldest_below_its_level)
+static void expect_fallback(uint8_t policy, const char *name, uint8_t base,
+                            unsigned level)
 {
     const struct map_keyspace saved = {.id = 7, .name = "r", .counted = true,
-                                       .keys_max = 9, .evict = EVICT_UNUSED};
-    const uint32_t lru = keyspace_evict_bit(slice_str("lru"));
+                                       .keys_max = 9, .evict = policy};
+    const uint32_t lru = keyspace_evict_bit(slice_str(name));
     struct backup_manifest read;
     struct buf catalog = {0};
     uint32_t format;
     bool same;
 
-    m->level = LEVEL_OF_EVICT_UNUSED - 1;
+    m->level = level - 1;
     assert_int_equal(keyspace_restore(m, &saved, &same), STATUS_OK);
     assert_int_equal(with("r", KEYSPACE_ALTER, lru), STATUS_WRONG_VERSION);
-    assert_int_equal(map_keyspace_find(m, 7)->evict, EVICT_OLDEST);
+    assert_int_equal(map_keyspace_find(m, 7)->evict, base);
     m->level++;
     assert_int_equal(keyspace_restore(m, &saved, &same), STATUS_OK);
     archive_catalog_encode(m, slice_of("", 0), &catalog);
     assert_false(backup_manifest_decode(buf_slice(&catalog), &read, &format));
-    assert_int_equal(read.keyspaces[1].evict, EVICT_OLDEST);
+    assert_int_equal(read.keyspaces[1].evict, base);
     backup_manifest_release(&read);
     assert_false(archive_catalog_decode(buf_slice(&catalog), &read));
-    assert_int_equal(read.keyspaces[1].evict, EVICT_UNUSED);
+    assert_int_equal(read.keyspaces[1].evict, policy);
     backup_manifest_release(&read);
     buf_release(&catalog);
+}
+
+FIXTURE_TEST(unused_is_oldest_below_its_level)
+{
+    expect_fallback(EVICT_UNUSED, "lru", EVICT_OLDEST, 8);
+}
+
+FIXTURE_TEST(volatile_lru_is_ttl_below_its_level)
+{
+    expect_fallback(EVICT_VOLATILE_LRU, "volatile-lru", EVICT_TTL, 9);
 }
 
 /* Breaks if a few groups coordinate all keyspaces, or if a replica picks other

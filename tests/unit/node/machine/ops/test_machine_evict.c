@@ -101,6 +101,26 @@ RIG_TEST(only_keys_with_a_deadline_are_in_that_of_ttl)
     assert_int_equal(rig_rows(r, LAYOUT_EVICTION) + rig_lines(r), 0);
 }
 
+RIG_TEST(volatile_lru_spares_a_key_that_has_lost_its_deadline)
+{
+    struct rig *r = *state;
+
+    tell(r, EVICT_VOLATILE_LRU, 0);
+    rig_says(r, "set a 1 ex 30");
+    rig_says(r, "set b 1 ex 20");
+    rig_says(r, "set c 1");
+    rig_says(r, "rpush d x");
+    restart(r);
+    rig_says(r, "expire d 10");
+    assert_string_equal(order(r), "a:2 b:2 d:6 ");
+    rig_says(r, "persist b"); /* after the scan has chosen b and d */
+    rig_says(r, "persist d");
+    assert_int_equal(evict(r)->argument, 1);
+    assert_string_equal(rig_key_events(r), "D:a:evicted:0 ");
+    assert_true(rig_holds(r, "b", "1") && rig_holds(r, "c", "1"));
+    assert_int_equal(rig_rows(r, LAYOUT_EVICTION) + rig_lines(r), 0);
+}
+
 RIG_TEST(an_old_choice_removes_nothing)
 {
     struct rig *r = *state;

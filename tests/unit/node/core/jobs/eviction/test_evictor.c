@@ -13,6 +13,7 @@ enum {
     OLDEST = KEYSPACE_SET_EVICT_OLDEST,
     SOONEST = KEYSPACE_SET_EVICT_TTL,
     LRU = KEYSPACE_SET_EVICT_UNUSED,
+    VOLATILE = KEYSPACE_SET_EVICT_VOLATILE_LRU,
     HOUR_MS = 3600000,
 };
 
@@ -118,6 +119,33 @@ FIXTURE_TEST(keys_without_a_deadline_stay_and_then_writes_fail)
     assert_int_equal(ask(OP_EXPIRE, "a", 1, HOUR_MS), STATUS_OK);
     trial_run(&t, 1000);
     assert_int_equal(left("a", 1, 2), 0);
+    assert_int_equal(ask(OP_SET, "c", 0, 0), STATUS_OK);
+}
+
+/* Would break: keys without a deadline go, keep the hand from the others, or
+ * make writes wait forever. */
+FIXTURE_TEST(volatile_lru_evicts_unused_keys_with_a_deadline)
+{
+    change(KEYSPACE_CREATE, 0, 0);
+    fill("queue", 400, 0);
+    change(KEYSPACE_ALTER, VOLATILE, 460);
+    for (unsigned i = 0; i < 10; i++) /* `ttl` would evict these first */
+        assert_int_equal(ask(OP_SET, "hot", i, HOUR_MS / 2), STATUS_OK);
+    for (unsigned i = 0; i < 200; i++) {
+        assert_int_equal(ask(OP_SET, "page", i, HOUR_MS), STATUS_OK);
+        left("hot", 0, 10);
+        trial_run(&t, 50);
+    }
+    trial_run(&t, 3000);
+    assert_in_range(left("hot", 0, 10), 9, 10);
+    assert_in_range(left("page", 0, 200), 40, 51);
+    fill("more", 61, 200);
+    trial_run(&t, 3000);
+    assert_int_equal(ask(OP_SET, "c", 0, HOUR_MS), STATUS_QUOTA);
+    assert_int_equal(left("queue", 0, 400) + left("more", 0, 61), 461);
+    assert_int_equal(ask(OP_EXPIRE, "queue", 1, HOUR_MS), STATUS_OK);
+    trial_run(&t, 3000);
+    assert_int_equal(left("queue", 1, 2), 0);
     assert_int_equal(ask(OP_SET, "c", 0, 0), STATUS_OK);
 }
 
