@@ -32,7 +32,7 @@ add_library(coat_proto STATIC
   auth/rights_required.c auth/command_rules.c auth/command_table.c
   auth/denials.c auth/channel_rules.c
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
-  backup/restore_split.c
+  backup/page_bits.c backup/restore_split.c
   archive/images.c archive/notice.c standby/replay.c standby/replay_torn.c
   archive/archive_file.c archive/archive_name.c archive/lineage.c
   base/crc.c base/decimal.c base/glob.c base/invariant.c

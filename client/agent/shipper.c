@@ -402,6 +402,7 @@ static void add_row(struct shipper *s, const struct archive_image *row)
         item.value = slice_str("");
         s->log.flushes++;
     }
+    s->log.bits += item.kind == COPY_BITS;
     item.mark = row->slot;
     copy_item_append(&item, &s->items);
     s->log.items++;

@@ -531,6 +531,7 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
     s->entry_records = s->imaged = s->set.records.size;
     s->entry_made = s->n_made;
     s->patched = false;
+    s->recordings = 0;
     s->entry_pass = m->move.pass;
     s->clock_ms = MAX_OF(s->clock_ms, s->entry.clock_ms);
     s->previous = m->remember_until > s->clock_ms;
@@ -572,8 +573,10 @@ static void apply_entry(void *step)
     s->run.status = STATUS_INCOMPLETE;
     if (!apply_commands(m, s))
         return;
-    /* Marks are made of what each entry has written. */
-    if (s->unwritten && (s->needs_each || m->move.phase != MOVE_NONE))
+    /* Marks are made of what each entry has written. images_record() must be
+     * the one that flushes, to see which pages were only patched. */
+    if (s->unwritten && !m->images.on &&
+        (s->needs_each || m->move.phase != MOVE_NONE))
         machine_calls_write(s, true);
     history_entry_end(m, s);
     if (s->gained)

@@ -214,6 +214,7 @@ struct machine_step {
     unsigned entry_made;       /* n_made then */
     size_t imaged;             /* `set` has its images up to here */
     bool patched;              /* the entry has an image of a WRITE_PATCH */
+    uint32_t recordings;       /* its calls of images_record() for filters */
     struct write_set images;   /* scratch for images_record() */
     bool previous;             /* it lists what was before */
     size_t entry_set, entry_out; /* bytes of `set` and `out` before it */

@@ -236,6 +236,8 @@ void machine_commit_calls(struct doing *d, const struct commit *c);
 /* What calls have made of users' keys, with `all` of pages too, enters the
  * step's set and its view. */
 void machine_calls_write(struct machine_step *s, bool all);
+/* Returns the overlay as that call has left it. */
+struct overlay *machine_calls_flushed(const struct machine_step *s);
 /* The overlay, for reads outside of calls. It lacks what a running transaction
  * has written. */
 struct overlay *machine_calls_overlay(struct machine_step *s);

@@ -564,7 +564,7 @@ uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
     }
     e->kind = OVERLAY_WRITTEN;
     e->size = (uint32_t)size;
-    e->moved = false;
+    e->moved = e->only_patches = false;
     e->at = d->stamp;
     return e->data;
 }
@@ -577,8 +577,15 @@ uint8_t *overlay_patch(struct overlay *d, struct overlay_row *row, size_t size,
 
     assert(offset + sizeof u->word <= size);
     if (e->kind != OVERLAY_WRITTEN || e->size != size ||
-        row->saved == d->stamp || d->undo.size >= PATCHES_MAX * sizeof *u)
-        return overlay_write(d, row, size, size);
+        row->saved == d->stamp || d->undo.size >= PATCHES_MAX * sizeof *u) {
+        const bool only = e->kind ? e->only_patches && size == e->size
+                                  : size == row->below.size;
+        uint8_t *page = overlay_write(d, row, size, size);
+
+        if (page)
+            e->only_patches = only;
+        return page;
+    }
     u = (void *)buf_grow(&d->undo, sizeof *u);
     *u = (struct undo){.row = row, .saved = row->saved, .patched = true,
                        .offset = (uint32_t)offset,
@@ -602,7 +609,8 @@ void overlay_discard(struct overlay *d, struct overlay_row *row)
 
 void overlay_free_original(struct overlay *d, struct overlay_row *row)
 {
-    if (is_user_key(row) || row->edit.kind == OVERLAY_UNCHANGED)
+    if (is_user_key(row) || row->edit.kind == OVERLAY_UNCHANGED ||
+        row->edit.only_patches)
         return;
     unref_data(row->below.data);
     d->bytes -= row->below.have;
@@ -695,6 +703,7 @@ static void write_list(struct overlay *d, struct buf *list,
         struct view_state unseen;
         pause_point(ROW_STEPS + row->edit.size / 512);
         write_row(row, set, seen ? &seen->now : &unseen);
+        row->below.was_patched = row->edit.only_patches;
         drop_edit(d, &row->edit);
         row->edit = (struct overlay_edit){0};
         row->listed = false;
@@ -709,4 +718,11 @@ void overlay_write_out(struct overlay *d, struct write_set *set,
     write_list(d, &d->keys, set, view);
     if (all)
         write_list(d, &d->pages, set, NULL);
+}
+
+const uint8_t *overlay_before_patches(struct overlay *d, struct slice key)
+{
+    const struct overlay_row *row = overlay_row(d, key);
+
+    return row->below.was_patched ? row->below.data : NULL;
 }

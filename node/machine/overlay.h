@@ -28,6 +28,7 @@ struct overlay;
 struct overlay_edit {
     enum { OVERLAY_UNCHANGED, OVERLAY_WRITTEN, OVERLAY_REMOVED } kind;
     bool moved;        /* `deadline` overrides the one in the record */
+    bool only_patches; /* made by overlay_patch() alone */
     uint64_t deadline;
     uint64_t at;       /* savepoint counter when the edit was made */
     uint8_t *data;     /* the record, if WRITTEN */
@@ -39,6 +40,7 @@ struct overlay_row {
     struct {
         enum { OVERLAY_UNKNOWN, OVERLAY_ABSENT, OVERLAY_PRESENT } state;
         bool moved;        /* `deadline` overrides the record's */
+        bool was_patched;  /* see overlay_before_patches() */
         uint64_t deadline;
         uint8_t *data;
         uint32_t have, size; /* bytes loaded, and full size */
@@ -92,6 +94,11 @@ void overlay_end(struct overlay *d);
  * `view`. Call it only between commands. */
 void overlay_write_out(struct overlay *d, struct write_set *set,
                        struct view *view, bool all);
+
+/* Returns the earlier bytes of a page that overlay_write_out() has just
+ * written, if only overlay_patch() changed it, and otherwise NULL. A patch
+ * needs those bytes, so all replicas have them. */
+const uint8_t *overlay_before_patches(struct overlay *d, struct slice key);
 
 /* ---- records ---- */
 

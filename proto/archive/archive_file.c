@@ -29,7 +29,7 @@ _Static_assert(sizeof(struct archive_label) == 40, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
 _Static_assert(sizeof(struct archive_timeline) == 104, "format");
 _Static_assert(sizeof(struct archive_base) == 72, "format");
-_Static_assert(sizeof(struct archive_log) == 120, "format");
+_Static_assert(sizeof(struct archive_log) == 128, "format");
 
 static uint32_t header_crc(const struct header *h)
 {
@@ -214,8 +214,8 @@ void archive_log_encode(const struct archive_log *l, struct slice catalog,
         buf_append(&joined, items.data, items.size);
         buf_append(&joined, catalog.data, catalog.size);
     }
-    encode_at(l->flushes ? LEVEL_OF_ATOMIC_FLUSH : LEVEL_OF_ARCHIVE, KIND_LOG,
-              slice_of(&fields, sizeof fields),
+    encode_at(l->flushes || l->bits ? LEVEL_OF_ATOMIC_FLUSH : LEVEL_OF_ARCHIVE,
+              KIND_LOG, slice_of(&fields, sizeof fields),
               catalog.size ? buf_slice(&joined) : items, out);
     buf_release(&joined);
 }

@@ -158,7 +158,8 @@ MUST_CHECK enum status archive_base_decode(struct slice file,
  * followed by those of the log file itself. An item's `mark` is its slot, as in
  * images.h. Items are ordered by slot, and within a slot as they must be
  * applied: a key may occur more than once. Before them comes one COPY_FLUSH for
- * each keyspace that was emptied; such a file has level 9. */
+ * each keyspace that was emptied. A file with COPY_FLUSH or COPY_BITS, also in
+ * a part, has level 9. */
 struct archive_log {
     uint64_t sequence, number, id, time_ms; /* as in struct archive_cut */
     uint64_t previous_id;
@@ -171,6 +172,7 @@ struct archive_log {
     uint64_t parts;
     uint64_t catalog_size;   /* set by archive_log_encode() */
     uint64_t flushes;        /* its COPY_FLUSH items */
+    uint64_t bits;           /* its COPY_BITS items */
 };
 /* `catalog` is empty unless catalog_sequence == sequence. */
 void archive_log_encode(const struct archive_log *l, struct slice catalog,

@@ -8,7 +8,7 @@
  *   COMPACTED  the seal, or some images from cut `from` on, were trimmed
  *   NOT_FOUND  the group is past cut `to`, but did not take part in it
  *   INVALID    `at` is not a position between the cuts
- *   WRONG_VERSION  the images have a flush, which the agent's level lacks
+ *   WRONG_VERSION  the images have a kind of item that the agent's level lacks
  *
  *   seal  u64 id | u64 version | u64 clock | slots (slot_set.h)
  *   page  u64 id | u32 size, rows | next

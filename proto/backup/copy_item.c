@@ -1,6 +1,7 @@
 /* copy_item.c - see copy_item.h. */
 #include "proto/backup/copy_item.h"
 
+#include "proto/backup/page_bits.h"
 #include "proto/levels.h"
 #include "proto/limits.h"
 #include "proto/op/operation_table.h"
@@ -34,6 +35,10 @@ enum status copy_item_read(struct reader *r, struct copy_item *out)
     if (!kind || kind > COPY_KIND_LAST)
         return STATUS_WRONG_VERSION;
     out->kind = kind;
+    if (kind == COPY_BITS &&
+        (key != COPY_PAGE_KEY_BYTES || out->key.data[0] != TREE ||
+         value < COPY_PAGE_SLOT_BYTES || !page_bits_end(copy_item_page(out))))
+        return STATUS_CORRUPT;
     return kind != COPY_FLUSH || key == COPY_FLUSH_KEY_BYTES ? STATUS_OK
                                                              : STATUS_CORRUPT;
 }
@@ -48,7 +53,7 @@ void copy_position_after(const struct copy_item *i, struct buf *at)
 static bool is_record(const struct copy_item *i)
 {
     return i->kind == COPY_RECORD || i->kind == COPY_GONE ||
-           i->kind == COPY_SAME;
+           i->kind == COPY_SAME || i->kind == COPY_BITS;
 }
 
 static bool has_slot(const struct copy_item *i)
@@ -74,7 +79,8 @@ static enum status owner_of_tree(const struct copy_item *i, uint16_t *slot,
         *slot = slot_in(*keyspace, slice_of(v.data + 1, v.size - 1));
         return STATUS_OK;
     }
-    if (i->kind != COPY_RECORD || get_u16(v.data) >= SLOT_COUNT)
+    if ((i->kind != COPY_RECORD && i->kind != COPY_BITS) ||
+        get_u16(v.data) >= SLOT_COUNT)
         return STATUS_CORRUPT;
     *slot = get_u16(v.data);
     return STATUS_OK;
@@ -128,7 +134,7 @@ unsigned copy_items_level(struct slice items)
     uint8_t level = 0;
 
     while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK)
-        if (i.kind == COPY_FLUSH)
+        if (i.kind == COPY_FLUSH || i.kind == COPY_BITS)
             level = MAX_OF(level, (uint8_t)LEVEL_OF_ATOMIC_FLUSH);
         else if (copy_item_is_data(&i) && i.value.size >= FLAGS_END &&
                  get_u16(i.value.data + FLAGS_AT) & SPARSE_RECORD_FLAG)

@@ -51,7 +51,11 @@ enum copy_kind {
     /* Archives only (level 9): deletes all keys and trees of a keyspace. The
      * key is 'u' keyspace. Fencing tokens stay. */
     COPY_FLUSH,
-    COPY_KIND_LAST = COPY_FLUSH,
+    /* Archives only (level 9): sets bits in a tree's page. The value is u16
+     * slot | runs (page_bits.h). It is ignored if the page is absent or too
+     * short, as in a base that is ahead of the log. */
+    COPY_BITS,
+    COPY_KIND_LAST = COPY_BITS,
 };
 
 struct copy_item {
@@ -87,6 +91,13 @@ MUST_CHECK enum status copy_item_owner(const struct copy_item *i,
 bool copy_item_is_data(const struct copy_item *i);
 /* Returns true for the record of a tree or of a tree page. */
 bool copy_item_is_tree(const struct copy_item *i);
+
+/* Returns what follows the slot in the value of a tree's page. */
+static inline struct slice copy_item_page(const struct copy_item *i)
+{
+    return slice_of(i->value.data + COPY_PAGE_SLOT_BYTES,
+                    i->value.size - COPY_PAGE_SLOT_BYTES);
+}
 
 /* Returns the feature level that these items need, or 0 if level 7 will do. */
 unsigned copy_items_level(struct slice items);

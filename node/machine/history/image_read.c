@@ -6,6 +6,7 @@
  * a frame, so a position within one ends with a u16: the replies sent.
  *
  * A cut's flushes are stored last, but are sent first, in a pass of their own.
+ * All changes of a filter's page are sent as one item.
  */
 #include "node/machine/history/image_read.h"
 
@@ -14,6 +15,7 @@
 #include "node/machine/state/sessions.h"
 #include "proto/archive/archive.h"
 #include "proto/archive/images.h"
+#include "proto/backup/page_bits.h"
 #include "proto/base/planted.h"
 #include "proto/levels.h"
 
@@ -33,7 +35,9 @@ struct merge {
     uint16_t replies_sent;  /* of that row */
     uint16_t end;           /* the pass covers the slots below this */
     size_t empty, limit;    /* sizes of the page, in bytes */
+    size_t changes;         /* bytes of such rows that were read for it */
     struct buf runs, scratch;
+    struct buf bits;        /* set by the changes of one page */
     struct slice key;       /* at the iterator */
     struct image_key row;   /* `key`, parsed */
     enum status status;
@@ -151,26 +155,77 @@ static bool append_replies(struct merge *m, struct archive_image *image,
     return true;
 }
 
+/* Merges the changes of the page at the iterator, and moves past them. */
+static void append_changes(struct merge *m, struct archive_image *image,
+                           struct buf *out)
+{
+    uint8_t prefix[IMAGE_PREFIX_BYTES + LAYOUT_PAGE_KEY_BYTES];
+
+    memcpy(prefix, m->key.data, sizeof prefix);
+    buf_clear(&m->bits);
+    do {
+        const struct slice runs = m->view->value(m->view->of);
+        const size_t end = page_bits_end(runs), size = m->bits.size;
+
+        if (end > size)
+            memset(buf_grow(&m->bits, end - size), 0, end - size);
+        if (end)
+            page_bits_apply(runs, m->bits.data);
+        else if (runs.size)
+            m->status = STATUS_CORRUPT;
+        else
+            buf_clear(&m->bits);
+        m->changes += m->key.size + runs.size;
+        m->view->next(m->view->of);
+    } while (load_row(m) && image_is_change(&m->row) &&
+             !memcmp(m->key.data, prefix, sizeof prefix));
+    buf_clear(&m->scratch);
+    buf_u16(&m->scratch, image->slot);
+    page_bits_encode(NULL, buf_slice(&m->bits), &m->scratch);
+    if (m->scratch.size == COPY_PAGE_SLOT_BYTES)
+        return;
+    if (m->request->sequence < SINCE_9)
+        m->status = STATUS_DENIED;
+    image->item = (struct copy_item){
+        COPY_BITS, 0,
+        slice_of(prefix + IMAGE_PREFIX_BYTES, LAYOUT_PAGE_KEY_BYTES),
+        buf_slice(&m->scratch)};
+    archive_image_append(image, out);
+}
+
+/* Appends the row at the iterator, and moves past it. Returns false as
+ * append_replies() does. */
+static bool append_row(struct merge *m, struct buf *out)
+{
+    struct archive_image image = {MIN_OF(m->row.slot, (uint16_t)SLOT_COUNT),
+                                  m->row.cut, m->row.since};
+
+    if (image_is_change(&m->row)) {
+        append_changes(m, &image, out);
+        return true;
+    }
+    image.item = image_item(&m->row, m->view->value(m->view->of), &m->scratch);
+    if (m->row.key.data[0] != LAYOUT_SESSION)
+        archive_image_append(&image, out);
+    else if (!append_replies(m, &image, out))
+        return false;
+    m->view->next(m->view->of);
+    return true;
+}
+
 /* Appends rows, and returns the next position. */
 static struct slice append_rows(struct merge *m, struct buf *out)
 {
     const struct copy_source *view = m->view;
 
     for (struct run *run, *last = NULL; (run = next_run(m)); last = run) {
-        struct archive_image image;
-
         if (run != last && !seek(m, run->cut, run->slot))
             break; /* a read error, which the caller checks for */
-        if (out->size > m->empty && out->size + view->size(view->of) > m->limit)
+        if (out->size > m->empty &&
+            MAX_OF(out->size, m->changes) + view->size(view->of) > m->limit)
             return m->key;
-        image = (struct archive_image){
-            MIN_OF(m->row.slot, (uint16_t)SLOT_COUNT), m->row.cut, m->row.since,
-            image_item(&m->row, view->value(view->of), &m->scratch)};
-        if (m->row.key.data[0] != LAYOUT_SESSION)
-            archive_image_append(&image, out);
-        else if (!append_replies(m, &image, out))
+        if (!append_row(m, out))
             return buf_slice(&m->scratch);
-        view->next(view->of);
         run->slot =
             load_row(m) && m->row.cut == run->cut ? m->row.slot : EXHAUSTED;
     }
@@ -228,6 +283,7 @@ static enum status read_page(const struct copy_source *view,
     archive_page_end(append_passes(&m, out), out);
     buf_release(&m.runs);
     buf_release(&m.scratch);
+    buf_release(&m.bits);
     return m.status;
 }
 

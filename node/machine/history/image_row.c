@@ -1,7 +1,7 @@
 /* image_row.c - see image_row.h. */
 #include "node/machine/history/image_row.h"
 
-enum { STATE_FORMAT = 1 };
+enum { STATE_FORMAT = 1, STATE_ON = 1, STATE_BITS = 2 };
 
 _Static_assert(IMAGE_PREFIX_BYTES + LAYOUT_DATA_PREFIX_BYTES + KEY_BYTES_MAX <=
                    LAYOUT_KEY_BYTES_MAX,
@@ -54,7 +54,7 @@ struct slice image_state_key(void)
 void image_state_encode(const struct images *state, struct buf *out)
 {
     buf_u8(out, STATE_FORMAT);
-    buf_u8(out, state->on);
+    buf_u8(out, (state->on ? STATE_ON : 0) | (state->bits ? STATE_BITS : 0));
     buf_u64(out, state->cut);
     buf_u64(out, state->sealed);
     buf_u64(out, state->trimmed);
@@ -65,10 +65,13 @@ void image_state_encode(const struct images *state, struct buf *out)
 enum status image_state_decode(struct slice value, struct images *out)
 {
     struct reader r = reader_of(value);
+    uint8_t flags;
 
     if (reader_u8(&r) != STATE_FORMAT && !r.failed)
         return STATUS_WRONG_VERSION;
-    out->on = reader_u8(&r);
+    flags = reader_u8(&r);
+    out->on = flags & STATE_ON;
+    out->bits = flags & STATE_BITS;
     out->cut = reader_u64(&r);
     out->sealed = reader_u64(&r);
     out->trimmed = reader_u64(&r);

@@ -2,7 +2,7 @@
  *
  *   '~i' cut:u64be slot:u16be since:u64be patch:u8 storekey      an image
  *   '~s' cut:u64be      a seal: u64 id | u64 version | u64 clock | slots
- *   '~Ki'               the state: u8 format | u8 on | five u64
+ *   '~Ki'               the state: u8 format | u8 1 on, 2 bits | five u64
  *
  * An IMAGE is the last state of a record between cut `cut` and the next. Its
  * value is the record, or empty if that was deleted. With `patch` 1, only the
@@ -12,6 +12,11 @@
  *
  * Images cover keys ('d'), fencing tokens ('f'), trees ('t', as in
  * copy_item.h), the tree counter ('n') and cached replies ('r').
+ *
+ * A write of a Bloom filter's page also has a CHANGE: a row whose key is the
+ * image's, followed by version:u64be count:u32be. If the write only set bits,
+ * the value has them (page_bits.h), and the image is not written. Otherwise the
+ * value is empty, which says that the image supersedes the earlier changes.
  *
  * A flush by range has one image: the key 'u' keyspace in IMAGE_SLOT_FLUSH,
  * whose value is the group's slots (proto/archive/images.h).
@@ -28,6 +33,7 @@
 enum {
     IMAGE_CUT_KEY_BYTES = 10,
     IMAGE_PREFIX_BYTES = IMAGE_CUT_KEY_BYTES + 11,
+    IMAGE_CHANGE_KEY_BYTES = LAYOUT_PAGE_KEY_BYTES + 12, /* after the prefix */
     IMAGE_SLOT_ALL = SLOT_COUNT, /* 'n' and 'r', which every group needs */
     IMAGE_SLOT_FLUSH,
 };
@@ -61,6 +67,12 @@ static inline struct slice image_prefix(uint8_t at[IMAGE_PREFIX_BYTES],
     put_be64(at + 12, k->since);
     at[20] = k->patch;
     return slice_of(at, IMAGE_PREFIX_BYTES);
+}
+
+static inline bool image_is_change(const struct image_key *k)
+{
+    return k->key.data[0] == LAYOUT_PAGE &&
+           k->key.size == IMAGE_CHANGE_KEY_BYTES;
 }
 
 /* Fails with CORRUPT if `key` is not the key of an image. */

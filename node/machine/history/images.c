@@ -93,6 +93,7 @@ void images_cut(struct doing *d, const struct operation *o, struct result *r)
         return;
     }
     advance(d, o->argument, o->argument);
+    images->bits |= d->s->entry.level >= SINCE_9;
     images->archived = get_u64(o->value.data + 8);
     images_trim(d, images->archived);
     put_seal(d, get_u64(o->value.data));

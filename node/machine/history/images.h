@@ -18,9 +18,12 @@
 
 enum { IMAGES_CUT_BYTES = 16 };
 
-/* Replicated state. All but `on` and `since` are cut numbers. */
+/* Replicated state. The numbers, except `since`, are those of cuts. */
 struct images {
     bool on;
+    /* Filters' pages have changes (image_row.h). Set for good by a CUT of level
+     * 9, because a later entry may have a lower level again. */
+    bool bits;
     uint64_t cut;      /* the latest; never decreases */
     uint64_t sealed;   /* images below this are final */
     uint64_t trimmed;  /* images and seals below this are missing */

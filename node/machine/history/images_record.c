@@ -7,13 +7,16 @@
 
 #include "node/machine/history/image_row.h"
 #include "node/machine/machine_state.h"
+#include "node/machine/overlay.h"
 #include "node/machine/state/tree_owner.h"
+#include "proto/backup/page_bits.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
 
 struct tree_slot {
     uint64_t tree;
     uint16_t slot;
+    bool filter; /* its pages have changes */
 };
 
 struct recording {
@@ -23,6 +26,8 @@ struct recording {
     struct write_set *rows;
     struct image_key at; /* `key` is unused */
     struct buf trees;    /* struct tree_slot */
+    struct buf runs;     /* scratch */
+    size_t flushed;      /* where this call's flush begins in s->set */
 };
 
 static struct slice full_key(struct recording *x, struct slice key)
@@ -60,9 +65,10 @@ static void put_image(struct recording *x, uint16_t slot,
 /* Records which key owns a tree. This accompanies every change, so that a
  * receiver can reclaim the pages even if its base lacks the tree. */
 static void put_owner(struct recording *x, uint32_t keyspace, uint64_t tree,
-                      struct slice user_key)
+                      struct slice user_key, uint8_t type)
 {
-    const struct tree_slot found = {tree, x->at.slot};
+    const struct tree_slot found = {
+        tree, x->at.slot, type == LAYOUT_TYPE_BLOOM && x->m->images.bits};
     uint8_t key[LAYOUT_PAGE_KEY_BYTES], *value;
 
     layout_page_key(key, keyspace, tree, 0);
@@ -110,7 +116,7 @@ static void record_key(struct recording *x, const struct write_record *r)
         return;
     if (r->value.data[0] == LAYOUT_VALUE_TYPED &&
         tree_named_by(r->value, &tree) == STATUS_OK && tree)
-        put_owner(x, keyspace, tree, user_key);
+        put_owner(x, keyspace, tree, user_key, r->value.data[1]);
     drop_patch(x, r);
 }
 
@@ -133,10 +139,38 @@ static int by_tree(const void *a, const void *b)
     return (x->tree > y->tree) - (x->tree < y->tree);
 }
 
+/* Records a write of a filter's page, which ends at `end` in the write set. The
+ * change's count orders it: within one call, bits follow whole pages. */
+static void put_change(struct recording *x, uint16_t slot,
+                       const struct write_record *r, size_t end)
+{
+    const uint8_t *was =
+        end > x->flushed
+            ? overlay_before_patches(machine_calls_flushed(x->s), r->key)
+            : NULL;
+    uint8_t key[IMAGE_CHANGE_KEY_BYTES];
+    bool bits;
+
+    buf_clear(&x->runs);
+    bits = was && page_bits_encode(was, r->value, &x->runs);
+    if (!bits)
+        put_image(x, slot, r);
+    else if (!x->runs.size)
+        return;
+    x->at.slot = slot;
+    x->at.patch = false;
+    memcpy(key, r->key.data, LAYOUT_PAGE_KEY_BYTES);
+    put_be64(key + LAYOUT_PAGE_KEY_BYTES, machine_version(x->m, x->s->index));
+    put_be32(key + LAYOUT_PAGE_KEY_BYTES + 8, 2 * x->s->recordings + bits);
+    write_set_put(x->rows, full_key(x, slice_of(key, sizeof key)),
+                  bits ? buf_slice(&x->runs) : slice_str(""));
+}
+
 static void record_pages(struct recording *x)
 {
     size_t n = x->trees.size / sizeof(struct tree_slot), at = x->s->imaged;
     struct write_record r;
+    bool filters = false;
 
     qsort(x->trees.data, n, sizeof(struct tree_slot), by_tree);
     while (write_set_next(&x->s->set, &at, &r)) {
@@ -145,9 +179,14 @@ static void record_pages(struct recording *x)
             continue;
         wanted.tree = get_be64(r.key.data + 5);
         found = bsearch(&wanted, x->trees.data, n, sizeof wanted, by_tree);
-        if (found)
+        if (found && found->filter)
+            put_change(x, found->slot, &r, at);
+        else if (found)
             put_image(x, found->slot, &r);
+        filters |= found && found->filter;
     }
+    x->s->recordings += filters;
+    buf_release(&x->runs);
 }
 
 static void record_writes(struct recording *x)
@@ -172,11 +211,13 @@ static void record_writes(struct recording *x)
 
 void images_record(struct machine *m, struct machine_step *s, uint64_t cut)
 {
+    const size_t flushed = s->set.records.size;
+
     if (m->images.on && s->unwritten && !PLANTED(IMAGES_PER_STEP))
         machine_calls_write(s, true);
     if (m->images.on && cut >= m->images.trimmed) {
         record_writes(&(struct recording){
-            .m = m, .s = s, .rows = &s->images,
+            .m = m, .s = s, .rows = &s->images, .flushed = flushed,
             .at = {.cut = cut, .since = m->images.since}});
         if (s->images.records.size)
             m->imaged_ms = s->clock_ms;

@@ -199,6 +199,10 @@ static enum status check_item(const struct copy_item *i, unsigned flags)
         break;
     case COPY_SAME:
         return flags & COPY_REPLAY ? check_patch(i) : STATUS_CORRUPT;
+    case COPY_BITS: /* copy_item_read() has checked the runs */
+        return flags & COPY_REPLAY && get_u16(i->value.data) < SLOT_COUNT
+                   ? STATUS_OK
+                   : STATUS_CORRUPT;
     case COPY_FLUSH:
         if (!(flags & COPY_REPLAY) || i->key.data[0] != LAYOUT_FLUSH)
             return STATUS_CORRUPT;

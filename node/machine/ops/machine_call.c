@@ -123,6 +123,11 @@ void machine_calls_write(struct machine_step *s, bool all)
     s->unwritten = !all;
 }
 
+struct overlay *machine_calls_flushed(const struct machine_step *s)
+{
+    return s->calling->host.overlay;
+}
+
 struct overlay *machine_calls_overlay(struct machine_step *s)
 {
     struct calling *x = calling_in(s);

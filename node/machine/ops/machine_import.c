@@ -17,9 +17,11 @@
 #include "node/machine/move/copy_page.h"
 #include "node/machine/move/move_cleanup.h"
 #include "node/machine/ops/machine_flush.h"
+#include "node/machine/overlay.h"
 #include "node/machine/standby/replay_page.h"
 #include "node/machine/state/reclaim.h"
 #include "node/machine/state/tree_owner.h"
+#include "proto/backup/page_bits.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
@@ -273,6 +275,43 @@ static void import_number(struct doing *d, uint64_t number)
     machine_trees_beyond(d, PLANTED(NUMBERS_LEFT_BEHIND) ? 1 : number);
 }
 
+/* Returns OK, or INCOMPLETE if the page must be fetched. */
+static enum status read_page(struct machine_step *s, struct slice key,
+                             struct overlay_record *out)
+{
+    struct overlay *o = machine_calls_overlay(s);
+
+    return overlay_read(o, overlay_row(o, key), VIEW_WHOLE, out);
+}
+
+/* Returns false if a page whose bits the items set must be fetched first. The
+ * view cannot provide them, because it cuts records short when it is full. */
+static bool has_pages(struct machine_step *s, struct copy_reader items)
+{
+    struct overlay_record page;
+    struct copy_item i;
+    bool all = true;
+
+    while (copy_next(&items, &i))
+        if (i.kind == COPY_BITS)
+            all &= read_page(s, i.key, &page) == STATUS_OK;
+    return all;
+}
+
+static void import_bits(struct doing *d, const struct copy_item *i)
+{
+    struct overlay_record old;
+    uint8_t *page;
+
+    if (read_page(d->s, i->key, &old) != STATUS_OK)
+        assert(!"a page that was not fetched");
+    if (!old.present || old.size < page_bits_end(copy_item_page(i)))
+        return;
+    page = write_set_put_reserve(&d->s->set, i->key, old.size);
+    memcpy(page, old.bytes.data, old.size);
+    page_bits_apply(copy_item_page(i), page);
+}
+
 static void import_tree(struct doing *d, const struct copy_item *i,
                         enum import_mode mode)
 {
@@ -290,10 +329,12 @@ static void import_tree(struct doing *d, const struct copy_item *i,
     if (keyspaces_is_purged(&d->m->keyspaces, d->keyspace) ||
         (mode != IMPORT_OWNED && !machine_is_away(d->m, slot)))
         return;
+    if (i->kind == COPY_BITS) {
+        import_bits(d, i);
+        return;
+    }
     if (i->key.size == COPY_PAGE_KEY_BYTES) {
-        write_set_put(&d->s->set, i->key,
-                      slice_of(i->value.data + COPY_PAGE_SLOT_BYTES,
-                               i->value.size - COPY_PAGE_SLOT_BYTES));
+        write_set_put(&d->s->set, i->key, copy_item_page(i));
         return;
     }
     write_set_put(&d->s->set, layout_owner_key(key, d->keyspace, tree),
@@ -357,6 +398,7 @@ static void import_item(struct doing *d, const struct copy_item *i,
     case COPY_RECORD:
     case COPY_GONE:
     case COPY_SAME:
+    case COPY_BITS:
         import_record(d, i, mode);
         break;
     case COPY_RESULT:
@@ -416,6 +458,10 @@ void machine_import(struct doing *d, const struct operation *o,
     struct copy_item item;
     bool any = false;
 
+    if (page.head.flags & COPY_REPLAY && !has_pages(d->s, page)) {
+        d->s->waits = true;
+        return;
+    }
     if (page.head.flags & COPY_OWNED) {
         r->status = replay_page_apply(d, o->value);
         return;

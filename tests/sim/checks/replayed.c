@@ -5,6 +5,7 @@
 
 #include "node/machine/state/tree_owner.h"
 #include "proto/backup/copy_item.h"
+#include "proto/backup/page_bits.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
 #include "tests/sim/fail.h"
@@ -48,10 +49,14 @@ static void add_write(const struct replayed *x, const struct copy_item *i,
         if (old && get_u64(mem_row_value(old).data + COPY_VALUE_VERSION_AT) ==
                        get_u64(i->value.data + COPY_VALUE_VERSION_AT))
             write_set_patch(set, i->key, i->value);
+    } else if (i->kind == COPY_BITS) {
+        struct slice was = old ? mem_row_value(old) : slice_str("");
+        if (was.size >= page_bits_end(copy_item_page(i)))
+            page_bits_apply(copy_item_page(i),
+                            memcpy(write_set_put_reserve(set, i->key, was.size),
+                                   was.data, was.size));
     } else if (layout_is_page_key(i->key)) {
-        write_set_put(set, i->key,
-                      slice_of(i->value.data + COPY_PAGE_SLOT_BYTES,
-                               i->value.size - COPY_PAGE_SLOT_BYTES));
+        write_set_put(set, i->key, copy_item_page(i));
     } else if (copy_item_is_tree(i)) {
         write_set_put(set, layout_owner_key(key, get_be32(i->key.data + 1),
                                             get_be64(i->key.data + 5)),

@@ -6,7 +6,7 @@ coat_unit_tests(
   auth/access auth/login auth/rights auth/rights_required
   auth/command_rules auth/denials auth/channel_rules
   backup/backup backup/backup_file backup/copy_item backup/restore
-  backup/restore_split
+  backup/page_bits backup/restore_split
   base/crc base/decimal base/glob
   standby/diagnosis
   text/base64 text/json_scan text/unicode text/utf8

@@ -11,7 +11,7 @@ coat_unit_tests(
   history/image_read history/trim standby/gate standby/read_only
   move/copy_run move/move_cleanup move/move_storm move/move_trees
   ops/machine_access ops/machine_condition ops/machine_copy ops/machine_expire
-  history/replay
+  history/image_bits history/replay
   ops/machine_import ops/machine_keyspace ops/machine_map ops/machine_move
   ops/machine_number ops/machine_part ops/machine_reclaim ops/machine_recover
   ops/machine_remember ops/machine_session ops/machine_sweep

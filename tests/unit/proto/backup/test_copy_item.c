@@ -15,16 +15,16 @@ static struct copy_item item(enum copy_kind kind, struct slice key)
 /* Breaks if a record changes in transit. */
 TEST(items_round_trip)
 {
-    struct copy_item in[COPY_KIND_LAST], out;
+    struct copy_item in[COPY_FLUSH], out; /* see also test_page_bits.c */
     struct buf b = {0}, at = {0};
     struct reader r;
 
-    for (unsigned i = 0; i < COPY_KIND_LAST; i++) {
+    for (unsigned i = 0; i < COPY_FLUSH; i++) {
         in[i] = item((enum copy_kind)(i + 1), slice_of(data_key, 5 + i % 3));
         copy_item_append(&in[i], &b);
     }
     r = reader_of(buf_slice(&b));
-    for (unsigned i = 0; i < COPY_KIND_LAST; i++) {
+    for (unsigned i = 0; i < COPY_FLUSH; i++) {
         assert_int_equal(copy_item_read(&r, &out), STATUS_OK);
         assert_int_equal(out.kind, in[i].kind);
         assert_int_equal(out.mark, 3);

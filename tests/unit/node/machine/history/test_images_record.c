@@ -8,6 +8,7 @@
 
 #include "node/machine/state/eviction.h"
 #include "node/machine/state/tree_owner.h"
+#include "proto/backup/page_bits.h"
 #include "proto/base/rng.h"
 
 enum { TAGS = 3, CUTS = 12, ACTIONS = 60, SEEDS = 3 };
@@ -136,7 +137,8 @@ static const char *const commands[] = {
     "xadd @x 1-1## f ^", "xgroup create @x g 0 mkstream", "xtrim @x maxlen 1",
     "xreadgroup group g c# count 1 streams @x >", "pfadd @y # #",
     "del @*", "pexpire @* 1##0", "pexpire @* 1#", "persist @*", "rename @* @r",
-    "copy @* @r replace",
+    "copy @* @r replace", "bf.insert @b capacity 3000 items ### ### ### ###",
+    "bf.madd @b ### ###", "bf.add @b ###", "bf.loadchunk @b 2### #",
 };
 
 static const char *expand(const char *pattern, unsigned tag)
@@ -149,7 +151,7 @@ static const char *expand(const char *pattern, unsigned tag)
         else if (*pattern == '#')
             buf_u8(&w.line, (uint8_t)('0' + pick(10)));
         else if (*pattern == '*')
-            buf_u8(&w.line, (uint8_t)"ssphzltx"[pick(8)]);
+            buf_u8(&w.line, (uint8_t)"ssphzltxb"[pick(9)]);
         else if (*pattern == '~' || *pattern == '^')
             memset(buf_grow(&w.line, size), 'v', size);
         else
@@ -348,7 +350,7 @@ static void play(uint64_t seed, enum mode mode)
         struct side *g = &w.sides[i];
         struct buf value = {0};
         side_init(g, 1 + i, 1);
-        g->r.level = SINCE_7;
+        g->r.level = SINCE_9;
         if (mode == BATCHED)
             g->r.step.peek = (struct peek){.ask = peek_all, .arg = &g->r};
         keyspace_limits_encode(&limits, &value);
@@ -391,6 +393,11 @@ static void replay(struct mem_table *t, const struct copy_item *item)
 
     if (item->kind == COPY_GONE)
         write_set_delete(&set, key);
+    else if (item->kind == COPY_BITS)
+        page_bits_apply(value, memcpy(write_set_put_reserve(
+                                          &set, key, mem_row_value(old).size),
+                                      mem_row_value(old).data,
+                                      mem_row_value(old).size));
     else if (layout_is_page_key(key))
         write_set_put(&set, key, slice_of(value.data + 2, value.size - 2));
     else if (copy_item_is_tree(item))
@@ -403,6 +410,20 @@ static void replay(struct mem_table *t, const struct copy_item *item)
         write_set_patch(&set, key, value);
     mem_table_apply(t, &set);
     write_set_release(&set);
+}
+
+/* Returns true if an empty change follows that of row `i` for the same page. */
+static bool is_superseded(const struct mem_table *rows, unsigned i)
+{
+    const struct slice key = mem_row_key(&rows->v[i]);
+
+    for (; i < rows->n && mem_row_key(&rows->v[i]).size == key.size &&
+           !memcmp(mem_row_key(&rows->v[i]).data, key.data,
+                   IMAGE_PREFIX_BYTES + LAYOUT_PAGE_KEY_BYTES);
+         i++)
+        if (!mem_row_value(&rows->v[i]).size)
+            return true;
+    return false;
 }
 
 static void check_replay(const struct mem_table *rows, unsigned tag)
@@ -419,7 +440,12 @@ static void check_replay(const struct mem_table *rows, unsigned tag)
                 k.cut != from || k.slot != slot_of_tag(tag))
                 continue;
             item = image_item(&k, mem_row_value(&rows->v[i]), &scratch);
-            replay(&t, &item);
+            if (image_is_change(&k)) {
+                item.kind = COPY_BITS;
+                item.key.size = LAYOUT_PAGE_KEY_BYTES;
+            }
+            if (!image_is_change(&k) || !is_superseded(rows, i))
+                replay(&t, &item);
         }
         assert_int_equal(digest(&t, tag), w.expected[from + 1][tag]);
     }
