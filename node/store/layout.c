@@ -5,6 +5,7 @@
 
 #include "proto/base/crc.h"
 #include "proto/op/sparse_string.h"
+#include "proto/rdb/bloom.h"
 
 /* The group record: format:u8 zero:u8 members_size:u16 format_level:u32
  * applied_index:u64 applied_term:u64 change_index:u64 clock_ms:u64 members,
@@ -173,6 +174,7 @@ static unsigned known_flags(uint8_t type)
 {
     return LAYOUT_TREE |
            (type == LAYOUT_TYPE_HASH ? LAYOUT_FIELD_DEADLINES : 0) |
+           (type == LAYOUT_TYPE_BLOOM ? BLOOM_MANY_LAYERS : 0) |
            (type == LAYOUT_TYPE_PAGED ? SPARSE_RECORD_FLAG : 0) |
            (type == LAYOUT_TYPE_ZSET ? LAYOUT_LONG_MEMBERS : 0);
 }

@@ -7,6 +7,7 @@
 #include "proto/op/operation_table.h"
 #include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
+#include "proto/rdb/bloom.h"
 #include "proto/slot.h"
 
 enum { DATA = 'd', FENCE = 'f', TREE = 't', USER_KEY_AT = 5 };
@@ -122,6 +123,9 @@ static uint8_t level_of_record(struct slice record, enum layout_type type)
     if (type == LAYOUT_TYPE_JSON && record.size > NOTE_SIZE_AT &&
         record.data[FLAG_OF_TREE_AT] & 1 &&
         record.data[NOTE_SIZE_AT] == INDEX_NOTE_BYTES)
+        return SINCE_9;
+    if (type == LAYOUT_TYPE_BLOOM && record.size > FLAG_OF_TREE_AT &&
+        record.data[FLAG_OF_TREE_AT] & BLOOM_MANY_LAYERS)
         return SINCE_9;
     return value_types[type].level;
 }

@@ -9,7 +9,7 @@
 #define ERROR_MAX 0.25 /* Redis lowers a higher rate to this */
 
 static const char too_large[] = "a Bloom filter has at most 4 GiB";
-static const char too_deep[] = "a Bloom filter has at most 32 layers";
+static const char too_deep[] = "a Bloom filter has at most 1075 layers";
 static const char invalid[] = "invalid Bloom filter header";
 static const char variant[] = "Bloom filters with 32-bit hashes or "
                               "power-of-two sizes are not supported";
@@ -68,17 +68,20 @@ const char *bloom_grow(struct bloom *b)
 {
     const struct bloom_layer *last = &b->layers[b->n_layers - 1];
 
-    if (b->options & BLOOM_NONSCALING || !b->expansion)
+    if (!bloom_scales(b))
         return "non scaling filter is full";
     return add_layer(b, last->error / 2,
                      (double)last->capacity * (double)b->expansion);
 }
 
-static bool layer_is_valid(const struct bloom_layer *l)
+/* The limits on capacities keep their sum within 64 bits. */
+static bool layer_is_valid(const struct bloom_layer *l, uint64_t number)
 {
     return l->bits && l->bits <= l->bytes * 8 && l->hashes &&
            l->hashes <= BLOOM_HASHES_MAX && l->capacity &&
-           l->capacity <= INT64_MAX / BLOOM_LAYERS_MAX &&
+           l->capacity <= (number < BLOOM_FEW_LAYERS
+                               ? INT64_MAX / BLOOM_FEW_LAYERS
+                               : 8 * BLOOM_BYTES_MAX) &&
            l->items <= l->capacity && l->error > 0 && l->error < 1 &&
            l->bits_per_item > 0 && l->bits_per_item <= DBL_MAX;
 }
@@ -98,7 +101,7 @@ const char *bloom_check(const struct bloom *b)
             return variant;
         if (l->bytes > BLOOM_BYTES_MAX - bytes)
             return too_large;
-        if (!layer_is_valid(l))
+        if (!layer_is_valid(l, i))
             return invalid;
         bytes += l->bytes;
         items += l->items;
@@ -116,8 +119,10 @@ const char *bloom_decode(struct slice header, struct bloom *out)
     out->n_layers = reader_u32(&r);
     out->options = reader_u32(&r);
     out->expansion = reader_u32(&r);
-    if (r.failed || reader_left(&r) != out->n_layers * LAYER_BYTES)
+    if (r.failed || reader_left(&r) != out->n_layers * LAYER_BYTES) {
+        out->n_layers = 0;
         return invalid;
+    }
     for (uint64_t i = 0; i < out->n_layers && i < BLOOM_LAYERS_MAX; i++) {
         struct bloom_layer *l = &out->layers[i];
 

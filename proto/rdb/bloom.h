@@ -24,7 +24,10 @@
 #define BLOOM_BYTES_MAX (UINT64_C(4) << 30) /* of all layers */
 
 enum {
-    BLOOM_LAYERS_MAX = 32,
+    /* Each layer halves the error rate, which ends growth before this. */
+    BLOOM_LAYERS_MAX = 1075,
+    BLOOM_FEW_LAYERS = 32, /* the most below feature level 9 */
+    BLOOM_MANY_LAYERS = 128, /* a stored record's flag, if it has more */
     BLOOM_HASHES_MAX = 1075, /* enough for the smallest double */
     BLOOM_HEADER_ITERATOR = 1,
     /* Options: 64-bit hashes, and sizes that are not powers of two. */
@@ -44,8 +47,13 @@ struct bloom {
     struct bloom_layer layers[BLOOM_LAYERS_MAX];
 };
 
+static inline bool bloom_scales(const struct bloom *b)
+{
+    return !(b->options & BLOOM_NONSCALING) && b->expansion;
+}
+
 /* These four return NULL on success, or else the reason as a static phrase,
- * such as "a Bloom filter has at most 32 layers". */
+ * such as "a Bloom filter has at most 4 GiB". */
 
 /* Describes an empty filter. Requires 0 < error < 1, and a capacity. */
 MUST_CHECK const char *bloom_init(struct bloom *b, double error,
@@ -55,7 +63,7 @@ MUST_CHECK const char *bloom_init(struct bloom *b, double error,
 MUST_CHECK const char *bloom_grow(struct bloom *b);
 /* Validates a description from outside. `n_layers` may have any value. */
 MUST_CHECK const char *bloom_check(const struct bloom *b);
-/* Decodes and validates a header. */
+/* Decodes and validates a header. Sets `n_layers` to 0 if its size is wrong. */
 MUST_CHECK const char *bloom_decode(struct slice header, struct bloom *out);
 
 /* Appends the header. */

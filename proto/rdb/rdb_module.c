@@ -130,8 +130,10 @@ static void read_filter(struct rdb_parser *p)
         l->items = read_unsigned(p);
     }
     expect(p, END);
-    if (!p->in.error && !p->unsupported)
+    if (!p->in.error && !p->unsupported) {
+        p->layers = b.n_layers;
         p->unsupported = bloom_check(&b);
+    }
     if (p->in.error || p->unsupported)
         return;
     buf_clear(&p->value);

@@ -107,6 +107,7 @@ struct rdb_parser {
     /* Why the last value cannot be used although it is intact; else NULL. It
      * was read to its end, but not all of its items were visited. */
     const char *unsupported;
+    uint64_t layers; /* of the last Bloom filter that was checked */
 
     rdb_visit *visit;
     void *arg;

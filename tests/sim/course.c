@@ -209,6 +209,7 @@ static enum wanders draw_across(struct course *x, uint64_t seed)
         x->askers[ROW_bank] = ASKERS_OF_ROW_MAX;
     x->askers[ROW_renames] = seed % 4 == 3 ? 2 : 0;
     x->askers[ROW_flushes] = seed % 4 == 2 ? ASKERS_OF_ROW_MAX : 0;
+    x->askers[ROW_filters] = seed % 7 == 5 ? ASKERS_OF_ROW_MAX : 0;
     x->o.lists = rng_below(&rng, 2);
     x->o.entry_bytes = rng_below(&rng, 3) ? 600u << rng_below(&rng, 4) : 0;
     x->o.part_bytes = rng_below(&rng, 2) ? 200 + rng_below(&rng, 800) : 0;

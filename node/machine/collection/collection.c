@@ -8,6 +8,7 @@
 #include "node/machine/collection/paged.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_level.h"
+#include "proto/rdb/bloom.h"
 
 static_assert((int)COLLECTION_MEMBER_MAX == CALL_SHORT_MEMBER_MAX, "one limit");
 
@@ -27,6 +28,7 @@ struct collection {
     bool changed;
     bool expiring;  /* fields may have deadlines */
     bool dropped;   /* a change has removed an expired field */
+    bool layered;   /* BLOOM_MANY_LAYERS */
     uint8_t type;   /* enum layout_type */
     struct packed packed; /* its `type` is the shape, even if paged */
     struct paged *paged;  /* NULL while the collection is packed */
@@ -119,6 +121,7 @@ static enum status load(struct collection *k, const struct held *h)
     k->exists = true;
     k->deadline = h->deadline;
     k->expiring = h->flags & LAYOUT_FIELD_DEADLINES;
+    k->layered = h->flags & BLOOM_MANY_LAYERS;
     k->pages_written = head.pages;
     if (note.size)
         k->note = call_keep(k->call, note);
@@ -198,6 +201,11 @@ void collection_set_note(struct collection *k, struct slice note)
     k->changed = true;
 }
 
+void collection_set_many_layers(struct collection *k)
+{
+    k->layered = true;
+}
+
 /* ---- writing ---- */
 
 static void write_record(struct collection *k, struct field_bounds fields)
@@ -216,6 +224,7 @@ static void write_record(struct collection *k, struct field_bounds fields)
         put_u64(body + 8, fields.end);
         size = LAYOUT_FIELDS_BYTES;
     }
+    h.flags |= k->layered ? BLOOM_MANY_LAYERS : 0;
     size += layout_collection_write(body + size, &head);
     body[size++] = FORMAT;
     body[size++] = (uint8_t)k->note.size;
@@ -315,6 +324,7 @@ void collection_copy(struct call *c, struct slice from, struct slice to)
         return;
     k->deadline = source->deadline;
     k->expiring = source->expiring;
+    k->layered = source->layered;
     k->note = source->note;
     if (source->paged)
         k->paged = paged_copy(source->paged, to);

@@ -154,5 +154,7 @@ void collection_want_only(struct collection *k, size_t size);
  * empty. Setting it counts as a change. */
 struct slice collection_note(const struct collection *k);
 void collection_set_note(struct collection *k, struct slice note);
+/* Gives a filter's record BLOOM_MANY_LAYERS when it is next written. */
+void collection_set_many_layers(struct collection *k);
 
 #endif

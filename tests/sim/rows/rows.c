@@ -44,7 +44,8 @@ void rows_init(struct rows *r, struct cluster *c, struct clients *clients,
         if (!askers[k])
             continue;
         r->row[k] = xcalloc(1, kinds[k]->bytes);
-        kinds[k]->init(r, r->row[k]);
+        if (kinds[k]->init)
+            kinds[k]->init(r, r->row[k]);
         if (kinds[k]->start)
             kinds[k]->start(r, r->row[k], askers[k]);
         else
@@ -151,7 +152,7 @@ const char *rows_unsettled(struct rows *r)
 void rows_quiet(struct rows *r)
 {
     for (unsigned k = 0; k < ROW_KINDS; k++)
-        if (r->row[k])
+        if (r->row[k] && kinds[k]->quiet)
             kinds[k]->quiet(r, r->row[k]);
 }
 

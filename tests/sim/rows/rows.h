@@ -26,6 +26,7 @@
  *   consumers   a change stream resumes without a gap           row_consumer.c
  *   archive     every cut is a state that the cluster had       row_archive.c
  *   flushes     a flush removes all earlier keys at one moment  row_flush.c
+ *   filters     a Bloom filter forgets no item                  row_filter.c
  *
  * A row says what its askers (asker.h) ask, judges every answer at once, and
  * whenever the cluster is quiet compares what it knows with what the stores
@@ -64,7 +65,8 @@
     X(consumers)                                                               \
     X(archive)                                                                 \
     X(renames)                                                                 \
-    X(flushes)
+    X(flushes)                                                                 \
+    X(filters)
 
 enum row_number {
 #define X(name) ROW_##name,
@@ -90,8 +92,8 @@ enum {
 struct row_kind {
     struct asker_kind asker;
     size_t bytes;                    /* of the row itself, zeroed */
-    void (*init)(struct rows *r, void *row);
-    /* All is answered, all replicas are equal. */
+    void (*init)(struct rows *r, void *row); /* may be NULL */
+    /* All is answered, all replicas are equal. May be NULL. */
     void (*quiet)(struct rows *r, void *row);
     void (*release)(void *row);      /* may be NULL */
     /* Of a row that has no askers: all may be NULL else. */

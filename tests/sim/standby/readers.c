@@ -58,7 +58,8 @@ static void choose_call(struct region *g, struct standby_read *r)
         [LAYOUT_TYPE_SET] = {"smembers"},
         [LAYOUT_TYPE_ZSET] = {"zrange", "0", "-1", "withscores"},
         [LAYOUT_TYPE_LIST] = {"lrange", "0", "-1"},
-        [LAYOUT_TYPE_STREAM] = {"xrange", "-", "+"}};
+        [LAYOUT_TYPE_STREAM] = {"xrange", "-", "+"},
+        [LAYOUT_TYPE_BLOOM] = {"bf.scandump", "1"}};
     const struct replayed *x = &newest_cut(g)->state;
     struct slice key = any_key(g->w, &x->records);
     uint8_t type = layout_public_type(replayed_value(x, key).type);

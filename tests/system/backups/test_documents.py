@@ -39,6 +39,8 @@ def write_values(r, prefix):
         run(r, [("JSON.SET", f"{p}:small.json", "$", SMALL),
                 ("JSON.SET", f"{p}:paged.json", "$", noise(900)),
                 ("BF.ADD", f"{p}:small", 1), ("BF.MADD", f"{p}:layers", *ITEMS),
+                ("BF.INSERT", f"{p}:deep", "CAPACITY", 15, "EXPANSION", 1,
+                 "ITEMS", *ITEMS),
                 ("BF.RESERVE", f"{p}:empty", 0.1, 9000, "NONSCALING"),
                 ("BF.INSERT", f"{p}:paged", "CAPACITY", 900_000, "ITEMS",
                  *ITEMS)])

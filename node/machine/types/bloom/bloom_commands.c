@@ -292,6 +292,14 @@ void call_bloom_scandump(struct call *c)
     bloom_value_read(&v, offset, size, buf_grow(c->out, size));
 }
 
+static bool decode_header(struct call *c, struct slice header, struct bloom *b)
+{
+    const char *invalid = bloom_decode(header, b);
+
+    return accepted(c, bloom_value_refusal(c, b->n_layers)) &&
+           accepted(c, invalid);
+}
+
 /* A header replaces an existing filter, whose bits would otherwise remain in
  * the ranges that a dump leaves out. */
 void call_bloom_loadchunk(struct call *c)
@@ -306,7 +314,7 @@ void call_bloom_loadchunk(struct call *c)
         return;
     if (iterator == BLOOM_HEADER_ITERATOR) {
         if (!collection_open(c, key, LAYOUT_TYPE_BLOOM) ||
-            !accepted(c, bloom_decode(chunk, &b)) ||
+            !decode_header(c, chunk, &b) ||
             !bloom_value_create(c, key, &b, &v))
             return;
     } else if (!open_existing(c, &v)) {

@@ -51,8 +51,17 @@ static void save_header(struct bloom_value *v)
     bloom_encode(&v->b, &header);
     collection_put(v->k, &(struct element){header_name, buf_slice(&header)});
     buf_release(&header);
+    if (v->b.n_layers > BLOOM_FEW_LAYERS)
+        collection_set_many_layers(v->k);
     save_items(v);
     v->size = bloom_offset(&v->b, v->b.n_layers);
+}
+
+const char *bloom_value_refusal(struct call *c, uint64_t layers)
+{
+    return layers <= BLOOM_FEW_LAYERS || call_allows(c, SINCE_9)
+               ? NULL
+               : "a Bloom filter has at most 32 layers";
 }
 
 bool bloom_value_open(struct call *c, struct slice key, struct bloom_value *out)
@@ -215,13 +224,13 @@ static struct hashes hashes_of(struct slice item)
     return (struct hashes){first, murmur64a(item, first)};
 }
 
-/* Returns true if all of the item's bits in the layer were set, and sets them
- * if `add`. While pages are missing, it asks for all that it may need. */
-static bool probe(struct bloom_value *v, uint64_t layer, struct hashes h,
-                  bool add)
+/* Returns true if all of the item's bits in the layer at offset `start` were
+ * set, and sets them if `add`. While pages are missing, it asks for all that it
+ * may need. */
+static bool probe(struct bloom_value *v, const struct bloom_layer *l,
+                  uint64_t start, struct hashes h, bool add)
 {
-    const struct bloom_layer *l = &v->b.layers[layer];
-    uint64_t start = bloom_offset(&v->b, layer), i = 0;
+    uint64_t i = 0;
     bool all = true;
 
     while (i < l->hashes) {
@@ -248,15 +257,28 @@ static bool probe(struct bloom_value *v, uint64_t layer, struct hashes h,
 /* Tests the first `n` layers. Later ones hold more items, so they go first. */
 static bool is_in_layers(struct bloom_value *v, uint64_t n, struct hashes h)
 {
-    while (n--)
-        if (probe(v, n, h, false))
+    for (uint64_t start = bloom_offset(&v->b, n); n--;) {
+        start -= v->b.layers[n].bytes;
+        if (probe(v, &v->b.layers[n], start, h, false))
             return true;
+    }
     return false;
 }
 
 bool bloom_value_has(struct bloom_value *v, struct slice item)
 {
     return is_in_layers(v, v->b.n_layers, hashes_of(item));
+}
+
+/* Returns NULL, or the reason why the filter cannot get another layer. */
+static const char *grow(struct bloom_value *v)
+{
+    const char *refusal =
+        bloom_scales(&v->b) && v->b.n_layers == BLOOM_FEW_LAYERS
+            ? bloom_value_refusal(v->call, BLOOM_FEW_LAYERS + 1)
+            : NULL;
+
+    return refusal ? refusal : bloom_grow(&v->b);
 }
 
 bool bloom_value_add(struct bloom_value *v, struct slice item,
@@ -269,11 +291,12 @@ bool bloom_value_add(struct bloom_value *v, struct slice item,
     if (is_in_layers(v, v->b.n_layers - room, h))
         return false;
     if (!room) {
-        if (call_over(v->call) || (*full = bloom_grow(&v->b)))
+        if (call_over(v->call) || (*full = grow(v)))
             return false;
         save_header(v);
     }
-    if (probe(v, v->b.n_layers - 1, h, true) || call_over(v->call))
+    if (probe(v, last_layer(v), v->size - last_layer(v)->bytes, h, true) ||
+        call_over(v->call))
         return false;
     last_layer(v)->items++;
     v->b.items++;

@@ -29,6 +29,10 @@ struct bloom_value {
     struct bloom b;
 };
 
+/* Returns NULL if the call may store a filter of so many layers, and otherwise
+ * the reason that level 8 gives. */
+const char *bloom_value_refusal(struct call *c, uint64_t layers);
+
 /* Returns false if the key is absent, or if the call has failed or stopped. */
 MUST_CHECK bool bloom_value_open(struct call *c, struct slice key,
                                  struct bloom_value *out);

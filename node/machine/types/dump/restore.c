@@ -218,11 +218,14 @@ static void put_filter_item(struct restoring *r, const struct rdb_item *item)
     struct bloom_value v;
     struct bloom b;
 
+    if (item->kind != RDB_ITEM_ELEMENT &&
+        (bloom_decode(item->value, &b) ||
+         bloom_value_refusal(r->c, b.n_layers)))
+        return; /* read_value() reports it */
     call_scans(r->c, item->value.size); /* zeros cost no pages */
     if (item->kind == RDB_ITEM_ELEMENT) {
         buf_append(&r->gathered, item->value.data, item->value.size);
-    } else if (!bloom_decode(item->value, &b) &&
-               bloom_value_create(r->c, r->c->words[1], &b, &v)) {
+    } else if (bloom_value_create(r->c, r->c->words[1], &b, &v)) {
         bloom_value_write(&v, 0, buf_slice(&r->gathered));
         r->k = v.k;
     }
@@ -311,6 +314,8 @@ static void read_value(struct restoring *r, struct rdb_parser *p, uint8_t code)
         too_large(r->c);
     else if (!ok && p->in.error != rdb_cancelled)
         bad_data(r->c, p->in.error);
+    else if (bloom_value_refusal(r->c, p->layers))
+        unsupported(r->c, bloom_value_refusal(r->c, p->layers));
     else if (p->unsupported)
         unsupported(r->c, p->unsupported);
     else if (ok && !rdb_at_end(&p->in))

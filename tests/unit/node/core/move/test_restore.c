@@ -7,6 +7,7 @@
 #include "proto/backup/restore.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
+#include "proto/rdb/bloom.h"
 #include "proto/slot.h"
 
 #define ABOVE (UINT64_C(1) << 57)
@@ -268,6 +269,7 @@ TEST(types_wait_for_their_level)
 {
     is_refused_at(4, LAYOUT_TYPE_SET, 0);
     is_refused_at(6, LAYOUT_TYPE_ZSET, LAYOUT_LONG_MEMBERS);
+    is_refused_at(8, LAYOUT_TYPE_BLOOM, BLOOM_MANY_LAYERS);
     is_refused_at(5, LAYOUT_TYPE_HASH, LAYOUT_FIELD_DEADLINES);
 }
 

@@ -140,6 +140,7 @@ TEST(an_item_costs_its_bits)
 {
     begin(SINCE_9);
     say("bf.add k new", 0);
+    end_entry();
     take_cut();
     assert_int_equal(ship(1, 2, SINCE_8), STATUS_DENIED);
     buf_clear(&items);
@@ -168,6 +169,7 @@ TEST(level_8_archives_whole_pages)
 {
     begin(SINCE_8);
     say("bf.add k new", 0);
+    end_entry();
     take_cut();
     assert_int_equal(ship(1, 2, SINCE_8), STATUS_OK);
     assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_8);

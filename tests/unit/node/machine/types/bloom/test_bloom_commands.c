@@ -51,12 +51,12 @@ CALLER_TEST(a_full_filter_keeps_earlier_items)
                 "[#1 #1 -ERR non scaling filter is full]");
     assert_says(c, "bf.add k b", "#0");
     assert_says(c, "bf.info k expansion", "[null]");
-    assert_says(c, "bf.reserve deep 1e-9 1 expansion 1", "+OK");
+    assert_says(c, "bf.reserve deep 1e-295 1 expansion 1", "+OK");
     for (int i = 0; i < 99; i++)
         caller_says(c, "bf.add deep %d", i);
     assert_says(c, "bf.add deep new",
-                "-ERR a Bloom filter has at most 32 layers");
-    assert_says(c, "bf.card deep", "32");
+                "-ERR the error rate of the Bloom filter is too small");
+    assert_says(c, "bf.card deep", "42");
     assert_says(c, "bf.reserve wide 0.01 3200000000",
                 "-ERR a Bloom filter has at most 4 GiB");
     assert_says(c, "bf.reserve wide 0.01 3100000000", "+OK");

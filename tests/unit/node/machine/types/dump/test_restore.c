@@ -1,6 +1,7 @@
 /* test_restore.c - DUMP and RESTORE. */
 #include "tests/unit/test.h"
 
+#include "proto/backup/copy_item.h"
 #include "proto/rdb/rdb_io.h"
 #include "tests/unit/node/machine/calling.h"
 #include "tests/unit/node/machine/calls/caller.h"
@@ -125,6 +126,86 @@ RIG_TEST(documents_and_filters_need_an_entry_of_level_8)
     r->level = SINCE_8;
     assert_non_null(strstr(logged(r, DOCUMENT("\2[]"), 9, true), "OK"));
     assert_non_null(strstr(logged(r, filter, 9, true), "damaged"));
+}
+
+/* Runs `command key word bytes`, where `bytes` end an earlier reply. */
+static const char *with_bytes(struct rig *r, enum call_number command,
+                              const char *word, const struct buf *reply)
+{
+    struct slice words[] = {slice_str(""), slice_str("new"), slice_str(word),
+                            {0}};
+    struct answer_item item;
+    struct buf value = {0};
+    struct operation o;
+
+    for (struct reader in = reader_of(buf_slice(reply)); reader_left(&in);) {
+        assert_int_equal(answer_read(&in, &item), STATUS_OK);
+        words[3] = item.bytes;
+    }
+    call_encode(&(struct call_words){call_kind(command), words, 4}, 0, &value,
+                &o);
+    rig_add(r, &o);
+    buf_release(&value);
+    return rig_ends(r);
+}
+
+static void keep_reply(struct rig *r, const char *line, struct buf *out)
+{
+    rig_says(r, line);
+    buf_append(out, rig_value(r, 0).data, rig_value(r, 0).size);
+}
+
+static unsigned level_of_key(struct rig *r, const char *name)
+{
+    uint8_t room[LAYOUT_KEY_BYTES_MAX];
+    const struct slice key =
+        slice_of(room, layout_data_key(room, 0, slice_str(name)));
+    struct buf items = {0};
+    unsigned level;
+
+    copy_item_append(
+        &(struct copy_item){COPY_RECORD, 0, key,
+                            mem_row_value(mem_table_get(&r->store, key))},
+        &items);
+    level = copy_items_level(buf_slice(&items));
+    buf_release(&items);
+    return level;
+}
+
+#define FEW_LAYERS "a Bloom filter has at most 32 layers"
+
+RIG_TEST(more_than_32_layers_need_level_9)
+{
+    struct rig *r = *state;
+    struct buf dump = {0}, header = {0};
+    char add[] = "bf.add f A";
+
+    r->level = SINCE_8;
+    rig_says(r, "bf.reserve f 1e-9 1 expansion 1");
+    rig_many(r, "bf.madd f", 50, 1);
+    while (!strcmp(rig_says(r, add), "#0")) /* a false positive */
+        add[sizeof add - 2]++;
+    assert_string_equal(rig_says(r, add), "-ERR " FEW_LAYERS);
+    assert_int_equal(level_of_key(r, "f"), SINCE_8);
+    r->level = SINCE_9;
+    assert_string_equal(rig_says(r, add), "#1");
+    rig_says(r, "copy f copy");
+    rig_says(r, "bf.loadchunk copy 2 x");
+    assert_int_equal(level_of_key(r, "copy"), SINCE_9);
+    keep_reply(r, "dump f", &dump);
+    keep_reply(r, "bf.scandump f 0", &header);
+    r->level = SINCE_8;
+    assert_string_equal(with_bytes(r, CALL_BF_LOADCHUNK, "1", &header),
+                        "-ERR " FEW_LAYERS);
+    assert_string_equal(with_bytes(r, CALL_RESTORE, "0", &dump),
+                        "-ERR the value cannot be restored: " FEW_LAYERS);
+    r->level = SINCE_9;
+    assert_string_equal(with_bytes(r, CALL_RESTORE, "0", &dump), "+OK");
+    assert_string_equal(rig_says(r, "bf.card new"), "33");
+    assert_string_equal(with_bytes(r, CALL_BF_LOADCHUNK, "1", &header), "+OK");
+    assert_int_equal(level_of_key(r, "new"), SINCE_9);
+    buf_release(&dump);
+    buf_release(&header);
 }
 
 CALLER_TEST(documents_and_filters_are_restored)
