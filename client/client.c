@@ -116,6 +116,7 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
     struct conn_options conn = conn_options_default();
     char why[COAT_ERROR_MAX] = "";
 
+    conn.payload_max = LARGE_FRAME_PAYLOAD_MAX;
     if (settings_from(options, &c->settings, why) ||
         login_from(options, &c->login, why) || !secure(c, loop, why)) {
         snprintf(error, error_size, "%s", why);
@@ -380,6 +381,9 @@ enum coat_status operate_submit(struct coat_client *c,
     r->deadline = instant_add(engine_now(c), how->timeout
                                                  ? MS(how->timeout)
                                                  : c->settings.timeout);
+    if (o.op == OP_RESTORE) /* a page may hold a value of a raised limit */
+        r->deadline.ms +=
+            o.value.size / VALUE_BYTES_MAX * c->settings.timeout.ms;
     r->born = c->failures;
     r->on_reply = on_reply;
     r->user = user;

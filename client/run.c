@@ -5,6 +5,7 @@
 #include "client/engine/pieces.h"
 #include "client/operate.h"
 #include "proto/call/function.h"
+#include "proto/value_limit.h"
 
 enum { RUN_ANSWER_MAX = 1 << 30 }; /* documented in coatcheck_run.h */
 
@@ -106,8 +107,8 @@ enum coat_status coat_run(struct coat_client *client,
     slices = xcalloc(n, sizeof *slices);
     for (size_t i = 0; i < n && !rv; i++) {
         slices[i] = slice_of(words[i].data, words[i].size);
-        bytes += MIN_OF(words[i].size, (size_t)FRAME_PAYLOAD_MAX + 1);
-        if (bytes > FRAME_PAYLOAD_MAX) /* reject before copying */
+        bytes += MIN_OF(words[i].size, (size_t)LARGE_FRAME_PAYLOAD_MAX + 1);
+        if (bytes > LARGE_FRAME_PAYLOAD_MAX) /* reject before copying */
             rv = COAT_VALUE_TOO_LARGE;
     }
     if (!rv)

@@ -351,7 +351,7 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
 {
     enum { ANY = 1000000 };
     uint32_t segment, fill, memory, cache, reserve, snapshot, quota, compaction;
-    uint32_t history;
+    uint32_t history, value;
 
     /* The largest entry has to fit a segment several times. */
     if (!take_number("segment-mib", f->segment_mib, 32 / FAILPOINT_SCALE,
@@ -364,6 +364,8 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
                      &o->conns_max) ||
         !take_number("election-ms", f->election_ms, 200, 60000,
                      &o->election_ms) ||
+        !take_number("initial-value-mib", f->initial_value_mib, 16, 128,
+                     &value) ||
         !take_number("disk-reserve-mib", f->disk_reserve_mib, 1, ANY,
                      &reserve) ||
         !take_number("disk-quota-mib", f->disk_quota_mib, 1, ANY * 100,
@@ -376,6 +378,9 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
                      &o->compaction_threads) ||
         !take_number("threads", f->threads, 1, LOOPS_MAX, &o->threads))
         return false;
+    if (value % 16)
+        return bad("initial-value-mib", "it must be a multiple of 16");
+    o->value_steps = (uint8_t)(value ? value / 16 - 1 : 0);
     o->segment_bytes = segment << 20;
     o->segment_fill_bytes = fill << 20;
     o->memory_bytes = (uint64_t)memory << 20;

@@ -153,6 +153,10 @@ static const struct argp_option options[] = {
     {"election-ms", OPT_ELECTION_MS, "N", 0,
      "election timeout, 200 to 60000 milliseconds; give the same value to all "
      "nodes (default: 500)", 0},
+    {"initial-value-mib", OPT_INITIAL_VALUE_MIB, "N", 0,
+     "`coatcheck value-limit` of a cluster that has never raised it, a "
+     "multiple of 16 up to 128 MiB; give the same value to all nodes (default: "
+     "16)", 0},
     {"disk-reserve-mib", OPT_DISK_RESERVE_MIB, "N", 0,
      "disk space to keep free by rejecting writes that add data, in MiB "
      "(default: 256)", 0},

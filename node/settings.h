@@ -67,6 +67,7 @@
     X(CACHE_MIB, cache_mib, "cache-mib", false)                                \
     X(CONNECTIONS_MAX, connections_max, "connections-max", false)              \
     X(ELECTION_MS, election_ms, "election-ms", false)                          \
+    X(INITIAL_VALUE_MIB, initial_value_mib, "initial-value-mib", false)        \
     X(DISK_RESERVE_MIB, disk_reserve_mib, "disk-reserve-mib", false)           \
     X(DISK_QUOTA_MIB, disk_quota_mib, "disk-quota-mib", false)                 \
     X(HISTORY_MIB, history_mib, "history-mib", false)                          \

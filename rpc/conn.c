@@ -12,6 +12,17 @@ size_t conn_pending(const struct conn *c)
     return c->out.size + (c->flying ? c->flight.size - c->flight_at : 0);
 }
 
+/* Only a set that accepts large frames sends them. */
+static size_t send_max(const struct conn *c)
+{
+    return MAX_OF(c->set->options.payload_max, (uint32_t)FRAME_PAYLOAD_MAX);
+}
+
+static uint64_t exempt_bytes(const struct conn *c)
+{
+    return c->exempt && conn_sent(c) < c->exempt_until ? c->exempt : 0;
+}
+
 void conn_limit(struct conn *c, uint32_t payload_max)
 {
     c->payload_max = MIN_OF(payload_max, c->set->options.payload_max);
@@ -117,7 +128,7 @@ static enum status admit(struct conn *c, enum conn_priority priority)
         return STATUS_CLOSED;
     if (priority == CONN_CONTROL)
         max += o->reserve;
-    if (conn_pending(c) >= max) {
+    if (conn_pending(c) >= max + exempt_bytes(c)) {
         c->want_drain = true;
         c->set->stats.refused++;
         return STATUS_BUSY;
@@ -143,7 +154,7 @@ enum status conn_send(struct conn *c, const struct frame_header *header,
     uint8_t *at;
 
     for (unsigned i = 0; i < n; i++) {
-        if (parts[i].size > FRAME_PAYLOAD_MAX - size)
+        if (parts[i].size > send_max(c) - size)
             return STATUS_INVALID;
         size += parts[i].size;
     }
@@ -159,6 +170,10 @@ enum status conn_send(struct conn *c, const struct frame_header *header,
         size += parts[i].size;
     }
     frame_seal(at, size);
+    if (size > FRAME_PAYLOAD_MAX && header->kind == FRAME_ONEWAY) {
+        c->exempt = exempt_bytes(c) + size;
+        c->exempt_until = conn_accepted(c);
+    }
     appended(c);
     return STATUS_OK;
 }
@@ -187,7 +202,7 @@ enum status conn_end(struct conn *c)
 
     assert(c->begun != NO_FRAME);
     assert(c->out.size >= at);
-    if (c->out.size - at > FRAME_PAYLOAD_MAX) {
+    if (c->out.size - at > send_max(c)) {
         conn_undo(c);
         return STATUS_INVALID;
     }
@@ -338,6 +353,21 @@ static void refuse(struct conn *c, enum frame_result r, struct slice bytes)
     finish_with(c, word, frame_status(r), detail);
 }
 
+/* Returns true if `left` begins with a frame that on_large decides about. */
+static bool is_large(const struct conn *c, struct slice left)
+{
+    struct frame_header header;
+    struct slice payload;
+    size_t size;
+
+    return left.size >= 4 && get_u32(left.data) > c->payload_max &&
+           c->events->on_large && c->payload_max >= FRAME_PAYLOAD_MAX &&
+           frame_parse(slice_of(left.data,
+                                MIN_OF(left.size, (size_t)FRAME_HEADER_SIZE)),
+                       LARGE_FRAME_PAYLOAD_MAX, &header, &payload,
+                       &size) == FRAME_INCOMPLETE;
+}
+
 /* The next frame in `left`. Gives what it took, 0 when it is incomplete (then
  * `c->wanted` is set) or refused. */
 static size_t take_frame(struct conn *c, struct slice left)
@@ -345,9 +375,24 @@ static size_t take_frame(struct conn *c, struct slice left)
     struct frame_header header;
     struct slice payload;
     size_t size = 0;
-    enum frame_result r =
-        frame_parse(left, c->payload_max, &header, &payload, &size);
+    enum frame_result r;
 
+    if (!c->dropping && is_large(c, left)) {
+        if (left.size < FRAME_HEADER_SIZE) {
+            c->wanted = FRAME_HEADER_SIZE;
+            return 0;
+        }
+        header = frame_peek(left.data);
+        c->events->on_large(c, &header);
+        if (header.payload_size > c->payload_max)
+            c->dropping = FRAME_HEADER_SIZE + (size_t)header.payload_size;
+    }
+    if (c->dropping) {
+        size = MIN_OF(c->dropping, left.size);
+        c->dropping -= size;
+        return size;
+    }
+    r = frame_parse(left, c->payload_max, &header, &payload, &size);
     if (r == FRAME_INCOMPLETE) {
         c->wanted = size;
         return 0;

@@ -99,6 +99,10 @@ struct conn {
     size_t held; /* memory of `in`, in set->partial */
     unsigned held_list; /* index + 1 in set->held */
     uint32_t payload_max;
+    /* Large one-way frames do not count toward pending_max: so many bytes,
+     * until conn_sent() reaches `exempt_until`. */
+    uint64_t exempt, exempt_until;
+    size_t dropping; /* bytes left of a frame that on_large has refused */
 
     bool is_dirty;
     bool is_ready;

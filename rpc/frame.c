@@ -85,7 +85,7 @@ enum frame_result frame_parse(struct slice bytes, uint32_t payload_max,
     enum frame_result r;
     uint32_t length;
 
-    assert(payload_max <= FRAME_PAYLOAD_MAX);
+    assert(payload_max <= LARGE_FRAME_PAYLOAD_MAX);
     if (bytes.size < LOOK_LENGTH) {
         *size = LOOK_LENGTH;
         return FRAME_INCOMPLETE;
@@ -129,7 +129,7 @@ void frame_seal(uint8_t *at, size_t payload_size)
 {
     struct slice payload = slice_of(at + FRAME_HEADER_SIZE, payload_size);
 
-    assert(payload_size <= FRAME_PAYLOAD_MAX);
+    assert(payload_size <= LARGE_FRAME_PAYLOAD_MAX);
     put_u32(at + AT_LENGTH, (uint32_t)payload_size);
     put_u32(at + AT_CRC, frame_crc(at, payload));
 }
@@ -142,7 +142,7 @@ void frame_encode(uint8_t *at, const struct frame_header *header,
 
     frame_open(at, header);
     for (unsigned i = 0; i < n; i++) {
-        assert(parts[i].size <= FRAME_PAYLOAD_MAX - length);
+        assert(parts[i].size <= LARGE_FRAME_PAYLOAD_MAX - length);
         length += parts[i].size;
     }
     put_u32(at + AT_LENGTH, (uint32_t)length);

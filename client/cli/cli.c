@@ -78,6 +78,7 @@ static const struct command commands[] = {
     {"auto-groups", "add groups as nodes and data grow", cmd_auto_groups},
     {"follow-clients", "move leaders to their clients' node",
      cmd_follow_clients},
+    {"value-limit", "allow values above 16 MiB", cmd_value_limit},
     {"move-rate", "set how fast slots are copied", cmd_move_rate},
     {"bench", "measure throughput and latency", cmd_bench,
      .heading = "Tools"},
@@ -143,7 +144,8 @@ static const char *advice(enum coat_status status)
     static const char less[] =
         "nothing was done: try again with fewer requests at once";
     static const char sizes[] =
-        "keys must have 1 to 65535 bytes, and values at most 16 MiB";
+        "keys must have 1 to 65535 bytes, and values must fit "
+        "`coatcheck value-limit`";
     static const char *const texts[] = {
         [COAT_UNKNOWN] = look,
         [COAT_IO_ERROR] = look,

@@ -126,6 +126,7 @@ int cmd_resume(struct cli *cli, int argc, char **argv);
 int cmd_replace_after(struct cli *cli, int argc, char **argv);
 int cmd_copies(struct cli *cli, int argc, char **argv);
 int cmd_auto_groups(struct cli *cli, int argc, char **argv);
+int cmd_value_limit(struct cli *cli, int argc, char **argv);
 int cmd_follow_clients(struct cli *cli, int argc, char **argv);
 int cmd_read_leases(struct cli *cli, int argc, char **argv);
 int cmd_move_rate(struct cli *cli, int argc, char **argv);

@@ -304,6 +304,12 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     }
     if (primary_holds(c, r))
         return;
+    /* A node of an earlier release would close the connection. */
+    if (r->payload.size > FRAME_PAYLOAD_MAX && c->routes.map->level < SINCE_9) {
+        engine_finish(c, r,
+                      &(struct outcome){.status = STATUS_VALUE_TOO_LARGE});
+        return;
+    }
     across_plan(c, r);
     group = group_of(c, r);
     if (c->routes.leader[group])

@@ -45,7 +45,7 @@ paths:
         default: {description: An error.}
     put:
       operationId: putKey
-      summary: Store a value of up to 16 MiB
+      summary: Store a value of up to 16 MiB, or the cluster's value-limit
       parameters:
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/keep_ttl"

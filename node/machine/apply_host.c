@@ -56,7 +56,7 @@ static enum status read_row(struct apply_host *h, struct overlay_row *row,
     enum status st;
 
     *out = (struct found){.row = row, .key = user_key(row)};
-    want = MIN_OF(want, (uint32_t)VALUE_BYTES_MAX);
+    want = MIN_OF(want, (uint32_t)LARGE_VALUE_BYTES_MAX);
     st = overlay_read(h->overlay, row, HEADER + want, &r);
     if (st != STATUS_OK || !r.present)
         return st;
@@ -286,7 +286,7 @@ static enum status put(struct apply_host *h, const struct found *f,
     enum status st = charge(h, f->row, to->body.size);
     uint8_t *at;
 
-    if (to->body.size > VALUE_BYTES_MAX)
+    if (to->body.size > value_limit_peak(h->doing->s->entry.limit))
         return STATUS_VALUE_TOO_LARGE;
     if (st == STATUS_OK && to->type)
         st = layout_collection_parse(to->flags, to->body, &holds);
@@ -513,8 +513,10 @@ static inline enum status row_to_write(struct call *c, uint64_t tree,
 
     if (st != STATUS_OK)
         return st;
-    return size > LAYOUT_VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
-                                         : charge(c->on, *out, size);
+    return size > LAYOUT_VALUE_BYTES_MAX +
+                       value_limit_room(c->host->limit.peak_steps)
+               ? STATUS_VALUE_TOO_LARGE
+               : charge(c->on, *out, size);
 }
 
 static enum status write_page(struct call *c, uint64_t tree, uint32_t page,
@@ -664,13 +666,14 @@ static bool owns(void *arg, uint32_t place, unsigned use)
 enum status apply_host_run(struct apply_host *h, const struct call_words *w,
                            uint32_t chance, uint64_t clock_ms, struct buf *out)
 {
-    static const struct call_host host = {
+    const struct call_host host = {
         read_key, write_key, remove_key, expire_key,  rename_key,
         new_tree,    read_page, write_page, remove_page, record_key_event,
         patch_page, .allows = allows, .defer = defer, .may_page = may_page,
         .clone_tree = clone_tree, .adopt_tree = adopt_tree,
         .tracks_pages = tracks_pages,
-        .assembles = count_assembled, .scans = count_scanned, .applies = true};
+        .assembles = count_assembled, .scans = count_scanned, .applies = true,
+        .limit = h->doing->s->entry.limit};
     const bool is_step = removal_is_pending(&h->removal);
     const struct apply_host_mark mark = apply_host_mark(h);
     struct ownership_check all = {h, w, STATUS_OK};

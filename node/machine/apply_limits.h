@@ -12,6 +12,7 @@ enum {
     WORK_OF_LCS = 1024,
     ROW_BYTES = 192, /* overhead per key, present or not */
     FREED_PAGE_BYTES = 1024,
+    LARGE_COPIES = 3, /* a large value is read, written and reported */
     TRIAL_PAGES = 64,
     TRIAL_BYTES = 256 << 10,
     LOOKUP_STEPS = 12, /* for pause_point(), */
@@ -21,9 +22,16 @@ enum {
 
 static inline bool is_over(const struct apply_host *h)
 {
-    return (h->sum.work > APPLY_HOST_WORK_MAX ||
-            h->sum.bytes > (h->trial ? TRIAL_BYTES : APPLY_HOST_BYTES_MAX)) &&
-           (h->trial || !h->doing->commit);
+    size_t room;
+
+    if (h->sum.work <= APPLY_HOST_WORK_MAX &&
+        h->sum.bytes <= (h->trial ? TRIAL_BYTES : APPLY_HOST_BYTES_MAX))
+        return false;
+    if (h->trial || h->doing->commit)
+        return h->trial;
+    room = LARGE_COPIES * value_limit_room(h->doing->s->entry.limit.peak_steps);
+    return h->sum.work > APPLY_HOST_WORK_MAX + room / WORK_BYTES ||
+           h->sum.bytes > APPLY_HOST_BYTES_MAX + room;
 }
 
 /* Returns how many pages one call may touch, besides its command's limits. */

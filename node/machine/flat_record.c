@@ -28,10 +28,11 @@ enum status flat_record_new(struct slice record, size_t want,
         st = paged_string_parse(v.bytes, &string);
     if (st != STATUS_OK)
         return st;
+    if (want != SIZE_MAX &&
+        MIN_OF(want, (size_t)HEADER + string.size) > HEADER + VALUE_BYTES_MAX)
+        return STATUS_VALUE_TOO_LARGE;
     want = MAX_OF(want, (size_t)HEADER);
     want = MIN_OF(want, (size_t)HEADER + string.size);
-    if (want - HEADER > VALUE_BYTES_MAX)
-        return STATUS_VALUE_TOO_LARGE;
     flat = blob_new(want);
     v.type = LAYOUT_TYPE_BYTES;
     v.flags = 0;

@@ -16,11 +16,12 @@ static inline bool record_is_paged(struct slice record)
 /* Like layout_weight(), but returns a sparse string's length. */
 size_t record_length(struct slice record, size_t size);
 
-/* Returns true if `record` holds a paged string that can be read as a whole. */
-static inline bool record_flattens(struct slice record)
+/* Returns true if `record` holds a paged string of at most `most` bytes, which
+ * flat_record_new() joins whole if `want` is SIZE_MAX. */
+static inline bool record_flattens(struct slice record, size_t most)
 {
     return record_is_paged(record) &&
-           record_length(record, record.size) <= VALUE_BYTES_MAX;
+           record_length(record, record.size) <= most;
 }
 
 /* Joins a string that is stored in pages into an ordinary record, and returns

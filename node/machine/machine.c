@@ -167,7 +167,8 @@ bool machine_step_full(const struct machine_step *s)
 
 static size_t write_max(const struct machine_step *s)
 {
-    return (size_t)MACHINE_WRITE_MAX / VIEW_BYTES_MAX * s->bytes_max;
+    return (size_t)MACHINE_WRITE_MAX / VIEW_BYTES_MAX * s->bytes_max +
+           value_limit_room(s->entry.limit.peak_steps);
 }
 
 /* Without the values of plain sets that came in parts: no release counts them,
@@ -501,6 +502,13 @@ static bool keeps_order(struct machine *m, struct machine_step *s,
                &c->operation);
 }
 
+/* The parts of a page of a slot move or restore have no key, like the page. */
+static bool is_of_group(const struct operation *o)
+{
+    return machine_operation(o->op)->scope == OF_GROUP ||
+           (!o->key.size && (o->op == OP_PART || o->op == OP_JOIN));
+}
+
 /* Whose the slot is comes first: another group's sessions and clock say nothing
  * of a request ("too late" would be taken for "never executed"). */
 static void apply_once(struct machine *m, struct machine_step *s,
@@ -510,8 +518,7 @@ static void apply_once(struct machine *m, struct machine_step *s,
     bool again = s->waits;
 
     s->waits = false;
-    if (machine_operation(c->operation.op)->scope != OF_GROUP &&
-        !machine_owns(m, c->slot) &&
+    if (!is_of_group(&c->operation) && !machine_owns(m, c->slot) &&
         !(PLANTED(ROUND_OUTLIVES_SLOT) && c->operation.op >= OP_OUTCOME)) {
         *r = (struct result){.status = STATUS_MOVED};
     } else if (!c->session.sequence) {

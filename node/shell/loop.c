@@ -598,6 +598,7 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     }
     clients.pending_max = CLIENT_PENDING_MAX;
     clients.reading_ms = CLIENT_READING_MS;
+    clients.payload_max = LARGE_FRAME_PAYLOAD_MAX; /* see native/auth.c */
     clients.partial_max = budget(BUDGET_CLIENT_INPUT);
     l->conns = conn_set_new(l->uv, clients);
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)

@@ -354,6 +354,7 @@ static void make_loops(struct node *n)
     for (unsigned i = 0; i <= n->main_index; i++)
         loop_init(&n->loops[i], n, i);
     peers.pending_max = 64u << 20;
+    peers.payload_max = LARGE_FRAME_PAYLOAD_MAX;
     peers.partial_max = budget(BUDGET_PEER_INPUT);
     peers.gate_reads = false; /* both ends ask */
     n->peer_conns = conn_set_new(main_loop(n)->uv, peers);

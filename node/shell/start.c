@@ -290,6 +290,8 @@ static void make_shard(struct loop *l)
         .terms = n->n_loops > 1 ? &n->terms : NULL,
         .self = *self,
         .transaction_bytes_max = n->transaction_bytes_max,
+        .value_steps_max = memory_limit_value_steps(),
+        .value_steps = n->o.value_steps,
         .retained_entries_max =
             retention_entries_max(memory_limit_plan()->limit) / n->n_loops,
         .uses_bytes_max = memory_limit_plan()->store.uses / n->n_loops,

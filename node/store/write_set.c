@@ -5,6 +5,9 @@
 
 #include "node/store/layout.h"
 #include "proto/base/memory.h"
+#include "proto/value_limit.h"
+
+enum { RECORD_BYTES_MAX = LAYOUT_VALUE_BYTES_MAX + LARGE_VALUE_ROOM };
 
 enum {
     RECORD_HEADER_BYTES = 9,
@@ -76,7 +79,7 @@ static uint8_t *record_add(struct write_set *w, enum write_op op,
     uint8_t *at;
 
     assert(key_size > 0 && key_size <= LAYOUT_KEY_BYTES_MAX);
-    assert(value_size <= LAYOUT_VALUE_BYTES_MAX);
+    assert(value_size <= RECORD_BYTES_MAX);
     at = buf_grow(&w->records, RECORD_HEADER_BYTES + key_size + value_size);
     at[0] = (uint8_t)op;
     put_u32(at + 1, (uint32_t)key_size);
@@ -100,7 +103,7 @@ void write_set_put_far(struct write_set *w, struct slice key,
     struct far far = {value.data, blob_ref(memory)};
     uint8_t *at = record_add(w, WRITE_PUT, key.size, sizeof far);
 
-    assert(value.size && value.size <= LAYOUT_VALUE_BYTES_MAX);
+    assert(value.size && value.size <= RECORD_BYTES_MAX);
     memcpy(at, key.data, key.size);
     memcpy(at + key.size, &far, sizeof far);
     at -= RECORD_HEADER_BYTES;

@@ -41,7 +41,7 @@ enum {
     /* A part ends with the item that reaches this size. All agents must split
      * alike, because they may overwrite each other's parts. */
     ARCHIVE_PART_BYTES = 4 << 20,
-    ARCHIVE_FILE_BYTES_MAX = 128 << 20, /* stored or inflated */
+    ARCHIVE_FILE_BYTES_MAX = 160 << 20, /* stored or inflated */
     ARCHIVE_FOLDER_CUTS = 1000, /* cut N is in the log folder N / 1000 */
     ARCHIVE_UPLOADS_MAX = 32,
 };

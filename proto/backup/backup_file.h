@@ -44,7 +44,7 @@ enum {
     BACKUP_FORMAT = 1,
     BACKUP_CHUNK_HEAD_BYTES = 48,
     BACKUP_CHUNK_BYTES = 4 << 20,      /* target size */
-    BACKUP_CHUNK_BYTES_MAX = 32 << 20, /* allows for a large last record */
+    BACKUP_CHUNK_BYTES_MAX = 160 << 20, /* allows for a large last record */
     BACKUP_MANIFEST_HEAD_BYTES = 24,
     BACKUP_MANIFEST_BYTES_MAX = 64 << 20,
     BACKUP_BASE_BYTES_MAX = 4096,

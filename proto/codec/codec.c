@@ -10,6 +10,7 @@
 #include "proto/client.pb-c.h"
 #include "proto/codec/codec_arena.h"
 #include "proto/limits.h"
+#include "proto/value_limit.h"
 
 enum status key_check(struct slice key)
 {
@@ -20,7 +21,8 @@ enum status key_check(struct slice key)
 
 enum status value_check(struct slice value)
 {
-    return value.size > VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE : STATUS_OK;
+    return value.size > LARGE_VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
+                                              : STATUS_OK;
 }
 
 static bool is_name_byte(uint8_t c)

@@ -241,6 +241,9 @@ static void settings_fill(const struct cluster_map *from,
     to->has_startup_wait = (to->startup_wait = from->startup_wait_ms) != 0;
     to->has_has_standby = to->has_standby = from->has_standby;
     to->has_compacting = to->compacting = from->compacting;
+    to->has_value_steps = (to->value_steps = from->value_limit.steps) != 0;
+    to->value_peak_steps = from->value_limit.peak_steps;
+    to->has_value_peak_steps = to->value_peak_steps != 0;
     to->has_on_demand = to->on_demand = from->on_demand;
     to->has_group_bytes = (to->group_bytes = from->group_bytes) != 0;
     to->has_copies_fixed = to->copies_fixed = from->copies_fixed;
@@ -453,8 +456,12 @@ static bool map_read(const Coat__Wire__ClusterMap *from,
                      struct cluster_map *to)
 {
     if (from->n_nodes > NODE_COUNT_MAX ||
-        from->n_groups > GROUP_COUNT_MAX + 1)
+        from->n_groups > GROUP_COUNT_MAX + 1 ||
+        from->value_steps > from->value_peak_steps ||
+        from->value_peak_steps > VALUE_LIMIT_STEPS_MAX)
         return false;
+    to->value_limit = (struct value_limit){(uint8_t)from->value_steps,
+                                           (uint8_t)from->value_peak_steps};
     to->epoch = from->epoch;
     to->next_replica = from->next_replica;
     to->level = from->level;

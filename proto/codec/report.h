@@ -3,7 +3,8 @@
  *
  *   u8 event | u8 operation | u8 status | u32 elapsed milliseconds
  *
- * Only REPORT_ENDED uses the last three fields. Pure. */
+ * Only REPORT_ENDED uses the last three fields, except that REPORT_ERRORS has
+ * flags in place of the operation. Pure. */
 #ifndef PROTO_CODEC_REPORT_H
 #define PROTO_CODEC_REPORT_H
 
@@ -25,6 +26,9 @@ enum report_event {
      * overtakes it. */
     REPORT_DRAINED = 5,
 };
+
+/* The client accepts frames of LARGE_FRAME_PAYLOAD_MAX. */
+enum { REPORT_TAKES_LARGE = 1 };
 
 struct client_report {
     uint8_t event, op, status;

@@ -347,6 +347,18 @@ static enum status set_copies(struct cluster_map *map, uint64_t n,
     return STATUS_OK;
 }
 
+static enum status set_value_limit(struct value_limit *l, uint64_t bytes,
+                                   struct outcome *o)
+{
+    if (!bytes || bytes % VALUE_BYTES_MAX || bytes > LARGE_VALUE_BYTES_MAX)
+        return refuse(o, STATUS_INVALID, "the value limit must be a multiple "
+                                         "of 16 MiB, up to 128 MiB");
+    o->same = value_limit_bytes(*l) == bytes;
+    l->steps = (uint8_t)(bytes / VALUE_BYTES_MAX - 1);
+    l->peak_steps = MAX_OF(l->peak_steps, l->steps);
+    return STATUS_OK;
+}
+
 static enum status setting(struct cluster_map *map, const struct map_change *c,
                            struct outcome *o)
 {
@@ -365,6 +377,8 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         return STATUS_OK;
     case MAP_COPIES:
         return set_copies(map, c->value, o);
+    case MAP_VALUE_LIMIT:
+        return set_value_limit(&map->value_limit, c->value, o);
     case MAP_AUTO_GROUPS:
         if (c->value && c->value < GROUP_BYTES_MIN)
             return refuse(o, STATUS_INVALID,
@@ -502,6 +516,8 @@ unsigned map_change_level(enum map_change_kind kind)
         return LEVEL_OF_FOLLOWING;
     if (kind == MAP_ON_DEMAND || kind == MAP_GROUP_MERGE)
         return LEVEL_OF_ON_DEMAND;
+    if (kind == MAP_VALUE_LIMIT)
+        return 9;
     if (kind == MAP_BACKUP_DONE)
         return LEVEL_OF_BACKUP_TIME;
     if (kind == MAP_READ_LEASES)

@@ -118,7 +118,7 @@ enum map_change_kind {
     /* Strings and elements may have `value` bytes (proto/value_limit.h).
      * Feature level 9. */
     MAP_VALUE_LIMIT,
-    MAP_CHANGE_LAST = MAP_GROUP_MERGE,
+    MAP_CHANGE_LAST = MAP_VALUE_LIMIT,
 };
 /* Recovery of groups that have lost their majority; see map_recover.h. */
 enum {

@@ -6,6 +6,7 @@
 
 #include "proto/call/call_keys.h"
 #include "proto/call/eval.h"
+#include "proto/value_limit.h"
 
 enum {
     COMPARE_HEADER_BYTES = 16,
@@ -47,9 +48,22 @@ size_t operation_value_max(const struct operation *o)
 {
     if (o->flags & OPERATION_ANY_GROUP)
         return TRANSACTION_BYTES_MAX; /* between nodes it goes in parts */
-    return o->op == OP_IMPORT || o->op == OP_RESTORE || o->op == OP_OUTCOME
-               ? OPERATION_PAGE_BYTES_MAX
-               : VALUE_BYTES_MAX;
+    switch (o->op) {
+    case OP_SET:
+    case OP_APPEND:
+    case OP_SET_RANGE:
+        return LARGE_VALUE_BYTES_MAX;
+    case OP_CALL:
+        return VALUE_BYTES_MAX + LARGE_VALUE_ROOM;
+    case OP_IMPORT:
+    case OP_RESTORE:
+    case OP_PART: /* as the bound of the whole */
+        return OPERATION_PAGE_BYTES_MAX + LARGE_VALUE_ROOM;
+    case OP_OUTCOME:
+        return OPERATION_PAGE_BYTES_MAX;
+    default:
+        return VALUE_BYTES_MAX;
+    }
 }
 
 uint8_t *operation_write(const struct operation *o, uint8_t *at)

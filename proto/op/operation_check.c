@@ -14,6 +14,7 @@
 #include "proto/call/eval.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
+#include "proto/op/operation_limit.h"
 #include "proto/op/round.h"
 #include "proto/standby/standby.h"
 
@@ -156,7 +157,7 @@ static enum status check_expire(const struct operation *o, const char **why)
 static enum status check_set_range(const struct operation *o, const char **why)
 {
     (void)why;
-    return o->argument > VALUE_BYTES_MAX - o->value.size
+    return o->argument > LARGE_VALUE_BYTES_MAX - o->value.size
                ? STATUS_VALUE_TOO_LARGE
                : STATUS_OK;
 }
@@ -266,6 +267,26 @@ static enum status check_keyspace(const struct operation *o, const char **why)
     return keyspace_change_decode(o->value, true, &change);
 }
 
+bool operation_fits_limit(const struct operation *o, struct value_limit limit)
+{
+    const size_t size = o->value.size + o->if_value.size;
+
+    if (o->op == OP_SET_RANGE &&
+        o->argument + o->value.size > value_limit_bytes(limit))
+        return false;
+    if (size <= VALUE_BYTES_MAX || o->flags & OPERATION_ANY_GROUP)
+        return true;
+    if (o->op == OP_RESTORE) /* the value was written under an earlier limit */
+        return size <=
+               OPERATION_PAGE_BYTES_MAX + value_limit_room(limit.peak_steps);
+    if (o->op == OP_CALL)
+        return size <= VALUE_BYTES_MAX + value_limit_room(limit.steps) &&
+               !call_is_restore(call_kind_of(o));
+    /* A condition cannot be sent in parts. */
+    return size <= value_limit_bytes(limit) &&
+           o->if_value.size <= LARGE_VALUE_ARGUMENTS;
+}
+
 /* ---- transactions ---- */
 
 static enum status check_inside(const struct operation *o, const char **why)
@@ -277,6 +298,8 @@ static enum status check_inside(const struct operation *o, const char **why)
         return STATUS_INVALID;
     }
     st = check_one(o, why);
+    if (st == STATUS_OK && !operation_fits_limit(o, (struct value_limit){0}))
+        return STATUS_VALUE_TOO_LARGE;
     if (st == STATUS_OK &&
         o->flags & (OPERATION_IF_FENCE | OPERATION_STALE |
                     OPERATION_ANY_GROUP | OPERATION_ABSENCE)) {

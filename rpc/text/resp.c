@@ -333,12 +333,13 @@ static enum resp_result parse_length(struct resp_parser *p,
         return r;
     *size = next;
     p->refused_payload = p->bulk > RESP_BULK_MAX && is_restore(p, bytes);
-    if (p->bulk > RESP_BULK_MAX)
+    if (p->bulk > RESP_BULK_MAX + p->raised || p->refused_payload)
         return refuse(p, IN_BULK, "an argument of %u bytes exceeds the limit "
-                                  "of %u", p->bulk, RESP_BULK_MAX);
-    if (next + p->bulk > RESP_COMMAND_MAX)
+                                  "of %u: see `coatcheck value-limit`",
+                      p->bulk, RESP_BULK_MAX + p->raised);
+    if (next + p->bulk > RESP_COMMAND_MAX + p->raised)
         return refuse(p, IN_BULK, "a command of more than %u bytes",
-                      RESP_COMMAND_MAX);
+                      RESP_COMMAND_MAX + p->raised);
     p->at = (uint32_t)next;
     p->state = AT_BULK;
     return RESP_COMMAND;

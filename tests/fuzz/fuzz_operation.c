@@ -7,6 +7,7 @@
 
 #include "proto/call/call_keys.h"
 #include "proto/op/round.h"
+#include "proto/value_limit.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -37,7 +38,7 @@ static void check_limits(const struct operation *o)
     need(operation_has_calls(o->op) || !keys == !operation_is_write(o->op));
     if (operation_has_calls(o->op))
         need(operation_named_keys(o, is_key, &keys));
-    need(o->value.size + o->if_value.size <= VALUE_BYTES_MAX);
+    need(o->value.size + o->if_value.size <= LARGE_VALUE_BYTES_MAX);
     if (o->op != OP_TRANSACT)
         return;
     need(o->value.size <= TRANSACT_BYTES_MAX);

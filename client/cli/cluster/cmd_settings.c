@@ -1,6 +1,6 @@
 /* cmd_settings.c - the commands that change a setting of the cluster: pause,
- * resume, replace-after, copies, auto-groups, move-rate, read-leases and
- * follow-clients. */
+ * resume, replace-after, copies, auto-groups, move-rate, read-leases,
+ * follow-clients and value-limit. */
 #include <argp.h>
 #include <string.h>
 
@@ -439,4 +439,57 @@ int cmd_follow_clients(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &follow_argp, argc, argv, &t))
         return EXIT_USAGE;
     return set_or_print(cli, "follow-clients", &t);
+}
+
+/* ---- value-limit ---- */
+
+static error_t take_value_limit(int key, char *arg, struct argp_state *state)
+{
+    struct map_change *c = state->input;
+
+    if (key != ARGP_KEY_ARG)
+        return ARGP_ERR_UNKNOWN;
+    if (state->arg_num)
+        argp_error(state, "expected only one SIZE");
+    if (!parse_size(arg, &c->value) || !c->value ||
+        c->value % VALUE_BYTES_MAX || c->value > LARGE_VALUE_BYTES_MAX)
+        argp_error(state,
+                   "SIZE must be a multiple of 16M, up to 128M, not '%.50s'",
+                   arg);
+    return 0;
+}
+
+static const struct argp value_limit_argp = {
+    .parser = take_value_limit,
+    .args_doc = "[SIZE]",
+    .children = cli_common,
+    .doc =
+    "Let a string, a field or an element have up to SIZE, a multiple of 16M "
+    "up to 128M (default: 16M). Without SIZE, print the setting.\v"
+    "A higher limit is refused unless every node has the memory for it. After "
+    "you lower it, larger values can still be read, moved and restored.",
+};
+
+static uint64_t read_value_limit(const struct cluster_map *map)
+{
+    return value_limit_bytes(map->value_limit);
+}
+
+static void print_value_limit(struct cli *cli, uint64_t bytes)
+{
+    if (cli->output == OUTPUT_JSON)
+        print_number(cli, "value_limit", bytes);
+    else
+        fprintf(cli->out, "a value has at most %u MiB\n",
+                (unsigned)(bytes >> 20));
+}
+
+int cmd_value_limit(struct cli *cli, int argc, char **argv)
+{
+    struct setting t = {.change = {.kind = MAP_VALUE_LIMIT},
+                        .read = read_value_limit, .print = print_value_limit};
+
+    if (cli_parse(cli, &value_limit_argp, argc, argv, &t.change))
+        return EXIT_USAGE;
+    return set_or_print(cli, "value-limit", &t);
 }

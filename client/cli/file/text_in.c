@@ -295,7 +295,7 @@ bool text_in_more(struct text_in *t)
     if (had > TEXT_IN_MAX) {
         snprintf(t->why, sizeof t->why,
                  "line %" PRIu64 ": the row that starts here is longer than "
-                 "160 MiB", t->line);
+                 "800 MiB", t->line);
         return false;
     }
     while (good && !t->ended && t->text.size <= had * 2) {

@@ -17,7 +17,7 @@
 
 enum {
     TEXT_IN_PIECE = 64 * 1024,
-    TEXT_IN_MAX = 160 << 20, /* a value of 16 MiB, each byte as \u00xx */
+    TEXT_IN_MAX = 800 << 20, /* a value of 128 MiB, each byte as \u00xx */
 };
 
 struct text_in {

@@ -10,6 +10,7 @@
 #include "client/session.h"
 #include "proto/json/doc_parse.h"
 #include "proto/limits.h"
+#include "proto/value_limit.h"
 
 bool keys_open_pinned(struct keys *k, struct cli *cli)
 {
@@ -96,7 +97,7 @@ int keys_fail(struct keys *k, const char *verb, struct slice key,
 static bool read_all(FILE *f, struct buf *b)
 {
     /* A terminal's end is told once: asked again it waits for another one. */
-    while (!feof(f) && !ferror(f) && b->size <= VALUE_BYTES_MAX)
+    while (!feof(f) && !ferror(f) && b->size <= LARGE_VALUE_BYTES_MAX)
         b->size += fread(buf_reserve(b, 65536), 1, 65536, f);
     return !ferror(f);
 }

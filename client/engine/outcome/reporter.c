@@ -44,12 +44,13 @@ static void send_unsent(const struct link *l)
 
 void reporter_sending(struct link *l, struct request *r, instant now)
 {
-    struct client_report m = {.event = REPORT_ERRORS};
+    struct client_report m = {.event = REPORT_ERRORS, .op = REPORT_TAKES_LARGE};
 
     if (!is_reportable(l->client, r))
         return;
     if (!l->reports)
         l->reports = send_report(l, UINT64_MAX, m);
+    m.op = 0;
     send_unsent(l);
     if (l->client->pacer.enabled && !l->sent.count &&
         l->client->routes.map->level >= LEVEL_OF_PACING)

@@ -72,6 +72,34 @@ static enum status admit_level(struct shard *s, const struct cluster_map *map,
                         "before it takes part again", n->id, n->client_address);
 }
 
+/* ---- the value limit ---- */
+
+enum status admit_value_limit(struct shard *s, const struct cluster_map *map,
+                              uint64_t bytes)
+{
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *n = &map->nodes[i];
+        const struct peer *p = peers_with(s, n->id, 0);
+        struct value_limit most = {s->o.value_steps_max, 0};
+
+        if (n->lost || bytes <= value_limit_bytes(map->value_limit))
+            continue;
+        if (n->id != s->o.node && !(p && p->up[CHANNEL_CONTROL]))
+            return refuse(s, STATUS_DENIED,
+                          "node %u (%s) does not answer, so its memory is "
+                          "unknown: start it", n->id, n->client_address);
+        if (n->id != s->o.node)
+            most.steps = p->value_steps_max;
+        if (bytes > value_limit_bytes(most))
+            return refuse(s, STATUS_DENIED,
+                          "node %u (%s) has memory for values of only %zu MiB: "
+                          "raise its memory limit, or give it fewer threads",
+                          n->id, n->client_address,
+                          value_limit_bytes(most) >> 20);
+    }
+    return STATUS_OK;
+}
+
 /* ---- nodes and replicas ---- */
 
 static enum status refuse_for_space(struct shard *s,
@@ -288,6 +316,8 @@ static enum status admit(struct shard *s, const struct replica *r,
         st = admit_by_facts(s, map, &c);
     if (st == STATUS_OK && c.kind == MAP_NODE_ADD && dry_run)
         st = admit_replacement(s, map, &c);
+    if (st == STATUS_OK && c.kind == MAP_VALUE_LIMIT)
+        st = admit_value_limit(s, map, c.value);
     if (st == STATUS_OK && moves_slots(&c))
         st = admit_space(s, map, &c);
     return st;

@@ -8,7 +8,12 @@
 #define NODE_CORE_CONTROL_ADMIT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
+#include "proto/base/macros.h"
+#include "proto/base/status.h"
+
+struct cluster_map;
 struct effects;
 struct replica;
 struct routed;
@@ -18,5 +23,11 @@ struct shard;
  * with a human-readable reason as its value. `r` is the meta group's leader. */
 bool admit_refuses(struct shard *s, const struct replica *r,
                    const struct routed *q, struct effects *fx);
+
+/* Returns OK if every node has the memory for values of `bytes`. Otherwise
+ * returns DENIED, with the reason in controller_text(). */
+MUST_CHECK enum status admit_value_limit(struct shard *s,
+                                         const struct cluster_map *map,
+                                         uint64_t bytes);
 
 #endif

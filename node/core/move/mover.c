@@ -125,7 +125,7 @@ static bool propose_page(struct shard *s, struct replica *r, struct slice page,
     struct group_mover *g = &r->jobs->mover;
     struct copy_head head = copy_reader_of(page).head;
 
-    if (!propose_own(s, r, &o, RECEIVER_MOVER, fx)) {
+    if (!propose_own_page(s, r, &o, fx)) {
         pause_for(s, g, BUSY_MS);
         return false;
     }
@@ -425,7 +425,8 @@ static bool on_page(struct shard *s, struct replica *r,
     }
     /* Reject a page that is malformed or too large for the log. Earlier
      * releases can send such large pages. */
-    if (m->body.size > COPY_PAGE_BYTES_MAX ||
+    if (m->body.size > COPY_PAGE_BYTES_MAX +
+                           value_limit_room(s->map->value_limit.peak_steps) ||
         copy_check(m->body, &head) != STATUS_OK)
         return false;
     fits = move_pages_fits(&g->pages, own, &head);

@@ -93,7 +93,8 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
 
     copy_head_write(&head, buf_grow(&value, COPY_HEAD_BYTES));
     buf_append(&value, ask->items.data, ask->items.size);
-    if (value.size > COPY_PAGE_BYTES_MAX)
+    if (value.size >
+        COPY_PAGE_BYTES_MAX + value_limit_room(s->map->value_limit.peak_steps))
         answer(s, q, STATUS_TOO_LARGE,
                "a page of the backup is larger than the largest record", fx);
     else if (copy_check(buf_slice(&value), &read) != STATUS_OK)

@@ -48,6 +48,9 @@ enum {
                   HELLO_KNOWS_LEVEL_9, /* this one */
 };
 
+/* The top bits of `knows` are the node's shard_options.value_steps_max. */
+enum { HELLO_VALUE_STEPS_SHIFT = 29 };
+
 /* The feature level (proto/limits.h) of a program that knows this; 1... */
 unsigned hello_level(uint32_t knows);
 

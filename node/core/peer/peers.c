@@ -367,6 +367,7 @@ void peers_on_up(struct shard *s, const struct event *e)
         p->up[e->peer.channel] = p->shard < shards;
         p->number[e->peer.channel] = e->peer.number;
         p->knows_parts = e->peer.knows_parts;
+        p->value_steps_max = e->peer.value_steps_max;
         p->older = e->peer.older;
         p->level = e->peer.level;
         p->rounds.unnamed = p->level < 2;

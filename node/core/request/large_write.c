@@ -36,8 +36,12 @@
  * Parts take space in the store, so a nearly full disk rejects them. A write
  * that only removes data is then sent whole, too.
  *
- * Bounds: pending_bytes_max bytes, and ACTIVE writes sending parts at a
- * time. */
+ * A page of a slot move or a restore is sent in parts only if its value is
+ * above the default limit. The leader does that, and gives up when it loses its
+ * term. These parts have no key and belong to no slot.
+ *
+ * Bounds: pending_bytes_max bytes and room for one value of a raised limit, and
+ * ACTIVE writes sending parts at a time. */
 #include "node/core/request/large_write.h"
 
 #include <stdlib.h>
@@ -87,6 +91,7 @@ struct large_write {
     struct deferred_queue behind; /* the connection's later requests */
     enum large_stage stage;
     uint32_t first_group; /* the group to which it was first sent */
+    uint64_t page_term;   /* the leader's term if it is a page, else 0 */
     uint64_t id;
     size_t have;       /* bytes that the group has acknowledged */
     size_t sent;
@@ -152,6 +157,8 @@ static bool all_know_parts(struct shard *s, uint32_t group)
 {
     const struct map_group *g = map_group_find(s->map, group);
 
+    if (s->map->value_limit.peak_steps) /* no earlier release can take part */
+        return g != NULL;
     for (unsigned i = 0; g && i < g->n_replicas; i++) {
         uint32_t node = g->replicas[i].node;
         const struct peer *p =
@@ -197,7 +204,7 @@ static struct large_write *predecessor_of(const struct shard *s,
     struct large_write *of_group = NULL;
 
     for (struct large_write *x = s->large_writes->head; x; x = x->next) {
-        if (x->write->q.from.conn != q->from.conn)
+        if (x->write->q.from.conn != q->from.conn || x->page_term)
             continue;
         if (has_slot(s, x, q))
             return x;
@@ -216,8 +223,9 @@ static bool is_unordered(const struct operation *o)
 
 /* Starts a large write. `behind` holds the requests that already wait for
  * it. */
-static void begin(struct shard *s, struct deferred_request *write,
-                  struct deferred_queue behind)
+static struct large_write *begin(struct shard *s,
+                                 struct deferred_request *write,
+                                 struct deferred_queue behind)
 {
     struct large_write *x = xcalloc(1, sizeof *x);
     struct large_write **end = &s->large_writes->head;
@@ -234,6 +242,38 @@ static void begin(struct shard *s, struct deferred_request *write,
     *end = x;
     s->large_writes->n++;
     shard_wake_by(&s->large_writes->next, s->now);
+    return x;
+}
+
+/* Counts `q` toward the bound on bytes, or returns false. */
+static bool reserve(struct shard *s, const struct routed *q)
+{
+    struct large_writes *l = s->large_writes;
+    const size_t bytes = operation_bytes(q->operation);
+    const size_t room = value_limit_room(s->map->value_limit.peak_steps);
+
+    if (l->bytes + bytes > s->o.pending_bytes_max + room && l->n)
+        return false;
+    l->bytes += bytes;
+    return true;
+}
+
+bool large_write_has_page(const struct shard *s, uint32_t group)
+{
+    const struct large_write *x = s->large_writes->head;
+
+    while (x && !(x->page_term && x->first_group == group))
+        x = x->next;
+    return x != NULL;
+}
+
+bool large_write_begin_page(struct shard *s, const struct replica *r,
+                            const struct routed *q)
+{
+    if (large_write_has_page(s, q->group) || !reserve(s, q))
+        return false;
+    begin(s, deferred_new(q), (struct deferred_queue){0})->page_term = r->term;
+    return true;
 }
 
 bool large_write_intercept(struct shard *s, const struct routed *q,
@@ -242,19 +282,14 @@ bool large_write_intercept(struct shard *s, const struct routed *q,
     struct large_writes *l = s->large_writes;
     const struct operation *o = q->operation;
     struct large_write *x = l->n ? predecessor_of(s, q) : NULL;
-    size_t bytes;
 
     if (x ? is_unordered(o)
           : !may_go_in_parts(s, q) || !all_know_parts(s, q->group) ||
                 !has_leader(s, q->group))
         return false;
-    bytes = operation_bytes(o);
-    if (l->bytes + bytes > s->o.pending_bytes_max && l->n) {
+    if (!reserve(s, q))
         replies_refuse(s, q->from, o->op, q->group, STATUS_BUSY, fx);
-        return true;
-    }
-    l->bytes += bytes;
-    if (x)
+    else if (x)
         deferred_push(&x->behind, deferred_new(q));
     else
         begin(s, deferred_new(q), (struct deferred_queue){0});
@@ -370,7 +405,32 @@ void large_write_on_reply(struct shard *s, uint64_t id, const struct reply *r)
 
 static bool has_moved(const struct shard *s, const struct large_write *x)
 {
-    return slot_hints_group(s, x->write->q.slot) != x->write->q.group;
+    return !x->page_term &&
+           slot_hints_group(s, x->write->q.slot) != x->write->q.group;
+}
+
+/* Returns the replica that may propose the page `x`, or NULL. */
+static struct replica *page_leader(struct shard *s, const struct large_write *x)
+{
+    struct replica *r = shard_find(s, x->first_group);
+
+    return r && r->raft && r->role == GROUP_LEADER && r->term == x->page_term &&
+                   !s->stopping
+               ? r
+               : NULL;
+}
+
+/* Sends a part of `x`, or its JOIN. May reply synchronously. */
+static void route(struct shard *s, const struct large_write *x,
+                  const struct routed *q, struct effects *fx)
+{
+    if (!x->page_term)
+        requests_route(s, q, fx);
+    else if (page_leader(s, x))
+        propose_write(s, page_leader(s, x), q, fx);
+    else
+        replies_refuse(s, q->from, routed_op(q), q->group, STATUS_NOT_LEADER,
+                       fx);
 }
 
 /* Restarts the write under a new ID, so that replies to old parts are
@@ -403,11 +463,12 @@ static void send_part(struct shard *s, struct large_write *x,
     q.from = (struct origin){.conn = ORIGIN_SELF, .id = x->id,
                              .tag = RECEIVER_LARGE_WRITE};
     q.operation = &part;
+    q.asked = OP_PART;
     q.session = &none;
     q.deadline = instant_min(q.deadline, instant_add(s->now, x->wait));
     x->sent += size;
     x->in_flight++;
-    requests_route(s, &q, fx); /* may reply synchronously */
+    route(s, x, &q, fx);
 }
 
 static void send_parts(struct shard *s, struct large_write *x,
@@ -496,17 +557,21 @@ static void join(struct shard *s, struct large_write *x, struct effects *fx)
     operation_encode(&rest, &s->large_writes->part);
     o.value = buf_slice(&s->large_writes->part);
     q.operation = &o;
-    q.asked = x->write->operation.op;
+    q.asked = routed_op(&x->write->q);
     /* All parts have arrived, so any refusal was for a duplicate and can be
      * ignored. */
     x->refused = false;
-    x->stage = is_to_move(s, q.slot) && !o.flags ? JOINING : JOINED;
-    requests_route(s, &q, fx);
+    x->stage =
+        is_to_move(s, q.slot) && !o.flags && !x->page_term ? JOINING : JOINED;
+    route(s, x, &q, fx);
 }
 
 static bool removes_from_full_disk(const struct large_write *x)
 {
-    return x->why == STATUS_DISK_FULL && !operation_adds(&x->write->operation);
+    const struct operation *o = &x->write->operation;
+
+    return x->why == STATUS_DISK_FULL && !operation_adds(o) &&
+           (o->value.size <= VALUE_BYTES_MAX || any_group(o));
 }
 
 static void send_whole(struct shard *s, struct large_write *x,
@@ -526,7 +591,7 @@ static void refuse(struct shard *s, const struct large_write *x,
 
     if (why == STATUS_NO_KEYSPACE)
         why = replies_no_keyspace(s, q->from.conn, q->keyspace);
-    replies_refuse(s, q->from, q->operation->op, q->group, why, fx);
+    replies_refuse(s, q->from, routed_op(q), q->group, why, fx);
 }
 
 bool large_write_restarts(struct shard *s, struct origin to,
@@ -601,6 +666,7 @@ void large_write_turn(struct shard *s, struct effects *fx)
         if (x->stage == SENDING && removes_from_full_disk(x))
             send_whole(s, x, fx);
         if (x->stage >= JOINED || x->refused ||
+            (x->page_term && !page_leader(s, x)) ||
             instant_reached(s->now, x->write->q.deadline)) {
             end(s, at, fx);
             continue;

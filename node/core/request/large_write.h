@@ -22,6 +22,13 @@ void large_write_free(struct large_writes *l);
  * a write. It has then been copied or refused. */
 bool large_write_intercept(struct shard *s, const struct routed *q,
                            struct effects *fx);
+/* On the leader, copies the OP_IMPORT `q`, which is too large for a log entry,
+ * to propose it in parts. Returns false if there is no room for it now. */
+bool large_write_begin_page(struct shard *s, const struct replica *r,
+                            const struct routed *q);
+/* Returns true while such a page is on its way into the group's log. No
+ * later page may be proposed until then. */
+bool large_write_has_page(const struct shard *s, uint32_t group);
 /* Handles the reply to a part of the large write `id`. */
 void large_write_on_reply(struct shard *s, uint64_t id, const struct reply *r);
 /* Returns true if `r` answers the final request of a large write, and that

@@ -25,6 +25,10 @@ void propose_write(struct shard *s, struct replica *r, const struct routed *q,
  * keeping nothing, if it cannot be proposed now. */
 bool propose_own(struct shard *s, struct replica *r, const struct operation *o,
                  enum receiver to, struct effects *fx);
+/* Like propose_own() for the mover's OP_IMPORT, which goes in parts if it is
+ * too large for a log entry. */
+bool propose_own_page(struct shard *s, struct replica *r,
+                      const struct operation *o, struct effects *fx);
 /* Like propose_own(), for a command on a key in `keyspace`. */
 bool propose_own_key(struct shard *s, struct replica *r, uint32_t keyspace,
                      const struct operation *o, enum receiver to,

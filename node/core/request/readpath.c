@@ -162,6 +162,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .keyspace = x->keyspace,
         /* Up to level 8, no level changes the reply to a read. */
         .level = MAX_OF(s->map->level, (unsigned)SINCE_8),
+        .limit = s->map->value_limit,
         .clock_ms = expired_up_to(s, r, x),
         .due_ms = x->due_ms,
         .slots = r->slots,

@@ -86,7 +86,8 @@ static void take_page(struct shard *s, struct replica *r,
 
     copy_head_write(&head, buf_grow(&page, COPY_HEAD_BYTES));
     buf_append(&page, request->items.data, request->items.size);
-    if (page.size > COPY_PAGE_BYTES_MAX)
+    if (page.size >
+        COPY_PAGE_BYTES_MAX + value_limit_room(s->map->value_limit.peak_steps))
         fail(s, q, STATUS_TOO_LARGE,
              "the page is larger than the largest record", fx);
     else if (copy_check(buf_slice(&page), &head) != STATUS_OK ||

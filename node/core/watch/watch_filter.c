@@ -12,6 +12,10 @@ struct watch_event watch_filter_of(const struct watch *w,
 
     if (watch_is_mark(e->kind))
         return move_marks_view(e);
+    if (out.value.size > VALUE_BYTES_MAX) { /* older libraries would fail */
+        out.value = slice_of(NULL, 0);
+        out.type = SPARSE_LISTED_TYPE;
+    }
     if (w->keys_only) {
         out.value = slice_of(NULL, 0);
         if (out.type == LAYOUT_TYPE_PAGED || out.type == SPARSE_LISTED_TYPE)

@@ -8,6 +8,7 @@
 #include "node/front/http/authenticate.h"
 #include "node/front/http/probes.h"
 #include "node/front/limits/limiter.h"
+#include "proto/op/operation_limit.h"
 
 enum {
     /* How many requests with headers above HTTP_HEAD_MAX may be buffered at a
@@ -127,19 +128,35 @@ static bool is_discardable(const struct exchange *x)
            (has_api(x) ? (size_t)DISCARD_MAX : (size_t)BODY_SMALL);
 }
 
+/* Only the value of a key follows the cluster's value limit. */
+static bool takes_value(const struct exchange *x)
+{
+    return x->route && !strcmp(x->route->path, "/v1/kv/*");
+}
+
+static size_t body_max(const struct exchange *x)
+{
+    const struct shard *s = x->server->l->shard;
+
+    return s && takes_value(x) ? value_limit_bytes(shard_map(s)->value_limit)
+                               : x->route->body_max;
+}
+
 static void refuse_size(struct exchange *x)
 {
-    size_t max = x->route && has_api(x) ? x->route->body_max : BODY_SMALL;
-    char text[64];
+    size_t max = x->route && has_api(x) ? body_max(x) : BODY_SMALL;
+    const bool is_value = has_api(x) && takes_value(x);
+    char text[96];
 
-    snprintf(text, sizeof text, "the body is larger than %zu %s",
-             max >> (max >> 20 ? 20 : 10), max >> 20 ? "MiB" : "KiB");
+    snprintf(text, sizeof text, "the body is larger than %zu %s%s",
+             max >> (max >> 20 ? 20 : 10), max >> 20 ? "MiB" : "KiB",
+             is_value ? ": " VALUE_LIMIT_ADVICE : "");
     if (!is_discardable(x)) {
         x->reader = (struct http_body){0};
         x->last = true;
     }
-    exchange_fail(
-        x, max == BODY_VALUE ? STATUS_VALUE_TOO_LARGE : STATUS_TOO_LARGE, text);
+    exchange_fail(x, is_value || max == BODY_VALUE ? STATUS_VALUE_TOO_LARGE
+                                                   : STATUS_TOO_LARGE, text);
 }
 
 /* Calls http_body_read(), and charges a chunked body as it arrives. */
@@ -160,7 +177,7 @@ static size_t take_body(struct exchange *x, struct slice bytes)
 
     if (result == HTTP_REFUSED)
         exchange_refuse_last(x, 400, x->reader.why);
-    else if (x->reader.announced > x->route->body_max)
+    else if (x->reader.announced > body_max(x))
         refuse_size(x);
     else if (!reserve_body(x))
         exchange_fail(x, STATUS_BUSY, "request bodies use too much memory");
@@ -256,7 +273,7 @@ static enum pacing_verdict apply_limits(struct exchange *x,
     /* A body that is too large is read and discarded, unless the client waits
      * for 100 Continue and so never sends it. */
     const uint64_t body =
-        x->expects && r->length > x->route->body_max ? 0 : r->length;
+        x->expects && r->length > body_max(x) ? 0 : r->length;
     enum pacing_verdict verdict = limiter_admit(
         x->pass.limiter, (struct pacing_request){.kind = PACING_INDEPENDENT,
                                                  .bytes = head_bytes + body});
@@ -299,7 +316,7 @@ static size_t take_request(struct exchange *x, struct http_request *r,
     }
     if (!x->route) {
         probes_serve(x);
-    } else if (r->length > x->route->body_max) {
+    } else if (r->length > body_max(x)) {
         refuse_size(x);
     } else if (complete) {
         r->body = slice_of(bytes.data + size, (size_t)r->length);

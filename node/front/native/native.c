@@ -22,6 +22,7 @@
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "proto/op/flushdb.h"
+#include "proto/op/operation_limit.h"
 #include "rpc/listener.h"
 #include "rpc/net/memory.h"
 #include "rpc/net/pipe.h"
@@ -421,6 +422,23 @@ static void on_frame(struct conn *conn, const struct frame_header *h,
         conn_finish(conn, STATUS_UNAUTHENTICATED, NULL);
 }
 
+/* A frame that only a raised value limit allows. */
+static void on_large(struct conn *conn, const struct frame_header *h)
+{
+    struct client *c = conn_user(conn);
+    struct loop *l = c->native->l;
+    const unsigned steps =
+        l->shard ? shard_map(l->shard)->value_limit.peak_steps : 0;
+    const size_t most = FRAME_PAYLOAD_MAX + value_limit_room(steps);
+
+    conn_limit(conn, (uint32_t)most);
+    if (h->payload_size <= most)
+        return;
+    c->asked++;
+    admin_error(l, native_number(c), h->id, STATUS_VALUE_TOO_LARGE,
+                VALUE_LIMIT_EXCEEDED);
+}
+
 /* It has shut down its writing side, or is gone: writing will tell. Watches
  * have no last answer that could be waited for. */
 static void on_end(struct conn *conn)
@@ -479,6 +497,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
 
 static const struct conn_events callbacks = {
     .on_frame = on_frame,
+    .on_large = on_large,
     .on_end = on_end,
     .on_close = on_close,
 };
@@ -491,6 +510,7 @@ static struct client *welcome(struct native *d, struct stream *stream,
     c->conn = conn_new(d->l->conns, stream, &callbacks, c);
     c->in_process = memory_is_stream(stream);
     c->reports = c->drains = false;
+    c->takes_large = c->in_process;
     c->announced = 0;
     if (!c->in_process) /* it is no client of the node */
         conn_count_in(c->conn, &d->l->meter.frontends[FRONTEND_NATIVE].traffic);

@@ -52,6 +52,7 @@ struct client {
     bool local;          /* connected through the admin socket */
     bool in_process;     /* another frontend of this node */
     bool reports;        /* it has sent REPORT_ERRORS */
+    bool takes_large;    /* it has sent REPORT_TAKES_LARGE */
     bool drains;         /* it has sent REPORT_DRAINED */
     bool over_rate;      /* a request was refused since the last of those */
     bool is_retry;       /* the latest request repeats an earlier one */

@@ -117,6 +117,8 @@ static void encode_reply(struct loop *l, uint32_t asked, const struct effect *e,
 
 void native_reply(struct loop *l, const struct effect *e)
 {
+    /* More would not fit into a frame that libraries up to 0.3 accept. */
+    enum { OLD_LIBRARY_BYTES = FRAME_PAYLOAD_MAX - 1024 };
     struct client *c = native_client(native_of(l), e->reply.to.conn);
     uint32_t asked = e->reply.to.tag % NATIVE_TAG_REPORTED;
     uint16_t type = translate_reply_type(asked);
@@ -144,6 +146,13 @@ void native_reply(struct loop *l, const struct effect *e)
     if (e->reply.op == OP_LOOK) {
         instead.reply.reply.expire_at = 0;
         e = &instead;
+    }
+    if (size > OLD_LIBRARY_BYTES && !c->takes_large) {
+        instead.reply.reply = (struct reply){
+            .status = write ? STATUS_UNKNOWN : STATUS_VALUE_TOO_LARGE,
+            .detail = "the reply has a value above 16 MiB: upgrade the client"};
+        e = &instead;
+        size = 0;
     }
     c->usual = MAX_OF(size, c->usual - c->usual / 8);
     if (write || (!room_is_exhausted(conn_set_pending(l->conns), size) &&

@@ -10,6 +10,7 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/call_names.h"
 #include "proto/call/exec.h"
+#include "proto/op/operation_limit.h"
 
 static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
 
@@ -161,8 +162,21 @@ const char *redis_call_too_large(const struct operation *o)
                : NULL;
 }
 
+struct value_limit redis_value_limit(const struct loop *l)
+{
+    return l->shard ? shard_map(l->shard)->value_limit
+                    : (struct value_limit){0};
+}
+
 const char *redis_cmd_too_large(const struct redis_cmd *cmd)
 {
+    const struct operation *o = &cmd->op;
+
+    if (!cmd->crosses && o->op == OP_CALL && !call_is_restore(call_kind_of(o)))
+        return operation_fits_limit(o, redis_value_limit(cmd->client->door->l))
+                   ? NULL
+                   : "ERR not executed: the arguments of this command exceed "
+                     "the limit in total: " VALUE_LIMIT_ADVICE;
     return cmd->crosses ? NULL : redis_call_too_large(&cmd->op);
 }
 

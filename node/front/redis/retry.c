@@ -138,6 +138,9 @@ instant redis_attempt_ends(const struct redis_cmd *cmd,
 
     if (o->op == OP_SCAN)
         return instant_add(now, MS(REDIS_GIVE_UP_MS));
+    if (o->value.size > VALUE_BYTES_MAX && !cmd->crosses)
+        return instant_add(
+            end, MS(o->value.size / VALUE_BYTES_MAX * REDIS_GIVE_UP_MS));
     return own || o->value.size > REDIS_LARGE_BYTES
                ? end
                : instant_min(instant_add(now, attempt), end);

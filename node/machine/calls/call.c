@@ -22,7 +22,8 @@ static bool reply_is_too_large(const struct call *c)
 {
     size_t size = c->out->size - c->begins;
 
-    return size > CALL_ANSWER_MAX && size > c->host->answer_max;
+    return size > CALL_ANSWER_MAX && size > c->host->answer_max &&
+           size > CALL_ANSWER_MAX + value_limit_room(c->host->limit.peak_steps);
 }
 
 bool call_over(struct call *c)
@@ -356,7 +357,7 @@ bool call_read(struct call *c, struct slice key, uint32_t want,
         return out->present;
     if (call_is_paged(c, out, &s)) {
         want = MIN_OF(want, s.size);
-        if (want <= VALUE_BYTES_MAX)
+        if (want <= value_limit_peak(c->host->limit))
             bytes = want ? prefix_of(c, &s, want) : out->body.data;
         else if (c->kind->number == CALL_EXTRACT) /* its reply is not shown */
             call_stop(c, STATUS_VALUE_TOO_LARGE);

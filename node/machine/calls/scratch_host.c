@@ -393,17 +393,20 @@ enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                                           .read_range = read_range,
                                           .assembles = assembles,
                                           .scans = scans};
+    const bool has_own_limits =
+        d->setup.answer_max || d->setup.limit.peak_steps;
     enum status st;
 
     scratch_rows_begin(d);
-    if (d->setup.answer_max) {
+    if (has_own_limits) {
         d->host = host;
+        d->host.limit = d->setup.limit;
         d->host.answer_max = d->setup.answer_max;
         d->host.clone_tree = d->setup.clones ? scratch_rows_clone : NULL;
         if (d->setup.pages_max == SCRATCH_HOST_ASSIGNED)
             d->host.assign_max = d->setup.answer_max;
     }
-    st = call_run_piece(d->setup.answer_max ? &d->host : &host, d, w, chance,
+    st = call_run_piece(has_own_limits ? &d->host : &host, d, w, chance,
                         clock_ms, d->setup.piece, out);
     if (st != STATUS_OK)
         scratch_host_rollback(d);

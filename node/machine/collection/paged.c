@@ -165,7 +165,7 @@ static void set_apart(struct paged *p, struct cell *c, enum cell_apart part,
 
     if (s->size <= CELL_INLINE_MAX)
         return;
-    if (s->size > VALUE_BYTES_MAX)
+    if (s->size > value_limit_peak(p->pager.call->host->limit))
         call_stop(p->pager.call, STATUS_TOO_LARGE);
     put_u32(where, pager_add(&p->pager, *s, NULL));
     put_u32(where + 4, (uint32_t)s->size);

@@ -140,7 +140,8 @@ enum status machine_assemble(struct doing *d, struct slice key, size_t want,
 {
     const size_t size = MIN_OF(want, current_length(c));
     struct piece value = {0};
-    enum status st = size > VALUE_BYTES_MAX ? STATUS_VALUE_TOO_LARGE
+    enum status st = size > value_limit_peak(d->s->entry.limit)
+                         ? STATUS_VALUE_TOO_LARGE
                      : size ? read_value(d, key, size, &value)
                             : STATUS_OK;
 

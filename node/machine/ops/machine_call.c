@@ -576,7 +576,9 @@ static enum status run_list(struct calling *x, struct reader *rest)
             exec_message_append((const void *)x->words.data, &x->messages);
         if (e->answer.size)
             buf_clear(&x->answer);
-        if (x->answer.size > CALL_ANSWER_MAX)
+        if (x->answer.size >
+            CALL_ANSWER_MAX +
+                value_limit_room(x->host.doing->s->entry.limit.peak_steps))
             return STATUS_TOO_LARGE;
         e->calls = slice_of(rest->at, reader_left(rest));
     }

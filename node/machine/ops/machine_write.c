@@ -213,7 +213,8 @@ static bool changes_pages(const struct doing *d, const struct operation *o,
                        : o->op == OP_APPEND ? old + o->value.size
                                             : o->argument + o->value.size;
 
-    return MAX_OF(old, end) > STRING_FLAT_MAX && end <= VALUE_BYTES_MAX &&
+    return MAX_OF(old, end) > STRING_FLAT_MAX &&
+           end <= value_limit_bytes(d->s->entry.limit) &&
            d->s->entry.level >= SINCE_7 && !d->s->saving &&
            !layout_public_type(c->v.type) &&
            !(o->flags & (OPERATION_PREVIOUS | OPERATION_IF_VALUE)) &&
@@ -301,7 +302,7 @@ void machine_append(struct doing *d, const struct operation *o,
     if (!begin_patch(d, o, &c, r))
         return;
     size = c.size + o->value.size;
-    if (size > VALUE_BYTES_MAX) {
+    if (size > value_limit_bytes(d->s->entry.limit)) {
         *r = (struct result){.status = STATUS_VALUE_TOO_LARGE};
         return;
     }
@@ -319,13 +320,16 @@ void machine_set_range(struct doing *d, const struct operation *o,
     size_t size;
     uint8_t *at;
 
+    if (o->argument + o->value.size > value_limit_bytes(d->s->entry.limit)) {
+        r->status = STATUS_VALUE_TOO_LARGE;
+        return;
+    }
     if (!begin_patch(d, o, &c, r))
         return;
     if (!o->value.size) { /* nothing to write: nothing is made or changed */
         r->argument = c.size;
         return;
     }
-    /* operation_check(): the sum is a legal size. */
     size = MAX_OF((size_t)c.size, (size_t)o->argument + o->value.size);
     at = machine_store(d, o, &c, size, r);
     if (at)

@@ -99,8 +99,11 @@ static bool lacks_source(struct no_change *x, const struct operation *o)
 static bool try_call(struct no_change *x, const struct operation *o,
                      struct operation_reply *out)
 {
+    /* Only the log refuses a value that some limit would allow. */
+    const struct value_limit any = {VALUE_LIMIT_STEPS_MAX,
+                                    VALUE_LIMIT_STEPS_MAX};
     const struct read_call call = {.operation = *o, .keyspace = x->keyspace,
-                                   .clock_ms = x->now_ms,
+                                   .clock_ms = x->now_ms, .limit = any,
                                    .slots = x->machine->slots};
     uint8_t *pause = &x->pauses[call_kind_of(o)->number];
 

@@ -3,11 +3,14 @@
 
 #include <stdlib.h>
 
+#include "proto/value_limit.h"
+
 enum {
     HEAD_KEY_BYTES = 1 + 8,
     KEY_BYTES = HEAD_KEY_BYTES + 4,
     HEAD_FORMAT = 1,
     HEAD_BYTES = 20,
+    TOTAL_MAX = OPERATION_PAGE_BYTES_MAX + LARGE_VALUE_ROOM,
 };
 
 void part_header(uint8_t at[PART_HEADER_BYTES], uint32_t total, uint32_t from)
@@ -61,7 +64,14 @@ static struct gathered **find(const struct parts *p, uint64_t id)
 
 bool parts_have_room(const struct parts *p, uint32_t total)
 {
-    return p->n < PARTS_VALUES_MAX && p->bytes + total <= PARTS_BYTES_MAX;
+    size_t largest = total;
+
+    for (const struct gathered *g = p->head; g; g = g->next)
+        largest = MAX_OF(largest, (size_t)g->total);
+    /* One value above the default limit does not count. */
+    return p->n < PARTS_VALUES_MAX &&
+           p->bytes + total <=
+               PARTS_BYTES_MAX + (largest > VALUE_BYTES_MAX ? largest : 0);
 }
 
 /* Adds a new value. Returns NULL if there is no room. */
@@ -160,6 +170,8 @@ bool parts_command(const struct parts *p, const struct operation *join,
         out->value.size || !slice_equal(out->key, join->key))
         return false;
     out->value = gathered_value(g);
+    if (out->op == OP_IMPORT)
+        return !out->key.size;
     return operation_is(out->op, KIND_PARTS) &&
            operation_check_logged(out) == STATUS_OK;
 }
@@ -225,7 +237,7 @@ static enum status load_head(struct parts *p, uint64_t id, struct slice value)
         return STATUS_CORRUPT;
     total = get_u32(value.data + 4);
     step = get_u32(value.data + 8);
-    if (total > VALUE_BYTES_MAX || !step || step > total)
+    if (total > TOTAL_MAX || !step || step > total)
         return STATUS_CORRUPT;
     g = begin(p, id, total, step);
     if (!g)
@@ -249,7 +261,7 @@ enum status parts_load(struct parts *p, struct slice key, struct slice value)
         return STATUS_CORRUPT;
     x.total = g->total;
     x.at = g->have;
-    if (!is_valid(&x, VALUE_BYTES_MAX) || !is_next_part(g, &x) ||
+    if (!is_valid(&x, TOTAL_MAX) || !is_next_part(g, &x) ||
         get_be32(key.data + HEAD_KEY_BYTES) != x.at / g->step)
         return STATUS_CORRUPT;
     gather(g, value);

@@ -65,7 +65,9 @@ static void key_write(uint8_t *at, const struct session_client *c,
 
 static int64_t record_cost(const struct session_record *r)
 {
-    return (int64_t)r->bytes.size + RECORD_OVERHEAD;
+    /* One reply under a raised value limit must not fill the table. */
+    return (int64_t)MIN_OF(r->bytes.size, (size_t)LAYOUT_VALUE_BYTES_MAX) +
+           RECORD_OVERHEAD;
 }
 
 static void charge(struct sessions *s, struct session_client *c,
@@ -399,8 +401,9 @@ void session_result_remove(struct sessions *s, struct session_row row,
     if (r->index)
         reopen(c, r, set);
     unindex_record(s, row.client, r);
-    charge(s, c, r, -(int64_t)size);
+    charge(s, c, r, -record_cost(r));
     r->bytes.size -= size;
+    charge(s, c, r, record_cost(r));
     memmove(at, at + size, r->bytes.size - row.offset);
     r->n--;
     index_record(s, row.client, r);

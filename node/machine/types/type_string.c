@@ -347,7 +347,8 @@ static void patch(struct string_value *s, int64_t at, struct slice bytes,
                   enum key_event key_event)
 {
     /* Only bit commands extend a string beyond the limit of values. */
-    const size_t most = MAX_OF(s->size, (size_t)VALUE_BYTES_MAX);
+    const size_t most =
+        MAX_OF(s->size, value_limit_bytes(s->call->host->limit));
 
     if (at > (int64_t)most - (int64_t)bytes.size) {
         call_error(s->call, ARGS_TOO_LONG);
@@ -399,7 +400,7 @@ static void answer_range(struct string_value *s, size_t at, size_t size)
         string_select(s, at, at + size);
         if (!call_over(c))
             answer_bytes(c->out, string_span(s, at, at + size));
-    } else if (size > VALUE_BYTES_MAX) {
+    } else if (size > value_limit_peak(c->host->limit)) {
         call_error(c, ARGS_TOO_LONG_TO_READ);
     } else if ((bytes = call_alloc(c, size)) &&
                call_assemble(c, &s->paged, at, size, bytes)) {

@@ -13,6 +13,7 @@
 #include "node/core/vitals.h"
 #include "node/shell/datadir/removed.h"
 #include "node/shell/failpoint.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/threads/main_loop.h"
 #include "node/shell/wal/disk.h"
 #include "proto/base/log.h"
@@ -254,7 +255,8 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
         .shards = (uint16_t)n->n_loops,
         .detail = slice_str(why),
         .lineage = n->dir.lineage,
-        .knows = HELLO_KNOWS,
+        .knows = HELLO_KNOWS | (uint32_t)memory_limit_value_steps()
+                                   << HELLO_VALUE_STEPS_SHIFT,
     };
     struct frame_header h = {.type = type, .id = id,
                              .kind = type == MESSAGE_HELLO ? FRAME_REQUEST

@@ -61,7 +61,8 @@ static struct items_post *items_new(uint32_t node, unsigned shard,
     x->node = node;
     x->shard = shard;
     buf_append(&x->bytes, items.data, items.size);
-    x->post.bytes = x->bytes.cap;
+    /* One value of a raised limit is no sign of overload. */
+    x->post.bytes = MIN_OF(x->bytes.cap, 2 * (size_t)VALUE_BYTES_MAX);
     return x;
 }
 

@@ -89,6 +89,8 @@ void lane_event(struct lane *lane, enum event_type type)
     e.peer.number = lane->number;
     e.peer.full = lane->crowding.full;
     e.peer.knows_parts = lane->link->knows_parts;
+    e.peer.value_steps_max =
+        (uint8_t)(lane->link->knows >> HELLO_VALUE_STEPS_SHIFT);
     e.peer.older = ~lane->link->knows & HELLO_KNOWS_KEYS;
     e.peer.level = hello_level(lane->link->knows);
     for (unsigned i = 0; i < n->n_loops; i++)
@@ -434,7 +436,7 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
     link->knows_marks = hello.lineage.n;
     link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     link->knows = hello.knows;
-    conn_limit(a->conn, FRAME_PAYLOAD_MAX);
+    conn_limit(a->conn, LARGE_FRAME_PAYLOAD_MAX);
     if (lane_up(&link->lanes[hello.channel], a->conn, &hello, false, a->via))
         a->lane = &link->lanes[hello.channel];
     else

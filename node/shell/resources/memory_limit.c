@@ -154,3 +154,8 @@ const struct memory_plan *memory_limit_plan(void)
 {
     return &plan;
 }
+
+uint8_t memory_limit_value_steps(void)
+{
+    return memory_value_steps(plan.limit, budget(BUDGET_READ_CALL));
+}

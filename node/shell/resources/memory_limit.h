@@ -40,4 +40,7 @@ void memory_limit_unlock(bool locked);
  * BUSY for lack of memory. Small sizes are always admitted. Any thread. */
 bool memory_limit_admits(size_t size);
 
+/* Returns memory_value_steps() for this node. */
+uint8_t memory_limit_value_steps(void);
+
 #endif

@@ -3,7 +3,7 @@
 
 #include "node/machine/calls/script_run.h"
 #include "proto/base/macros.h"
-#include "proto/limits.h"
+#include "proto/value_limit.h"
 
 #define MIB (UINT64_C(1) << 20)
 
@@ -64,6 +64,17 @@ struct memory_plan memory_plan_of(const struct memory_inputs *in)
     p.spare = p.limited ? p.limit - MIN_OF(p.limit, p.needed) : UINT64_MAX;
     p.clients = p.limited ? MAX_OF(room, store_min) / CLIENT_BYTES : UINT64_MAX;
     return p;
+}
+
+uint8_t memory_value_steps(uint64_t limit, uint64_t read_bytes)
+{
+    /* Connections, parts, the stores and cached replies all hold copies. */
+    enum { MEMORY_PER_VALUE = 24 };
+    const uint64_t bytes =
+        MIN_OF(limit / MEMORY_PER_VALUE, read_bytes - VALUE_BYTES_MAX);
+
+    return (uint8_t)MIN_OF(MAX_OF(bytes / VALUE_BYTES_MAX, 1u) - 1,
+                           (uint64_t)VALUE_LIMIT_STEPS_MAX);
 }
 
 /* Divides `total` among the script threads. When memory is short, lowers their

@@ -58,6 +58,10 @@ struct memory_plan {
  * win. */
 struct memory_plan memory_plan_of(const struct memory_inputs *in);
 
+/* Returns the highest value limit (proto/value_limit.h), in steps, for a node
+ * with `limit` bytes of memory, of which one command may read `read_bytes`. */
+uint8_t memory_value_steps(uint64_t limit, uint64_t read_bytes);
+
 struct script_memory {
     unsigned threads;      /* per pool: for quick and for slow scripts */
     /* Byte limits for a slow script's Lua heap and for its records. */

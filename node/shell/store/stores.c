@@ -332,7 +332,9 @@ void stores_read(struct loop *l, const struct effect *e)
     done.read.status = store ? inline_reads_get(&l->stores->near, store,
                                                 e->read.key, want_of(e), &value)
                              : STATUS_IO_ERROR;
-    if (!e->read.want && record_flattens(value.bytes))
+    if (!e->read.want &&
+        record_flattens(value.bytes,
+                        value_limit_peak(shard_map(l->shard)->value_limit)))
         done.read.status = string_pages_flatten(
             &(struct string_pages){.store = store, .near = &l->stores->near,
                                    .keyspace = e->read.keyspace},

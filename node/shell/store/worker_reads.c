@@ -28,6 +28,7 @@ struct read_job {
     bool deferred; /* only the size is known; the read must be queued */
     bool paged;    /* `value` is assembled from pages */
     uint32_t keyspace;
+    size_t value_max; /* of a paged string that is read whole */
     enum status status;
     struct store_value value;
     struct buf key;
@@ -37,7 +38,8 @@ static void get(struct read_job *j, size_t want)
 {
     j->status = store_get_some(store_view_store(j->view), j->view,
                                buf_slice(&j->key), want, STORE_ANY, &j->value);
-    j->paged = j->want == SIZE_MAX && record_flattens(j->value.bytes);
+    j->paged =
+        j->want == SIZE_MAX && record_flattens(j->value.bytes, j->value_max);
     if (!j->paged)
         return;
     if (want != SIZE_MAX) {
@@ -148,6 +150,9 @@ void worker_reads_start(struct worker_reads *r, struct store *store,
     j->from = e->read.from;
     j->want = want;
     j->keyspace = e->read.keyspace;
+    j->value_max = r->l->shard
+                       ? value_limit_peak(shard_map(r->l->shard)->value_limit)
+                       : VALUE_BYTES_MAX;
     frontends_reading(r->l, j->from, true);
     j->view = store_view_take(store);
     buf_append(&j->key, e->read.key.data, e->read.key.size);

@@ -406,6 +406,7 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
         .view_bytes_max = c->o.view_bytes,
         .pause_interval = c->o.pause_interval,
         .part_bytes = c->o.part_bytes,
+        .value_steps_max = 1,
         .self = *map_node_find(n->map, n->id),
         .skipped = {c->o.skipped},
         .peek = look_peek,

@@ -49,7 +49,7 @@ enum status stream_record(const struct mem_table *t, const struct mem_row *row,
 {
     struct table_pages pages = {t, get_be32(mem_row_key(row).data + 1)};
 
-    if (whole && record_flattens(mem_row_value(row)))
+    if (whole && record_flattens(mem_row_value(row), VALUE_BYTES_MAX))
         return flat_record_new(mem_row_value(row), SIZE_MAX, read_page, &pages,
                                out);
     *out = blob_copy(mem_row_value(row));

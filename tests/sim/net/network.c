@@ -62,6 +62,7 @@ static void tell(struct cluster *c, struct lane *l, unsigned side,
     e.peer.channel = l->channel;
     e.peer.shards = l->loops[1 - side];
     e.peer.number = l->epoch;
+    e.peer.value_steps_max = 1; /* as in cluster_start.c */
     e.peer.knows_parts = c->o.part_bytes;
     e.peer.level = hello_level(known_to(at(c, l, 1 - side)));
     if (l->channel == CHANNEL_CONTROL)

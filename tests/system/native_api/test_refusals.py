@@ -163,7 +163,7 @@ def sizes_beyond_the_limits_are_refused(r):
     r.refused(2, "KEY_TOO_LARGE", "set", "k" * 65536, "v",
               names=["1 to 65535"])
     r.refused(2, "VALUE_TOO_LARGE", "set", "k", "-", stdin=bytes(16 * MIB + 1),
-              names=["16 MiB"])
+              names=["value-limit"])
     r.run("set", "wide", "-", stdin=bytes(16 * MIB))
     r.refused(2, "VALUE_TOO_LARGE", "append", "wide", "x", names=["wide"])
     r.run("del", "wide")

@@ -119,7 +119,7 @@ def wrong_frames_are_refused_by_name():
     cases = {
         "a wrong checksum": (wire.frame(1, wire.GET, get, crc=1), BAD_FRAME),
         "a length above the limit": (
-            wire.frame(1, wire.GET, get, length=wire.PAYLOAD_MAX + 1),
+            wire.frame(1, wire.GET, get, length=200 << 20),
             BAD_FRAME),
         "a later version": (wire.frame(1, wire.GET, get, version=9),
                             WRONG_VERSION),
@@ -206,7 +206,7 @@ def keys_and_values_at_and_beyond_the_limits():
         c.set("biggest", biggest, endpoint=n)
         expect(c.get("biggest", endpoint=n) == biggest, "largest value")
     done = c.cli("set", "beyond", "-", stdin=biggest + b"x")
-    expect(done.code in (2, 4) and "16 MiB" in done.err,
+    expect(done.code in (2, 4) and "value-limit" in done.err,
            f"a larger value: {done.code} {done.err}")
     expect(c.get("beyond") is None, "nothing is left of it")
     done = c.cli("set", "k" * 65536, "v")

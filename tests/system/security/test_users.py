@@ -59,6 +59,7 @@ COMMANDS = """set k v; get k; del k; mget k; mset k v; incr k; append k v;
     replica move 1 1 2; leader transfer 1 2; move slots 0-9 --to 2; plan;
     slow; top --once; read-leases on; auto-groups off; follow-clients on;
     pause; resume; replace-after 1h; copies 3; move-rate 1M; upgrade;
+    value-limit 32M;
     recover --lost 3; txn THEN; run HGETALL k; run LPUSH k v; run EVAL x 0"""
 # Redis commands that need no rights: connection state and client handshakes.
 HARMLESS = set("""ping echo hello auth select quit reset time command info

@@ -8,12 +8,13 @@
 #include "tests/unit/test.h"
 
 #include "client/engine/engine.h"
+#include "proto/value_limit.h"
 #include "tests/unit/client/fixture.h"
 
 /* Broken: the caller would learn of a mistake only over the network. */
 TEST(mistakes_are_refused_at_once_and_never_answered)
 {
-    static char large[VALUE_BYTES_MAX + 1];
+    static char large[LARGE_VALUE_BYTES_MAX + 1];
     struct fixture *t = begin(1);
     struct coat_call how = {.timeout = COAT_TIMEOUT_MAX + 1};
     struct coat_call odd = {.consistency = (enum coat_consistency)9};

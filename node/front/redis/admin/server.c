@@ -10,6 +10,7 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/ignored_config.h"
 #include "node/front/redis/admin/info.h"
+#include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/listen.h"
@@ -497,7 +498,8 @@ static void settings(const struct redis_client *c, setting_visit *visit,
     snprintf(maxmemory, sizeof maxmemory, "%" PRIu64, limit);
     snprintf(clients, sizeof clients, "%u",
              c->door->clients_max);
-    snprintf(bulk, sizeof bulk, "%d", VALUE_BYTES_MAX);
+    snprintf(bulk, sizeof bulk, "%zu",
+             value_limit_bytes(redis_value_limit(c->door->l)));
     snprintf(databases, sizeof databases, "%d", REDIS_DATABASES);
     notify_flags_write(redis_notify_setting(c->door->l), notify);
     for (unsigned i = 0; i < ARRAY_LEN(pairs); i++)

@@ -5,6 +5,7 @@
 
 #include "proto/base/rng.h"
 #include "proto/limits.h"
+#include "proto/value_limit.h"
 #include "tests/unit/proto/codec_differential.h"
 
 static struct rng rng;
@@ -192,7 +193,7 @@ TEST(an_error_reply_reads_back)
 
 static enum status set_status(size_t keyspace, size_t key, size_t value)
 {
-    static uint8_t large[VALUE_BYTES_MAX + 1];
+    static uint8_t large[LARGE_VALUE_BYTES_MAX + 1];
     struct set_request m = {slice_of(bytes, keyspace), slice_of(large, key),
                             slice_of(large, value)};
     struct buf b = {0};
@@ -212,8 +213,8 @@ TEST(limits_give_their_own_status)
     assert_int_equal(set_status(0, KEY_BYTES_MAX, 0), STATUS_OK);
     assert_int_equal(set_status(0, KEY_BYTES_MAX + 1, 0),
                      STATUS_KEY_TOO_LARGE);
-    assert_int_equal(set_status(0, 1, VALUE_BYTES_MAX), STATUS_OK);
-    assert_int_equal(set_status(0, 1, VALUE_BYTES_MAX + 1),
+    assert_int_equal(set_status(0, 1, LARGE_VALUE_BYTES_MAX), STATUS_OK);
+    assert_int_equal(set_status(0, 1, LARGE_VALUE_BYTES_MAX + 1),
                      STATUS_VALUE_TOO_LARGE);
     assert_int_equal(set_status(KEYSPACE_NAME_MAX, 1, 1), STATUS_OK);
     assert_int_equal(set_status(KEYSPACE_NAME_MAX + 1, 1, 1), STATUS_INVALID);

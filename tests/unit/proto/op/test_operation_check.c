@@ -1,7 +1,9 @@
 /* test_operation_check.c - what clients may ask for, and what they are told. */
 #include "tests/unit/test.h"
 
+#include "proto/call/calls.h"
 #include "proto/op/operation.h"
+#include "proto/op/operation_limit.h"
 
 static enum status check(struct operation o)
 {
@@ -152,7 +154,7 @@ TEST(only_flags_of_the_row_are_taken)
 /* Broken: a limit does not hold, or the user is told the wrong one. */
 TEST(limits_give_their_own_status)
 {
-    static uint8_t large[VALUE_BYTES_MAX + 1];
+    static uint8_t large[LARGE_VALUE_BYTES_MAX + 1];
     struct operation o = {.op = OP_SET, .key = slice_of(large, 0)};
 
     assert_int_equal(check(o), STATUS_KEY_EMPTY);
@@ -161,7 +163,7 @@ TEST(limits_give_their_own_status)
     o.key.size++;
     assert_int_equal(check(o), STATUS_KEY_TOO_LARGE);
     o.key.size = 1;
-    o.value = slice_of(large, VALUE_BYTES_MAX);
+    o.value = slice_of(large, LARGE_VALUE_BYTES_MAX);
     assert_int_equal(check(o), STATUS_OK);
     o.flags = OPERATION_IF_VALUE;
     o.if_value = slice_of(large, 1);
@@ -171,7 +173,7 @@ TEST(limits_give_their_own_status)
     o.value.size++;
     assert_int_equal(check(o), STATUS_VALUE_TOO_LARGE);
     o = (struct operation){.op = OP_SET_RANGE, .value = slice_of(large, 1),
-                           .argument = VALUE_BYTES_MAX - 1};
+                           .argument = LARGE_VALUE_BYTES_MAX - 1};
     assert_int_equal(check(o), STATUS_OK);
     o.argument++;
     assert_int_equal(check(o), STATUS_VALUE_TOO_LARGE);
@@ -252,4 +254,32 @@ TEST(a_transaction_is_checked_inside)
                      STATUS_TOO_LARGE);
     assert_int_equal(check((struct operation){.op = OP_TRANSACT}),
                      STATUS_BAD_MESSAGE);
+}
+
+/* Broken: a cluster accepts more than its limit, or cannot restore what an
+ * earlier limit let in. */
+TEST(a_request_must_fit_the_value_limit)
+{
+    const struct value_limit usual = {0}, raised = {1, 1}, lowered = {0, 1};
+    struct operation o = {.op = OP_SET, .value.size = VALUE_BYTES_MAX};
+
+    assert_true(operation_fits_limit(&o, usual));
+    o.value.size++;
+    assert_false(operation_fits_limit(&o, usual));
+    assert_false(operation_fits_limit(&o, lowered));
+    assert_true(operation_fits_limit(&o, raised));
+    o.if_value.size = 1 << 20; /* too large for the JOIN */
+    assert_false(operation_fits_limit(&o, raised));
+    o = (struct operation){.op = OP_SET_RANGE, .value.size = 1,
+                           .argument = 2 * (uint64_t)VALUE_BYTES_MAX - 1};
+    assert_true(operation_fits_limit(&o, raised));
+    o.argument++;
+    assert_false(operation_fits_limit(&o, raised));
+    o = (struct operation){.op = OP_CALL, .argument = CALL_HSET,
+                           .value.size = 2 * (size_t)VALUE_BYTES_MAX + 100};
+    assert_true(operation_fits_limit(&o, raised));
+    assert_false(operation_fits_limit(&o, lowered));
+    o.op = OP_RESTORE;
+    assert_true(operation_fits_limit(&o, lowered));
+    assert_false(operation_fits_limit(&o, usual));
 }

@@ -286,10 +286,12 @@ TEST(what_is_over_a_limit_is_stepped_over)
         size_t n; /* in between */
     } cases[] = {
         {"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$16777217\r\n", "\r\n",
-         "an argument of 16777217 bytes exceeds the limit of 16777216",
+         "an argument of 16777217 bytes exceeds the limit of 16777216: see "
+         "`coatcheck value-limit`",
          16777217},
         {"*3\r\n$3\r\nSET\r\n$16777300\r\n", "\r\n$1\r\nv\r\n",
-         "an argument of 16777300 bytes exceeds the limit of 16777216",
+         "an argument of 16777300 bytes exceeds the limit of 16777216: see "
+         "`coatcheck value-limit`",
          16777300},
     };
     static const size_t cuts[] = {SIZE_MAX, 65536, 100003};

@@ -71,6 +71,9 @@ TEST(read_leases_go_on_and_off)
     struct run *r;
 
     e = t->f.endpoints;
+    EXPECT(0, "a value has at most 16 MiB\n", "value-limit");
+    EXPECT(2, "", "value-limit", "20M");
+    EXPECT(2, "", "value-limit", "144M");
     EXPECT(0, "leaders follow their clients\n", "follow-clients");
     EXPECT(0, "leaders do not follow their clients\n", "follow-clients", "off");
     EXPECT(0, "{\n  \"follow_clients\": false\n}\n", "-o", "json",

@@ -654,3 +654,66 @@ TEST(abandoned_large_writes_make_room)
     is_there(n, "k");
     end();
 }
+
+static enum status set_limit(uint64_t mib)
+{
+    const enum status st = moves_change(
+        &(struct map_change){.kind = MAP_VALUE_LIMIT, .value = mib << 20});
+
+    trial_run(&t, 1000);
+    return st;
+}
+
+static bool has_page_parts(struct trial *x, void *group)
+{
+    const uint32_t id = *(uint32_t *)group;
+
+    return trial_replica(trial_elect(x, id), id)->machine.parts.n;
+}
+
+/* Would break: a value of a raised limit cannot move once the limit is lowered,
+ * or its page is lost with the target's leader. */
+TEST(a_value_above_the_default_limit_moves_in_parts)
+{
+    const uint16_t slot = slot_of(slice_str("k"));
+    struct cluster_options o = trial_three();
+    struct request q = {.from = {.conn = ASKING_CONN, .id = 1 << 20}};
+    struct sim_node *leader;
+    uint64_t move;
+    uint32_t to;
+
+    o.groups = 2;
+    o.level = FEATURE_LEVEL;
+    o.segment_bytes = 64 << 20;
+    start_with(&o);
+    memset(buf_grow(&value, 17 << 20), 'w', 17 << 20);
+    assert_int_equal(ask_op(&t.c.nodes[0], "", set("k"), NULL)->status,
+                     STATUS_VALUE_TOO_LARGE);
+    assert_int_equal(set_limit(20), STATUS_INVALID);
+    assert_int_equal(set_limit(48), STATUS_DENIED); /* for lack of memory */
+    assert_int_equal(set_limit(32), STATUS_OK);
+    q.operation = set("k");
+    q.deadline = (instant){t.c.now + 60000};
+    asking.id = q.from.id;
+    asking.answered = false;
+    loop_request(&t.c, &t.c.nodes[0].loops[0], &q);
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    assert_int_equal(set_limit(16), STATUS_OK);
+    assert_int_equal(ask_op(&t.c.nodes[0], "", set("k"), NULL)->status,
+                     STATUS_VALUE_TOO_LARGE);
+
+    to = 3 - moves_map()->owner[slot];
+    move = moves_map()->next_move;
+    moves_one(slot, to);
+    trial_wait(&t, 10000, has_page_parts, &to, "parts of the page");
+    leader = trial_elect(&t, to);
+    trial_isolate(&t, leader, true);
+    trial_run(&t, 2000);
+    trial_isolate(&t, leader, false);
+    moves_wait(move);
+    assert_int_equal(moves_map()->owner[slot], to);
+    is_there(trial_elect(&t, to), "k");
+    trial_release(&t);
+    asking_end();
+    buf_release(&value);
+}

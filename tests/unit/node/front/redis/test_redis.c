@@ -268,7 +268,8 @@ FIXTURE_TEST(the_largest_value_passes_and_one_byte_more_does_not)
     buf_append(&b, "\r\nexists big\r\n", 14);
     talk_send_bytes(fd, buf_slice(&b));
     talk_expect(fd, "-ERR not executed: an argument of 16777217 bytes exceeds "
-                    "the limit of 16777216\r\n:0\r\n");
+                    "the limit of 16777216: see `coatcheck value-limit`\r\n"
+                    ":0\r\n");
     buf_release(&b);
     buf_release(&expect);
 }

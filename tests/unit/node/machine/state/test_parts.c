@@ -2,6 +2,7 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/machine/state/parts.h"
+#include "proto/value_limit.h"
 #include "tests/sim/cluster/mem_store.h"
 
 static struct parts p;
@@ -99,7 +100,7 @@ FIXTURE_TEST(a_part_says_how_long_the_command_is)
     assert_false(part_decode(&o, &x));
     part_header(value, 10, UINT32_MAX);
     assert_false(part_decode(&o, &x));
-    part_header(value, VALUE_BYTES_MAX + 1, 0);
+    part_header(value, OPERATION_PAGE_BYTES_MAX + LARGE_VALUE_ROOM + 1, 0);
     assert_false(part_decode(&o, &x));
     part_header(value, 10, 6);
     for (size_t n = 0; n <= PART_HEADER_BYTES; n++) {
@@ -238,4 +239,15 @@ FIXTURE_TEST(damaged_records_are_refused)
     assert_int_equal(parts_load(&p, r.key, slice_of(text, 11)),
                      STATUS_CORRUPT);
     assert_int_equal(parts_load(&p, r.key, r.value), STATUS_OK);
+}
+
+/* Broken: a value of a raised limit never finds room, or blocks others. */
+FIXTURE_TEST(one_value_of_a_raised_limit_has_extra_room)
+{
+    struct gathered large = {.total = LARGE_VALUE_BYTES_MAX};
+    const struct parts one = {.head = &large, .n = 1, .bytes = large.total};
+
+    assert_true(parts_have_room(&p, LARGE_VALUE_BYTES_MAX));
+    assert_true(parts_have_room(&one, PARTS_BYTES_MAX));
+    assert_false(parts_have_room(&one, PARTS_BYTES_MAX + 1));
 }

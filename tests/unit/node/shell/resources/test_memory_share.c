@@ -138,3 +138,13 @@ TEST(background_work_gets_only_spare_memory)
     assert_false(memory_is_tight(2048 * MIB, resident, false));
     assert_true(memory_has_room(2048 * MIB - most, resident, 16 * MIB));
 }
+
+TEST(the_value_limit_follows_the_memory)
+{
+    const uint64_t mib = 1 << 20;
+
+    assert_int_equal(memory_value_steps(256 * mib, 36 * mib), 0);
+    assert_int_equal(memory_value_steps(1024 * mib, 256 * mib), 1);
+    assert_int_equal(memory_value_steps(4096 * mib, 64 * mib), 2);
+    assert_int_equal(memory_value_steps(65536 * mib, 256 * mib), 7);
+}
