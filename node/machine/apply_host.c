@@ -564,13 +564,15 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
  * XAUTOCLAIM are the exception: level 6 replicas fail a claim whose reply is
  * too large, so newer ones must fail it too instead of claiming fewer
  * entries. BF.MADD and BF.INSERT may have ended early at an older coordinator,
- * so the entry decides for them. */
+ * so its level decides for them. */
 static bool allows(struct call *c, unsigned level)
 {
     const struct apply_host *h = c->on;
 
-    if (h->doing->commit && c->kind->number != CALL_BF_MADD &&
-        c->kind->number != CALL_BF_INSERT)
+    if (h->doing->commit &&
+        (c->kind->number == CALL_BF_MADD || c->kind->number == CALL_BF_INSERT))
+        return h->doing->commit->level_9;
+    if (h->doing->commit)
         return c->kind->number != CALL_XCLAIM &&
                c->kind->number != CALL_XAUTOCLAIM;
     return h->doing->s->entry.level >= level;
