@@ -64,7 +64,11 @@ bool archive_requests_write(struct shard *s, struct replica *r,
     const struct operation o = {.op = OP_CUT_LOG, .argument = CUT_LOG_REQUEST,
                                 .value = q->operation->value};
     struct routed write = *q;
+    struct archive_request request;
 
+    if (archive_request_decode(o.value, &request) == STATUS_OK &&
+        request.kind == ARCHIVE_IMAGES)
+        r->jobs->cut.agent_level = (unsigned)request.sequence;
     if (r->group)
         return fence_keeper_renew(s, r, q, fx);
     if (!is_write(o.value))

@@ -50,8 +50,8 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
                                  uint32_t node, const struct cut_message *m,
                                  struct effects *fx)
 {
-    uint8_t value[IMAGES_CUT_BYTES];
-    const struct operation o =
+    uint8_t value[IMAGES_CUT_BYTES + 1] = {0};
+    struct operation o =
         images_cut_operation(value, m->number, m->id, m->archived);
     struct cut_hold *h = &r->jobs->cut;
     uint64_t index;
@@ -60,6 +60,8 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
         return BLOCKER_RECOVERING;
     if (!s->map->archive_interval_ms || m->number <= h->number)
         return BLOCKER_REFUSED;
+    /* An agent of 0.3.0 must get only images that it knows (images.h). */
+    o.value.size += s->map->level >= SINCE_9 && h->agent_level < SINCE_9;
     index = propose_own_now(s, r, &o, RECEIVER_CUT_HOLD,
                             request_id(r->group, m->id), fx);
     if (!index)
@@ -67,7 +69,7 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
     if (h->id)
         send_failure(s, h->driver, r->group, h->id, BLOCKER_UNCONFIRMED);
     *h = (struct cut_hold){.id = m->id, .number = m->number, .term = r->term,
-                           .driver = node};
+                           .driver = node, .agent_level = h->agent_level};
     apply_hold(s, r, index, MS(MIN_OF(m->hold_ms, CUT_HOLD_MAX_MS)), fx);
     send_success(s, r, CUT_HELD);
     return BLOCKER_NONE;

@@ -63,7 +63,9 @@ struct operation images_cut_operation(uint8_t value[IMAGES_CUT_BYTES],
 enum status images_cut_known(const struct machine *m, const struct operation *o)
 {
     (void)m;
-    return o->value.size == IMAGES_CUT_BYTES && o->argument < UINT64_MAX
+    return (o->value.size == IMAGES_CUT_BYTES ||
+            o->value.size == IMAGES_CUT_BYTES + 1) &&
+                   o->argument < UINT64_MAX
                ? STATUS_OK
                : STATUS_WRONG_VERSION;
 }
@@ -93,7 +95,8 @@ void images_cut(struct doing *d, const struct operation *o, struct result *r)
         return;
     }
     advance(d, o->argument, o->argument);
-    images->bits |= d->s->entry.level >= SINCE_9;
+    images->bits |=
+        d->s->entry.level >= SINCE_9 && o->value.size == IMAGES_CUT_BYTES;
     images->archived = get_u64(o->value.data + 8);
     images_trim(d, images->archived);
     put_seal(d, get_u64(o->value.data));
@@ -127,7 +130,7 @@ void images_stop(struct doing *d)
     if (!d->m->images.on)
         return;
     images_trim(d, UINT64_MAX);
-    d->m->images.on = false;
+    d->m->images.on = d->m->images.bits = false;
     d->m->images.archived = 0;
     put_state(d->m, d->s);
 }

@@ -21,8 +21,9 @@ enum { IMAGES_CUT_BYTES = 16 };
 /* Replicated state. The numbers, except `since`, are those of cuts. */
 struct images {
     bool on;
-    /* Filters' pages have changes (image_row.h). Set for good by a CUT of level
-     * 9, because a later entry may have a lower level again. */
+    /* Filters' pages have changes, and flushes one image (image_row.h). A CUT
+     * of level 9 sets this until the archive stops, unless its value has one
+     * more byte: no agent of that level has asked its leader for images. */
     bool bits;
     uint64_t cut;      /* the latest; never decreases */
     uint64_t sealed;   /* images below this are final */

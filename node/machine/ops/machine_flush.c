@@ -23,7 +23,8 @@ bool machine_may_flush_range(const struct machine *m, const struct lock *k)
 {
     const struct group_keyspace *g = keyspaces_find(&m->keyspaces, k->keyspace);
 
-    return !(g && (g->stream_ms || g->counting)) && holds_all(m, k);
+    return (!m->images.on || m->images.bits) &&
+           !(g && (g->stream_ms || g->counting)) && holds_all(m, k);
 }
 
 static void delete_kind(struct doing *d, enum layout_kind kind)
