@@ -11,7 +11,7 @@ coat_unit_tests(
   history/image_read history/trim standby/gate standby/read_only
   move/copy_run move/move_cleanup move/move_storm move/move_trees
   ops/machine_access ops/machine_condition ops/machine_copy ops/machine_expire
-  history/image_bits history/replay
+  history/replay
   ops/machine_import ops/machine_keyspace ops/machine_map ops/machine_move
   ops/machine_number ops/machine_part ops/machine_reclaim ops/machine_recover
   ops/machine_remember ops/machine_session ops/machine_sweep
@@ -50,7 +50,7 @@ coat_unit_tests(
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   flat_record ops/machine_assemble history/images history/images_record
   ops/machine_call ops/machine_evict ops/machine_round
-  standby/replay_page
+  history/image_bits standby/replay_page
   transfer txn/deferred
   txn/predict txn/remote txn/split txn/transact txn/txn_run
   LIBS coat_caller coat_sim)

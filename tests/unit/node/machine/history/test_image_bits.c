@@ -177,6 +177,46 @@ TEST(level_8_archives_whole_pages)
     finish();
 }
 
+/* Breaks if the upgrade stops an agent of 0.3.0. */
+TEST(an_older_agent_gets_whole_pages_at_level_9)
+{
+    uint8_t value[IMAGES_CUT_BYTES + 1] = {0};
+    struct operation marked;
+
+    begin(SINCE_8);
+    source.r.level = SINCE_9;
+    marked = images_cut_operation(value, ++cut, 102, 0);
+    marked.value.size++;
+    rig_add(&source.r, &marked);
+    end_entry();
+    say("bf.add k new", 0);
+    end_entry();
+    take_cut();
+    assert_int_equal(ship(1, 3, SINCE_8), STATUS_OK);
+    check_restore(&stores[1]);
+    finish();
+}
+
+/* Breaks if a leader with an old map drops items that were acknowledged. */
+TEST(a_commit_grows_a_filter_as_its_coordinator_did)
+{
+    begin(SINCE_8);
+    say("bf.reserve full 0.01 1 expansion 1", 0);
+    for (unsigned i = 0; i < 40; i++)
+        say("bf.add full %u", i);
+    end_entry();
+    for (uint64_t n = 1; n <= 2; n++) {
+        add_prepare(&source, n, "full");
+        add_commit(&source,
+                   &(struct commit){{n, 1}, NOW, 0, 1, .level_9 = n == 2},
+                   "bf.madd full new");
+        end_entry();
+        assert_string_equal(rig_says(&source.r, "bf.card full"),
+                            n == 2 ? "33" : "32");
+    }
+    finish();
+}
+
 /* Overwrites a block. Zeroes remove it, so that its page can be reused. */
 static void load_block(unsigned block, uint8_t byte)
 {
