@@ -72,8 +72,8 @@ def a_full_keyspace_evicts_and_says_so():
         expect(one.ask("CONFIG", "GET", "maxmemory*") ==
                [b"maxmemory", b"1000", b"maxmemory-policy", b"volatile-ttl"],
                "CONFIG GET")
-        expect(b"maxmemory:1000\r\nmaxmemory_policy:volatile-ttl" in
-               one.ask("INFO", "memory"), "INFO")
+        expect({b"maxmemory:1000", b"maxmemory_policy:volatile-ttl"} <=
+               set(one.ask("INFO", "memory").split()), "INFO")
         all_done(one, [["CONFIG", "SET", "notify-keyspace-events", "Ee"]])
         listener.ask("SUBSCRIBE", "__keyevent@1__:evicted")
         all_done(one, [["SET", "soon", "x" * 400, "EX", 1000],
