@@ -85,6 +85,7 @@ void jobs_applied(struct shard *s, struct replica *r)
     reaper_applied(s, r);
     reclaimer_applied(s, r);
     leaving_applied(s, r);
+    tenancy_applied(s, r);
     evictor_wake(s);
 }
 

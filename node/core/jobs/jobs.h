@@ -68,6 +68,7 @@ struct group_jobs {
     struct group_trimmer trimmer;
     struct footprint footprint;
     struct keyspaces told; /* keyspace settings that this leader has proposed */
+    uint64_t report_index; /* report the usage once this entry is applied */
     /* The group has applied the keyspaces and the role of this map epoch. */
     uint64_t knows;
     struct buf leaving;    /* IDs of ended clients, not yet proposed */

@@ -128,6 +128,14 @@ void tenancy_turn(struct shard *s, bool regular)
     t->told_at = s->now;
 }
 
+void tenancy_applied(struct shard *s, struct replica *r)
+{
+    if (!r->jobs->report_index || r->applied < r->jobs->report_index)
+        return;
+    r->jobs->report_index = 0;
+    tell_uses(s, false);
+}
+
 bool tenancy_on_use(struct shard *s, struct slice body)
 {
     struct quota_use u;

@@ -63,6 +63,9 @@ void tenancy_tell_within(struct shard *s, duration interval);
 /* Reports the usage of the groups led here, if `regular` is set or an extra
  * report is due. */
 void tenancy_turn(struct shard *s, bool regular);
+/* Reports the usage without delay if the group has applied a flush, so that the
+ * other groups can use the freed space by the time that the client writes. */
+void tenancy_applied(struct shard *s, struct replica *r);
 /* Handles another shard's usage report (ITEM_USE). Returns false if it is
  * malformed. */
 bool tenancy_on_use(struct shard *s, struct slice body);

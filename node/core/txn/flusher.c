@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/jobs/tenancy.h"
+#include "node/core/jobs/jobs.h"
 #include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
@@ -347,7 +347,7 @@ static enum status log_page(struct shard *s, struct replica *r, struct flush *f,
     }
     if ((range || !more) &&
         keyspaces_counted(&r->machine.keyspaces, f->keyspace))
-        tenancy_tell_soon(s, true);
+        r->jobs->report_index = group_last(r->raft);
     return STATUS_OK;
 }
 

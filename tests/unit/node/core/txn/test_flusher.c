@@ -1,6 +1,7 @@
 /* test_flusher.c - a flush in its participants: by range, or page by page. */
 #include "tests/unit/node/core/txn/crossing.h"
 
+#include "node/core/jobs/tenancy.h"
 #include "node/core/watch/watches.h"
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
@@ -144,21 +145,44 @@ CROSSING_TEST(fencing_tokens_outlast_a_range_deletion)
     assert_int_equal(set_fenced(7), STATUS_OK);
 }
 
-/* Breaks if flushed keys still count as usage, or stay in the index. */
-CROSSING_TEST(eviction_starts_afresh_after_a_range_deletion)
+enum { LIMIT = 600, KEYS = 500 };
+
+/* Limits the keyspace to LIMIT keys, with these further settings. */
+static void limit_keys(uint32_t set)
 {
-    enum { LIMIT = 600, KEYS = 500 };
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("default")};
-    char tag[16];
 
     keyspace_change_encode(
-        &(struct keyspace_change){
-            .action = KEYSPACE_ALTER, .keys_max = LIMIT,
-            .set = KEYSPACE_SET_KEYS | KEYSPACE_SET_EVICT_OLDEST},
+        &(struct keyspace_change){.action = KEYSPACE_ALTER, .keys_max = LIMIT,
+                                  .set = KEYSPACE_SET_KEYS | set},
         &room);
     o.value = buf_slice(&room);
     assert_int_equal(ask_op(leader_of(X), "", o, NULL)->status, STATUS_OK);
     trial_run(&sim, 2000);
+}
+
+/* Breaks if a group reports its usage before it has applied the flush. */
+CROSSING_TEST(other_groups_can_use_the_freed_quota_at_once)
+{
+    uint64_t keys = UINT64_MAX, bytes = UINT64_MAX;
+
+    limit_keys(0);
+    fill(Y, KEYS / 4);
+    trial_run(&sim, 500);
+    sim.c.disk_max = 40;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
+    trial_run(&sim, 20); /* for the report to arrive */
+    tenancy_room(leader_of(Z)->loops[0].shard, replica_of(Z), 0, &keys, &bytes);
+    assert_in_range(keys, LIMIT - 1, LIMIT);
+}
+
+/* Breaks if flushed keys still count as usage, or stay in the index. */
+CROSSING_TEST(eviction_starts_afresh_after_a_range_deletion)
+{
+    char tag[16];
+
+    limit_keys(KEYSPACE_SET_EVICT_OLDEST);
     fill(Y, KEYS);
     assert_string_equal(text_of(flush()), "[+OK 1]");
     assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
