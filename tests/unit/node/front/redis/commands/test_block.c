@@ -19,8 +19,10 @@ TEST(who_comes_first_is_served_first)
 {
     int fd = talk_open(), waiting[6];
 
-    for (unsigned i = 0; i < ARRAY_LEN(waiting); i++)
+    for (unsigned i = 0; i < ARRAY_LEN(waiting); i++) {
         waiting[i] = open_blocked(fd, "blpop q 0\r\n", i + 1);
+        usleep(2000); /* waits are ordered by the millisecond of their start */
+    }
     for (unsigned i = 0; i < ARRAY_LEN(waiting); i++) {
         talk(fd, "rpush q job\r\n", ":1\r\n");
         hears(waiting[i], "q job");
