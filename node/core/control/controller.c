@@ -551,18 +551,19 @@ static void plan(struct shard *s, struct replica *r, uint64_t clock_ms,
     while (c->proposed && plan_advance(&p));
 }
 
-/* Proposes this node's `initial-value-mib`, unless a limit was ever set. */
-static void set_first_value_limit(struct shard *s, struct replica *r,
-                                  struct effects *fx)
+void controller_set_value_limit(struct shard *s, struct replica *r,
+                                struct effects *fx)
 {
     const struct cluster_map *map = r->machine.map;
     const struct value_limit wanted = {s->o.value_steps, 0};
-    const struct plan p = {.change = {.kind = MAP_VALUE_LIMIT,
-                                      .epoch = map->epoch,
-                                      .value = value_limit_bytes(wanted)}};
+    struct plan p = {.change = {.kind = MAP_VALUE_LIMIT,
+                                .value = value_limit_bytes(wanted)}};
+    uint64_t clock_ms;
 
-    if (wanted.steps && !map->value_limit.peak_steps &&
-        !s->jobs->controller->proposed &&
+    if (!wanted.steps || r->group || s->stopping || !leads(s, r, &clock_ms))
+        return;
+    p.change.epoch = map->epoch;
+    if (!map->value_limit.peak_steps && !s->jobs->controller->proposed &&
         map->level >= map_change_level(MAP_VALUE_LIMIT) &&
         admit_value_limit(s, map, p.change.value) == STATUS_OK)
         propose(s, r, &p, fx);
@@ -580,8 +581,8 @@ void controller_turn(struct shard *s, struct effects *fx)
         leader_holds_observe(&s->jobs->controller->holds,
                              now ? r->machine.map : s->map, s->now.ms);
     send_reports(s);
-    if (now && !s->stopping)
-        set_first_value_limit(s, r, fx);
+    if (now)
+        controller_set_value_limit(s, r, fx);
     if (now && r->machine.map->level >= 2 && !s->stopping)
         plan(s, r, clock_ms, fx);
 }

@@ -25,6 +25,11 @@ void controller_free(struct controller *c);
 /* Sends this shard's report and, on the meta group's leader, plans the next
  * change. Called whenever the shard gossips. */
 void controller_turn(struct shard *s, struct effects *fx);
+/* If `r` leads the meta group, proposes this node's `initial-value-mib`, unless
+ * a limit was ever set. Called after each apply, so that a new cluster has the
+ * limit before its first client. */
+void controller_set_value_limit(struct shard *s, struct replica *r,
+                                struct effects *fx);
 /* Handles a report from a peer's shard. Returns false if it is malformed. */
 bool controller_on_facts(struct shard *s, const struct peer *p,
                          struct slice body);
