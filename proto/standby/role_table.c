@@ -1,4 +1,4 @@
-/* role_table.c - see role_table.h. docs/internals/history.md has the same
+/* role_table.c - see role_table.h. docs/internals/standbys.md has the same
  * table, with the commands. */
 #include "proto/standby/role_table.h"
 

@@ -2,7 +2,7 @@
  * position, and the status that describes both.
  *
  * role_table.h lists the states and their transitions. The map has the role
- * (struct map_role). See docs/internals/history.md.
+ * (struct map_role). See docs/internals/standbys.md.
  *
  * A request is the value of an OP_ARCHIVE to group 0 (archive.h). It fails with
  * NOT_MET if it does not fit the cluster's state. So may the retry of one that
