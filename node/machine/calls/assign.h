@@ -11,6 +11,8 @@
  *     piece  a string's next bytes, or elements:
  *            {u32 size | name | u32 size | value | the 64 bits of the score}
  *            A hash's field has its deadline there, or 0.
+ *            A sparse string (level 9) has the type LAYOUT_TYPE_PAGED, and
+ *            u32 its length | {u32 offset | u32 size | bytes}
  *
  * From level 9 on, a collection arrives as its record and pages. The head's
  * type is then one of these forms, and the piece starts with u64 tree:

@@ -359,8 +359,6 @@ bool call_read(struct call *c, struct slice key, uint32_t want,
         want = MIN_OF(want, s.size);
         if (want <= value_limit_peak(c->host->limit))
             bytes = want ? prefix_of(c, &s, want) : out->body.data;
-        else if (c->kind->number == CALL_EXTRACT) /* its reply is not shown */
-            call_stop(c, STATUS_VALUE_TOO_LARGE);
         else
             call_error(c, ARGS_TOO_LONG_TO_READ);
     }

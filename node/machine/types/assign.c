@@ -6,6 +6,7 @@
 
 #include "node/machine/calls/functions.h"
 #include "node/machine/collection/bulk.h"
+#include "node/machine/types/string/string_value.h"
 
 void assign_head_encode(const struct assign_head *h, struct buf *out)
 {
@@ -27,7 +28,8 @@ bool assign_head_decode(struct slice bytes, struct assign_head *out)
     out->deadline = reader_u64(&r);
     out->note = reader_bytes(&r, reader_left(&r));
     return !r.failed &&
-           (out->type <= LAYOUT_TYPE_LAST || out->type >= ASSIGN_REWRITE) &&
+           (out->type <= LAYOUT_TYPE_LAST || out->type == LAYOUT_TYPE_PAGED ||
+            out->type >= ASSIGN_REWRITE) &&
            MAX_OF(out->events[0], out->events[1]) < KEY_EVENT_NEXT &&
            out->note.size <= COLLECTION_NOTE_MAX;
 }
@@ -49,6 +51,35 @@ static void assign_string(struct call *c, const struct assign_head *head)
     call_write(c, key,
                &(struct held){.present = true, .deadline = head->deadline,
                               .size = (uint32_t)piece.size, .body = piece});
+}
+
+static void assign_sparse(struct call *c, const struct assign_head *head)
+{
+    struct reader r = reader_of(c->words[3]);
+    const size_t size = reader_u32(&r);
+    struct string_value s;
+    struct held old;
+
+    if (size <= STRING_DENSE_MAX || size > STRING_SPARSE_MAX) {
+        call_syntax_error(c);
+        return;
+    }
+    if (head->first) {
+        call_read(c, c->words[1], 0, &old);
+        string_create(c, c->words[1], size, &s);
+    } else if (!string_open(c, c->words[1], 0, &s) || !string_edit(&s, size)) {
+        return;
+    }
+    while (reader_left(&r) && !call_aborted(c)) {
+        const size_t at = reader_u32(&r);
+        const struct slice bytes = reader_bytes(&r, reader_u32(&r));
+        if (r.failed || at + bytes.size > size)
+            call_syntax_error(c);
+        else
+            string_put(&s, at, bytes);
+    }
+    s.deadline = head->deadline;
+    string_save(&s, KEY_EVENT_NONE);
 }
 
 static void assign_elements(struct call *c, const struct assign_head *head)
@@ -96,6 +127,8 @@ void call_assign(struct call *c)
     }
     if (head.type == LAYOUT_TYPE_BYTES)
         assign_string(c, &head);
+    else if (head.type == LAYOUT_TYPE_PAGED)
+        assign_sparse(c, &head);
     else if (head.type <= LAYOUT_TYPE_LAST)
         assign_elements(c, &head);
     else if (head.type != ASSIGN_ABSENT)
@@ -155,12 +188,45 @@ static bool extract_element(void *arg, const struct element *e)
     return !call_aborted(x->c);
 }
 
-void call_extract(struct call *c)
+static void extract_head(struct extracting *x, const struct assign_head *head)
 {
-    size_t array = answer_begin(c->out, ANSWER_ARRAY, 0);
+    begin_item(x);
+    assign_head_encode(head, x->c->out);
+    end_item(x);
+}
+
+static void extract_sparse(struct extracting *x)
+{
+    enum { PIECE_PAGES = ASSIGN_PIECE_BYTES / STRING_PAGE_BYTES };
+    struct call *c = x->c;
+    struct string_value s;
+    struct slice span;
+
+    if (!string_open(c, c->words[1], 0, &s))
+        return;
+    extract_head(x, &(struct assign_head){.type = LAYOUT_TYPE_PAGED,
+                                          .deadline = s.deadline});
+    for (size_t at = 0; at < s.size && !call_aborted(c);) {
+        begin_item(x);
+        buf_u32(c->out, (uint32_t)s.size);
+        for (unsigned n = 0; n < PIECE_PAGES && at < s.size; at += span.size) {
+            span = string_span(&s, at, s.size);
+            if (!span.data)
+                continue;
+            buf_u32(c->out, (uint32_t)at);
+            buf_u32(c->out, (uint32_t)span.size);
+            buf_append(c->out, span.data, span.size);
+            n++;
+        }
+        end_item(x);
+    }
+}
+
+static void extract_value(struct extracting *x)
+{
     struct assign_head head = {.type = ASSIGN_ABSENT};
-    struct extracting x = {.c = c};
     struct collection *k = NULL;
+    struct call *c = x->c;
     struct held h;
     struct reader r;
 
@@ -168,20 +234,31 @@ void call_extract(struct call *c)
         head = (struct assign_head){.type = h.type, .deadline = h.deadline};
     if (h.type && (k = collection_open(c, c->words[1], h.type)))
         head.note = collection_note(k);
-    begin_item(&x);
-    assign_head_encode(&head, c->out);
-    end_item(&x);
+    extract_head(x, &head);
     r = reader_of(h.type ? slice_str("") : h.body);
     do {
         struct slice bytes = reader_bytes(
             &r, MIN_OF(reader_left(&r), (size_t)ASSIGN_STRING_BYTES));
-        begin_item(&x);
+        begin_item(x);
         buf_append(c->out, bytes.data, bytes.size);
         if (k)
             collection_walk(k, 0, collection_count(k), false, extract_element,
-                            &x);
-        end_item(&x);
+                            x);
+        end_item(x);
     } while (reader_left(&r));
+}
+
+void call_extract(struct call *c)
+{
+    size_t array = answer_begin(c->out, ANSWER_ARRAY, 0);
+    struct extracting x = {.c = c};
+    struct held h;
+
+    call_read_record(c, c->words[1], HELD_WHOLE, &h);
+    if (h.flags & SPARSE_RECORD_FLAG)
+        extract_sparse(&x);
+    else
+        extract_value(&x);
     answer_count(c->out, array, x.n);
 }
 

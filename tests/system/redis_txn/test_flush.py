@@ -1,7 +1,10 @@
 """test_flush.py - FLUSHDB of many keys, on real stores."""
+import json
+
 from cluster import Cluster, expect, wait_until
 from harness import test
-from resp import Resp
+from redis_api.test_long_members import far_from_a
+from resp import Error, Resp
 
 KEYS = 20_000
 
@@ -64,3 +67,56 @@ def quotas_and_tracking_follow_a_flush():
         wait_until(lambda: r.ask("SET", "k2", 1) == "OK", 10, "room")
         fill(r)
         expect("OOM" in r.ask("SET", "more", 1), "the quota is lost")
+
+
+FLUSH_THEN = """redis.call('flushdb')
+for _, w in ipairs(cjson.decode(ARGV[1])) do redis.call(unpack(w)) end"""
+BITS = [str(2 ** 32 - 1 - i * 100_000_007) for i in range(40)]
+LONG = [f"{i:02000}" for i in range(150)]  # more than a log entry holds
+# Commands that make a value under the key None, and commands that read it.
+VALUES = [
+    ([("SETBIT", None, BITS[0], "0")], [("STRLEN",), ("BITCOUNT",)]),
+    ([("SETBIT", None, at, "1") for at in BITS]
+     + [("SETRANGE", None, "4000", "".join(LONG))],
+     [("STRLEN",), ("BITCOUNT",), ("GETRANGE", 0, 310_000)]
+     + [("GETBIT", at) for at in BITS]),
+    ([("SETRANGE", None, "400000", "x")], [("GET",)]),
+    ([("HSET", None, *LONG)], [("HMGET", *LONG)]),
+    ([("RPUSH", None, *LONG)], [("LRANGE", 0, -1)]),
+    ([("SADD", None, *LONG)], [("SMISMEMBER", *LONG)]),
+    ([("ZADD", None, "1", x) for x in LONG], [("ZRANGE", 0, -1)]),
+    ([("XADD", None, "1-1", *LONG)], [("XRANGE", "-", "+")]),
+    ([("JSON.SET", None, "$", json.dumps(LONG))], [("JSON.GET",)]),
+    ([("BF.RESERVE", None, "0.01", "300000"), ("BF.MADD", None, *BITS)],
+     [("BF.MEXISTS", "none", *BITS)]),
+]
+
+
+@test
+def a_value_made_after_a_flush_reaches_another_group():
+    """Breaks if a type can cross groups only as staged pages, which the flush
+    would delete."""
+    with Cluster(nodes=1, groups=2) as c:
+        r, far = Resp(c.nodes[1].redis_port), far_from_a(c, "far")
+        for writes, reads in VALUES:
+            def state(key):
+                return r.pipeline([(name, key, *rest) for name, *rest in
+                                   [("PEXPIRETIME",), *reads]])
+
+            make = [(name, "{a}", *rest) for name, _, *rest in writes]
+            make.append(("PEXPIREAT", "{a}", "9000000000000"))
+            r.pipeline([("FLUSHDB",), *make])
+            want = state("{a}")
+            expect(not any(isinstance(x, Error) for x in want), writes[0][0])
+            for moves, keys in (
+                    ([("RENAME", "{a}", far)], [far]),
+                    ([("COPY", "{a}", far), ("COPY", "{a}", "{a}2")],
+                     ["{a}", "{a}2", far])):
+                steps = make + moves
+                for request in ([("MULTI",), ("FLUSHDB",), *steps, ("EXEC",)],
+                                [("EVAL", FLUSH_THEN, 0, json.dumps(steps))]):
+                    got = r.pipeline(request)[-1]
+                    what = f"{request[0][0]} {make[0][0]} {moves[0][0]}"
+                    expect(not isinstance(got, Error), f"{what}: {got}")
+                    expect(sorted(scan(r)) == sorted(k.encode() for k in keys)
+                           and all(state(k) == want for k in keys), what)

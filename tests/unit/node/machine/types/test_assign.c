@@ -78,5 +78,9 @@ CALLER_TEST(a_malformed_one_changes_nothing)
                         BYTES("")));
     assert_false(assign(c, (struct assign_head){0, true, {0, KEY_EVENT_NEXT}},
                         BYTES("")));
+    head = (struct assign_head){LAYOUT_TYPE_PAGED, true};
+    assert_false(assign(c, head, BYTES("\0\0\0\1"))); /* not sparse */
+    assert_false(assign(c, head, BYTES("\1\0\0\x20")));
+    assert_false(assign(c, head, BYTES("\0\0\0\2\0\0\0\2\1\0\0\0x")));
     assert_says(c, "get k", "'v'");
 }
