@@ -170,8 +170,8 @@ char *coat_scan_cursor(const struct coat_scan *scan);
 
 /* The type of the last entry delivered, as Redis' TYPE names it: "string",
  * "hash", "set", "zset", "list", "stream", "ReJSON-RL" or "MBbloom--"; or
- * "prefix" with a delimiter. Only strings have a value in their entry. The text
- * is static. */
+ * "prefix" with a delimiter; or "bitmap" for a string that is too long to read
+ * whole. Only a "string" has a value in its entry. The text is static. */
 const char *coat_scan_type(const struct coat_scan *scan);
 
 /* With COAT_LENGTHS, the number of elements of the last entry delivered, if it
@@ -251,7 +251,7 @@ enum coat_watch_flag {
     COAT_WATCH_KEYS_ONLY = 1 << 2,
     /* A change stream lacks the values of strings above 16 KiB that were edited
      * in place. Deliver such a change with the type COAT_PUT_OMITTED, instead
-     * of ending with COAT_COMPACTED. */
+     * of ending with COAT_COMPACTED. Above 16 MiB, all watches do so. */
     COAT_WATCH_MAY_OMIT = 1 << 3,
     /* Without a cursor, start at each group's oldest stored change: in the
      * keyspace's change stream, or else in memory. Even a watch of one key then
@@ -314,7 +314,7 @@ enum coat_before {
 };
 
 enum { COAT_DELETE_EVICTED = 1 }; /* by the keyspace's eviction policy */
-enum { COAT_PUT_OMITTED = 128 };  /* a string: see COAT_WATCH_MAY_OMIT */
+enum { COAT_PUT_OMITTED = 128 };  /* a string without its value */
 
 struct coat_event {
     enum coat_event_kind kind;

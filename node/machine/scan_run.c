@@ -257,7 +257,8 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         record.value_size = (uint32_t)(size - LAYOUT_VALUE_HEADER_BYTES);
     } else if (v.type == LAYOUT_TYPE_PAGED) {
         record.value_size = (uint32_t)record_length(value, size);
-        if (v.flags & SPARSE_RECORD_FLAG && r->writer.values)
+        if (v.flags & SPARSE_RECORD_FLAG && r->writer.values &&
+            record.value_size > r->value_max)
             record = (struct scan_record){
                 key, .type = r->scan.typeless ? 0 : SPARSE_LISTED_TYPE};
     } else if (!r->scan.typeless) {

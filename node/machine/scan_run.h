@@ -41,6 +41,8 @@ struct scan_run {
                                   of its keys has a deadline up to here */
     paged_string_source *read_page; /* likewise: reads from the same view */
     void *read_arg;
+    size_t value_max;          /* likewise: longer sparse strings are listed
+                                  without their values */
     struct buf lower, upper;   /* of the walk, as store keys */
     struct group_record record;
     uint8_t slots[SLOT_TABLE_BYTES]; /* the group owns, bit per slot */

@@ -12,19 +12,20 @@ struct watch_event watch_filter_of(const struct watch *w,
 
     if (watch_is_mark(e->kind))
         return move_marks_view(e);
-    if (out.value.size > VALUE_BYTES_MAX) { /* older libraries would fail */
+    /* Older libraries would fail on a longer value, so it is omitted. */
+    if (out.value.size > VALUE_BYTES_MAX || out.type == SPARSE_LISTED_TYPE) {
         out.value = slice_of(NULL, 0);
-        out.type = SPARSE_LISTED_TYPE;
+        out.type = LAYOUT_TYPE_PAGED;
     }
     if (w->keys_only) {
         out.value = slice_of(NULL, 0);
-        if (out.type == LAYOUT_TYPE_PAGED || out.type == SPARSE_LISTED_TYPE)
+        if (out.type == LAYOUT_TYPE_PAGED)
             out.type = LAYOUT_TYPE_BYTES;
     }
     if (!w->previous) {
         out.flags = 0;
         out.previous = slice_of(NULL, 0);
-    } else if (e->key.size + e->value.size + e->previous.size >
+    } else if (e->key.size + out.value.size + e->previous.size >
                KEY_BYTES_MAX + (size_t)VALUE_BYTES_MAX) {
         out.flags = WATCH_HAD_LARGE;
         out.previous = slice_of(NULL, 0);

@@ -372,7 +372,8 @@ static void on_match(void *arg, struct watch_range *range)
         (m->event.kind == CHANGE_DEED && !w->key_events))
         return;
     e = watch_filter_of(w, &m->event);
-    if (watch_filter_is_unlisted(w, &e) || !watch_has_room(m->shard, w, &e) ||
+    if ((!w->keys_only && watch_filter_is_unlisted(w, &m->event)) ||
+        !watch_has_room(m->shard, w, &e) ||
         (w->out.size &&
          w->out.size + watch_event_bytes(&e) > WATCH_LIVE_BYTES_MAX) ||
         (w->in_flight && m->shard->watches->bytes > WATCH_SHARD_BYTES)) {

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/shard.h"
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/scan_run.h"
 #include "node/shell/failpoint.h"
@@ -35,6 +36,7 @@ struct scan_job {
     struct view_job job;
     uint32_t group, keyspace;
     uint64_t token, gone_ms, due_ms;
+    size_t value_max;
     struct slice request; /* the shard keeps it until EVENT_SCANNED */
     struct buf page;
     enum store_tier tier; /* STORE_CACHE_ONLY on the loop */
@@ -100,9 +102,8 @@ static bool take(struct scan_run *run, struct store_view *view,
     struct store_value whole = {0};
     bool locked, more;
 
-    if (record_is_paged(value) &&
-        record_length(value, size) <= STRING_DENSE_MAX)
-        flat_size = LAYOUT_VALUE_HEADER_BYTES + layout_weight(value, size);
+    if (record_is_paged(value) && record_length(value, size) <= run->value_max)
+        flat_size = LAYOUT_VALUE_HEADER_BYTES + record_length(value, size);
     if ((value.size == size && flat_size <= SCAN_PAGE_BYTES_MAX) ||
         !scan_run_needs_value(run, key, flat_size))
         return scan_run_take_some(run, key, value, size);
@@ -232,6 +233,7 @@ static enum status read_page(struct scan_job *j)
         return st;
     run.gone_ms = j->gone_ms;
     run.due_ms = j->due_ms;
+    run.value_max = j->value_max;
     st = state_of(&run, j);
     if (st != STATUS_OK)
         run.status = st;
@@ -303,6 +305,7 @@ void scans_begin(struct loop *l, const struct effect *e)
     j->token = e->scan.token;
     j->gone_ms = e->scan.gone_ms;
     j->due_ms = e->scan.due_ms;
+    j->value_max = value_limit_peak(shard_map(l->shard)->value_limit);
     j->request = e->scan.request;
     if (!read_on_loop(j)) {
         j->tier = STORE_ANY;

@@ -123,7 +123,7 @@ def readers_of_whole_values_refuse_or_omit_a_sparse_string():
              [("a", "bitmap", None), ("z", "string", "2")])
         event = json.loads(ask(c, "-o", "json", "watch", "a", "-n", "1",
                                "--after", str(version)))
-        same(event["type"], "bitmap")
+        same((event.get("type"), event["value_omitted"]), (None, True))
         same(r.pipeline([("TYPE", "a"), ("STRLEN", "a"), ("BITCOUNT", "a")]),
              ["string", 512 << 20, 5])
         expect(r.ask("TTL", "a") > 0, "the deadline")
