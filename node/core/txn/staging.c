@@ -1,6 +1,7 @@
 /* staging.c - see staging.h. */
 #include "node/core/txn/coordinator_private.h"
 
+#include "node/machine/calls/assign.h"
 #include "node/machine/txn/transfer.h"
 #include "proto/op/staging.h"
 
@@ -52,11 +53,27 @@ static void encode_step(struct shard *s, const struct txn_round *round,
                   &s->coordinators->value);
 }
 
+/* Returns the segments to send next. That is all of a batch, unless it has a
+ * page in several parts: a group accepts only a few such entries at a time. */
+static struct slice next_segments(const struct transfer *t)
+{
+    const struct slice rest =
+        slice_of(t->batch.data + t->staged, t->batch.size - t->staged);
+    struct reader r = reader_of(rest);
+    struct slice operations;
+    uint16_t place;
+
+    while (rest.size - reader_left(&r) < ASSIGN_STRING_BYTES &&
+           segment_read(&r, &place, &operations))
+        ;
+    return slice_of(rest.data, rest.size - reader_left(&r));
+}
+
 static void send_batch(struct shard *s, const struct coordinator *c,
                        struct effects *fx)
 {
     const struct transfer *t = c->round->run.transfers;
-    struct reader r = reader_of(buf_slice(&t->batch));
+    struct reader r = reader_of(next_segments(t));
     struct slice operations;
     unsigned n = 0;
     uint16_t place;
@@ -143,7 +160,11 @@ void staging_on_reply(struct shard *s, struct coordinator *c, uint64_t ticket,
         return;
     x->progress = c->progress = s->now;
     if (has_batch)
+        t->staged += next_segments(t).size;
+    if (has_batch && t->staged == t->batch.size) {
         buf_clear(&t->batch);
+        t->staged = 0;
+    }
 }
 
 /* ---- the round ---- */

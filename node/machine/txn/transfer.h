@@ -38,6 +38,7 @@ struct transfer {
      * own COMMIT, and empties it. `rewrites` has an ASSIGN_REWRITE for each
      * batch. */
     struct buf batch, rewrites;
+    size_t staged; /* bytes of `batch` */
 };
 
 /* Frees the run's transfers. */
