@@ -286,7 +286,7 @@ static enum status put(struct apply_host *h, const struct found *f,
     enum status st = charge(h, f->row, to->body.size);
     uint8_t *at;
 
-    if (to->body.size > value_limit_peak(h->doing->s->entry.limit))
+    if (to->body.size > value_limit_peak(limit_of(h)))
         return STATUS_VALUE_TOO_LARGE;
     if (st == STATUS_OK && to->type)
         st = layout_collection_parse(to->flags, to->body, &holds);
@@ -675,7 +675,7 @@ enum status apply_host_run(struct apply_host *h, const struct call_words *w,
         .clone_tree = clone_tree, .adopt_tree = adopt_tree,
         .tracks_pages = tracks_pages,
         .assembles = count_assembled, .scans = count_scanned, .applies = true,
-        .limit = h->doing->s->entry.limit};
+        .limit = limit_of(h)};
     const bool is_step = removal_is_pending(&h->removal);
     const struct apply_host_mark mark = apply_host_mark(h);
     struct ownership_check all = {h, w, STATUS_OK};

@@ -20,6 +20,19 @@ enum {
     STEP_SCAN_BYTES = 32,
 };
 
+/* Returns the value limit of the current call. A call that has already run must
+ * succeed again, although the limit may have been lowered since. A coordinator
+ * may also know of a higher limit than this group's leader does. */
+static inline struct value_limit limit_of(const struct apply_host *h)
+{
+    const struct value_limit l = h->doing->s->entry.limit;
+
+    if (h->doing->commit && h->doing->commit->level_9)
+        return (struct value_limit){VALUE_LIMIT_STEPS_MAX,
+                                    VALUE_LIMIT_STEPS_MAX};
+    return h->replays ? (struct value_limit){l.peak_steps, l.peak_steps} : l;
+}
+
 static inline bool is_over(const struct apply_host *h)
 {
     size_t room;

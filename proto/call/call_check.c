@@ -248,9 +248,6 @@ static enum status check_exec(const struct operation *o, const char **why)
     }
     r = reader_of(e.calls);
     while (st == STATUS_OK && operation_decode(&r, &inside) == STATUS_OK) {
-        *why = "a command in a transaction has at most 16 MiB";
-        if (inside.value.size > VALUE_BYTES_MAX)
-            return STATUS_VALUE_TOO_LARGE;
         *why = "a flag is not allowed for a call in a list";
         st = inside.flags ? STATUS_INVALID : check_call(&inside, true, why);
     }

@@ -54,6 +54,7 @@ size_t operation_value_max(const struct operation *o)
     case OP_SET_RANGE:
         return LARGE_VALUE_BYTES_MAX;
     case OP_CALL:
+    case OP_EXEC:
         return VALUE_BYTES_MAX + LARGE_VALUE_ROOM;
     case OP_IMPORT:
     case OP_RESTORE:

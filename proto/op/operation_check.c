@@ -12,6 +12,7 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
+#include "proto/call/exec.h"
 #include "proto/map/map_change.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/operation_limit.h"
@@ -267,6 +268,30 @@ static enum status check_keyspace(const struct operation *o, const char **why)
     return keyspace_change_decode(o->value, true, &change);
 }
 
+static bool call_fits(const struct operation *o, struct value_limit limit)
+{
+    return o->value.size <= VALUE_BYTES_MAX ||
+           (o->value.size <= VALUE_BYTES_MAX + value_limit_room(limit.steps) &&
+            o->op == OP_CALL && call_kind_of(o)->number != CALL_MESSAGE);
+}
+
+static bool exec_fits(const struct operation *o, struct value_limit limit)
+{
+    struct operation inside;
+    struct reader r;
+    struct exec e;
+
+    if (exec_decode(o->value, &e) != STATUS_OK ||
+        e.answer.size > VALUE_BYTES_MAX)
+        return false;
+    r = reader_of(e.calls);
+    while (operation_decode(&r, &inside) == STATUS_OK)
+        if (!call_fits(&inside, limit))
+            return false;
+    return o->flags & OPERATION_ANY_GROUP ||
+           o->value.size <= VALUE_BYTES_MAX + value_limit_room(limit.steps);
+}
+
 bool operation_fits_limit(const struct operation *o, struct value_limit limit)
 {
     const size_t size = o->value.size + o->if_value.size;
@@ -274,14 +299,15 @@ bool operation_fits_limit(const struct operation *o, struct value_limit limit)
     if (o->op == OP_SET_RANGE &&
         o->argument + o->value.size > value_limit_bytes(limit))
         return false;
+    if (size > VALUE_BYTES_MAX && o->op == OP_EXEC)
+        return exec_fits(o, limit);
     if (size <= VALUE_BYTES_MAX || o->flags & OPERATION_ANY_GROUP)
         return true;
     if (o->op == OP_RESTORE) /* the value was written under an earlier limit */
         return size <=
                OPERATION_PAGE_BYTES_MAX + value_limit_room(limit.peak_steps);
     if (o->op == OP_CALL)
-        return size <= VALUE_BYTES_MAX + value_limit_room(limit.steps) &&
-               !call_is_restore(call_kind_of(o));
+        return call_fits(o, limit);
     /* A condition cannot be sent in parts. */
     return size <= value_limit_bytes(limit) &&
            o->if_value.size <= LARGE_VALUE_ARGUMENTS;

@@ -7,6 +7,8 @@
 #include "proto/value_limit.h"
 
 #define VALUE_LIMIT_ADVICE "see `coatcheck value-limit`"
+/* Precedes a statement of the default limit. */
+#define VALUE_LIMIT_UNLESS "unless `coatcheck value-limit` allows more, "
 #define VALUE_LIMIT_EXCEEDED                                                   \
     "a value exceeds the cluster's limit: " VALUE_LIMIT_ADVICE
 

@@ -84,7 +84,12 @@ static void read_document(struct rdb_parser *p, bool cbor)
 
     expect(p, STRING);
     /* CBOR's numbers can be longer than their text. */
-    item.value = rdb_text(p, &p->pack, (size_t)DOC_BYTES_MAX * (cbor ? 2 : 1));
+    item.value = rdb_read_string_or_skip(
+        &p->in, &p->pack, (size_t)DOC_BYTES_MAX * (cbor ? 2 : 1));
+    if (!item.value.data) {
+        p->unsupported = "it has a value or element of more than 16 MiB";
+        item.value = slice_str("");
+    }
     expect(p, END);
     if (cbor && !p->in.error && !p->unsupported)
         item.value = rdb_cbor_text(p, item.value);

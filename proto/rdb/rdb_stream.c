@@ -3,7 +3,6 @@
 
 #include <stdlib.h>
 
-#include "proto/limits.h"
 #include "proto/rdb/rdb_pack.h"
 
 enum { ID_SIZE = 16 };
@@ -58,8 +57,8 @@ static void add_text(struct rdb_parser *p, struct rdb_pack *from)
     struct rdb_atom room;
     struct slice text = rdb_pack_text(from, &room);
 
-    if (p->value.size + text.size > VALUE_BYTES_MAX) {
-        p->unsupported = "it has an entry of more than 16 MiB";
+    if (p->value.size + text.size > rdb_value_max(p)) {
+        rdb_exceeds(p, "an entry");
         return;
     }
     buf_u32(&p->value, (uint32_t)text.size);
@@ -113,8 +112,7 @@ static void read_node(struct stream *s)
         return;
     }
     node.base = id_of_bytes(base.data);
-    node.pack = rdb_pack_open(rdb_text(p, &p->pack, RDB_PACK_BYTES_MAX),
-                              RDB_LISTPACK);
+    node.pack = rdb_pack_open(rdb_packed(p), RDB_LISTPACK);
     expected = s->entries.count + (uint64_t)rdb_pack_integer(&node.pack);
     rdb_pack_integer(&node.pack); /* skip the count of deleted entries */
     node.n_names = (uint64_t)rdb_pack_integer(&node.pack);
@@ -206,7 +204,7 @@ static void read_group(struct stream *s)
 {
     struct rdb_parser *p = s->p;
     struct rdb_item item = {.kind = RDB_ITEM_GROUP,
-                            .name = rdb_text(p, &p->name, VALUE_BYTES_MAX)};
+                            .name = rdb_text(p, &p->name)};
     uint64_t owned = 0, n;
 
     item.id = read_id(&p->in);
@@ -218,7 +216,7 @@ static void read_group(struct stream *s)
     read_pending_list(p);
     for (n = rdb_read_length(&p->in); n && !p->in.error; n--) {
         item = (struct rdb_item){.kind = RDB_ITEM_CONSUMER};
-        item.name = rdb_text(p, &p->name, VALUE_BYTES_MAX);
+        item.name = rdb_text(p, &p->name);
         item.time = rdb_read_u64(&p->in);
         item.active_time =
             s->code >= RDB_CODE_STREAM_3 ? rdb_read_u64(&p->in) : item.time;

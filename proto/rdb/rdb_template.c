@@ -105,8 +105,7 @@ static void read_values(struct rdb_parser *p, struct template t,
 
     while (reader_left(&names) && !p->in.error) {
         item.name = reader_bytes(&names, reader_u32(&names));
-        item.value = pack ? rdb_pack_text(pack, &room)
-                          : rdb_text(p, &p->value, VALUE_BYTES_MAX);
+        item.value = pack ? rdb_pack_text(pack, &room) : rdb_text(p, &p->value);
         if (pack && pack->r.failed)
             break;
         rdb_emit(p, &item);

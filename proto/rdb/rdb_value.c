@@ -4,9 +4,10 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/limits.h"
+#include "proto/op/operation_limit.h"
 #include "proto/rdb/rdb_module.h"
 #include "proto/rdb/rdb_pack.h"
 #include "proto/rdb/rdb_stream.h"
@@ -119,14 +120,41 @@ void rdb_emit(struct rdb_parser *p, const struct rdb_item *item)
         rdb_fail(&p->in, rdb_cancelled);
 }
 
-struct slice rdb_text(struct rdb_parser *p, struct buf *scratch, size_t max)
+size_t rdb_value_max(const struct rdb_parser *p)
+{
+    return p->value_max ? p->value_max : VALUE_BYTES_MAX;
+}
+
+void rdb_exceeds(struct rdb_parser *p, const char *what)
+{
+    snprintf(p->text, sizeof p->text, "it has %s of more than %zu MiB%s", what,
+             rdb_value_max(p) >> 20,
+             p->value_max ? "; " VALUE_LIMIT_ADVICE : "");
+    p->unsupported = p->text;
+}
+
+static struct slice text_up_to(struct rdb_parser *p, struct buf *scratch,
+                               size_t max)
 {
     struct slice text = rdb_read_string_or_skip(&p->in, scratch, max);
 
     if (text.data)
         return text;
-    p->unsupported = "it has a value or element of more than 16 MiB";
+    rdb_exceeds(p, "a value or element");
     return slice_str("");
+}
+
+struct slice rdb_text(struct rdb_parser *p, struct buf *scratch)
+{
+    return text_up_to(p, scratch, rdb_value_max(p));
+}
+
+struct slice rdb_packed(struct rdb_parser *p)
+{
+    /* The largest element must fit together with its neighbors. */
+    return text_up_to(
+        p, &p->pack,
+        MAX_OF((size_t)RDB_PACK_BYTES_MAX, rdb_value_max(p) + VALUE_BYTES_MAX));
 }
 
 /* ---- elements ---- */
@@ -183,11 +211,11 @@ static void read_element(struct rdb_parser *p, const struct encoding *e,
         item.time += item.time ? earliest - 1 : 0;
     }
     if (e->type != RDB_STRING && e->type != RDB_LIST)
-        item.name = rdb_text(p, &p->name, VALUE_BYTES_MAX);
+        item.name = rdb_text(p, &p->name);
     if (e->type == RDB_ZSET)
         item.score = read_score(&p->in, e->traits & BINARY_SCORE);
     else if (e->type != RDB_SET)
-        item.value = rdb_text(p, &p->value, VALUE_BYTES_MAX);
+        item.value = rdb_text(p, &p->value);
     if (e->traits & DEADLINES && valkey) {
         item.time = rdb_read_u64(&p->in);
         item.time = item.time == UINT64_MAX ? 0 : MAX_OF(item.time, 1u);
@@ -197,8 +225,7 @@ static void read_element(struct rdb_parser *p, const struct encoding *e,
 
 static void read_pack(struct rdb_parser *p, const struct encoding *e)
 {
-    struct rdb_pack pack =
-        rdb_pack_open(rdb_text(p, &p->pack, RDB_PACK_BYTES_MAX), e->packing);
+    struct rdb_pack pack = rdb_pack_open(rdb_packed(p), e->packing);
 
     while (!p->in.error && rdb_pack_more(&pack)) {
         struct rdb_atom name, value;

@@ -102,6 +102,9 @@ struct rdb_parser {
     struct rdb_in in;
     unsigned version;
     bool no_modules; /* treat documents and filters as RDB_OTHER */
+    /* The largest string or element. If 0, it is VALUE_BYTES_MAX, and
+     * `unsupported` does not name the setting. */
+    size_t value_max;
     /* The cost of converting CBOR, as in a doc_budget. A limit of 0 is none. */
     size_t work, work_max;
     /* Why the last value cannot be used although it is intact; else NULL. It
@@ -144,7 +147,12 @@ MUST_CHECK bool rdb_value_read(struct rdb_parser *p, uint8_t code,
 extern const char rdb_damaged_pack[];
 
 void rdb_emit(struct rdb_parser *p, const struct rdb_item *item);
-/* A string of more than `max` bytes is unsupported, and reads as empty. */
-struct slice rdb_text(struct rdb_parser *p, struct buf *scratch, size_t max);
+size_t rdb_value_max(const struct rdb_parser *p);
+/* Makes the value unsupported, because `what` exceeds rdb_value_max(). */
+void rdb_exceeds(struct rdb_parser *p, const char *what);
+/* These read a string, and a listpack or the like. One that is too long is
+ * unsupported, and reads as empty. */
+struct slice rdb_text(struct rdb_parser *p, struct buf *scratch);
+struct slice rdb_packed(struct rdb_parser *p);
 
 #endif

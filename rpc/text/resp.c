@@ -320,6 +320,8 @@ static bool is_restore(const struct resp_parser *p, struct slice bytes)
 static enum resp_result parse_length(struct resp_parser *p,
                                      struct slice bytes, size_t *size)
 {
+    enum { PAYLOAD_FRAMING = 4096 };
+    uint32_t most = RESP_BULK_MAX + p->raised;
     size_t next;
     enum resp_result r;
 
@@ -332,11 +334,14 @@ static enum resp_result parse_length(struct resp_parser *p,
     if (r != RESP_COMMAND)
         return r;
     *size = next;
-    p->refused_payload = p->bulk > RESP_BULK_MAX && is_restore(p, bytes);
-    if (p->bulk > RESP_BULK_MAX + p->raised || p->refused_payload)
+    /* A payload is a little longer than the value in it. */
+    if (p->raised && p->bulk > most && is_restore(p, bytes))
+        most += PAYLOAD_FRAMING;
+    p->refused_payload = p->bulk > most && is_restore(p, bytes);
+    if (p->bulk > most)
         return refuse(p, IN_BULK, "an argument of %u bytes exceeds the limit "
                                   "of %u: see `coatcheck value-limit`",
-                      p->bulk, RESP_BULK_MAX + p->raised);
+                      p->bulk, most);
     if (next + p->bulk > RESP_COMMAND_MAX + p->raised)
         return refuse(p, IN_BULK, "a command of more than %u bytes",
                       RESP_COMMAND_MAX + p->raised);

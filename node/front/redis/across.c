@@ -84,12 +84,13 @@ static bool is_divisible(const struct call_kind *k)
 static bool is_large_restore(const struct redis_client *c,
                              const struct redis_args *a)
 {
+    const size_t room = value_limit_room(redis_value_limit(c->door->l).steps);
     struct slice payload = redis_arg(a, 3);
 
     return payload.size > 2 * (size_t)CALL_RESTORE_STEP_ITEMS &&
            rdb_type_of(payload.data[0]) != RDB_STRING &&
            rdb_payload_type(payload) != RDB_JSON &&
-           c->ends - c->taken <= VALUE_BYTES_MAX &&
+           c->ends - c->taken <= VALUE_BYTES_MAX + room &&
            redis_has_rounds(c->door->l);
 }
 
@@ -114,7 +115,9 @@ bool redis_crosses(const struct redis_client *c,
         (a->n == 1u + (unsigned)what->step ||
          !redis_is_atomic(c->door->l, c->database)))
         return false;
-    if (c->ends - c->taken > VALUE_BYTES_MAX)
+    if (c->ends - c->taken > VALUE_BYTES_MAX &&
+        (script || is_divisible(what->call) ||
+         !redis_value_limit(c->door->l).steps))
         return script || is_divisible(what->call);
     redis_spread_add_all(c, &s, what, a);
     return s.several;

@@ -151,15 +151,20 @@ void redis_call_made(struct redis *d)
         buf_release(&d->value);
 }
 
-const char *redis_call_too_large(const struct operation *o)
+const char *redis_call_too_large(const struct redis_client *c,
+                                 const struct operation *o)
 {
-    if (o->value.size > VALUE_BYTES_MAX && o->op == OP_CALL &&
-        call_is_restore(call_kind_of(o)))
-        return "ERR not executed: " CALL_RESTORE_LIMIT;
-    return o->value.size > VALUE_BYTES_MAX
-               ? "ERR not executed: the arguments of this command exceed 16 "
-                 "MiB in total"
-               : NULL;
+    if (o->value.size <= VALUE_BYTES_MAX)
+        return NULL;
+    if (o->op != OP_CALL || call_kind_of(o)->number == CALL_MESSAGE)
+        return "ERR not executed: the arguments of this command exceed 16 MiB "
+               "in total";
+    if (operation_fits_limit(o, redis_value_limit(c->door->l)))
+        return NULL;
+    return call_is_restore(call_kind_of(o))
+               ? "ERR not executed: " VALUE_LIMIT_UNLESS CALL_RESTORE_LIMIT
+               : "ERR not executed: the arguments of this command exceed the "
+                 "limit in total: " VALUE_LIMIT_ADVICE;
 }
 
 struct value_limit redis_value_limit(const struct loop *l)
@@ -170,14 +175,7 @@ struct value_limit redis_value_limit(const struct loop *l)
 
 const char *redis_cmd_too_large(const struct redis_cmd *cmd)
 {
-    const struct operation *o = &cmd->op;
-
-    if (!cmd->crosses && o->op == OP_CALL && !call_is_restore(call_kind_of(o)))
-        return operation_fits_limit(o, redis_value_limit(cmd->client->door->l))
-                   ? NULL
-                   : "ERR not executed: the arguments of this command exceed "
-                     "the limit in total: " VALUE_LIMIT_ADVICE;
-    return cmd->crosses ? NULL : redis_call_too_large(&cmd->op);
+    return cmd->crosses ? NULL : redis_call_too_large(cmd->client, &cmd->op);
 }
 
 /* ---- calls on an empty database ---- */
@@ -245,10 +243,10 @@ bool redis_answer_call(struct redis_cmd *cmd, const struct operation_reply *r,
         cmd->complaint = "not executed: it would read, write or return too "
                          "much at once; split it into smaller commands";
     if (r->status == STATUS_TOO_LARGE && call_is_restore(cmd->what->call))
-        cmd->complaint = "not executed: " CALL_RESTORE_LIMIT;
+        cmd->complaint = "not executed: " VALUE_LIMIT_UNLESS CALL_RESTORE_LIMIT;
     if (r->status == STATUS_TOO_LARGE &&
         cmd->what->call == call_kind(CALL_DUMP))
-        cmd->complaint = "not executed: " CALL_DUMP_LIMIT;
+        cmd->complaint = "not executed: " VALUE_LIMIT_UNLESS CALL_DUMP_LIMIT;
     if (r->status == STATUS_TOO_LARGE && cmd->what->call &&
         cmd->what->call->family == FAMILY_JSON)
         cmd->complaint = "not executed: it would scan too much JSON or return "

@@ -56,7 +56,8 @@ bool redis_call_operation_of(struct redis_client *c,
                              const struct redis_args *a, struct operation *o);
 void redis_call_made(struct redis *d);
 /* Returns an error if the call is too large to send, else NULL. */
-const char *redis_call_too_large(const struct operation *o);
+const char *redis_call_too_large(const struct redis_client *c,
+                                 const struct operation *o);
 /* Returns the cluster's value limit, or the default without a cluster. */
 struct value_limit redis_value_limit(const struct loop *l);
 /* Like redis_call_too_large(), but exempts commands whose keys span groups,

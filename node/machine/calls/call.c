@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/args.h"
+#include "node/machine/calls/size_error.h"
 
 void call_stop(struct call *c, enum status why)
 {
@@ -360,7 +361,7 @@ bool call_read(struct call *c, struct slice key, uint32_t want,
         if (want <= value_limit_peak(c->host->limit))
             bytes = want ? prefix_of(c, &s, want) : out->body.data;
         else
-            call_error(c, ARGS_TOO_LONG_TO_READ);
+            size_error(c, ARGS_TOO_LONG_TO_READ);
     }
     *out = !bytes ? (struct held){0}
                   : (struct held){.present = true, .version = out->version,

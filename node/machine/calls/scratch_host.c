@@ -127,7 +127,7 @@ static enum status write_key(struct call *c, struct slice key,
 
     if (st != STATUS_OK)
         return st;
-    if (h->body.size > VALUE_BYTES_MAX)
+    if (h->body.size > value_limit_peak(c->host->limit))
         return STATUS_VALUE_TOO_LARGE;
     at = scratch_rows_rewrite(c->on, row,
                               LAYOUT_VALUE_HEADER_BYTES + h->body.size, 0);

@@ -317,7 +317,7 @@ void script_run_run(struct script_run *r,
         .read = read_record, .walk = walk, .owns = owns, .seen = seen,
         .arg = &x,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
-        .seed = r->seed, .level = r->level,
+        .seed = r->seed, .level = r->level, .limit = r->limit,
         .pages_max = tools->on_loop ? LOOP_PAGES : CALL_PAGES_MAX,
         .bytes_max = r->slow ? slow_bytes : quick_bytes});
     x.context = (struct script_context){.tools = tools,

@@ -84,6 +84,7 @@ struct script_run {
     uint64_t seed;
     unsigned level;                /* the cluster's feature level, if it lacks
                                       some calls; else 0 */
+    struct value_limit limit;
     /* Size limit of an entry with several commands. */
     size_t bytes_max;
     bool disk_full;                /* nothing may be added */

@@ -301,6 +301,7 @@ static enum status run(struct calling *x, const struct operation *o,
     enum status st;
 
     pause_point(CALL_STEPS + o->value.size / 16);
+    h->replays = replays;
     st = call_decode(o, &x->words, &w);
     if (st == STATUS_OK && !replays)
         w.kind = call_at_level(w.kind, s->entry.level);
@@ -308,6 +309,7 @@ static enum status run(struct calling *x, const struct operation *o,
         st = run_words(x, &w, call_seed_of(o), clock_ms, out);
     while (st == STATUS_OK && removal_is_pending(&h->removal))
         st = remove_some(x, &w, clock_ms);
+    h->replays = false;
     return st;
 }
 

@@ -530,13 +530,27 @@ static enum status push_in_parts(struct script_context *c,
     return st;
 }
 
+/* Returns true if a write has an argument that only an earlier, higher value
+ * limit allowed. Hosts check sizes against the limit's peak. */
+static bool exceeds_limit(struct value_limit limit, const struct call_words *w)
+{
+    if (limit.steps == limit.peak_steps || !(w->kind->traits & CALL_WRITES))
+        return false;
+    for (uint32_t i = 1; i < w->n; i++)
+        if (w->words[i].size > VALUE_BYTES_MAX + value_limit_room(limit.steps))
+            return true;
+    return false;
+}
+
 enum status split_call(struct script_context *c, const struct call_words *w,
                        uint32_t chance, struct buf *answer)
 {
+    const struct pass *x = CONTAINER_OF(c, struct pass, context);
     unsigned number = w->kind->number;
 
-    if ((number == CALL_LPUSH || number == CALL_RPUSH) &&
-        !is_replayed(CONTAINER_OF(c, struct pass, context), w))
+    if (exceeds_limit(x->r->limit, w))
+        return STATUS_VALUE_TOO_LARGE;
+    if ((number == CALL_LPUSH || number == CALL_RPUSH) && !is_replayed(x, w))
         return push_in_parts(c, w, chance, answer);
     return run_one(c, w, chance, answer);
 }

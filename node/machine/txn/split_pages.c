@@ -105,6 +105,24 @@ static void add_transfer(struct pass *x,
     *t = (struct transfer){0};
 }
 
+/* Converts a string of a raised value limit to pages, which arrive at once. As
+ * pieces of an ASSIGN, each prefix would be written and shown to watches. */
+static enum status page_if_long(struct pass *x, struct slice key)
+{
+    const struct slice words[] = {slice_str("append"), key, slice_str("")};
+    struct scratch_host_found found;
+
+    if (!x->r->limit.peak_steps ||
+        !pass_record(x, buf_slice(&x->name), 0, &found) ||
+        found.size <= LAYOUT_VALUE_HEADER_BYTES + STRING_DENSE_MAX)
+        return STATUS_OK;
+    buf_clear(&x->discarded);
+    return scratch_host_run(
+        x->context.scratch,
+        &(struct call_words){call_kind(CALL_APPEND), words, ARRAY_LEN(words)},
+        0, x->context.clock_ms, &x->discarded);
+}
+
 enum status split_pages(struct pass *x,
                         const struct scratch_host_change *change)
 {
@@ -118,6 +136,8 @@ enum status split_pages(struct pass *x,
 
     buf_clear(&x->name);
     layout_data_key_append(&x->name, r->keyspace, change->key);
+    if (pass_moves_pages(x) && (st = page_if_long(x, change->key)))
+        return st;
     if (!pass_moves_pages(x) ||
         !pass_record(x, buf_slice(&x->name), 0, &found) ||
         layout_value_parse(found.record, &v) ||

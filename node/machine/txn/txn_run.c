@@ -129,6 +129,7 @@ static struct scratch_host_setup scratch_setup(struct pass *x)
         .read = read_record, .walk = walk, .arg = x, .recycles = true,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
         .seed = r->seed, .answer_max = most, .level = r->level,
+        .limit = r->limit,
         .clones = pass_moves_pages(x), .bytes_max = r->slow ? 3 * most : most};
 }
 

@@ -9,6 +9,7 @@
 #include <xxhash.h>
 
 #include "node/machine/calls/args.h"
+#include "node/machine/calls/size_error.h"
 #include "node/machine/types/float80.h"
 #include "node/machine/types/number.h"
 #include "node/machine/types/string/string_value.h"
@@ -351,7 +352,7 @@ static void patch(struct string_value *s, int64_t at, struct slice bytes,
         MAX_OF(s->size, value_limit_bytes(s->call->host->limit));
 
     if (at > (int64_t)most - (int64_t)bytes.size) {
-        call_error(s->call, ARGS_TOO_LONG);
+        size_error(s->call, ARGS_TOO_LONG);
     } else if (string_edit(s, (size_t)at + bytes.size)) {
         string_put(s, (size_t)at, bytes);
         string_save(s, key_event);
@@ -401,7 +402,7 @@ static void answer_range(struct string_value *s, size_t at, size_t size)
         if (!call_over(c))
             answer_bytes(c->out, string_span(s, at, at + size));
     } else if (size > value_limit_peak(c->host->limit)) {
-        call_error(c, ARGS_TOO_LONG_TO_READ);
+        size_error(c, ARGS_TOO_LONG_TO_READ);
     } else if ((bytes = call_alloc(c, size)) &&
                call_assemble(c, &s->paged, at, size, bytes)) {
         answer_bytes(c->out, slice_of(bytes, size));

@@ -220,9 +220,9 @@ def a_file_is_verified_before_anything_is_written():
                      ["XGROUP", "CREATE", "wide", "g" * 2001, 0],
                      ["SELECT", 17], ["SET", "high", 1]])
         path = save(real)
-        said = load(c, path, code=4, says="3 of its records").err
-        expect(all(f'"{key}"' in said for key in ("huge", "wide", "high")),
-               said)
+        said = load(c, path, code=4, says="2 of its records").err
+        expect(all(word in said for word in
+                   ('"wide"', '"high"', "value-limit 32M")), said)
         expect(ours.ask("DBSIZE") == 0, "nothing is written")
         wait_until(lambda: time.time() * 1000 > soon, 5, "the key expires")
         load(c, path, "--skip-unsupported", says="3 unsupported")

@@ -39,6 +39,7 @@ static bool count_item(void *arg, const struct rdb_item *item)
                                                        : RDB_ITEM_ELEMENT);
     c->bytes += item->name.size + item->value.size;
     s->level = MAX_OF(s->level, rdb_item_level(f, item));
+    s->steps = MAX_OF(s->steps, rdb_item_steps(f, item));
     return true;
 }
 
@@ -166,6 +167,10 @@ static int judge(const struct check *c, struct rdb_summary *out)
                 "an append-only file, and lacks the later writes in the "
                 ".incr.aof files; for all data, run SAVE on the server and "
                 "load its dump.rdb\n");
+    if (out->steps && (in->args->dry_run || c->problems))
+        fprintf(in->cli->err, "coatcheck: load: the largest value or element "
+                "needs `coatcheck value-limit %uM`\n",
+                (out->steps + 1) * (VALUE_BYTES_MAX >> 20));
     if (in->args->one_database && !c->keys)
         return cli_error(in->cli, EXIT_USAGE,
                          "load: %s has no keys in database %" PRIu64 "; "

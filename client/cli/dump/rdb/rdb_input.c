@@ -64,6 +64,7 @@ static void start_pass(struct rdb_input *in)
     in->file = (struct rdb_file){.parser.in = rdb_in_of(slice_str(""))};
     in->file.parser.in.next_chunk = next_chunk;
     in->file.parser.in.arg = in;
+    in->file.parser.value_max = LARGE_VALUE_BYTES_MAX;
 }
 
 static int open_copy(struct rdb_input *in)
@@ -84,7 +85,7 @@ int rdb_input_open(struct rdb_input *in, struct cli *cli,
     struct stat st;
 
     *in = (struct rdb_input){.cli = cli, .args = args, .text = text,
-                             .copy = -1};
+                             .copy = -1, .steps = VALUE_LIMIT_STEPS_MAX};
     start_pass(in);
     if (!fstat(text->fd, &st) && S_ISREG(st.st_mode) &&
         lseek(text->fd, 0, SEEK_CUR) == (off_t)text->offset) {
@@ -185,11 +186,26 @@ unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item)
                : value_types[rdb_layout_types[f->type]].level;
 }
 
+unsigned rdb_item_steps(const struct rdb_file *f, const struct rdb_item *item)
+{
+    const size_t size = MAX_OF(item->name.size, item->value.size);
+    const size_t command = f->type == RDB_STRING || f->type == RDB_JSON
+                               ? 0
+                               : rdb_item_bytes_max(f->type, item) +
+                                     f->text.size + COMMAND_RESERVE;
+    unsigned steps = size ? (unsigned)((size - 1) / VALUE_BYTES_MAX) : 0;
+
+    while (command > VALUE_BYTES_MAX + value_limit_room(steps))
+        steps++;
+    return steps;
+}
+
 static const char *item_misfit(struct rdb_input *in,
                                const struct rdb_item *item)
 {
     struct rdb_file *f = &in->file;
     enum rdb_type type = f->type;
+    const unsigned steps = rdb_item_steps(f, item);
 
     if (in->level && rdb_item_level(f, item) > in->level)
         return type == RDB_ZSET ? "it is a sorted set with a member of more "
@@ -199,11 +215,14 @@ static const char *item_misfit(struct rdb_input *in,
         return document_error(item->value, f->parser.text);
     if (type == RDB_STREAM && item->name.size > GROUP_OR_CONSUMER_MAX)
         return "a group or consumer has a name of more than 2,000 bytes";
-    if (type != RDB_STRING &&
-        rdb_item_bytes_max(type, item) + f->text.size + COMMAND_RESERVE >
-            VALUE_BYTES_MAX)
-        return "it has an element that does not fit into a command of 16 MiB";
-    return NULL;
+    if (steps <= in->steps)
+        return NULL;
+    if (steps > VALUE_LIMIT_STEPS_MAX)
+        return "it has an element above the highest `coatcheck value-limit`";
+    snprintf(f->parser.text, sizeof f->parser.text,
+             "it has a value or element that needs `coatcheck value-limit "
+             "%uM`", (steps + 1) * (VALUE_BYTES_MAX >> 20));
+    return f->parser.text;
 }
 
 static bool check_item(void *arg, const struct rdb_item *item)

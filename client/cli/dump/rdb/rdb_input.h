@@ -8,8 +8,8 @@
 
 #include "client/cli/dump/cmd_load_args.h"
 #include "client/cli/file/text_in.h"
-#include "proto/limits.h"
 #include "proto/rdb/rdb_file.h"
+#include "proto/value_limit.h"
 
 enum { RDB_INPUT_DATABASES = 16 }; /* databases that map to a keyspace */
 
@@ -24,6 +24,7 @@ struct rdb_input {
     bool in_key;  /* a value is being read */
     bool expired; /* the current key has expired; never set with --past */
     unsigned level; /* reject items above this feature level, unless it is 0 */
+    unsigned steps; /* reject items above this value limit */
 
     rdb_visit *visit;
     void *arg;
@@ -45,6 +46,9 @@ MUST_CHECK bool rdb_input_value(struct rdb_input *in, rdb_visit *visit,
 
 /* Returns the feature level that the item needs. */
 unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item);
+/* Returns the value limit that the item needs, in steps. It may be more than
+ * VALUE_LIMIT_STEPS_MAX. */
+unsigned rdb_item_steps(const struct rdb_file *f, const struct rdb_item *item);
 
 /* Returns the database's keyspace name, possibly stored in `room`, or NULL. */
 const char *rdb_input_keyspace(const struct rdb_input *in, uint64_t database,

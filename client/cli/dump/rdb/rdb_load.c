@@ -278,7 +278,8 @@ static bool take_item(void *arg, const struct rdb_item *item)
         hash_order_sent(&l->order, item->name.size + item->value.size,
                         buf_slice(&l->current->key), l->out->client,
                         &l->out->loop);
-    if (!hash_order_started(&l->order))
+    if (!hash_order_started(&l->order) ||
+        item->name.size + item->value.size > VALUE_BYTES_MAX)
         return send_item(l, item);
     buf_clear(b);
     buf_u64(b, item->time);
@@ -613,15 +614,19 @@ static int connect_client(struct load *l)
     return code;
 }
 
-/* Verifies the file again if the cluster is too old for some of its keys. The
- * first check ran before connecting, and allowed them. */
-static int check_for_level(struct load *l)
+/* Verifies the file again if the cluster's feature level or value limit is too
+ * low for some keys. The first check ran before connecting, and allowed
+ * them. */
+static int check_for_cluster(struct load *l)
 {
+    const struct cluster_map *map = l->out->client->routes.map;
     int code;
 
-    if (l->out->client->routes.map->level >= l->summary.level)
+    if (map->level >= l->summary.level &&
+        map->value_limit.steps >= l->summary.steps)
         return EXIT_DONE;
-    l->in.level = l->out->client->routes.map->level;
+    l->in.level = map->level;
+    l->in.steps = map->value_limit.steps;
     code = rdb_check(&l->in, &l->summary);
     return code ? code : rdb_input_rewind(&l->in);
 }
@@ -633,7 +638,7 @@ static int second_pass(struct load *l)
     if (!code)
         code = connect_client(l);
     if (!code)
-        code = check_for_level(l);
+        code = check_for_cluster(l);
     if (!code)
         code = checkpoint_start(l);
     if (!code)

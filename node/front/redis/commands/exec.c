@@ -89,7 +89,7 @@ static bool crosses(const struct redis_client *c)
         /* Retries of an idempotent HTTP request must all take the same route,
          * so always use the coordinator. */
         return true;
-    return s.several || bytes > VALUE_BYTES_MAX ||
+    return s.several || bytes > redis_multi_group_bytes(c) ||
            MAX_OF(m->n_calls + m->n_messages, m->watches.n) > EXEC_ITEMS_MAX ||
            (tokens && (m->scripts || bytes > REDIS_LARGE_BYTES));
 }
@@ -235,7 +235,7 @@ static const char *keyless_refusal(struct redis_client *c, char *text,
                                    size_t size)
 {
     struct reader r = reader_of(buf_slice(&c->multi->keyless));
-    struct resp_parser parser = {0};
+    struct resp_parser parser = {.raised = LARGE_VALUE_ROOM};
     const char *refusal = NULL;
 
     if (rights_allow_all(c->pass.who))
@@ -377,7 +377,7 @@ static bool run_keyless(struct redis_client *c)
 {
     struct redis_multi *m = c->multi;
     size_t at = m->keyless_at + sizeof(uint32_t), size = 0;
-    struct resp_parser parser = {0};
+    struct resp_parser parser = {.raised = LARGE_VALUE_ROOM};
     struct slice rest = slice_of(m->keyless.data + at, m->keyless.size - at);
     bool ran;
 

@@ -44,7 +44,8 @@ void redis_function_store(struct redis_cmd *cmd, const struct redis_args *a)
     buf_clear(&d->value);
     error = function_encode(w.words + 1, w.n - 1, &d->value, &cmd->op);
     cmd->database = 0;
-    if (!redis_fails(cmd, error ? error : redis_call_too_large(&cmd->op)))
+    if (!redis_fails(cmd, error ? error
+                                : redis_call_too_large(cmd->client, &cmd->op)))
         redis_go(cmd, redis_answer_call);
     redis_call_made(d);
 }

@@ -58,6 +58,14 @@ size_t redis_multi_bytes(const struct redis_multi *m)
     return bytes_of(m) - m->keyless.size + EXEC_HEAD_BYTES;
 }
 
+size_t redis_multi_group_bytes(const struct redis_client *c)
+{
+    const bool raised = c->multi->has_large && !c->multi->scripts;
+
+    return VALUE_BYTES_MAX +
+           value_limit_room(raised ? redis_value_limit(c->door->l).steps : 0);
+}
+
 static struct buf emptied(struct buf *b)
 {
     if (b->cap > ROOM_KEPT)
@@ -183,8 +191,8 @@ static bool add_call(struct redis_client *c, const struct redis_command *what,
         add_keyless(m, a);
         return true;
     }
-    if (redis_call_too_large(&o)) {
-        redis_error(out, redis_call_too_large(&o));
+    if (redis_call_too_large(c, &o)) {
+        redis_error(out, redis_call_too_large(c, &o));
         return false;
     }
     st = operation_check(&o, NULL);
@@ -195,6 +203,7 @@ static bool add_call(struct redis_client *c, const struct redis_command *what,
     operation_encode(&o, &m->calls);
     m->n_calls++;
     m->writes |= o.op == OP_CALL;
+    m->has_large |= o.value.size > VALUE_BYTES_MAX;
     w = redis_call_words(what->call, a, &c->door->words);
     call_keys(&w, note_key, &x);
     m->alone |= call_reads_any(&w);
@@ -220,8 +229,8 @@ static const char *add_message(struct redis_client *c,
                 0, value, &o);
     if (words[2].size > CHANNEL_BYTES_MAX)
         return NULL; /* the PUBLISH itself reports the error */
-    if (redis_call_too_large(&o))
-        return redis_call_too_large(&o);
+    if (redis_call_too_large(c, &o))
+        return redis_call_too_large(c, &o);
     operation_encode(&o, &c->multi->messages);
     c->multi->n_messages++;
     return NULL;
@@ -319,9 +328,10 @@ static const char *limit_error(struct redis_client *c, char *text, size_t size)
     const struct redis_multi *m = c->multi;
     const struct loop *l = c->door->l;
     unsigned items = redis_multi_items_max(c);
-    size_t bytes =
-        redis_has_rounds(l) ? l->node->transaction_bytes_max : VALUE_BYTES_MAX;
+    size_t bytes = redis_multi_group_bytes(c);
 
+    if (redis_has_rounds(l))
+        bytes = MAX_OF(bytes, l->node->transaction_bytes_max);
     if (m->n_calls + m->n_keyless > items ||
         bytes_of(m) + EXEC_HEAD_BYTES > bytes) {
         snprintf(text, size,

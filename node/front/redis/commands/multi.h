@@ -52,6 +52,7 @@ struct redis_multi {
     enum redis_phase phase;
     bool spoiled;         /* a command was refused: EXECABORT */
     bool writes, alone;
+    bool has_large;       /* a command needs a raised value limit */
     bool scripts;         /* has scripts, so is sent as one OP_EVAL */
     bool changes_libraries; /* a queued FUNCTION command changes a library */
     bool logs_in;         /* AUTH or HELLO AUTH is queued */
@@ -127,6 +128,8 @@ void redis_multi_queue(struct redis_client *c, const struct redis_command *what,
 void redis_multi_add_messages(struct redis_multi *m);
 /* Returns an upper bound on the size of the operation's value. */
 size_t redis_multi_bytes(const struct redis_multi *m);
+/* Returns the size up to which the operation can go to a single group. */
+size_t redis_multi_group_bytes(const struct redis_client *c);
 /* Returns the limit on a transaction's commands, and on its watched keys. */
 unsigned redis_multi_items_max(const struct redis_client *c);
 

@@ -204,7 +204,7 @@ bool redis_eval_step(struct redis_client *c, const struct redis_command *what,
     *o = (struct operation){0};
     error = operation_of(c->door, what, a, o);
     if (!error)
-        error = redis_call_too_large(o);
+        error = redis_call_too_large(c, o);
     if (error) {
         redis_error(out, error);
         return false;

@@ -5,6 +5,7 @@
 
 #include "node/front/redis/role.h"
 #include "proto/base/glob.h"
+#include "proto/op/operation_limit.h"
 
 enum { WORDS_SHOWN = 128 };
 
@@ -75,7 +76,7 @@ void redis_status_error(struct buf *out, enum status why)
         return;
     case STATUS_VALUE_TOO_LARGE:
         redis_error(out, "ERR string exceeds maximum allowed size "
-                         "(proto-max-bulk-len)");
+                         "(proto-max-bulk-len); " VALUE_LIMIT_ADVICE);
         return;
     case STATUS_DENIED:
         redis_error(out, redis_no_permission);

@@ -1,5 +1,6 @@
 /* dump.c - DUMP: a key's value in the format of Redis (proto/rdb/). */
 #include "node/machine/calls/functions.h"
+#include "node/machine/calls/size_error.h"
 #include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/hash_fields.h"
 #include "node/machine/types/json/json_value.h"
@@ -11,9 +12,15 @@ struct dumping {
     struct rdb_writer writer;
 };
 
+static size_t reply_max(const struct call *c)
+{
+    return CALL_ANSWER_MAX + value_limit_room(c->host->limit.peak_steps);
+}
+
 static void too_large(struct call *c)
 {
-    call_error(c, "ERR not executed: " CALL_DUMP_LIMIT);
+    call_error(c, "ERR not executed: %s" CALL_DUMP_LIMIT,
+               size_error_advises(c) ? VALUE_LIMIT_UNLESS : "");
 }
 
 static bool add(struct dumping *d, const struct rdb_item *item)
@@ -22,7 +29,7 @@ static bool add(struct dumping *d, const struct rdb_item *item)
         rdb_writer_add(&d->writer, item);
     /* Give up early only at twice the reply limit, because `bytes` is an
      * estimate. */
-    if (d->writer.bytes > 2 * (size_t)CALL_ANSWER_MAX)
+    if (d->writer.bytes > 2 * reply_max(d->c))
         too_large(d->c);
     return !call_aborted(d->c);
 }
@@ -91,7 +98,7 @@ static void add_filter(struct dumping *d)
 
     if (!bloom_value_open(d->c, d->c->words[1], &v))
         return;
-    if (v.size > CALL_ANSWER_MAX) {
+    if (v.size > reply_max(d->c)) {
         too_large(d->c);
         return;
     }
@@ -138,7 +145,7 @@ void call_key_dump(struct call *c)
         add_value(&d, &h);
     if (d.writer.items && !call_over(c))
         rdb_writer_finish(&d.writer, &payload);
-    if (payload.size + 5 > CALL_ANSWER_MAX)
+    if (payload.size + 5 > reply_max(c))
         too_large(c);
     else if (payload.size)
         answer_bytes(c->out, buf_slice(&payload));

@@ -13,6 +13,7 @@
  * the value in chunks (txn/split.c). */
 #include "node/machine/calls/assign.h"
 #include "node/machine/calls/functions.h"
+#include "node/machine/calls/size_error.h"
 #include "node/machine/collection/bulk.h"
 #include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/hash_fields.h"
@@ -28,6 +29,7 @@ struct restoring {
     int64_t empty_at; /* time of the EMPTYAT option; 0: never */
     enum rdb_type type;
     uint64_t items, bytes;
+    uint64_t largest; /* item; 0 unless the value limit is raised */
 
     struct collection *k; /* NULL: the payload is only verified */
     struct bulk elements; /* of a hash, set, sorted set or list */
@@ -239,9 +241,10 @@ static bool has_expired(const struct restoring *r)
 /* Counts an item. Returns false if the value now exceeds the size limit. */
 static bool count_item(struct restoring *r, const struct rdb_item *item)
 {
+    const size_t size = item->name.size + item->value.size;
     size_t assign_max = r->c->host->assign_max;
 
-    r->bytes += item->name.size + item->value.size;
+    r->bytes += size;
     r->items++;
     if (assign_max)
         return r->bytes + r->items * ASSIGN_ELEMENT_BYTES <= assign_max;
@@ -249,7 +252,10 @@ static bool count_item(struct restoring *r, const struct rdb_item *item)
      * each is also stored in a second index. */
     r->items += r->type == RDB_ZSET || item->kind == RDB_ITEM_PENDING ||
                 (r->type == RDB_HASH && item->time);
-    return r->items <= CALL_RESTORE_STEP_ITEMS && r->bytes <= VALUE_BYTES_MAX;
+    if (r->c->host->limit.steps)
+        r->largest = MAX_OF(r->largest, (uint64_t)size);
+    return r->items <= CALL_RESTORE_STEP_ITEMS &&
+           r->bytes - r->largest <= VALUE_BYTES_MAX;
 }
 
 static bool put_named(void *arg, const struct element *e)
@@ -404,9 +410,12 @@ void call_key_restore(struct call *c)
     if (call_over(c) || !parse_ttl(&r) || !open_payload(c, &body, &p.version))
         return;
     p.in = rdb_in_of(body);
+    if (size_error_advises(c))
+        p.value_max = value_limit_bytes(c->host->limit);
     /* Limit decompression to the largest value plus room for RDB's framing. */
     p.in.expand_budget =
-        VALUE_BYTES_MAX + MAX_OF(c->host->assign_max, (size_t)VALUE_BYTES_MAX);
+        value_limit_bytes(c->host->limit) +
+        MAX_OF(c->host->assign_max, (size_t)VALUE_BYTES_MAX);
     restore(&r, &p, h.present);
     rdb_parser_release(&p);
     buf_release(&r.gathered);

@@ -114,7 +114,8 @@ CALLER_TEST(parts_are_read_and_written)
     assert_says(c, "bitcount k 6 -1", "1");
     assert_says(c, "setrange k 16777215 x", "16777216");
     assert_says(c, "append k x", "-ERR string exceeds maximum allowed size "
-                                 "(proto-max-bulk-len)");
+                                 "(proto-max-bulk-len); see `coatcheck "
+                                 "value-limit`");
     assert_says(c, "mget k k", "!TOO_LARGE");
 }
 

@@ -126,7 +126,8 @@ TEST(parts_of_values_are_read_and_written)
     talk(fd, "setrange p3 5 \"\"\r\nexists p3\r\nsetrange p1 5 \"\"\r\n"
              "setrange p1 -1 x\r\nsetrange p1 16777216 x\r\n",
          ":0\r\n:0\r\n:11\r\n-ERR offset is out of range\r\n"
-         "-ERR string exceeds maximum allowed size (proto-max-bulk-len)\r\n");
+         "-ERR string exceeds maximum allowed size (proto-max-bulk-len); "
+         "see `coatcheck value-limit`\r\n");
     talk_close(fd);
 }
 
