@@ -13,8 +13,9 @@ static const struct option_row rows[] = {
      "Keys that match: * any bytes, ? one byte, [a-c] or [^a] one byte of a "
      "set, \\x a literal x"},
     {"from", "KEY", OPTION_TEXT(range_options, from),
-     "This key and those after it"},
-    {"to", "KEY", OPTION_TEXT(range_options, to), "Keys before this one"},
+     "This key and those after it; KEY must include any prefix"},
+    {"to", "KEY", OPTION_TEXT(range_options, to),
+     "Keys before this one; KEY must include any prefix"},
     {"tag", "KEY", OPTION_TEXT(range_options, tag),
      "Only in the group of this key, such as {cart7}: cheaper than the whole "
      "cluster"},
