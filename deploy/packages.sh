@@ -29,7 +29,7 @@ declare -A ELSEWHERE=(
 # Tools of single tests, which are skipped where their tool is missing.
 TEST_PACKAGES=(
     g++ make ca-certificates git strace
-    procps curl psmisc iproute2 libfaketime openssl
+    procps curl jq psmisc iproute2 libfaketime openssl
     redis-server redis-tools libhiredis-dev python3-redis nodejs tcl haproxy
     python3-django-redis python3-yaml python3-jsonschema tzdata
     prometheus-redis-exporter dpkg-dev zsh fish promtool nginx rclone ccache

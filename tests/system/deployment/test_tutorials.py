@@ -1,10 +1,10 @@
 """test_tutorials.py - the tutorials, the recipes and the migration guide
 print what the manual shows.
 
-In a ```console block "$ " begins a command, and its output follows. A line of
-three dots stands for any number of lines. A ```c block after "Save it as
-`NAME`:" is written to that file. The ```pycon blocks run last, as one
-doctest."""
+In a ```console block "$ " begins a command, which continues after a final "|",
+and its output follows. A line of three dots stands for any number of lines. A
+```c block after "Save it as `NAME`:" is written to that file. The ```pycon
+blocks run last, as one doctest."""
 import os
 import re
 import shlex
@@ -20,15 +20,63 @@ from resp import Resp
 DOCS = os.path.join(ROOT, "docs")
 PLAIN = "the tutorials use a cluster without TLS"
 
+# The recipes start with a database 1 that the application has already used.
+USED_DATABASE = """```console
+$ redis-cli -p 7412 -n 1 set page old
+OK
+$ coatcheck keyspace alter db1 --bytes-max 2G --evict unused
+ok
+$ coatcheck -k db1 get page
+old
+$ coatcheck keyspace drop db1
+ok
+```
+"""
 
-def steps_of(page):
-    """Returns the page's (command, expected output) pairs."""
+# Uses the recipes' functions with many locks, two tabs and wrong dates.
+HARD_CASES = r"""```pycon
+>>> keys = r.dbsize()
+>>> for order in range(20):
+...     assert acquire("order", order, me)
+...     assert r.execute_command("DELIFEQ", f"lock:{{order}}:{order}", me)
+>>> r.dbsize() <= keys
+True
+>>> from concurrent.futures import ThreadPoolExecutor
+>>> with ThreadPoolExecutor(2) as tabs:
+...     _ = list(tabs.map(lambda sku: add("cart:bob", sku, 1),
+...                       ["hat", "hat", 'a.b "c"', "*"] * 5))
+>>> sorted(r.json().get("cart:bob").items())
+[('*', 5), ('a.b "c"', 5), ('hat', 10)]
+>>> start, day = now_ms() - 1000, 86_400_000
+>>> for i in range(300):
+...     record("cellar", start + i, 9)
+>>> for wrong in start + 365 * day, start - 365 * day:
+...     try:
+...         record("cellar", wrong, 9)
+...     except (ValueError, redis.ResponseError):
+...         print("refused")
+refused
+refused
+>>> record("cellar", now_ms(), 9)
+>>> r.xlen("readings:cellar")
+301
+>>> _ = r.xadd("readings:attic", {"celsius": 1}, id=start - 2 * day)
+>>> record("attic", now_ms(), 2)
+>>> [reading for _, reading in r.xrange("readings:attic")]
+[{'celsius': '2'}]
+```
+"""
+
+
+def steps_of(page, before="", after=""):
+    """Returns the (command, expected output) pairs of the page, and of the
+    texts to put before and after it."""
     with open(os.path.join(DOCS, page)) as f:
-        text = f.read()
+        text = before + f.read() + after
     shell, python = (
         "".join(re.findall(rf"^```{language}\n(.*?)^```", text, re.M | re.S))
         for language in ("console", "pycon"))
-    steps = re.findall(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", shell, re.M)
+    steps = re.findall(r"^\$ ((?:.*\|\n)*.*)\n((?:(?!\$ ).*\n)*)", shell, re.M)
     if python:
         steps.append((f"printf %s {shlex.quote(python)} >page.txt && "
                       "python3 -m doctest page.txt", ""))
@@ -52,13 +100,13 @@ def matches(shown, printed):
     return re.fullmatch(pattern, printed)
 
 
-def follow(page, servers=(), mode="standalone", steps_min=11):
+def follow(page, servers=(), mode="standalone", steps_min=11, **texts):
     """Runs the page's commands and checks their output. `servers` replace the
     Redis servers that the page has on ports 6379 and 6380."""
     ports = {str(6379 + i): str(s.port) for i, s in enumerate(servers)}
-    steps = steps_of(page)
+    steps = steps_of(page, **texts)
     expect(len(steps) >= steps_min, "the commands were not found")
-    with Cluster(3, 6, options=("--redis-mode", mode)) as c:
+    with Cluster(3, 6, options=("--redis-mode", mode, "--http-api")) as c:
         def local(text):
             return re.sub(r"\b(?:74([123])([0-3])|6379|6380)\b", lambda m: str(
                 c.nodes[int(m[1])].port + int(m[2])) if m[1] else ports[m[0]],
@@ -104,7 +152,8 @@ def the_quick_start_works_as_written():
 def the_recipes_work_as_written():
     """Breaks if a recipe fails or returns something else, in either mode."""
     for mode in "cluster", "standalone":
-        follow("how-to/recipes.md", mode=mode, steps_min=2)
+        follow("how-to/recipes.md", mode=mode, before=USED_DATABASE,
+               after=HARD_CASES)
 
 
 @test(full=True, plain=PLAIN)
