@@ -117,9 +117,10 @@ and its service.")
   else()
     install(FILES ${units} DESTINATION lib/systemd/system)
   endif()
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/docs/
-    DESTINATION share/doc/coatcheck-server FILES_MATCHING PATTERN *.md
-    PATTERN *.png PATTERN decisions EXCLUDE PATTERN examples EXCLUDE)
+  install(CODE "execute_process(
+    COMMAND \"${PROJECT_SOURCE_DIR}/deploy/copy-manual\"
+      \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/doc/coatcheck-server\"
+    COMMAND_ERROR_IS_FATAL ANY)")
   install(FILES ${debian}/lintian-overrides RENAME coatcheck-server
     DESTINATION share/lintian/overrides)
   # Avoid share/doc, which minimal systems do not install.

@@ -5,6 +5,7 @@ import re
 
 from cluster import expect
 from machine import run
+from manual import expect_whole_manual
 
 PROGRAMS = {"coatcheck-server": "usr/sbin/coatcheckd",
             "coatcheck-client": "usr/bin/coatcheck",
@@ -54,6 +55,12 @@ def the_server_ships_the_alert_rules_and_the_dashboard(w):
     for name in ("alerts.yml", "dashboard.json", "prometheus.yml"):
         run("cmp", f"{shipped}/monitoring/{name}",
             f"{w.root}/deploy/monitoring/{name}")
+
+
+def the_server_ships_the_manual_with_its_examples(w):
+    """Breaks if following a guide takes a checkout."""
+    expect_whole_manual(unpacked(w, "coatcheck-server") +
+                        "/usr/share/doc/coatcheck-server")
 
 
 def calls_of(name):

@@ -3,10 +3,12 @@ import glob
 import os
 import re
 import subprocess
+import tempfile
 
 import cluster
 from cluster import expect
 from harness import test
+from manual import expect_whole_manual
 from paths import ROOT
 
 
@@ -36,6 +38,14 @@ def the_generated_reference_pages_are_current():
                            "--build", cluster.build_folder()],
                           capture_output=True, text=True)
     expect(done.returncode == 0, done.stderr.strip())
+
+
+@test
+def the_shipped_manual_has_its_examples_and_no_dead_link():
+    """Breaks if a page links to a file that only a checkout has."""
+    with tempfile.TemporaryDirectory(prefix="coatcheck-") as folder:
+        output_of(f"{ROOT}/deploy/copy-manual", f"{folder}/a manual")
+        expect_whole_manual(f"{folder}/a manual")
 
 
 @test

@@ -15,6 +15,7 @@ from pathlib import Path
 import cluster
 from cluster import die_with_parent, expect, wait_until
 from harness import shared_cluster, skip, test
+from manual import expect_live_links, expect_whole_manual
 
 ROOT = Path(__file__).resolve().parents[3]
 # The path has a space and a semicolon, at which the dynamic loader would split
@@ -232,5 +233,7 @@ def the_tarball_has_its_checksum_notices_and_service():
         for name in ("README.md", "share/man/man8/coatcheckd.8",
                      "share/monitoring/alerts.yml"):
             expect((c.tree / name).is_file(), f"{name} is missing")
+        expect_whole_manual(c.tree / "share/doc")
+        expect_live_links(c.tree / "README.md")
         unit = (c.tree / "share/systemd/coatcheckd.service").read_text()
         expect("ExecStart=/opt/coatcheck/bin/coatcheckd " in unit, unit)
