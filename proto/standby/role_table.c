@@ -1,5 +1,5 @@
-/* role_table.c - see role_table.h. docs/internals/standbys.md has the same
- * table, with the commands. */
+/* role_table.c - see role_table.h. docs/internals/standbys.md names the
+ * commands. */
 #include "proto/standby/role_table.h"
 
 #include "proto/levels.h"
