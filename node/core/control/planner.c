@@ -306,9 +306,10 @@ static bool replacement_is_busy(const struct planner *t,
     return false;
 }
 
-/* Returns the ID of a leaving replica that still votes, preferably on a healthy
- * node, or 0 if there is none. */
-static uint64_t could_stay(const struct planner *t, const struct map_group *g)
+/* Returns the ID of a leaving replica that still votes, preferably or only on a
+ * healthy node, or 0 if there is none. */
+static uint64_t could_stay(const struct planner *t, const struct map_group *g,
+                           bool only_healthy)
 {
     uint64_t found = 0;
 
@@ -318,7 +319,7 @@ static uint64_t could_stay(const struct planner *t, const struct map_group *g)
             replica_facts_of(recent_facts(t, g), r->id);
         unsigned at = SORTED_PLACE(t->map->nodes, t->map->n_nodes, id, r->node);
         if (r->state == REPLICA_LEAVING && x && x->voter && !x->broken &&
-            (!found || balance_is_healthy(&t->places, at)))
+            ((!found && !only_healthy) || balance_is_healthy(&t->places, at)))
             found = r->id;
     }
     return found;
@@ -340,7 +341,7 @@ static struct plan change_replacement(struct planner *t,
                         .why = PLAN_COPYING};
     bool is_last = balance_staying(g) == 1;
 
-    if (!(is_last && could_stay(t, g)) &&
+    if (!(is_last && could_stay(t, g, false)) &&
         balance_staying(g) <= balance_wanted(t->map, g) &&
         g->n_replicas < REPLICA_ROWS_MAX) {
         c.node = replacement_of(t, g, r, why);
@@ -351,7 +352,7 @@ static struct plan change_replacement(struct planner *t,
             return wait_for(t, w);
     }
     if (!c.node && balance_staying(g) <= balance_wanted(t->map, g))
-        c.value = could_stay(t, g);
+        c.value = could_stay(t, g, false);
     if (is_last && !c.node && !c.value) { /* a group must keep a replica */
         w.why = PLAN_NO_ROOM;
         return wait_for(t, w);
@@ -425,9 +426,12 @@ static struct plan replace(struct planner *t, const struct map_group *g,
         const uint32_t node =
             balance_staying(g) > 1 ? replacement_of(t, g, r, why) : 0;
 
+        /* A leaving replica may occupy the only node that could take over, and
+         * be unable to leave while `r` is silent. */
+        c.value = node ? 0 : could_stay(t, g, true);
         if (may_start(t, g, node))
             c.node = node;
-        else if (!may_drop(t, g, why))
+        else if (!c.value && !may_drop(t, g, why))
             return wait_for(t, awaiting(t, w, node));
     }
     p = change(c, why);

@@ -445,6 +445,32 @@ TEST(a_replica_that_blocks_a_change_is_replaced)
     release(s);
 }
 
+/* Would break: a replica is moved away from the only node that could replace a
+ * lost one, and cannot leave until that one is replaced. */
+TEST(a_leaving_replica_stays_in_place_of_a_lost_one)
+{
+    struct context *s = context(5, 1);
+    struct map_group *meta = &s->map->groups[0];
+    struct group_facts f = {.reported_ms = NOW, .epoch = NOW,
+                            .why = MEMBERS_NEXT_SILENT,
+                            .awaited = meta->replicas[2].id};
+    struct plan p;
+
+    for (unsigned i = 0; i < 5; i++)
+        f.replicas[f.n++] = (struct replica_facts){
+            meta->replicas[i].id, true, true, true, false};
+    meta->replicas[3].state = meta->replicas[4].state = REPLICA_LEAVING;
+    node(s, meta->replicas[2].node)->state = NODE_LEAVING;
+    node(s, meta->replicas[3].node)->state = NODE_LEAVING;
+    s->facts.groups = &f;
+    s->facts.n_groups = 1;
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_LEAVE);
+    assert_int_equal(p.change.replica, f.awaited);
+    assert_int_equal(p.change.value, meta->replicas[4].id);
+    release(s);
+}
+
 TEST(zones_share_the_replicas_of_a_group)
 {
     struct context *s = context(3, 9);
