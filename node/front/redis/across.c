@@ -19,14 +19,23 @@ void redis_spread_add(const struct redis_client *c, struct redis_spread *s,
                       struct slice key)
 {
     const struct loop *l = c->door->l;
-    uint32_t group;
+    const struct cluster_map *map;
+    uint64_t move = 0;
+    uint16_t slot;
 
     if (s->several || !key.size || !redis_has_rounds(l) ||
         !redis_is_spread(l, c->database))
         return;
-    group = shard_map(l->shard)->owner[redis_slot(l, c->database, key)];
-    s->several = s->group && s->group != group;
-    s->group = group;
+    map = shard_map(l->shard);
+    slot = redis_slot(l, c->database, key);
+    /* If the group refused the command because only one of its keys had moved,
+     * later pipelined commands could overtake it. */
+    for (unsigned i = 0; i < map->n_moves && !move; i++)
+        if (slot_set_has(&map->moves[i].slots, slot))
+            move = map->moves[i].id;
+    s->several = s->group && (s->group != map->owner[slot] || s->move != move);
+    s->group = map->owner[slot];
+    s->move = move;
 }
 
 struct spreading {

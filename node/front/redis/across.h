@@ -18,10 +18,11 @@
 /* Returns true if the feature level supports transactions across groups. */
 bool redis_has_rounds(const struct loop *l);
 
-/* Records whether a set of keys spans several groups. Zeroed, the set is
- * empty. */
+/* Records whether a set of keys spans several groups, or a slot move is about
+ * to separate them. Zeroed, the set is empty. */
 struct redis_spread {
     uint32_t group;
+    uint64_t move; /* the ID of the keys' slot move, or 0 */
     bool several;
 };
 

@@ -3,6 +3,7 @@ transactions, for WATCH, and for pipelined reads."""
 import contextlib
 import statistics
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
@@ -187,3 +188,25 @@ def pipelined_reads_never_go_backwards_while_leaders_change():
                     read_forward(r, kill_once)
             leader.start().wait_ready()
             c.wait_healthy()
+
+
+@test(ci=True)
+def a_pipeline_keeps_its_order_while_a_move_separates_its_keys():
+    """Breaks if a group refuses an LMOVE because one key has moved, and the
+    next command on that key overtakes it."""
+    with Cluster(3, 2) as c, ThreadPoolExecutor() as pool:
+        r = connect(c.nodes[1], 0)
+        slots = {key: str(r.ask("CLUSTER", "KEYSLOT", key)) for key in "ab"}
+
+        def move_around():
+            for key, group in ["a1", "b1", *["b2", "b1", "a2", "a1"] * 2]:
+                done = c.cli("move", "slots", slots[key], "--to", group,
+                             "--wait")
+                expect(not done.code, done.err)
+
+        moving = pool.submit(move_around)
+        while not moving.done():
+            same(r.pipeline([("RPUSH", "a", "x"),
+                             ("LMOVE", "a", "b", "LEFT", "LEFT"),
+                             ("LPOP", "b")] * 4), [1, b"x", b"x"] * 4)
+        moving.result()
