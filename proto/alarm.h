@@ -144,7 +144,16 @@
       "see `coatcheck plan` for the cause and the remedy")                     \
     X(ZONE_RISK, zone_risk, warning,                                           \
       "this node leads a group that the loss of one zone would stop",          \
-      "see `coatcheck plan`; if nothing is planned, add nodes in other zones")
+      "see `coatcheck plan`; if nothing is planned, add nodes in other zones") \
+    X(SETTING_IGNORED, setting_ignored, warning,                               \
+      "a setting of this node has no effect",                                  \
+      "run the command that the alarm names, or correct the setting")          \
+    X(VALUE_LIMIT_HIGH, value_limit_high, warning,                             \
+      "this node has too little memory for the cluster's value limit",         \
+      "give it more memory or fewer threads, or lower `coatcheck value-limit`")\
+    X(CREDENTIAL_EXPIRING, credential_expiring, warning,                       \
+      "a user's token or certificate is in use, and expires soon",             \
+      "give its clients a new one: `coatcheck token create` or `cert renew`")
 
 enum alarm {
 #define X(constant, name, severity, meaning, advice) ALARM_##constant,

@@ -2,5 +2,5 @@
 pkg_check_modules(VIEW_JSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 
 add_library(coat_view STATIC activity.c group_slots.c history.c json.c locks.c
-  node_load.c plan.c status.c survey.c top.c users.c)
+  node_load.c plan.c shared_settings.c status.c survey.c top.c users.c)
 target_link_libraries(coat_view PUBLIC coat_proto PkgConfig::VIEW_JSON m)

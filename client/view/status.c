@@ -5,6 +5,7 @@
 
 #include "client/view/history.h"
 #include "client/view/locks.h"
+#include "client/view/shared_settings.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_recover.h"
 
@@ -77,6 +78,7 @@ json_t *status_notes(const struct survey *s)
 {
     json_t *notes = json_array();
 
+    shared_settings_notes(s, notes);
     if (!s->map)
         return notes;
     if (history_role_note(s->map))
@@ -239,6 +241,7 @@ static json_t *node_json(const struct survey_node *n, bool replicas)
     json_object_set_new(j, "wal_bytes", json_u64(s->wal_bytes));
     json_object_set_new(j, "wal_syncs", json_u64(s->wal_syncs));
     json_object_set_new(j, "requests", json_u64(s->requests));
+    json_object_set_new(j, "settings", shared_settings_json(s));
     alarms_set_json(j, s);
     node_lists(j, s);
     if (replicas)

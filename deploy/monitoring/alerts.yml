@@ -306,9 +306,30 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: another cluster was promoted, so this one refuses writes"
           description: "send applications to the new primary; salvage, then recreate this one"
+      - alert: CoatcheckSettingIgnored
+        expr: coatcheck_alarm{alarm="setting_ignored"} == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a setting of this node has no effect"
+          description: "run the command that the alarm names, or correct the setting"
+      - alert: CoatcheckValueLimitHigh
+        expr: coatcheck_alarm{alarm="value_limit_high"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: this node has too little memory for the cluster's value limit"
+          description: "give it more memory or fewer threads, or lower `coatcheck value-limit`"
+      - alert: CoatcheckCredentialExpiring
+        expr: coatcheck_alarm{alarm="credential_expiring"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: a user's token or certificate is in use, and expires soon"
+          description: "give its clients a new one: `coatcheck token create` or `cert renew`"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|group_large|change_stalled|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|group_large|change_stalled|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced|setting_ignored|value_limit_high|credential_expiring"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

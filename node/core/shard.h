@@ -20,7 +20,7 @@ struct skipped_entry {
     uint32_t group;
     uint64_t index;
 };
-enum { SKIPPED_ENTRIES_MAX = 16 };
+enum { SKIPPED_ENTRIES_MAX = 16, ELECTION_MS_DEFAULT = 500 };
 
 struct shard_options {
     uint32_t node;            /* this node's id in the map */

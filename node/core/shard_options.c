@@ -17,7 +17,7 @@ void shard_options_complete(struct shard_options *o)
     if (!o->shards)
         o->shards = 1;
     if (!o->election.ms)
-        o->election = MS(500);
+        o->election = MS(ELECTION_MS_DEFAULT);
     if (!o->heartbeat.ms)
         o->heartbeat = MS(100);
     if (!o->pending_bytes_max)

@@ -181,6 +181,21 @@ static void locks_fill(struct arena *a, const struct node_status *from,
     buf_release(&slots);
 }
 
+static void settings_fill(struct arena *a, const struct node_status *from,
+                          Coat__Wire__NodeStatus *to)
+{
+    Coat__Wire__SharedSetting *rows = take(a, from->n_settings, sizeof *rows);
+
+    to->n_settings = from->n_settings;
+    to->settings = take(a, from->n_settings, sizeof(void *));
+    for (unsigned i = 0; i < from->n_settings; i++) {
+        coat__wire__shared_setting__init(&rows[i]);
+        rows[i].name = text(a, from->settings[i].name);
+        rows[i].value = text(a, from->settings[i].value);
+        to->settings[i] = &rows[i];
+    }
+}
+
 static Coat__Wire__NodeMemory *memory_fill(struct arena *a,
                                            const struct node_memory *from)
 {
@@ -267,6 +282,7 @@ static void node_fill(struct arena *a, const struct node_status *from,
     to->health = from->has_health ? health_fill(a, &from->health) : NULL;
     node_fill_lists(a, from, to);
     locks_fill(a, from, to);
+    settings_fill(a, from, to);
 }
 
 void status_reply_encode(const struct status_reply *m, struct buf *out)
@@ -418,6 +434,22 @@ static bool locks_read(const Coat__Wire__NodeStatus *from, struct arena *arena,
     return true;
 }
 
+static bool shared_settings_read(const Coat__Wire__NodeStatus *from,
+                                 struct arena *arena, struct node_status *to)
+{
+    struct shared_setting *rows =
+        arena_alloc(arena, from->n_settings * sizeof *rows);
+
+    if (!rows)
+        return false;
+    for (size_t i = 0; i < from->n_settings; i++)
+        rows[i] = (struct shared_setting){of_text(from->settings[i]->name),
+                                          of_text(from->settings[i]->value)};
+    to->settings = rows;
+    to->n_settings = (unsigned)from->n_settings;
+    return true;
+}
+
 static enum status node_read(const Coat__Wire__NodeStatus *from,
                              struct arena *arena, struct node_status *to)
 {
@@ -452,7 +484,7 @@ static enum status node_read(const Coat__Wire__NodeStatus *from,
     to->has_health = from->health != NULL;
     if (from->health && !health_read(from->health, arena, &to->health))
         return STATUS_BAD_MESSAGE;
-    if (!locks_read(from, arena, to))
+    if (!locks_read(from, arena, to) || !shared_settings_read(from, arena, to))
         return STATUS_BAD_MESSAGE;
     return node_read_lists(from, arena, to);
 }

@@ -208,6 +208,11 @@ struct lock_status {
     struct slot_set slots;
 };
 
+/* client.proto, SharedSetting. */
+struct shared_setting {
+    struct slice name, value;
+};
+
 /* What one node reports of itself; see client.proto, NodeStatus. */
 struct node_status {
     uint32_t node; /* 0 before cluster init */
@@ -242,6 +247,8 @@ struct node_status {
     unsigned n_notes;
     const struct lock_status *locks;
     unsigned n_locks;
+    const struct shared_setting *settings;
+    unsigned n_settings;
     unsigned level;         /* of features that its program knows (limits.h) */
 };
 

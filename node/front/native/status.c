@@ -13,6 +13,7 @@
 #include "node/shell/loop_tour.h"
 #include "node/shell/peer/join.h"
 #include "node/shell/resources/activity.h"
+#include "node/shell/shared_settings.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/disk.h"
 #include "node/shell/wal/log_trim.h"
@@ -215,6 +216,7 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
     struct slice notes[NOTES_MAX * LOOPS_MAX + NODE_NOTES_MAX];
     struct alarm_status alarms[ALARMS];
     struct health health;
+    struct shared_settings settings;
     struct replica_status *all;
     unsigned total = 0;
 
@@ -263,6 +265,9 @@ static void encode(struct loop *l, struct status_post *x, struct buf *out)
                          : x->mapless  ? "without a map"
                                        : init_state_name(x->init));
     s->notes = notes;
+    shared_settings_list(&n->o, &settings);
+    s->settings = settings.rows;
+    s->n_settings = settings.n;
     s->locks = (void *)x->locks.data;
     s->n_locks = (unsigned)(x->locks.size / sizeof *s->locks);
     health_evaluate(&x->vitals, &health);
