@@ -12,7 +12,7 @@ add_library(coat_shell STATIC
   shell/log/log_json.c shell/log/log_limit.c shell/log/log_writer.c
   shell/loop.c shell/node.c shell/scripts.c shell/start.c
   shell/inline_scripts.c shell/libraries.c shell/query/script_query.c
-  shell/shared_settings.c
+  shell/ignored_settings.c shell/shared_settings.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/loop_tour.c shell/post.c shell/threads/main_loop.c
   shell/cold/fetch_job.c shell/cold/prefetch.c shell/cold/read_pool.c
@@ -36,7 +36,7 @@ add_library(coat_shell STATIC
   shell/resources/memory_share.c shell/resources/meter.c
   shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c
   shell/security/cert_reload.c shell/security/certificates.c
-  shell/security/initial_admin.c
+  shell/security/credential_watch.c shell/security/initial_admin.c
   shell/security/password_worker.c shell/security/plaintext_check.c
   shell/security/users.c
   shell/snapshot/adaptive_rate.c shell/snapshot/checkpoints.c

@@ -152,8 +152,8 @@
       "this node has too little memory for the cluster's value limit",         \
       "give it more memory or fewer threads, or lower `coatcheck value-limit`")\
     X(CREDENTIAL_EXPIRING, credential_expiring, warning,                       \
-      "a user's token or certificate is in use, and expires soon",             \
-      "give its clients a new one: `coatcheck token create` or `cert renew`")
+      "a user's token or certificate expires within 21 days",                  \
+      "replace it with `coatcheck token create` or `cert renew`, or revoke it")
 
 enum alarm {
 #define X(constant, name, severity, meaning, advice) ALARM_##constant,

@@ -322,11 +322,11 @@ groups:
           description: "give it more memory or fewer threads, or lower `coatcheck value-limit`"
       - alert: CoatcheckCredentialExpiring
         expr: coatcheck_alarm{alarm="credential_expiring"} == 1
-        for: 5m
+        for: 1h
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }}: a user's token or certificate is in use, and expires soon"
-          description: "give its clients a new one: `coatcheck token create` or `cert renew`"
+          summary: "{{ $labels.instance }}: a user's token or certificate expires within 21 days"
+          description: "replace it with `coatcheck token create` or `cert renew`, or revoke it"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
         expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|group_large|change_stalled|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced|setting_ignored|value_limit_high|credential_expiring"} == 1
@@ -378,9 +378,12 @@ groups:
           description: "see `coatcheck status --memory`; raise the limit or lower memory-mib"
       # The target label `backups` is daily, weekly, none or unset: see docs/how-to/monitor.md.
       # abs() keeps a time from a clock that is far ahead from silencing the rule.
+      # Without the label, a recent restore point of the archive counts as a backup.
       - alert: CoatcheckBackupOld
         expr: >
           abs(time() - max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds > 0 unless up{backups=~"none|weekly"})) > 36 * 3600
+          unless on (job, cluster, namespace, service)
+          abs(time() - coatcheck_archive_restorable_timestamp_seconds{point="newest", backups=""}) <= 36 * 3600
           or abs(time() - max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds > 0 and up{backups="weekly"})) > 8 * 86400
         for: 10m
         labels: {severity: warning}

@@ -45,3 +45,19 @@ tests:
           - {labels: '{alertname="CoatcheckBackupOld", cluster="stopped"}', value: 1}
           - {labels: '{alertname="CoatcheckBackupMissing", cluster="broken"}', value: 1}
           - {labels: '{alertname="CoatcheckBackupOld", cluster="weekly"}', value: 1}
+
+  - name: one backup by hand, beside an archive that works, stops, or does not replace a daily job
+    interval: 1h
+    input_series:
+      - {series: 'coatcheck_last_backup_timestamp_seconds{cluster="archived"}', values: '1+0x40'}
+      - {series: 'coatcheck_archive_restorable_timestamp_seconds{cluster="archived", point="newest"}', values: '1+3600x40'}
+      - {series: 'coatcheck_last_backup_timestamp_seconds{cluster="stopped"}', values: '1+0x40'}
+      - {series: 'coatcheck_archive_restorable_timestamp_seconds{cluster="stopped", point="newest"}', values: '1+0x40'}
+      - {series: 'coatcheck_last_backup_timestamp_seconds{cluster="job", backups="daily"}', values: '1+0x40'}
+      - {series: 'coatcheck_archive_restorable_timestamp_seconds{cluster="job", backups="daily", point="newest"}', values: '1+3600x40'}
+    promql_expr_test:
+      - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
+        eval_time: 38h
+        exp_samples:
+          - {labels: '{alertname="CoatcheckBackupOld", cluster="stopped"}', value: 1}
+          - {labels: '{alertname="CoatcheckBackupOld", cluster="job"}', value: 1}

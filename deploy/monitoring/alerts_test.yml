@@ -51,6 +51,10 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="writes_fenced"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="no_primary"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="deposed"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="setting_ignored"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="value_limit_high"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="credential_expiring"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="good", alarm="credential_expiring"}', values: '0+0x3 1+0x59 0+0x7'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="of_a_later_release"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="good", alarm="no_leader"}', values: '1 0+0x70'}
     promql_expr_test:
@@ -107,6 +111,9 @@ tests:
           - {labels: '{alertname="CoatcheckStandbyStopped", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckWritesFenced", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckNoPrimary", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckSettingIgnored", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckValueLimitHigh", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckCredentialExpiring", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckDeposed", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckAlarm", instance="bad"}', value: 1}
       - expr: 'count by (alertname, instance) (ALERTS{alertstate="firing"})'

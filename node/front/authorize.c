@@ -12,6 +12,7 @@
 #include "node/shell/frontends.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/threads.h"
+#include "node/shell/security/credential_watch.h"
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/base/log.h"
@@ -25,6 +26,8 @@
 /* An unauthenticated connection is not evicted before this age, so that a burst
  * of new connections has time to log in. */
 enum { STRANGER_GRACE_TICKS = 20 };
+/* How often the credentials of open connections are noted as being in use. */
+enum { CREDENTIAL_TICKS = 100 };
 
 struct authorizer *authorize_new(struct loop *l)
 {
@@ -105,6 +108,21 @@ static void set_stranger(struct login_context *p, bool stranger)
     }
 }
 
+static void note_token(const struct login_context *p)
+{
+    if (p->who && p->by_token)
+        credential_watch_use_token(p->guard->l->node->credentials, p->token,
+                                   node_wall_ms());
+}
+
+static void note_certificate(const struct login_context *p)
+{
+    if (p->who && p->certified_until)
+        credential_watch_use_certificate(p->guard->l->node->credentials,
+                                         p->certified, p->certified_from,
+                                         p->certified_until, node_wall_ms());
+}
+
 void login_context_become(struct login_context *p, const struct access_user *u,
                           const struct access_secret *token)
 {
@@ -120,6 +138,8 @@ void login_context_become(struct login_context *p, const struct access_user *u,
     p->who = holder_of(p);
     limiter_follow(p);
     set_stranger(p, !p->who);
+    note_token(p);
+    note_certificate(p);
 }
 
 void login_context_inherit(struct login_context *p,
@@ -152,6 +172,8 @@ static void take_identity(struct login_context *p, struct stream *s)
         !access_name_fits(slice_str(who->name)))
         return;
     snprintf(p->certified, sizeof p->certified, "%s", who->name);
+    p->certified_from = (uint64_t)MAX_OF(who->not_before, (int64_t)0) * 1000;
+    p->certified_until = (uint64_t)who->not_after * 1000;
     p->arrival.certified =
         strcmp(who->name, "admin") != 0 ? CERTIFIED_USER : CERTIFIED_ADMIN;
 }
@@ -251,6 +273,37 @@ static void evict_strangers(struct authorizer *g)
     }
 }
 
+static void log_expiring(struct authorizer *g)
+{
+    struct credential_report r;
+
+    credential_watch_report(g->l->node->credentials,
+                            rights_access(g->l->rights), node_wall_ms(), &r);
+    if (r.n_expiring && r.first.expires_ms != g->logged_expiry)
+        log_warn("credential_expiring", "user=%s token=%s expires=%" PRIu64,
+                 r.first.user, r.first.token[0] ? r.first.token : "-",
+                 r.first.expires_ms / 1000);
+    g->logged_expiry = r.first.expires_ms;
+}
+
+static void watch_credentials(struct authorizer *g)
+{
+    const struct loop *l = g->l;
+    const struct login_context *p;
+
+    if (!l->index && !l->rights_unknown)
+        credential_watch_set_users(l->node->credentials,
+                                   rights_access(l->rights), node_wall_ms());
+    if (l->ticks % CREDENTIAL_TICKS != 1)
+        return;
+    TAILQ_FOREACH(p, &g->all, in_all) {
+        note_token(p);
+        note_certificate(p);
+    }
+    if (!l->index)
+        log_expiring(g);
+}
+
 void authorize_tick(struct loop *l)
 {
     struct authorizer *g = l->guard;
@@ -259,6 +312,7 @@ void authorize_tick(struct loop *l)
         authorize_rights_changed(l);
     logins_tick(g);
     limiter_tick(g);
+    watch_credentials(g);
     if (g->n_strangers)
         evict_strangers(g);
     if (!l->index)

@@ -72,6 +72,7 @@ struct login_context {
     struct arrival arrival;
     char from[LOGIN_FROM_SIZE];
     char certified[ACCESS_NAME_MAX + 1]; /* user named by the certificate */
+    uint64_t certified_from, certified_until; /* its validity, in Unix ms */
 
     /* The login. */
     char user[ACCESS_NAME_MAX + 1]; /* empty without a login */
@@ -98,6 +99,7 @@ struct authorizer {
     struct login_contexts all, strangers; /* oldest first */
     unsigned n_strangers;
     uint64_t expires;      /* earliest expiry of a token in use, or 0 */
+    uint64_t logged_expiry; /* loop 0: of the last credential that it logged */
 };
 
 /* Creates the authorizer for loop.guard. Loop 0's must be created first,

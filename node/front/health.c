@@ -357,6 +357,36 @@ static void check_security(const struct vitals *v, struct health *h)
                  "the setting `insecure` is enabled");
 }
 
+static void check_credentials(const struct vitals *v, struct health *h)
+{
+    const struct expiring_credential *c = &v->credentials.first;
+    const uint64_t hours = (c->expires_ms - v->wall_ms) / 3600000 + 1;
+    const bool days = hours > 48;
+    char more[32] = "";
+
+    if (!v->credentials.n_expiring)
+        return;
+    if (v->credentials.n_expiring > 1)
+        snprintf(more, sizeof more, " (and %u more)",
+                 v->credentials.n_expiring - 1);
+    set_text(h->alarms[ALARM_CREDENTIAL_EXPIRING],
+             "%s%s of user %s expires within %" PRIu64 " %s%s%s",
+             c->token[0] ? "token " : "a certificate", c->token, c->user,
+             days ? (hours + 23) / 24 : hours,
+             days ? "days" : hours == 1 ? "hour" : "hours",
+             c->replaced ? ", and is still in use beside a newer one" : "",
+             more);
+}
+
+static void check_settings(const struct vitals *v, struct health *h)
+{
+    set_text(h->alarms[ALARM_SETTING_IGNORED], "%s", v->ignored_settings);
+    if (v->value_bytes > v->value_bytes_max)
+        set_text(h->alarms[ALARM_VALUE_LIMIT_HIGH],
+                 "the limit is %zu MiB, but it has memory for only %zu MiB",
+                 v->value_bytes >> 20, v->value_bytes_max >> 20);
+}
+
 void health_evaluate(const struct vitals *v, struct health *out)
 {
     *out = (struct health){0};
@@ -373,6 +403,8 @@ void health_evaluate(const struct vitals *v, struct health *out)
     check_clocks(v, out);
     check_resources(v, out);
     check_security(v, out);
+    check_credentials(v, out);
+    check_settings(v, out);
 }
 
 unsigned health_alarms(const struct health *h, struct alarm_status *out)

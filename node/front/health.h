@@ -7,7 +7,7 @@
 #include "node/shell/resources/vitals.h"
 #include "proto/alarm.h"
 
-enum { HEALTH_TEXT_SIZE = 200 };
+enum { HEALTH_TEXT_SIZE = IGNORED_TEXT_SIZE };
 
 struct health {
     /* The reason why the node is not ready, or "". A node is ready if it has

@@ -17,6 +17,7 @@
 #include "node/shell/frontends.h"
 #include "node/shell/history/footprint_meter.h"
 #include "node/shell/history/image_reader.h"
+#include "node/shell/ignored_settings.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/node.h"
 #include "node/shell/peer/links.h"
@@ -552,8 +553,10 @@ static void on_tick(uv_timer_t *t)
         installs_set_rates(l->node);
     if (l->index == l->node->n_loops)
         return;
-    if (!l->index)
+    if (!l->index) {
         users_tick(l->node);
+        ignored_settings_tick(l);
+    }
     top_meter_tick(&l->top, node_now());
     frontends_tick(l);
     if (l->shard) {

@@ -24,6 +24,7 @@
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/scripts.h"
+#include "node/shell/security/credential_watch.h"
 #include "node/shell/security/password_worker.h"
 #include "node/shell/security/plaintext_check.h"
 #include "node/shell/security/users.h"
@@ -403,6 +404,7 @@ int node_run(const struct node_options *o)
         !doubt_decide(n, error))
         goto refuse;
     slow_log_init(&n->slow_log, o->slow_us);
+    n->credentials = credential_watch_new();
     make_loops(n);
     if (links_load(n, error) != STATUS_OK || !certificates_start(n, error) ||
         users_open(n, error) != STATUS_OK)

@@ -37,6 +37,7 @@
 #include "rpc/net/address.h"
 
 struct conn_set;
+struct credential_watch;
 struct disk;
 struct links;
 struct redis_cursors;
@@ -135,6 +136,7 @@ struct node {
     struct password_worker *secrets;      /* hashes passwords; any thread */
     struct scripts *scripts;      /* runs them; any thread */
     struct slow_log slow_log;     /* any thread */
+    struct credential_watch *credentials; /* any thread */
     struct term_table terms;      /* any thread */
     uint64_t files_limit;         /* of the process */
     struct openfiles files;       /* changed before loop_begin() only */
@@ -142,6 +144,8 @@ struct node {
     /* Loop 0's. */
     bool users_unsaved;    /* the users in memory are newer than the file */
     uint64_t access_epoch; /* of the map */
+    /* ignored_settings.c: a bit for each that it has logged; time served. */
+    unsigned ignored_settings, member_ticks;
 
     /* The main loop's. */
     struct journal journal;

@@ -31,6 +31,7 @@
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "node/shell/scripts.h"
+#include "node/shell/security/credential_watch.h"
 #include "node/shell/security/password_worker.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/threads/main_loop.h"
@@ -217,6 +218,7 @@ static bool free_all(struct node *n)
         if (!free_loop(&n->loops[i]))
             return false;
     slow_log_release(&n->slow_log);
+    credential_watch_free(n->credentials);
     password_worker_stop(n->secrets);
     disk_stop(n);
     relief_stop(n);

@@ -64,6 +64,7 @@ enum { STREAM_NAME_MAX = 255 };
 struct stream_identity {
     enum stream_party party;
     char name[STREAM_NAME_MAX + 1]; /* of a node the first one it has; "" */
+    int64_t not_before, not_after;  /* of its certificate, in Unix seconds */
 };
 
 struct stream_ops {

@@ -97,7 +97,9 @@ const char *tls_verify_claim(const X509 *cert, struct stream_identity *who)
     const char *why =
         n > TLS_NAMES_MAX ? "has more than 256 alternative names" : NULL;
 
-    *who = (struct stream_identity){0};
+    *who = (struct stream_identity){
+        .not_before = tls_verify_seconds(X509_get0_notBefore(cert)),
+        .not_after = tls_verify_seconds(X509_get0_notAfter(cert))};
     for (int i = 0; i < n && !why; i++) {
         const GENERAL_NAME *name = sk_GENERAL_NAME_value(names, i);
         if (name->type == GEN_URI)

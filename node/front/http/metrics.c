@@ -81,7 +81,7 @@ SOURCE(uptime)
 }
 
 NUMBER(map_epoch, v->map_epoch)
-NUMBER(access_epoch, v->access_epoch)
+NUMBER(users_epoch, v->access_epoch)
 
 SOURCE(last_backup)
 {
@@ -147,6 +147,17 @@ SOURCE(certificate_expiry)
     expose(x, LABELS("use", "authority"), (uint64_t)t->expiry.authority);
     if (t->http_expiry)
         expose(x, LABELS("use", "http"), (uint64_t)t->http_expiry);
+}
+
+SOURCE(credential_expiry)
+{
+    static const char *const kinds[CREDENTIAL_KINDS] = {
+        [CREDENTIAL_TOKEN] = "token", [CREDENTIAL_CERTIFICATE] = "certificate"};
+    const uint64_t *next_ms = s->v->credentials.next_ms;
+
+    for (unsigned i = 0; i < CREDENTIAL_KINDS; i++)
+        if (next_ms[i])
+            expose(x, LABELS("kind", kinds[i]), next_ms[i] / 1000);
 }
 
 SOURCE(logins)
@@ -470,7 +481,7 @@ static const struct metric metrics[] = {
      "Time since the node started."},
     {"coatcheck_map_epoch", "gauge", map_epoch,
      "Epoch of the node's cluster map."},
-    {"coatcheck_access_epoch", "gauge", access_epoch,
+    {"coatcheck_access_epoch", "gauge", users_epoch,
      "Epoch of the users and roles that the node uses."},
     {"coatcheck_last_backup_timestamp_seconds", "gauge", last_backup,
      "Start time of the cluster's last completed backup; 0 if there is none."},
@@ -492,6 +503,9 @@ static const struct metric metrics[] = {
     {"coatcheck_certificate_expiry_timestamp_seconds", "gauge",
      certificate_expiry,
      "Expiry of a certificate in use (node, authority or http), in Unix time."},
+    {"coatcheck_credential_expiry_timestamp_seconds", "gauge",
+     credential_expiry,
+     "Next expiry of a user's token or certificate, in Unix time."},
     {"coatcheck_logins_total", "counter", logins,
      "Completed login attempts: ok, wrong or busy."},
     {"coatcheck_denied_total", "counter", denied,

@@ -9,6 +9,7 @@
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/lanes.h"
 #include "node/shell/peer/links.h"
+#include "node/shell/resources/memory_limit.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/log_trim.h"
 #include "node/store/store.h"
@@ -151,9 +152,22 @@ static void add_cluster(const struct loop *first, struct vitals *v)
     v->cut_off = !vitals_reaches_majority(first->shard);
     v->restoring = shard_map(first->shard)->restoring ||
                    shard_map(first->shard)->role.catching_up;
+    v->value_bytes = value_limit_bytes(shard_map(first->shard)->value_limit);
+    v->value_bytes_max =
+        value_limit_bytes((struct value_limit){memory_limit_value_steps(), 0});
     v->users_unknown = first->rights_unknown;
     v->clock_skew_ms = vitals_clock_skew(first->shard);
     v->clock_note = shard_clock_note(first->shard);
+}
+
+static void add_setup(const struct loop *first, struct vitals *v)
+{
+    const struct setting_facts facts = ignored_settings_facts(first);
+
+    ignored_settings_describe(&first->node->o, &facts, v->ignored_settings);
+    credential_watch_report(first->node->credentials,
+                            rights_access(first->rights), v->wall_ms,
+                            &v->credentials);
 }
 
 static void name_keyspaces(const struct cluster_map *map, struct vitals *v)
@@ -212,6 +226,8 @@ static void add_stores(const struct loop *l, struct vitals *v)
 
 void vitals_of_loop(struct loop *l, struct vitals *v)
 {
+    if (!l->index)
+        add_setup(l, v);
     if (!l->index && l->shard)
         add_cluster(l, v);
     free(v->links);

@@ -6,9 +6,11 @@
 #define NODE_SHELL_RESOURCES_VITALS_H
 
 #include "node/core/vitals.h"
+#include "node/shell/ignored_settings.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/resources/meter.h"
 #include "node/shell/security/certificates.h"
+#include "node/shell/security/credential_watch.h"
 #include "proto/codec/message.h"
 
 enum node_condition {
@@ -74,6 +76,10 @@ struct vitals {
     uint64_t unsynced_ms;             /* age of the oldest unsynced log write */
     struct certificates_state security;
     bool insecure;                    /* the `insecure` setting */
+    struct credential_report credentials;
+    char ignored_settings[IGNORED_TEXT_SIZE]; /* "" if there are none */
+    /* The cluster's value limit, and the highest that this node can carry. */
+    size_t value_bytes, value_bytes_max;
 
     /* Only with VITALS_METRICS or above: */
     uint64_t access_epoch;

@@ -361,6 +361,7 @@ void host_start(const struct host_options *o, struct sim_loop *const *loops,
 
     current = loops[0];
     configure(n, o);
+    n->credentials = credential_watch_new();
     n->id = o->id;
     n->dir.lineage.starts = o->boot;
     n->started_ms = node_now().ms;

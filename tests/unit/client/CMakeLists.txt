@@ -34,7 +34,7 @@ coat_unit_tests(
   cli/report cli/shell cli/suggest cli/words
   cli/admin/alarms cli/admin/ask cli/admin/change_map cli/admin/copy_progress
   cli/admin/current_map cli/admin/meta_request cli/admin/plan cli/admin/survey
-  view/node_load
+  view/node_load view/shared_settings
   cli/admin/slot_locks cli/admin/wait_options cli/admin/waiting
   cli/cluster/cmd_cluster cli/cluster/cmd_group cli/cluster/cmd_health
   cli/cluster/cmd_map cli/cluster/cmd_move cli/cluster/cmd_node

@@ -141,6 +141,29 @@ TEST(each_condition_of_an_agent_has_an_alarm)
                "the agent on h will shorten the retention");
 }
 
+TEST(an_expiring_credential_is_named)
+{
+    be_well();
+    v.credentials = (struct credential_report){
+        .n_expiring = 3, .first = {"web", "production", 100 * 3600000, true}};
+    must_raise(ALARM_CREDENTIAL_EXPIRING,
+               "token production of user web expires within 5 days, and is "
+               "still in use beside a newer one (and 2 more)");
+    v.credentials =
+        (struct credential_report){.n_expiring = 1, .first = {"web", "", 9}};
+    must_raise(ALARM_CREDENTIAL_EXPIRING,
+               "a certificate of user web expires within 1 hour");
+}
+
+TEST(a_value_limit_beyond_the_memory_raises_an_alarm)
+{
+    be_well();
+    v.value_bytes = 64 << 20;
+    v.value_bytes_max = 48 << 20;
+    must_raise(ALARM_VALUE_LIMIT_HIGH,
+               "the limit is 64 MiB, but it has memory for only 48 MiB");
+}
+
 /* Would break: half an upgrade would go unnoticed. */
 TEST(versions_are_mixed_by_a_node_or_by_the_map)
 {
