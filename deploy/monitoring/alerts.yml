@@ -383,7 +383,7 @@ groups:
         expr: >
           abs(time() - max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds > 0 unless up{backups=~"none|weekly"})) > 36 * 3600
           unless on (job, cluster, namespace, service)
-          abs(time() - coatcheck_archive_restorable_timestamp_seconds{point="newest", backups=""}) <= 36 * 3600
+          abs(time() - (coatcheck_archive_restorable_timestamp_seconds{point="newest"} unless ignoring (point) up{backups="daily"})) <= 36 * 3600
           or abs(time() - max by (job, cluster, namespace, service) (coatcheck_last_backup_timestamp_seconds > 0 and up{backups="weekly"})) > 8 * 86400
         for: 10m
         labels: {severity: warning}

@@ -54,6 +54,7 @@ tests:
       - {series: 'coatcheck_last_backup_timestamp_seconds{cluster="stopped"}', values: '1+0x40'}
       - {series: 'coatcheck_archive_restorable_timestamp_seconds{cluster="stopped", point="newest"}', values: '1+0x40'}
       - {series: 'coatcheck_last_backup_timestamp_seconds{cluster="job", backups="daily"}', values: '1+0x40'}
+      - {series: 'up{cluster="job", backups="daily"}', values: '1+0x40'}
       - {series: 'coatcheck_archive_restorable_timestamp_seconds{cluster="job", backups="daily", point="newest"}', values: '1+3600x40'}
     promql_expr_test:
       - expr: 'count by (alertname, cluster) (ALERTS{alertstate="firing"})'
