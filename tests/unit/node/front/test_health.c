@@ -145,7 +145,7 @@ TEST(an_expiring_credential_is_named)
 {
     be_well();
     v.credentials = (struct credential_report){
-        .n_expiring = 3, .first = {"web", "production", 100 * 3600000, true}};
+        .n_expiring = 3, .first = {"web", "production", 360000000, true}};
     must_raise(ALARM_CREDENTIAL_EXPIRING,
                "token production of user web expires within 5 days, and is "
                "still in use beside a newer one (and 2 more)");
