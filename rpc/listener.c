@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/queue.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -28,7 +29,8 @@ struct refused {
 };
 
 struct listener {
-    uv_tcp_t handle;
+    uv_tcp_t handles[LOOKUP_FOUND_MAX]; /* one for each address of the host */
+    unsigned n_handles;
     struct address address;
     unsigned conns_max;
     bool always_reads;
@@ -40,7 +42,7 @@ struct listener {
     uint64_t refused_total;
     TAILQ_HEAD(, refused) refused; /* oldest first; not those being closed */
     unsigned refused_count;
-    unsigned parts; /* handle and refused that are not closed yet */
+    unsigned parts; /* the owner, and handles and refused that are open */
     struct accept_queue *handshakes; /* NULL: plain */
     unsigned extras;               /* of them, only to be refused */
     bool freeing;
@@ -242,7 +244,8 @@ static int probe(const union lookup_address *at)
 }
 
 /* Gives 0 or an error of libuv. */
-static int bind_and_listen(struct listener *l, enum listener_share share,
+static int bind_and_listen(struct listener *l, uv_tcp_t *handle,
+                           enum listener_share share,
                            const union lookup_address *at)
 {
     uv_os_fd_t fd;
@@ -252,23 +255,23 @@ static int bind_and_listen(struct listener *l, enum listener_share share,
     if (share == LISTENER_FIRST && l->address.port)
         rv = probe(at);
     if (!rv && share != LISTENER_ALONE) {
-        rv = uv_fileno((uv_handle_t *)&l->handle, &fd);
+        rv = uv_fileno((uv_handle_t *)handle, &fd);
         if (!rv && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &on, sizeof on))
             rv = uv_translate_sys_error(errno);
     }
     if (!rv)
-        rv = uv_tcp_bind(&l->handle, &at->any, 0);
+        rv = uv_tcp_bind(handle, &at->any, 0);
     if (!rv) /* an address in use is reported here, not by uv_tcp_bind */
-        rv = uv_listen((uv_stream_t *)&l->handle, BACKLOG, on_connection);
+        rv = uv_listen((uv_stream_t *)handle, BACKLOG, on_connection);
     return rv;
 }
 
 /* With port 0 the system has chosen one. */
-static int learn_port(struct listener *l)
+static int learn_port(struct listener *l, const uv_tcp_t *handle)
 {
     struct sockaddr_storage at;
     int size = sizeof at;
-    int rv = uv_tcp_getsockname(&l->handle, (struct sockaddr *)&at, &size);
+    int rv = uv_tcp_getsockname(handle, (struct sockaddr *)&at, &size);
 
     if (rv)
         return rv;
@@ -283,33 +286,62 @@ static void on_handle_closed(uv_handle_t *handle)
     part_gone(handle->data);
 }
 
-/* Gives NULL and `*rv` on failure. */
-static struct listener *open_at(uv_loop_t *loop,
-                                const struct listener_options *o,
-                                const union lookup_address *at, int *rv)
+static void close_handle(uv_tcp_t *handle)
 {
-    struct listener *l = xcalloc(1, sizeof *l);
+    if (!uv_is_closing((uv_handle_t *)handle))
+        uv_close((uv_handle_t *)handle, on_handle_closed);
+}
 
-    *rv = uv_tcp_init_ex(loop, &l->handle, (unsigned)at->any.sa_family);
-    if (*rv) {
-        free(l);
-        return NULL;
+/* Gives 0 or an error of libuv. */
+static int open_at(struct listener *l, uv_loop_t *loop,
+                   enum listener_share share, union lookup_address at)
+{
+    uv_tcp_t *handle = &l->handles[l->n_handles];
+    int rv = uv_tcp_init_ex(loop, handle, (unsigned)at.any.sa_family);
+
+    if (rv)
+        return rv;
+    handle->data = l;
+    l->n_handles++;
+    l->parts++;
+    lookup_set_port(&at, l->address.port);
+    rv = bind_and_listen(l, handle, share, &at);
+    if (!rv)
+        rv = learn_port(l, handle);
+    if (rv)
+        close_handle(handle);
+    return rv;
+}
+
+/* A hosts file may list an address several times. */
+static bool is_repeated(const struct lookup_found *found, unsigned i)
+{
+    for (unsigned k = 0; k < i; k++)
+        if (!memcmp(&found->at[k].v6, &found->at[i].v6, sizeof found->at[i].v6))
+            return true;
+    return false;
+}
+
+/* Skips the addresses that this machine cannot have, unless that leaves none.
+ * A port in use is always an error, because some clients would reach the other
+ * process. Gives 0 or an error of libuv. */
+static int open_all(struct listener *l, uv_loop_t *loop,
+                    enum listener_share share, const struct lookup_found *found)
+{
+    bool any = false;
+    int rv = 0;
+
+    for (unsigned i = 0; i < found->n; i++) {
+        if (is_repeated(found, i))
+            continue;
+        rv = open_at(l, loop, share, found->at[i]);
+        /* EINVAL: a link-local address without its interface. */
+        if (rv && rv != UV_EADDRNOTAVAIL && rv != UV_EAFNOSUPPORT &&
+            rv != UV_EINVAL)
+            return rv;
+        any |= !rv;
     }
-    l->handle.data = l;
-    l->parts = 1;
-    l->address = o->address;
-    l->conns_max = o->conns_max;
-    l->always_reads = o->always_reads;
-    l->refusal = o->refusal;
-    TAILQ_INIT(&l->refused);
-    *rv = bind_and_listen(l, o->share, at);
-    if (!*rv)
-        *rv = learn_port(l);
-    if (!*rv)
-        return l;
-    l->freeing = true;
-    uv_close((uv_handle_t *)&l->handle, on_handle_closed);
-    return NULL;
+    return any ? 0 : rv;
 }
 
 struct listener *listener_new(uv_loop_t *loop,
@@ -317,10 +349,10 @@ struct listener *listener_new(uv_loop_t *loop,
                               listener_on_accept *on_accept, void *user,
                               char *error)
 {
-    struct listener *l = NULL;
+    struct listener *l;
     struct lookup_found found;
     char text[ADDRESS_MAX + 1];
-    int rv = 0;
+    int rv;
 
     assert(on_accept);
     address_format(&options->address, text);
@@ -329,12 +361,17 @@ struct listener *listener_new(uv_loop_t *loop,
         snprintf(error, LISTENER_ERROR_SIZE, "%s: %s", found.why, text);
         return NULL;
     }
-    for (unsigned i = 0; i < found.n && !l; i++) {
-        lookup_set_port(&found.at[i], options->address.port);
-        l = open_at(loop, options, &found.at[i], &rv);
-    }
-    if (!l) {
+    l = xcalloc(1, sizeof *l);
+    l->parts = 1;
+    l->address = options->address;
+    l->conns_max = options->conns_max;
+    l->always_reads = options->always_reads;
+    l->refusal = options->refusal;
+    TAILQ_INIT(&l->refused);
+    rv = open_all(l, loop, options->share, &found);
+    if (rv) {
         snprintf(error, LISTENER_ERROR_SIZE, "%s: %s", reason(rv), text);
+        listener_free(l);
         return NULL;
     }
     l->on_accept = on_accept;
@@ -358,7 +395,9 @@ void listener_free(struct listener *l)
     accept_queue_free(l->handshakes);
     while (!TAILQ_EMPTY(&l->refused))
         dismiss(TAILQ_FIRST(&l->refused));
-    uv_close((uv_handle_t *)&l->handle, on_handle_closed);
+    for (unsigned i = 0; i < l->n_handles; i++)
+        close_handle(&l->handles[i]);
+    part_gone(l);
 }
 
 void listener_limit(struct listener *l, unsigned conns_max)

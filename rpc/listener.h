@@ -1,4 +1,5 @@
-/* listener.h - accepts connections at one address, for one uv loop.
+/* listener.h - accepts connections at one host and port, for one uv loop.
+ * It binds every address of the host that belongs to this machine.
  *
  * Everything on the loop's thread; callbacks come from the loop only. */
 #ifndef RPC_LISTENER_H

@@ -1,9 +1,12 @@
 /* plaintext_check.c - see plaintext_check.h. */
 #include "node/shell/security/plaintext_check.h"
 
+#include <arpa/inet.h>
 #include <netdb.h>
 #include <netinet/in.h>
 #include <stdio.h>
+#include <string.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "node/shell/node.h"
@@ -50,9 +53,8 @@ static bool requires_tls(const struct certificates_options *s)
     return s->cert[0] && !s->plain_too;
 }
 
-/* Returns the first port that accepts plaintext on a non-loopback address. Its
- * `setting` is NULL if there is none. */
-static struct port exposed_port(const struct node_options *o)
+/* Returns the listener `i`. After the last one, its `setting` is NULL. */
+static struct port port_at(const struct node_options *o, unsigned i)
 {
     const struct port ports[] = {
         {"listen", &o->client_listen},
@@ -63,11 +65,54 @@ static struct port exposed_port(const struct node_options *o)
         {"http-listen", &o->http_listen},
     };
 
-    for (unsigned i = 0; i < ARRAY_LEN(ports); i++)
-        if (!requires_tls(&o->security) && ports[i].address->host[0] &&
-            is_public(ports[i].address->host))
-            return ports[i];
-    return (struct port){0};
+    return i < ARRAY_LEN(ports) ? ports[i] : (struct port){0};
+}
+
+/* Returns the first port that accepts plaintext on a non-loopback address. Its
+ * `setting` is NULL if there is none. */
+static struct port exposed_port(const struct node_options *o)
+{
+    struct port p;
+
+    for (unsigned i = 0; (p = port_at(o, i)).setting; i++)
+        if (!requires_tls(&o->security) && p.address->host[0] &&
+            is_public(p.address->host))
+            break;
+    return p;
+}
+
+/* Returns true for an IP address, `localhost`, and the names below it. */
+static bool is_self_evident(const char *host)
+{
+    const char *dot = strrchr(host, '.');
+    struct in_addr unused;
+
+    return strchr(host, ':') || inet_aton(host, &unused) ||
+           !strcasecmp(dot ? dot + 1 : host, "localhost");
+}
+
+/* Debian's installer maps a machine's own name to 127.0.1.1. */
+static void warn_of_loopback_names(const struct node_options *o)
+{
+    const char *warned = "";
+    struct port p;
+
+    for (unsigned i = 0; (p = port_at(o, i)).setting; i++) {
+        const char *host = p.address->host;
+        struct lookup_found found;
+
+        if (!host[0] || !strcmp(host, warned) || is_self_evident(host))
+            continue;
+        lookup_wait(host, &found);
+        if (found.why || is_public(host))
+            continue;
+        log_warn("loopback_only",
+                 "setting=%s host=%s why=\"the name resolves only to loopback, "
+                 "so other machines cannot connect\" help=\"correct "
+                 "/etc/hosts, or listen on 0.0.0.0 and set advertise-host\"",
+                 p.setting, host);
+        warned = host;
+    }
 }
 
 static bool has(const char *data, const char *name)
@@ -115,6 +160,7 @@ bool plaintext_check_start(const struct node_options *o, bool inherited)
     if ((!inherited || requires_tls(&o->security)) && !has(o->data, mark) &&
         file_replace(o->data, mark, slice_str(text)) != STATUS_OK)
         log_warn("mark_not_kept", "path=%s/%s", o->data, mark);
+    warn_of_loopback_names(o);
     if (!p.setting)
         return false;
     if (o->security.insecure)

@@ -28,7 +28,8 @@ MUST_CHECK bool plaintext_check(const struct node_options *o,
 /* Call once the data directory is open. Writes the `guarded` file, which
  * enforces plaintext_check(), unless the directory is `inherited` and TLS is
  * not required. If a non-loopback port accepts plaintext, logs a warning and
- * returns true. */
+ * returns true. Also warns of the opposite accident: a listener whose host name
+ * resolves only to loopback. */
 bool plaintext_check_start(const struct node_options *o, bool inherited);
 
 #endif
