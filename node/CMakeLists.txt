@@ -155,7 +155,8 @@ set(openapi ${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml)
 set_source_files_properties(front/http/kv/openapi.c PROPERTIES
   OBJECT_DEPENDS ${openapi} COMPILE_DEFINITIONS OPENAPI_FILE="${openapi}")
 
-add_executable(coatcheckd main.c config.c config_file.c settings.c)
+set(program main.c config.c config_defaults.c config_file.c settings.c)
+add_executable(coatcheckd ${program})
 target_compile_definitions(coatcheckd PRIVATE
   COAT_LIBRAFT="${RAFT_VERSION}" COAT_ROCKSDB="${ROCKSDB_VERSION}")
 target_link_libraries(coatcheckd PRIVATE coat_front PkgConfig::YAML)
@@ -172,7 +173,7 @@ install(TARGETS coatcheckd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR}
 # such an include.
 if(COAT_TESTS)
   get_target_property(shell coat_shell SOURCES)
-  add_executable(coatcheckd_failpoints main.c config.c config_file.c settings.c)
+  add_executable(coatcheckd_failpoints ${program})
   foreach(source ${shell})
     file(STRINGS ${source} included REGEX "^#include.*/failpoint.h")
     if(included)

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "node/config_defaults.h"
 #include "node/front/redis/sentinel/names.h"
 #include "node/settings.h"
 #include "node/shell/failpoint.h"
@@ -30,16 +31,39 @@ static bool take_address(const char *name, const char *text,
     return true;
 }
 
-static bool take_advertised(const char *name, const char *text,
-                            const struct address *listen, char *out)
+static bool is_wildcard(const struct address *a)
+{
+    return !strcmp(a->host, "0.0.0.0") || !strcmp(a->host, "::");
+}
+
+/* Replaces the host of `a`. An IPv6 address may have brackets. */
+static bool take_advertised_host(const char *host, struct address *a)
+{
+    const bool bare = host[0] != '[' && strchr(host, ':');
+    char text[2 * ADDRESS_MAX], error[ADDRESS_ERROR_SIZE];
+    int n = snprintf(text, sizeof text, bare ? "[%s]:%u" : "%s:%u", host,
+                     (unsigned)a->port);
+
+    if (n >= (int)sizeof text || (bare && !address_is_host(host)) ||
+        address_parse(slice_str(text), 0, a, error) != STATUS_OK ||
+        is_wildcard(a))
+        return bad("advertise-host", "use the host name or IP address at which "
+                                     "others reach this node, without a port");
+    return true;
+}
+
+static bool take_advertised(const struct settings *f, const char *name,
+                            const char *text, const struct address *listen,
+                            char *out)
 {
     struct address a = *listen;
 
-    if (text && !take_address(name, text, &a))
+    if ((f->advertise_host && !take_advertised_host(f->advertise_host, &a)) ||
+        (text && !take_address(name, text, &a)))
         return false;
-    if (!strcmp(a.host, "0.0.0.0") || !strcmp(a.host, "::"))
+    if (is_wildcard(&a))
         return bad(name, "the node listens on every address: set the one to "
-                         "advertise");
+                         "advertise, here or in advertise-host");
     if (!a.port)
         return bad(name, "the node listens on any free port: set the one to "
                          "advertise");
@@ -52,8 +76,8 @@ static bool take_no_listeners(const struct settings *f, struct node_options *o)
 {
     if (!f->admin_socket)
         return bad("listen", "off requires admin-socket to be set");
-    if (f->peer_listen || f->advertise_peer || f->advertise_client || f->join ||
-        f->founders)
+    if (f->peer_listen || f->advertise_peer || f->advertise_client ||
+        f->advertise_host || f->join || f->founders)
         return bad("listen", "off is for a single node: remove peer-listen, "
                              "join, founders and the advertised addresses");
     snprintf(o->client_advertise, sizeof o->client_advertise, "off.invalid:1");
@@ -65,15 +89,15 @@ static bool take_listeners(const struct settings *f, struct node_options *o)
 {
     if (f->listen && !strcmp(f->listen, "off"))
         return take_no_listeners(f, o);
-    return take_address("listen", f->listen ? f->listen : "127.0.0.1:7410",
+    return take_address("listen", f->listen ? f->listen : LISTEN_DEFAULT,
                         &o->client_listen) &&
            take_address("peer-listen",
                         f->peer_listen ? f->peer_listen : "127.0.0.1:7411",
                         &o->peer_listen) &&
-           take_advertised("advertise-client", f->advertise_client,
+           take_advertised(f, "advertise-client", f->advertise_client,
                            &o->client_listen, o->client_advertise) &&
-           take_advertised("advertise-peer", f->advertise_peer, &o->peer_listen,
-                           o->peer_advertise);
+           take_advertised(f, "advertise-peer", f->advertise_peer,
+                           &o->peer_listen, o->peer_advertise);
 }
 
 static bool take_redis(const struct settings *f, struct node_options *o)
@@ -82,7 +106,7 @@ static bool take_redis(const struct settings *f, struct node_options *o)
         return !f->advertise_redis ||
                bad("advertise-redis", "requires redis-listen to be set");
     return take_address("redis-listen", f->redis_listen, &o->redis_listen) &&
-           take_advertised("advertise-redis", f->advertise_redis,
+           take_advertised(f, "advertise-redis", f->advertise_redis,
                            &o->redis_listen, o->redis_advertise);
 }
 
@@ -98,7 +122,7 @@ static bool take_redis_cluster(const struct settings *f, struct node_options *o)
         return bad(listen, "requires redis-listen to be set");
     if (!take_address(listen, f->redis_cluster_listen,
                       &o->redis_cluster_listen) ||
-        !take_advertised(advertise, f->advertise_redis_cluster,
+        !take_advertised(f, advertise, f->advertise_redis_cluster,
                          &o->redis_cluster_listen, o->redis_cluster_advertise))
         return false;
     return strcmp(o->redis_cluster_advertise, o->redis_advertise) != 0 ||
@@ -225,7 +249,7 @@ static bool take_redis_sentinel(const struct settings *f,
         return bad(listen, "requires redis-listen to be set");
     if (!take_address(listen, f->redis_sentinel_listen,
                       &o->redis_sentinel_listen) ||
-        !take_advertised(advertise, f->advertise_redis_sentinel,
+        !take_advertised(f, advertise, f->advertise_redis_sentinel,
                          &o->redis_sentinel_listen, address))
         return false;
     if (!strcmp(address, o->redis_advertise) ||
@@ -560,11 +584,13 @@ static bool take(const struct settings *f, struct config *c)
 
 int config_read(int argc, char **argv, struct config *c)
 {
+    struct default_addresses addresses;
     struct settings s;
     bool good;
 
     *c = (struct config){0};
-    good = settings_read(argc, argv, &s) && take(&s, c);
+    good = settings_read(argc, argv, &s) &&
+           config_defaults_apply(&s, &addresses) && take(&s, c);
     settings_release();
     c->check_only = s.check;
     c->past_clock = s.past_clock;

@@ -23,10 +23,13 @@ enum {
 
 static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "YAML file with settings", 0},
+    {"defaults", OPT_DEFAULTS, "VERSION", 0,
+     "use the defaults of this version: 0.3, or the recommended 0.4 (default: "
+     "0.3)", 0},
     {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
     {"listen", OPT_LISTEN, "HOST:PORT", 0,
      "address for the command line and the C library, or off for a single node "
-     "with only its admin socket (default: 127.0.0.1:7410)", 0},
+     "with only its admin socket (default: " LISTEN_DEFAULT ")", 0},
     {"peer-listen", OPT_PEER_LISTEN, "HOST:PORT", 0,
      "address for other nodes (default: 127.0.0.1:7411)", 0},
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
@@ -44,9 +47,10 @@ static const struct argp_option options[] = {
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},
-    {"redis-cluster-redirect", OPT_REDIS_CLUSTER_REDIRECT, NULL, 0,
-     "send MOVED at the cluster port, so that running clients find new nodes",
-     0},
+    {"redis-cluster-redirect", OPT_REDIS_CLUSTER_REDIRECT, "on|off",
+     OPTION_ARG_OPTIONAL,
+     "send MOVED at the cluster port, so that running clients find new nodes "
+     "(default: off)", 0},
     {"redis-sentinel-listen", OPT_REDIS_SENTINEL_LISTEN, "HOST:PORT", 0,
      "address at which Redis Sentinel clients find a serving node (default: "
      "off)", 0},
@@ -54,9 +58,10 @@ static const struct argp_option options[] = {
      "master names that SENTINEL MASTERS always lists (default: mymaster)", 0},
     {"redis-sentinel-open", OPT_REDIS_SENTINEL_OPEN, NULL, 0,
      "serve the Sentinel port without a login", 0},
-    {"redis-sentinel-spread", OPT_REDIS_SENTINEL_SPREAD, NULL, 0,
+    {"redis-sentinel-spread", OPT_REDIS_SENTINEL_SPREAD, "on|off",
+     OPTION_ARG_OPTIONAL,
      "spread the clients of one master name over the nodes, by their IP "
-     "addresses", 0},
+     "addresses (default: off)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
      "address for the probes, /metrics, the HTTP API and the console (default: "
      "off)", 0},
@@ -70,6 +75,9 @@ static const struct argp_option options[] = {
      "localhost and the advertised hosts", 0},
     {"metrics-open", OPT_METRICS_OPEN, NULL, 0,
      "serve /metrics to all hosts, not only to loopback", 0},
+    {"advertise-host", OPT_ADVERTISE_HOST, "HOST", 0,
+     "host to advertise with each listener's port (default: the listener's "
+     "host)", 0},
     {"advertise-client", OPT_ADVERTISE_CLIENT, "HOST:PORT", 0,
      "address advertised to clients (default: --listen)", 0},
     {"advertise-peer", OPT_ADVERTISE_PEER, "HOST:PORT", 0,

@@ -7,10 +7,13 @@
 
 #include "proto/base/macros.h"
 
+#define LISTEN_DEFAULT "127.0.0.1:7410"
+
 /* Every setting is an option, an environment variable and a key of the file.
  * The columns are the option's constant, the struct member, the name, and
  * whether the file accepts a list. */
 #define SETTINGS(X)                                                            \
+    X(DEFAULTS, defaults, "defaults", false)                                   \
     X(DATA, data, "data", false)                                               \
     X(LISTEN, listen, "listen", false)                                         \
     X(PEER_LISTEN, peer_listen, "peer-listen", false)                          \
@@ -37,6 +40,7 @@
     X(HTTP_API, http_api, "http-api", false)                                   \
     X(HTTP_CONSOLE, http_console, "http-console", false)                       \
     X(METRICS_OPEN, metrics_open, "metrics-open", false)                       \
+    X(ADVERTISE_HOST, advertise_host, "advertise-host", false)                 \
     X(ADVERTISE_CLIENT, advertise_client, "advertise-client", false)           \
     X(ADVERTISE_PEER, advertise_peer, "advertise-peer", false)                 \
     X(ADVERTISE_REDIS, advertise_redis, "advertise-redis", false)              \

@@ -38,7 +38,7 @@ coat_fuzz(fuzz_script SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_script.c
 pkg_check_modules(YAML REQUIRED IMPORTED_TARGET yaml-0.1)
 coat_fuzz(fuzz_config SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_config.c
   ${CMAKE_SOURCE_DIR}/node/config.c ${CMAKE_SOURCE_DIR}/node/config_file.c
-  ${CMAKE_SOURCE_DIR}/node/settings.c
+  ${CMAKE_SOURCE_DIR}/node/config_defaults.c ${CMAKE_SOURCE_DIR}/node/settings.c
   LIBS coat_shell PkgConfig::YAML
   CORPUS ${CMAKE_CURRENT_SOURCE_DIR}/corpus/config)
 coat_fuzz(fuzz_datadir SOURCES ${CMAKE_CURRENT_SOURCE_DIR}/fuzz_datadir.c

@@ -58,8 +58,8 @@ def the_daemons_manual_explains_each_option_and_key():
                       text_of(ROOT, "node/settings.h"))
     expect("data" in keys, "the keys were not found")
     for name in {*keys, *re.findall(r"\[--([a-z-]+)", usage)}:
-        expect(re.search(rf"^\.TP\n\\fB(-., )?--{name}(=\S+)?\\fR\n[^.]", page,
-                         re.M), f"coatcheckd(8) does not explain {name}")
+        expect(re.search(rf"^\.TP\n\\fB(-., )?--{name}(\[?=\S+)?\\fR\n[^.]",
+                         page, re.M), f"coatcheckd(8) does not explain {name}")
 
 
 @test

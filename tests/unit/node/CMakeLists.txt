@@ -11,5 +11,5 @@ coat_unit_tests(doors WITH front/redis/talk.c LIBS coat_daemon_test)
 coat_unit_tests(
   config
   WITH shell/scratch.c ${root}/node/config.c ${root}/node/config_file.c
-    ${root}/node/settings.c
+    ${root}/node/config_defaults.c ${root}/node/settings.c
   LIBS coat_shell PkgConfig::YAML)
