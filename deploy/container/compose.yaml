@@ -10,13 +10,13 @@ x-node: &node
   image: coatcheck
   pull_policy: never # node1 builds it
   environment:
+    COATCHECKD_DEFAULTS: "0.4"
     COATCHECKD_FOUNDERS: node1:7410,node2:7410,node3:7410
     COATCHECKD_AUTO_REPLACE: "true"
     COATCHECKD_INSECURE: "true"
     COATCHECKD_METRICS_OPEN: "true"
-    COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-cluster} # or standalone
+    COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-} # empty: standalone
     COATCHECKD_REDIS_ORDERED: ${COAT_REDIS_ORDERED:-} # empty: by the mode
-    COATCHECKD_REDIS_SENTINEL_LISTEN: 0.0.0.0:7415
     COATCHECKD_HTTP_API: ${COAT_HTTP:-false}
     COATCHECKD_HTTP_CONSOLE: ${COAT_HTTP:-false}
   read_only: true

@@ -105,6 +105,7 @@ and its service.")
 
   set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME daemon)
   install(FILES ${debian}/coatcheckd.yaml DESTINATION /etc/coatcheck)
+  install(FILES ${debian}/production.yaml DESTINATION share/coatcheck)
   install(FILES ${debian}/needrestart.conf RENAME coatcheck.conf
     DESTINATION /etc/needrestart/conf.d)
   install(FILES ${debian}/sysusers.conf RENAME coatcheck.conf

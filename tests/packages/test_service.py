@@ -95,6 +95,7 @@ def three_nodes_run_as_the_manual_says(w):
     for m in w.nodes:
         follow(w, m, "on each machine, with its own name")
     follow(w, own, "on your own machine, then")
+    own.sh(f"cmp /usr/share/coatcheck/production.yaml {SETTINGS}")
     wait_healthy(w)
     said = own.sh(f"coatcheck -e node2.example --ca {CERTS}/ca.crt get city",
                   fails=True)
@@ -255,7 +256,7 @@ def a_purged_node_comes_back_with_its_data(w):
     m.sh(f"apt-get remove -qy coatcheck-server; [ ! -e /proc/{pid} ]")
     expect(m.has(SETTINGS), "remove took the settings")
     expect("is kept" in m.sh("apt-get purge -qy coatcheck-server"), "not said")
-    m.sh(f"cd /etc/coatcheck; rm ca.crt node-{m.name}.*; rmdir $PWD")
+    m.sh("cd /etc/coatcheck; rm ca.crt node.crt node.key; rmdir $PWD")
     left = m.sh("find /etc -iname '*coatcheck*' ! -name '*.service.d'")
     expect(not left, f"left: {left}")
     follow(w, m, "on each machine, in a folder with the packages")

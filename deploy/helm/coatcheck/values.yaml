@@ -21,13 +21,9 @@ replicationFactor: 3
 # More settings of coatcheckd (docs/reference/configuration.md).
 settings:
   log-format: json
-  # For programs written for a single Redis server: port 7412 then looks like
-  # one, and keeps the order of pipelines (docs/reference/standalone.md).
-  # redis-mode: standalone
-  # Let running Redis Cluster and Sentinel clients use added nodes
-  # (docs/how-to/resize.md).
-  # redis-cluster-redirect: true
-  # redis-sentinel-spread: true
+  # Set this for a new release. It is not the chart's default, because it would
+  # change how the nodes of an upgraded release answer Redis clients.
+  # defaults: "0.4"
 
 # The node sizes its caches by the memory limit. It runs one thread for each two
 # cores and each GiB of its limits, up to four. CPU requests do not count:

@@ -48,6 +48,7 @@ REJECTED = {
     "replicaCount=5": "replicaCount",
     "http.console=true": "requires http.api",
     "settings.redis-mode=single": "redis-mode",
+    "settings.defaults=0.9": "defaults",
     "backup.keep=0": "keep",
     "settings.data=/data": "settings.data: the chart sets this",
     "tls.existingSecret=a,tls.certManager.issuerRef.name=b": "not both",
@@ -140,6 +141,11 @@ def the_chart_is_accepted_and_bad_values_are_named():
                      "settings.redis-mode=standalone")
         expect(re.search(r'COATCHECKD_REDIS_MODE\s+value: "standalone"', said),
                "the nodes do not get settings.redis-mode")
+        expect("DEFAULTS" not in said, "an upgrade would change the defaults")
+        said = k.run("helm", "template", CHART, IMAGE, "--set",
+                     "settings.defaults=0.4")
+        expect(re.search(r'COATCHECKD_DEFAULTS\s+value: "0.4"', said),
+               "the nodes do not get settings.defaults")
         check_alerts(k)
 
 
