@@ -218,6 +218,9 @@ static const struct field activity_fields[] = {
     NUMBER(11, struct activity, slow_requests),
     NUMBER(18, struct activity, disk_free_bytes),
     NUMBER(19, struct activity, certificate_expires_ms),
+    NUMBER(20, struct activity, wall_ms),
+    NUMBER(21, struct activity, transactions),
+    NUMBER(22, struct activity, accepts_plain),
 }, keyspace_fields[] = {
     TEXT(1, struct keyspace_requests, name),
     NUMBER(2, struct keyspace_requests, requests),

@@ -154,6 +154,9 @@ static void finish(struct loop *l, struct loop_tour *t)
         .resident_bytes = activity_resident_bytes(),
         .disk_free_bytes = g->disk_free,
         .certificate_expires_ms = g->certificate_expires_ms,
+        .wall_ms = node_wall_ms(),
+        .transactions = g->shards.counts.transactions,
+        .accepts_plain = l->node->o.security.plain_too,
         .leaders = g->shards.roles[VITAL_LEADER]};
     struct buf slow = {0};
     unsigned n = slow_log_read(&l->node->slow_log, g->request.slow_max, &slow);
