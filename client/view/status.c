@@ -130,7 +130,7 @@ bool status_group_is_healthy(const struct survey *s, unsigned index)
     return v.leader && v.replicas_up >= g->n_replicas && is_in_step(s, g, &v);
 }
 
-static bool is_healthy(const struct survey *s)
+bool status_is_healthy(const struct survey *s)
 {
     if (!s->map)
         return false;
@@ -291,7 +291,7 @@ json_t *status_json(const struct survey *s, bool replicas)
     } else {
         json_object_set_new(j, "cluster", json_null());
     }
-    json_object_set_new(j, "healthy", json_boolean(is_healthy(s)));
+    json_object_set_new(j, "healthy", json_boolean(status_is_healthy(s)));
     for (unsigned i = 0; i < s->n_nodes; i++)
         json_array_append_new(nodes, node_json(&s->nodes[i], replicas));
     json_object_set_new(j, "notes", status_notes(s));

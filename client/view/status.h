@@ -22,6 +22,8 @@ void status_ignore_foreign(struct survey *s);
 /* Returns true if the group has a leader, and all replicas are up and caught
  * up. */
 bool status_group_is_healthy(const struct survey *s, unsigned index);
+/* Returns true if every node is ready, and every group healthy. */
+bool status_is_healthy(const struct survey *s);
 /* Returns notes on cluster-wide conditions, such as a pause or a drained
  * node. */
 json_t *status_notes(const struct survey *s);

@@ -6,31 +6,50 @@
 #include <time.h>
 
 #include "client/cli/admin/alarms.h"
+#include "client/cli/admin/meta_request.h"
 #include "client/cli/admin/slot_locks.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/cli.h"
+#include "client/cli/parse.h"
 #include "client/cli/report.h"
 #include "client/view/history.h"
 #include "client/view/status.h"
 #include "proto/alarm.h"
 
-enum { KEY_MEMORY = 300 };
+enum { KEY_MEMORY = 300, KEY_WAIT, POLL_EVERY_MS = 200, ANSWER_MS = 1000 };
+
+struct status_args {
+    bool memory, wait;
+    uint64_t wait_ms; /* 0: no limit */
+};
 
 static const struct argp_option status_options[] = {
     {"memory", KEY_MEMORY, NULL, 0,
      "Show a breakdown of each node's memory instead of nodes and groups (-o "
      "json always includes it)", 0},
+    {"wait", KEY_WAIT, "TIME", OPTION_ARG_OPTIONAL,
+     "First wait until the cluster is healthy; exit with 3 if it is not after "
+     "TIME, such as 5m (default: no limit)", 0},
     {0},
 };
 
-static error_t on_option(int key, char *arg UNUSED, struct argp_state *state)
+static error_t on_option(int key, char *arg, struct argp_state *state)
 {
-    bool *memory = state->input;
+    struct status_args *a = state->input;
 
-    if (key != KEY_MEMORY)
+    switch (key) {
+    case KEY_MEMORY:
+        a->memory = true;
+        return 0;
+    case KEY_WAIT:
+        a->wait = true;
+        if (arg && !parse_duration(arg, &a->wait_ms))
+            argp_error(state, "--wait must be a time such as 90s, not '%.50s'",
+                       arg);
+        return 0;
+    default:
         return ARGP_ERR_UNKNOWN;
-    *memory = true;
-    return 0;
+    }
 }
 
 static const struct argp status_argp = {
@@ -353,29 +372,72 @@ static void print_tables(struct cli *cli, const struct survey *s, bool memory)
 
 /* ---- the command ---- */
 
+static int look(struct cli *cli, struct survey *s)
+{
+    int code = survey_map(cli, s);
+
+    if (code)
+        return code;
+    survey_nodes_promptly(cli, s);
+    for (unsigned i = 0; !s->map && i < s->n_nodes; i++)
+        if (s->nodes[i].answered && /* before it advises `cluster init` */
+            survey_await_callers(s->nodes[i].status.uptime_ms))
+            survey_nodes(cli, s);
+    status_ignore_foreign(s);
+    return 0;
+}
+
+/* Looks until the cluster is healthy, `ms` have passed, or the request is
+ * refused. Prints only the errors of the last look. */
+static int look_until_healthy(struct cli *cli, uint64_t ms, struct survey *s)
+{
+    const uint64_t end = ms ? meta_request_now() + ms : UINT64_MAX;
+
+    for (;;) {
+        const uint64_t left = end - MIN_OF(end, meta_request_now());
+        struct cli quiet = *cli;
+        char *errors;
+        size_t size;
+        bool over;
+        int code;
+
+        quiet.timeout = (unsigned)MIN_OF((uint64_t)cli->timeout,
+                                         MAX_OF(left, (uint64_t)ANSWER_MS));
+        if (!(quiet.err = open_memstream(&errors, &size)))
+            abort();
+        code = look(&quiet, s);
+        fclose(quiet.err);
+        cli->denied = quiet.denied;
+        over = (code ? code != EXIT_UNAVAILABLE : status_is_healthy(s)) ||
+               cli->denied || meta_request_now() >= end;
+        if (over)
+            fputs(errors, cli->err);
+        free(errors);
+        if (over)
+            return code;
+        survey_release(s);
+        meta_request_pause(POLL_EVERY_MS);
+    }
+}
+
 int cmd_status(struct cli *cli, int argc, char **argv)
 {
+    struct status_args a = {0};
     struct survey s;
-    bool memory = false;
     int code;
 
-    if (cli_parse(cli, &status_argp, argc, argv, &memory))
+    if (cli_parse(cli, &status_argp, argc, argv, &a))
         return EXIT_USAGE;
-    code = survey_map(cli, &s);
-    if (code) {
-        survey_release(&s);
-        return code;
-    }
-    survey_nodes_promptly(cli, &s);
-    for (unsigned i = 0; !s.map && i < s.n_nodes; i++)
-        if (s.nodes[i].answered && /* before it advises `cluster init` */
-            survey_await_callers(s.nodes[i].status.uptime_ms))
-            survey_nodes(cli, &s);
-    status_ignore_foreign(&s);
-    if (cli->output == OUTPUT_JSON)
+    code = a.wait ? look_until_healthy(cli, a.wait_ms, &s) : look(cli, &s);
+    if (!code && cli->output == OUTPUT_JSON)
         json_print(status_json(&s, true), cli->out);
-    else
-        print_tables(cli, &s, memory);
+    else if (!code)
+        print_tables(cli, &s, a.memory);
+    if (!code && a.wait && !cli->denied && !status_is_healthy(&s)) {
+        fflush(cli->out);
+        code = cli_error(cli, EXIT_UNAVAILABLE, "status: stopped waiting; the "
+                         "cluster is not healthy: stop no other node");
+    }
     survey_release(&s);
-    return EXIT_DONE;
+    return code;
 }
