@@ -259,6 +259,8 @@ UNTESTED["node/shell/query/script_query.c"] = \
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
     "client/cli/cluster/compact.c": "cmd_move",
+    "client/cli/doctor/facts.c": "cmd_doctor",
+    "client/cli/doctor/findings.c": "checks",
     **{f"client/cli/dump/loader/{name}.c": "cmd_load"
        for name in ("load_checkpoint", "load_partial", "load_step", "loader")},
     "node/machine/calls/script_flush.c": "flush",

@@ -52,6 +52,7 @@ static const struct command commands[] = {
     {"cert", "create, show and renew TLS certificates", cmd_cert},
     {"status", "show the state of all nodes and groups", cmd_status,
      .heading = "Inspect the cluster"},
+    {"doctor", "check whether the cluster is ready for production", cmd_doctor},
     {"health", "check whether a node is alive, ready or serving", cmd_health},
     {"top", "show the load of all nodes, every second", cmd_top},
     {"slow", "list the slow requests of all nodes", cmd_slow},

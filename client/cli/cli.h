@@ -113,6 +113,7 @@ int cmd_user(struct cli *cli, int argc, char **argv);
 int cmd_role(struct cli *cli, int argc, char **argv);
 int cmd_token(struct cli *cli, int argc, char **argv);
 int cmd_status(struct cli *cli, int argc, char **argv);
+int cmd_doctor(struct cli *cli, int argc, char **argv);
 int cmd_health(struct cli *cli, int argc, char **argv);
 int cmd_top(struct cli *cli, int argc, char **argv);
 int cmd_slow(struct cli *cli, int argc, char **argv);

@@ -377,6 +377,8 @@ static void on_frame(struct conn *c, const struct frame_header *h,
         on_login(n, c, h);
     else if (h->type == MESSAGE_STATUS)
         fake_status(n, c, h);
+    else if (h->type == MESSAGE_ACTIVITY)
+        reject_message(c, h);
     else if (h->type == MESSAGE_INIT)
         fake_init(n, c, h, payload);
     else if (h->type == MESSAGE_INVITE)
