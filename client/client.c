@@ -1,5 +1,6 @@
 /* client.c - the asynchronous functions of coatcheck.h. */
 #include <assert.h>
+#include <errno.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -68,13 +69,23 @@ static uint64_t random_seed(const void *client)
 
 /* Two clients with one id would take each other's results for their own: this
  * waits until the system has gathered enough at its start. */
-static void make_identity(struct coat_client *c)
+static bool draw_id(uint8_t *id, size_t size, char *error)
 {
-    uint8_t id[sizeof c->identities.client];
+    ssize_t n;
+
+    do
+        n = getrandom(id, size, 0);
+    while (n < 0 && errno == EINTR);
+    if (n < 0)
+        snprintf(error, COAT_ERROR_MAX, "getrandom() failed: %s",
+                 uv_strerror(uv_translate_sys_error(errno)));
+    return n >= 0;
+}
+
+static void make_identity(struct coat_client *c, const uint8_t *id)
+{
     struct timespec now;
 
-    if (getrandom(id, sizeof id, 0) != sizeof id)
-        abort(); /* no kernel that we run on does that */
     identities_init(&c->identities, id);
     clock_gettime(CLOCK_REALTIME, &now);
     identity_guess(&c->identities.time, engine_now(c),
@@ -114,10 +125,12 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
 {
     struct coat_client *c = xcalloc(1, sizeof *c);
     struct conn_options conn = conn_options_default();
+    uint8_t id[sizeof c->identities.client];
     char why[COAT_ERROR_MAX] = "";
 
     conn.payload_max = LARGE_FRAME_PAYLOAD_MAX;
-    if (settings_from(options, &c->settings, why) ||
+    if (!draw_id(id, sizeof id, why) ||
+        settings_from(options, &c->settings, why) ||
         login_from(options, &c->login, why) || !secure(c, loop, why)) {
         snprintf(error, error_size, "%s", why);
         tls_renewal_release(&c->renewal);
@@ -129,7 +142,7 @@ struct coat_client *coat_client_new(struct uv_loop_s *loop,
     c->loop = loop;
     engine_read_clock(c);
     rng_init(&c->rng, c->settings.seed ? c->settings.seed : random_seed(c));
-    make_identity(c);
+    make_identity(c, id);
     conn.gate_reads = false; /* the side that asks always reads */
     c->set = conn_set_new(loop, conn);
     conn_set_drive(c->set);
@@ -265,8 +278,7 @@ static void on_closing(uv_timer_t *timer)
 void coat_client_close(struct coat_client *c, coat_on_close *on_close,
                        void *user)
 {
-    assert(!c->closing);
-    if (c->forks != forks)
+    if (c->closing || c->forks != forks)
         return;
     c->closing = true;
     c->on_close = on_close;
@@ -278,18 +290,14 @@ void coat_client_close(struct coat_client *c, coat_on_close *on_close,
 
 static const struct coat_call no_wishes;
 
-static enum status admit(struct coat_client *c, const struct operation *o,
-                         const struct coat_call *how)
+enum status operate_admit(struct coat_client *c, size_t bytes,
+                          const struct coat_call *how)
 {
-    enum status rv;
-
     c->why = NULL;
     if (c->closing || c->forks != forks)
         return STATUS_CLOSED;
     if (c->cancelled)
         return STATUS_CANCELLED;
-    if ((rv = operation_check(o, &c->why)))
-        return rv;
     if (how->timeout > COAT_TIMEOUT_MAX ||
         (unsigned)how->consistency > COAT_STALE) {
         c->why = "the timeout or consistency is out of range";
@@ -297,11 +305,35 @@ static enum status admit(struct coat_client *c, const struct operation *o,
     }
     /* A single large request is always let in. */
     if (c->outstanding >= c->settings.requests_max ||
-        (c->outstanding &&
-         c->bytes + operation_bytes(o) > c->settings.bytes_max) ||
-        (operation_is_write(o->op) && settle_is_full(c)))
+        (c->outstanding && c->bytes + bytes > c->settings.bytes_max))
         return STATUS_BUSY;
     return STATUS_OK;
+}
+
+/* Only the node can judge a Redis command whose number or arity differs from
+ * our table: it may be newer (stream/command.h). */
+static enum status check(const struct operation *o, const char **why)
+{
+    enum status rv = operation_check(o, why);
+
+    if ((o->op != OP_CALL && o->op != OP_LOOK) ||
+        (rv != STATUS_WRONG_VERSION && rv != STATUS_BAD_MESSAGE))
+        return rv;
+    *why = NULL;
+    return STATUS_OK;
+}
+
+static enum status admit(struct coat_client *c, const struct operation *o,
+                         const struct coat_call *how)
+{
+    enum status rv = operate_admit(c, operation_bytes(o), how), invalid;
+
+    if (rv && rv != STATUS_BUSY)
+        return rv;
+    invalid = check(o, &c->why);
+    if (invalid)
+        return invalid;
+    return operation_is_write(o->op) && settle_is_full(c) ? STATUS_BUSY : rv;
 }
 
 /* The request's bytes; `o` as the caller wants it. */
@@ -389,6 +421,11 @@ enum coat_status operate_submit(struct coat_client *c,
     r->user = user;
     r->has_session = write && !c->settings.at_most_once;
     encode(c, r, &o);
+    if (engine_is_too_large(c, r)) {
+        request_give(&c->pool, r);
+        c->why = detail_or_usual(STATUS_VALUE_TOO_LARGE, NULL);
+        return COAT_VALUE_TOO_LARGE;
+    }
     rv = calls_add(&c->calls, r->deadline, r, &r->id);
     assert(!rv); /* admitted */
     r->number = c->counters.requests;
@@ -445,7 +482,7 @@ const char *coat_client_refusal(const struct coat_client *client)
 
 unsigned coat_outstanding(const struct coat_client *client)
 {
-    return client->outstanding + client->watches;
+    return client->outstanding + client->watches + client->commands;
 }
 
 void coat_client_counters(const struct coat_client *client,

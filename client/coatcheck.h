@@ -70,6 +70,9 @@
  * give COAT_CLOSED, and closing does nothing. It can make its own, and it can
  * exit(). It must not run the parent's loop.
  *
+ * DESCRIPTORS. If you have closed descriptors 0 to 2, the library occupies them
+ * with placeholders, on which I/O fails as before. Replace those with dup2().
+ *
  * SIGNALS. The library handles no signals, and its sockets raise no SIGPIPE.
  *
  * OPENSSL is called only by clients that use TLS. They change none of its

@@ -1,5 +1,5 @@
-/* coatcheck_run.h - Redis commands for hashes, sets, sorted sets, lists and
- * streams. Included by coatcheck.h.
+/* coatcheck_run.h - Redis commands for hashes, sets, sorted sets, lists,
+ * streams, JSON documents and Bloom filters. Included by coatcheck.h.
  *
  * A COMMAND is an array of its name and arguments, as in the Redis manual:
  *
@@ -15,9 +15,19 @@
  * commands, scripts (EVAL, EVAL_RO) and functions (FCALL, FCALL_RO). Each
  * command is atomic and is executed once, like any write. It may use keys of
  * any groups, like a transaction. Reads are linearizable. A command is ordered
- * by its first key. Blocking commands such as BLPOP, as well as MULTI, EVALSHA
- * and pub/sub, are available only through the Redis frontend. A client of the
- * default keyspace can also run FUNCTION, except for KILL and HELP.
+ * by its first key. MULTI, EVALSHA and pub/sub are available only through the
+ * Redis frontend. A client of the default keyspace can also run FUNCTION,
+ * except for KILL and HELP.
+ *
+ * BLOCKING commands, such as BLPOP or XREAD with BLOCK, wait for up to 256 keys
+ * until their own timeout, and then answer null. They wait through failovers,
+ * and hold up no other request. See example_worker.c. A pop that is under way
+ * is awaited even after the timeout. If the cluster stays down, or you cancel
+ * at that moment, it ends COAT_UNKNOWN; BLMOVE then still loses no element.
+ *
+ * Commands that are NEWER than the library work, too. For these and for
+ * blocking ones, the library first asks a node about the arguments. That needs
+ * feature level 9, and requests that you submit later may overtake them.
  *
  * A command that reads a collection, or a range of one, can return up to 1 GiB
  * from a single point in time. An element counts as its size plus 5 bytes, and
@@ -77,8 +87,8 @@ void coat_answer_free(struct coat_answer *answer);
  * means that it was executed; its answer may still be an error. The reply's
  * version is the version of the change, if any.
  *
- *   COAT_INVALID      unknown command or wrong arguments: see
- *                     coat_client_refusal()
+ *   COAT_INVALID      unknown command or wrong arguments: see the reply's
+ *                     `detail`, or coat_client_refusal() if there is no reply
  *   COAT_CROSS_GROUP  keys of several groups, before `coatcheck upgrade`
  *   COAT_TOO_LARGE    the command would read, write or return too much */
 enum coat_status coat_run(struct coat_client *client,

@@ -13,7 +13,6 @@
  * A process may be stopped between any two instructions, and its loop's idea of
  * the time is from before that: so the clock is asked whenever something is
  * said, and a good answer that comes too late makes nobody a leader. */
-#include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -246,7 +245,8 @@ struct coat_election *coat_election_new(struct coat_client *client,
 void coat_election_end(struct coat_election *e, coat_on_close *on_end,
                        void *user)
 {
-    assert(e->state != ENDING);
+    if (e->state == ENDING)
+        return;
     e->state = ENDING;
     e->on_end = on_end;
     e->end_user = user;

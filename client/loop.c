@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "client/engine/engine.h"
+#include "rpc/net/descriptors.h"
 
 struct coat_loop {
     uv_loop_t uv;
@@ -31,7 +32,7 @@ static void on_keepalive(uv_check_t *handle UNUSED)
 struct coat_loop *coat_loop_new(char *error, size_t error_size)
 {
     struct coat_loop *loop = xcalloc(1, sizeof *loop);
-    int rv = uv_loop_init(&loop->uv);
+    int rv = descriptors_loop_init(&loop->uv);
 
     if (rv) {
         snprintf(error, error_size, "cannot create an event loop: %s",

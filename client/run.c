@@ -3,13 +3,14 @@
 #include <stdlib.h>
 
 #include "client/engine/pieces.h"
-#include "client/operate.h"
+#include "client/stream/command.h"
 #include "proto/call/function.h"
 #include "proto/value_limit.h"
 
-enum { RUN_ANSWER_MAX = 1 << 30 }; /* documented in coatcheck_run.h */
-
 static const char wrong_number[] = "wrong number of arguments for this command";
+static const char too_old_to_block[] =
+    "blocking commands need feature level 9: upgrade all nodes, then run "
+    "`coatcheck upgrade`";
 
 static bool waits(const struct call_words *w)
 {
@@ -17,17 +18,16 @@ static bool waits(const struct call_words *w)
                                             : w->kind->traits & CALL_BLOCKS;
 }
 
-/* Returns why the command cannot be sent, or NULL. */
-static const char *refusal(const struct call_words *w)
+/* Returns NULL if our table suffices to run the command. Otherwise a node must
+ * plan it, and this returns the error for a cluster that cannot. */
+static const char *needs_plan(const struct call_words *w)
 {
     if (!w->kind)
-        return "unknown command, or not a command on keys";
+        return "unknown command, or not a command on keys; newer commands need "
+               "feature level 9";
     if (!call_arity_fits(w->kind, w->n))
         return wrong_number;
-    if (waits(w))
-        return "blocking commands are available only through the Redis "
-               "protocol";
-    return NULL;
+    return waits(w) ? too_old_to_block : NULL;
 }
 
 /* Encodes a FUNCTION command. Returns NULL, or an error message. It needs the
@@ -46,9 +46,10 @@ static const char *encode_function(const struct coat_client *c,
 }
 
 /* Encodes the command as `o`, which borrows from `value`. Returns NULL, or an
- * error message. */
+ * error message, which with `*planned` comes from needs_plan(). */
 static const char *encode(struct coat_client *c, const struct slice *words,
-                          uint32_t n, struct buf *value, struct operation *o)
+                          uint32_t n, struct buf *value, struct operation *o,
+                          bool *planned)
 {
     uint32_t chance = (uint32_t)rng_next(&c->rng);
     struct call_words w = {call_kind_named(words[0]), words, n};
@@ -64,7 +65,8 @@ static const char *encode(struct coat_client *c, const struct slice *words,
                      : function_encode_call(words + 1, n - 1, reads, value, o);
     if (call_word_is(words[0], "FUNCTION"))
         return encode_function(c, words, n, value, o);
-    why = refusal(&w);
+    why = needs_plan(&w);
+    *planned = why;
     if (!why)
         call_encode(&w, chance, value, o);
     return why;
@@ -76,13 +78,18 @@ static enum coat_status submit(struct coat_client *c, struct slice *words,
 {
     struct buf value = {0};
     struct operation o;
+    struct command_request q = {words, n};
+    bool planned = false;
     enum coat_status rv;
 
-    c->why = encode(c, words, n, &value, &o);
-    if (c->why)
+    c->why = q.too_old_detail = encode(c, words, n, &value, &o, &planned);
+    q.too_old = c->why == too_old_to_block ? COAT_WRONG_VERSION : COAT_INVALID;
+    if (planned)
+        rv = command_submit(c, &q, how, on_reply, user);
+    else if (c->why)
         rv = COAT_INVALID;
     else if (o.op == OP_LOOK)
-        rv = pieces_submit(c, &o, how, RUN_ANSWER_MAX, on_reply, user);
+        rv = pieces_submit(c, &o, how, COMMAND_ANSWER_MAX, on_reply, user);
     else
         rv = operate_submit(c, &o, how, on_reply, user);
     buf_release(&value);

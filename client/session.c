@@ -9,6 +9,7 @@
 
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
+#include "rpc/net/descriptors.h"
 
 enum { PULSE_MS = 10 }; /* as exact as coatcheck.h says that times are */
 
@@ -39,7 +40,7 @@ struct coat_session *session_new(const struct coat_options *options,
                                  char *error, size_t error_size)
 {
     struct coat_session *s = xcalloc(1, sizeof *s);
-    int rv = uv_loop_init(&s->loop);
+    int rv = descriptors_loop_init(&s->loop);
 
     if (rv) {
         snprintf(error, error_size, "cannot create an event loop: %s",

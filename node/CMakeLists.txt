@@ -76,7 +76,7 @@ add_library(coat_front STATIC
   front/http/redis/commands.c front/http/redis/handler.c
   front/http/redis/reply.c front/http/redis/request.c
   front/http/outcomes.c
-  front/native/activity.c front/native/outcomes.c
+  front/native/activity.c front/native/outcomes.c front/native/planner.c
   front/native/admin.c front/native/auth.c front/native/backpressure.c
   front/native/join.c front/native/native.c front/native/reserved_connections.c
   front/native/relay.c front/native/relay_target.c front/native/replies.c

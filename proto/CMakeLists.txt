@@ -20,7 +20,7 @@ pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 
 # Generated code is not held to our warnings.
 add_library(coat_pb OBJECT ${pb}/client.pb-c.c ${pb}/envelope.pb-c.c)
-target_compile_options(coat_pb PRIVATE -w)
+target_compile_options(coat_pb PRIVATE -w -ffunction-sections -fdata-sections)
 set_property(TARGET coat_pb PROPERTY POSITION_INDEPENDENT_CODE ON)
 
 target_link_libraries(coat_pb PUBLIC PkgConfig::PROTOBUF_C)
@@ -37,6 +37,7 @@ add_library(coat_proto STATIC
   archive/archive_file.c archive/archive_name.c archive/lineage.c
   base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
+  call/call_plan.c
   call/call_level.c call/exec.c call/function.c call/score_text.c
   codec/activity.c codec/top.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c
@@ -68,7 +69,6 @@ if(COAT_SANITIZE)
     COMPILE_DEFINITIONS COAT_SANITIZED)
 endif()
 
-# Separate, because the static client library contains all of coat_proto.
 add_library(coat_command_docs STATIC
   call/table/command_docs.c call/table/syntax.c)
 target_link_libraries(coat_command_docs PUBLIC coat_proto)

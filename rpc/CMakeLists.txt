@@ -17,6 +17,7 @@ target_link_libraries(coat_rpc_pure PUBLIC coat_proto)
 add_library(coat_rpc STATIC
   conn.c conn_count.c conn_fairness.c conn_input.c conn_set.c conn_slow.c
   dialer.c listener.c oneshot.c
+  net/descriptors.c
   net/lookup.c net/mailbox.c net/memory.c net/nosigpipe.c net/pipe.c net/tcp.c
   tls/accept_queue.c tls/tls.c tls/tls_context.c tls/tls_flaws.c
   tls/tls_handshake.c tls/tls_hub.c tls/tls_pem.c tls/tls_verify.c)

@@ -26,8 +26,7 @@ static bool may_cross(const struct coat_client *c, const struct request *r,
     return r->op == REQUEST_OPERATE && !r->order.crosses &&
            c->routes.map->level >= LEVEL_OF_ROUNDS &&
            round_supports(&(struct operation){.op = r->operation}) &&
-           operate_request_decode(buf_slice(&r->payload), m, NULL) ==
-               STATUS_OK &&
+           operate_request_parse(buf_slice(&r->payload), m) == STATUS_OK &&
            round_supports(&m->operation) &&
            /* Exclude requests for the rest of a large reply, which carry this
             * flag. */

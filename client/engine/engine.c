@@ -284,6 +284,12 @@ bool engine_may_send(struct coat_client *c, struct request *r,
     return false;
 }
 
+bool engine_is_too_large(const struct coat_client *c, const struct request *r)
+{
+    return r->payload.size > FRAME_PAYLOAD_MAX && c->routes.map &&
+           c->routes.map->level < SINCE_9;
+}
+
 void engine_dispatch(struct coat_client *c, struct request *r)
 {
     struct peer *p;
@@ -304,8 +310,7 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     }
     if (primary_holds(c, r))
         return;
-    /* A node of an earlier release would close the connection. */
-    if (r->payload.size > FRAME_PAYLOAD_MAX && c->routes.map->level < SINCE_9) {
+    if (engine_is_too_large(c, r)) {
         engine_finish(c, r,
                       &(struct outcome){.status = STATUS_VALUE_TOO_LARGE});
         return;

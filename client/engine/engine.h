@@ -187,6 +187,7 @@ struct coat_client {
     unsigned outstanding; /* the caller's, but for watches */
     size_t bytes;         /* their payloads */
     unsigned watches;     /* of one group each */
+    unsigned commands;    /* of stream/command.h; they count in `bytes` */
     struct coat_counters counters;
     char trouble[COAT_ERROR_MAX]; /* the last failure to reach a node */
     struct denial denial;
@@ -276,6 +277,8 @@ static inline uint16_t engine_slot(const struct coat_client *c,
 /* Find the way for a request that is READY or nowhere yet. May complete it only
  * if it was sent before. */
 void engine_dispatch(struct coat_client *c, struct request *r);
+/* Returns true if a node of an earlier release would close the connection. */
+bool engine_is_too_large(const struct coat_client *c, const struct request *r);
 /* Where `r` would go now, and the id of its leader (0: unknown). Both need a
  * map. */
 struct peer *engine_choose_peer(struct coat_client *c, const struct request *r);

@@ -58,6 +58,13 @@ struct backlog {
     uint64_t waited_ms; /* the longest wait for a reply */
 };
 
+/* Returns true if no reply to `r` is due yet. */
+static bool is_patient(const struct request *r, instant now)
+{
+    return r->op == REQUEST_WATCH ||
+           (r->op == REQUEST_AWAIT && !link_waited(r, now).ms);
+}
+
 static struct backlog backlog_of(const struct coat_client *c,
                                  const struct peer *p)
 {
@@ -72,8 +79,8 @@ static struct backlog backlog_of(const struct coat_client *c,
             continue;
         b.any = true;
         b.moving |= link_is_moving(l, recently);
-        for (r = l->sent.first; r && r->op == REQUEST_WATCH; r = r->next)
-            b.watches = true;
+        for (r = l->sent.first; r && is_patient(r, now); r = r->next)
+            b.watches |= r->op == REQUEST_WATCH;
         if (r)
             b.waited_ms = MAX_OF(b.waited_ms, link_waited(r, now).ms);
     }

@@ -8,9 +8,11 @@
 #include "client/stream/watch.h"
 #include "proto/codec/codec.h"
 #include "proto/codec/relay.h"
+#include "proto/op/await.h"
 #include "rpc/types.h"
 
 enum { HURRY_INTERVAL = 200, BYTES_PER_MS = 2048 };
+enum { AWAIT_LATE_MS = 100 }; /* a leader checks deadlines this often */
 enum { LARGE = 16 * 1024 };  /* bytes; fewer hold nothing up */
 enum { WATCHES_MAX = 4096 }; /* that a node serves on one connection */
 
@@ -23,6 +25,7 @@ static const uint16_t types[] = {
     [REQUEST_SCAN] = MESSAGE_SCAN,
     [REQUEST_WATCH] = MESSAGE_WATCH,
     [REQUEST_VOID] = MESSAGE_OPERATE,
+    [REQUEST_AWAIT] = MESSAGE_OPERATE,
 };
 
 /* ---- sending ---- */
@@ -207,7 +210,7 @@ static bool type_answers(const struct request *r, uint16_t type)
         return type == MESSAGE_GET_REPLY;
     if (r->op == REQUEST_SCAN || r->op == REQUEST_WATCH)
         return r->op == REQUEST_SCAN && type == MESSAGE_SCAN_REPLY;
-    if (r->op == REQUEST_OPERATE || r->op == REQUEST_VOID)
+    if (types[r->op] == MESSAGE_OPERATE)
         return type == MESSAGE_OPERATE_REPLY;
     return r->op != REQUEST_MAP && type == MESSAGE_WRITE_REPLY;
 }
@@ -315,6 +318,10 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
             l->refused = STATUS_BUSY;
         return;
     }
+    /* A poll that expired or was replaced is no fault of the node. */
+    if (r && r->op == REQUEST_AWAIT &&
+        (o.status == STATUS_TIMEOUT || o.status == STATUS_CANCELLED))
+        o.status = STATUS_NOT_FOUND;
     if (r && (o.hint.role || o.hint.read_only))
         o = primary_outcome(c, r, &o);
     if (reporter_take(l, note_answer(l, r), o.status))
@@ -626,8 +633,10 @@ instant link_moved_at(const struct request *r, instant due)
 /* What is large takes its group longer, too. */
 duration link_waited(const struct request *r, instant now)
 {
-    return instant_since(
-        now, instant_add(r->moved_at, MS(r->payload.size / BYTES_PER_MS)));
+    uint64_t usual = r->op == REQUEST_AWAIT ? AWAIT_CLIENT_MS + AWAIT_LATE_MS
+                                            : r->payload.size / BYTES_PER_MS;
+
+    return instant_since(now, instant_add(r->moved_at, MS(usual)));
 }
 
 /* Is its queue waited in with reason? A node reads nothing while much of its

@@ -32,6 +32,8 @@ enum request_op {
     REQUEST_SCAN,
     REQUEST_WATCH,
     REQUEST_VOID, /* decides a write that was given up: proto/given_up.h */
+    /* A long poll: proto/op/await.h. Ends with NOT_FOUND if it expires. */
+    REQUEST_AWAIT,
 };
 
 enum request_place {

@@ -19,7 +19,7 @@ void settle_gave_up(struct coat_client *c, const struct request *r)
 
     identity_gave_up(r->by, &r->session);
     if (c->closing ||
-        operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
+        operate_request_parse(buf_slice(&r->payload), &m) != STATUS_OK)
         return;
     given_up_add_operation(&c->given_ups, r->by, &r->session, &m.operation,
                            engine_now(c));
@@ -115,7 +115,7 @@ static struct given_up *unsettled(struct coat_client *c,
         return NULL;
     if ((r->operation != OP_TRANSACT && r->operation != OP_CALL &&
          r->operation != OP_EVAL) ||
-        operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
+        operate_request_parse(buf_slice(&r->payload), &m) != STATUS_OK)
         return given_up_find(&c->given_ups, r->slot, engine_now(c));
     return given_up_find_operation(&c->given_ups, &m.operation,
                                    engine_now(c));
@@ -181,7 +181,7 @@ static struct operate_request decoded(const struct request *r)
     struct operate_request m;
 
     assert(r->has_session);
-    if (operate_request_decode(buf_slice(&r->payload), &m, NULL) != STATUS_OK)
+    if (operate_request_parse(buf_slice(&r->payload), &m) != STATUS_OK)
         assert(!"a request that was admitted, and cannot be read");
     return m;
 }

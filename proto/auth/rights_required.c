@@ -8,6 +8,7 @@
 #include "proto/call/exec.h"
 #include "proto/call/key_event.h"
 #include "proto/map/map_change.h"
+#include "proto/op/await.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
 
@@ -276,6 +277,22 @@ static enum lack for_range(const struct holder *h, uint64_t keyspace,
     return may ? LACK_NOTHING : LACK_RANGE;
 }
 
+/* A wait that takes turns delays other consumers, so it needs their rights. */
+static enum lack for_await(const struct holder *h, uint64_t keyspace,
+                           const struct operation *o)
+{
+    struct await a;
+
+    if (await_decode(o, &a) != STATUS_OK || a.kind == AWAIT_KEY_EVENTS ||
+        a.more_keys.size)
+        return LACK_ADMIN;
+    return for_key(h,
+                   a.kind == AWAIT_ELEMENTS || a.kind == AWAIT_GROUP
+                       ? RIGHTS_OF_KEYS
+                       : RIGHT_READ,
+                   keyspace, a.key);
+}
+
 static enum lack for_backup(const struct holder *h)
 {
     enum { BACKS_UP = RIGHT_OPERATE | RIGHT_READ };
@@ -329,6 +346,8 @@ enum lack rights_lack_for(const struct holder *h, uint64_t keyspace,
     case OP_SCAN:
     case OP_WATCH:
         return for_range(h, keyspace, o);
+    case OP_AWAIT:
+        return for_await(h, keyspace, o);
     /* Anyone may end a client session, because only its owner knows its ID. */
     case OP_LEAVE:
         return LACK_NOTHING;

@@ -66,6 +66,9 @@ void operate_reply_encode(const struct operate_reply *m, struct buf *out);
 MUST_CHECK enum status operate_request_decode(struct slice bytes,
                                               struct operate_request *m,
                                               const char **why);
+/* Decodes a request of our own, without validating its operation. */
+MUST_CHECK enum status operate_request_parse(struct slice bytes,
+                                             struct operate_request *m);
 MUST_CHECK enum status operate_reply_decode(struct slice bytes,
                                             struct operate_reply *m);
 

@@ -1,5 +1,6 @@
 /* codec_operate.c - OperateRequest and its reply, written by hand like those in
  * codec_fast.c. The operation inside has its own codec (operation.h). */
+#include "proto/call/call_plan.h"
 #include "proto/call/eval.h"
 #include "proto/codec/codec.h"
 #include "proto/codec/codec_parts.h"
@@ -39,9 +40,35 @@ void operate_request_encode(const struct operate_request *m, struct buf *out)
     encode_end(out, at);
 }
 
-/* The operation alone in its bytes, and acceptable. */
+typedef enum status operation_checker(const struct operation *o,
+                                      const char **why);
+
+/* Clients may wait only for one key at a time. */
+static enum status check_await(const struct operation *o, const char **why)
+{
+    struct await a;
+
+    if (await_decode(o, &a) == STATUS_OK && a.kind != AWAIT_KEY_EVENTS &&
+        !a.more_keys.size)
+        return STATUS_OK;
+    *why = "a malformed wait";
+    return STATUS_BAD_MESSAGE;
+}
+
+static enum status check_request(const struct operation *o, const char **why)
+{
+    if (eval_is_for_store(o) && !eval_is_of_libraries(o)) {
+        *why = "scripts can be loaded only through the Redis port";
+        return STATUS_INVALID;
+    }
+    if (o->op == OP_AWAIT)
+        return check_await(o, why);
+    return call_plan_is_request(o) ? STATUS_OK : operation_check(o, why);
+}
+
+/* The operation alone in its bytes, and acceptable to `check`, if given. */
 static enum status decode_operation(struct slice bytes, struct operation *o,
-                                    const char **why)
+                                    operation_checker *check, const char **why)
 {
     struct reader r = reader_of(bytes);
     enum status st = operation_decode(&r, o);
@@ -52,16 +79,11 @@ static enum status decode_operation(struct slice bytes, struct operation *o,
         *why = "a malformed operation";
         return st;
     }
-    if (eval_is_for_store(o) && !eval_is_of_libraries(o)) {
-        *why = "scripts can be loaded only through the Redis port";
-        return STATUS_INVALID;
-    }
-    return operation_check(o, why);
+    return check ? check(o, why) : STATUS_OK;
 }
 
-enum status operate_request_decode(struct slice bytes,
-                                   struct operate_request *m,
-                                   const char **why)
+static enum status decode_request(struct slice bytes, struct operate_request *m,
+                                  operation_checker *check, const char **why)
 {
     struct reader r = reader_of(bytes);
     struct wire_field f;
@@ -90,7 +112,7 @@ enum status operate_request_decode(struct slice bytes,
     st = r.failed || !has_operation ? STATUS_BAD_MESSAGE
                                     : keyspace_check(m->keyspace);
     if (st == STATUS_OK)
-        st = decode_operation(operation, &m->operation, &reason);
+        st = decode_operation(operation, &m->operation, check, &reason);
     if (st == STATUS_OK) {
         st = session_decode(session, &m->session);
         reason = st == STATUS_OK ? NULL : "a malformed session";
@@ -108,6 +130,18 @@ enum status operate_request_decode(struct slice bytes,
     if (why)
         *why = reason;
     return st;
+}
+
+enum status operate_request_decode(struct slice bytes,
+                                   struct operate_request *m,
+                                   const char **why)
+{
+    return decode_request(bytes, m, check_request, why);
+}
+
+enum status operate_request_parse(struct slice bytes, struct operate_request *m)
+{
+    return decode_request(bytes, m, NULL, NULL);
 }
 
 void operate_reply_encode(const struct operate_reply *m, struct buf *out)

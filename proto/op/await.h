@@ -1,10 +1,11 @@
 /* await.h - OP_AWAIT: a long poll on a group's leader, for blocking commands
  * and key events.
  *
- * Only frontends send it. The leader replies as soon as the condition holds, or
- * with TIMEOUT at the deadline. After any other status (NOT_LEADER, MOVED, ...)
- * the sender retries without missing anything. A reply is only a hint: the
- * waiter must then run its command, and another client may have been faster.
+ * Frontends send it, and from feature level 9 clients do, for single keys. The
+ * leader replies as soon as the condition holds, or with TIMEOUT at the
+ * deadline. After any other status (NOT_LEADER, MOVED, ...) the sender retries
+ * without missing anything. A reply is only a hint: the waiter must then run
+ * its command, and another client may have been faster.
  *
  * `argument` is the wait's id, which the sender picks at random. A wait
  * replaces an earlier wait with the same id, which gets CANCELLED. `value` is
@@ -74,6 +75,9 @@ enum {
     AWAIT_BYTES = 28,
     AWAIT_KEYS_MAX = 256,  /* keys in one wait */
     AWAIT_MS = 60000,      /* the timeout that frontends use */
+    /* The longest wait of a client. It bounds the effect of a client that is
+     * gone, and how long a stopping node owes replies. */
+    AWAIT_CLIENT_MS = 1000,
     AWAIT_CLAIM_MS = 1000,
     AWAIT_EVERY_CHANGE = 1,
     AWAIT_FILTERED = 2,

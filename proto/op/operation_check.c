@@ -388,9 +388,19 @@ static enum status check_transact(const struct operation *o, const char **why)
 
 /* ---- the table ---- */
 
+/* No function of libcoatcheck sends these, so it omits their decoders. */
+#ifdef COAT_LIBRARY
+#define IS_OMITTED(op)                                                         \
+    ((op) == OP_ACCESS || (op) == OP_BACKUP || (op) == OP_RESTORE ||           \
+     (op) == OP_ARCHIVE || (op) == OP_LOCK || (op) == OP_COMMIT)
+#else
+#define IS_OMITTED(op) false
+#endif
+
 const struct operation_kind operation_kinds[UINT8_MAX + 1] = {
 #define X(name, number, since, traits, flags, rules)                           \
-    [number] = {#name, flags, traits, since, rules},
+    [number] = {#name, flags, traits, since,                                   \
+                IS_OMITTED(OP_##name) ? NULL : (rules)},
     OPERATION_TABLE(X)
 #undef X
 };

@@ -53,7 +53,7 @@ static int open_second(struct nosigpipe *q, uv_tcp_t *to)
 
     if (rv)
         return rv;
-    q->fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+    q->fd = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
     if (q->fd < 0)
         return uv_translate_sys_error(errno);
     rv = uv_poll_init(to->loop, &q->poll, q->fd);

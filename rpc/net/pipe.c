@@ -10,6 +10,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "rpc/net/descriptors.h"
 #include "rpc/net/tcp.h"
 
 enum { BACKLOG = 64 };
@@ -55,6 +56,7 @@ struct stream *pipe_connect(uv_loop_t *loop, const char *path,
     struct sockaddr_un at;
     int rv = address_of(path, &at);
 
+    descriptors_guard();
     if (!rv)
         rv = dial(&at);
     *detail = rv < 0 ? uv_strerror(rv) : "cannot create a socket";

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "rpc/net/descriptors.h"
 #include "rpc/net/nosigpipe.h"
 
 enum {
@@ -432,9 +433,11 @@ static void on_connected(uv_connect_t *req, int result)
 struct stream *tcp_connect(uv_loop_t *loop, const struct sockaddr *to,
                            tcp_on_connect *on_connect, const char **detail)
 {
-    struct tcp *t = tcp_new(loop);
+    struct tcp *t;
     int rv;
 
+    descriptors_guard();
+    t = tcp_new(loop);
     if (!t) {
         *detail = "cannot create a socket";
         return NULL;

@@ -12,6 +12,23 @@ add_executable(pipeline programs/pipeline.c)
 target_link_libraries(pipeline PRIVATE coat_client)
 add_executable(burst programs/burst.c)
 target_link_libraries(burst PRIVATE coat_client)
+add_executable(careless_host programs/careless_host.c)
+target_link_libraries(careless_host PRIVATE Coatcheck::coatcheck)
+# Stands for an older library: four rows are cut from its table of commands.
+foreach(part a_to_c d_to_h s_to_z)
+  set(table proto/call/table/${part}.def)
+  file(READ ${CMAKE_SOURCE_DIR}/${table} rows)
+  string(REGEX REPLACE "CALL[(](HINCRBY|HGETALL|SMOVE|BRPOP)," "COMMAND(" rows
+    "${rows}")
+  file(GENERATE OUTPUT old_table/${table} CONTENT "${rows}")
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
+    ${CMAKE_SOURCE_DIR}/${table})
+endforeach()
+add_executable(old_client programs/old_client.c
+  ${CMAKE_SOURCE_DIR}/proto/call/calls.c)
+target_include_directories(old_client BEFORE PRIVATE
+  ${CMAKE_CURRENT_BINARY_DIR}/old_table)
+target_link_libraries(old_client PRIVATE coat_client)
 # Changes a value of a store that no daemon has open.
 add_executable(alter programs/alter.c)
 target_link_libraries(alter PRIVATE coat_store)
@@ -59,7 +76,7 @@ add_dependencies(system_test_programs coatcheckd coatcheckd_failpoints coatcheck
   coatcheck_shared coatcheck_static coatcheck_texts coatcheckd_manual hammer
   recorder ledger candidate pipeline alter count_trees watchers coat_check burst
   client_example_epoll client_example_mirror client_example_pool read_depth
-  power_loss)
+  power_loss client_example_worker old_client careless_host)
 if(HIREDIS_FOUND)
   add_dependencies(system_test_programs redis_hiredis)
 endif()

@@ -64,7 +64,8 @@ def setup(build, options=()):
                      "pipeline", "coat_check", "alter", "redis_hiredis",
                      "watchers", "client_example_mirror", "count_trees",
                      "client_example_epoll", "burst", "libpower_loss.so",
-                     "client_example_pool", "libread_depth.so"):
+                     "client_example_pool", "libread_depth.so",
+                     "client_example_worker", "old_client", "careless_host"):
             path = os.path.join(base, name)
             if name in files and os.access(path, os.X_OK):
                 _programs[name] = path

@@ -13,7 +13,8 @@ enum { UNSENT_MAX = 4096 * sizeof(struct client_report) };
 
 static bool is_reportable(const struct coat_client *c, const struct request *r)
 {
-    return r->op != REQUEST_MAP && r->op != REQUEST_WATCH && c->routes.map &&
+    return r->op != REQUEST_MAP && r->op != REQUEST_WATCH &&
+           r->op != REQUEST_AWAIT && c->routes.map &&
            c->routes.map->level >= LEVEL_OF_REPORTS;
 }
 

@@ -11,6 +11,7 @@
 
 #include "node/front/audit.h"
 #include "node/front/limits/limiter.h"
+#include "node/front/native/planner.h"
 #include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
 #include "node/shell/bootstrap/bootstrap.h"
@@ -108,16 +109,59 @@ static instant deadline_of(const struct frame_header *h, instant now)
     return instant_add(now, MS(MIN_OF(ms, DEADLINE_MAX_MS)));
 }
 
+static enum status send_plan(struct client *c, const struct request *q,
+                             const char **why)
+{
+    struct effect e = {.type = EFFECT_REPLY};
+    struct buf plan = {0};
+    enum status st = authorize_allows(&c->pass, 0, "COMMAND", why);
+
+    if (st == STATUS_OK)
+        st = planner_answer(&q->operation, &plan, why);
+    if (st != STATUS_OK)
+        return st;
+    e.reply.to = q->from;
+    e.reply.op = OP_LOOK;
+    e.reply.reply.has_value = true;
+    e.reply.reply.value = buf_slice(&plan);
+    native_reply(c->native->l, &e);
+    buf_release(&plan);
+    return STATUS_OK;
+}
+
+static enum status submit(struct client *c, const struct frame_header *h,
+                          struct request *q, const char **why)
+{
+    const bool plans = call_plan_is_request(&q->operation);
+    const bool waits = q->operation.op == OP_AWAIT;
+    const instant now = node_now();
+
+    if ((plans || waits) && shard_map(c->native->l->shard)->level < SINCE_9) {
+        *why = "this needs feature level 9: upgrade all nodes, then run "
+               "`coatcheck upgrade`";
+        return STATUS_WRONG_VERSION;
+    }
+    if (plans)
+        return send_plan(c, q, why);
+    q->deadline = deadline_of(h, now);
+    if (waits)
+        q->deadline =
+            instant_min(q->deadline, instant_add(now, MS(AWAIT_CLIENT_MS)));
+    q->memory = conn_memory(c->conn, q->operation.value);
+    native_note_request(c, q);
+    return authorize_request(&c->pass, q, now, why);
+}
+
 static void on_data(struct client *c, const struct frame_header *h,
                     struct request *q, enum status st, const char *why)
 {
     struct loop *l = c->native->l;
-    instant now = node_now();
 
     c->under_way++;
     native_outcome_begin(c, q);
     /* Also sample what will be refused, because its retry does not count. */
-    if (st == STATUS_OK || st == STATUS_BUSY)
+    if ((st == STATUS_OK || st == STATUS_BUSY) &&
+        !call_plan_is_request(&q->operation))
         native_traffic_request(c, q);
     if (!native_admits_data(c)) {
         st = STATUS_BUSY;
@@ -135,12 +179,8 @@ static void on_data(struct client *c, const struct frame_header *h,
         (post_behind(l->node) ||
          !memory_limit_admits(q->operation.value.size)))
         st = STATUS_BUSY;
-    if (st == STATUS_OK) {
-        q->deadline = deadline_of(h, now);
-        q->memory = conn_memory(c->conn, q->operation.value);
-        native_note_request(c, q);
-        st = authorize_request(&c->pass, q, now, &why);
-    }
+    if (st == STATUS_OK)
+        st = submit(c, h, q, &why);
     if (st != STATUS_OK) {
         refuse(c, q, st, why);
         return;

@@ -9,7 +9,8 @@
  * counts its own requests. */
 static bool is_counted(const struct client *c, enum op op)
 {
-    return !c->in_process && op != OP_WATCH && op != OP_PLAN && op != OP_LEAVE;
+    return !c->in_process && op != OP_WATCH && op != OP_AWAIT &&
+           op != OP_PLAN && op != OP_LEAVE;
 }
 
 /* A request that its user's limits held back is not the cluster's failure. */

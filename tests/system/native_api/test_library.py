@@ -96,3 +96,14 @@ def the_pool_example_counts_and_ends_at_a_signal():
             c.nodes[1].pause()
             p.terminate()
             expect(p.wait(60) == 0, "no call has run into its timeout")
+
+
+@test
+def the_library_does_not_abort_its_host():
+    """Breaks if libuv gets a standard descriptor, or too few descriptors."""
+    for case in ("closed_streams", "streams_closed_later", "few_descriptors",
+                 "daemon_child"):
+        done = subprocess.run(
+            [program("careless_host"), shared_cluster().endpoints, case],
+            stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
+        expect(done.returncode == 0, f"{case}: {done.returncode} {done.stderr}")

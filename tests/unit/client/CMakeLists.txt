@@ -16,6 +16,9 @@ add_executable(client_example_pool ${CMAKE_SOURCE_DIR}/client/example_pool.c)
 target_include_directories(client_example_pool PRIVATE ${CMAKE_SOURCE_DIR}/client)
 target_link_libraries(client_example_pool PRIVATE coatcheck_shared pthread)
 
+add_executable(client_example_worker ${CMAKE_SOURCE_DIR}/client/example_worker.c)
+target_link_libraries(client_example_worker PRIVATE Coatcheck::coatcheck)
+
 add_executable(client_example_epoll ${CMAKE_SOURCE_DIR}/client/example_epoll.c)
 target_include_directories(client_example_epoll PRIVATE ${CMAKE_SOURCE_DIR}/client)
 target_link_libraries(client_example_epoll PRIVATE coatcheck_shared)
@@ -100,6 +103,11 @@ target_link_options(unit_client_engine_map_fetch PRIVATE
   -Wl,--wrap=uv_now,--wrap=uv_hrtime)
 target_link_options(unit_client_engine_link_silence PRIVATE
   -Wl,--wrap=uv_now,--wrap=uv_hrtime,--wrap=conn_delivered)
+
+if(CMAKE_BUILD_TYPE STREQUAL Release AND NOT COAT_SANITIZE)
+  coat_test(unit_client_thin unit ${CMAKE_CURRENT_SOURCE_DIR}/thin.py
+    $<TARGET_FILE:coatcheck_shared> ${CMAKE_BINARY_DIR}/client/libcoatcheck.a)
+endif()
 
 # What users copy from the manual compiles.
 coat_test(unit_client_examples unit

@@ -108,8 +108,33 @@ TEST(a_command_runs_in_a_poll_loop)
         process(loop);
 }
 
-/* Breaks if BLPOP runs without blocking, which makes a worker spin, or an error
- * gives no reason. */
+static void keep_status(const struct coat_reply *reply, void *user)
+{
+    *(enum coat_status *)user = reply->status;
+}
+
+/* Breaks if a blocking command ends at its request's timeout, holds up other
+ * requests, or outlives its client. */
+TEST(blocking_commands_wait_until_data_or_the_end)
+{
+    const struct coat_call brief = {.timeout = 300};
+    struct coat_session *s = connect_to_node();
+    struct coat_client *c = coat_session_client(s);
+    enum coat_status ended = COAT_OK;
+    struct coat_answer *a;
+
+    assert_false(coat_run(c, WORDS(W("BLPOP"), W("never"), W("0")), NULL,
+                          keep_status, &ended));
+    while (coat_run_wait(s, WORDS(W("BLPOP"), W("idle"), W("0.5")), &brief, &a))
+        assert_int_equal(ended, COAT_OK); /* the plan came too late */
+    assert_int_equal(a->kind, COAT_ANSWER_NULL);
+    coat_answer_free(a);
+    assert_true(coat_outstanding(c) && ended == COAT_OK);
+    coat_disconnect(s);
+    assert_int_equal(ended, COAT_CANCELLED);
+}
+
+/* Breaks if an error gives no reason. */
 TEST(what_cannot_be_run_is_refused)
 {
     struct coat_session *s = connect_to_node();
@@ -121,12 +146,8 @@ TEST(what_cannot_be_run_is_refused)
                      COAT_INVALID);
     assert_int_equal(coat_run_wait(s, WORDS(W("HGET"), W("h")), NULL, &a),
                      COAT_INVALID);
-    assert_int_equal(
-        coat_run_wait(s, WORDS(W("BLPOP"), W("l"), W("0")), NULL, &a),
-        COAT_INVALID);
     assert_string_equal(coat_session_detail(s),
-                        "blocking commands are available only through the "
-                        "Redis protocol");
+                        "wrong number of arguments for this command");
     assert_int_equal(coat_run_wait(s, WORDS(W("INCR"), W("")), NULL, &a),
                      COAT_KEY_EMPTY);
     coat_disconnect(s);

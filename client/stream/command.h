@@ -1,0 +1,31 @@
+/* command.h - runs a Redis command by the plan that a node supplies
+ * (proto/call/call_plan.h): one that blocks, or that our table lacks.
+ *
+ * A blocking command alternates between ATTEMPTS, which are ordinary calls that
+ * do not block, and WAITS, one long poll for each key (proto/op/await.h). Only
+ * an attempt takes an element, and its session makes it execute once. A wait
+ * changes nothing, so it can be lost or repeated.
+ *
+ * Invariant: a command never ends while an attempt is outstanding. */
+#ifndef CLIENT_STREAM_COMMAND_H
+#define CLIENT_STREAM_COMMAND_H
+
+#include "client/operate.h"
+
+enum { COMMAND_ANSWER_MAX = 1 << 30 }; /* documented in coatcheck_run.h */
+
+struct command_request {
+    const struct slice *words; /* copied */
+    uint32_t n;
+    /* The outcome in a cluster that is too old to supply plans. */
+    enum coat_status too_old;
+    const char *too_old_detail; /* static */
+};
+
+/* Submits the command, like coat_run(). */
+enum coat_status command_submit(struct coat_client *c,
+                                const struct command_request *q,
+                                const struct coat_call *how,
+                                coat_on_reply *on_reply, void *user);
+
+#endif
