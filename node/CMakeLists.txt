@@ -109,7 +109,7 @@ add_library(coat_front STATIC
   front/redis/blocking/attempts.c front/redis/blocking/key_batches.c
   front/redis/blocking/waits.c
   front/redis/commands/bits.c front/redis/commands/block.c
-  front/redis/commands/block_args.c front/redis/commands/cursor.c
+  front/block_args.c front/redis/commands/cursor.c
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/flush.c
   front/redis/commands/key.c front/redis/commands/key_walk.c

@@ -65,7 +65,7 @@ _FOR_FRONTENDS = [
     "node/shell/", "node/store/", "node/front/audit.h",
     "node/front/authorize.h", "node/front/backpressure.h", "node/front/doors.h",
     "node/front/health.h", "node/front/logins.h", "node/front/throttle.h",
-    "node/front/limits/", "node/front/traffic.h",
+    "node/front/limits/", "node/front/traffic.h", "node/front/block_args.h",
 ]
 
 # Which of our headers a folder may include: longest matching key wins.
@@ -226,6 +226,10 @@ UNTESTED |= {f"deploy/tarball/{name}.c":
              for name in ("isolate", "launcher")}
 UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
+UNTESTED["client/stream/command.c"] = \
+    "see tests/system/native_api/test_commands.py"
+UNTESTED["rpc/net/descriptors.c"] = \
+    "see tests/system/native_api/test_library.py"
 UNTESTED["node/front/limits/limiter.c"] = \
     "see tests/system/security/test_user_limits.py"
 UNTESTED |= {f"client/cli/archive/{name}.c":

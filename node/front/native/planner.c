@@ -3,7 +3,7 @@
 
 #include <xxhash.h>
 
-#include "node/front/redis/commands/block_args.h"
+#include "node/front/block_args.h"
 
 /* Splits `value` into arguments, whose array is stored in `room`. */
 static bool split(struct slice value, struct buf *room, struct call_words *w)

@@ -8,9 +8,9 @@
 #ifndef NODE_FRONT_REDIS_BLOCKING_STATE_H
 #define NODE_FRONT_REDIS_BLOCKING_STATE_H
 
+#include "node/front/block_args.h"
 #include "node/front/redis/blocking/key_batches.h"
 #include "node/front/redis/commands/block.h"
-#include "node/front/redis/commands/block_args.h"
 #include "proto/op/await.h"
 
 enum {

@@ -28,7 +28,7 @@ coat_unit_tests(
   redis/void
   redis/admin/acl_rules
   redis/blocking/key_batches
-  redis/commands/block_args redis/commands/cursor
+  block_args redis/commands/cursor
   redis/pipeline/chain redis/pipeline/rule
   redis/pubsub/broadcast_message redis/pubsub/channels redis/pubsub/notify_flags
   redis/pubsub/holdback redis/pubsub/slow_peers

@@ -1,5 +1,5 @@
 /* block_args.c - see block_args.h. */
-#include "node/front/redis/commands/block_args.h"
+#include "node/front/block_args.h"
 
 #include <stdio.h>
 

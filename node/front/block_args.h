@@ -1,7 +1,7 @@
 /* block_args.h - parses the arguments of a blocking call for its keys and
  * timeout, and builds the same call for some of the keys. Pure. */
-#ifndef NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
-#define NODE_FRONT_REDIS_COMMANDS_BLOCK_ARGS_H
+#ifndef NODE_FRONT_BLOCK_ARGS_H
+#define NODE_FRONT_BLOCK_ARGS_H
 
 #include "proto/call/calls.h"
 

@@ -1,7 +1,7 @@
 /* test_block_args.c - parsing the keys and timeouts of blocking commands. */
 #include "tests/unit/test.h"
 
-#include "node/front/redis/commands/block_args.h"
+#include "node/front/block_args.h"
 #include "node/store/layout.h"
 
 static struct slice words[16];
