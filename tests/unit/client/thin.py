@@ -7,7 +7,7 @@ import subprocess
 import sys
 import tempfile
 
-ALLOWED = re.compile(r"""/(
+ALLOWED = re.compile(r"""(^|/)(
     client/(engine/.*|stream/\w+|\w+)
   | rpc/(calls|conn\w*|dial\w+|frame|tls/tls\w*
          |net/(address|descriptors|lookup|nosigpipe|pipe|tcp))
@@ -18,7 +18,7 @@ ALLOWED = re.compile(r"""/(
            |(client|envelope)\.pb-c)
 )\.c$""", re.VERBOSE)
 NEEDED = {"c", "crypto", "isal", "protobuf-c", "ssl", "uv"}
-BYTES_MAX = 360 << 10  # leaves room for other compilers and processors
+BYTES_MAX = 330 << 10  # leaves room for other compilers and processors
 
 
 def output(*command):
