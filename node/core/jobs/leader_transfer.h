@@ -26,8 +26,12 @@ void leader_transfer_turn(struct shard *s, struct effects *fx);
 void leader_transfer_on_disk(struct shard *s, duration write_age,
                              struct effects *fx);
 
+/* Short, because a rolling restart goes on as soon as the node is healthy, and
+ * the last node cannot be drained while all others still are. */
+enum { RETURN_EVERY_MS = 100 };
+
 /* If this node was drained when it started, asks the meta group to end the
- * drain. Call every UPDATE_EVERY_MS. */
+ * drain. Call every RETURN_EVERY_MS while that is so. */
 void leader_transfer_return(struct shard *s, struct effects *fx);
 /* Called when the map changes, so that leader_transfer_return() does not end a
  * drain that began after this node started. */

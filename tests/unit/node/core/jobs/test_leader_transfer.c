@@ -78,7 +78,8 @@ static bool serves(struct trial *all, void *arg)
 }
 
 /* Would break: after a rolling restart, all nodes stay drained until a manual
- * undrain; or a restart that ended an earlier drain also ends the next one. */
+ * undrain, or so long that the last one's drain is refused; or a restart that
+ * ended an earlier drain also ends the next one. */
 TEST(a_drain_ends_with_the_nodes_next_start)
 {
     struct cluster_options o = trial_three();
@@ -97,7 +98,7 @@ TEST(a_drain_ends_with_the_nodes_next_start)
         assert_false(serves(&t, n));
         start_crash(&t.c, n);
         start_node(&t.c, n);
-        trial_wait(&t, 10000, serves, n, "it serves again");
+        trial_wait(&t, 800, serves, n, "it serves again");
     }
     trial_judge(&t);
     trial_release(&t);
