@@ -5,7 +5,9 @@ import tempfile
 
 from cluster import Cluster, expect
 from harness import test
+from history.agents import ask
 from library import Library, install, output_of
+from membership.test_collections_life import all_done, redis_at
 from paths import SYSTEM_TESTS
 from upgrades.test_mixed_releases import release_path
 
@@ -62,3 +64,20 @@ def a_binary_of_release_4_runs_with_the_new_library():
 def a_binary_of_release_5_runs_with_the_new_library():
     """Breaks as for release 3, with the struct sizes of release 5."""
     binary_runs_with_the_new_library(5)
+
+
+@test(full=True, plain="the program has no options for TLS")
+def a_binary_of_release_5_works_with_the_changes_of_level_9():
+    """Breaks if either library fails on level 9's map, documents, sums, large
+    values or flushes."""
+    old = Library(release_path(5, "library"))
+    with Cluster(1, 3) as c:
+        binary = f"{c.folder}/client"
+        old.compile(f"{SYSTEM_TESTS}/programs/level_9_client.c", binary)
+        ask(c, "value-limit", "32M")
+        ask(c, "keyspace", "create", "cache", "--keys-max", "9",
+            "--evict", "volatile-lru")
+        for library in old, install(f"{c.folder}/prefix"):
+            all_done(redis_at(c), [("SET", "large", bytes(17 << 20)),
+                                   ("SETBIT", "bits", 2**32 - 1, 1)])
+            output_of(binary, c.endpoints, env=library.environment)
