@@ -247,17 +247,31 @@ def release_4_restores_the_policy_unused_as_oldest():
 
 
 @contextlib.contextmanager
-def at_level_7(*init):
-    """Yields a cluster of this release that has not been upgraded."""
-    build_release(4)
+def not_upgraded(release, daemon, *init):
+    """Yields a cluster of this release at the level of an earlier one."""
+    build_release(release)
     with Cluster(1, 2, start=False, init=list(init)) as c:
-        c.nodes[1].daemon = FOURTH
+        c.nodes[1].daemon = daemon
         c.start()
         c.nodes[1].daemon = "coatcheckd"
         c.kill_all_and_start()
         for group in range(3):
             c.wait_leader(group)
         yield c
+
+
+def at_level_7(*init):
+    return not_upgraded(4, FOURTH, *init)
+
+
+@contextlib.contextmanager
+def primary_at_level_8(before=lambda c: None):
+    """At level 9, its large documents would need that level."""
+    with not_upgraded(5, FIFTH) as c:
+        before(c)
+        ask(c, "archive", "start", "--every", "100ms")
+        with start_agent(c) as c.agent:
+            yield c
 
 
 def needs_level_8(c, *command):
@@ -270,7 +284,7 @@ def needs_level_8(c, *command):
 def documents_are_not_copied_into_level_7():
     """Breaks if a restore or a load stores a value that release 4 cannot read,
     or changes anything before it is refused."""
-    with primary() as c, at_level_7("--for-restore") as old:
+    with primary_at_level_8() as c, at_level_7("--for-restore") as old:
         plain, backup, dump = (f"{c.folder}/{name}" for name in "abc")
         c.set("k:expiring:empty", b"the first key")
         ask(c, "backup", plain)
@@ -333,10 +347,9 @@ def a_standby_at_level_7_waits_before_the_first_document():
                          cli=release_path(4, "cli")) as west.agent:
             west.agent.wait_said("does not accept the changes")
             continues(west)
-    with Cluster(1, 1) as east, at_level_7("--standby") as west:
-        write_values(redis_at(east), "in the base")
-        ask(east, "archive", "start", "--every", "100ms")
-        with start_agent(east) as east.agent, \
-                start_agent(west, path=east.agent.path) as west.agent:
-            waits(west)
-            continues(west)
+    with primary_at_level_8(
+            lambda c: write_values(redis_at(c), "in the base")) as east, \
+            at_level_7("--standby") as west, \
+            start_agent(west, path=east.agent.path) as west.agent:
+        waits(west)
+        continues(west)
