@@ -140,17 +140,34 @@ static struct slice calls_of(const struct operation *o)
     return exec_decode(o->value, &e) ? slice_str("") : e.calls;
 }
 
+/* Returns true for a JOIN whose operation may write several keys. */
+static bool joins_several_keys(const struct operation *o)
+{
+    struct reader r = reader_of(o->value);
+    struct operation inside;
+
+    return o->op == OP_JOIN && !operation_decode(&r, &inside) &&
+           (inside.op == OP_TRANSACT || operation_has_calls(inside.op));
+}
+
 static void note_command(struct checking *x, const struct command *c)
 {
     const struct operation *o = &c->operation;
-    struct operation inside;
-    struct reader r = reader_of(o->value);
+    struct operation inside, whole;
+    struct reader r;
     struct sweep_reader lines;
     struct sweep_line line;
     struct eviction_command evict;
     struct eviction_line evicted;
 
     x->keyspace = c->keyspace;
+    if (joins_several_keys(o)) {
+        x->all_written |=
+            !parts_command(&x->r->machine.parts, o, UINT64_MAX, &whole);
+        if (x->all_written)
+            return;
+        o = &whole;
+    }
     if (o->op == OP_SWEEP) {
         for (lines = sweep_reader_of(o->value); sweep_next(&lines, &line);) {
             x->keyspace = line.of.keyspace;
@@ -167,9 +184,6 @@ static void note_command(struct checking *x, const struct command *c)
                 operation_named_keys(&inside, note_written, x);
             else if (flushdb_kind_of(&inside) == FLUSHDB_RANGE)
                 x->all_written = true;
-    } else if (o->op == OP_JOIN && !operation_decode(&r, &inside) &&
-               (inside.op == OP_TRANSACT || operation_has_calls(inside.op))) {
-        x->all_written = true; /* a write sent in parts may name any key */
     } else if (o->key.size) {
         operation_written_keys(o, note_written, x);
     }
