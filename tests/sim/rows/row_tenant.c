@@ -502,7 +502,8 @@ static void is_counted(struct rows *r, uint32_t group,
                      group, k->id, keys, bytes, k->keys, k->bytes);
 }
 
-/* No group alone holds more than all of them ever might. */
+/* No group alone holds more than all of them ever might. Together they may
+ * exceed a limit by a write each, which a standby can put into one group. */
 static void is_limited(struct rows *r, uint32_t group,
                        const struct group_keyspace *g, const struct tenant *k)
 {
@@ -560,10 +561,10 @@ static void all_counted(struct rows *r, const struct tenants_row *s,
         const struct group_keyspace *g = keyspaces_find(&all, k->id);
         if (k->life != LIFE_ACTIVE || !limited(k))
             continue;
-        if (g)
-            is_limited(r, group, g, k);
-        else
+        if (!g)
             is_known(r, group, t, k);
+        else if (r->c->peer == r->c)
+            is_limited(r, group, g, k);
     }
     keyspaces_release(&all);
 }
