@@ -49,7 +49,8 @@ export class KeysPage {
     for (;;) {
       await this.idle();
       texts.push(...await cells.allTextContents());
-      if (!await next.isEnabled()) return texts;
+      // A collection that fits on one page has no buttons.
+      if (!await next.count() || !await next.isEnabled()) return texts;
       await next.click();
     }
   }
