@@ -158,6 +158,7 @@ static void on_data(struct client *c, const struct frame_header *h,
     struct loop *l = c->native->l;
 
     c->under_way++;
+    c->waits += q->operation.op == OP_AWAIT;
     native_outcome_begin(c, q);
     /* Also sample what will be refused, because its retry does not count. */
     if ((st == STATUS_OK || st == STATUS_BUSY) &&
@@ -185,7 +186,8 @@ static void on_data(struct client *c, const struct frame_header *h,
         refuse(c, q, st, why);
         return;
     }
-    if (c->conn && c->under_way >= NATIVE_REQUESTS_MAX && !c->paused) {
+    if (c->conn && c->under_way - c->waits >= NATIVE_REQUESTS_MAX &&
+        !c->paused) {
         c->paused = true;
         conn_pause(c->conn);
     }
@@ -525,7 +527,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     c->usual = 0;
     native_forget_held(c);
     native_forget_keys(c);
-    c->under_way = c->watches = c->asked = 0;
+    c->under_way = c->waits = c->watches = c->asked = 0;
     c->paused = c->ending = c->refused = c->dismissed = false;
     c->next_free = d->free_head;
     d->free_head = c->place + 1;

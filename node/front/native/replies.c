@@ -139,6 +139,8 @@ void native_reply(struct loop *l, const struct effect *e)
         c->watches--;
     else
         return; /* a closing connection's watches end without a reply */
+    if (e->reply.op == OP_AWAIT && c->waits)
+        c->waits--;
     native_note_reply(c, e);
     /* Clear expire_at in the reply to a read-only Redis command. There it
      * carries internal hit and miss counts (call/lookups.h), which clients must
@@ -176,7 +178,7 @@ void native_reply(struct loop *l, const struct effect *e)
     encode_reply(l, asked, e, out);
     end_reply(c);
     native_end_if_answered(c);
-    if (c->paused && c->under_way < NATIVE_REQUESTS_MAX / 2) {
+    if (c->paused && c->under_way - c->waits < NATIVE_REQUESTS_MAX / 2) {
         c->paused = false;
         if (!c->pass.attempt)
             conn_resume(c->conn);
