@@ -28,7 +28,6 @@ static enum coat_status work(const char *queue, const char *taken)
     const struct coat_bytes take[] = {COAT_STR("BLMOVE"), COAT_STR(queue),
                                       COAT_STR(taken),    COAT_STR("LEFT"),
                                       COAT_STR("RIGHT"),  COAT_STR("0")};
-    const struct coat_bytes done[] = {COAT_STR("LPOP"), COAT_STR(taken)};
     struct coat_answer *job;
     enum coat_status rv = coat_run_wait(session, unfinished, 3, NULL, &job);
 
@@ -37,9 +36,12 @@ static enum coat_status work(const char *queue, const char *taken)
         rv = coat_run_wait(session, take, 6, NULL, &job);
     }
     if (!rv && job->kind == COAT_ANSWER_BYTES) {
+        /* Not LPOP: a BLMOVE that ended COAT_UNKNOWN may have added a job. */
+        const struct coat_bytes done[] = {COAT_STR("LREM"), COAT_STR(taken),
+                                          COAT_STR("1"), job->bytes};
         printf("%s\n", (const char *)job->bytes.data); /* the work */
         fflush(stdout);
-        rv = coat_run_wait(session, done, 2, NULL, NULL);
+        rv = coat_run_wait(session, done, 4, NULL, NULL);
     } else if (!rv) {
         fprintf(stderr, "%s\n", (const char *)job->bytes.data);
         rv = COAT_WRONG_TYPE;
