@@ -27,7 +27,8 @@
  *
  * Commands that are NEWER than the library work, too. For these and for
  * blocking ones, the library first asks a node about the arguments. That needs
- * feature level 9, and requests that you submit later may overtake them.
+ * feature level 9, and requests that you submit later may overtake them. If a
+ * newer write ends COAT_UNKNOWN, only writes to its first key are held back.
  *
  * A command that reads a collection, or a range of one, can return up to 1 GiB
  * from a single point in time. An element counts as its size plus 5 bytes, and
