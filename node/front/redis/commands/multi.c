@@ -331,7 +331,8 @@ static const char *limit_error(struct redis_client *c, char *text, size_t size)
     size_t bytes = redis_multi_group_bytes(c);
 
     if (redis_has_rounds(l))
-        bytes = MAX_OF(bytes, l->node->transaction_bytes_max);
+        bytes = MAX_OF(m->has_large ? bytes : 0,
+                       l->node->transaction_bytes_max);
     if (m->n_calls + m->n_keyless > items ||
         bytes_of(m) + EXEC_HEAD_BYTES > bytes) {
         snprintf(text, size,

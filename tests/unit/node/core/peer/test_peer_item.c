@@ -196,7 +196,7 @@ TEST(a_forward_with_too_large_a_value_is_refused)
     struct buf b = {0};
     uint8_t *value = xcalloc(1, VALUE_BYTES_MAX + 1);
 
-    f.operation.op = OP_EXEC; /* it does not follow the value limit */
+    f.operation.op = OP_TRANSACT; /* it does not follow the value limit */
     f.operation.value = slice_of(value, VALUE_BYTES_MAX);
     forward_encode(&b, &f);
     assert_true(forward_ok(only_item(&b, ITEM_FORWARD)));
