@@ -8,7 +8,7 @@
  * crashes finds it again. Give each worker another list. */
 #include <signal.h>
 #include <stdio.h>
-#include <unistd.h>
+#include <time.h>
 
 #include <coatcheck.h>
 
@@ -17,6 +17,7 @@ static struct coat_session *session;
 static void on_signal(int number)
 {
     (void)number;
+    /* NOLINTNEXTLINE(bugprone-signal-handler): it is async-signal-safe */
     coat_session_cancel(session); /* ends the wait */
 }
 
@@ -76,7 +77,7 @@ int main(int argc, char **argv)
                 coat_session_detail(session));
         if (coat_status_retry(rv) == COAT_RETRY_NO)
             break;
-        sleep(1);
+        nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
     }
     signal(SIGTERM, SIG_DFL);
     coat_disconnect(session);
