@@ -451,8 +451,7 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
                   struct effects *fx)
 {
     instant soon = instant_add(s->now, MS(SWEEP_MS)), next = INSTANT_NEVER;
-    const bool busy = progress_sends_chunks(s, &c->lanes->quick) ||
-                      progress_sends_chunks(s, &c->lanes->slow);
+    const bool busy = progress_fills_logs(s, c->lanes);
     struct slot_set refused = {0};
 
     for (struct txn *x = TAILQ_FIRST(&c->lanes->queue), *behind; x;
@@ -463,7 +462,7 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
         behind = TAILQ_NEXT(x, in_queue);
         if (x->in_round)
             continue;
-        /* While a large commit is being sent, do not time out a postponed
+        /* While a large transaction is logged, do not time out a postponed
          * transaction early: the group that it needs may be busy rather than
          * down. */
         if (busy)

@@ -471,9 +471,9 @@ void flushall_receive(struct shard *s, struct coordinator *c,
 
 /* ---- progress.c ---- */
 
-/* Returns true if a participant is committing a large transaction, possibly one
- * of an earlier coordinator. */
-bool progress_sends_chunks(const struct shard *s, const struct coordinator *c);
+/* Returns true if a large transaction is being staged, decided or committed,
+ * possibly one of an earlier coordinator. */
+bool progress_fills_logs(const struct shard *s, const struct txn_lanes *l);
 
 /* Sends a progress report if due. Call while `c` has a round or COMMITs. */
 void progress_report(struct shard *s, struct coordinator *c);

@@ -48,7 +48,7 @@ static bool is_recent(const struct shard *s, instant at)
     return instant_since(s->now, at).ms < TXN_PATIENCE_MAX_MS;
 }
 
-bool progress_sends_chunks(const struct shard *s, const struct coordinator *c)
+static bool sends_chunks(const struct shard *s, const struct coordinator *c)
 {
     for (unsigned i = 0; i < c->n_participants; i++) {
         const struct txn_participant *p = &c->participants[i];
@@ -59,13 +59,22 @@ bool progress_sends_chunks(const struct shard *s, const struct coordinator *c)
     return false;
 }
 
+bool progress_fills_logs(const struct shard *s, const struct txn_lanes *l)
+{
+    const struct txn_round *slow = l->slow.round;
+
+    return sends_chunks(s, &l->quick) || sends_chunks(s, &l->slow) ||
+           (slow && slow->state >= TXN_STAGING &&
+            is_recent(s, l->slow.progress));
+}
+
 /* Returns true if a long transaction is making progress. Running on a worker
  * always counts, because that has its own time limit. */
 static bool is_advancing(const struct shard *s, const struct coordinator *c)
 {
     const struct txn_round *round = c->round;
 
-    if (progress_sends_chunks(s, c))
+    if (sends_chunks(s, c))
         return true;
     return round && coordinator_leader(s, c) &&
            instant_since(s->now, round->began).ms >= LONG_ROUND_MS &&
