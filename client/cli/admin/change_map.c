@@ -6,6 +6,7 @@
 #include "client/cli/admin/current_map.h"
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/admin/plan.h"
+#include "proto/auth/over_limit.h"
 
 enum { TRY_MS = 2000, PAUSE_MS = 50 };
 
@@ -48,6 +49,15 @@ static int plan(struct cli *cli, struct change_map *m, struct survey *s)
         fputs(said, cli->err);
     free(said);
     return code;
+}
+
+/* Returns true if the refusal may be due to an outdated map. A refusal by the
+ * user's limits is not, and confirming the map would use up the request that
+ * the retry needs. */
+static bool may_conflict(const struct meta_request_answer *a)
+{
+    return a->status == STATUS_BUSY &&
+           strstr(a->why, OVER_LIMIT_PREFIX) != a->why;
 }
 
 /* Returns true if `s` had an outdated map, and now has the current one. Unlike
@@ -119,7 +129,7 @@ int change_map(struct cli *cli, struct change_map *m)
             end = meta_request_now() + cli->timeout;
         if (code || !meta_request_may_retry(&a) || meta_request_now() >= end)
             break;
-        if (a.status == STATUS_BUSY && catch_up(cli, &s))
+        if (may_conflict(&a) && catch_up(cli, &s))
             continue;
         survey_release(&s);
         s = (struct survey){0};
