@@ -34,6 +34,15 @@ PARTS = {
     # Enable the first half of these tests for an external server. Only the
     # second half needs servers of its own.
     "pubsubshard": (b" external:skip", b"", 1),
+    # Let each client block before the next one sends, as later versions of
+    # this test do. Commands of different connections run concurrently.
+    "type/list": (b"""\
+        $rd2 brpoplpush blist{t} target2{t} 0
+""", b"""\
+        wait_for_blocked_clients_count 1
+        $rd2 brpoplpush blist{t} target2{t} 0
+        wait_for_blocked_clients_count 2
+""", 1),
     # Scores are compared by value: Tcl prints 17 digits here.
     "type/zset": (b"assert_equal [lindex $aux $i] [r z",
                   b"apply {{a b} {assert {$a == $b}}} [lindex $aux $i] [r z",
