@@ -2,9 +2,11 @@
  * memory, with all items first and their strings after them. */
 #include "proto/call/answer.h"
 
+#include <errno.h>
 #include <stdlib.h>
 
 #include "client/coatcheck.h"
+#include "proto/base/headroom.h"
 #include "proto/call/call_level.h"
 
 static enum coat_answer_kind kind_of(enum answer_kind kind)
@@ -71,6 +73,10 @@ struct coat_answer *coat_answer_of(struct coat_bytes value)
         return NULL;
     for (; read_item(&r, &item); n++)
         text_bytes += item.bytes.size + 1;
+    if (!headroom_for(n * sizeof *all + text_bytes)) {
+        errno = ENOMEM;
+        return NULL;
+    }
     all = xmalloc(n * sizeof *all + text_bytes);
     text = (uint8_t *)(all + n);
     for (r = reader_of(bytes); read_item(&r, &item);) {

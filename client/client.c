@@ -12,6 +12,7 @@
 #include "client/operate.h"
 #include "client/stream/flow.h"
 #include "proto/base/crc.h"
+#include "proto/base/headroom.h"
 #include "proto/base/log.h"
 #include "proto/codec/codec.h"
 #include "proto/slot.h"
@@ -290,6 +291,17 @@ void coat_client_close(struct coat_client *c, coat_on_close *on_close,
 
 static const struct coat_call no_wishes;
 
+/* Returns an upper bound of what one more request allocates. The request and
+ * the connection each keep a copy of its bytes. Buffers and the tables of
+ * requests grow by doubling. */
+static size_t memory_needed(const struct coat_client *c, size_t bytes)
+{
+    enum { TABLE_ROW_BYTES = 64 };
+    size_t rows = c->calls.count == c->calls.cap ? 2 * (size_t)c->calls.cap : 0;
+
+    return sizeof(struct request) + 4 * bytes + rows * TABLE_ROW_BYTES;
+}
+
 enum status operate_admit(struct coat_client *c, size_t bytes,
                           const struct coat_call *how)
 {
@@ -307,7 +319,7 @@ enum status operate_admit(struct coat_client *c, size_t bytes,
     if (c->outstanding >= c->settings.requests_max ||
         (c->outstanding && c->bytes + bytes > c->settings.bytes_max))
         return STATUS_BUSY;
-    return STATUS_OK;
+    return headroom_for(memory_needed(c, bytes)) ? STATUS_OK : STATUS_NO_MEMORY;
 }
 
 /* Only the node can judge a Redis command whose number or arity differs from

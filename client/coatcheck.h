@@ -56,9 +56,10 @@
  *
  * MEMORY. Pointers that a function takes need to be valid only until it
  * returns, unless it says otherwise: keys and values are copied. The memory of
- * a client is bounded by its options. If the system has none left the library
- * writes "coatcheck: out_of_memory bytes=N" to standard error and calls
- * abort().
+ * a client is bounded by its options. A request that does not fit in the
+ * process's memory gives COAT_NO_MEMORY. A reply that does not fit is treated
+ * as lost. As in libuv, a failed allocation of a few bytes calls abort(), so
+ * the library leaves 2 MiB free for those.
  *
  * THREADS. Use a client only on the thread of its loop, and a session on one
  * thread at a time. Different clients and sessions can be used in different
@@ -303,7 +304,7 @@ void coat_client_counters(const struct coat_client *client,
  * The function returns COAT_OK if the request was accepted. On any other status
  * nothing is sent, and on_reply is not called:
  *
- *   COAT_KEY_EMPTY, COAT_KEY_TOO_LARGE, COAT_VALUE_TOO_LARGE
+ *   COAT_KEY_EMPTY, COAT_KEY_TOO_LARGE, COAT_VALUE_TOO_LARGE, COAT_NO_MEMORY
  *   COAT_INVALID  arguments that are out of range or exclude each other: see
  *                 coat_client_refusal()
  *   COAT_BUSY     requests_max or bytes_max is reached, by outstanding requests

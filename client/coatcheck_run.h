@@ -77,8 +77,8 @@ struct coat_answer {
 };
 
 /* Decode the `value` of a COAT_OK reply to coat_run(). Returns a copy, or NULL
- * if `value` is not an answer. Free it with coat_answer_free(), which accepts
- * NULL. */
+ * if `value` is not an answer or memory is short (errno is then ENOMEM). Free
+ * it with coat_answer_free(), which accepts NULL. */
 struct coat_answer *coat_answer_of(struct coat_bytes value);
 void coat_answer_free(struct coat_answer *answer);
 

@@ -13,7 +13,7 @@ set(from_rpc
 set(from_proto
   given_up.c identity.c slot.c slot_set.c auth/access.c
   base/arena.c base/blob.c base/bytes.c base/crc.c base/decimal.c base/glob.c
-  base/log.c base/status.c
+  base/headroom.c base/log.c base/status.c
   call/answer.c call/call_check.c call/call_keys.c call/call_level.c
   call/call_plan.c call/calls.c call/eval.c call/exec.c call/function.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c codec/codec_stream.c

@@ -4,6 +4,7 @@
 
 #include "client/engine/pieces.h"
 #include "client/stream/command.h"
+#include "proto/base/headroom.h"
 #include "proto/call/function.h"
 #include "proto/value_limit.h"
 
@@ -111,6 +112,8 @@ enum coat_status coat_run(struct coat_client *client,
                       "its name";
         return COAT_INVALID;
     }
+    if (!headroom_for(n * sizeof *slices))
+        return COAT_NO_MEMORY;
     slices = xcalloc(n, sizeof *slices);
     for (size_t i = 0; i < n && !rv; i++) {
         slices[i] = slice_of(words[i].data, words[i].size);
@@ -118,6 +121,9 @@ enum coat_status coat_run(struct coat_client *client,
         if (bytes > LARGE_FRAME_PAYLOAD_MAX) /* reject before copying */
             rv = COAT_VALUE_TOO_LARGE;
     }
+    /* Enough for every copy that is made before operate_submit() checks. */
+    if (!rv && !headroom_for(6 * (bytes + n * sizeof *slices)))
+        rv = COAT_NO_MEMORY;
     if (!rv)
         rv = submit(client, slices, (uint32_t)n, how, on_reply, user);
     free(slices);

@@ -9,6 +9,7 @@
 
 #include "client/engine/detail.h"
 #include "client/engine/engine.h"
+#include "proto/base/headroom.h"
 #include "rpc/net/descriptors.h"
 
 enum { PULSE_MS = 10 }; /* as exact as coatcheck.h says that times are */
@@ -117,12 +118,15 @@ struct coat_session *session_connect(const struct coat_options *options,
     return NULL;
 }
 
-/* What a get found; the memory grows as needed. */
-static void value_keep(struct coat_value *v, const struct coat_reply *reply)
+/* Copies what a get found, and returns the get's status. */
+static enum coat_status value_keep(struct coat_value *v,
+                                   const struct coat_reply *reply)
 {
     if (reply->status != COAT_OK)
-        return;
+        return reply->status;
     if (reply->value.size >= v->capacity) {
+        if (!headroom_for(reply->value.size + 1))
+            return COAT_NO_MEMORY;
         v->capacity = reply->value.size + 1;
         v->data = xrealloc(v->data, v->capacity);
     }
@@ -131,6 +135,7 @@ static void value_keep(struct coat_value *v, const struct coat_reply *reply)
         memcpy(v->data, reply->value.data, reply->value.size);
     v->size = reply->value.size;
     v->version = reply->version;
+    return COAT_OK;
 }
 
 static void on_reply(const struct coat_reply *reply, void *user)
@@ -139,11 +144,9 @@ static void on_reply(const struct coat_reply *reply, void *user)
     struct coat_value *v = s->value;
 
     s->waiting = false;
-    s->status = reply->status;
+    s->status = v ? value_keep(v, reply) : reply->status;
     s->version = reply->version;
     snprintf(s->detail, sizeof s->detail, "%s", reply->detail);
-    if (v)
-        value_keep(v, reply);
 }
 
 bool session_is_parents(const struct coat_session *s)
@@ -301,10 +304,14 @@ struct coat_client *coat_session_client(struct coat_session *s)
 
 void coat_session_reply(const struct coat_reply *reply, void *session)
 {
+    static const struct coat_reply lost = {.status = COAT_UNKNOWN,
+                                           .detail = SESSION_REPLY_LOST};
     struct coat_session *s = session;
 
-    on_reply(reply, s);
     buf_clear(&s->kept);
+    if (!headroom_for_append(&s->kept, reply->value.size))
+        reply = &lost;
+    on_reply(reply, s);
     if (reply->value.size)
         buf_append(&s->kept, reply->value.data, reply->value.size);
     s->reply = *reply;
@@ -337,14 +344,14 @@ static void on_each(size_t place, const struct coat_reply *reply, void *user)
 {
     struct many *m = user;
     struct coat_session *s = m->session;
+    enum coat_status status =
+        m->values ? value_keep(&m->values[place], reply) : reply->status;
 
-    m->statuses[place] = reply->status;
-    if (reply->status > COAT_NOT_FOUND && !m->worst) {
-        m->worst = reply->status;
+    m->statuses[place] = status;
+    if (status > COAT_NOT_FOUND && !m->worst) {
+        m->worst = status;
         snprintf(s->detail, sizeof s->detail, "%s", reply->detail);
     }
-    if (m->values)
-        value_keep(&m->values[place], reply);
 }
 
 static void on_many_done(void *user)

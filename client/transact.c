@@ -5,6 +5,7 @@
 
 #include "client/operate.h"
 #include "proto/base/decimal.h"
+#include "proto/base/headroom.h"
 
 struct coat_transaction {
     struct buf compares, lists[2];
@@ -60,11 +61,16 @@ static void refuse(struct coat_transaction *t, const char *why)
     t->why = why;
 }
 
+static size_t bytes_of(const struct coat_transaction *t)
+{
+    return t->compares.size + t->lists[0].size + t->lists[1].size;
+}
+
 /* May one more be added? What is too much is not even kept. */
 static bool admit(struct coat_transaction *t, struct coat_bytes key,
                   size_t value_size)
 {
-    size_t bytes = t->compares.size + t->lists[0].size + t->lists[1].size;
+    size_t bytes = bytes_of(t);
 
     if (t->failed || !key_is_legal(t, key))
         return false;
@@ -72,6 +78,8 @@ static bool admit(struct coat_transaction *t, struct coat_bytes key,
         value_size > TRANSACT_BYTES_MAX ||
         bytes + key.size + value_size > TRANSACT_BYTES_MAX)
         t->failed = STATUS_TOO_LARGE;
+    else if (!headroom_for(2 * (bytes + key.size + value_size)))
+        t->failed = STATUS_NO_MEMORY;
     if (t->failed)
         return false;
     if (!t->key.size)
@@ -247,6 +255,8 @@ enum coat_status coat_transact(struct coat_client *client,
         client->why = "the transaction has no conditions and no operations";
         return COAT_INVALID;
     }
+    if (!headroom_for(2 * bytes_of(t)))
+        return COAT_NO_MEMORY;
     transaction_begin(&value, t->n_compares, t->n[0], t->n[1]);
     buf_append(&value, t->compares.data, t->compares.size);
     buf_append(&value, t->lists[0].data, t->lists[0].size);

@@ -1,6 +1,8 @@
 /* wait.c - the blocking form of each asynchronous call: submitted on the
  * session's client, then waited for. */
-#include "client/coatcheck.h"
+#include <errno.h>
+
+#include "client/session.h"
 
 /* Calls the asynchronous function `submit` on the session's client, and waits
  * for the reply. */
@@ -113,8 +115,12 @@ enum coat_status coat_run_wait(struct coat_session *s,
 
     if (!answer)
         return rv;
+    errno = 0;
     *answer = rv ? NULL : coat_answer_of(reply->value);
-    return rv || *answer ? rv : COAT_BAD_MESSAGE;
+    if (rv || *answer)
+        return rv;
+    return errno == ENOMEM ? session_end(s, COAT_UNKNOWN, SESSION_REPLY_LOST)
+                           : COAT_BAD_MESSAGE;
 }
 
 enum coat_status coat_keyspace_create_wait(

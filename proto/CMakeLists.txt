@@ -1,7 +1,7 @@
 # proto: what two processes must agree on. base/ includes nothing else of ours.
 add_library(coat_base STATIC
-  base/arena.c base/blob.c base/bytes.c base/hash_table.c base/log.c
-  base/status.c)
+  base/arena.c base/blob.c base/bytes.c base/hash_table.c base/headroom.c
+  base/log.c base/status.c)
 set_property(TARGET coat_base PROPERTY POSITION_INDEPENDENT_CODE ON)
 # With -fPIC alone, GCC inlines only static functions.
 target_compile_options(coat_base PRIVATE -fno-semantic-interposition)

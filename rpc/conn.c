@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/headroom.h"
 #include "rpc/conn_private.h"
 
 size_t conn_pending(const struct conn *c)
@@ -161,6 +162,8 @@ enum status conn_send(struct conn *c, const struct frame_header *header,
     s = admit(c, priority);
     if (s != STATUS_OK)
         return s;
+    if (!headroom_for_append(&c->out, FRAME_HEADER_SIZE + size))
+        return STATUS_NO_MEMORY;
     at = buf_grow(&c->out, FRAME_HEADER_SIZE + size);
     frame_open(at, header);
     size = 0;
@@ -473,6 +476,11 @@ static size_t complete(struct conn *c, struct slice bytes)
         size_t n = MIN_OF(c->wanted - c->in.size, bytes.size - used);
 
         assert(c->wanted > c->in.size);
+        /* Leave room for the recipient's copies, too. */
+        if (c->in.size + n > c->in.cap && !headroom_for(3 * c->wanted)) {
+            conn_close(c, STATUS_NO_MEMORY, "no memory is left for a reply");
+            return bytes.size;
+        }
         if (is_in_place(c, bytes.data + used))
             c->in.size += n;
         else

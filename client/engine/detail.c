@@ -19,6 +19,7 @@ static const char *const usual[] = {
     [STATUS_DISK_FULL] = "the leader's disk is nearly full; deletes still work",
     [STATUS_NOT_INITIALISED] = "no endpoint belongs to a cluster",
     [STATUS_WRONG_VERSION] = "a node or the cluster's feature level is too old",
+    [STATUS_NO_MEMORY] = "this process or the node has too little free memory",
     [STATUS_EXISTS] = "it already exists with different settings",
     [STATUS_CLOSED] = "the client is closed, or belongs to the parent process",
     [STATUS_EXPIRED] = "retries took too long: it may have been executed",

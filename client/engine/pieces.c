@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "proto/base/headroom.h"
 #include "proto/call/pieces.h"
 
 enum { ATTEMPTS_MAX = 3 };
@@ -84,6 +85,11 @@ static void on_piece(const struct coat_reply *reply, void *user)
         release_view(p);
         fail(p, reply, COAT_TOO_LARGE,
              "a reply can have at most 1 GiB: request ranges, or use a scan");
+        return;
+    }
+    if (!headroom_for_append(&p->answer, reply->value.size)) {
+        release_view(p);
+        fail(p, reply, COAT_NO_MEMORY, "no memory is left for the reply");
         return;
     }
     buf_append(&p->answer, reply->value.data, reply->value.size);

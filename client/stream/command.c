@@ -7,6 +7,7 @@
 #include "client/engine/pieces.h"
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
+#include "proto/base/headroom.h"
 #include "proto/call/answer.h"
 #include "proto/call/call_names.h"
 #include "proto/call/call_plan.h"
@@ -230,6 +231,11 @@ static void call(struct command *x, struct operation o,
     struct buf value = {0};
     enum coat_status rv;
 
+    if (!headroom_for(3 * x->size)) {
+        x->busy = false;
+        fail(x, COAT_NO_MEMORY, "");
+        return;
+    }
     for (uint32_t i = 0; i < n; i++) {
         buf_u32(&value, (uint32_t)words[i].size);
         buf_append(&value, words[i].data, words[i].size);

@@ -8,6 +8,7 @@
 #include "client/stream/cursor.h"
 #include "client/stream/listing.h"
 #include "proto/base/glob.h"
+#include "proto/base/headroom.h"
 #include "proto/codec/codec.h"
 
 enum {
@@ -257,6 +258,10 @@ static void take_page(struct source *x, struct slice bytes)
 
     if (scan_page_decode(bytes, &p)) {
         fail(s, STATUS_BAD_MESSAGE, "unreadable page");
+        return;
+    }
+    if (!headroom_for(2 * bytes.size)) {
+        fail(s, STATUS_NO_MEMORY, "no memory is left for a page");
         return;
     }
     look_at_owners(x, p.ownership);

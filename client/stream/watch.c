@@ -7,6 +7,7 @@
 
 #include "client/engine/retry.h"
 #include "client/stream/cursor.h"
+#include "proto/base/headroom.h"
 #include "proto/call/key_event.h"
 #include "proto/codec/codec.h"
 
@@ -340,6 +341,11 @@ void watch_on_part(void *strand, struct slice payload)
         /* Nobody takes them: ask again when the queue is empty. */
         flow_end(w->flow.client, x->asked);
         x->asked = 0;
+        return;
+    }
+    if (!headroom_for(sizeof *q + payload.size)) {
+        watch_fail(w, STATUS_NO_MEMORY, "no memory is left for a change");
+        watch_pump(w);
         return;
     }
     q = xmalloc(sizeof *q + payload.size);

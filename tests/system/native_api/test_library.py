@@ -107,3 +107,14 @@ def the_library_does_not_abort_its_host():
             [program("careless_host"), shared_cluster().endpoints, case],
             stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
         expect(done.returncode == 0, f"{case}: {done.returncode} {done.stderr}")
+
+
+@test(ci=True)
+def the_library_fails_calls_that_do_not_fit_in_memory():
+    """Breaks if a large value, reply or pipeline aborts a host with little
+    memory."""
+    with Cluster(1, 1) as c:
+        done = subprocess.run(
+            [*c.prefix, program("careless_host"), c.endpoints, "little_memory"],
+            stdin=subprocess.DEVNULL, capture_output=True, timeout=300)
+    expect(done.returncode == 0, f"{done.returncode} {done.stderr}")

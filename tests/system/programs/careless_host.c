@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdbool.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
@@ -115,6 +116,146 @@ static bool daemon_child(void)
     return wait(&status) > 0 && !status && writes(s);
 }
 
+enum { MIB = 1 << 20, LARGE = 3 * MIB, PIPELINE = 50000 };
+
+static struct coat_bytes large;
+
+static enum coat_status large_set(struct coat_session *s)
+{
+    return coat_set_wait(s, COAT_STR("host:large"), large, NULL, NULL);
+}
+
+static enum coat_status large_gets(struct coat_session *s)
+{
+    const struct coat_bytes key = COAT_STR("host:large"),
+                            keys[] = {key, key, key};
+    struct coat_value values[3] = {{0}};
+    enum coat_status statuses[3];
+    enum coat_status rv = coat_mget_wait(s, keys, 3, NULL, values, statuses);
+
+    for (int i = 0; i < 3; i++) {
+        if (!statuses[i] && values[i].size != LARGE)
+            abort();
+        coat_value_release(&values[i]);
+    }
+    return rv;
+}
+
+static enum coat_status large_command(struct coat_session *s)
+{
+    const struct coat_bytes words[] = {COAT_STR("GETSET"),
+                                       COAT_STR("host:large"), large};
+    struct coat_answer *answer;
+    enum coat_status rv = coat_run_wait(s, words, 3, NULL, &answer);
+
+    coat_answer_free(answer);
+    return rv;
+}
+
+static enum coat_status large_transaction(struct coat_session *s)
+{
+    struct coat_transaction *t = coat_transaction_new();
+    enum coat_status rv;
+
+    coat_transaction_set(t, COAT_STR("host:large"), large, NULL);
+    rv = coat_transact_wait(s, t, NULL, NULL);
+    coat_transaction_free(t);
+    return rv;
+}
+
+static enum coat_status large_scan(struct coat_session *s)
+{
+    struct coat_scan_options range = COAT_SCAN_OPTIONS;
+    struct coat_scan *scan = NULL;
+    struct coat_entry entry;
+    enum coat_status rv;
+
+    range.prefix = COAT_STR("host:large");
+    rv = coat_scan_open(s, &range, &scan);
+    if (!rv)
+        rv = coat_scan_next(scan, &entry);
+    coat_scan_close(scan);
+    return rv;
+}
+
+static enum coat_status large_event(struct coat_session *s)
+{
+    struct coat_watch_options changes = COAT_WATCH_OPTIONS;
+    struct coat_watch *watch = NULL;
+    struct coat_event event;
+    enum coat_status rv;
+
+    changes.prefix = COAT_STR("host:large");
+    rv = coat_watch_open(s, &changes, &watch);
+    if (!rv)
+        rv = large_set(s);
+    if (!rv)
+        rv = coat_watch_next(watch, 60000, &event);
+    coat_watch_close(watch);
+    return rv;
+}
+
+static enum coat_status deep_pipeline(struct coat_session *s)
+{
+    struct coat_client *c = coat_session_client(s);
+    enum coat_status rv = COAT_OK;
+
+    for (int i = 0; i < PIPELINE && !rv; i++)
+        rv = coat_get(c, COAT_STR("host"), NULL, NULL, NULL);
+    return rv;
+}
+
+static rlim_t address_space(void)
+{
+    char pages[32] = "";
+    int fd = open("/proc/self/statm", O_RDONLY);
+
+    if (read(fd, pages, sizeof pages - 1) <= 0)
+        abort();
+    close(fd);
+    return strtoull(pages, NULL, 10) * (rlim_t)getpagesize();
+}
+
+/* Runs `call` in a child that has only `spare` bytes of address space left.
+ * Returns its status, or -1 if the child was killed. */
+static int with_memory(enum coat_status (*call)(struct coat_session *),
+                       rlim_t spare)
+{
+    int status;
+
+    if (!fork()) {
+        struct coat_session *s = coat_connect(&options, error, sizeof error);
+        rlim_t most = address_space() + spare;
+        if (!s || setrlimit(RLIMIT_AS, &(struct rlimit){most, most}))
+            abort();
+        _exit((int)call(s));
+    }
+    return wait(&status) > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
+}
+
+/* Allows more memory after each failure of a call, until it succeeds. */
+static bool little_memory(void)
+{
+    static enum coat_status (*const calls[])(struct coat_session *) = {
+        large_set,  large_gets,  large_command, large_transaction,
+        large_scan, large_event, deep_pipeline};
+    static const char value[LARGE];
+
+    large = COAT_BYTES(value, sizeof value);
+    options.requests_max = PIPELINE;
+    options.attempts_max = 2;
+    for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
+        int mib = 1, status;
+        while ((status = with_memory(calls[i], (rlim_t)mib * MIB)) > 0 &&
+               mib < 100)
+            mib++;
+        fprintf(stderr, "call %zu with %d MiB: %d\n", i, mib, status);
+        if (status || mib == 1)
+            return false;
+    }
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     static const struct {
@@ -123,7 +264,8 @@ int main(int argc, char **argv)
     } cases[] = {{"closed_streams", closed_streams},
                  {"streams_closed_later", streams_closed_later},
                  {"few_descriptors", few_descriptors},
-                 {"daemon_child", daemon_child}};
+                 {"daemon_child", daemon_child},
+                 {"little_memory", little_memory}};
 
     if (coat_options_from_env(&options, error, sizeof error))
         return 2;
