@@ -38,10 +38,13 @@ static PRINTF(2, 3) bool append(char *text, const char *format, ...)
 static bool advise_node_add(const struct node_options *o, const char *option,
                             const char *value, char *text)
 {
+    /* A shell would take an IPv6 address for a pattern. */
+    const char *quote = o->client_advertise[0] == '[' ? "'" : "";
+
     if (!o->client_listen.host[0])
         return append(text, "remove it, as this is a single node");
-    return append(text, "run `coatcheck node add %s --%s %s`",
-                  o->client_advertise, option, value);
+    return append(text, "run `coatcheck node add %s%s%s --%s %s`", quote,
+                  o->client_advertise, quote, option, value);
 }
 
 static bool check_zone(const struct node_options *o, const struct map_node *row,

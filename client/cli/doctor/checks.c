@@ -288,7 +288,7 @@ static void check_alarm(const struct survey_node *n,
     finding(out, critical ? "critical" : "warning", name, n->in_map->id,
             say("%s", detail), say("%.*s", TEXT(a->advice)));
     if (!strcmp(name, "setting_ignored") && (run = strchr(detail, '`')) &&
-        sscanf(run, "`coatcheck %399[] [:" WORD "]%c", word, &end) == 2 &&
+        sscanf(run, "`coatcheck %399[] '[:" WORD "]%c", word, &end) == 2 &&
         end == '`')
         finding_command(out, say("coatcheck %s", word));
     else if (sscanf(detail, "token %*s of user %64[" WORD "]", word) == 1 &&

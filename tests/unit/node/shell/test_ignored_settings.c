@@ -49,6 +49,9 @@ TEST(zone_and_weight_are_compared_with_the_map)
     strcpy(row.zone, "b");
     must_say("weight is ignored: the node has joined, and has weight 50; run "
              "`coatcheck node add h:1 --weight 100`");
+    strcpy(o.client_advertise, "[::1]:1");
+    must_say("weight is ignored: the node has joined, and has weight 50; run "
+             "`coatcheck node add '[::1]:1' --weight 100`");
     o.client_listen.host[0] = 0;
     must_say("weight is ignored: the node has joined, and has weight 50; "
              "remove it, as this is a single node");

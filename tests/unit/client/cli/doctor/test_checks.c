@@ -388,7 +388,7 @@ CASE(every_alarm_is_a_finding_unless_it_is_ignored)
 CASE(alarms_get_commands_that_a_shell_takes_literally)
 {
     raise_alarm(0, "setting_ignored", "warning",
-                "zone; run `coatcheck node add n1:7410 --zone a` (also: x)");
+                "zone; run `coatcheck node add '[::1]:1' --zone a` (also: x)");
     raise_alarm(1, "setting_ignored", "warning", "a; run `coatcheck $(x)`");
     raise_alarm(2, "credential_expiring", "warning",
                 "token ci of user web expires within 3 days");
@@ -396,7 +396,7 @@ CASE(alarms_get_commands_that_a_shell_takes_literally)
                 "the authority's certificate expires within 3 days");
     finds("warning setting_ignored, warning setting_ignored, "
           "warning credential_expiring, warning certificate_expiring");
-    says("[\"coatcheck node add n1:7410 --zone a\"]");
+    says("[\"coatcheck node add '[::1]:1' --zone a\"]");
     says("\"nodes\":[2],\"commands\":[]");
     says("coatcheck token create web ");
     says("[\"coatcheck cert renew certs/ca.crt\"]");
