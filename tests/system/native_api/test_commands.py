@@ -1,13 +1,20 @@
 """test_commands.py - the C library runs commands that block, and commands that
 its own table lacks."""
 import contextlib
+import struct
 import subprocess
 import threading
 
+import wire
 from cluster import Cluster, die_with_parent, expect, program, wait_until
 from harness import shared_cluster, test
 from proxy import Proxies
 from resp import Resp
+from security.test_users import add, guarded, log_in
+
+OPERATE, OP_AWAIT, AWAIT_ELEMENTS, TYPE_LIST = 6, 39, 1, 4
+MORE_THAN_A_CONNECTION_RUNS = 4200
+DENIED = 15
 
 
 @contextlib.contextmanager
@@ -43,8 +50,8 @@ class Client:
 
 
 @contextlib.contextmanager
-def client(endpoints, timeout=60000):
-    with running(program("old_client"), endpoints, str(timeout)) as process:
+def client(endpoints, prefix=()):
+    with running(*prefix, program("old_client"), endpoints, "60000") as process:
         yield Client(process)
 
 
@@ -118,6 +125,52 @@ def each_blocking_command_waits_for_its_data():
         clients[0].check("BLPOP wait:a -1", "ERR timeout is negative")
         clients[0].check("BLPOP  0.01", "null")
         clients[0].check("BLPOP" + " k" * 257 + " 0", "TOO_MANY")
+
+
+def wait_for_list(key, number):
+    """Returns the payload of a long poll, as the library sends it."""
+    value = struct.pack("<BBHIIQQ", AWAIT_ELEMENTS, TYPE_LIST, 0, 1, 0, 0, 0)
+    return wire.field(2, struct.pack("<BBHIIQ", OP_AWAIT, 0, len(key), 0,
+                                     len(value), number) + key + value)
+
+
+@test(ci=True)
+def waits_do_not_hold_up_other_requests_of_their_connection():
+    """Breaks if waits count toward the requests that a connection may have in
+    flight. A read would then always be answered after the first timeout."""
+    frames = b"".join(
+        wire.frame(wire.REQUEST, OPERATE, wait_for_list(b"idle", i), i)
+        for i in range(1, MORE_THAN_A_CONNECTION_RUNS))
+    frames += wire.frame(wire.REQUEST, wire.GET, wire.field(2, "idle"),
+                         MORE_THAN_A_CONNECTION_RUNS)
+
+    def read_is_answered_first():
+        with wire.Connection(c.nodes[1].port) as connection:
+            connection.send(frames)
+            return connection.receive()[1] == wire.GET_REPLY
+
+    with Cluster(1, 1) as c:
+        wait_until(read_is_answered_first, 30, "the read passes the waits")
+
+
+@test(ci=True)
+def waiting_needs_the_rights_of_the_command():
+    """Breaks if a reader can pop, or a user without rights can learn when a key
+    gets data."""
+    with guarded(nodes=1) as c:
+        run(c, "RPUSH", "jobs", "1")
+        add(c, "viewer", "reader")
+        add(c, "nobody")
+        log_in(c, "viewer")
+        with client(c.endpoints, c.prefix) as viewer:
+            viewer.check("BLPOP jobs 0", "DENIED")
+            viewer.check("BLPOP none 0", "DENIED")
+            viewer.check("XREAD BLOCK 10 STREAMS none $", "null")
+        with wire.Connection(c.nodes[1].port) as nobody:
+            nobody.ask(wire.AUTH, wire.field(1, "nobody") +
+                       wire.field(2, "sesame"))
+            _, reply = nobody.ask(OPERATE, wait_for_list(b"jobs", 1))
+        expect(reply[1][0] == DENIED, f"a wait without rights: {reply}")
 
 
 @test(ci=True)

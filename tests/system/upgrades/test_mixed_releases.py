@@ -13,6 +13,7 @@ from harness import skip, test
 from history.agents import ask
 from monitoring.test_alarms import (others_take_over_from_a_busy_log,
                                     slow_syncs, wait_not_leading)
+from native_api.test_commands import client
 from paths import SYSTEM_TESTS
 from redis_api.test_redis_once import Counting, check
 from redis_grammar import dump_payload
@@ -471,6 +472,12 @@ def float_sums(c):
     return sums
 
 
+def library_blocks(c, want):
+    with client(c.endpoints, c.prefix) as library:
+        for key in LEVEL_8_KEYS:
+            library.check(f"BLPOP {key}none 0.01", want)
+
+
 @test(ci=True)
 def a_cluster_of_the_fifth_release_is_upgraded_under_load():
     """Breaks if release 5 and this one cannot serve level 8 together, if a
@@ -495,6 +502,7 @@ def a_cluster_of_the_fifth_release_is_upgraded_under_load():
                 check_mixed(c, "0.3.0", "copy")
                 sums = float_sums(c)
                 expect(sums == {b"0.30000000000000004"}, f"level 8: {sums}")
+                library_blocks(c, "WRONG_VERSION: blocking commands need")
         done = json.loads(ask(c, "-o", "json", "upgrade"))
         expect(done["changed"] and done["level"] > 8, f"upgrade: {done}")
         c.wait_healthy()
@@ -503,6 +511,7 @@ def a_cluster_of_the_fifth_release_is_upgraded_under_load():
         transfer_through_each(c, count)
         sums = float_sums(c)
         expect(sums == {b"0.3"}, f"level 9: {sums}")
+        library_blocks(c, "null")
         expect(hammer.acknowledged(), "there was no load")
         hammer.verify()
 
