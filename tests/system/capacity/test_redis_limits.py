@@ -63,8 +63,9 @@ def terms(c):
 @contextlib.contextmanager
 def calm_cluster(database):
     """Yields connections to two nodes, and checks that no Raft term
-    changes."""
+    changes. Leaders do not follow the writer, since that changes terms too."""
     with Cluster(groups=3, options=("--memory-mib", "4096")) as c:
+        same(c.cli("follow-clients", "off").code, 0)
         writer, reader = (connect(c.nodes[n], database, seconds=240)
                           for n in (1, 2))
         same(writer.ask("SET", "first", 1), "OK")
