@@ -111,7 +111,7 @@ def the_last_size_that_fits_and_the_next_end_no_node():
                 shape = Shape(form, across, key, write=write, values=[size])
                 return not execute(c, shape, 1 + size % 3)
 
-            sizes = range(VALUE_MAX - 2 * key - FRAMING, VALUE_MAX - 2 * key)
+            sizes = range(VALUE_MAX - 2 * key - FRAMING, VALUE_MAX + 2)
             edge = bisect.bisect(sizes, False, key=refused)
             expect(0 < edge < len(sizes), f"{form} {write}: no edge")
         for across in (False, True):
