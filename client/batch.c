@@ -2,6 +2,7 @@
 #include <stdlib.h>
 
 #include "client/operate.h"
+#include "proto/base/headroom.h"
 
 struct batch {
     coat_on_each *on_each;
@@ -67,13 +68,17 @@ struct question {
 static enum coat_status batch_submit(struct coat_client *c,
                                      const struct question *q, size_t n,
                                      const struct coat_call *how,
-                                     struct batch *b, size_t *submitted)
+                                     coat_on_each *on_each,
+                                     coat_on_close *on_done, void *user,
+                                     size_t *submitted)
 {
-    enum coat_status rv = COAT_OK;
+    const size_t size = n * sizeof(struct member);
+    enum coat_status rv = !n || headroom_for(size) ? COAT_OK : COAT_NO_MEMORY;
+    struct batch *b = xmalloc(sizeof *b + (rv ? 0 : size));
     size_t i;
 
-    b->left = 1;
-    for (i = 0; i < n; i++) {
+    *b = (struct batch){on_each, on_done, user, .left = 1};
+    for (i = 0; i < n && !rv; i++) {
         struct operation o = {.op = q->op,
                               .key = slice_of(q->keys[i].data,
                                               q->keys[i].size)};
@@ -93,17 +98,6 @@ static enum coat_status batch_submit(struct coat_client *c,
     return rv;
 }
 
-static struct batch *batch_new(size_t n, coat_on_each *on_each,
-                               coat_on_close *on_done, void *user)
-{
-    struct batch *b = xmalloc(sizeof *b + n * sizeof *b->members);
-
-    b->on_each = on_each;
-    b->on_done = on_done;
-    b->user = user;
-    return b;
-}
-
 enum coat_status coat_mget(struct coat_client *client,
                            const struct coat_bytes *keys, size_t n,
                            const struct coat_call *how, coat_on_each *on_each,
@@ -112,8 +106,7 @@ enum coat_status coat_mget(struct coat_client *client,
 {
     struct question q = {OP_GET, keys, NULL, NULL};
 
-    return batch_submit(client, &q, n, how,
-                        batch_new(n, on_each, on_done, user), submitted);
+    return batch_submit(client, &q, n, how, on_each, on_done, user, submitted);
 }
 
 enum coat_status coat_mset(struct coat_client *client,
@@ -126,8 +119,7 @@ enum coat_status coat_mset(struct coat_client *client,
 {
     struct question q = {OP_SET, keys, values, with};
 
-    return batch_submit(client, &q, n, how,
-                        batch_new(n, on_each, on_done, user), submitted);
+    return batch_submit(client, &q, n, how, on_each, on_done, user, submitted);
 }
 
 enum coat_status coat_mdelete(struct coat_client *client,
@@ -138,6 +130,5 @@ enum coat_status coat_mdelete(struct coat_client *client,
 {
     struct question q = {OP_DELETE, keys, NULL, NULL};
 
-    return batch_submit(client, &q, n, how,
-                        batch_new(n, on_each, on_done, user), submitted);
+    return batch_submit(client, &q, n, how, on_each, on_done, user, submitted);
 }

@@ -291,9 +291,9 @@ void coat_client_close(struct coat_client *c, coat_on_close *on_close,
 
 static const struct coat_call no_wishes;
 
-/* Returns an upper bound of what one more request allocates. The request and
- * the connection each keep a copy of its bytes. Buffers and the tables of
- * requests grow by doubling. */
+/* Estimates what one more request allocates. The request and the connection
+ * each keep a copy of its bytes. Buffers and the tables of requests grow by
+ * doubling. */
 static size_t memory_needed(const struct coat_client *c, size_t bytes)
 {
     enum { TABLE_ROW_BYTES = 64 };
@@ -340,7 +340,7 @@ static enum status admit(struct coat_client *c, const struct operation *o,
 {
     enum status rv = operate_admit(c, operation_bytes(o), how), invalid;
 
-    if (rv && rv != STATUS_BUSY)
+    if (rv && rv != STATUS_BUSY && rv != STATUS_NO_MEMORY)
         return rv;
     invalid = check(o, &c->why);
     if (invalid)

@@ -57,9 +57,9 @@
  * MEMORY. Pointers that a function takes need to be valid only until it
  * returns, unless it says otherwise: keys and values are copied. The memory of
  * a client is bounded by its options. A request that does not fit in the
- * process's memory gives COAT_NO_MEMORY. A reply that does not fit is treated
- * as lost. As in libuv, a failed allocation of a few bytes calls abort(), so
- * the library leaves 2 MiB free for those.
+ * process's memory gives COAT_NO_MEMORY. So does a reply, but a write then ends
+ * with COAT_UNKNOWN. As in libuv, a failed allocation of a few bytes calls
+ * abort(), so the library leaves 2 MiB free for those.
  *
  * THREADS. Use a client only on the thread of its loop, and a session on one
  * thread at a time. Different clients and sessions can be used in different

@@ -285,7 +285,8 @@ typedef void coat_on_election(uint64_t token, void *user);
 
 /* Take part in the election `name`, a key, until coat_election_end(). `owner`
  * and `ttl` are as for coat_lock_wait(), but `ttl` is at least 100 ms.
- * `on_change` may be NULL. Returns NULL if an argument is out of range. */
+ * `on_change` may be NULL. Returns NULL if an argument is out of range, or does
+ * not fit in memory. */
 struct coat_election *coat_election_new(struct coat_client *client,
                                         struct coat_bytes name,
                                         struct coat_bytes owner, uint64_t ttl,

@@ -18,6 +18,7 @@
 
 #include "client/lease.h"
 #include "client/operate.h"
+#include "proto/base/headroom.h"
 
 enum { TTL_MIN = 100, TRY_EVERY_MAX = 500 };
 enum election_state { TRYING, LEADING, ENDING };
@@ -225,7 +226,8 @@ struct coat_election *coat_election_new(struct coat_client *client,
     struct coat_election *e;
 
     if (!name.size || name.size > KEY_BYTES_MAX ||
-        owner.size > VALUE_BYTES_MAX || ttl < TTL_MIN)
+        owner.size > VALUE_BYTES_MAX || ttl < TTL_MIN ||
+        !headroom_for(2 * (name.size + owner.size)))
         return NULL;
     e = xcalloc(1, sizeof *e);
     e->client = client;

@@ -138,6 +138,14 @@ static enum coat_status value_keep(struct coat_value *v,
     return COAT_OK;
 }
 
+/* `status` is the reply's, or that of value_keep(). */
+static void keep_detail(struct coat_session *s, enum coat_status status,
+                        const struct coat_reply *reply)
+{
+    snprintf(s->detail, sizeof s->detail, "%s",
+             status == reply->status ? reply->detail : DETAIL_REPLY_DROPPED);
+}
+
 static void on_reply(const struct coat_reply *reply, void *user)
 {
     struct coat_session *s = user;
@@ -146,7 +154,7 @@ static void on_reply(const struct coat_reply *reply, void *user)
     s->waiting = false;
     s->status = v ? value_keep(v, reply) : reply->status;
     s->version = reply->version;
-    snprintf(s->detail, sizeof s->detail, "%s", reply->detail);
+    keep_detail(s, s->status, reply);
 }
 
 bool session_is_parents(const struct coat_session *s)
@@ -304,13 +312,16 @@ struct coat_client *coat_session_client(struct coat_session *s)
 
 void coat_session_reply(const struct coat_reply *reply, void *session)
 {
-    static const struct coat_reply lost = {.status = COAT_UNKNOWN,
-                                           .detail = SESSION_REPLY_LOST};
     struct coat_session *s = session;
+    struct coat_reply lost;
 
     buf_clear(&s->kept);
-    if (!headroom_for_append(&s->kept, reply->value.size))
+    if (!headroom_for_append(&s->kept, reply->value.size)) {
+        lost = (struct coat_reply){
+            .status = reply->status ? COAT_NO_MEMORY : COAT_UNKNOWN,
+            .detail = DETAIL_REPLY_DROPPED};
         reply = &lost;
+    }
     on_reply(reply, s);
     if (reply->value.size)
         buf_append(&s->kept, reply->value.data, reply->value.size);
@@ -350,7 +361,7 @@ static void on_each(size_t place, const struct coat_reply *reply, void *user)
     m->statuses[place] = status;
     if (status > COAT_NOT_FOUND && !m->worst) {
         m->worst = status;
-        snprintf(s->detail, sizeof s->detail, "%s", reply->detail);
+        keep_detail(s, status, reply);
     }
 }
 

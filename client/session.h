@@ -7,9 +7,6 @@
 #include "client/coatcheck.h"
 #include "proto/base/macros.h"
 
-/* The detail of COAT_UNKNOWN if a reply came but could not be copied. */
-#define SESSION_REPLY_LOST "executed, but no memory is left for the reply"
-
 /* A session that does not connect before its first request. NULL: the options
  * are wrong; `error` as for coat_connect. It is pinned to the cluster that it
  * finds first, whatever its role (engine/primary/primary.h). */

@@ -2,6 +2,7 @@
  * session's client, then waited for. */
 #include <errno.h>
 
+#include "client/engine/detail.h"
 #include "client/session.h"
 
 /* Calls the asynchronous function `submit` on the session's client, and waits
@@ -119,7 +120,7 @@ enum coat_status coat_run_wait(struct coat_session *s,
     *answer = rv ? NULL : coat_answer_of(reply->value);
     if (rv || *answer)
         return rv;
-    return errno == ENOMEM ? session_end(s, COAT_UNKNOWN, SESSION_REPLY_LOST)
+    return errno == ENOMEM ? session_end(s, COAT_UNKNOWN, DETAIL_REPLY_DROPPED)
                            : COAT_BAD_MESSAGE;
 }
 

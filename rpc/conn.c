@@ -162,8 +162,10 @@ enum status conn_send(struct conn *c, const struct frame_header *header,
     s = admit(c, priority);
     if (s != STATUS_OK)
         return s;
-    if (!headroom_for_append(&c->out, FRAME_HEADER_SIZE + size))
+    if (!headroom_for_append(&c->out, FRAME_HEADER_SIZE + size)) {
+        c->want_drain |= conn_pending(c) > 0;
         return STATUS_NO_MEMORY;
+    }
     at = buf_grow(&c->out, FRAME_HEADER_SIZE + size);
     frame_open(at, header);
     size = 0;
@@ -466,6 +468,22 @@ static bool is_in_place(const struct conn *c, const uint8_t *at)
     return c->in.size < c->in.cap && at == c->in.data + c->in.size;
 }
 
+/* Drops the frame that begins in `in`, and returns true, unless there is memory
+ * for it and for the recipient's copies. */
+static bool drop_without_memory(struct conn *c)
+{
+    struct frame_header header;
+
+    if (!c->events->on_no_memory || c->wanted <= READ_SIZE ||
+        c->in.size < FRAME_HEADER_SIZE || headroom_for(3 * c->wanted))
+        return false;
+    header = frame_peek(c->in.data);
+    c->dropping = c->wanted - c->in.size;
+    conn_input_consume(c, c->in.size);
+    c->events->on_no_memory(c, &header);
+    return true;
+}
+
 /* Complete the frame in `in` from `bytes` and deliver it. Gives how much of
  * `bytes` it took: never anything of the frame behind. */
 static size_t complete(struct conn *c, struct slice bytes)
@@ -476,11 +494,8 @@ static size_t complete(struct conn *c, struct slice bytes)
         size_t n = MIN_OF(c->wanted - c->in.size, bytes.size - used);
 
         assert(c->wanted > c->in.size);
-        /* Leave room for the recipient's copies, too. */
-        if (c->in.size + n > c->in.cap && !headroom_for(3 * c->wanted)) {
-            conn_close(c, STATUS_NO_MEMORY, "no memory is left for a reply");
-            return bytes.size;
-        }
+        if (c->in.size + n > c->in.cap && drop_without_memory(c))
+            break;
         if (is_in_place(c, bytes.data + used))
             c->in.size += n;
         else

@@ -57,6 +57,9 @@ struct conn_events {
      * whose payload is then dropped as it arrives. NULL: such a frame ends the
      * connection. */
     void (*on_large)(struct conn *c, const struct frame_header *header);
+    /* In the client library (headroom.h): the header of a frame that does not
+     * fit in memory. Its payload is dropped as it arrives. May be NULL. */
+    void (*on_no_memory)(struct conn *c, const struct frame_header *header);
     /* This side has dialled: who speaks another protocol is a server, is named
      * as that and told nothing. */
     bool dialled;
@@ -167,7 +170,8 @@ void conn_set_user(struct conn *c, void *user);
  *
  * STATUS_BUSY     too much waits already; nothing was kept. on_drain will say.
  * STATUS_CLOSED   it is being closed; nothing was kept.
- * STATUS_INVALID  the payload is too large for a frame; nothing was kept. */
+ * STATUS_INVALID  the payload is too large for a frame; nothing was kept.
+ * STATUS_NO_MEMORY  in the client library: as BUSY, if anything waits. */
 MUST_CHECK enum status conn_send(struct conn *c,
                                  const struct frame_header *header,
                                  const struct slice *parts, unsigned n,

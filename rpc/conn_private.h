@@ -102,7 +102,7 @@ struct conn {
     /* Large one-way frames do not count toward pending_max: so many bytes,
      * until conn_sent() reaches `exempt_until`. */
     uint64_t exempt, exempt_until;
-    size_t dropping; /* bytes left of a frame that on_large has refused */
+    size_t dropping; /* bytes left of a frame that is not delivered */
 
     bool is_dirty;
     bool is_ready;

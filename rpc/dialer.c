@@ -149,6 +149,14 @@ static void on_drain(struct conn *c)
         d->events->on_drain(d);
 }
 
+static void on_no_memory(struct conn *c, const struct frame_header *header)
+{
+    struct dialer *d = conn_user(c);
+
+    if (d->events->on_no_memory)
+        d->events->on_no_memory(d, header);
+}
+
 static void on_close(struct conn *c, enum status why, const char *detail)
 {
     struct dialer *d = conn_user(c);
@@ -167,6 +175,7 @@ static void on_close(struct conn *c, enum status why, const char *detail)
 static const struct conn_events dialer_conn_events = {
     .on_frame = on_frame,
     .on_drain = on_drain,
+    .on_no_memory = on_no_memory,
     .on_close = on_close,
     .dialled = true,
 };

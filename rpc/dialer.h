@@ -71,6 +71,8 @@ struct dialer_events {
     void (*on_frame)(struct dialer *d, const struct frame_header *header,
                      struct slice payload);
     void (*on_drain)(struct dialer *d); /* may be NULL */
+    /* As in conn_events. Only the client library needs it. */
+    void (*on_no_memory)(struct dialer *d, const struct frame_header *header);
     /* The connection is gone; exactly once after each on_up. */
     void (*on_down)(struct dialer *d, enum status why, const char *detail);
     /* A try failed without coming up: every address of the name. `why` is

@@ -4,6 +4,8 @@
 
 #include "proto/base/status.h"
 
+#define DETAIL_REPLY_DROPPED "no memory is left for the reply"
+
 /* Returns `detail` if it is not NULL or empty. Otherwise returns a static
  * explanation of `status`, or "" if that is not a failure. */
 const char *detail_or_usual(enum status status, const char *detail);

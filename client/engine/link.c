@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/engine/detail.h"
 #include "client/engine/engine.h"
 #include "client/engine/outcome/reporter.h"
 #include "client/stream/watch.h"
@@ -331,6 +332,32 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
     engine_run(c);
 }
 
+/* Fails only the request whose reply was dropped. A write is repeated for its
+ * cached reply, as after a lost connection. */
+static void on_no_memory(struct dialer *d, const struct frame_header *header)
+{
+    struct link *l = dialer_user(d);
+    struct coat_client *c = l->client;
+    struct request *r = note_answer(l, calls_find(&c->calls, header->id));
+    struct outcome o = {.status = STATUS_NO_MEMORY,
+                        .detail = slice_str(DETAIL_REPLY_DROPPED)};
+
+    note_alive(l, header);
+    if (c->closing)
+        return;
+    if (header->type == MESSAGE_MAP_REPLY) {
+        conn_close(dialer_conn(d), STATUS_NO_MEMORY, DETAIL_REPLY_DROPPED);
+    } else if (r && r->op == REQUEST_WATCH) {
+        watch_on_no_memory(r->user);
+    } else if (r && (request_is_write(r) || r->op == REQUEST_VOID)) {
+        o.status = STATUS_UNKNOWN;
+        engine_reply(c, l, r->id, &o);
+    } else if (r) {
+        engine_finish(c, r, &o);
+    }
+    engine_run(c);
+}
+
 /* ---- up and down ---- */
 
 static void on_up(struct dialer *d, struct conn *conn)
@@ -440,6 +467,7 @@ static const struct dialer_events events = {
     .on_up = on_up,
     .on_frame = on_frame,
     .on_drain = on_drain,
+    .on_no_memory = on_no_memory,
     .on_down = on_down,
     .on_failed = on_failed,
 };

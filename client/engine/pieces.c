@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "client/engine/detail.h"
 #include "proto/base/headroom.h"
 #include "proto/call/pieces.h"
 
@@ -89,7 +90,7 @@ static void on_piece(const struct coat_reply *reply, void *user)
     }
     if (!headroom_for_append(&p->answer, reply->value.size)) {
         release_view(p);
-        fail(p, reply, COAT_NO_MEMORY, "no memory is left for the reply");
+        fail(p, reply, COAT_NO_MEMORY, DETAIL_REPLY_DROPPED);
         return;
     }
     buf_append(&p->answer, reply->value.data, reply->value.size);

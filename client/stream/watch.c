@@ -323,6 +323,14 @@ static void ask(struct strand *x)
 
 /* ---- parts ---- */
 
+void watch_on_no_memory(void *strand)
+{
+    struct coat_watch *w = ((struct strand *)strand)->watch;
+
+    watch_fail(w, STATUS_NO_MEMORY, "no memory is left for a change");
+    watch_pump(w);
+}
+
 void watch_on_part(void *strand, struct slice payload)
 {
     struct strand *x = strand;
@@ -344,8 +352,7 @@ void watch_on_part(void *strand, struct slice payload)
         return;
     }
     if (!headroom_for(sizeof *q + payload.size)) {
-        watch_fail(w, STATUS_NO_MEMORY, "no memory is left for a change");
-        watch_pump(w);
+        watch_on_no_memory(x);
         return;
     }
     q = xmalloc(sizeof *q + payload.size);

@@ -160,5 +160,7 @@ void strand_on_mark(struct strand *x, const struct watch_event *e);
 
 /* For link.c: a part has come for the request whose user this is. */
 void watch_on_part(void *strand, struct slice payload);
+/* The same for a part that does not fit in memory. Fails the watch. */
+void watch_on_no_memory(void *strand);
 
 #endif

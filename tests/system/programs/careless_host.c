@@ -116,7 +116,7 @@ static bool daemon_child(void)
     return wait(&status) > 0 && !status && writes(s);
 }
 
-enum { MIB = 1 << 20, LARGE = 3 * MIB, PIPELINE = 50000 };
+enum { MIB = 1 << 20, LARGE = 3 * MIB, PIPELINE = 50000, BATCH = 300000 };
 
 static struct coat_bytes large;
 
@@ -178,6 +178,29 @@ static enum coat_status large_scan(struct coat_session *s)
     return rv;
 }
 
+static void limit_address_space(rlim_t bytes)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_AS, &limit))
+        abort();
+    limit.rlim_cur = bytes < limit.rlim_max ? bytes : limit.rlim_max;
+    if (setrlimit(RLIMIT_AS, &limit))
+        abort();
+}
+
+static void another_process_sets(void)
+{
+    int status;
+
+    if (!fork()) {
+        limit_address_space(RLIM_INFINITY);
+        _exit((int)large_set(coat_connect(&options, error, sizeof error)));
+    }
+    if (wait(&status) < 0 || status)
+        abort();
+}
+
 static enum coat_status large_event(struct coat_session *s)
 {
     struct coat_watch_options changes = COAT_WATCH_OPTIONS;
@@ -187,10 +210,10 @@ static enum coat_status large_event(struct coat_session *s)
 
     changes.prefix = COAT_STR("host:large");
     rv = coat_watch_open(s, &changes, &watch);
-    if (!rv)
-        rv = large_set(s);
-    if (!rv)
-        rv = coat_watch_next(watch, 60000, &event);
+    if (!rv) {
+        another_process_sets();
+        rv = coat_watch_next(watch, 20000, &event);
+    }
     coat_watch_close(watch);
     return rv;
 }
@@ -203,6 +226,15 @@ static enum coat_status deep_pipeline(struct coat_session *s)
     for (int i = 0; i < PIPELINE && !rv; i++)
         rv = coat_get(c, COAT_STR("host"), NULL, NULL, NULL);
     return rv;
+}
+
+static enum coat_status large_batch(struct coat_session *s)
+{
+    static struct coat_bytes keys[BATCH]; /* empty, so none is sent */
+    enum coat_status rv = coat_mget(coat_session_client(s), keys, BATCH, NULL,
+                                    NULL, NULL, NULL, NULL);
+
+    return rv == COAT_KEY_EMPTY ? COAT_OK : rv;
 }
 
 static rlim_t address_space(void)
@@ -225,30 +257,32 @@ static int with_memory(enum coat_status (*call)(struct coat_session *),
 
     if (!fork()) {
         struct coat_session *s = coat_connect(&options, error, sizeof error);
-        rlim_t most = address_space() + spare;
-        if (!s || setrlimit(RLIMIT_AS, &(struct rlimit){most, most}))
+        if (!s)
             abort();
+        limit_address_space(address_space() + spare);
         _exit((int)call(s));
     }
     return wait(&status) > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : -1;
 }
 
-/* Allows more memory after each failure of a call, until it succeeds. */
+/* Allows more memory after each failure of a call, until it succeeds. A failure
+ * must not blame the cluster. */
 static bool little_memory(void)
 {
     static enum coat_status (*const calls[])(struct coat_session *) = {
         large_set,  large_gets,  large_command, large_transaction,
-        large_scan, large_event, deep_pipeline};
+        large_scan, large_event, large_batch,   deep_pipeline};
     static const char value[LARGE];
 
     large = COAT_BYTES(value, sizeof value);
     options.requests_max = PIPELINE;
     options.attempts_max = 2;
     for (size_t i = 0; i < sizeof calls / sizeof *calls; i++) {
-        int mib = 1, status;
-        while ((status = with_memory(calls[i], (rlim_t)mib * MIB)) > 0 &&
-               mib < 100)
-            mib++;
+        int mib = 0, status;
+        do
+            status = with_memory(calls[i], (rlim_t)++mib * MIB);
+        while ((status == COAT_NO_MEMORY || status == COAT_UNKNOWN) &&
+               mib < 100);
         fprintf(stderr, "call %zu with %d MiB: %d\n", i, mib, status);
         if (status || mib == 1)
             return false;
