@@ -177,6 +177,11 @@ void replica_refuse_all(struct shard *s, bool removed, struct effects *fx)
             r->restart_at = INSTANT_NEVER;
         }
     }
+    /* No peer will announce the next leaders. Do not let requests wait for this
+     * node to lead again. */
+    for (unsigned i = 0; i < s->map->n_groups; i++)
+        if (s->hints[i].node == s->o.node)
+            shard_hint_set(s, (int)i, 0, s->hints[i].term);
 }
 
 void replica_bury(struct shard *s)
