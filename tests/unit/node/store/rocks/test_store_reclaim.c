@@ -384,8 +384,11 @@ static void reclaim_now(struct store *s, bool all)
     assert_false(store_reclaim_look(s));
     assert_false(atomic_load(&s->reclaim.works));
     store_reclaim_now(s, all);
-    while (store_reclaim_look(s))
-        flush(s);
+    do { /* it also waits for the flush's thread to release its snapshot */
+        if (store_reclaim_look(s))
+            flush(s);
+        sched_yield();
+    } while (s->reclaim.taken_ms);
     while (atomic_load(&s->reclaim.works))
         sched_yield();
 }
