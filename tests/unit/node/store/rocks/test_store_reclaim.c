@@ -26,6 +26,14 @@ static void flush(struct store *s)
         sched_yield();
 }
 
+/* A flush releases the old snapshot only after it has reported completion.
+ * Until then, no compaction starts. */
+static void wait_for_old_snapshot(struct store *s)
+{
+    while (store_property(s, "rocksdb.num-snapshots") > 1)
+        sched_yield();
+}
+
 /* Checks once whether deleted data should be compacted away, as the event loop
  * does, but without the cooldown. */
 static void look(struct store *s)
@@ -162,6 +170,7 @@ TEST(reclaiming_needs_deletes_and_a_cooldown)
     usleep(5000);
     assert_true(store_reclaim_look(f.store)); /* the delete needs a flush */
     flush(f.store);
+    wait_for_old_snapshot(f.store);
     assert_false(store_reclaim_look(f.store));
     assert_true(f.store->reclaim.thread_made);
     while (atomic_load(&f.store->reclaim.works))
@@ -268,6 +277,7 @@ TEST(it_begins_although_more_is_deleted)
     del(f.store, "dkey"); /* too late for this flush */
     while (store_flush_busy(f.store))
         sched_yield();
+    wait_for_old_snapshot(f.store);
     assert_false(store_reclaim_look(f.store));
     assert_true(f.store->reclaim.thread_made);
     while (atomic_load(&f.store->reclaim.works))
@@ -384,7 +394,7 @@ static void reclaim_now(struct store *s, bool all)
     assert_false(store_reclaim_look(s));
     assert_false(atomic_load(&s->reclaim.works));
     store_reclaim_now(s, all);
-    do { /* it also waits for the flush's thread to release its snapshot */
+    do {
         if (store_reclaim_look(s))
             flush(s);
         sched_yield();
