@@ -228,6 +228,8 @@ UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
 UNTESTED["client/stream/command.c"] = \
     "see tests/system/native_api/test_commands.py"
+UNTESTED["proto/base/headroom.c"] = \
+    "see tests/system/native_api/test_library.py"
 UNTESTED["rpc/net/descriptors.c"] = \
     "see tests/system/native_api/test_library.py"
 UNTESTED["node/front/limits/limiter.c"] = \
