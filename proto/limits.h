@@ -50,7 +50,8 @@ enum { PROTOCOL_VERSION = 1 };
  *      replies that tell what a script was denied; the cluster port
  *   7  version 0.2: docs/reference/compatibility.md lists what it adds
  *   8  version 0.3: likewise
- *   9  version 0.4: likewise */
-enum { FEATURE_LEVEL = 9 };
+ *   9  version 0.4: likewise
+ *  10  version 0.5: likewise */
+enum { FEATURE_LEVEL = 10 };
 
 #endif

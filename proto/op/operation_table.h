@@ -78,6 +78,7 @@ enum operation_since {
     SINCE_7 = 7,
     SINCE_8 = 8,
     SINCE_9 = 9,
+    SINCE_10 = 10,
 };
 
 /* Sorted by number. Columns: name, number on the wire and in logs, feature

@@ -128,6 +128,9 @@ static const struct {
     [9] = {HELLO_KNOWS_LEVEL_9,
            "the peer's release is too old for this cluster, which uses feature "
            "level 9: upgrade it"},
+    [10] = {HELLO_KNOWS_LEVEL_10,
+            "the peer's release is too old for this cluster, which uses "
+            "feature level 10: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 

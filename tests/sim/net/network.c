@@ -36,6 +36,7 @@ static uint32_t known_to(const struct sim_node *n)
            : n->level == 6 ? HELLO_KNOWS_LEVEL_7 - 1
            : n->level == 7 ? HELLO_KNOWS_LEVEL_8 - 1
            : n->level == 8 ? HELLO_KNOWS_LEVEL_9 - 1
+           : n->level == 9 ? HELLO_KNOWS_LEVEL_10 - 1
                            : HELLO_KNOWS;
 }
 

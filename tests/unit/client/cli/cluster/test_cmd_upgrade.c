@@ -16,7 +16,7 @@ TEST(it_may_be_repeated)
            "--dry-run");
     EXPECT(0, "all features of this release are now enabled\n", "upgrade");
     EXPECT(0, "all features of this release are already enabled\n", "upgrade");
-    EXPECT(0, "{\n  \"level\": 9,\n  \"changed\": false\n}\n", "-o", "json",
+    EXPECT(0, "{\n  \"level\": 10,\n  \"changed\": false\n}\n", "-o", "json",
            "upgrade", "--force");
     nodes_stop(t);
 }
