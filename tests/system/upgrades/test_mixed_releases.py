@@ -3,6 +3,7 @@ that are built from this repository's history."""
 import itertools
 import json
 import os
+import re
 import struct
 import subprocess
 import time
@@ -14,7 +15,7 @@ from history.agents import ask
 from monitoring.test_alarms import (others_take_over_from_a_busy_log,
                                     slow_syncs, wait_not_leading)
 from native_api.test_commands import client
-from paths import SYSTEM_TESTS
+from paths import ROOT, SYSTEM_TESTS
 from redis_api.test_redis_once import Counting, check
 from redis_grammar import dump_payload
 from resp import Error, Resp
@@ -23,8 +24,8 @@ from scrape import metric
 BUILD = os.path.join(SYSTEM_TESTS, "releases", "build")
 NO_HISTORY = 3  # BUILD's exit code if git lacks the release's commit
 MANY = 10**9  # never reached: the test interrupts the load
-FIRST, SECOND, THIRD, FOURTH, FIFTH = (f"coatcheckd of release {n}"
-                                       for n in range(1, 6))
+FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH = (f"coatcheckd of release {n}"
+                                              for n in range(1, 7))
 LIBRARY = "#!lua name=a\nredis.register_function('f', function() return 7 end)"
 # A command of each family that level 6 adds, and its reply after the upgrade.
 CALLS = [
@@ -478,7 +479,7 @@ def library_blocks(c, want):
             library.check(f"BLPOP {key}none 0.01", want)
 
 
-@test(ci=True)
+@test(full=True)
 def a_cluster_of_the_fifth_release_is_upgraded_under_load():
     """Breaks if release 5 and this one cannot serve level 8 together, if a
     downgrade fails before `upgrade`, or if release 5 can rejoin after it."""
@@ -514,6 +515,89 @@ def a_cluster_of_the_fifth_release_is_upgraded_under_load():
         library_blocks(c, "null")
         expect(hammer.acknowledged(), "there was no load")
         hammer.verify()
+
+
+def level_9_through_each(c):
+    """Uses indexed documents, sparse bitmaps and flushes through each node."""
+    for node in c.nodes.values():
+        r = Resp(node.redis_port)
+        got = r.pipeline([
+            ("SELECT", 3), ("SET", "session", 1, "EX", 9000),
+            ("JSON.SET", "document", "$", json.dumps(list(range(2000)))),
+            ("JSON.NUMINCRBY", "document", "$[1999]", 1),
+            ("SETBIT", "sparse", 2**32 - 1, 1),
+            ("MULTI",), ("FLUSHDB",), ("SET", "kept", 1), ("EXEC",),
+            ("KEYS", "*")])
+        r.close()
+        expect(got == ["OK", "OK", "OK", b"[2000]", 0, "OK", "QUEUED", "QUEUED",
+                       ["OK", "OK"], [b"kept"]], f"node {node.number}: {got}")
+
+
+@test(ci=True)
+def a_cluster_of_the_sixth_release_is_upgraded_under_load():
+    """Breaks if release 6 and this one cannot serve level 9 together, if a
+    downgrade fails before `upgrade`, or if release 6 can rejoin after it."""
+    build_release(6)
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = SIXTH
+        c.start()
+        ask(c, "keyspace", "alter", "default", "--stream", "1h")
+        hammer, count = Hammer(c, keys=MANY, concurrency=1), 0
+        for step, (number, daemon) in enumerate((
+                (1, "coatcheckd"), (2, "coatcheckd"), (1, SIXTH),
+                (3, "coatcheckd"), (1, "coatcheckd"))):
+            change(c, number, daemon)
+            c.wait_homes()  # so that both releases lead groups
+            count = transfer_through_each(c, count)
+            level_7_through_each(c, step)
+            level_8_works(c)
+            level_9_through_each(c)
+            if number == 2:
+                ask(c, "archive", "start")  # flushes then delete key by key
+                check_mixed(c, "0.4.0", "copy")
+        done = json.loads(ask(c, "-o", "json", "upgrade"))
+        expect(done["changed"] and done["level"] > 9, f"upgrade: {done}")
+        c.wait_healthy()
+        hammer.interrupt()
+        old_daemon_stays_out(c, SIXTH)
+        transfer_through_each(c, count)
+        level_9_through_each(c)
+        expect(hammer.acknowledged(), "there was no load")
+        hammer.verify()
+
+
+def compose_mode():
+    """The default of redis-mode in the Compose file."""
+    with open(f"{ROOT}/deploy/container/compose.yaml") as f:
+        return re.search(r"COAT_REDIS_MODE:-(\w*)", f.read())[1]
+
+
+def keeps_its_mode(daemon, mode):
+    with Cluster(1, groups=1, start=False) as c:
+        node = c.nodes[1]
+        node.daemon = daemon
+        node.environment = {"COATCHECKD_REDIS_MODE": mode}
+        c.start()
+        node.environment = {"COATCHECKD_REDIS_MODE": compose_mode()}
+        for _ in "before the upgrade", "after it":
+            change(c, 1, "coatcheckd")
+            r = Resp(node.redis_port)
+            said = r.ask("INFO", "server")
+            r.close()
+            expect(f"redis_mode:{mode}".encode() in said, f"{daemon}: {said}")
+            ask(c, "upgrade")
+
+
+@test(full=True)
+def a_compose_cluster_keeps_its_mode():
+    """Breaks if the Compose file changes the mode of a cluster that an earlier
+    one created."""
+    build_release(5)
+    build_release(6)
+    keeps_its_mode(FIFTH, "cluster")
+    keeps_its_mode(SIXTH, "standalone")
+    keeps_its_mode("coatcheckd", "cluster")
 
 
 @test(full=True)

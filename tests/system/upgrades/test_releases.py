@@ -235,11 +235,18 @@ def data_of_release_4_opens_whole():
     opens_with_its_stream("4")
 
 
-@test
+@test(ci=True)
 def data_of_release_5_opens_whole():
     """Breaks as for release 4, also for documents, filters and channel rules;
     or if a logged INCRBYFLOAT is replayed with another arithmetic."""
     opens_with_its_stream("5")
+
+
+@test
+def data_of_release_6_opens_whole():
+    """Breaks as for release 5, also for large values, sparse bitmaps, indexed
+    documents, flushes and exact keys."""
+    opens_with_its_stream("6")
 
 
 def copy_is_whole(number, command, name, **how):
@@ -248,6 +255,8 @@ def copy_is_whole(number, command, name, **how):
     with Cluster(nodes=1, groups=2, start=False, **how) as c:
         clock = unpack(c, release, "copies.tar.xz")
         c.start()
+        if number == 6:
+            ask(c, "value-limit", "32M")
         # The command compares deadlines with its own clock.
         c.prefix = ["env", *map("=".join, clock.items())]
         ask(c, command, os.path.join(c.folder, name))
@@ -301,23 +310,42 @@ def an_archive_of_release_4_is_restored_whole():
     copy_is_whole(4, "restore", "archive", init=("--for-restore",))
 
 
-@test(ci=True)
+@test(full=True)
 def a_backup_of_release_5_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
     copy_is_whole(5, "restore", "backup", init=("--for-restore",))
 
 
-@test(ci=True)
+@test(full=True)
 def a_dump_of_release_5_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(5, "load", "dump.jsonl")
 
 
-@test(ci=True)
+@test(full=True)
 def an_archive_of_release_5_is_restored_whole():
     """Breaks if archives that users keep can no longer be restored, with their
     users, scripts and settings."""
     copy_is_whole(5, "restore", "archive", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_backup_of_release_6_is_restored_whole():
+    """Breaks if backups that users keep can no longer be restored."""
+    copy_is_whole(6, "restore", "backup", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_dump_of_release_6_is_loaded_whole():
+    """Breaks if dumps that users keep can no longer be loaded."""
+    copy_is_whole(6, "load", "dump.jsonl")
+
+
+@test(ci=True)
+def an_archive_of_release_6_is_restored_whole():
+    """Breaks if archives that users keep can no longer be restored, with their
+    users, scripts and settings."""
+    copy_is_whole(6, "restore", "archive", init=("--for-restore",))
 
 
 @test(full=True)

@@ -12,8 +12,8 @@ from history.test_streams import cursor_now, set_stream
 from history.writers import writing
 from http_api.event_stream import EventStream
 from http_client import API
-from upgrades.test_mixed_releases import (FIFTH, FOURTH, THIRD, build_release,
-                                          change)
+from upgrades.test_mixed_releases import (FIFTH, FOURTH, SIXTH, THIRD,
+                                          build_release, change)
 
 
 def roll(c, daemon, writers):
@@ -96,3 +96,10 @@ def transactions_and_streams_survive_an_upgrade_from_the_fifth_release():
     """Breaks as for release 4."""
     build_release(5)
     upgrade_from(FIFTH)
+
+
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_sixth_release():
+    """Breaks as for release 4."""
+    build_release(6)
+    upgrade_from(SIXTH)

@@ -29,7 +29,7 @@ if [ -z "$from" ]; then
     is "the last document" "$(r json.get late)" '{"n":40}'
     is "the last count" "$(r get late:count)" 20
     is "the last item" "$(r bf.exists late:seen 20)" 1
-    is "the sum of doubles" "$(r get late:float)" 2.0000000000000004
+    is "the sum" "$(r get late:float)" "${FLOAT-2.0000000000000004}"
     login=(--no-auth-warning --user reader --pass reader-password)
     is "a denied PUBLISH" "$(r publish payroll x | head -c 6)" NOPERM
 else
