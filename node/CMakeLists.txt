@@ -18,7 +18,7 @@ add_library(coat_shell STATIC
   shell/cold/fetch_job.c shell/cold/prefetch.c shell/cold/read_pool.c
   shell/cold/read_batches.c shell/cold/script_prefetch.c
   shell/datadir/damaged_data.c shell/datadir/datadir.c shell/datadir/doubt.c
-  shell/datadir/salvage_files.c
+  shell/datadir/redis_mode.c shell/datadir/salvage_files.c
   shell/datadir/files.c shell/datadir/orphan_stores.c shell/datadir/removed.c
   shell/datadir/replica_create.c shell/datadir/replica_id.c
   shell/datadir/replicas.c

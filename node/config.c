@@ -195,8 +195,11 @@ static bool take_redis_mode(const struct settings *f, struct node_options *o)
     if (error && !o->redis_loading && strcmp(error, "clusterdown") != 0)
         return bad("redis-outage-error", "use clusterdown or loading");
     o->redis_standalone = !strcmp(mode, "standalone");
-    if (!o->redis_standalone && strcmp(mode, "cluster") != 0)
-        return bad("redis-mode", "use cluster or standalone");
+    o->redis_keeps_mode = !strcmp(mode, "keep");
+    if (!o->redis_standalone && !o->redis_keeps_mode &&
+        strcmp(mode, "cluster") != 0)
+        return bad("redis-mode", "use cluster, standalone or keep");
+    o->redis_ordered_by_mode = !f->redis_ordered;
     o->redis_ordered = o->redis_standalone;
     return !f->redis_ordered ||
            take_flag("redis-ordered", f->redis_ordered, &o->redis_ordered);

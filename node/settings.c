@@ -35,8 +35,9 @@ static const struct argp_option options[] = {
     {"redis-listen", OPT_REDIS_LISTEN, "HOST:PORT", 0,
      "address for Redis clients (default: off)", 0},
     {"redis-mode", OPT_REDIS_MODE, "MODE", 0,
-     "what clients of --redis-listen see: cluster, or standalone for a single "
-     "Redis server (default: cluster)", 0},
+     "what clients of --redis-listen see: cluster, standalone for a single "
+     "Redis server, or keep for the mode of the node's previous start, and "
+     "standalone at its first (default: cluster)", 0},
     {"redis-ordered", OPT_REDIS_ORDERED, "on|off", 0,
      "pipelined commands at --redis-listen take effect in the order sent, "
      "whatever their keys (default: on in standalone mode, otherwise off)", 0},

@@ -15,7 +15,7 @@ x-node: &node
     COATCHECKD_AUTO_REPLACE: "true"
     COATCHECKD_INSECURE: "true"
     COATCHECKD_METRICS_OPEN: "true"
-    COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-} # empty: standalone
+    COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-keep} # or cluster, standalone
     COATCHECKD_REDIS_ORDERED: ${COAT_REDIS_ORDERED:-} # empty: by the mode
     COATCHECKD_HTTP_API: ${COAT_HTTP:-false}
     COATCHECKD_HTTP_CONSOLE: ${COAT_HTTP:-false}

@@ -14,6 +14,7 @@
 #include "node/shell/datadir/damaged_data.h"
 #include "node/shell/datadir/doubt.h"
 #include "node/shell/datadir/orphan_stores.h"
+#include "node/shell/datadir/redis_mode.h"
 #include "node/shell/datadir/removed.h"
 #include "node/shell/datadir/replicas.h"
 #include "node/shell/frontends.h"
@@ -383,6 +384,19 @@ static enum status open_directory(struct node *n, char *error)
                            error);
 }
 
+static bool settle_redis_mode(struct node *n, char *error)
+{
+    struct node_options *o = &n->o;
+
+    if (o->redis_keeps_mode &&
+        redis_mode_recall(&n->dir, &o->redis_standalone, error) != STATUS_OK)
+        return false;
+    if (o->redis_ordered_by_mode)
+        o->redis_ordered = o->redis_standalone;
+    redis_mode_record(&n->dir, o->redis_standalone);
+    return true;
+}
+
 int node_run(const struct node_options *o)
 {
     struct node *n = xcalloc(1, sizeof *n);
@@ -401,7 +415,7 @@ int node_run(const struct node_options *o)
     }
     if (!memory_limit_start(o, n->dir.init == INIT_STATE_BLANK, error,
                             sizeof error) ||
-        !doubt_decide(n, error))
+        !doubt_decide(n, error) || !settle_redis_mode(n, error))
         goto refuse;
     slow_log_init(&n->slow_log, o->slow_us);
     n->credentials = credential_watch_new();

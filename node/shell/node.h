@@ -67,6 +67,8 @@ struct node_options {
     char redis_advertise[ADDRESS_MAX + 1];
     bool redis_standalone;        /* the ordinary port looks like one server */
     bool redis_ordered;           /* its pipelines keep their order */
+    bool redis_keeps_mode;        /* the data directory sets redis_standalone */
+    bool redis_ordered_by_mode;   /* redis-ordered is not set */
     bool redis_loading;           /* it reports outages as LOADING */
     struct address redis_cluster_listen; /* no host: no cluster port */
     char redis_cluster_advertise[ADDRESS_MAX + 1];

@@ -449,7 +449,7 @@ FIXTURE_TEST(the_redis_mode_sets_the_default_of_the_order)
     assert_true(c.node.redis_loading);
     read_bad("redis-outage-error", "use clusterdown or loading", "--data",
              *state, "--redis-outage-error=on", NULL);
-    read_bad("redis-mode", "use cluster or standalone", "--data", *state,
+    read_bad("redis-mode", "use cluster, standalone or keep", "--data", *state,
              "--redis-mode=single", NULL);
     read_bad("redis-ordered", "use true or false", "--data", *state,
              "--redis-ordered=always", NULL);

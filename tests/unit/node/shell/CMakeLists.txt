@@ -38,6 +38,7 @@ coat_unit_tests(
   WITH scratch.c
   LIBS coat_shell)
 coat_unit_tests(
+  datadir/redis_mode
   datadir/orphan_stores datadir/salvage_files datadir/replica_id
   snapshot/installs
   store/page_fill store/string_pages
