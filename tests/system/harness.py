@@ -76,15 +76,12 @@ def test(function=None, long=False, alone="", plain="", slow=False,
 
 
 def shared_cluster():
-    """A healthy cluster of three for tests that leave it as it was. Each node
-    leads some groups, which `redis-benchmark --cluster` requires. So leaders do
-    not follow clients: earlier tests' requests would gather them."""
+    """A healthy cluster of three for tests that leave it as it was. It has the
+    shipped defaults, so earlier tests' requests may have gathered its leaders
+    on one node."""
     if not _shared:
         start, computed = time.monotonic(), _processor_time()
         _shared.append(cluster.Cluster(nodes=3, groups=6))
-        said = _shared[0].cli("follow-clients", "off")
-        cluster.expect(said.code == 0, said.err)
-        _shared[0].wait_homes()
         _setup.append(costs.Cost(_processor_time() - computed,
                                  time.monotonic() - start))
     c = _shared[0]
