@@ -5,6 +5,8 @@
 #include "client/cli/admin/change_map.h"
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/admin/survey.h"
+#include "client/cli/admin/upgrade_changes.h"
+#include "client/cli/auth/users.h"
 #include "client/cli/options.h"
 #include "client/cli/report.h"
 
@@ -15,7 +17,7 @@ static const struct option_row rows[] = {
      "Proceed even if a node does not answer; it must be upgraded before it "
      "can take part again"},
     {"dry-run", NULL, OPTION_FLAG(change_map, dry_run),
-     "Change nothing; report whether any node prevents the upgrade"},
+     "Only list the effects on this cluster, or the node that prevents it"},
     {0},
 };
 OPTIONS_FOR_ARGP(options, rows)
@@ -73,35 +75,66 @@ static void wait_for_nodes(struct cli *cli, uint64_t epoch)
                 "enabled the features yet\n", node);
 }
 
+/* Gives the list of upgrade_changes(). Returns the exit code. */
+static int find_changes(struct cli *cli, json_t **out)
+{
+    struct rights *rights = NULL;
+    struct users u = {0};
+    int code = survey_map(cli, &u.survey);
+
+    if (!code && u.survey.map && u.survey.map->level >= LEVEL_OF_ACCESS) {
+        users_release(&u);
+        code = users_read(cli, "upgrade", &u);
+    }
+    if (!code && !u.survey.map)
+        code = cli_fail(cli, "upgrade", COAT_NOT_INITIALISED, "");
+    if (!code && rights_new(buf_slice(&u.bytes), &rights) == STATUS_OK)
+        *out = upgrade_changes(u.survey.map, rights);
+    rights_free(rights);
+    users_release(&u);
+    return code;
+}
+
+static void print_changes(const json_t *changes, FILE *out)
+{
+    const json_t *c;
+    size_t i;
+
+    if (json_array_size(changes))
+        fprintf(out, "the upgrade will have these effects:\n");
+    json_array_foreach(changes, i, c)
+        fprintf(out, "  %-9s %s\n",
+                json_string_value(json_object_get(c, "subject")),
+                json_string_value(json_object_get(c, "change")));
+    fprintf(out, "no node prevents the upgrade; nothing was changed\n");
+}
+
 int cmd_upgrade(struct cli *cli, int argc, char **argv)
 {
     struct change_map m = {.what = "upgrade", .check_only = true,
                            .change = {.kind = MAP_LEVEL,
                                       .value = FEATURE_LEVEL}};
-    json_t *j;
+    json_t *changes = NULL;
     int code;
 
     if (cli_parse(cli, &argp, argc, argv, &m))
         return EXIT_USAGE;
     code = change_map(cli, &m);
+    if (!code && m.dry_run)
+        code = find_changes(cli, &changes);
     if (code)
         return code;
     if (!m.dry_run)
         wait_for_nodes(cli, m.epoch);
-    if (cli->output == OUTPUT_JSON) {
-        j = json_object();
-        json_object_set_new(j, "level", json_integer(FEATURE_LEVEL));
-        json_object_set_new(j, "changed",
-                            json_boolean(!m.same && !m.dry_run));
-        json_print(j, cli->out);
-    } else if (m.dry_run) {
-        fprintf(cli->out,
-                "no node prevents the upgrade; nothing was changed\n");
-    } else {
-        fprintf(cli->out, m.same ? "all features of this release are already "
-                                   "enabled\n"
-                                 : "all features of this release are now "
-                                   "enabled\n");
-    }
+    if (cli->output == OUTPUT_JSON)
+        json_print(json_pack("{s:i, s:b, s:O*}", "level", FEATURE_LEVEL,
+                             "changed", !m.same && !m.dry_run,
+                             "changes", changes), cli->out);
+    else if (m.dry_run)
+        print_changes(changes, cli->out);
+    else
+        fprintf(cli->out, "all features of this release are %s enabled\n",
+                m.same ? "already" : "now");
+    json_decref(changes);
     return 0;
 }

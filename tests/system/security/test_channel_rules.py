@@ -254,6 +254,8 @@ def grants_wait_for_level_9():
         denied(r.ask("PUBLISH", "news:a", 1))
         refusal = root.ask("ACL", "SETUSER", "feed", "~config")
         expect("level 9" in refusal, refusal)
+        said = c.cli("upgrade", "--dry-run").text
+        expect("user feed gains" in said and "user root" not in said, said)
         done(c, "upgrade")
         wait_until(lambda: r.ask("PUBLISH", "news:a", 1) == 0, 30, "granted")
         set_rules(root, "~config &*")

@@ -38,6 +38,7 @@ coat_unit_tests(
   cli/admin/alarms cli/admin/ask cli/admin/change_map cli/admin/copy_progress
   cli/admin/current_map cli/admin/meta_request cli/admin/plan cli/admin/survey
   view/node_load view/shared_settings
+  cli/admin/upgrade_changes
   cli/admin/slot_locks cli/admin/wait_options cli/admin/waiting
   cli/cluster/cmd_cluster cli/cluster/cmd_group cli/cluster/cmd_health
   cli/cluster/cmd_map cli/cluster/cmd_move cli/cluster/cmd_node

@@ -8,12 +8,17 @@ static const char *e; /* the endpoints */
 TEST(it_may_be_repeated)
 {
     struct nodes *t = nodes_prepare(3);
+    struct run *r;
 
     t->f.map->level = 1;
     fake_thread_start(&t->f);
     e = t->f.endpoints;
-    EXPECT(0, "no node prevents the upgrade; nothing was changed\n", "upgrade",
-           "--dry-run");
+    r = RUN("-e", e, "upgrade", "--dry-run");
+    assert_int_equal(r->code, 0);
+    assert_non_null(strstr(r->out, "\n  replies   INCRBYFLOAT adds decimals"));
+    assert_non_null(strstr(r->out, "\nno node prevents the upgrade; nothing "
+                                   "was changed\n"));
+    free(r);
     EXPECT(0, "all features of this release are now enabled\n", "upgrade");
     EXPECT(0, "all features of this release are already enabled\n", "upgrade");
     EXPECT(0, "{\n  \"level\": 10,\n  \"changed\": false\n}\n", "-o", "json",
