@@ -45,7 +45,8 @@ add_library(coat_cli STATIC
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/bitmap_rows.c
   dump/collection_rows_dump.c dump/collection_rows_load.c dump/hash_rows.c
-  dump/hash_order.c dump/jsonl.c dump/keyspace_rows.c dump/library_rows.c
+  dump/hash_order.c dump/jsonl.c dump/keyspace_rows.c dump/level_row.c
+  dump/library_rows.c
   dump/loader/load_checkpoint.c dump/loader/load_expiry.c
   dump/loader/load_partial.c dump/loader/load_repeats.c
   dump/loader/load_step.c dump/loader/loader.c

@@ -7,8 +7,9 @@
  *
  *   part SIZE KEYS CURSOR [KEYSPACE]
  *   of CLUSTER [KEYSPACE-ID]
+ *   [level FEATURE-LEVEL]
  *
- * Earlier releases neither write nor read the second line. */
+ * Earlier releases neither write nor read the later lines. */
 #include <argp.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -23,6 +24,7 @@
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/dump/key_reader.h"
 #include "client/cli/dump/keyspace_rows.h"
+#include "client/cli/dump/level_row.h"
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/rdb/rdb_dump.h"
 #include "client/cli/dump/transfer.h"
@@ -36,6 +38,7 @@
 #include "client/cli/rescue/rescue.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
+#include "proto/op/keyspace.h"
 
 enum { SAVE_EVERY = 50000 };
 
@@ -163,7 +166,7 @@ struct dump {
     long long size;       /* of what was written before, */
     bool in_place;        /* ... by an earlier release, which knew no part */
     uint64_t count, began_at;
-    uint8_t level;        /* the highest of the types written */
+    uint8_t level;        /* the feature level that its rows need */
     struct progress progress;
 };
 
@@ -195,7 +198,7 @@ static bool is_as_saved(const struct dump *d, const struct dump_space *space)
 
 static void state_save(struct dump *d, const struct coat_scan *scan)
 {
-    char *cursor;
+    char *cursor, level[16] = "";
 
     /* fflush() succeeds when there is nothing left to write, also after an
      * error: what it did not take is lost. */
@@ -203,12 +206,14 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
         atomic_file_is_given(d->args->path) || d->args->backup.location)
         return;
     cursor = coat_scan_cursor(scan);
+    if (d->level >= LEVEL_ROW_MIN)
+        snprintf(level, sizeof level, "level %u\n", d->level);
     beside_write(d->args->path, "dumped",
-                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n",
+                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n%s",
                  (long long)ftello(d->out), d->began_at + d->count,
                  cursor ? cursor : "", d->keyspace ? " " : "",
                  d->keyspace ? d->keyspace : "", d->source.cluster,
-                 d->source.id);
+                 d->source.id, level);
     free(cursor);
 }
 
@@ -265,7 +270,7 @@ static char *state_read(const struct dump *d)
 /* Where an earlier dump ended. */
 static int state_load(struct dump *d)
 {
-    char *first, *second;
+    char *first, *second, *third;
     int n;
 
     d->state = state_read(d);
@@ -273,6 +278,11 @@ static int state_load(struct dump *d)
         return errno == ENOENT ? EXIT_DONE : misfit(d);
     d->in_place = strncmp(d->state, "part", 4) != 0;
     first = xstrdup(d->state);
+    third = strstr(first, "\nlevel ");
+    if (third) {
+        d->level = (uint8_t)strtoul(third + strlen("\nlevel "), NULL, 10);
+        *third = 0;
+    }
     second = strchr(first, '\n');
     if (second) {
         *second++ = 0;
@@ -339,9 +349,8 @@ static int collection_write(struct dump *d, const char *keyspace,
 {
     const struct collection_dump c = {
         keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
-        .persist = persist};
+        .persist = persist, .level = &d->level};
 
-    d->level = MAX_OF(d->level, level_of_type(type_of(slice_str(type))));
     if (!d->runs.session) {
         d->its = *d->cli;
         if (d->keyspace)
@@ -373,6 +382,7 @@ static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
 
     for (; !rv && !ferror(d->out); rv = coat_scan_next(scan, &e)) {
         const char *type = coat_scan_type(scan);
+        d->level = MAX_OF(d->level, level_of_size(e.value.size));
         if (strcmp(type, "string") != 0)
             d->code = collection_write(d, named ? d->keyspace : NULL, type, &e,
                                        persist);
@@ -393,6 +403,13 @@ static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
     return rv;
 }
 
+static void space_write(struct dump *d, const struct dump_space *s)
+{
+    if (s->settings.set & KEYSPACE_SET_EVICT_VOLATILE_LRU)
+        d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_VOLATILE_LRU);
+    keyspace_row_write(d->out, s->name, &s->settings);
+}
+
 /* Begin the file, with the keyspaces before `end`: nothing was in them. */
 static int spaces_begin(struct dump *d, const struct dump_space *end)
 {
@@ -400,7 +417,7 @@ static int spaces_begin(struct dump *d, const struct dump_space *end)
     int code = file_open(d);
 
     for (const struct dump_space *s = d->spaces; !code && new && s < end; s++)
-        keyspace_row_write(d->out, s->name, &s->settings);
+        space_write(d, s);
     return code;
 }
 
@@ -430,7 +447,7 @@ static int space_dump(struct dump *d, const struct dump_space *space)
         code = spaces_begin(d, space);
     if (!code && d->out) {
         if (space && !goes_on)
-            keyspace_row_write(d->out, space->name, &space->settings);
+            space_write(d, space);
         rv = entries_write(d, scan, rv, first);
         code = d->code;
     }
@@ -557,6 +574,17 @@ static int rdb_file_dump(struct dump *d, uint64_t now_ms)
     return code;
 }
 
+/* The level is known only at the end, so a stream cannot get this row. */
+static bool level_write(struct dump *d)
+{
+    char room[LEVEL_ROW_BYTES];
+
+    if (d->level < LEVEL_ROW_MIN || !d->file.part || ferror(d->out))
+        return true;
+    beside_drop(d->args->path, "dumped"); /* its offset no longer holds */
+    return atomic_file_prepend(&d->file, level_row_format(d->level, room));
+}
+
 /* All is there, or it ends here. */
 static int file_end(struct dump *d, int code)
 {
@@ -568,6 +596,10 @@ static int file_end(struct dump *d, int code)
     /* What standard output lost is told at the end of the program. */
     if (!d->file.f)
         return code;
+    if (!code && !level_write(d)) {
+        code = unwritten(d, EXIT_REFUSED);
+        resumes = false;
+    }
     if (keeps && !resumes && (code || ferror(d->out))) {
         code = code ? code : unwritten(d, EXIT_REFUSED);
         (void)unlink(d->file.part);

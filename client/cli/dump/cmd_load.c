@@ -19,6 +19,7 @@
 #include "client/cli/dump/cmd_load_args.h"
 #include "client/cli/dump/collection_rows.h"
 #include "client/cli/dump/keyspace_rows.h"
+#include "client/cli/dump/level_row.h"
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/loader/load_expiry.h"
 #include "client/cli/dump/loader/load_partial.h"
@@ -111,7 +112,7 @@ static bool row_pass(struct load *l)
     char name[KEYSPACE_NAME_MAX + 1];
     struct coat_keyspace k;
 
-    if (l->out->count && !l->spaces)
+    if (l->out->count > 1 && !l->spaces) /* the first may be a level row */
         return rows_skip(&l->rows);
     if (!rows_next(&l->rows))
         return false;
@@ -478,6 +479,10 @@ static int row_take(struct load *l)
 
     if (l->collection.more && !collection)
         return row_error(l, unfinished);
+    if (collection && !l->collection.more && level_row_read(f)) {
+        code = loader_check_level(l->out, level_row_read(f), l->rows.line);
+        return code ? code : row_made(l);
+    }
     if (is_space(l))
         return space_write(l);
     if (!l->columns.key && !l->columns.value && library_row_is(f))

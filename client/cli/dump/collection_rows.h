@@ -73,6 +73,7 @@ struct collection_dump {
     bool persist; /* for jsonl_write(), if the key has become a string */
     /* If set, `out` is not used, and `type` may be "string". */
     const struct collection_sink *sink;
+    uint8_t *level; /* if set, is raised to the feature level of the rows */
 };
 
 /* Writes the key's rows, or none if it was deleted. The rows contain every

@@ -30,6 +30,12 @@ struct reading {
 
 static const struct coat_answer no_items = {.kind = COAT_ANSWER_ARRAY};
 
+static void need_level(const struct collection_dump *d, uint8_t level)
+{
+    if (d->level)
+        *d->level = MAX_OF(*d->level, level);
+}
+
 /* `type` is TYPES if the key is gone. */
 static void sink_start(const struct collection_dump *d, unsigned type)
 {
@@ -98,6 +104,7 @@ static void row_print(struct reading *r, const char *name, json_t *elements,
 {
     json_t *j = json_object();
 
+    need_level(r->d, level_of_type(r->type));
     if (r->d->keyspace)
         json_object_set_new(j, "keyspace", json_string(r->d->keyspace));
     json_set_bytes(j, "key", r->d->key);
@@ -163,6 +170,7 @@ static void rows_write(struct reading *r, const struct coat_answer *items,
     for (size_t i = 0; i + each <= items->n; i += each) {
         const struct coat_answer one = {.n = each, .items = &items->items[i]};
         size_t size = bytes_of(&one);
+        need_level(r->d, level_of_size(size - each - 1));
         if (row.n && bytes + size > COLLECTION_ROW_BYTES) {
             row_write(r, &row, true, out);
             row = (struct coat_answer){.items = one.items};
@@ -448,6 +456,8 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
 
     if (!rv)
         rv = ask_header(r, &a, &first);
+    if (!rv && first.n_layers > BLOOM_FEW_LAYERS)
+        need_level(r->d, SINCE_9);
     for (bool more = !rv; more;) {
         if (bytes >= COLLECTION_ROW_BYTES) {
             if (!aside && !(aside = temp_file_stream())) {
@@ -548,10 +558,12 @@ static enum coat_status read_string(const struct collection_dump *d, FILE *out)
     const struct coat_reply *got;
     enum coat_status rv = d->look(d->arg, d->key, true, &got);
 
-    if (!rv)
+    if (!rv) {
+        need_level(d, level_of_size(got->value.size));
         jsonl_write(out, d->keyspace, d->key,
                     slice_of(got->value.data, got->value.size), got->deadline,
                     d->persist);
+    }
     if (rv == COAT_VALUE_TOO_LARGE)
         return read_bitmap(&(struct reading){.d = d, .type = BITMAP}, out);
     return rv == COAT_NOT_FOUND ? COAT_OK : rv;

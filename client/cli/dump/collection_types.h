@@ -6,6 +6,8 @@
 #include <assert.h>
 
 #include "client/coatcheck.h"
+#include "proto/limits.h"
+#include "proto/op/operation_table.h"
 #include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
 
@@ -50,6 +52,12 @@ static inline uint8_t level_of_type(unsigned type)
     return type == BITMAP        ? LEVEL_OF_SPARSE_STRINGS
            : type < LAYOUT_TYPES ? value_types[type].level
                                  : 0;
+}
+
+/* Likewise for a string or an element of this size. */
+static inline uint8_t level_of_size(size_t size)
+{
+    return size > VALUE_BYTES_MAX ? SINCE_9 : 0;
 }
 
 static inline struct coat_bytes word(const char *text)

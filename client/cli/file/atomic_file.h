@@ -15,7 +15,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 
-#include "proto/base/macros.h"
+#include "proto/base/bytes.h"
 
 struct atomic_file {
     FILE *f;
@@ -49,6 +49,10 @@ struct part_place {
  * at.holds() returns false. */
 MUST_CHECK bool atomic_file_resume(struct atomic_file *p, const char *path,
                                    struct part_place at);
+
+/* Inserts `text` at the start of FILE.part, which must be complete. On failure,
+ * sets errno, and the content is lost. */
+MUST_CHECK bool atomic_file_prepend(struct atomic_file *p, struct slice text);
 
 /* Syncs the file and renames it to its final name. On failure, sets errno and
  * keeps FILE.part. Releases `p`. */

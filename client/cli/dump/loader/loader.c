@@ -61,17 +61,26 @@ int loader_await_map(struct loader *l)
     return EXIT_DONE;
 }
 
-int loader_check_type(struct loader *l, unsigned type, uint64_t line)
+int loader_check_level(struct loader *l, unsigned level, uint64_t line)
 {
     int code;
 
-    if (level_of_type(type) < LEVEL_OF_DOCUMENTS)
+    if (level < LEVEL_OF_DOCUMENTS)
         return EXIT_DONE;
+    if (level > FEATURE_LEVEL)
+        return cli_error(l->cli, EXIT_REFUSED, "load: line %" PRIu64 ": this "
+                         "dump needs feature level %u: use a newer coatcheck",
+                         line, level);
     code = loader_await_map(l);
-    if (code || l->client->routes.map->level >= level_of_type(type))
+    if (code || l->client->routes.map->level >= level)
         return code;
     return cli_error(l->cli, EXIT_REFUSED, "load: line %" PRIu64 ": %s", line,
-                     copy_needs_upgrade(level_of_type(type)));
+                     copy_needs_upgrade(level));
+}
+
+int loader_check_type(struct loader *l, unsigned type, uint64_t line)
+{
+    return loader_check_level(l, level_of_type(type), line);
 }
 
 void loader_start(struct loader *l)

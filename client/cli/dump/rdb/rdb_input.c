@@ -15,6 +15,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/call/call_level.h"
 #include "proto/op/operation.h"
+#include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_writer.h"
 
 enum {
@@ -181,6 +182,11 @@ bool rdb_input_next(struct rdb_input *in)
 
 unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item)
 {
+    struct bloom b;
+
+    if (item->kind == RDB_ITEM_FILTER && !bloom_decode(item->value, &b) &&
+        b.n_layers > BLOOM_FEW_LAYERS)
+        return SINCE_9;
     return f->type == RDB_ZSET && item->name.size > CALL_SHORT_MEMBER_MAX
                ? LEVEL_OF_LONG_MEMBERS
                : value_types[rdb_layout_types[f->type]].level;
@@ -210,7 +216,7 @@ static const char *item_misfit(struct rdb_input *in,
     if (in->level && rdb_item_level(f, item) > in->level)
         return type == RDB_ZSET ? "it is a sorted set with a member of more "
                                   "than 4 KiB, which needs `coatcheck upgrade`"
-                                : COPY_NEEDS_UPGRADE;
+                                : copy_needs_upgrade(rdb_item_level(f, item));
     if (type == RDB_JSON)
         return document_error(item->value, f->parser.text);
     if (type == RDB_STREAM && item->name.size > GROUP_OR_CONSUMER_MAX)

@@ -6,6 +6,7 @@
 #include <sys/inotify.h>
 #include <sys/resource.h>
 
+#include "client/cli/dump/level_row.h"
 #include "client/cli/file/atomic_file.h"
 #include "tests/unit/client/cli/run_cli.h"
 
@@ -275,5 +276,35 @@ TEST(a_dump_to_an_open_stream_is_added_to_it)
                   "f=$(mktemp test_dump.XXXXXX); trap 'rm $f' EXIT; "
                   "echo old >$f; \"$0\" -e $1 dump /dev/stdout >>$f && "
                   "\"$0\" -e $1 dump --prefix none /dev/stdout >>$f && cat $f");
+    nodes_stop(t);
+}
+
+/* Breaks if a resumed dump forgets the level that its earlier rows need. */
+TEST(a_resumed_dump_begins_with_its_level)
+{
+    struct nodes *t = nodes_start(1);
+    char cursor[256], part[64], row[LEVEL_ROW_BYTES], all[512];
+    struct run *r;
+    FILE *f;
+
+    e = t->f.endpoints;
+    snprintf(dumped, sizeof dumped, "%s.dumped", path);
+    snprintf(part, sizeof part, "%s.part", path);
+    EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
+    free(r);
+    f = fopen(part, "w");
+    fputs("{\"key\":\"a\",\"value\":\"1\"}\n", f);
+    fclose(f);
+    f = fopen(dumped, "w");
+    fprintf(f, "part 24 1 %s\nof  \nlevel 9\n", cursor);
+    fclose(f);
+    RUN_CODE(0, "-e", e, "dump", path, "--resume");
+    level_row_format(9, row);
+    snprintf(all, sizeof all, "%s{\"key\":\"a\",\"value\":\"1\"}\n"
+             "{\"key\":\"b\",\"value\":\"2\"}\n", row);
+    assert_file(all);
+    unlink(path);
     nodes_stop(t);
 }

@@ -3,6 +3,7 @@
 
 #include <jansson.h>
 
+#include "client/cli/dump/level_row.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 static const char *e; /* the endpoints */
@@ -270,6 +271,28 @@ TEST(a_load_keeps_going_after_an_overtaken_write)
     assert_has(r->err, "a later write");
     free(r);
     EXPECT(0, "a\t2\nb\t3\n", "mget", "a", "b");
+    unlink(loaded);
+    unlink(path);
+    nodes_stop(t);
+}
+
+/* Breaks if a dump of a later release is loaded in part. */
+TEST(the_level_of_a_dump_is_checked_first)
+{
+    struct nodes *t = nodes_start(1);
+    char row[LEVEL_ROW_BYTES], text[512];
+    struct run *r;
+
+    e = t->f.endpoints;
+    level_row_format(FEATURE_LEVEL + 1, row);
+    snprintf(text, sizeof text, "%s{\"key\":\"a\",\"value\":\"1\"}\n", row);
+    file_write(text);
+    r = RUN("-e", e, "load", path);
+    assert_int_equal(r->code, 4);
+    assert_has(r->err, "use a newer coatcheck");
+    free(r);
+    RUN_CODE(1, "-e", e, "get", "a");
+    snprintf(loaded, sizeof loaded, "%s.loaded", path);
     unlink(loaded);
     unlink(path);
     nodes_stop(t);
