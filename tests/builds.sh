@@ -58,5 +58,7 @@ build_releases() {
     for folder in tests/system/releases/[0-9]*; do
         build_release "${folder##*/}" || return
     done
-    build_release 4 cli
+    for folder in 4 5 6; do
+        build_release "$folder" cli || return
+    done
 }

@@ -28,7 +28,7 @@ _Static_assert(sizeof(struct header) == ARCHIVE_HEADER_BYTES, "no padding");
 _Static_assert(sizeof(struct archive_label) == 40, "format");
 _Static_assert(sizeof(struct archive_point) == 24, "format");
 _Static_assert(sizeof(struct archive_timeline) == 104, "format");
-_Static_assert(sizeof(struct archive_base) == 72, "format");
+_Static_assert(sizeof(struct archive_base) == 80, "format");
 _Static_assert(sizeof(struct archive_log) == 128, "format");
 
 static uint32_t header_crc(const struct header *h)
@@ -75,10 +75,11 @@ static bool inflate_body(struct slice body, uint32_t size, struct buf *out)
     return ok;
 }
 
-static void encode_at(uint32_t level, enum kind kind, struct slice fields,
-                      struct slice body, struct buf *out)
+static void encode(unsigned level, enum kind kind, struct slice fields,
+                   struct slice body, struct buf *out)
 {
-    struct header h = {.level = level, .kind = kind};
+    struct header h = {.level = MAX_OF(level, (unsigned)LEVEL_OF_ARCHIVE),
+                       .kind = kind};
     size_t start = out->size;
 
     assert(body.size <= ARCHIVE_FILE_BYTES_MAX);
@@ -93,12 +94,6 @@ static void encode_at(uint32_t level, enum kind kind, struct slice fields,
     }
     h.crc = header_crc(&h);
     memcpy(out->data + start, &h, sizeof h);
-}
-
-static void encode(enum kind kind, struct slice fields, struct slice body,
-                   struct buf *out)
-{
-    encode_at(LEVEL_OF_ARCHIVE, kind, fields, body, out);
 }
 
 static enum status decode_header(struct slice file, enum kind kind,
@@ -142,7 +137,7 @@ static enum status decode(struct slice file, enum kind kind, void *fields,
 
 void archive_label_encode(const struct archive_label *l, struct buf *out)
 {
-    encode(KIND_LABEL, slice_of(l, sizeof *l), slice_str(""), out);
+    encode(0, KIND_LABEL, slice_of(l, sizeof *l), slice_str(""), out);
 }
 
 enum status archive_label_decode(struct slice file, struct archive_label *out)
@@ -152,7 +147,7 @@ enum status archive_label_decode(struct slice file, struct archive_label *out)
 
 void archive_point_encode(const struct archive_point *p, struct buf *out)
 {
-    encode(KIND_POINT, slice_of(p, sizeof *p), slice_str(""), out);
+    encode(0, KIND_POINT, slice_of(p, sizeof *p), slice_str(""), out);
 }
 
 enum status archive_point_decode(struct slice file, struct archive_point *out)
@@ -162,7 +157,7 @@ enum status archive_point_decode(struct slice file, struct archive_point *out)
 
 void archive_timeline_encode(const struct archive_timeline *t, struct buf *out)
 {
-    encode(KIND_POINT, slice_of(t, sizeof *t), slice_str(""), out);
+    encode(0, KIND_POINT, slice_of(t, sizeof *t), slice_str(""), out);
 }
 
 enum status archive_timeline_decode(struct slice file,
@@ -180,7 +175,8 @@ enum status archive_timeline_decode(struct slice file,
 void archive_base_encode(const struct archive_base *b, struct slice catalog,
                          struct buf *out)
 {
-    encode(KIND_BASE, slice_of(b, sizeof *b), catalog, out);
+    encode(MAX_OF((unsigned)b->level, backup_manifest_level(catalog)),
+           KIND_BASE, slice_of(b, sizeof *b), catalog, out);
 }
 
 enum status archive_base_decode(struct slice file, struct archive_base *out,
@@ -206,6 +202,8 @@ static enum status check_items(const struct buf *items)
 void archive_log_encode(const struct archive_log *l, struct slice catalog,
                         struct slice items, struct buf *out)
 {
+    const unsigned of_items = copy_items_level(items);
+    const unsigned level = MAX_OF(of_items, backup_manifest_level(catalog));
     struct archive_log fields = *l;
     struct buf joined = {0};
 
@@ -214,9 +212,9 @@ void archive_log_encode(const struct archive_log *l, struct slice catalog,
         buf_append(&joined, items.data, items.size);
         buf_append(&joined, catalog.data, catalog.size);
     }
-    encode_at(l->flushes || l->bits ? LEVEL_OF_ATOMIC_FLUSH : LEVEL_OF_ARCHIVE,
-              KIND_LOG, slice_of(&fields, sizeof fields),
-              catalog.size ? buf_slice(&joined) : items, out);
+    encode(MAX_OF(level, l->flushes || l->bits ? LEVEL_OF_ATOMIC_FLUSH : 0U),
+           KIND_LOG, slice_of(&fields, sizeof fields),
+           catalog.size ? buf_slice(&joined) : items, out);
     buf_release(&joined);
 }
 
@@ -259,7 +257,8 @@ void archive_part_encode(const struct archive_log *l, uint64_t part,
 {
     const struct part_fields fields = {l->sequence, l->id, part};
 
-    encode(KIND_PART, slice_of(&fields, sizeof fields), items, out);
+    encode(copy_items_level(items), KIND_PART, slice_of(&fields, sizeof fields),
+           items, out);
 }
 
 enum status archive_part_decode(struct slice file, const struct archive_log *l,

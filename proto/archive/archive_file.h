@@ -28,6 +28,9 @@
  *           u32 kind | u32 body size | u32 its crc32c | u32 inflated size |
  *           ARCHIVE_FIELDS x u64: the struct's fields in order, then zeros
  *
+ * `level` is the feature level that the file's items and catalog need, and at
+ * least 7. A base's record also has that of its backup.
+ *
  * Little-endian. All decoders fail with CORRUPT, or with WRONG_VERSION for a
  * file of a newer feature level. Encoders append. Pure. */
 #ifndef PROTO_ARCHIVE_ARCHIVE_FILE_H
@@ -143,6 +146,7 @@ struct archive_base {
     uint64_t exact, exact_id, exact_ms; /* the first restorable cut */
     uint64_t keys, bytes;               /* of the backup */
     uint8_t backup_id[ID_BYTES];        /* as in its manifest */
+    uint64_t level;                     /* that the backup needs, or 0 */
 };
 /* `catalog` is the one in force at the cut `first` - 1. */
 void archive_base_encode(const struct archive_base *b, struct slice catalog,

@@ -7,6 +7,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
 #include "proto/codec/codec.h"
+#include "proto/limits.h"
 
 static const uint8_t chunk_name[8] = "ccchunk";
 static const char manifest_name[] = "coatcheck backup";
@@ -89,6 +90,7 @@ enum status backup_chunk_check(struct slice head, struct slice items)
 /* Manifest flags. An older release rejects them, so it cannot restore keys
  * without the users that protect them. */
 enum { HAS_ACCESS = 2, HAS_NOTIFY = 4 };
+enum { FLAGS_OF_FORMAT_1 = 7 }; /* frozen */
 
 void backup_manifest_release(struct backup_manifest *m)
 {
@@ -140,11 +142,15 @@ static void put_group(const struct backup_group *g, struct buf *out)
 
 void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
 {
+    const unsigned flags = m->flags | (m->access.size ? HAS_ACCESS : 0) |
+                           (m->notify ? HAS_NOTIFY : 0);
+    const unsigned level = MAX_OF(
+        m->level, flags > FLAGS_OF_FORMAT_1 ? LEVEL_OF_BACKUP_FORMATS : 0U);
     size_t begun = out->size, body;
     uint32_t crc;
 
     buf_append(out, manifest_name, NAME_BYTES);
-    buf_u32(out, BACKUP_FORMAT);
+    buf_u32(out, level < LEVEL_OF_BACKUP_FORMATS ? BACKUP_FORMAT : level);
     buf_u32(out, 0); /* placeholder for the checksum */
     body = out->size;
     buf_append(out, m->id, ID_BYTES);
@@ -154,8 +160,7 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
     buf_u64(out, m->version);
     buf_u64(out, m->clock);
     buf_u64(out, m->recovered);
-    buf_u32(out, m->flags | (m->access.size ? HAS_ACCESS : 0) |
-                     (m->notify ? HAS_NOTIFY : 0));
+    buf_u32(out, flags);
     buf_u32(out, m->next_keyspace);
     buf_u32(out, m->next_together);
     buf_u32(out, m->n_keyspaces);
@@ -300,6 +305,15 @@ static bool take_body(struct reader *r, struct backup_manifest *m)
     return !r->failed && !reader_left(r);
 }
 
+unsigned backup_manifest_level(struct slice bytes)
+{
+    if (bytes.size < BACKUP_MANIFEST_HEAD_BYTES ||
+        memcmp(bytes.data, manifest_name, NAME_BYTES) != 0)
+        return 0;
+    const uint32_t format = get_u32(bytes.data + NAME_BYTES);
+    return format < LEVEL_OF_BACKUP_FORMATS ? 0 : format;
+}
+
 enum status backup_manifest_decode(struct slice bytes,
                                    struct backup_manifest *out,
                                    uint32_t *format)
@@ -315,10 +329,12 @@ enum status backup_manifest_decode(struct slice bytes,
         memcmp(bytes.data, manifest_name, NAME_BYTES) != 0)
         return STATUS_CORRUPT;
     *format = get_u32(bytes.data + NAME_BYTES);
-    if (*format != BACKUP_FORMAT)
-        return *format > BACKUP_FORMAT ? STATUS_WRONG_VERSION : STATUS_CORRUPT;
-    if (bytes.size < LEAST)
+    if (*format > FEATURE_LEVEL)
+        return STATUS_WRONG_VERSION;
+    if (bytes.size < LEAST ||
+        (*format != BACKUP_FORMAT && *format < LEVEL_OF_BACKUP_FORMATS))
         return STATUS_CORRUPT;
+    out->level = backup_manifest_level(bytes);
     body = slice_of(bytes.data + BACKUP_MANIFEST_HEAD_BYTES,
                     bytes.size - BACKUP_MANIFEST_HEAD_BYTES);
     crc = crc32c(crc32c(0, bytes.data, NAME_BYTES + 4), body.data, body.size);

@@ -28,6 +28,11 @@
  * newer than its base backup. COPY_SAME replaces each other value or whole
  * tree, which is found with the same version in the chain of bases.
  *
+ * Every release refuses a `format` above its own. From LEVEL_OF_BACKUP_FORMATS
+ * on, that is the feature level that the backup needs. Release 0.4.0 reads only
+ * format 1, so a group's file that needs level 9 ends with a COPY_FLUSH of no
+ * keyspace instead: 0.4.0 skips it, and earlier releases refuse the backup.
+ *
  * Pure. */
 #ifndef PROTO_BACKUP_BACKUP_FILE_H
 #define PROTO_BACKUP_BACKUP_FILE_H
@@ -41,7 +46,8 @@
 #include "proto/slot_set.h"
 
 enum {
-    BACKUP_FORMAT = 1,
+    BACKUP_FORMAT = 1, /* below the following level */
+    LEVEL_OF_BACKUP_FORMATS = 10,
     BACKUP_CHUNK_HEAD_BYTES = 48,
     BACKUP_CHUNK_BYTES = 4 << 20,      /* target size */
     BACKUP_CHUNK_BYTES_MAX = 160 << 20, /* allows for a large last record */
@@ -91,6 +97,8 @@ struct backup_manifest {
     uint64_t version, clock;   /* maximum over all groups */
     uint64_t recovered;        /* map epoch of the last recovery; 0: none */
     unsigned flags;
+    /* The feature level that it needs. Decoded as 0 for BACKUP_FORMAT. */
+    unsigned level;
     uint32_t next_keyspace, next_together;
     uint32_t notify;           /* Redis' notify-keyspace-events, as bits */
     struct map_keyspace *keyspaces; /* owned; without state and epochs */
@@ -101,7 +109,10 @@ struct backup_manifest {
     struct buf access;
 };
 void backup_manifest_release(struct backup_manifest *m);
+/* A flag that 0.4.0 does not know raises the format, whatever m->level is. */
 void backup_manifest_encode(const struct backup_manifest *m, struct buf *out);
+/* Returns the `level` of an encoded manifest, without verifying it. */
+unsigned backup_manifest_level(struct slice bytes);
 /* Fails with CORRUPT, or with WRONG_VERSION for a newer format, which is stored
  * in `*format`. On an error there is nothing to release. On success, every slot
  * belongs to exactly one group. */

@@ -4,13 +4,14 @@
 #include "proto/backup/page_bits.h"
 #include "proto/levels.h"
 #include "proto/limits.h"
-#include "proto/op/operation_table.h"
+#include "proto/op/operation.h"
 #include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
 #include "proto/rdb/bloom.h"
 #include "proto/slot.h"
 
-enum { DATA = 'd', FENCE = 'f', TREE = 't', USER_KEY_AT = 5 };
+enum { DATA = 'd', FENCE = 'f', KEYSPACE = 'k', NEXT_TREE = 'n', TREE = 't' };
+enum { USER_KEY_AT = 5 };
 
 void copy_item_append(const struct copy_item *i, struct buf *out)
 {
@@ -113,47 +114,111 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
     return STATUS_OK;
 }
 
-/* A document's form shows in the size of its collection's note, which follows
- * the header of a tree (node/machine/types/json/json_index.h). */
-static uint8_t level_of_record(struct slice record, enum layout_type type)
-{
-    enum { FLAG_OF_TREE_AT = 2, NOTE_SIZE_AT = COPY_VALUE_HEADER_BYTES + 29 };
-    enum { INDEX_NOTE_BYTES = 8 };
+/* ---- feature levels ----
+ *
+ * These functions list the forms that releases have written. Any other form
+ * gets UNRELEASED, so a new one is kept from older readers without a change
+ * here, provided that it shows in a kind, format, type, flag or note. */
 
-    if (type == LAYOUT_TYPE_JSON && record.size > NOTE_SIZE_AT &&
-        record.data[FLAG_OF_TREE_AT] & 1 &&
-        record.data[NOTE_SIZE_AT] == INDEX_NOTE_BYTES)
-        return SINCE_9;
-    if (type == LAYOUT_TYPE_BLOOM && record.size > FLAG_OF_TREE_AT &&
-        record.data[FLAG_OF_TREE_AT] & BLOOM_MANY_LAYERS)
-        return SINCE_9;
-    return value_types[type].level;
+enum { UNRELEASED = 10 };
+_Static_assert((int)UNRELEASED == (int)FEATURE_LEVEL,
+               "list the forms of the released level, and add its message");
+
+/* `body` is that of a collection (node/machine/collection/collection.h). */
+static unsigned level_of_collection(enum layout_type type, unsigned flags,
+                                    struct reader body)
+{
+    enum { TREE_FLAG = 1, DEADLINES_FLAG = 2, FORMAT = 1 };
+    static const uint8_t note_max[LAYOUT_TYPES] = {
+        [LAYOUT_TYPE_STREAM] = 48, [LAYOUT_TYPE_BLOOM] = 16};
+    unsigned format, note;
+
+    reader_bytes(&body, flags & DEADLINES_FLAG ? 16 : 0);
+    reader_bytes(&body, flags & TREE_FLAG ? 28 : 4);
+    format = reader_u8(&body);
+    note = reader_u8(&body);
+    if (body.failed) /* only a header, as in COPY_SAME */
+        return 0;
+    if (format != FORMAT)
+        return UNRELEASED;
+    if (type == LAYOUT_TYPE_JSON) /* see node/machine/types/json/json_index.h */
+        return note == 12 ? 0 : note == 8 ? SINCE_9 : UNRELEASED;
+    return note <= note_max[type] ? 0 : UNRELEASED;
+}
+
+/* `record` is that of a user key (node/store/layout.h). */
+static unsigned level_of_data(struct slice record)
+{
+    enum { PAGED = 128, FLAGS_OF_7 = 7 };
+    enum { FLAGS_OF_9 = SPARSE_RECORD_FLAG | BLOOM_MANY_LAYERS };
+    struct reader r = reader_of(record);
+    const unsigned format = reader_u8(&r), type = reader_u8(&r);
+    const unsigned flags = reader_u16(&r);
+
+    reader_bytes(&r, COPY_VALUE_HEADER_BYTES - 4);
+    if (format > 3 || (type >= LAYOUT_TYPES && type != PAGED) ||
+        flags & ~(unsigned)(FLAGS_OF_7 | FLAGS_OF_9))
+        return UNRELEASED;
+    const unsigned level =
+        flags & FLAGS_OF_9 || reader_left(&r) > VALUE_BYTES_MAX ? SINCE_9 : 0;
+    if (type == LAYOUT_TYPE_BYTES || type == PAGED)
+        return level;
+    const unsigned form = level_of_collection(type, flags, r);
+    return MAX_OF(MAX_OF(level, form), (unsigned)value_types[type].level);
+}
+
+static unsigned level_of_record(const struct copy_item *i)
+{
+    const unsigned format = i->value.size ? i->value.data[0] : 0;
+
+    switch (i->key.data[0]) {
+    case DATA:
+        return level_of_data(i->value);
+    case TREE: /* a long element is one page */
+        return i->value.size > COPY_PAGE_SLOT_BYTES + VALUE_BYTES_MAX ? SINCE_9
+                                                                      : 0;
+    case KEYSPACE:
+        return format <= 5 ? 0 : UNRELEASED;
+    case FENCE:
+    case NEXT_TREE:
+        return format <= 1 ? 0 : UNRELEASED;
+    default:
+        return UNRELEASED;
+    }
+}
+
+unsigned copy_item_level(const struct copy_item *i)
+{
+    unsigned level = UNRELEASED;
+
+    if (i->kind == COPY_FLUSH || i->kind == COPY_BITS)
+        level = LEVEL_OF_ATOMIC_FLUSH;
+    else if (is_record(i))
+        level = level_of_record(i);
+    else if (i->kind < COPY_SAME) /* a cached reply may hold a long value */
+        level = i->value.size > OPERATION_PAGE_BYTES_MAX ? SINCE_9 : 0;
+    return level < LEVEL_OF_DOCUMENTS ? 0 : level;
 }
 
 unsigned copy_items_level(struct slice items)
 {
-    enum { TYPE_AT = 1, FLAGS_AT = 2, FLAGS_END = 4 };
     struct reader r = reader_of(items);
     struct copy_item i;
-    uint8_t level = 0;
+    unsigned level = 0;
 
-    while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK)
-        if (i.kind == COPY_FLUSH || i.kind == COPY_BITS)
-            level = MAX_OF(level, (uint8_t)LEVEL_OF_ATOMIC_FLUSH);
-        else if (copy_item_is_data(&i) && i.value.size >= FLAGS_END &&
-                 get_u16(i.value.data + FLAGS_AT) & SPARSE_RECORD_FLAG)
-            level = MAX_OF(level, (uint8_t)LEVEL_OF_SPARSE_STRINGS);
-        else if (copy_item_is_data(&i) && i.value.size > TYPE_AT &&
-                 i.value.data[TYPE_AT] < LAYOUT_TYPES)
-            level = MAX_OF(level,
-                           level_of_record(i.value, i.value.data[TYPE_AT]));
-    return level < LEVEL_OF_DOCUMENTS ? 0 : level;
+    while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK) {
+        const unsigned its = copy_item_level(&i);
+        level = MAX_OF(level, its);
+    }
+    return level;
 }
 
 const char *copy_needs_upgrade(unsigned level)
 {
-    return level < LEVEL_OF_ATOMIC_FLUSH
-               ? COPY_NEEDS_UPGRADE
-               : "the backup or archive has data that needs feature level 9: "
-                 "upgrade all nodes, then run `coatcheck upgrade`";
+    if (level <= LEVEL_OF_DOCUMENTS)
+        return COPY_NEEDS_UPGRADE;
+    return level == SINCE_9 ? "this data needs feature level 9: upgrade all "
+                              "nodes, then run `coatcheck upgrade`"
+                            : "this data needs feature level 10: upgrade all "
+                              "nodes, then run `coatcheck upgrade`";
 }

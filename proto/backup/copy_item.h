@@ -48,8 +48,8 @@ enum copy_kind {
     /* Incremental backups only: just the record's header, because an earlier
      * backup has the value with the same version. */
     COPY_SAME,
-    /* Archives only (level 9): deletes all keys and trees of a keyspace. The
-     * key is 'u' keyspace. Fencing tokens stay. */
+    /* Level 9: deletes all keys and trees of a keyspace. The key is 'u'
+     * keyspace. Fencing tokens stay. In a backup, see backup_file.h. */
     COPY_FLUSH,
     /* Archives only (level 9): sets bits in a tree's page. The value is u16
      * slot | runs (page_bits.h). It is ignored if the page is absent or too
@@ -99,7 +99,10 @@ static inline struct slice copy_item_page(const struct copy_item *i)
                     i->value.size - COPY_PAGE_SLOT_BYTES);
 }
 
-/* Returns the feature level that these items need, or 0 if level 7 will do. */
+/* Returns the feature level that an item needs, or 0 if level 7 will do. A form
+ * that no release has written needs the unreleased level. */
+unsigned copy_item_level(const struct copy_item *i);
+/* Returns the highest level of these items. */
 unsigned copy_items_level(struct slice items);
 /* Returns the message for a cluster that is below such a level. */
 const char *copy_needs_upgrade(unsigned level);

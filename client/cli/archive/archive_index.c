@@ -76,7 +76,9 @@ enum archive_read archive_index_result(struct archive_index *x,
 
     if (fetched == STORAGE_FAILED)
         return x->error.unreadable ? ARCHIVE_READ_DAMAGED : ARCHIVE_READ_FAILED;
-    x->error.unreadable = false;
+    /* Its timeline must not be passed over for an older one. */
+    x->error.unreadable =
+        fetched == STORAGE_OK && decoded == STATUS_WRONG_VERSION;
     if (fetched == STORAGE_MISSING)
         problem = "is missing";
     else if (decoded == STATUS_OK)

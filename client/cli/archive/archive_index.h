@@ -31,8 +31,8 @@ struct indexed_timeline {
      * to its ancestors, and make it restorable from its parent cut on. */
     struct indexed_base *bases;
     unsigned n_bases, n_inherited;
-    /* Its file `timeline` or a base record is `unreadable` (storage.h), so it
-     * may have more restore points than are known. */
+    /* Its file `timeline` or a base record is `unreadable` (storage.h), or
+     * from a newer release, so it may have more restore points. */
     bool unreadable;
     /* Its writer was running at these two times; 0 if unknown. */
     uint64_t began_ms, ended_ms;

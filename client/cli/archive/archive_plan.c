@@ -429,11 +429,11 @@ static int try_base(struct archive_plan *p, const struct indexed_base *b,
 
     if (!code && record.exact <= *reach && verify_base(p, b)) {
         p->base = b;
-        p->level = MAX_OF(p->level, p->chain.level);
         if (archive_catalog_decode(buf_slice(catalog), &p->catalog) !=
             STATUS_OK)
             code = cli_error(p->cli, EXIT_REFUSED, "restore: the archive's "
                              "list of keyspaces and users cannot be read");
+        p->level = MAX_OF(p->level, MAX_OF(p->chain.level, p->catalog.level));
     }
     return p->chain.remote_failed ? EXIT_REFUSED : code;
 }

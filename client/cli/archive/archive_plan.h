@@ -31,7 +31,7 @@ struct archive_plan {
     struct backup_manifest catalog; /* in force at the cut */
     struct buf catalog_bytes;       /* the same, as it is stored */
     uint64_t changes;               /* puts and deletes since the base */
-    unsigned level;                 /* copy_items_level() of base and log */
+    unsigned level;                 /* that base, log and catalog need */
 };
 void archive_plan_release(struct archive_plan *p);
 

@@ -175,6 +175,7 @@ unsigned backup_chain_check(struct backup_chain *c,
     unsigned damaged = 0;
 
     c->unlisted_records = c->unlisted_keys = 0;
+    c->level = c->dirs[0].m.level;
     for (unsigned i = 0; i < c->n; i++) {
         struct backup_dir *d = &c->dirs[i];
         for (unsigned k = 0; k < d->m.n_groups; k++) {
@@ -489,7 +490,7 @@ bool backup_chain_fits(struct backup_chain *c)
         return true;
     w = backup_walk_new(c);
     while (backup_walk_next(w, &item, &place))
-        ;
+        c->level = MAX_OF(c->level, copy_item_level(&item));
     backup_walk_free(w);
     return !c->why[0];
 }

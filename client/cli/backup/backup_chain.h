@@ -18,7 +18,9 @@ struct backup_chain {
     /* Set by backup_chain_check(): the newest backup's records and keys in
      * keyspaces that its manifest does not list. */
     uint64_t unlisted_records, unlisted_keys;
-    unsigned level; /* likewise: copy_items_level() of that backup */
+    /* The feature level that that backup needs. backup_chain_fits() adds the
+     * values that it takes from its bases. */
+    unsigned level;
     /* That check stopped at a file that a remote did not deliver. */
     bool remote_failed;
     char why[1024];          /* error message */

@@ -14,6 +14,8 @@
 #include "client/cli/storage/backend.h"
 #include "client/cli/storage/space.h"
 #include "proto/call/eval.h"
+#include "proto/levels.h"
+#include "proto/limits.h"
 #include "proto/slot.h"
 
 enum {
@@ -258,9 +260,9 @@ static bool decode_manifest(struct backup_dir *d, struct slice bytes)
     case STATUS_OK:
         return true;
     case STATUS_WRONG_VERSION:
-        return fail(d, "%s uses backup format %u, but this program supports "
-                    "format %d: use a newer coatcheck", d->path, format,
-                    (int)BACKUP_FORMAT);
+        return fail(d, "%s needs feature level %u, but this program supports "
+                    "level %d: use a newer coatcheck", d->path, format,
+                    (int)FEATURE_LEVEL);
     default:
         return fail(d, "%s/%s is damaged", d->path, manifest);
     }
@@ -315,7 +317,7 @@ bool backup_writer_begin(struct backup_writer *w)
 {
     char name[NAME_BYTES];
 
-    w->row.chunks = 0;
+    w->row.chunks = w->level = 0;
     w->row.keys = w->row.bytes = w->unsynced = 0;
     next_chunk(w);
     if (storage_is_remote(w->dir->storage))
@@ -370,8 +372,11 @@ static bool write_chunk(struct backup_writer *w, unsigned flags)
 bool backup_writer_add(struct backup_writer *w, struct slice items,
                        unsigned keys)
 {
+    const unsigned level = copy_items_level(items);
+
     buf_append(&w->chunk, items.data, items.size);
     w->row.keys += keys;
+    w->level = MAX_OF(w->level, level);
     return w->chunk.size < BACKUP_CHUNK_BYTES || backup_writer_cut(w);
 }
 
@@ -382,8 +387,15 @@ bool backup_writer_cut(struct backup_writer *w)
 
 bool backup_writer_end(struct backup_writer *w)
 {
+    /* See backup_file.h. No keyspace has this ID, and the key sorts last. */
+    const struct copy_item stop = {COPY_FLUSH, 0,
+                                   slice_str("u\xff\xff\xff\xff"),
+                                   slice_str("")};
     int fd = w->fd;
 
+    w->dir->m.level = MAX_OF(w->dir->m.level, w->level);
+    if (w->level == LEVEL_OF_ATOMIC_FLUSH)
+        copy_item_append(&stop, &w->chunk);
     if (!write_chunk(w, BACKUP_CHUNK_LAST))
         return false;
     if (fd >= 0 && fsync(fd))

@@ -47,6 +47,7 @@ struct backup_writer {
     /* The caller sets the group and view fields; the writer sets the rest. */
     struct backup_group row;
     uint64_t unsynced;
+    unsigned level;      /* that its items need */
 };
 /* Creates or truncates the file. w->dir and w->row.group must be set. */
 MUST_CHECK bool backup_writer_begin(struct backup_writer *w);
@@ -55,7 +56,8 @@ MUST_CHECK bool backup_writer_add(struct backup_writer *w, struct slice items,
                                   unsigned keys);
 /* Ends the current chunk. */
 MUST_CHECK bool backup_writer_cut(struct backup_writer *w);
-/* Writes the last chunk, and syncs and closes the file. */
+/* Writes the last chunk, and syncs and closes the file. Raises the manifest's
+ * level to that of the items. */
 MUST_CHECK bool backup_writer_end(struct backup_writer *w);
 void backup_writer_release(struct backup_writer *w);
 

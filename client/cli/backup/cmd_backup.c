@@ -32,6 +32,7 @@ struct backup_args {
     bool verify, consistent, no_consistent;
     bool for_archive; /* neither printed nor counted as the latest backup */
     uint64_t rate, keep;
+    uint64_t *level; /* if `for_archive`, gets the manifest's */
 };
 
 static const struct option_row rows[] = {
@@ -369,6 +370,14 @@ static int write_to(struct new_backup *k, const struct backup_args *a,
         code = backup_create(t);
     if (!code)
         code = check_list(k);
+    /* The cluster's level covers every feature, also one that the records do
+     * not show. A base omits it, so that older agents can load what they
+     * know. */
+    if (!code && a->for_archive)
+        *a->level = d.m.level;
+    else if (!code)
+        d.m.level = MAX_OF(d.m.level, MIN_OF((unsigned)k->map->level,
+                                             (unsigned)FEATURE_LEVEL));
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
     if (!code && t->fallback)
@@ -506,10 +515,12 @@ static int verify(struct cli *cli, const char *path, bool quiet)
     return code;
 }
 
-int backup_write_base(struct cli *cli, const char *location, uint64_t rate)
+int backup_write_base(struct cli *cli, const char *location, uint64_t rate,
+                      uint64_t *level)
 {
     const struct backup_args a = {.path = location, .no_consistent = true,
-                                  .for_archive = true, .rate = rate};
+                                  .for_archive = true, .rate = rate,
+                                  .level = level};
 
     return make(cli, &a, NULL);
 }

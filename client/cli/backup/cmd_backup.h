@@ -10,9 +10,10 @@
 
 /* Writes a full backup without pausing writes, at no more than `rate` bytes per
  * second (0: no limit). The location must be new, empty or an unfinished
- * backup. A directory's parent must exist. */
+ * backup. A directory's parent must exist. Gets the feature level that its
+ * records need. */
 MUST_CHECK int backup_write_base(struct cli *cli, const char *location,
-                                 uint64_t rate);
+                                 uint64_t rate, uint64_t *level);
 
 /* Reads a whole backup, and names any damaged or missing file. */
 MUST_CHECK int backup_verify(struct cli *cli, const char *location);

@@ -168,6 +168,10 @@ enum status catalog_apply(struct doing *d, struct slice bytes,
 
     if (st != STATUS_OK)
         return st == STATUS_WRONG_VERSION ? st : STATUS_CORRUPT;
+    if (catalog.level > d->m->map->level) { /* as replicas of that level do */
+        backup_manifest_release(&catalog);
+        return STATUS_WRONG_VERSION;
+    }
     *settings = archive_catalog_settings(&catalog);
     map = map_copy(d->m->map);
     st = change_map(map, buf_slice(&d->m->access), &catalog, &users);

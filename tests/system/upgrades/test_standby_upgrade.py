@@ -314,7 +314,7 @@ def documents_are_not_copied_into_level_7():
         ask(old, *only)
         # Release 4's tool does not look at types, so the nodes must refuse.
         with at_level_7("--for-restore") as other:
-            restore = release_path(4, "cli"), other, "restore", c.agent.path
+            restore = release_path(4, "cli"), other, "restore", backup
             done = run_cli(*restore)
             expect("need feature level 8" in done.err, done.err)
             ask(other, "upgrade")
@@ -345,7 +345,8 @@ def a_standby_at_level_7_waits_before_the_first_document():
             west.agent.stop()
         with start_agent(west, path=east.agent.path, name="old",
                          cli=release_path(4, "cli")) as west.agent:
-            west.agent.wait_said("does not accept the changes")
+            west.agent.wait_said("is from a newer release")
+        with start_agent(west, path=east.agent.path) as west.agent:
             continues(west)
     with primary_at_level_8(
             lambda c: write_values(redis_at(c), "in the base")) as east, \

@@ -66,7 +66,7 @@ static bool write_backup(struct agent *a, const char *name,
 {
     char *path = storage_path(a->location.storage, name);
     struct backup_dir dir;
-    bool ok = !backup_write_base(a->cli, path, a->options.rate) &&
+    bool ok = !backup_write_base(a->cli, path, a->options.rate, &base->level) &&
               agent_call_status(&a->calls, &a->status) == STATUS_OK &&
               !backup_verify(a->cli, path);
 

@@ -78,6 +78,50 @@ TEST(damage_and_misplaced_parts_are_detected)
     buf_release(&file);
 }
 
+static unsigned take_level(struct buf *file)
+{
+    const unsigned level = get_u32(file->data + 12);
+
+    buf_release(file);
+    return level;
+}
+
+/* Breaks if an older reader gets what it cannot read, or is refused the
+ * rest. */
+TEST(a_file_has_the_level_of_its_content)
+{
+    /* A string, a document, a sparse string, and one with an unknown flag. */
+    static const struct {
+        uint8_t record[COPY_VALUE_HEADER_BYTES];
+        unsigned level;
+    } cases[] = {{{1}, 7}, {{3, 6}, 8}, {{3, 128, 1, 1}, 9}, {{1, 0, 8}, 10}};
+    const struct archive_log log = {0};
+    const struct slice none = slice_str("");
+    struct buf items = {0}, file = {0}, catalog = {0};
+
+    for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+        const struct archive_base base = {.level = i ? cases[i].level : 0};
+        copy_item_append(
+            &(struct copy_item){COPY_RECORD, 7, slice_str("d1234key"),
+                                slice_of(cases[i].record,
+                                         sizeof cases[i].record)},
+            &items);
+        archive_log_encode(&log, none, buf_slice(&items), &file);
+        assert_int_equal(take_level(&file), cases[i].level);
+        archive_part_encode(&log, 0, buf_slice(&items), &file);
+        assert_int_equal(take_level(&file), cases[i].level);
+        archive_base_encode(&base, none, &file);
+        assert_int_equal(take_level(&file), cases[i].level);
+    }
+    backup_manifest_encode(&(struct backup_manifest){.level = 10}, &catalog);
+    archive_log_encode(&log, buf_slice(&catalog), none, &file);
+    assert_int_equal(take_level(&file), 10);
+    archive_base_encode(&(struct archive_base){0}, buf_slice(&catalog), &file);
+    assert_int_equal(take_level(&file), 10);
+    buf_release(&catalog);
+    buf_release(&items);
+}
+
 /* Pruning deletes what these functions accept. */
 TEST(only_our_own_names_parse)
 {

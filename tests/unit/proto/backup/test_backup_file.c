@@ -142,9 +142,34 @@ TEST(a_newer_format_is_named)
     uint32_t format;
 
     backup_manifest_encode(&in, &b);
-    put_u32(b.data + 16, BACKUP_FORMAT + 7);
+    put_u32(b.data + 16, FEATURE_LEVEL + 1);
     assert_int_equal(read(&b, &out, &format), STATUS_WRONG_VERSION);
-    assert_int_equal(format, BACKUP_FORMAT + 7);
+    assert_int_equal(format, FEATURE_LEVEL + 1);
+    backup_manifest_release(&in);
+    buf_release(&b);
+}
+
+/* Breaks if 0.4.0, which reads only format 1, is refused a backup of its own
+ * level, or gets one of a higher level. */
+TEST(the_format_is_the_level_from_10_on)
+{
+    struct backup_manifest in = sample(), out;
+    struct buf b = {0};
+    uint32_t format;
+
+    for (in.level = 0; in.level <= FEATURE_LEVEL; in.level++) {
+        buf_clear(&b);
+        backup_manifest_encode(&in, &b);
+        assert_int_equal(read(&b, &out, &format), STATUS_OK);
+        assert_int_equal(format, in.level < 10 ? 1 : in.level);
+        assert_int_equal(out.level, in.level < 10 ? 0 : in.level);
+        backup_manifest_release(&out);
+    }
+    in.level = 0;
+    in.flags |= 8; /* as a new section would */
+    buf_clear(&b);
+    backup_manifest_encode(&in, &b);
+    assert_int_equal(backup_manifest_level(buf_slice(&b)), 10);
     backup_manifest_release(&in);
     buf_release(&b);
 }

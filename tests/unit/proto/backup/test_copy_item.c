@@ -1,8 +1,13 @@
 /* test_copy_item.c - the encoding and slot ownership of copied records. */
 #include "tests/unit/test.h"
 
+#include <stdlib.h>
+
 #include "proto/backup/copy_item.h"
+#include "proto/limits.h"
 #include "proto/op/sparse_string.h"
+#include "proto/op/value_type.h"
+#include "proto/rdb/bloom.h"
 #include "proto/slot.h"
 
 static const uint8_t data_key[] = {'d', 0, 0, 0, 7, 'c', 'i', 't', 'y'};
@@ -100,4 +105,80 @@ TEST(a_sparse_string_needs_its_level)
     copy_item_append(&i, &b);
     assert_int_equal(copy_items_level(buf_slice(&b)), LEVEL_OF_SPARSE_STRINGS);
     buf_release(&b);
+}
+
+static unsigned level_of(enum copy_kind kind, char letter, const void *value,
+                         size_t size)
+{
+    const uint8_t key[COPY_PAGE_KEY_BYTES] = {(uint8_t)letter};
+
+    return copy_item_level(&(struct copy_item){
+        kind, 0, slice_of(key, sizeof key), slice_of(value, size)});
+}
+
+/* Of a collection that has pages. */
+static unsigned level_of_tree(uint8_t type, uint16_t flags, uint8_t format,
+                              uint8_t note)
+{
+    uint8_t record[200] = {3, type};
+    uint8_t *at = record + COPY_VALUE_HEADER_BYTES + 28 + (flags & 2 ? 16 : 0);
+
+    put_u16(record + 2, 1 | flags);
+    at[0] = format;
+    at[1] = note;
+    return level_of(COPY_RECORD, 'd', record, sizeof record);
+}
+
+/* Breaks if a release is refused its own data, or gets that of a later one. */
+TEST(released_forms_have_their_levels)
+{
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_HASH, 2, 1, 0), 0);
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_ZSET, 4, 1, 0), 0);
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_STREAM, 0, 1, 48), 0);
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_JSON, 0, 1, 12), 8);
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_JSON, 0, 1, 8), 9);
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_BLOOM, 0, 1, 16), 8);
+    assert_int_equal(level_of_tree(LAYOUT_TYPE_BLOOM, BLOOM_MANY_LAYERS, 1, 16),
+                     9);
+    assert_int_equal(level_of(COPY_GONE, 'd', "", 0), 0);
+    assert_int_equal(level_of(COPY_RECORD, 'k', "\5", 1), 0);
+    assert_int_equal(level_of(COPY_FLUSH, 'u', "", 0), 9);
+}
+
+TEST(values_above_16_mib_need_level_9)
+{
+    uint8_t *value = xcalloc(2, VALUE_BYTES_MAX);
+
+    for (size_t over = 0; over < 2; over++) {
+        const size_t size = VALUE_BYTES_MAX + over;
+        assert_int_equal(
+            level_of(COPY_RECORD, 'd', value, COPY_VALUE_HEADER_BYTES + size),
+            9 * over);
+        assert_int_equal(
+            level_of(COPY_RECORD, 't', value, COPY_PAGE_SLOT_BYTES + size),
+            9 * over);
+        assert_int_equal(level_of(COPY_RESULT, 'r', value, size + (over << 20)),
+                         9 * over);
+    }
+    free(value);
+}
+
+/* Breaks if a new form reaches older readers unless somebody lists it. */
+TEST(an_unlisted_form_needs_the_unreleased_level)
+{
+    const unsigned levels[] = {
+        level_of_tree(LAYOUT_TYPES, 0, 1, 0),
+        level_of_tree(LAYOUT_TYPE_SET, 8, 1, 0),
+        level_of_tree(LAYOUT_TYPE_SET, 0, 2, 0),
+        level_of_tree(LAYOUT_TYPE_SET, 0, 1, 4),
+        level_of_tree(LAYOUT_TYPE_JSON, 0, 1, 4),
+        level_of(COPY_RECORD, 'd', "\4", 1),
+        level_of(COPY_RECORD, 'k', "\6", 1),
+        level_of(COPY_RECORD, 'f', "\2", 1),
+        level_of(COPY_RECORD, 'q', "\1", 1),
+        level_of(COPY_KIND_LAST + 1, 'd', "\1", 1),
+    };
+
+    for (size_t i = 0; i < ARRAY_LEN(levels); i++)
+        assert_int_equal(levels[i], FEATURE_LEVEL);
 }

@@ -56,3 +56,16 @@ FIXTURE_TEST(a_pending_upload_differs_from_a_loss)
     assert_int_equal(sample_load()->last, 99);
     must_say(sample.index.damage[0].text, "099 is missing");
 }
+
+/* Breaks if a restore would take an older timeline for the latest. */
+FIXTURE_TEST(a_base_of_a_newer_release_makes_its_timeline_unreadable)
+{
+    const struct archive_base base = {1, .exact = 3,
+                                      .level = FEATURE_LEVEL + 1};
+    struct buf file = {0};
+
+    archive_base_encode(&base, slice_str(""), &file);
+    sample_put(archive_base_record_name(sample.timeline.text, 1, 0), &file);
+    assert_true(sample_load()->unreadable);
+    must_say(sample.index.damage[0].text, "written by a newer release");
+}

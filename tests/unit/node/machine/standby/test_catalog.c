@@ -182,3 +182,19 @@ META_TEST(a_bad_catalog_changes_nothing)
     assert_non_null(named(&west, "a"));
     assert_int_equal(state_of(&west)->file.cut.id, 0);
 }
+
+/* Would break: replicas of 0.4.0, which refuse its format, would differ. */
+META_TEST(a_catalog_above_the_level_is_refused)
+{
+    struct backup_manifest m;
+    uint32_t format;
+
+    open_west();
+    OK(backup_manifest_decode(catalog_of(&east), &m, &format));
+    m.level = LEVEL_OF_BACKUP_FORMATS;
+    buf_clear(&catalog);
+    backup_manifest_encode(&m, &catalog);
+    backup_manifest_release(&m);
+    west.m.map->level = LEVEL_OF_BACKUP_FORMATS - 1;
+    assert_int_equal(follow(buf_slice(&catalog)), STATUS_WRONG_VERSION);
+}
