@@ -1,9 +1,12 @@
 /* main.c - the coatcheckd program. */
 #include <google/protobuf-c/protobuf-c.h>
+#include <grp.h>
 #include <poll.h>
+#include <pwd.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/config.h"
@@ -47,9 +50,45 @@ static bool check_password(const char *path)
     return !fault;
 }
 
+/* Root can read files that the node cannot. So become the user who runs the
+ * node: the last one to start it or, before that, the directory's owner.
+ * Returns that user's ID, or 0 if the process stays as it is. */
+static uid_t become_owner(const char *data)
+{
+    char identity[4200], text[4096];
+    struct passwd entry, *user = NULL;
+    struct stat st;
+
+    snprintf(identity, sizeof identity, "%s/identity", data);
+    if (geteuid() || (stat(identity, &st) && stat(data, &st)) || !st.st_uid)
+        return 0;
+    getpwuid_r(st.st_uid, &entry, text, sizeof text, &user);
+    if ((user ? initgroups(user->pw_name, user->pw_gid) : setgroups(0, NULL)) ||
+        setgid(user ? user->pw_gid : st.st_gid) || setuid(st.st_uid))
+        return 0;
+    return st.st_uid;
+}
+
+static bool check_security(const struct config *c)
+{
+    const uid_t owner = c->check_only ? become_owner(c->node.data) : 0;
+    char error[CERTIFICATES_ERROR_SIZE];
+
+    if (!plaintext_check(&c->node, error) ||
+        !certificates_check(&c->node.security, c->check_only, error))
+        fprintf(stderr, "coatcheckd: %s\n", error);
+    else if (!c->check_only ||
+             check_password(c->node.initial_admin_password_file))
+        return true;
+    if (owner)
+        fprintf(stderr, "coatcheckd: checked as user %u, who owns %s and must "
+                "be able to read the node's files: see docs/how-to/tls.md\n",
+                owner, c->node.data);
+    return false;
+}
+
 int main(int argc, char **argv)
 {
-    char error[CERTIFICATES_ERROR_SIZE];
     struct threads_choice threads;
     struct config c;
     int rv;
@@ -58,12 +97,7 @@ int main(int argc, char **argv)
     rv = config_read(argc, argv, &c);
     if (rv)
         return rv;
-    if (!plaintext_check(&c.node, error) ||
-        !certificates_check(&c.node.security, c.check_only, error)) {
-        fprintf(stderr, "coatcheckd: %s\n", error);
-        return 2;
-    }
-    if (c.check_only && !check_password(c.node.initial_admin_password_file))
+    if (!check_security(&c))
         return 2;
     if (c.check_only) {
         printf("the settings are valid\n");

@@ -14,7 +14,7 @@ import certificates
 import wire
 from cluster import (Cluster, Hammer, Node, authority_of, expect, program,
                      wait_until)
-from harness import test
+from harness import skip, test
 from resp import Resp
 from scrape import metric
 
@@ -364,6 +364,37 @@ def silent_clients_and_crowds_keep_nobody_out():
         done = c.cli("bench", "--op", "get", "--clients", "500",
                      "--duration", "1", "--keys", "1", "--load")
         expect(done.code == 0, f"bench: {done.text} {done.err}")
+
+
+@test
+def root_checks_the_files_as_the_user_who_runs_the_node():
+    """Breaks if --check-config accepts a key that was copied as root, with
+    which the service would stop and stay down."""
+    if os.geteuid():
+        skip("it needs root")
+    with Cluster(nodes=1, groups=1, secure=True, start=False) as c:
+        node, user = c.nodes[1], 65534
+        check = [*node.arguments(), "--check-config"]
+        key = check[check.index("--tls-key") + 1]
+
+        def checked():
+            return subprocess.run(check, capture_output=True, text=True)
+        for folder in c.folder, os.path.dirname(key):
+            os.chmod(folder, 0o755)
+        for option in "--tls-ca", "--tls-cert":
+            os.chmod(check[check.index(option) + 1], 0o644)
+        expect(checked().returncode == 0, "a node of root's is refused")
+        try:
+            os.chown(node.data, user, user)
+        except OSError:
+            skip("there is no other user")
+        done = checked()
+        expect(done.returncode == 2, f"exit code {done.returncode}")
+        says(done.stderr, f"{key}: Permission denied")
+        says(done.stderr, f"checked as user {user}")
+        os.chown(key, 0, user)
+        os.chmod(key, 0o640)
+        expect(checked().returncode == 0, checked().stderr)
 
 
 @test
