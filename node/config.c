@@ -412,7 +412,8 @@ static bool take_numbers(const struct settings *f, struct node_options *o)
     o->segment_fill_bytes = fill << 20;
     o->memory_bytes = (uint64_t)memory << 20;
     o->cache_bytes = (uint64_t)cache << 20;
-    o->disk_reserve_bytes = (uint64_t)(reserve ? reserve : 256) << 20;
+    o->disk_reserve_bytes =
+        (uint64_t)(reserve ? reserve : DISK_RESERVE_MIB_DEFAULT) << 20;
     o->disk_quota_bytes = (uint64_t)quota << 20;
     o->history_bytes = (uint64_t)history << 20;
     o->snapshot_rate = (uint64_t)(snapshot ? snapshot : 128) << 20;

@@ -49,6 +49,8 @@ struct store_env;
 
 enum { CLIENTS_MAX = 10000 };
 
+enum { DISK_RESERVE_MIB_DEFAULT = 256 };
+
 /* What becomes of a data directory that other nodes have refused as an older
  * copy (node/core/peer/lineage.h). */
 enum refused_data {

@@ -221,6 +221,8 @@ static const struct field activity_fields[] = {
     NUMBER(20, struct activity, wall_ms),
     NUMBER(21, struct activity, transactions),
     NUMBER(22, struct activity, accepts_plain),
+    TEXT(23, struct activity, waivers),
+    TEXT(24, struct activity, unsafe_filesystem),
 }, keyspace_fields[] = {
     TEXT(1, struct keyspace_requests, name),
     NUMBER(2, struct keyspace_requests, requests),

@@ -39,6 +39,7 @@ struct activity {
     uint64_t disk_free_bytes, certificate_expires_ms; /* 0: not known */
     uint64_t wall_ms; /* 0: an earlier release, which lacks the next two */
     uint64_t transactions, accepts_plain;
+    struct slice waivers, unsafe_filesystem; /* from feature level 10 */
     struct latency_buckets durations, syncs, reads, writes;
     struct keyspace_requests *keyspaces;
     struct slice *slow; /* encoded SlowRequests, newest first */

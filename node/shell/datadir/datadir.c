@@ -285,6 +285,7 @@ static enum status check_filesystem(struct datadir *d, bool unsafe_disk,
                      d->path, kinds[i].name);
             return STATUS_DENIED;
         }
+        d->unsafe_filesystem = kinds[i].refused ? kinds[i].name : NULL;
         log_warn("filesystem", "path=%s type=%s note=%s", d->path,
                  kinds[i].name,
                  kinds[i].refused ? "unsafe" : "copy-on-write_is_slow");

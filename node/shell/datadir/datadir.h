@@ -39,6 +39,8 @@ struct datadir {
     struct cluster_map *map;      /* from ACCEPTED on; owned. NULL though it is
                                      ACTIVE: lost (heal.c) */
     double fsync_us;              /* measured at open */
+    const char *unsafe_filesystem; /* its type, if only `unsafe_disk` admits it;
+                                      else NULL */
 };
 
 /* Lock and read the directory (made if it is not there), count the boot, check

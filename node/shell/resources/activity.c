@@ -145,9 +145,32 @@ static uint64_t cpu_us(void)
            (uint64_t)(u.ru_utime.tv_usec + u.ru_stime.tv_usec);
 }
 
+/* Names the settings in effect that waive safety, for `coatcheck doctor`. The
+ * reply and the alarms already show those of TLS. */
+static struct slice list_waivers(const struct node_options *o, char *to,
+                                 size_t size)
+{
+    const bool unordered =
+        o->redis_listen.host[0] && o->redis_standalone && !o->redis_ordered;
+
+    snprintf(to, size, "%s%s%s%s%s%s%s%s%s",
+             o->unsafe_disk ? ",unsafe-disk" : "",
+             o->refused_data != REFUSED_DATA_STAYS ? ",refused-data" : "",
+             o->skipped[0].index ? ",skip-entry" : "",
+             o->disk_reserve_bytes >> 20 < DISK_RESERVE_MIB_DEFAULT
+                 ? ",disk-reserve-mib" : "",
+             o->auto_replace ? ",auto-replace" : "",
+             unordered ? ",redis-ordered" : "",
+             o->redis_sentinel_open ? ",redis-sentinel-open" : "",
+             o->metrics_open ? ",metrics-open" : "",
+             o->slow_keys ? ",slow-keys" : "");
+    return slice_str(to[0] ? to + 1 : to);
+}
+
 static void finish(struct loop *l, struct loop_tour *t)
 {
     struct gathering *g = CONTAINER_OF(t, struct gathering, tour);
+    char waivers[256];
     struct activity a = {
         .uptime_us = node_now_us().us - l->node->started_ms * 1000,
         .cpu_us = cpu_us(),
@@ -157,6 +180,8 @@ static void finish(struct loop *l, struct loop_tour *t)
         .wall_ms = node_wall_ms(),
         .transactions = g->shards.counts.transactions,
         .accepts_plain = l->node->o.security.plain_too,
+        .waivers = list_waivers(&l->node->o, waivers, sizeof waivers),
+        .unsafe_filesystem = slice_str(l->node->dir.unsafe_filesystem ?: ""),
         .leaders = g->shards.roles[VITAL_LEADER]};
     struct buf slow = {0};
     unsigned n = slow_log_read(&l->node->slow_log, g->request.slow_max, &slow);

@@ -17,7 +17,8 @@ static void encode_example(struct buf *out)
     struct activity a = {
         .node = 1, .map_epoch = 2, .uptime_us = 3, .cpu_us = 4,
         .resident_bytes = 5, .leaders = 6, .connections = 7, .requests = 8,
-        .errors = 9, .slow_requests = 10,
+        .errors = 9, .slow_requests = 10, .waivers = slice_str("a,b"),
+        .unsafe_filesystem = slice_str("nfs"),
         .durations.buckets[LATENCY_BUCKETS_ENDS] = 11, .syncs.buckets[1] = 12};
     struct buf entry = {0};
 
@@ -47,6 +48,8 @@ TEST(the_bytes_are_those_of_client_proto)
                 m->slow_requests == 10 && m->n_durations == 20 &&
                 m->durations[19] == 11 && m->syncs[1] == 12 &&
                 m->keyspaces[2]->requests == 13 && m->n_slow == 3);
+    assert_string_equal(m->waivers, "a,b");
+    assert_string_equal(m->unsafe_filesystem, "nfs");
     r = m->slow[2];
     assert_true(r->id == 1 && r->ended_ms == 2 && r->duration_us == 3 &&
                 r->request_bytes == 4 && r->reply_bytes == 5 &&
