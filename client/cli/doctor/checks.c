@@ -12,15 +12,21 @@
 #include "proto/auth/denials.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_zones.h"
+#include "proto/slot.h"
 
 #define TEXT(s) (int)(s).size, (s).size ? (const char *)(s).data : ""
 #define EACH_NODE(n, f)                                                        \
     for (const struct survey_node *(n) = (f)->survey.nodes;                    \
          (n) < (f)->survey.nodes + (f)->survey.n_nodes; (n)++)
+/* Each node `n` whose activity `a` is known. */
+#define EACH_ACTIVITY(n, a, f)                                                 \
+    EACH_NODE(n, f)                                                            \
+        for (const struct activity *(a) = activity_of(f, n); (a); (a) = NULL)
 #define ETC "/etc/coatcheck/"
 #define RENEW "coatcheck cert renew certs/"
 #define WORD "A-Za-z0-9._@-"
-#define MEASURED "disk_space,sync_time,clock,tls,settings,layout"
+#define WAIVERS "durability,waivers"
+#define MEASURED "disk_space,sync_time,clock,tls,settings,layout," WAIVERS
 #define STAYS(n) ((n)->in_map->state != NODE_LEAVING)
 #define EACH_GROUP(g, map)                                                     \
     for (const struct map_group *(g) = (map)->groups;                          \
@@ -29,6 +35,8 @@
 
 enum {
     LEVEL_OF_ACTIVITY = 8, /* it has the free space and the certificate */
+    LEVEL_OF_WAIVERS = 10,
+    REPLACE_AFTER_LONG_MS = 24 * 3600 * 1000,
     SYNCS_MIN = 100, SYNC_MEDIAN_MS = 10, SYNC_P99_MS = 100, CLOCK_MS = 1000,
     CROSS_GROUP_MIN = 1000, CROSS_GROUP_PERCENT = 10, BUSY_PERCENT = 80,
 };
@@ -83,6 +91,10 @@ static void list_gaps(const struct doctor_facts *f, struct findings *out)
             findings_skip(out, "alarms," MEASURED,
                           say("node %u runs an older release, which reports "
                               "only part of this", id));
+        else if (n->status.level < LEVEL_OF_WAIVERS)
+            findings_skip(out, WAIVERS,
+                          say("node %u runs an older release, which does not "
+                              "report settings such as unsafe-disk", id));
     }
 }
 
@@ -122,8 +134,11 @@ static void check_availability(const struct doctor_facts *f,
             finding(out, "warning", "availability", id,
                     say("%s does not answer: %s", n->text, n->answered
                         ? "another node has its address" : n->trouble),
-                    say("run `systemctl start coatcheckd` there or, if its "
-                        "data is lost, `coatcheck node replace %u`", id));
+                    STAYS(n)
+                    ? say("run `systemctl start coatcheckd` there or, if its "
+                          "data is lost, `coatcheck node replace %u`", id)
+                    : say("it is being removed; `coatcheck plan` shows what "
+                          "that waits for"));
         } else if (n->in_map->state == NODE_DRAINING) {
             finding(out, "warning", "availability", id,
                     say("a drained node leads no group"),
@@ -157,7 +172,11 @@ static void check_upgrade(const struct doctor_facts *f, struct findings *out)
         finding(out, "warning", "upgrade", 0,
                 say("all nodes support feature level %u, but the cluster uses "
                     "%u", top->level, f->survey.map->level),
-                say("finish the upgrade; you cannot downgrade afterward"));
+                say("read what the dry run lists, and only then finish the "
+                    "upgrade%s; you cannot downgrade afterward",
+                    top->level > FEATURE_LEVEL
+                        ? ", with the nodes' release of `coatcheck`" : ""));
+        finding_command(out, say("coatcheck upgrade --dry-run"));
         finding_command(out, say("coatcheck upgrade"));
     }
 }
@@ -184,7 +203,8 @@ static void check_replicas(const struct doctor_facts *f, struct findings *out)
             nodes < 3 ? "replicas" : "spare_node", 0,
             nodes < 3 ? say("a cluster of one or two nodes stops if one fails")
                       : say("no node can take over a failed node's replicas"),
-            say("start a node with an empty data directory, and add it"));
+            say("start a node with the others' settings and an empty data "
+                "directory, and add it"));
     finding_command(out, say("coatcheck node add \"${NEW_NODE:?}\"%s",
                              map_has_zones(f->survey.map)
                                  ? " --zone \"${NEW_ZONE:?}\"" : ""));
@@ -222,11 +242,10 @@ static void check_disks(const struct doctor_facts *f, struct findings *out)
         bytes[i] = survey_group(&f->survey, i).bytes;
         largest = MAX_OF(largest, bytes[i]);
     }
-    EACH_NODE(n, f) {
-        const struct activity *a = activity_of(f, n);
+    EACH_ACTIVITY(n, a, f) {
         uint64_t need = largest;
         char has[16], needs[16];
-        if (!a || !a->disk_free_bytes || !STAYS(n))
+        if (!a->disk_free_bytes || !STAYS(n))
             continue;
         EACH_NODE(lost, f)
             need = MAX_OF(need,
@@ -261,7 +280,8 @@ static void check_zones(const struct doctor_facts *f, struct findings *out)
     finding(out, "warning", "zones", 0,
             unset ? say("without zones, a group's replicas may fail together")
                   : say("with one or two zones, losing one can stop a group"),
-            say("use three racks or data centers, and name each node's"));
+            say("put the nodes in three racks or data centers, and name each "
+                "node's"));
     if (!f->survey.map->paused)
         finding_command(out, say("coatcheck pause"));
     EACH_NODE(n, f)
@@ -275,55 +295,35 @@ static void check_zones(const struct doctor_facts *f, struct findings *out)
 
 /* ---- each node ---- */
 
-/* An alarm's detail names what its command needs. */
-static void check_alarm(const struct survey_node *n,
-                        const struct alarm_status *a, struct findings *out)
+static void check_syncs(const struct doctor_facts *f, struct findings *out)
 {
-    const bool critical = slice_equal(a->severity, slice_str("critical"));
-    char name[64], detail[1024], word[400], end;
-    const char *run;
-
-    snprintf(name, sizeof name, "%.*s", TEXT(a->name));
-    snprintf(detail, sizeof detail, "%.*s", TEXT(a->detail));
-    finding(out, critical ? "critical" : "warning", name, n->in_map->id,
-            say("%s", detail), say("%.*s", TEXT(a->advice)));
-    if (!strcmp(name, "setting_ignored") && (run = strchr(detail, '`')) &&
-        sscanf(run, "`coatcheck %399[] '[:" WORD "]%c", word, &end) == 2 &&
-        end == '`')
-        finding_command(out, say("coatcheck %s", word));
-    else if (sscanf(detail, "token %*s of user %64[" WORD "]", word) == 1 &&
-             !strstr(detail, "beside a newer"))
-        finding_command(out, say("coatcheck token create %s \"${LABEL:?}\" "
-                                 "--ttl 90d", word));
-    else if (sscanf(detail, "a certificate of user %64[" WORD "]", word) == 1)
-        finding_command(out, say(RENEW "user-%s.crt", word));
-    else if (strstr(detail, "the authority's certificate"))
-        finding_command(out, say(RENEW "ca.crt"));
-    else if (strstr(detail, "the node's certificate"))
-        finding_command(out, say(RENEW "'node-%s.crt'",
-                                 quotable(n->in_map->name)));
+    EACH_ACTIVITY(n, a, f) {
+        const double median = latency_buckets_quantile(&a->syncs, 0.5) / 1000,
+                     p99 = latency_buckets_quantile(&a->syncs, 0.99) / 1000;
+        if (latency_buckets_count(&a->syncs) >= SYNCS_MIN &&
+            (median > SYNC_MEDIAN_MS || p99 > SYNC_P99_MS))
+            finding(out, "warning", "sync_time", n->in_map->id,
+                    say("writes wait for syncs, which have taken %.0f ms "
+                        "(median) and %.0f ms (p99) since the node started",
+                        median, p99),
+                    say("give the node a faster disk, or one of its own"));
+    }
 }
 
-static void check_timing(const struct doctor_facts *f, uint32_t node,
-                         const struct activity *a, struct findings *out)
+static void check_clocks(const struct doctor_facts *f, struct findings *out)
 {
-    const double median = latency_buckets_quantile(&a->syncs, 0.5) / 1000,
-                 p99 = latency_buckets_quantile(&a->syncs, 0.99) / 1000;
-    const bool ahead = a->wall_ms > f->now_ms + CLOCK_MS;
-    const uint64_t off = ahead ? a->wall_ms - f->now_ms
-                               : f->asked_ms - MIN_OF(f->asked_ms, a->wall_ms);
-
-    if (latency_buckets_count(&a->syncs) >= SYNCS_MIN &&
-        (median > SYNC_MEDIAN_MS || p99 > SYNC_P99_MS))
-        finding(out, "warning", "sync_time", node,
-                say("writes wait for syncs, which have taken %.0f ms (median) "
-                    "and %.0f ms (p99) since the node started", median, p99),
-                say("give the node a faster disk, or one of its own"));
-    if (a->wall_ms && off > CLOCK_MS)
-        finding(out, "warning", "clock", node,
-                say("the clock, on which TTLs depend, is %" PRIu64 " s %s this "
-                    "machine's", off / 1000, ahead ? "ahead of" : "behind"),
-                say("run `timedatectl set-ntp true` on both machines"));
+    EACH_ACTIVITY(n, a, f) {
+        const bool ahead = a->wall_ms > f->now_ms + CLOCK_MS;
+        const uint64_t off =
+            ahead ? a->wall_ms - f->now_ms
+                  : f->asked_ms - MIN_OF(f->asked_ms, a->wall_ms);
+        if (a->wall_ms && off > CLOCK_MS)
+            finding(out, "warning", "clock", n->in_map->id,
+                    say("the clock, on which TTLs depend, is %" PRIu64 " s %s "
+                        "this machine's", off / 1000,
+                        ahead ? "ahead of" : "behind"),
+                    say("run `timedatectl set-ntp true` on both machines"));
+    }
 }
 
 static struct slice setting_of(const struct survey_node *n, struct slice name)
@@ -357,51 +357,99 @@ static void check_setting(const struct doctor_facts *f,
     snprintf(name, sizeof name, "%.*s", TEXT(own->name));
     finding(out, "warning", "settings", n->in_map->id,
             say("%s is %.*s, but %.*s on other nodes", name, TEXT(own->value),
-                TEXT(usual)), say("give all nodes the same value"));
+                TEXT(usual)),
+            say("give all nodes the same value%s", strstr(name, "redis-")
+                ? "; first check that this node's Redis clients work with it"
+                : ""));
     if (strcmp(name, "skip-entry") != 0) /* a majority proves nothing there */
         finding_setting(out, n->in_map->id, name, say("%.*s", TEXT(usual)));
 }
 
 /* ---- access ---- */
 
-static void check_tls(const struct doctor_facts *f, const struct survey_node *n,
-                      const struct activity *a, struct findings *out)
+static unsigned nodes_with_tls(const struct doctor_facts *f)
+{
+    unsigned count = 0;
+
+    EACH_ACTIVITY(n, a, f)
+        count += a->certificate_expires_ms != 0;
+    return count;
+}
+
+static bool has_users(const struct doctor_facts *f)
+{
+    return f->users && rights_access(f->users)->guarded;
+}
+
+/* Appends the host of `address` to `list` as a shell word, unless it is
+ * there. */
+static void add_host(const char *address, char *list)
+{
+    char error[ADDRESS_ERROR_SIZE], word[ADDRESS_MAX + 4];
+    struct address a;
+
+    if (address_parse(slice_str(address), 0, &a, error))
+        return;
+    snprintf(word, sizeof word, " '%s'", quotable(a.host));
+    if (!strstr(list, word))
+        memcpy(list + strlen(list), word, strlen(word) + 1);
+}
+
+static void allow_tls(const struct doctor_facts *f, const struct survey_node *n,
+                      struct findings *out)
 {
     const struct map_node *m = n->in_map;
-    char error[ADDRESS_ERROR_SIZE];
-    bool has_authority = false;
+    const char *const served[] = {m->client_address, m->redis_address,
+                                  m->redis_cluster_address};
+    char error[ADDRESS_ERROR_SIZE], hosts[4 * (ADDRESS_MAX + 4)];
     struct address peer;
     const char *name = m->name;
 
-    if (a->accepts_plain) {
-        finding(out, "warning", "tls", m->id,
-                say("tls-mode is allow, so plain connections still work"),
-                say("first give all nodes TLS, and all clients ca.crt and a "
-                    "login; also remove `insecure`"));
-        finding_setting(out, m->id, "tls-mode", say("require"));
-    }
-    if (a->certificate_expires_ms)
-        return;
     if (!*name && !address_parse(slice_str(m->peer_address), 0, &peer, error))
         name = peer.host;
-    for (unsigned i = 0; i < f->activity.n_nodes; i++)
-        has_authority |= f->activity.nodes[i].activity.certificate_expires_ms;
+    name = quotable(name);
+    snprintf(hosts, sizeof hosts, " '%s'", name);
+    for (unsigned i = 0; i < ARRAY_LEN(served); i++)
+        add_host(served[i], hosts);
     finding(out, "warning", "tls", m->id,
             say("without TLS, data and passwords travel in the clear"),
-            say("create certificates, and copy ca.crt and each node's files to "
-                "its /etc/coatcheck: see docs/how-to/tls.md"));
-    if (!has_authority) {
+            say("create certificates, and install them so that the user "
+                "coatcheck can read them; plain clients keep working: see "
+                "docs/how-to/tls.md"));
+    if (!nodes_with_tls(f)) {
         finding_command(out, say("coatcheck cert ca"));
         finding_command(out, say("coatcheck cert user admin"));
     }
-    finding_command(out, !strcmp(name, n->address.host)
-                    ? say("coatcheck cert node '%s'", quotable(name))
-                    : say("coatcheck cert node '%s' '%s'", quotable(name),
-                          quotable(n->address.host)));
+    finding_command(out, say("coatcheck cert node%s", hosts));
+    finding_node_command(out, m->id, say(
+        "install -g coatcheck -m 640 certs/ca.crt 'certs/node-%s.crt' "
+        "'certs/node-%s.key' " ETC, name, name));
     finding_setting(out, m->id, "tls-ca", say(ETC "ca.crt"));
     finding_setting(out, m->id, "tls-cert", say(ETC "node-%s.crt", name));
     finding_setting(out, m->id, "tls-key", say(ETC "node-%s.key", name));
     finding_setting(out, m->id, "tls-mode", say("allow"));
+}
+
+/* The fix has settings only once they lock out no node or client. */
+static void require_tls(const struct doctor_facts *f,
+                        const struct survey_node *n, const char *check,
+                        json_t *reason, struct findings *out)
+{
+    const char *obstacle =
+        nodes_with_tls(f) < f->survey.n_nodes
+            ? "every node must run with a certificate (the check `tls`)"
+        : f->users_error[0] ? "doctor must be able to read the users"
+        : !has_users(f)     ? "the cluster needs users (the check `logins`)"
+                            : NULL;
+
+    finding(out, "warning", check, n->in_map->id, reason,
+            obstacle ? say("before you can safely require TLS, %s", obstacle)
+                     : say("first make every client use TLS with ca.crt, also "
+                           "probes, agents and this command; then require it"));
+    if (obstacle)
+        return;
+    finding_setting(out, n->in_map->id, "tls-mode", say("require"));
+    finding_setting(out, n->in_map->id, "insecure", say("false"));
 }
 
 static bool may_flush(const struct cluster_map *map, const struct holder *h)
@@ -420,22 +468,33 @@ static bool may_flush(const struct cluster_map *map, const struct holder *h)
     return false;
 }
 
+/* Only a certificate lets a Redis client in both before and after this. */
+static void add_admin(const struct doctor_facts *f, const char *where,
+                      struct findings *out)
+{
+    finding(out, "warning", "logins", 0,
+            say("without logins, any client may read, write and flush"),
+            say("%sfirst give every client, including this command, admin's "
+                "login until it has its own: %s; then add that user: see "
+                "docs/how-to/users.md", where,
+                nodes_with_tls(f) == f->survey.n_nodes
+                    ? "TLS with ca.crt and the certificate user-admin.crt, or "
+                      "the password for HTTP"
+                    : "without TLS, Redis clients can log in only afterward, "
+                      "and fail until they do"));
+    finding_command(out, say("coatcheck user add admin --role admin "
+                             "--new-password-file \"${PASSWORD_FILE:?}\""));
+}
+
 static void check_users(const struct doctor_facts *f, struct findings *out)
 {
-    const struct access *a = f->users ? rights_access(f->users) : NULL;
+    const struct access *a = has_users(f) ? rights_access(f->users) : NULL;
+    const char *where = f->survey.map->role.kind == CLUSTER_STANDBY
+                            ? "in the primary cluster, " : "";
     unsigned applications = 0;
 
-    if (f->users_error[0]) {
-        findings_skip(out, "logins,flush", say("%s", f->users_error));
-        return;
-    }
-    if (!a || !a->guarded) {
-        finding(out, "warning", "logins", 0,
-                say("without logins, any client may read, write and flush"),
-                say("prepare the clients' logins, then add the first user: see "
-                    "docs/how-to/users.md"));
-        finding_command(out, say("coatcheck user add admin --role admin "
-                                 "--new-password-file \"${PASSWORD_FILE:?}\""));
+    if (!a) {
+        add_admin(f, where, out);
         return;
     }
     for (unsigned i = 0; i < a->n_users; i++) {
@@ -447,7 +506,8 @@ static void check_users(const struct doctor_facts *f, struct findings *out)
             continue;
         finding(out, "warning", "flush", 0,
                 say("users other than admins may empty a whole keyspace"),
-                say("deny them FLUSHALL and FLUSHDB"));
+                say("%sdeny them FLUSHALL and FLUSHDB, once their applications "
+                    "need neither", where));
         finding_command(out, say(
             "coatcheck role %s no-flush --commands '-flushall -flushdb'",
             access_role_find(a, slice_str("no-flush")) ? "grant" : "add"));
@@ -458,10 +518,212 @@ static void check_users(const struct doctor_facts *f, struct findings *out)
         return;
     finding(out, "warning", "logins", 0,
             say("all users are admins, so applications may do anything"),
-            say("give each application its own user"));
+            say("%sadd a user for each application; then give it that user's "
+                "token, and take admin's login away from it", where));
     finding_command(out, say("coatcheck user add \"${APP:?}\" --role writer "
                              "--no-password"));
     finding_command(out, say("coatcheck token create \"${APP:?}\" production"));
+}
+
+/* Each fix leaves the clients' old way in open until they have a new one. */
+static void check_access(const struct doctor_facts *f, struct findings *out)
+{
+    EACH_ACTIVITY(n, a, f)
+        if (!a->certificate_expires_ms)
+            allow_tls(f, n, out);
+    if (f->users_error[0])
+        findings_skip(out, "logins,flush", say("%s", f->users_error));
+    else
+        check_users(f, out);
+    EACH_ACTIVITY(n, a, f)
+        if (a->accepts_plain)
+            require_tls(f, n, "tls", say("tls-mode is allow, so plain "
+                                         "connections still work"), out);
+}
+
+/* ---- settings that waive safety ---- */
+
+/* Those that can lose acknowledged writes fail; the others have their uses. */
+static const struct waiver {
+    const char *setting, *effect, *advice;
+    const char *safe; /* the value that the fix sets; NULL for a note */
+} waivers[] = {
+    {"unsafe-disk", "lets the node start on a file system that loses data",
+     "remove it", "false"},
+    {"refused-data", "lets the node start from an outdated copy of its data",
+     "remove it: it is meant for one start", "refuse"},
+    {"skip-entry", "may drop log entries",
+     "remove it, but only once no node can replay those entries"},
+    {"disk-reserve-mib", "is below its default, so the disk may fill up",
+     "remove it, unless the disk is tiny"},
+    {"auto-replace", "takes an empty data directory for a lost one",
+     "make sure that the node cannot start before its disk is mounted"},
+    {"redis-ordered", "is off, so pipelines may take effect out of order",
+     "remove it, unless no application relies on that order"},
+    {"redis-sentinel-open", "shows the nodes' addresses without a login",
+     "first give Sentinel clients a login, then remove it"},
+    {"metrics-open", "shows the metrics to all hosts without a login",
+     "limit the HTTP port to trusted networks"},
+    {"slow-keys", "shows keys and values to users with the right `operate`",
+     "remove it after debugging"},
+};
+
+static void check_node_waivers(uint32_t node, const struct activity *a,
+                               struct findings *out)
+{
+    char names[1024];
+
+    snprintf(names, sizeof names, "%.*s", TEXT(a->waivers));
+    if (a->unsafe_filesystem.size)
+        finding(out, "critical", "durability", node,
+                say("the data is on %.*s, where a power cut or crash can lose "
+                    "acknowledged writes", TEXT(a->unsafe_filesystem)),
+                say("one node at a time: stop it, move its data directory to a "
+                    "local disk, and start it there without unsafe-disk"));
+    /* On such a file system, the node would not start without the first. */
+    for (const struct waiver *w = waivers + (a->unsafe_filesystem.size != 0);
+         w < waivers + ARRAY_LEN(waivers); w++) {
+        if (!findings_list_has(names, w->setting))
+            continue;
+        finding(out, w->safe ? "warning" : "note",
+                w->safe ? "durability" : "waivers", node,
+                say("%s %s", w->setting, w->effect), say("%s", w->advice));
+        if (w->safe)
+            finding_setting(out, node, w->setting, say("%s", w->safe));
+    }
+}
+
+static void check_waivers(const struct doctor_facts *f, struct findings *out)
+{
+    const struct cluster_map *map = f->survey.map;
+
+    EACH_ACTIVITY(n, a, f)
+        check_node_waivers(n->in_map->id, a, out);
+    if (map->read_leases)
+        finding(out, "note", "waivers", 0,
+                say("read-leases allows stale reads if a node's clock stops"),
+                say("if machines may be paused or migrated, run `coatcheck "
+                    "read-leases off`"));
+    if (map->replace_after_ms > REPLACE_AFTER_LONG_MS)
+        finding(out, "note", "waivers", 0,
+                say("replace-after leaves a failed node's groups short of a "
+                    "replica for over a day"),
+                say("shorten it with `coatcheck replace-after 10m`"));
+    if (map->has_standby && map->startup_wait_ms == STARTUP_WAIT_OFF)
+        finding(out, "note", "waivers", 0,
+                say("startup-wait is off, so after an outage this cluster may "
+                    "write beside a promoted standby"),
+                say("repeat `coatcheck archive start` with `--startup-wait "
+                    "auto`"));
+    for (const struct map_keyspace *k = map->keyspaces;
+         k < map->keyspaces + map->n_keyspaces; k++)
+        if (!k->atomic && k->state == KEYSPACE_ACTIVE &&
+            !keyspace_is_together(k->id))
+            finding(out, "note", "waivers", 0,
+                    say("multi-key is per-key in keyspace %s, so MSET and DEL "
+                        "are not atomic across groups", k->name),
+                    say("if applications need that, run `coatcheck keyspace "
+                        "alter %s --multi-key atomic`", k->name));
+}
+
+/* ---- alarms ---- */
+
+/* When an alarm is treated, relative to the other checks. */
+enum stage {
+    FAULT,   /* it breaks other fixes, or makes a restart dangerous */
+    OUTAGE,  /* a fault may cause it */
+    REBUILD, /* it ends when the groups have their replicas */
+    REST,
+};
+
+static enum stage stage_of(const char *name, bool critical)
+{
+    if (findings_list_has("no_leader,node_down,slots_locked", name))
+        return OUTAGE;
+    if (findings_list_has("under_replicated,lagging,change_stalled", name))
+        return REBUILD;
+    return critical || findings_list_has(
+        "link_down,log_damaged,address_unconfirmed,certificate_bad,"
+        "certificate_flawed", name) ? FAULT : REST;
+}
+
+/* A node knows only the symptom, so its advice may miss the obstacle. */
+static json_t *advice_for(const struct cluster_map *map, const char *name,
+                          const struct alarm_status *a)
+{
+    if (map->paused && findings_list_has(
+            "under_replicated,change_stalled,zone_risk,group_large", name))
+        return say("first run `coatcheck resume`: a paused cluster does not "
+                   "repair this");
+    if (!strcmp(name, "under_replicated"))
+        return say("wait while `coatcheck plan` shows progress; otherwise, add "
+                   "the nodes or disk space that it lacks");
+    if (!strcmp(name, "mixed_versions"))
+        return say("apply the fix of the check `upgrade`");
+    return say("%.*s", TEXT(a->advice));
+}
+
+/* check_zones() judges the map's zones, so here the setting must yield. */
+static bool keeps_zone(const struct survey_node *n, const char *detail,
+                       struct findings *out)
+{
+    if (strstr(detail, "zone is ignored") != detail || !n->in_map->zone[0])
+        return false;
+    finding(out, "warning", "setting_ignored", n->in_map->id,
+            say("zone is ignored, because it differs from the cluster map"),
+            say("correct the setting or, if the node has moved, the map with "
+                "`coatcheck node add --zone`"));
+    finding_setting(out, n->in_map->id, "zone", say("%s", n->in_map->zone));
+    return true;
+}
+
+/* An alarm's detail names what its command needs. An upgrade and the first user
+ * need preparation, and so are left to their own checks. */
+static void add_command(const struct survey_node *n, const char *detail,
+                        struct findings *out)
+{
+    const char *run = strchr(detail, '`');
+    char word[400], end;
+
+    if (run && strstr(detail, " is ignored: ") &&
+        sscanf(run, "`coatcheck %399[] '[:" WORD "]%c", word, &end) == 2 &&
+        end == '`' && strcmp(word, "upgrade") != 0 && !strstr(word, "user add"))
+        finding_command(out, say("coatcheck %s", word));
+    else if (sscanf(detail, "token %*s of user %64[" WORD "]", word) == 1 &&
+             !strstr(detail, "beside a newer"))
+        finding_command(out, say("coatcheck token create %s \"${LABEL:?}\" "
+                                 "--ttl 90d", word));
+    else if (sscanf(detail, "a certificate of user %64[" WORD "]", word) == 1)
+        finding_command(out, say(RENEW "user-%s.crt", word));
+    else if (strstr(detail, "the authority's certificate"))
+        finding_command(out, say(RENEW "ca.crt"));
+    else if (strstr(detail, "the node's certificate"))
+        finding_command(out, say(RENEW "'node-%s.crt'",
+                                 quotable(n->in_map->name)));
+}
+
+static void check_alarms(const struct doctor_facts *f, enum stage stage,
+                         struct findings *out)
+{
+    char name[64], detail[1024];
+
+    EACH_NODE(n, f)
+        for (unsigned i = 0; i < n->status.health.n_alarms; i++) {
+            const struct alarm_status *a = &n->status.health.alarms[i];
+            const bool critical =
+                slice_equal(a->severity, slice_str("critical"));
+            snprintf(name, sizeof name, "%.*s", TEXT(a->name));
+            snprintf(detail, sizeof detail, "%.*s", TEXT(a->detail));
+            if (stage_of(name, critical) != stage || keeps_zone(n, detail, out))
+                continue;
+            if (!strcmp(name, "insecure")) {
+                require_tls(f, n, name, say("%s", detail), out);
+                continue;
+            }
+            finding(out, critical ? "critical" : "warning", name, n->in_map->id,
+                    say("%s", detail), advice_for(f->survey.map, name, a));
+            add_command(n, detail, out);
+        }
 }
 
 /* ---- data ---- */
@@ -513,9 +775,11 @@ static void check_layout(const struct doctor_facts *f, struct findings *out)
     }
     for (unsigned i = 1; i < map->n_groups; i++)
         bytes += survey_group(&f->survey, i).bytes;
-    if (map_groups_staying(map) > 1 && crossing >= CROSS_GROUP_MIN &&
+    if (crossing >= CROSS_GROUP_MIN &&
         crossing * 100 > requests * CROSS_GROUP_PERCENT) {
         const bool fits = bytes <= MERGED_GROUP_BYTES;
+        if (map_groups_staying(map) <= 1) /* more groups would undo a merge */
+            return;
         finding(out, fits ? "warning" : "note", "layout", 0,
                 say("%" PRIu64 " of %" PRIu64 " requests were transactions "
                     "across groups, which cost five commits instead of one",
@@ -537,30 +801,38 @@ static void check_layout(const struct doctor_facts *f, struct findings *out)
     }
 }
 
+/* The order of the checks is that of their fixes. */
 json_t *doctor_examine(const struct doctor_facts *f,
                        const struct doctor_policy *policy)
 {
     struct findings out = {.list = json_array(), .skipped = json_array()};
+    json_t *report;
 
     list_gaps(f, &out);
+    /* Every change needs a running cluster, and new replicas need space. */
     check_availability(f, &out);
-    check_upgrade(f, &out);
-    check_replicas(f, &out);
-    check_zones(f, &out);
+    check_alarms(f, FAULT, &out);
+    check_alarms(f, OUTAGE, &out);
     check_disks(f, &out);
+    check_replicas(f, &out);
+    check_alarms(f, REBUILD, &out);
+    /* From here on, a node can restart without an outage. */
+    check_waivers(f, &out);
+    /* Certificates need the time, and most other fixes a feature level. */
+    check_clocks(f, &out);
+    check_upgrade(f, &out);
     check_backup(f, policy->backup_age_ms, &out);
-    check_layout(f, &out);
-    EACH_NODE(n, f) {
-        const struct activity *a = activity_of(f, n);
-        for (unsigned i = 0; i < n->status.health.n_alarms; i++)
-            check_alarm(n, &n->status.health.alarms[i], &out);
+    check_zones(f, &out);
+    EACH_NODE(n, f)
         for (unsigned i = 0; is_up(n) && i < n->status.n_settings; i++)
             check_setting(f, n, &n->status.settings[i], &out);
-        if (a) {
-            check_timing(f, n->in_map->id, a, &out);
-            check_tls(f, n, a, &out);
-        }
-    }
-    check_users(f, &out); /* last, because a remote login needs TLS */
-    return findings_finish(&out, policy->ignored);
+    check_access(f, &out);
+    /* The fixes above end many of these alarms. */
+    check_alarms(f, REST, &out);
+    check_syncs(f, &out);
+    check_layout(f, &out);
+    report = findings_finish(&out, policy->ignored);
+    if (f->denied) /* the cluster may even be down */
+        json_object_set_new(report, "ok", json_false());
+    return report;
 }

@@ -49,13 +49,35 @@ static const struct argp doctor_argp = {
     .args_doc = "",
     .children = cli_common,
     .doc = "Check whether the cluster is ready for production, and print each "
-           "finding with its fix. Changes nothing. Exits with 1 if a finding "
-           "is critical or a warning; notes and skipped checks do not count.",
+           "finding with its fix, in the order in which to apply them. Changes "
+           "nothing. Exits with 1 if a finding is critical or a warning; notes "
+           "and skipped checks do not count. Fails with 4 if you lack the "
+           "right `operate`.",
 };
 
 static const char *member(const json_t *object, const char *name)
 {
     return json_string_value(json_object_get(object, name));
+}
+
+static json_int_t node_of(const json_t *object)
+{
+    return json_integer_value(json_object_get(object, "node"));
+}
+
+/* Prints what precedes the settings of `node`. */
+static void print_restart(const json_t *f, json_int_t node, FILE *out)
+{
+    const json_t *v;
+    size_t i;
+
+    json_array_foreach(json_object_get(f, "node_commands"), i, v)
+        if (node_of(v) == node)
+            fprintf(out, "  then copy the files to node %" JSON_INTEGER_FORMAT
+                         ", and run there:\n    %s\n", node,
+                    member(v, "command"));
+    fprintf(out, "  then restart node %" JSON_INTEGER_FORMAT
+                 " with these settings:\n", node);
 }
 
 static void print_finding(const json_t *f, FILE *out)
@@ -74,10 +96,8 @@ static void print_finding(const json_t *f, FILE *out)
     json_array_foreach(json_object_get(f, "commands"), i, v)
         fprintf(out, "    %s\n", json_string_value(v));
     json_array_foreach(json_object_get(f, "settings"), i, v) {
-        const json_int_t its = json_integer_value(json_object_get(v, "node"));
-        if (its != node)
-            fprintf(out, "  then restart node %" JSON_INTEGER_FORMAT
-                         " with these settings:\n", node = its);
+        if (node_of(v) != node)
+            print_restart(f, node = node_of(v), out);
         fprintf(out, "    %s: %s\n", member(v, "name"), member(v, "value"));
     }
     fputc('\n', out);

@@ -39,10 +39,10 @@ static bool agree(const json_t *a, const json_t *b, const char *member)
 void finding(struct findings *to, const char *severity, const char *check,
              uint32_t node, json_t *reason, json_t *advice)
 {
-    json_t *f = json_pack("{so ss so so s[] s[] s[]}", "check",
+    json_t *f = json_pack("{so ss so so s[] s[] s[] s[]}", "check",
                           say("%s", check), "severity", severity, "reason",
                           reason, "advice", advice, "nodes", "commands",
-                          "settings");
+                          "node_commands", "settings");
     size_t i;
 
     json_array_foreach(to->list, i, to->current)
@@ -58,6 +58,13 @@ void finding(struct findings *to, const char *severity, const char *check,
 void finding_command(struct findings *to, json_t *command)
 {
     add_once(json_object_get(to->current, "commands"), command);
+}
+
+void finding_node_command(struct findings *to, uint32_t node, json_t *command)
+{
+    add_once(json_object_get(to->current, "node_commands"),
+             json_pack("{sI so}", "node", (json_int_t)node, "command",
+                       command));
 }
 
 void finding_setting(struct findings *to, uint32_t node, const char *name,
@@ -86,20 +93,20 @@ bool findings_list_has(const char *list, const char *name)
 
 json_t *findings_finish(struct findings *from, const char *ignored)
 {
-    static const char *const order[] = {"critical", "warning", "note"};
     json_t *sorted = json_array(), *aside = json_array(), *f;
     bool ok = true;
     size_t i;
 
-    for (unsigned rank = 0; rank < ARRAY_LEN(order); rank++)
+    for (int notes = 0; notes < 2; notes++)
         json_array_foreach(from->list, i, f) {
-            bool counts = !findings_list_has(
+            const bool counts = !findings_list_has(
                 ignored, json_string_value(json_object_get(f, "check")));
-            if (strcmp(json_string_value(json_object_get(f, "severity")),
-                       order[rank]) != 0)
+            const bool is_note = !strcmp(
+                json_string_value(json_object_get(f, "severity")), "note");
+            if (is_note != notes)
                 continue;
             json_array_append(counts ? sorted : aside, f);
-            ok &= !counts || !strcmp(order[rank], "note");
+            ok &= !counts || is_note;
         }
     json_decref(from->list);
     return json_pack("{sb so so so}", "ok", ok, "findings", sorted, "ignored",

@@ -22,11 +22,14 @@ void finding(struct findings *to, const char *severity, const char *check,
              uint32_t node, json_t *reason, json_t *advice);
 /* These add to the current finding, unless it has the same already. */
 void finding_command(struct findings *to, json_t *command);
+/* A command for the machine of `node`, to be run before its restart. */
+void finding_node_command(struct findings *to, uint32_t node, json_t *command);
 void finding_setting(struct findings *to, uint32_t node, const char *name,
                      json_t *value);
 void findings_skip(struct findings *to, const char *checks, json_t *reason);
 
-/* Returns the document, most severe findings first, and releases `from`. */
+/* Returns the document, and releases `from`. The findings keep their order,
+ * except that notes come last. */
 json_t *findings_finish(struct findings *from, const char *ignored);
 /* Returns true if `name` is in the comma-separated `list`. */
 bool findings_list_has(const char *list, const char *name);

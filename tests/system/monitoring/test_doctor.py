@@ -3,14 +3,20 @@ import json
 import os
 import signal
 import subprocess
+import tempfile
 
 from cluster import (BUSY, STABLE_LEADERS, Cluster, Node, expect,
                      free_base_port, program, wait_until)
-from harness import test
+from harness import skip, test
 from resp import Resp
 
 # These depend on what else the machine does.
 TIMING = "sync_time,sync_slow"
+
+
+def variables(settings):
+    return {"COATCHECKD_" + name.upper().replace("-", "_"): value
+            for name, value in settings.items()}
 
 
 class Operator:
@@ -49,10 +55,9 @@ class Operator:
 
     def start(self, node, settings):
         """The nodes share the folder in which the certificates are made."""
-        node.environment.update({
-            "COATCHECKD_" + name.upper().replace("-", "_"):
-                value.replace("/etc/coatcheck", f"{self.c.folder}/certs")
-            for name, value in settings.items()})
+        node.environment.update(variables({
+            name: value.replace("/etc/coatcheck", f"{self.c.folder}/certs")
+            for name, value in settings.items()}))
         node.start().wait_ready()
 
     def follow(self, finding):
@@ -148,6 +153,7 @@ def following_the_doctor_makes_a_careless_cluster_sound():
         done = me.shell("coatcheck -o json doctor")
         report = json.loads(done.stdout)
         expect(done.returncode == 4 and not report["findings"] and
+               not report["ok"] and
                "operate" in report["skipped"][0]["reason"], done.stdout)
         expect(me.shell("coatcheck status --wait").returncode == 4,
                "status waits although it is denied")
@@ -190,3 +196,31 @@ def doctor_and_status_wait_report_an_outage():
             out, err = waiting.communicate()
         expect(waiting.returncode == 0 and json.loads(out)["healthy"] and
                not err, f"{waiting.returncode} {err}")
+
+
+@test
+def doctor_reports_the_settings_that_waive_safety():
+    """Fails if a node keeps such a setting to itself, or reports one that it
+    does not have."""
+    if not os.access("/dev/shm", os.W_OK):
+        skip("no /dev/shm")
+    with tempfile.TemporaryDirectory(dir="/dev/shm") as ram, \
+            Cluster(nodes=2, groups=1, secure=False, sentinel=True,
+                    start=False) as c:
+        waivers = {"refused-data": "catch-up", "skip-entry": "9:9",
+                   "disk-reserve-mib": "1", "auto-replace": "true",
+                   "redis-ordered": "off", "redis-sentinel-open": "true",
+                   "metrics-open": "true", "slow-keys": "true"}
+        careless = c.nodes[2]
+        careless.data = ram
+        careless.extra = ["--unsafe-disk", "--redis-mode=standalone",
+                          "--join", c.nodes[1].endpoint]
+        careless.environment = variables(waivers)
+        c.start()
+        found = [f for f in json.loads(c.cli("-o", "json", "doctor").text)[
+            "findings"] if f["check"] in ("durability", "waivers")]
+        expect(all(f["nodes"] == [2] for f in found) and
+               found[0]["severity"] == "critical" and
+               "on tmpfs" in found[0]["reason"] and
+               [f["reason"].split()[0] for f in found[1:]] == list(waivers),
+               f"{found}")

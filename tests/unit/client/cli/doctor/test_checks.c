@@ -114,7 +114,8 @@ static void finds(const char *expected)
                  json_string_value(json_object_get(one, "check")));
     assert_string_equal(list, expected);
     assert_int_equal(json_is_true(json_object_get(report, "ok")),
-                     !strstr(list, "warning") && !strstr(list, "critical"));
+                     !strstr(list, "warning") && !strstr(list, "critical") &&
+                         !f.denied);
     free(output);
     output = json_dumps(report, JSON_COMPACT);
     json_decref(report);
@@ -151,7 +152,8 @@ CASE(silent_nodes_are_findings_and_gaps)
     says("in 5 of 5 groups");
 }
 
-/* Breaks if a user without rights is told that the cluster is down or open. */
+/* Breaks if a user without rights is told that the cluster is down, open or
+ * sound. */
 CASE(missing_rights_are_gaps_and_not_findings)
 {
     silence(NODES);
@@ -160,6 +162,7 @@ CASE(missing_rights_are_gaps_and_not_findings)
     f.users = NULL;
     snprintf(f.users_error, sizeof f.users_error, "denied");
     finds("");
+    says("\"ok\":false");
     says("lacks the right");
     says("{\"checks\":\"logins,flush\",\"reason\":\"denied\"}");
 }
@@ -177,7 +180,7 @@ CASE(the_level_is_raised_only_when_all_nodes_are_known)
 {
     map->level = FEATURE_LEVEL - 1;
     finds("warning upgrade");
-    says("[\"coatcheck upgrade\"]");
+    says("[\"coatcheck upgrade --dry-run\",\"coatcheck upgrade\"]");
     nodes[2].status.version = slice_str("1.1");
     finds("warning upgrade");
     omits("coatcheck upgrade");
@@ -288,12 +291,77 @@ CASE(the_odd_setting_gets_the_usual_value)
 CASE(tls_is_added_and_then_required)
 {
     loads[1].activity.certificate_expires_ms = 0;
+    snprintf(map->nodes[1].redis_address, ADDRESS_MAX, "r2:7412");
+    snprintf(map->nodes[1].redis_cluster_address, ADDRESS_MAX, "r2:7414");
     finds("warning tls");
-    says("[\"coatcheck cert node 'p2' 'n2'\"]");
+    says("[\"coatcheck cert node 'p2' 'n2' 'r2'\"]");
+    says("{\"node\":2,\"command\":\"install -g coatcheck -m 640 certs/ca.crt "
+         "'certs/node-p2.crt' 'certs/node-p2.key' /etc/coatcheck/\"}");
     loads[1].activity.certificate_expires_ms = NOW;
     loads[1].activity.accepts_plain = 1;
     finds("warning tls");
     says("\"value\":\"require\"");
+}
+
+/* Breaks if a node or a client would be locked out. */
+CASE(tls_is_not_required_before_all_can_follow)
+{
+    loads[1].activity.accepts_plain = 1;
+    loads[2].activity.certificate_expires_ms = 0;
+    finds("warning tls, warning tls");
+    omits("\"value\":\"require\"");
+    loads[2].activity.certificate_expires_ms = NOW;
+    rights_free(f.users);
+    f.users = NULL;
+    finds("warning logins, warning tls");
+    omits("\"value\":\"require\"");
+    snprintf(f.users_error, sizeof f.users_error, "denied");
+    finds("warning tls");
+    omits("\"value\":\"require\"");
+}
+
+CASE(settings_that_can_lose_writes_fail)
+{
+    loads[1].activity.waivers = slice_str("unsafe-disk,refused-data");
+    finds("warning durability, warning durability");
+    says("{\"node\":2,\"name\":\"unsafe-disk\",\"value\":\"false\"}");
+    loads[1].activity.unsafe_filesystem = slice_str("tmpfs");
+    finds("critical durability, warning durability");
+    says("the data is on tmpfs");
+    omits("\"name\":\"unsafe-disk\""); /* the node would not start */
+}
+
+CASE(other_waivers_are_notes)
+{
+    static const char *const names[] = {
+        "skip-entry", "disk-reserve-mib", "auto-replace", "redis-ordered",
+        "redis-sentinel-open", "metrics-open", "slow-keys"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        loads[0].activity.waivers = slice_str(names[i]);
+        finds("note waivers");
+        says(names[i]);
+    }
+    loads[0].activity.waivers = slice_str("");
+    map->startup_wait_ms = STARTUP_WAIT_OFF;
+    finds("");
+    map->has_standby = map->read_leases = true;
+    map->replace_after_ms = UINT64_C(25) * HOUR_MS;
+    map->keyspaces[0].atomic = false;
+    finds("note waivers, note waivers, note waivers, note waivers");
+    says("read-leases");
+    says("replace-after");
+    says("startup-wait");
+    says("alter default --multi-key atomic");
+}
+
+CASE(a_release_that_reports_no_waivers_is_neither_safe_nor_faulty)
+{
+    map->level = 9;
+    for (unsigned i = 0; i < NODES; i++)
+        nodes[i].status.level = 9;
+    finds("");
+    says("{\"checks\":\"durability,waivers\",\"reason\":\"node 4 runs an old");
 }
 
 CASE(applications_need_logins_and_must_not_flush)
@@ -346,6 +414,10 @@ CASE(groups_are_merged_only_if_the_data_fits)
     set_group_bytes(6 * GIB);
     finds("note layout");
     omits("group merge");
+    map->n_groups = 2; /* merged, so automatic groups are off */
+    map->group_bytes = 0;
+    snprintf(f.plan.advice, sizeof f.plan.advice, "too few");
+    finds("");
 }
 
 CASE(a_fixed_layout_matters_when_a_leader_is_busy)
@@ -388,16 +460,39 @@ CASE(every_alarm_is_a_finding_unless_it_is_ignored)
 CASE(alarms_get_commands_that_a_shell_takes_literally)
 {
     raise_alarm(0, "setting_ignored", "warning",
-                "zone; run `coatcheck node add '[::1]:1' --zone a` (also: x)");
-    raise_alarm(1, "setting_ignored", "warning", "a; run `coatcheck $(x)`");
+                "weight is ignored: run `coatcheck node add '[::1]:1' --weight "
+                "5` (also: x)");
+    raise_alarm(1, "setting_ignored", "warning",
+                "a is ignored: run `coatcheck $(x)`");
     raise_alarm(2, "credential_expiring", "warning",
                 "token ci of user web expires within 3 days");
     raise_alarm(3, "certificate_expiring", "warning",
                 "the authority's certificate expires within 3 days");
     finds("warning setting_ignored, warning setting_ignored, "
           "warning credential_expiring, warning certificate_expiring");
-    says("[\"coatcheck node add '[::1]:1' --zone a\"]");
+    says("[\"coatcheck node add '[::1]:1' --weight 5\"]");
     says("\"nodes\":[2],\"commands\":[]");
     says("coatcheck token create web ");
     says("[\"coatcheck cert renew certs/ca.crt\"]");
+}
+
+/* Breaks if the fix undoes that of the check `zones`. */
+CASE(a_zone_setting_yields_to_the_map)
+{
+    raise_alarm(1, "setting_ignored", "warning",
+                "zone is ignored: run `coatcheck node add n2:7410 --zone z1`");
+    finds("warning setting_ignored");
+    says("[{\"node\":2,\"name\":\"zone\",\"value\":\"z2\"}]");
+    omits("--zone z1");
+}
+
+CASE(a_cause_comes_before_its_symptoms)
+{
+    raise_alarm(0, "under_replicated", "critical", "group 1");
+    raise_alarm(1, "no_leader", "critical", "group 2");
+    raise_alarm(2, "disk_low", "critical", "0 MiB are left");
+    map->paused = true;
+    finds("warning availability, critical disk_low, critical no_leader, "
+          "critical under_replicated");
+    says("first run `coatcheck resume`");
 }
