@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "client/options.h"
+#include "proto/base/bytes.h"
 
 #define REACHES(options, field)                                                \
     ((options)->size >= offsetof(struct coat_options, field) +                 \
@@ -26,14 +27,18 @@ static enum coat_status take_endpoints(struct coat_options *options,
 {
     static const char name[] = "COATCHECK_ENDPOINTS";
     const char *value = variable(name);
-    struct address parsed[ENDPOINTS_MAX];
+    struct address *parsed;
     char why[ADDRESS_ERROR_SIZE];
+    enum status st;
     unsigned n;
 
     if (!value || options->endpoints)
         return COAT_OK;
-    if (address_parse_endpoints(slice_str(value), parsed, ENDPOINTS_MAX, &n,
-                                why)) {
+    parsed = xcalloc(ENDPOINTS_MAX, sizeof *parsed);
+    st = address_parse_endpoints(slice_str(value), parsed, ENDPOINTS_MAX, &n,
+                                 why);
+    free(parsed);
+    if (st != STATUS_OK) {
         snprintf(error, error_size, "%s: %s", name, why);
         return COAT_INVALID;
     }

@@ -204,15 +204,17 @@ static const char *check_groups(const struct cluster_map *m)
 
 static bool names_differ(const struct cluster_map *m)
 {
-    struct cluster_map sorted = {.keyspaces = m->keyspaces,
-                                 .n_keyspaces = m->n_keyspaces};
+    struct cluster_map *sorted = xmalloc(sizeof *sorted); /* over 64 KiB */
     bool differ = true;
 
-    sort_names(&sorted);
-    for (unsigned i = 1; i < sorted.n_names; i++)
-        differ &= strcmp(m->keyspaces[sorted.names[i - 1]].name,
-                         m->keyspaces[sorted.names[i]].name) != 0;
-    free(sorted.names);
+    sorted->keyspaces = m->keyspaces;
+    sorted->n_keyspaces = m->n_keyspaces;
+    sort_names(sorted);
+    for (unsigned i = 1; i < sorted->n_names; i++)
+        differ &= strcmp(m->keyspaces[sorted->names[i - 1]].name,
+                         m->keyspaces[sorted->names[i]].name) != 0;
+    free(sorted->names);
+    free(sorted);
     return differ;
 }
 

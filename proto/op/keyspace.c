@@ -182,7 +182,8 @@ static unsigned crowd_of(const struct map_group **homes, unsigned n,
 /* The next number's id that lands where the fewest are. */
 static uint32_t together_id(const struct cluster_map *m)
 {
-    const struct map_group *homes[KEYSPACE_COUNT_MAX];
+    const struct map_group **homes =
+        xcalloc(m->n_keyspaces, sizeof(struct map_group *));
     uint32_t id = KEYSPACE_TOGETHER | m->next_together * KEYSPACE_CHOICES;
     unsigned n = 0, least = UINT_MAX;
     uint32_t best = id;
@@ -198,6 +199,7 @@ static uint32_t together_id(const struct cluster_map *m)
             best = id + i;
         }
     }
+    free((void *)homes);
     return best;
 }
 

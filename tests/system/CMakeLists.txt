@@ -13,7 +13,7 @@ target_link_libraries(pipeline PRIVATE coat_client)
 add_executable(burst programs/burst.c)
 target_link_libraries(burst PRIVATE coat_client)
 add_executable(careless_host programs/careless_host.c)
-target_link_libraries(careless_host PRIVATE Coatcheck::coatcheck)
+target_link_libraries(careless_host PRIVATE Coatcheck::coatcheck pthread)
 # Stands for an older library: four rows are cut from its table of commands.
 foreach(part a_to_c d_to_h s_to_z)
   set(table proto/call/table/${part}.def)

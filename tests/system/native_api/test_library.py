@@ -4,8 +4,10 @@ import contextlib
 import re
 import subprocess
 
-from cluster import Cluster, die_with_parent, expect, program, wait_until
+from cluster import Cluster, authority_of, die_with_parent, expect, program, \
+    wait_until
 from harness import shared_cluster, test
+from security.test_users import add
 
 WATCHES = 10_000
 MORE_THAN_A_NODE_SERVES = 20_100
@@ -100,13 +102,30 @@ def the_pool_example_counts_and_ends_at_a_signal():
 
 @test
 def the_library_does_not_abort_its_host():
-    """Breaks if libuv gets a standard descriptor, or too few descriptors."""
+    """Breaks if libuv gets a standard descriptor or too few descriptors, or
+    closes one that a daemon has reused, or if a call needs a large stack."""
     for case in ("closed_streams", "streams_closed_later", "few_descriptors",
-                 "daemon_child"):
+                 "daemon_child", "daemon_keeps_files",
+                 "daemon_flushes_at_exit", "small_stack"):
         done = subprocess.run(
             [program("careless_host"), shared_cluster().endpoints, case],
             stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
         expect(done.returncode == 0, f"{case}: {done.returncode} {done.stderr}")
+
+
+@test(ci=True)
+def tls_a_login_and_a_lookup_fit_in_a_small_stack():
+    """Breaks if they need more than coatcheck.h promises."""
+    with Cluster(1, 2, start=False, secure=True) as c:
+        authority_of(c.folder).node(c.nodes[1].name, "127.0.0.1", "localhost")
+        c.start()
+        add(c, "root", "admin")
+        done = subprocess.run(
+            [*c.prefix, "env", "COATCHECK_USER=root",
+             "COATCHECK_PASSWORD=sesame", program("careless_host"),
+             f"localhost:{c.nodes[1].port}", "small_stack"],
+            stdin=subprocess.DEVNULL, capture_output=True, timeout=120)
+    expect(done.returncode == 0, f"{done.returncode} {done.stderr}")
 
 
 @test(ci=True)

@@ -5,11 +5,13 @@
  * Exits with 0 if the library has behaved. */
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -115,6 +117,155 @@ static bool daemon_child(void)
     }
     return wait(&status) > 0 && !status && writes(s);
 }
+
+enum { FILES = 12 };
+
+/* Has the descriptor the file that reopen_all() gave it, and no flags? */
+static bool is_own(int fd)
+{
+    struct stat st;
+
+    return !fstat(fd, &st) && S_ISCHR(st.st_mode) && !fcntl(fd, F_GETFD);
+}
+
+static bool are_own(int from, int to)
+{
+    while (from < to && is_own(from))
+        from++;
+    return from == to;
+}
+
+static void reopen_all(int from, int to)
+{
+    for (int fd = from; fd < 256; fd++)
+        close(fd);
+    for (int fd = from; fd < to; fd++)
+        if (open("/dev/null", O_WRONLY) != fd)
+            abort();
+}
+
+static bool child_succeeds(void)
+{
+    int status;
+
+    return wait(&status) > 0 && !status;
+}
+
+/* Each generation closes all descriptors, opens files, and forks. The last has
+ * closed its standard streams too, which must stay free. */
+static bool daemon_keeps_files(void)
+{
+    if (!connects_and_writes())
+        return false;
+    for (int n = FILES; n > STDERR_FILENO; n--) {
+        if (fork()) /* a generation that leaves libuv's descriptors alone */
+            return child_succeeds();
+        reopen_all(3, n);
+        if (fork())
+            return child_succeeds() && are_own(3, n);
+        if (!are_own(3, n) || !connects_and_writes() || !are_own(3, n))
+            return false;
+    }
+    reopen_all(0, 0);
+    return fork() ? child_succeeds() : open("/dev/null", O_RDONLY) == 0;
+}
+
+/* exit() flushes streams after libuv's destructor has run. */
+static bool daemon_flushes_at_exit(void)
+{
+    int out[2];
+    char bytes[FILES + 1];
+
+    if (pipe(out) || dup2(out[1], STDOUT_FILENO) < 0)
+        return false;
+    if (!fork()) {
+        if (!connects_and_writes())
+            abort();
+        reopen_all(3, 3);
+        for (int i = 0; i < FILES; i++)
+            fputc('x', fdopen(dup(STDOUT_FILENO), "w"));
+        exit(0);
+    }
+    return child_succeeds() && read(out[0], bytes, sizeof bytes) == FILES;
+}
+
+/* ---- a small stack ---- */
+
+enum { STACK_BYTES = 48 << 10 }; /* as coatcheck.h promises */
+
+static bool streams(struct coat_session *s)
+{
+    struct coat_watch_options changes = COAT_WATCH_OPTIONS;
+    struct coat_scan_options keys = COAT_SCAN_OPTIONS;
+    struct coat_watch *watch = NULL;
+    struct coat_event event;
+    uint64_t n;
+    bool ok;
+
+    changes.prefix = keys.prefix = COAT_STR("stack:");
+    ok = !coat_watch_open(s, &changes, &watch) &&
+         !coat_set_wait(s, COAT_STR("stack:k"), COAT_STR("1"), NULL, NULL) &&
+         !coat_watch_next(watch, 60000, &event) &&
+         !coat_count_wait(s, &keys, &n) &&
+         !coat_delete_range_wait(s, &keys, 0, &n) && n;
+    if (watch)
+        free(coat_watch_cursor(watch));
+    coat_watch_close(watch);
+    return ok;
+}
+
+static bool commands(struct coat_session *s)
+{
+    const struct coat_bytes pop[] = {COAT_STR("BLPOP"), COAT_STR("stack:none"),
+                                     COAT_STR("0.01")};
+    const struct coat_bytes script[] = {
+        COAT_STR("EVAL"), COAT_STR("return {1, {2, {3}}}"), COAT_STR("0")};
+    struct coat_transaction *t = coat_transaction_new();
+    struct coat_answer *answer = NULL;
+    bool ok;
+
+    coat_transaction_set(t, COAT_STR("stack:a"), COAT_STR("1"), NULL);
+    coat_transaction_delete(t, COAT_STR("stack:b"), NULL);
+    ok = !coat_transact_wait(s, t, NULL, NULL) &&
+         !coat_run_wait(s, pop, 3, NULL, NULL) &&
+         !coat_run_wait(s, script, 3, NULL, &answer);
+    coat_answer_free(answer);
+    coat_transaction_free(t);
+    return ok;
+}
+
+static void *on_small_stack(void *ok)
+{
+    struct coat_options from_env = COAT_OPTIONS;
+    struct coat_session *s;
+
+    setenv("COATCHECK_ENDPOINTS", options.endpoints, 1);
+    if (coat_options_from_env(&from_env, error, sizeof error))
+        return NULL;
+    from_env.timeout = options.timeout;
+    s = coat_connect(&from_env, error, sizeof error);
+    *(bool *)ok = s && commands(s) && streams(s) && writes(s);
+    return NULL;
+}
+
+/* The large guard keeps a large frame from jumping over it. */
+static bool small_stack(void)
+{
+    pthread_attr_t attributes;
+    pthread_t thread;
+    bool ok = false;
+
+    pthread_attr_init(&attributes);
+    pthread_attr_setstacksize(&attributes,
+                              STACK_BYTES > PTHREAD_STACK_MIN
+                                  ? STACK_BYTES
+                                  : PTHREAD_STACK_MIN);
+    pthread_attr_setguardsize(&attributes, 1 << 20);
+    return !pthread_create(&thread, &attributes, on_small_stack, &ok) &&
+           !pthread_join(thread, NULL) && ok;
+}
+
+/* ---- little memory ---- */
 
 enum { MIB = 1 << 20, LARGE = 3 * MIB, PIPELINE = 50000, BATCH = 300000 };
 
@@ -299,6 +450,9 @@ int main(int argc, char **argv)
                  {"streams_closed_later", streams_closed_later},
                  {"few_descriptors", few_descriptors},
                  {"daemon_child", daemon_child},
+                 {"daemon_keeps_files", daemon_keeps_files},
+                 {"daemon_flushes_at_exit", daemon_flushes_at_exit},
+                 {"small_stack", small_stack},
                  {"little_memory", little_memory}};
 
     if (coat_options_from_env(&options, error, sizeof error))
