@@ -14,6 +14,7 @@
 #include "proto/base/crc.h"
 #include "proto/base/headroom.h"
 #include "proto/base/log.h"
+#include "proto/call/takes.h"
 #include "proto/codec/codec.h"
 #include "proto/slot.h"
 
@@ -400,6 +401,14 @@ enum coat_status operate_submit(struct coat_client *c,
                                 const struct coat_call *how,
                                 coat_on_reply *on_reply, void *user)
 {
+    return operate_submit_with(c, op, how, how && how->timeout, on_reply, user);
+}
+
+enum coat_status operate_submit_with(struct coat_client *c,
+                                     const struct operation *op,
+                                     const struct coat_call *how, bool firm,
+                                     coat_on_reply *on_reply, void *user)
+{
     struct operation o = *op;
     bool write = operation_is_write(o.op);
     struct request *r;
@@ -428,6 +437,8 @@ enum coat_status operate_submit(struct coat_client *c,
     if (o.op == OP_RESTORE) /* a page may hold a value of a raised limit */
         r->deadline.ms +=
             o.value.size / VALUE_BYTES_MAX * c->settings.timeout.ms;
+    r->takes =
+        !firm && !c->settings.timeout_is_firm && operation_takes(&o, true);
     r->born = c->failures;
     r->on_reply = on_reply;
     r->user = user;

@@ -34,6 +34,10 @@
  *    executed, or may still be after a read has missed it. Repeat it only with
  *    a condition such as COAT_IF_VERSION. With the option at_most_once, writes
  *    carry no id, and are resent only if they were certainly not executed.
+ *  - A write that TAKES something is awaited for up to 4 minutes once it may
+ *    have been executed, unless its struct coat_call has a timeout. These are
+ *    sets and deletes with COAT_PREVIOUS, transactions that get and delete,
+ *    and the pops, moves, claims and scripts of coatcheck_run.h.
  *  - Writes to one key on one lane (see struct coat_call) are executed in the
  *    order in which they were submitted; there is no need to wait between them.
  *    If an earlier write was refused, and a later one has been executed, the
@@ -67,12 +71,16 @@
  * take neither, are safe on any thread. The library starts threads only to look
  * up host names.
  *
+ * STACK. All calls run on a stack of 48 KiB, plus what your callbacks need.
+ *
  * FORK. A child process cannot use its parent's clients and sessions: requests
  * give COAT_CLOSED, and closing does nothing. It can make its own, and it can
  * exit(). It must not run the parent's loop.
  *
  * DESCRIPTORS. If you have closed descriptors 0 to 2, the library occupies them
  * with placeholders, on which I/O fails as before. Replace those with dup2().
+ * You may close all descriptors and reuse their numbers while the process has
+ * no client or session of its own, unless you use libuv's signals.
  *
  * SIGNALS. The library handles no signals, and its sockets raise no SIGPIPE.
  *
@@ -331,7 +339,7 @@ void coat_client_counters(const struct coat_client *client,
 
 /* How to do one request; all zero is the default. */
 struct coat_call {
-    unsigned timeout;                  /* 0: as in the options */
+    unsigned timeout;                  /* 0: as in the options; see TAKES */
     enum coat_consistency consistency; /* of reads */
     /* Requests on one lane share a connection to each node: the one numbered
      * `lane` modulo connections_per_node. 0: the library chooses by the key.

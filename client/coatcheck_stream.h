@@ -352,6 +352,8 @@ typedef void coat_on_event(const struct coat_event *event, void *user);
  *   COAT_TOO_MANY     over a limit for some seconds. A client can have
  *                     1,048,576 watches, a node 20,000 for each of its threads;
  *                     one without `key` and `tag` counts once for each group
+ *   COAT_UNAVAILABLE  for 30 s the client had a connection, but found no leader
+ *                     of a group. Resume from the cursor
  *   COAT_CANCELLED    the client was closed
  *   COAT_DENIED, COAT_UNAUTHENTICATED
  *                     the user may not read that, or cannot log in (any more)

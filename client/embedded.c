@@ -22,6 +22,7 @@ struct coat_client *embedded_client_new(struct uv_loop_s *loop,
     options.attempts_max = 1000; /* so that only the timeout limits retries */
     c = coat_client_new(loop, &options, error, sizeof error);
     assert(c);
+    c->settings.timeout_is_firm = true;
     c->open = open;
     c->open_user = user;
     snprintf(c->peers->text, sizeof c->peers->text, "the cluster");
@@ -44,6 +45,11 @@ void embedded_watch_resume(struct coat_watch *watch)
 {
     coat_watch_resume(watch);
     watch_pump(watch);
+}
+
+bool embedded_watch_is_in_doubt(const struct coat_watch *watch)
+{
+    return watch_is_in_doubt(watch);
 }
 
 void embedded_scan_resume(struct coat_scan *scan)

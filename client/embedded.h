@@ -24,6 +24,9 @@ void embedded_client_postpone(struct coat_client *c, duration time);
 void embedded_watch_resume(struct coat_watch *watch);
 void embedded_scan_resume(struct coat_scan *scan);
 
+/* Returns true while the watch may be missing changes of some group. */
+bool embedded_watch_is_in_doubt(const struct coat_watch *watch);
+
 /* Calls `on_wait` whenever the scan has no more entries until a page comes. */
 void embedded_scan_on_wait(struct coat_scan *scan, void (*on_wait)(void *user));
 /* As coat_scan_cursor(), but for the position after an earlier entry. */

@@ -16,6 +16,7 @@ set(from_proto
   base/headroom.c base/log.c base/status.c
   call/answer.c call/call_check.c call/call_keys.c call/call_level.c
   call/call_plan.c call/calls.c call/eval.c call/exec.c call/function.c
+  call/takes.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c codec/codec_stream.c
   codec/envelope.c codec/join.c codec/map_codec.c codec/slot_ranges.c
   map/map.c map/map_move.c map/map_recover.c map/map_role.c
@@ -31,6 +32,10 @@ set_target_properties(coat_thin PROPERTIES POSITION_INDEPENDENT_CODE ON
 target_compile_definitions(coat_thin PRIVATE COAT_LIBRARY)
 target_compile_options(coat_thin PRIVATE -ffunction-sections -fdata-sections
   -fno-semantic-interposition -fno-plt $<$<NOT:$<CONFIG:Debug>>:-Os>)
+# Applications call the library on small stacks: see STACK in coatcheck.h.
+if(NOT COAT_SANITIZE)
+  target_compile_options(coat_thin PRIVATE -Wframe-larger-than=5120 -Walloca)
+endif()
 pkg_check_modules(COAT_CODECS REQUIRED QUIET IMPORTED_TARGET libprotobuf-c
   libisal)
 set(thin_needs PkgConfig::COAT_CODECS PkgConfig::LIBUV PkgConfig::OPENSSL

@@ -24,6 +24,12 @@ enum coat_status operate_submit(struct coat_client *c,
                                 const struct operation *o,
                                 const struct coat_call *how,
                                 coat_on_reply *on_reply, void *user);
+/* The same, but `firm` says whether the timeout is the caller's own, which also
+ * ends a write that may have taken something. */
+enum coat_status operate_submit_with(struct coat_client *c,
+                                     const struct operation *op,
+                                     const struct coat_call *how, bool firm,
+                                     coat_on_reply *on_reply, void *user);
 
 /* Converts `settings`, which may be NULL. The caller can add what the public
  * struct, whose size is fixed, cannot hold. */

@@ -23,6 +23,7 @@ struct settings {
     size_t bytes_max;
     uint64_t seed; /* 0: the caller has to find one */
     bool at_most_once, fail_fast;
+    bool timeout_is_firm; /* it also ends writes that take something */
     bool tls;
     struct tls_files tls_files; /* borrowed from the options */
 };

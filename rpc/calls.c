@@ -197,6 +197,18 @@ void *calls_find(const struct calls *c, uint64_t id)
     return at == NONE ? NULL : c->slots[at].user;
 }
 
+void calls_set_deadline(struct calls *c, uint64_t id, instant deadline)
+{
+    uint32_t at = lookup(c, id);
+    struct call_slot *s;
+
+    assert(at != NONE);
+    s = &c->slots[at];
+    heap_remove(c, s->place);
+    s->deadline = instant_reached(deadline, c->floor) ? deadline : c->floor;
+    heap_up(c, c->count - 1, at);
+}
+
 instant calls_next(const struct calls *c)
 {
     return c->count ? c->slots[c->heap[0]].deadline : INSTANT_NEVER;

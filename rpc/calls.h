@@ -59,6 +59,9 @@ instant calls_next(const struct calls *c);
 unsigned calls_expire(struct calls *c, instant now, calls_on_end *on_end,
                       void *context);
 
+/* Gives the waiting call `id` another deadline. */
+void calls_set_deadline(struct calls *c, uint64_t id, instant deadline);
+
 /* Move every deadline by `time`, and show each call to `each`, which must not
  * change the table. */
 void calls_postpone(struct calls *c, duration time, calls_on_end *each,

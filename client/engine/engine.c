@@ -10,6 +10,7 @@
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
 #include "proto/auth/over_limit.h"
+#include "proto/call/takes.h"
 
 enum { CHECK_EVERY = 10, QUICK_MAX = 3, DELAY_UNSENT = 10 };
 
@@ -67,16 +68,28 @@ static void come_back(struct coat_client *c, struct request *r)
     engine_wake_key(c, r);
 }
 
+void engine_review_deadline(struct coat_client *c, const struct request *r)
+{
+    instant end = r->deadline;
+
+    if (request_is_awaited(r))
+        end.ms = MAX_OF(end.ms, r->began.ms + TAKE_WAIT_MS);
+    if (r->takes)
+        calls_set_deadline(&c->calls, r->id, end);
+}
+
 void engine_ready(struct coat_client *c, struct request *r)
 {
     come_back(c, r);
     request_move(r, REQUEST_READY, &c->ready);
+    engine_review_deadline(c, r);
 }
 
 bool engine_may_resend(const struct coat_client *c, const struct request *r)
 {
     return r->op != REQUEST_MAP && r->op != REQUEST_WATCH &&
-           request_is_repeatable(r) && r->attempts < c->settings.attempts_max;
+           request_is_repeatable(r) &&
+           (r->attempts < c->settings.attempts_max || r->takes);
 }
 
 void engine_ignore_replies(struct coat_client *c, struct request *r)
@@ -101,6 +114,7 @@ static void delay(struct coat_client *c, struct request *r, duration d)
     come_back(c, r);
     r->wake_at = instant_add(engine_now(c), d);
     request_move(r, REQUEST_DELAYED, &c->delayed);
+    engine_review_deadline(c, r);
 }
 
 void engine_delay(struct coat_client *c, struct request *r)
@@ -526,8 +540,12 @@ static void refused(struct coat_client *c, struct request *r,
         verdict = VERDICT_WAIT;
     if (is_write && status_retry(o->status) == RETRY_UNSAFE)
         order_doubt(&c->order, &r->order);
-    if (verdict == VERDICT_DONE || r->attempts >= c->settings.attempts_max ||
-        too_late_to_retry(c, r, o)) {
+    if (verdict == VERDICT_DONE && r->takes && r->order.doubtful &&
+        repeatable && status_retry(o->status) == RETRY_SAFE)
+        verdict = VERDICT_WAIT; /* it says nothing of the earlier attempt */
+    if (verdict == VERDICT_DONE || too_late_to_retry(c, r, o) ||
+        (r->attempts >= c->settings.attempts_max &&
+         !(r->takes && r->order.doubtful))) {
         engine_finish(c, r, o);
         return;
     }

@@ -285,6 +285,8 @@ struct peer *engine_choose_peer(struct coat_client *c, const struct request *r);
 uint32_t engine_leader_of(const struct coat_client *c, const struct request *r);
 /* Gives `r` a new ID, which replies to its earlier attempts do not have. */
 void engine_ignore_replies(struct coat_client *c, struct request *r);
+/* Sets when `r` ends, after a change in request_is_awaited(). */
+void engine_review_deadline(struct coat_client *c, const struct request *r);
 /* Stop waiting for the reply to the SENT request `r`, and make it READY. */
 void engine_resend(struct coat_client *c, struct request *r);
 bool engine_may_resend(const struct coat_client *c, const struct request *r);

@@ -64,7 +64,8 @@ static struct request *first_before(const struct request_list *list,
 {
     struct request *r = list->first;
 
-    while (r && (r->born >= failure || r->op == REQUEST_MAP))
+    while (r && (r->born >= failure || r->op == REQUEST_MAP ||
+                 request_is_awaited(r)))
         r = r->next;
     return r;
 }

@@ -7,6 +7,7 @@
 #include "client/engine/engine.h"
 #include "client/engine/outcome/reporter.h"
 #include "client/stream/watch.h"
+#include "proto/call/takes.h"
 #include "proto/codec/codec.h"
 #include "proto/codec/relay.h"
 #include "proto/op/await.h"
@@ -35,8 +36,13 @@ static const uint16_t types[] = {
  * knows more than we do, still arrives in time. */
 static duration time_for_node(const struct request *r, instant now)
 {
+    enum { AWAITED_MS = 10000 };
     uint64_t left = instant_since(r->deadline, now).ms;
 
+    if (r->takes && !r->has_session) /* it has no second attempt */
+        left = MAX_OF(left, (uint64_t)TAKE_WAIT_MS);
+    else if (r->takes && r->order.doubtful)
+        left = MAX_OF(left, (uint64_t)AWAITED_MS);
     return MS(MAX_OF(left - left / 16, 1));
 }
 
@@ -82,7 +88,7 @@ static bool link_send(struct link *l, struct request *r)
     if (!conn)
         return false;
     if (r->has_session)
-        stamp(c, r, now, header.remaining);
+        stamp(c, r, now, r->takes ? MS(TAKE_WAIT_MS) : header.remaining);
     if (c->open && r->op != REQUEST_WATCH)
         header.remaining = time_for_attempt(r, header.remaining);
     if (r->relayed)
@@ -103,6 +109,7 @@ static bool link_send(struct link *l, struct request *r)
     r->ends_at = conn_accepted(conn);
     r->link = l;
     request_move(r, REQUEST_SENT, &l->sent);
+    engine_review_deadline(c, r);
     if (request_is_write(r)) {
         order_sent(&c->order, &r->order, l);
         if (r->order.refused)

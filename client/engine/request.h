@@ -62,6 +62,7 @@ struct request {
     unsigned quick;    /* times sent elsewhere at once */
     instant deadline;
     instant began;     /* when it was submitted */
+    bool takes;        /* see request_is_awaited() */
     bool announced;    /* the node does not count its attempt: reporter.h */
     bool counted;      /* a node has counted it */
     uint64_t born;     /* behind this failure of the client's: fail_fast.c */
@@ -118,6 +119,13 @@ static inline bool request_is_ordered_read(const struct request *r)
 static inline bool request_is_repeatable(const struct request *r)
 {
     return !request_is_write(r) || r->has_session;
+}
+
+/* Is it a write that may have taken something (proto/call/takes.h)? Then
+ * neither its deadline nor its number of attempts ends it. */
+static inline bool request_is_awaited(const struct request *r)
+{
+    return r->takes && (r->place == REQUEST_SENT || r->order.doubtful);
 }
 
 struct request_pool {

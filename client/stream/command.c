@@ -36,6 +36,7 @@ struct wait {
 struct command {
     struct flow flow;
     struct coat_call how;
+    bool firm; /* the caller has set how.timeout */
     coat_on_reply *on_reply;
     void *user;
     enum coat_status too_old;
@@ -246,7 +247,7 @@ static void call(struct command *x, struct operation o,
     c->bytes -= x->size;
     rv = o.op == OP_LOOK
              ? pieces_submit(c, &o, &how, COMMAND_ANSWER_MAX, on_reply, x)
-             : operate_submit(c, &o, &how, on_reply, x);
+             : operate_submit_with(c, &o, &how, x->firm, on_reply, x);
     c->bytes += x->size;
     buf_release(&value);
     x->busy = !rv;
@@ -486,7 +487,8 @@ enum coat_status command_submit(struct coat_client *c,
     if (st != STATUS_OK) {
         free(x);
     } else {
-        if (!x->how.timeout)
+        x->firm = x->how.timeout;
+        if (!x->firm)
             x->how.timeout = (unsigned)c->settings.timeout.ms;
         x->on_reply = on_reply;
         x->user = user;

@@ -19,6 +19,8 @@ enum {
     BEATS = 3,          /* signs of life per progress interval */
     BEAT_SLACK_MS = 30, /* if one is this late, the node is probed */
     REFUSED_MS = 30000, /* of a watch that has stood before */
+    LOST_MS = 30000,    /* much longer than any election */
+    EMBEDDED_LOST_MS = 10000, /* its caller can turn to another node */
     LOGINS_MAX = 3,     /* a node that lags may not know the user yet */
     LOGIN_PAUSE_MS = 500,
     LONE_LOGINS_MAX = 12, /* if one node alone refuses: some 30 s */
@@ -339,6 +341,7 @@ void watch_on_part(void *strand, struct slice payload)
 
     x->heard_tick = w->flow.client->ticks;
     x->failures = x->logins = 0;
+    x->lost_ticks = 0;
     x->refused_since.ms = 0;
     w->n_heard += !x->heard;
     x->heard = x->placed = true;
@@ -558,6 +561,40 @@ static void await_leader(struct strand *x)
         failover_search(c);
 }
 
+bool watch_is_in_doubt(const struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++) {
+        const struct strand *x = w->strands[i];
+        if (!x->place.over && (x->failures || (x->asked && !x->heard)))
+            return true;
+    }
+    return !w->strands;
+}
+
+/* Ends a watch that is connected, but finds no leader of one of its groups: it
+ * may be missing changes. Time without any connection does not count, so that
+ * it outlasts a restart of the cluster. */
+static void look_lost(struct strand *x)
+{
+    struct coat_watch *w = x->watch;
+    const struct coat_client *c = w->flow.client;
+    const struct peer *p = c->peers;
+    char detail[COAT_ERROR_MAX];
+
+    if (!x->failures || x->logins || x->refused_since.ms || x->queued ||
+        x->place.over || w->paused)
+        return;
+    while (p && !peer_up_link(p))
+        p = p->next;
+    x->lost_ticks += p ? 1 + c->sleep.skipped : 0;
+    if (x->lost_ticks * TICK_MS < (c->open ? EMBEDDED_LOST_MS : LOST_MS))
+        return;
+    snprintf(detail, sizeof detail, "no leader of group %u can be reached: "
+             "resume the watch from its cursor, if possible at another node",
+             x->place.group);
+    watch_fail(w, STATUS_UNAVAILABLE, detail);
+}
+
 static void strand_tick(struct strand *x)
 {
     struct coat_watch *w = x->watch;
@@ -575,6 +612,7 @@ static void strand_tick(struct strand *x)
         x->asked = 0;
         strand_later(x);
     }
+    look_lost(x);
     if (!x->asked && x->failures)
         await_leader(x);
     if (!x->asked && !x->queued && !w->failed && !w->paused &&

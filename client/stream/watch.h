@@ -33,6 +33,7 @@ struct strand {
     instant ask_at;       /* not before */
     uint32_t leader;      /* the last one known when it asked; a node id */
     unsigned failures;    /* in a row */
+    uint64_t lost_ticks;  /* since its last part: see look_lost() */
     unsigned logins;      /* refused since it was heard of ... */
     uint64_t logins_since; /* ... behind this failure of the client's */
     instant refused_since; /* by its leader, all the time; 0: not */
@@ -114,6 +115,9 @@ void watch_free(struct coat_watch *w);
 bool watch_pull(struct coat_watch *w, struct coat_event *e);
 /* Hand out what there is, and the end. May free the watch. */
 void watch_pump(struct coat_watch *w);
+
+/* Returns true unless every group is known to be followed. */
+bool watch_is_in_doubt(const struct coat_watch *w);
 
 /* The version of which only a part was handed out, 0: none, and how many. */
 uint64_t strand_rest(const struct strand *x, uint32_t *count);

@@ -10,6 +10,7 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
+#include "node/core/peer/reach.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "proto/base/sorted.h"
@@ -366,25 +367,6 @@ unsigned vitals_peers(const struct shard *s, struct peer_vitals *out)
     return n;
 }
 
-/* Returns true if a majority of the replicas of `g` is reachable. The map does
- * not say whether a leaving replica still votes, so a majority with or without
- * such replicas counts. */
-static bool reaches_group(const struct shard *s, const struct map_group *g,
-                          const struct peer_vitals *peers, unsigned n_peers)
-{
-    int active = 0, leaving = 0; /* reachable minus unreachable replicas */
-
-    for (unsigned i = 0; i < g->n_replicas; i++) {
-        const struct map_replica *r = &g->replicas[i];
-        const struct peer_vitals *p =
-            SORTED_FIND(peers, n_peers, node, r->node);
-        int vote = r->node == s->o.node || (p && p->up) ? 1 : -1;
-        active += r->state == REPLICA_ACTIVE ? vote : 0;
-        leaving += r->state == REPLICA_LEAVING ? vote : 0;
-    }
-    return active > 0 || active + leaving > 0;
-}
-
 bool vitals_reaches_majority(const struct shard *s)
 {
     struct peer_vitals peers[NODE_COUNT_MAX];
@@ -392,7 +374,8 @@ bool vitals_reaches_majority(const struct shard *s)
 
     for (unsigned i = 1; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];
-        if (g->state != GROUP_BORN && reaches_group(s, g, peers, n))
+        if (g->state != GROUP_BORN &&
+            reach_has_majority(g, s->o.node, peers, n))
             return true;
     }
     return false;

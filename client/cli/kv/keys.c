@@ -12,6 +12,12 @@
 #include "proto/limits.h"
 #include "proto/value_limit.h"
 
+static void adjust(struct coat_client *c, const struct cli *cli)
+{
+    c->pacer.enabled = cli->bulk;
+    c->settings.timeout_is_firm = cli->timeout_given;
+}
+
 bool keys_open_pinned(struct keys *k, struct cli *cli)
 {
     struct coat_options o = cli_options(cli);
@@ -23,7 +29,7 @@ bool keys_open_pinned(struct keys *k, struct cli *cli)
     if (!k->session)
         (void)cli_error(cli, EXIT_USAGE, "%s", error);
     else
-        session_client(k->session)->pacer.enabled = cli->bulk;
+        adjust(session_client(k->session), cli);
     return k->session != NULL;
 }
 
@@ -46,7 +52,7 @@ static bool open_lasting(struct keys *k, struct cli *cli, bool pinned)
     if (!k->session) /* the first request says why */
         return pinned ? keys_open_pinned(k, cli) : keys_open(k, cli);
     session_client(k->session)->settings.fail_fast = false;
-    session_client(k->session)->pacer.enabled = cli->bulk;
+    adjust(session_client(k->session), cli);
     return true;
 }
 

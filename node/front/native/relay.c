@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/peer/detector.h"
 #include "node/core/peer/hello.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
@@ -297,14 +298,16 @@ static void on_expired(void *context UNUSED, uint64_t call UNUSED, void *user)
     fail(user, STATUS_TIMEOUT, "it did not answer the endpoint's node");
 }
 
-/* Ends the watch if the leader has changed, since a dead leader cannot end
- * it. */
+/* Ends the watch if the leader has changed or is out of reach, since that node
+ * cannot end it. */
 static void check_watch(const struct loop *l, struct relayed *x)
 {
     uint32_t leader = l->shard ? shard_leader_node(l->shard, x->group) : 0;
 
     if (leader && leader != x->node)
         fail(x, STATUS_NOT_LEADER, "");
+    else if (l->shard && detector_suspects_node(l->shard, x->node))
+        fail(x, STATUS_UNAVAILABLE, "this node cannot reach the leader");
     else
         ack_if_room(x);
 }

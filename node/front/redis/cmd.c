@@ -23,6 +23,7 @@
 #include "node/shell/resources/memory_limit.h"
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
+#include "proto/call/takes.h"
 
 enum {
     CMD_BYTES = 1024,         /* of one command, roughly */
@@ -444,11 +445,16 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         c->pipeline.script_group = group;
     q.deadline = redis_attempt_ends(
         cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
+    if (redis_is_awaited(cmd, part))
+        q.deadline.ms = MAX_OF(q.deadline.ms, now.ms + REDIS_GIVE_UP_MS / 2);
     if (cmd->database)
         q.keyspace = redis_keyspace_in(l, cmd->database, keyspace);
     if (cmd->timing.from_client && !cmd->timing.in_keyspace)
         keyspace_meter_count(&l->keyspace_meter, map, q.keyspace);
     cmd->timing.in_keyspace = true;
+    /* Few scripts take anything, and their clients must be able to move on. */
+    if (write && !redis_write_of(cmd, part))
+        redis_write_place(cmd, part)->takes = operation_takes(o, false);
     if (write && !redis_write_begin(cmd, part, group, now, &q.session)) {
         redis_retry_later(cmd, part, STATUS_BUSY);
         return;

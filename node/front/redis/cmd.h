@@ -80,6 +80,7 @@ struct redis_write {
     struct write_chain *chain; /* while an attempt is in one */
     bool lost;                 /* it may have been executed */
     bool crosses;              /* as its command */
+    bool takes;                /* proto/call/takes.h */
     bool voided;               /* a no-op was sent to cancel it: retry.c */
 };
 

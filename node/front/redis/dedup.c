@@ -14,6 +14,7 @@
 #include "node/front/redis/commands/flush.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
+#include "proto/call/takes.h"
 
 /* A name that nobody has: without one nothing could be told apart. */
 static void name_new(uint8_t *client)
@@ -60,7 +61,9 @@ void redis_write_session(struct redis_senders *s, struct redis_write *w,
             identity_told(w->by, now, clock_ms);
         identity_add(w->by, &w->id);
     }
-    identity_session(w->by, &w->id, now, redis_timeout(w->crosses), out);
+    identity_session(w->by, &w->id, now,
+                     w->takes ? MS(TAKE_WAIT_MS) : redis_timeout(w->crosses),
+                     out);
 }
 
 bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,

@@ -41,6 +41,7 @@
 
 #include <sys/queue.h>
 
+#include "node/core/peer/reach.h"
 #include "node/front/authorize.h"
 #include "node/front/backpressure.h"
 #include "node/front/doors.h"
@@ -275,6 +276,7 @@ struct redis {
     LIST_HEAD(, notify_job) notify_jobs;
     TAILQ_HEAD(, redis_block) blocks; /* that have something to do: block.h */
     unsigned blocked;
+    struct reach reach;     /* feed/stranded.h */
     struct redis_shares *shares; /* admin/share.h; NULL before first use */
     struct tracking *tracking; /* NULL: no client has tracked yet */
     struct sentinel *sentinel; /* NULL: there is no Redis port */

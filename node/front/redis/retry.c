@@ -8,7 +8,8 @@
  * and nothing of that client begins meanwhile. While the client has no room for
  * the reply a command is held, and its time does not run. Nor does it while a
  * long transaction in its database makes progress (txn/progress.h), or while
- * its connection waits only for load. */
+ * its connection waits only for load. A write that may have taken something is
+ * awaited for TAKE_WAIT_MS. */
 #include "node/front/redis/retry_private.h"
 
 #include <stdio.h>
@@ -25,12 +26,14 @@
 #include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/commands/script.h"
+#include "node/front/redis/pipeline/batch.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/outage.h"
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/reread.h"
 #include "node/front/redis/role.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/call/takes.h"
 #include "proto/op/round.h"
 #include "proto/op/keyed_session.h"
 
@@ -528,11 +531,23 @@ static void extend_time(struct redis_cmd *cmd, enum status why)
     restart_time(cmd, at);
 }
 
+bool redis_is_awaited(struct redis_cmd *cmd, uint32_t part)
+{
+    const struct redis_write *w = redis_write_of(cmd, part);
+    const struct redis_client *c = cmd->client;
+
+    return w && w->lost && w->takes && !c->ending && !c->over_http &&
+           !(c->pipeline.batch && c->pipeline.batch->closes) &&
+           !redis_refuses(c->door);
+}
+
 static bool may_retry(struct redis_cmd *cmd, uint32_t part)
 {
     uint64_t limit =
         cmd->retry.lost ? redis_timeout(cmd->crosses).ms : RETRY_MS;
 
+    if (redis_is_awaited(cmd, part))
+        limit = TAKE_WAIT_MS;
     /* Its commands may need neither the coordinator nor the failing group. */
     if (cmd->batching == CMD_BATCH && (cmd->crosses || cmd->part_of) &&
         !is_lost(cmd, part))

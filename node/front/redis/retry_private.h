@@ -13,6 +13,10 @@ static inline duration redis_timeout(bool crosses)
     return MS(crosses ? REDIS_GIVE_UP_ACROSS_MS : REDIS_GIVE_UP_MS);
 }
 
+/* Returns true if giving up on operation `part` could lose what it has taken.
+ * Not for a connection that is ending, nor over HTTP, which has a deadline. */
+bool redis_is_awaited(struct redis_cmd *cmd, uint32_t part);
+
 /* Schedules operation number `part` of the command for a retry. */
 void redis_retry_later(struct redis_cmd *cmd, uint32_t part, enum status why);
 

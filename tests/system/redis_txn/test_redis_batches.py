@@ -181,9 +181,9 @@ def any_unknown_write_holds_any_later_command():
         healthy = place.key_in(hosts[up], "healthy")
         later = [*kinds(healthy), [("FLUSHDB",)], [("PUBLISH", "nobody", 1)]]
         # A connection for each pair: the first refusal of a pipeline would
-        # also refuse its later writes.
+        # also refuse its later writes. A pop is never first: it is awaited.
         pairs = [(kinds(place.key_in(hosts[down], f"paused{i}.{k}"))[i], second)
-                 for i in range(5) for k, second in enumerate(later)]
+                 for i in (0, 1, 2, 4) for k, second in enumerate(later)]
         clients = [connect(c.nodes[up], 0) for _ in pairs]
         same(clients[0].ask("SET", place.key_in(hosts[down], "warm"), 1), "OK")
         with c.without(down, asleep=True):

@@ -11,7 +11,7 @@ coat_unit_tests(
   standby/diagnosis
   text/base64 text/json_scan text/unicode text/utf8
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
-  call/function
+  call/function call/takes
   codec/activity codec/top
   call/call_level call/call_plan call/score_text
   codec/codec codec/codec_fast codec/envelope codec/codec_operate

@@ -269,3 +269,22 @@ TEST(a_long_random_run_agrees_with_a_plain_array)
     }
     calls_release(&c);
 }
+
+/* Breaks if a call with a new deadline loses its ID, or its place in line. */
+TEST(a_deadline_can_move_both_ways)
+{
+    struct calls c;
+    struct ended e = {.calls = &c};
+    uint64_t ids[5];
+
+    calls_init(&c, 8);
+    for (unsigned i = 0; i < ARRAY_LEN(ids); i++)
+        assert_false(calls_add(&c, (instant){10 + i}, name(i + 1), &ids[i]));
+    calls_set_deadline(&c, ids[0], (instant){50});
+    calls_set_deadline(&c, ids[4], (instant){5});
+    assert_int_equal(calls_expire(&c, (instant){49}, on_end, &e), 4);
+    assert_memory_equal(e.who, ((uintptr_t[]){5, 2, 3, 4}), 4 * sizeof *e.who);
+    assert_int_equal(calls_next(&c).ms, 50);
+    assert_ptr_equal(calls_take(&c, ids[0]), name(1));
+    calls_release(&c);
+}

@@ -178,17 +178,18 @@ static const char *why_not_ready(const struct watch_stream *s)
                : "not every group could be watched in time";
 }
 
-/* Times out a new watch that is not ready, or reports progress. A resumed watch
- * never times out, because EventSource does not reconnect after a 503. */
+/* Times out a watch that is not ready, or reports progress. A resumed watch may
+ * take longer to catch up, as long as it follows all groups. */
 static void on_timer(uv_timer_t *timer)
 {
     struct watch_stream *s = timer->data;
+    bool in_doubt = embedded_watch_is_in_doubt(s->watch);
 
-    if (!s->begun && !s->resumed) {
+    if (!s->begun && (!s->resumed || in_doubt)) {
         coat_watch_stop(s->watch);
         on_end(COAT_UNAVAILABLE, why_not_ready(s), s);
     } else if (!s->begun ||
-               (exchange_has_room(s->x) &&
+               (!in_doubt && exchange_has_room(s->x) &&
                 (++s->quiet >= HEARTBEAT_PERIODS || has_advanced(s)))) {
         send_empty(s, "progress");
     }

@@ -6,6 +6,7 @@
 
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/feed/stranded.h"
 #include "node/front/redis/reply/outage.h"
 #include "node/front/redis/sentinel/sentinel.h"
 
@@ -80,6 +81,10 @@ bool redis_pubsub_first(struct redis_client *c,
     }
     if (redis_is_sentinel(c) || !(what->flags & REDIS_SUBSCRIBES))
         return true;
+    if (redis_strands_subscribers(c->door, wants_keys(what, a))) {
+        redis_farewell(c, NULL);
+        return false;
+    }
     return (!wants_keys(what, a) || redis_notify_first(c)) &&
            redis_reporter_hold(c);
 }

@@ -94,4 +94,4 @@ target_link_options(unit_node_front_redis_void PRIVATE -Wl,--wrap=authorize_inte
 get_target_property(answering unit_node_front_redis_across LINK_OPTIONS)
 target_link_options(unit_node_front_doors PRIVATE ${answering}
   -Wl,--wrap=shard_leader_changes,--wrap=conn_peer_has_ended
-  -Wl,--wrap=post_to,--wrap=admin_error)
+  -Wl,--wrap=post_to,--wrap=admin_error,--wrap=detector_suspects_node)

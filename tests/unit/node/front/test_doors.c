@@ -15,9 +15,12 @@
 
 static uint32_t changes;
 static enum status native_error;
+static bool suspected;
 
 uint32_t leader_changes(const void *shard) IN_PLACE_OF(shard_leader_changes);
 bool has_ended(const void *conn) IN_PLACE_OF(conn_peer_has_ended);
+bool suspects(const void *shard, uint32_t node)
+    IN_PLACE_OF(detector_suspects_node);
 void drop_post(struct loop *from, struct loop *to, struct post *p)
     IN_PLACE_OF(post_to);
 void note_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
@@ -31,6 +34,11 @@ uint32_t leader_changes(const void *shard UNUSED)
 bool has_ended(const void *conn UNUSED)
 {
     return false;
+}
+
+bool suspects(const void *shard UNUSED, uint32_t node UNUSED)
+{
+    return suspected;
 }
 
 /* A post may own buffers, so keep it reachable for the leak checker. */
@@ -112,7 +120,7 @@ ANSWERING_TEST(an_idempotent_write_is_resent)
     submissions_release(&staged.loop);
 }
 
-ANSWERING_TEST(a_watch_relayed_to_the_former_leader_ends)
+ANSWERING_TEST(a_watch_relayed_to_a_former_or_unreachable_leader_ends)
 {
     static struct native d = {.l = &staged.loop, .count = 1};
     static struct client c = {.native = &d, .watches = 1}, *clients[] = {&c};
@@ -128,5 +136,10 @@ ANSWERING_TEST(a_watch_relayed_to_the_former_leader_ends)
     assert_int_equal(native_error, STATUS_OK);
     turn(&native_frontend, true);
     assert_int_equal(native_error, STATUS_NOT_LEADER);
+    c.watches = 1;
+    assert_int_equal(relay_watch(&c, 2, 1, 0, slice_str(""), &why), STATUS_OK);
+    suspected = true;
+    turn(&native_frontend, true);
+    assert_int_equal(native_error, STATUS_UNAVAILABLE);
     calls_release(&d.relayed);
 }

@@ -1,5 +1,6 @@
 /* test_outage.c - which client gets which error during an outage. */
 #include "node/front/redis/reply/outage.h"
+#include "proto/call/takes.h"
 #include "tests/unit/node/front/redis/answering.h"
 
 static void assert_code(enum status why, const char *code)
@@ -35,6 +36,32 @@ ANSWERING_TEST(other_clients_keep_their_errors)
     client->over_http = false;
     client->port = REDIS_PORT_CLUSTER;
     assert_code(STATUS_TIMEOUT, "-TRYAGAIN ");
+}
+
+/* Breaks if a stall loses a job, or the group forgets the reply too early. */
+ANSWERING_TEST(a_pop_in_doubt_is_awaited)
+{
+    assert_begins("lpop b");
+    assert_asks("CALL:b");
+    assert_true(asked[0].session.not_after >= CLOCK + TAKE_WAIT_MS);
+    for (unsigned i = 0; i < 2; i++) {
+        staged.now.ms += TAKE_WAIT_MS / 3;
+        refuse(i, i ? STATUS_UNAVAILABLE : STATUS_UNKNOWN);
+        assert_asks("CALL:b");
+        assert_int_equal(asked[i + 1].session.sequence,
+                         asked[0].session.sequence);
+        assert_true(asked[i + 1].deadline.ms > staged.now.ms);
+    }
+    answer(2, false, 7);
+    staged_hears(client, ":7\r\n");
+}
+
+ANSWERING_TEST(a_pop_that_was_refused_fails_in_time)
+{
+    assert_begins("lpop b");
+    staged.now.ms += REDIS_GIVE_UP_MS;
+    refuse(0, STATUS_UNAVAILABLE);
+    assert_memory_equal(client->conn->out.data, "-CLUSTERDOWN ", 13);
 }
 
 bool has_ended(const void *conn) IN_PLACE_OF(conn_peer_has_ended);

@@ -1,0 +1,46 @@
+/* stranded.c - see stranded.h. */
+#include "node/front/redis/feed/stranded.h"
+
+#include "node/core/vitals.h"
+#include "node/front/redis/blocking/state.h"
+#include "node/front/redis/sentinel/sentinel.h"
+#include "proto/base/log.h"
+
+static bool gets_notifications(const struct redis_client *c)
+{
+    const struct subscription *s;
+
+    for (enum space space = 0; space < SPACES; space++)
+        LIST_FOREACH(s, &c->subscriber.to[space], in_subscriber)
+            if (s->channel->of_keys)
+                return true;
+    return false;
+}
+
+void redis_stranded_tick(struct redis *d)
+{
+    const struct loop *l = d->l;
+    struct peer_vitals peers[NODE_COUNT_MAX];
+    bool lost_before = d->reach.lost_any;
+
+    if (!l->shard || l->ticks % REDIS_TICKS)
+        return;
+    reach_step(&d->reach, shard_map(l->shard), l->node->id, peers,
+               vitals_peers(l->shard, peers));
+    if (!d->reach.lost_any)
+        return;
+    if (!lost_before && !l->index)
+        log_warn("groups_out_of_reach", "groups=%u effect=\"%s\"", d->reach.n,
+                 "Redis clients that wait for their changes are disconnected");
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        struct redis_client *c = d->clients[i];
+        if (!c->conn || redis_is_sentinel(c))
+            continue;
+        if (redis_is_blocked(c))
+            block_schedule(c->block); /* it checks its keys */
+        if (c->subscriber.all &&
+            redis_strands_subscribers(d, gets_notifications(c)))
+            redis_pipeline_close(c);
+    }
+    redis_hurry(d);
+}

@@ -1,0 +1,24 @@
+/* stranded.h - disconnects clients that wait for changes which this node cannot
+ * follow (node/core/peer/reach.h), so that they turn to another node.
+ *
+ * They get no error: client libraries reconnect after a closed connection, but
+ * many never repeat a SUBSCRIBE that failed, and workers exit on an error. */
+#ifndef NODE_FRONT_REDIS_FEED_STRANDED_H
+#define NODE_FRONT_REDIS_FEED_STRANDED_H
+
+#include "node/front/redis/pubsub/notify_flags.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
+
+/* Returns true if subscribers are disconnected. `of_keys` means those of
+ * keyspace notifications, which need every group. */
+static inline bool redis_strands_subscribers(const struct redis *d,
+                                             bool of_keys)
+{
+    return d->reach.lost_all ||
+           (d->reach.lost_any && of_keys &&
+            notify_flags_are_on(redis_notify_setting(d->l)));
+}
+
+void redis_stranded_tick(struct redis *d);
+
+#endif
