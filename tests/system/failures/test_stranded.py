@@ -70,7 +70,7 @@ def events(response, until=None):
 
 @test(ci=True)
 def watchers_leave_a_leader_that_is_cut_off():
-    """Breaks if a watch, subscription or blocked command looks alive there, if
+    """Breaks if a watch or a subscription looks alive there, if
     one can start there, if the election ends one elsewhere, or if a change is
     missed or repeated on the way."""
     with NetCluster(groups=1, options=API) as c:
@@ -80,12 +80,9 @@ def watchers_leave_a_leader_that_is_cut_off():
         cli = Watch(c, "--oldest")
         stream, spared = [http_watch(c, n, "prefix=k") for n in (cut, other)]
         waiting = [subscriber(c, cut, *NOTIFICATIONS),
-                   subscriber(c, cut, "SUBSCRIBE", "news"),
-                   redis(c, cut, "BLPOP", "jobs", 0)]
+                   subscriber(c, cut, "SUBSCRIBE", "news")]
         messages = http_open(c, cut, "POST", "/redis/subscribe/news")
         listener = subscriber(c, other, *NOTIFICATIONS)
-        wait_until(lambda: b"blocked_clients:1" in
-                   redis(c, cut).ask("INFO", "clients"), 30, "it is blocked")
         c.isolate(cut)
         wait_until(lambda: c.cli("set", "k", "1").code == 0, 60, "a write")
         names, cursor = events(stream)
@@ -115,28 +112,18 @@ def a_lost_group_ends_only_the_watches_that_need_it():
     """Breaks if a watch looks alive as long as any group is, or if the other
     groups' clients are disconnected too."""
     with Cluster(nodes=3, groups=3, replicas=1, options=API) as c:
-        def lives(key):
-            return c.cli("--timeout", "500", "get", key).code == 1
-
         here = c.wait_leader(0)
         gone = next(n for n in map(c.wait_leader, (1, 2, 3)) if n != here)
         redis(c, here).ask("CONFIG", "SET", "notify-keyspace-events", "E$")
         stream = http_watch(c, here, "prefix=k")
         notified = subscriber(c, here, *NOTIFICATIONS)
         listener = subscriber(c, here, "SUBSCRIBE", "news")
-        workers = {key: redis(c, here, "BLPOP", key, 0) for key in "abcdefgh"}
         cli = Watch(c, "--oldest")
         c.set("k", b"1")
         wait_until(cli.take, 30, "the CLI watches")
         c.nodes[gone].kill()
         expect(events(stream)[0][-1] == "failure", "the stream ends")
         expect(is_closed(notified) or is_closed(notified), "it is notified")
-        served = [key for key in workers if lives(key)]
-        expect(0 < len(served) < len(workers), served)
-        for key, worker in workers.items():
-            if key in served:
-                redis(c, here).ask("RPUSH", key, "job")
-            expect(is_closed(worker) != (key in served), key)
         redis(c, here).ask("PUBLISH", "news", "1")
         expect(listener.read()[2] == b"1", "the message")
         expect(cli.process.wait(120) == 3 and "cursor: " in cli.said() and

@@ -1,6 +1,5 @@
 """test_redis_blocking.py - workers that wait for jobs, while leaders die and
 slots move."""
-import contextlib
 import threading
 
 from cluster import Cluster, expect, wait_until
@@ -117,13 +116,8 @@ def a_blocking_reader_works_through_a_large_backlog():
 @test(full=True)
 def a_polling_worker_sees_no_error_without_a_majority():
     """Breaks if a polling worker gets CLUSTERDOWN or UNKNOWN, on which Celery
-    exits, or if a cluster client or a reader of pending entries gets no error.
-    It may be disconnected, after which Celery connects again."""
-    def pop(r):
-        with contextlib.suppress(ConnectionError):
-            return r.read()
-        return None
-
+    exits, or if a cluster client or a reader of pending entries gets no
+    error."""
     with Cluster(groups=3) as c:
         pollers = [Resp(c.nodes[1].redis_port) for _ in QUEUES]
         patient, clustered, history = [Resp(c.nodes[1].redis_port)
@@ -135,7 +129,7 @@ def a_polling_worker_sees_no_error_without_a_majority():
             c.nodes[number].pause()
         for r, key in zip(pollers, QUEUES):
             r.send("BRPOP", key, 1)
-        got = [pop(r) for r in pollers]
+        got = [r.read() for r in pollers]
         expect(got == [None] * len(QUEUES), got)
         for number in 2, 3:
             c.nodes[number].kill()
@@ -145,4 +139,9 @@ def a_polling_worker_sees_no_error_without_a_majority():
         history.send(*"XREADGROUP GROUP g c BLOCK 1 STREAMS s 0".split())
         for got in clustered.read(), history.read():
             expect("CLUSTERDOWN" in str(got), got)
-        expect(pop(patient) is None, "it is disconnected without an error")
+        wait_until(lambda: blocked(history) == 1, 60, "it waits")
+        for number in 2, 3:
+            c.nodes[number].start().wait_ready()
+        c.wait_healthy()
+        Resp(c.nodes[2].redis_port).ask("RPUSH", QUEUES[3], "job")
+        expect(patient.read() == [b"queue3", b"job"], "the job")

@@ -136,24 +136,13 @@ static void wait_on(struct redis_block *b, instant now)
                        MAX_OF(instant_since(next, now).ms, 1u), 0);
 }
 
-/* Returns true if the command could miss data: see feed/stranded.h. */
-static bool is_stranded(const struct redis_block *b)
-{
-    const struct reach *reach = &block_frontend(b)->reach;
-
-    for (uint32_t i = 0; reach->lost_any && i < b->plan.n; i++)
-        if (reach->lost_all || reach_has_lost(reach, block_group_of(b, i)))
-            return true;
-    return false;
-}
-
 static void resume(struct redis_block *b)
 {
     struct redis_client *c = b->cmd->client;
     instant now = node_now();
     int woken = block_waits_ready(b, now);
 
-    if (woken != BLOCK_NO_BATCH ? has_gone(c) : !c->over_http && is_stranded(b))
+    if (woken != BLOCK_NO_BATCH && has_gone(c))
         redis_farewell(c, NULL);
     if (!b->ending && instant_reached(now, b->ends))
         b->ending = ENDING_TIMEOUT;

@@ -11,7 +11,7 @@
  *
  * Each attempt is an ordinary write, executed once under its session. A timeout
  * or a disconnect therefore takes effect only in WAITING. Refusals never end
- * the wait; a group that stays out of reach does (feed/stranded.h).
+ * the wait, however long a group has no leader.
  *
  * A blocking command runs alone: it waits for its client's earlier commands,
  * and later ones wait for it. blocking/state.h explains how it handles

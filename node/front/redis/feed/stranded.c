@@ -2,7 +2,6 @@
 #include "node/front/redis/feed/stranded.h"
 
 #include "node/core/vitals.h"
-#include "node/front/redis/blocking/state.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "proto/base/log.h"
 
@@ -31,14 +30,10 @@ void redis_stranded_tick(struct redis *d)
         return;
     if (!lost_before && !l->index)
         log_warn("groups_out_of_reach", "groups=%u effect=\"%s\"", d->reach.n,
-                 "Redis clients that wait for their changes are disconnected");
+                 "subscribers that need them are disconnected");
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];
-        if (!c->conn || redis_is_sentinel(c))
-            continue;
-        if (redis_is_blocked(c))
-            block_schedule(c->block); /* it checks its keys */
-        if (c->subscriber.all &&
+        if (c->conn && !redis_is_sentinel(c) && c->subscriber.all &&
             redis_strands_subscribers(d, gets_notifications(c)))
             redis_pipeline_close(c);
     }

@@ -1,8 +1,9 @@
-/* stranded.h - disconnects clients that wait for changes which this node cannot
- * follow (node/core/peer/reach.h), so that they turn to another node.
+/* stranded.h - disconnects subscribers whose messages this node would miss
+ * (node/core/peer/reach.h), so that they turn to another node.
  *
  * They get no error: client libraries reconnect after a closed connection, but
- * many never repeat a SUBSCRIBE that failed, and workers exit on an error. */
+ * many never repeat a SUBSCRIBE that failed. Blocked commands stay, because
+ * they miss nothing by waiting. */
 #ifndef NODE_FRONT_REDIS_FEED_STRANDED_H
 #define NODE_FRONT_REDIS_FEED_STRANDED_H
 
