@@ -249,7 +249,8 @@ def survives_changes(policy):
             policy)
         write_on(100)
         are_bounded()
-        victim = c.nodes[next(n for n in map(c.wait_leader, (1, 2)) if n != 1)]
+        ask(c, "leader", "transfer", "1", "2", "--wait")  # writers use node 1
+        victim = c.nodes[2]
         victim.kill()
         write_on(100)
         are_bounded()
