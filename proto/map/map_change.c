@@ -359,6 +359,24 @@ static enum status set_value_limit(struct value_limit *l, uint64_t bytes,
     return STATUS_OK;
 }
 
+static enum status set_level(struct cluster_map *map, uint64_t level,
+                             struct outcome *o)
+{
+    if (level < map->level || level > FEATURE_LEVEL)
+        return refuse(o, STATUS_INVALID,
+                      "the feature level can only be raised, up to that of "
+                      "this release");
+    o->same = map->level == level;
+    if (map->level < 2 && !o->same)
+        want_three(map);
+    /* Leaders stay spread until the owner asks. A step to exactly level 9 has
+     * to do what it did in that release: see admit_proposed(). */
+    if (map->level < LEVEL_OF_FOLLOWING && level > LEVEL_OF_FOLLOWING)
+        map->ignores_clients = true;
+    map->level = (uint32_t)level;
+    return STATUS_OK;
+}
+
 static enum status setting(struct cluster_map *map, const struct map_change *c,
                            struct outcome *o)
 {
@@ -429,15 +447,7 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
         map->notify = (uint32_t)c->value;
         return STATUS_OK;
     default:
-        if (c->value < map->level || c->value > FEATURE_LEVEL)
-            return refuse(o, STATUS_INVALID,
-                          "the feature level can only be raised, up to that of "
-                          "this release");
-        o->same = map->level == c->value;
-        if (map->level < 2 && !o->same)
-            want_three(map);
-        map->level = (uint32_t)c->value;
-        return STATUS_OK;
+        return set_level(map, c->value, o);
     }
 }
 

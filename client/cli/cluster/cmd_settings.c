@@ -412,7 +412,8 @@ static const struct argp follow_argp = {
     .children = cli_common,
     .doc =
     "Lead each group on the node that receives nine tenths of its requests "
-    "(default: on). Without an argument, print the setting.\v"
+    "(default: on; off if upgraded from before 0.4). Without an argument, "
+    "print the setting.\v"
     "This saves forwarding, but that node's failure then interrupts all those "
     "groups. With off, the leaders are spread again.",
 };
@@ -435,10 +436,18 @@ int cmd_follow_clients(struct cli *cli, int argc, char **argv)
 {
     struct setting t = {.change = {.kind = MAP_FOLLOW_CLIENTS},
                         .read = read_following, .print = print_following};
+    struct survey s;
+    int code = 0;
 
     if (cli_parse(cli, &follow_argp, argc, argv, &t))
         return EXIT_USAGE;
-    return set_or_print(cli, "follow-clients", &t);
+    if (t.off) {
+        code = survey_map(cli, &s);
+        /* Below that level it is off, and an upgrade leaves it so. */
+        t.off = !s.map || s.map->level >= LEVEL_OF_FOLLOWING;
+        survey_release(&s);
+    }
+    return code ? code : set_or_print(cli, "follow-clients", &t);
 }
 
 /* ---- value-limit ---- */

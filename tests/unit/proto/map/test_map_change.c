@@ -229,6 +229,21 @@ TEST(levels_only_grow_up_to_what_is_known)
     map_free(m);
 }
 
+/* Breaks if an entry that 0.4 has logged replays differently. */
+TEST(only_a_step_over_level_9_turns_following_off)
+{
+    struct cluster_map *m = sample_map(3, 1, 3);
+
+    m->level = 8;
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 9)), STATUS_OK);
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 10)), STATUS_OK);
+    assert_false(m->ignores_clients);
+    m->level = 8;
+    assert_int_equal(apply(m, about(MAP_LEVEL, 0, 0, 0, 10)), STATUS_OK);
+    assert_true(m->ignores_clients);
+    map_free(m);
+}
+
 TEST(copies_have_a_bound_and_read_back)
 {
     struct cluster_map *m = sample_map(3, 1, 3), *back;
