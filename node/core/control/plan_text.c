@@ -513,6 +513,8 @@ static const char *cause(enum plan_reason why)
         return "its clients use other nodes";
     case PLAN_SATURATED:
         return "scans or scripts saturate that node";
+    case PLAN_LOW_WEIGHT:
+        return "that node's weight is too low";
     default:
         return "nodes have unequal loads";
     }
@@ -570,7 +572,8 @@ static void step(const struct plan *p, const struct facts *facts,
         plan_reply_add(out, &at, "%s: node %u becomes leader (node %u has %u%% "
                        "of its share of the load)", name, from, p->node,
                        p->load_percent);
-    else if (p->why == PLAN_CLIENTS_LEFT || p->why == PLAN_SATURATED)
+    else if (p->why == PLAN_CLIENTS_LEFT || p->why == PLAN_SATURATED ||
+             p->why == PLAN_LOW_WEIGHT)
         plan_reply_add(out, &at, "%s: its leader may leave node %u (%s)", name,
                        from, cause(p->why));
     else if (c->kind == MAP_REPLICA_FIRST)

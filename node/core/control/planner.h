@@ -196,6 +196,7 @@ enum plan_reason {
     PLAN_CLIENTS,      /* the clients of `group` use the node of `replica` */
     PLAN_CLIENTS_LEFT, /* they no longer do */
     PLAN_SATURATED,    /* they do, but that node is too busy */
+    PLAN_LOW_WEIGHT,   /* they do, but its weight is too low */
 };
 
 enum { PLAN_CHAIN_MAX = 11 };

@@ -20,6 +20,8 @@ enum {
     /* Percent of an event loop's time. */
     CPU_TO_FOLLOW = 80,
     CPU_TO_STAY = 90,
+    /* Percent of the highest weight among the nodes of a group. */
+    WEIGHT_TO_FOLLOW = 75,
 };
 
 /* The sums over the groups that have the same main entry node. */
@@ -160,6 +162,22 @@ static bool is_fit(const struct totals *s, uint32_t node)
            n.free_bytes && !n.hidden && !n.slow && !n.hung;
 }
 
+/* Returns true if the owner wants another of the group's nodes to do clearly
+ * more of the work than `node`. */
+static bool is_outweighed(const struct cluster_map *map,
+                          const struct map_group *g, uint32_t node)
+{
+    const uint32_t weight = map_node_find(map, node)->weight;
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
+        const struct map_node *n = map_node_find(map, g->replicas[i].node);
+        if (g->replicas[i].state == REPLICA_ACTIVE &&
+            100 * weight < WEIGHT_TO_FOLLOW * n->weight)
+            return true;
+    }
+    return false;
+}
+
 /* Returns why `node` must not lead the group now, or NULL. */
 static const char *obstacle(const struct totals *s, const struct map_group *g,
                             const struct group_facts *f, uint32_t node)
@@ -168,6 +186,8 @@ static const char *obstacle(const struct totals *s, const struct map_group *g,
 
     if (!map_replica_on(g, node))
         return "it has no replica there";
+    if (is_outweighed(s->p->map, g, node))
+        return "that node's weight is too low";
     if (!is_fit(s, node))
         return "that node is drained, unreachable, slow or short of space";
     if (g->sealed || !balance_is_settled(g) || map_move_of(s->p->map, g->id))
@@ -181,13 +201,17 @@ static const char *obstacle(const struct totals *s, const struct map_group *g,
 }
 
 /* Returns why a group should stop following, or PLAN_NO_REASON. */
-static enum plan_reason reason_to_stop(const struct totals *s, uint32_t node,
+static enum plan_reason reason_to_stop(const struct totals *s,
+                                       const struct map_group *g,
                                        const struct group_facts *f)
 {
+    const uint32_t node = g->replicas[0].node;
     const struct group_clients *c = &f->clients;
     const struct entry *e = &s->nodes[place_of(s, node)];
     bool left;
 
+    if (is_outweighed(s->p->map, g, node))
+        return PLAN_LOW_WEIGHT;
     if (is_costly(e) && node_of(s, node).cpu_percent >= CPU_TO_STAY)
         return PLAN_SATURATED;
     if (!f->load.known || has_share(c, node, SHARE_TO_STAY))
@@ -220,7 +244,7 @@ struct plan leader_follow_next(const struct balance *p)
             why = PLAN_CLIENTS;
             r = map_replica_on(g, node);
         } else if (f && balance_follows(g) && !g->sealed) {
-            why = reason_to_stop(&s, r->node, f);
+            why = reason_to_stop(&s, g, f);
         }
         if (why && !next.verdict)
             next = (struct plan){.verdict = PLAN_CHANGE, .why = why,

@@ -8,7 +8,8 @@
  * The first term is kept in the map, as LEADER_FOR_CLIENTS, so it outlasts idle
  * times and elections. A group gets that mark when nine tenths of its requests
  * enter at one voter (client_meter.h), and loses it below two thirds. A quiet
- * group is judged by the requests of the whole cluster. Pure. */
+ * group is judged by the requests of the whole cluster. A node with less than
+ * three quarters of another voter's weight gets no mark. Pure. */
 #ifndef NODE_CORE_CONTROL_LEADERS_LEADER_FOLLOW_H
 #define NODE_CORE_CONTROL_LEADERS_LEADER_FOLLOW_H
 

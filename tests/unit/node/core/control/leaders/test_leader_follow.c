@@ -300,12 +300,63 @@ FOLLOW_TEST(no_replica_moves_among_nine_nodes_in_zones)
     assert_int_equal(map()->next_replica, next_replica);
 }
 
-FOLLOW_TEST(nothing_follows_before_the_upgrade)
+static void set_weight(uint32_t node, uint32_t weight)
+{
+    struct map_change c = {.kind = MAP_NODE_PLACE, .node = node,
+                           .row = *map_node_find(map(), node)};
+
+    c.row.weight = weight;
+    change(c);
+}
+
+/* Would break: a small machine leads everything, or keeps doing so; or a
+ * slight difference turns following off. */
+FOLLOW_TEST(leaders_follow_only_to_a_node_of_enough_weight)
+{
+    start(6, 1);
+    set_weight(2, 80);
+    run(SOON_S, "2");
+    assert_int_equal(led_by(2), 6);
+    set_weight(2, 50);
+    run(40, "2");
+    assert_int_equal(led_by(2), 1);
+    assert_plan_says("weight is too low");
+    assert_still(40, "2");
+    run(SOON_S + 10, "3");
+    assert_int_equal(led_by(3), 6);
+}
+
+static void start_at(unsigned level)
 {
     struct cluster_options o = trial_three();
 
     o.groups = 3;
-    o.level = LEVEL_OF_FOLLOWING - 1;
+    o.level = level;
     start_with(o);
-    assert_still(30, "2");
+}
+
+/* The command line of 0.4 asks for level 9. */
+FOLLOW_TEST(an_upgrade_does_not_make_leaders_follow)
+{
+    for (unsigned to = LEVEL_OF_FOLLOWING; to <= FEATURE_LEVEL; to++) {
+        if (to > LEVEL_OF_FOLLOWING)
+            end(NULL);
+        start_at(LEVEL_OF_FOLLOWING - 1);
+        assert_still(30, "2");
+        change((struct map_change){.kind = MAP_LEVEL, .value = to});
+        assert_int_equal(map()->level, to);
+        assert_still(30, "2");
+        change((struct map_change){.kind = MAP_FOLLOW_CLIENTS, .value = 1});
+        run(5, "2");
+        assert_int_equal(led_by(2), 3);
+    }
+}
+
+FOLLOW_TEST(an_upgrade_does_not_end_following)
+{
+    start_at(LEVEL_OF_FOLLOWING);
+    change((struct map_change){.kind = MAP_LEVEL, .value = LEVEL_OF_FOLLOWING});
+    change((struct map_change){.kind = MAP_LEVEL, .value = FEATURE_LEVEL});
+    run(SOON_S, "2");
+    assert_int_equal(led_by(2), 3);
 }
