@@ -367,9 +367,9 @@ void group_log_read_done(struct group *g, instant now, uint64_t token,
 
 /* ---- leadership and members ---- */
 
-/* Hand leadership to voter `to` (0: the one that is furthest). Submits are
+/* Hand leadership to voter `to` once it is ready (group_lag.h). 0: to the most
+ * ready one, which is awaited for at most one election timeout. Submits are
  * refused until GROUP_TRANSFER_END, after at most two election timeouts.
- *
  * STATUS_NOT_LEADER, STATUS_QUARANTINED
  * STATUS_BUSY     one is under way already
  * STATUS_INVALID  not another voter, or there is none */

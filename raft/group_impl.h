@@ -7,6 +7,7 @@
  *   group_send.c      outgoing messages, tickets, reading the log for them
  *   group_receive.c   incoming messages
  *   group_lead.c      submit, barrier, change, transfer
+ *   group_lag.c       which followers could serve as leader
  *   group_snapshot.c  truncation, snapshots to and from others
  *   group_retain.c    which flushed entries stay for other members
  *   group_forgot.c    replicas that have lost what they had acknowledged
@@ -68,6 +69,20 @@ struct peer {
     uint64_t forgot;   /* it had acknowledged so much and has lost it; or 0 */
     bool knows_forgot; /* it can be told */
     struct log_need need;
+    unsigned lag;         /* as it reported last, in group_lag.c's units */
+    instant lag_valid_at; /* earlier reports are not believed */
+};
+
+/* The bits of append_result.features that carry the sender's lag. */
+enum { FEATURES_LAG = 0x7ff0 };
+
+/* Times how long this replica takes to apply up to a commit index, and then
+ * takes the latest one. It overstates a steady lag, by at most that lag. */
+struct lag_meter {
+    uint64_t goal;
+    instant goal_at;    /* when `goal` was the commit index */
+    instant reached_at; /* what was committed by then is applied */
+    bool has_goal, known; /* whether those two are set */
 };
 
 /* A message that waits until `seq` is durable. */
@@ -112,6 +127,7 @@ struct group {
     uint64_t commit_seen; /* libraft's highest */
     uint64_t commit;      /* given out */
     uint64_t applied;
+    struct lag_meter lag;
     uint64_t flushed;
     bool sated; /* as follower: it has too much to apply */
     uint8_t urgency;      /* see group_snapshot_urgency */
@@ -137,6 +153,10 @@ struct group {
     struct {
         uint64_t to; /* 0: none */
         instant until, again;
+        /* Until then the target has to be ready (group_lag.h). If this is not
+         * INSTANT_NEVER, any voter but `without` may replace it meanwhile. */
+        instant patience;
+        uint64_t without;
     } transfer;
 
     struct {
@@ -225,6 +245,16 @@ void group_transfer_step(struct group *g, struct group_effects *fx);
 /* Let somebody else lead who is in step, but not `replica`. */
 void group_give_way(struct group *g, uint64_t replica,
                     struct group_effects *fx);
+
+/* ---- group_lag.c ---- */
+/* `commit` is the leader's commit index now. */
+void group_lag_note(struct group *g, uint64_t commit);
+/* This replica's lag, as FEATURES_LAG bits. */
+uint16_t group_lag_report(const struct group *g);
+/* As leader: a result from `p` has come; call before updating `heard_at`. */
+void group_lag_heard(struct group *g, struct peer *p, uint16_t features);
+/* As leader: 0 if `replica` is ready; otherwise more, the more it lags. */
+unsigned group_lag_excess(const struct group *g, uint64_t replica);
 
 /* ---- group_forgot.c ---- */
 /* As leader: `p` rejected what it had acknowledged. */

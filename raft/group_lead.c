@@ -247,33 +247,38 @@ enum status group_change(struct group *g, instant now, const struct members *to,
 
 /* ---- handing over ---- */
 
-static uint64_t furthest_voter(const struct group *g, uint64_t without)
+/* Above all it has to be there, and then to have little left to apply. */
+static bool is_better_heir(const struct group *g, uint64_t a, uint64_t b)
 {
-    uint64_t best = 0, best_match = 0;
-    bool best_heard = false;
+    bool heard = group_caught_up(g, g->now, a, UINT64_MAX);
 
+    if (heard != group_caught_up(g, g->now, b, UINT64_MAX))
+        return heard;
+    if (group_lag_excess(g, a) != group_lag_excess(g, b))
+        return group_lag_excess(g, a) < group_lag_excess(g, b);
+    return group_match(g, a) > group_match(g, b);
+}
+
+/* Returns `best` (may be 0) unless another voter is a better heir. */
+static uint64_t best_heir(const struct group *g, uint64_t best,
+                          uint64_t without)
+{
     for (unsigned i = 0; i < g->members.n; i++) {
         uint64_t replica = g->members.v[i].replica;
-        uint64_t match = group_match(g, replica);
-        bool heard = group_caught_up(g, g->now, replica, UINT64_MAX);
-        if (replica == g->o.replica || replica == without ||
-            g->members.v[i].role != MEMBER_VOTER)
-            continue;
-        /* Above all it has to be there. */
-        if (!best || heard > best_heard ||
-            (heard == best_heard && match > best_match)) {
+        if (replica != g->o.replica && replica != without &&
+            g->members.v[i].role == MEMBER_VOTER &&
+            (!best || is_better_heir(g, replica, best)))
             best = replica;
-            best_match = match;
-            best_heard = heard;
-        }
     }
     return best;
 }
 
-enum status group_transfer(struct group *g, instant now, uint64_t to,
-                           struct group_effects *fx)
+static enum status begin_transfer(struct group *g, uint64_t to,
+                                  uint64_t without, struct group_effects *fx)
 {
-    group_enter(g, now);
+    const instant patience =
+        to ? INSTANT_NEVER : instant_add(g->now, g->o.election);
+
     if (g->role == GROUP_FAILED)
         return STATUS_QUARANTINED;
     if (g->role != GROUP_LEADER)
@@ -281,22 +286,40 @@ enum status group_transfer(struct group *g, instant now, uint64_t to,
     if (g->transfer.to)
         return STATUS_BUSY;
     if (to == 0)
-        to = furthest_voter(g, 0);
+        to = best_heir(g, 0, without);
     if (to == 0 || to == g->o.replica || !members_is_voter(&g->members, to))
         return STATUS_INVALID;
     g->transfer.to = to;
     g->transfer.until = instant_add(g->now, MS(2 * g->o.election.ms));
     g->transfer.again = g->now;
+    g->transfer.patience = patience;
+    g->transfer.without = without;
     group_transfer_step(g, fx);
     return STATUS_OK;
 }
 
+enum status group_transfer(struct group *g, instant now, uint64_t to,
+                           struct group_effects *fx)
+{
+    group_enter(g, now);
+    return begin_transfer(g, to, 0, fx);
+}
+
 void group_give_way(struct group *g, uint64_t replica, struct group_effects *fx)
 {
-    uint64_t to = furthest_voter(g, replica);
-
-    if (to && group_transfer(g, g->now, to, fx) != STATUS_OK)
+    if (best_heir(g, 0, replica) && begin_transfer(g, 0, replica, fx))
         log_warn("group_keeps_leading", "group=%u", g->o.group);
+}
+
+/* Returns true while the transfer waits for its target to apply its log. */
+static bool awaits_heir(struct group *g)
+{
+    if (instant_reached(g->now, g->transfer.patience) ||
+        !group_lag_excess(g, g->transfer.to))
+        return false;
+    if (g->transfer.patience.ms != INSTANT_NEVER.ms)
+        g->transfer.to = best_heir(g, g->transfer.to, g->transfer.without);
+    return group_lag_excess(g, g->transfer.to);
 }
 
 /* Ask again each heartbeat: the other ignores it while it still writes, and
@@ -312,7 +335,8 @@ void group_transfer_step(struct group *g, struct group_effects *fx)
         end_transfer(g, false, fx);
         return;
     }
-    if (!guard_transfer_ready(group_match(g, g->transfer.to), g->tail.last,
+    if (awaits_heir(g) ||
+        !guard_transfer_ready(group_match(g, g->transfer.to), g->tail.last,
                               g->durable))
         return;
     if (!instant_reached(g->now, g->transfer.again))

@@ -23,7 +23,8 @@ bool group_quiet(const struct group *g)
     for (unsigned i = 0; i < g->n_peers; i++) {
         const struct peer *p = &g->peers[i];
         if (p->snapshot != PEER_SNAPSHOT_NONE || p->catching_up ||
-            p->read_token || p->contradictions || p->forgot)
+            p->read_token || p->contradictions || p->forgot ||
+            group_lag_excess(g, p->replica))
             return false;
     }
     return guard_in_step(&g->r, last);

@@ -151,6 +151,8 @@ static void receive_append(struct group *g, const struct message *m,
 
     group_told_forgot(g, m, fx);
     group_told_need(g, m);
+    if (m->term >= g->term)
+        group_lag_note(g, m->append.commit);
     if (m->term >= g->term &&
         guard_anchor(m, g->tail.first, g->snapshot_index, &at)) {
         seg.prev_index = g->snapshot_index;
@@ -198,6 +200,7 @@ static void receive_append_result(struct group *g, const struct message *m,
     if (g->role == GROUP_LEADER && m->term == g->term) {
         if (!p)
             return;
+        group_lag_heard(g, p, m->append_result.features);
         p->heard = true;
         p->heard_at = g->now;
         p->knows_forgot =
@@ -229,8 +232,8 @@ static void receive_append_result(struct group *g, const struct message *m,
         .term = m->term,
         .rejected = m->append_result.rejected,
         .last_log_index = last,
-        .features =
-            m->append_result.features & (uint16_t)~MESSAGE_KNOWS_FORGOT,
+        .features = m->append_result.features &
+                    (uint16_t)~(MESSAGE_KNOWS_FORGOT | FEATURES_LAG),
         .capacity = m->append_result.capacity,
     };
     if (!group_step(g, &x.step, fx))

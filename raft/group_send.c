@@ -418,8 +418,8 @@ static void send_append_result(struct group *g, const struct step *s,
         m->append_result.last_index = out->append_entries_result.last_log_index;
     if (!s->stale && m->append_result.rejected)
         hint(g, s, m);
-    m->append_result.features =
-        out->append_entries_result.features | MESSAGE_KNOWS_FORGOT;
+    m->append_result.features = out->append_entries_result.features |
+                                MESSAGE_KNOWS_FORGOT | group_lag_report(g);
     m->append_result.capacity = out->append_entries_result.capacity;
     group_send(g, m, fx);
 }

@@ -278,8 +278,8 @@ static const struct argp transfer_argp = {
     .children = wait_children,
     .doc =
     "Transfer a group's leadership to NODE and make it the group's preferred "
-    "leader. Takes a few seconds, after any snapshot that the group's leader "
-    "is sending; writes pause for a few milliseconds.\v"
+    "leader. Takes a few seconds, once NODE has applied its log and any "
+    "snapshot is sent; writes pause for a few milliseconds.\v"
     NODE_OPERAND_HELP "\n\n"
     "The node must have a replica of the group. The cluster balances leaders "
     "automatically and may move this one again; `coatcheck pause` prevents "

@@ -59,6 +59,7 @@ struct jobs {
     struct cpu_meter cpu;
     /* Age of the oldest pending log write at the last check. */
     duration write_age;
+    instant slot_map_read_until; /* control/leaders/cluster_clients.h */
 };
 
 /* Per-replica job state. It lives as long as the replica. */
@@ -86,6 +87,8 @@ struct group_jobs {
     struct large_slots large;
     uint64_t measured_bytes; /* the store's size when `large` was measured */
     struct group_log_pacing pacing;
+    instant patient_until; /* see PATIENCE_MS in leader_transfer.c */
+    instant lag_report_at; /* earliest next one of fitness_on_append() */
     instant recover_again; /* earliest retry of OP_RECOVER */
     struct buf restore;    /* the reply to a restore request */
 };

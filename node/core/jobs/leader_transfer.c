@@ -8,6 +8,7 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/map/map_change.h"
+#include "raft/group_lag.h"
 
 /* How long a leader waits before a balancing transfer, after its election or a
  * failed transfer. */
@@ -16,6 +17,10 @@ enum { BALANCE_AFTER_MS = 2000 };
 /* How many log entries a replica may lag and still take over leadership. A slow
  * leader allows more, because it has more in flight. */
 enum { LAG_MAX = 64, SLOW_LAG_MAX = 4096 };
+
+/* How long a leader that has to leave waits for a ready replica. Then it tries
+ * one that is not. Each try pauses the writes, which lets that catch up. */
+enum { PATIENCE_MS = 10000 };
 
 /* Returns true if the map allows replica `m` to lead. */
 static bool is_meant_to_lead(const struct shard *s, const struct map_replica *m)
@@ -41,20 +46,29 @@ static bool could_lead(struct shard *s, const struct replica *r,
            !p->nearly_full && group_caught_up(r->raft, s->now, m->id, lag);
 }
 
+static bool must_leave(const struct shard *s, const struct replica *r,
+                       const struct map_group *g)
+{
+    const struct map_replica *self = map_replica_find(g, r->id);
+
+    return s->nearly_full || (self && !is_meant_to_lead(s, self));
+}
+
 /* Returns the replica that should lead instead of `r`, or NULL. */
 static const struct map_replica *better_leader(struct shard *s,
                                                const struct replica *r,
-                                               const struct map_group *g)
+                                               const struct map_group *g,
+                                               bool only_ready)
 {
-    const struct map_replica *self = map_replica_find(g, r->id);
-    bool away = s->nearly_full || (self && !is_meant_to_lead(s, self));
+    bool away = must_leave(s, r, g);
     const struct map_replica *last_resort = NULL;
 
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct map_replica *m = &g->replicas[i];
         if (!is_meant_to_lead(s, m))
             continue;
-        if (m->id != r->id && could_lead(s, r, m)) {
+        if (m->id != r->id && could_lead(s, r, m) &&
+            (!only_ready || group_ready(r->raft, m->id))) {
             if (is_fit(s, m->node))
                 return m;
             if (away && !last_resort && fitness_of(s, m->node) != FITNESS_HUNG)
@@ -75,11 +89,17 @@ static void balance(struct shard *s, struct replica *r, struct effects *fx)
                    (node && node->state == NODE_DRAINING);
     const struct map_replica *to;
 
+    if (!g || r->role != GROUP_LEADER || !must_leave(s, r, g))
+        r->jobs->patient_until = instant_add(s->now, MS(PATIENCE_MS));
     if (!g || r->role != GROUP_LEADER ||
         (!hurries && snapshots_under_way(s, r)) ||
         (waits && instant_since(s->now, r->led_since).ms < BALANCE_AFTER_MS))
         return;
-    to = better_leader(s, r, g);
+    to = better_leader(s, r, g, true);
+    if (!to && instant_reached(s->now, r->jobs->patient_until)) {
+        to = better_leader(s, r, g, false);
+        r->jobs->patient_until = instant_add(s->now, MS(4 * s->o.election.ms));
+    }
     if (!to)
         return;
     r->led_since = s->now; /* delays the retry if this fails */

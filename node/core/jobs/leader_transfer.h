@@ -8,7 +8,11 @@
  *
  * A slow node (fitness.h) transfers immediately to any replica on a fit node.
  * It receives leadership only from a leader that must step down and has no
- * other candidate. */
+ * other candidate.
+ *
+ * The target must be ready (raft/group_lag.h). If a leader that must step down
+ * finds none for ten seconds, it pauses writes half of the time until one has
+ * caught up. */
 #ifndef NODE_CORE_JOBS_LEADER_TRANSFER_H
 #define NODE_CORE_JOBS_LEADER_TRANSFER_H
 

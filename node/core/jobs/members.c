@@ -8,6 +8,7 @@
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 #include "proto/levels.h"
+#include "raft/group_lag.h"
 
 enum {
     POLL_MS = 100,    /* polling interval while a change is unfinished */
@@ -28,7 +29,10 @@ static struct members_next_row row_of(const struct shard *s,
         .heard = self || group_caught_up(r->raft, s->now, m->id, UINT64_MAX),
         .dead = n && n->silent_since,
         .broken = !self && controller_is_broken(s, m->id),
-        .ready = self || group_caught_up(r->raft, s->now, m->id, READY_LAG),
+        /* A standby is to vote, which needs only its log. */
+        .ready = self || (group_caught_up(r->raft, s->now, m->id, READY_LAG) &&
+                          (!group_is_voter(r->raft, m->id) ||
+                           group_ready(r->raft, m->id))),
     };
 }
 

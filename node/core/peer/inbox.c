@@ -2,6 +2,7 @@
 #include "node/core/peer/inbox.h"
 
 #include "node/core/control/controller.h"
+#include "node/core/control/leaders/cluster_clients.h"
 #include "node/core/history/cut_driver.h"
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/fitness/slowdown.h"
@@ -110,6 +111,8 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     replica_carry(s, r, fx);
     quiesce_received(s, r, p, m);
     vitals_received(r, m);
+    if (m->type == MESSAGE_APPEND)
+        fitness_on_append(s, r, p);
     message_free(m);
     return true;
 }
@@ -173,6 +176,9 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
     case ITEM_SERVED_ASK:
     case ITEM_SERVED:
         return startup_wait_on_item(s, p, type, body);
+    case ITEM_SLOT_MAP_READ:
+        cluster_clients_on_read(s);
+        return !body.size;
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);
     case ITEM_ACCESS_DATA:

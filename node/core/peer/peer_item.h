@@ -47,6 +47,7 @@ enum item_type {
     ITEM_FANOUT,   /* fanout.h. Level 8 */
     ITEM_SERVED_ASK, /* standby/startup_wait.h. Level 9, both */
     ITEM_SERVED,
+    ITEM_SLOT_MAP_READ, /* empty: leaders/cluster_clients.h. Level 10 */
 };
 
 enum { ITEM_HEADER_BYTES = 8 };

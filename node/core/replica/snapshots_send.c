@@ -2,6 +2,7 @@
 #include "node/core/shard_state.h"
 
 #include "proto/base/log.h"
+#include "raft/group_lag.h"
 
 enum {
     RECEIVER_GONE_MS = 60000, /* an idle transfer is aborted after this */
@@ -64,7 +65,7 @@ static bool try_other_sender(struct shard *s, struct replica *r)
     heir = others[d->turns++ % n];
     d->next = instant_add(s->now, MS((uint64_t)d->turns * TURN_MS));
     /* A transfer blocks writes, so skip a voter that cannot take over. */
-    if (could_send(s, r, heir) &&
+    if (could_send(s, r, heir) && group_ready(r->raft, heir) &&
         group_transfer(r->raft, s->now, heir, &s->raft_fx) == STATUS_OK)
         log_warn("snapshot_left_to", "group=%u node=%u", r->group,
                  shard_node_of(s, r->group, heir));

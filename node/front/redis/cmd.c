@@ -405,6 +405,14 @@ static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
     return st;
 }
 
+static bool is_stationary(struct redis_client *c, bool leads)
+{
+    if (redis_is_clustered(c))
+        return false;
+    return c->over_http || redis_is_standalone(c) || redis_sees_all_nodes(c) ||
+           cluster_clients_count(&c->door->cluster_clients, &c->plain, !leads);
+}
+
 void redis_submit(struct redis_cmd *cmd, uint32_t part,
                   const struct operation *o)
 {
@@ -418,12 +426,12 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     uint16_t slot = redis_route(l, cmd->database, o);
     const struct cluster_map *map;
     uint32_t group;
+    bool leads;
     struct request q = {
         .from = {origin_conn(c->generation, c->place, FRONTEND_REDIS),
                  id_of(cmd, part), 0},
         .operation = *o,
         .memory = cmd->large,
-        .stationary = !redis_is_clustered(c),
     };
 
     if (refused.status == STATUS_OK && !c->pass.who) /* it makes no database */
@@ -443,8 +451,9 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
     group = map->owner[slot];
     if (o->op == OP_EVAL && !cmd->crosses)
         c->pipeline.script_group = group;
-    q.deadline = redis_attempt_ends(
-        cmd, o, shard_leader_node(l->shard, group) == l->node->id, now);
+    leads = shard_leader_node(l->shard, group) == l->node->id;
+    q.deadline = redis_attempt_ends(cmd, o, leads, now);
+    q.stationary = is_stationary(c, leads);
     if (redis_is_awaited(cmd, part))
         q.deadline.ms = MAX_OF(q.deadline.ms, now.ms + REDIS_GIVE_UP_MS / 2);
     if (cmd->database)

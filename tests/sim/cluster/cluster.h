@@ -165,6 +165,7 @@ struct sim_node {
     unsigned boot;            /* of all its processes */
     uint64_t paused_until;
     unsigned tick_cpu_ms;     /* its main loop's CPU time per tick */
+    unsigned apply_ms;        /* added for each entry of a data group */
     uint16_t pressure;        /* on its stores */
     uint64_t slow_disk_until; /* writes end only then */
     uint64_t lost_until;      /* its doors have a wrong map until then */

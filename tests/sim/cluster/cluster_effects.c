@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "node/core/shard_state.h"
 #include "proto/base/planted.h"
 #include "tests/sim/clients/users.h"
 #include "tests/sim/cluster/cluster.h"
@@ -288,6 +289,13 @@ static void now_or_later(struct cluster *c, struct sim_loop *l,
         done(c, l, effect_copy(e), false);
 }
 
+static uint64_t step_entries(const struct sim_loop *l, uint32_t group)
+{
+    const struct replica *r = shard_find(l->shard, group);
+
+    return r->apply.last - r->applied;
+}
+
 static void apply(struct cluster *c, struct sim_loop *l,
                   const struct effect *e)
 {
@@ -299,7 +307,11 @@ static void apply(struct cluster *c, struct sim_loop *l,
     r->applying = true;
     if (c->judge.applying)
         c->judge.applying(c->judge.arg, l->node, r);
-    now_or_later(c, l, e, apply_done);
+    if (l->node->apply_ms && e->group)
+        cluster_later(c, l, l->node->apply_ms * step_entries(l, e->group),
+                      apply_done, effect_copy(e));
+    else
+        now_or_later(c, l, e, apply_done);
 }
 
 /* Blocks of a damaged file: now and then one of them is asked for. */

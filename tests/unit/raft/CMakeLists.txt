@@ -17,7 +17,7 @@ coat_raft_test(unit_raft_guard_states test_guard_states.c raw_raft.c)
 coat_raft_test(unit_raft_guard_late test_guard_late.c raw_raft.c)
 foreach(part group group_effects group_start group_step group_send
     group_receive group_lead group_snapshot group_forgot group_quiesce
-    group_retain group_suspect group_check)
+    group_retain group_suspect group_check group_lag)
   coat_raft_test(unit_raft_${part} test_${part}.c one.c)
 endforeach()
 coat_raft_test(unit_raft_group_cluster test_group_cluster.c cluster.c

@@ -6,6 +6,9 @@
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
+#include "raft/group_lag.h"
+
+enum { LEVEL_OF_LAG_REPORTS = 10 };
 
 enum {
     TICK_MS = 100, /* interval of EVENT_DISK */
@@ -173,6 +176,16 @@ static void report_stalled_stores(struct shard *s)
         if (p && p->level >= LEVEL_OF_FITNESS)
             peers_tell(p, ITEM_FITNESS, slice_str(""));
     }
+}
+
+void fitness_on_append(struct shard *s, const struct replica *r, struct peer *p)
+{
+    if (p->level >= LEVEL_OF_LAG_REPORTS || p->level < LEVEL_OF_FITNESS ||
+        !r->raft || !group_lags(r->raft) ||
+        !instant_reached(s->now, r->jobs->lag_report_at))
+        return;
+    r->jobs->lag_report_at = instant_add(s->now, MS(STORE_STALL_MS));
+    peers_tell(p, ITEM_FITNESS, slice_str(""));
 }
 
 void fitness_report(struct shard *s)

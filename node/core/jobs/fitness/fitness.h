@@ -41,6 +41,11 @@ struct fitness_state *fitness_new(void);
 void fitness_on_disk(struct shard *s, const struct event *e);
 /* Sends the reports. Call twice a second and when s->disk_hangs changes. */
 void fitness_report(struct shard *s);
+/* Call when `r` has received an append from `p`. A leader of an earlier release
+ * ignores the lag in the result (raft/group_lag.h), so a follower that lags
+ * sends it an empty FITNESS too. */
+void fitness_on_append(struct shard *s, const struct replica *r,
+                       struct peer *p);
 /* Handles ITEM_FITNESS. Returns false if it is malformed. */
 bool fitness_on_report(struct shard *s, const struct peer *p,
                        struct slice body);

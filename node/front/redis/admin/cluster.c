@@ -203,7 +203,7 @@ static void cluster_slots(struct redis_client *c, const struct redis_args *a,
     struct view v;
 
     (void)a;
-    c->clustered = true;
+    c->clustered = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     resp_array(out, v.n);
     for (unsigned i = 0; i < v.n; i++) {
@@ -267,7 +267,7 @@ static void cluster_shards(struct redis_client *c, const struct redis_args *a,
     unsigned n = 0;
 
     (void)a;
-    c->clustered = true;
+    c->clustered = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     for (unsigned i = 0; i < v.map->n_nodes; i++)
         n += v.map->nodes[i].redis_address[0] != 0;
@@ -318,7 +318,7 @@ static void cluster_nodes(struct redis_client *c, const struct redis_args *a,
     struct view v;
 
     (void)a;
-    c->clustered = true;
+    c->clustered = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     for (unsigned i = 0; i < v.map->n_nodes; i++)
         if (v.map->nodes[i].redis_address[0])
