@@ -467,16 +467,24 @@ static bool keyspace_of(struct slice key, uint32_t *id)
     return true;
 }
 
-static uint64_t counted_of(struct rows *r, struct slice record)
+/* An APPEND turns a large string into pages, whose head has the size. */
+static uint64_t size_of(struct rows *r, const struct layout_value *v)
 {
     struct layout_collection head = {0};
-    struct layout_value v;
 
-    if (layout_value_parse(record, &v) != STATUS_OK ||
-        (v.type &&
-         layout_collection_parse(v.flags, v.bytes, &head) != STATUS_OK))
+    if (v->type &&
+        layout_collection_parse(v->flags, v->bytes, &head) != STATUS_OK)
+        cluster_fail(r->c, "%s", "a head that cannot be read");
+    return v->type ? head.bytes : v->bytes.size;
+}
+
+static uint64_t counted_of(struct rows *r, struct slice record)
+{
+    struct layout_value v = {0};
+
+    if (layout_value_parse(record, &v) != STATUS_OK)
         cluster_fail(r->c, "%s", "a record that cannot be read");
-    return v.type ? head.bytes : v.bytes.size;
+    return size_of(r, &v);
 }
 
 static void is_counted(struct rows *r, uint32_t group,
@@ -591,13 +599,13 @@ static void is_as_known(struct rows *r, uint32_t group,
         uint64_t clock = mem_table_record(homes_table(r->c, owner)).clock_ms;
         struct layout_value v;
         bool there = rows_stored_in(r, k->id, key, &v);
-        if (b->known && (there != alive(b, clock) ||
-                         (there && v.bytes.size != b->size)))
+        size_t size = there ? size_of(r, &v) : 0;
+        if (b->known &&
+            (there != alive(b, clock) || (there && size != b->size)))
             cluster_fail(r->c, "group %u: key %u of keyspace %u is %s, %zu "
                          "bytes, but should be %s, %" PRIu64 " bytes",
                          group, i, k->id, there ? "there" : "gone",
-                         v.bytes.size, alive(b, clock) ? "there" : "gone",
-                         b->size);
+                         size, alive(b, clock) ? "there" : "gone", b->size);
     }
 }
 
