@@ -86,7 +86,11 @@ struct replica_restore {
     bool later;               /* its store cannot be opened or read just now,
                                  and nothing below counts: EFFECT_RESTART comes
                                  again */
+    bool disk_error;          /* with `later`: the disk failed, as `broken`
+                                 says; otherwise a resource is short */
     const char *broken;       /* NULL, or why it must not take part */
+    bool unopened;            /* with `broken`: only its store is at fault, so
+                                 it may run if that is opened again */
     bool lost;                /* with `broken`: missing, not damaged */
     bool store_damaged;       /* with `broken`: its store is wrong or missing */
     /* With `broken`: the store's records below are valid, and a recovery can

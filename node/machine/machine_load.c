@@ -59,6 +59,7 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
     struct write_record r;
     enum status st = STATUS_OK;
     size_t at = 0;
+    bool recorded = false, flushed = false;
 
     sessions_clear(&m->sessions);
     keyspaces_clear(&m->keyspaces);
@@ -67,7 +68,7 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
     move_release(&m->move);
     history_clear(m);
     buf_clear(&m->access);
-    m->remember_until = m->members_epoch = m->trees = 0;
+    m->remember_until = m->members_epoch = m->trees = m->expiry.recorded = 0;
     while (kept && st == STATUS_OK && !PLANTED(SESSIONS_FORGOTTEN) &&
            write_set_next(kept, &at, &r))
         switch (r.key.data[0]) {
@@ -96,12 +97,22 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
         case LAYOUT_MOVE:
             st = move_decode(r.value, &m->move);
             break;
+        case LAYOUT_CLEANUP:
+            recorded = r.value.size == sizeof m->expiry.recorded;
+            st = recorded ? STATUS_OK : STATUS_CORRUPT;
+            m->expiry.recorded = recorded ? get_u64(r.value.data) : 0;
+            break;
+        case LAYOUT_FLUSH:
+            flushed = true;
+            break;
         case LAYOUT_HISTORY:
             st = history_load(m, r.key, r.value);
             break;
         default:
             st = sessions_load(&m->sessions, r.key, r.value);
         }
+    m->expiry.removed =
+        recorded ? m->expiry.recorded : flushed || m->keyspaces.n_purged;
     return st;
 }
 

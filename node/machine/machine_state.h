@@ -202,6 +202,10 @@ void machine_due_drop(struct doing *d, uint8_t kind, struct slice key,
 /* ... and this: a record's deadline becomes another one (0: none). */
 void machine_due_move(struct doing *d, struct slice key, uint64_t from,
                       uint64_t to);
+/* Keys were deleted as a range, and their lines are left (expiry.h). */
+void machine_due_abandon(struct doing *d);
+/* A walk that began at the index `began` has swept such lines. */
+void machine_due_cleaned(struct doing *d, uint64_t began);
 /* The same for the earliest deadline of a hash's fields. */
 static inline void machine_fields_move(struct doing *d, struct slice key,
                                        uint64_t from, uint64_t to)

@@ -3,8 +3,9 @@
  * For each replica that the map binds to this data directory: its store's group
  * record says what is applied, the log holds what comes behind. Whatever is
  * missing or contradicts itself keeps that one replica out (quarantined, or
- * lost); the others start. An ACTIVE replica is never made anew here. What a
- * replica has left that the map does not have any more is not opened; that it
+ * lost); the others start. A store with a disk error is not judged: its replica
+ * retries while the node runs. An ACTIVE replica is never made anew here. What
+ * a replica has left that the map does not have any more is not opened; that it
  * goes, and that new ones come, is for replicas.c. */
 #include "node/shell/start.h"
 
@@ -38,6 +39,7 @@
 #include "raft/wal/recovery.h"
 
 static const char unopened[] = "its store cannot be opened";
+static const char unread[] = "its store cannot be read: the disk fails";
 
 /* What was read for one replica. */
 struct found {
@@ -50,6 +52,8 @@ struct found {
     const char *broken;
     bool lost;
     bool later;           /* its store cannot be read just now */
+    bool disk_error;      /* ... or its log, because the disk fails */
+    bool unopened;        /* `broken` for its store alone */
     uint8_t install_id[WAL_INSTALL_ID_BYTES];
     struct group_record record;
     struct buf record_bytes, flushed_bytes;
@@ -98,7 +102,10 @@ static enum status read_records(struct loop *l, struct found *f)
     if (st == STATUS_OK)
         f->flushed = flushed.applied_index;
     else
-        f->broken = "its store's records are missing or damaged";
+        f->broken = st == STATUS_IO_ERROR
+                        ? unread
+                        : "its store's records are missing or damaged";
+    f->disk_error = st == STATUS_IO_ERROR;
     f->readable = !st && !members_decode(f->record.members, &members);
     return st;
 }
@@ -120,6 +127,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
         orphan_stores_make_room(l->node);
         st = stores_open(l, f->group, f->install_id, why);
     }
+    f->disk_error = st == STATUS_IO_ERROR;
     if (st == STATUS_OK && read_records(l, f) == STATUS_STALLED) {
         st = STATUS_BUSY;
         snprintf(why, sizeof why, "%s", file_status_text(st));
@@ -133,7 +141,7 @@ static enum status read_store(struct loop *l, struct found *f, char *error)
     f->placed.store = st != STATUS_NOT_FOUND; /* judge() says what that means */
     if (st != STATUS_OK && f->placed.store) {
         log_error("store_refused", "group=%u error=\"%s\"", f->group, why);
-        f->broken = unopened;
+        f->broken = f->disk_error ? unread : unopened;
     }
     return STATUS_OK;
 }
@@ -193,8 +201,10 @@ static void add_replica(struct loop *l, struct found *f, bool again)
     struct replica_restore r = {
         .group = f->group,
         .replica = f->replica,
-        .later = f->later,
+        .later = f->later || f->disk_error,
+        .disk_error = f->disk_error,
         .broken = f->broken,
+        .unopened = f->unopened,
         .lost = f->lost,
         .store_damaged = !f->readable || f->placed.differs,
         .salvage = f->salvage,
@@ -211,7 +221,7 @@ static void add_replica(struct loop *l, struct found *f, bool again)
     };
 
     resume_raft(&r, f->what == PLACEMENT_EMPTY, &f->log);
-    if (r.empty && !again)
+    if (!again && (r.empty || (f->unopened && !stores_find(l, f->group))))
         stores_replace(l, f->group, NULL);
     log_info("replica_start",
              "group=%u replica=%" PRIu64 " term=%" PRIu64 " applied=%" PRIu64
@@ -379,23 +389,45 @@ static bool is_ours(const struct starting *s, const struct found *f)
     return what == PLACEMENT_READY || what == PLACEMENT_LOST;
 }
 
-/* The log is known, too: what becomes of it? */
-static void judge(struct starting *s, struct found *f,
-                  const struct wal_recovered *log)
+/* Returns true if start_again() can judge the replica once its store opens. It
+ * finishes no install or recovery, and salvages no log. */
+static bool can_start_later(const struct starting *s, const struct found *f)
+{
+    uint8_t id[WAL_INSTALL_ID_BYTES];
+    char path[STORES_PATH_SIZE];
+
+    return f->what == PLACEMENT_READY && f->in_log && !f->log.quarantined &&
+           !f->placed.differs && !salvage_files_exist(s->n, f->group) &&
+           stores_current(s->n, f->group, path, id) == STATUS_OK &&
+           !memcmp(id, f->log.install_id, sizeof id);
+}
+
+/* The log is known, too: what becomes of it? An error ends the start. */
+static enum status judge(struct starting *s, struct found *f,
+                         const struct wal_recovered *log)
 {
     struct resume_verdict v;
 
     if (!f->in_log && log->lost_unnamed)
         f->placed.log = PLACED_LOG_DAMAGED;
     f->what = placement_of(s->n->dir.map, s->node, &f->placed);
+    f->unopened = f->broken && can_start_later(s, f);
+    if (f->disk_error && !f->unopened) {
+        snprintf(s->error, DATADIR_ERROR_SIZE,
+                 "cannot read the store in %.200s/groups/%u: the disk fails. "
+                 "Repair it, or move that folder away to give the replica up",
+                 s->n->dir.path, f->group);
+        return STATUS_IO_ERROR;
+    }
     if (f->broken)
-        return;
+        return STATUS_OK;
     v = resume_check(f->what, &f->placed, &f->record, f->install_id, log);
     f->broken = v.broken;
     f->lost = v.lost;
     f->finish_install = v.finish_install;
     if (f->what == PLACEMENT_READY && !v.broken && !v.finish_install)
         take_entries(log, f);
+    return STATUS_OK;
 }
 
 /* Returns true if a recovery has selected it, and its ID is still the old one.
@@ -463,7 +495,8 @@ static enum status take_log(void *arg, const struct wal_recovered *log)
     if (log->lost_unnamed)
         replicas_log_lost(s->n);
     for (unsigned i = 0; i < s->count; i++)
-        judge(s, &s->v[i], log);
+        if (judge(s, &s->v[i], log) != STATUS_OK)
+            return STATUS_IO_ERROR;
     return salvage(s, log);
 }
 
@@ -511,13 +544,14 @@ static enum status finish_installs(struct starting *s)
 
     for (unsigned i = 0; i < s->count; i++) {
         struct found *f = &s->v[i];
-        char dir[STORES_PATH_SIZE];
+        const char *dir;
         enum status st;
         if (!f->finish_install)
             continue;
-        /* The stop may have come before CURRENT was synced. */
-        stores_group_path(n, f->group, dir, sizeof dir);
-        st = dir_sync(dir);
+        /* The sync of CURRENT may have failed, so write it again. */
+        dir = store_dir(stores_find(loop_of(n, f->group), f->group));
+        st = stores_write_current(n, f->group, strrchr(dir, '/') + 1,
+                                  f->install_id);
         if (st != STATUS_OK)
             return st;
         wal_reset(n->journal.wal, f->group, f->record.applied_index,
@@ -668,10 +702,17 @@ bool start_again(struct loop *l, const struct log_copy *log)
                                          .vote = log->info.vote,
                                          .first = log->info.first,
                                          .last = log->info.last};
-    if (!f.broken)
+    f.unopened = f.broken && m && m->id == f.replica;
+    if (!f.broken) {
         f.broken = log->broken;
+        f.disk_error = log->disk_error;
+    }
     if (!f.broken && f.placed.store)
         f.broken = resume_gap(&f.log, f.record.applied_index);
+    if (!f.broken && f.placed.store && f.record.applied_index >= f.log.first &&
+        log->entries[f.record.applied_index - f.log.first].term !=
+            f.record.applied_term)
+        f.broken = "log and store contradict each other";
     f.entries = log->entries;
     f.sizes = log->sizes;
     f.n_entries = f.broken ? 0 : log->n;
@@ -686,9 +727,11 @@ bool start_again(struct loop *l, const struct log_copy *log)
 
 void start_unopened(struct loop *l, uint32_t group, enum status why)
 {
+    const bool disk_error = why == STATUS_IO_ERROR;
     const struct replica_restore r = {
-        .group = group, .later = is_no_damage(why), .broken = unopened,
-        .store_damaged = true};
+        .group = group, .later = disk_error || is_no_damage(why),
+        .disk_error = disk_error, .broken = disk_error ? unread : unopened,
+        .unopened = true, .store_damaged = true};
 
     shard_replica_restart(l->shard, node_now(), &r, &l->fx);
     loop_drain(l);

@@ -52,9 +52,9 @@ void start_born(struct loop *l, uint32_t group, uint64_t replica,
 /* Restarts a replica that stopped itself (EFFECT_RESTART). Returns false, and
  * does nothing, if its store is temporarily unreadable. */
 MUST_CHECK bool start_again(struct loop *l, const struct log_copy *log);
-/* Call instead of start_again() if the store could not be reopened. An error
- * that would abort the node's startup is retried later. Any other error
- * quarantines the replica, as it does at startup. */
+/* Call instead of start_again() if the store could not be reopened. Damage
+ * quarantines the replica, as it does at startup. Any other error is retried
+ * later. */
 void start_unopened(struct loop *l, uint32_t group, enum status why);
 
 #endif

@@ -35,6 +35,8 @@ struct slice layout_single_key(enum layout_kind kind)
         return slice_of("v", 1);
     case LAYOUT_NEXT_TREE:
         return slice_of("n", 1);
+    case LAYOUT_CLEANUP:
+        return slice_of("q", 1);
     case LAYOUT_PAGE:
     case LAYOUT_OWNER:
     case LAYOUT_DEAD:

@@ -25,6 +25,9 @@
  *                                  (node/machine/state/eviction.h)
  *   'p' id:u64be [number:u32be]    parts of large values
  *                                  (node/machine/state/parts.h)
+ *   'q'                            u64: the index of the last flush or purge
+ *                                  whose lines 'x' may be left; 0: none is (at
+ *                                  most one; level 10; state/expiry.h)
  *   'r' client index part          first results
  *                                  (node/machine/state/sessions.h)
  *   't' keyspace:u32be tree:u64be page:u32be
@@ -75,6 +78,7 @@ enum layout_kind {
     LAYOUT_NEXT_TREE = 'n',
     LAYOUT_EVICTION = 'o',
     LAYOUT_PART = 'p',
+    LAYOUT_CLEANUP = 'q',
     LAYOUT_SESSION = 'r',
     LAYOUT_SLOTS = 's',
     LAYOUT_PAGE = 't',
@@ -118,7 +122,7 @@ enum {
 /* ---- keys ---- */
 
 /* The one-byte key of a kind that has exactly one record (or at most one:
- * 'a', 'e', 'g', 'h', 's', 'm', 'n', 'v').
+ * 'a', 'e', 'g', 'h', 's', 'm', 'n', 'q', 'v').
  * Static bytes. */
 struct slice layout_single_key(enum layout_kind kind);
 

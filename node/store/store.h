@@ -21,7 +21,7 @@
  *
  * Errors: RocksDB's texts become a status and one log line in rocks_error.c:
  *   STATUS_CORRUPT     damage on disk: quarantine the replica
- *   STATUS_IO_ERROR    the disk or RocksDB failed
+ *   STATUS_IO_ERROR    the disk or RocksDB failed; not damage, so try again
  *   STATUS_DISK_FULL   the same for want of space
  *   STATUS_STALLED     of a read: the machine is short of files or memory. That
  *                      says nothing about the store: ask again

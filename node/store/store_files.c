@@ -30,7 +30,6 @@ enum status store_checkpoint(struct store *s, const char *dir, char *error,
     rocksdb_checkpoint_t *checkpoint;
     char *err = NULL;
     enum status status;
-    bool bad;
 
     if (access(dir, F_OK) == 0) {
         if (error && error_size)
@@ -50,11 +49,8 @@ enum status store_checkpoint(struct store *s, const char *dir, char *error,
         rocksdb_checkpoint_create(checkpoint, dir, 0, &err);
     if (checkpoint)
         rocksdb_checkpoint_object_destroy(checkpoint);
-    bad = rocks_is_bad_block(err) && !store_is_halted(s);
     status = rocks_error(store_place(s), "checkpoint", err, error, error_size);
-    if (status != STATUS_OK)
-        return bad ? STATUS_CORRUPT : status;
-    return store_sync_parent(dir);
+    return status != STATUS_OK ? status : store_sync_parent(dir);
 }
 
 enum status store_read_record(struct store_env *env, const char *dir,
@@ -207,8 +203,6 @@ enum status store_file_identity(const char *path, uint8_t *out)
                           st.st_size - (off_t)(size - got));
         if (r < 0 && errno == EINTR)
             continue;
-        if (r < 0 && errno == EIO)
-            status = STATUS_CORRUPT;
         if (r <= 0)
             goto out;
         got += (size_t)r;

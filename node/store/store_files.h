@@ -19,7 +19,6 @@ bool store_cannot_compact(struct store *s);
  * state of one store_apply at or after the call. Applying may go on meanwhile.
  *
  * STATUS_EXISTS     `dir` exists
- * STATUS_CORRUPT    also where the disk fails at a block that is copied
  * STATUS_DISK_FULL, STATUS_IO_ERROR */
 MUST_CHECK enum status store_checkpoint(struct store *s, const char *dir,
                                         char *error, size_t error_size);
@@ -55,7 +54,6 @@ MUST_CHECK enum status store_file_list(const char *dir,
  *
  * STATUS_NOT_FOUND  it is not there, or no table file by its name: those may
  *                   change, and have no identity
- * STATUS_CORRUPT    the disk does not give its end
  * STATUS_IO_ERROR */
 enum { STORE_IDENTITY_BYTES = 16 };
 MUST_CHECK enum status store_file_identity(const char *path, uint8_t *out);

@@ -37,25 +37,15 @@ static enum status read_history(struct store_view *view, struct write_set *out)
 
 enum status store_kept(struct store *s, struct write_set *out)
 {
+    static const uint8_t kinds[] = {
+        LAYOUT_ACCESS,  LAYOUT_MEMBERS,   LAYOUT_REMEMBER, LAYOUT_KEYSPACE,
+        LAYOUT_LOCK,    LAYOUT_NEXT_TREE, LAYOUT_PART,     LAYOUT_CLEANUP,
+        LAYOUT_SESSION, LAYOUT_FLUSH,     LAYOUT_MOVE};
     struct store_view *view = store_view_take(s);
-    enum status st = read_kind(view, LAYOUT_ACCESS, out);
+    enum status st = STATUS_OK;
 
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_MEMBERS, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_REMEMBER, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_KEYSPACE, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_LOCK, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_NEXT_TREE, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_PART, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_SESSION, out);
-    if (st == STATUS_OK)
-        st = read_kind(view, LAYOUT_MOVE, out);
+    for (size_t i = 0; i < sizeof kinds && st == STATUS_OK; i++)
+        st = read_kind(view, kinds[i], out);
     if (st == STATUS_OK)
         st = read_history(view, out);
     store_view_unref(view);

@@ -1,10 +1,10 @@
 /* store_kept.h - the records that a group's machine holds in memory.
  *
  * First results (kind 'r'), keyspaces ('k'), parts of large commands ('p'),
- * until when old values are listed ('h'), which map the members follow ('e')
- * and which slots move ('v') are read when a replica starts and when a snapshot
- * was installed. Few and bounded: see node/machine/state/sessions.h and
- * parts.h. */
+ * until when old values are listed ('h'), which map the members follow ('e'),
+ * pending cleanup ('q', 'u') and which slots move ('v') are read when a replica
+ * starts and when a snapshot was installed. Few and bounded: see
+ * node/machine/state/sessions.h and parts.h. */
 #ifndef NODE_STORE_STORE_KEPT_H
 #define NODE_STORE_STORE_KEPT_H
 

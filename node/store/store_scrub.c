@@ -61,7 +61,7 @@ static enum status verdict(const struct store_scrub *s, char *err)
     enum status st = rocks_open_status(err);
 
     (void)rocks_error(s->place, "scrub", err, NULL, 0);
-    return st == STATUS_IO_ERROR ? STATUS_CORRUPT : st;
+    return st;
 }
 
 /* Opens the store and an iterator. The iterator ignores range deletions, since

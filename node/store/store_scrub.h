@@ -27,8 +27,9 @@ void store_scrub_free(struct store_scrub *s);
  *
  * STATUS_OK          all blocks are intact
  * STATUS_INCOMPLETE  more blocks remain
- * STATUS_CORRUPT     a checksum is wrong, or a block is unreadable
- * others             no result, for lack of resources or permissions */
+ * STATUS_CORRUPT     a checksum is wrong, or a file is missing
+ * others             no result: a disk error, or a lack of resources or
+ *                    permissions */
 MUST_CHECK enum status store_scrub_step(struct store_scrub *s, size_t bytes);
 
 #endif

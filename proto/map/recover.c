@@ -201,13 +201,32 @@ static bool may_have_data(const struct recover_input *q,
                           const struct map_group *g,
                           const struct map_replica *row)
 {
-    static const char *const roles[] = {"failed", "refused", "installing"};
+    static const char *const roles[] = {"refused", "installing"};
     const struct replica_status *r = replica_of(q, g, row);
 
     if (is_lost(q, row->node))
         return false;
     return r ? is_one_of(r->role, roles, ARRAY_LEN(roles))
              : row->state == REPLICA_ACTIVE;
+}
+
+/* Returns true if the node's release also quarantines a store for a disk error
+ * that may have passed, and has called this one damaged. */
+static bool may_be_misjudged(const struct recover_input *q,
+                             const struct map_replica *row,
+                             const struct replica_status *r)
+{
+    enum { LEVEL_OF_DISK_RETRIES = 10 };
+
+    return r && slice_equal(r->role, slice_str("quarantined")) &&
+           r->inspection == INSPECTION_DAMAGED &&
+           status_of(q, map_node_find(q->map, row->node))->level <
+               LEVEL_OF_DISK_RETRIES;
+}
+
+static bool has_failed(const struct replica_status *r)
+{
+    return r && slice_equal(r->role, slice_str("failed"));
 }
 
 /* Returns true for a damaged replica whose store may be intact, but whose log
@@ -224,17 +243,26 @@ static bool needs_restart(const struct recover_input *q,
 }
 
 /* Finds a replica that may have more data than those that report some. Once
- * nodes are lost, a `running` survivor does not wait for it. */
+ * nodes are lost, a `running` survivor waits only for one that a passing error
+ * may have stopped. */
 static void find_awaited(const struct recover_input *q,
                          const struct map_group *g, bool running,
                          struct recover_group *out)
 {
-    for (unsigned i = 0; i < g->n_replicas && !(running && q->n_lost); i++) {
+    const bool all = !(running && q->n_lost);
+
+    for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct map_replica *row = &g->replicas[i];
-        if (needs_restart(q, g, row))
+        const struct replica_status *r = replica_of(q, g, row);
+        if (may_be_misjudged(q, row, r) || (all && needs_restart(q, g, row)))
             out->not_yet = "a damaged replica may have its data: restart that "
                            "node with this release";
-        else if (may_have_data(q, g, row))
+        else if (has_failed(r))
+            out->not_yet = "a replica that has failed may have its data: fix "
+                           "the cause that `coatcheck status` shows. To give "
+                           "the data up, stop that node, move the group's "
+                           "folder out of groups/, and start it";
+        else if (all && may_have_data(q, g, row))
             out->not_yet = "a replica that is not running may have its data: "
                            "see `coatcheck status`";
         else
@@ -430,7 +458,15 @@ bool recover_is_worse(const struct recover_group *now,
                : now->last_index < before->last_index;
 }
 
-struct recover_store *recover_stores(const struct recover_input *q, unsigned *n)
+static bool is_closed(const struct replica_status *r)
+{
+    return !r->last_term && (has_failed(r) || is_damaged(r));
+}
+
+/* Lists the stores of the `wanted` replicas of groups without a majority. */
+static struct recover_store *
+list_stores(const struct recover_input *q,
+            bool (*wanted)(const struct replica_status *), unsigned *n)
 {
     struct recover_store *v =
         xcalloc((size_t)q->map->n_groups * REPLICA_ROWS_MAX, sizeof *v);
@@ -438,18 +474,28 @@ struct recover_store *recover_stores(const struct recover_input *q, unsigned *n)
     *n = 0;
     for (unsigned i = 0; i < q->map->n_groups; i++) {
         const struct map_group *g = &q->map->groups[i];
-        if (recover_group(q, g).state != RECOVER_LOST)
+        if (recover_group(q, g).state == RECOVER_FINE)
             continue;
         for (unsigned k = 0; k < g->n_replicas; k++) {
             const struct map_replica *row = &g->replicas[k];
             const struct replica_status *r = replica_of(q, g, row);
-            if (r && has_data(r))
+            if (r && wanted(r))
                 v[(*n)++] = (struct recover_store){
                     row->node, g->id, row->id,
                     found_in(q, row->id, INSPECTION_PENDING)};
         }
     }
     return v;
+}
+
+struct recover_store *recover_stores(const struct recover_input *q, unsigned *n)
+{
+    return list_stores(q, has_data, n);
+}
+
+struct recover_store *recover_closed(const struct recover_input *q, unsigned *n)
+{
+    return list_stores(q, is_closed, n);
 }
 
 /* ---- predicting slot ownership ---- */
@@ -473,7 +519,9 @@ bool recover_predict(const struct recover_input *q, struct claims_summary *said)
 
     for (unsigned i = 1; i < map->n_groups && told; i++) {
         const struct map_group *g = &q->map->groups[i];
-        enum recover_state state = recover_group(q, g).state;
+        const struct recover_group r = recover_group(q, g);
+        const enum recover_state state = r.state;
+        told = state != RECOVER_GONE || !r.awaited;
         if (state != RECOVER_FINE)
             map->n_moves = 0; /* recovering a group ends all slot moves */
         if (state == RECOVER_GONE)

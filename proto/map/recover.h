@@ -51,7 +51,7 @@ MUST_CHECK bool recover_possible(const struct recover_input *q,
 enum recover_state {
     RECOVER_FINE, /* a majority survives, so repair is automatic */
     RECOVER_LOST, /* no majority; one replica must continue alone */
-    RECOVER_GONE, /* no surviving node has the group's data */
+    RECOVER_GONE, /* no node reports data; final only without `awaited` */
 };
 
 struct recover_group {
@@ -96,6 +96,11 @@ bool recover_is_worse(const struct recover_group *now,
 /* Returns the `*n` candidate stores of all RECOVER_LOST groups; the caller
  * frees the array. Stores missing from q->stores are INSPECTION_PENDING. */
 struct recover_store *recover_stores(const struct recover_input *q,
+                                     unsigned *n);
+
+/* Returns the `*n` stores that nodes should try to reopen, because their groups
+ * have no majority without them. The caller frees the array. */
+struct recover_store *recover_closed(const struct recover_input *q,
                                      unsigned *n);
 
 /* Predicts how a recovery would assign the slots, from the ownership that the

@@ -64,6 +64,10 @@ target_link_options(read_depth PRIVATE -fno-sanitize=all)
 add_library(power_loss MODULE programs/power_loss.c)
 target_compile_options(power_loss PRIVATE -fno-sanitize=all)
 target_link_options(power_loss PRIVATE -fno-sanitize=all)
+# Fails reads, writes and syncs: failures/test_disk_errors.py.
+add_library(failing_disk MODULE programs/failing_disk.c)
+target_compile_options(failing_disk PRIVATE -fno-sanitize=all)
+target_link_options(failing_disk PRIVATE -fno-sanitize=all)
 # Tests compile these against an installed library. This target only gives
 # tests/lint their compile commands.
 add_library(installed_library_users OBJECT EXCLUDE_FROM_ALL
@@ -77,7 +81,7 @@ add_dependencies(system_test_programs coatcheckd coatcheckd_failpoints coatcheck
   coatcheck_shared coatcheck_static coatcheck_texts coatcheckd_manual hammer
   recorder ledger candidate pipeline alter count_trees watchers coat_check burst
   client_example_epoll client_example_mirror client_example_pool read_depth
-  power_loss client_example_worker old_client careless_host)
+  power_loss failing_disk client_example_worker old_client careless_host)
 if(HIREDIS_FOUND)
   add_dependencies(system_test_programs redis_hiredis)
 endif()

@@ -65,6 +65,7 @@ def setup(build, options=()):
                      "watchers", "client_example_mirror", "count_trees",
                      "client_example_epoll", "burst", "libpower_loss.so",
                      "client_example_pool", "libread_depth.so",
+                     "libfailing_disk.so",
                      "client_example_worker", "old_client", "careless_host"):
             path = os.path.join(base, name)
             if name in files and os.access(path, os.X_OK):

@@ -163,7 +163,7 @@ static void print_store(const struct cli *cli, const struct recover_group *g)
 
 static void print_damage(const struct cli *cli, const struct recover_group *g)
 {
-    if (g->damaged)
+    if (g->damaged && !g->awaited)
         fprintf(cli->out, "  %u of its replicas %s damaged; --force keeps the "
                 "damaged files\n", g->damaged, g->damaged == 1 ? "is" : "are");
     if (g->awaited)
@@ -209,8 +209,10 @@ static void print_lost(const struct cli *cli, const struct recover_group *g,
 static void print_gone(const struct cli *cli, const struct recover_group *g,
                        const char *name, unsigned slots)
 {
-    fprintf(cli->out, "%s is gone: no surviving node has its data (%u of %d "
-            "slots)\n", name, slots, SLOT_COUNT);
+    fprintf(cli->out, "%s %s (%u of %d slots)\n", name,
+            g->awaited ? "is out of service, but its data may be intact"
+                       : "is gone: no surviving node has its data",
+            slots, SLOT_COUNT);
     print_damage(cli, g);
     if (!g->not_yet && g->group)
         fprintf(cli->out, "  --force removes it from the cluster and gives its "
@@ -282,7 +284,7 @@ static void print_report(const struct cli *cli, const struct survey *s,
         unsigned slots = map_slots_of(map, g->group);
         name_group(g->group, name, sizeof name);
         fine += g->state == RECOVER_FINE;
-        lost += g->state == RECOVER_LOST;
+        lost += g->state == RECOVER_LOST || g->awaited;
         if (g->state == RECOVER_LOST)
             print_lost(cli, g, name, slots);
         else if (g->state == RECOVER_GONE)
@@ -326,10 +328,12 @@ static json_t *group_json(const struct cluster_map *map,
     static const char *const states[] = {
         [RECOVER_FINE] = "fine", [RECOVER_LOST] = "lost",
         [RECOVER_GONE] = "gone"};
+    const char *state =
+        g->state == RECOVER_GONE && g->awaited ? "waiting" : states[g->state];
     json_t *j = json_object();
 
     json_object_set_new(j, "group", json_integer(g->group));
-    json_object_set_new(j, "state", json_string(states[g->state]));
+    json_object_set_new(j, "state", json_string(state));
     json_object_set_new(j, "slots", json_integer(map_slots_of(map, g->group)));
     json_object_set_new(j, "voters", json_integer(g->voters));
     json_object_set_new(j, "voters_left", json_integer(g->left));
@@ -605,16 +609,43 @@ static bool survivor_is_starting(const struct recover_input *q)
     return false;
 }
 
+static bool is_reopening(const struct recover_input *q)
+{
+    for (unsigned i = 0; i < q->n_told; i++) {
+        const struct node_status *s = &q->told[i].status;
+        for (unsigned k = 0; q->told[i].answered && k < s->n_replicas; k++)
+            if (s->replicas[k].inspection == INSPECTION_PENDING &&
+                !s->replicas[k].last_term)
+                return true;
+    }
+    return false;
+}
+
 static int await_survivors(struct cli *cli, struct found *f)
 {
     enum { POLL_MS = 200 };
     uint64_t end = meta_request_now() + cli->timeout;
     int code;
 
-    while (!(code = refresh(cli, f)) && survivor_is_starting(&f->q) &&
+    while (!(code = refresh(cli, f)) &&
+           (survivor_is_starting(&f->q) || is_reopening(&f->q)) &&
            meta_request_now() < end)
         meta_request_pause(POLL_MS);
     return code;
+}
+
+/* Has the nodes try again to open the stores that would be given up. */
+static int reopen_stores(struct cli *cli, struct found *f)
+{
+    struct buf why = {0};
+    unsigned n = 0;
+    struct recover_store *stores =
+        recover_possible(&f->q, &why) ? recover_closed(&f->q, &n) : NULL;
+    int code = n ? recover_reopen(cli, &f->s, stores, n) : 0;
+
+    buf_release(&why);
+    free(stores);
+    return code || !n ? code : await_survivors(cli, f);
 }
 
 /* Verifies the surviving stores, unless recovery would be refused anyway. That
@@ -652,6 +683,8 @@ int cmd_recover(struct cli *cli, int argc, char **argv)
     f.q = (struct recover_input){.lost = a.lost, .n_lost = a.n_lost,
                                  .prefer_latest = a.prefer == PREFER_LATEST};
     code = await_survivors(cli, &f);
+    if (!code)
+        code = reopen_stores(cli, &f);
     /* Verify twice, to cover replicas that were not yet running the first
      * time. */
     for (unsigned i = 0; i < 2 && !code && !a.no_read; i++)

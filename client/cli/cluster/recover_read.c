@@ -108,6 +108,15 @@ unsigned recover_unread(const struct recover_store *stores, unsigned n)
     return left;
 }
 
+int recover_reopen(struct cli *cli, const struct survey *s,
+                   struct recover_store *stores, unsigned n)
+{
+    struct reading r = {.cli = cli, .stores = stores, .n = n};
+
+    progress_begin(&r.progress, cli->err, cli->err_is_terminal, "stores");
+    return poll_nodes(&r, s);
+}
+
 int recover_read(struct cli *cli, const struct survey *s,
                  struct recover_store *stores, unsigned n)
 {

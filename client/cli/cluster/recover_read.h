@@ -15,5 +15,8 @@ unsigned recover_unread(const struct recover_store *stores, unsigned n);
  * returns the exit code. */
 MUST_CHECK int recover_read(struct cli *cli, const struct survey *s,
                             struct recover_store *stores, unsigned n);
+/* Asks the nodes once to reopen `stores`, and does not wait for the result. */
+MUST_CHECK int recover_reopen(struct cli *cli, const struct survey *s,
+                              struct recover_store *stores, unsigned n);
 
 #endif

@@ -335,7 +335,7 @@ void node_report_collect(struct shard *s, struct node_report *out)
     out->groups = xcalloc(s->n_replicas, sizeof *out->groups);
     for (unsigned i = 0; i < s->n_replicas; i++) {
         const struct replica *r = s->replicas[i];
-        if (r->mode == REPLICA_QUARANTINED || r->mode == REPLICA_LOST)
+        if (replica_is_broken(r))
             out->broken[out->n_broken++] =
                 (struct broken_replica){r->group, r->id};
         if (r->raft && r->role == GROUP_LEADER)

@@ -38,6 +38,7 @@ enum {
     PURGE_EVERY_MS = 500,
     STALLED_MS = 200,     /* after a look that the store could not serve */
     DAMAGED_MS = 10000,   /* after one that reached a damaged block */
+    CLEANUP_MS = 10,      /* between the looks of a walk after a flush */
     SWEEP_FIELDS = 2048,  /* of hashes, shared among the lines of one sweep */
 };
 
@@ -110,13 +111,48 @@ static bool fill(struct shard *s, struct replica *r, uint64_t clock_ms,
     return true;
 }
 
+/* Returns true if a flush or a purge may have left lines, and a walk could
+ * sweep them. It would pass over those of moving slots. */
+static bool needs_cleanup(const struct replica *r)
+{
+    const struct expiry *x = &r->machine.expiry;
+
+    return x->removed && x->next_due != UINT64_MAX &&
+           r->machine.move.phase == MOVE_NONE;
+}
+
+/* Returns true if the walk that follows a flush or a purge is to go on now.
+ * Ends the cleanup once that walk is complete. */
+static bool cleanup_is_due(struct shard *s, struct replica *r,
+                           struct effects *fx)
+{
+    struct expiry *x = &r->machine.expiry;
+    struct group_reaper *g = &r->jobs->reaper;
+    const struct operation o = {.op = OP_SWEEP, .argument = x->began,
+                                .value = SWEEP_CLEANED};
+
+    if (x->removed && expiry_is_cleaned(x)) {
+        if (s->map->level < LEVEL_OF_CLEANUP)
+            x->removed = 0;
+        else if (propose_own(s, r, &o, RECEIVER_KEY_SWEEP, fx))
+            x->in_flight++;
+        return false;
+    }
+    if (!needs_cleanup(r))
+        return false;
+    if (instant_reached(s->now, g->walk_at))
+        return true;
+    look_by(s, g->walk_at);
+    return false;
+}
+
 /* No sweep is due: stale lines may go, one sweep at a time. */
-static void walk(struct replica *r, struct effects *fx)
+static void walk(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct expiry *x = &r->machine.expiry;
     struct effect *e;
 
-    if (x->in_flight || !expiry_wants_walk(x))
+    if (x->in_flight || !(expiry_wants_walk(x) || cleanup_is_due(s, r, fx)))
         return;
     expiry_walk(x, r->applied);
     r->jobs->reaper.walking = true;
@@ -188,7 +224,7 @@ static void lead(struct shard *s, struct replica *r, uint64_t clock_ms,
     if (at > clock_ms || !instant_reached(s->now, g->look_at)) {
         look_by(s, at > clock_ms ? grid(s, clock_ms, at) : g->look_at);
         if (!fill(s, r, clock_ms, fx))
-            walk(r, fx);
+            walk(s, r, fx);
         return;
     }
     proposed = x->sweep_at && x->sweep_at <= g->until_ms && x->in_flight;
@@ -214,8 +250,8 @@ static void reap(struct shard *s, struct replica *r, struct effects *fx)
         return;
     }
     if (may_walk(s, r, &clock_ms))
-        walk(r, fx);
-    if (x->looking)
+        walk(s, r, fx);
+    if (x->looking || !r->raft)
         return;
     if (x->sets >= FILL_READS + g->filled / LINES_PER_READ &&
         fill(s, r, r->applied_clock_ms, fx))
@@ -242,7 +278,9 @@ void reaper_applied(struct shard *s, struct replica *r)
         clock_ms = r->applied_clock_ms;
     else if (x->in_flight >= SWEEPS_IN_FLIGHT_MAX)
         return;
-    look_by(s, grid(s, clock_ms, x->next_due));
+    look_by(s, grid(s, clock_ms,
+                    r->role == GROUP_LEADER && needs_cleanup(r) ? 0
+                                                                : x->next_due));
 }
 
 static void listen_until(struct replica *r, instant until)
@@ -323,7 +361,10 @@ static bool propose_sweep(struct shard *s, struct replica *r,
             return false; /* the shell has looked at it */
         }
         line.held = e->due.held[i];
-        is_true = line.held == SWEEP_UNKNOWN || line.held == line.of.deadline;
+        is_true = line.held == SWEEP_UNKNOWN
+                      ? !keyspaces_is_purged(&r->machine.keyspaces,
+                                             line.of.keyspace)
+                      : line.held == line.of.deadline;
         if (!stale && is_true && line.of.kind == LAYOUT_FIELDS)
             propose_fields(s, r, &line.of, SWEEP_FIELDS / e->due.n, fx);
         if (stale && is_true)
@@ -388,6 +429,7 @@ static void on_walked(struct shard *s, struct replica *r,
               propose_sweep(s, r, e, true, &alive, fx);
 
     expiry_walked(x, ok ? alive : 0, ok ? &e->due.next : NULL);
+    r->jobs->reaper.walk_at = instant_add(s->now, MS(CLEANUP_MS));
     if (!x->in_flight)
         look_by(s, grid(s, clock_ms, 0));
 }
@@ -469,9 +511,10 @@ void reaper_on_due(struct shard *s, const struct event *e, struct effects *fx)
             g->look_at = instant_add(s->now, MS(DAMAGED_MS));
             look_by(s, g->look_at);
         } else if (r->raft) {
-            replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read",
-                         fx);
+            replica_unreadable(s, r, e->due.status, "the store cannot be read",
+                               fx);
         }
+        g->walk_at = g->look_at;
         return;
     }
     if (walking)

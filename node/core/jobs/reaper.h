@@ -24,6 +24,7 @@ struct group_reaper {
     instant look_at;   /* earliest time of the next scan */
     bool sweeping;     /* the scan in flight is for expired keys */
     bool walking;      /* the scan is for stale records of the expiry index */
+    instant walk_at;   /* earliest time of the next such scan after a flush */
     bool filling;      /* the scan is for the filter of due keys */
     instant fill_at;   /* earliest time of the next such scan */
     unsigned filled;   /* lines that the last one found */

@@ -347,6 +347,12 @@ static void quarantine_self(struct shard *s, struct replica *r,
         return;
     }
     g->leaves = (instant){0};
+    if (g->unread) { /* not damage, but it lasts: ask to be replaced */
+        r->disk_errors = REPLICA_DISK_ERRORS_MAX;
+        r->disk_error_at = s->now;
+        replica_retry(s, r, "the store cannot be read", fx);
+        return;
+    }
     snprintf(reason, sizeof reason,
              is_unreadable(&g->own)
                  ? "its store cannot be read (entry %lu)"
@@ -449,6 +455,7 @@ static void on_digest(struct shard *s, struct replica *r,
                       const struct event *e)
 {
     struct group_verify *g = &r->jobs->verify;
+    const bool unread = e->digest.status == STATUS_IO_ERROR;
 
     g->looking = false;
     if (!r->raft)
@@ -456,20 +463,27 @@ static void on_digest(struct shard *s, struct replica *r,
     if (e->digest.status != STATUS_OK)
         log_error("verify_failed", "group=%u status=%s", r->group,
                   status_name(e->digest.status));
-    if (e->digest.status != STATUS_OK && e->digest.status != STATUS_CORRUPT &&
-        e->digest.status != STATUS_IO_ERROR)
-        return; /* lack of resources does not indicate damage */
+    if (unread && !g->unread_in.ms)
+        g->unread_in = g->began;
+    /* A lack of resources never counts, and a disk error only in a second
+     * pass. */
+    if (unread ? g->unread_in.ms == g->began.ms
+               : e->digest.status && e->digest.status != STATUS_CORRUPT)
+        return;
+    g->unread = unread;
     g->own.records = e->digest.records;
     g->own.sum = e->digest.sum;
     if (e->digest.status != STATUS_OK) {
         set_unreadable(&g->own);
-        r->bad_block.in_digest = true;
+        r->bad_block.in_digest |= !unread;
     } else if (g->own.index == r->machine.verify.index) {
         g->knows = true;
         buf_clear(&g->next);
         buf_append(&g->next, e->digest.next.data, e->digest.next.size);
-        if (g->gapless && !g->next.size)
+        if (g->gapless && !g->next.size) {
             r->bad_block.in_digest = false;
+            g->unread_in = (instant){0};
+        }
     }
     if (r->role == GROUP_LEADER)
         store_digest(s, r, &g->own);

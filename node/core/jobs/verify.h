@@ -58,6 +58,9 @@ struct group_verify {
     bool looking;          /* an EVENT_DIGEST is pending */
     struct buf from;
     bool gapless;          /* all earlier ranges of this pass were read */
+    instant unread_in;     /* `began` of the first pass with a disk error; 0
+                              once a pass has read everything */
+    bool unread;           /* `own` stands for such an error */
     struct verify_answer own; /* this replica's latest digest */
     /* Used only by the leader. */
     enum verify_state state;

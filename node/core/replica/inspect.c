@@ -14,6 +14,8 @@ static bool has_store(const struct replica *r)
 
 enum inspection inspect_state(const struct replica *r)
 {
+    if (r->inspect.reopening)
+        return INSPECTION_PENDING;
     if (r->remains.store_damaged)
         return INSPECTION_DAMAGED;
     if (!has_store(r) || r->inspect.era != r->era)
@@ -25,8 +27,8 @@ enum inspection inspect_state(const struct replica *r)
 
 bool inspect_is_wanted(const struct shard *s, const struct replica *r)
 {
-    return inspect_state(r) == INSPECTION_PENDING && !s->stopping &&
-           !instant_reached(s->now, r->inspect.until);
+    return inspect_state(r) == INSPECTION_PENDING && !r->inspect.reopening &&
+           !s->stopping && !instant_reached(s->now, r->inspect.until);
 }
 
 static void begin_next(struct shard *s, struct effects *fx)
@@ -70,7 +72,9 @@ void inspect_on_request(struct shard *s, const struct event *e,
 {
     for (unsigned i = 0; i < e->inspect.n; i++) {
         struct replica *r = shard_find(s, e->inspect.groups[i]);
-        if (r)
+        if (r && replica_reopen(s, r))
+            r->inspect.reopening = true;
+        else if (r)
             ask(s, r);
     }
     begin_next(s, fx);

@@ -8,7 +8,10 @@
  *
  * A shard reads one store at a time, and only while requests keep arriving. A
  * result is valid for INSPECT_KEPT_MS. A failure is reported once, and the next
- * request tries again. */
+ * request tries again.
+ *
+ * A request for a store that could not be opened reopens it instead. The state
+ * is PENDING until the replica runs or has failed again. */
 #ifndef NODE_CORE_REPLICA_INSPECT_H
 #define NODE_CORE_REPLICA_INSPECT_H
 
@@ -30,6 +33,7 @@ struct inspect {
     instant until;         /* expiry of the request or the result */
     uint32_t era;          /* replica.era, to detect a change of store */
     uint64_t token;        /* ID of the checkpoint in flight; 0 if none */
+    bool reopening;        /* a request has reopened the store */
 };
 
 /* Handles EVENT_INSPECT. */

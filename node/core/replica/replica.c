@@ -17,6 +17,8 @@ enum {
     OPEN_AGAIN_MS = 2000,
     RESTARTS_MAX = 8,
     RESTART_MS = 500, /* the first; then twice as long each time */
+    RETRY_DOUBLINGS = 4,  /* of that, after disk errors */
+    FORGIVEN_MS = 600000, /* without a disk error; their count starts again */
 };
 
 struct replica *replica_new(struct shard *s, const struct replica_restore *o)
@@ -138,9 +140,10 @@ static bool is_indispensable(const struct shard *s, const struct replica *r)
 
 bool replica_tolerates(const struct shard *s, struct replica *r, enum status st)
 {
-    if (st != STATUS_CORRUPT || !r->raft || !is_indispensable(s, r))
+    if ((st != STATUS_CORRUPT && st != STATUS_IO_ERROR) || !r->raft ||
+        !is_indispensable(s, r))
         return false;
-    if (!replica_has_bad_block(r))
+    if (st == STATUS_CORRUPT && !replica_has_bad_block(r))
         snapshots_found_damage(s, r);
     return true;
 }
@@ -151,12 +154,47 @@ static void restart_in(struct shard *s, struct replica *r, unsigned ms)
     shard_wake_by(&s->next_stall, r->restart_at);
 }
 
+static void forget_old_errors(const struct shard *s, struct replica *r)
+{
+    if (instant_since(s->now, r->disk_error_at).ms > FORGIVEN_MS)
+        r->disk_errors = 0;
+}
+
+void replica_retry(struct shard *s, struct replica *r, const char *reason,
+                   struct effects *fx)
+{
+    replica_stop(s, r, REPLICA_FAILED, reason, fx);
+    forget_old_errors(s, r);
+    r->disk_error_at = s->now;
+    r->reopen = true;
+    restart_in(s, r, RESTART_MS << MIN_OF(r->disk_errors, RETRY_DOUBLINGS));
+    r->disk_errors++;
+}
+
 void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx)
 {
-    replica_stop(s, r, REPLICA_FAILED, "the store cannot be written", fx);
-    r->reopen = true;
-    if (r->reopens < RESTARTS_MAX)
-        restart_in(s, r, RESTART_MS << r->reopens++);
+    r->reopens++;
+    replica_retry(s, r, "the store cannot be written", fx);
+}
+
+void replica_unreadable(struct shard *s, struct replica *r, enum status st,
+                        const char *reason, struct effects *fx)
+{
+    if (st == STATUS_IO_ERROR)
+        replica_retry(s, r, reason, fx);
+    else
+        replica_stop(s, r, REPLICA_QUARANTINED, reason, fx);
+}
+
+bool replica_reopen(struct shard *s, struct replica *r)
+{
+    if (!r->reopen ||
+        (r->mode != REPLICA_FAILED && r->mode != REPLICA_QUARANTINED))
+        return false;
+    r->mode = REPLICA_FAILED;
+    if (!r->restarting)
+        restart_in(s, r, 0);
+    return true;
 }
 
 static const char refused_why[] =
@@ -268,8 +306,8 @@ void replica_start(struct shard *s, struct replica *r,
         .trailing = s->o.log_trailing,
     };
 
-    r->restarting = false;
-    r->reopen = o->later;
+    r->restarting = r->inspect.reopening = false;
+    r->reopen = o->later || o->unopened;
     r->remains = (struct remains){0};
     r->store_bytes = o->store_bytes;
     replica_follow_map(s, r);
@@ -280,6 +318,10 @@ void replica_start(struct shard *s, struct replica *r,
         return;
     }
     r->applied_clock_at = s->now;
+    if (o->later && o->disk_error) {
+        replica_retry(s, r, o->broken, fx);
+        return;
+    }
     if (o->later) {
         replica_stop(s, r, REPLICA_FAILED, "the store cannot be opened", fx);
         restart_in(s, r, OPEN_AGAIN_MS);
@@ -752,7 +794,8 @@ void replica_on_flushed(struct shard *s, const struct event *e,
         r->flush_again = instant_add(s->now, MS(FLUSH_AGAIN_MS));
     if (r->raft && r->mode == REPLICA_SERVING) {
         note_flush(r, e->flushed.status);
-        if (!r->reopens && replica_tolerates(s, r, e->flushed.status))
+        if (!r->reopens && e->flushed.status == STATUS_CORRUPT &&
+            replica_tolerates(s, r, STATUS_CORRUPT))
             replica_unwritable(s, r, fx); /* reopens it without compactions */
     }
     if (rests(r))
@@ -760,6 +803,7 @@ void replica_on_flushed(struct shard *s, const struct event *e,
     if (!r->raft || e->flushed.index <= r->flushed)
         return;
     r->reopens = 0;
+    forget_old_errors(s, r);
     r->flushed =
         PLANTED(RELEASED_UNFLUSHED) ? r->applied : e->flushed.index;
     group_flushed(r->raft, s->now, r->flushed, &s->raft_fx);

@@ -116,6 +116,8 @@ struct replica {
     bool restarting;           /* ... or it is being begun again */
     bool reopen;               /* ... for which its store has to be opened */
     unsigned reopens;          /* since a flush has worked */
+    unsigned disk_errors;      /* that have stopped it in close succession */
+    instant disk_error_at;     /* the last of them */
     uint32_t era;              /* its store is another one in the next: opened
                                   anew, or a snapshot */
     uint64_t switching;        /* stopped while an INSTALL_* with this token was
@@ -146,6 +148,7 @@ struct replica {
     struct group_jobs *jobs;   /* see jobs/jobs.h */
     struct snapshot_send send;
     struct snapshot_damage damage;
+    unsigned send_errors;      /* disk errors since it last handed over */
     struct snapshot_receive receive;
     struct inspect inspect;
     struct remains remains;
@@ -217,14 +220,33 @@ void replica_follow_map(struct shard *s, struct replica *r);
 /* It must not go on: say why, answer everybody, keep nothing running. */
 void replica_stop(struct shard *s, struct replica *r, enum replica_mode mode,
                   const char *reason, struct effects *fx);
-/* Returns true, and notes the damage, if the replica should serve on after a
- * read failed with `st`. Quarantining a group's only voter would take its
- * intact keys away too. */
+/* Returns true, and notes any damage, if the replica should serve on after a
+ * read failed with `st`. Stopping a group's only voter would take its intact
+ * keys away too. */
 bool replica_tolerates(const struct shard *s, struct replica *r,
                        enum status st);
-/* Its store takes no more: it stops, and begins again from the store opened
- * anew, a few times. */
+/* Stops the replica after a disk error. It reopens its store and restarts, with
+ * backoff, for as long as that takes. */
+void replica_retry(struct shard *s, struct replica *r, const char *reason,
+                   struct effects *fx);
+/* The same after a failed write or flush. */
 void replica_unwritable(struct shard *s, struct replica *r, struct effects *fx);
+/* The same after a read failed with IO_ERROR. Any other `st` means that the
+ * bytes were wrong, and quarantines the replica. */
+void replica_unreadable(struct shard *s, struct replica *r, enum status st,
+                        const char *reason, struct effects *fx);
+/* Reopens the store of a stopped replica now. Returns false if that cannot
+ * bring the replica back. */
+bool replica_reopen(struct shard *s, struct replica *r);
+/* Returns true if the cluster should replace the replica: its data is damaged
+ * or missing, or its disk errors have lasted for about a minute. */
+enum { REPLICA_DISK_ERRORS_MAX = 12 };
+static inline bool replica_is_broken(const struct replica *r)
+{
+    return r->mode == REPLICA_QUARANTINED || r->mode == REPLICA_LOST ||
+           (r->mode == REPLICA_FAILED &&
+            r->disk_errors >= REPLICA_DISK_ERRORS_MAX);
+}
 /* EVENT_REFUSED: none may go on. */
 void replica_refuse_all(struct shard *s, bool removed, struct effects *fx);
 /* Free what stopped in earlier turns: its effects have been carried out. */

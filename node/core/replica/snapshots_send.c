@@ -14,6 +14,7 @@ enum {
     /* Transfers to try per voter, if the group cannot commit meanwhile. */
     TURNS_EACH_IN_NEED = 2,
     TURN_MS = 3000,        /* the wait grows by this with each transfer */
+    SEND_ERRORS_MAX = 4,   /* disk errors before another voter is tried */
 };
 
 _Static_assert(SNAPSHOT_FILES_MAX * sizeof(struct snapshot_file) <
@@ -97,6 +98,9 @@ void snapshots_wanted(struct shard *s, struct replica *r, uint64_t to,
         group_snapshot_failed(r->raft, s->now, quiet, &s->raft_fx);
     }
     forget_damage(r);
+    if (r->send_errors >= SEND_ERRORS_MAX &&
+        group_transfer(r->raft, s->now, 0, &s->raft_fx) == STATUS_OK)
+        r->send_errors = 0;
     /* Send one snapshot at a time, and avoid sending a damaged store. Raft will
      * request the snapshot again. */
     if (send->state != SEND_NONE || r->checkpointing ||
@@ -186,6 +190,7 @@ static void learn(const struct shard *s, struct replica *r, enum status st)
 {
     struct snapshot_send *send = &r->send;
 
+    r->send_errors += st == STATUS_IO_ERROR;
     if (st == STATUS_WRONG_VERSION)
         send->scrub_next = true;
     if (st == STATUS_OK && !send->unread)

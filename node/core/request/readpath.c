@@ -513,8 +513,10 @@ static void store_failed(struct shard *s, const struct read *x, enum status st,
     struct replica *r = shard_find(s, x->group);
 
     if (r && r->id == x->replica && replica_tolerates(s, r, st)) {
-        if (!members_sole_voter(group_members(r->raft), r->id))
-            st = STATUS_UNAVAILABLE; /* another replica may have the block */
+        /* The error may pass, or another replica may have the block. */
+        if (st == STATUS_IO_ERROR ||
+            !members_sole_voter(group_members(r->raft), r->id))
+            st = STATUS_UNAVAILABLE;
         replies_refuse(s, x->from, x->op, x->group, st, fx);
         return;
     }
@@ -524,7 +526,7 @@ static void store_failed(struct shard *s, const struct read *x, enum status st,
     if (st == STATUS_STALLED)
         apply_read_stalled(s, r, fx);
     else
-        replica_stop(s, r, REPLICA_QUARANTINED, "the store cannot be read", fx);
+        replica_unreadable(s, r, st, "the store cannot be read", fx);
 }
 
 static void on_looked(struct shard *s, struct read *x, const struct event *e,
@@ -548,6 +550,8 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
         replies_send(s, x->from, x->op, &reply, fx);
     else if (st == STATUS_IO_ERROR || st == STATUS_STALLED)
         store_failed(s, x, st, fx);
+    else if (st == STATUS_QUARANTINED) /* the store's CORRUPT, not the call's */
+        store_failed(s, x, STATUS_CORRUPT, fx);
     else if (st != STATUS_CANCELLED)
         replies_refuse(s, x->from, x->op, x->group, st, fx);
     read_free(&s->read_pool, x);

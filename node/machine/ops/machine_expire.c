@@ -49,7 +49,6 @@ void machine_due_add(struct doing *d, uint8_t kind, struct slice key,
     expiry_add(&d->m->expiry, deadline);
     due_filter_add(&d->m->expiry.soon,
                    &(struct layout_deadline){deadline, kind, d->keyspace, key});
-    d->m->expiry.written++;
     d->m->expiry.stale += kind != LAYOUT_DATA; /* these are not sampled */
     d->s->due_min = MIN_OF(d->s->due_min, deadline);
 }
@@ -70,6 +69,31 @@ void machine_due_move(struct doing *d, struct slice key, uint64_t from,
         machine_due_drop(d, LAYOUT_DATA, key, from);
     if (to)
         machine_due_add(d, LAYOUT_DATA, key, to);
+}
+
+static void record_cleanup(struct doing *d, uint64_t index)
+{
+    d->m->expiry.recorded = index;
+    put_u64(write_set_put_reserve(&d->s->set, layout_single_key(LAYOUT_CLEANUP),
+                                  sizeof index),
+            index);
+}
+
+void machine_due_abandon(struct doing *d)
+{
+    d->m->expiry.removed = d->s->index;
+    if (d->s->entry.level >= LEVEL_OF_CLEANUP)
+        record_cleanup(d, d->s->index);
+}
+
+void machine_due_cleaned(struct doing *d, uint64_t began)
+{
+    struct expiry *x = &d->m->expiry;
+
+    if (x->removed <= began)
+        x->removed = 0;
+    if (x->recorded <= began)
+        record_cleanup(d, 0);
 }
 
 bool machine_ends_by_fields(uint16_t flags, struct slice body,

@@ -52,8 +52,8 @@ static void forget_rows(struct doing *d)
     }
 }
 
-/* Fences stay. So do the rows of deadlines and of dead trees, which later find
- * nothing. Calls do not see the deletion, but none follows in this step. */
+/* Fences stay. The leader removes the rows of deadlines and of dead trees
+ * later. Calls do not see the deletion, but none follows in this step. */
 void machine_flush_range(struct doing *d, uint64_t version)
 {
     struct group_keyspace *g = keyspaces_counted(&d->m->keyspaces, d->keyspace);
@@ -63,6 +63,7 @@ void machine_flush_range(struct doing *d, uint64_t version)
         machine_calls_write(d->s, true);
     delete_kind(d, LAYOUT_DATA);
     forget_rows(d);
+    machine_due_abandon(d);
     if (d->m->trees) {
         delete_kind(d, LAYOUT_PAGE);
         delete_kind(d, LAYOUT_OWNER);

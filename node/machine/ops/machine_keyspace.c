@@ -3,7 +3,7 @@
  * In the meta group KEYSPACE changes the cluster map (proto/op/keyspace.h). In
  * a data group it tells the limits of a counted keyspace (keyspaces.h); PURGE
  * removes all that is in a dropped one. Lines of the index of deadlines stay
- * behind; they are found to be nothing when their time comes. */
+ * behind; the leader sweeps them later (expiry.h). */
 #include "node/machine/machine_state.h"
 
 #include <assert.h>
@@ -49,8 +49,6 @@ enum status machine_purge_need(struct machine *m, struct machine_step *s,
     (void)keyspace;
     (void)o;
     written_note_all(&m->written, s->needs_index);
-    m->expiry.stale += m->expiry.written; /* a PURGE leaves its keys' lines */
-    m->expiry.written = 0;
     return STATUS_OK;
 }
 
@@ -122,6 +120,7 @@ void machine_purge(struct doing *d, uint32_t first, uint32_t last)
             machine_drop_index(d, g->id);
     }
     forget_rows(d->s, first, last);
+    machine_due_abandon(d);
     locks_drop(&d->m->locks, first, last, &d->s->set);
     keyspaces_purged_all(&d->m->keyspaces, first, last);
     event_logs_configure(d->m, d->s);

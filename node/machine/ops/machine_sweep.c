@@ -106,6 +106,14 @@ static void drop_data(struct doing *d, struct view_row *row, struct slice key,
         machine_expired(d, key, &c);
 }
 
+/* A line stays, although it may be stale. A walk does not come back to it. */
+static bool pass_over(struct doing *d, const struct layout_deadline *line)
+{
+    if (line->deadline > d->s->clock_ms || d->m->gate.mode == GATE_STANDBY)
+        d->m->expiry.began = 0;
+    return false;
+}
+
 /* True: a record went. */
 static bool sweep_line(struct doing *d, const struct sweep_line *told)
 {
@@ -121,11 +129,11 @@ static bool sweep_line(struct doing *d, const struct sweep_line *told)
      * whoever gets the slot (back). */
     if (d->m->move.phase != MOVE_NONE && !PLANTED(STAGED_IS_SWEPT) &&
         machine_is_away(d->m, slot_in(line->keyspace, line->user_key)))
-        return false;
+        return pass_over(d, line);
     if (machine_is_locked(d->m, line->keyspace, line->user_key) &&
         !PLANTED(LOCKED_SWEPT)) {
         expiry_add(&d->m->expiry, line->deadline); /* for a later sweep */
-        return false;
+        return pass_over(d, line);
     }
     d->keyspace = line->keyspace;
     now = row ? deadline_now(s, row, line->kind) : told->held;
@@ -152,6 +160,8 @@ void machine_sweep(struct doing *d, const struct operation *o,
     struct sweep_reader in = sweep_reader_of(o->value);
     struct sweep_line line;
 
+    if (slice_equal(o->value, SWEEP_CLEANED))
+        machine_due_cleaned(d, o->argument);
     while (sweep_next(&in, &line))
         r->argument += sweep_line(d, &line);
 }

@@ -69,6 +69,8 @@ struct sweep_reader sweep_reader_of(struct slice value)
 {
     struct sweep_reader r = {.bytes = reader_of(value)};
 
+    if (slice_equal(value, SWEEP_CLEANED))
+        return (struct sweep_reader){0};
     r.left = reader_u32(&r.bytes);
     r.status = r.bytes.failed ? STATUS_CORRUPT : STATUS_OK;
     return r;
@@ -173,6 +175,7 @@ void expiry_forget(struct expiry *x)
     place(&x->position, 0);
     due_filter_release(&x->soon);
     buf_clear(&x->walk);
+    x->began = 0;
 }
 
 void expiry_empty(struct expiry *x)
@@ -277,13 +280,19 @@ bool expiry_wants_walk(const struct expiry *x)
     return x->sought + x->stale >= 2 * x->met;
 }
 
+bool expiry_is_cleaned(const struct expiry *x)
+{
+    return !x->walk.size && !x->in_flight && x->began >= x->removed;
+}
+
 void expiry_walk(struct expiry *x, uint64_t applied)
 {
     assert(!x->looking);
     if (!x->walk.size) {
         copy(&x->walk, buf_slice(&x->floor));
         x->sought = x->stale;
-        x->written = x->stale = x->met = 0;
+        x->stale = x->met = 0;
+        x->began = applied;
     }
     x->looking = true;
     x->at_floor = false; /* it tells nothing of what is due */
@@ -335,6 +344,7 @@ void expiry_swept(struct expiry *x, bool ok)
 void expiry_deposed(struct expiry *x)
 {
     buf_clear(&x->walk);
+    x->began = 0;
     copy(&x->position, buf_slice(&x->floor));
     x->back = true;
 }

@@ -24,6 +24,12 @@
  * the stale ones early; what a SWEEP does with a line is the same at any time.
  * A small sample of SETs read their record, to estimate the stale lines.
  *
+ * CLEANUP. A flush or a purge deletes keys as a range and leaves all their
+ * lines, so a whole walk must follow. From level 10 on, the entry stores its
+ * index in the record 'q', and the SWEEP that ends the walk clears it. A store
+ * without that record needs a walk if it has a flush mark or a purged keyspace.
+ * Below level 10, only the leader's memory knows that the walk is done.
+ *
  * CLAIMS. Plain SETs are blind, so a line may be stale: somebody has to read
  * its record. The leader's look reads it, and the SWEEP tells what it found.
  * Why a replica may take the claim for what is in its own store, without
@@ -61,6 +67,7 @@ enum {
     SWEEP_BYTES_MAX = 128 * 1024,
     SWEEPS_IN_FLIGHT_MAX = 4,
     STALE_LINES_MIN = 16384, /* fewer are not worth a walk */
+    LEVEL_OF_CLEANUP = 10,
 };
 
 /* ---- the SWEEP command ----
@@ -74,7 +81,10 @@ enum {
  * The kind is the record's, 'd' or 'f', or 'H', in a line that claims nothing.
  * One of a data record may claim until when that is kept: 'D': until the line's
  * deadline; 'N': there is no record, or without a deadline; 'O': until `held`,
- * which stands in such lines only. */
+ * which stands in such lines only.
+ *
+ * From level 10 on, the value may be u32 0 | u8 'W': a walk that began at the
+ * index I has swept all stale lines. */
 
 #define SWEEP_UNKNOWN UINT64_MAX
 
@@ -93,6 +103,8 @@ uint64_t sweep_fields_held(struct slice record);
 void sweep_begin(struct buf *out);
 /* `out` holds what sweep_begin() began. */
 void sweep_add(struct buf *out, const struct sweep_line *l);
+/* The value of the SWEEP that ends a cleanup. */
+#define SWEEP_CLEANED slice_of("\0\0\0\0W", 5)
 
 struct sweep_reader {
     struct reader bytes;
@@ -121,13 +133,17 @@ struct expiry {
     struct buf ahead;    /* where the look that fills it begins */
     uint64_t sets;       /* plain SETs since that look */
 
-    uint64_t written;    /* lines since the last walk began, or PURGE */
-    uint64_t stale;      /* estimate of new stale lines since that walk */
+    uint64_t stale;      /* estimate of stale lines since the last walk began */
     uint64_t sought;     /* that estimate when the walk began */
     uint64_t alive;      /* true lines that it has met */
     uint64_t met;        /* ... the one under way so far */
     uint64_t stale_min;  /* as above; tests take less */
     struct buf walk;     /* where it goes on; empty: none is under way */
+    uint64_t began;      /* applied index when it began; 0: it missed a line */
+
+    uint64_t removed;    /* index of the last flush or purge that no walk has
+                            followed; 1: an unknown one; 0: none */
+    uint64_t recorded;   /* the record 'q', on which replicas agree; or 0 */
 };
 
 void expiry_init(struct expiry *x);
@@ -165,6 +181,8 @@ void expiry_looked_ahead(struct expiry *x, struct slice lines,
 uint64_t expiry_sample(const struct expiry *x, struct slice key, uint64_t seed);
 /* May so many lines be stale that it is time to walk on? */
 bool expiry_wants_walk(const struct expiry *x);
+/* Has a whole walk followed the last flush or purge, with nothing missed? */
+bool expiry_is_cleaned(const struct expiry *x);
 /* A look is about to begin at x->walk. */
 void expiry_walk(struct expiry *x, uint64_t applied);
 /* Its answer: `alive` lines were true, and the others are dealt with; `next` as

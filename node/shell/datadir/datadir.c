@@ -426,7 +426,7 @@ static enum status identify(struct datadir *d, const char *address,
     }
     if (st == STATUS_NOT_FOUND)
         st = STATUS_CORRUPT;
-    if ((st == STATUS_CORRUPT || st == STATUS_IO_ERROR) && claim(d, address))
+    if (st == STATUS_CORRUPT && claim(d, address))
         return STATUS_OK;
     if (st != STATUS_OK)
         datadir_explain(d, st, "identity", error);
@@ -506,8 +506,7 @@ enum status datadir_open_at(struct datadir *d, const char *path,
         st = read_map(d);
         if (st == STATUS_NOT_FOUND)
             st = STATUS_CORRUPT;
-        if ((st == STATUS_CORRUPT || st == STATUS_IO_ERROR) &&
-            d->init >= INIT_STATE_ACTIVE) {
+        if (st == STATUS_CORRUPT && d->init >= INIT_STATE_ACTIVE) {
             log_error("map_lost",
                       "path=%s/map help=\"wait for another node to send it, or "
                       "copy the file from any node: it is the same on all\"",

@@ -93,6 +93,8 @@ MUST_CHECK enum status file_replace(const char *dir, const char *name,
 /* Is this errno a want of open files or of memory? That passes, and says
  * nothing about a file. */
 bool file_shortage(int cause);
+/* Returns true if file_read() failed without learning anything of the file. */
+bool file_is_unread(enum status st);
 /* As status_text(), of what reading a file gave. */
 const char *file_status_text(enum status st);
 /* Read a whole file into `out`. NOT_FOUND, DENIED, IO_ERROR; BUSY: shortage. */

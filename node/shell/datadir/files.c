@@ -159,6 +159,11 @@ bool file_shortage(int cause)
     return cause == EMFILE || cause == ENFILE || cause == ENOMEM;
 }
 
+bool file_is_unread(enum status st)
+{
+    return st == STATUS_BUSY || st == STATUS_DENIED || st == STATUS_IO_ERROR;
+}
+
 const char *file_status_text(enum status st)
 {
     return st == STATUS_BUSY ? "too few open files or too little memory"
@@ -240,6 +245,8 @@ file_recall(const char *dir, const char *name,
         buf_clear(out);
         buf_append(out, copy.data, copy.size);
         st = file_replace(dir, name, buf_slice(out));
+    } else if (file_is_unread(copied)) {
+        st = copied; /* the copy may be intact */
     } else if (copied != STATUS_NOT_FOUND && st == STATUS_NOT_FOUND) {
         st = STATUS_CORRUPT; /* there was one */
     }

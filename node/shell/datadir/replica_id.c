@@ -37,7 +37,7 @@ enum status replica_id_read(const struct node *n, uint32_t group,
         out->epoch = get_u64(rest.data + 8);
         out->differs = rest.size >= 24 && get_u64(rest.data + 16);
         out->damage = rest.size >= 28 ? get_u32(rest.data + 24) : 0;
-    } else if (st == STATUS_BUSY || st == STATUS_DENIED) {
+    } else if (file_is_unread(st)) {
         buf_release(&b);
         return st;
     } else if (st != STATUS_NOT_FOUND) {

@@ -28,7 +28,7 @@ struct node;
 /* Fills in group, replica, epoch, differs and damage. All but group are 0 if
  * the file is missing or damaged. Damage is logged.
  *
- * BUSY, DENIED  the file cannot be read, but may be intact */
+ * BUSY, DENIED, IO_ERROR  the file cannot be read, but may be intact */
 MUST_CHECK enum status replica_id_read(const struct node *n, uint32_t group,
                                        struct placed *out);
 

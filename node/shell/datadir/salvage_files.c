@@ -89,7 +89,7 @@ enum status salvage_files_save(const struct node *n,
 
     path_of(n, s->group, folder, dir);
     st = file_read(dir, name, &b);
-    if (st == STATUS_BUSY || st == STATUS_DENIED)
+    if (file_is_unread(st))
         goto out;
     saved = !st && !file_unseal(&b, magic, LEVEL, &rest) && rest.size >= 8 &&
             get_u64(rest.data) == replica;

@@ -21,7 +21,7 @@ bool salvage_files_exist(const struct node *n, uint32_t group);
 /* Merges what an earlier start saved for `replica` into `s`, and saves the
  * result. A failure to write only matters if the node restarts.
  *
- * BUSY, DENIED  the earlier file cannot be read, but may be intact */
+ * BUSY, DENIED, IO_ERROR  the earlier file cannot be read, but may be intact */
 MUST_CHECK enum status salvage_files_save(const struct node *n,
                                           const struct wal_recovered *log,
                                           uint64_t replica,

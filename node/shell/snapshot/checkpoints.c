@@ -417,7 +417,9 @@ static void serve_work(struct background_job *e)
         log_error("snapshot_unreadable", "path=%s offset=%" PRIu64
                   " error=\"%s\"", j->path, j->ask.offset,
                   uv_strerror(uv_translate_sys_error(cause)));
-        j->finding = file_shortage(cause) ? STATUS_OK : STATUS_CORRUPT;
+        j->finding = got >= 0               ? STATUS_CORRUPT
+                     : file_shortage(cause) ? STATUS_OK
+                                            : STATUS_IO_ERROR;
     }
     free(bytes);
 }

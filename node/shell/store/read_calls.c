@@ -45,9 +45,10 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
         page_fill_note(r->fill, r->view, key, &r->value);
     *record = r->value.bytes;
     *size = r->value.size;
-    r->failed |= st != STATUS_OK && st != STATUS_NOT_FOUND &&
-                 !(r->batches && r->batches->run.missed) &&
-                 st != STATUS_INCOMPLETE && st != STATUS_STALLED;
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND &&
+        !(r->batches && r->batches->run.missed) && st != STATUS_INCOMPLETE &&
+        st != STATUS_STALLED)
+        r->failed = st;
     r->stalled |= st == STATUS_STALLED;
     return st;
 }
@@ -97,10 +98,13 @@ enum status store_reader_walk(void *arg, struct slice lower, struct slice upper,
     return st;
 }
 
-/* Returns the command's status `st`, unless one of its store reads failed. */
+/* Returns the command's status `st`, unless one of its store reads failed. A
+ * command may return CORRUPT itself, so damage to the store is QUARANTINED. */
 static enum status outcome(const struct store_reader *r, enum status st)
 {
-    return r->failed ? STATUS_IO_ERROR : r->stalled ? STATUS_STALLED : st;
+    if (r->failed)
+        return r->failed == STATUS_IO_ERROR ? r->failed : STATUS_QUARANTINED;
+    return r->stalled ? STATUS_STALLED : st;
 }
 
 static struct event answer_of(uint64_t token, enum status st,

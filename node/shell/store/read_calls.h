@@ -30,7 +30,7 @@ struct store_reader {
     struct read_batches *batches;    /* optional; requires a view */
     struct page_fill *fill;          /* optional; requires a view */
     struct store_value value;      /* result of the last read */
-    bool failed;                   /* the store could not be read */
+    enum status failed;            /* why the store could not be read, or OK */
     bool stalled;                  /* the store was temporarily unreadable */
 };
 

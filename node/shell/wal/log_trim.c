@@ -127,8 +127,9 @@ static void tell_damage(struct node *n, uint64_t segment, const char *what)
 }
 
 /* If they are not in the store yet, they are in memory, and will be; or their
- * replica is out of service. */
-static void unreadable(struct node *n, const struct wal_span *span)
+ * replica is out of service. Then only wrong bytes are ever given up. */
+static void unreadable(struct node *n, const struct wal_span *span,
+                       enum status st)
 {
     struct relief *r = n->relief;
     char what[80];
@@ -142,13 +143,15 @@ static void unreadable(struct node *n, const struct wal_span *span)
     r->bad_index = span->first;
     r->rested = main_loop(n)->ticks + REWRITE_REST_TICKS;
     let_go(n, span->group, span->first + span->count - 1, KEEP_NOTHING,
-           ++r->bad_tries >= UNREADABLE_TRIES);
+           st != STATUS_IO_ERROR && ++r->bad_tries >= UNREADABLE_TRIES);
 }
 
 static void rewrite_read(struct node *n, void *arg UNUSED,
                          const struct wal_span *span,
-                         const struct wal_entry *entries, bool stalled)
+                         const struct wal_entry *entries, enum status st)
 {
+    const bool stalled = st == STATUS_STALLED;
+
     if (!n->relief)
         return;
     n->relief->rewriting = false;
@@ -156,7 +159,7 @@ static void rewrite_read(struct node *n, void *arg UNUSED,
     if (!logread_still(n, span))
         return;
     if (!entries && !stalled)
-        unreadable(n, span);
+        unreadable(n, span, st);
     else if (stalled || !wal_accepts_deletes(n->journal.wal))
         /* Not now; and a copy takes space before it gives any. */
         n->relief->rested = main_loop(n)->ticks + REWRITE_REST_TICKS;

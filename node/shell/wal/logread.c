@@ -49,6 +49,8 @@ enum status logread_bytes(const char *dir, const struct wal_span *span,
         int cause = errno;
         if (fd >= 0)
             close(fd);
+        if (!read && (cause == ENOENT || cause == ENODATA))
+            return STATUS_CORRUPT;
         if (!read)
             return file_shortage(cause) ? STATUS_STALLED : STATUS_IO_ERROR;
         at += r->size;
@@ -87,7 +89,7 @@ static void span_done(uv_work_t *w, int canceled)
 
     (void)canceled;
     j->done(j->n, j->arg, &j->span, j->status == STATUS_OK ? j->entries : NULL,
-            j->status == STATUS_STALLED);
+            j->status);
     free(j->bytes);
     free(j);
 }
@@ -163,7 +165,7 @@ static void answer_if_read(struct node *n, struct read_post *x)
 }
 
 static void take_span(struct node *n, void *arg, const struct wal_span *span,
-                      const struct wal_entry *in, bool stalled UNUSED)
+                      const struct wal_entry *in, enum status st UNUSED)
 {
     struct read_post *x = arg;
     unsigned at = (unsigned)(span->first - x->from);
@@ -266,14 +268,16 @@ static void copy_take(struct log_copy *c, const struct wal_span *span,
 }
 
 static void copy_read(struct node *n, void *arg, const struct wal_span *span,
-                      const struct wal_entry *in, bool stalled)
+                      const struct wal_entry *in, enum status st)
 {
     struct copy_post *x = arg;
     struct log_copy *c = &x->log;
 
-    c->later = stalled;
-    if (!in && !stalled && span->count == 1 && logread_still(n, span))
+    c->later = st == STATUS_STALLED;
+    if (!in && !c->later && span->count == 1 && logread_still(n, span)) {
         c->broken = "its log cannot be read";
+        c->disk_error = st == STATUS_IO_ERROR;
+    }
     for (unsigned i = 0; in && i < span->count; i++)
         copy_take(c, span, i, in[i].data);
     if (in)

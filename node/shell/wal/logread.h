@@ -24,6 +24,7 @@ struct log_copy {
     uint64_t ticket;
     bool later;       /* not yet durable, or temporarily unreadable: retry */
     const char *broken; /* why the log is unreadable, or NULL */
+    bool disk_error;  /* with `broken`: a read failed, which may pass */
     struct wal_group_info info;
     struct group_entry *entries; /* entries info.first .. info.last */
     uint32_t *sizes;
@@ -33,17 +34,18 @@ void log_copy_release(struct log_copy *c);
 
 /* Reads a span's ranges consecutively into `to`. Any thread.
  *
- * IO_ERROR  the ranges cannot be read
+ * CORRUPT   a segment is missing or too short
+ * IO_ERROR  the disk failed
  * STALLED   the machine is short of file descriptors or memory; retry later */
 MUST_CHECK enum status logread_bytes(const char *dir,
                                      const struct wal_span *span, uint8_t *to);
 /* Reads a span (consecutive log entries) on a worker, then calls `done` on the
  * main loop, which borrows `entries`. They are NULL if they are unreadable or
- * no longer there (see logread_still()). With `stalled`, the failure is
- * temporary. */
+ * no longer there (see logread_still()). `st` is then as for logread_bytes(),
+ * and CORRUPT for wrong bytes too. */
 typedef void logread_done(struct node *n, void *arg,
                           const struct wal_span *span,
-                          const struct wal_entry *entries, bool stalled);
+                          const struct wal_entry *entries, enum status st);
 void logread_start(struct node *n, const struct wal_span *span,
                    logread_done *done, void *arg);
 /* Returns true if the span's entries are still at that position in the log. */

@@ -3,9 +3,10 @@
  * DATA/wal/ID holds the log id, which is random and in every batch; beside it
  * lie the segments (walfiles.c). An error of the disk is no statement about
  * what is there: a folder that cannot be listed ends the start, and so does a
- * read that fails for another reason than its blocks. Of blocks that cannot be
- * read, nor after a pause, recovery is told just that. No segment is written
- * to. */
+ * read that fails for another reason than its blocks. Unreadable blocks are
+ * retried with backoff. Recovery is told of those that remain, which is final,
+ * only if they look like bad sectors and other nodes have the data, or if the
+ * operator has created the file SKIP_UNREADABLE. No segment is written to. */
 #include "node/shell/wal/walfiles.h"
 
 #include <dirent.h>
@@ -31,8 +32,10 @@ enum {
     /* A disk may take seconds for each block that it cannot read: behind so
      * many in a row the rest of the piece counts as one of them. */
     BAD_ROW_MAX = 16,
-    AGAIN_S = 1,
+    AGAIN_S_MAX = 8, /* the pauses double up to this */
 };
+
+static const char skip_name[] = "SKIP_UNREADABLE";
 
 struct mapped {
     void *at;
@@ -50,6 +53,7 @@ struct opening {
     struct mapped *maps;
     unsigned n_maps;
     enum status late; /* of check_late() */
+    char skip[PATH_SIZE + sizeof skip_name]; /* that file's path */
     char *error;
 };
 
@@ -179,6 +183,8 @@ static enum status log_id(struct opening *o, uint8_t *id)
                  st == STATUS_OK ? "damaged" : status_text(st));
         return write_id(o, id);
     }
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND)
+        return refuse(o, "read the ID in", o->dir, file_status_text(st));
     if (given_up ||
         (st == STATUS_NOT_FOUND && o->n->dir.init < INIT_STATE_CREATED))
         return getrandom(id, WAL_LOG_ID_BYTES, 0) == WAL_LOG_ID_BYTES
@@ -288,20 +294,37 @@ static enum status cover_holes(struct mapped *m, const struct hole *holes,
     return STATUS_OK;
 }
 
+static bool is_replicated(const struct cluster_map *map)
+{
+    for (unsigned i = 0; map && i < map->n_groups; i++)
+        if (map->groups[i].n_replicas < 2)
+            return false;
+    return map != NULL;
+}
+
 /* Read all of the file, and cover what the disk does not give. */
 static enum status check_blocks(struct opening *o, int fd, const char *path,
                                 struct mapped *m, struct hole **holes,
                                 unsigned *n)
 {
+    const bool skips = !access(o->skip, F_OK);
     int cause;
 
     m->checked = true;
     *holes = find_holes(fd, m->size, n, &cause);
-    if (*n && !cause) { /* what is given up now is so for good */
+    for (unsigned s = 1; *n && !cause && s <= AGAIN_S_MAX; s *= 2) {
+        log_warn("wal_read_retried", "path=%s seconds=%u", path, s);
         free(*holes);
-        sleep(AGAIN_S);
+        sleep(s);
         *holes = find_holes(fd, m->size, n, &cause);
     }
+    if (*n && !cause && !skips &&
+        ((*holes)->to - (*holes)->from == m->size ||
+         !is_replicated(o->n->dir.map)))
+        return refuse(o, "read", path,
+                      "the disk fails; nothing was changed. Repair it, or give "
+                      "up the unreadable entries by creating the file "
+                      "SKIP_UNREADABLE in that folder");
     return cause ? refuse(o, "read", path, strerror(cause))
                  : cover_holes(m, *holes, *n, path);
 }
@@ -466,6 +489,7 @@ enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
 
     error[0] = 0;
     snprintf(o.dir, sizeof o.dir, "%s/wal", n->dir.path);
+    snprintf(o.skip, sizeof o.skip, "%s/%s", o.dir, skip_name);
     st = dir_make(o.dir);
     if (st == STATUS_OK)
         st = list_segments(&o);
@@ -487,6 +511,7 @@ enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
         goto out;
     journal_init(&n->journal, wal_new(&options, found));
     protect_linked(&o);
+    (void)unlink(o.skip); /* it counts for one start */
 out:
     if (st != STATUS_OK && !error[0])
         snprintf(error, DATADIR_ERROR_SIZE, "cannot open the log in %s: %s",

@@ -27,6 +27,8 @@ static const struct rule rules[] = {
     {"Result incomplete", "", STATUS_INCOMPLETE},
     /* store_set_cache_only() */
     {"Operation timed out", "Deadline exceeded", STATUS_INCOMPLETE},
+    {"Corruption", "No such file or directory", STATUS_CORRUPT},
+    {"Corruption", "IO error", STATUS_IO_ERROR},
     {"Corruption", "", STATUS_CORRUPT},
     {"NotFound", "", STATUS_NOT_FOUND},
     {"Invalid argument", "error_if_exists is true", STATUS_EXISTS},
@@ -63,9 +65,10 @@ static bool is_shortage(const char *text)
            has_cause(text, "Cannot allocate memory");
 }
 
-bool rocks_is_bad_block(const char *text)
+/* RocksDB reports some failed system calls as an invalid argument. */
+static enum status blame_disk(enum status status)
 {
-    return has_cause(text, "Input/output error");
+    return status == STATUS_INTERNAL ? STATUS_IO_ERROR : status;
 }
 
 enum status rocks_open_status(const char *text)
@@ -75,7 +78,9 @@ enum status rocks_open_status(const char *text)
     if (has_cause(text, "Permission denied") ||
         has_cause(text, "Read-only file system"))
         return STATUS_DENIED;
-    return rocks_status(text);
+    if (has_cause(text, "No such file or directory"))
+        return STATUS_CORRUPT;
+    return blame_disk(rocks_status(text));
 }
 
 static bool harmless(enum status status)
@@ -115,7 +120,7 @@ enum status rocks_read_error(struct rocks_place place, const char *what,
     bool passes = is_shortage(errptr);
     enum status status = rocks_error(place, what, errptr, NULL, 0);
 
-    return passes ? STATUS_STALLED : status;
+    return passes ? STATUS_STALLED : blame_disk(status);
 }
 
 enum status rocks_read_errno(struct rocks_place place, const char *what,

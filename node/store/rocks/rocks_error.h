@@ -19,11 +19,9 @@
  * is IO_ERROR: never take an unknown error for a harmless one. */
 enum status rocks_status(const char *text);
 /* The same of opening a store, but BUSY where the machine is short of files or
- * memory and DENIED where we may not: neither says anything about the store. */
+ * memory and DENIED where we may not: neither says anything about the store.
+ * A missing file is CORRUPT. */
 enum status rocks_open_status(const char *text);
-
-/* Is it the disk that does not give, or take, a block? Pure. */
-bool rocks_is_bad_block(const char *text);
 
 /* Where an error happened, for the log. */
 struct rocks_place {

@@ -368,7 +368,9 @@ enum status sst_check_piece(struct sst_check *c, uint32_t file, int fd,
     if (c->loaded && !c->parsed)
         st = STATUS_WRONG_VERSION;
     else if (!c->loaded || !verify(c, offset, piece))
-        st = c->error == ENOMEM ? STATUS_BUSY : STATUS_CORRUPT;
+        st = !c->error            ? STATUS_CORRUPT
+             : c->error == ENOMEM ? STATUS_BUSY
+                                  : STATUS_IO_ERROR;
     pthread_mutex_unlock(&c->lock);
     return st;
 }

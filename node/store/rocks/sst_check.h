@@ -20,9 +20,10 @@ void sst_check_free(struct sst_check *c);
  * `piece`, which was read from `fd` at `offset`. `file` is any number that
  * identifies the file. May block on the disk.
  *
- * STATUS_CORRUPT        a data block's checksum is wrong, or a read failed
+ * STATUS_CORRUPT        a data block's checksum is wrong, or it is cut off
  * STATUS_WRONG_VERSION  the metadata is damaged or in an unknown format; only
  *                       RocksDB can tell which (store_scrub.h)
+ * STATUS_IO_ERROR       the disk failed
  * STATUS_BUSY           the kernel is short of memory */
 MUST_CHECK enum status sst_check_piece(struct sst_check *c, uint32_t file,
                                        int fd, uint64_t offset,

@@ -23,7 +23,9 @@
  *
  * Deletes from before the store was opened are known only from the files that
  * contain tombstones. Their ranges usually span the whole store, so they are
- * compacted only once, when space is scarce or the owner asks for all. */
+ * compacted only once, when space is scarce or the owner asks for all. But the
+ * keys of a flushed or dropped keyspace are easy to find, so the thread
+ * searches for them once after the store is opened. */
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -53,6 +55,7 @@ enum {
     WHOLE_FLUSHES = 8,   /* this and the next two: see struct compaction_plan */
     KEY_BYTES = 16 << 10,
     LEAST_BYTES = 1 << 20,
+    SEARCHED_KEYS = 4,   /* in a row, by search_hidden() */
     RANGE_PAGES_MAX = 4096, /* a longer range may extend past its tree */
 };
 
@@ -295,6 +298,69 @@ static void compact_rest(struct store *s, rocksdb_compactoptions_t *o)
     rocksdb_livefiles_destroy(files);
 }
 
+/* Returns true if a range deletion hides one of the next keys from `it` that
+ * start with `prefix`. */
+static bool meets_hidden(struct store *s, rocksdb_iterator_t *it,
+                         struct slice prefix)
+{
+    rocksdb_readoptions_t *how = rocksdb_readoptions_create();
+    bool hidden = false;
+    char *err = NULL;
+
+    for (unsigned i = 0; i < SEARCHED_KEYS && !hidden && rocksdb_iter_valid(it);
+         i++, rocksdb_iter_next(it)) {
+        size_t size;
+        const char *key = rocksdb_iter_key(it, &size);
+        rocksdb_pinnableslice_t *value;
+        if (size < prefix.size || memcmp(key, prefix.data, prefix.size) != 0)
+            break;
+        value = rocksdb_get_pinned(s->db, how, key, size, &err);
+        hidden = !value;
+        rocksdb_pinnableslice_destroy(value);
+    }
+    rocksdb_readoptions_destroy(how);
+    return !rocks_error(store_place(s), "reclaim_get", err, NULL, 0) && hidden;
+}
+
+/* Adds to the work each keyspace whose deleted keys are still in the files. It
+ * checks a few keys for each first byte of the users' keys. */
+static void search_hidden(struct store *s)
+{
+    rocksdb_readoptions_t *raw = rocksdb_readoptions_create();
+    uint8_t at[LAYOUT_DATA_PREFIX_BYTES + 1];
+    struct buf next = {0};
+    rocksdb_iterator_t *it;
+
+    rocksdb_readoptions_set_ignore_range_deletions(raw, 1);
+    it = rocksdb_create_iterator(s->db, raw);
+    for (buf_u8(&next, LAYOUT_DATA); !atomic_load(&s->reclaim.stop);) {
+        size_t size = 0;
+        const char *key;
+        bool hidden;
+        rocksdb_iter_seek(it, (const char *)next.data, next.size);
+        key = rocksdb_iter_valid(it) ? rocksdb_iter_key(it, &size) : "";
+        if (size < sizeof at || key[0] != LAYOUT_DATA)
+            break;
+        memcpy(at, key, sizeof at);
+        hidden = meets_hidden(s, it, slice_of(at, sizeof at));
+        buf_clear(&next);
+        layout_prefix_end(&next, slice_of(at, sizeof at - hidden));
+        for (unsigned k = 0; hidden && k < STORE_RECLAIM_KINDS; k++) {
+            struct buf end = {0};
+            at[0] = kinds[k];
+            layout_prefix_end(&end, slice_of(at, sizeof at - 1));
+            if (strchr("dtow", kinds[k])) /* ordered by keyspace (layout.h) */
+                deleted_keys_add(&s->reclaim.working.deleted[k],
+                                 slice_of(at, sizeof at - 1), buf_slice(&end),
+                                 1);
+            buf_release(&end);
+        }
+    }
+    buf_release(&next);
+    rocksdb_iter_destroy(it);
+    rocksdb_readoptions_destroy(raw);
+}
+
 static void release_working(struct store_reclaim *r)
 {
     for (unsigned i = 0; i < STORE_RECLAIM_KINDS; i++)
@@ -346,7 +412,10 @@ static void *thread_main(void *arg)
         usleep(WAIT_US);
     }
     began = store_now_ms();
-    if (!s->no_compaction)
+    if (r->working.search)
+        search_hidden(s);
+    if (!s->no_compaction &&
+        (!r->working.search || has_deletes(r->working.deleted, 1)))
         compact(s);
     if (has_deletes(r->working.deleted, 1)) {
         atomic_store(&r->took_ms, store_now_ms() - began);
@@ -499,13 +568,16 @@ static bool take(struct store *s, uint64_t now)
                              slice_of(bounds + 1, 1), UINT32_MAX);
         r->earlier = false;
     }
+    r->working.search = false;
     if (r->hurried || deletes_are_due(s, now))
         take_deleted(r);
-    else if (!r->working.scanned.n)
+    else if (!r->working.scanned.n && r->searched)
         return false;
+    else if (!r->working.scanned.n)
+        r->searched = r->working.search = true;
     r->hurried = r->all = false;
     r->taken_ms = now;
-    r->taken = r->flush;
+    r->taken = r->working.search ? 0 : r->flush;
     r->sequence = 0;
     return true;
 }

@@ -135,6 +135,8 @@ struct sim_replica {
     unsigned failures; /* ... for this time in this process */
     bool applying, fetching; /* asked for and not answered */
     bool unreadable;   /* its store's files are damaged: reads may fail */
+    bool bad_sector;   /* reads fail with a disk error */
+    bool disk_fails;   /* ... and so does opening its store */
     bool short_of_files; /* no read of its store works just now */
     bool pages_damaged; /* a block that only moves come by is damaged */
     enum status undigested; /* of a block that only comparing comes by */

@@ -355,7 +355,8 @@ static void fetch_done(struct cluster *c, struct sim_loop *l, void *arg,
     }
     done.fetched.group = e->group;
     done.fetched.records = records;
-    done.fetched.status = damaged(c, r)       ? STATUS_IO_ERROR
+    done.fetched.status = damaged(c, r)       ? STATUS_CORRUPT
+                          : r->bad_sector     ? STATUS_IO_ERROR
                           : read_stalls(c, r) ? STATUS_STALLED
                                               : STATUS_OK;
     loop_step(c, l, &done);
@@ -415,6 +416,8 @@ static void read_key(struct cluster *c, struct sim_loop *l,
     uint64_t delay = store_delay(c);
 
     if (damaged(c, replica)) {
+        r.status = STATUS_CORRUPT;
+    } else if (replica->bad_sector) {
         r.status = STATUS_IO_ERROR;
     } else if (read_stalls(c, replica)) {
         r.status = STATUS_STALLED;

@@ -14,8 +14,8 @@ void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
     struct fetched f = {0};
     struct blob *shared = NULL;
 
-    if (!r || !r->open || r->unreadable || r->short_of_files ||
-        cluster_odds(l->cluster, STREAM_STORE, 300))
+    if (!r || !r->open || r->unreadable || r->bad_sector ||
+        r->short_of_files || cluster_odds(l->cluster, STREAM_STORE, 300))
         return;
     if (r->applying)
         cluster_fail(l->cluster, "node %u group %u: a peek while applying",
@@ -118,7 +118,7 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
     x->status = shard_look(l->shard, x->token, &look);
     if (x->status == STATUS_OK && r->unreadable &&
         cluster_odds(c, STREAM_STORE, 300))
-        x->status = STATUS_IO_ERROR;
+        x->status = STATUS_QUARANTINED;
     if (x->status == STATUS_OK && read_stalls(c, r))
         x->status = STATUS_STALLED;
     if (x->status == STATUS_OK)

@@ -74,7 +74,7 @@ static void made(struct cluster *c, struct sim_loop *l, void *arg,
     e.checkpoint.members = record.members;
     e.checkpoint.files = k->files;
     e.checkpoint.n_files = CHECKPOINT_FILES;
-    if (cluster_odds(c, STREAM_STORE, c->stall / 4))
+    if (cluster_odds(c, STREAM_STORE, c->stall / 4) || r->bad_sector)
         e.checkpoint.status = STATUS_IO_ERROR;
     else if (r->rotten && !m->as_it_is)
         e.checkpoint.status = STATUS_CORRUPT;

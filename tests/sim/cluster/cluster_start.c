@@ -572,8 +572,10 @@ static void restart_run(struct cluster *c, struct sim_loop *l, void *arg,
         dropped ? NULL : cluster_replica(l->node, a->group);
 
     if (r && r->restart_wanted && !(r->reopen_wanted && r->flushing)) {
-        struct replica_restore o = {.group = r->group, .later = true};
-        if (!r->reopen_wanted || reopen(c, r))
+        struct replica_restore o = {.group = r->group, .later = true,
+                                    .disk_error = r->disk_fails,
+                                    .broken = "the disk fails"};
+        if (!r->reopen_wanted || (reopen(c, r) && !r->disk_fails))
             o = restore_of(l->node, r, &a->f);
         cluster_say(c, "restart group %u on node %u", r->group, l->node->id);
         c->count.restarts++;

@@ -176,7 +176,8 @@ void mem_table_kept(const struct mem_table *t, struct write_set *out)
             key.data[0] == LAYOUT_PART || key.data[0] == LAYOUT_SESSION ||
             key.data[0] == LAYOUT_REMEMBER || key.data[0] == LAYOUT_MEMBERS ||
             key.data[0] == LAYOUT_MOVE || key.data[0] == LAYOUT_ACCESS ||
-            key.data[0] == LAYOUT_LOCK ||
+            key.data[0] == LAYOUT_LOCK || key.data[0] == LAYOUT_CLEANUP ||
+            key.data[0] == LAYOUT_FLUSH ||
             (key.data[0] == LAYOUT_HISTORY && key.data[1] == HISTORY_KEPT))
             write_set_put(out, key, mem_row_value(&t->v[i]));
     }

@@ -32,7 +32,7 @@ static void begin(unsigned nodes, unsigned lost)
         c.told[i].node = i + 1;
         c.told[i].answered = i < nodes - lost;
         *s = (struct node_status){
-            .node = i + 1, .level = 3, .state = slice_str("serving"),
+            .node = i + 1, .level = 10, .state = slice_str("serving"),
             .directory = slice_of(n->directory, ID_BYTES), .map_epoch = 1,
             .replicas = c.replicas[i]};
         for (unsigned g = 0; g < c.map->n_groups; g++) {
@@ -282,6 +282,26 @@ TEST(random_reports_are_tolerated)
         }
         end();
     }
+}
+
+/* Breaks if a store is given up that a disk error has stopped, or that release
+ * 0.4.0 has quarantined for one. */
+TEST(a_store_that_may_be_sound_is_reopened_or_awaited)
+{
+    unsigned n;
+
+    begin(3, 1);
+    replica(2, 1)->last_term = 0;
+    replica(2, 1)->role = slice_str("failed");
+    assert_int_equal(look(1).awaited, 2);
+    replica(2, 1)->role = slice_str("quarantined");
+    replica(2, 1)->inspection = INSPECTION_DAMAGED;
+    assert_int_equal(look(1).awaited, 0);
+    free(recover_closed(&c.q, &n));
+    assert_int_equal(n, 1);
+    c.told[1].status.level = 9;
+    assert_int_equal(look(1).awaited, 2);
+    end();
 }
 
 /* Breaks if a group is dropped although a surviving node has its data, such as

@@ -33,7 +33,8 @@ static inline void look(struct left *x)
         }
         x->told[i].answered = true;
         *s = (struct node_status){
-            .node = n->id, .level = 3, .state = slice_str("serving"),
+            .node = n->id, .level = FEATURE_LEVEL,
+            .state = slice_str("serving"),
             .directory = slice_of(map_node_find(n->map, n->id)->directory,
                                   ID_BYTES),
             .map_epoch = n->map->epoch, .replicas = x->replicas[i],

@@ -226,9 +226,9 @@ bool replica_tolerates(const struct shard *x UNUSED, struct replica *its UNUSED,
     return false;
 }
 
-void replica_stop(struct shard *x UNUSED, struct replica *its UNUSED,
-                  enum replica_mode mode UNUSED, const char *reason UNUSED,
-                  struct effects *out UNUSED)
+void replica_unreadable(struct shard *x UNUSED, struct replica *its UNUSED,
+                        enum status st UNUSED, const char *reason UNUSED,
+                        struct effects *out UNUSED)
 {
     fail();
 }

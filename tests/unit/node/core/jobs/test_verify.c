@@ -304,7 +304,7 @@ TEST(a_bad_block_alarm_lasts_until_a_clean_pass)
     g = &trial_replica(n, 1)->jobs->verify;
     loop_of(leader, 1)->shard->o.verify_bytes = 1; /* one record per digest */
     trial_wait(&t, EVERY_MS * 5, is_between_passes, n, "a pass ends");
-    cluster_replica(n, 1)->undigested = STATUS_IO_ERROR;
+    cluster_replica(n, 1)->undigested = STATUS_CORRUPT;
     trial_wait(&t, EVERY_MS * 3, has_bad_block, n, "an alarm");
     assert_non_null(strstr(shard_replica_reason(loop_of(n, 1)->shard, 1),
                            "damaged block"));
@@ -319,9 +319,19 @@ TEST(a_bad_block_alarm_lasts_until_a_clean_pass)
     trial_release(&t);
 }
 
-/* Would break: a replica with an unreadable sector is never rebuilt; or a
- * replica is rebuilt merely for lack of file descriptors. */
-TEST(a_bad_sector_is_damage_and_a_shortage_is_none)
+static bool has_met_an_error(struct trial *x UNUSED, void *node)
+{
+    return trial_replica(node, 1)->jobs->verify.unread_in.ms;
+}
+
+static bool is_broken(struct trial *x UNUSED, void *node)
+{
+    return replica_is_broken(trial_replica(node, 1));
+}
+
+/* Would break: a replica with an unreadable sector is never rebuilt, or is
+ * called damaged; or one is rebuilt for a shortage or a passing error. */
+TEST(only_a_lasting_disk_error_costs_a_replica)
 {
     struct sim_node *n;
 
@@ -331,8 +341,15 @@ TEST(a_bad_sector_is_damage_and_a_shortage_is_none)
     trial_run(&t, EVERY_MS * 3);
     assert_false(is_out(&t, n));
     cluster_replica(n, 1)->undigested = STATUS_IO_ERROR;
+    trial_wait(&t, 70000, has_met_an_error, n, "an error");
+    cluster_replica(n, 1)->undigested = STATUS_OK;
+    trial_run(&t, 70000);
+    assert_int_equal(trial_replica(n, 1)->disk_errors, 0);
+    assert_false(has_met_an_error(&t, n));
+    cluster_replica(n, 1)->undigested = STATUS_IO_ERROR;
     n->damaged = true;
-    trial_wait(&t, 70000, is_out, n, "the damaged one stops");
+    trial_wait(&t, 140000, is_broken, n, "it asks to be replaced");
+    assert_false(is_out(&t, n) || has_bad_block(&t, n));
     must_serve(n);
     trial_release(&t);
 }

@@ -451,9 +451,9 @@ static bool has_caught_up(struct trial *x, void *arg)
            r->applied == trial_replica(leader, 1)->applied;
 }
 
-/* Broken: it was out until its node was restarted. Would break: a store that
- * is never flushed again is opened for ever. */
-TEST(an_unwritable_store_is_opened_anew_a_few_times)
+/* Broken: it was out until its node was restarted. Would break: it is
+ * after some number of attempts. */
+TEST(an_unwritable_store_is_opened_anew_each_time)
 {
     struct cluster_options o = trial_three();
     struct sim_node *n;
@@ -470,9 +470,7 @@ TEST(an_unwritable_store_is_opened_anew_a_few_times)
         trial_run(&t, 300);
         assert_int_equal(trial_replica(n, 1)->mode, REPLICA_FAILED);
     }
-    trial_run(&t, 200000);
-    assert_int_equal(trial_replica(n, 1)->mode, REPLICA_FAILED);
-    assert_int_equal(t.c.count.restarts, 8);
+    trial_wait(&t, 10000, has_caught_up, n, "the replica");
     trial_release(&t);
 }
 

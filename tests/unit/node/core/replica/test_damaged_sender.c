@@ -59,6 +59,19 @@ TEST(a_damaged_leader_leaves_the_snapshot_to_a_sound_one)
     trial_release(&t);
 }
 
+/* Would break: a leader with a bad sector retries the snapshot forever, or
+ * takes the disk's error for damage. */
+TEST(a_leader_with_disk_errors_leaves_the_snapshot_to_another)
+{
+    struct cluster_options o = flushing(0);
+    struct sim_node *lost = left_behind(&o), *failing = trial_leader(&t, 1);
+
+    cluster_replica(failing, 1)->bad_sector = true;
+    assert_ptr_equal(sender_to(lost, 30000), third(lost, failing));
+    assert_false(replica_has_bad_block(trial_replica(failing, 1)));
+    trial_release(&t);
+}
+
 /* Would break: every snapshot reads the disk twice. */
 TEST(an_intact_store_is_verified_only_while_it_is_sent)
 {

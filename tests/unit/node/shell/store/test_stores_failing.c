@@ -127,19 +127,25 @@ FIXTURE_TEST(a_replica_that_had_no_memory_left_comes_back)
     daemon_stop(d);
 }
 
-/* Breaks if the replica is never replaced, and its entries keep the node's log
- * from being truncated. */
-FIXTURE_TEST(a_store_that_does_not_open_again_is_quarantined)
+/* Breaks if an error that changes no byte quarantines the store. */
+FIXTURE_TEST(a_store_that_does_not_open_again_is_retried)
 {
     struct daemon *d = *state;
-    const char *lock = path_of(path_of(d->data, store), "LOCK");
+    char lock[SCRATCH_PATH];
     struct ask a;
 
+    snprintf(lock, sizeof lock, "%s", path_of(path_of(d->data, store), "LOCK"));
     assert_int_equal(unlink(lock), 0);
     assert_int_equal(mkdir(lock, 0700), 0);
     ask_open(&a, d->port);
     (void)use_memory_up(d, &a);
     ask_close(&a);
-    wait_status(d, "quarantined", true);
+    wait_status(d, "the disk fails", true);
+    assert_int_equal(rmdir(lock), 0);
+    assert_int_equal(rmdir(path_of(d->data, obstacle)), 0);
+    ask_open(&a, d->port);
+    ask_must_set(&a, "again", "served");
+    ask_get(&a, "k0", value);
+    ask_close(&a);
     daemon_stop(d);
 }

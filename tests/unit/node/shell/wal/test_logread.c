@@ -49,9 +49,9 @@ FIXTURE_TEST(span_of_a_missing_or_short_file_is_refused)
     assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_OK);
     assert_int_equal(truncate(bare_segment(b, span.range[0].segment),
                               span.range[0].offset + 3), 0);
-    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_IO_ERROR);
+    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_CORRUPT);
     assert_int_equal(unlink(bare_segment(b, span.range[0].segment)), 0);
-    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_IO_ERROR);
+    assert_int_equal(logread_bytes(b->wal, &span, bytes), STATUS_CORRUPT);
     free(bytes);
 }
 
@@ -63,12 +63,12 @@ struct answer {
 };
 
 static void note(struct node *n, void *arg, const struct wal_span *span,
-                 const struct wal_entry *entries, bool stalled)
+                 const struct wal_entry *entries, enum status st)
 {
     struct answer *a = arg;
 
     (void)n;
-    assert_false(stalled);
+    assert_int_equal(st, entries ? STATUS_OK : STATUS_CORRUPT);
     a->count++;
     a->found = entries != NULL;
     a->index = span->first;

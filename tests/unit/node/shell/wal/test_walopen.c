@@ -424,6 +424,11 @@ static void write_apart(struct bare *b, size_t size, off_t *at)
     buf_release(&s);
 }
 
+static void skip_unreadable(const struct bare *b)
+{
+    file_put(path_of(b->wal, "SKIP_UNREADABLE"), slice_str(""));
+}
+
 /* Would break: a block in the middle of a larger read would pass for a good
  * one, and end the process at every start (SIGBUS). */
 static void an_unreadable_block_quarantines_its_group_alone(void **state)
@@ -439,6 +444,9 @@ static void an_unreadable_block_quarantines_its_group_alone(void **state)
     for (int way = 0; way < 4; way++) {
         bad.whole_reads = way & 1;
         large_pages = way < 2;
+        assert_int_equal(bare_open_log(&b), STATUS_IO_ERROR); /* no replica */
+        must_say(b.error, "SKIP_UNREADABLE");
+        skip_unreadable(&b);
         bare_must_open_log(&b);
         assert_true(bare_group(&b, 1)->g.quarantined);
         assert_false(bare_group(&b, 4)->g.quarantined);
@@ -465,6 +473,7 @@ static void an_unreadable_newest_segment_is_not_a_blank_one(void **state)
     bad.name = "0001.seg";
     bad.from = 0;
     bad.to = BARE_SEGMENT_BYTES;
+    skip_unreadable(&b);
     bare_must_open_log(&b);
     assert_null(bare_group(&b, 1));
     assert_true(b.lost_unnamed);
@@ -505,6 +514,24 @@ static void want_of_memory_ends_the_start_and_costs_nothing(void **state)
     must_say(b.error, "too little memory");
     bare_must_open_log(&b);
     must_have_some(&b);
+    bare_release(&b);
+}
+
+/* Would break: a bad sector keeps a node down although others have the data; or
+ * a disk that is away costs every node its log. */
+static void only_bad_sectors_are_given_up_unasked(void **state)
+{
+    struct map_group group = {.n_replicas = 3};
+    struct cluster_map map = {.n_groups = 1, .groups = &group};
+    struct bare b;
+
+    no_read_of_the_first_segment_works(&b, *state);
+    b.n.dir.map = &map;
+    assert_int_equal(bare_open_log(&b), STATUS_IO_ERROR);
+    bad.to = WAL_BLOCK;
+    bare_must_open_log(&b);
+    disk_is_good();
+    b.n.dir.map = NULL;
     bare_release(&b);
 }
 
@@ -565,6 +592,7 @@ int main(void)
         T(a_folder_that_cannot_be_listed_ends_the_start),
         T(an_unreadable_block_quarantines_its_group_alone),
         T(an_unreadable_newest_segment_is_not_a_blank_one),
+        T(only_bad_sectors_are_given_up_unasked),
         T(want_of_memory_ends_the_start_and_costs_nothing),
         T(blocks_are_read_again_after_a_pause),
         T(a_segment_without_its_end_quarantines_its_groups),

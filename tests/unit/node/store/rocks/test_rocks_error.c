@@ -71,15 +71,17 @@ TEST(what_keeps_a_store_shut_need_not_be_damage)
         {"IO error: While open a file for lock: d/LOCK: Permission denied",
          STATUS_DENIED},
         {"IO error: While pread: d/9.sst: Input/output error", STATUS_IO_ERROR},
+        {"Corruption: Can't access /9.sst: IO error: while stat a file for "
+         "size: d/9.sst: Input/output error", STATUS_IO_ERROR},
+        {"IO error: No such file or directory: While opening a file for "
+         "sequentially reading: d/MANIFEST-000007", STATUS_CORRUPT},
+        {"Invalid argument: Direct I/O is not supported by the specified DB.",
+         STATUS_IO_ERROR},
         {"Corruption: bad record length", STATUS_CORRUPT},
     };
 
     for (size_t i = 0; i < ARRAY_LEN(cases); i++)
         assert_int_equal(rocks_open_status(cases[i].text), cases[i].status);
-    assert_true(rocks_is_bad_block("IO error: While reading from file "
-                                   "MANIFEST-000007: Input/output error"));
-    assert_false(rocks_is_bad_block(cases[0].text));
-    assert_false(rocks_is_bad_block(NULL));
 }
 
 /* A failing store is asked thousands of times a second: one line, until the

@@ -92,6 +92,34 @@ TEST(what_is_deleted_leaves_the_disk)
     fixture_release(&f);
 }
 
+/* Breaks if a restart or a snapshot right after a flush keeps the keys on disk,
+ * also in a keyspace that has new keys; or if every opening compacts. */
+TEST(a_flushed_keyspace_leaves_the_disk_after_a_reopening)
+{
+    struct fixture f;
+    uint64_t before;
+
+    fixture_init(&f, &soon);
+    fixture_open(&f);
+    fill(&f);
+    del_range(f.store, "dkey1", "dkey2");
+    put_many(f.store, "dkey1-new", 10);
+    flush(f.store);
+    before = bytes_on_disk(f.store);
+    fixture_reopen(&f);
+    for (unsigned i = 0; bytes_on_disk(f.store) > before / 4 * 3; i++) {
+        assert_true(i < 60000);
+        look(f.store);
+    }
+    fixture_reopen(&f);
+    assert_false(store_reclaim_look(f.store));
+    assert_true(f.store->reclaim.thread_made);
+    while (atomic_load(&f.store->reclaim.works))
+        sched_yield();
+    assert_int_equal(atomic_load(&f.store->reclaim.ended_ms), 0);
+    fixture_release(&f);
+}
+
 /* Breaks if deleting large values frees no space. They are stored separately,
  * outside the range that is compacted for small records. */
 TEST(deleted_large_values_leave_the_disk)
@@ -331,8 +359,9 @@ TEST(a_restart_does_not_forget_what_was_deleted)
         flush(f.store);
         fixture_reopen(&f);
         look_to_the_end(f.store);
-        /* No compaction starts while the disk has room. */
-        assert_false(f.store->reclaim.thread_made);
+        /* While the disk has room, only a flushed keyspace is compacted. */
+        assert_int_equal(bytes_on_disk(f.store) < before / 10,
+                         ways[i] == delete_as_range);
         store_env_space(f.env, true);
         look_to_the_end(f.store);
         assert_true(bytes_on_disk(f.store) < before / 10);
@@ -382,7 +411,7 @@ TEST(a_restart_compacts_nothing_where_no_key_went)
     fixture_reopen(&f);
     store_env_space(f.env, true);
     look_to_the_end(f.store);
-    assert_false(f.store->reclaim.thread_made);
+    assert_int_equal(atomic_load(&f.store->reclaim.ended_ms), 0);
     fixture_release(&f);
 }
 
@@ -421,6 +450,7 @@ TEST(an_idle_store_does_not_wait_for_the_pause)
         if (restarts) {
             flush(f.store);
             fixture_reopen(&f);
+            f.store->reclaim.searched = true;
         }
         reclaim_now(f.store, restarts);
         assert_true(bytes_on_disk(f.store) < before / 10);
