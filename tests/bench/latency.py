@@ -47,8 +47,8 @@ def leader_port(c: Cluster) -> int:
     """The Redis port of the node that leads the group of KEY."""
     with contextlib.closing(Resp(c.nodes[1].redis_port)) as r:
         slot = r.ask("CLUSTER", "KEYSLOT", KEY)
-        return next(node[1] for first, last, node in r.ask("CLUSTER", "SLOTS")
-                    if first <= slot <= last)
+        return next(node[1] for first, last, node, *_ in
+                    r.ask("CLUSTER", "SLOTS") if first <= slot <= last)
 
 
 def measure(o: Namespace, c: Cluster, proxies: dict[int, int]) -> None:

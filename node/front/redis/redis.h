@@ -182,6 +182,8 @@ struct redis_client {
     bool capa_redirect;     /* CLIENT CAPA */
     bool clustered;         /* it acts like a Redis Cluster client */
     uint8_t plain;          /* for cluster_clients_count() */
+    bool readonly;          /* it has sent READONLY, and no READWRITE since */
+    bool referred;          /* its INFO reports a replica: referrals.h */
     instant stale_map_until; /* ... with an old slot map: admin/share.h */
     struct redis_redirects *redirects; /* pipeline/redirect.h; or NULL */
     unsigned heard;         /* loop->ticks when it last said something */

@@ -87,6 +87,8 @@ struct course redis_course(uint64_t seed)
         x.storm_ms = LONG_STORM_MS;
         o->nodes = below(&rng, 2) ? 3 : 5;
         o->groups = MAX_OF(o->groups, 2u);
+        if (seed / 3 % APP_flushes == APP_sentinels && seed % 4 == 2)
+            o->groups = 1; /* so the master name goes to its leader */
     }
     return x;
 }

@@ -81,7 +81,7 @@ async function cluster() {
     r.once('ready', done);
     r.once('error', fail);
   });
-  assert.strictEqual(r.nodes('master').length, 3);
+  assert.strictEqual(r.nodes('all').length, 3);
   await everyday(r);
   await r.flushall();
   await r.quit();

@@ -77,7 +77,7 @@ async function cluster() {
   const rootNodes = [{ url: `redis://127.0.0.1:${seedPort}` }];
   const r = createCluster({ rootNodes });
   await r.connect();
-  assert.strictEqual(r.masters.length, 3);
+  assert(r.masters.length > 1);
   await everyday(r);
   await r.quit();
 }

@@ -90,7 +90,7 @@ def alone(port):
 
 def cluster(port):
     r = RedisCluster(startup_nodes=[ClusterNode("127.0.0.1", port)])
-    assert len(r.get_primaries()) == 3, r.get_nodes()
+    assert len(r.get_nodes()) == 3, r.get_nodes()
     everyday(r)
     types(r)
     for i in range(100):

@@ -130,7 +130,7 @@ def the_defaults_spread_sentinel_clients_and_redirect_cluster_clients():
         return any(str(redis.ask("GET", "key")).startswith("MOVED")
                    for redis in clients for _ in range(8))
 
-    with Cluster(groups=1, options=RECOMMENDED) as c:
+    with Cluster(groups=2, options=RECOMMENDED) as c:
         wait_until(redirected, 60, "a cluster client is redirected")
         wait_until(lambda: len(masters()) > 1, 60, "the clients are spread")
 

@@ -457,25 +457,29 @@ def redis_cli_works():
             run([*at, "flushall"])
     out = run(["redis-cli", *tool_options(redis_port(c)), "--cluster", "info",
                f"127.0.0.1:{c.nodes[1].cluster_port}"])
-    expect("[OK] 0 keys in 3 masters." in out, out)
+    expect(re.search(r"\[OK\] 0 keys in \d masters", out), out)
 
 
 @test(full=True)
 def redis_benchmark_works():
     """Breaks if figures cannot be measured with Redis' own tool. It exits at
-    the first error reply, so it assumes a disk that never stalls for long."""
-    c = shared_cluster()
-    for options in (["--cluster"], [], ["-P", "16"], ["--cluster", "-P", "16"],
-                    ["-3"]):
-        port = c.nodes[1].seed_port if "--cluster" in options else redis_port(c)
-        out = run(["redis-benchmark", "-p", str(port), "-q", "-c",
-                   "20", "-n", "2000", "-r", "1000", "-t",
-                   "ping,set,get,incr,mset", *options,
-                   *tool_options(redis_port(c))])
-        for name in ("SET", "GET", "INCR", "MSET (10 keys)"):
-            expect(re.search(re.escape(name) + r": [\d.]+ requests per second",
-                             out), f"{options}: {out[-800:]}")
-        expect("rror" not in out, out)
+    the first error reply, so it assumes a disk that never stalls for long.
+    --cluster needs two masters, so it runs before the leaders can gather."""
+    with Cluster() as c:
+        c.wait_homes()
+        for options in (["--cluster"], ["--cluster", "-P", "16"], [],
+                        ["-P", "16"], ["-3"]):
+            port = c.nodes[1].seed_port if "--cluster" in options \
+                else redis_port(c)
+            out = run(["redis-benchmark", "-p", str(port), "-q", "-c",
+                       "20", "-n", "2000", "-r", "1000", "-t",
+                       "ping,set,get,incr,mset", *options,
+                       *tool_options(redis_port(c))])
+            for name in ("SET", "GET", "INCR", "MSET (10 keys)"):
+                expect(re.search(re.escape(name) +
+                                 r": [\d.]+ requests per second", out),
+                       f"{options}: {out[-800:]}")
+            expect("rror" not in out, out)
 
 
 @test(plain="its program is given a port only")

@@ -137,7 +137,7 @@ def each_sees_a_share(c, nodes, keys):
     expect(set(listed) == set(keys), "KEYS of all nodes are all keys")
     expect(set(scanned) == set(keys), "SCANs of all nodes are all keys")
     if terms(c) == before:
-        expect(sum(sizes) == len(keys) and all(sizes), f"DBSIZE: {sizes}")
+        expect(sum(sizes) == len(keys), f"DBSIZE: {sizes}")
         expect(listed == scanned == keys, "each key once")
 
 
@@ -156,7 +156,7 @@ def clients_of_redis_cluster_count_each_key_once():
         act_like_cluster_clients(nodes)
         each_sees_all(nodes, keys)
         slots = Resp(c.nodes[1].seed_port).ask("CLUSTER", "SLOTS")
-        ports = {owner[1] for _, _, owner in slots}
+        ports = {owner[1] for _, _, *owners in slots for owner in owners}
         expect(ports == {n.cluster_port for n in c.nodes.values()}, f"{ports}")
         shares = [Resp(port) for port in ports]
         each_sees_a_share(c, shares, keys)
@@ -164,7 +164,7 @@ def clients_of_redis_cluster_count_each_key_once():
             ["redis-cli", *tool_options(shares[0].port), "--cluster", "info",
              f"127.0.0.1:{shares[0].port}"],
             capture_output=True, timeout=60, check=True).stdout
-        expect(b"[OK] 600 keys in 3 masters." in out, out)
+        expect(re.search(rb"\[OK\] 600 keys in \d masters", out), out)
         expect(nodes[0].ask("FLUSHALL") == "OK", "FLUSHALL")
         for r in nodes + shares:
             r.close()

@@ -1,10 +1,12 @@
-"""test_following.py - leaders move to the node that their clients use."""
+"""test_following.py - leaders move to the node that their clients use, or
+Sentinel sends the clients to them."""
 import binascii
 import contextlib
 
 from cluster import Cluster, expect, wait_until
 from harness import test
-from redis_apps.test_sentinel import connect, masters, spread
+from redis_apps.test_sentinel import (LOOK_UP, REBALANCE, agree, ask, connect,
+                                      masters, spread)
 
 
 @test(full=True)
@@ -72,3 +74,33 @@ def leaders_spread_when_only_a_cluster_client_remains():
         wait_until(gathered, 120, "node 1 leads all groups")
         c.wait_homes()
         wait_until(spread_again, 120, "all nodes lead")
+
+
+@test(ci=True)
+def a_rebalance_leaves_the_only_name_with_the_leaders():
+    """Breaks if it sends the clients away from the node that leads all."""
+    with Cluster(groups=2, sentinel=True) as c:
+        port = wait_until(lambda: ask(c, 1, *LOOK_UP, "mymaster"), 30, "a name")
+        n = next(n for n, node in c.nodes.items()
+                 if node.redis_port != int(port[1]))
+        for group in 1, 2:
+            done = c.cli("leader", "transfer", str(group), str(n))
+            expect(done.code == 0, done.err)
+        wait_until(lambda: ask(c, 1, *REBALANCE) == 0 and
+                   int(ask(c, 1, *LOOK_UP, "mymaster")[1]) ==
+                   c.nodes[n].redis_port, 30, "the name is at the leader")
+
+
+@test(full=True)
+def names_go_to_a_leader_that_does_not_follow():
+    """Breaks if one group's clients are forwarded for good, or if the move
+    closes their connections."""
+    with Cluster(groups=1, sentinel=True) as c:
+        first = c.wait_home(1)
+        wait_until(lambda: ask(c, 1, *REBALANCE) == 0, 30, "a rebalance")
+        agree(c, c.nodes, on=[first])
+        client, second = connect(c, first, "redis_port"), first % 3 + 1
+        done = c.cli("leader", "transfer", "1", str(second))
+        expect(done.code == 0, done.err)
+        agree(c, c.nodes, on=[second])
+        expect(client.ask("SET", "k", "v") == "OK", "the old master serves")

@@ -7,7 +7,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import Cluster, expect, wait_until
+from cluster import STABLE_LEADERS, Cluster, expect, wait_until
 from deployment.kubernetes import ROOT
 from harness import test
 from monitoring.test_alarms import slow_syncs, wait_not_leading
@@ -96,7 +96,7 @@ def fields(reply):
 def sentinels_announce_the_successor_of_a_killed_node():
     """Breaks if sentinels disagree, or know only the names that they were
     asked for themselves."""
-    with Cluster(groups=1, sentinel=True) as c:
+    with Cluster(groups=2, sentinel=True) as c:
         name = NAMES[spread(c).index(1)]
         wait_until(lambda: all((got := ask(c, n, "ROLE")) and
                                name.encode() in got[1]
@@ -143,7 +143,7 @@ def sentinels_spread_the_clients_of_one_name():
     def rebalanced():
         return ask(c, 2, *REBALANCE) == 0 and agreed(c.nodes, on=c.nodes)
 
-    with Cluster(groups=1, sentinel=True,
+    with Cluster(groups=2, sentinel=True,
                  options=("--redis-sentinel-spread",)) as c:
         numbers = {node.redis_port: k for k, node in c.nodes.items()}
         before = wait_until(rebalanced, 90, "clients spread")
@@ -161,6 +161,44 @@ def sentinels_spread_the_clients_of_one_name():
         c.nodes[1].start().wait_ready()
         wait_until(lambda: answers(1) == after, 90, "node 1 learns the moves")
         wait_until(lambda: rebalanced() == before, 90, "clients return")
+
+
+@test
+def one_groups_clients_get_its_leader_and_readers_get_replicas():
+    """Breaks if clients are forwarded, if a reader rejects a replica's role or
+    misses its failure, or if others stop finding a master at every node."""
+    def replicas():
+        return {numbers[int(fields(row)[b"port"])] for row in
+                ask(c, leader, "SENTINEL", "REPLICAS", "mymaster")}
+
+    def checks_out(n):
+        """As ioredis and Ruby's client, which ask again after a mismatch."""
+        for words, wanted in (["INFO"], b"role:slave"), (["ROLE"], b"slave"):
+            listed = replicas()
+            r = connect(c, n, "redis_port")
+            expect(b"role:master" in r.ask("INFO", "replication"), "a writer")
+            if n not in listed or wanted not in r.ask(*words):
+                return False
+        return r.ask("GET", "price") == b"90"
+
+    with Cluster(groups=1, sentinel=True,
+                 options=["--redis-sentinel-spread", *STABLE_LEADERS]) as c:
+        numbers = {node.redis_port: k for k, node in c.nodes.items()}
+        leader = c.wait_home(1)
+        first, second = set(c.nodes) - {leader}
+        c.set("price", b"90")
+        wait_until(lambda: ask(c, 1, *REBALANCE) == 0, 30, "a rebalance")
+        agree(c, c.nodes, on=[leader])
+        for n in first, second:
+            wait_until(lambda: checks_out(n), 30, f"node {n} is a replica")
+        expect(roles(c, leader)[0] == b"master", "the master stays one")
+        wait_until(lambda: roles(c, first)[0] == b"master", 30, "referrals end")
+        r = connect(c, leader)
+        r.ask("SUBSCRIBE", "+sdown")
+        c.nodes[first].kill()
+        event = f" {c.nodes[first].redis_port} @ mymaster ".encode()
+        wait_until(lambda: event in r.read()[-1], 30, "+sdown of a replica")
+        expect(replicas() == {second}, "only the living node is listed")
 
 
 @test
@@ -292,7 +330,7 @@ def roles(c, n):
 def a_node_without_a_majority_is_no_master_and_no_sentinel():
     """Breaks if clients that trust the first sentinel, or their last master,
     stay with a node that cannot serve."""
-    with Cluster(groups=1, sentinel=True, options=("--threads", "2")) as c:
+    with Cluster(groups=2, sentinel=True, options=("--threads", "2")) as c:
         spread(c)
         idle = connect(c, 1)
         for n in (2, 3):
@@ -328,7 +366,7 @@ def a_standbys_sentinel_answers_without_a_majority():
 def sentinel_names_return_only_on_request():
     """Breaks if a name leaves a healthy node, which makes go-redis repeat
     writes, or if a restarted sentinel disagrees with the others."""
-    with Cluster(groups=1, sentinel=True, options=("--threads", "3")) as c:
+    with Cluster(groups=2, sentinel=True, options=("--threads", "3")) as c:
         home = established(c)
         c.nodes[1].kill()
         named = agree(c, (2, 3), on=(2, 3))
@@ -346,7 +384,7 @@ def sentinel_names_return_only_on_request():
 def a_cut_off_sentinel_sends_its_clients_away():
     """Breaks if an isolated node names itself as master, or keeps its clients,
     which may query a sentinel only when they reconnect."""
-    with NetCluster(groups=1, sentinel=True) as c:
+    with NetCluster(groups=2, sentinel=True) as c:
         named, r = established(c), subscribe(c, 2)
         idle, blocked = (connect(c, 1, "redis_port") for _ in range(2))
         near, bystander = subscribe(c, 1), connect(c, 2, "redis_port")
@@ -366,7 +404,7 @@ def a_cut_off_sentinel_sends_its_clients_away():
 def sentinel_clients_leave_a_hung_disk():
     """Breaks if a node whose disk hangs, but which still answers, remains the
     master for any name or keeps its clients."""
-    with Cluster(groups=1, sentinel=True) as c:
+    with Cluster(groups=2, sentinel=True) as c:
         named, r = established(c), subscribe(c, 1)
         idle, bystander = (connect(c, n, "redis_port") for n in (1, 2))
         with slow_syncs(c.nodes[1], 600000) as strace:
@@ -398,7 +436,7 @@ def a_client_that_is_sent_away_gets_the_replies_of_its_batch():
     # hang with the disk.
     loops = ["--threads", "2"]
     with ThreadPoolExecutor(4) as pool, \
-            Cluster(groups=1, sentinel=True, options=loops) as c:
+            Cluster(groups=2, sentinel=True, options=loops) as c:
         established(c)
         clients = [pool.submit(increment_until_closed,
                                connect(c, 1, "redis_port")) for _ in range(4)]
@@ -433,7 +471,7 @@ def sentinels_work_beside_release_3():
         c.wait_healthy()
 
     build_release(3)
-    with Cluster(groups=1, sentinel=True, start=False) as c:
+    with Cluster(groups=2, sentinel=True, start=False) as c:
         for node in c.nodes.values():
             node.daemon = THIRD
         c.start()
@@ -459,7 +497,7 @@ def sentinels_work_beside_release_3():
 def sentinels_work_beside_release_4():
     """Breaks if release 4 is sent assignments, or the upgrade moves names."""
     build_release(4)
-    with Cluster(groups=1, start=False) as c:
+    with Cluster(groups=2, start=False) as c:
         for node in c.nodes.values():
             node.daemon = FOURTH
             node.extra += ["--redis-sentinel-listen",

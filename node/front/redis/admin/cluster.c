@@ -1,11 +1,10 @@
 /* cluster.c - CLUSTER: slots, nodes and leaders, as far as this node
  * knows, so that clients of Redis Cluster go straight to the leaders.
  *
- * Every node is told as a master of the slots whose groups it leads, without
- * replicas: any node takes any command, so there is nothing a client could do
- * with them, and a node is a leader and a follower at the same time. Neighbours
- * with one leader are one range. A group without a known leader is told at its
- * preferred node, which passes on.
+ * A node is the master of the slots whose groups it leads. Neighbours with one
+ * leader are one range. A group without a known leader is told at its preferred
+ * node, which passes on. A node that leads nothing is a replica of one of the
+ * masters, because many clients forget all nodes that the slot map lacks.
  *
  * A node that is away is told in Redis' words, but only once it is told without
  * slots: clients drop such a node, and refuse a map with gaps. */
@@ -40,14 +39,21 @@ struct range {
     const struct map_node *node;
 };
 
+/* How a node of the map is presented. */
+struct role {
+    const struct map_node *master; /* itself, if it has slots; NULL: hidden */
+    bool unlinked;                 /* from this node */
+    bool failed;                   /* by the cluster's word, in the map */
+    bool listed;                   /* CLUSTER SLOTS has it as a replica */
+};
+
 struct view {
     const struct cluster_map *map;
     struct range *ranges;
     unsigned n;
     unsigned led;      /* slots whose group has a known leader */
     unsigned masters;  /* nodes that have slots */
-    uint32_t linked[NODE_COUNT_MAX]; /* nodes to which this one has a link */
-    unsigned n_linked;
+    struct role roles[NODE_COUNT_MAX]; /* in map order */
 };
 
 static const struct map_node *node_of_group(const struct loop *l,
@@ -69,13 +75,68 @@ static const struct map_node *node_of_group(const struct loop *l,
     return NULL;
 }
 
+static bool is_master(const struct view *v, unsigned i)
+{
+    return v->roles[i].master == &v->map->nodes[i];
+}
+
+/* Divides the nodes that lead nothing among the masters. */
+static void assign_roles(struct view *v)
+{
+    const struct map_node *masters[NODE_COUNT_MAX];
+
+    for (unsigned i = 0; i < v->n; i++)
+        v->roles[v->ranges[i].node - v->map->nodes].master = v->ranges[i].node;
+    for (unsigned i = 0; i < v->map->n_nodes; i++)
+        if (is_master(v, i))
+            masters[v->masters++] = &v->map->nodes[i];
+    for (unsigned i = 0, next = 0; i < v->map->n_nodes; i++) {
+        const struct map_node *m = &v->map->nodes[i];
+        if (m->redis_address[0] && !is_master(v, i))
+            v->roles[i].master = v->masters ? masters[next++ % v->masters] : m;
+    }
+}
+
+/* Clients read from every listed replica, so a node that is away or drained is
+ * left out. But a client must know two nodes that work. If this node knows
+ * fewer, it also lists the drained ones, and then those that may return. */
+static void list_replicas(const struct loop *l, struct view *v)
+{
+    enum fitness { SERVES, DRAINED, AWAY, LOST } fitness[NODE_COUNT_MAX], worst;
+    uint32_t linked[NODE_COUNT_MAX];
+    unsigned n_linked = shard_peers_up(l->shard, linked, NODE_COUNT_MAX);
+    unsigned count[LOST + 1] = {0};
+
+    for (unsigned i = 0; i < v->map->n_nodes; i++) {
+        const struct map_node *m = &v->map->nodes[i];
+        struct role *r = &v->roles[i];
+        bool self = m->id == l->node->id;
+
+        r->failed = !self && (m->silent_since || m->lost);
+        r->unlinked = !self;
+        for (unsigned k = 0; k < n_linked; k++)
+            r->unlinked &= linked[k] != m->id;
+        fitness[i] = m->lost || !r->master      ? LOST
+                     : r->failed || r->unlinked ? AWAY
+                     : m->state != NODE_SERVING ? DRAINED
+                                                : SERVES;
+        count[fitness[i]]++;
+        if (is_master(v, i))
+            r->failed = r->unlinked = false;
+    }
+    worst = count[SERVES] >= 2                    ? SERVES
+            : count[SERVES] + count[DRAINED] >= 2 ? DRAINED
+                                                  : AWAY;
+    for (unsigned i = 0; i < v->map->n_nodes; i++)
+        v->roles[i].listed = !is_master(v, i) && fitness[i] <= worst;
+}
+
 static void look(const struct loop *l, struct view *v)
 {
     const struct map_node **of;
     bool *led;
 
     *v = (struct view){.map = shard_map(l->shard)};
-    v->n_linked = shard_peers_up(l->shard, v->linked, NODE_COUNT_MAX);
     of = xcalloc(v->map->n_groups, sizeof *of);
     led = xcalloc(v->map->n_groups, sizeof *led);
     v->ranges = xmalloc(SLOT_COUNT * sizeof *v->ranges);
@@ -93,12 +154,8 @@ static void look(const struct loop *l, struct view *v)
         else
             v->ranges[v->n++] = (struct range){s, s, of[g]};
     }
-    for (unsigned i = 0; i < v->map->n_nodes; i++)
-        for (unsigned k = 0; k < v->n; k++)
-            if (v->ranges[k].node == &v->map->nodes[i]) {
-                v->masters++;
-                break;
-            }
+    assign_roles(v);
+    list_replicas(l, v);
     free(of);
     free(led);
 }
@@ -118,24 +175,6 @@ static const struct map_node *self_of(const struct redis_client *c)
 {
     return map_node_find(shard_map(c->door->l->shard),
                          c->door->l->node->id);
-}
-
-struct health {
-    bool unlinked; /* from this node */
-    bool failed;   /* by the cluster's word, in the map */
-};
-
-static struct health health_of(const struct redis_client *c,
-                               const struct view *v, const struct map_node *m)
-{
-    struct health h = {.unlinked = true, .failed = m->silent_since || m->lost};
-    bool needed = m == self_of(c);
-
-    for (unsigned i = 0; i < v->n; i++)
-        needed |= v->ranges[i].node == m;
-    for (unsigned i = 0; i < v->n_linked; i++)
-        h.unlinked &= v->linked[i] != m->id;
-    return needed ? (struct health){0} : h;
 }
 
 bool redis_sees_all_nodes(const struct redis_client *c)
@@ -180,8 +219,8 @@ bool redis_sees_group(const struct redis_client *c, const struct map_group *g)
            redis_share_home(shard_map(l->shard), g) == l->node->id;
 }
 
-static void reply_master(const struct redis_client *c, const struct map_node *m,
-                         struct buf *out)
+static void reply_node(const struct redis_client *c, const struct map_node *m,
+                       struct buf *out)
 {
     char id[REDIS_NODE_ID_SIZE];
     struct address at;
@@ -195,55 +234,82 @@ static void reply_master(const struct redis_client *c, const struct map_node *m,
     resp_map(out, c->protocol, 0);
 }
 
+/* A shard's nodes in CLUSTER SLOTS. */
+struct slot_nodes {
+    struct buf bytes;
+    unsigned n;
+};
+
+/* Formats `first`, and then the other listed nodes of the master's shard. */
+static void format_nodes(const struct redis_client *c, const struct view *v,
+                         const struct map_node *master,
+                         const struct map_node *first, struct slot_nodes *out)
+{
+    reply_node(c, first, &out->bytes);
+    out->n = 1;
+    for (unsigned i = 0; i < v->map->n_nodes; i++)
+        if (v->roles[i].master == master && &v->map->nodes[i] != first &&
+            (v->roles[i].listed || is_master(v, i))) {
+            reply_node(c, &v->map->nodes[i], &out->bytes);
+            out->n++;
+        }
+}
+
+/* Gives REDIS_SPARE_SLOT to a replica if there is only one master. */
+static void add_spare_range(struct view *v)
+{
+    struct range *last = v->masters == 1 ? &v->ranges[v->n - 1] : NULL;
+
+    if (!last || last->last != REDIS_SPARE_SLOT || last->first == last->last)
+        return;
+    for (unsigned i = 0; i < v->map->n_nodes; i++)
+        if (v->roles[i].listed) {
+            last->last--;
+            v->ranges[v->n++] = (struct range){
+                REDIS_SPARE_SLOT, REDIS_SPARE_SLOT, &v->map->nodes[i]};
+            return;
+        }
+}
+
 static void cluster_slots(struct redis_client *c, const struct redis_args *a,
                           struct buf *out)
 {
     /* Formatted once, as a scattered map repeats them thousands of times. */
-    struct buf masters[NODE_COUNT_MAX] = {0};
+    struct slot_nodes shards[NODE_COUNT_MAX] = {0};
     struct view v;
 
     (void)a;
     c->clustered = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
+    add_spare_range(&v);
     resp_array(out, v.n);
     for (unsigned i = 0; i < v.n; i++) {
         const struct range *r = &v.ranges[i];
-        struct buf *master = &masters[r->node - v.map->nodes];
+        size_t at = (size_t)(r->node - v.map->nodes);
+        struct slot_nodes *nodes = &shards[at];
 
-        if (!master->size)
-            reply_master(c, r->node, master);
-        resp_array(out, 3);
+        if (!nodes->n)
+            format_nodes(c, &v, v.roles[at].master, r->node, nodes);
+        resp_array(out, 2 + nodes->n);
         resp_integer(out, r->first);
         resp_integer(out, r->last);
-        buf_append(out, master->data, master->size);
+        buf_append(out, nodes->bytes.data, nodes->bytes.size);
     }
     for (unsigned i = 0; i < v.map->n_nodes; i++)
-        buf_release(&masters[i]);
+        buf_release(&shards[i].bytes);
     free(v.ranges);
 }
 
-static void reply_shard(struct redis_client *c, const struct view *v,
-                        const struct map_node *m, struct buf *out)
+static void reply_shard_node(const struct redis_client *c, const struct view *v,
+                             unsigned i, struct buf *out)
 {
+    const struct role *r = &v->roles[i];
     char id[REDIS_NODE_ID_SIZE];
     struct address at;
-    unsigned n = 0, p = c->protocol;
 
-    for (unsigned i = 0; i < v->n; i++)
-        n += v->ranges[i].node == m;
-    address_of(m, &at);
-    redis_node_id(m, id);
-    resp_map(out, p, 2);
-    resp_bulk_text(out, "slots");
-    resp_array(out, 2 * (size_t)n);
-    for (unsigned i = 0; i < v->n; i++)
-        if (v->ranges[i].node == m) {
-            resp_integer(out, v->ranges[i].first);
-            resp_integer(out, v->ranges[i].last);
-        }
-    resp_bulk_text(out, "nodes");
-    resp_array(out, 1);
-    resp_map(out, p, 7);
+    address_of(&v->map->nodes[i], &at);
+    redis_node_id(&v->map->nodes[i], id);
+    resp_map(out, c->protocol, 7);
     resp_bulk_text(out, "id");
     resp_bulk_text(out, id);
     resp_bulk_text(out, "port");
@@ -253,11 +319,39 @@ static void reply_shard(struct redis_client *c, const struct view *v,
     resp_bulk_text(out, "endpoint");
     resp_bulk_text(out, at.host);
     resp_bulk_text(out, "role");
-    resp_bulk_text(out, "master");
+    resp_bulk_text(out, is_master(v, i) ? "master" : "replica");
     resp_bulk_text(out, "replication-offset");
-    resp_integer(out, 0);
+    resp_integer(out, REDIS_REPLICATION_OFFSET);
     resp_bulk_text(out, "health");
-    resp_bulk_text(out, health_of(c, v, m).failed ? "fail" : "online");
+    resp_bulk_text(out, r->failed                      ? "fail"
+                        : r->listed || is_master(v, i) ? "online"
+                                                       : "loading");
+}
+
+static void reply_shard(const struct redis_client *c, const struct view *v,
+                        unsigned master, struct buf *out)
+{
+    const struct map_node *m = &v->map->nodes[master];
+    unsigned ranges = 0, nodes = 0;
+
+    for (unsigned i = 0; i < v->n; i++)
+        ranges += v->ranges[i].node == m;
+    for (unsigned i = 0; i < v->map->n_nodes; i++)
+        nodes += v->roles[i].master == m;
+    resp_map(out, c->protocol, 2);
+    resp_bulk_text(out, "slots");
+    resp_array(out, 2 * (size_t)ranges);
+    for (unsigned i = 0; i < v->n; i++)
+        if (v->ranges[i].node == m) {
+            resp_integer(out, v->ranges[i].first);
+            resp_integer(out, v->ranges[i].last);
+        }
+    resp_bulk_text(out, "nodes");
+    resp_array(out, nodes);
+    reply_shard_node(c, v, master, out);
+    for (unsigned i = 0; i < v->map->n_nodes; i++)
+        if (i != master && v->roles[i].master == m)
+            reply_shard_node(c, v, i, out);
 }
 
 static void cluster_shards(struct redis_client *c, const struct redis_args *a,
@@ -270,11 +364,11 @@ static void cluster_shards(struct redis_client *c, const struct redis_args *a,
     c->clustered = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     for (unsigned i = 0; i < v.map->n_nodes; i++)
-        n += v.map->nodes[i].redis_address[0] != 0;
+        n += is_master(&v, i);
     resp_array(out, n);
     for (unsigned i = 0; i < v.map->n_nodes; i++)
-        if (v.map->nodes[i].redis_address[0])
-            reply_shard(c, &v, &v.map->nodes[i], out);
+        if (is_master(&v, i))
+            reply_shard(c, &v, i, out);
     free(v.ranges);
 }
 
@@ -282,8 +376,9 @@ static void append_node(struct redis_client *c, const struct view *v,
                         const struct map_node *m, struct buf *b)
 {
     bool self = m == self_of(c);
-    struct health h = health_of(c, v, m);
-    char id[REDIS_NODE_ID_SIZE], text[ADDRESS_MAX + 130];
+    const struct role *role = &v->roles[m - v->map->nodes];
+    char id[REDIS_NODE_ID_SIZE], master[REDIS_NODE_ID_SIZE] = "-";
+    char text[ADDRESS_MAX + 180];
     struct address at, peer;
     char error[ADDRESS_ERROR_SIZE];
     int n;
@@ -292,12 +387,15 @@ static void append_node(struct redis_client *c, const struct view *v,
         STATUS_OK)
         peer.port = 0;
     redis_node_id(m, id);
+    if (role->master != m)
+        redis_node_id(role->master, master);
     address_of(m, &at); /* an IPv6 address stands here without brackets */
     n = snprintf(text, sizeof text,
-                 "%s %s:%u@%u %smaster%s - 0 0 %" PRIu64 " %sconnected", id,
+                 "%s %s:%u@%u %s%s%s %s 0 0 %" PRIu64 " %sconnected", id,
                  at.host, at.port, peer.port, self ? "myself," : "",
-                 h.failed ? ",fail" : h.unlinked ? ",fail?" : "",
-                 v->map->epoch, h.unlinked ? "dis" : "");
+                 role->master == m ? "master" : "slave",
+                 role->failed ? ",fail" : role->unlinked ? ",fail?" : "",
+                 master, v->map->epoch, role->unlinked ? "dis" : "");
     buf_append(b, text, (size_t)n);
     for (unsigned i = 0; i < v->n; i++) {
         const struct range *r = &v->ranges[i];
@@ -354,18 +452,24 @@ static void cluster_info(struct redis_client *c, const struct redis_args *a,
     free(v.ranges);
 }
 
+/* Also MYSHARDID: a shard has the ID of its master. */
 static void cluster_myid(struct redis_client *c, const struct redis_args *a,
                          struct buf *out)
 {
-    const struct map_node *self = self_of(c);
+    const struct map_node *m = self_of(c);
     char id[REDIS_NODE_ID_SIZE];
+    struct view v;
 
-    (void)a;
-    if (!self) {
+    if (!m) {
         redis_error(out, "ERR this node is not in the cluster map");
         return;
     }
-    redis_node_id(self, id);
+    if (redis_arg_is(a, 1, "MYSHARDID") && m->redis_address[0]) {
+        look(c->door->l, &v);
+        m = v.roles[m - v.map->nodes].master;
+        free(v.ranges);
+    }
+    redis_node_id(m, id);
     resp_bulk_text(out, id);
 }
 
@@ -385,7 +489,7 @@ void redis_cluster(struct redis_client *c, const struct redis_args *a,
         {"nodes", cluster_nodes},
         {"info", cluster_info},
         {"myid", cluster_myid},
-        {"myshardid", cluster_myid}, /* each node is a shard */
+        {"myshardid", cluster_myid},
         {"keyslot", cluster_keyslot},
     };
     bool needs_cluster = !redis_arg_is(a, 1, "KEYSLOT"); /* as in Valkey */

@@ -16,6 +16,15 @@
 
 #include "node/front/redis/redis.h"
 
+enum {
+    /* When the master fails, phpredis tries only other masters, and never reads
+     * the slot map again. So if there is one master, CLUSTER SLOTS names a
+     * replica first for this slot. Shares and other replies ignore that. */
+    REDIS_SPARE_SLOT = SLOT_COUNT - 1,
+    /* Of every node, as none lags. Lettuce ignores a replica that reports 0. */
+    REDIS_REPLICATION_OFFSET = 1,
+};
+
 /* Returns true if the cluster must appear to `c` as a single Redis server. */
 static inline bool redis_is_standalone(const struct redis_client *c)
 {

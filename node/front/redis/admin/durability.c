@@ -2,6 +2,7 @@
 #include "node/front/redis/admin/durability.h"
 
 #include "node/front/redis/role.h"
+#include "node/front/redis/sentinel/sentinel.h"
 
 /* Returns the number of additional copies that every write is sure to have. */
 static unsigned sure_replicas(const struct cluster_map *map)
@@ -91,14 +92,16 @@ void redis_lastsave(struct redis_client *c, const struct redis_args *a,
 void redis_role(struct redis_client *c, const struct redis_args *a,
                 struct buf *out)
 {
+    bool master = redis_role_is_master(c->door->l);
+
     (void)a;
-    if (!redis_role_is_master(c->door->l)) {
+    if (!master || redis_sentinel_take_referral(c)) {
         resp_array(out, 5);
         resp_bulk_text(out, "slave");
         resp_bulk_text(out, "?");
         resp_integer(out, 0);
-        resp_bulk_text(out,
-                       redis_is_primary(c->door->l) ? "connect" : "connected");
+        resp_bulk_text(out, !master && redis_is_primary(c->door->l)
+                                ? "connect" : "connected");
         resp_integer(out, 0);
         return;
     }

@@ -15,6 +15,7 @@
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/role.h"
 #include "node/front/redis/sentinel/sentinel.h"
+#include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/totals.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/script/interpreter.h"
@@ -206,7 +207,9 @@ static void info_replication(struct redis_client *c, struct buf *b)
 {
     const struct loop *l = c->door->l;
 
-    line(b, "role:%s", redis_role_greets_as_master(l) ? "master" : "slave");
+    line(b, "role:%s", redis_role_greets_as_master(l) && !c->referred
+                           ? "master" : "slave");
+    line(b, "master_repl_offset:%d", REDIS_REPLICATION_OFFSET);
     if (!redis_is_primary(l)) {
         line(b, "slave_read_only:1");
         line(b, "coatcheck_role:%s",
@@ -215,7 +218,7 @@ static void info_replication(struct redis_client *c, struct buf *b)
     /* As in ROLE, there is no stream for Redis replicas. */
     constants(b, "connected_slaves:0 master_failover_state:no-failover "
                  "master_replid:0000000000000000000000000000000000000000 "
-                 "master_repl_offset:0 second_repl_offset:-1 "
+                 "second_repl_offset:-1 "
                  "repl_backlog_active:0 repl_backlog_size:0 "
                  "repl_backlog_first_byte_offset:0 repl_backlog_histlen:0");
 }
@@ -500,6 +503,10 @@ void redis_info(struct redis_cmd *cmd, const struct redis_args *a)
 {
     bool per_command = false;
 
+    /* Sentinel clients check the role with a bare INFO. Programs that look for
+     * a node to write to name the section. */
+    cmd->client->referred =
+        a->n == 1 && redis_sentinel_take_referral(cmd->client);
     cmd->flags = wants(a, "KEYSPACE", true) ? WANTS_KEYSPACE : 0;
     for (unsigned i = 0; i < ARRAY_LEN(sections); i++)
         if (wants(a, sections[i].name, !sections[i].per_command)) {

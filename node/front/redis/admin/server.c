@@ -156,7 +156,7 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     (void)a;
     c->protocol = 2;
     c->database = 0;
-    c->clustered = c->muted = false;
+    c->clustered = c->readonly = c->muted = false;
     c->skips = 0;
     redis_multi_end(c);
     redis_pubsub_forget(c);
@@ -170,8 +170,8 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
 void redis_readonly(struct redis_client *c, const struct redis_args *a,
                     struct buf *out)
 {
-    (void)a;
     c->clustered = true;
+    c->readonly = redis_arg_is(a, 0, "READONLY");
     resp_simple(out, "OK");
 }
 

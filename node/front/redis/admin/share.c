@@ -205,6 +205,36 @@ bool redis_share_is_current(struct redis *d, unsigned tag)
     return tag == home_tag(d->shares) || tag == current_tag(d->shares);
 }
 
+/* Returns true if this node had no slots at the last update. */
+static bool is_replica(struct redis *d)
+{
+    return !is_master(shares_of(d), shard_map(d->l->shard), d->l->node->id);
+}
+
+unsigned redis_share_scan_tag(const struct redis_client *c)
+{
+    static const char lettuce[] = "Lettuce"; /* it scans without READONLY */
+    unsigned tag = redis_share_tag(c);
+    bool chooses_replicas =
+        c->readonly ||
+        (c->lib_name && !strncmp(c->lib_name, lettuce, sizeof lettuce - 1));
+
+    return tag && chooses_replicas && is_replica(c->door) ? 0 : tag;
+}
+
+bool redis_share_serves_as_replica(const struct redis_client *c,
+                                   const struct redis_command *what,
+                                   uint16_t slot)
+{
+    const struct loop *l = c->door->l;
+    const struct map_node *self;
+
+    if (slot != REDIS_SPARE_SLOT && what->flags & REDIS_WRITE)
+        return false;
+    self = map_node_find(shard_map(l->shard), l->node->id);
+    return self && self->state == NODE_SERVING && is_replica(c->door);
+}
+
 static bool take_first(void *arg, uint32_t place, unsigned use)
 {
     (void)use;
@@ -229,6 +259,9 @@ void redis_share_note_key(struct redis_client *c,
         return;
     slot = slot_of(redis_arg(a, first));
     g = group_of(s, shard_map(l->shard)->owner[slot]);
+    if ((c->readonly || slot == REDIS_SPARE_SLOT) &&
+        redis_share_serves_as_replica(c, what, slot))
+        return;
     if (slot_set_has(&s->was_here, slot) && g->master != l->node->id &&
         g->home != l->node->id)
         c->stale_map_until = instant_add(node_now(), MS(SHARE_SETTLE_MS));

@@ -3,7 +3,7 @@
  * Such a client takes the masters from a slot map, and lists them one after
  * another while leaders change. A node's SHARE is therefore the groups whose
  * master it is, and also those whose HOME (preferred leader) it is. A home that
- * leads nothing is missing from the slot map, and the masters of its groups
+ * leads nothing is no master in the slot map, and the masters of its groups
  * STAND IN for it.
  *
  * A client can thus miss a key only if its slot gets another home, or a
@@ -24,6 +24,9 @@ void redis_share_update(struct redis *d);
 /* Returns the tag, below SHARE_TAGS, for a listing that starts now. 0 means
  * that it must cover all keys. */
 unsigned redis_share_tag(const struct redis_client *c);
+/* The same for SCAN. Clients that read from replicas may scan one in place of
+ * its master, so they get all keys there. */
+unsigned redis_share_scan_tag(const struct redis_client *c);
 /* Returns true if a scan with this nonzero tag may continue. */
 bool redis_share_is_current(struct redis *d, unsigned tag);
 /* Call it for each command. A client may keep a slot map that lacks a master.
@@ -32,6 +35,12 @@ bool redis_share_is_current(struct redis *d, unsigned tag);
 void redis_share_note_key(struct redis_client *c,
                           const struct redis_command *what,
                           const struct redis_args *a);
+/* Returns true if a current slot map may have sent the command to this node,
+ * although it is no master: REDIS_SPARE_SLOT, or a read. ioredis and node-redis
+ * do not send READONLY to every node that they read from. */
+bool redis_share_serves_as_replica(const struct redis_client *c,
+                                   const struct redis_command *what,
+                                   uint16_t slot);
 
 /* Returns the slot's home if it has led the slot for SHARE_LEADER_MS, else 0.
  * Nodes with the same map therefore never name each other. */

@@ -287,7 +287,7 @@ static unsigned take_tag(const struct redis_client *c, int64_t *cursor)
     bool current;
 
     if (!*cursor)
-        return redis_share_tag(c);
+        return redis_share_scan_tag(c);
     if (!tag || tag >= SHARE_TAGS || !redis_cursor_of_all(position))
         return 0;
     current = redis_share_is_current(c->door, (unsigned)tag);

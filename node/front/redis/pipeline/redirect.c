@@ -57,14 +57,17 @@ bool redis_redirect_covers(const struct redis_client *c,
 }
 
 /* Returns false unless a client of `slot` is better off at another node. */
-static bool find_target(struct redis *d, uint16_t slot, struct address *out)
+static bool find_target(const struct redis_client *c,
+                        const struct redis_command *what, uint16_t slot,
+                        struct address *out)
 {
-    const struct loop *l = d->l;
-    uint32_t node = redis_share_settled_leader(d, slot);
+    const struct loop *l = c->door->l;
+    uint32_t node = redis_share_settled_leader(c->door, slot);
     const struct map_node *m;
     char error[ADDRESS_ERROR_SIZE];
 
-    if (!node || node == l->node->id)
+    if (!node || node == l->node->id ||
+        redis_share_serves_as_replica(c, what, slot))
         return false;
     m = map_node_find(shard_map(l->shard), node);
     /* Nodes behind one load balancer may advertise the same address. */
@@ -109,7 +112,7 @@ static bool redirect(struct redis_client *c, const struct redis_command *what,
     bool holds = !instant_reached(node_now(), r->hold_until);
     bool queued = redis_multi_is_open(c);
     struct address to;
-    bool has_target = find_target(c->door, k->slot, &to);
+    bool has_target = find_target(c, what, k->slot, &to);
 
     if (c->count) {
         redis_stall(c, REDIS_STALL_EMPTY);
@@ -148,7 +151,7 @@ bool redis_redirect_first(struct redis_client *c,
     k = slots_of(c, what, a);
     if (is_first && k.any && !k.several && !k.redirected &&
         !redis_multi_is_open(c) && !must_stay(c, what) &&
-        find_target(c->door, k.slot, &to))
+        find_target(c, what, k.slot, &to))
         k.redirected = count_misrouted(c, k.slot);
     c->burst_at = UINT64_MAX; /* a stalled command counts once */
     return !k.redirected || redirect(c, what, &k, error);

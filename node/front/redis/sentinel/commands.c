@@ -37,6 +37,21 @@ static unsigned count_others(const struct sentinel_view *v,
     return n;
 }
 
+static bool is_replica(const struct lookup *x, unsigned i)
+{
+    return sentinel_view_is_replica(x->view, x->view->nodes[i].id,
+                                    x->master->id);
+}
+
+static unsigned count_replicas(const struct lookup *x)
+{
+    unsigned n = 0;
+
+    for (unsigned i = 0; i < x->view->n; i++)
+        n += is_replica(x, i);
+    return n;
+}
+
 /* ---- replies ---- */
 
 static void write_number(struct buf *out, unsigned number)
@@ -74,7 +89,7 @@ static void write_master(const struct lookup *x, struct buf *out)
     text_field(out, "flags", "master");
     number_field(out, "down-after-milliseconds", SENTINEL_SILENT_MS);
     text_field(out, "role-reported", "master");
-    number_field(out, "num-slaves", 0);
+    number_field(out, "num-slaves", count_replicas(x));
     number_field(out, "num-other-sentinels", others);
     number_field(out, "quorum", (others + 1) / 2 + 1);
 }
@@ -107,11 +122,28 @@ static void write_sentinels(const struct lookup *x, struct buf *out)
     }
 }
 
-/* Reports no replicas. A node that serves answers ROLE with "master", so
- * clients would reject it as a replica. */
-static void write_replicas(const struct lookup *x UNUSED, struct buf *out)
+static void write_replicas(const struct lookup *x, struct buf *out)
 {
-    resp_array(out, 0);
+    char id[REDIS_NODE_ID_SIZE], name[ADDRESS_MAX + 1];
+
+    resp_array(out, count_replicas(x));
+    for (unsigned i = 0; i < x->view->n; i++) {
+        const struct sentinel_node *node = &x->view->nodes[i];
+        if (!is_replica(x, i))
+            continue;
+        redis_format_node_id(node->directory, node->id, id);
+        address_format(&node->redis, name);
+        resp_map(out, x->protocol, 9);
+        text_field(out, "name", name);
+        text_field(out, "ip", node->redis.host);
+        number_field(out, "port", node->redis.port);
+        text_field(out, "runid", id);
+        text_field(out, "flags", "slave");
+        text_field(out, "role-reported", "slave");
+        text_field(out, "master-link-status", "ok");
+        text_field(out, "master-host", x->master->redis.host);
+        number_field(out, "master-port", x->master->redis.port);
+    }
 }
 
 static void write_quorum(const struct lookup *x, struct buf *out)
@@ -125,18 +157,20 @@ static void write_quorum(const struct lookup *x, struct buf *out)
 
 /* ---- SENTINEL ---- */
 
-static void look_up(struct redis_client *c, const struct redis_args *a,
-                    void (*write)(const struct lookup *, struct buf *),
-                    struct buf *out)
+/* Returns the ID of the name's master, or 0. */
+static uint32_t look_up(struct redis_client *c, const struct redis_args *a,
+                        void (*write)(const struct lookup *, struct buf *),
+                        struct buf *out)
 {
     struct sentinel *s = c->door->sentinel;
     struct lookup x = {.name = redis_arg(a, 2), .protocol = c->protocol};
+    uint32_t master;
 
     _Static_assert(SENTINEL_NAME_BYTES_MAX == 128, "the error names it");
     if (!sentinel_name_is_valid(x.name)) {
         redis_error(out, "ERR a master name has 1 to 128 bytes, without spaces "
                          "or control characters");
-        return;
+        return 0;
     }
     sentinel_remember(s, x.name);
     x.view = sentinel_lock(s);
@@ -151,7 +185,9 @@ static void look_up(struct redis_client *c, const struct redis_args *a,
         buf_append(out, "*-1\r\n", 5);
     else
         resp_null(out, c->protocol);
+    master = x.master ? x.master->id : 0;
     sentinel_unlock(s);
+    return master;
 }
 
 static void get_address(struct redis_client *c, const struct redis_args *a,
@@ -175,7 +211,10 @@ static void get_sentinels(struct redis_client *c, const struct redis_args *a,
 static void get_replicas(struct redis_client *c, const struct redis_args *a,
                          struct buf *out)
 {
-    look_up(c, a, write_replicas, out);
+    uint32_t master = look_up(c, a, write_replicas, out);
+
+    if (master)
+        sentinel_refer(c, master);
 }
 
 static void check_quorum(struct redis_client *c, const struct redis_args *a,
@@ -337,9 +376,9 @@ static void info_sentinel(const struct redis_client *c, struct buf *out)
     append(out, text);
     for (unsigned at = 0, i = 0; next_master(s, &at, &x); i++) {
         snprintf(text, sizeof text, "master%u:name=%.*s,status=ok,"
-                 "address=%s:%u,slaves=0,sentinels=%u\r\n", i, (int)x.name.size,
-                 (const char *)x.name.data, x.master->redis.host,
-                 x.master->redis.port,
+                 "address=%s:%u,slaves=%u,sentinels=%u\r\n", i,
+                 (int)x.name.size, (const char *)x.name.data,
+                 x.master->redis.host, x.master->redis.port, count_replicas(&x),
                  count_others(x.view, SENTINEL_UNREACHABLE) + 1);
         append(out, text);
     }

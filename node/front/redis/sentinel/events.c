@@ -9,10 +9,12 @@
 #include "node/front/redis/role.h"
 #include "proto/base/log.h"
 
-/* Each buffer holds a series of NUL-terminated messages. */
+/* In the order of publication. node-redis reacts only to the first two. */
+enum event_kind { DOWN, UP, SWITCH, EVENTS };
+static const char *const channel_of[] = {"+sdown", "-sdown", "+switch-master"};
+
 struct events {
-    struct buf downs; /* +sdown, the only event node-redis reacts to */
-    struct buf switches;
+    struct buf texts[EVENTS]; /* each a series of NUL-terminated messages */
     bool listed;
 };
 
@@ -24,9 +26,30 @@ struct change {
     struct events events[SENTINEL_BUCKETS]; /* by sentinel_offset() */
 };
 
-/* Lists the events for each name whose master has changed. The first time, all
- * names are announced, because a client may have subscribed before this
- * sentinel could answer. */
+/* Lists the nodes that have joined or left the replicas of the master `to`. */
+static void list_replica_events(const struct sentinel *s,
+                                const struct change *x, const char *name,
+                                const struct sentinel_node *to,
+                                struct events *out)
+{
+    char text[SENTINEL_NAME_BYTES_MAX + 3 * (ADDRESS_MAX + sizeof " @ 65535 ")];
+
+    for (unsigned i = 0; i < s->announced.n; i++) {
+        const struct address *at = &s->announced.nodes[i].redis;
+        uint32_t id = s->announced.nodes[i].id;
+        bool is = sentinel_view_is_replica(&s->announced, id, to->id);
+        if (is == sentinel_view_is_replica(&x->view, id, to->id))
+            continue;
+        snprintf(text, sizeof text, "slave %s:%u %s %u @ %s %s %u", at->host,
+                 at->port, at->host, at->port, name, to->redis.host,
+                 to->redis.port);
+        buf_append(&out->texts[is ? UP : DOWN], text, strlen(text) + 1);
+    }
+}
+
+/* Lists the events for each name whose master or replicas have changed. The
+ * first time, all names are announced, because a client may have subscribed
+ * before this sentinel could answer. */
 static void list_events(const struct sentinel *s, struct change *x,
                         unsigned offset)
 {
@@ -43,18 +66,20 @@ static void list_events(const struct sentinel *s, struct change *x,
         from = sentinel_assignments_master(&x->assignments, &x->view, key);
         to = sentinel_assignments_master(&s->announced_assignments,
                                          &s->announced, key);
+        if (from && address_equal(&from->redis, &to->redis)) {
+            list_replica_events(s, x, name, to, out);
+            continue;
+        }
         if (!from)
             from = to;
-        else if (address_equal(&from->redis, &to->redis))
-            continue;
         snprintf(text, sizeof text, "%s %s %u %s %u", name, from->redis.host,
                  from->redis.port, to->redis.host, to->redis.port);
-        buf_append(&out->switches, text, strlen(text) + 1);
+        buf_append(&out->texts[SWITCH], text, strlen(text) + 1);
         if (from == to)
             continue;
         snprintf(text, sizeof text, "master %s %s %u", name, from->redis.host,
                  from->redis.port);
-        buf_append(&out->downs, text, strlen(text) + 1);
+        buf_append(&out->texts[DOWN], text, strlen(text) + 1);
     }
 }
 
@@ -74,9 +99,9 @@ static void deliver(const struct subscription *to, const char *channel,
     buf_release(&messages);
 }
 
-static void publish(struct sentinel *s, struct change *x, bool downs)
+static void publish(struct sentinel *s, struct change *x, enum event_kind kind)
 {
-    const char *channel = downs ? "+sdown" : "+switch-master";
+    const char *channel = channel_of[kind];
     const struct subscription *to;
     int64_t steps = INT64_MAX;
 
@@ -85,7 +110,7 @@ static void publish(struct sentinel *s, struct change *x, bool downs)
         unsigned offset = sentinel_offset(
             CONTAINER_OF(to->subscriber, struct redis_client, subscriber));
         const struct events *e = &x->events[offset];
-        const struct buf *events = downs ? &e->downs : &e->switches;
+        const struct buf *events = &e->texts[kind];
         if (!e->listed)
             list_events(s, x, offset);
         if (events->size)
@@ -113,10 +138,9 @@ static struct change *change_new(struct sentinel *s,
 
 static void change_free(struct change *x)
 {
-    for (unsigned i = 0; i < SENTINEL_BUCKETS; i++) {
-        buf_release(&x->events[i].downs);
-        buf_release(&x->events[i].switches);
-    }
+    for (unsigned i = 0; i < SENTINEL_BUCKETS; i++)
+        for (enum event_kind kind = 0; kind < EVENTS; kind++)
+            buf_release(&x->events[i].texts[kind]);
     sentinel_view_release(&x->view);
     buf_release(&x->names);
     free(x);
@@ -165,8 +189,8 @@ void sentinel_announce(struct sentinel *s)
         change = change_new(s, view);
     sentinel_unlock(s);
     if (change) {
-        publish(s, change, true);
-        publish(s, change, false);
+        for (enum event_kind kind = 0; kind < EVENTS; kind++)
+            publish(s, change, kind);
         change_free(change);
     }
     if (evict)

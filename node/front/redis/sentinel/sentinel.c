@@ -143,8 +143,12 @@ static void assign_names(struct sentinel *s)
         return;
     sentinel_assignments_unlist(&shared->assignments);
     for (unsigned at = 0; (name = sentinel_next_key(s, &at));)
-        sentinel_assignments_update(&shared->assignments, &shared->view,
-                                    slice_str(name));
+        if (s->watcher.attracts)
+            sentinel_assignments_rebalance(&shared->assignments, &shared->view,
+                                           slice_str(name));
+        else
+            sentinel_assignments_update(&shared->assignments, &shared->view,
+                                        slice_str(name));
 }
 
 /* Sends this node's state to the other sentinels, if it has changed or a report
@@ -193,6 +197,23 @@ static void log_state(enum sentinel_state state)
     log_info("sentinel_state", "state=%s", names[state]);
 }
 
+/* Returns the node that leads all data groups, or 0. With several groups, it
+ * counts only while a single name is in use, as others are there to spread the
+ * clients. */
+static uint32_t sole_leader(struct sentinel *s, const struct cluster_map *map)
+{
+    uint32_t leader = shard_leader_node(s->l->shard, map->groups[1].id);
+
+    for (unsigned i = 2; leader && i < map->n_groups; i++)
+        if (shard_leader_node(s->l->shard, map->groups[i].id) != leader)
+            return 0;
+    sentinel_lock(s);
+    if (map->n_groups > 2 && (s->shared->n_buckets || s->shared->asked.n > 1))
+        leader = 0;
+    sentinel_unlock(s);
+    return leader;
+}
+
 static void step(struct sentinel *s)
 {
     const struct loop *l = s->l;
@@ -206,6 +227,7 @@ static void step(struct sentinel *s)
         return;
     in.map = shard_map(l->shard);
     in.n_peers = vitals_peers(l->shard, peers);
+    in.leader = sole_leader(s, in.map);
     in.slow = fitness_verdict(l->shard) != NULL;
     /* Require a recent health check: it visits every event loop, so it does not
      * finish if one hangs. */
@@ -336,14 +358,18 @@ const char *sentinel_next_key(const struct sentinel *s, unsigned *at)
     return *at < s->shared->n_buckets ? s->shared->buckets[(*at)++] : NULL;
 }
 
-unsigned sentinel_offset(const struct redis_client *c)
+static uint32_t host_of(const struct redis_client *c)
 {
     char peer[ADDRESS_MAX + 1];
 
-    if (!c->door->sentinel->shared->n_buckets)
-        return 0;
     conn_peer(c->conn, peer);
-    return sentinel_view_hash_host(peer) % SENTINEL_BUCKETS;
+    return sentinel_view_hash_host(peer);
+}
+
+unsigned sentinel_offset(const struct redis_client *c)
+{
+    return c->door->sentinel->shared->n_buckets ? host_of(c) % SENTINEL_BUCKETS
+                                                : 0;
 }
 
 static void run_step(struct loop *main, struct post *p)
@@ -371,4 +397,72 @@ void sentinel_remember(struct sentinel *s, struct slice name)
     p = xcalloc(1, sizeof *p);
     p->run = run_step;
     post_to(s->l, &s->l->node->loops[0], p);
+}
+
+/* ---- referrals ---- */
+
+struct referral_post {
+    struct post post;
+    uint32_t host, master;
+};
+
+static void run_refer(struct loop *main, struct post *p)
+{
+    struct referral_post *x = CONTAINER_OF(p, struct referral_post, post);
+    struct sentinel *s = redis_of(main)->sentinel;
+    const struct sentinel_view *view = sentinel_lock(s);
+    uint8_t bytes[SENTINEL_REFERRAL_BYTES] = {SENTINEL_REFERRAL_KIND};
+
+    put_u32(bytes + 1, x->host);
+    for (unsigned i = 0; !s->stopped && i < view->n; i++) {
+        uint32_t node = view->nodes[i].id;
+        if (!sentinel_view_is_replica(view, node, x->master))
+            continue;
+        if (node == main->node->id)
+            sentinel_referrals_add(&s->shared->referrals, x->host, node_now());
+        else if (shard_map(main->shard)->level >= LEVEL_OF_REFERRALS)
+            links_send_urgent(main->node, node, FRONTEND_REDIS,
+                              slice_of(bytes, sizeof bytes));
+    }
+    sentinel_unlock(s);
+    redis_hurry(redis_of(main));
+    free(x);
+}
+
+void sentinel_refer(const struct redis_client *c, uint32_t master)
+{
+    struct loop *l = c->door->l;
+    struct referral_post *x;
+
+    if (c->door->sentinel->stopped || post_behind(l->node))
+        return;
+    x = xmalloc(sizeof *x);
+    *x = (struct referral_post){{.run = run_refer}, host_of(c), master};
+    post_to(l, &l->node->loops[0], &x->post);
+}
+
+bool redis_sentinel_on_referral(struct sentinel *s, struct slice bytes)
+{
+    if (s && bytes.size == SENTINEL_REFERRAL_BYTES) {
+        sentinel_lock(s);
+        sentinel_referrals_add(&s->shared->referrals, get_u32(bytes.data + 1),
+                               node_now());
+        sentinel_unlock(s);
+    }
+    return bytes.size == SENTINEL_REFERRAL_BYTES;
+}
+
+bool redis_sentinel_take_referral(const struct redis_client *c)
+{
+    struct sentinel *s = c->door->sentinel;
+    bool taken;
+
+    if (!s || c->port != REDIS_PORT_ORDINARY || c->over_http ||
+        !is_recent((instant){c->since_ms}, SENTINEL_REFERRAL_MS))
+        return false;
+    sentinel_lock(s);
+    taken = sentinel_referrals_take(&s->shared->referrals, host_of(c),
+                                    node_now());
+    sentinel_unlock(s);
+    return taken;
 }

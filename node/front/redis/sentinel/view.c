@@ -46,6 +46,17 @@ uint32_t sentinel_view_hash_host(const char *peer)
     return (uint32_t)score(crc32c(0, peer, strcspn(peer, end)), 0);
 }
 
+static bool is_better(uint32_t hash, const struct sentinel_node *a,
+                      const struct sentinel_node *b)
+{
+    uint64_t x = score(hash, a->id), y = score(hash, b->id);
+    bool a_yields = x % 1000 < a->handicap, b_yields = y % 1000 < b->handicap;
+
+    if (a->rank != b->rank)
+        return a->rank > b->rank;
+    return a_yields != b_yields ? b_yields : x > y;
+}
+
 static const struct sentinel_node *choose(const struct sentinel_view *v,
                                           struct slice name,
                                           enum sentinel_state lowest)
@@ -55,8 +66,7 @@ static const struct sentinel_node *choose(const struct sentinel_view *v,
 
     for (unsigned i = 0; i < v->n; i++) {
         const struct sentinel_node *node = &v->nodes[i];
-        if (node->state >= lowest &&
-            (!best || score(hash, node->id) > score(hash, best->id)))
+        if (node->state >= lowest && (!best || is_better(hash, node, best)))
             best = node;
     }
     return best;
@@ -71,7 +81,9 @@ const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
 const struct sentinel_node *sentinel_view_home(const struct sentinel_view *v,
                                                struct slice name)
 {
-    return choose(v, name, keep_threshold(v));
+    const struct sentinel_node *leader = sentinel_view_keeper(v, v->leader);
+
+    return leader ? leader : choose(v, name, keep_threshold(v));
 }
 
 const struct sentinel_node *sentinel_view_keeper(const struct sentinel_view *v,
@@ -88,6 +100,22 @@ bool sentinel_view_has_master(const struct sentinel_view *v)
     return sentinel_view_choose(v, slice_str("")) != NULL;
 }
 
+bool sentinel_view_is_replica(const struct sentinel_view *v, uint32_t id,
+                              uint32_t master)
+{
+    enum sentinel_state state = SENTINEL_UNREACHABLE, lowest = SENTINEL_AVOIDED;
+
+    for (unsigned i = 0; i < v->n; i++) {
+        if (v->nodes[i].id == master)
+            continue;
+        if (v->nodes[i].id == id)
+            state = v->nodes[i].state;
+        if (v->nodes[i].state >= SENTINEL_RETURNING)
+            lowest = SENTINEL_RETURNING;
+    }
+    return state >= lowest;
+}
+
 void sentinel_view_copy(struct sentinel_view *to,
                         const struct sentinel_view *from)
 {
@@ -95,6 +123,7 @@ void sentinel_view_copy(struct sentinel_view *to,
     for (to->n = 0; to->n < from->n; to->n++)
         to->nodes[to->n] = from->nodes[to->n];
     to->confirmed = from->confirmed;
+    to->leader = from->leader;
 }
 
 bool sentinel_view_equal(const struct sentinel_view *a,
@@ -104,7 +133,8 @@ bool sentinel_view_equal(const struct sentinel_view *a,
         return false;
     for (unsigned i = 0; i < a->n; i++) {
         const struct sentinel_node *x = &a->nodes[i], *y = &b->nodes[i];
-        if (x->id != y->id || x->state != y->state ||
+        if (x->id != y->id || x->state != y->state || x->rank != y->rank ||
+            x->handicap != y->handicap ||
             !address_equal(&x->redis, &y->redis) ||
             !address_equal(&x->sentinel, &y->sentinel))
             return false;

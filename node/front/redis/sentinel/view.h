@@ -1,9 +1,10 @@
 /* view.h - the nodes as one sentinel sees them, and the node that it chooses
  * for a master name that has none (assignments.h).
  *
- * The choice depends only on the name and the states of the nodes, so sentinels
- * with the same view agree. It uses rendezvous hashing (Thaler and Ravishankar,
- * 1998): when a node fails, only its own names move. Pure. */
+ * The choice depends only on the name and the view, so sentinels with the same
+ * view agree. Among the eligible nodes of the highest rank, it uses rendezvous
+ * hashing (Thaler and Ravishankar, 1998): when a node fails, only its own names
+ * move. Pure. */
 #ifndef NODE_FRONT_REDIS_SENTINEL_VIEW_H
 #define NODE_FRONT_REDIS_SENTINEL_VIEW_H
 
@@ -25,6 +26,8 @@ struct sentinel_node {
     uint32_t id;
     uint8_t directory[ID_BYTES];
     enum sentinel_state state;
+    unsigned rank;     /* see watcher.h */
+    unsigned handicap; /* of 1000 names, so many prefer any other node */
     struct address redis;
     struct address sentinel; /* the host is empty if unknown */
 };
@@ -33,7 +36,8 @@ struct sentinel_node {
 struct sentinel_view {
     struct sentinel_node *nodes;
     unsigned n;
-    bool confirmed; /* assignments may be based on it; see watcher.h */
+    bool confirmed;  /* assignments may be based on it; see watcher.h */
+    uint32_t leader; /* the node that leads all groups, or 0 */
 };
 
 static inline uint32_t sentinel_view_hash(struct slice name)
@@ -48,13 +52,18 @@ uint32_t sentinel_view_hash_host(const char *peer);
 /* Returns the master for `name`, borrowed from `v`, or NULL if none serves. */
 const struct sentinel_node *sentinel_view_choose(const struct sentinel_view *v,
                                                  struct slice name);
-/* Like sentinel_view_choose(), but includes the returning nodes. */
+/* Returns the leader if it may keep names. Otherwise it is like
+ * sentinel_view_choose(), but includes the returning nodes. */
 const struct sentinel_node *sentinel_view_home(const struct sentinel_view *v,
                                                struct slice name);
 /* Returns the node `id` if it may keep its names, else NULL. */
 const struct sentinel_node *sentinel_view_keeper(const struct sentinel_view *v,
                                                  uint32_t id);
 bool sentinel_view_has_master(const struct sentinel_view *v);
+/* Returns true if node `id` is offered for reads beside the node `master`. A
+ * drained or slow node is offered only if no other one is. */
+bool sentinel_view_is_replica(const struct sentinel_view *v, uint32_t id,
+                              uint32_t master);
 
 /* Replace the contents of `to`. */
 void sentinel_view_copy(struct sentinel_view *to,

@@ -1,6 +1,7 @@
 /* watcher.c - see watcher.h. */
 #include "node/front/redis/sentinel/watcher.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "proto/base/planted.h"
@@ -178,6 +179,51 @@ static enum sentinel_state next_state(const struct sentinel_watcher *w,
     return w->state;
 }
 
+static const struct map_group *only_group(const struct cluster_map *map)
+{
+    return map->n_groups == 2 && map->level >= LEVEL_OF_NAMING_LEADERS
+               ? &map->groups[1]
+               : NULL;
+}
+
+static void rank_node(const struct sentinel_input *in, const struct map_node *m,
+                      struct sentinel_node *node)
+{
+    const struct map_group *g = only_group(in->map);
+    const struct map_replica *r = g ? map_replica_on(g, m->id) : NULL;
+    uint32_t heaviest = 1;
+
+    if (in->map->level < LEVEL_OF_NAMING_LEADERS)
+        return;
+    for (unsigned i = 0; i < in->map->n_nodes; i++)
+        heaviest = MAX_OF(heaviest, in->map->nodes[i].weight);
+    node->handicap = 1000 - 1000 * m->weight / heaviest;
+    if (r && r == g->replicas && r->state == REPLICA_ACTIVE)
+        node->rank = UINT_MAX;
+    else if (m->id == in->leader)
+        node->rank = UINT_MAX - 1;
+    else if (r) /* the heavier node, and then the earlier row */
+        node->rank =
+            (m->weight + 1) * REPLICA_ROWS_MAX - (unsigned)(r - g->replicas);
+}
+
+static void update_attraction(struct sentinel_watcher *w,
+                              const struct sentinel_input *in)
+{
+    const struct map_group *g = only_group(in->map);
+
+    if (!g || in->leader != in->self ||
+        (g->leader_reason == LEADER_FOR_CLIENTS && !in->map->ignores_clients &&
+         g->replicas[0].node == in->self))
+        w->led_since = (instant){0};
+    else if (!w->led_since.ms)
+        w->led_since = in->now;
+    w->attracts = w->led_since.ms && w->view.confirmed &&
+                  w->state == SENTINEL_ESTABLISHED &&
+                  sentinel_view_keeper(&w->view, in->self) &&
+                  has_passed(w, w->led_since, SENTINEL_HOLD_MS);
+}
+
 static void update_view(struct sentinel_watcher *w,
                         const struct sentinel_input *in)
 {
@@ -186,6 +232,7 @@ static void update_view(struct sentinel_watcher *w,
 
     v->nodes = xrealloc(v->nodes, in->map->n_nodes * sizeof *v->nodes);
     v->n = 0;
+    v->leader = in->leader;
     /* The first reports after an outage may have been queued for long. */
     v->confirmed = w->informed && in->map->level >= LEVEL_OF_MASTER_NAMES &&
                    has_passed(w, w->quorum_since, SENTINEL_REPORT_MS) &&
@@ -196,6 +243,7 @@ static void update_view(struct sentinel_watcher *w,
         struct sentinel_node node = {.id = m->id,
                                      .state = p ? state_of(w, p) : w->state};
         memcpy(node.directory, m->directory, ID_BYTES);
+        rank_node(in, m, &node);
         if (p)
             node.sentinel = p->report.address;
         if (address_parse(slice_str(m->redis_address), 0, &node.redis, error) ==
@@ -250,6 +298,7 @@ bool sentinel_watcher_step(struct sentinel_watcher *w,
         w->state_since = in->now;
     w->state = next;
     update_view(w, in);
+    update_attraction(w, in);
     update_outage(w);
     evict = w->has_served && next == SENTINEL_DOWN &&
             has_passed(w, w->state_since, SENTINEL_EVICT_MS);

@@ -16,6 +16,14 @@
  * are fresh. In a partition that ends before the first report expires, so a
  * minority records no move that it could spread afterwards.
  *
+ * From LEVEL_OF_NAMING_LEADERS on, light nodes get fewer names, and a node that
+ * leads all groups has a high RANK. With one group, its preferred leader ranks
+ * higher and its other replicas lower, so that all names go to the same node. A
+ * change of leader moves no name, because the leader may yet follow the
+ * clients. If it has not done so within the hold, it ATTRACTS the names. A
+ * leader that has followed clients attracts none: they may be readers of a
+ * replica, which would swap places with it forever.
+ *
  * Below LEVEL_OF_SENTINEL there are no reports and no hold: the state of
  * another node follows from its connection and the map.
  *
@@ -27,6 +35,8 @@
 #include "node/front/redis/sentinel/report.h"
 #include "proto/base/time.h"
 #include "proto/map/map.h"
+
+enum { LEVEL_OF_NAMING_LEADERS = 10 };
 
 enum {
     SENTINEL_REPORT_MS = 500,
@@ -62,6 +72,8 @@ struct sentinel_watcher {
     bool out_of_service;  /* has been DOWN for SENTINEL_EVICT_MS */
     bool informed;        /* has enough reports to choose masters */
     bool has_served;      /* has served since it last evicted clients */
+    instant led_since;    /* of the only group; 0 while it does not lead */
+    bool attracts;        /* all names should be rebalanced, to this node */
     struct sentinel_view view;
 };
 
@@ -69,6 +81,7 @@ struct sentinel_input {
     instant now;
     const struct cluster_map *map;
     uint32_t self;
+    uint32_t leader; /* the node that leads all groups, or 0 */
     bool serving; /* as /servingz reports it */
     bool slow;    /* clients are better off at another node */
     const struct peer_vitals *peers; /* all other nodes of the map */

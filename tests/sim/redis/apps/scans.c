@@ -1,7 +1,8 @@
 /* scans.c - SCAN and KEYS, at one node or at every master of CLUSTER SLOTS.
  *
  * A listing has every key that exists throughout. In a stable cluster, it has
- * each once. Other keys come and go between them, so cursors lose their key. */
+ * each once. Other keys come and go between them, so cursors lose their key.
+ * Every slot map names a second node. */
 #include <stdlib.h>
 
 #include "tests/sim/redis/app.h"
@@ -69,13 +70,18 @@ static void on_slots(struct app *a, const struct resp *r, unsigned tag UNUSED)
 {
     struct listing *l = &listings[a->index];
     int64_t slots = 0;
+    uint64_t named = 0;
 
     for (size_t i = 0; r && i < r->n; i++) {
         const struct resp *range = &r->items[i];
         slots += reply_item(range, 1)->number - range->items[0].number + 1;
         l->masters |= UINT64_C(1)
                       << reply_node(reply_item(reply_item(range, 2), 0));
+        for (size_t k = 2; k < range->n; k++)
+            named |= UINT64_C(1) << reply_node(reply_item(&range->items[k], 0));
     }
+    if (named && apps.trial->c.o.nodes >= 3 && !(named & (named - 1)))
+        app_fail("connection %u: the slot map names one node", a->connection);
     l->running = slots == SLOT_COUNT;
 }
 

@@ -2,7 +2,11 @@
  *
  * A node that is cut off is not named, calls itself no master, and turns away
  * Sentinel clients. After healing, all sentinels name one node, which serves,
- * and the name stays there. */
+ * and the name stays there, or goes to the leader of the only group. The listed
+ * replicas report that role to the client that was sent there. */
+#include "node/front/redis/sentinel/referrals.h"
+#include "node/front/redis/sentinel/watcher.h"
+#include "tests/sim/faults/steward.h"
 #include "tests/sim/redis/app.h"
 
 enum {
@@ -79,6 +83,53 @@ static uint32_t ask_all(struct app *a)
     return master;
 }
 
+static void on_replicas(struct app *a UNUSED, const struct resp *r,
+                        unsigned master)
+{
+    /* The fourth item is the value of "ip". */
+    named = r && r->n ? reply_node(reply_item(reply_item(r, r->n - 1), 3)) : 0;
+    if (named == master)
+        app_fail("the master is its own replica");
+}
+
+static void on_referred_role(struct app *a, const struct resp *r,
+                             unsigned first)
+{
+    if (r && !reply_starts(reply_item(r, 0), first ? "slave" : "master"))
+        app_fail("replica %u reports the wrong role", a->node->id);
+}
+
+static void check_replica(struct app *a)
+{
+    struct cluster *c = &apps.trial->c;
+    uint32_t master = ask_all(a);
+
+    app_send(a, on_replicas, master, "SENTINEL REPLICAS mymaster");
+    app_wait(a);
+    if (!named && c->o.nodes > 1)
+        app_fail("a healthy cluster has no replica");
+    if (!named || steward_map(c)->level < LEVEL_OF_REFERRALS)
+        return;
+    trial_run(apps.trial, SENTINEL_REFERRAL_MS / 2);
+    if (!app_connect(a, cluster_node(c, named), PORT_ORDINARY))
+        app_fail("a listed replica does not run");
+    app_send(a, on_referred_role, true, "ROLE");
+    app_send(a, on_referred_role, false, "ROLE");
+    app_wait(a);
+}
+
+/* Returns the node that the name must have long after an outage. */
+static uint32_t final_master(uint32_t master)
+{
+    const struct cluster_map *map = steward_map(&apps.trial->c);
+    uint32_t group = map->groups[1].id;
+
+    if (map->n_groups > 2 || map->level < LEVEL_OF_NAMING_LEADERS)
+        return master;
+    trial_run(apps.trial, RETURNED_MS);
+    return trial_elect(apps.trial, group)->id;
+}
+
 static void check(struct app *a)
 {
     uint64_t end = app_now() + AGREED_MS;
@@ -93,11 +144,14 @@ static void check(struct app *a)
     }
     app_send(a, NULL, 0, "INCR served");
     app_wait(a);
+    if (apps.stable)
+        check_replica(a);
     if (!apps.only_victim)
         return;
     trial_run(apps.trial, RETURNED_MS);
+    master = final_master(master);
     if (ask_all(a) != master)
-        app_fail("the master changes after the outage has ended");
+        app_fail("the master is not node %u after the outage", master);
 }
 
 static void prepare(struct app *a UNUSED)

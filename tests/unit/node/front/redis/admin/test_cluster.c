@@ -1,5 +1,5 @@
-/* test_cluster.c - how CLUSTER reports unreachable nodes, and which groups and
- * nodes a connection sees. */
+/* test_cluster.c - how CLUSTER reports replicas and unreachable nodes, and
+ * which groups and nodes a connection sees. */
 #include <stdio.h>
 
 #include "tests/unit/test.h"
@@ -8,9 +8,11 @@
 #include "node/front/redis/admin/cluster.h"
 #include "tests/unit/node/front/redis/staged.h"
 
+#define SECOND "0000000000000000000000000000000000000002" /* node 2's ID */
+
 /* This is node 1; node 2 leads all slots. */
 static struct map_node nodes[3];
-static bool linked; /* true if nodes 2 and 3 are connected */
+static unsigned links; /* 1: only node 2 is connected; 2: node 3 too */
 
 uint32_t leader(const void *shard, uint32_t group)
     __asm__("__wrap_shard_leader_node");
@@ -24,9 +26,9 @@ uint32_t leader(const void *shard UNUSED, uint32_t group UNUSED)
 
 unsigned peers_up(const void *shard UNUSED, uint32_t *out, unsigned max UNUSED)
 {
-    out[0] = 3;
-    out[1] = 2;
-    return linked ? 2 : 0;
+    out[0] = 2;
+    out[1] = 3;
+    return links;
 }
 
 static int begin(void **state)
@@ -40,7 +42,7 @@ static int begin(void **state)
     staged.node.id = 1;
     staged.map.nodes = nodes;
     staged.map.n_nodes = ARRAY_LEN(nodes);
-    linked = true;
+    links = 2;
     return 0;
 }
 
@@ -63,7 +65,7 @@ static void answer_has(const char *command, const char *const parts[3])
 static void third_is(const char *line, const char *health)
 {
     answer_has("cluster nodes\r\n",
-               (const char *[]){":1@0 myself,master - 0 0 1 connected\n",
+               (const char *[]){":1@0 myself,slave " SECOND " 0 0 1 conn",
                                 ":2@0 master - 0 0 1 connected 0-16383\n",
                                 line});
     answer_has("cluster shards\r\n",
@@ -76,21 +78,71 @@ static void third_is(const char *line, const char *health)
  * because this node has no link to a slot's owner. */
 FIXTURE_TEST(a_node_without_a_link_is_doubted)
 {
-    third_is(":3@0 master - 0 0 1 connected\n", "\nonline\r");
-    linked = false;
-    third_is(":3@0 master,fail? - 0 0 1 disconnected\n", "\nonline\r");
+    third_is(":3@0 slave " SECOND " 0 0 1 connected\n", "\nonline\r");
+    links = 1;
+    third_is(":3@0 slave,fail? " SECOND " 0 0 1 disconnected", "\nloading\r");
+    links = 0;
+    third_is(":3@0 slave,fail? " SECOND " 0 0 1 disconnected", "\nonline\r");
 }
 
 FIXTURE_TEST(a_node_that_the_cluster_misses_has_failed)
 {
     for (unsigned i = 0; i < ARRAY_LEN(nodes); i++)
         nodes[i].silent_since = 1;
-    third_is(":3@0 master,fail - 0 0 1 connected\n", "\nfail\r");
-    linked = false;
-    third_is(":3@0 master,fail - 0 0 1 disconnected\n", "\nfail\r");
+    third_is(":3@0 slave,fail " SECOND " 0 0 1 connected\n", "\nfail\r");
+    links = 0;
+    third_is(":3@0 slave,fail " SECOND " 0 0 1 disconnected\n", "\nfail\r");
     nodes[2].silent_since = 0;
     nodes[2].lost = true;
-    third_is(":3@0 master,fail - 0 0 1 disconnected\n", "\nfail\r");
+    third_is(":3@0 slave,fail " SECOND " 0 0 1 disconnected\n", "\nfail\r");
+}
+
+/* Checks the integers of CLUSTER SLOTS: each range, and its nodes' ports. */
+static void slots_are(const char *expected)
+{
+    struct redis_client *c = staged_client();
+    char got[100] = "";
+
+    assert_true(staged_says(c, "cluster slots\r\n"));
+    buf_u8(&c->conn->out, 0);
+    for (const char *at = (const char *)c->conn->out.data;
+         (at = strstr(at, "\n:")); at++)
+        snprintf(got + strlen(got), sizeof got - strlen(got), " %.*s",
+                 (int)strcspn(at + 2, "\r"), at + 2);
+    assert_string_equal(got + 1, expected);
+}
+
+/* Breaks if redis-py forgets all nodes but the leader, or if phpredis has no
+ * second master to turn to. */
+FIXTURE_TEST(nodes_that_lead_nothing_are_replicas)
+{
+    slots_are("0 16382 2 1 3 16383 16383 1 2 3");
+    answer_has("cluster shards\r\n",
+               (const char *[]){"*1\r\n*4\r", "\nmaster\r", "\nreplica\r"});
+    answer_has("cluster myshardid\r\n", (const char *[]){"$40", SECOND, "\n"});
+}
+
+/* Breaks if clients read from a node that is dead or about to stop. */
+FIXTURE_TEST(the_slot_map_omits_replicas_that_are_away_or_drained)
+{
+    links = 1;
+    slots_are("0 16382 2 1 16383 16383 1 2");
+    links = 2;
+    nodes[0].state = NODE_DRAINING;
+    slots_are("0 16382 2 3 16383 16383 3 2");
+}
+
+/* Breaks if a client that asks during a rolling restart, or asks a node that
+ * has just started, is left with one node that works. */
+FIXTURE_TEST(the_slot_map_always_names_a_second_node)
+{
+    links = 1;
+    nodes[0].state = NODE_DRAINING;
+    slots_are("0 16382 2 1 16383 16383 1 2");
+    links = 0;
+    slots_are("0 16382 2 1 3 16383 16383 1 2 3");
+    nodes[2].lost = true;
+    slots_are("0 16382 2 1 16383 16383 1 2");
 }
 
 FIXTURE_TEST(each_node_is_advertised_at_its_cluster_port)
@@ -99,9 +151,9 @@ FIXTURE_TEST(each_node_is_advertised_at_its_cluster_port)
     answer_has("cluster nodes\r\n",
                (const char *[]){" 127.0.0.1:1@", " n2:4@", " 127.0.0.1:3@"});
     answer_has("cluster slots\r\n",
-               (const char *[]){":16383\r", "\nn2\r", "\n:4\r"});
+               (const char *[]){":16382\r", "\nn2\r", "\n:4\r"});
     answer_has("cluster shards\r\n",
-               (const char *[]){"\n:1\r", "\n:4\r", "\nn2\r"});
+               (const char *[]){"\n:4\r", "\nn2\r", "\n:1\r"});
 }
 
 /* Once a separate cluster port is advertised, the port decides whether a client

@@ -153,7 +153,7 @@ TEST(the_questions_of_tools_are_answered)
                         "server_name:valkey\r\nvalkey_version:9.0.0\r\n");
     must_contain(reply, "\r\nmaxmemory:0\r\nmaxmemory_human:0B\r\n");
     must_contain(reply, "\r\nmem_fragmentation_ratio:1.00\r\n");
-    must_contain(reply, "\r\nmaster_repl_offset:0\r\n");
+    must_contain(reply, "\r\nmaster_repl_offset:1\r\n");
     must_contain(reply, "\r\nloading:0\r\n");
     must_contain(reply, "\r\nused_memory_peak_human:");
     must_contain(reply, "\r\nblocked_clients:0\r\n");

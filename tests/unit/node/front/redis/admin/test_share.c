@@ -167,3 +167,27 @@ FIXTURE_TEST(a_new_cluster_lists_each_key_once)
     leaders[3] = leaders[6] = 3;
     assert_lists("14");
 }
+
+/* Breaks if a client that asks all nodes gets a key twice, or one that scans a
+ * replica in place of its master gets none. */
+FIXTURE_TEST(a_replica_lists_keys_only_for_the_scans_of_its_readers)
+{
+    char lettuce[] = "Lettuce(spring)";
+
+    client->readonly = true;
+    assert_true(redis_share_scan_tag(client));
+    for (unsigned i = 1; i < ARRAY_LEN(groups); i++)
+        leaders[i] = groups[i].replicas[0].node = 2;
+    staged.map.epoch++;
+    assert_lists_all_until_settled("");
+    note("GET b");
+    assert_lists("");
+    assert_false(redis_share_scan_tag(client));
+    client->readonly = false;
+    assert_true(redis_share_scan_tag(client));
+    client->lib_name = lettuce;
+    assert_false(redis_share_scan_tag(client));
+    client->lib_name = NULL;
+    note("GET b"); /* now it may have an old slot map */
+    assert_lists("123456");
+}

@@ -117,6 +117,21 @@ FIXTURE_TEST(other_commands_and_clients_are_served)
     assert_false(moved_at("GET c"));
 }
 
+/* Breaks if a client that obeys the slot map is sent in circles. */
+FIXTURE_TEST(a_replica_serves_reads_and_the_spare_slot)
+{
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        staged.map.owner[slot] = 2;
+    staged.map.epoch++;
+    pass(SHARE_LEADER_MS);
+    assert_false(moved_at("GET c"));
+    assert_false(moved_at("INCR k10322")); /* REDIS_SPARE_SLOT */
+    nodes[0].state = NODE_DRAINING;
+    assert_true(moved_at("GET c"));
+    nodes[0].state = NODE_SERVING;
+    assert_true(moved_at("INCR c"));
+}
+
 /* Breaks if a pipeline is split needlessly, or its client never learns. */
 FIXTURE_TEST(a_pipeline_is_redirected_late)
 {

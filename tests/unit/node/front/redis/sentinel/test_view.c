@@ -80,6 +80,39 @@ TEST(the_choice_is_the_same_in_every_release)
     assert_string_equal(chosen, "331221122132");
 }
 
+/* Breaks if a light node gets as many clients as the others. */
+TEST(a_handicap_moves_names_to_other_nodes)
+{
+    struct sentinel_node nodes[] = {{.id = 1, .state = SENTINEL_NEW},
+                                    {.id = 2, .state = SENTINEL_NEW},
+                                    {.id = 3, .state = SENTINEL_NEW}};
+    const struct sentinel_view v = {.nodes = nodes, .n = 3};
+    unsigned light = 0;
+    char name[20];
+
+    nodes[0].handicap = 900;
+    for (unsigned i = 0; i < NAMES; i++) {
+        snprintf(name, sizeof name, "app%u", i);
+        light += sentinel_view_choose(&v, slice_str(name))->id == 1;
+    }
+    assert_in_range(light, NAMES / 50, NAMES / 20);
+}
+
+/* Breaks if readers are sent to a node that is down, or find none. */
+TEST(a_drained_replica_is_only_a_last_resort)
+{
+    struct sentinel_node nodes[] = {{.id = 1, .state = SENTINEL_ESTABLISHED},
+                                    {.id = 2, .state = SENTINEL_AVOIDED},
+                                    {.id = 3, .state = SENTINEL_RETURNING}};
+    const struct sentinel_view v = {.nodes = nodes, .n = 3};
+
+    for (uint32_t id = 1; id <= 4; id++)
+        assert_int_equal(sentinel_view_is_replica(&v, id, 1), id == 3);
+    nodes[2].state = SENTINEL_DOWN;
+    for (uint32_t id = 1; id <= 4; id++)
+        assert_int_equal(sentinel_view_is_replica(&v, id, 1), id == 2);
+}
+
 /* Breaks if adding or removing the last node does not count as a change. */
 TEST(views_of_different_sizes_differ)
 {

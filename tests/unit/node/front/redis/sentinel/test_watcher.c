@@ -23,6 +23,8 @@ static struct member members[NODES];
 static struct map_node rows[NODES];
 static struct map_group meta;
 static struct cluster_map map;
+static struct map_group with_data[2]; /* the meta group, and the only other */
+static uint32_t leader;
 static instant now;
 
 /* Returns the node that sentinel `i` names as the master of "app9". That name
@@ -39,7 +41,7 @@ static void step(unsigned i)
     struct peer_vitals peers[NODES];
     struct sentinel_input in = {.now = now, .map = &map, .self = i + 1,
                                 .serving = !m->hung, .slow = m->slow,
-                                .peers = peers};
+                                .leader = leader, .peers = peers};
     size_t n = strlen(m->named);
     char id;
 
@@ -50,6 +52,9 @@ static void step(unsigned i)
                 .up = !members[k].dead &&
                       instant_since(now, m->contact[k]).ms <= VITALS_SILENT_MS};
     m->evictions += sentinel_watcher_step(&m->w, &in);
+    if (m->w.attracts)
+        sentinel_assignments_rebalance(&m->assigned, &m->w.view,
+                                       slice_str("app9"));
     sentinel_assignments_update(&m->assigned, &m->w.view, slice_str("app9"));
     if (!master_at(i))
         return;
@@ -118,13 +123,14 @@ static void start(unsigned level)
 {
     release(NULL);
     for (unsigned i = 0; i < NODES; i++) {
-        rows[i] = (struct map_node){.id = i + 1};
+        rows[i] = (struct map_node){.id = i + 1, .weight = MAP_WEIGHT_USUAL};
         snprintf(rows[i].redis_address, ADDRESS_MAX, "n%u:2", i + 1);
         meta.replicas[i].node = i + 1;
     }
     meta.n_replicas = NODES;
     map = (struct cluster_map){.level = level, .nodes = rows, .n_nodes = NODES,
                                .groups = &meta, .n_groups = 1};
+    leader = 0;
     now = (instant){1000000};
     run(10000);
     assert_named("1", "1", "1");
@@ -336,6 +342,91 @@ TEST(a_common_pause_changes_nothing)
         assert_false(members[0].w.cut_off || members[0].w.out_of_service);
     }
     assert_named("1", "1", "1");
+}
+
+/* The name and the only group begin at node 1. Node 3 has the second row. */
+static void start_with_one_group(unsigned level)
+{
+    start(level);
+    with_data[0] = meta;
+    with_data[1] = (struct map_group){
+        .id = 1, .n_replicas = 3,
+        .replicas = {{.node = 1}, {.node = 3}, {.node = 2}}};
+    map.groups = with_data;
+    map.n_groups = 2;
+    leader = 1;
+}
+
+/* Breaks if clients are forwarded for good, or if a leader that would have
+ * followed them cuts their connections first. */
+TEST(a_name_goes_to_a_leader_that_stays_away)
+{
+    start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+    for (leader = 3; leader; leader--)
+        run(SENTINEL_HOLD_MS - 1000);
+    leader = 2;
+    run(SENTINEL_HOLD_MS - 1000);
+    assert_named("1", "1", "1");
+    run(2 * SENTINEL_HOLD_MS);
+    assert_named("12", "12", "12");
+}
+
+/* Breaks if the name and the readers of its replica chase each other. */
+TEST(a_leader_that_has_followed_clients_attracts_no_name)
+{
+    start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+    with_data[1].leader_reason = LEADER_FOR_CLIENTS;
+    with_data[1].replicas[1].node = 1;
+    leader = with_data[1].replicas[0].node = 3;
+    run(3 * SENTINEL_HOLD_MS);
+    assert_named("1", "1", "1");
+    map.ignores_clients = true;
+    run(SENTINEL_HOLD_MS + 1000);
+    assert_named("13", "13", "13");
+}
+
+/* Breaks if a failover scatters the names, which no leader could follow, or
+ * prefers a light node. */
+TEST(names_fail_over_to_the_leader_or_to_one_replica)
+{
+    static const struct {
+        uint32_t leader, third_weight;
+        const char *named;
+    } cases[] = {{0, 100, "13"}, {2, 100, "12"}, {0, 1, "12"}, {3, 1, "13"}};
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
+        start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+        rows[2].weight = cases[i].third_weight;
+        leader = cases[i].leader;
+        members[0].dead = true;
+        run(5000);
+        assert_named("1", cases[i].named, cases[i].named);
+    }
+}
+
+/* Breaks if a new name goes to a leader that is about to hand over. */
+TEST(a_new_name_goes_to_the_preferred_leader)
+{
+    start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+    with_data[1].replicas[0].state = REPLICA_ACTIVE;
+    leader = 2;
+    run(TICK_MS);
+    assert_int_equal(
+        sentinel_view_choose(&members[2].w.view, slice_str("app0"))->id, 1);
+}
+
+/* Breaks if names move by themselves before the upgrade, or if a rebalance
+ * takes them from the leader. */
+TEST(below_its_level_only_a_rebalance_looks_at_the_leader)
+{
+    start_with_one_group(LEVEL_OF_NAMING_LEADERS - 1);
+    leader = 3;
+    run(2 * SENTINEL_HOLD_MS);
+    assert_named("1", "1", "1");
+    assert_true(sentinel_assignments_rebalance(
+        &members[0].assigned, &members[0].w.view, slice_str("app9")));
+    run(1000);
+    assert_named("13", "13", "13");
 }
 
 TEST_GROUP(NULL, release)
