@@ -10,18 +10,20 @@ import threading
 import time
 
 import login
-from cluster import authority_of, die_with_parent, expect, wait_until
+from cluster import authority_of, die_with_parent, expect, program, wait_until
 from resp import Resp
 
 HERE = pathlib.Path(__file__).resolve().parent
 GUIDE = HERE / "../../docs/how-to/stay-connected.md"
-INTERPRETERS = {".py": "/usr/bin/python3", ".rb": "ruby", ".js": "node"}
+SETUPS = HERE / "clients/setups.md"
+INTERPRETERS = {".py": "/usr/bin/python3", ".rb": "ruby", ".js": "node",
+                ".php": "php"}
 
 
-def example(c, heading):
+def example(c, heading, page=GUIDE):
     """The first code block after the heading, adapted to this cluster."""
     code = re.search(rf"^#+ {heading}\n.*?^```\w+\n(.*?)^```",
-                     GUIDE.read_text(), flags=re.M | re.S)[1]
+                     page.read_text(), flags=re.M | re.S)[1]
     for mark, wanted in (("TLS", c.nodes[1].secure), ("login", c.has_user)):
         if not wanted:
             code = re.sub(rf".* (#|//) {mark}\n", "", code)
@@ -58,7 +60,8 @@ class Writer:
     def __init__(self, c, name, driver, code=None):
         self.c, self.name = c, name
         path = HERE / "clients" / driver
-        self.command = [INTERPRETERS[path.suffix], path]
+        self.command = [INTERPRETERS[path.suffix], path] if path.suffix \
+            else [program(driver)]
         self.log = pathlib.Path(c.folder, f"{name}.log")
         self.environment = {**os.environ, "TARGET": name,
                             "SETUP": code or example(c, name)}
@@ -95,7 +98,7 @@ class Writer:
             expect(all(p.poll() is None for p in self.processes),
                    f"{self.name} ended: {self.log.read_text()[-2000:]}")
             return condition()
-        wait_until(alive_and_met, 20, f"{self.name} {what}")
+        wait_until(alive_and_met, 20, f"{self.name} {what}: see {self.log}")
 
     def wait_for_progress(self, when):
         goal = len(self.acknowledged) + 3

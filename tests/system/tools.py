@@ -37,6 +37,8 @@ LIBRARIES = {
     "RQ": (_python("rq"), "rq_app.py"),
     "Sidekiq": (("ruby", "-e", "gem 'sidekiq'"),
                 "sidekiq_app.rb sidekiq_backlog.rb failover.rb"),
+    "redis-rb": (("ruby", "-e", "gem 'redis'"), "failover_redis.rb"),
+    "phpredis": (("php", "--ri", "redis"), "failover.php"),
     "Laravel": (_php("Illuminate/Queue"),
                 "laravel_queue.php laravel_backlog.php"),
     "Symfony Messenger": (_php("Symfony/Component/Messenger"),

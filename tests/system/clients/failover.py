@@ -24,7 +24,9 @@ if sys.argv[1:] == ["work"]:
         ["-q", "worker", "--without-mingle", "--concurrency", "1"])
 for line in sys.stdin:
     try:
-        send(int(line))
+        length = send(int(line))
+        if "reader" in example and example["reader"].llen(TARGET) < length:
+            sys.exit("a stale read")
         print("ok", flush=True)
     except Exception as error:
         print(repr(error), file=sys.stderr)

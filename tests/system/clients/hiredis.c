@@ -1,5 +1,6 @@
 /* hiredis.c - the C client of Redis, unmodified, against the Redis door. */
 #include <hiredis/hiredis.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -93,11 +94,55 @@ static void other_types_work(redisContext *c)
     expect_number(c, "DEL {t}z {t}h", 2);
 }
 
+/* Connects to the master that one of the sentinels at these ports names. */
+static redisContext *find_master(const char *ports)
+{
+    redisContext *c = NULL;
+    char *rest;
+
+    for (long port; !c && (port = strtol(ports, &rest, 10)); ports = rest) {
+        redisContext *sentinel = redisConnect("127.0.0.1", (int)port);
+        redisReply *r =
+            redisCommand(sentinel, "SENTINEL GET-MASTER-ADDR-BY-NAME mymaster");
+        if (r && r->type == REDIS_REPLY_ARRAY)
+            c = redisConnect(r->element[0]->str, atoi(r->element[1]->str));
+        freeReplyObject(r);
+        redisFree(sentinel);
+    }
+    return c;
+}
+
+/* hiredis' side of ../applications.py. */
+static int append_lines(const char *ports, const char *target)
+{
+    redisContext *c = NULL;
+    char line[32];
+
+    signal(SIGPIPE, SIG_IGN);
+    while (fgets(line, sizeof line, stdin)) {
+        redisReply *r;
+        if (!c || c->err) {
+            redisFree(c);
+            c = find_master(ports);
+        }
+        r = c ? redisCommand(c, "RPUSH %s %d", target, atoi(line)) : NULL;
+        puts(r && r->type == REDIS_REPLY_INTEGER ? "ok" : "failed");
+        fflush(stdout);
+        freeReplyObject(r);
+    }
+    redisFree(c);
+    return 0;
+}
+
 int main(int argc, char **argv)
 {
-    redisContext *c = redisConnect("127.0.0.1", argc > 1 ? atoi(argv[1]) : 0);
+    const char *setup = getenv("SETUP"), *target = getenv("TARGET");
+    redisContext *c;
     redisReply *r;
 
+    if (argc == 1 && setup && target)
+        return append_lines(setup, target);
+    c = redisConnect("127.0.0.1", argc > 1 ? atoi(argv[1]) : 0);
     if (!c || c->err) {
         fprintf(stderr, "cannot connect: %s\n", c ? c->errstr : "no memory");
         return 1;

@@ -13,14 +13,25 @@ from resp import Resp
 
 
 @contextlib.contextmanager
-def cluster(secure, **how):
-    with Cluster(groups=3, secure=secure, **how) as c:
+def cluster(secure, groups=3, **how):
+    with Cluster(groups=groups, secure=secure, **how) as c:
         if secure:
             c.has_user = True
             c.add_user()
             c.prefix += [f"COATCHECK_USER={login.USER}",
                          f"COATCHECK_PASSWORD={login.PASSWORD}"]
         yield c
+
+
+@contextlib.contextmanager
+def restarting(c, n):
+    """Node n is stopped while the block runs, as in a rolling restart."""
+    done = c.cli("node", "drain", str(n), "--wait")
+    expect(done.code == 0, f"drain: {done.err}")
+    expect(c.nodes[n].stop() == 0, f"node {n} stops with 0")
+    yield
+    c.nodes[n].start().wait_ready()
+    c.wait_healthy()
 
 
 def survive_outages(c, applications):
@@ -43,13 +54,9 @@ def survive_outages(c, applications):
                         idle.close()
                         progress(f"while node {n} is {how}")
                 progress(f"after node {n} was {how}")
-        for n, node in c.nodes.items():
-            done = c.cli("node", "drain", str(n), "--wait")
-            expect(done.code == 0, f"drain: {done.err}")
-            expect(node.stop() == 0, f"node {n} stops with 0")
-            progress(f"while node {n} restarts")
-            node.start().wait_ready()
-            c.wait_healthy()
+        for n in c.nodes:
+            with restarting(c, n):
+                progress(f"while node {n} restarts")
         progress("after the rolling restart")
         for application in applications:
             application.check()
