@@ -85,6 +85,16 @@ enum {
     LEVEL_OF_SERVING_PEERS = 9, /* peers are asked to end a startup wait */
     LEVEL_OF_SLOT_SIZES = 9, /* leaders report large slots, and progress */
     LEVEL_OF_STOPPED_PLACING = 9, /* a cancelled move is not planned again */
+
+    LEVEL_OF_BACKUP_FORMATS = 10, /* a manifest's format is its level */
+    LEVEL_OF_CLEANUP = 10, /* stores record the cleanup after a flush */
+    LEVEL_OF_NAMING_LEADERS = 10, /* sentinels prefer leaders and heavy nodes */
+    LEVEL_OF_REFERRALS = 10, /* sentinels announce the readers of replicas */
+    LEVEL_OF_SLOT_MAP_READS = 10, /* nodes announce cluster clients */
+    /* These describe one node's program, whatever the cluster's level. */
+    LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */
+    LEVEL_OF_LAG_REPORTS = 10, /* a leader reads its followers' apply lag */
+    LEVEL_OF_WAIVERS = 10, /* it reports the settings that waive safety */
 };
 
 #endif

@@ -48,7 +48,7 @@ enum { PROTOCOL_VERSION = 1 };
  *      of consumer groups and field expiry; new options (call_level.h);
  *      functions (function.h); client tracking; backup marks (backup.h);
  *      replies that tell what a script was denied; the cluster port
- *   7  version 0.2: docs/reference/compatibility.md lists what it adds
+ *   7  version 0.2: docs/reference/lower-levels.md lists what it adds
  *   8  version 0.3: likewise
  *   9  version 0.4: likewise
  *  10  version 0.5: likewise */

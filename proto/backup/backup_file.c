@@ -7,6 +7,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
 #include "proto/codec/codec.h"
+#include "proto/levels.h"
 #include "proto/limits.h"
 
 static const uint8_t chunk_name[8] = "ccchunk";

@@ -46,8 +46,7 @@
 #include "proto/slot_set.h"
 
 enum {
-    BACKUP_FORMAT = 1, /* below the following level */
-    LEVEL_OF_BACKUP_FORMATS = 10,
+    BACKUP_FORMAT = 1, /* below LEVEL_OF_BACKUP_FORMATS */
     BACKUP_CHUNK_HEAD_BYTES = 48,
     BACKUP_CHUNK_BYTES = 4 << 20,      /* target size */
     BACKUP_CHUNK_BYTES_MAX = 160 << 20, /* allows for a large last record */

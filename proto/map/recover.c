@@ -216,8 +216,6 @@ static bool may_be_misjudged(const struct recover_input *q,
                              const struct map_replica *row,
                              const struct replica_status *r)
 {
-    enum { LEVEL_OF_DISK_RETRIES = 10 };
-
     return r && slice_equal(r->role, slice_str("quarantined")) &&
            r->inspection == INSPECTION_DAMAGED &&
            status_of(q, map_node_find(q->map, row->node))->level <

@@ -17,6 +17,11 @@ static bool has_several_nodes(const struct cluster_map *map)
     return map->n_nodes > 1;
 }
 
+static bool has_one_group(const struct cluster_map *map)
+{
+    return map->n_nodes > 1 && map->n_groups == 2; /* with the meta group */
+}
+
 static bool has_default_copies(const struct cluster_map *map)
 {
     return map->copies == COPIES_USUAL && map->n_nodes / 3 > COPIES_USUAL;
@@ -69,6 +74,10 @@ static const struct {
     {LEVEL_OF_FOLLOWING, has_several_nodes, "leaders",
      "they stay spread over the nodes, until you run `coatcheck follow-clients "
      "on`"},
+    {LEVEL_OF_NAMING_LEADERS, has_one_group, "sentinel",
+     "master names move to the group's leader; no connection is closed"},
+    {LEVEL_OF_BACKUP_FORMATS, NULL, "backups",
+     "only 0.5.0 and later can restore new ones; dumps stay readable"},
 };
 
 static void add(json_t *list, const char *subject, const char *change)

@@ -35,7 +35,6 @@
 
 enum {
     LEVEL_OF_ACTIVITY = 8, /* it has the free space and the certificate */
-    LEVEL_OF_WAIVERS = 10,
     REPLACE_AFTER_LONG_MS = 24 * 3600 * 1000,
     SYNCS_MIN = 100, SYNC_MEDIAN_MS = 10, SYNC_P99_MS = 100, CLOCK_MS = 1000,
     CROSS_GROUP_MIN = 1000, CROSS_GROUP_PERCENT = 10, BUSY_PERCENT = 80,

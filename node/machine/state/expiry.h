@@ -67,7 +67,6 @@ enum {
     SWEEP_BYTES_MAX = 128 * 1024,
     SWEEPS_IN_FLIGHT_MAX = 4,
     STALE_LINES_MIN = 16384, /* fewer are not worth a walk */
-    LEVEL_OF_CLEANUP = 10,
 };
 
 /* ---- the SWEEP command ----

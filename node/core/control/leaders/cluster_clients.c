@@ -5,8 +5,7 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
-
-enum { LEVEL_OF_SLOT_MAP_READS = 10 };
+#include "proto/levels.h"
 
 enum {
     /* A cluster client is forwarded too while its slot map is outdated. It is

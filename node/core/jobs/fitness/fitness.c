@@ -8,8 +8,6 @@
 #include "proto/base/planted.h"
 #include "raft/group_lag.h"
 
-enum { LEVEL_OF_LAG_REPORTS = 10 };
-
 enum {
     TICK_MS = 100, /* interval of EVENT_DISK */
     SAMPLE_MS = 1000,

@@ -15,7 +15,6 @@
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/role.h"
 #include "node/front/redis/sentinel/sentinel.h"
-#include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/stats/totals.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/script/interpreter.h"

@@ -18,8 +18,6 @@
 
 #include "proto/base/time.h"
 
-enum { LEVEL_OF_REFERRALS = 10 };
-
 enum {
     SENTINEL_REFERRAL_KIND = 130, /* distinct from all other kinds of mail */
     SENTINEL_REFERRAL_BYTES = 5,

@@ -36,8 +36,6 @@
 #include "proto/base/time.h"
 #include "proto/map/map.h"
 
-enum { LEVEL_OF_NAMING_LEADERS = 10 };
-
 enum {
     SENTINEL_REPORT_MS = 500,
     SENTINEL_SILENT_MS = 2000, /* lifetime of a report */
