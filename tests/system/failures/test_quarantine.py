@@ -93,6 +93,9 @@ def a_single_node_continues_from_the_start_of_its_log():
         expect(files(node, "groups/1.damaged-*/*.seg"), "the log is kept")
         expect("(critical)" not in ask(c, "status"), "no alarm remains")
 
+        # The flush that follows a recovery must not save the next writes.
+        wait_until(lambda: int(c.replicas_seen()[1, 1]["flushed_index"]) > 1,
+                   30, "the recovered store is flushed")
         write(c, range(10, 14))
         issued = version(c, "k13")
         kill_and_damage(c, b"value 11")
