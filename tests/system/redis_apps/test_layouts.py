@@ -13,7 +13,7 @@ from paths import ROOT
 from redis_api.test_redis import node_modules
 from redis_apps.test_sentinel import LOOK_UP, ask, connect
 from redis_apps.test_stay_connected import cluster, restarting
-from tools import absent
+from tools import absent, need
 
 PLAIN = "its layout decides about TLS"
 LIBRARIES = {"redis-py": ("Python", "failover.py"),
@@ -138,3 +138,19 @@ def clients_survive_with_the_production_file():
 def job_queues_survive_with_the_production_file():
     """Breaks if the guide's examples fail beside readers of replicas."""
     with_the_production_file(from_the_guide)
+
+
+@test(full=True, plain=PLAIN)
+def a_reader_of_replicas_lists_each_key_once():
+    """Breaks if redis-rb, which lists at every replica, gets no key or each
+    twice."""
+    need("ruby")
+    with cluster(secure=False, groups=1) as c:
+        c.wait_homes()
+        c.set("a", b"1")
+        c.set("b", b"1")
+        port = c.nodes[1].cluster_port
+        said = subprocess.check_output(["ruby", "-rredis", "-e", f"""
+            r = Redis.new(cluster: ["redis://127.0.0.1:{port}"], replica: true)
+            print r.scan_each.to_a.sort, r.keys.sort, r.dbsize"""], text=True)
+        expect(said == '["a", "b"]["a", "b"]2', said)

@@ -188,6 +188,35 @@ static unsigned current_tag(const struct redis_shares *s)
                : home_tag(s);
 }
 
+/* Returns true if this node had no slots at the last update. */
+static bool is_replica(struct redis *d)
+{
+    return !is_master(shares_of(d), shard_map(d->l->shard), d->l->node->id);
+}
+
+bool redis_share_is_everything(const struct redis_client *c)
+{
+    const struct loop *l = c->door->l;
+    const struct cluster_map *map = shard_map(l->shard);
+    unsigned masters = 0, replicas = 0;
+    uint32_t last = 0;
+
+    if (!c->readonly || !is_replica(c->door))
+        return false;
+    for (unsigned i = 0; i < map->n_nodes; i++) {
+        const struct map_node *m = &map->nodes[i];
+        if (is_master(c->door->shares, map, m->id)) {
+            masters++;
+        } else if (m->redis_address[0] && m->state == NODE_SERVING &&
+                   !m->silent_since && !m->lost) {
+            replicas++;
+            last = m->id;
+        }
+    }
+    /* Clients take the replica with REDIS_SPARE_SLOT for a master. */
+    return last == l->node->id && (masters > 1 || replicas > 1);
+}
+
 unsigned redis_share_tag(const struct redis_client *c)
 {
     struct redis *d = c->door;
@@ -196,7 +225,7 @@ unsigned redis_share_tag(const struct redis_client *c)
         !instant_reached(node_now(), c->stale_map_until))
         return 0;
     redis_share_update(d);
-    return current_tag(d->shares);
+    return redis_share_is_everything(c) ? 0 : current_tag(d->shares);
 }
 
 bool redis_share_is_current(struct redis *d, unsigned tag)
@@ -205,21 +234,14 @@ bool redis_share_is_current(struct redis *d, unsigned tag)
     return tag == home_tag(d->shares) || tag == current_tag(d->shares);
 }
 
-/* Returns true if this node had no slots at the last update. */
-static bool is_replica(struct redis *d)
-{
-    return !is_master(shares_of(d), shard_map(d->l->shard), d->l->node->id);
-}
-
 unsigned redis_share_scan_tag(const struct redis_client *c)
 {
-    static const char lettuce[] = "Lettuce"; /* it scans without READONLY */
+    static const char lettuce[] = "Lettuce";
     unsigned tag = redis_share_tag(c);
-    bool chooses_replicas =
-        c->readonly ||
-        (c->lib_name && !strncmp(c->lib_name, lettuce, sizeof lettuce - 1));
+    bool is_lettuce =
+        c->lib_name && !strncmp(c->lib_name, lettuce, sizeof lettuce - 1);
 
-    return tag && chooses_replicas && is_replica(c->door) ? 0 : tag;
+    return tag && is_lettuce && is_replica(c->door) ? 0 : tag;
 }
 
 bool redis_share_serves_as_replica(const struct redis_client *c,

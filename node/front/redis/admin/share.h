@@ -24,8 +24,12 @@ void redis_share_update(struct redis *d);
 /* Returns the tag, below SHARE_TAGS, for a listing that starts now. 0 means
  * that it must cover all keys. */
 unsigned redis_share_tag(const struct redis_client *c);
-/* The same for SCAN. Clients that read from replicas may scan one in place of
- * its master, so they get all keys there. */
+/* Returns true if this node lists all keys for `c`. A client that has sent
+ * READONLY may list at every replica instead of every master, so exactly one
+ * replica does. */
+bool redis_share_is_everything(const struct redis_client *c);
+/* The tag for SCAN. Lettuce may scan any one replica in place of its master, so
+ * it gets all keys at each. */
 unsigned redis_share_scan_tag(const struct redis_client *c);
 /* Returns true if a scan with this nonzero tag may continue. */
 bool redis_share_is_current(struct redis *d, unsigned tag);

@@ -107,7 +107,8 @@ struct key_walk *redis_walk_all(struct redis_cmd *cmd,
     struct key_walk *w = redis_walk_new(cmd, 0);
 
     w->databases = databases;
-    w->visible = visible && redis_is_clustered(cmd->client);
+    w->visible = visible && redis_is_clustered(cmd->client) &&
+                 !redis_share_is_everything(cmd->client);
     free(w->v);
     add_parts(cmd, w, map);
     return w;

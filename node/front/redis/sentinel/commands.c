@@ -213,7 +213,8 @@ static void get_replicas(struct redis_client *c, const struct redis_args *a,
 {
     uint32_t master = look_up(c, a, write_replicas, out);
 
-    if (master)
+    /* node-redis asks in every scan of the topology, and checks no role. */
+    if (master && !(c->lib_name && strstr(c->lib_name, "node-redis")))
         sentinel_refer(c, master);
 }
 

@@ -181,8 +181,8 @@ FIXTURE_TEST(a_replica_lists_keys_only_for_the_scans_of_its_readers)
     staged.map.epoch++;
     assert_lists_all_until_settled("");
     note("GET b");
-    assert_lists("");
-    assert_false(redis_share_scan_tag(client));
+    assert_lists(""); /* node 3 lists for such clients */
+    assert_true(redis_share_scan_tag(client));
     client->readonly = false;
     assert_true(redis_share_scan_tag(client));
     client->lib_name = lettuce;
@@ -190,4 +190,18 @@ FIXTURE_TEST(a_replica_lists_keys_only_for_the_scans_of_its_readers)
     client->lib_name = NULL;
     note("GET b"); /* now it may have an old slot map */
     assert_lists("123456");
+}
+
+/* Breaks if a client that lists at all replicas gets no key or each twice, or
+ * if one that takes the spare slot's node for a master gets each twice. */
+FIXTURE_TEST(the_last_replica_lists_all_keys_after_readonly)
+{
+    for (unsigned i = 1; i < ARRAY_LEN(groups); i++)
+        leaders[i] = groups[i].replicas[0].node = 2;
+    staged.node.id = 3;
+    assert_lists("");
+    client->readonly = true;
+    assert_lists("123456");
+    nodes[0].silent_since = 1; /* node 3 gets the spare slot */
+    assert_lists("");
 }
