@@ -394,7 +394,7 @@ bool backup_writer_end(struct backup_writer *w)
     int fd = w->fd;
 
     w->dir->m.level = MAX_OF(w->dir->m.level, w->level);
-    if (w->level == LEVEL_OF_ATOMIC_FLUSH)
+    if (w->dir->m.level == LEVEL_OF_ATOMIC_FLUSH)
         copy_item_append(&stop, &w->chunk);
     if (!write_chunk(w, BACKUP_CHUNK_LAST))
         return false;

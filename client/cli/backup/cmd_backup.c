@@ -240,6 +240,10 @@ static int keep_keyspaces(struct backup_create *t, bool partly)
         m->next_keyspace = k->map->next_keyspace;
         m->next_together = k->map->next_together;
         m->notify = k->map->notify;
+        /* An increment does not show the form of the values that it takes from
+         * its base, which 0.4.0 may have written without a mark. */
+        if (t->base && k->map->level == LEVEL_OF_ATOMIC_FLUSH)
+            m->level = k->map->level;
         m->keyspaces = xrealloc(m->keyspaces,
                                 k->map->n_keyspaces * sizeof *m->keyspaces);
         m->n_keyspaces = 0;

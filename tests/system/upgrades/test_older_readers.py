@@ -230,6 +230,18 @@ def unmarked_backups_are_checked_by_their_records():
             reads(6, at, at, contents(c), cli_of(None))
 
 
+@test(full=True)
+def an_increment_is_marked_although_its_base_is_not():
+    """Breaks if release 5 restores a document of level 9 from the base."""
+    with at_level_9() as c:
+        all_done(redis_at(c), [DOCUMENT])
+        at = {form: f"{c.folder}/{form}" for form in BACKUPS[:2]}
+        ask_cli(cli_of(6), c, "backup", at["full"])
+        ask(c, "backup", at["incremental"], "--base", at["full"])
+        refuses(5, at, ["incremental"])
+        reads(6, at, ["incremental"], contents(c))
+
+
 @contextlib.contextmanager
 def followed_by(release):
     """Yields a primary of this release, and a standby of that one."""
