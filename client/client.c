@@ -438,7 +438,8 @@ enum coat_status operate_submit_with(struct coat_client *c,
         r->deadline.ms +=
             o.value.size / VALUE_BYTES_MAX * c->settings.timeout.ms;
     r->takes =
-        !firm && !c->settings.timeout_is_firm && operation_takes(&o, true);
+        !firm && !c->settings.timeout_is_firm &&
+        operation_takes(&o, c->settings.awaits_scripts);
     r->born = c->failures;
     r->on_reply = on_reply;
     r->user = user;

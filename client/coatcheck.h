@@ -37,7 +37,8 @@
  *  - A write that TAKES something is awaited for up to 4 minutes once it may
  *    have been executed, unless its struct coat_call has a timeout. These are
  *    sets and deletes with COAT_PREVIOUS, transactions that get and delete,
- *    and the pops, moves, claims and scripts of coatcheck_run.h.
+ *    and the pops, moves and claims of coatcheck_run.h. Scripts count too,
+ *    unless the options have a timeout or fail_fast.
  *  - Writes to one key on one lane (see struct coat_call) are executed in the
  *    order in which they were submitted; there is no need to wait between them.
  *    If an earlier write was refused, and a later one has been executed, the

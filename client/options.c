@@ -73,6 +73,7 @@ enum status settings_from(const struct coat_options *options,
         .seed = o.seed,
         .at_most_once = o.at_most_once,
         .fail_fast = o.fail_fast,
+        .awaits_scripts = !o.timeout && !o.fail_fast,
         .tls = o.tls || o.tls_ca || o.tls_cert || o.tls_key,
         .tls_files = {.cert = o.tls_cert, .key = o.tls_key, .ca = o.tls_ca},
     };

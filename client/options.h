@@ -24,6 +24,7 @@ struct settings {
     uint64_t seed; /* 0: the caller has to find one */
     bool at_most_once, fail_fast;
     bool timeout_is_firm; /* it also ends writes that take something */
+    bool awaits_scripts;  /* as such writes; most of them take nothing */
     bool tls;
     struct tls_files tls_files; /* borrowed from the options */
 };

@@ -42,7 +42,7 @@ static const struct argp argp = {
     "arguments.\v"
     "Prints one element per line, or one pair separated by a tab. Exits with 1 "
     "if the reply is null, and with 4 if it is an error. Without --timeout, a "
-    "pop or script that may have been executed is awaited for 4 minutes.\n"
+    "pop that may have been executed is awaited for 4 minutes.\n"
     "Examples:\n"
     "  coatcheck run ZADD board 10 ann\n"
     "  coatcheck run -o json ZRANGE board 0 9 REV WITHSCORES",

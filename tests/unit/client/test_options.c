@@ -18,6 +18,7 @@ TEST(zero_is_the_default_everywhere)
     assert_string_equal(s.endpoints[0].host, "127.0.0.1");
     assert_int_equal(s.endpoints[0].port, 7410);
     assert_int_equal(s.timeout.ms, 5000);
+    assert_true(s.awaits_scripts);
     assert_int_equal(s.connect_timeout.ms, 2000);
     assert_int_equal(s.connections_per_node, 1);
     assert_int_equal(s.consistency, CONSISTENCY_LINEARIZABLE);
@@ -45,6 +46,7 @@ TEST(what_is_given_is_taken)
     assert_string_equal(s.keyspace, "sessions");
     assert_int_equal(s.consistency, CONSISTENCY_STALE);
     assert_int_equal(s.timeout.ms, 1);
+    assert_false(s.awaits_scripts);
     assert_int_equal(s.connect_timeout.ms, 1);
     o.timeout = 3000; /* half of it, so that there is time for an answer */
     assert_int_equal(settings_from(&o, &s, error), STATUS_OK);
