@@ -176,7 +176,10 @@ const char *shard_replica_reason(const struct shard *s, uint32_t group)
         return r->trouble;
     if (verify_trouble(r))
         return verify_trouble(r);
-    return replica_has_bad_block(r) ? "its store has a damaged block" : NULL;
+    if (replica_has_bad_block(r))
+        return "its store has a damaged block";
+    return verify_has_read_errors(s, r) ? "reads of its store have failed"
+                                        : NULL;
 }
 
 unsigned shard_peers_up(const struct shard *s, uint32_t *out, unsigned max)

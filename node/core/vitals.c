@@ -203,8 +203,8 @@ static const char *why_unready(const struct shard *s, const struct replica *r)
     return own_lag(r) > VITALS_LAG_ENTRIES ? "is behind its leader" : NULL;
 }
 
-static void add_replica(const struct replica *r, bool is_new,
-                        struct shard_vitals *sum)
+static void add_replica(const struct shard *s, const struct replica *r,
+                        bool is_new, struct shard_vitals *sum)
 {
     enum vital_role role = role_of(r);
     uint64_t lag = r->raft ? lag_of(r) : 0;
@@ -216,7 +216,7 @@ static void add_replica(const struct replica *r, bool is_new,
         return;
     }
     sum->retained_bytes += group_retained_bytes(r->raft);
-    if (replica_has_bad_block(r))
+    if (replica_has_bad_block(r) || verify_has_read_errors(s, r))
         note(&sum->bad_block, r->group);
     if (r->flush_fails)
         note(&sum->unflushed, r->group);
@@ -334,7 +334,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
             continue;
         r = row ? shard_find(s, g->id) : NULL;
         if (r && r->mode != REPLICA_DROPPED)
-            add_replica(r, row->state == REPLICA_CREATING, sum);
+            add_replica(s, r, row->state == REPLICA_CREATING, sum);
         if (r && r->raft && r->role == GROUP_LEADER)
             add_leader(s, g, r, sum);
         why = row ? why_unready(s, r) : NULL;

@@ -597,6 +597,12 @@ const char *verify_trouble(const struct replica *r)
     return why[0] ? why : NULL;
 }
 
+bool verify_has_read_errors(const struct shard *s, const struct replica *r)
+{
+    return !instant_reached(s->now, r->read_errors_until) ||
+           r->jobs->verify.unread_in.ms;
+}
+
 bool verify_is_disputed(const struct replica *r)
 {
     return r->jobs->verify.disputed && group_members(r->raft)->n > 1;

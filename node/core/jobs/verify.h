@@ -111,5 +111,7 @@ bool verify_uses_store(const struct replica *r);
 const char *verify_trouble(const struct replica *r);
 /* Returns true if the replicas differ and no majority agrees. */
 bool verify_is_disputed(const struct replica *r);
+/* Returns true if its last verification or a recent read met a disk error. */
+bool verify_has_read_errors(const struct shard *s, const struct replica *r);
 
 #endif

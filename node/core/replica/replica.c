@@ -18,6 +18,7 @@ enum {
     RESTARTS_MAX = 8,
     RESTART_MS = 500, /* the first; then twice as long each time */
     RETRY_DOUBLINGS = 4,  /* of that, after disk errors */
+    READ_ERROR_SHOWN_MS = 60000,
     FORGIVEN_MS = 600000, /* without a disk error; their count starts again */
 };
 
@@ -143,7 +144,9 @@ bool replica_tolerates(const struct shard *s, struct replica *r, enum status st)
     if ((st != STATUS_CORRUPT && st != STATUS_IO_ERROR) || !r->raft ||
         !is_indispensable(s, r))
         return false;
-    if (st == STATUS_CORRUPT && !replica_has_bad_block(r))
+    if (st == STATUS_IO_ERROR)
+        r->read_errors_until = instant_add(s->now, MS(READ_ERROR_SHOWN_MS));
+    else if (!replica_has_bad_block(r))
         snapshots_found_damage(s, r);
     return true;
 }

@@ -118,6 +118,7 @@ struct replica {
     unsigned reopens;          /* since a flush has worked */
     unsigned disk_errors;      /* that have stopped it in close succession */
     instant disk_error_at;     /* the last of them */
+    instant read_errors_until; /* a tolerated one is reported until then */
     uint32_t era;              /* its store is another one in the next: opened
                                   anew, or a snapshot */
     uint64_t switching;        /* stopped while an INSTALL_* with this token was

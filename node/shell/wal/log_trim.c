@@ -127,7 +127,7 @@ static void tell_damage(struct node *n, uint64_t segment, const char *what)
 }
 
 /* If they are not in the store yet, they are in memory, and will be; or their
- * replica is out of service. Then only wrong bytes are ever given up. */
+ * replica is out of service. Then only wrong bytes are given up unasked. */
 static void unreadable(struct node *n, const struct wal_span *span,
                        enum status st)
 {
@@ -143,7 +143,8 @@ static void unreadable(struct node *n, const struct wal_span *span,
     r->bad_index = span->first;
     r->rested = main_loop(n)->ticks + REWRITE_REST_TICKS;
     let_go(n, span->group, span->first + span->count - 1, KEEP_NOTHING,
-           st != STATUS_IO_ERROR && ++r->bad_tries >= UNREADABLE_TRIES);
+           st == STATUS_IO_ERROR ? walfiles_skips_unreadable(n)
+                                 : ++r->bad_tries >= UNREADABLE_TRIES);
 }
 
 static void rewrite_read(struct node *n, void *arg UNUSED,

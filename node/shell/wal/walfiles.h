@@ -18,6 +18,9 @@ struct wal_recovered;
 typedef enum status walfiles_take(void *arg, const struct wal_recovered *found);
 MUST_CHECK enum status walfiles_open(struct node *n, walfiles_take *take,
                                      void *arg, char *error);
+/* Returns true if the operator has created wal/SKIP_UNREADABLE, to give up the
+ * entries that the disk cannot read. */
+bool walfiles_skips_unreadable(const struct node *n);
 /* The size of a segment. The first `fill` bytes of a new one (0: all) are
  * written with zeros, so that syncs there change no metadata; the rest is only
  * allocated, and reads as zeros. */

@@ -33,9 +33,8 @@ enum {
      * many in a row the rest of the piece counts as one of them. */
     BAD_ROW_MAX = 16,
     AGAIN_S_MAX = 8, /* the pauses double up to this */
+    SKIP_PATH_SIZE = PATH_SIZE + 32,
 };
-
-static const char skip_name[] = "SKIP_UNREADABLE";
 
 struct mapped {
     void *at;
@@ -53,7 +52,6 @@ struct opening {
     struct mapped *maps;
     unsigned n_maps;
     enum status late; /* of check_late() */
-    char skip[PATH_SIZE + sizeof skip_name]; /* that file's path */
     char *error;
 };
 
@@ -302,12 +300,24 @@ static bool is_replicated(const struct cluster_map *map)
     return map != NULL;
 }
 
+static void skip_path(const struct node *n, char path[SKIP_PATH_SIZE])
+{
+    snprintf(path, SKIP_PATH_SIZE, "%s/wal/SKIP_UNREADABLE", n->dir.path);
+}
+
+bool walfiles_skips_unreadable(const struct node *n)
+{
+    char path[SKIP_PATH_SIZE];
+
+    skip_path(n, path);
+    return !access(path, F_OK);
+}
+
 /* Read all of the file, and cover what the disk does not give. */
 static enum status check_blocks(struct opening *o, int fd, const char *path,
                                 struct mapped *m, struct hole **holes,
                                 unsigned *n)
 {
-    const bool skips = !access(o->skip, F_OK);
     int cause;
 
     m->checked = true;
@@ -318,7 +328,7 @@ static enum status check_blocks(struct opening *o, int fd, const char *path,
         sleep(s);
         *holes = find_holes(fd, m->size, n, &cause);
     }
-    if (*n && !cause && !skips &&
+    if (*n && !cause && !walfiles_skips_unreadable(o->n) &&
         ((*holes)->to - (*holes)->from == m->size ||
          !is_replicated(o->n->dir.map)))
         return refuse(o, "read", path,
@@ -481,6 +491,7 @@ static void protect_linked(const struct opening *o)
 enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
                           char *error)
 {
+    char skip[SKIP_PATH_SIZE];
     struct opening o = {.n = n, .error = error};
     struct wal_recovered *found = NULL;
     struct wal_options options;
@@ -489,7 +500,6 @@ enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
 
     error[0] = 0;
     snprintf(o.dir, sizeof o.dir, "%s/wal", n->dir.path);
-    snprintf(o.skip, sizeof o.skip, "%s/%s", o.dir, skip_name);
     st = dir_make(o.dir);
     if (st == STATUS_OK)
         st = list_segments(&o);
@@ -511,7 +521,8 @@ enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
         goto out;
     journal_init(&n->journal, wal_new(&options, found));
     protect_linked(&o);
-    (void)unlink(o.skip); /* it counts for one start */
+    skip_path(n, skip);
+    (void)unlink(skip); /* it counts for one start */
 out:
     if (st != STATUS_OK && !error[0])
         snprintf(error, DATADIR_ERROR_SIZE, "cannot open the log in %s: %s",

@@ -31,6 +31,11 @@ static bool is_broken(struct trial *x UNUSED, void *n)
     return replica_is_broken(trial_replica(n, 1));
 }
 
+static const char *reason(void)
+{
+    return shard_replica_reason(loop_of(leader, 1)->shard, 1);
+}
+
 static void end(void)
 {
     for (unsigned i = 0; i < t.c.o.nodes; i++)
@@ -82,6 +87,21 @@ TEST(the_only_replica_serves_on_after_a_failed_read)
     assert_int_equal(trial_answer(&t, leader, OP_GET, 0)->status,
                      STATUS_UNAVAILABLE);
     assert_true(serves(&t, leader));
+    assert_string_equal(reason(), "reads of its store have failed");
+    fail_disk(leader, false);
+    trial_run(&t, 61000);
+    assert_null(reason());
+    end();
+}
+
+/* Breaks if a passing error invites the operator to drop an entry. */
+TEST(only_a_lasting_error_names_the_entry_to_skip)
+{
+    start(1);
+    fail_disk(leader, true);
+    (void)trial_answer(&t, leader, OP_DELETE, 0);
+    assert_string_equal(trial_replica(leader, 1)->reason,
+                        "the store cannot be read");
     end();
 }
 

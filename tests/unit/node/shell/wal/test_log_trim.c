@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "node/shell/resources/vitals.h"
@@ -232,18 +233,15 @@ FIXTURE_TEST(entries_that_cannot_be_written_again_are_told)
     assert_false(vitals_tell_damage(b));
 }
 
-/* Would break: the same with a replica that is out of service: nobody will ever
- * flush what cannot be read, and the log grows until the disk is full. An error
- * that passes costs nothing. */
-FIXTURE_TEST(who_is_out_of_service_lets_go_of_what_cannot_be_read)
+/* Leaves one entry of a stopped replica in the oldest segment, whose path it
+ * returns. */
+static const char *pin_by_stopped_replica(struct bare *b)
 {
-    struct bare *b = *state;
     struct wal *w = b->n.journal.wal;
     struct loop *l = &b->n.loops[0];
     struct shard_options o = {.node = 1, .seed = 1};
     struct replica_restore out = {.group = 1, .replica = 1, .refused = true,
                                   .flushed = 1};
-    const char *oldest = bare_segment(b, 1);
 
     l->shard = shard_new(&o, b->n.dir.map);
     shard_replica_add(l->shard, node_now(), &out, &l->fx);
@@ -253,19 +251,53 @@ FIXTURE_TEST(who_is_out_of_service_lets_go_of_what_cannot_be_read)
     fill(b, 2, 12);
     wal_release(w, 2, wal_last(w, 2));
     bare_settle(b);
-    file_flip(oldest, find_text(oldest, "seldom"));
-    for (unsigned i = 1; i < 8; i++) {
+    return bare_segment(b, 1);
+}
+
+static void try_to_rewrite(struct bare *b, unsigned times)
+{
+    while (times--) {
         relief_rewrite(&b->n, 1);
         wait_workers(b);
-        l->ticks += 100;
+        b->n.loops[0].ticks += 100;
     }
-    assert_int_equal(wal_first(w, 1), 2);
-    relief_rewrite(&b->n, 1);
-    wait_workers(b);
-    assert_int_equal(wal_first(w, 1), 3);
+}
+
+static void must_give_up_next(struct bare *b)
+{
+    struct loop *l = &b->n.loops[0];
+
+    assert_int_equal(wal_first(b->n.journal.wal, 1), 2);
+    try_to_rewrite(b, 1);
+    assert_int_equal(wal_first(b->n.journal.wal, 1), 3);
     shard_free(l->shard);
     l->shard = NULL;
     effects_release(&l->fx);
+}
+
+/* Would break: the same with a replica that is out of service: nobody will ever
+ * flush what cannot be read, and the log grows until the disk is full. An error
+ * that passes costs nothing. */
+FIXTURE_TEST(who_is_out_of_service_lets_go_of_what_cannot_be_read)
+{
+    const char *oldest = pin_by_stopped_replica(*state);
+
+    file_flip(oldest, find_text(oldest, "seldom"));
+    try_to_rewrite(*state, 7);
+    must_give_up_next(*state);
+}
+
+/* Breaks if a disk error costs entries, or if the operator cannot end it. */
+FIXTURE_TEST(entries_behind_a_disk_error_are_given_up_only_on_request)
+{
+    struct bare *b = *state;
+    const char *oldest = pin_by_stopped_replica(b);
+
+    assert_false(unlink(oldest) || mkdir(oldest, 0700)); /* reads now fail */
+    try_to_rewrite(b, 20);
+    assert_false(file_replace(b->n.dir.path, "wal/SKIP_UNREADABLE",
+                              slice_str("")));
+    must_give_up_next(b);
 }
 
 /* Would break: idle groups keep a damaged segment in a short log, and the node
