@@ -488,12 +488,13 @@ TEST(following_the_first_fix_ends_and_does_no_harm)
     for (seed = 1; seed <= STATES; seed++) {
         json_t *report;
         draw_world();
-        for (unsigned fixes = 0;
-             !json_is_true(json_object_get(report = examine(), "ok"));
+        report = examine();
+        for (unsigned fixes = 0; !json_is_true(json_object_get(report, "ok"));
              fixes++) {
             must(fixes < FIXES_MAX, "it does not end");
             follow(json_array_get(json_object_get(report, "findings"), 0));
             json_decref(report);
+            report = examine();
         }
         json_decref(report);
         must_be_sound();
