@@ -134,7 +134,7 @@ static void check_replicas(const struct shard_vitals *s, struct health *h)
                       "cannot flush its store here");
     else
         report_groups(h->alarms[ALARM_STORE_DAMAGED], s->bad_block,
-                      "has a damaged or unreadable block here");
+                      "has a damaged block here, or cannot read one");
     report_groups(h->alarms[ALARM_REPLICAS_DIFFER], s->disputed,
                   "has no majority that agrees");
     report_groups(h->alarms[ALARM_UNDER_REPLICATED], s->thin,

@@ -73,7 +73,7 @@ TEST(alarms_of_the_cluster_name_what_is_wrong)
     must_raise(ALARM_LOST, "group 4 has lost its data here");
     v.shards.bad_block = (struct troubled){1, 4};
     must_raise(ALARM_STORE_DAMAGED,
-               "group 4 has a damaged or unreadable block here");
+               "group 4 has a damaged block here, or cannot read one");
     v.shards.unflushed = (struct troubled){1, 4};
     must_raise(ALARM_STORE_DAMAGED, "group 4 cannot flush its store here");
     v.shards.coordinator = (struct coordinator_vitals){80, "jobs"};
