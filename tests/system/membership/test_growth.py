@@ -60,10 +60,14 @@ def add(c, number, node, *options):
 
 
 def expect_even_leaders(c):
-    led, homes = collections.Counter(), c.homes()
-    for group, slots in slots_by_group(c).items():
-        led[homes[group]] += slots * len(c.nodes) / 16384
-    expect(all(0.7 <= led[n] <= 1.3 for n in c.nodes), f"shares: {led}")
+    """A node that has just returned gets its share only after the moves."""
+    def are_even():
+        led, homes = collections.Counter(), c.homes()
+        for group, slots in slots_by_group(c).items():
+            led[homes[group]] += slots * len(c.nodes) / 16384
+        return all(0.7 <= led[n] <= 1.3 for n in c.nodes)
+
+    wait_until(are_even, 30, "each node leads its share of the slots")
 
 
 def fill(c, keys, size):

@@ -12,8 +12,10 @@ from redis_api.test_redis_types import ONE_GROUP, SPREAD, batch, compare
 from redis_grammar import PATTERNS, Grammar, dump_payload
 from resp import Error, Resp
 from spread import Placement
-from upgrades.test_mixed_releases import THIRD, build_release, change
+from upgrades.test_mixed_releases import (THIRD, build_release, change,
+                                          release_path)
 from upgrades.test_releases import count_trees
+from upgrades.test_standby_upgrade import ask_cli
 
 VOTERS = "leader", "follower"
 RESERVE = """local job = redis.call('LPOP', KEYS[1])
@@ -178,7 +180,8 @@ def long_members_wait_for_level_7():
         expect(r.pipeline([["DBSIZE"], ["LLEN", "{a}ready"]]) == [2, 2],
                "nothing was written")
         all_done(r, adding + scripts)
-        ask(c, "backup", f"{c.folder}/backup")
+        # Today's backup would be refused for its level alone.
+        ask_cli(release_path(6, "cli"), c, "backup", f"{c.folder}/backup")
         with Cluster(1, 1, start=False, init=WAITING) as old:
             start_at_level_6(old)
             restart_in_this_release(old)

@@ -13,8 +13,10 @@ from native_api.test_watch import Watch
 from redis_api.test_long_members import (
     far_from_a, restart_in_this_release, start_at_level_6)
 from scrape import metric
-from upgrades.test_mixed_releases import THIRD, build_release, change
+from upgrades.test_mixed_releases import (THIRD, build_release, change,
+                                          release_path)
 from upgrades.test_releases import count_trees
+from upgrades.test_standby_upgrade import ask_cli
 
 
 def paged(r, key, size=20000):
@@ -196,9 +198,11 @@ def paged_strings_are_restored_from_level_7_on():
         values["sparse"] += b"y"
         ask(c, "backup", later, "--base", full)
         ask(c, "backup", "verify", later)
+        # Those two would be refused for their level alone.
+        ask_cli(release_path(6, "cli"), c, "backup", f"{c.folder}/unmarked")
         start_at_level_6(new)
         restart_in_this_release(new)
-        done = new.cli("restore", later)
+        done = new.cli("restore", f"{c.folder}/unmarked")
         expect(done.code and "stored in pages" in done.err, done.err)
         ask(new, "upgrade")
         ask(new, "restore", later)
