@@ -193,16 +193,15 @@ def paged_strings_are_restored_from_level_7_on():
     with Cluster(1, 2) as c, Cluster(1, 1, start=False, init=WAITING) as new:
         values = fill(redis_at(c))
         full, later = f"{c.folder}/full", f"{c.folder}/later"
-        ask(c, "backup", full)
+        # Today's backups would be refused for their level alone.
+        ask_cli(release_path(6, "cli"), c, "backup", full)
         ask(c, "append", "sparse", "y")
         values["sparse"] += b"y"
-        ask(c, "backup", later, "--base", full)
+        ask_cli(release_path(6, "cli"), c, "backup", later, "--base", full)
         ask(c, "backup", "verify", later)
-        # Those two would be refused for their level alone.
-        ask_cli(release_path(6, "cli"), c, "backup", f"{c.folder}/unmarked")
         start_at_level_6(new)
         restart_in_this_release(new)
-        done = new.cli("restore", f"{c.folder}/unmarked")
+        done = new.cli("restore", later)
         expect(done.code and "stored in pages" in done.err, done.err)
         ask(new, "upgrade")
         ask(new, "restore", later)
