@@ -74,9 +74,7 @@ struct shard {
     struct read_pool read_pool;
     struct buf asking;         /* uint32_t: groups that may wait for a round */
     unsigned scans;            /* of OP_SCAN among the reads that are out */
-    unsigned scans_passed_on;
-    unsigned awaits_passed_on;
-    instant next_follow;       /* requests_follow() */
+    instant next_follow;       /* forwarding_turn() */
     uint32_t leader_changes;   /* shard_leader_changes(), ... */
     uint32_t changes_followed; /* ... as the last turn saw it */
     struct forwards forwards;

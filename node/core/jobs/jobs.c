@@ -119,23 +119,3 @@ void jobs_map(struct shard *s)
     role_driver_wake(s);
     spread_again(s);
 }
-
-instant jobs_wake_at(const struct shard *s)
-{
-    const struct jobs *j = s->jobs;
-    instant t = instant_min(j->reaper.next_look, j->reaper.next_purge);
-
-    t = instant_min(t, j->reclaimer.next);
-    t = instant_min(t, j->tenancy.next);
-    t = instant_min(t, j->evictor.next);
-    t = instant_min(t, j->spread.next);
-    t = instant_min(t, j->members.next);
-    t = instant_min(t, j->verify.next);
-    t = instant_min(t, j->mover.next);
-    t = instant_min(t, j->users.next);
-    t = instant_min(t, j->map_sync.next);
-    t = instant_min(t, j->cuts.next);
-    t = instant_min(t, j->role.next);
-    t = instant_min(t, j->pacing.next);
-    return instant_min(t, j->leaving.next);
-}

@@ -107,7 +107,4 @@ void jobs_role(struct shard *s, struct replica *r);
 /* Called when the cluster map changes. */
 void jobs_map(struct shard *s);
 
-/* Returns the earliest time at which a job needs to run. */
-instant jobs_wake_at(const struct shard *s);
-
 #endif

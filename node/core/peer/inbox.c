@@ -16,6 +16,7 @@
 #include "node/core/peer/lease.h"
 #include "node/core/peer/quiesce.h"
 #include "node/core/replica/prefetch.h"
+#include "node/core/request/forwarding.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
@@ -135,7 +136,7 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         requests_forwarded(s, p, &f, fx);
         return true;
     case ITEM_FORWARD_REPLY:
-        return requests_forward_reply(s, p, body, fx);
+        return forwarding_on_reply(s, p, body, fx);
     case ITEM_GOSSIP:
         return on_gossip(s, p, body);
     case ITEM_FANOUT:

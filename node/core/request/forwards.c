@@ -41,6 +41,7 @@ uint64_t forwards_add(struct forwards *f, const struct forwarded *w)
     f->v[at].used = true;
     f->v[at].generation = generation;
     f->count++;
+    f->by_op[(uint8_t)w->op]++;
     f->bytes += w->bytes;
     return (uint64_t)generation << 32 | at;
 }
@@ -51,6 +52,7 @@ static void drop(struct forwards *f, uint32_t at)
     f->v[at].next_free = f->free_head;
     f->free_head = at + 1;
     f->count--;
+    f->by_op[(uint8_t)f->v[at].op]--;
     f->bytes -= f->v[at].bytes;
 }
 

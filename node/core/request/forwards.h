@@ -27,6 +27,7 @@ struct forwards {
     uint32_t n, cap, max, begin;
     uint32_t free_head; /* index + 1, 0 none */
     uint32_t count;
+    uint32_t by_op[UINT8_MAX + 1]; /* the same, for each operation */
     size_t bytes, bytes_max;
 };
 

@@ -691,7 +691,7 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
 
 unsigned readpath_scans(const struct shard *s)
 {
-    return s->scans + s->scans_passed_on;
+    return s->scans + s->forwards.by_op[OP_SCAN];
 }
 
 /* ---- rounds ---- */

@@ -53,10 +53,6 @@ void requests_turn(struct shard *s, struct effects *fx);
 /* Handles a request that `p` forwarded. It names its keyspace by ID. */
 void requests_forwarded(struct shard *s, struct peer *p,
                         const struct forward *f, struct effects *fx);
-/* Handles the reply to a request forwarded to `p`. Returns false if
- * malformed. */
-bool requests_forward_reply(struct shard *s, struct peer *p,
-                            struct slice body, struct effects *fx);
 
 /* Serves `q` here, forwards it to its group's leader, or refuses it. It may
  * first wait in the queue of wait_slot.h. */
@@ -75,12 +71,6 @@ void requests_meta(struct shard *s, const struct operation *o,
 
 /* Times out all requests that are past their deadline. */
 void requests_sweep(struct shard *s, struct effects *fx);
-/* Fails requests forwarded to a silent former leader, as if its connection had
- * closed, and lets transactions resume at the new leader. Call once per loop
- * iteration. */
-void requests_follow(struct shard *s, struct effects *fx);
-/* Fails the requests forwarded to `node`, whose bulk connection has closed. */
-void requests_node_down(struct shard *s, uint32_t node, struct effects *fx);
 
 /* Sends this node's addresses to the meta group if the map's are outdated. A
  * new client or peer address is sent only after EVENT_ADDRESS_CONFIRMED. */

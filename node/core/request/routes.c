@@ -6,9 +6,11 @@
 #include "node/core/history/archive_requests.h"
 #include "node/core/jobs/backup_marks.h"
 #include "node/core/jobs/jobs.h"
+#include "node/core/jobs/leaving.h"
 #include "node/core/move/restore.h"
+#include "node/core/request/blocked.h"
+#include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
-#include "node/core/request/requests.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/replay_requests.h"
@@ -18,77 +20,189 @@
 #include "proto/backup/backup.h"
 #include "proto/backup/restore.h"
 #include "proto/op/await.h"
+#include "proto/op/download_id.h"
+#include "proto/op/keyspace.h"
+#include "proto/op/round.h"
 #include "proto/op/scan.h"
 #include "proto/op/watch.h"
+#include "proto/slot.h"
 
-static enum status locate_watch(const struct operation *o,
-                                struct route_target *to)
+/* ---- check ---- */
+
+/* For an operation that is decoded, and thereby checked, where it is used. */
+static enum status check_later(const struct operation *o UNUSED)
 {
-    struct watch_request watch = {0};
-    enum status st = watch_decode(o->value, &watch);
-
-    *to = (struct route_target){.names_group = true, .group = watch.group};
-    return st;
+    return STATUS_OK;
 }
 
-static enum status locate_backup(const struct operation *o,
-                                 struct route_target *to)
+/* For an internal operation, which operation_check() would refuse. */
+static enum status check_internal(const struct operation *o)
 {
-    struct backup_request ask = {0};
-    enum status st = backup_request_decode(o->value, &ask);
+    const char *why;
 
-    *to = (struct route_target){.names_group = true, .group = ask.group};
-    return st;
+    return operation_kind(o->op)->rules(o, &why);
 }
 
-static enum status locate_restore(const struct operation *o,
-                                  struct route_target *to)
+static enum status check_keyspace(const struct operation *o)
 {
-    struct restore_request ask = {0};
-    enum status st = restore_request_decode(o->value, &ask);
+    struct keyspace_change change;
 
-    *to = (struct route_target){.names_group = true, .group = ask.group};
-    return st;
+    return keyspace_change_decode(o->value, false, &change);
 }
 
-static enum status locate_archive(const struct operation *o,
-                                  struct route_target *to)
+static enum status check_part(const struct operation *o)
+{
+    struct part part;
+
+    return part_decode(o, &part) ? STATUS_OK : STATUS_INVALID;
+}
+
+/* ---- locate ---- */
+
+static enum status to_group(const struct shard *s, struct routed *q,
+                            uint32_t group)
+{
+    q->group = group;
+    return map_group_find(s->map, group) ? STATUS_OK : STATUS_INVALID;
+}
+
+static enum status to_slot(const struct shard *s, struct routed *q,
+                           uint16_t slot)
+{
+    q->slot = slot;
+    q->group = slot_hints_group(s, slot);
+    return STATUS_OK;
+}
+
+static enum status to_key(const struct shard *s, struct routed *q,
+                          struct slice key)
+{
+    return key.size ? to_slot(s, q, slot_in(q->keyspace, key))
+                    : STATUS_KEY_EMPTY;
+}
+
+static enum status locate_watch(const struct shard *s, struct routed *q)
+{
+    struct watch_request request;
+    enum status st = watch_decode(q->operation->value, &request);
+
+    return st == STATUS_OK ? to_group(s, q, request.group) : st;
+}
+
+static enum status locate_backup(const struct shard *s, struct routed *q)
+{
+    struct backup_request request;
+    enum status st = backup_request_decode(q->operation->value, &request);
+
+    return st == STATUS_OK ? to_group(s, q, request.group) : st;
+}
+
+static enum status locate_restore(const struct shard *s, struct routed *q)
+{
+    struct restore_request request;
+    enum status st = restore_request_decode(q->operation->value, &request);
+
+    return st == STATUS_OK ? to_group(s, q, request.group) : st;
+}
+
+static enum status locate_archive(const struct shard *s, struct routed *q)
 {
     struct archive_request request;
-    enum status st = archive_request_decode(o->value, &request);
+    enum status st = archive_request_decode(q->operation->value, &request);
 
-    *to = (struct route_target){.names_group = true, .group = request.group};
-    return st;
+    return st == STATUS_OK ? to_group(s, q, request.group) : st;
 }
 
-static enum status locate_await(const struct operation *o,
-                                struct route_target *to)
+static enum status locate_await(const struct shard *s, struct routed *q)
 {
     struct await await;
-    enum status st = await_decode(o, &await);
+    enum status st = await_decode(q->operation, &await);
 
-    if (st == STATUS_OK)
-        *to = (struct route_target){await.group != 0, await.group, o->key};
-    return st;
+    if (st != STATUS_OK)
+        return st;
+    return await.group ? to_group(s, q, await.group)
+                       : to_key(s, q, q->operation->key);
 }
 
-static enum status locate_scan(const struct operation *o,
-                               struct route_target *to)
+static enum status locate_scan(const struct shard *s, struct routed *q)
 {
     struct scan scan;
-    enum status st = scan_decode(o->value, &scan);
+    enum status st = scan_decode(q->operation->value, &scan);
 
-    if (st == STATUS_OK)
-        *to = (struct route_target){scan.group != 0, scan.group, scan.key};
-    return st;
+    if (st != STATUS_OK)
+        return st;
+    return scan.group ? to_group(s, q, scan.group) : to_key(s, q, scan.key);
 }
 
-static enum status locate_participant(const struct operation *o,
-                                      struct route_target *to)
+static enum status locate_participant(const struct shard *s, struct routed *q)
 {
-    *to = (struct route_target){.names_group = true,
-                                .group = (uint32_t)o->argument};
-    return to->group ? STATUS_OK : STATUS_INVALID;
+    const uint32_t group = (uint32_t)q->operation->argument;
+
+    return group ? to_group(s, q, group) : STATUS_INVALID;
+}
+
+static enum status locate_coordinator(const struct shard *s, struct routed *q)
+{
+    return to_slot(s, q, round_slot(q->keyspace));
+}
+
+static enum status locate_download(const struct shard *s, struct routed *q)
+{
+    return to_slot(s, q, download_slot(q->operation->argument));
+}
+
+enum status route_locate(const struct shard *s, struct routed *q)
+{
+    const struct operation *o = q->operation;
+
+    if (operation_is(o->op, KIND_META)) {
+        q->group = 0;
+        return STATUS_OK;
+    }
+    if (o->flags & OPERATION_ANY_GROUP)
+        return locate_coordinator(s, q);
+    if (route_of(o->op)->locate)
+        return route_of(o->op)->locate(s, q);
+    return to_key(s, q, o->key);
+}
+
+/* ---- is_crowded ---- */
+
+static bool scans_crowded(const struct shard *s,
+                          const struct operation *o UNUSED)
+{
+    return s->forwards.by_op[OP_SCAN] >= SCANS_MAX;
+}
+
+/* A long poll holds its place for up to a minute, so each kind may fill only a
+ * part of the table. Waits on several keys leave room for waits on one key.
+ * Both leave room for key events, and for the requests that cancel waits. */
+static bool awaits_crowded(const struct shard *s, const struct operation *o)
+{
+    unsigned eighths = o->key.size && o->value.size > AWAIT_BYTES      ? 3
+                       : o->key.size && o->value.data[0] != AWAIT_OVER ? 4
+                                                                       : 7;
+
+    return s->forwards.by_op[OP_AWAIT] >= s->forwards.max / 8 * eighths ||
+           s->forwards.bytes >= s->forwards.bytes_max / 8 * eighths;
+}
+
+/* ---- serve ---- */
+
+static bool serve_await(struct shard *s, struct replica *r,
+                        const struct routed *q, struct effects *fx)
+{
+    blocked_submit(s, r, q, fx);
+    return true;
+}
+
+/* The reply does not wait for the entry that ends the sessions. */
+static bool serve_leave(struct shard *s, struct replica *r,
+                        const struct routed *q, struct effects *fx)
+{
+    leaving_add(s, r, q->operation->value);
+    replies_refuse(s, q->from, OP_LEAVE, q->group, STATUS_OK, fx);
+    return true;
 }
 
 static bool serve_plan(struct shard *s, struct replica *r,
@@ -148,24 +262,37 @@ static bool serve_script(struct shard *s, struct replica *r,
     return true;
 }
 
-static const struct route routes[] = {
-    [OP_ARCHIVE] = {locate_archive, archive_requests_write},
-    [OP_AWAIT] = {locate_await, NULL},
-    [OP_BACKUP] = {locate_backup, serve_backup},
-    [OP_COMMIT] = {locate_participant, participant_commit},
-    [OP_DOWNLOAD] = {NULL, coordinator_download},
-    [OP_EVAL] = {NULL, serve_script},
-    [OP_LOCK] = {locate_participant, participant_lock},
-    [OP_PLAN] = {NULL, serve_plan},
-    [OP_RESOLVE] = {NULL, coordinator_resolve},
-    [OP_RESTORE] = {locate_restore, serve_restore},
-    [OP_SCAN] = {locate_scan, NULL},
-    [OP_WATCH] = {locate_watch, NULL},
+/* ---- the table ---- */
+
+const struct route operation_routes[UINT8_MAX + 1] = {
+    /* Data. */
+    [OP_AWAIT] = {.check = check_later, .locate = locate_await,
+                  .is_crowded = awaits_crowded, .serve = serve_await,
+                  .traits = ROUTE_UNQUEUED | ROUTE_LONG_POLL},
+    [OP_EVAL] = {.serve = serve_script, .traits = ROUTE_WAITS_FOR_LOCKS},
+    [OP_LEAVE] = {.serve = serve_leave, .traits = ROUTE_BEST_EFFORT},
+    [OP_SCAN] = {.check = check_later, .locate = locate_scan,
+                 .is_crowded = scans_crowded},
+    [OP_WATCH] = {.locate = locate_watch, .traits = ROUTE_STREAM},
+    /* Large writes. */
+    [OP_JOIN] = {.check = check_later},
+    [OP_PART] = {.check = check_part},
+    /* Transactions across groups. */
+    [OP_COMMIT] = {.check = check_internal, .locate = locate_participant,
+                   .serve = participant_commit, .traits = ROUTE_NO_SLOT},
+    [OP_DOWNLOAD] = {.check = check_later, .locate = locate_download,
+                     .serve = coordinator_download, .traits = ROUTE_UNQUEUED},
+    [OP_LOCK] = {.check = check_internal, .locate = locate_participant,
+                 .serve = participant_lock, .traits = ROUTE_NO_SLOT},
+    [OP_RESOLVE] = {.check = check_internal, .locate = locate_coordinator,
+                    .serve = coordinator_resolve},
+    /* Backups and archives. */
+    [OP_ARCHIVE] = {.locate = locate_archive, .serve = archive_requests_write},
+    [OP_BACKUP] = {.locate = locate_backup, .serve = serve_backup},
+    [OP_RESTORE] = {.locate = locate_restore, .serve = serve_restore,
+                    .traits = ROUTE_WHOLE},
+    /* The meta group. */
+    [OP_KEYSPACE] = {.check = check_keyspace, .traits = ROUTE_NO_KEYSPACE},
+    [OP_NODE_UPDATE] = {.check = check_later},
+    [OP_PLAN] = {.serve = serve_plan},
 };
-
-const struct route *route_of(enum op op)
-{
-    static const struct route usual;
-
-    return (size_t)op < ARRAY_LEN(routes) ? &routes[op] : &usual;
-}

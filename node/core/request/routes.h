@@ -1,31 +1,69 @@
-/* routes.h - operations that are not routed or served in the usual way.
+/* routes.h - how each operation is checked, routed and served.
  *
- * By default a request goes to the group that owns its key. There a write is
- * proposed and a read takes the read path. An operation that differs has a row
- * in the table of routes.c. */
+ * The default: a request goes to the group that owns its key, in order with the
+ * other requests of its connection. If another shard leads that group, it is
+ * forwarded there. The leader proposes a write (propose.h), and confirms a read
+ * (readpath.h). An operation that differs has a row in the table of routes.c.
+ *
+ * Two properties override a row's `locate`. KIND_META selects the meta group.
+ * OPERATION_ANY_GROUP selects the keyspace's coordinator (txn/coordinator.h),
+ * which then also serves the request. */
 #ifndef NODE_CORE_REQUEST_ROUTES_H
 #define NODE_CORE_REQUEST_ROUTES_H
 
 #include "node/core/request/requests.h"
 
-struct route_target {
-    bool names_group; /* route by `group` instead of `key` */
-    uint32_t group;
-    struct slice key; /* defaults to the operation's key */
+enum route_trait {
+    /* Its keyspace field names its subject, which need not exist. */
+    ROUTE_NO_KEYSPACE = 1 << 0,
+    /* It does not wait for its connection's scripts and large writes. */
+    ROUTE_UNQUEUED = 1 << 1,
+    /* It waits at the leader for an event, so it has no order with other
+     * requests, and can be sent again at any time. */
+    ROUTE_LONG_POLL = 1 << 2,
+    /* It has many replies, and a forwarded request gets only one. Frontends
+     * therefore submit it to the group's own shard. Its connection may belong
+     * to another shard, so it has no order with other requests. */
+    ROUTE_STREAM = 1 << 3,
+    /* It only frees memory early, and is not worth sending to another node. */
+    ROUTE_BEST_EFFORT = 1 << 4,
+    /* It is forwarded in one frame at any size, never in parts. */
+    ROUTE_WHOLE = 1 << 5,
+    /* It may wait for slot locks until its deadline. */
+    ROUTE_WAITS_FOR_LOCKS = 1 << 6,
+    /* Its reply says nothing about the owner of a slot. */
+    ROUTE_NO_SLOT = 1 << 7,
 };
 
-/* Finds the target of `o`. Returns an error if the operation is malformed. */
-typedef enum status route_locate(const struct operation *o,
-                                 struct route_target *to);
 /* Serves `q` on the leader `r`. Returns false to use the default path. */
 typedef bool route_serve(struct shard *s, struct replica *r,
                          const struct routed *q, struct effects *fx);
 
+/* Each callback may be NULL, for the default. */
 struct route {
-    route_locate *locate; /* either callback may be NULL */
+    /* Validates a request from a peer, instead of operation_check(). */
+    enum status (*check)(const struct operation *o);
+    /* Sets `q->group`, and `q->slot` if it has one. Fails if it is invalid. */
+    enum status (*locate)(const struct shard *s, struct routed *q);
+    /* Returns true if too many such requests are forwarded already. */
+    bool (*is_crowded)(const struct shard *s, const struct operation *o);
     route_serve *serve;
+    unsigned traits; /* enum route_trait */
 };
 
-const struct route *route_of(enum op op);
+extern const struct route operation_routes[UINT8_MAX + 1];
+
+static inline const struct route *route_of(enum op op)
+{
+    return &operation_routes[(uint8_t)op];
+}
+
+static inline bool route_is(enum op op, enum route_trait trait)
+{
+    return route_of(op)->traits & trait;
+}
+
+/* Finds the group and slot of a valid request. */
+MUST_CHECK enum status route_locate(const struct shard *s, struct routed *q);
 
 #endif

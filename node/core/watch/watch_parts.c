@@ -217,7 +217,7 @@ bool watches_want_turn(const struct shard *s)
 
 instant watches_wake_at(const struct shard *s)
 {
-    return instant_min(s->watches->next_progress, s->watches->next_remember);
+    return watches_want_turn(s) ? s->now : s->watches->next_progress;
 }
 
 void watches_on_taken(struct shard *s, const struct event *e)

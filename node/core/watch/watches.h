@@ -177,7 +177,7 @@ bool watches_trim(struct shard *s, uint32_t group, uint64_t wall_ms);
 /* The turn ends: emit what waits, a part for each at most. */
 void watches_turn(struct shard *s, struct effects *fx);
 bool watches_want_turn(const struct shard *s);
-/* When one is to hear of progress, or a group to be asked for old values. */
+/* Returns the time at which watches_turn() must be called next. */
 instant watches_wake_at(const struct shard *s);
 /* The answer to a part (EVENT_WATCH_TAKEN). */
 void watches_on_taken(struct shard *s, const struct event *e);

@@ -498,7 +498,6 @@ static void shard_empty(struct invariants *v, const struct sim_node *n,
     nothing(v, n, large_write_count(s), "large writes");
     nothing(v, n, coordinator_is_busy(s), "coordinators");
     nothing(v, n, s->scans, "scans");
-    nothing(v, n, s->scans_passed_on, "scans that were passed on");
     for (unsigned k = 0; k < s->n_replicas; k++) {
         const struct replica *r = s->replicas[k];
         nothing(v, n, r->proposals.waiting, "waiters");

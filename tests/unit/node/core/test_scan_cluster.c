@@ -50,7 +50,7 @@ static void stop(void)
         for (unsigned k = 0; k < t.c.nodes[i].n_loops; k++) {
             const struct shard *s = t.c.nodes[i].loops[k].shard;
             assert_int_equal(s->scans, 0);
-            assert_int_equal(s->scans_passed_on, 0);
+            assert_int_equal(s->forwards.by_op[OP_SCAN], 0);
         }
     trial_release(&t);
     buf_release(&scanner.page);

@@ -288,10 +288,17 @@ static void turn(uint64_t ms)
     leaving_turn(&s, &fx);
 }
 
+static instant wake_at(void)
+{
+    return instant_min(
+        instant_min(jobs->reaper.next_look, jobs->reaper.next_purge),
+        instant_min(jobs->spread.next, jobs->leaving.next));
+}
+
 static void idle(void)
 {
     turn(0);
-    assert_int_equal(jobs_wake_at(&s).ms, UINT64_MAX);
+    assert_int_equal(wake_at().ms, UINT64_MAX);
 }
 
 static struct map_keyspace *add_keyspace(enum keyspace_state state)
@@ -315,7 +322,7 @@ FIXTURE_TEST(without_work_nobody_wants_a_turn)
 {
     idle();
     jobs_map(&s);
-    assert_int_equal(jobs_wake_at(&s).ms, s.now.ms);
+    assert_int_equal(wake_at().ms, s.now.ms);
     idle();
     assert_int_equal(asked.proposed + asked.meta, 0);
 }
@@ -441,7 +448,7 @@ FIXTURE_TEST(the_expiry_scan_starts_on_time)
     idle();
     r.machine.expiry.next_due = 3000;
     jobs_applied(&s, &r);
-    assert_in_range(jobs_wake_at(&s).ms, 3000, 3050);
+    assert_in_range(wake_at().ms, 3000, 3050);
     turn(1000);
     assert_int_equal(fx.n, 0);
     turn(1050);

@@ -113,6 +113,38 @@ TEST(a_forwarded_request_is_not_forwarded_again)
     trial_release(&t);
 }
 
+/* Would break: a frame with an operation that only leaders create crashes the
+ * node, or puts that operation into the log. */
+TEST(an_operation_of_the_log_is_refused_from_a_peer)
+{
+    static const enum op ops[] = {OP_SWEEP, OP_PURGE, OP_MOVE,  OP_PREPARE,
+                                  OP_DECIDE, OP_CUT,  OP_EVICT, OP_GATE};
+    struct cluster_options o = trial_three();
+    struct sim_node *leader, *from;
+    struct buf b = {0};
+
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    from = trial_other(&t, leader);
+    for (size_t i = 0; i < ARRAY_LEN(ops); i++) {
+        struct sim_loop *l = loop_of(leader, 1);
+        const struct forward f = {
+            .id = 5, .remaining_ms = 1000,
+            .operation = {.op = ops[i], .key = slice_str(t.clients.keys[0])}};
+        struct event e = {.type = EVENT_PEER_FRAME, .now = {t.c.now}};
+        const size_t pending = l->shard->pending_bytes;
+
+        buf_clear(&b);
+        forward_encode(&b, &f);
+        e.frame.node = from->id;
+        e.frame.items = buf_slice(&b);
+        shard_step(l->shard, &e, &l->fx);
+        assert_int_equal(l->shard->pending_bytes, pending);
+    }
+    buf_release(&b);
+    trial_release(&t);
+}
+
 static void transfer(struct sim_node *from, struct sim_node *to)
 {
     struct replica *r = trial_replica(from, 1);
