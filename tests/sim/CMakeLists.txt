@@ -3,7 +3,8 @@ add_library(coat_sim STATIC
   course.c fail.c growth.c planted.c service.c trial.c waits.c
   checks/check.c checks/durable.c checks/history.c checks/homes.c
   checks/invariants.c checks/leases.c checks/lists.c checks/promises.c
-  checks/replayed.c checks/restored.c checks/truth.c clients/archiver.c
+  checks/replayed.c checks/restored.c checks/shard_check.c
+  checks/truth.c clients/archiver.c
   clients/asker.c clients/callers.c clients/clients.c clients/sleeper.c
   clients/skew.c clients/users.c clients/workload.c clients/writers.c
   cluster/cluster.c cluster/cluster_copy.c cluster/cluster_digest.c

@@ -9,6 +9,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
+#include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 #include "proto/call/eval.h"
 #include "proto/slot.h"
@@ -244,6 +245,8 @@ void wait_script_turn(struct shard *s, struct effects *fx)
             continue;
         *place_of(o, l->conn) = l->next;
         o->n--;
+        /* Requests wait only behind a script that is in flight. */
+        INVARIANT(!l->queue.n && (o->n || !o->bytes));
         lane_free(l);
     }
 }

@@ -12,6 +12,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
 #include "proto/base/hash_table.h"
+#include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 
 enum {
@@ -299,6 +300,8 @@ void wait_slot_turn(struct shard *s, struct effects *fx)
         deferred_push(&w->spent, x);
         release(s, &x->q, state, fx);
     }
+    /* A connection has a lane only while one of its requests waits. */
+    INVARIANT(w->lanes.count <= w->queue.n);
 }
 
 instant wait_slot_wake_at(const struct shard *s)

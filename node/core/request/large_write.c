@@ -52,6 +52,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "proto/base/invariant.h"
 #include "proto/call/call_check.h"
 #include "proto/map/map_move.h"
 
@@ -679,6 +680,7 @@ void large_write_turn(struct shard *s, struct effects *fx)
         }
         at = &x->next;
     }
+    INVARIANT(l->head || (!l->n && !l->bytes));
 }
 
 instant large_write_wake_at(const struct shard *s)

@@ -9,6 +9,7 @@
 #include "node/core/request/large_write.h"
 #include "node/core/txn/coordinator.h"
 #include "tests/sim/checks/invariants.h"
+#include "tests/sim/checks/shard_check.h"
 
 #define XXH_INLINE_ALL
 #include <xxhash.h>
@@ -260,9 +261,15 @@ static void check_published(struct invariants *v, const struct sim_loop *l,
 void invariants_stepped(struct invariants *v, struct sim_loop *l)
 {
     struct sim_node *n = l->node;
+    const char *wrong = NULL;
 
     if (++v->stepped % 64 == 0)
         check_bounds(v, l);
+    /* With thousands of requests, checking each step would be quadratic. */
+    if (v->stepped % (1 + shard_check_cost(l->shard) / 256) == 0)
+        wrong = shard_check(l->shard);
+    if (wrong)
+        cluster_fail(v->c, "node %u: %s is wrong", n->id, wrong);
 
     for (unsigned i = 0; i < l->shard->n_replicas; i++) {
         const struct replica *r = l->shard->replicas[i];
