@@ -314,6 +314,7 @@ TESTED_BY = {
     "node/core/txn/gather.c": "coordinator",
     "node/core/txn/optimistic.c": "unlogged",
     "node/core/txn/peek.c": "short_round",
+    "node/core/txn/states.c": "coordinator",
     "node/core/txn/download.c": "coordinator",
     "node/core/watch/watch_filter.c": "watches",
     "node/core/watch/watch_parts.c": "watches",

@@ -42,17 +42,23 @@ void txn_participant_release(struct txn_participant *p)
 
 /* ---- scheduling COMMITs ---- */
 
-void txn_participant_commit(struct shard *s, struct txn_participant *p,
-                            const struct commit *c)
+static void schedule(struct shard *s, struct txn_participant *p,
+                     enum txn_participant_state state, const struct commit *c)
 {
     txn_participant_release(p);
-    p->state = PARTICIPANT_SENDING;
+    txn_participant_move(p, state);
     p->commit = *c;
     p->ticket = p->commit_ticket = p->segment = 0;
     p->aborted = (struct round_id){0};
     p->is_finished = p->is_awaited = false;
     p->progress = p->again = s->now;
     coordinator_wake(s, 0);
+}
+
+void txn_participant_commit(struct shard *s, struct txn_participant *p,
+                            const struct commit *c)
+{
+    schedule(s, p, PARTICIPANT_SENDING, c);
 }
 
 bool txn_participant_may_overlap(const struct shard *s,
@@ -66,7 +72,8 @@ bool txn_participant_may_overlap(const struct shard *s,
 
 void txn_participant_leave(struct shard *s, struct txn_participant *p)
 {
-    p->state = p->commit_ticket ? PARTICIPANT_SENDING : PARTICIPANT_IDLE;
+    txn_participant_move(p, p->commit_ticket ? PARTICIPANT_SENDING
+                                             : PARTICIPANT_IDLE);
     p->ticket = p->commit_ticket = 0;
     coordinator_wake(s, 0);
 }
@@ -86,13 +93,14 @@ void txn_participant_resolve(struct shard *s, struct txn_participant *p,
                              struct round_id round)
 {
     if (!round.number) {
-        p->state = PARTICIPANT_IDLE;
+        if (p->state != PARTICIPANT_IDLE)
+            txn_participant_move(p, PARTICIPANT_IDLE);
         return;
     }
-    txn_participant_abort(s, p, round);
+    schedule(s, p, PARTICIPANT_LOOKING_UP, &(struct commit){.round = round});
     p->has_garbage = p->has_staged = true;
-    if (!PLANTED(ABORT_UNCONFIRMED))
-        p->state = PARTICIPANT_LOOKING_UP;
+    if (PLANTED(ABORT_UNCONFIRMED))
+        txn_participant_abort(s, p, round);
 }
 
 /* ---- sending ---- */
@@ -206,7 +214,7 @@ static void on_looked_up(struct shard *s, struct txn_participant *p,
 static void seek_chunk(struct txn_participant *p, uint32_t chunk)
 {
     if (p->found.size) {
-        p->state = PARTICIPANT_LOOKING_UP;
+        txn_participant_move(p, PARTICIPANT_LOOKING_UP);
         p->commit.chunk = chunk;
         return;
     }
@@ -249,7 +257,7 @@ void txn_participant_on_reply(struct shard *s, struct txn_participant *p,
         p->is_awaited = awaited;
     } else {
         txn_participant_release(p);
-        p->state = PARTICIPANT_IDLE;
+        txn_participant_move(p, PARTICIPANT_IDLE);
         p->is_finished = !r->version;
         txn_participant_committed(s, p, p->sent);
     }

@@ -366,6 +366,7 @@ void txn_round_end(struct shard *s, struct coordinator *c)
     c->idle_since = s->now;
     c->lanes->last_round = instant_since(s->now, round->began);
     count_busy(s, c, round);
+    txn_round_move(round, TXN_ENDED);
     shard_wake_by(&c->lanes->next_sweep, instant_add(s->now, MS(SWEEP_MS)));
     coordinator_wake(s, 0);
 }

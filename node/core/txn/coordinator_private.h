@@ -1,6 +1,7 @@
 /* coordinator_private.h - shared by the files that implement coordinator.h.
  *
  *   coordinator.c  lifecycle and queue
+ *   states.c       the states of rounds and participants, and their invariants
  *   lanes.c        which transactions may run beside a slow round
  *   gather.c       a round until it is decided: locks, records, passes
  *   peek.c         which fetches take locks
@@ -60,15 +61,18 @@ struct offset_range {
     int64_t least, most;
 };
 
+/* See states.c. */
+enum txn_participant_state {
+    PARTICIPANT_IDLE,
+    PARTICIPANT_LOCKING,
+    PARTICIPANT_LOOKING_UP,
+    PARTICIPANT_SENDING,
+};
+
 /* The coordinator's state for a current or recent participant group. */
 struct txn_participant {
     uint32_t group;
-    enum {
-        PARTICIPANT_IDLE,
-        PARTICIPANT_LOCKING,    /* takes part in the current round */
-        PARTICIPANT_LOOKING_UP, /* reading a chunk of the stored decision */
-        PARTICIPANT_SENDING,    /* sending the chunks of `commit` */
-    } state;
+    enum txn_participant_state state;
     uint64_t ticket;        /* ID of the request in flight; 0 if none */
     instant sent, again;
     instant progress;       /* when the COMMIT began or last advanced */
@@ -108,14 +112,16 @@ struct txn_participant {
     bool asked_all;
 };
 
+/* See states.c. Comparisons rely on this order. */
 enum txn_round_state {
     TXN_GATHERING,
     TXN_RUNNING,
-    TXN_HELD, /* without members; see flushall.c */
+    TXN_HELD,
     TXN_STAGING,
-    TXN_READY, /* the decision can be proposed */
+    TXN_READY,
     TXN_DECIDING,
     TXN_COMMITTING,
+    TXN_ENDED,
 };
 
 /* The check that an optimistic round's keys are unchanged. */
@@ -302,6 +308,13 @@ void txn_round_dismiss(struct txn_round *round, unsigned from);
 
 /* Ends the round. Participants without a pending COMMIT are sent an abort. */
 void txn_round_end(struct shard *s, struct coordinator *c);
+
+/* ---- states.c ---- */
+
+/* Every change of state goes through these, which assert that it is legal. */
+void txn_round_move(struct txn_round *round, enum txn_round_state to);
+void txn_participant_move(struct txn_participant *p,
+                          enum txn_participant_state to);
 
 /* ---- lanes.c ---- */
 

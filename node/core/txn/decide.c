@@ -171,7 +171,7 @@ static size_t stage(struct shard *s, struct coordinator *c, struct effects *fx)
     }
     if (round->staging == round->run.n_writes) {
         if (!round->in_flight)
-            round->state = TXN_READY;
+            txn_round_move(round, TXN_READY);
         return 0;
     }
     r = reader_of(share_of(round, round->staging));
@@ -292,6 +292,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
 
     if (PLANTED(READS_UNDECIDED) && !txn_round_has_writes(round)) {
         round->clock_ms = round->run.clock_ms;
+        txn_round_move(round, TXN_DECIDING);
         decided(s, c, round->n, fx);
         return;
     }
@@ -319,9 +320,9 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
         return;
     }
     add_decisions(s, c, &entry);
-    round->state = TXN_DECIDING;
+    txn_round_move(round, TXN_DECIDING);
     if (!propose(s, c, &entry, &round->ticket, fx))
-        round->state = TXN_READY;
+        txn_round_move(round, TXN_READY);
 }
 
 /* ---- after the decision ---- */
@@ -374,7 +375,7 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
                              buf_slice(&round->run.tasks[i].messages), fx);
     s->counts.rounds++;
     s->counts.transactions += executed;
-    round->state = TXN_COMMITTING;
+    txn_round_move(round, TXN_COMMITTING);
     round->returning = executed;
     flushall_after_decision(s, round);
     /* Reply now, unless the transaction is large. That is answered once the
@@ -393,6 +394,7 @@ static void leave_undecided(struct shard *s, struct coordinator *c,
         struct txn_participant *p = &c->participants[i];
         if (p->state != PARTICIPANT_LOCKING)
             continue;
+        txn_participant_move(p, PARTICIPANT_IDLE);
         txn_participant_release(p);
         *p = (struct txn_participant){.group = p->group};
     }

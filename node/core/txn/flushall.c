@@ -63,7 +63,7 @@ void flushall_after_pass(struct shard *s, struct coordinator *c,
     if (kind_run(round) != FLUSHDB_HOLD)
         return;
     hold(s, round, FLUSHDB_HOLD_MS);
-    round->state = TXN_HELD;
+    txn_round_move(round, TXN_HELD);
     round->n = 0;
     confirm(s, c, r, round->members[0], fx);
 }
@@ -102,7 +102,7 @@ void flushall_receive(struct shard *s, struct coordinator *c,
         round->members[round->n++] = x;
         round->run.tasks[0].operation = o;
         round->held_until = (instant){0};
-        round->state = TXN_STAGING;
+        txn_round_move(round, TXN_STAGING);
         x->in_round = true;
     }
 }

@@ -11,6 +11,7 @@
 #include "node/core/watch/watches.h"
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/scan_run.h"
+#include "proto/base/invariant.h"
 #include "proto/call/calls.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
@@ -110,6 +111,18 @@ static struct flush *flush_for(struct shard *s, const struct replica *r,
                           .replica = r->id, .term = r->term, .commit = *c};
     (*at)->commit.operations = slice_str("");
     return *at;
+}
+
+void flusher_check(const struct shard *s)
+{
+    for (const struct flush *f = s->flusher.first; f; f = f->next) {
+        INVARIANT(f->skipped || !f->at_end);
+        INVARIANT(f->restarts + f->skipped <= RESTARTS_MAX);
+        /* Of a keyspace's flushes in one group, all but one are obsolete. */
+        for (const struct flush *g = f->next; g; g = g->next)
+            INVARIANT(g->group != f->group || g->keyspace != f->keyspace ||
+                      !leader_of(s, f) || !leader_of(s, g));
+    }
 }
 
 /* ---- watches and notifications ---- */

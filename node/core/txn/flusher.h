@@ -25,6 +25,8 @@ struct flusher {
 };
 
 void flusher_release(struct flusher *f);
+/* Part of txn_check() (states.h). */
+void flusher_check(const struct shard *s);
 
 /* Handles the COMMIT `q` and returns true if it carries a flush. */
 bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,

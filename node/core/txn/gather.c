@@ -212,7 +212,7 @@ static unsigned join(const struct shard *s, struct coordinator *c,
         remote_group(remote, number)->lost = true;
         return number;
     }
-    p->state = PARTICIPANT_LOCKING;
+    txn_participant_move(p, PARTICIPANT_LOCKING);
     p->number = number;
     p->rows.size = p->fetched = p->asked = 0;
     p->has_granted = p->has_all = p->asked_all = false;
@@ -450,7 +450,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         run->tasks[i] = (struct script_task){
             .operation = &round->members[i]->request.operation,
             .sender = txn_sender(round->members[i]), .fault = fault};
-    round->state = TXN_RUNNING;
+    txn_round_move(round, TXN_RUNNING);
     round->ran = false;
     round->passes++;
     effects_add(fx, EFFECT_EVALUATE, c->group)->evaluate.script_run = run;
@@ -550,7 +550,7 @@ static void continue_gathering(struct shard *s, struct coordinator *c)
     if (round->passes >= PASSES_OF_CHAIN)
         peek_end(c);
     peek_plan(c);
-    round->state = TXN_GATHERING;
+    txn_round_move(round, TXN_GATHERING);
 }
 
 static void end_pass(struct shard *s, struct coordinator *c,
@@ -571,7 +571,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
      * final. Fetch them again under locks, and rerun. */
     if (round->peek.active && !PLANTED(PEEK_COUNTS)) {
         peek_end(c);
-        round->state = TXN_GATHERING;
+        txn_round_move(round, TXN_GATHERING);
         return;
     }
     /* The transaction needs the higher limits of a `slow` round, so convert
@@ -582,7 +582,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
         !s->coordinators->slow && !round->skew[0]) {
         s->coordinators->slow = round;
         round->slow = next->slow = true;
-        round->state = TXN_GATHERING;
+        txn_round_move(round, TXN_GATHERING);
         return;
     }
     /* Drop participants that granted no lock. They may still need the previous
@@ -600,7 +600,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
     next->slow |= run->next == STATUS_INCOMPLETE && !run->outgrown;
     gather_size_next_round(c);
     if (keep_decided(s, round)) {
-        round->state = run->large ? TXN_STAGING : TXN_READY;
+        txn_round_move(round, run->large ? TXN_STAGING : TXN_READY);
         flushall_after_pass(s, c, r, fx);
     } else {
         txn_round_end(s, c);

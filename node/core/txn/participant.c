@@ -14,6 +14,7 @@
 #include "node/core/standby/open_reads.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
+#include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/pieces.h"
@@ -728,5 +729,22 @@ void participant_turn(struct shard *s, struct effects *fx)
                     resolve_delay(s, k, RESOLVE_AFTER_MS).ms)
                 ask_to_resolve(s, r->group, k, fx);
         }
+    }
+}
+
+void participant_check(const struct shard *s)
+{
+    for (const struct replica *r = s->dirty; r; r = r->dirty_next) {
+        const struct participant *p = &r->participant;
+        unsigned wide = 0;
+        /* A lane has one set of proposed locks, so writes wait for them all. */
+        for (unsigned n = 0; n < p->n_pending; n++) {
+            const struct pending_lock *x = &p->pending[n];
+            INVARIANT(x->seq <= r->done_seq ||
+                      pending_of(r, x->keyspace, x->lane) == &x->slots);
+        }
+        for (const struct read *x = r->reads.locked.head; x; x = x->next)
+            wide += x->wide;
+        INVARIANT(wide <= p->wide); /* reads that time out stay counted */
     }
 }

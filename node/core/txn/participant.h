@@ -74,5 +74,7 @@ void participant_role(struct shard *s, struct replica *r);
 void participant_leaders_changed(struct shard *s);
 
 void participant_turn(struct shard *s, struct effects *fx);
+/* Part of txn_check() (states.h). To be cheap, it skips idle replicas. */
+void participant_check(const struct shard *s);
 
 #endif
