@@ -212,6 +212,8 @@
     X(LANES_SHARE_SLOTS, "a round locks a slot that the other lane holds")     \
     X(LANES_SHARE_DECISION, "a round overwrites the other lane's decision")    \
     X(FLUSH_ENDS_EARLY, "a flush releases its locks before its last page")     \
+    X(FLUSH_BEYOND_LOCKS, "a flush deletes keys of slots that arrived since")  \
+    X(ABSENCE_CHECKED_ONCE, "an optimistic round checks an absent key once")   \
     /* who waits for elements */                                               \
     X(WOKEN_TOO_EARLY, "one is woken for what is kept for another")            \
     X(WAITER_FORGOTTEN, "a deposed leader does not tell who waits")            \

@@ -265,7 +265,8 @@ static void add_deletes(struct scan_page *page, const struct lock *k,
         size_t bytes = 0;
         while (w.n <= DEL_KEYS && bytes < DEL_BYTES &&
                (more = scan_page_record(page, &record))) {
-            if (!slot_set_has(&k->slots, slot_in(k->keyspace, record.key)))
+            if (!slot_set_has(&k->slots, slot_in(k->keyspace, record.key)) &&
+                !PLANTED(FLUSH_BEYOND_LOCKS))
                 continue;
             words[w.n++] = record.key;
             bytes += record.key.size;

@@ -131,7 +131,7 @@ void optimistic_on_reply(struct version_check *v, uint64_t ticket,
                                  &r->operation);
     if (!k->version && !k->deadline) {
         k->deadline = r->argument;
-        v->again = true;
+        v->again = !PLANTED(ABSENCE_CHECKED_ONCE);
     }
 }
 

@@ -307,3 +307,39 @@ TEST_WITH(a_read_across_groups_sees_one_moment, unreplicated, crossing_end)
         read = ask(leader_of(X), 2, call("sunion X Y"), 0);
     }
 }
+
+/* One of the two sets exists at every moment. The coordinator reads X at once,
+ * and Y one LAG later; its next request follows after another LAG. The sets
+ * change places in between, so each peek and each check finds its key absent.
+ *
+ * Breaks if the round concludes that both were absent at the same time. */
+TEST_WITH(a_key_that_comes_and_goes_fails_the_version_check, unreplicated,
+          crossing_end)
+{
+    enum { LAG = 60 };
+    static const char *const steps[] = {"sadd X a", "del Y", "sadd Y a",
+                                        "del X"};
+    struct sim_node *near = leader_of(X), *far = leader_of(Y);
+    struct told *read;
+    const char *one;
+    uint64_t next;
+
+    assert_ptr_not_equal(near, far);
+    run("sadd Y a");
+    one = run("smembers Y");
+    sim.c.delay_max = sim.c.disk_max = sim.c.store_max = 0;
+    network_lag(&sim.c, near->place, far->place, LAG);
+    network_lag(&sim.c, far->place, near->place, LAG);
+    read = ask(near, 2, call("sunion X Y"), 0);
+    next = sim.c.now + LAG / 2;
+    for (unsigned step = 0; step < 10; step++) {
+        const char *text = steps[step % 4];
+        if (step % 2 == 0) {
+            cluster_run(&sim.c, next);
+            next += LAG;
+        }
+        assert_int_equal(done(strchr(text, 'X') ? X : Y, call(text))->r.status,
+                         STATUS_OK);
+    }
+    assert_string_equal(text_of(read), one);
+}

@@ -6,6 +6,7 @@
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
 #include "proto/op/keyspace.h"
+#include "tests/unit/node/core/slot_moves.h"
 
 enum { MANY = 5000, WATCHER = 20 };
 
@@ -278,4 +279,36 @@ CROSSING_TEST(a_flush_is_completed_after_all_nodes_crash)
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
     assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
     assert_int_equal(rows_of(Z, LAYOUT_DATA), 0);
+}
+
+static uint64_t take_slowly(void *arg, struct sim_node *n,
+                            const struct effect *e)
+{
+    count_deletes(arg, n, e);
+    return 200;
+}
+
+/* Z's group has finished its part when a key is written there. The key's slot
+ * then moves to Y's group, whose pages a slow watch delays.
+ *
+ * Breaks if those pages delete the key, although it is newer than the flush. */
+CROSSING_TEST(a_slot_that_arrives_during_a_flush_keeps_its_keys)
+{
+    const char key[] = {'~', '{', Z[0], '}', 0}; /* in the last page */
+    const uint64_t move = moves_map()->next_move;
+    struct told *flushing;
+
+    fill(Y, 4 * MANY);
+    watch(0);
+    sim.c.judge.part = take_slowly;
+    flushing = flush();
+    trial_wait(&sim, 5000, has_deletes, NULL, "the first page");
+    trial_wait(&sim, 5000, is_released, replica_of(Z), "the end of Z's part");
+    assert_int_equal(done(Z, on_key(OP_INCR, key))->r.status, STATUS_OK);
+    moves_one(slot_of(slice_str(key)), group_of(Y));
+    moves_wait(move);
+    assert_true(rows_of(Y, LAYOUT_DATA) > MANY); /* pages are left */
+    assert_string_equal(text_of(flushing), "[+OK 1]");
+    assert_string_equal(done(Y, on_key(OP_GET, key))->text, "1");
+    assert_int_equal(rows_of(Y, LAYOUT_DATA), 2);
 }
