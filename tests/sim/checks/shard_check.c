@@ -4,6 +4,7 @@
 #include "node/core/request/blocked_queues.h"
 #include "node/core/request/script_private.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/states.h"
 
 #define SAME(counted, field)                                                   \
     do {                                                                       \
@@ -147,6 +148,7 @@ const char *shard_check(const struct shard *s)
     };
     const char *wrong = NULL;
 
+    txn_check(s);
     for (size_t i = 0; i < ARRAY_LEN(checks) && !wrong; i++)
         wrong = checks[i](s);
     return wrong;
