@@ -5,6 +5,7 @@
 
 #include "node/machine/apply_limits.h"
 #include "node/machine/calls/scratch_host.h"
+#include "proto/base/path_count.h"
 #include "proto/call/call_check.h"
 
 enum { HEADER = LAYOUT_VALUE_HEADER_BYTES };
@@ -393,6 +394,7 @@ static enum status rename_key(struct call *c, struct slice from_key,
         st = remove_record(h, &from, CHANGE_DELETE);
     if (st == STATUS_OK && from.holds.tree)
         machine_tree_owner(h->doing, from.holds.tree, to.key);
+    COUNT_PATH(rename_in_place, st == STATUS_OK && from.holds.tree);
     return st == STATUS_OK ? put(h, &to, &from.held) : st;
 }
 

@@ -52,6 +52,23 @@ target_link_libraries(coat_sim_redis PUBLIC coat_front)
 set(run_sources main.c attempt.c coverage.c shrink.c)
 add_executable(sim_run ${run_sources})
 target_link_libraries(sim_run PRIVATE coat_sim coat_sim_redis)
+# The files that mark paths are compiled again to count them (paths.h). Run CMake
+# again after adding that include to a file.
+if(NOT COAT_SANITIZE)
+  add_library(coat_paths OBJECT)
+  file(GLOB_RECURSE sources ${root}/node/*.c)
+  foreach(source ${sources})
+    file(STRINGS ${source} included REGEX "^#include.*/path_count.h")
+    if(included)
+      target_sources(coat_paths PRIVATE ${source})
+    endif()
+  endforeach()
+  target_compile_options(coat_paths PRIVATE "${test_compile_options}"
+    -include ${CMAKE_CURRENT_SOURCE_DIR}/paths.h)
+  target_compile_definitions(coat_paths PUBLIC COUNTS_PATHS=1)
+  target_link_libraries(coat_paths PUBLIC coat_front)
+  target_link_libraries(sim_run PRIVATE coat_paths)
+endif()
 
 # The same sources again, in two more builds of the pure libraries.
 set(again_sources)

@@ -22,6 +22,12 @@ static struct attempt result;
 static struct trial trial;
 static int result_fd = -1;
 
+void path_count(enum path path)
+{
+    result.paths[path]++;
+    result.paths_under_faults[path] += trial.c.heals < trial.faults.healed_by;
+}
+
 static void report(void)
 {
     const char *at = (const char *)&result;

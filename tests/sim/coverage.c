@@ -26,6 +26,11 @@ void coverage_add(struct coverage *c, const struct attempt *a)
         if (a->rows[ROW_pairs] || a->rows[ROW_token])
             c->cells[i][COVERAGE_TRANSACTIONS] += newest;
     }
+    for (unsigned i = 0; i < PATH_KINDS; i++) {
+        c->paths[i].times += a->paths[i];
+        c->paths[i].under_faults += a->paths_under_faults[i];
+        c->paths[i].trials += a->paths_under_faults[i] != 0;
+    }
 }
 
 static bool is_intended(unsigned fault, unsigned column)
@@ -59,4 +64,31 @@ unsigned coverage_print(const struct coverage *c)
         putchar('\n');
     }
     return empty;
+}
+
+unsigned coverage_print_paths(const struct coverage *c, enum path_trials kinds)
+{
+    static const struct {
+        const char *name;
+        enum path_trials taken_in;
+    } paths[] = {
+#define X(name, taken_in) {#name, taken_in},
+        PATH_LIST(X)
+#undef X
+    };
+    unsigned missing = 0;
+
+    printf("%-22s %12s %12s %12s\n", "path", "times", "under faults",
+           "in trials");
+    for (unsigned i = 0; i < PATH_KINDS; i++) {
+        const bool required = paths[i].taken_in & kinds;
+        const bool is_missing = required && !c->paths[i].under_faults;
+
+        printf("%-22s %12" PRIu64 " %12" PRIu64 " %12" PRIu64 "%s\n",
+               paths[i].name, c->paths[i].times, c->paths[i].under_faults,
+               c->paths[i].trials,
+               is_missing ? "  MISSING" : required ? "" : "  -");
+        missing += is_missing;
+    }
+    return missing;
 }

@@ -1,4 +1,5 @@
-/* coverage.h - counts the faults of a run by feature level and workload.
+/* coverage.h - counts the faults of a run by feature level and workload, and
+ * the paths that its requests took (paths.h).
  *
  * Passing seeds say nothing about a combination that they never draw. A fault
  * counts at the level that the cluster had when it struck, and for each
@@ -18,6 +19,10 @@ enum coverage_column {
 
 struct coverage {
     uint64_t cells[FAULT_KINDS][COVERAGE_COLUMNS];
+    struct {
+        uint64_t times, under_faults;
+        uint64_t trials; /* that took it under faults */
+    } paths[PATH_KINDS];
 };
 
 /* Returns the kind of trial for `seed` in a run that is to fill the table. */
@@ -25,5 +30,8 @@ enum wanders coverage_kind(uint64_t seed);
 void coverage_add(struct coverage *c, const struct attempt *a);
 /* Prints the table. Returns the number of intended cells that are empty. */
 unsigned coverage_print(const struct coverage *c);
+/* Prints the paths. Returns the number of those that were not taken under
+ * faults, although these kinds of trial should take them. */
+unsigned coverage_print_paths(const struct coverage *c, enum path_trials kinds);
 
 #endif

@@ -47,6 +47,8 @@ static const char usage[] =
     "                   a row of service.c, or `all` for each in turn\n"
     "  --coverage       kinds of trial in turn; fail unless each fault\n"
     "                   meets each level and workload that it should\n"
+    "  --paths          with --redis or --across: fail unless requests take\n"
+    "                   each path of paths.h; --coverage does so too\n"
     "  --level-1        start at feature level 1 in all seeds, not one of 8\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
@@ -71,7 +73,7 @@ enum {
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
-    OPT_COVERAGE, OPT_LEVEL_1,
+    OPT_COVERAGE, OPT_PATHS, OPT_LEVEL_1,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
     OPT_STREAMS, OPT_ARCHIVE, OPT_STANDBY, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
@@ -115,6 +117,7 @@ static const struct option options[] = {
     {"redis", no_argument, NULL, OPT_REDIS},
     {"service", required_argument, NULL, OPT_SERVICE},
     {"coverage", no_argument, NULL, OPT_COVERAGE},
+    {"paths", no_argument, NULL, OPT_PATHS},
     {"level-1", no_argument, NULL, OPT_LEVEL_1},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
@@ -131,6 +134,7 @@ struct run {
     unsigned jobs;
     bool shrink, keep_going, hashes, large, redis, must_cover;
     enum wanders wanders;
+    bool must_take_paths;
     const char *tally, *pause_file, *service;
     struct attempt_options attempt;
     struct smaller smaller;
@@ -235,6 +239,7 @@ static void take(struct run *r, int option)
     case OPT_REDIS: r->redis = true; break;
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_COVERAGE: r->must_cover = true; break;
+    case OPT_PATHS: r->must_take_paths = true; break;
     case OPT_LEVEL_1: s->level_1 = true; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
@@ -271,6 +276,10 @@ static void check_options(const struct run *r)
 
     if (r->must_cover && (r->service || r->redis || r->large || r->wanders))
         bad_usage("--coverage chooses its own kinds of trial");
+    if (r->must_take_paths && !r->redis && r->wanders != WANDER_ACROSS)
+        bad_usage("--paths needs --redis or --across");
+    if (r->must_take_paths && !COUNTS_PATHS)
+        bad_usage("only sim_run without sanitizers counts paths");
     if (s->level_1 &&
         (r->service || r->redis || r->must_cover ||
          (r->wanders > WANDER_TYPES && r->wanders != WANDER_ADDRESSES)))
@@ -454,9 +463,25 @@ static bool report_coverage(const struct run *r)
     return false;
 }
 
+/* Prints the paths if they are required. Returns false if one is missing. */
+static bool report_paths(const struct run *r)
+{
+    unsigned missing;
+
+    if (!COUNTS_PATHS || !(r->must_take_paths || r->must_cover))
+        return true;
+    missing =
+        coverage_print_paths(&r->coverage, r->redis ? IN_REDIS : IN_ACROSS);
+    if (!missing || r->failed)
+        return true;
+    printf("FAILED: %u paths were not taken under faults\n", missing);
+    return false;
+}
+
 int main(int argc, char **argv)
 {
     struct run r = {.seed = (uint64_t)time(NULL) * 1000003u, .jobs = 1};
+    bool covered;
     int option;
 
     while ((option = getopt_long(argc, argv, "", options, NULL)) != -1)
@@ -473,5 +498,6 @@ int main(int argc, char **argv)
     print_tally(&r, stdout);
     append_tally(&r, NULL);
     smaller_release(&r.smaller);
-    return !report_coverage(&r) || r.failed;
+    covered = report_coverage(&r);
+    return !report_paths(&r) || !covered || r.failed;
 }

@@ -53,6 +53,7 @@
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "proto/base/invariant.h"
+#include "proto/base/path_count.h"
 #include "proto/call/call_check.h"
 #include "proto/map/map_move.h"
 
@@ -231,6 +232,7 @@ static struct large_write *begin(struct shard *s,
     struct large_write *x = xcalloc(1, sizeof *x);
     struct large_write **end = &s->large_writes->head;
 
+    COUNT_PATH(write_in_parts, true);
     x->write = write;
     x->behind = behind;
     x->first_group = write->q.group;

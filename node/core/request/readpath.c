@@ -20,6 +20,7 @@
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
 #include "node/machine/flat_record.h"
+#include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 #include "proto/call/lookups.h"
 
@@ -370,6 +371,9 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx)
     by = reads_all_confirmed(q) ? CONFIRMED_BY_FORWARD
          : lease_covers(s, r)   ? CONFIRMED_BY_LEASE
                                 : CONFIRMED_BY_READ_ROUND;
+    COUNT_PATH(read_by_round, by == CONFIRMED_BY_READ_ROUND);
+    COUNT_PATH(read_by_lease, by == CONFIRMED_BY_LEASE);
+    COUNT_PATH(read_by_forward, by == CONFIRMED_BY_FORWARD);
     s->counts.reads[by] += q->next.n;
     needed = by != CONFIRMED_BY_READ_ROUND || PLANTED(READ_UNCONFIRMED)
                  ? 0

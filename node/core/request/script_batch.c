@@ -11,6 +11,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
 #include "node/core/txn/participant.h"
+#include "proto/base/path_count.h"
 
 enum {
     TRIES_MAX = 8,
@@ -438,6 +439,7 @@ static void confirmed(struct shard *s, struct script_batch *batch,
             would_be_dropped(s, x, r.value.size)) {
             script_request_reject(s, x, STATUS_BUSY, fx);
         } else if (st == STATUS_OK && !x->must_refuse && !x->answered) {
+            COUNT_PATH(script_unlogged, true);
             note_unlogged(s, &x->held->session);
             answer(s, x, &r, fx);
         } else if (st != STATUS_OK && !x->answered) {
@@ -461,6 +463,7 @@ static void decided(struct shard *s, struct script_batch *batch, unsigned i,
 
     if (unmet && !batch->broken)
         count_try(s, x);
+    COUNT_PATH(script_logged, executed);
     batch->broken |= !executed;
     if (executed)
         script_order_publish(s, batch->queue->group, batch->script_run.keyspace,

@@ -11,6 +11,7 @@
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/ops/no_change.h"
+#include "proto/base/path_count.h"
 
 enum { WRITES_KEPT = 2048, WRITES_MAX = 8192, VALUE_KEPT_BYTES = 512 };
 
@@ -142,6 +143,7 @@ static void log_earlier(struct shard *s, struct replica *r,
                                     .value = slice_of(w->reply, w->size)};
         struct routed outcome = w->q;
         outcome.operation = &o;
+        COUNT_PATH(write_logged_later, true);
         propose_write(s, r, &outcome, fx);
         /* The entry now answers it, and may fail. Reads run in order, so this
          * keeps the connection's later ones from being answered first. */
@@ -226,6 +228,7 @@ void unlogged_on_confirmed(struct shard *s, uint64_t id, enum status st,
     if (st == STATUS_OK && before && before->state == REFUSED)
         st = STATUS_BUSY;
     w->state = st == STATUS_OK ? ANSWERED : REFUSED;
+    COUNT_PATH(write_unlogged, st == STATUS_OK);
     if (operation_reply_decode(slice_of(w->reply, w->size), &reply.operation))
         assert(!"it was encoded here");
     if (st == STATUS_OK)

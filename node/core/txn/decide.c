@@ -12,6 +12,7 @@
 
 #include "node/core/request/propose.h"
 #include "node/machine/standby/read_only.h"
+#include "proto/base/path_count.h"
 #include "proto/call/exec.h"
 #include "raft/entry.h"
 
@@ -362,6 +363,8 @@ static void decided(struct shard *s, struct coordinator *c, unsigned executed,
         first.cut = round->cut;
         txn_participant_commit(s, p, &first);
         p->time_us = round->run.next_us;
+        COUNT_PATH(commit_at_once, !round->run.large);
+        COUNT_PATH(commit_in_chunks, round->run.large);
         p->is_awaited = !round->run.large;
         if (round->run.large) {
             p->segments = round->run.writes[p->number];

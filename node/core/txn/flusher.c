@@ -12,6 +12,7 @@
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/scan_run.h"
 #include "proto/base/invariant.h"
+#include "proto/base/path_count.h"
 #include "proto/call/calls.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
@@ -346,6 +347,9 @@ static enum status log_page(struct shard *s, struct replica *r, struct flush *f,
         r->watched->flush_index = flush_index;
         return STATUS_BUSY;
     }
+    COUNT_PATH(flush_by_range, range && !f->cursor.size);
+    COUNT_PATH(flush_by_pages, !range && !more && !f->skipped);
+    COUNT_PATH(flush_by_both, range && f->skipped);
     shard_wake_by(&s->earliest, f->waiter.deadline);
     f->logged = s->now;
     if (range) {

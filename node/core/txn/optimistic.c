@@ -7,6 +7,7 @@
 #include "node/core/txn/coordinator_private.h"
 
 #include "node/core/request/unlogged.h"
+#include "proto/base/path_count.h"
 #include "proto/call/exec.h"
 #include "proto/op/absence.h"
 #include "proto/slot.h"
@@ -144,6 +145,8 @@ static void finish(struct shard *s, struct coordinator *c, struct effects *fx)
             txn_participant_leave(s, &c->participants[i]);
     gather_size_next_round(c);
     txn_round_end(s, c);
+    COUNT_PATH(write_optimistic, round->members[0]->request.session.sequence);
+    COUNT_PATH(read_optimistic, !round->members[0]->request.session.sequence);
     s->counts.rounds++;
     s->counts.transactions += round->run.done;
     for (unsigned i = 0; i < round->run.done; i++) {

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #include "node/machine/state/parts.h"
+#include "proto/base/path_count.h"
 
 struct upload {
     struct upload *next;
@@ -115,6 +116,7 @@ void upload_receive(struct shard *s, struct replica *r, const struct routed *q,
     o.key = slice_of(whole.memory->data, (*at)->key_size);
     o.value = slice_of(whole.memory->data + o.key.size, (*at)->total);
     whole.operation = &o;
+    COUNT_PATH(transaction_in_parts, true);
     txn_queue(s, r, &whole, fx);
     drop(at);
 }

@@ -2,6 +2,7 @@
 #include "node/machine/txn/txn_private.h"
 
 #include "node/machine/calls/assign.h"
+#include "proto/base/path_count.h"
 #include "proto/levels.h"
 
 enum {
@@ -193,6 +194,7 @@ bool deferred_record(struct pass *x, const struct call_words *w)
     }
     if (stores(w->kind))
         k->rng = d->rng;
+    COUNT_PATH(assign_deferred, true);
     record_placeholder(x, &change, &v);
     return true;
 }

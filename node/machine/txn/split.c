@@ -21,6 +21,7 @@
 
 #include "node/machine/calls/assign.h"
 #include "node/machine/txn/transfer.h"
+#include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_check.h"
 #include "proto/op/flushdb.h"
@@ -224,6 +225,7 @@ static enum status assign_pieces(struct pass *x,
                         (uint32_t)rng_next(&x->context.rng), 1);
         else
             st = replay(x, CALL_ASSIGN, words, 4);
+        COUNT_PATH(assign_elements, layout_public_type(head.type));
         head.first = false;
     }
     buf_release(&bytes);
@@ -419,6 +421,7 @@ static enum status replace(struct pass *x, const struct call_words *w,
     default:
         st = assign_all(x, &changes);
     }
+    COUNT_PATH(rename_across_slots, w->kind->number == CALL_RENAME && !st);
     buf_release(&changes);
     return st;
 }

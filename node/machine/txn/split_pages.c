@@ -11,6 +11,7 @@
 #include "node/machine/calls/assign.h"
 #include "node/machine/txn/remote_private.h"
 #include "node/machine/txn/transfer.h"
+#include "proto/base/path_count.h"
 
 enum { SMALL_PAGE_BYTES = 256 }; /* assumed for a page that may be absent */
 
@@ -153,6 +154,7 @@ enum status split_pages(struct pass *x,
     if (!r->lacks || small)
         st = collect(x, head.tree, small && t.base, &t);
     if (st == STATUS_OK && !r->lacks) {
+        COUNT_PATH(assign_pages, !t.base && t.written.size <= r->bytes_max);
         if (t.base || t.written.size > r->bytes_max)
             add_transfer(x, change, &v, &t);
         else

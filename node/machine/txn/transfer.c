@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/assign.h"
+#include "proto/base/path_count.h"
 #include "proto/op/round.h"
 
 enum {
@@ -183,6 +184,7 @@ void transfer_finish(struct script_run *r)
     const size_t rest = writes->size - t->piece_end, size = t->rewrites.size;
 
     assert(t->done == t->pages && !t->batch.size);
+    COUNT_PATH(assign_staged, true);
     put_u64(writes->data + t->piece_at, t->tree);
     put_u32(writes->data + t->piece_at + 8, t->last_page);
     if (size) {

@@ -189,6 +189,7 @@ static void strike(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
     if (h.missed)
         return;
     f->of->count[f->kind]++;
+    f->of->healed_by = h.heals + 1;
     f->of->at_old_level[f->kind] += !is_upgraded(c);
 }
 

@@ -153,6 +153,7 @@ struct faults {
     uint64_t only; /* of losses, a bit each, in any seed; 0: as the seed says */
     unsigned count[FAULT_KINDS]; /* that happened */
     unsigned at_old_level[FAULT_KINDS]; /* ... below FEATURE_LEVEL */
+    unsigned healed_by; /* the cluster's `heals` once the last one is over */
 };
 
 void faults_init(struct faults *f, struct cluster *c);

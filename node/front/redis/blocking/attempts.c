@@ -8,6 +8,7 @@
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/role.h"
+#include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 
 enum {
@@ -531,6 +532,8 @@ static void joined(struct redis_cmd *cmd, struct buf *out)
 {
     const struct redis_block *b = cmd->data;
 
+    COUNT_PATH(pop_at_once, b->phase == PHASE_TRYING);
+    COUNT_PATH(pop_after_wait, b->phase == PHASE_TAKING);
     redis_write_answer(out, cmd->protocol, buf_slice(&b->answer));
 }
 

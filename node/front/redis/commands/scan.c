@@ -15,6 +15,7 @@
 #include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "proto/base/glob.h"
+#include "proto/base/path_count.h"
 
 enum {
     KEYS_BYTES_MAX = 64 << 20,
@@ -307,6 +308,7 @@ static bool flush_gather(struct redis_cmd *cmd, uint32_t part,
     buf_append(&p->begun, p->next.data, p->next.size);
     redis_walk_advance(cmd, part, &page);
     if (page.records) {
+        COUNT_PATH(flush_by_scan, true);
         delete_page(p, &page);
         p->deleting = true;
         cmd->repeat = true;

@@ -15,6 +15,7 @@
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/reread.h"
+#include "proto/base/path_count.h"
 #include "proto/call/call_names.h"
 #include "proto/op/absence.h"
 #include "proto/op/round.h"
@@ -334,6 +335,9 @@ static void read_joined(struct redis_cmd *cmd, struct buf *out)
 {
     const struct collecting *x = cmd->data;
 
+    COUNT_PATH(mget_in_group, x && x->step == STEP_CALL && !cmd->crosses);
+    COUNT_PATH(mget_by_versions, x && x->step == STEP_CHECK);
+    COUNT_PATH(mget_at_coordinator, x && cmd->crosses);
     if (!x || x->step != STEP_CALL)
         redis_stats_lookups(cmd, cmd->n_parts, (uint64_t)cmd->sum);
     if (x && x->step == STEP_CALL) {

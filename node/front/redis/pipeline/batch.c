@@ -10,6 +10,7 @@
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "proto/base/path_count.h"
 #include "proto/call/eval.h"
 
 enum {
@@ -284,6 +285,8 @@ static void begin_replay(struct redis_client *c, struct redis_batch *b)
     if (p->commands_max)
         fit = MIN_OF(fit, 2 * (uint64_t)p->commands_max);
     p->commands_max = bounded(fit);
+    COUNT_PATH(batch_as_transaction, !b->survey.lock_free);
+    COUNT_PATH(batch_by_versions, b->survey.lock_free);
     b->phase = BATCH_REPLAYING;
     c->door->early += b->answers.size;
 }
