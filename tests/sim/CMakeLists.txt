@@ -44,7 +44,7 @@ add_library(coat_sim_redis OBJECT
   redis/app.c redis/host.c redis/host_scripts.c redis/host_sockets.c
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
-  redis/apps/flushes.c
+  redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
   redis/apps/messages.c redis/apps/pipelines.c redis/apps/queues.c
   redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
 target_link_libraries(coat_sim_redis PUBLIC coat_front)
@@ -203,7 +203,9 @@ if(NOT COAT_SANITIZE)
   sim_sample(archive --seed 1 --archive --seeds 1)
   sim_sample(standby --seed 17 --standby --seeds 1)
   sim_sample(redis --seed 0 --redis --seeds 27) # each workload in three trials
-  sim_sample(redis_more --seed 27 --redis --seeds 162) # in CI
+  # These two run in CI, and must take every path of paths.h.
+  sim_sample(redis_more --seed 820 --redis --seeds 150 --paths)
+  sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)

@@ -43,6 +43,32 @@ static bool has_flushes(uint64_t seed)
     return seed % 1000 >= 970;
 }
 
+/* These trials take the paths that the others seldom or never do (paths.h). */
+static const struct rare_trial {
+    unsigned workload, level;
+} rare_trials[] = {
+    {APP_renames, FEATURE_LEVEL},
+    {APP_renames, LEVEL_OF_CALLS - 1},
+    {APP_renames, FEATURE_LEVEL},
+    {APP_renames, LEVEL_OF_ATOMIC_FLUSH - 1},
+    {APP_triples, FEATURE_LEVEL},
+};
+
+/* Returns NULL for an ordinary trial. */
+static const struct rare_trial *rare_trial_of(uint64_t seed)
+{
+    return seed % 1000 >= 910 && !has_flushes(seed)
+               ? &rare_trials[seed % ARRAY_LEN(rare_trials)]
+               : NULL;
+}
+
+static void make_rare(struct cluster_options *o)
+{
+    o->level = rare_trial_of(o->seed)->level;
+    o->groups = MAX_OF(o->groups, 2u);
+    o->view_bytes = 0; /* a command must fit within this limit */
+}
+
 static unsigned below(struct rng *rng, unsigned n)
 {
     return (unsigned)rng_below(rng, n);
@@ -76,7 +102,9 @@ struct course redis_course(uint64_t seed)
     x.depth = 4u << below(&rng, 4);
     x.every_ms = 400u << below(&rng, 3);
     x.storm_ms = (has_faults(seed) ? 4000 : 2000) + below(&rng, 2000);
-    if (has_flushes(seed) && seed % 4 != 1) {
+    if (rare_trial_of(seed)) {
+        make_rare(o);
+    } else if (has_flushes(seed) && seed % 4 != 1) {
         o->moves = o->slots = o->regroups = false;
     } else if (seed % 3 == 1 && !has_flushes(seed) && !below(&rng, 3)) {
         o->level = LEVEL_OF_CHAINED_WRITES - 1;
@@ -101,6 +129,8 @@ static unsigned draw_workloads(struct rng *rng, uint64_t seed)
 
     if (has_flushes(seed))
         return 1u << APP_flushes;
+    if (rare_trial_of(seed))
+        return 1u << rare_trial_of(seed)->workload;
     if (below(rng, 2))
         chosen |= 1u << below(rng, APP_flushes);
     return chosen | 1u << seed / 3 % APP_flushes;

@@ -5,11 +5,11 @@
 
 #include "tests/sim/course.h"
 
-/* Each NAME has a file apps/NAME.c, which defines NAME_workload. `flushes`
- * runs alone, and must be the last. */
+/* Each NAME has a file apps/NAME.c, which defines NAME_workload. `flushes` and
+ * those after it have seeds of their own. */
 #define APP_LIST(X)                                                            \
     X(pipelines) X(registers) X(conflicts) X(scans) X(queues) X(messages)      \
-    X(caches) X(sentinels) X(generated) X(flushes)
+    X(caches) X(sentinels) X(generated) X(flushes) X(renames) X(triples)
 
 enum {
 #define X(name) APP_##name,

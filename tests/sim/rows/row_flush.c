@@ -228,7 +228,9 @@ static void next(struct asker *x)
                                     FILL,  FILL, COUNT, COUNT, COUNT, PUSH};
     struct flush_row *s = x->row;
     struct flushing *k = &s->of[x->number];
-    const uint32_t group = rows_group(x);
+    /* The watched group gets more keys, so that a flush has some to skip. */
+    const uint32_t group =
+        asker_below(x, 2) ? rows_group(x) : rows_group_after(x->of, 1, 1);
     const unsigned batch = (unsigned)asker_below(x, BATCHES);
     struct writes *w;
 
@@ -236,7 +238,7 @@ static void next(struct asker *x)
         create(x);
         return;
     }
-    if (!asker_below(x, 8))
+    if (!asker_below(x, s->watch.node ? 8 : 2))
         toggle_watch(x, s);
     *k = (struct flushing){mix[asker_below(x, ARRAY_LEN(mix))], ++s->ticks,
                            &s->batches[group][batch], s->batches[group][batch],
