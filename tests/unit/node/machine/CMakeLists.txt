@@ -39,8 +39,8 @@ coat_unit_tests(
   types/zset_combine types/zset_range
   LIBS coat_caller)
 coat_unit_tests(
-  command digest operations paged_string pause read_hint scan_listing scan_run
-  view
+  command digest operations paged_string pause pause_threads read_hint
+  scan_listing scan_run view
   move/copy_page move/move move/move_next
   state/due_filter state/sessions_index state/written
   LIBS coat_machine)
@@ -71,6 +71,22 @@ add_test(NAME work_per_turn COMMAND sh -c
    && '$<TARGET_FILE:work_per_turn>'")
 set_tests_properties(work_per_turn PROPERTIES TIMEOUT 900 LABELS full
   RUN_SERIAL ON)
+
+# Only for tests/run --full, because the thread sanitizer does not start on every
+# kernel. It needs just these files, and so no build folder of its own.
+if(NOT COAT_SANITIZE)
+  add_executable(pause_under_tsan EXCLUDE_FROM_ALL test_pause_threads.c
+    ${root}/node/machine/pause.c ${root}/tests/unit/runner.c)
+  target_compile_options(pause_under_tsan PRIVATE -fsanitize=thread)
+  target_link_options(pause_under_tsan PRIVATE -fsanitize=thread)
+  target_link_libraries(pause_under_tsan PRIVATE coat_proto PkgConfig::CMOCKA
+    Threads::Threads)
+  add_test(NAME pause_under_tsan COMMAND sh -c
+    "'${CMAKE_COMMAND}' --build '${CMAKE_BINARY_DIR}' --target pause_under_tsan \
+     >&2 && '$<TARGET_FILE:pause_under_tsan>'")
+  set_tests_properties(pause_under_tsan PROPERTIES TIMEOUT 900 LABELS full
+    RUN_SERIAL ON)
+endif()
 
 # Built on demand: ninja calls_bench (see tests/bench/README.md).
 add_executable(calls_bench EXCLUDE_FROM_ALL
