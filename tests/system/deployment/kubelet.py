@@ -214,10 +214,15 @@ class Kubelet(threading.Thread):
                     "topology.kubernetes.io/zone": zone}},
                 "status": {"capacity": {"cpu": 8, "memory": "32Gi",
                                         "pods": 10}}})
+        # The scheduler must bind the claims itself. If a pod waits for the
+        # controller to do it, Kubernetes 1.34 can reconsider the pod before its
+        # cache has the bound claim, and then not again for five minutes
+        # (kubernetes/kubernetes#93552, fixed by #133929).
         k.api("/apis/storage.k8s.io/v1/storageclasses", {
             "metadata": {"name": "local", "annotations": {
                 "storageclass.kubernetes.io/is-default-class": "true"}},
             "provisioner": "kubernetes.io/no-provisioner",
+            "volumeBindingMode": "WaitForFirstConsumer",
             "allowVolumeExpansion": True})
         for n in range(16):
             k.api("/api/v1/persistentvolumes", {
@@ -248,8 +253,11 @@ class Kubelet(threading.Thread):
         expect(not self.errors, f"while waiting until {what}")
 
     def volume(self, claim):
-        spec = self.k.api(f"{CORE}/persistentvolumeclaims/{claim}")["spec"]
-        return f"{self.k.folder}/{spec['volumeName']}"
+        """Returns the claim's folder, as soon as it is bound."""
+        path = f"{CORE}/persistentvolumeclaims/{claim}"
+        name = wait_until(lambda: self.k.api(path)["spec"].get("volumeName"),
+                          60, f"the claim {claim} is bound")
+        return f"{self.k.folder}/{name}"
 
     def pod(self, name):
         """Returns the most recent pod of that name."""
