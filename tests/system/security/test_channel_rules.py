@@ -15,6 +15,7 @@ from security.test_users import add, done, guarded, is_error, log_in, redis_as
 from standby.regions import start_agent, wait_caught_up
 from upgrades.test_mixed_releases import (FIFTH, FOURTH, build_release,
                                           change, release_path)
+from upgrades.test_standby_upgrade import ask_cli
 
 FEED = "reset on >sesame ~* resetchannels &news:* +@all"
 PUBLISH = "return redis.call('publish', ARGV[1], 'x')"
@@ -260,7 +261,8 @@ def grants_wait_for_level_9():
         wait_until(lambda: r.ask("PUBLISH", "news:a", 1) == 0, 30, "granted")
         set_rules(root, "~config &*")
         folder = os.path.join(c.folder, "backup")
-        done(c, "backup", folder)
+        # Today's backup would be refused for its level alone.
+        ask_cli(release_path(6, "cli"), c, "backup", folder)
         old.start()
         done(old, "restore", folder, words="grant nothing")
         r = redis_as(old.nodes[1], "feed")
