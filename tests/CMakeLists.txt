@@ -130,6 +130,8 @@ coat_test(last_lines_tell_each_failure runner ${root}/tests/failed_test.py)
 coat_test(full_run_leaves_no_test_out runner
   ${root}/tests/system/choice_test.py ${CMAKE_BINARY_DIR})
 coat_test(a_reused_port_is_plain runner ${root}/tests/system/ports_test.py)
+coat_test(failures_name_their_cause runner
+  ${root}/tests/system/harness_test.py)
 coat_test(full_run_can_be_resumed runner ${root}/tests/full/main_test.py)
 coat_test(only_a_release_build_is_shared runner ${root}/tests/parts_test.sh)
 coat_test(container_fallback_decisions runner ${root}/tests/fallback_test.py)

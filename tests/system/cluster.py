@@ -10,6 +10,7 @@ import contextlib
 import ctypes
 import json
 import os
+import pathlib
 import random
 import shutil
 import signal
@@ -35,6 +36,7 @@ BUSY = 4
 # Daemon options for a test that needs leaders to stay. With the defaults, a
 # busy machine that stalls a node for 0.3 s causes elections.
 STABLE_LEADERS = ("--election-ms", "3000")
+STALLED = "stalled"  # a file beside a node's log: see Node.note_stall()
 
 
 class Failure(Exception):
@@ -314,7 +316,13 @@ class Node:
                           f"{seconds} s of SIGTERM: {self.said()[-500:]}"
                           ) from None
 
+    def note_stall(self) -> None:
+        """Records that the test itself delays this node's writes, so that
+        `disk_hangs` in its log is not blamed on the machine."""
+        pathlib.Path(self.folder, STALLED).touch()
+
     def pause(self):
+        self.note_stall()
         self.process.send_signal(signal.SIGSTOP)
 
     def resume(self):
@@ -570,6 +578,9 @@ class Cluster:
             for n, r in mine.items():
                 if r["role"] not in ("leader", "follower"):
                     return f"group {group} on node {n}: {r['role']}"
+                # After a restart it may be up to date before any heartbeat.
+                if int(r["leader"]) != leaders[0]:
+                    return f"group {group} on node {n} does not know its leader"
                 if int(r["applied_index"]) < commit:
                     return f"group {group} on node {n} is behind"
         return ""

@@ -25,23 +25,56 @@ class Cost(NamedTuple):
         return max(self.cpu / self.elapsed, SHARE_MIN)
 
 
-UNKNOWN = Cost(13, 20)  # of a system test that was never measured
+# Guesses for system tests that were never measured. Their shares are above the
+# average, so that new tests do not overload the machine.
+UNKNOWN = Cost(5, 8)
+UNKNOWN_ALONE = Cost(30, 30)
+UNKNOWN_SLOW = Cost(60, 100)
+
+
+@functools.cache
+def _rows() -> list[list[str]]:
+    return [line.split() for line in FILE.read_text().splitlines()
+            if line and not line.startswith("#")]
 
 
 @functools.cache
 def recorded() -> dict[str, Cost]:
-    rows = (line.split() for line in FILE.read_text().splitlines()
-            if line and not line.startswith("#"))
-    return {name: Cost(float(cpu), float(elapsed))
-            for name, cpu, elapsed in rows}
+    return {name: Cost(float(cpu), float(elapsed.removeprefix("~")))
+            for name, cpu, elapsed in _rows()}
 
 
-def save(costs: dict[str, Cost]) -> None:
-    header = [line for line in FILE.read_text().splitlines()
-              if line.startswith("#")]
-    rows = [f"{name} {cost.cpu:.1f} {max(cost.elapsed, 0.1):.1f}"
-            for name, cost in sorted(costs.items())]
-    FILE.write_text("\n".join([*header, *rows, ""]))
+@functools.cache
+def approximate() -> set[str]:
+    """The jobs whose elapsed time is an estimate, marked with "~"."""
+    return {name for name, _, elapsed in _rows() if elapsed.startswith("~")}
+
+
+def _updated(name: str, new: Cost) -> Cost:
+    """Waiting for a processor makes a job longer, which would lower its share
+    and overload the next run further. So a measured elapsed time grows only in
+    proportion to the CPU time."""
+    old = recorded().get(name)
+    if not old or name in approximate():
+        return new
+    growth = max(new.cpu / max(old.cpu, 0.1), 1)
+    return Cost(new.cpu, min(new.elapsed, old.elapsed * growth))
+
+
+def save(names: Iterable[str], measured: dict[str, Cost]) -> None:
+    """Writes the costs of these jobs, and drops all others."""
+    lines = [line for line in FILE.read_text().splitlines()
+             if line.startswith("#")]
+    for name in sorted(names):
+        if name in measured:
+            cost, mark = _updated(name, measured[name]), ""
+        elif name in recorded():
+            cost, mark = recorded()[name], "~" * (name in approximate())
+        else:
+            continue
+        lines.append(
+            f"{name} {cost.cpu:.1f} {mark}{max(cost.elapsed, 0.1):.1f}")
+    FILE.write_text("\n".join([*lines, ""]))
 
 
 def first_that_fits(waiting: Iterable[float],

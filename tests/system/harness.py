@@ -32,10 +32,10 @@ _shared = []
 _setup = []  # what starting it has cost the test that runs
 
 # Files whose tests also run with TLS and a login. The others look at bytes on
-# the wire, start no cluster or an older release, or choose for themselves.
-BOTH_WAYS = """alarms backup cli damage databases disk_full dump election
-    exactly_once expiry failpoints groups histories kills large_values ledger
-    failed_writes
+# the wire or on the disk, start no cluster or an older release, or choose for
+# themselves.
+BOTH_WAYS = """alarms backup cli databases dump election exactly_once expiry
+    groups histories kills large_values ledger
     load machines moves moves_seen nodes old_data operators_day order partitions
     recover redis redis_once redis_scan refusals replicas scan threads verify
     watch http_idempotency http_keys http_redis four_loops""".split()
@@ -59,8 +59,9 @@ class Test:
             self.module.removeprefix("test_") in BOTH_WAYS
         self.name = function.__name__.replace("_", " ")
         self.id = f"{self.module}.py/{function.__name__}"
-        self.cost = costs.recorded().get(
-            f"system/{self.id}", costs.Cost(60, 100) if slow else costs.UNKNOWN)
+        guess = costs.UNKNOWN_SLOW if slow else \
+            costs.UNKNOWN_ALONE if alone else costs.UNKNOWN
+        self.cost = costs.recorded().get(f"system/{self.id}", guess)
 
     def matches(self, pattern):
         return any(re.search(pattern, text) for text in (
@@ -113,6 +114,18 @@ def _tail_of_logs(folder):
     return errors
 
 
+def _overload(old_bytes: dict[str, int]) -> str:
+    """Returns an explanation if a node of this test has logged a hung disk that
+    the test did not cause. `old_bytes` has the sizes of the logs before it."""
+    for c in cluster.used:
+        for log in sorted(pathlib.Path(c.folder).glob("*/log")):
+            new = log.read_bytes()[old_bytes.get(str(log), 0):]
+            if b" error disk_hangs " in new and \
+                    not log.with_name(cluster.STALLED).exists():
+                return f"the machine was overloaded (disk_hangs in {log}): "
+    return ""
+
+
 def in_a_line(e):
     """Where it was raised and how its message begins; before that the same of
     what it has interrupted, as a clean-up that fails does."""
@@ -160,6 +173,8 @@ def _run_one(t):
     cluster.release_ports(keep={
         port for c in _shared for n in c.nodes.values()
         for port in range(n.port, n.sentinel_port + 1)})
+    old_bytes = {n.log: os.path.getsize(n.log)
+                 for c in _shared for n in c.nodes.values()}
 
     def tell(how, more=""):
         elapsed = time.monotonic() - start - sum(s.elapsed for s in _setup)
@@ -186,7 +201,7 @@ def _run_one(t):
         if _shared and (_shared[0] in cluster.used or
                         _shared[0].complaints()):
             _release_shared(failed=True)
-        return f"{t.name}: {in_a_line(e)}" + \
+        return f"{t.name}: {_overload(old_bytes)}{in_a_line(e)}" + \
             (f"; nodes logged errors: {dict(errors)}" if errors else "")
     tell("ok")
     return ""

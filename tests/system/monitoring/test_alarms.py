@@ -167,6 +167,7 @@ def slow_syncs(node, ms=150):
     """Delays each fdatasync of `node` by `ms`. Yields the strace process."""
     if not shutil.which("strace"):
         raise Skipped("strace is not installed")
+    node.note_stall()
     strace = subprocess.Popen(
         ["strace", "-f", "-qq", "-o", os.devnull, "-p", str(node.process.pid),
          "-e", "trace=fdatasync",
@@ -305,6 +306,7 @@ def with_a_stalled_loop(name, noticed):
                    Path(f"/proc/{node.process.pid}/task").iterdir()
                    if (task / "comm").read_text().strip() == name]
         expect(threads, f"a thread is called {name}")
+        node.note_stall()
         strace = subprocess.Popen(
             ["strace", "-qq", "-o", os.devnull, "-p", ",".join(threads),
              "-e", "trace=/^epoll_p?wait",

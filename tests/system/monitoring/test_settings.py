@@ -37,9 +37,8 @@ def status_reports_ignored_and_unequal_settings():
         wait_on(c, node, "setting_ignored", "zone is ignored")
         wait_until(lambda: "setting_ignored setting=zone" in node.said(), 30,
                    "a warning in the log")
-        wait_until(lambda: c.status()["healthy"], 30, "a healthy status")
         status = c.status()
-        expect(status["notes"] == [
+        expect(status["healthy"] and status["notes"] == [
             f"redis-mode is cluster on {c.nodes[1].endpoint}, but standalone "
             f"on {node.endpoint}: give all nodes the same value"], status)
         advice = re.search("`coatcheck (node add .*)`", must(c, "status"))

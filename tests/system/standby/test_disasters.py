@@ -135,7 +135,7 @@ def a_suspended_primary_waits_for_its_agent():
         east.agent.kill()
         nodes = east.nodes.values()
         for node in nodes:
-            node.process.send_signal(signal.SIGSTOP)
+            node.pause()
         with concurrent.futures.ThreadPoolExecutor(6) as pool:
             promote(west)
             time.sleep(4)  # the shortest outage that counts
