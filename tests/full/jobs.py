@@ -6,6 +6,7 @@ import functools
 import json
 import math
 import pathlib
+import re
 import subprocess
 import sys
 import zlib
@@ -19,24 +20,23 @@ from costs import Cost
 SHORT = Cost(0.2, 0.2)  # of the CTest tests that costs.txt leaves out
 PLANTED_JOBS = 16
 SEEDS = {  # options of sim_run
-    "two-hours": "--seed 1 --hours 2",
-    "across": "--across --seed 1 --seeds 60",
-    "addresses": "--addresses --seed 1 --seeds 40",
+    # 240 default trials, and 120 each of --types, --across and --addresses.
     "fault-coverage": "--coverage --seed 1 --seeds 600",
     "grow-small": "--grow --nodes 9 --seed 2 --seeds 8",
     "redis": "--redis --seed 1000 --seeds 3000",
-    "types": "--types --seed 1 --seeds 80",
     "failing-stores":
         "--types --reads-stall --writes-fail --seed 81 --seeds 20",
 }
-GROWTH_SEEDS = (1, 6)  # with 32 machines; a job each, as they take minutes
+GROWTH_SEEDS = (1, 6)  # with 32 machines, and so a job each
 FRESH = {  # options of tests/fresh, and estimated minutes
     "commands": ("12 --commands --ci", 25),
-    "commands-13": ("13 --commands", 15),
+    "up-13": ("13 --up", 3),
     "packages": ("12 --packages", 15),
     "no-backports": ("12 --no-backports", 8),
     "fallback": ("12 --fallback", 12),
 }
+# This job runs the tests of these parts on a bare machine. Its passes count.
+CI_JOB, CI_PARTS = "fresh/commands", ("unit", "system", "unit-ci", "system-ci")
 # The harness gives a node one event loop, but large machines default to four.
 FOUR_LOOPS = """activity alarms databases functions http_redis metrics scripts
     redis redis_blocking redis_commands redis_messages redis_scan redis_tracking
@@ -50,7 +50,10 @@ class Job(NamedTuple):
     # A function, if the command is known only after the build.
     command: Union[Sequence[str], Callable[[], Sequence[str]]]
     estimate: Cost  # unless costs.txt has the job
-    alone: bool = False
+    alone: bool = False  # only background jobs may run beside it
+    quiet: bool = False  # not even those
+    # It has no real timeouts, so it can use the time that others leave idle.
+    background: bool = False
 
     @property
     def cost(self) -> Cost:
@@ -67,7 +70,11 @@ class Job(NamedTuple):
 
     @property
     def deadline(self) -> float:
-        return 20 * 60 + 4 * self.cost.elapsed
+        return 20 * 60 + (16 if self.background else 4) * self.cost.elapsed
+
+    @property
+    def in_ci_job(self) -> bool:
+        return self.part in CI_PARTS and not self.name.startswith("tls/")
 
 
 def build_command(call: str) -> list[str]:
@@ -99,12 +106,17 @@ def ctest_jobs(folder: str, sanitized: bool) -> Iterator[Job]:
         if sanitized:
             if labels & {"unit", "fuzz"}:
                 yield Job(f"asan/{name}", "asan", "build_asan", command, SHORT)
+        elif "full" in labels and name.startswith("sim_"):
+            yield Job(f"release/{name}", "sim", "build_test sim_run", command,
+                      Cost(240, 120), background=True)
         elif "full" in labels:
-            yield Job(f"release/{name}", "sim", "build_test", command,
+            yield Job(f"release/{name}", "sim", f"build_test {name}", command,
                       Cost(240, 120), alone=True)
+        elif "lint" in labels:
+            yield Job(f"release/{name}", "lint",
+                      "build_test system_test_programs", command, SHORT)
         else:
-            part = "lint" if "lint" in labels else \
-                "unit-ci" if "ci" in labels else "unit"
+            part = "unit-ci" if "ci" in labels else "unit"
             yield Job(f"release/{name}", part, "build_test", command, SHORT)
 
 
@@ -130,7 +142,7 @@ def system_jobs(secure: bool) -> Iterator[Job]:
             build = "build_releases"
         for mode, (part, command) in modes.items():
             yield Job(f"{mode}/{test.id}", part, build, command, test.cost,
-                      bool(test.alone))
+                      alone=bool(test.alone), quiet=bool(test.alone))
 
 
 def planted_jobs() -> Iterator[Job]:
@@ -142,30 +154,33 @@ def planted_jobs() -> Iterator[Job]:
         own = [row for row in rows if
                zlib.crc32(row.split()[0].encode()) % PLANTED_JOBS == number]
         yield Job(f"sim/planted-bugs-{number + 1}", "sim", "build_planted",
-                  ["bash", "-c", script, "bash", *own], Cost(120, 120))
+                  ["bash", "-c", script, "bash", *own], Cost(120, 120),
+                  background=True)
 
 
 def other_jobs() -> Iterator[Job]:
     for name, options in SEEDS.items():
-        yield Job(f"sim/{name}", "sim", "build_test",
+        yield Job(f"sim/{name}", "sim", "build_test sim_run",
                   ["build-test/tests/sim/sim_run", *options.split()],
-                  Cost(180, 180))
+                  Cost(180, 180), background=True)
     for seed in GROWTH_SEEDS:
-        yield Job(f"sim/grow-{seed}", "sim", "build_test",
+        yield Job(f"sim/grow-{seed}", "sim", "build_test sim_run",
                   ["build-test/tests/sim/sim_run", "--grow", "--seed",
-                   str(seed)], Cost(400, 400))
+                   str(seed)], Cost(60, 60), background=True)
     yield Job("sim/libraft-assertions", "sim", "build_asan sim_run_asserted",
               "build-asan/tests/sim/sim_run_asserted --seed 1 --seeds 12"
-              .split(), Cost(120, 120))
+              .split(), Cost(120, 120), background=True)
     yield Job("lint", "lint", "build_lint",
-              ["tests/lint", "--build", "build-dev"], Cost(400, 200), True)
+              ["tests/lint", "--build", "build-dev"], Cost(400, 200),
+              background=True)
     yield Job("coverage", "coverage", "", ["tests/coverage"], Cost(240, 120),
-              True)
+              alone=True)
     as_root = '[ "$(id -u)" = 0 ] || { echo "it needs root"; exit 77; }'
     for name, (options, minutes) in FRESH.items():
         yield Job(f"fresh/{name}", "fresh", "",
                   ["sh", "-c", f"{as_root}; exec tests/fresh {options}"],
-                  Cost(120 * minutes, 60 * minutes), True)
+                  Cost(120 * minutes, 60 * minutes), alone=True,
+                  quiet=f"fresh/{name}" == CI_JOB)
 
 
 def all_jobs(secure: bool) -> list[Job]:
@@ -182,9 +197,36 @@ def all_jobs(secure: bool) -> list[Job]:
 
 def shard(jobs: Sequence[Job], number: int, count: int) -> Iterator[Job]:
     """Cuts the list into pieces of about equal weight. Adjacent jobs stay
-    together, so that a shard needs few builds."""
-    total, before = sum(job.weight for job in jobs), 0.0
-    for job in jobs:
+    together, so that a shard needs few builds. The jobs that CI_JOB runs are in
+    its piece."""
+    own = without_repeats(jobs)
+    total, before = sum(job.weight for job in own), 0.0
+    for job in own:
         if int((before + job.weight / 2) / total * count) == number - 1:
             yield job
+            if job.name == CI_JOB:
+                yield from (other for other in jobs if other.in_ci_job)
         before += job.weight
+
+
+def without_repeats(jobs: Sequence[Job]) -> list[Job]:
+    """Leaves out the jobs that CI_JOB runs, if that is among them."""
+    has_ci = any(job.name == CI_JOB for job in jobs)
+    return [job for job in jobs if not (has_ci and job.in_ci_job)]
+
+
+def passes_in(output: str) -> dict[str, Cost]:
+    """Returns the tests that passed in this output of tests/run, by the last
+    component of their jobs' names. CTest reports no CPU time, so its tests get
+    a cost of zero."""
+    passed = {name: Cost(0, 0) for name in re.findall(
+        r"^ *\d+/\d+ Test +#\d+: (\S+) \.* +Passed ", output, re.M)}
+    others = set()  # a test may run twice: with and without TLS
+    for result, elapsed, cpu, words in re.findall(
+            r"^(ok|FAILED|skipped) +\S+ +(\S+) s +(\S+) cpu  ([^:\n]+)",
+            output, re.M):
+        name = words.replace(" ", "_")
+        passed.setdefault(name, Cost(float(cpu), float(elapsed)))
+        if result != "ok":
+            others.add(name)
+    return {name: cost for name, cost in passed.items() if name not in others}

@@ -14,6 +14,7 @@ import time
 import uuid
 from typing import NamedTuple, Optional
 
+from costs import Cost
 from jobs import Job
 
 KEEP_SECONDS = 90 * 86400
@@ -102,9 +103,21 @@ class Ledger:
 
     def add(self, job: str, result: str, why: str, cpu: float,
             elapsed: float) -> None:
+        self._check_source()
+        self._append(job, result, why, cpu, elapsed)
+
+    def add_passes(self, passes: dict[str, Cost], why: str) -> None:
+        self._check_source()
+        for job, cost in passes.items():
+            self._append(job, "passed", why, *cost)
+
+    def _check_source(self) -> None:
         if changes(self.head) != self.changes:
             sys.exit("run: stopped, because the source has changed. To work "
                      "while --full runs, start it in a clone.")
+
+    def _append(self, job: str, result: str, why: str, cpu: float,
+                elapsed: float) -> None:
         record = Record(time.time(), job, result, why, self.commit, self.tree,
                         round(cpu, 2), round(elapsed, 2))
         with self.file.open("a") as file:

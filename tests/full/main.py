@@ -15,6 +15,7 @@ from collections.abc import Callable, Sequence
 sys.path.append(os.path.realpath(f"{os.path.dirname(__file__)}/../system"))
 import costs  # noqa: E402
 import jobs  # noqa: E402
+import plan  # noqa: E402
 import pool  # noqa: E402
 from jobs import Job  # noqa: E402
 from ledger import Ledger  # noqa: E402
@@ -68,7 +69,8 @@ def choose(every: Sequence[Job], a: argparse.Namespace) -> list[Job]:
 def execute(todo: Sequence[Job], ledger: Ledger,
             seconds_left: Callable[[], float]) -> list[str]:
     """Returns a line for each build that failed."""
-    places, broken = itertools.count(1), []
+    places, broken = itertools.count(1), {}
+    left = {job.name: job for job in todo}
 
     def ended(p: pool.Process) -> None:
         place = ""
@@ -76,7 +78,7 @@ def execute(todo: Sequence[Job], ledger: Ledger,
             ledger.add(p.job.name, p.result, p.why, *p.cost)
             place = f"{next(places)}/{len(todo)}"
         elif p.result == "failed":
-            broken.append(f"failed: {p.job.name}: {p.why}")
+            broken[p.job.name] = f"failed: {p.job.name}: {p.why}"
         word = {"passed": "ok", "failed": "FAILED"}.get(p.result, p.result)
         print(f"{word:7} {place:>9} {p.cost.elapsed:6.1f} s {p.cost.cpu:6.1f} "
               f"cpu  {p.job.name}{p.why and ': '}{p.why}")
@@ -86,20 +88,38 @@ def execute(todo: Sequence[Job], ledger: Ledger,
             print("", *p.output.splitlines()[-80:], f"(more in {log.name})",
                   sep="\n    ")
 
-    for build, group in itertools.groupby(todo, lambda job: job.build):
-        before = len(broken)
+        if p.job.name == jobs.CI_JOB:
+            count_passes(jobs.passes_in(p.output))
+
+    def count_passes(passes: dict[str, costs.Cost]) -> None:
+        """Tests that were skipped in there still run here."""
+        done = {name: passes[test] for name, job in left.items()
+                if job.in_ci_job and
+                (test := name.rpartition("/")[2]) in passes}
+        ledger.add_passes(done, f"in {jobs.CI_JOB}")
+        for name in done:
+            del left[name]
+            next(places)
+        print(f"{len(done)} jobs have passed in {jobs.CI_JOB}")
+
+    if jobs.CI_JOB in left:
+        pool.run([left.pop(jobs.CI_JOB)], seconds_left, ledger.seconds_needed,
+                 ended)
+    for build in dict.fromkeys(job.build for job in left.values()):
         if build and seconds_left() > 0:
             print(f"==== {build}")
             # It starts however little time is left: the next run resumes it.
             pool.run([Job(build, "build", "", jobs.build_command(build),
                           costs.Cost(3600, 1800))],
                      seconds_left, lambda _: 0, ended)
-        if len(broken) == before:
-            # Earlier failures go last, so that they cannot use up every run.
-            pool.run(sorted(group, key=lambda job: (
-                ledger.result(job.name) == "failed", job.alone,
-                -job.cost.elapsed)), seconds_left, ledger.seconds_needed, ended)
-    return broken
+    # Earlier failures go last, so that they cannot use up every run. Jobs that
+    # are alone go first, while background jobs can fill their idle time.
+    pool.run(sorted((job for job in left.values() if job.build not in broken),
+                    key=lambda job: (ledger.result(job.name) == "failed",
+                                     job.quiet, not job.alone,
+                                     -job.cost.elapsed)),
+             seconds_left, ledger.seconds_needed, ended)
+    return list(broken.values())
 
 
 def summarize(chosen: Sequence[Job], ledger: Ledger, failures: list[str],
@@ -124,8 +144,8 @@ def summarize(chosen: Sequence[Job], ledger: Ledger, failures: list[str],
     if left := by_result["missing"]:
         longest = max(left, key=ledger.seconds_needed)
         text = (f"jobs left: {len(left)}, about "
-                f"{math.ceil(sum(job.weight for job in left) / 60)} min on two "
-                f"cores; the longest, {longest.name}, needs "
+                f"{math.ceil(plan.minutes(left))} min on two cores; the "
+                f"longest, {longest.name}, needs "
                 f"{math.ceil(ledger.seconds_needed(longest) / 60)} min")
         if must_be_complete:
             failures.append(f"failed: {text}")
@@ -138,12 +158,11 @@ def summarize(chosen: Sequence[Job], ledger: Ledger, failures: list[str],
 
 
 def save_costs(every: Sequence[Job], ledger: Ledger) -> None:
-    known = costs.recorded() | {name: costs.Cost(r.cpu, r.elapsed)
-                                for name, r in ledger.last_pass.items()}
-    costs.save({job.name: known[job.name] for job in every
-                if job.name in known and
-                (job.estimate is not jobs.SHORT or
-                 known[job.name].elapsed >= 0.5)})
+    measured = {name: costs.Cost(r.cpu, r.elapsed)
+                for name, r in ledger.last_pass.items() if r.elapsed}
+    known = costs.recorded() | measured
+    costs.save((job.name for job in every if job.estimate is not jobs.SHORT or
+                known.get(job.name, jobs.SHORT).elapsed >= 0.5), measured)
 
 
 def main(list_jobs: Callable[[bool], list[Job]]) -> int:
@@ -163,6 +182,7 @@ def main(list_jobs: Callable[[bool], list[Job]]) -> int:
                 last = ledger.last_pass.get(job.name)
             print(f"{ledger.result(job.name):7} "
                   f"{last.where if last else '-':9} {job.name}")
+        print(*plan.table(chosen), sep="\n")
         return summarize(chosen, ledger, [], True)
 
     def seconds_left() -> float:
@@ -176,6 +196,7 @@ def main(list_jobs: Callable[[bool], list[Job]]) -> int:
     todo = [job for job in chosen
             if a.again or ledger.result(job.name) != "passed"]
     print(f"{len(todo)} of {len(chosen)} jobs to run; ledger: {ledger.folder}")
+    print(*plan.table(todo), sep="\n")
     failures = execute(todo, ledger, seconds_left)
     if signals:
         failures.append("failed: interrupted")

@@ -13,16 +13,21 @@ import unittest
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 # Without the system tests' harness, which takes long to import.
-DRIVER = """import sys
+DRIVER = """import pathlib, sys
 sys.modules["harness"] = sys
 import main, costs, jobs
 costs.PROCESSORS = 2
+costs.FILE = pathlib.Path("build-costs")
+costs.FILE.touch()
+jobs.CI_JOB = "ci"
 jobs.build_command = lambda call: [call]
 jobs.Job.deadline = {deadline}
 sys.exit(main.main(lambda _: [
-    jobs.Job(name, "", {build!r},
+    jobs.Job(name, "unit" if name in {in_ci!r} else "", {build!r},
              ["sh", "-c", f"echo {{name}} >>ran; {{text}}"],
-             costs.Cost({share} * {seconds}, {seconds}))
+             costs.Cost({share} * {seconds}, {seconds}),
+             alone=name in {quiet!r}, quiet=name in {quiet!r},
+             background=name in {background!r})
     for name, text in {scripts!r}.items()]))
 """
 
@@ -49,7 +54,7 @@ class Full(unittest.TestCase):
         return self.git("rev-parse", "HEAD")[:8]
 
     def full(self, options, code, ran, *said, deadline=300, build="", share=2,
-             seconds=0.1, **scripts):
+             seconds=0.1, in_ci="", quiet="", background="", **scripts):
         """Checks the exit status, the jobs that started, and the output."""
         log = pathlib.Path("ran")
         log.write_text("")
@@ -115,6 +120,45 @@ class Full(unittest.TestCase):
         self.full("", 0, "ab", share=1, a="echo >pipe", b="cat pipe")
         lock = "mkdir lock && sleep 0.1 && rmdir lock"
         self.full("", 0, "cd", share=1.1, c=lock, d=lock)
+
+    def test_background_jobs_yield_and_avoid_quiet_ones(self) -> None:
+        os.mkfifo("pipe")
+        self.full("", 0, "ab", background="a", b="cat pipe",
+                  a=f"echo >pipe; [ $(nice) = {min(os.nice(0) + 10, 19)} ]")
+        lock = "mkdir lock && sleep 0.1 && rmdir lock"
+        self.full("", 0, "cde", background="cd", quiet="e", c=lock, d=lock,
+                  e=lock)
+
+    def test_only_tests_that_passed_on_the_bare_machine_are_not_repeated(
+            self) -> None:
+        output = """cat <<.
+ok         1/3    0.4 s    0.1 cpu  a
+skipped    2/3    0.0 s    0.0 cpu  b: it needs micromamba
+ok         3/3    0.4 s    0.1 cpu  c
+FAILED     1/1    0.4 s    0.1 cpu  c
+  1/2 Test  #7: d ......   Passed    0.01 sec
+  2/2 Test #12: e ......***Failed    0.01 sec
+ok         1/1    0.4 s    0.1 cpu  f
+."""
+        tests = dict.fromkeys("abcdef", "")
+        self.full("", 0, "bccief", "7 passed", in_ci="abcde", ci=output,
+                  **tests)
+        self.full("--report", 0, "", in_ci="abcde", ci=output, **tests)
+        self.full("--again", 0, "abcci", in_ci="abc", ci="exit 77", a="", b="",
+                  c="")
+        self.full("--again --shard 2/2", 0, "aci", in_ci="a", a="", b="", ci="")
+
+    def test_a_busy_run_lowers_no_measured_share(self) -> None:
+        costs = pathlib.Path("build-costs")
+        costs.write_text("a 9.0 0.1\nb 9.0 ~0.1\nd 9.0 ~7.0\ngone 1.0 1.0\n")
+        jobs = dict.fromkeys("abc", "sleep 0.2")
+        self.full("", 0, "abc", share=1, **jobs)
+        self.full("--save-costs", 0, "", d="", **jobs)
+        elapsed = {name: seconds for name, _, seconds in
+                   map(str.split, costs.read_text().splitlines())}
+        self.assertEqual((elapsed.pop("a"), elapsed.pop("d")), ("0.1", "~7.0"))
+        self.assertEqual(set(elapsed), {"b", "c"})
+        self.assertGreaterEqual(min(map(float, elapsed.values())), 0.2)
 
 
 if __name__ == "__main__":

@@ -7,12 +7,17 @@ import subprocess
 import tempfile
 import time
 from collections.abc import Callable, Sequence
+from typing import Optional
 
 import costs
 from jobs import Job
 
 SKIPPED = 77  # an exit status
 GRACE_SECONDS = 30  # for a job to clean up after SIGTERM
+# As in_idle_time() in workers.py. Each job is a session, and Linux may divide
+# the processors among sessions before it considers a process's own priority.
+NICE = ["sh", "-c", '{ echo 10 >/proc/self/autogroup; } 2>/dev/null; '
+        'exec nice -n 10 "$@"', "sh"]
 
 
 class Process:
@@ -25,7 +30,8 @@ class Process:
         self.file = tempfile.TemporaryFile("w+", errors="replace")
         # setpriv: the job also ends if the runner is killed.
         self.child = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "TERM", *command],
+            ["setpriv", "--pdeathsig", "TERM", *NICE * job.background,
+             *command],
             stdin=subprocess.DEVNULL, stdout=self.file, stderr=self.file,
             start_new_session=True)
 
@@ -53,6 +59,9 @@ class Process:
             self.why = f"not finished within {self.job.deadline:.0f} s"
         elif code == 0:
             self.result = "passed"
+            if self.job.background:  # without its waits for a processor
+                self.cost = costs.Cost(self.cost.cpu,
+                                       min(self.cost.cpu, self.cost.elapsed))
             # A system test's own figures leave out the start of the harness and
             # the shared cluster, which the other tiers pay only once.
             if own := re.search(r"(\S+) s +(\S+) cpu .*\n1 passed, 0 failed\n$",
@@ -78,6 +87,22 @@ def _summary(output: str) -> str:
     return "; ".join(lines.splitlines()[:5])
 
 
+def _next(waiting: Sequence[Job], running: Sequence[Job]) -> Optional[Job]:
+    """Returns the first job that may start. Background jobs have all processors
+    to share among themselves, and so have the others."""
+    if any(job.quiet for job in running):
+        return None
+    for background in True, False:
+        ready = [job for job in waiting if job.background == background and
+                 not (job.quiet and running)]
+        index = costs.first_that_fits(
+            (job.share for job in ready),
+            [job.share for job in running if job.background == background])
+        if index is not None:
+            return ready[index]
+    return None
+
+
 def run(jobs: Sequence[Job], seconds_left: Callable[[], float],
         seconds_needed: Callable[[Job], float],
         ended: Callable[[Process], None]) -> None:
@@ -86,10 +111,8 @@ def run(jobs: Sequence[Job], seconds_left: Callable[[], float],
     waiting, running = list(jobs), []
     try:
         while (waiting or running) and seconds_left() > 0:
-            index = costs.first_that_fits((job.share for job in waiting),
-                                          [p.job.share for p in running])
-            if index is not None:
-                job = waiting.pop(index)
+            if job := _next(waiting, [p.job for p in running]):
+                waiting.remove(job)
                 if seconds_needed(job) <= seconds_left():
                     running.append(Process(job))
                 continue

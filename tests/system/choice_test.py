@@ -60,6 +60,7 @@ for count in 1, 3, 8:
     shards = [list(jobs.shard(every, k + 1, count)) for k in range(count)]
     check(f"{count} shards", [job.name for shard in shards for job in shard],
           {job.name for job in every})
-    weights = [sum(job.weight for job in shard) for shard in shards]
+    weights = [sum(job.weight for job in jobs.without_repeats(shard))
+               for shard in shards]
     if max(weights) > sum(weights) / count + max(j.weight for j in every):
         sys.exit(f"unbalanced shards: {weights}")
