@@ -343,3 +343,34 @@ TEST_WITH(a_key_that_comes_and_goes_fails_the_version_check, unreplicated,
     }
     assert_string_equal(text_of(read), one);
 }
+
+/* After a few polls in vain, a pop across groups runs without locks. The
+ * coordinator reads X at once and Y one LAG later. In between, X gets an
+ * element and Y loses its own, so one of the lists exists at every moment.
+ *
+ * Breaks if a write that finds nothing to do skips the version check. */
+TEST_WITH(a_poll_without_locks_misses_no_element, unreplicated, crossing_end)
+{
+    enum { LAG = 60 };
+    static const char poll[] = "lmpop 2 X Y left";
+    struct sim_node *near = leader_of(X), *far = leader_of(Y);
+    uint64_t sequence = 0, before = 0;
+    const char *nothing = NULL;
+    struct told *last;
+
+    while (sequence < 5) {
+        trial_run(&sim, 100);
+        before = entries();
+        nothing = text_of(attempt(near, call(poll), ONLY, ++sequence, 0));
+    }
+    assert_int_equal(entries(), before);
+    run("rpush Y a");
+    sim.c.delay_max = sim.c.disk_max = sim.c.store_max = 0;
+    network_lag(&sim.c, near->place, far->place, LAG);
+    network_lag(&sim.c, far->place, near->place, LAG);
+    last = attempt(near, call(poll), ONLY, ++sequence, 0);
+    trial_run(&sim, LAG / 2);
+    assert_int_equal(done(X, call("rpush X a"))->r.status, STATUS_OK);
+    assert_int_equal(done(Y, call("del Y"))->r.status, STATUS_OK);
+    assert_string_not_equal(text_of(last), nothing);
+}
