@@ -88,7 +88,7 @@ def execute(todo: Sequence[Job], ledger: Ledger,
             print("", *p.output.splitlines()[-80:], f"(more in {log.name})",
                   sep="\n    ")
 
-        if p.job.name == jobs.CI_JOB:
+        if p.job.name == jobs.CI_JOB and jobs.CI_JOB not in left:  # ran first
             count_passes(jobs.passes_in(p.output))
 
     def count_passes(passes: dict[str, costs.Cost]) -> None:
@@ -102,7 +102,7 @@ def execute(todo: Sequence[Job], ledger: Ledger,
             next(places)
         print(f"{len(done)} jobs have passed in {jobs.CI_JOB}")
 
-    if jobs.CI_JOB in left:
+    if jobs.CI_JOB in left and ledger.result(jobs.CI_JOB) != "failed":
         pool.run([left.pop(jobs.CI_JOB)], seconds_left, ledger.seconds_needed,
                  ended)
     for build in dict.fromkeys(job.build for job in left.values()):

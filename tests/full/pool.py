@@ -51,6 +51,9 @@ class Process:
         code = self.child.returncode = os.waitstatus_to_exitcode(status)
         self.cost = costs.Cost(usage.ru_utime + usage.ru_stime,
                                now - self.started)
+        if self.job.background:  # without its waits for a processor
+            self.cost = costs.Cost(self.cost.cpu,
+                                   min(self.cost.cpu, self.cost.elapsed))
         with self.file:
             self.file.seek(0)
             self.output = self.file.read()
@@ -59,9 +62,6 @@ class Process:
             self.why = f"not finished within {self.job.deadline:.0f} s"
         elif code == 0:
             self.result = "passed"
-            if self.job.background:  # without its waits for a processor
-                self.cost = costs.Cost(self.cost.cpu,
-                                       min(self.cost.cpu, self.cost.elapsed))
             # A system test's own figures leave out the start of the harness and
             # the shared cluster, which the other tiers pay only once.
             if own := re.search(r"(\S+) s +(\S+) cpu .*\n1 passed, 0 failed\n$",
