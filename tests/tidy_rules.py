@@ -85,7 +85,7 @@ MAY_INCLUDE = {
     ],
     "node/machine/types/": ["proto/", "node/machine/calls/",
                             "node/machine/collection/", "node/machine/types/"],
-    # Parts of a shard that do not know each other: shard.c puts them together.
+    # Parts of a shard that do not know each other: shard.c and turn.c do.
     "node/core/watch/": [*_FOR_PARTS, "node/core/watch/"],
     **{part: [*_FOR_PARTS, "raft/", "node/core/request/requests.h", *_JOBS,
               "node/core/history/", "node/core/standby/"]

@@ -85,6 +85,7 @@ static void hedge_and_retry(struct shard *s, struct effects *fx)
         apply_retry(s, s->replicas[i], fx);
 }
 
+/* Also runs the controller and the leader transfers, which use its reports. */
 static void gossip(struct shard *s, struct effects *fx)
 {
     const bool due = instant_reached(s->now, s->next_gossip);
@@ -152,6 +153,7 @@ static instant sweep_wake_at(const struct shard *s)
                                                        : INSTANT_NEVER;
 }
 
+/* Times out requests, looks after snapshots and logs, and ends a shutdown. */
 static void sweep(struct shard *s, struct effects *fx)
 {
     if (!instant_reached(s->now, s->next_sweep))
@@ -245,10 +247,20 @@ static instant send_wake_at(const struct shard *s)
 #define NEVER INSTANT_NEVER
 #define ANY 0
 #define AFTER(name) (UINT64_C(1) << STEP_##name)
+#define JOBS                                                                   \
+    (AFTER(REAPER) | AFTER(RECLAIMER) | AFTER(EVICTOR) | AFTER(REMEMBER) |     \
+     AFTER(SPREAD) | AFTER(LEAVING) | AFTER(MEMBERS) | AFTER(VERIFY) |         \
+     AFTER(MOVER) | AFTER(ROLE) | AFTER(CUTS))
+#define QUEUES (AFTER(PARKED) | AFTER(BEHIND_SCRIPTS) | AFTER(PARTS))
 
 /* Every turn runs all steps, in this order, and each returns at once if it has
  * nothing to do. Columns: the name, the call, the time at which the step needs
- * a turn even if no event arrives, and the steps that must come before it. */
+ * a turn even if no event arrives, and the steps that must come before it.
+ *
+ * Most of a request's way lies between turns. It joins a batch or a queue of
+ * reads when it arrives, and SUBMIT and SEND start its round trip. The events
+ * that follow (shard_step()) commit and apply the entry, or confirm the read,
+ * and send the reply. APPLY only continues what those had to leave. */
 #define STEPS(X)                                                               \
     /* First learn what has changed. */                                        \
     X(BURY, replica_bury(s), NEVER, ANY)                                       \
@@ -300,7 +312,7 @@ static instant send_wake_at(const struct shard *s)
     X(PACING, log_pacing_turn(s), s->jobs->pacing.next, ANY)                   \
     /* One log entry and one ReadIndex round per group serve all that. */      \
     X(SUBMIT, submit(s, fx), submit_wake_at(s),                                \
-      AFTER(BARRIER) | AFTER(PARTICIPANT) | AFTER(PACING))                     \
+      JOBS | QUEUES | AFTER(BARRIER) | AFTER(PARTICIPANT) | AFTER(PACING))     \
     /* Output. A replica is removed only after its last messages. */           \
     X(WATCHES, watches_turn(s, fx), watches_wake_at(s), AFTER(APPLY))          \
     X(BLOCKED, blocked_turn(s, fx), blocked_wake_at(s), AFTER(APPLY))          \

@@ -7,6 +7,7 @@
 #include "node/core/order/final_refusal.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/replies.h"
+#include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "proto/base/invariant.h"
@@ -76,11 +77,8 @@ static struct lane **place_of(struct wait_script *o, uint64_t conn)
 
 static bool is_unordered(const struct routed *q)
 {
-    enum op op = q->operation->op;
-
     /* A FLUSHALL's requests must reach all its coordinators at once. */
-    return !q->group || op == OP_WATCH || op == OP_LEAVE || op == OP_BACKUP ||
-           op == OP_RESTORE || op == OP_ARCHIVE ||
+    return !q->group || route_is(q->operation->op, ROUTE_PASSES_SCRIPTS) ||
            read_mode_of(q->operation) == READ_STALE ||
            coordinator_flushall_step(q->operation);
 }

@@ -51,6 +51,7 @@
 #include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
+#include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
 #include "proto/base/invariant.h"
 #include "proto/base/path_count.h"
@@ -219,7 +220,7 @@ static struct large_write *predecessor_of(const struct shard *s,
 
 static bool is_unordered(const struct operation *o)
 {
-    return o->op == OP_WATCH || o->op == OP_LEAVE ||
+    return route_is(o->op, ROUTE_PASSES_PARTS) ||
            (!operation_is_write(o->op) && read_mode_of(o) == READ_STALE);
 }
 

@@ -264,16 +264,19 @@ static bool serve_script(struct shard *s, struct replica *r,
 
 /* ---- the table ---- */
 
+/* GET, SET and the Redis commands (LOOK, CALL, EXEC) need no row. */
 const struct route operation_routes[UINT8_MAX + 1] = {
-    /* Data. */
+    /* Data. For BLPOP, a frontend sends a pop, an AWAIT and another pop. */
     [OP_AWAIT] = {.check = check_later, .locate = locate_await,
                   .is_crowded = awaits_crowded, .serve = serve_await,
                   .traits = ROUTE_UNQUEUED | ROUTE_LONG_POLL},
     [OP_EVAL] = {.serve = serve_script, .traits = ROUTE_WAITS_FOR_LOCKS},
-    [OP_LEAVE] = {.serve = serve_leave, .traits = ROUTE_BEST_EFFORT},
+    [OP_LEAVE] = {.serve = serve_leave,
+                  .traits = ROUTE_UNQUEUED | ROUTE_BEST_EFFORT},
     [OP_SCAN] = {.check = check_later, .locate = locate_scan,
                  .is_crowded = scans_crowded},
-    [OP_WATCH] = {.locate = locate_watch, .traits = ROUTE_STREAM},
+    [OP_WATCH] = {.locate = locate_watch,
+                  .traits = ROUTE_UNQUEUED | ROUTE_STREAM},
     /* Large writes. */
     [OP_JOIN] = {.check = check_later},
     [OP_PART] = {.check = check_part},
@@ -287,10 +290,12 @@ const struct route operation_routes[UINT8_MAX + 1] = {
     [OP_RESOLVE] = {.check = check_internal, .locate = locate_coordinator,
                     .serve = coordinator_resolve},
     /* Backups and archives. */
-    [OP_ARCHIVE] = {.locate = locate_archive, .serve = archive_requests_write},
-    [OP_BACKUP] = {.locate = locate_backup, .serve = serve_backup},
+    [OP_ARCHIVE] = {.locate = locate_archive, .serve = archive_requests_write,
+                    .traits = ROUTE_PASSES_SCRIPTS},
+    [OP_BACKUP] = {.locate = locate_backup, .serve = serve_backup,
+                   .traits = ROUTE_PASSES_SCRIPTS},
     [OP_RESTORE] = {.locate = locate_restore, .serve = serve_restore,
-                    .traits = ROUTE_WHOLE},
+                    .traits = ROUTE_PASSES_SCRIPTS | ROUTE_WHOLE},
     /* The meta group. */
     [OP_KEYSPACE] = {.check = check_keyspace, .traits = ROUTE_NO_KEYSPACE},
     [OP_NODE_UPDATE] = {.check = check_later},

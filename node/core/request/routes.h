@@ -16,30 +16,34 @@
 enum route_trait {
     /* Its keyspace field names its subject, which need not exist. */
     ROUTE_NO_KEYSPACE = 1 << 0,
-    /* It does not wait for its connection's scripts and large writes. */
-    ROUTE_UNQUEUED = 1 << 1,
+    /* It does not wait for its connection's scripts (wait_script.h). */
+    ROUTE_PASSES_SCRIPTS = 1 << 1,
+    /* It does not wait for its connection's large writes (large_write.h). */
+    ROUTE_PASSES_PARTS = 1 << 2,
+    ROUTE_UNQUEUED = ROUTE_PASSES_SCRIPTS | ROUTE_PASSES_PARTS,
     /* It waits at the leader for an event, so it has no order with other
      * requests, and can be sent again at any time. */
-    ROUTE_LONG_POLL = 1 << 2,
+    ROUTE_LONG_POLL = 1 << 3,
     /* It has many replies, and a forwarded request gets only one. Frontends
      * therefore submit it to the group's own shard. Its connection may belong
      * to another shard, so it has no order with other requests. */
-    ROUTE_STREAM = 1 << 3,
+    ROUTE_STREAM = 1 << 4,
     /* It only frees memory early, and is not worth sending to another node. */
-    ROUTE_BEST_EFFORT = 1 << 4,
+    ROUTE_BEST_EFFORT = 1 << 5,
     /* It is forwarded in one frame at any size, never in parts. */
-    ROUTE_WHOLE = 1 << 5,
+    ROUTE_WHOLE = 1 << 6,
     /* It may wait for slot locks until its deadline. */
-    ROUTE_WAITS_FOR_LOCKS = 1 << 6,
+    ROUTE_WAITS_FOR_LOCKS = 1 << 7,
     /* Its reply says nothing about the owner of a slot. */
-    ROUTE_NO_SLOT = 1 << 7,
+    ROUTE_NO_SLOT = 1 << 8,
 };
 
 /* Serves `q` on the leader `r`. Returns false to use the default path. */
 typedef bool route_serve(struct shard *s, struct replica *r,
                          const struct routed *q, struct effects *fx);
 
-/* Each callback may be NULL, for the default. */
+/* A NULL callback selects the default. ROUTE_LONG_POLL and ROUTE_BEST_EFFORT
+ * require `serve`. */
 struct route {
     /* Validates a request from a peer, instead of operation_check(). */
     enum status (*check)(const struct operation *o);
