@@ -342,8 +342,32 @@ static int find_absent_successor(struct cli *cli, struct archive_index *x,
     return 0;
 }
 
-/* Fails if a replaced primary's heartbeat is later than its last timeline. */
-static int check_heartbeat(struct cli *cli, const struct archive_index *x,
+/* Returns true if `child` took over at the end of `t` in a switch. The catalog
+ * in its first log file then shows no forced promotion since t's primary. */
+static bool is_switch(struct archive_index *x, const struct indexed_timeline *t,
+                      const struct indexed_timeline *child)
+{
+    const uint64_t first = child->file.start.sequence + 1;
+    struct backup_manifest m;
+    struct archive_reader *r;
+    bool is = false;
+
+    if (child->parent != t || child->file.parent_cut.sequence != t->last)
+        return false;
+    r = archive_reader_new(x, child, first, first, child->file.start.id);
+    if (archive_reader_next(r) &&
+        !archive_catalog_decode(buf_slice(&r->catalog), &m)) {
+        is = archive_catalog_settings(&m).forced <= t->file.primary.generation;
+        backup_manifest_release(&m);
+    }
+    archive_reader_free(r);
+    return is;
+}
+
+/* Fails if a replaced primary's heartbeat is later than its last timeline. One
+ * that yielded in a switch took no writes after its final cut, but its agent
+ * may have heard of that cut late. */
+static int check_heartbeat(struct cli *cli, struct archive_index *x,
                            const struct indexed_timeline *t)
 {
     struct location l = {.storage = x->storage};
@@ -351,7 +375,8 @@ static int check_heartbeat(struct cli *cli, const struct archive_index *x,
 
     for (const struct indexed_timeline *later = t + 1;
          later < x->timelines + x->n_timelines; later++)
-        if (!archive_marker_compare(&later->file.primary, &t->file.primary))
+        if (!archive_marker_compare(&later->file.primary, &t->file.primary) ||
+            is_switch(x, t, later))
             return 0;
     if (presence_read_heartbeat(&l, t->file.primary.generation, &alive_ms) ==
         STORAGE_FAILED)

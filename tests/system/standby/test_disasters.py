@@ -2,7 +2,9 @@
 fail or were a mistake."""
 import concurrent.futures
 import contextlib
+import glob
 import os
+import shutil
 import signal
 import time
 
@@ -102,6 +104,21 @@ def a_primary_without_its_meta_group_is_alive_and_can_be_stopped():
                 node.start()
             east.agent.wait_said("salvage_ready")
             expect(key in ask(west, "archive", "salvage", path).split(), key)
+
+
+@test(full=True)
+def a_heartbeat_after_a_switch_is_no_lost_write():
+    """The old primary's agent can write one before it hears of the final cut.
+    Breaks if salvage then calls its list incomplete."""
+    with regions() as (east, west):
+        path = east.agent.path
+        says(west, switch(east), 0)
+        wait_caught_up(west, east)
+        # Both files have the same format, and the child starts after that cut.
+        child, = glob.glob(f"{path}/000002-*/timeline")
+        shutil.copy(child, f"{path}/.alive-000000")
+        done = west.cli("archive", "salvage", path)
+        expect(done.code == 1 and "no changes" in done.err, done.err)
 
 
 @test(ci=True)

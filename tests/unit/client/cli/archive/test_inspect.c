@@ -110,6 +110,61 @@ FIXTURE_TEST(salvage_lists_lost_keys)
     must_say(printed, "k20");
 }
 
+/* Writes a child's first log file, which has a catalog. */
+static void put_catalog(uint64_t cut, uint64_t forced)
+{
+    const struct archive_log log = {
+        .sequence = cut, .number = cut, .id = sample.ids + cut,
+        .previous_id = sample.ids + cut - 1, .time_ms = SAMPLE_TIME(cut),
+        .catalog_sequence = cut};
+    struct buf catalog = {0}, file = {0};
+    struct backup_manifest m;
+    struct archive_base base;
+
+    assert_int_equal(archive_index_base(&sample.index,
+                                        sample_load()->bases->record_name.text,
+                                        &base, &catalog), ARCHIVE_READ_OK);
+    assert_int_equal(archive_catalog_decode(buf_slice(&catalog), &m), 0);
+    m.n_groups = 1;
+    m.groups->version = forced;
+    buf_clear(&catalog);
+    backup_manifest_encode(&m, &catalog);
+    archive_log_encode(&log, buf_slice(&catalog), slice_str(""), &file);
+    mkdir(sample_path(archive_folder_name(sample.timeline.text, cut)), 0700);
+    sample_put(archive_log_name(sample.timeline.text, cut), &file);
+    backup_manifest_release(&m);
+    buf_release(&catalog);
+}
+
+static void must_salvage(int expected, const char *text)
+{
+    must_end(inspect_salvage(begin(), &sample.index, NULL), expected, text);
+}
+
+/* Breaks if a heartbeat from after a switch's final cut counts as lost writes,
+ * or if one is ignored without proof of a switch. */
+FIXTURE_TEST(only_a_switch_voids_a_late_heartbeat)
+{
+    struct buf file = {0};
+
+    archive_point_encode(&(struct archive_point){1, 1, SAMPLE_TIME(30)}, &file);
+    sample_put(archive_heartbeat_name(0), &file);
+    sample_child(2, 20);
+    must_salvage(EXIT_REFUSED, "could take writes");
+    put_catalog(21, 2);
+    must_salvage(EXIT_REFUSED, "could take writes");
+    put_catalog(21, 1); /* without the archive, and before its claim */
+    must_salvage(EXIT_REFUSED, "could take writes");
+    put_catalog(21, 0);
+    must_salvage(EXIT_NOT_FOUND, "no changes");
+    sample_child(3, 21);
+    put_catalog(22, 3); /* a later forced promotion */
+    must_salvage(EXIT_NOT_FOUND, "no changes");
+    sample_timeline(1);
+    sample_cut(21); /* a copy of the old primary went on */
+    must_salvage(EXIT_REFUSED, "could take writes");
+}
+
 /* Replaces a log file of the current timeline by one with only a flush. */
 static void put_flush(uint64_t cut)
 {
