@@ -14,6 +14,7 @@
 #include "proto/base/crc.h"
 #include "proto/base/headroom.h"
 #include "proto/base/log.h"
+#include "proto/base/planted.h"
 #include "proto/call/takes.h"
 #include "proto/codec/codec.h"
 #include "proto/slot.h"
@@ -420,7 +421,8 @@ enum coat_status operate_submit_with(struct coat_client *c,
         c->why = detail_or_usual(rv, c->why);
         return (enum coat_status)rv;
     }
-    engine_read_clock(c);
+    if (!PLANTED(TIMEOUT_BY_CACHED_TIME))
+        engine_read_clock(c);
     r = request_take(&c->pool);
     r->consistency = write || (o.op == OP_LOOK && !(o.flags & OPERATION_META))
                          ? CONSISTENCY_LINEARIZABLE
@@ -437,9 +439,9 @@ enum coat_status operate_submit_with(struct coat_client *c,
     if (o.op == OP_RESTORE) /* a page may hold a value of a raised limit */
         r->deadline.ms +=
             o.value.size / VALUE_BYTES_MAX * c->settings.timeout.ms;
-    r->takes =
-        !firm && !c->settings.timeout_is_firm &&
-        operation_takes(&o, c->settings.awaits_scripts);
+    r->takes = !firm && !c->settings.timeout_is_firm &&
+               operation_takes(&o, c->settings.awaits_scripts) &&
+               !PLANTED(POP_NOT_AWAITED);
     r->born = c->failures;
     r->on_reply = on_reply;
     r->user = user;

@@ -19,6 +19,7 @@
 #include "client/lease.h"
 #include "client/operate.h"
 #include "proto/base/headroom.h"
+#include "proto/base/planted.h"
 
 enum { TTL_MIN = 100, TRY_EVERY_MAX = 500 };
 enum election_state { TRYING, LEADING, ENDING };
@@ -107,8 +108,8 @@ static void on_tried(struct coat_election *e, const struct coat_reply *reply)
     }
     e->token = reply->version;
     e->until = lease_end(e->asked_at, e->ttl);
-    if (lease_now() >= e->until) { /* it came too late: keep it first */
-        wait_for(e, 0);
+    if (lease_now() >= e->until && !PLANTED(ELECTED_TOO_LATE)) {
+        wait_for(e, 0); /* it came too late: keep it first */
         return;
     }
     e->state = LEADING;

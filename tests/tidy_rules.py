@@ -113,6 +113,7 @@ MAY_INCLUDE = {
                    "client/engine/retry.h", "client/engine/order.h",
                    "client/stream/merge.h", "client/stream/watch_moves.h",
                    "client/agent/", "tests/"],
+    "tests/sim/library/": ["proto/", "rpc/", "client/", "tests/"],
     "tests/sim/redis/": ["proto/", "rpc/", "node/", "tests/"],
     "tests/": ["proto/", "rpc/", "raft/", "node/", "client/", "tests/"],
 }

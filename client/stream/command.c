@@ -98,7 +98,7 @@ static void on_wait(const struct coat_reply *reply, void *user)
 
     w->request = 0;
     w->version = reply->version;
-    /* The key may be in another group now, whose versions are unrelated. */
+    /* A recreated keyspace may be in another group, with lower versions. */
     if (reply->attempts > 1 || (reply->status && !quiet))
         w->after = 0;
     if (!reply->status) {

@@ -8,6 +8,7 @@
 #include "client/engine/retry.h"
 #include "client/stream/cursor.h"
 #include "proto/base/headroom.h"
+#include "proto/base/planted.h"
 #include "proto/call/key_event.h"
 #include "proto/codec/codec.h"
 
@@ -582,7 +583,7 @@ static void look_lost(struct strand *x)
     char detail[COAT_ERROR_MAX];
 
     if (!x->failures || x->logins || x->refused_since.ms || x->queued ||
-        x->place.over || w->paused)
+        x->place.over || w->paused || PLANTED(STRANDED_WATCH_STAYS))
         return;
     while (p && !peer_up_link(p))
         p = p->next;

@@ -309,6 +309,12 @@
     X(CUT_OFF_SAYS_MASTER, "ROLE says master at a node that is cut off")       \
     X(CUT_OFF_SENTINEL_OPEN, "a sentinel that is cut off keeps answering")     \
     X(MASTER_NAME_RETURNS, "a master name moves back without a fault")         \
+    /* the C library */                                                        \
+    X(POP_NOT_AWAITED, "a pop that is being committed ends at its timeout")    \
+    X(STRANDED_WATCH_STAYS, "a watch that finds no leader never ends")         \
+    X(ELECTED_TOO_LATE, "a reply that outlasted its lease makes a leader")     \
+    X(LATE_LOOP_EXPIRES, "a late loop expires requests before it reads")       \
+    X(TIMEOUT_BY_CACHED_TIME, "a timeout starts when the loop last ran")       \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

@@ -23,6 +23,7 @@ SEEDS = {  # options of sim_run
     # 240 default trials, and 120 each of --types, --across and --addresses.
     "fault-coverage": "--coverage --seed 1 --seeds 600",
     "grow-small": "--grow --nodes 9 --seed 2 --seeds 8",
+    "library": "--library --seed 1000 --seeds 1000",
     "redis": "--redis --seed 1000 --seeds 3000",
     "failing-stores":
         "--types --reads-stall --writes-fail --seed 81 --seeds 20",

@@ -5,7 +5,7 @@ add_library(coat_sim STATIC
   checks/invariants.c checks/leases.c checks/lists.c checks/promises.c
   checks/replayed.c checks/restored.c checks/shard_check.c
   checks/truth.c clients/archiver.c
-  clients/asker.c clients/callers.c clients/clients.c clients/sleeper.c
+  clients/asker.c clients/clients.c clients/sleeper.c
   clients/skew.c clients/users.c clients/workload.c clients/writers.c
   cluster/cluster.c cluster/cluster_copy.c cluster/cluster_digest.c
   cluster/cluster_due.c cluster/cluster_effects.c cluster/cluster_look.c
@@ -38,8 +38,8 @@ add_library(coat_sim STATIC
   ${root}/client/agent/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_agent coat_core coat_checker)
 
-# For --redis. As objects, these take the place of the parts of coat_shell,
-# coat_rpc and libuv that do I/O: see redis/host.h.
+# For --redis and --library. As objects, these take the place of the parts of
+# coat_shell, coat_rpc and libuv that do I/O: see redis/host.h.
 add_library(coat_sim_redis OBJECT
   redis/app.c redis/host.c redis/host_scripts.c redis/host_sockets.c
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
@@ -47,7 +47,16 @@ add_library(coat_sim_redis OBJECT
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
   redis/apps/messages.c redis/apps/pipelines.c redis/apps/queues.c
   redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
-target_link_libraries(coat_sim_redis PUBLIC coat_front)
+target_sources(coat_sim_redis PRIVATE
+  library/network.c library/program.c library/scenario.c redis/host_admin.c
+  library/workloads/counters.c library/workloads/locks.c
+  library/workloads/queues.c library/workloads/registers.c
+  library/workloads/scans.c library/workloads/streams.c
+  library/workloads/timeouts.c library/workloads/watches.c)
+target_link_libraries(coat_sim_redis PUBLIC coat_front coat_client)
+target_link_options(coat_sim_redis PUBLIC
+  LINKER:--wrap=clock_gettime,--wrap=descriptors_loop_init
+  LINKER:--wrap=lookup_new,--wrap=tcp_connect)
 
 set(run_sources main.c attempt.c coverage.c shrink.c)
 add_executable(sim_run ${run_sources})
@@ -90,19 +99,23 @@ target_compile_definitions(coat_planted PUBLIC COAT_PLANT=1)
 target_compile_options(coat_planted PUBLIC -O2)
 target_link_libraries(coat_planted PUBLIC coat_checker coat_agent m
   PkgConfig::RAFT)
-# Of the frontend, only the files with planted bugs are compiled again. Run CMake
-# again after adding that include to a file.
+# Of the frontend and the library, only the files with planted bugs are compiled
+# again. Run CMake again after adding that include to a file.
 add_library(coat_front_planted OBJECT EXCLUDE_FROM_ALL)
 get_target_property(sources coat_front SOURCES)
 list(FILTER sources INCLUDE REGEX "^front/redis/")
-foreach(source ${sources})
-  file(STRINGS ${root}/node/${source} included REGEX "^#include.*/planted.h")
+list(TRANSFORM sources PREPEND ${root}/node/)
+get_target_property(library_sources coat_client SOURCES)
+list(TRANSFORM library_sources PREPEND ${root}/client/)
+list(REMOVE_ITEM library_sources ${again_sources})
+foreach(source ${sources} ${library_sources})
+  file(STRINGS ${source} included REGEX "^#include.*/planted.h")
   if(included)
-    target_sources(coat_front_planted PRIVATE ${root}/node/${source})
+    target_sources(coat_front_planted PRIVATE ${source})
   endif()
 endforeach()
 target_compile_definitions(coat_front_planted PRIVATE COAT_PLANT=1)
-target_link_libraries(coat_front_planted PUBLIC coat_front)
+target_link_libraries(coat_front_planted PUBLIC coat_front coat_client)
 # Link all of it, or a file of coat_proto could pull in that library's copy of
 # a source, which has no planted bugs.
 set(all_planted -Wl,--whole-archive coat_planted -Wl,--no-whole-archive
@@ -135,13 +148,13 @@ planted_tests(
   node/core/placement node/core/replica/snapshots node/core/request/blocked
   node/core/request/forward_term node/machine/history/leader_ids
   node/core/request/readpath node/core/request/replies
-  node/core/request/script_queue node/core/scan_moving
+  node/core/request/script_queue
   node/core/watch/stream_reads node/machine/history/event_log
-  node/core/watch/move_marks node/machine/move/move_storm
+  node/machine/move/move_storm
   node/machine/ops/machine_map node/machine/ops/machine_sweep
   node/machine/history/replay
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
-  node/machine/state/locks node/machine/view proto/given_up)
+  node/machine/state/locks node/machine/view)
 planted_tests(node/core/control/resizing)
 planted_tests(client/agent/shipper client/agent/follower)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
@@ -207,6 +220,8 @@ if(NOT COAT_SANITIZE)
   sim_sample(redis_more --seed 820 --redis --seeds 150 --paths)
   sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
+  sim_sample(library --seed 0 --library --seeds 8) # each workload
+  sim_sample(library_more --seed 8 --library --seeds 64) # in CI
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once

@@ -105,6 +105,8 @@ static void child(const struct course *x, const struct attempt_options *o,
     sim_on_fail(on_fail);
     if (mine.standby)
         standby_run(&trial, &mine, result.standby);
+    else if (mine.library)
+        library_trial_run(&trial, &mine, result.library);
     else if (mine.o.front)
         redis_trial_run(&trial, &mine, result.redis);
     else

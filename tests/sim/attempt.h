@@ -7,6 +7,7 @@
 #include <sys/types.h>
 
 #include "tests/sim/course.h"
+#include "tests/sim/library/scenario.h"
 #include "tests/sim/paths.h"
 #include "tests/sim/redis/scenario.h"
 #include "tests/sim/standby/scenario.h"
@@ -26,6 +27,7 @@ struct attempt {
     uint64_t longest_ms[PHASES]; /* waits in a service trial */
     uint64_t standby[STANDBY_COUNTS];
     uint64_t redis[APP_KINDS]; /* successful replies of each workload */
+    uint64_t library[WORKLOAD_KINDS];
     uint64_t paths[PATH_KINDS], paths_under_faults[PATH_KINDS];
 };
 

@@ -244,7 +244,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     if (rng_below(&rng, 2))
         o->victims = (o->replicas - 1) / 2;
     x.clients = FIRST_NODES_MAX + (unsigned)rng_below(&rng, 4);
-    x.callers = (unsigned)rng_below(&rng, CALLERS_MAX + 1);
+    (void)rng_below(&rng, 7); /* so that recorded seeds keep their options */
     x.depth = 1 + (unsigned)rng_below(&rng, 6);
     x.pause_max = 20 + (unsigned)rng_below(&rng, 120);
     x.rounds = 1 + (unsigned)rng_below(&rng, 3);
@@ -304,7 +304,7 @@ static struct course draw_archive(uint64_t seed)
     /* Few cuts succeed in a heavy storm, so prefer many light trials. */
     if (seed % 8) {
         x.rounds = x.depth = 1;
-        x.callers = x.writers = x.lull_ms = 0;
+        x.writers = x.lull_ms = 0;
         x.askers[ROW_scans] = x.askers[ROW_conditions] = 0;
         x.askers[ROW_counters] = x.askers[ROW_moments] = 0;
         x.storm_ms = MIN_OF(x.storm_ms, 10000u);
@@ -696,7 +696,6 @@ static void storms(struct trial *t, const struct course *x)
     t->clients.pause_max = x->pause_max;
     t->clients.registers = x->registers;
     t->clients.begun_max = x->operations_max;
-    clients_callers(&t->clients, x->callers);
     clients_writers(&t->clients, x->writers);
     rows_init(&t->rows, &t->c, &t->clients, &t->homes, x->askers,
               x->asker_pause_max);

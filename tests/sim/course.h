@@ -19,7 +19,7 @@ struct service_row;
 
 struct course {
     struct cluster_options o;
-    unsigned clients, callers, writers, depth;
+    unsigned clients, writers, depth;
     unsigned pause_max;      /* ms between a client's bursts */
     bool registers;          /* sets and reads only */
     unsigned askers[ROW_KINDS]; /* of each row of the data API */
@@ -35,6 +35,7 @@ struct course {
     unsigned n_skip;
     const struct service_row *service; /* its fault replaces the storms */
     bool quiesced;                     /* when that fault begins */
+    bool library;                      /* run by library_trial_run() */
     bool standby;                      /* run by standby_run() */
 };
 

@@ -43,6 +43,7 @@ static const char usage[] =
     "  --addresses      as --moves, and nodes change their addresses\n"
     "  --grow           3 nodes grow to 32 (or --nodes) and shrink again\n"
     "  --redis          clients send bytes to the real Redis frontend\n"
+    "  --library        the real C library uses the real native frontend\n"
     "  --service ROW    no storms, but one fault and a bound on every wait:\n"
     "                   a row of service.c, or `all` for each in turn\n"
     "  --coverage       kinds of trial in turn; fail unless each fault\n"
@@ -63,21 +64,20 @@ static const char usage[] =
     "\n"
     "What a failing trial needs to be smaller (from --shrink):\n"
     "  --skip LIST      faults left out, as 3,7,12-15\n"
-    "  --nodes N --groups N --rounds N --clients N --callers N\n"
-    "  --writers N\n"
+    "  --nodes N --groups N --rounds N --clients N --writers N\n"
     "  --without ROW    nobody asks for this row of the data API (rows.h)\n"
     "  --operations N   only so many requests of plain clients\n";
 
 enum {
     OPT_HOURS = 256, OPT_SEEDS, OPT_SEED, OPT_SHRINK, OPT_KEEP, OPT_VERBOSE,
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
-    OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_CALLERS, OPT_WRITERS,
+    OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
     OPT_COVERAGE, OPT_PATHS, OPT_LEVEL_1,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
     OPT_STREAMS, OPT_ARCHIVE, OPT_STANDBY, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
-    OPT_GROW, OPT_REDIS, OPT_HELP,
+    OPT_GROW, OPT_REDIS, OPT_LIBRARY, OPT_HELP,
 };
 
 static const struct option options[] = {
@@ -97,7 +97,6 @@ static const struct option options[] = {
     {"groups", required_argument, NULL, OPT_GROUPS},
     {"rounds", required_argument, NULL, OPT_ROUNDS},
     {"clients", required_argument, NULL, OPT_CLIENTS},
-    {"callers", required_argument, NULL, OPT_CALLERS},
     {"writers", required_argument, NULL, OPT_WRITERS},
     {"operations", required_argument, NULL, OPT_OPERATIONS},
     {"without", required_argument, NULL, OPT_WITHOUT},
@@ -115,6 +114,7 @@ static const struct option options[] = {
     {"addresses", no_argument, NULL, OPT_ADDRESSES},
     {"grow", no_argument, NULL, OPT_GROW},
     {"redis", no_argument, NULL, OPT_REDIS},
+    {"library", no_argument, NULL, OPT_LIBRARY},
     {"service", required_argument, NULL, OPT_SERVICE},
     {"coverage", no_argument, NULL, OPT_COVERAGE},
     {"paths", no_argument, NULL, OPT_PATHS},
@@ -132,7 +132,7 @@ struct run {
     double hours;
     uint64_t seeds, seed;
     unsigned jobs;
-    bool shrink, keep_going, hashes, large, redis, must_cover;
+    bool shrink, keep_going, hashes, large, redis, library, must_cover;
     enum wanders wanders;
     bool must_take_paths;
     const char *tally, *pause_file, *service;
@@ -149,6 +149,7 @@ struct run {
     uint64_t faults[FAULT_KINDS];
     uint64_t rows[ROW_KINDS], retries, repeated;
     uint64_t standby[STANDBY_COUNTS], redis_replies[APP_KINDS];
+    uint64_t library_replies[WORKLOAD_KINDS];
     struct coverage coverage;
     double began;
 };
@@ -237,6 +238,7 @@ static void take(struct run *r, int option)
     case OPT_ADDRESSES: r->wanders = WANDER_ADDRESSES; break;
     case OPT_GROW: r->wanders = WANDER_GROWTH; break;
     case OPT_REDIS: r->redis = true; break;
+    case OPT_LIBRARY: r->library = true; break;
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_COVERAGE: r->must_cover = true; break;
     case OPT_PATHS: r->must_take_paths = true; break;
@@ -256,7 +258,6 @@ static void take(struct run *r, int option)
     case OPT_GROUPS: s->groups = (unsigned)number(optarg); break;
     case OPT_ROUNDS: s->rounds = (unsigned)number(optarg); break;
     case OPT_CLIENTS: s->clients = (unsigned)number(optarg); break;
-    case OPT_CALLERS: s->callers = (unsigned)number(optarg); break;
     case OPT_WRITERS: s->writers = (unsigned)number(optarg); break;
     case OPT_OPERATIONS: s->operations = number(optarg); break;
     case OPT_WITHOUT: without(s, optarg); break;
@@ -292,6 +293,9 @@ static void check_options(const struct run *r)
         bad_usage("--service chooses its own cluster and cannot be shrunk");
     if (r->redis && (r->service || r->large || r->wanders || s->users_ms))
         bad_usage("--redis cannot be combined with another kind of trial");
+    if (r->library && (r->redis || r->service || r->large || r->wanders ||
+                       r->must_cover || s->level_1 || s->users_ms))
+        bad_usage("--library cannot be combined with another kind of trial");
     if (r->jobs < 1 || r->jobs > ATTEMPTS_MAX)
         bad_usage("--jobs wants 1 to 64");
 }
@@ -323,6 +327,8 @@ static void print_tally(const struct run *r, FILE *out)
         fprintf(out, ", %s %" PRIu64, standby_count_names[i], r->standby[i]);
     for (unsigned i = 0; r->redis && i < APP_KINDS; i++)
         fprintf(out, ", %s %" PRIu64, app_names[i], r->redis_replies[i]);
+    for (unsigned i = 0; r->library && i < WORKLOAD_KINDS; i++)
+        fprintf(out, ", %s %" PRIu64, workload_names[i], r->library_replies[i]);
     fputc('\n', out);
 }
 
@@ -360,6 +366,10 @@ static void add(struct run *r, const struct attempt *a)
         r->redis_replies[i] += a->redis[i];
         r->answered += a->redis[i];
     }
+    for (unsigned i = 0; i < WORKLOAD_KINDS; i++) {
+        r->library_replies[i] += a->library[i];
+        r->answered += a->library[i];
+    }
 }
 
 static enum wanders kind_for(const struct run *r, uint64_t seed)
@@ -372,6 +382,7 @@ static struct course course_for(const struct run *r, uint64_t seed)
     struct course x =
         r->service ? service_course(service_find(r->service, seed), seed)
         : r->redis ? redis_course(seed)
+        : r->library ? library_course(seed)
         : r->large ? course_large(seed)
                    : course_wandering(seed, kind_for(r, seed));
 
@@ -390,9 +401,10 @@ static void on_failure(struct run *r, uint64_t seed, const struct attempt *a)
         [WANDER_STREAMS] = " --streams", [WANDER_ARCHIVE] = " --archive",
         [WANDER_STANDBY] = " --standby", [WANDER_GROWTH] = " --grow",
     };
-    const char *large = r->large   ? " --large"
-                        : r->redis ? " --redis"
-                                   : wanders[kind_for(r, seed)];
+    const char *large = r->large     ? " --large"
+                        : r->redis   ? " --redis"
+                        : r->library ? " --library"
+                                     : wanders[kind_for(r, seed)];
     char again[2048];
 
     smaller_command(&r->smaller, seed, again, sizeof again);
@@ -454,7 +466,8 @@ static bool report_coverage(const struct run *r)
     enum { LONG_RUN_SEEDS = 100 };
     unsigned empty;
 
-    if (!r->must_cover && (r->done < LONG_RUN_SEEDS || r->service || r->redis))
+    if (!r->must_cover &&
+        (r->done < LONG_RUN_SEEDS || r->service || r->redis || r->library))
         return true;
     empty = coverage_print(&r->coverage);
     if (!empty || !r->must_cover || r->failed)

@@ -56,8 +56,6 @@ void smaller_apply(const struct smaller *s, struct course *x)
         x->rounds = s->rounds;
     if (s->clients)
         x->clients = MIN_OF(s->clients, (unsigned)CLIENTS_MAX);
-    if (s->callers)
-        x->callers = MIN_OF(s->callers - 1, (unsigned)CALLERS_MAX);
     if (s->writers)
         x->writers = MIN_OF(s->writers - 1, (unsigned)WRITERS_MAX);
     for (unsigned i = 0; i < ROW_KINDS; i++)
@@ -127,8 +125,6 @@ void smaller_command(const struct smaller *s, uint64_t seed, char *out,
         at = put_number(out, size, at, "rounds", s->rounds);
     if (s->clients)
         at = put_number(out, size, at, "clients", s->clients);
-    if (s->callers)
-        at = put_number(out, size, at, "callers", s->callers);
     if (s->writers)
         at = put_number(out, size, at, "writers", s->writers);
     for (unsigned i = 0; i < ROW_KINDS; i++) {
@@ -278,7 +274,6 @@ void shrink(const struct course *x, struct smaller *s,
     if (x->o.nodes > 3)
         first_that_fails(&k, &s->nodes, 3, x->o.nodes);
     first_that_fails(&k, &s->groups, 1, x->o.groups);
-    first_that_fails(&k, &s->callers, 1, x->callers + 1);
     first_that_fails(&k, &s->writers, 1, x->writers + 1);
     first_that_fails(&k, &s->clients, 1, x->clients);
     fewer_rows(&k);

@@ -16,8 +16,7 @@ struct smaller {
     uint8_t *skip;       /* by number of the fault */
     unsigned n_skip;
     unsigned nodes, groups, rounds, clients; /* 0: as the seed says */
-    unsigned callers;    /* plus one; 0: as the seed says */
-    unsigned writers;    /* the same */
+    unsigned writers;    /* plus one; 0: as the seed says */
     unsigned without;    /* rows of the data API, a bit each */
     uint64_t operations; /* 0: no limit */
     uint64_t losses;     /* these kinds only; 0: as the seed says */

@@ -15,7 +15,7 @@
  * regroup if groups do as well, NAME SEED types if it takes collections, NAME
  * SEED across if it takes transactions across groups, NAME SEED ROW if it
  * breaks a bound of that row of service.c, NAME SEED redis if it is in the
- * Redis frontend; or NAME PROGRAM TEST if
+ * Redis frontend, NAME SEED library if in the library; or NAME PROGRAM TEST if
  * only a unit test can show it (unit_row.h); # begins a comment. --only NAME
  * takes one bug, --max N tries fewer seeds, --jobs N runs so many at once,
  * --quiet is silent about what the first seed found. Ends with 1 if a bug was
@@ -46,7 +46,7 @@ struct row {
     bool level_1;
     enum wanders wanders;
     const struct service_row *service;
-    bool redis;
+    bool redis, library;
     unsigned started, ended, max, running;
     enum row_state state;
     char text[700]; /* how it was found */
@@ -141,8 +141,9 @@ static bool read_row(const char *line, struct row *r)
                                             : WANDER_SOME;
     r->service = service_find(loss, r->first);
     r->redis = !strcmp(loss, "redis");
+    r->library = !strcmp(loss, "library");
     return n == 2 || r->losses || r->wanders || r->service || r->redis ||
-           r->level_1;
+           r->library || r->level_1;
 }
 
 static unsigned read_rows(const struct asked *a, struct row *rows)
@@ -180,9 +181,10 @@ static void start(struct flight *f, struct row *r)
                                                    .seconds = 60};
     bool checking = r->state == CHECKING;
     uint64_t seed = checking ? r->found : r->first + r->started++;
-    struct course x = r->service ? service_course(r->service, seed)
-                      : r->redis ? redis_course(seed)
-                                 : course_wandering(seed, r->wanders);
+    struct course x = r->service   ? service_course(r->service, seed)
+                      : r->redis   ? redis_course(seed)
+                      : r->library ? library_course(seed)
+                                   : course_wandering(seed, r->wanders);
 
     if (r->losses)
         x.losses = r->losses;

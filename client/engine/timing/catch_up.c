@@ -2,6 +2,7 @@
 #include "client/engine/timing/catch_up.h"
 
 #include "client/engine/engine.h"
+#include "proto/base/planted.h"
 
 enum {
     LATE_MS = 2 * CLIENT_TICK_MS,
@@ -27,8 +28,8 @@ bool catch_up_skips(struct coat_client *c)
     instant now = engine_now(c);
     uint64_t gap = instant_since(now, u->ticked_at).ms;
     bool due = instant_reached(now, calls_next(&c->calls));
-    bool behind =
-        (u->skipped || gap >= (due ? LATE_MS : STALLED_MS)) && has_input(c);
+    bool behind = (u->skipped || gap >= (due ? LATE_MS : STALLED_MS)) &&
+                  has_input(c) && !PLANTED(LATE_LOOP_EXPIRES);
 
     u->ticked_at = now;
     if (!behind || !u->skipped)

@@ -79,8 +79,6 @@ void clients_died(struct clients *l, struct sim_node *n)
             hang_up(l, &l->v[i]);
     for (unsigned i = n->place; i < DOUBTERS; i += doubter_stride(l))
         hang_up(l, &l->doubter[i]);
-    for (unsigned i = 0; i < l->n_callers; i++)
-        caller_died(&l->caller[i], n);
     for (unsigned i = 0; i < l->n_writers; i++)
         writer_died(&l->writer[i], n);
 }
@@ -93,8 +91,6 @@ unsigned clients_waiting(const struct clients *l)
         sum += l->v[i].outstanding;
     for (unsigned i = 0; i < DOUBTERS; i++)
         sum += l->doubter[i].outstanding;
-    for (unsigned i = 0; i < l->n_callers; i++)
-        sum += caller_waiting(&l->caller[i]);
     for (unsigned i = 0; i < l->n_writers; i++)
         sum += writer_waiting(&l->writer[i]);
     return sum;
@@ -292,9 +288,6 @@ void clients_replied(struct clients *l, const struct effect *e)
 
     if (skew_replied(l->c, e))
         return;
-    for (unsigned i = 0; i < l->n_callers; i++)
-        if (caller_replied(&l->caller[i], e))
-            return;
     for (unsigned i = 0; i < l->n_writers; i++)
         if (writer_replied(&l->writer[i], e))
             return;
@@ -381,21 +374,6 @@ static void burst(struct cluster *c, struct sim_loop *none UNUSED, void *arg,
     again(l, x);
 }
 
-static void call_burst(struct cluster *c, struct sim_loop *none UNUSED,
-                       void *arg, bool dropped)
-{
-    struct caller *x = arg;
-    struct clients *l = x->of;
-
-    if (dropped || !l->running)
-        return;
-    for (uint64_t n = 1 + cluster_draw(c, STREAM_CLIENTS, 3);
-         n > 0 && may_begin(l); n--)
-        caller_begin(x);
-    cluster_later(c, NULL, 1 + cluster_draw(c, STREAM_CLIENTS, l->pause_max),
-                  call_burst, x);
-}
-
 static void write_burst(struct cluster *c, struct sim_loop *none UNUSED,
                         void *arg, bool dropped)
 {
@@ -415,20 +393,8 @@ void clients_run(struct clients *l)
     l->running = true;
     for (unsigned i = 0; i < l->n; i++)
         again(l, &l->v[i]);
-    for (unsigned i = 0; i < l->n_callers; i++)
-        cluster_later(l->c, NULL,
-                      1 + cluster_draw(l->c, STREAM_CLIENTS, l->pause_max),
-                      call_burst, &l->caller[i]);
     for (unsigned i = 0; i < l->n_writers; i++)
         write_burst(l->c, NULL, &l->writer[i], false);
-}
-
-void clients_callers(struct clients *l, unsigned n)
-{
-    assert(n <= CALLERS_MAX);
-    l->n_callers = n;
-    for (unsigned i = 0; i < n; i++)
-        caller_init(&l->caller[i], l, CLIENTS_MAX + i);
 }
 
 void clients_writers(struct clients *l, unsigned n)
@@ -456,10 +422,8 @@ void clients_init(struct clients *l, struct cluster *c, unsigned n,
 
 void clients_release(struct clients *l)
 {
-    for (unsigned i = 0; i < l->n_callers; i++)
-        caller_release(&l->caller[i]);
     for (unsigned i = 0; i < l->n_writers; i++)
         writer_release(&l->writer[i]);
-    l->n_callers = l->n_writers = 0;
+    l->n_writers = 0;
     history_release(&l->h);
 }

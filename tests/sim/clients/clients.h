@@ -1,17 +1,16 @@
 /* clients.h - clients of a simulated cluster: what they ask, and their history.
  *
  * Each has a connection to one node and asks there, several requests at once;
- * when the node dies it goes to another. Others route as the client library
- * does (callers.h), or write and give up as it does (writers.h). While two
- * nodes take themselves for a group's leader doubters write through the newer
- * one and ask the older one for what was just written, directly and through
- * every loop of another node that would forward to it. Owners wire the judge's
- * hooks to clients_replied and clients_died. */
+ * when the node dies it goes to another. Others write and give up as the client
+ * library does (writers.h). While two nodes take themselves for a group's
+ * leader doubters write through the newer one and ask the older one for what
+ * was just written, directly and through every loop of another node that would
+ * forward to it. Owners wire the judge's hooks to clients_replied and
+ * clients_died. */
 #ifndef TESTS_SIM_CLIENTS_CLIENTS_H
 #define TESTS_SIM_CLIENTS_CLIENTS_H
 
 #include "tests/sim/checks/history.h"
-#include "tests/sim/clients/callers.h"
 #include "tests/sim/clients/workload.h"
 #include "tests/sim/clients/writers.h"
 #include "tests/sim/cluster/cluster.h"
@@ -21,8 +20,7 @@ enum {
     FEW_NODES = 7, /* a larger cluster has at least one client per machine */
     CLIENT_DEPTH_MAX = 12,
     KEYS_PER_GROUP = 3,
-    /* `conn` of reads of callers: each its own. */
-    CALLER_READS = 1 << 20,
+    OWN_CONN = 1 << 20, /* plus its number: a read that follows no request */
     DOUBTER_PLACE = 100, /* the first one's connections */
     /* One at each node, then one at each loop. */
     DOUBTERS = CLUSTER_NODES_MAX * (1 + CLUSTER_LOOPS_MAX),
@@ -46,8 +44,6 @@ struct clients {
     struct history h;
     struct client v[CLUSTER_NODES_MAX];
     unsigned n, depth;
-    struct caller caller[CALLERS_MAX];
-    unsigned n_callers;
     struct writer writer[WRITERS_MAX];
     unsigned n_writers;
     struct client doubter[DOUBTERS];
@@ -61,11 +57,9 @@ struct clients {
     uint64_t begun, begun_max; /* 0: no limit */
 };
 
-/* After it: l->pause_max, and callers by clients_callers(), writers by
- * clients_writers(). */
+/* After it: l->pause_max, and writers by clients_writers(). */
 void clients_init(struct clients *l, struct cluster *c, unsigned n,
                   unsigned depth);
-void clients_callers(struct clients *l, unsigned n);
 void clients_writers(struct clients *l, unsigned n);
 void clients_release(struct clients *l);
 /* Count an answer. */

@@ -213,7 +213,7 @@ struct sim_node {
 
 /* Connects the nodes to real frontends (redis/nodes.h). */
 struct cluster_front {
-    void (*advertise)(struct map_node *m); /* sets its Redis addresses */
+    void (*advertise)(struct map_node *m); /* sets its client addresses */
     void (*configure)(struct sim_loop *l, struct shard_options *o);
     void (*started)(struct sim_node *n);
     /* Its shards have stopped. The frontend calls start_leave() later. */
@@ -441,7 +441,8 @@ void loop_letter(struct cluster *c, struct sim_loop *from,
                  struct sim_loop *to, task_fn *run, void *arg);
 /* The same for an event without bytes of its own. */
 void loop_post_event(struct cluster *c, struct sim_loop *from,
-                     struct sim_loop *to, const struct event *e);
+                     struct sim_loop *to,
+                     const struct event *e) __asm__("sim_loop_post_event");
 /* Requests come in on any loop. */
 void loop_request(struct cluster *c, struct sim_loop *l,
                   const struct request *q);

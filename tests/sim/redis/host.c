@@ -2,9 +2,11 @@
 #include "tests/sim/redis/host_private.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 #include <sys/random.h>
 
 #include "node/core/standby/startup_wait.h"
+#include "node/front/doors.h"
 #include "node/front/redis/redis.h"
 #include "node/shell/frontends.h"
 #include "node/shell/peer/links.h"
@@ -81,6 +83,11 @@ void loop_step(struct loop *l, const struct event *e)
     sim_step(host_of(l)->sim, &copy);
 }
 
+struct loop *loop_of(struct node *n, uint32_t group)
+{
+    return &n->loops[group % n->n_loops];
+}
+
 void loop_read(struct loop *l, const struct effect *e)
 {
     sim_read(host_of(l)->sim, e);
@@ -119,6 +126,8 @@ void host_deliver(struct host *h, const struct effect *e)
 {
     if (e->type == EFFECT_REPLY)
         frontends_reply(host_enter(h), e);
+    else if (e->type == EFFECT_WATCH)
+        frontends_watch_part(host_enter(h), e);
     else
         frontends_publish(host_enter(h), e);
 }
@@ -153,6 +162,25 @@ bool post_behind(const struct node *n)
     return sim_is_overloaded(host_of(n->loops)->sim);
 }
 
+struct event_post {
+    struct post post;
+    struct event event;
+};
+
+static void run_event(struct loop *to, struct post *p)
+{
+    loop_step(to, &CONTAINER_OF(p, struct event_post, post)->event);
+    free(p);
+}
+
+void loop_post_event(struct loop *from, struct loop *to, const struct event *e)
+{
+    struct event_post *p = xmalloc(sizeof *p);
+
+    *p = (struct event_post){{.run = run_event}, *e};
+    post_to(from, to, &p->post);
+}
+
 void host_run_post(struct host *h, void *post)
 {
     struct post *p = post;
@@ -163,6 +191,11 @@ void host_run_post(struct host *h, void *post)
 bool links_can_send_message(const struct node *n, uint32_t node)
 {
     return sim_is_linked(host_of(n->loops)->sim, node, CHANNEL_BULK);
+}
+
+size_t links_message_backlog(const struct node *n UNUSED, uint32_t node UNUSED)
+{
+    return 0;
 }
 
 bool links_reach_all(const struct node *n, const struct cluster_map *map)
@@ -197,7 +230,7 @@ void links_send_urgent(struct node *n, uint32_t node, unsigned frontend UNUSED,
 
 bool host_message(struct host *h, uint32_t from, struct slice bytes)
 {
-    return frontends_peer_message(host_enter(h), FRONTEND_REDIS, from, bytes);
+    return frontends_peer_message(host_enter(h), h->frontend, from, bytes);
 }
 
 /* ---- turns, as in node/shell/loop.c ---- */
@@ -246,7 +279,8 @@ void host_after_turn(struct host *h)
 
     conn_set_flush(l->conns);
     frontends_turn(l);
-    check_clients(redis_of(l));
+    if (h->frontend == FRONTEND_REDIS)
+        check_clients(redis_of(l));
     conn_set_flush(l->conns);
     if (frontends_want_turn(l))
         turns_within(&l->turns, 0);
@@ -295,7 +329,19 @@ static bool never(const struct loop *l UNUSED)
     return false;
 }
 
-static void configure(struct node *n, const struct host_options *o)
+static void configure_native(struct node *n, const struct host_options *o)
+{
+    static const struct frontend *const frontends[] = {
+        [FRONTEND_NATIVE] = &native_frontend};
+
+    n->o.doors = frontends;
+    n->o.n_doors = ARRAY_LEN(frontends);
+    n->o.client_listen.port = PORT_NATIVE;
+    snprintf(n->o.client_listen.host, sizeof n->o.client_listen.host, "host%u",
+             o->id);
+}
+
+static void configure_redis(struct node *n, const struct host_options *o)
 {
     static const struct frontend no_native = {
         .tick = authorize_tick, .turn = do_nothing, .stop = do_nothing,
@@ -332,6 +378,8 @@ static struct host *start_loop(struct node *n, unsigned index,
 
     h->loop = l;
     h->sim = sim;
+    h->uv = &l->own;
+    h->frontend = n->o.n_doors - 1;
     l->node = n;
     l->index = index;
     l->uv = &l->own;
@@ -346,9 +394,10 @@ static struct host *start_loop(struct node *n, unsigned index,
     if (rights_new(slice_of("", 0), &l->rights) != STATUS_OK)
         node_die("users", "cannot begin without any");
     top_meter_init(&l->top, node_last_us(), node_now());
-    l->guard = authorize_new(l);
-    l->frontends[FRONTEND_REDIS] = redis_frontend.make(l);
-    if (!redis_frontend.listen(l, error))
+    if (h->frontend != FRONTEND_NATIVE) /* which would make it */
+        l->guard = authorize_new(l);
+    l->frontends[h->frontend] = n->o.doors[h->frontend]->make(l);
+    if (!n->o.doors[h->frontend]->listen(l, error))
         node_die("listen", error);
     l->shard = sim_shard(sim);
     return h;
@@ -360,14 +409,17 @@ void host_start(const struct host_options *o, struct sim_loop *const *loops,
     struct node *n = xcalloc(1, sizeof *n);
 
     current = loops[0];
-    configure(n, o);
+    if (o->native)
+        configure_native(n, o);
+    else
+        configure_redis(n, o);
     n->credentials = credential_watch_new();
     n->id = o->id;
     n->dir.lineage.starts = o->boot;
     n->started_ms = node_now().ms;
     n->n_loops = o->loops;
     n->loops = xcalloc(o->loops, sizeof *n->loops);
-    n->files.redis = CLIENTS_MAX;
+    n->files.redis = n->files.native = CLIENTS_MAX;
     n->transaction_bytes_max = TRANSACTION_BYTES_MAX;
     n->scripts = scripts_new();
     slow_log_init(&n->slow_log, SLOW_MS_DEFAULT * INT64_C(1000));

@@ -1,4 +1,4 @@
-/* host.h - runs the real Redis frontend on a simulated node.
+/* host.h - runs the real Redis or native frontend on a simulated node.
  *
  * host*.c define what the frontend needs from the shell, the listener and
  * libuv, so the linker leaves out the real ones. The shell's headers and the
@@ -14,13 +14,20 @@
 
 struct host; /* one event loop */
 struct sim_loop;
+struct uv_loop_s;
 
-enum host_port { PORT_ORDINARY = 7412, PORT_CLUSTER, PORT_SENTINEL };
+enum host_port {
+    PORT_NATIVE = 7410,
+    PORT_ORDINARY = 7412,
+    PORT_CLUSTER,
+    PORT_SENTINEL,
+};
 
 struct host_options {
     uint32_t id;
     unsigned boot, loops;
     bool ordered, sentinel;
+    bool native; /* that frontend replaces the Redis one */
 };
 
 /* The client's end of a connection. */
@@ -41,7 +48,7 @@ void host_start(const struct host_options *o, struct sim_loop *const *loops,
 void host_before_turn(struct host *h);
 void host_after_turn(struct host *h);
 instant host_wake_at(const struct host *h);
-/* Takes EFFECT_REPLY and EFFECT_PUBLISH. */
+/* Takes EFFECT_REPLY, EFFECT_WATCH and EFFECT_PUBLISH. */
 void host_deliver(struct host *h, const struct effect *e);
 /* Returns true if the frontend defers this EFFECT_READ. */
 bool host_hold_read(struct host *h, const struct effect *e);
@@ -64,9 +71,18 @@ size_t host_write(struct host_socket *s, struct slice bytes);
 void host_set_reading(struct host_socket *s, bool reading);
 void host_close(struct host_socket *s);
 
+/* Makes `loop` the event loop of a program that is no node. */
+struct host *host_program_new(struct uv_loop_s *loop);
+/* Call before any of the program's code. Its loop's cached time stays. */
+void host_program_enter(struct host *h);
+/* One iteration of its loop, in libuv's order. `poll` does the I/O. */
+void host_program_turn(struct host *h, void (*poll)(void *arg), void *arg);
+bool host_has_handles(const struct host *h);
+
 /* ---- implemented by the simulator ---- */
 
 struct shard *sim_shard(struct sim_loop *l);
+/* Here and in sim_random(), `l` is NULL for a program. */
 instant sim_now(struct sim_loop *l);
 uint64_t sim_wall_ms(struct sim_loop *l);
 bool sim_is_stopping(struct sim_loop *l);

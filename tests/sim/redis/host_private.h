@@ -8,13 +8,16 @@
 enum { HOST_HANDLES_MAX = 64 };
 
 struct host {
-    struct loop *loop;
+    struct loop *loop; /* these two are NULL in a program */
     struct sim_loop *sim;
-    struct listener *listeners[PORT_SENTINEL - PORT_ORDINARY + 1];
+    uv_loop_t *uv;
+    unsigned frontend; /* the one that serves clients */
+    struct listener *listeners[PORT_SENTINEL - PORT_NATIVE + 1];
     struct host_handle {
         uv_handle_t *uv;
-        uv_timer_cb on_timer; /* one of these three is set while it is active */
+        uv_timer_cb on_timer; /* one of these four is set while it is active */
         uv_idle_cb on_idle;
+        uv_prepare_cb on_prepare;
         uv_close_cb on_close;
         instant due;
         uint64_t repeat_ms;

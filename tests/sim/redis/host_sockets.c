@@ -24,7 +24,7 @@ struct listener *listener_new(uv_loop_t *loop,
     struct listener *l = xmalloc(sizeof *l);
 
     *l = (struct listener){
-        &h->listeners[options->address.port - PORT_ORDINARY], on_accept, user};
+        &h->listeners[options->address.port - PORT_NATIVE], on_accept, user};
     *l->slot = l;
     *error = 0;
     return l;
@@ -97,7 +97,7 @@ bool host_connect(struct host *h, enum host_port port, struct host_socket *s)
 {
     static const struct stream_events events = {
         .on_space = on_space, .on_bytes = on_bytes, .on_end = on_end};
-    struct listener *l = h->listeners[port - PORT_ORDINARY];
+    struct listener *l = h->listeners[port - PORT_NATIVE];
     struct stream *ends[2];
 
     if (!l)

@@ -12,6 +12,7 @@ enum {
     /* A real node's last frames outlive it in the kernel. Ours would not. */
     LAST_FRAMES_MS = 10,
     CROWDED_BYTES = 1000,
+    UPTIME_MS = 1000000, /* of the programs' machines, at the start */
 };
 
 struct store_read {
@@ -21,6 +22,7 @@ struct store_read {
 };
 
 static struct nodes_options options;
+static struct cluster *cluster;
 static struct process {
     struct host *hosts[CLUSTER_LOOPS_MAX];
     struct store_read *reads[CLUSTER_LOOPS_MAX]; /* in progress */
@@ -44,7 +46,8 @@ struct shard *sim_shard(struct sim_loop *l)
 
 instant sim_now(struct sim_loop *l)
 {
-    return cluster_clock(l->cluster, l->node);
+    return l ? cluster_clock(cluster, l->node)
+             : (instant){UPTIME_MS + cluster->now};
 }
 
 uint64_t sim_wall_ms(struct sim_loop *l)
@@ -64,7 +67,7 @@ bool sim_is_overloaded(struct sim_loop *l)
 
 uint64_t sim_random(struct sim_loop *l)
 {
-    return rng_next(&l->cluster->rng[STREAM_START]);
+    return rng_next(&cluster->rng[l ? STREAM_START : STREAM_CLIENTS]);
 }
 
 /* A crash frees the shard, so it waits until the frontend has returned. */
@@ -200,10 +203,12 @@ static void on_message(struct sim_node *n, uint32_t from, struct slice bytes)
 
 /* ---- turns ---- */
 
-/* The Redis frontend and the function libraries have odd numbers. */
+/* The Redis frontend and the function libraries have odd numbers, and the
+ * native frontend has multiples of four. */
 static bool is_for_host(struct origin o)
 {
-    return !(o.conn >> 62) && o.conn % 2;
+    return !(o.conn >> 62) &&
+           (o.conn % 2 || (options.native && o.conn % 4 == 0));
 }
 
 /* The core reports a lost reply to a write as UNKNOWN. A leader whose link is
@@ -212,7 +217,7 @@ static void deliver_reply(struct sim_loop *l, const struct effect *e)
 {
     struct effect copy = *e;
 
-    if (!e->reply.to.tag &&
+    if ((options.native || !e->reply.to.tag) &&
         cluster_odds(l->cluster, STREAM_NET, options.lost_replies)) {
         if (e->reply.op == OP_GET || e->reply.op == OP_LOOK)
             copy.reply.reply = (struct reply){.status = STATUS_BUSY};
@@ -224,7 +229,8 @@ static void deliver_reply(struct sim_loop *l, const struct effect *e)
 
 static bool carry_out(struct sim_loop *l, const struct effect *e)
 {
-    if (e->type == EFFECT_PUBLISH)
+    if (e->type == EFFECT_PUBLISH ||
+        (e->type == EFFECT_WATCH && is_for_host(e->watch.to)))
         host_deliver(nodes_host(l), e);
     else if (e->type == EFFECT_REPLY && is_for_host(e->reply.to))
         deliver_reply(l, e);
@@ -261,6 +267,10 @@ static instant wake_at(struct sim_loop *l)
 
 static void advertise(struct map_node *m)
 {
+    if (options.native) {
+        snprintf(m->client_address, ADDRESS_MAX, NODES_NATIVE_ADDRESS, m->id);
+        return;
+    }
     snprintf(m->redis_address, ADDRESS_MAX, "host%u:%d", m->id, PORT_ORDINARY);
     snprintf(m->redis_cluster_address, ADDRESS_MAX, "host%u:%d", m->id,
              PORT_CLUSTER);
@@ -277,9 +287,10 @@ static void configure(struct sim_loop *l UNUSED, struct shard_options *o)
 static void on_started(struct sim_node *n)
 {
     const struct host_options o = {n->id, n->boot, n->n_loops, options.ordered,
-                                   options.sentinel};
+                                   options.sentinel, options.native};
     struct sim_loop *loops[CLUSTER_LOOPS_MAX];
 
+    cluster = n->loops[0].cluster;
     for (unsigned i = 0; i < CLUSTER_LOOPS_MAX; i++)
         loops[i] = &n->loops[i];
     host_start(&o, loops, processes[n->place].hosts);

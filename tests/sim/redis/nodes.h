@@ -1,4 +1,4 @@
-/* nodes.h - gives each simulated node a Redis frontend (host.h).
+/* nodes.h - gives each simulated node a frontend (host.h).
  *
  * The frontend has static state, and so do the files of this folder: a process
  * runs one trial. */
@@ -9,6 +9,7 @@
 #include "tests/sim/redis/host.h"
 
 struct nodes_options {
+    bool native; /* that frontend replaces the Redis one */
     bool ordered, sentinel, read_leases;
     unsigned reads_max, forwards_max; /* as in shard_options */
     /* Chances in 1,000 that a mailbox, or the queues of writes, are full. */
@@ -16,6 +17,9 @@ struct nodes_options {
     unsigned lost_replies; /* of the shards, in 1,000 */
     void (*on_died)(struct sim_node *n);
 };
+
+/* A node's native address has its id. Nothing real is ever dialed. */
+#define NODES_NATIVE_ADDRESS "127.0.0.%u:7410"
 
 extern const struct cluster_front nodes_front;
 

@@ -331,7 +331,7 @@ static bool no_replica_is_stopped(struct trial *t, void *arg UNUSED)
     return true;
 }
 
-static void settle(struct trial *t)
+void front_trial_settle(struct trial *t)
 {
     uint64_t end = t->c.now + SETTLED_MS;
     const char *what;
@@ -346,23 +346,48 @@ static void settle(struct trial *t)
     }
 }
 
-/* A feed of changes outlives its last client by a minute, so only some trials
- * with one wait until all queues are empty. */
-static void check_leftovers(struct trial *t, unsigned chosen)
+void front_trial_judge(struct trial *t)
 {
     uint64_t end = t->c.now + FEEDS_END_MS;
 
-    if (chosen & (1u << APP_messages | 1u << APP_caches) && app_draw(20))
-        return;
     while (t->c.now < end && invariants_left_over(&t->invariants))
         trial_run(t, 500);
     trial_judge(t);
 }
 
+void front_trial_start(struct trial *t, const struct course *x)
+{
+    nodes_configure(&apps.nodes);
+    t->faults.skip = x->skip;
+    t->faults.n_skip = x->n_skip;
+    trial_start(t, &x->o);
+    trial_wait(t, SETTLED_MS, leaders_are_preferred, NULL, "preferred leaders");
+    trial_run(t, 200); /* all frontends have seen them */
+}
+
+void front_trial_load(struct trial *t, const struct course *x, struct rng *rng)
+{
+    if (!below(rng, 3)) { /* a busy cluster, which is no fault */
+        t->c.delay_max = 2 + below(rng, 6);
+        t->c.disk_max = below(rng, 10);
+        t->c.store_max = below(rng, 6);
+    }
+    apps.loading = true;
+    if (apps.faults)
+        run_faults(t, x);
+    else if (apps.stable)
+        run_stable(t, x->storm_ms);
+    else if (x->o.regroups && x->o.groups == 1)
+        run_growth(t);
+    else
+        run_changes(t, x->storm_ms);
+    apps.loading = false;
+}
+
 void redis_trial_run(struct trial *t, const struct course *x,
                      uint64_t replies[APP_KINDS])
 {
-    struct cluster_options o = x->o;
+    struct course mine = *x;
     unsigned chosen;
     struct rng rng;
 
@@ -371,17 +396,12 @@ void redis_trial_run(struct trial *t, const struct course *x,
     apps = (struct apps){.trial = t, .nodes = draw_nodes(&rng, chosen),
                          .faults = has_faults(x->o.seed), .depth = x->depth};
     apps.stable = !apps.faults && !x->o.moves;
-    if (x->storm_ms == LONG_STORM_MS && o.nodes == 5)
+    if (x->storm_ms == LONG_STORM_MS && x->o.nodes == 5)
         apps.nodes.ordered = below(&rng, 3);
     apps.period_ms = below(&rng, 3) ? 100 : 1;
-    nodes_configure(&apps.nodes);
-    t->faults.skip = x->skip;
-    t->faults.n_skip = x->n_skip;
     if (chosen >> APP_generated & 1) /* a command must fit within this limit */
-        o.view_bytes = o.view_bytes ? 64 << 10 : 0;
-    trial_start(t, &o);
-    trial_wait(t, SETTLED_MS, leaders_are_preferred, NULL, "preferred leaders");
-    trial_run(t, 200); /* all frontends have seen them */
+        mine.o.view_bytes = x->o.view_bytes ? 64 << 10 : 0;
+    front_trial_start(t, &mine);
     for (unsigned i = 0; i < APP_KINDS; i++) {
         if (!(chosen >> i & 1))
             continue;
@@ -389,27 +409,16 @@ void redis_trial_run(struct trial *t, const struct course *x,
             apps_call(workloads[i]->prepare);
         apps_add(workloads[i], &replies[i]);
     }
-    if (!below(&rng, 3)) { /* a busy cluster, which is no fault */
-        t->c.delay_max = 2 + below(&rng, 6);
-        t->c.disk_max = below(&rng, 10);
-        t->c.store_max = below(&rng, 6);
-    }
-    apps.loading = true;
-    if (apps.faults)
-        run_faults(t, x);
-    else if (apps.stable)
-        run_stable(t, x->storm_ms);
-    else if (o.regroups && o.groups == 1)
-        run_growth(t);
-    else
-        run_changes(t, x->storm_ms);
-    apps.loading = false;
+    front_trial_load(t, x, &rng);
     cluster_heal(&t->c);
     apps_wait();
-    settle(t);
+    front_trial_settle(t);
     for (unsigned i = 0; i < APP_KINDS; i++)
         if (chosen >> i & 1 && workloads[i]->check)
             apps_call(workloads[i]->check);
     apps_close();
-    check_leftovers(t, chosen);
+    /* A feed of changes outlives its last client by a minute, so only some
+     * trials with one wait until all queues are empty. */
+    if (!(chosen & (1u << APP_messages | 1u << APP_caches)) || !app_draw(20))
+        front_trial_judge(t);
 }

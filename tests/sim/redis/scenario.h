@@ -25,4 +25,13 @@ struct course redis_course(uint64_t seed);
 void redis_trial_run(struct trial *t, const struct course *x,
                      uint64_t replies[APP_KINDS]);
 
+/* The phases that it shares with `--library`. Set `apps` first. */
+void front_trial_start(struct trial *t, const struct course *x);
+/* Runs the faults or planned changes, while `apps.loading` is set. */
+void front_trial_load(struct trial *t, const struct course *x, struct rng *rng);
+/* After healing: waits for all changes, and for equal replicas. */
+void front_trial_settle(struct trial *t);
+/* Waits until all queues are empty, and calls trial_judge(). */
+void front_trial_judge(struct trial *t);
+
 #endif

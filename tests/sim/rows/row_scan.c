@@ -150,7 +150,7 @@ static void ask_page(struct asker *x, struct scanning *k, unsigned at)
     for (unsigned i = 0; i < KEYS_PER_GROUP; i++)
         k->reads[i] = history_ask(h, OP_GET, READ_LINEARIZABLE,
                                   client_key(x->of, f->group, i),
-                                  CALLER_READS + h->n);
+                                  OWN_CONN + h->n);
     asker_ask(x, f->group, &o);
     k->floor_index = x->floor_index;
     k->floor_clock = x->floor_clock;

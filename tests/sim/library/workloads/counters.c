@@ -1,0 +1,120 @@
+/* counters.c - pipelines of increments of a few shared keys. Some are
+ * transactions, which also increment a total in another slot.
+ *
+ * An increment runs once if it succeeds, at most once if it ends UNKNOWN, and
+ * otherwise never. Results follow real time, and the order on each lane. */
+#include "tests/sim/library/program.h"
+
+enum { KEYS = 3, TOTAL = KEYS, PROGRAMS = 3, LANES = 3, CALLS_MAX = 1 << 15 };
+
+static struct increment {
+    unsigned key, lane, program;
+    bool is_transaction;
+    int64_t floor; /* the highest result when it was submitted */
+    int64_t result;
+} calls[CALLS_MAX];
+static unsigned n_calls;
+
+static struct counter {
+    unsigned done, unknown;
+    int64_t highest;
+    bool returned[CALLS_MAX + 1];
+} counters[KEYS + 1];
+
+static void note_result(unsigned k, int64_t n)
+{
+    struct counter *c = &counters[k];
+
+    if (n < 1 || n > n_calls || c->returned[n])
+        app_fail("counter %u returns %d twice, or too soon", k, (int)n);
+    c->returned[n] = true;
+    c->highest = MAX_OF(c->highest, n);
+    c->done++;
+}
+
+static void on_reply(struct program *p UNUSED, const struct coat_reply *r,
+                     uint64_t number)
+{
+    struct increment *x = &calls[number];
+    struct coat_reply results[2];
+
+    counters[x->key].unknown += is_unknown(r->status);
+    counters[TOTAL].unknown += is_unknown(r->status) && x->is_transaction;
+    if (r->status)
+        return;
+    x->result = r->number;
+    if (x->is_transaction) {
+        if (coat_transaction_results(r->value, NULL, results, 2) != 2)
+            app_fail("a transaction lacks its results");
+        x->result = results[0].number;
+        note_result(TOTAL, results[1].number);
+    }
+    note_result(x->key, x->result);
+    if (x->result <= x->floor)
+        app_fail("counter %u goes back to %d", x->key, (int)x->result);
+}
+
+static void submit(struct program *p, unsigned k, bool is_transaction)
+{
+    const struct coat_call how = program_options();
+    const struct coat_bytes key = text_of("counter%u", k);
+    void *call = program_call(p, on_reply, n_calls);
+    struct coat_transaction *t;
+
+    cluster_say(&apps.trial->c, "program %u: call %u: %s, key %u, lane %u",
+                p->number, n_calls, is_transaction ? "transaction" : "incr", k,
+                how.lane);
+    calls[n_calls++] = (struct increment){k, how.lane, p->index, is_transaction,
+                                          .floor = counters[k].highest};
+    if (!is_transaction) {
+        program_submitted(
+            coat_incr(p->client, key, 1, NULL, &how, program_replied, call));
+        return;
+    }
+    t = coat_transaction_new();
+    coat_transaction_incr(t, key, 1, NULL);
+    coat_transaction_incr(t, text_of("counter%u", TOTAL), 1, NULL);
+    program_submitted(coat_transact(p->client, t, &how, program_replied, call));
+    coat_transaction_free(t);
+}
+
+static void step(struct program *p)
+{
+    const bool has_transactions = apps.trial->c.o.seed % 5 < 2;
+
+    for (unsigned n = app_draw(4) ? 1 : app_draw(apps.depth);
+         n && p->pending < apps.depth && n_calls < CALLS_MAX; n--)
+        submit(p, app_draw(KEYS), has_transactions && !app_draw(6));
+}
+
+static void on_count(struct program *p UNUSED, const struct coat_reply *r,
+                     uint64_t k)
+{
+    const struct counter *c = &counters[k];
+    const unsigned n = number_in(r->value);
+
+    if (n < c->done || n < c->highest || n > c->done + c->unknown)
+        app_fail("counter %u is %u after %u increments and %u unknown ones",
+                 (unsigned)k, n, c->done, c->unknown);
+}
+
+static void check(struct program *p)
+{
+    int64_t last[PROGRAMS][LANES][KEYS] = {0};
+
+    for (const struct increment *x = calls; x < calls + n_calls; x++) {
+        int64_t *before = &last[x->program][x->lane][x->key];
+        if (x->result && x->result < *before)
+            app_fail("increment %u has overtaken an earlier one of its lane",
+                     (unsigned)(x - calls));
+        *before = MAX_OF(*before, x->result);
+    }
+    for (unsigned k = 0; k <= TOTAL; k++)
+        program_submitted(coat_get(p->client, text_of("counter%u", k), NULL,
+                                   THEN(p, on_count, k)));
+    program_wait(p);
+}
+
+const struct workload library_counters = {
+    .programs = PROGRAMS, .pause_ms = 80, .may_lack_ids = true, .step = step,
+    .check = check};
