@@ -19,7 +19,6 @@ void across_plan(struct coat_client *c, struct request *r);
 
 /* Returns true if the reply redirects `r` to the coordinator. `r` is then ready
  * to be sent there. */
-bool across_escalates(struct coat_client *c, struct request *r,
-                      const struct outcome *o);
+engine_reaction across_escalates;
 
 #endif

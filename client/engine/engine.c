@@ -408,15 +408,6 @@ static void leave_identity(struct coat_client *c, struct request *r,
     identity_forget(r->by, &r->session);
 }
 
-/* Our idea of the cluster's time was wrong (a node whose clock jumped had told
- * it): the reply tells it anew. No copy of the request is on its way, as each
- * try was refused, so it may go out again with another time. */
-static bool mistimed(const struct request *r, const struct outcome *o)
-{
-    return r->by && !r->order.doubtful &&
-           identity_mistimed(&r->session, o->status, o->clock);
-}
-
 /* The new number of an incr comes as text; the others' are numbers. */
 static int64_t number_of(const struct request *r, const struct outcome *o)
 {
@@ -478,7 +469,7 @@ void engine_finish(struct coat_client *c, struct request *r,
         on_reply(&reply, user);
 }
 
-/* ---- refusals ---- */
+/* ---- refusals and other replies ---- */
 
 static void note_refusal(struct request *r, const struct outcome *o)
 {
@@ -565,62 +556,89 @@ static void refused(struct coat_client *c, struct request *r,
                     : retry_pause(r->pauses, &c->rng));
 }
 
-/* Returns true if the log has refused `r` because an earlier write to its key
- * was refused. It then waits for that write, and the attempt does not count. */
-static bool follows_refusal(const struct coat_client *c,
-                            const struct request *r, const struct outcome *o)
+static bool answered(struct coat_client *c, struct request *r,
+                     const struct outcome *o)
 {
-    const struct order_write *older;
-
-    if (o->status != STATUS_BUSY || !o->clock || !engine_is_chained(c, r))
+    if (o->status != STATUS_OK && o->status != STATUS_NOT_FOUND)
         return false;
-    older = order_older(&r->order);
-    return older && !older->sent_on;
+    if (is_early(c, r))
+        engine_ready(c, r);
+    else
+        engine_finish(c, r, o);
+    return true;
+}
+
+/* Our idea of the cluster's time was wrong (a node whose clock jumped had told
+ * it): the reply tells it anew. No copy of the request is on its way, as each
+ * try was refused, so it may go out again with another time. */
+static bool mistimed(struct coat_client *c, struct request *r,
+                     const struct outcome *o)
+{
+    if (!r->by || r->order.doubtful ||
+        r->attempts >= c->settings.attempts_max ||
+        !identity_mistimed(&r->session, o->status, o->clock))
+        return false;
+    r->session.not_after = 0; /* stamped anew when it is sent */
+    delay(c, r, retry_pause(++r->pauses, &c->rng));
+    return true;
+}
+
+/* The log has refused `r` because an earlier write to its key was refused. It
+ * waits for that write, and the attempt does not count. */
+static bool follows_refusal(struct coat_client *c, struct request *r,
+                            const struct outcome *o)
+{
+    if (o->status != STATUS_BUSY || !o->clock || !engine_is_chained(c, r) ||
+        !order_older(&r->order) || order_older(&r->order)->sent_on)
+        return false;
+    note_refusal(r, o);
+    r->attempts--;
+    r->order.paced = true;
+    engine_ready(c, r);
+    return true;
 }
 
 /* Learn who leads. True: somebody else than the node that answered. */
 static bool take_hint(struct coat_client *c, const struct link *l,
-                      const struct outcome *o)
+                      const struct request *r, const struct outcome *o)
 {
     const struct hint *h = &o->hint;
     const struct map_node *node;
-    bool other = false;
 
     if (!c->routes.map)
         return false;
-    if (h->epoch > c->routes.map->epoch || o->status == STATUS_MOVED)
+    if (h->epoch > c->routes.map->epoch || o->status == STATUS_MOVED ||
+        (o->status == STATUS_NOT_LEADER && !h->node))
         map_fetch_want(c);
-    if (h->node) {
-        node = map_node_find(c->routes.map, h->node);
-        other = node &&
-                (l->node ? l->node != h->node
-                         : strcmp(node->client_address, l->peer->text) != 0);
-    }
     if ((h->node || h->group) && !routes_set_leader(&c->routes, h->group,
                                                     h->node))
         map_fetch_want(c);
-    if (o->status == STATUS_NOT_LEADER && !h->node)
-        map_fetch_want(c);
-    return other;
-}
-
-/* A slot that moves has its new group before the map says so. */
-static void take_owner(struct coat_client *c, const struct request *r,
-                       const struct hint *h)
-{
-    if (c->routes.map && h->group && h->epoch >= c->routes.map->epoch &&
+    /* A slot that moves has its new group before the map says so. */
+    if (r && h->group && h->epoch >= c->routes.map->epoch &&
         (request_is_write(r) || request_is_ordered_read(r)))
         routes_set_owner(&c->routes, engine_slot(c, r), h->group);
+    node = h->node ? map_node_find(c->routes.map, h->node) : NULL;
+    return node && (l->node ? l->node != h->node
+                            : strcmp(node->client_address, l->peer->text) != 0);
 }
+
+/* What a reply leads to: the first row that returns true, or else refused().
+ * The reply to a void can look like an answer, so voids come first. */
+static engine_reaction *const reactions[] = {
+    settle_void_won,    /* not executed: it starts over with a new ID */
+    across_escalates,   /* its keys span groups: it goes to the coordinator */
+    settle_void_denied, /* the user lacks rights: a modest void follows */
+    answered,           /* it ends, unless it is a read that came too early */
+    mistimed,           /* it is repeated with a new time */
+    follows_refusal,    /* it is repeated after an earlier write */
+};
 
 void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
                   const struct outcome *o)
 {
     struct request *r = calls_find(&c->calls, id);
-    bool other = take_hint(c, l, o);
+    bool other = take_hint(c, l, r, o);
 
-    if (r)
-        take_owner(c, r, &o->hint);
     if (!r || r->place != REQUEST_SENT || r->link != l)
         return; /* too late, or of an earlier try */
     if (r->op == REQUEST_MAP) {
@@ -634,36 +652,9 @@ void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
         identity_told(r->by, engine_now(c), o->clock);
         identity_told(&c->identities.time, engine_now(c), o->clock);
     }
-    if (r->order.voided && settle_void_won(r, o)) {
-        engine_ready(c, r);
-        settle_renew(c, r, o);
-        return;
-    }
-    if (across_escalates(c, r, o))
-        return;
-    if (r->order.voided && settle_void_denied(r, o)) {
-        engine_ready(c, r);
-        return;
-    }
-    if (o->status == STATUS_OK || o->status == STATUS_NOT_FOUND) {
-        if (is_early(c, r))
-            engine_ready(c, r);
-        else
-            engine_finish(c, r, o);
-        return;
-    }
-    if (mistimed(r, o) && r->attempts < c->settings.attempts_max) {
-        r->session.not_after = 0; /* stamped anew when it is sent */
-        delay(c, r, retry_pause(++r->pauses, &c->rng));
-        return;
-    }
-    if (follows_refusal(c, r, o)) {
-        note_refusal(r, o);
-        r->attempts--;
-        r->order.paced = true;
-        engine_ready(c, r);
-        return;
-    }
+    for (size_t i = 0; i < ARRAY_LEN(reactions); i++)
+        if (reactions[i](c, r, o))
+            return;
     c->counters.redirects +=
         o->status == STATUS_NOT_LEADER || o->status == STATUS_MOVED;
     refused(c, r, o, other);

@@ -292,6 +292,8 @@ void engine_resend(struct coat_client *c, struct request *r);
 bool engine_may_resend(const struct coat_client *c, const struct request *r);
 /* Dispatch all that are ready. Only from loop callbacks. */
 void engine_run(struct coat_client *c);
+typedef bool engine_reaction(struct coat_client *c, struct request *r,
+                             const struct outcome *o);
 /* A reply of a node to the request `id`; unknown ids are ignored. */
 void engine_reply(struct coat_client *c, struct link *l, uint64_t id,
                   const struct outcome *o);
@@ -373,15 +375,15 @@ void settle_ended(struct coat_client *c, struct request *r,
 /* What is sent in the place of the write `r`, which has been stamped, when its
  * order wants a void. Borrowed until the next call. */
 struct slice settle_void_of(struct coat_client *c, const struct request *r);
-/* Does this answer to the write `r` say that its void was executed instead? */
-bool settle_void_won(const struct request *r, const struct outcome *o);
+/* Returns true, and starts `r` over, if its void was executed instead. */
+engine_reaction settle_void_won;
 /* Then `r`, which has come back, is as if it had been refused, and has no id.
  * `o` is what ended the id that it had; NULL: each try was refused. */
 void settle_renew(struct coat_client *c, struct request *r,
                   const struct outcome *o);
 /* Does this answer to `r` deny its void, and is there a modest one? Then that
  * is sent from now on. */
-bool settle_void_denied(struct request *r, const struct outcome *o);
+engine_reaction settle_void_denied;
 /* So much is unsettled that no more writes are taken. */
 bool settle_is_full(const struct coat_client *c);
 /* Now and then: forget what is settled, make room. */

@@ -199,30 +199,38 @@ struct slice settle_void_of(struct coat_client *c, const struct request *r)
     return buf_slice(&c->void_payload);
 }
 
-bool settle_void_won(const struct request *r, const struct outcome *o)
+bool settle_void_won(struct coat_client *c, struct request *r,
+                     const struct outcome *o)
 {
-    const struct operation_reply reply = {.status = o->status,
-                                          .has_value = o->has_value,
-                                          .value = o->value,
-                                          .version = o->version,
-                                          .clock = o->clock,
-                                          .argument = o->argument};
-    struct operate_request m = decoded(r);
+    const struct operation_reply reply = {
+        .status = o->status, .has_value = o->has_value, .value = o->value,
+        .version = o->version, .clock = o->clock, .argument = o->argument};
+    struct operate_request m;
 
+    if (!r->order.voided)
+        return false;
+    m = decoded(r);
     /* One of the first kind may have come through before rights changed. */
-    return given_up_void_won(&m.operation, &reply) ||
-           (r->modest && given_up_modest_won(&m.operation, r->by, &reply));
+    if (!given_up_void_won(&m.operation, &reply) &&
+        !(r->modest && given_up_modest_won(&m.operation, r->by, &reply)))
+        return false;
+    engine_ready(c, r);
+    settle_renew(c, r, o);
+    return true;
 }
 
-bool settle_void_denied(struct request *r, const struct outcome *o)
+bool settle_void_denied(struct coat_client *c, struct request *r,
+                        const struct outcome *o)
 {
     struct operate_request m;
 
-    if (o->status != STATUS_DENIED || r->modest)
+    if (!r->order.voided || o->status != STATUS_DENIED || r->modest)
         return false;
     m = decoded(r);
     r->modest = given_up_has_modest(&m.operation);
     r->attempts -= r->modest; /* that void was none of its own */
+    if (r->modest)
+        engine_ready(c, r);
     return r->modest;
 }
 
