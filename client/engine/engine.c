@@ -228,6 +228,13 @@ static bool may_read(struct coat_client *c, const struct request *r,
                   (w->place == REQUEST_SENT || w->place == REQUEST_QUEUED));
 }
 
+/* Has a write to its key been repeated since the read `r` was last sent? */
+static bool precedes_repeat(const struct coat_client *c,
+                            const struct request *r)
+{
+    return r->turn < c->repeated[r->order.hash % CLIENT_REPEATED];
+}
+
 /* It was answered, but a write before it was refused, and was sent behind it
  * (and may have ended) or has yet to be. */
 static bool is_early(struct coat_client *c, const struct request *r)
@@ -236,7 +243,7 @@ static bool is_early(struct coat_client *c, const struct request *r)
 
     if (!request_is_ordered_read(r))
         return false;
-    if (r->turn < c->repeated[r->order.hash % CLIENT_REPEATED])
+    if (precedes_repeat(c, r))
         return true;
     w = request_of(order_youngest(&c->order, r->order.hash));
     while (w && (w->number > r->number ||
@@ -284,6 +291,9 @@ bool engine_may_send(struct coat_client *c, struct request *r,
         return false;
     }
     if (!request_is_write(r)) {
+        /* A late reply to an earlier attempt may lack that write. */
+        if (r->attempts && request_is_ordered_read(r) && precedes_repeat(c, r))
+            engine_ignore_replies(c, r);
         if (!request_is_ordered_read(r) || may_read(c, r, l))
             return !pacer_holds(c, r);
         request_move(r, REQUEST_PARKED, &c->readers);

@@ -190,6 +190,35 @@ TEST(a_read_sees_the_write_that_was_submitted_before_it)
     stop(t);
 }
 
+/* Broken: a set and a get are repeated after silence. The set's first attempt
+ * was refused, so the late reply to the get's first attempt lacks its value. */
+TEST(a_late_reply_does_not_hide_a_repeated_write_from_a_read)
+{
+    struct fixture *t = calloc(1, sizeof *t);
+    struct coat_options o = COAT_OPTIONS;
+    struct fake_node *n = &t->f.nodes[0];
+    struct answer write, read = {0};
+
+    o.attempt_timeout = 50;
+    start(t, 1, o);
+    assert_int_equal(set(t, "k", "old").status, COAT_OK);
+    n->mode = FAKE_HOLD;
+    set_start(t, "k", "new", &write);
+    assert_int_equal(coat_get(t->c, COAT_STR("k"), NULL, answer_take, &read),
+                     COAT_OK);
+    while (n->n_held < 4 && !read.done)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    n->held[0].conn = NULL; /* not executed */
+    n->mode = FAKE_SERVE;
+    fake_release(n, false);
+    run_until(&t->loop, &read.done);
+    run_until(&t->loop, &write.done);
+    assert_int_equal(write.status, COAT_OK);
+    assert_int_equal(read.status, COAT_OK);
+    assert_memory_equal(read.value, "new", 3);
+    stop(t);
+}
+
 /* Broken: a moment of overload would become an error of the application. */
 TEST(a_busy_answer_is_repeated_until_it_works)
 {
