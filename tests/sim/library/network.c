@@ -310,11 +310,10 @@ static struct stream_look look(struct stream *s)
                                 .under_way = socket_of(s)->sent.size};
 }
 
-__typeof__(tcp_connect) __wrap_tcp_connect;
-struct stream *__wrap_tcp_connect(uv_loop_t *loop UNUSED,
-                                  const struct sockaddr *to,
-                                  tcp_on_connect *on_connect,
-                                  const char **detail UNUSED)
+__typeof__(tcp_connect) open_socket __asm__("__wrap_tcp_connect");
+struct stream *open_socket(uv_loop_t *loop UNUSED, const struct sockaddr *to,
+                           tcp_on_connect *on_connect,
+                           const char **detail UNUSED)
 {
     static const struct stream_ops ops = {
         .read_start = read_start, .read_stop = read_stop, .look = look,
@@ -338,11 +337,10 @@ struct stream *__wrap_tcp_connect(uv_loop_t *loop UNUSED,
 }
 
 /* A node that joins has a name in the map until it advertises its address. */
-__typeof__(lookup_new) __wrap_lookup_new;
-struct lookup *__wrap_lookup_new(uv_loop_t *loop UNUSED,
-                                 const char *host UNUSED,
-                                 lookup_on_found *on_found UNUSED,
-                                 void *user UNUSED, const char **why)
+__typeof__(lookup_new) refuse_lookup __asm__("__wrap_lookup_new");
+struct lookup *refuse_lookup(uv_loop_t *loop UNUSED, const char *host UNUSED,
+                             lookup_on_found *on_found UNUSED,
+                             void *user UNUSED, const char **why)
 {
     *why = "unknown host";
     return NULL;

@@ -33,13 +33,15 @@ struct library library;
 
 /* ---- clocks ---- */
 
-__typeof__(clock_gettime) __real_clock_gettime, __wrap_clock_gettime;
-int __wrap_clock_gettime(clockid_t clock, struct timespec *out)
+int read_real_clock(clockid_t clock,
+                    struct timespec *out) __asm__("__real_clock_gettime");
+__typeof__(read_real_clock) read_virtual_clock __asm__("__wrap_clock_gettime");
+int read_virtual_clock(clockid_t clock, struct timespec *out)
 {
     uint64_t ms;
 
     if (!library.running)
-        return __real_clock_gettime(clock, out);
+        return read_real_clock(clock, out);
     ms = clock == CLOCK_REALTIME
              ? cluster_wall(&apps.trial->c, apps.trial->c.nodes)
              : sim_now(NULL).ms;
@@ -140,8 +142,9 @@ void program_sleep(struct program *p, unsigned ms)
     yield(p);
 }
 
-__typeof__(descriptors_loop_init) __wrap_descriptors_loop_init;
-int __wrap_descriptors_loop_init(uv_loop_t *loop)
+__typeof__(descriptors_loop_init)
+    init_session_loop __asm__("__wrap_descriptors_loop_init");
+int init_session_loop(uv_loop_t *loop)
 {
     library.running->host = host_program_new(loop);
     return 0;
