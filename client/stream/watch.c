@@ -203,13 +203,13 @@ void strand_later(struct strand *x)
 
 /* A group says so whose the key is not, in a keyspace whose keys live together:
  * our map is older than that. Or a node does whose map has no such group. */
-static bool is_misplaced(const struct strand *x, enum status status)
+static bool is_misplaced(struct strand *x, enum status status)
 {
     enum { TRIES = 8 };
 
     return (status == STATUS_WRONG_VERSION ? x->watch->one
                                            : status == STATUS_INVALID) &&
-           x->failures < TRIES;
+           x->misplaced++ < TRIES;
 }
 
 /* A node has refused the login. It may be blank, or lag with its users, so the
@@ -341,7 +341,7 @@ void watch_on_part(void *strand, struct slice payload)
     struct queued *q;
 
     x->heard_tick = w->flow.client->ticks;
-    x->failures = x->logins = 0;
+    x->failures = x->logins = x->misplaced = 0;
     x->lost_ticks = 0;
     x->refused_since.ms = 0;
     w->n_heard += !x->heard;
@@ -414,7 +414,7 @@ void strand_stop(struct strand *x)
             at = &(*at)->next;
     flow_end(w->flow.client, x->asked);
     x->asked = x->in_progress = x->skip_version = 0;
-    x->count = x->skip = x->failures = 0;
+    x->count = x->skip = x->failures = x->misplaced = 0;
     x->ask_at = engine_now(w->flow.client);
 }
 

@@ -33,6 +33,7 @@ struct strand {
     instant ask_at;       /* not before */
     uint32_t leader;      /* the last one known when it asked; a node id */
     unsigned failures;    /* in a row */
+    unsigned misplaced;   /* of them: see is_misplaced() */
     uint64_t lost_ticks;  /* since its last part: see look_lost() */
     unsigned logins;      /* refused since it was heard of ... */
     uint64_t logins_since; /* ... behind this failure of the client's */

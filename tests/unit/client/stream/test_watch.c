@@ -285,6 +285,31 @@ TEST(a_silent_node_is_asked_anew)
     stop(t);
 }
 
+/* Broken: after an outage, a node whose map lacks a group would end the watch
+ * as INVALID, before the client has fetched a new map. */
+TEST(an_outage_does_not_use_up_the_patience_with_a_missing_group)
+{
+    struct fixture *t = begin(1);
+    struct seen *s = calloc(1, sizeof *s);
+    struct request *r;
+    struct strand *x;
+
+    start_watch(t, NULL, s);
+    x = s->watch->strands[0];
+    x->failures = 20;
+    r = calls_find(&t->c->calls, x->asked);
+    engine_finish(t->c, r, &(struct outcome){.status = STATUS_INVALID});
+    assert_false(s->done);
+    s->want = 20;
+    put(t, 0, 20);
+    run_until(&t->loop, &s->enough);
+    check(t, s, 0, 20);
+    coat_watch_stop(s->watch);
+    free(s->cursor);
+    free(s);
+    stop(t);
+}
+
 /* A leader that is stopped keeps its connections and is deposed without knowing
  * it. Broken: it would be asked again and again until it wakes. */
 TEST(a_frozen_leader_is_left_for_its_successor)
