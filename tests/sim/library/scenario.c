@@ -8,6 +8,7 @@ enum {
     CALM_WATCH_MS = 4000,
     ROUTED_MS = 8000,        /* a client has found its way around a cut */
     STRANDED_WATCH_MS = 38000, /* the library gives up after 30 s */
+    DISK_CHECKED_MS = 1500, /* a node has noticed that it has space again */
     SCENE_BEGINS_MS = 1000,
     CLIENT_FAULT_EVERY_MS = 700,
 };
@@ -211,6 +212,8 @@ static void heal(struct trial *t)
         if (!p->index || !p->workload->blocks_until_check)
             program_wait(p);
     front_trial_settle(t);
+    if (apps.faults)
+        trial_run(t, DISK_CHECKED_MS);
     library.calm_from = MIN_OF(library.calm_from, t->c.now);
 }
 
