@@ -142,6 +142,8 @@ TEST(a_hold_that_is_refused_holds_nothing)
 {
     struct sim_node *leader;
     size_t write;
+    struct read *scans[SCANS_MAX];
+    struct shard *s;
 
     start();
     leader = trial_elect(&t, 1);
@@ -149,9 +151,14 @@ TEST(a_hold_that_is_refused_holds_nothing)
     assert_int_equal(ask(leader, BACKUP_HOLD, 7)->status, STATUS_BUSY);
     is_written_soon(leader);
     t.c.views_busy = false;
-    leader->loops[0].shard->scans += SCANS_MAX;
+    s = leader->loops[0].shard;
+    for (unsigned i = 0; i < SCANS_MAX; i++, s->scans++) {
+        scans[i] = read_new(&s->read_pool, 0);
+        scans[i]->op = OP_SCAN;
+    }
     assert_int_equal(ask(leader, BACKUP_HOLD, 7)->status, STATUS_BUSY);
-    leader->loops[0].shard->scans -= SCANS_MAX;
+    for (unsigned i = 0; i < SCANS_MAX; i++, s->scans--)
+        read_free(&s->read_pool, scans[i]);
     is_written_soon(leader);
     /* Refusing another request of the backup does not end its write pause. */
     hold(leader, 8);

@@ -536,9 +536,9 @@ static void while_an_older_node_is_there_none_is_made(void **state)
     p = peers_find(trial_elect(&t, 0)->loops[0].shard,
                    trial_elect(&t, 0)->id % 3 + 1, 0);
     assert_non_null(p);
-    p->owner->older_peers = true;
+    p->older = p->owner->older_peers = true;
     assert_int_equal(change("db1", c), STATUS_WRONG_VERSION);
-    p->owner->older_peers = false;
+    p->older = p->owner->older_peers = false;
     assert_int_equal(change("db1", c), STATUS_OK);
     end();
 }
