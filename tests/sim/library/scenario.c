@@ -61,6 +61,8 @@ struct course library_course(uint64_t seed)
     struct course x = redis_course(seed);
 
     x.library = true;
+    /* The workloads use transactions across groups. */
+    x.o.level = MAX_OF(x.o.level, (unsigned)LEVEL_OF_CHAINED_WRITES - 1);
     x.o.entry_bytes = x.o.view_bytes = 0; /* values have up to 12 kB */
     if (scene_of(seed))
         x.o.moves = x.o.slots = x.o.regroups = false;
