@@ -247,7 +247,7 @@ enum coat_status coat_session_wait(struct coat_session *session,
  *
  * COAT_OK means that the caller holds the lock when the call returns, and for
  * 90% of `ttl`, counted from when the request was sent. The other 10% must
- * cover changes in the nodes' clocks and in the latency between them.
+ * cover changes in the nodes' clocks.
  *
  *   COAT_NOT_MET  another client holds the lock; *token is its token
  *   COAT_TIMEOUT  no reply within the timeout or `ttl`; use a longer one

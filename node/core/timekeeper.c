@@ -154,12 +154,13 @@ bool timekeeper_stamp(struct shard *s, const struct replica *r,
     return true;
 }
 
-void timekeeper_on_clock(struct shard *s, struct peer *p, uint64_t wall_ms)
+void timekeeper_on_clock(struct shard *s, struct peer *p, uint64_t wall_ms,
+                         duration delay)
 {
     int64_t before, after;
     bool known = told_clock_offset(&p->told, &before);
 
-    told_clock_add(&p->told, s->now, wall_ms);
+    told_clock_add(&p->told, s->now, wall_ms, delay);
     if (!p->shard && told_clock_offset(&p->told, &after) &&
         (!known || after != before))
         timekeeper_review(s);

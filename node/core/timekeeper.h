@@ -23,8 +23,9 @@ struct timekeeper {
 
 /* Records the wall clock at the start of a loop iteration. */
 void timekeeper_turn(struct shard *s, uint64_t wall_ms);
-/* Records the wall clock that a peer has reported. */
-void timekeeper_on_clock(struct shard *s, struct peer *p, uint64_t wall_ms);
+/* Records the wall clock that a peer has reported at most `delay` ago. */
+void timekeeper_on_clock(struct shard *s, struct peer *p, uint64_t wall_ms,
+                         duration delay);
 /* Called when the map changes, or a connection opens or closes. */
 void timekeeper_review(struct shard *s);
 

@@ -38,7 +38,7 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
     p->heard = s->now;
     spread_node(s);
     startup_wait_on_gossip(s, p, wall_ms, in);
-    timekeeper_on_clock(s, p, wall_ms);
+    timekeeper_on_clock(s, p, wall_ms, fitness_max_delay(s, p->node));
     p->nearly_full = p->short_of_space = false;
     p->history_limit = 0;
     for (uint32_t i = 0; i < n; i++) {

@@ -23,19 +23,26 @@ static uint64_t shows(instant now, int64_t offset)
     return ms > 0 ? (uint64_t)ms : 0;
 }
 
-void told_clock_add(struct told_clock *c, instant now, uint64_t wall_ms)
+void told_clock_add(struct told_clock *c, instant now, uint64_t wall_ms,
+                    duration delay)
 {
-    c->offsets[c->next] = offset_of(now, wall_ms);
+    int64_t low = offset_of(now, wall_ms), high;
+
+    if (!c->n)
+        c->estimate = low;
+    c->offsets[c->next] = low;
     c->next = (c->next + 1) % CLOCK_TOLD_MAX;
     if (c->n < CLOCK_TOLD_MAX)
         c->n++;
+    for (unsigned i = 0; i < c->n; i++)
+        low = MAX_OF(low, c->offsets[i]);
+    high = low + (int64_t)MIN_OF(delay.ms, WALL_MAX);
+    c->estimate = MIN_OF(MAX_OF(c->estimate, low), high);
 }
 
 bool told_clock_offset(const struct told_clock *c, int64_t *offset)
 {
-    *offset = c->offsets[0];
-    for (unsigned i = 1; i < c->n; i++)
-        *offset = MAX_OF(*offset, c->offsets[i]);
+    *offset = c->estimate;
     return c->n > 0;
 }
 

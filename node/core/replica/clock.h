@@ -22,13 +22,17 @@ enum { CLOCK_TOLD_MAX = 4 };
 struct told_clock {
     int64_t offsets[CLOCK_TOLD_MAX]; /* the last ones, a ring */
     unsigned n, next;
+    int64_t estimate;
 };
 
-/* A message of that node, received `now`, said that its wall clock is there. */
-void told_clock_add(struct told_clock *c, instant now, uint64_t wall_ms);
+/* A message of that node, received `now` after at most `delay` on its way, said
+ * that its wall clock is there. */
+void told_clock_add(struct told_clock *c, instant now, uint64_t wall_ms,
+                    duration delay);
 
-/* The greatest of its last few offsets: a message that was long on its way
- * makes a clock look late, never early. False while it never told. */
+/* Delay makes a clock look late, never early. So the estimate rises at once,
+ * but falls only as far as delay cannot explain the greatest of the last few
+ * offsets. False while it never told. */
 bool told_clock_offset(const struct told_clock *c, int64_t *offset);
 
 /* ---- this node's own ---- */

@@ -26,6 +26,7 @@ struct node_report {
     uint32_t disk_wait_us;
     uint64_t sent_ms; /* on the sender's clock */
     instant received;
+    instant echo; /* the last one; on our clock, and not after the sending */
     instant store_stalls_until;
     uint64_t connection; /* `sent_ms` is valid only on this connection */
     uint32_t trip_us[2]; /* the last round trips; 0: none */
@@ -252,8 +253,10 @@ bool fitness_on_report(struct shard *s, const struct peer *p, struct slice body)
     echo = reader_u64(&in);
     if (in.failed || reader_left(&in) || r.fitness > FITNESS_HUNG)
         return false;
-    if (echo)
+    if (echo) {
+        r.echo.ms = echo;
         add_trip(&r, excess(s->now.ms, echo));
+    }
     if (known) {
         *known = r;
     } else if (map_node_find(s->map, p->node)) {
@@ -261,6 +264,16 @@ bool fitness_on_report(struct shard *s, const struct peer *p, struct slice body)
         f->reports[f->n_reports++] = r;
     }
     return true;
+}
+
+duration fitness_max_delay(const struct shard *s, uint32_t node)
+{
+    const struct node_report *r = report_of(s, node);
+
+    /* At lower levels, a shard's gossip does not directly follow a report. */
+    if (!r || !r->echo.ms || s->map->level < LEVEL_OF_NODE_REPORTS)
+        return MS(0);
+    return instant_since(s->now, r->echo);
 }
 
 /* ---- measurements ---- */

@@ -3,7 +3,7 @@
  * A node's first shard measures its disk, its pauses and its round trips, and
  * judges them against the other nodes' reports (slowness.h). From feature level
  * 7 it reports to all shards twice a second, and on every tick while its disk
- * is late. Safety does not depend on any of this.
+ * is late. Safety does not depend on the verdicts.
  *
  * FITNESS: u8 enum fitness | u8 has resigned | u8 has a reference | u32 longest
  * recent disk wait us | SLOW_SIGNALS x u32 reference us | u64 send time ms |
@@ -49,6 +49,9 @@ void fitness_on_append(struct shard *s, const struct replica *r,
 /* Handles ITEM_FITNESS. Returns false if it is malformed. */
 bool fitness_on_report(struct shard *s, const struct peer *p,
                        struct slice body);
+/* Returns an upper bound on the delay of the gossip that arrives from `node`
+ * now, or 0 if unknown. It is a round trip if the gossip follows a report. */
+duration fitness_max_delay(const struct shard *s, uint32_t node);
 
 /* Returns any node's fitness. A silent node keeps its last reported value. */
 enum fitness fitness_of(const struct shard *s, uint32_t node);

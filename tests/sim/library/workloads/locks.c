@@ -1,9 +1,8 @@
 /* locks.c - two programs hold an election, and two take the same lock with
  * blocking calls. Each holder writes a key with its fencing token.
  *
- * No two programs hold the lock at a time, even if one is paused, unless the
- * cluster's clock jumps. Tokens rise, and no write with an older token follows
- * one with a newer token. */
+ * No two programs hold the lock at a time, even if one is paused, unless clocks
+ * jump. Tokens rise, and no write with an older token follows a newer one. */
 #include "tests/sim/library/program.h"
 
 enum { ELECTORS = 2, PROGRAMS = 4, TTL_MS = 600, LEASE_MS = TTL_MS / 10 * 9 };
@@ -18,27 +17,6 @@ static struct holder {
 
 static uint64_t fenced_version, fenced_token; /* of the latest write */
 
-static uint64_t lagged_at; /* 0: never */
-
-/* Nodes learn each other's clocks from messages. If those are slow, the
- * cluster's clock lags, and shortens leases when it catches up. */
-static void note_lag(struct cluster *c)
-{
-    for (struct sim_node *n = c->nodes; n < c->nodes + c->o.nodes; n++) {
-        const struct shard *s = n->loops[0].shard;
-        if (apps.faults && n->up &&
-            shard_clock(s) + instant_since(cluster_clock(c, n), s->now).ms <
-                cluster_wall(c, n) - (TTL_MS - LEASE_MS))
-            lagged_at = c->now;
-    }
-}
-
-static bool leases_are_safe(void)
-{
-    return !clocks_have_jumped() &&
-           (!lagged_at || app_now() > lagged_at + TTL_MS + TTL_MS);
-}
-
 static bool holds(const struct holder *h)
 {
     return h->election ? coat_election_token(h->election)
@@ -52,8 +30,8 @@ static void on_acquired(struct holder *h, uint64_t token)
         app_fail("the token of program %u goes back", h->program->number);
     h->token = token;
     for (const struct holder *x = holders; x < holders + PROGRAMS; x++)
-        if (x != h && (x->token == token ||
-                       (leases_are_safe() && (holds(x) || x->token > token))))
+        if (x != h && (x->token == token || (!clocks_have_jumped() &&
+                                             (holds(x) || x->token > token))))
             app_fail("program %u gets the lock of program %u",
                      h->program->number, x->program->number);
 }
@@ -175,7 +153,6 @@ static void step_locker(struct program *p, struct holder *h)
 static void step(struct program *p)
 {
     holders[p->index].program = p;
-    note_lag(&apps.trial->c);
     if (p->session)
         step_locker(p, &holders[p->index]);
     else

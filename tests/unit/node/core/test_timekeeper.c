@@ -122,6 +122,64 @@ TEST(changes_of_leader_do_not_disturb_it)
     trial_release(&t);
 }
 
+static void delay_links(unsigned ms)
+{
+    for (unsigned from = 0; from < t.c.o.nodes; from++)
+        for (unsigned to = 0; to < t.c.o.nodes; to++)
+            if (from != to)
+                network_slow(&t.c, from, to, ms);
+}
+
+static void assert_clocks_stay_right(unsigned ms)
+{
+    for (unsigned passed = 0; passed < ms; passed += 100) {
+        trial_run(&t, 100);
+        for (struct sim_node *n = t.c.nodes; n < t.c.nodes + 3; n++)
+            for (unsigned i = 0; i < n->n_loops; i++) {
+                const struct shard *s = n->loops[i].shard;
+                assert_right(shard_clock(s) +
+                             instant_since(cluster_clock(&t.c, n), s->now).ms);
+            }
+    }
+}
+
+/* Would break: the clock lags, and cuts TTLs short when it catches up. */
+TEST(latency_does_not_move_it)
+{
+    const int64_t skews[] = {0, 200, -200, YEAR_MS};
+
+    for (unsigned i = 0; i < ARRAY_LEN(skews); i++) {
+        struct cluster_options o = trial_three();
+
+        o.loops = CLUSTER_LOOPS_MAX;
+        trial_start(&t, &o);
+        cluster_skew(trial_elect(&t, 1), skews[i]);
+        trial_run(&t, 3000);
+        delay_links(300);
+        assert_clocks_stay_right(20000);
+        delay_links(0);
+        assert_clocks_stay_right(3000);
+        assert_right(stamp_now(trial_elect(&t, 1)));
+        trial_release(&t);
+    }
+}
+
+/* A step that is as small as a delay is not mistaken for one. */
+TEST(a_small_correction_is_followed)
+{
+    struct cluster_options o = trial_three();
+
+    trial_start(&t, &o);
+    for (unsigned i = 0; i < 3; i++)
+        cluster_skew(&t.c.nodes[i], 200);
+    trial_run(&t, 3000);
+    for (unsigned i = 0; i < 3; i++)
+        cluster_skew(&t.c.nodes[i], 0);
+    trial_run(&t, 3000);
+    assert_right(stamp_now(trial_elect(&t, 1)));
+    trial_release(&t);
+}
+
 /* Alone there is nobody to ask: a jump is followed slowly, and told. */
 TEST(a_sole_voter_says_that_its_clock_jumped)
 {
@@ -220,7 +278,7 @@ TEST(the_median_follows_every_clock)
             if (!node)
                 timekeeper_turn(s, ms);
             for (unsigned k = 0; node && k < CLOCK_TOLD_MAX; k++)
-                timekeeper_on_clock(s, peers_find(s, node, 0), ms);
+                timekeeper_on_clock(s, peers_find(s, node, 0), ms, MS(0));
             memcpy(sorted, clocks, sizeof sorted);
             assert_int_equal(shard_clock(s), clock_median(sorted, known));
         }

@@ -98,13 +98,13 @@ static void a_slow_message_does_not_make_a_clock_late(void **state)
 
     (void)state;
     assert_false(told_clock_offset(&t, &offset));
-    told_clock_add(&t, AT(1000), 9000); /* 3 ms on its way */
+    told_clock_add(&t, AT(1000), 9000, MS(0)); /* 3 ms on its way */
     assert_true(told_clock_offset(&t, &offset));
     assert_int_equal(offset, 8000);
-    told_clock_add(&t, AT(6000), 9500); /* 4.5 s on its way */
+    told_clock_add(&t, AT(6000), 9500, MS(0)); /* 4.5 s on its way */
     assert_true(told_clock_offset(&t, &offset));
     assert_int_equal(offset, 8000);
-    told_clock_add(&t, AT(6500), 14501);
+    told_clock_add(&t, AT(6500), 14501, MS(0));
     assert_true(told_clock_offset(&t, &offset));
     assert_int_equal(offset, 8001);
 }
@@ -116,11 +116,29 @@ static void a_clock_set_back_is_believed_soon(void **state)
     int64_t offset;
 
     (void)state;
-    told_clock_add(&t, AT(0), (uint64_t)YEAR);
-    for (unsigned i = 1; i <= CLOCK_TOLD_MAX; i++)
-        told_clock_add(&t, AT(i * 500), i * 500 + 100);
+    told_clock_add(&t, AT(0), (uint64_t)YEAR, MS(0));
+    for (uint64_t i = 1; i <= CLOCK_TOLD_MAX; i++)
+        told_clock_add(&t, AT(i * 500), i * 500 + 100, MS(0));
     assert_true(told_clock_offset(&t, &offset));
     assert_int_equal(offset, 100);
+}
+
+static void a_clock_falls_only_by_what_delay_cannot_explain(void **state)
+{
+    struct told_clock t = {0};
+    int64_t offset;
+    uint64_t ms = 0;
+
+    (void)state;
+    told_clock_add(&t, AT(ms), 8000, MS(2));
+    while ((ms += 500) < 60000) /* 300 ms on their way */
+        told_clock_add(&t, AT(ms), ms + 7700, MS(302));
+    assert_true(told_clock_offset(&t, &offset));
+    assert_int_equal(offset, 8000);
+    for (unsigned i = 0; i < CLOCK_TOLD_MAX; i++, ms += 500) /* set back 1 s */
+        told_clock_add(&t, AT(ms), ms + 6700, MS(302));
+    assert_true(told_clock_offset(&t, &offset));
+    assert_int_equal(offset, 7002);
 }
 
 static void absurd_clocks_do_not_overflow(void **state)
@@ -130,7 +148,7 @@ static void absurd_clocks_do_not_overflow(void **state)
     struct group_clock c = {0};
 
     (void)state;
-    told_clock_add(&t, AT(5), UINT64_MAX);
+    told_clock_add(&t, AT(5), UINT64_MAX, MS(UINT64_MAX));
     assert_true(told_clock_offset(&t, &v[2]));
     assert_int_equal(clock_median(v, 3), 5);
     assert_int_equal(clock_stamp(&c, AT(1), -YEAR), 0);
@@ -183,6 +201,7 @@ int main(void)
         cmocka_unit_test(of_two_clocks_the_lower_counts),
         cmocka_unit_test(a_slow_message_does_not_make_a_clock_late),
         cmocka_unit_test(a_clock_set_back_is_believed_soon),
+        cmocka_unit_test(a_clock_falls_only_by_what_delay_cannot_explain),
         cmocka_unit_test(absurd_clocks_do_not_overflow),
         cmocka_unit_test(a_sole_voter_follows_a_jump_at_double_speed),
         cmocka_unit_test(a_sole_voter_takes_a_step_back_at_once),
