@@ -38,8 +38,7 @@
  *  - All changes of one group come in the order of their versions, each exactly
  *    once, even if connections break or leaders change. Keys that share a hash
  *    tag are in one group. There is no order between groups. A key whose slot
- *    goes to another group keeps the order of its changes, unless the watch
- *    lags behind two moves into that group: it then ends with COAT_COMPACTED.
+ *    goes to another group keeps the order of its changes.
  *  - Each group keeps its latest changes in memory (some MiB). A watch that
  *    asks for older ones, or is read too slowly, ends with COAT_COMPACTED: read
  *    everything with a scan, and watch again. coat_keyspace_set_stream() keeps

@@ -303,7 +303,7 @@ static void ask(struct strand *x)
     }
     x->beats = wants_heartbeats(w) ? BEATS : 1;
     x->beats_left = 0;
-    m.progress_ms = w->progress / x->beats;
+    m.progress_ms = x->hurries ? WATCH_PROGRESS_MIN_MS : w->progress / x->beats;
     watch_anchors_ask(x, &m);
     watch_encode(&m, &body);
     r.body = buf_slice(&body);
@@ -369,6 +369,9 @@ void watch_on_part(void *strand, struct slice payload)
         watch_pump(w);
         return;
     }
+    if (!x->place.has_head)
+        x->place.head = q->part.anchor.id ? q->part.anchor.version : 0;
+    x->place.has_head = true;
     q->empty = !q->part.events;
     if (q->empty && x->beats_left) {
         x->beats_left--;
@@ -606,6 +609,11 @@ static void strand_tick(struct strand *x)
          (!x->anchor.requested && watch_anchors_wanted(x)))) {
         flow_end(c, x->asked); /* the cluster was upgraded */
         x->asked = 0;
+    }
+    if (x->hurries && place_is_at_head(&x->place)) {
+        flow_end(c, x->asked);
+        x->asked = 0;
+        x->hurries = false;
     }
     if (x->asked && is_silent(x)) {
         flow_silent(c, x->asked);

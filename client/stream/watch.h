@@ -46,6 +46,7 @@ struct strand {
     unsigned queued;      /* parts that wait to be handed out */
     bool heard;           /* a part has come */
     bool follows;         /* it asked to be told of slots that move */
+    bool hurries;         /* asks for frequent progress until its head */
     bool ready;           /* counted among n_ready */
     uint32_t owned;       /* watch_owned() where it began from now on */
     uint64_t in_progress; /* of this version (0: none) ... */

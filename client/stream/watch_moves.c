@@ -12,10 +12,43 @@ static struct place *find(struct place *const *places, unsigned n,
     return NULL;
 }
 
-/* Returns true if `p` has passed all changes of its group up to `version`. */
+/* Returns true if `p` has passed all changes of its group up to `version`.
+ * One that is still where a move created it may yet move back. */
 static bool has_reached(const struct place *p, uint64_t version)
 {
-    return !p || p->over || !p->known || p->version >= version;
+    return !p || p->over || !p->known ||
+           (p->version >= version && (!p->made || p->version > p->made));
+}
+
+bool watch_moves_hold(struct place *const *places, unsigned n, struct place *at,
+                      const struct watch_mark *m)
+{
+    const bool first = at->made && m->first == at->made;
+
+    if (m->kind != CHANGE_TAKEN || at->hold == m->at ||
+        (!first && find(places, n, m->other)))
+        return false;
+    at->version = first ? at->made : m->at - 1;
+    at->hold = m->at;
+    at->empty = false;
+    for (unsigned i = 0; i < n; i++)
+        places[i]->has_head = false;
+    return true;
+}
+
+/* Returns true if another position may still come to an earlier move. One that
+ * waits for a newly created `at` is past the first move into that group. */
+static bool is_held(struct place *const *places, unsigned n,
+                    const struct place *at)
+{
+    for (unsigned i = 0; i < n && at->version < at->hold; i++) {
+        const struct place *p = places[i];
+        if (p != at && !p->over && !place_is_at_head(p) &&
+            p->taken < at->hold &&
+            (p->behind != at->group || at->version != at->made))
+            return true;
+    }
+    return false;
 }
 
 /* Moves a single-slot watch along with its slot. A watch that resumes from a
@@ -112,5 +145,5 @@ bool watch_moves_may_continue(struct place *const *places, unsigned n,
 {
     if (at->behind && has_reached(find(places, n, at->behind), at->until))
         at->behind = 0;
-    return !at->behind && !at->over;
+    return !at->behind && !at->over && !is_held(places, n, at);
 }

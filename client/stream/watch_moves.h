@@ -12,17 +12,21 @@
  *   before the mark. So wherever a watch is interrupted and resumed, its
  *   positions describe one moment for each key.
  * - GIVEN creates a position in the new group, exactly where that group took
- *   the slots, unless there is one already. The watch may learn later that the
- *   group had taken other slots from a third group before. The position then
- *   moves back to that point or, if it has already reported a change, the watch
- *   ends (COMPACTED).
+ *   the slots, unless there is one already. The group may have taken other
+ *   slots before, so the position is HELD at its TAKEN until the others have
+ *   passed all earlier moves. An earlier GIVEN moves it back. A TAKEN from a
+ *   removed group without a position is held too: the watch may yet need it.
  *
- * A watch of a change stream can be hours behind, so that would be common. It
- * starts with a position in every group, and reads any later group from version
- * 0 as soon as a mark names it.
+ * A group takes part in one move at a time, and a move raises the new group's
+ * versions above the former's. A position has thus passed all earlier moves
+ * when it has reached a later TAKEN, or its group's HEAD: the newest version at
+ * some time after the hold began. Only anchors (feature level 7) show the head.
+ * Without them, a watch may skip changes, and then ends at the earlier GIVEN.
  *
- * There is no deadlock: a position waits only for an earlier moment of another
- * group, never for a later one.
+ * A watch of a change stream starts with a position in every group, and reads
+ * any later group from version 0 as soon as a mark names it.
+ *
+ * There is no deadlock: a stopped position blocks only those at later marks.
  *
  * A group gives away all its slots before it is removed from the cluster. A
  * watch that has seen this, or that began when the group had no slots, no
@@ -50,6 +54,10 @@ struct place {
     uint64_t last;    /* version of the last change, or the start version */
     uint32_t behind;  /* the group whose position this one waits for, or 0 */
     uint64_t until;   /* the version that the other position must reach */
+    uint64_t taken;   /* version of the last TAKEN reached, or 0 */
+    uint64_t hold;    /* version of the last TAKEN that held it, or 0 */
+    uint64_t head;    /* valid if `has_head` */
+    bool has_head;
 };
 
 /* Returns a new position just after `version` of a group. */
@@ -58,6 +66,16 @@ static inline struct place place_at(uint32_t group, uint64_t version)
     return (struct place){.group = group, .known = true, .anew = true,
                           .version = version, .last = version};
 }
+
+static inline bool place_is_at_head(const struct place *p)
+{
+    return p->has_head && p->version >= p->head;
+}
+
+/* Call before watch_moves_mark(), unless the watch covers one slot. Returns
+ * true if `at` is now held before `m`; new requests must then bring heads. */
+bool watch_moves_hold(struct place *const *places, unsigned n, struct place *at,
+                      const struct watch_mark *m);
 
 /* Updates a watch's per-group positions when `at` reaches `m`, a record that
  * slots have left or joined its group. `one`: the watch covers one slot.

@@ -334,6 +334,20 @@ static void read_again_later(struct strand *x, const struct watch_mark *m)
     map_fetch_want(x->watch->flow.client);
 }
 
+/* Stops a held strand. The others ask again after their queued parts. */
+static void ask_for_heads(struct strand *held)
+{
+    struct coat_watch *w = held->watch;
+
+    strand_stop(held);
+    for (unsigned i = 0; i < w->n_strands; i++) {
+        struct strand *x = w->strands[i];
+        flow_end(w->flow.client, x->asked);
+        x->asked = 0;
+        x->hurries = x != held;
+    }
+}
+
 void strand_on_mark(struct strand *x, const struct watch_event *e)
 {
     struct coat_watch *w = x->watch;
@@ -344,9 +358,16 @@ void strand_on_mark(struct strand *x, const struct watch_event *e)
     /* No version is partly received: all changes before the move are done. */
     x->in_progress = x->count = 0;
     if (st == STATUS_OK) {
+        if (m.kind == CHANGE_TAKEN)
+            x->place.taken = m.at;
         open_new_group(w, m.other);
         if (is_early(w, &m)) {
             read_again_later(x, &m);
+            return;
+        }
+        if (!w->one &&
+            watch_moves_hold(w->places, w->n_strands, &x->place, &m)) {
+            ask_for_heads(x);
             return;
         }
         st = watch_moves_mark(w->places, w->n_strands, w->one, &x->place, &m,

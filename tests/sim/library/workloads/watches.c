@@ -2,9 +2,7 @@
  * They pause their watches, and resume them from cursors.
  *
  * A watch delivers each key's values without a gap or a repetition, from those
- * that follow its READY event. It keeps up, or else it ends. One exception: a
- * watch that lags behind two moves into one group may deliver a key's changes
- * in that group too early (watch_moves.h). It must then end with COMPACTED. */
+ * that follow its READY event. It keeps up, or else it ends. */
 #include <stdlib.h>
 
 #include "tests/sim/library/program.h"
@@ -19,8 +17,6 @@ static struct watcher {
     struct coat_watch *watch;
     char *cursor;
     bool ready, paused;
-    bool must_end;        /* it has delivered a change too early */
-    uint32_t group[KEYS]; /* of the last change */
     uint64_t began;
     /* The last value delivered, or until `exact`, an upper bound of the value
      * at READY. */
@@ -62,10 +58,7 @@ static void on_change(struct watcher *w, const struct coat_event *e)
     if (e->kind != COAT_EVENT_PUT || k >= keys_of(w) || value > most[k])
         app_fail("program %u sees a change that nobody made",
                  w->program->number);
-    w->must_end |= w->ready && !apps.stable && keys_of(w) > 1 &&
-                   e->group != w->group[k] && value > w->seen[k] + 1;
-    w->group[k] = e->group;
-    if (!w->ready || w->must_end)
+    if (!w->ready)
         return;
     if (w->exact[k] ? value != w->seen[k] + 1 : value > w->seen[k] + 1)
         app_fail("program %u sees %u after %u in key %u", w->program->number,
@@ -106,7 +99,7 @@ static void on_end(enum coat_status status, const char *detail, void *user)
     if (status == COAT_COMPACTED && !apps.stable) {
         cluster_say(&apps.trial->c, "program %u: COMPACTED: %s",
                     w->program->number, detail);
-        w->ready = w->must_end = false;
+        w->ready = false;
     } else if (program_outcome(w->program, w->began, status, detail)) {
         app_fail("a watch ends with %s", coat_status_name(status));
     }
@@ -136,7 +129,7 @@ static void start(struct watcher *w)
 static bool has_seen(const struct watcher *w, const unsigned *values)
 {
     for (unsigned k = 0; k < keys_of(w); k++)
-        if (!w->ready || w->must_end || w->seen[k] < values[k])
+        if (!w->ready || w->seen[k] < values[k])
             return false;
     return true;
 }
@@ -203,8 +196,8 @@ static void check(struct program *p)
             continue;
         for (; !has_seen(w, least); trial_run(apps.trial, 20)) {
             if (app_now() >= end)
-                app_fail("the watch of program %u %s", w->program->number,
-                         w->must_end ? "has a gap" : "never catches up");
+                app_fail("the watch of program %u never catches up",
+                         w->program->number);
             program_enter(w->program);
             resume(w);
             program_flush(w->program);

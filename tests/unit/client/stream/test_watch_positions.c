@@ -306,3 +306,108 @@ TEST(a_new_group_is_read_in_order)
     pass_through_a_new_group(0);
     pass_through_a_new_group(1000);
 }
+
+/* Starts a watch without a position in the last group, and then silences group
+ * 1, which has key 0. Key 1 is in group 2. */
+static struct fixture *lag_in_one_group(struct mirror *m)
+{
+    struct fixture *t = begin(3);
+
+    t->f.map->level = SINCE_7;
+    empty_the_last_group(t);
+    t->f.map->owner[slot_of(slice_str("k0"))] = 1;
+    t->f.map->owner[slot_of(slice_str("k1"))] = 2;
+    for (unsigned i = 0; i < t->f.map->n_groups; i++)
+        t->f.leaders[i] = t->f.nodes[i == 1].id;
+    watch(t, NULL, m);
+    t->f.nodes[1].frozen = true;
+    return t;
+}
+
+static void end_lag(struct fixture *t)
+{
+    t->f.nodes[1].frozen = false;
+    fake_break(&t->f.nodes[1]);
+}
+
+static void move(struct fixture *t, const char *key, unsigned to)
+{
+    fake_take(&t->f, key, to);
+    fake_give(&t->f);
+}
+
+static void run_until_held(struct fixture *t, const struct mirror *m)
+{
+    for (;;) {
+        uv_run(&t->loop, UV_RUN_ONCE);
+        assert_false(m->done);
+        for (unsigned i = 0; i < m->watch->n_strands; i++)
+            if (m->watch->places[i]->hold)
+                return;
+    }
+}
+
+/* A watch sees the later of two moves into a group first. Breaks if it skips
+ * changes of the earlier move's key, or ends, also after it is resumed. */
+TEST(a_group_that_is_filled_from_two_is_read_in_order)
+{
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct mirror m = {0};
+    struct fixture *t = lag_in_one_group(&m);
+    const unsigned new = t->f.map->n_groups - 1;
+    unsigned last[KEYS] = {0};
+    char *cursor;
+
+    change(t, 0, last);
+    move(t, "k0", new);
+    change(t, 0, last);
+    move(t, "k1", new);
+    change(t, 0, last);
+    change(t, 1, last);
+    run_until_held(t, &m);
+    o.cursor = cursor = coat_watch_cursor(m.watch);
+    coat_watch_stop(m.watch);
+    assert_int_equal(
+        coat_watch_start(t->c, &o, on_event, on_end, &m, &m.watch), COAT_OK);
+    run_until_held(t, &m);
+    end_lag(t);
+    run_to(t, &m, 0, 3);
+    run_to(t, &m, 1, 1);
+    coat_watch_stop(m.watch);
+    free(cursor);
+    stop(t);
+}
+
+/* A key passes through a group that is then removed. Breaks if the watch
+ * delivers the key's later changes before it finds that some are lost. */
+TEST(changes_lost_with_a_group_are_not_skipped)
+{
+    struct mirror m = {0};
+    struct fixture *t = lag_in_one_group(&m);
+    const unsigned gone = t->f.map->n_groups - 1;
+    unsigned last[KEYS] = {0};
+    struct strand *x;
+
+    move(t, "k0", gone);
+    change(t, 0, last);
+    remove_the_last_group(t);
+    t->f.map->owner[slot_of(slice_str("k0"))] = gone;
+    routes_release(&t->c->routes);
+    assert_true(routes_set_map(&t->c->routes, map_copy(t->f.map)));
+    t->f.map->n_groups++; /* only to make the marks */
+    move(t, "k0", 2);
+    t->f.map->n_groups--;
+    change(t, 0, last);
+    run_until_held(t, &m);
+    end_lag(t);
+    do {
+        uv_run(&t->loop, UV_RUN_ONCE);
+        assert_false(m.done);
+        x = m.watch->strands[m.watch->n_strands - 1];
+    } while (x->place.group != gone || x->failures < 3);
+    x->failures = 1000; /* skips the remaining attempts */
+    run_until(&t->loop, &m.done);
+    assert_int_equal(m.status, COAT_COMPACTED);
+    assert_int_equal(m.told[0], 0);
+    stop(t);
+}
