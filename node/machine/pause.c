@@ -126,6 +126,7 @@ static bool resume(struct pause *p, unsigned steps)
     pause_steps_left = steps;
     switch_context(&c->caller, &c->own);
     running = NULL;
+    p->total += c->run ? steps : steps - pause_steps_left;
     p->used = c->run ? 0 : p->interval - pause_steps_left;
     pause_steps_left = 0;
     if (c->run)

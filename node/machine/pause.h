@@ -12,6 +12,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 /* A step is about 30 ns of work, so this is about 2 ms. */
 enum { PAUSE_INTERVAL = 65536 };
@@ -20,6 +21,7 @@ enum { PAUSE_INTERVAL = 65536 };
 struct pause {
     unsigned interval;
     unsigned used; /* steps since the last pause; the owner may reset it */
+    uint64_t total; /* all steps; one pause_point() adds at most `interval` */
     struct coroutine *suspended;
 };
 

@@ -86,6 +86,12 @@ static inline struct machine_step *applying_step(struct applying *a)
     return &a->steps[a->step];
 }
 
+/* Returns the work of all entries applied so far, in the steps of pause.h. */
+static inline uint64_t applying_work(const struct applying *a)
+{
+    return a->steps[0].pause.total + a->steps[1].pause.total;
+}
+
 /* Starts applying a batch of committed entries (a step), unless one is under
  * way. */
 void apply_more(struct shard *s, struct replica *r, struct effects *fx);

@@ -140,6 +140,15 @@ void cluster_drift(struct cluster *c, struct sim_node *n, int64_t ppm)
     n->has_drifted = true;
 }
 
+void cluster_work(struct cluster *c, struct sim_node *n, uint64_t steps)
+{
+    n->work_ns += steps * c->o.step_ns;
+    if (n->work_ns < 1000000)
+        return;
+    n->paused_until = MAX_OF(n->paused_until, c->now) + n->work_ns / 1000000;
+    n->work_ns %= 1000000;
+}
+
 void cluster_stop_clock(struct cluster *c, struct sim_node *n, uint64_t ms)
 {
     cluster_say(c, "the clock of node %u stops", n->id);

@@ -166,6 +166,7 @@ struct sim_node {
     bool up;
     unsigned boot;            /* of all its processes */
     uint64_t paused_until;
+    uint64_t work_ns;        /* below 1 ms, and not yet paid: cluster_work() */
     unsigned tick_cpu_ms;     /* its main loop's CPU time per tick */
     unsigned apply_ms;        /* added for each entry of a data group */
     uint16_t pressure;        /* on its stores */
@@ -235,6 +236,7 @@ struct cluster_options {
     unsigned loops;          /* at most, per node */
     uint64_t seed;
     bool verbose;
+    unsigned step_ns;        /* the time of a step of work; 0: work is free */
     uint64_t flush_bytes;    /* a group is flushed at this much log */
     unsigned trailing;       /* entries kept behind a flush */
     struct group_retention retention; /* zero: only those */
@@ -406,6 +408,8 @@ uint64_t cluster_wall_max(const struct cluster *c, const struct sim_node *n);
 /* Set it ahead, or back. */
 void cluster_skew(struct sim_node *n, int64_t ms);
 void cluster_drift(struct cluster *c, struct sim_node *n, int64_t ppm);
+/* Keeps the node busy for `steps` (node/machine/pause.h) of `step_ns` each. */
+void cluster_work(struct cluster *c, struct sim_node *n, uint64_t steps);
 /* Pause the node, and hide that from its monotonic clock. */
 void cluster_stop_clock(struct cluster *c, struct sim_node *n, uint64_t ms);
 struct sim_node *cluster_node(struct cluster *c, uint32_t id);

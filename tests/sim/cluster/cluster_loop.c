@@ -106,9 +106,19 @@ static bool drain(struct cluster *c, struct sim_loop *l)
     return true;
 }
 
+static uint64_t applied_work(const struct cluster *c, const struct shard *s)
+{
+    uint64_t steps = 0;
+
+    for (unsigned i = 0; c->o.step_ns && i < s->n_replicas; i++)
+        steps += applying_work(&s->replicas[i]->apply);
+    return steps;
+}
+
 void loop_step(struct cluster *c, struct sim_loop *l, struct event *e)
 {
     struct sim_node *n = l->node;
+    const uint64_t before = applied_work(c, l->shard);
     bool alive;
 
     e->now = cluster_clock(c, n);
@@ -117,6 +127,8 @@ void loop_step(struct cluster *c, struct sim_loop *l, struct event *e)
     if (c->o.front)
         c->o.front->before_step(l, e);
     shard_step(l->shard, e, &l->fx);
+    /* A replica that is dropped takes its count along. */
+    cluster_work(c, n, MAX_OF(applied_work(c, l->shard), before) - before);
     if (l->draining)
         return; /* whoever carries out, further up, goes on with them */
     alive = drain(c, l);
