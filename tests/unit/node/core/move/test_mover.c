@@ -229,9 +229,10 @@ TEST(a_page_waits_until_the_log_has_room)
     moves_all(1, 2);
     trial_wait(&t, 10000, is_copying, NULL, "the beginning");
     s = loop_of(trial_elect(&t, 2), 2)->shard;
-    s->pending_bytes += s->o.pending_bytes_max;
+    const size_t room = s->o.pending_bytes_max;
+    s->o.pending_bytes_max = 0;
     trial_wait(&t, 10000, has_kept, NULL, "a page without room");
-    s->pending_bytes -= s->o.pending_bytes_max;
+    s->o.pending_bytes_max = room;
     trial_run(&t, 30);
     assert_false(has_kept(&t, NULL));
     moves_wait(1);
