@@ -27,7 +27,6 @@ enum {
     WATCH_LAG = 4,       /* entries that a watch may be behind */
     WATCH_WAIT_MS = 100, /* per page, for a watch that is further behind */
     RESTARTS_MAX = 4,    /* for new watches; then no more keys are skipped */
-    NOTIFIES_DEL = 1,    /* the class `g` of notify-keyspace-events */
 };
 
 /* A flush in one group, from its first page to its last. */
@@ -126,13 +125,11 @@ void flusher_check(const struct shard *s)
     }
 }
 
-/* ---- watches and notifications ---- */
+/* ---- watches ---- */
 
-static bool may_use_range(const struct shard *s, const struct replica *r,
-                          const struct flush *f)
+static bool may_use_range(const struct replica *r, const struct flush *f)
 {
-    return !(s->map->notify & NOTIFIES_DEL) &&
-           machine_may_flush_range(&r->machine,
+    return machine_may_flush_range(&r->machine,
                                    due_lock(r, f->keyspace, &f->commit));
 }
 
@@ -244,7 +241,7 @@ bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,
                                 .deadline = q->deadline,
                                 .keyspace = q->keyspace};
     f->slot = q->slot;
-    read_page(s, f, may_use_range(s, r, f) && !next_watched(r, f), fx);
+    read_page(s, f, may_use_range(r, f) && !next_watched(r, f), fx);
     return true;
 }
 
@@ -325,7 +322,7 @@ static enum status log_page(struct shard *s, struct replica *r, struct flush *f,
     bool failed = e->scanned.status != STATUS_OK ||
                   scan_page_decode(e->scanned.page, &page) != STATUS_OK;
     bool more = failed || page.flags & SCAN_PAGE_MORE;
-    bool may = may_use_range(s, r, f);
+    bool may = may_use_range(r, f);
     bool range = may && (more || f->skipped) && !next_watched(r, f);
 
     if (f->skipped && (!may || has_new_watch(r, f))) {

@@ -125,6 +125,19 @@ CROSSING_TEST(many_keys_go_in_one_entry)
     assert_int_equal(rows_of(Z, LAYOUT_DATA), 0);
 }
 
+/* Breaks if keyspace notifications make a flush delete key by key. */
+CROSSING_TEST(notifications_do_not_prevent_a_range_deletion)
+{
+    const struct map_change all = {.kind = MAP_NOTIFY, .value = UINT32_MAX};
+    uint64_t before;
+
+    assert_int_equal(moves_change(&all), STATUS_OK);
+    fill(Y, MANY);
+    before = replica_of(Y)->applied;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_in_range(replica_of(Y)->applied - before, 1, 7);
+}
+
 static enum status set_fenced(uint64_t token)
 {
     struct operation o = on_key(OP_SET, Y);
