@@ -191,6 +191,23 @@ enum status eval_decode(const struct operation *o, struct eval *out)
     return out->n_words > CALL_WORDS_MAX ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
+bool eval_has_script(const struct operation *o)
+{
+    struct operation step;
+    struct reader r;
+    struct eval e;
+
+    if (o->op != OP_EVAL)
+        return false;
+    if ((uint8_t)o->argument != EVAL_MULTI || eval_decode(o, &e) != STATUS_OK)
+        return true;
+    r = reader_of(e.steps);
+    while (reader_left(&r) && operation_decode(&r, &step) == STATUS_OK)
+        if (step.op == OP_EVAL)
+            return true;
+    return false;
+}
+
 static bool is_granted(const struct eval *e, unsigned use, struct slice key,
                        bool is_prefix)
 {

@@ -172,6 +172,9 @@ struct operation eval_of_multi(struct slice key, struct slice value);
  * arguments, watched keys or commands. */
 MUST_CHECK enum status eval_decode(const struct operation *o, struct eval *out);
 
+/* Returns true if `o` is an EVAL other than a MULTI of plain commands. */
+bool eval_has_script(const struct operation *o);
+
 /* Returns true if the grants allow `use` (enum call_use) of `key`. An empty key
  * stands for all keys. */
 bool eval_may(const struct eval *e, unsigned use, struct slice key);

@@ -365,10 +365,11 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
 
 static bool is_overdue(const struct shard *s, const struct txn_round *round)
 {
-    bool script = round->members[0]->request.operation.op == OP_EVAL;
-    uint64_t limit_ms = script ? ROUND_MS : 2 * ROUND_MS;
+    uint64_t ms = instant_since(s->now, round->began).ms;
 
-    return round->passes && instant_since(s->now, round->began).ms >= limit_ms;
+    return round->passes && ms >= ROUND_MS &&
+           (ms / 2 >= ROUND_MS ||
+            eval_has_script(&round->members[0]->request.operation));
 }
 
 /* Requests the needed records from the participants. Returns true once all have

@@ -36,7 +36,7 @@ static void guess(struct pass *x)
         return;
     x->r->lacks = c->guessed = true;
     spent = c->tools->spent_ms(c->tools->arg) - c->begun_ms;
-    if (c->slow && x->r->tasks[x->task].operation->op == OP_EVAL)
+    if (c->slow && eval_has_script(x->r->tasks[x->task].operation))
         c->limit_ms = MIN_OF(4 * spent + GUESS_SLOW_MS,
                              (uint64_t)SCRIPT_CONTEXT_SLOW_MS);
 }
@@ -343,12 +343,15 @@ static void fail(const struct pass *x, const struct script_task *t,
                  struct buf *answer, struct operation_reply *reply)
 {
     const struct script_context *c = &x->context;
+    const bool at_limit = t->fault || c->error == script_context_too_slow;
 
     buf_clear(answer);
     *reply = (struct operation_reply){.status = c->stop};
     if (c->stop != STATUS_INVALID)
         return;
-    if (t->operation->op == OP_EVAL) {
+    /* The texts for those limits speak of scripts. */
+    if (at_limit ? eval_has_script(t->operation)
+                 : t->operation->op == OP_EVAL) {
         answer_text(answer, ANSWER_ERROR, slice_str(c->error));
         *reply = (struct operation_reply){.has_value = true};
     } else {
@@ -385,7 +388,7 @@ static void begin(struct pass *x, struct script_task *t, const struct eval *e)
         c->begun_ms = c->tools->spent_ms(c->tools->arg);
     /* Give plain commands more time than scripts: they cannot loop forever, and
      * the largest need several seconds. */
-    if (c->slow && t->operation->op != OP_EVAL)
+    if (c->slow && !eval_has_script(t->operation))
         c->limit_ms = COMMANDS_MS;
     x->calls = x->drains = 0;
     x->cost = 0;

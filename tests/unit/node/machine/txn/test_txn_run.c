@@ -2,6 +2,8 @@
  * committed. */
 #include "tests/unit/node/machine/txn/rounds.h"
 
+#include "proto/op/flushdb.h"
+
 /* Would break: a transaction's reply and writes together overflow the log entry
  * that records its commit. */
 ROUNDS_TEST(writes_are_staged_beside_the_largest_reply)
@@ -143,6 +145,49 @@ ROUNDS_TEST(plain_commands_may_run_longer_than_scripts)
     assert_int_equal(w.passes, 2);
     w.step_ms = 10000;
     assert_string_equal(across("incr a; incr b; incr c"), "!TOO_LARGE");
+}
+
+/* Runs a MULTI of FLUSHDB and three INCRs, the last perhaps in a script. */
+static const char *after_flush(bool has_script)
+{
+    const struct slice script[] = {slice_str("incr"), slice_str("0"),
+                                   slice_str("c")};
+    static const char *const lines[] = {"incr a", "incr b", "incr c"};
+    struct operation o = flushdb_operation(FLUSHDB_THIS);
+    struct buf steps = {0}, *value = &w.values[w.n];
+
+    operation_encode(&o, &steps);
+    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
+        buf_clear(value);
+        if (has_script && i == 2)
+            assert_null(eval_encode(script, 3, false, value, &o));
+        else
+            o = typed_call(lines[i], value);
+        operation_encode(&o, &steps);
+    }
+    buf_clear(value);
+    eval_encode_multi(&(struct exec){.n_calls = 4, .calls = buf_slice(&steps)},
+                      value);
+    buf_release(&steps);
+    add(eval_of_multi(slice_str(""), buf_slice(value)));
+    round_begin();
+    while (!round_pass())
+        continue;
+    w.n = 0;
+    return said(0);
+}
+
+/* Would break: a MULTI with FLUSHDB, which travels as an EVAL, gets the time
+ * limit or the error of a script. */
+ROUNDS_TEST(a_flush_does_not_make_a_transaction_a_script)
+{
+    w.run.slow = true;
+    w.step_ms = 2000;
+    assert_string_equal(after_flush(false), "[+OK 1 1 1]");
+    w.step_ms = 10000;
+    assert_string_equal(after_flush(false), "!TOO_LARGE");
+    w.step_ms = 2000;
+    assert_non_null(strstr(after_flush(true), "Script ended"));
 }
 
 static void return_20_mib(void *arg UNUSED, struct script_context *c UNUSED,
