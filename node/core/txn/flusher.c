@@ -24,8 +24,6 @@ enum {
     PAGE_KEYS = 2048,
     DEL_KEYS = 64,       /* per call */
     DEL_BYTES = 2048,
-    WATCH_LAG = 4,       /* entries that a watch may be behind */
-    WATCH_WAIT_MS = 100, /* per page, for a watch that is further behind */
     RESTARTS_MAX = 4,    /* for new watches; then no more keys are skipped */
 };
 
@@ -42,7 +40,6 @@ struct flush {
     uint64_t last_watch;  /* its number in the index, at the first skip */
     unsigned restarts;
     uint64_t range_index; /* of the range deletion, once it is in the log */
-    instant logged;       /* time of the last page */
     /* While a page is read, the scan and the COMMIT that waits for it. */
     struct buf request;
     struct waiter waiter;
@@ -180,19 +177,6 @@ static void exempt_watches(struct replica *r, uint32_t keyspace)
                 MIN_OF(w->flushes_listed, r->watched->recent.through);
 }
 
-/* Returns true if more pages might push a watch out of the history. */
-static bool outruns_watch(const struct replica *r, uint32_t keyspace)
-{
-    uint64_t version = machine_version(
-        &r->machine, r->applied - MIN_OF(r->applied, (uint64_t)WATCH_LAG));
-
-    for (const struct watch *w = r->watched->first; w; w = w->next)
-        if (w->range.keyspace == keyspace && w->state == WATCH_BEHIND &&
-            w->after < version)
-            return true;
-    return false;
-}
-
 /* ---- reading a page ---- */
 
 static void read_page(const struct shard *s, struct flush *f, bool range,
@@ -231,9 +215,7 @@ bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,
         return true;
     }
     f = flush_for(s, r, q->keyspace, &c);
-    if (f->request.size || f->range_index > r->applied ||
-        (instant_since(s->now, f->logged).ms < WATCH_WAIT_MS &&
-         outruns_watch(r, q->keyspace))) {
+    if (f->request.size || f->range_index > r->applied) {
         replies_refuse(s, q->from, OP_COMMIT, r->group, STATUS_BUSY, fx);
         return true;
     }
@@ -348,7 +330,6 @@ static enum status log_page(struct shard *s, struct replica *r, struct flush *f,
     COUNT_PATH(flush_by_pages, !range && !more && !f->skipped);
     COUNT_PATH(flush_by_both, range && f->skipped);
     shard_wake_by(&s->earliest, f->waiter.deadline);
-    f->logged = s->now;
     if (range) {
         f->range_index = r->watched->flush_index;
         exempt_watches(r, f->keyspace);

@@ -8,7 +8,7 @@
 #include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
 
-enum { MANY = 5000, WATCHER = 20 };
+enum { MANY = 5000, WATCHER = 20, STOPPED_MS = 8000 };
 
 static unsigned deletes; /* that the watch was told */
 
@@ -49,7 +49,7 @@ static struct told *flush(void)
     buf_release(&steps);
     o = eval_of_multi(slice_str(""), buf_slice(&room));
     o.flags = OPERATION_ANY_GROUP;
-    return ask(leader_of(X), 0, o, 1);
+    return ask(leader_of(X), 0, o, n_asked + 1);
 }
 
 static unsigned rows_of(const char *key, enum layout_kind kind)
@@ -161,18 +161,30 @@ CROSSING_TEST(fencing_tokens_outlast_a_range_deletion)
 
 enum { LIMIT = 600, KEYS = 500 };
 
-/* Limits the keyspace to LIMIT keys, with these further settings. */
-static void limit_keys(uint32_t set)
+static void alter(struct keyspace_change change)
 {
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("default")};
 
-    keyspace_change_encode(
-        &(struct keyspace_change){.action = KEYSPACE_ALTER, .keys_max = LIMIT,
-                                  .set = KEYSPACE_SET_KEYS | set},
-        &room);
+    change.action = KEYSPACE_ALTER;
+    buf_clear(&room);
+    keyspace_change_encode(&change, &room);
     o.value = buf_slice(&room);
     assert_int_equal(ask_op(leader_of(X), "", o, NULL)->status, STATUS_OK);
     trial_run(&sim, 2000);
+}
+
+/* Limits the keyspace to LIMIT keys, with these further settings. */
+static void limit_keys(uint32_t set)
+{
+    alter((struct keyspace_change){.keys_max = LIMIT,
+                                   .set = KEYSPACE_SET_KEYS | set});
+}
+
+/* With a change stream, a flush deletes by pages. */
+static void add_stream(void)
+{
+    alter((struct keyspace_change){.stream_ms = 3600000,
+                                   .set = KEYSPACE_SET_STREAM});
 }
 
 /* Breaks if a group reports its usage before it has applied the flush. */
@@ -294,15 +306,37 @@ CROSSING_TEST(a_flush_is_completed_after_all_nodes_crash)
     assert_int_equal(rows_of(Z, LAYOUT_DATA), 0);
 }
 
-static uint64_t take_slowly(void *arg, struct sim_node *n,
-                            const struct effect *e)
+static uint64_t take_late(void *arg, struct sim_node *n, const struct effect *e)
 {
     count_deletes(arg, n, e);
-    return 200;
+    return STOPPED_MS;
+}
+
+/* Breaks if the pages wait for a watch, while the flush holds its locks. */
+CROSSING_TEST(a_watch_that_does_not_read_delays_no_page)
+{
+    struct told *watching;
+    uint64_t began, usual;
+
+    add_stream();
+    fill(Y, MANY);
+    began = sim.c.now;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    usual = sim.c.now - began;
+    fill(Y, MANY);
+    watching = watch(0);
+    sim.c.judge.part = take_late;
+    began = sim.c.now;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    assert_in_range(sim.c.now - began, 0, 2 * usual);
+    sim.c.judge.part = count_deletes;
+    trial_run(&sim, STOPPED_MS + 1000);
+    assert_int_equal(deletes, MANY + 1);
+    assert_false(watching->answered);
 }
 
 /* Z's group has finished its part when a key is written there. The key's slot
- * then moves to Y's group, whose pages a slow watch delays.
+ * then moves to Y's group, which has many pages to delete.
  *
  * Breaks if those pages delete the key, although it is newer than the flush. */
 CROSSING_TEST(a_slot_that_arrives_during_a_flush_keeps_its_keys)
@@ -311,9 +345,9 @@ CROSSING_TEST(a_slot_that_arrives_during_a_flush_keeps_its_keys)
     const uint64_t move = moves_map()->next_move;
     struct told *flushing;
 
+    add_stream();
     fill(Y, 4 * MANY);
     watch(0);
-    sim.c.judge.part = take_slowly;
     flushing = flush();
     trial_wait(&sim, 5000, has_deletes, NULL, "the first page");
     trial_wait(&sim, 5000, is_released, replica_of(Z), "the end of Z's part");
