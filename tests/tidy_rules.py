@@ -251,6 +251,8 @@ UNTESTED |= {f"client/cli/archive/agent/{name}.c":
 UNTESTED |= {f"client/cli/archive/agent/{name}.c":
              "see tests/system/standby/test_disasters.py"
              for name in ("presence", "successor")}
+UNTESTED["node/core/watch/flush_views.c"] = \
+    "see tests/unit/node/core/txn/test_flusher.c"
 UNTESTED["node/shell/post.c"] = "see tests/unit/node/shell/test_loop.c"
 UNTESTED["proto/base/invariant.c"] = "it defines one variable"
 UNTESTED |= {name: "see tests/system/history/test_history_space.py"

@@ -369,6 +369,9 @@ enum effect_type {
     EFFECT_SCAN,         /* make a page (scan_run.h) of the state as of now; or
                             answer a question of a backup
                             (proto/backup/backup.h) */
+    EFFECT_VIEW_PIN,     /* keep the state as of now, as `scan.view` */
+    EFFECT_VIEW_SCAN,    /* make a page of that state */
+    EFFECT_VIEW_UNPIN,   /* release it; a page that has begun is finished */
     EFFECT_COPY,         /* make a page of what a move copies (copy_run.h), or
                             look for its waste (move_cleanup.h) or for keys to
                             evict (eviction.h), in the state as of now */
@@ -476,6 +479,7 @@ struct effect {
             uint64_t gone_ms;     /* what has a deadline up to here has expired,
                                      whatever clock the state has */
             uint64_t due_ms;      /* request/overdue.h */
+            uint64_t view;        /* only of EFFECT_VIEW_*; unique in a shard */
         } scan;
         struct {
             uint64_t token;

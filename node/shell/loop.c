@@ -238,8 +238,10 @@ static void walk(struct loop *l, const struct effect *e)
         backups_serve(l, e);
     else if (e->type == EFFECT_SCAN && e->scan.archive)
         image_reader_begin(l, e);
-    else if (e->type == EFFECT_SCAN)
+    else if (e->type == EFFECT_SCAN || e->type == EFFECT_VIEW_SCAN)
         scans_begin(l, e);
+    else if (e->type == EFFECT_VIEW_PIN || e->type == EFFECT_VIEW_UNPIN)
+        scans_pin(l, e);
     else if (e->type == EFFECT_COPY)
         move_reader_begin(l, e);
     else if (e->type == EFFECT_EVALUATE)
@@ -265,6 +267,16 @@ static void persist(struct loop *l, const struct effect *e)
     if (e->type == EFFECT_PERSIST_ENTRIES)
         stores_ahead(l, e);
     disk_persist(l, e);
+}
+
+static void checkpoint(struct loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_CHECKPOINT)
+        checkpoints_make(l, e);
+    else if (e->type == EFFECT_CHECKPOINT_DROP)
+        checkpoints_drop(l, e);
+    else
+        checkpoints_serve(l, e);
 }
 
 static void carry_out(struct loop *l, const struct effect *e)
@@ -294,6 +306,9 @@ static void carry_out(struct loop *l, const struct effect *e)
             stores_read(l, e);
         break;
     case EFFECT_SCAN:
+    case EFFECT_VIEW_PIN:
+    case EFFECT_VIEW_SCAN:
+    case EFFECT_VIEW_UNPIN:
     case EFFECT_COPY:
     case EFFECT_DUE:
     case EFFECT_DIGEST:
@@ -316,13 +331,9 @@ static void carry_out(struct loop *l, const struct effect *e)
         logread_entries(l, e);
         break;
     case EFFECT_CHECKPOINT:
-        checkpoints_make(l, e);
-        break;
     case EFFECT_CHECKPOINT_DROP:
-        checkpoints_drop(l, e);
-        break;
     case EFFECT_SERVE_CHUNK:
-        checkpoints_serve(l, e);
+        checkpoint(l, e);
         break;
     case EFFECT_INSTALL_BEGIN:
     case EFFECT_INSTALL_CHUNK:

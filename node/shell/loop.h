@@ -71,6 +71,7 @@ struct loop {
     struct checkpoints *checkpoints;
     struct installs *installs;
     struct backups *backups;      /* store views held for running backups */
+    struct pinned_view *pinned;   /* those that the shard holds (scans.h) */
     struct conn_set *conns;       /* client connections */
     struct memory_hub *in_process; /* connections between frontends */
     struct top_meter top;

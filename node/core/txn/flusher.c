@@ -8,7 +8,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
-#include "node/core/watch/watches.h"
+#include "node/core/watch/flush_views.h"
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/scan_run.h"
 #include "proto/base/invariant.h"
@@ -22,9 +22,8 @@ enum {
      * store down. Not below the size of a page that the loop reads itself. */
     RANGE_KEYS_MIN = 256,
     PAGE_KEYS = 2048,
-    DEL_KEYS = 64,       /* per call */
+    DEL_KEYS = 64, /* per call */
     DEL_BYTES = 2048,
-    RESTARTS_MAX = 4,    /* for new watches; then no more keys are skipped */
 };
 
 /* A flush in one group, from its first page to its last. */
@@ -33,13 +32,8 @@ struct flush {
     uint32_t group, keyspace;
     uint64_t replica, term;
     struct commit commit; /* without its operations */
-    /* All keys before the cursor have their DELs in the log, unless some that
-     * nobody watched were skipped. Then a range deletion must follow. */
-    struct buf cursor;
-    bool skipped, at_end;
-    uint64_t last_watch;  /* its number in the index, at the first skip */
-    unsigned restarts;
-    uint64_t range_index; /* of the range deletion, once it is in the log */
+    struct buf cursor;    /* all keys before it have their DELs in the log */
+    uint64_t index;       /* of its last entry */
     /* While a page is read, the scan and the COMMIT that waits for it. */
     struct buf request;
     struct waiter waiter;
@@ -112,72 +106,20 @@ static struct flush *flush_for(struct shard *s, const struct replica *r,
 
 void flusher_check(const struct shard *s)
 {
-    for (const struct flush *f = s->flusher.first; f; f = f->next) {
-        INVARIANT(f->skipped || !f->at_end);
-        INVARIANT(f->restarts + f->skipped <= RESTARTS_MAX);
-        /* Of a keyspace's flushes in one group, all but one are obsolete. */
+    /* Of a keyspace's flushes in one group, all but one are obsolete. */
+    for (const struct flush *f = s->flusher.first; f; f = f->next)
         for (const struct flush *g = f->next; g; g = g->next)
             INVARIANT(g->group != f->group || g->keyspace != f->keyspace ||
                       !leader_of(s, f) || !leader_of(s, g));
-    }
 }
 
-/* ---- watches ---- */
+/* ---- reading a page ---- */
 
 static bool may_use_range(const struct replica *r, const struct flush *f)
 {
     return machine_may_flush_range(&r->machine,
                                    due_lock(r, f->keyspace, &f->commit));
 }
-
-/* Returns the first watched range that the cursor has not passed, or NULL. */
-static const struct watch_range *next_watched(const struct replica *r,
-                                              const struct flush *f)
-{
-    const struct watch_range *first = NULL;
-
-    for (const struct watch *w = r->watched->first; w; w = w->next)
-        if (w->range.keyspace == f->keyspace && !f->at_end &&
-            (w->range.no_end ||
-             slice_compare(buf_slice(&f->cursor), w->range.end) < 0) &&
-            (!first || slice_compare(w->range.begin, first->begin) < 0))
-            first = &w->range;
-    return first;
-}
-
-static void skip_unwatched(const struct replica *r, struct flush *f)
-{
-    const struct watch_range *next = next_watched(r, f);
-
-    if (!next || f->restarts >= RESTARTS_MAX ||
-        slice_compare(next->begin, buf_slice(&f->cursor)) <= 0)
-        return;
-    if (!f->skipped)
-        f->last_watch = r->watched->index.number;
-    f->skipped = true;
-    buf_clear(&f->cursor);
-    buf_append(&f->cursor, next->begin.data, next->begin.size);
-}
-
-/* Returns true if a watch has begun since keys were skipped. */
-static bool has_new_watch(const struct replica *r, const struct flush *f)
-{
-    for (const struct watch *w = r->watched->first; w; w = w->next)
-        if (w->range.keyspace == f->keyspace && w->range.number > f->last_watch)
-            return true;
-    return false;
-}
-
-/* Lets the open watches pass the range deletion: it has none of their keys. */
-static void exempt_watches(struct replica *r, uint32_t keyspace)
-{
-    for (struct watch *w = r->watched->first; w; w = w->next)
-        if (w->range.keyspace == keyspace)
-            w->flushes_listed =
-                MIN_OF(w->flushes_listed, r->watched->recent.through);
-}
-
-/* ---- reading a page ---- */
 
 static void read_page(const struct shard *s, struct flush *f, bool range,
                       struct effects *fx)
@@ -215,7 +157,7 @@ bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,
         return true;
     }
     f = flush_for(s, r, q->keyspace, &c);
-    if (f->request.size || f->range_index > r->applied) {
+    if (f->request.size || f->index > r->applied) {
         replies_refuse(s, q->from, OP_COMMIT, r->group, STATUS_BUSY, fx);
         return true;
     }
@@ -223,7 +165,9 @@ bool flusher_commit(struct shard *s, struct replica *r, const struct routed *q,
                                 .deadline = q->deadline,
                                 .keyspace = q->keyspace};
     f->slot = q->slot;
-    read_page(s, f, may_use_range(r, f) && !next_watched(r, f), fx);
+    /* Watches prefer one full page: unlike a view, it is in every history. */
+    read_page(s, f, may_use_range(r, f) && !flush_views_wanted(r, f->keyspace),
+              fx);
     return true;
 }
 
@@ -304,42 +248,32 @@ static enum status log_page(struct shard *s, struct replica *r, struct flush *f,
     bool failed = e->scanned.status != STATUS_OK ||
                   scan_page_decode(e->scanned.page, &page) != STATUS_OK;
     bool more = failed || page.flags & SCAN_PAGE_MORE;
-    bool may = may_use_range(r, f);
-    bool range = may && (more || f->skipped) && !next_watched(r, f);
+    bool range = more && may_use_range(r, f);
+    bool pins = range && flush_views_wanted(r, f->keyspace);
 
-    if (f->skipped && (!may || has_new_watch(r, f))) {
-        buf_clear(&f->cursor);
-        f->skipped = f->at_end = false;
-        f->restarts++;
-        return STATUS_BUSY;
-    }
     if (failed && !range) {
         (void)replica_tolerates(s, r, e->scanned.status);
         return STATUS_UNAVAILABLE;
     }
     if (s->stopping || s->log_full ||
         !submit(s, r, f,
-                range                ? FLUSHDB_RANGE
-                : more || f->skipped ? FLUSHDB_PAGE
-                                     : FLUSHDB_LAST_PAGE,
+                range  ? FLUSHDB_RANGE
+                : more ? FLUSHDB_PAGE
+                       : FLUSHDB_LAST_PAGE,
                 &page, fx)) {
         r->watched->flush_index = flush_index;
         return STATUS_BUSY;
     }
-    COUNT_PATH(flush_by_range, range && !f->cursor.size);
-    COUNT_PATH(flush_by_pages, !range && !more && !f->skipped);
-    COUNT_PATH(flush_by_both, range && f->skipped);
+    COUNT_PATH(flush_by_range, range && !pins);
+    COUNT_PATH(flush_by_pages, !more);
+    COUNT_PATH(flush_with_view, pins);
     shard_wake_by(&s->earliest, f->waiter.deadline);
-    if (range) {
-        f->range_index = r->watched->flush_index;
-        exempt_watches(r, f->keyspace);
-    } else if (more) {
+    f->index = group_last(r->raft);
+    if (pins)
+        flush_views_pin(s, r, fx);
+    if (more && !range) {
         buf_clear(&f->cursor);
         buf_append(&f->cursor, page.next.data, page.next.size);
-        if (may)
-            skip_unwatched(r, f);
-    } else {
-        f->at_end = f->skipped;
     }
     if ((range || !more) &&
         keyspaces_counted(&r->machine.keyspaces, f->keyspace))

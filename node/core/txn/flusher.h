@@ -3,9 +3,10 @@
  *
  * The coordinator sends the flush's chunk until the participant asks for the
  * next. Each time, the leader reads one page of keys and logs one entry: a
- * range deletion if many keys are left and nothing needs to see them, or else
- * that page's DELs. Pages skip ahead to the next watched range. The
- * transaction holds its locks throughout.
+ * range deletion if more keys are left and the state allows it, or else that
+ * page's DELs. The transaction holds its locks throughout, so a flush never
+ * waits for a watch. Watches read the keys of a range deletion afterward
+ * (watch/flush_views.h).
  *
  * Nothing here is durable. A new leader starts at the first key. */
 #ifndef NODE_CORE_TXN_FLUSHER_H

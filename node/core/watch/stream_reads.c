@@ -2,6 +2,7 @@
 #include "node/core/watch/stream_reads.h"
 
 #include "node/core/shard_state.h"
+#include "node/core/watch/flush_views.h"
 #include "node/core/watch/watch_filter.h"
 #include "node/core/watch/watch_private.h"
 #include "proto/base/log.h"
@@ -74,6 +75,20 @@ bool stream_reads_want_turn(const struct shard *s)
            s->watches->bytes < WATCH_FULL_BYTES;
 }
 
+/* Ends a read, and returns its watch unless that has ended. */
+static struct watch *finish(struct shard *s, struct stream_read *read)
+{
+    struct watch *w = read->watch;
+
+    read->watch = NULL;
+    read->token = 0;
+    if (w) {
+        w->stored.pending = false;
+        watch_wake(s, w);
+    }
+    return w;
+}
+
 static void start(struct shard *s, struct stream_read *read, struct watch *w,
                   struct effects *fx)
 {
@@ -88,12 +103,20 @@ static void start(struct shard *s, struct stream_read *read, struct watch *w,
         .at = w->stored.at,
         .bytes_max = tight ? EVENT_ROW_BYTES : READ_BYTES,
     };
-    struct effect *e = effects_add(fx, EFFECT_COPY, w->replica->group);
+    struct effect *e;
 
     read->watch = w;
+    read->token = ++s->next_token;
     buf_clear(&read->query);
+    if (w->stored.flush) {
+        /* An event is larger than a record of a scan. */
+        if (!flush_views_read(s, read, (uint32_t)q.bytes_max / 2, fx))
+            finish(s, read)->untold = "the keys of a flush are no longer kept";
+        return;
+    }
     event_query_encode(&q, &read->query);
-    e->copy.token = read->token = ++s->next_token;
+    e = effects_add(fx, EFFECT_COPY, w->replica->group);
+    e->copy.token = read->token;
     e->copy.events = true;
     e->copy.at = buf_slice(&read->query);
 }
@@ -149,28 +172,41 @@ static void advance(struct watch *w, struct slice progress, uint64_t until)
         w->state = WATCH_BEHIND;
 }
 
+static void fail(struct shard *s, struct watch *w, enum status why,
+                 struct effects *fx)
+{
+    log_warn("stream_read_failed", "group=%u status=%s", w->replica->group,
+             status_name(why));
+    watch_end(s, w, STATUS_UNAVAILABLE, fx); /* the client resumes it */
+}
+
+bool stream_reads_on_scanned(struct shard *s, const struct event *e,
+                             struct effects *fx)
+{
+    struct stream_read *read =
+        e->scanned.token ? find(s, e->scanned.token) : NULL;
+    struct watch *w = read ? finish(s, read) : NULL;
+
+    if (w && e->scanned.status != STATUS_OK)
+        fail(s, w, e->scanned.status, fx);
+    else if (w && !flush_views_deliver(s, w, e->scanned.page))
+        fail(s, w, STATUS_CORRUPT, fx);
+    return read;
+}
+
 bool stream_reads_on_copied(struct shard *s, const struct event *e,
                             struct effects *fx)
 {
     struct stream_read *read =
         e->copied.token ? find(s, e->copied.token) : NULL;
-    struct watch *w;
+    struct watch *w = read ? finish(s, read) : NULL;
 
-    if (!read)
-        return false;
-    w = read->watch;
-    read->watch = NULL;
-    read->token = 0;
     if (!w)
-        return true;
-    w->stored.pending = false;
-    watch_wake(s, w);
+        return read;
     if (e->copied.status == STATUS_COMPACTED) {
         w->untold = "the keyspace's stream no longer has these changes";
     } else if (e->copied.status != STATUS_OK) {
-        log_warn("stream_read_failed", "group=%u status=%s", w->replica->group,
-                 status_name(e->copied.status));
-        watch_end(s, w, STATUS_UNAVAILABLE, fx); /* the client resumes it */
+        fail(s, w, e->copied.status, fx);
     } else if (deliver(s, w, e->copied.bytes)) {
         advance(w, e->copied.next,
                 event_query_decode(buf_slice(&read->query)).until);

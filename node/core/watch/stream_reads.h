@@ -4,6 +4,7 @@
  * STORED. A worker then reads one part's worth of event rows for it at a time,
  * up to the version that was applied when the read began. Once a read gets that
  * far, and the history still has that version, the watch continues there.
+ * The keys of a flush (flush_views.h) are read in the same way.
  *
  * A shard runs at most STREAM_READS_MAX reads, and watches take turns. Nothing
  * is read for a watch until its connection has taken the previous part. */
@@ -24,7 +25,7 @@ struct stream_reads {
     struct stream_read {
         uint64_t token;      /* 0: unused */
         struct watch *watch; /* NULL: it has ended */
-        struct buf query;    /* encoded struct event_query */
+        struct buf query;    /* encoded struct event_query, or struct scan */
     } active[STREAM_READS_MAX];
 };
 
@@ -45,5 +46,8 @@ void stream_reads_turn(struct shard *s, struct effects *fx);
 /* Handles EVENT_COPIED. Returns false if the event is for another job. */
 bool stream_reads_on_copied(struct shard *s, const struct event *e,
                             struct effects *fx);
+/* The same for EVENT_SCANNED. */
+bool stream_reads_on_scanned(struct shard *s, const struct event *e,
+                             struct effects *fx);
 
 #endif

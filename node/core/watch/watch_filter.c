@@ -46,7 +46,7 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
     if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->key_events))
         return false;
     if (change_is_flush(e->kind, e->key))
-        return keyspace == w->range.keyspace && e->version <= w->flushes_listed;
+        return keyspace == w->range.keyspace;
     return watch_is_mark(e->kind)
                ? move_marks_for(w, e) != MARK_OF_OTHERS
                : watch_range_has(&w->range, keyspace, e->key);
@@ -61,7 +61,7 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                      "them"
                    : NULL;
     if (change_is_flush(e->kind, e->key))
-        return "the keyspace was flushed while the watch was not open";
+        return "the keyspace was flushed, and its former keys are not known";
     if (w->keys_only)
         return NULL;
     if (kind == RECENT_LARGE)

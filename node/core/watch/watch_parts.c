@@ -4,9 +4,11 @@
 
 #include "node/core/shard_state.h"
 #include "node/core/watch/anchors.h"
+#include "node/core/watch/flush_views.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watch_filter.h"
 #include "node/core/watch/watch_private.h"
+#include "node/machine/ops/machine_flush.h"
 
 /* Read the history up to the end or as far as this turn allows. False: it is
  * not kept any more. */
@@ -33,6 +35,9 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
         *left -= MIN_OF(*left, watch_event_bytes(&e));
         if (!watch_filter_concerns(w, keyspace, &e))
             continue;
+        if (change_is_flush(e.kind, e.key) &&
+            flush_views_enter(s, w, e.version))
+            return true;
         w->untold = watch_filter_error(w, kind, &e);
         if (w->untold && e.type == LAYOUT_TYPE_PAGED) {
             /* for its client's next attempt */
@@ -208,6 +213,7 @@ void watches_turn(struct shard *s, struct effects *fx)
         look_at(s, w, &left, fx);
     }
     stream_reads_turn(s, fx);
+    flush_views_turn(s, fx);
 }
 
 bool watches_want_turn(const struct shard *s)
@@ -217,7 +223,9 @@ bool watches_want_turn(const struct shard *s)
 
 instant watches_wake_at(const struct shard *s)
 {
-    return watches_want_turn(s) ? s->now : s->watches->next_progress;
+    return watches_want_turn(s)
+               ? s->now
+               : instant_min(s->watches->next_progress, flush_views_wake_at(s));
 }
 
 void watches_on_taken(struct shard *s, const struct event *e)

@@ -8,6 +8,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/anchors.h"
+#include "node/core/watch/flush_views.h"
 #include "node/core/watch/move_marks.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watch_filter.h"
@@ -90,12 +91,14 @@ void watch_clear(struct shard *s, struct buf *b)
 void watch_discard(struct shard *s, struct watch *w)
 {
     watch_account(s->watches, w->out.cap + w->sending.cap + w->bounds_size, 0);
+    watch_account(s->watches, w->stored.key.cap, 0);
     s->watches->count--;
     *w->all_slot = w->all_next;
     if (w->all_next)
         w->all_next->all_slot = w->all_slot;
     buf_release(&w->out);
     buf_release(&w->sending);
+    buf_release(&w->stored.key);
     free(w->bounds);
     free(w);
 }
@@ -150,6 +153,7 @@ void watches_end_all(struct shard *s, struct replica *r, enum status why,
                      struct effects *fx)
 {
     r->watched->flush_index = 0;
+    flush_views_forget(s, r);
     while (r->watched->first)
         watch_end(s, r->watched->first, why, fx);
 }
@@ -293,7 +297,6 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
         w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
     w->owned = d->owned;
     w->after = m.after;
-    w->flushes_listed = UINT64_MAX;
     if (m.flags & WATCH_FROM_NOW) {
         w->after = d->recent.through;
         w->waits = must_wait(s, r, w);
@@ -414,8 +417,7 @@ void watches_listed(struct shard *s, struct replica *r)
     }
 }
 
-/* Sends the watches of a keyspace to read the flush at `place`, which ends
- * those that it did not tell their keys (watch_filter.h). */
+/* Sends the watches of a keyspace to read the flush at `place`. */
 static void on_flush(struct shard *s, struct watched *d, uint32_t keyspace,
                      struct recent_place place)
 {
@@ -438,13 +440,13 @@ void watches_changed(struct shard *s, struct replica *r,
     for (unsigned i = 0; i < n; i++) {
         const struct change *c = &changes[i];
         m.place = recent_add(&d->recent, c, bytes_max);
-        if (!d->count)
-            continue;
-        m.event = recent_event(c, bytes_max);
-        if (change_is_flush(c->kind, c->key))
+        if (change_is_flush(c->kind, c->key)) {
+            flush_views_applied(s, r, c->version);
             on_flush(s, d, c->keyspace, m.place);
-        else
+        } else if (d->count) {
+            m.event = recent_event(c, bytes_max);
             watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
+        }
     }
     recent_reached(&d->recent, machine_version(&r->machine, r->applied));
     if (r->apply.steps[r->apply.step].reowned)
@@ -521,6 +523,7 @@ void watches_release(struct shard *s, struct replica *r)
 {
     while (r->watched->first)
         watch_leave(s, r->watched->first);
+    flush_views_forget(s, r);
     recent_release(&r->watched->recent);
     free(r->watched);
 }
@@ -530,5 +533,6 @@ void watches_free(struct shard *s)
     while (s->watches->all)
         watch_discard(s, s->watches->all);
     stream_reads_release(&s->watches->reads);
+    flush_views_free(s);
     free(s->watches);
 }

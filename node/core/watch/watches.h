@@ -10,7 +10,8 @@
  *      +----------------------------------------------------> the history
  *
  *   STORED: a watch that the history cannot serve reads its keyspace's change
- *   stream, if there is one, and is BEHIND afterwards (stream_reads.h)
+ *   stream, if there is one, or the keys of a flush (flush_views.h), and is
+ *   BEHIND afterwards (stream_reads.h)
  *   ENDED: was told why; stays until its last part is taken
  *
  * A watch has at most one part on its way (EFFECT_WATCH, answered by
@@ -83,7 +84,6 @@ struct watch {
     bool greeted, in_flight, dirty;
     uint32_t progress_ms;
     uint64_t after;           /* has been told everything up to here */
-    uint64_t flushes_listed;  /* flushes after this version listed its keys */
     struct recent_place at;  /* of BEHIND */
     struct buf out, sending;  /* parts; `out` begins with its header */
     uint32_t out_events;
@@ -94,6 +94,8 @@ struct watch {
         bool pending;         /* a read is queued or running */
         struct event_position at;
         uint32_t skip;        /* events that it already got from the history */
+        uint64_t flush;       /* not 0: it reads the keys of this flush, */
+        struct buf key;       /* ... from here on */
     } stored;
     uint8_t *bounds;          /* range.begin and .end point into it */
     size_t bounds_size;
@@ -110,6 +112,7 @@ struct watches {
     instant next_progress;
     instant next_remember;    /* see remember.c */
     struct stream_reads reads;
+    struct flush_view *views; /* the newest first */
 };
 
 /* Of a replica; zero-initialised is empty. */
@@ -131,8 +134,8 @@ struct watched {
         size_t used;
     } spare, reserve;
     uint32_t owned;           /* watch_owned() of the replica's slots */
-    /* The last flush by range that this leader has logged. It names no keys, so
-     * watches from now on begin after it. */
+    /* The last flush by range that this leader has logged. It may have no view,
+     * so watches from now on begin after it. */
     uint64_t flush_index;
 };
 

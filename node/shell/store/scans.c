@@ -292,11 +292,53 @@ static void scan_done(void *job)
     buf_release(&j->page);
 }
 
+struct pinned_view {
+    struct pinned_view *next;
+    uint64_t id;
+    struct store_view *view; /* NULL if no store was open */
+};
+
+/* Returns the link to the effect's view, or the end of the list. */
+static struct pinned_view **find_pinned(struct loop *l, const struct effect *e)
+{
+    struct pinned_view **at = &l->pinned;
+
+    while (*at && (*at)->id != e->scan.view)
+        at = &(*at)->next;
+    return at;
+}
+
+void scans_pin(struct loop *l, const struct effect *e)
+{
+    struct pinned_view **at = find_pinned(l, e), *p = *at;
+
+    if (e->type == EFFECT_VIEW_PIN) {
+        *at = xmalloc(sizeof **at);
+        **at = (struct pinned_view){.id = e->scan.view,
+                                    .view = view_job_view(l, e->group)};
+        return;
+    }
+    *at = p->next;
+    store_view_unref(p->view);
+    free(p);
+}
+
+/* Returns a reference to the view that `e` scans, or NULL. */
+static struct store_view *view_of(struct loop *l, const struct effect *e)
+{
+    struct store_view *pinned;
+
+    if (e->type == EFFECT_SCAN)
+        return view_job_view(l, e->group);
+    pinned = (*find_pinned(l, e))->view;
+    return pinned ? store_view_ref(pinned) : NULL;
+}
+
 void scans_begin(struct loop *l, const struct effect *e)
 {
     struct scan_job *j = xcalloc(1, sizeof *j);
 
-    j->job = (struct view_job){.l = l, .view = view_job_view(l, e->group),
+    j->job = (struct view_job){.l = l, .view = view_of(l, e),
                                .work = scan_work, .done = scan_done,
                                .lane = READ_LANE_BULK,
                                .status = STATUS_IO_ERROR};
@@ -307,7 +349,7 @@ void scans_begin(struct loop *l, const struct effect *e)
     j->due_ms = e->scan.due_ms;
     j->value_max = value_limit_peak(shard_map(l->shard)->value_limit);
     j->request = e->scan.request;
-    if (!read_on_loop(j)) {
+    if (e->type == EFFECT_VIEW_SCAN || !read_on_loop(j)) {
         j->tier = STORE_ANY;
         view_job_start(&j->job);
         return;

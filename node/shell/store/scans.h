@@ -7,5 +7,7 @@ struct loop;
 
 /* Starts reading one page of a scan. EVENT_SCANNED reports the result. */
 void scans_begin(struct loop *l, const struct effect *e);
+/* Performs an EFFECT_VIEW_PIN or EFFECT_VIEW_UNPIN. */
+void scans_pin(struct loop *l, const struct effect *e);
 
 #endif

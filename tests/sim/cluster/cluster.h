@@ -157,6 +157,7 @@ struct sim_loop {
     uint64_t wake_at;        /* of the earliest wake task */
     struct blob **pins;      /* rows that replies borrow from */
     unsigned n_pins, cap_pins;
+    struct pinned_table *views; /* of EFFECT_VIEW_PIN */
     uint64_t letter_due[CLUSTER_LOOPS_MAX]; /* of the last one to each */
 };
 
@@ -535,6 +536,9 @@ void scripts_carry_out(struct cluster *c, struct sim_loop *l,
                        const struct effect *e);
 void stream_scan(struct cluster *c, struct sim_loop *l,
                  const struct effect *e);
+/* Performs an EFFECT_VIEW_PIN or EFFECT_VIEW_UNPIN. */
+void stream_pin(struct cluster *c, struct sim_loop *l, const struct effect *e);
+void stream_unpin_all(struct sim_loop *l);
 void stream_part(struct cluster *c, struct sim_loop *l,
                  const struct effect *e);
 

@@ -629,6 +629,20 @@ static void reply(struct cluster *c, struct sim_loop *l,
         c->judge.replied(c->judge.arg, l->node, e);
 }
 
+static void walk(struct cluster *c, struct sim_loop *l, const struct effect *e)
+{
+    if (e->type == EFFECT_SCAN)
+        copy_scan(c, l, e);
+    else if (e->type == EFFECT_VIEW_SCAN)
+        stream_scan(c, l, e);
+    else if (e->type == EFFECT_VIEW_PIN || e->type == EFFECT_VIEW_UNPIN)
+        stream_pin(c, l, e);
+    else if (e->type == EFFECT_COPY)
+        copy_look(c, l, e);
+    else
+        (e->type == EFFECT_DUE ? due_look : digest_look)(c, l, e);
+}
+
 void effects_carry_out(struct cluster *c, struct sim_loop *l,
                        const struct effect *e)
 {
@@ -663,14 +677,13 @@ void effects_carry_out(struct cluster *c, struct sim_loop *l,
         stream_part(c, l, e);
         break;
     case EFFECT_SCAN:
-        copy_scan(c, l, e);
-        break;
+    case EFFECT_VIEW_PIN:
+    case EFFECT_VIEW_SCAN:
+    case EFFECT_VIEW_UNPIN:
     case EFFECT_COPY:
-        copy_look(c, l, e);
-        break;
     case EFFECT_DUE:
     case EFFECT_DIGEST:
-        (e->type == EFFECT_DUE ? due_look : digest_look)(c, l, e);
+        walk(c, l, e);
         break;
     case EFFECT_EVALUATE:
     case EFFECT_PUBLISH:

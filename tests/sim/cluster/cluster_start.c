@@ -631,6 +631,7 @@ static void end_loop(struct sim_loop *l)
             map_free(l->fx.v[i].map_save.map);
     l->fx.n = l->carried = 0;
     l->draining = false;
+    stream_unpin_all(l);
     shard_free(l->shard);
     l->shard = NULL;
 }

@@ -77,30 +77,80 @@ static void walk(struct cluster *c, struct scan_run *run,
     }
 }
 
+struct pinned_table {
+    struct pinned_table *next;
+    uint64_t id;
+    struct mem_table table;
+};
+
+static struct pinned_table **find_pinned(struct cluster *c, struct sim_loop *l,
+                                         const struct effect *e)
+{
+    struct pinned_table **at = &l->views;
+
+    while (*at && (*at)->id != e->scan.view)
+        at = &(*at)->next;
+    if (!*at != (e->type == EFFECT_VIEW_PIN))
+        cluster_fail(c, "node %u: a view of group %u is %s", l->node->id,
+                     e->group, *at ? "pinned twice" : "not pinned");
+    return at;
+}
+
+static void unpin(struct pinned_table **at)
+{
+    struct pinned_table *p = *at;
+
+    *at = p->next;
+    mem_table_release(&p->table);
+    free(p);
+}
+
+void stream_pin(struct cluster *c, struct sim_loop *l, const struct effect *e)
+{
+    struct pinned_table **at = find_pinned(c, l, e);
+
+    if (*at) {
+        unpin(at);
+        return;
+    }
+    *at = xcalloc(1, sizeof **at);
+    (*at)->id = e->scan.view;
+    mem_table_copy(&(*at)->table,
+                   &cluster_replica(l->node, e->group)->open->live);
+}
+
+void stream_unpin_all(struct sim_loop *l)
+{
+    while (l->views)
+        unpin(&l->views);
+}
+
 void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
 {
     struct sim_replica *r = cluster_replica(l->node, e->group);
     struct scanning *s = xcalloc(1, sizeof *s);
     struct group_record record;
+    const struct mem_table *t;
     struct table_pages pages;
     struct scan_run run;
 
     if (!r)
         cluster_fail(c, "node %u has no group %u", l->node->id, e->group);
+    t = e->type == EFFECT_SCAN ? &r->open->live
+                               : &(*find_pinned(c, l, e))->table;
     s->token = e->scan.token;
     s->status = scan_run_begin(&run, e->group, e->scan.keyspace,
                                e->scan.request, &s->page);
     if (s->status == STATUS_OK) {
-        record = mem_table_record(&r->open->live);
+        record = mem_table_record(t);
         run.gone_ms = e->scan.gone_ms;
-        pages = (struct table_pages){&r->open->live, run.keyspace};
+        pages = (struct table_pages){t, run.keyspace};
         run.read_page = read_page;
         run.read_arg = &pages;
         run.due_ms = e->scan.due_ms;
-        if (scan_run_state(&run, &record,
-                           mem_table_single(&r->open->live, LAYOUT_SLOTS)) ==
+        if (scan_run_state(&run, &record, mem_table_single(t, LAYOUT_SLOTS)) ==
             STATUS_OK)
-            walk(c, &run, &r->open->live);
+            walk(c, &run, t);
         s->status = scan_run_end(&run);
     }
     if (s->status == STATUS_OK && read_stalls(c, r))

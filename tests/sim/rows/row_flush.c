@@ -6,7 +6,8 @@
  * only written at once, so it is whole or absent. It must be absent after a
  * flush that followed its last write, and present if no flush can have.
  *
- * A watch on one counter comes and goes. It must see each flush as a DELETE. */
+ * A watch on one counter comes and goes. It must see each flush as a DELETE.
+ * A change stream comes and goes too, and makes flushes delete by pages. */
 #include "tests/sim/rows/rows.h"
 
 #include <inttypes.h>
@@ -17,7 +18,7 @@
 #include "proto/op/flushdb.h"
 #include "proto/op/keyspace.h"
 
-enum { BATCHES = 3, BATCH_KEYS = 16, ELEMENT_BYTES = 3000 };
+enum { BATCHES = 3, BATCH_KEYS = 16, ELEMENT_BYTES = 3000, STREAM_MS = 2000 };
 enum what { FLUSH, PAIR, FILL, COUNT, PUSH };
 
 static const char name[] = "flushed";
@@ -150,12 +151,11 @@ static void ask(struct asker *x, uint32_t group, struct operation o)
     asker_ask_in(x, slice_str(name), true, group, &o);
 }
 
-static void create(struct asker *x)
+static void ask_keyspace(struct asker *x, struct keyspace_change change)
 {
     struct buf value = {0};
 
-    keyspace_change_encode(&(struct keyspace_change){.action = KEYSPACE_CREATE},
-                           &value);
+    keyspace_change_encode(&change, &value);
     asker_ask(x, 0,
               &(struct operation){.op = OP_KEYSPACE, .key = slice_str(name),
                                   .value = buf_slice(&value)});
@@ -228,14 +228,21 @@ static void next(struct asker *x)
                                     FILL,  FILL, COUNT, COUNT, COUNT, PUSH};
     struct flush_row *s = x->row;
     struct flushing *k = &s->of[x->number];
-    /* The watched group gets more keys, so that a flush has some to skip. */
+    /* The watched group gets more keys, so that a flush needs a view. */
     const uint32_t group =
         asker_below(x, 2) ? rows_group(x) : rows_group_after(x->of, 1, 1);
     const unsigned batch = (unsigned)asker_below(x, BATCHES);
     struct writes *w;
 
     if (!s->keyspace) {
-        create(x);
+        ask_keyspace(x, (struct keyspace_change){.action = KEYSPACE_CREATE});
+        return;
+    }
+    if (!asker_below(x, 32)) {
+        ask_keyspace(x, (struct keyspace_change){
+                            .action = KEYSPACE_ALTER,
+                            .set = KEYSPACE_SET_STREAM,
+                            .stream_ms = asker_below(x, 3) ? 0 : STREAM_MS});
         return;
     }
     if (!asker_below(x, s->watch.node ? 8 : 2))
@@ -300,7 +307,8 @@ static void told(struct asker *x, const struct reply *r)
     if (r->status != STATUS_OK && r->status != STATUS_EXPIRED)
         rows_fail(x, "told %s", status_name(r->status));
     if (x->o.op == OP_KEYSPACE) {
-        s->keyspace = r->status ? s->keyspace : (uint32_t)r->argument;
+        if (!s->keyspace && r->status == STATUS_OK)
+            s->keyspace = (uint32_t)r->argument;
         return;
     }
     if (k->what == FLUSH || k->what == FILL) {

@@ -1,8 +1,11 @@
 """test_flush.py - FLUSHDB of many keys, on real stores."""
+import itertools
 import json
+import select
 
-from cluster import Cluster, expect, wait_until
+from cluster import Cluster, expect, program, wait_until
 from harness import test
+from native_api.test_library import running
 from redis_api.test_long_members import far_from_a
 from resp import Error, Resp
 
@@ -67,6 +70,35 @@ def quotas_and_tracking_follow_a_flush():
         wait_until(lambda: r.ask("SET", "k2", 1) == "OK", 10, "room")
         fill(r)
         expect("OOM" in r.ask("SET", "more", 1), "the quota is lost")
+
+
+@test
+def a_watch_gets_the_flushed_keys_with_their_values() -> None:
+    """Breaks if the pinned view loses keys, or shows later writes."""
+    with Cluster(nodes=1, groups=1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        fill(r)
+        r.pipeline([("RPUSH", "k10-list", "x"), ("SET", "k10-paged", "a"),
+                    ("SETRANGE", "k10-paged", 99_999, "z")])
+        with running(*c.prefix, program("coatcheck"), "-e", c.endpoints,
+                     "watch", "k10*", "--previous") as watch:
+            def has_begun() -> bool:
+                r.ask("SET", "k10", "v")
+                return bool(select.select([watch.stdout], [], [], 0.05)[0])
+
+            wait_until(has_begun, 10, "the watch")
+            before = {k.decode() for k in r.ask("KEYS", "k10*")}
+            r.pipeline([("FLUSHDB",), ("SET", "k100", "new")])
+            rows = (line.rstrip("\n").split("\t") for line in watch.stdout)
+            rows = itertools.dropwhile(lambda row: row[0] == "put", rows)
+            *deleted, last = itertools.islice(rows, len(before) + 1)
+        expect([row[:2] for row in deleted]
+               == [["delete", k] for k in sorted(before)], "the keys")
+        expect(last[:2] == ["put", "k100"], f"{last}")
+        old = {row[1]: row[-1] for row in deleted}
+        expect(old["k100"] == "v" and old["k10-list"] == "\\...", "old values")
+        expect(old["k10-paged"][0] + old["k10-paged"][-1] == "az", "pages")
+        expect(c.nodes[1].stop() == 0, "a stop while the view is pinned")
 
 
 FLUSH_THEN = """redis.call('flushdb')

@@ -9,8 +9,13 @@
 #include "tests/unit/node/core/slot_moves.h"
 
 enum { MANY = 5000, WATCHER = 20, STOPPED_MS = 8000 };
+enum { VIEWS_MAX = 16, IDLE_MS = 60000 }; /* as in flush_views.c */
 
-static unsigned deletes; /* that the watch was told */
+static unsigned deletes;  /* that the watch was told */
+static unsigned previous; /* those of them with the old value */
+static unsigned put_at;   /* `deletes` at its last PUT */
+static uint64_t through;  /* of its last part */
+static unsigned watch_flags;
 
 /* Adds `n` keys to the group of `tag`. */
 static void fill(const char *tag, unsigned n)
@@ -64,8 +69,12 @@ static uint64_t count_deletes(void *arg UNUSED, struct sim_node *n UNUSED,
     struct watch_part part;
 
     assert_int_equal(watch_part_decode(e->watch.part, &part), STATUS_OK);
-    while (watch_part_event(&part, &event))
+    while (watch_part_event(&part, &event)) {
         deletes += event.kind == CHANGE_DELETE;
+        previous += slice_equal(event.previous, slice_str("v"));
+        put_at = event.kind == CHANGE_PUT ? deletes : put_at;
+    }
+    through = part.through;
     return 0;
 }
 
@@ -77,12 +86,14 @@ static struct told *watch_prefix(const char *prefix, uint64_t after)
 
     sim.c.judge.part = count_deletes;
     watch_encode(&(struct watch_request){.group = group_of(Y), .after = after,
-                                         .flags = after ? 0 : WATCH_FROM_NOW,
+                                         .flags = watch_flags |
+                                                  (after ? 0 : WATCH_FROM_NOW),
                                          .kind = WATCH_PREFIX,
                                          .begin = slice_str(prefix)},
                  &body);
     x = ask(leader_of(Y), WATCHER,
             (struct operation){.op = OP_WATCH, .value = buf_slice(&body)}, 0);
+    watch_flags = 0;
     buf_release(&body);
     return x;
 }
@@ -91,7 +102,7 @@ static struct told *watch(uint64_t after)
 {
     struct told *x = watch_prefix("", after);
 
-    deletes = 0;
+    deletes = previous = put_at = 0;
     trial_run(&sim, 200);
     return x;
 }
@@ -223,15 +234,23 @@ CROSSING_TEST(eviction_starts_afresh_after_a_range_deletion)
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "!NOT_FOUND");
 }
 
-CROSSING_TEST(an_open_watch_is_told_each_key)
+/* Breaks if a watch makes a flush delete key by key, or gets a later change
+ * before a flushed key. */
+CROSSING_TEST(an_open_watch_is_told_each_key_afterward)
 {
     struct told *watching;
+    uint64_t before;
 
     fill(Y, MANY);
+    watch_flags = WATCH_PREVIOUS;
     watching = watch(0);
+    before = replica_of(Y)->applied;
     assert_string_equal(text_of(flush()), "[+OK 1]");
-    trial_run(&sim, 500);
+    assert_in_range(replica_of(Y)->applied - before, 1, 7);
+    trial_run(&sim, 2000);
     assert_int_equal(deletes, MANY);
+    assert_int_equal(previous, MANY);
+    assert_int_equal(put_at, MANY);
     assert_false(watching->answered);
     assert_int_equal(rows_of(Y, LAYOUT_DATA), 1);
 }
@@ -254,29 +273,32 @@ CROSSING_TEST(keys_that_nobody_watches_go_by_range)
     assert_int_equal(rows_of(Y, LAYOUT_FLUSH), 1);
 }
 
-/* Breaks if a watch passes the range deletion that removed its keys. */
-CROSSING_TEST(a_watch_of_skipped_keys_restarts_the_pages)
+/* A library whose queue is full ends its request, and repeats it later.
+ *
+ * Breaks if a part claims the flush's version before its last key. */
+CROSSING_TEST(a_watch_resumes_within_the_keys_of_a_flush)
 {
-    struct told *late, *flushing;
-    uint64_t after;
+    struct event cancel = {
+        .type = EVENT_WATCH_CANCEL,
+        .watch_cancel = {{.conn = UINT64_C(1) << 32 | (FIRST_PLACE + WATCHER)},
+                         true}};
+    struct told *watching;
 
-    fill(Y, 4 * MANY);
-    after = replica_of(Y)->watched->recent.through;
-    deletes = 0;
-    watch_numbers("10000", 0); /* in the first page */
-    watch_numbers("5", 0);
-    watch_numbers("9", 0);
-    trial_run(&sim, 200);
-    flushing = flush();
-    trial_wait(&sim, 5000, has_deletes, NULL, "the first page");
-    late = watch_numbers("3999", after);
-    assert_string_equal(text_of(flushing), "[+OK 1]");
-    trial_run(&sim, 500);
-    assert_false(late->answered);
-    assert_int_equal(deletes, 1 + 2 * 1111 + 1);
+    fill(Y, MANY);
+    watch(0);
+    flush();
+    trial_wait(&sim, 5000, has_deletes, NULL, "the first keys");
+    assert_true(deletes < MANY);
+    loop_step(&sim.c, &leader_of(Y)->loops[0], &cancel);
+    trial_run(&sim, 2000);
+    watching = watch(through);
+    trial_run(&sim, 2000);
+    assert_int_equal(deletes, MANY);
+    assert_int_equal(put_at, MANY);
+    assert_false(watching->answered);
 }
 
-/* Breaks if such a watch continues, so that its client keeps deleted keys. */
+/* Breaks if the watch continues, so that its client keeps deleted keys. */
 CROSSING_TEST(a_watch_that_was_away_is_compacted)
 {
     uint64_t after;
@@ -289,6 +311,7 @@ CROSSING_TEST(a_watch_that_was_away_is_compacted)
 
 CROSSING_TEST(a_flush_is_completed_after_all_nodes_crash)
 {
+    add_stream();
     fill(Y, MANY);
     fill(Z, MANY);
     watch(0);
@@ -332,6 +355,71 @@ CROSSING_TEST(a_watch_that_does_not_read_delays_no_page)
     sim.c.judge.part = count_deletes;
     trial_run(&sim, STOPPED_MS + 1000);
     assert_int_equal(deletes, MANY + 1);
+    assert_false(watching->answered);
+}
+
+static uint64_t take_too_late(void *arg, struct sim_node *n,
+                              const struct effect *e)
+{
+    count_deletes(arg, n, e);
+    return deletes ? IDLE_MS + 2000 : 0;
+}
+
+/* Stops a watch within the keys of a flush. */
+static struct told *stop_in_listing(void)
+{
+    struct told *watching;
+
+    fill(Y, MANY);
+    watching = watch(0);
+    sim.c.judge.part = take_too_late;
+    assert_string_equal(text_of(flush()), "[+OK 1]");
+    trial_wait(&sim, 5000, has_deletes, NULL, "the first keys");
+    sim.c.judge.part = count_deletes;
+    assert_non_null(leader_of(Y)->loops[0].views);
+    return watching;
+}
+
+/* Breaks if a stopped watch pins a view forever, or misses keys silently. */
+CROSSING_TEST(a_view_that_nobody_reads_is_released)
+{
+    struct told *watching = stop_in_listing();
+
+    trial_run(&sim, IDLE_MS + 1000);
+    assert_null(leader_of(Y)->loops[0].views);
+    assert_string_equal(text_of(watching), "!COMPACTED");
+    assert_int_equal(put_at, 0);
+}
+
+CROSSING_TEST(a_view_ends_with_its_leader)
+{
+    struct told *watching = stop_in_listing();
+    struct sim_node *former = leader_of(Y);
+
+    trial_isolate(&sim, former, true);
+    trial_run(&sim, 5000);
+    assert_null(former->loops[0].views);
+    assert_string_equal(text_of(watching), "!NOT_LEADER");
+    assert_string_equal(text_of(watch(through)), "!COMPACTED");
+    trial_isolate(&sim, former, false);
+}
+
+/* Breaks if each flush pins one more view while a watch is behind. */
+CROSSING_TEST(a_group_keeps_only_its_last_views)
+{
+    uint64_t after[VIEWS_MAX + 1];
+    struct told *watching;
+
+    watch_prefix("none", 0);
+    for (unsigned i = 0; i < ARRAY_LEN(after); i++) {
+        fill(Y, KEYS);
+        after[i] = replica_of(Y)->watched->recent.through;
+        assert_string_equal(text_of(flush()), "[+OK 1]");
+    }
+    assert_string_equal(text_of(watch(after[0])), "!COMPACTED");
+    watching = watch(after[1]);
+    trial_run(&sim, 5000);
+    assert_int_equal(deletes, VIEWS_MAX * (KEYS + 1));
     assert_false(watching->answered);
 }
 
