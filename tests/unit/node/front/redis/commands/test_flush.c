@@ -129,7 +129,7 @@ TEST(a_flush_ends_the_wait_of_a_consumer_group)
     talk_close(other);
 }
 
-TEST(notifications_name_each_flushed_key)
+TEST(a_large_flush_sends_no_notifications)
 {
     int fd = talk_open(), listener = talk_open();
 
@@ -137,9 +137,9 @@ TEST(notifications_name_each_flushed_key)
     talk(fd, "config set notify-keyspace-events Kg\r\n", OK);
     talk(listener, "subscribe __keyspace@0__:k9\r\n",
          "*3\r\n$9\r\nsubscribe\r\n$17\r\n__keyspace@0__:k9\r\n:1\r\n");
-    talk(fd, "flushdb\r\n", OK);
+    talk(fd, "flushdb\r\nset k9 1 ex 100\r\n", OK OK);
     talk_expect(listener, "*3\r\n$7\r\nmessage\r\n$17\r\n__keyspace@0__:k9\r\n"
-                          "$3\r\ndel\r\n");
+                          "$6\r\nexpire\r\n");
     talk_close(fd);
     talk_close(listener);
 }
