@@ -47,6 +47,7 @@ add_library(coat_shell STATIC
   shell/resources/slot_meter.c
   shell/store/inline_reads.c shell/store/move_reader.c
   shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
+  shell/store/counts.c
   shell/store/reopen.c shell/store/scans.c shell/store/stores.c
   shell/store/page_fill.c shell/store/string_pages.c
   shell/store/verify.c shell/store/view_job.c shell/store/worker_reads.c

@@ -331,6 +331,7 @@ TESTED_BY = {
     "node/shell/frontends.c": "doors",
     "node/shell/peer/locate.c": "links",
     "node/shell/peer/routing.c": "links",
+    "node/shell/store/counts.c": "scans",
     "node/shell/store/view_job.c": "scans",
     "node/shell/store/worker_reads.c": "stores",
 }

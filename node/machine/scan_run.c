@@ -51,7 +51,7 @@ enum status scan_run_begin(struct scan_run *r, uint32_t group,
 
     if (!group) /* the meta group has no keys */
         return STATUS_INVALID;
-    *r = (struct scan_run){.keyspace = keyspace,
+    *r = (struct scan_run){.keyspace = keyspace, .first_end_ms = UINT64_MAX,
                            .work_max = SCAN_WORK_MAX};
     st = scan_decode(request, &r->scan);
     if (st != STATUS_OK)
@@ -214,6 +214,12 @@ static bool add_paged(struct scan_run *r, struct scan_record *record,
     return true;
 }
 
+static void note_end(struct scan_run *r, uint64_t end_ms)
+{
+    if (end_ms)
+        r->first_end_ms = MIN_OF(r->first_end_ms, end_ms);
+}
+
 bool scan_run_take(struct scan_run *r, struct slice store_key,
                    struct slice value)
 {
@@ -245,6 +251,7 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         return false;
     }
     if (r->scan.flags & SCAN_COUNT_ONLY) {
+        note_end(r, layout_value_end(&v));
         r->counted++;
         return true;
     }
@@ -286,6 +293,54 @@ void scan_run_stop(struct scan_run *r, struct slice store_key)
         r->status = layout_data_key_parse(store_key, &keyspace, &key);
     if (r->status == STATUS_OK)
         (void)stop(r, key, true);
+}
+
+bool scan_run_counts_all(struct slice request)
+{
+    struct scan s;
+
+    return request.size && (request.data[0] & ~SCAN_STALE) == SCAN_COUNT_ONLY &&
+           scan_decode(request, &s) == STATUS_OK && !s.begin.size &&
+           !s.end.size && !s.pattern.size;
+}
+
+bool scan_run_wants_due(const struct scan_run *r,
+                        const struct layout_deadline *row)
+{
+    return row->keyspace == r->keyspace && row->kind != LAYOUT_FENCE &&
+           slots_own(r->slots, slot_in(r->keyspace, row->user_key));
+}
+
+void scan_run_take_due(struct scan_run *r, const struct layout_deadline *row,
+                       struct slice record)
+{
+    struct layout_value v;
+    uint64_t end;
+    bool by_fields;
+
+    r->status = layout_value_parse(record, &v);
+    if (r->status != STATUS_OK)
+        return;
+    /* A key may have stale rows, and a hash two true ones. Only one counts. */
+    end = layout_value_end(&v);
+    by_fields = end != v.expire_at_ms;
+    if (row->kind != (by_fields ? LAYOUT_FIELDS : LAYOUT_DATA) ||
+        row->deadline !=
+            (by_fields ? layout_fields_due(v.flags, v.bytes) : end))
+        return;
+    if (layout_value_expired(&v, r->gone_ms))
+        r->counted--;
+    else
+        note_end(r, end);
+}
+
+void scan_run_put_off(struct scan_run *r, bool walk)
+{
+    r->counted = 0;
+    r->first_end_ms = UINT64_MAX;
+    r->more = true;
+    if (walk)
+        buf_u8(&r->next, 0);
 }
 
 /* Every page needs it, and it seldom changes: the last groups' are kept. */

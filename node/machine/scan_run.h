@@ -53,6 +53,8 @@ struct scan_run {
     struct buf skip_to;
     unsigned skipped;
     uint64_t counted, work, work_max;
+    uint64_t first_end_ms;     /* of SCAN_COUNT_ONLY: when the first of the
+                                  counted keys expires, or UINT64_MAX */
     uint32_t gap;              /* of SCAN_SAMPLE */
     bool more;                 /* stopped before the end of the range */
     enum status status;
@@ -91,6 +93,21 @@ static inline bool scan_run_header(const struct scan_run *r)
 /* Whoever walks cannot go on now (it took long): end the page here. `key` is
  * the last one that was handed over. */
 void scan_run_stop(struct scan_run *r, struct slice key);
+
+/* A count of a whole keyspace needs no walk if the number of records in the
+ * group's slots is known. Set `counted` to that, and then offer the rows of the
+ * index of deadlines up to `gone_ms`, or further to learn `first_end_ms`. */
+bool scan_run_counts_all(struct slice request);
+/* Returns true if the row's record is needed. If that exists, pass at least its
+ * LAYOUT_EXPIRY_BYTES to scan_run_take_due(). */
+bool scan_run_wants_due(const struct scan_run *r,
+                        const struct layout_deadline *row);
+void scan_run_take_due(struct scan_run *r, const struct layout_deadline *row,
+                       struct slice record);
+/* Ends such a page with nothing counted. The request for the next page is the
+ * same again or, with `walk`, an ordinary walk from the lowest possible key. */
+void scan_run_put_off(struct scan_run *r, bool walk);
+
 /* Complete the page; frees what the run holds, always call it after a begin
  * that was OK. CORRUPT: a record was damaged; `out` is as before then. */
 MUST_CHECK enum status scan_run_end(struct scan_run *r);

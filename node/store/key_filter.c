@@ -65,16 +65,22 @@ static bool is_in_files(struct store *s, struct slice key)
     return true;
 }
 
-bool key_filter_excludes(struct store *s, struct slice key)
+bool key_filter_lacks(struct store *s, struct slice key)
 {
     const _Atomic uint64_t *word;
-    struct slice value;
     uint64_t bits;
 
     if (!covers(key) || !atomic_load(&s->filter.complete))
         return false;
     word = locate(s, key, &bits);
-    if ((atomic_load_explicit(word, memory_order_relaxed) & bits) == bits)
+    return (atomic_load_explicit(word, memory_order_relaxed) & bits) != bits;
+}
+
+bool key_filter_excludes(struct store *s, struct slice key)
+{
+    struct slice value;
+
+    if (!key_filter_lacks(s, key))
         return false;
     if (s->immutable &&
         table_view_get(s->immutable_view, key, &value) != TABLE_UNKNOWN)

@@ -57,6 +57,7 @@ static struct store_view *view_new(struct store *s, bool whole)
     if (s->immutable)
         v->immutable = table_view_ref(s->immutable_view);
     v->number = ++s->views_taken;
+    v->written_bytes = s->written_bytes;
     v->page_version = page_cache_version(s->pages);
     v->base = store_base_ref(s->base);
     atomic_fetch_add(&s->views, 1);

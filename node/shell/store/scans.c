@@ -16,6 +16,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/loop.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/shell/store/counts.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/string_pages.h"
 #include "node/shell/store/view_job.h"
@@ -336,8 +337,11 @@ static struct store_view *view_of(struct loop *l, const struct effect *e)
 
 void scans_begin(struct loop *l, const struct effect *e)
 {
-    struct scan_job *j = xcalloc(1, sizeof *j);
+    struct scan_job *j;
 
+    if (e->type == EFFECT_SCAN && counts_begin(l, e))
+        return;
+    j = xcalloc(1, sizeof *j);
     j->job = (struct view_job){.l = l, .view = view_of(l, e),
                                .work = scan_work, .done = scan_done,
                                .lane = READ_LANE_BULK,

@@ -177,6 +177,10 @@ struct slice table_iter_key(const struct table_iter *it);
 void table_iter_skip_deleted(struct table_iter *it, struct slice limit,
                              bool back);
 
+/* `a` and `b` are at the same key in two views of one table. If the views share
+ * nodes there, moves both past those and returns true. */
+bool table_iter_skip_shared(struct table_iter *a, struct table_iter *b);
+
 /* FOUND with the value, DELETED, or PATCHED with its beginning. */
 enum table_answer table_iter_value(const struct table_iter *it,
                                    struct slice *value);

@@ -158,6 +158,20 @@ void table_iter_skip_deleted(struct table_iter *it, struct slice limit,
         (back ? table_iter_seek_back : table_iter_seek)(it, limit);
 }
 
+bool table_iter_skip_shared(struct table_iter *a, struct table_iter *b)
+{
+    if (a->path[a->depth].node != b->path[b->depth].node)
+        return false;
+    while (a->depth && b->depth &&
+           a->path[a->depth - 1].node == b->path[b->depth - 1].node) {
+        a->depth--;
+        b->depth--;
+    }
+    other_leaf(a, false);
+    other_leaf(b, false);
+    return true;
+}
+
 static const struct table_record *record(const struct table_iter *it)
 {
     assert(table_iter_valid(it));

@@ -212,6 +212,7 @@ static void freeze(struct store *s)
     s->active_page_bytes = 0;
     write_set_release(&s->put_off);
     s->tables_frozen++;
+    s->tallies.frozen_state = s->written_bytes;
     s->immutable_view = table_view_take(s->immutable);
     s->active = table_new();
     buf_clear(&s->immutable_estimate);
@@ -370,6 +371,7 @@ void store_flush_run(struct store *s)
 {
     enum status status = store_background_status(s);
 
+    key_tallies_settle(s);
     if (status == STATUS_OK || status == STATUS_DISK_FULL)
         status = store_ingest(s, s->immutable_view);
     store_measure(s);

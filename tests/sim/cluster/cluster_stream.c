@@ -1,6 +1,7 @@
 /* cluster_stream.c - pages of scans, parts of watches. See cluster.h. */
 #include "node/machine/flat_record.h"
 #include "node/machine/scan_run.h"
+#include "proto/slot.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/cluster/cluster_stream.h"
 
@@ -125,6 +126,55 @@ void stream_unpin_all(struct sim_loop *l)
         unpin(&l->views);
 }
 
+/* Counts as the daemon does: all records, less those that the index of
+ * deadlines shows to be expired. */
+static void count_by_index(struct scan_run *run, const struct mem_table *t)
+{
+    struct buf key = {0};
+
+    for (unsigned i = 0; i < t->n; i++) {
+        struct slice at = mem_row_key(&t->v[i]), name, record;
+        struct layout_deadline row;
+        uint32_t keyspace;
+        size_t size;
+        if (layout_data_key_parse(at, &keyspace, &name) == STATUS_OK)
+            run->counted += keyspace == run->keyspace &&
+                            slots_own(run->slots, slot_in(keyspace, name));
+        if (layout_deadline_key_parse(at, &row) != STATUS_OK ||
+            !scan_run_wants_due(run, &row))
+            continue;
+        buf_clear(&key);
+        layout_data_key_append(&key, row.keyspace, row.user_key);
+        if (mem_table_value(t, buf_slice(&key), &record, &size))
+            scan_run_take_due(run, &row, record);
+    }
+    buf_release(&key);
+}
+
+/* Whatever `run` asks for, both ways to count its keyspace must agree. */
+static void check_count(struct cluster *c, const struct scan_run *run,
+                        const struct mem_table *t)
+{
+    struct scan_run indexed = *run, walked;
+
+    indexed.scan = (struct scan){.flags = SCAN_COUNT_ONLY};
+    indexed.due_ms = 0;
+    indexed.work_max = UINT64_MAX;
+    walked = indexed;
+    count_by_index(&indexed, t);
+    for (unsigned i = 0; i < t->n; i++) {
+        struct slice at = mem_row_key(&t->v[i]), name;
+        uint32_t keyspace;
+        if (layout_data_key_parse(at, &keyspace, &name) == STATUS_OK &&
+            keyspace == run->keyspace)
+            (void)scan_run_take(&walked, at, mem_row_value(&t->v[i]));
+    }
+    if (walked.status == STATUS_OK &&
+        (indexed.counted != walked.counted ||
+         indexed.first_end_ms != walked.first_end_ms))
+        cluster_fail(c, "the index of deadlines gives a wrong count of keys");
+}
+
 void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
 {
     struct sim_replica *r = cluster_replica(l->node, e->group);
@@ -149,8 +199,10 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
         run.read_arg = &pages;
         run.due_ms = e->scan.due_ms;
         if (scan_run_state(&run, &record, mem_table_single(t, LAYOUT_SLOTS)) ==
-            STATUS_OK)
+            STATUS_OK) {
+            check_count(c, &run, t);
             walk(c, &run, t);
+        }
         s->status = scan_run_end(&run);
     }
     if (s->status == STATUS_OK && read_stalls(c, r))

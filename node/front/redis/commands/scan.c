@@ -5,7 +5,8 @@
  * part that is asked for again with the next position. If slots have gone from
  * one to another meanwhile all of it is done once more (key_walk.h). What the
  * node holds for a command is bounded: a page per group and, for KEYS, the keys
- * themselves up to KEYS_BYTES_MAX. */
+ * themselves up to KEYS_BYTES_MAX. DBSIZE usually needs one page per group
+ * (node/shell/store/counts.h). */
 #include "node/front/redis/redis.h"
 
 #include <stdlib.h>

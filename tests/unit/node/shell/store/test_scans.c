@@ -141,6 +141,30 @@ FIXTURE_TEST(counting_moves_no_keys)
     assert_int_equal(counted, 10);
 }
 
+/* Breaks if the count of a whole keyspace misses a write. */
+FIXTURE_TEST(a_whole_count_follows_writes)
+{
+    uint64_t counted[3] = {0};
+
+    for (unsigned i = 0; i < ARRAY_LEN(counted); i++) {
+        if (i == 1)
+            ask_must_set(*state, "one more", "v");
+        if (i == 2)
+            assert_int_equal(ask_delete(*state, "one more"), STATUS_OK);
+        for (uint32_t g = 1; g <= GROUPS; g++) {
+            struct scan s = {.group = g, .flags = SCAN_COUNT_ONLY};
+            struct scan_page p;
+            do
+                assert_int_equal(page_of(*state, "", &s, &p), STATUS_OK);
+            while (p.flags & SCAN_PAGE_MORE && !p.next.size);
+            counted[i] += p.counted;
+        }
+    }
+    assert_true(counted[0] >= KEYS);
+    assert_int_equal(counted[1], counted[0] + 1);
+    assert_int_equal(counted[2], counted[0]);
+}
+
 /* With a hash tag, one need not know the map. */
 FIXTURE_TEST(a_key_leads_to_its_group)
 {

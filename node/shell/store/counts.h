@@ -1,0 +1,19 @@
+/* counts.h - scans that only count a whole keyspace, such as DBSIZE.
+ *
+ * A worker takes the store's tally (node/store/key_tally.h), and subtracts the
+ * expired keys, which the index of deadlines names. Equal requests that arrive
+ * meanwhile share the next pass. It reads the view of the last of them, a
+ * moment at which all were waiting. */
+#ifndef NODE_SHELL_STORE_COUNTS_H
+#define NODE_SHELL_STORE_COUNTS_H
+
+#include <stdbool.h>
+
+struct effect;
+struct loop;
+
+/* Carries out an EFFECT_SCAN. Returns false, and does nothing, if it is not
+ * such a count. */
+bool counts_begin(struct loop *l, const struct effect *e);
+
+#endif
