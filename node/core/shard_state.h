@@ -73,7 +73,8 @@ struct shard {
     unsigned n_conns;
     struct read_pool read_pool;
     struct buf asking;         /* uint32_t: groups that may wait for a round */
-    unsigned scans;            /* of OP_SCAN among the reads that are out */
+    struct read_queue *read_queue; /* request/read_queue.h */
+    unsigned scans;            /* pages out for backups and the archive */
     instant next_follow;       /* forwarding_turn() */
     uint32_t leader_changes;   /* shard_leader_changes(), ... */
     uint32_t changes_followed; /* ... as the last turn saw it */

@@ -21,6 +21,7 @@
 #include "node/core/request/forwarding.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/propose.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/request/unlogged.h"
@@ -301,6 +302,7 @@ static instant send_wake_at(const struct shard *s)
     X(BEHIND_SCRIPTS, wait_script_turn(s, fx), wait_script_wake_at(s), ANY)    \
     X(SLOTS, wait_slot_turn(s, fx), wait_slot_wake_at(s),                      \
       AFTER(APPLY) | AFTER(EVICTOR))                                           \
+    X(READS, read_queue_turn(s), read_queue_wake_at(s), ANY)                   \
     X(PARTS, large_write_turn(s, fx), large_write_wake_at(s), ANY)             \
     X(BARRIER, backup_barrier_turn(s), s->next_release, ANY)                   \
     X(SCRIPTS, script_queue_turn(s, fx), script_queue_wake_at(s),              \

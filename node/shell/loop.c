@@ -11,6 +11,7 @@
 
 #include "node/core/budget.h"
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/vitals.h"
 #include "node/shell/cold/fetch_job.h"
 #include "node/shell/datadir/replicas.h"
@@ -371,9 +372,19 @@ static void expect_writes(struct loop *l)
     }
 }
 
+/* Charges the time since `began_us` to the reads' budget. Returns the time. */
+static uint64_t charge_read(struct loop *l, uint64_t began_us)
+{
+    uint64_t now_us = node_now_us().us;
+
+    read_queue_charge(l->shard, now_us - began_us);
+    return now_us;
+}
+
 void loop_drain(struct loop *l)
 {
     unsigned expected = 0; /* effects in front of it */
+    uint64_t began_us = 0; /* consecutive reads share a look at the clock */
 
     if (l->draining)
         return; /* whoever carries out, further up, goes on with them */
@@ -381,9 +392,15 @@ void loop_drain(struct loop *l)
     expect_writes(l);
     for (unsigned i = 0; i < l->fx.n; i++) {
         struct effect one = l->fx.v[i]; /* the vector may move */
+        bool reads = one.type == EFFECT_READ || one.type == EFFECT_SCAN;
+        if (one.type == EFFECT_READ && read_queue_defers(l->shard, &one))
+            continue;
+        if (reads && !began_us)
+            began_us = node_now_us().us;
         if (one.type == EFFECT_READ && i >= expected)
             expected = i + stores_expect(l, &l->fx.v[i], l->fx.n - i);
         carry_out(l, &one);
+        began_us = reads ? charge_read(l, began_us) : 0;
     }
     l->fx.n = 0;
     l->draining = false;
@@ -431,9 +448,11 @@ void loop_step_replies(struct loop *l, const struct event *e)
 void loop_read(struct loop *l, const struct effect *e)
 {
     bool inside = l->draining;
+    uint64_t began_us = node_now_us().us;
 
     l->draining = true;
     stores_read(l, e);
+    charge_read(l, began_us);
     l->draining = inside;
     if (!inside)
         loop_drain(l);
@@ -522,6 +541,8 @@ static void turn(void *loop)
         }
         conn_set_flush(n->peer_conns);
     }
+    while (l->shard && read_queue_resume(l->shard, &l->fx))
+        loop_drain(l);
     conn_set_flush(l->conns);
     memory_hub_run(l->in_process); /* their replies */
     frontends_turn(l);

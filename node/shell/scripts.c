@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "node/core/budget.h"
+#include "node/core/request/read_queue.h"
 #include "node/machine/calls/script_run.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
@@ -355,6 +356,7 @@ static bool run_inline(struct loop *l, struct store *store,
                                   .near = stores_inline_reads(l)};
     struct per_loop *p = own(l);
     enum inline_outcome outcome;
+    uint64_t began_us;
 
     if (l->node->o.script_threads_only ||
         instant_reached(node_now(), r->deadline))
@@ -363,8 +365,10 @@ static bool run_inline(struct loop *l, struct store *store,
         p->scripts = inline_scripts_new(INLINE_SCRIPTS_BATCH_US);
         inline_scripts_use(p->scripts, l->node->scripts->subscribers);
     }
-    outcome = inline_scripts_run(p->scripts, r, node_now_us().us,
-                                 store_reader_read, &reader);
+    began_us = node_now_us().us;
+    outcome =
+        inline_scripts_run(p->scripts, r, began_us, store_reader_read, &reader);
+    read_queue_charge(l->shard, node_now_us().us - began_us);
     store_reader_release(&reader);
     l->meter.script_fallbacks += outcome == INLINE_ABORTED;
     if (outcome != INLINE_DONE)

@@ -233,6 +233,7 @@
     X(NO_TUNNEL, "no path around a broken link is sought")                     \
     X(SLOW_NODE_LEADS, "a slow node keeps its leaders")                        \
     X(DISK_NOT_COMPARED, "leaders move although all disks are slow")           \
+    X(READS_AT_ONCE, "a turn runs all reads, however long they take")          \
     /* cuts */                                                                 \
     X(CUT_NOT_HELD, "a leader applies entries after a cut at once")            \
     X(CUT_EXPIRY_IGNORED, "a cut counts although a hold had expired")          \

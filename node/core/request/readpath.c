@@ -13,6 +13,7 @@
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/blocked.h"
 #include "node/core/request/overdue.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
@@ -42,7 +43,7 @@ static void refuse(struct shard *s, struct read *x, enum status why,
 {
     replies_refuse(s, x->from, x->op, x->group, why, fx);
     backup_barrier_read_failed(s, x);
-    s->scans -= x->op == OP_SCAN;
+    s->scans -= x->backup || x->archive;
     read_free(&s->read_pool, x);
 }
 
@@ -75,19 +76,24 @@ static uint64_t expired_up_to(struct shard *s, const struct replica *r,
     return x->stale ? timekeeper_reached(s, r) : r->applied_clock_ms;
 }
 
-void readpath_ask_store(const struct replica *r, struct read *x,
-                        struct effects *fx)
+static void read_store(struct read *x, struct effects *fx)
 {
     struct effect *e = effects_add(fx, EFFECT_READ, x->group);
 
-    x->given = r->given;
-    x->era = r->era;
     e->read.token = (uint64_t)(uintptr_t)x;
     e->read.key = slice_of(x->key, x->key_size);
     e->read.from = x->from;
     e->read.want = x->meta ? LAYOUT_HEADS_BYTES : 0;
     e->read.look = x->op != OP_GET;
     e->read.keyspace = x->keyspace;
+}
+
+void readpath_ask_store(const struct replica *r, struct read *x,
+                        struct effects *fx)
+{
+    x->given = r->given;
+    x->era = r->era;
+    read_store(x, fx);
 }
 
 /* The group clock is that of a state which the store is not behind; and so is
@@ -118,7 +124,9 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
         return;
     }
     if (x->op == OP_SCAN) {
-        scan_store(x, fx);
+        x->era = r->era;
+        if (x->backup || !read_queue_defers_scan(s, x))
+            scan_store(x, fx);
         return;
     }
     if (!slots_own(r->slots, x->slot) && !PLANTED(READ_NOT_OWNED)) {
@@ -141,6 +149,38 @@ static bool has_other_store(const struct replica *r, const struct read *x)
 static bool evades_hold(const struct replica *r, const struct read *x)
 {
     return r && r->role != GROUP_LEADER && r->machine.images.on && !x->stale;
+}
+
+/* Returns true if `x` came over a link that can no longer take its reply. */
+static bool has_lost_link(struct shard *s, const struct read *x)
+{
+    const struct peer *p;
+
+    if (!(x->from.conn & ORIGIN_PEER))
+        return false;
+    p = peers_of_origin(s, x->from.conn);
+    return !p || !p->up[CHANNEL_BULK] || x->from.conn != peers_origin(p);
+}
+
+/* The result of a GET or a LOOK is checked when it is read. A scan has no such
+ * check, so it repeats those of readpath_read(). */
+bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
+{
+    struct replica *r = shard_find(s, x->group);
+
+    if (!r || !r->raft || has_other_store(r, x) || has_lost_link(s, x)) {
+        refuse(s, x, STATUS_UNAVAILABLE, fx);
+        return false;
+    }
+    if (x->op == OP_SCAN && !x->stale && r->role != GROUP_LEADER) {
+        refuse(s, x, STATUS_NOT_LEADER, fx);
+        return false;
+    }
+    if (x->op == OP_SCAN)
+        readpath_read(s, r, x, fx);
+    else
+        read_store(x, fx);
+    return true;
 }
 
 /* A door may have held it back: clock and slots are those of the state that is
@@ -187,7 +227,7 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
     bool scan = o->op == OP_SCAN || backup || archive, key = o->op == OP_GET;
     struct read *x = NULL;
 
-    if (!scan || s->scans < SCANS_MAX)
+    if (!(backup || archive) || s->scans < SCANS_MAX)
         x = read_new(&s->read_pool,
                      key     ? LAYOUT_DATA_PREFIX_BYTES + o->key.size
                      : whole ? operation_bytes(o)
@@ -196,7 +236,7 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
         replies_refuse(s, q->from, o->op, r->group, STATUS_BUSY, fx);
         return NULL;
     }
-    s->scans += scan;
+    s->scans += backup || archive;
     if (key)
         layout_data_key(x->key, keyspace, o->key);
     else if (whole)
@@ -662,6 +702,8 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
                           .has_value = e->scanned.status == STATUS_OK,
                           .value = e->scanned.page};
 
+    if (!x->backup && !x->archive)
+        read_queue_scanned(s, x);
     if (reply.status == STATUS_EXPIRED && x->due_ms &&
         overdue_after_read(s, x, true, fx))
         return;
@@ -689,13 +731,8 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
         replies_refuse(s, x->from, OP_SCAN, x->group, reply.status, fx);
         break;
     }
-    s->scans--;
+    s->scans -= x->backup || x->archive;
     read_free(&s->read_pool, x);
-}
-
-unsigned readpath_scans(const struct shard *s)
-{
-    return s->scans + s->forwards.by_op[OP_SCAN];
 }
 
 /* ---- rounds ---- */

@@ -9,8 +9,8 @@
 #include "node/core/event.h"
 
 enum {
-    /* The limit on scan pages in flight, each up to 1 MiB. Forwarded scans have
-     * the same limit. */
+    /* The limit on pages in flight for backups and the archive. The pages of
+     * scans wait instead (read_queue.h). */
     SCANS_MAX = 64,
     HEDGE_AFTER_MS = 2,
 };
@@ -36,6 +36,9 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
  * waits if its slot is locked, and is rerouted or refused if that has moved. */
 void readpath_read(struct shard *s, struct replica *r, struct read *x,
                    struct effects *fx);
+/* Continues a read that has waited in read_queue.h, and takes ownership of `x`.
+ * Returns false if it was refused. */
+bool readpath_resume(struct shard *s, struct read *x, struct effects *fx);
 /* Executes a read without checking its slot. */
 void readpath_ask_store(const struct replica *r, struct read *x,
                         struct effects *fx);
@@ -56,9 +59,6 @@ void readpath_start(struct shard *s, struct replica *r, struct effects *fx);
 void readpath_hedge(struct shard *s);
 /* Executes the reads that a confirmation or applied entry has made ready. */
 void readpath_run(struct shard *s, struct replica *r, struct effects *fx);
-
-/* Returns the number of scan pages in flight, including forwarded ones. */
-unsigned readpath_scans(const struct shard *s);
 
 void readpath_on_read(struct shard *s, const struct event *e,
                       struct effects *fx);

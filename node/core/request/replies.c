@@ -167,6 +167,6 @@ void replies_on_read_ended(void *arg, struct read *x, enum status why)
 
     replies_refuse(a->shard, x->from, x->op, x->group, why, a->fx);
     backup_barrier_read_failed(a->shard, x);
-    a->shard->scans -= x->op == OP_SCAN;
+    a->shard->scans -= x->backup || x->archive;
     read_free(&a->shard->read_pool, x);
 }

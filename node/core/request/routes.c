@@ -9,7 +9,6 @@
 #include "node/core/jobs/leaving.h"
 #include "node/core/move/restore.h"
 #include "node/core/request/blocked.h"
-#include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
@@ -168,12 +167,6 @@ enum status route_locate(const struct shard *s, struct routed *q)
 
 /* ---- is_crowded ---- */
 
-static bool scans_crowded(const struct shard *s,
-                          const struct operation *o UNUSED)
-{
-    return s->forwards.by_op[OP_SCAN] >= SCANS_MAX;
-}
-
 /* A long poll holds its place for up to a minute, so each kind may fill only a
  * part of the table. Waits on several keys leave room for waits on one key.
  * Both leave room for key events, and for the requests that cancel waits. */
@@ -273,8 +266,7 @@ const struct route operation_routes[UINT8_MAX + 1] = {
     [OP_EVAL] = {.serve = serve_script, .traits = ROUTE_WAITS_FOR_LOCKS},
     [OP_LEAVE] = {.serve = serve_leave,
                   .traits = ROUTE_UNQUEUED | ROUTE_BEST_EFFORT},
-    [OP_SCAN] = {.check = check_later, .locate = locate_scan,
-                 .is_crowded = scans_crowded},
+    [OP_SCAN] = {.check = check_later, .locate = locate_scan},
     [OP_WATCH] = {.locate = locate_watch,
                   .traits = ROUTE_UNQUEUED | ROUTE_STREAM},
     /* Large writes. */

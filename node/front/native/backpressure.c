@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#include "node/core/request/read_queue.h"
+
 enum { READING_MAX = 16 /* concurrent reads on worker threads, per client */ };
 
 static bool has_room(const struct client *c)
@@ -69,8 +71,16 @@ void native_turn(struct loop *l)
 
     for (; c; c = next) {
         next = TAILQ_NEXT(c, in_holding);
-        while (!STAILQ_EMPTY(&c->held) && has_room(c) && release_one(d, c))
+        while (!STAILQ_EMPTY(&c->held) && has_room(c) && release_one(d, c) &&
+               read_queue_may_release(l->shard))
             continue;
+        if (read_queue_may_release(l->shard))
+            continue;
+        if (!STAILQ_EMPTY(&c->held)) { /* the others go first next time */
+            TAILQ_REMOVE(&d->holding, c, in_holding);
+            TAILQ_INSERT_TAIL(&d->holding, c, in_holding);
+        }
+        return;
     }
 }
 

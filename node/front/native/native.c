@@ -9,6 +9,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/request/read_queue.h"
 #include "node/front/audit.h"
 #include "node/front/limits/limiter.h"
 #include "node/front/native/planner.h"
@@ -518,6 +519,8 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
                  detail);
     if (c->watches)
         watch_cancel(d->l, (struct origin){.conn = native_number(c)}, true);
+    if (d->l->shard)
+        read_queue_forget(d->l->shard, native_number(c));
     relay_forget(c);
     native_clear_reserved(c);
     login_context_end(&c->pass);

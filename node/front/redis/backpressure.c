@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/request/read_queue.h"
 #include "node/shell/resources/memory_limit.h"
 #include "proto/call/calls.h"
 
@@ -245,6 +246,13 @@ void redis_turn(struct loop *l)
             struct effect e = x->effect;
             remove_held(c, x);
             loop_read(l, &e);
+            if (read_queue_may_release(l->shard))
+                continue;
+            if (!STAILQ_EMPTY(&c->held)) { /* the others go first next time */
+                TAILQ_REMOVE(&c->door->holding, c, in_holding);
+                TAILQ_INSERT_TAIL(&c->door->holding, c, in_holding);
+            }
+            return;
         }
     }
 }
@@ -264,6 +272,9 @@ void redis_forget_held(struct redis_client *c)
     struct event e = {.type = EVENT_READ, .now = node_now()};
     struct redis_held *x;
 
+    if (c->door->l->shard)
+        read_queue_forget(c->door->l->shard,
+                          origin_conn(c->generation, c->place, FRONTEND_REDIS));
     e.read.status = STATUS_CANCELLED;
     while ((x = STAILQ_FIRST(&c->held))) {
         e.read.token = x->effect.read.token;

@@ -16,7 +16,6 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
-#include "node/core/request/readpath.h"
 #include "node/core/txn/progress.h"
 #include "node/front/redis/across.h"
 #include "node/front/redis/admin/share.h"
@@ -46,7 +45,6 @@ enum {
     EXTENDED_MAX_MS = 600000, /* the long transaction may be its own */
     QUOTA_WAIT_MS = 25000,
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
-    HANDOVER_SEARCH_MAX = 64, /* commands that hand_over_page() examines */
 };
 
 bool redis_was_not_executed(enum status st)
@@ -621,36 +619,6 @@ static bool waits_for_session(struct redis_cmd *cmd, uint32_t part,
     return true;
 }
 
-/* A shard refuses scan pages beyond a fixed number in flight. When one is done,
- * this requests a page of the listing that has waited longest. With the timer
- * alone, a burst would get only that many pages per RETRY_EVERY_MS.
- *
- * It fills only half of the limit. Other frontends and backups retry on timers,
- * and would starve if every finished page were replaced at once. */
-static void hand_over_page(struct redis *d)
-{
-    struct redis_cmd *cmd = TAILQ_FIRST(&d->retrying);
-
-    if (!d->l->shard || readpath_scans(d->l->shard) >= SCANS_MAX / 2)
-        return;
-    for (unsigned i = 0; cmd && i < HANDOVER_SEARCH_MAX;
-         i++, cmd = TAILQ_NEXT(cmd, retry.link)) {
-        struct operation o;
-        uint32_t part;
-        if (cmd->retry.refused != STATUS_BUSY || !redis_walk_is_listing(cmd) ||
-            cmd->client->count > 1 || redis_first_without_room(cmd->client))
-            continue;
-        if (cmd->retry.n <= 1) {
-            redis_retry_client(cmd->client);
-            return;
-        }
-        part = cmd->retry.parts[--cmd->retry.n];
-        redis_part_operation(cmd, part, &o);
-        redis_submit(cmd, part, &o);
-        return;
-    }
-}
-
 static void handle_result(struct redis_cmd *cmd, uint32_t part,
                           const struct operation_reply *r)
 {
@@ -659,7 +627,6 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
     enum status why = early ? STATUS_UNAVAILABLE : r->status;
     struct operation_reply failed = {.status = why};
     struct redis *d = cmd->client->door;
-    bool paged = cmd->part_of && why == STATUS_OK && redis_walk_is_listing(cmd);
 
     if (early || (why != STATUS_OK && status_retry(why) != RETRY_NO))
         extend_time(cmd, r->status);
@@ -700,8 +667,6 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
     if (redis_refuses(cmd->client->door) && redis_was_not_executed(why))
         failed.status = STATUS_CANCELLED; /* says who stops */
     finish_part(cmd, part, failed.status == r->status ? r : &failed);
-    if (paged)
-        hand_over_page(d);
 }
 
 /* Returns true if the group applies its log, but had no room for the command.

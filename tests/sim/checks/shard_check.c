@@ -2,6 +2,7 @@
 #include "tests/sim/checks/shard_check.h"
 
 #include "node/core/request/blocked_queues.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/request/script_private.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/states.h"
@@ -56,12 +57,13 @@ static const char *check_reads(const struct shard *s)
 
     for (const struct read *x = s->read_pool.first_out; x; x = x->out_next) {
         out++;
-        scans += x->op == OP_SCAN;
+        scans += x->backup || x->archive;
         key_bytes += x->key == x->inlined ? 0 : x->key_size;
     }
     SAME(out, s->read_pool.out);
     SAME(key_bytes, s->read_pool.key_bytes);
     SAME(scans, s->scans);
+    SAME(read_queue_recount(s), read_queue_waits(s).waiting);
     return NULL;
 }
 

@@ -238,6 +238,7 @@ struct cluster_options {
     uint64_t seed;
     bool verbose;
     unsigned step_ns;        /* the time of a step of work; 0: work is free */
+    unsigned get_steps, look_steps; /* the work of a GET; of other reads */
     uint64_t flush_bytes;    /* a group is flushed at this much log */
     unsigned trailing;       /* entries kept behind a flush */
     struct group_retention retention; /* zero: only those */

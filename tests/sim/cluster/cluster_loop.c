@@ -1,6 +1,7 @@
 /* cluster_loop.c - a shard's turns, and letters between a node's shards. */
 #include <stdlib.h>
 
+#include "node/core/request/read_queue.h"
 #include "proto/slot.h"
 
 #include "tests/sim/cluster/cluster.h"
@@ -15,6 +16,7 @@ static void mix(struct cluster *c, uint64_t x)
 
 static void wake(struct cluster *c, struct sim_loop *l, void *arg,
                  bool dropped);
+static bool carry_out_all(struct cluster *c, struct sim_loop *l);
 
 void loop_arm(struct cluster *c, struct sim_loop *l)
 {
@@ -48,6 +50,9 @@ static void turn(struct cluster *c, struct sim_loop *l, void *arg UNUSED,
     loop_step(c, l, &e);
     if (!n->up)
         return;
+    while (read_queue_resume(l->shard, &l->fx))
+        if (!carry_out_all(c, l))
+            return;
     if (c->o.front)
         c->o.front->after_turn(l);
     l->turn_pending = false;
@@ -82,6 +87,17 @@ static bool all_stopped(const struct sim_node *n)
     return true;
 }
 
+static void charge_read(struct cluster *c, struct sim_loop *l,
+                        const struct effect *e)
+{
+    const uint64_t steps = e->type == EFFECT_READ && !e->read.look
+                               ? c->o.get_steps
+                               : c->o.look_steps;
+
+    cluster_work(c, l->node, steps);
+    read_queue_charge(l->shard, steps * c->o.step_ns / 1000);
+}
+
 /* Carry everything out. False: the node died in between. */
 static bool drain(struct cluster *c, struct sim_loop *l)
 {
@@ -98,12 +114,27 @@ static bool drain(struct cluster *c, struct sim_loop *l)
             return false;
         }
         l->carried = i + 1;
+        if (one.type == EFFECT_READ && read_queue_defers(l->shard, &one))
+            continue;
+        if (one.type == EFFECT_READ || one.type == EFFECT_SCAN)
+            charge_read(c, l, &one);
         if (!c->o.front || !c->o.front->carry_out(l, &one))
             effects_carry_out(c, l, &one);
     }
     l->fx.n = l->carried = 0;
     l->draining = false;
     return true;
+}
+
+/* Like drain(), and then frees what the replies have borrowed. */
+static bool carry_out_all(struct cluster *c, struct sim_loop *l)
+{
+    const bool alive = drain(c, l);
+
+    for (unsigned i = 0; i < l->n_pins; i++)
+        blob_unref(l->pins[i]);
+    l->n_pins = 0;
+    return alive;
 }
 
 static uint64_t applied_work(const struct cluster *c, const struct shard *s)
@@ -119,7 +150,6 @@ void loop_step(struct cluster *c, struct sim_loop *l, struct event *e)
 {
     struct sim_node *n = l->node;
     const uint64_t before = applied_work(c, l->shard);
-    bool alive;
 
     e->now = cluster_clock(c, n);
     c->count.steps++;
@@ -131,11 +161,7 @@ void loop_step(struct cluster *c, struct sim_loop *l, struct event *e)
     cluster_work(c, n, MAX_OF(applied_work(c, l->shard), before) - before);
     if (l->draining)
         return; /* whoever carries out, further up, goes on with them */
-    alive = drain(c, l);
-    for (unsigned i = 0; i < l->n_pins; i++)
-        blob_unref(l->pins[i]);
-    l->n_pins = 0;
-    if (!alive)
+    if (!carry_out_all(c, l))
         return;
     if (n->stopping && all_stopped(n)) {
         if (!c->o.front) {

@@ -1,4 +1,4 @@
-"""test_read_bursts.py - many clients ask for large replies at once."""
+"""test_read_bursts.py - many clients ask for large or costly reads at once."""
 import concurrent.futures
 import contextlib
 import pathlib
@@ -93,3 +93,20 @@ def a_reply_that_never_fits_is_not_to_be_retried():
             r.pipeline([("SET", key, PAGE) for key in KEYS])
             reply = str(r.ask("MGET", *KEYS * 15))[:100]
             expect(reply.startswith("ERR the reply is too large"), reply)
+
+
+@test
+def waiting_reads_do_not_see_their_connections_later_writes() -> None:
+    """The reads take several turns of the loop. Breaks if one of them is lost
+    in the queue, or if the write that follows it runs first."""
+    with Cluster(nodes=1) as c, contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(contextlib.closing(
+            Resp(c.nodes[1].redis_port))) for _ in range(10)]
+        for i, r in enumerate(clients):
+            r.pipeline([("RPUSH", i, *range(4000))])
+        for i, r in enumerate(clients):
+            look = encode(("LPOS", i, "coat"))
+            r.socket.sendall(look * 10 + encode(("LPUSH", i, "coat")) + look)
+        for r in clients:
+            replies = [r.read() for _ in range(12)]
+            expect(replies == [None] * 10 + [4001, 0], f"got {replies}")

@@ -62,7 +62,7 @@ def parallel_http_scans_wait_for_their_turn():
 @test(full=True, plain="thousands of TLS handshakes")
 def thousands_of_parallel_http_requests_are_served():
     """Breaks if a burst is refused because it needs more than 256 pooled
-    clients or 64 scan pages, or if a waiting request loses its body."""
+    clients or many scan pages, or if a waiting request loses its body."""
     _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
     if most < 16384:
         skip("it needs 16,384 open files")

@@ -155,6 +155,7 @@ TEST(a_hold_that_is_refused_holds_nothing)
     for (unsigned i = 0; i < SCANS_MAX; i++, s->scans++) {
         scans[i] = read_new(&s->read_pool, 0);
         scans[i]->op = OP_SCAN;
+        scans[i]->backup = true;
     }
     assert_int_equal(ask(leader, BACKUP_HOLD, 7)->status, STATUS_BUSY);
     for (unsigned i = 0; i < SCANS_MAX; i++, s->scans--)

@@ -1,7 +1,6 @@
 /* test_scan_cluster.c - scans through clusters: routing, rounds, faults. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "node/core/request/readpath.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
 #include "tests/sim/trial.h"
@@ -49,7 +48,7 @@ static void stop(void)
     for (unsigned i = 0; i < t.c.o.nodes; i++)
         for (unsigned k = 0; k < t.c.nodes[i].n_loops; k++) {
             const struct shard *s = t.c.nodes[i].loops[k].shard;
-            assert_int_equal(s->scans, 0);
+            assert_int_equal(s->read_pool.out, 0);
             assert_int_equal(s->forwards.by_op[OP_SCAN], 0);
         }
     trial_release(&t);
@@ -163,24 +162,6 @@ TEST(nonsense_is_refused_where_it_arrives)
     assert_int_equal(scan(&t.c.nodes[0], &s, &p), STATUS_KEY_EMPTY);
     s = (struct scan){.key = slice_str(t.clients.keys[0])};
     assert_int_equal(scan(&t.c.nodes[0], &s, &p), STATUS_OK);
-    stop();
-}
-
-/* Pages are up to 1 MiB: a node holds only so many. */
-TEST(too_many_at_once_are_told_busy)
-{
-    struct cluster_options o = trial_three();
-    struct scan s = {.group = 1};
-    struct sim_node *leader;
-
-    start(&o);
-    leader = trial_elect(&t, 1);
-    t.c.store_max = 50;
-    for (unsigned i = 0; i < SCANS_MAX + 1; i++)
-        ask(leader, &s);
-    trial_wait(&t, 4000, told, NULL, "a refusal");
-    assert_int_equal(scanner.status, STATUS_BUSY);
-    trial_run(&t, 1000);
     stop();
 }
 

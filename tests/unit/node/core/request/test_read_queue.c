@@ -1,0 +1,287 @@
+/* test_read_queue.c - bursts of reads: bounded turns, and fair shares. */
+#include "tests/unit/node/core/core_test.h"
+
+#include "node/core/request/read_queue.h"
+#include "node/core/txn/progress.h"
+#include "proto/call/calls.h"
+#include "proto/op/scan.h"
+#include "tests/sim/trial.h"
+
+enum {
+    FIRST_CONN = 1000, /* above those of the trial's clients */
+    HERD = 2000,
+    BYSTANDER = HERD,
+    FAIR_MS = 50,
+};
+
+static struct trial t;
+static void (*others)(void *arg, struct sim_node *n, const struct effect *e);
+static struct sim_node *leader;
+
+static struct caller {
+    unsigned asked, answered;
+    uint64_t next_look; /* the lowest ID that may be answered */
+    enum status failed;
+} callers[HERD + 1];
+
+static void on_replied(void *arg, struct sim_node *n, const struct effect *e)
+{
+    const enum status st = e->reply.reply.status;
+    struct caller *c;
+
+    if ((uint32_t)e->reply.to.conn < FIRST_CONN) {
+        others(arg, n, e);
+        return;
+    }
+    c = &callers[(uint32_t)e->reply.to.conn - FIRST_CONN];
+    if (st != STATUS_OK && st != STATUS_NOT_FOUND)
+        c->failed = st;
+    if (e->reply.op == OP_LOOK && !c->failed) {
+        assert_true(e->reply.to.id >= c->next_look);
+        c->next_look = e->reply.to.id + 1;
+    }
+    c->answered++;
+}
+
+/* A GET takes 10 us, and any other read 1 ms. */
+static struct cluster_options costly(void)
+{
+    struct cluster_options o = trial_three();
+
+    o.step_ns = 25;
+    o.get_steps = 400;
+    o.look_steps = 40000;
+    return o;
+}
+
+static void start(struct cluster_options o)
+{
+    memset(callers, 0, sizeof callers);
+    trial_start(&t, &o);
+    leader = trial_elect(&t, 1);
+    trial_run(&t, 1000);
+    t.c.store_max = 0;
+    others = t.c.judge.replied;
+    t.c.judge.replied = on_replied;
+}
+
+static void stop(void)
+{
+    trial_judge(&t);
+    trial_release(&t);
+}
+
+static uint64_t conn_of(unsigned caller)
+{
+    return UINT64_C(1) << 32 | (FIRST_CONN + caller);
+}
+
+static void ask(struct sim_node *n, unsigned caller, struct operation o)
+{
+    const struct request q = {
+        .from = {.conn = conn_of(caller), .id = callers[caller].asked++},
+        .operation = o,
+        .deadline = instant_add(cluster_clock(&t.c, n), MS(5000))};
+
+    loop_request(&t.c, &n->loops[0], &q);
+}
+
+static void get(struct sim_node *n, unsigned caller)
+{
+    ask(n, caller, (struct operation){.op = OP_GET, .key = slice_str("k")});
+}
+
+static void look(struct sim_node *n, unsigned caller)
+{
+    const struct slice words[] = {slice_str("HLEN"), slice_str("k")};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind_named(words[0]), words, 2}, 0,
+                &value, &o);
+    ask(n, caller, o);
+    buf_release(&value);
+}
+
+static void scan(struct sim_node *n, unsigned caller, uint32_t keys_max)
+{
+    const struct scan s = {.group = 1, .keys_max = keys_max};
+    struct buf value = {0};
+
+    scan_encode(&s, &value);
+    ask(n, caller,
+        (struct operation){.op = OP_SCAN, .value = buf_slice(&value)});
+    buf_release(&value);
+}
+
+static bool is_answered(struct trial *x UNUSED, void *arg)
+{
+    const struct caller *c = arg;
+
+    return c->answered == c->asked;
+}
+
+/* Returns how long the caller has waited. */
+static uint64_t await(unsigned caller, enum status expected)
+{
+    const uint64_t began = t.c.now;
+
+    trial_wait(&t, 30000, is_answered, &callers[caller], "the answers");
+    assert_int_equal(callers[caller].failed, expected);
+    return t.c.now - began;
+}
+
+static void await_all(void)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(callers); i++)
+        await(i, STATUS_OK);
+}
+
+static struct read_waits waits(void)
+{
+    return read_queue_waits(leader->loops[0].shard);
+}
+
+/* For 200 ms, reads come ten times as fast as the leader can serve them. */
+static void burst(bool forwarded)
+{
+    struct sim_node *n;
+    uint64_t term;
+
+    start(costly());
+    n = forwarded ? trial_other(&t, leader) : leader;
+    term = group_term(trial_replica(leader, 1)->raft);
+    for (unsigned i = 0; i < HERD; i++) {
+        look(n, i);
+        if (i % 100 == 99)
+            trial_run(&t, 10);
+    }
+    for (unsigned i = 0; i < 10; i++) {
+        get(n, BYSTANDER);
+        assert_in_range(await(BYSTANDER, STATUS_OK), 0, FAIR_MS);
+    }
+    assert_in_range(waits().waiting, HERD / 2, HERD);
+    await_all();
+    trial_run(&t, 1000);
+    assert_int_equal(group_term(trial_replica(leader, 1)->raft), term);
+    assert_true(progress_reported(n->loops[0].shard, slice_str("")).ms);
+    assert_in_range(waits().waited_ms / waits().reads, 500, 2000);
+    stop();
+}
+
+TEST(a_burst_only_makes_its_own_clients_wait)
+{
+    burst(false);
+}
+
+TEST(a_forwarded_burst_only_makes_its_own_clients_wait)
+{
+    burst(true);
+}
+
+TEST(a_newcomer_passes_a_herd_with_the_same_command)
+{
+    start(costly());
+    for (unsigned i = 0; i < 500; i++)
+        look(leader, i);
+    trial_run(&t, 50);
+    look(leader, BYSTANDER);
+    assert_in_range(await(BYSTANDER, STATUS_OK), 0, FAIR_MS);
+    await_all();
+    stop();
+}
+
+/* Both pipelines arrive on one link, and each keeps its order. */
+TEST(a_short_pipeline_passes_a_deep_one)
+{
+    struct sim_node *n;
+
+    start(costly());
+    n = trial_other(&t, leader);
+    for (unsigned i = 0; i < 1000; i++)
+        (i % 3 ? look : get)(n, 0);
+    for (unsigned i = 0; i < 5; i++)
+        look(n, BYSTANDER);
+    assert_in_range(await(BYSTANDER, STATUS_OK), 0, FAIR_MS);
+    await_all();
+    stop();
+}
+
+TEST(the_reads_of_a_closed_connection_are_not_run)
+{
+    start(costly());
+    for (unsigned i = 0; i < 1000; i++)
+        look(leader, 0);
+    trial_run(&t, 50);
+    read_queue_forget(leader->loops[0].shard, conn_of(0));
+    assert_in_range(await(0, STATUS_CANCELLED), 0, FAIR_MS);
+    stop();
+}
+
+/* Broken: reads that never wait, such as a transaction's, used up each turn. */
+TEST(waiting_reads_get_a_part_of_every_turn)
+{
+    struct sim_loop *l;
+    unsigned before;
+
+    start(costly());
+    l = &leader->loops[0];
+    for (unsigned i = 0; i < 100; i++)
+        look(leader, 0);
+    trial_run(&t, 20);
+    before = waits().waiting;
+    read_queue_charge(l->shard, 10 * READ_QUEUE_TURN_US);
+    assert_true(read_queue_resume(l->shard, &l->fx));
+    assert_int_equal(waits().waiting, before - 1);
+    loop_step(&t.c, l, &(struct event){.type = EVENT_DISK});
+    await_all();
+    stop();
+}
+
+/* Broken: pages beyond a limit were refused, here or where they were forwarded;
+ * or long pages took all the workers. */
+TEST(scans_wait_for_workers_and_leave_some_to_short_pages)
+{
+    struct sim_node *n;
+
+    start(trial_three());
+    n = trial_other(&t, leader);
+    t.c.store_max = 20;
+    for (unsigned i = 0; i < 500; i++)
+        scan(n, i, 0);
+    trial_run(&t, 30);
+    scan(n, BYSTANDER, 10);
+    get(n, BYSTANDER);
+    assert_in_range(await(BYSTANDER, STATUS_OK), 0, FAIR_MS);
+    assert_in_range(waits().waiting, 250, 500);
+    await_all();
+    stop();
+}
+
+/* With GETs of 2 ms, most reads wait, also while their leaders fail. */
+TEST(waiting_reads_stay_linearizable)
+{
+    uint64_t waited = 0;
+
+    for (uint64_t seed = 1; seed <= 3; seed++) {
+        struct cluster_options o = costly();
+        o.seed = seed;
+        o.get_steps = 80000;
+        start(o);
+        clients_run(&t.clients);
+        for (unsigned i = 0; i < 3; i++) {
+            leader = trial_elect(&t, 1);
+            for (unsigned k = 0; k < 600; k++)
+                get(leader, k % 20);
+            trial_run(&t, 200);
+            trial_isolate(&t, leader, true);
+            trial_run(&t, 1500);
+            trial_isolate(&t, leader, false);
+            waited += waits().reads;
+        }
+        clients_stop(&t.clients);
+        trial_run(&t, 6000);
+        stop();
+    }
+    assert_true(waited > 1000);
+}
