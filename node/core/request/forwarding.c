@@ -8,6 +8,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/participant.h"
+#include "node/core/txn/progress.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 
@@ -15,6 +16,7 @@ enum {
     FOLLOW_EVERY_MS = 200,
     FOLLOW_SOON_MS = 10, /* while a former leader owes replies */
     REMAINING_MS_MAX = 3600000,
+    BUSY_FOR_MS = 1000, /* after a report of progress */
 };
 
 /* ---- requests ---- */
@@ -179,10 +181,27 @@ static void answer_forwarded(void *arg, const struct forwarded *w,
     replies_refuse(a->shard, w->from, w->op, w->group, why, a->fx);
 }
 
+/* Returns true if this read may be waiting for its turn at a busy leader. A
+ * retry would only wait behind it. */
+static bool is_worth_waiting(const struct shard *s, const struct forwarded *w)
+{
+    const instant at = progress_reported(s, slice_str(""));
+
+    return (w->op == OP_GET || w->op == OP_LOOK || w->op == OP_SCAN) &&
+           !(w->from.conn & ORIGIN_SELF) && at.ms &&
+           instant_since(s->now, at).ms < BUSY_FOR_MS;
+}
+
 instant forwarding_expire(struct shard *s, uint32_t node, struct effects *fx)
 {
     struct answering a = {s, NULL, fx};
 
+    for (uint32_t at = 0; at < s->forwards.n; at++) {
+        struct forwarded *w = &s->forwards.v[at];
+        if (w->used && instant_reached(s->now, w->deadline) &&
+            is_worth_waiting(s, w))
+            w->deadline = instant_add(s->now, MS(PROGRESS_EVERY_MS));
+    }
     return forwards_expire(&s->forwards, s->now, node, answer_forwarded, &a);
 }
 

@@ -81,7 +81,7 @@ static void ask(struct sim_node *n, unsigned caller, struct operation o)
     const struct request q = {
         .from = {.conn = conn_of(caller), .id = callers[caller].asked++},
         .operation = o,
-        .deadline = instant_add(cluster_clock(&t.c, n), MS(5000))};
+        .deadline = instant_add(cluster_clock(&t.c, n), MS(1000))};
 
     loop_request(&t.c, &n->loops[0], &q);
 }
@@ -142,7 +142,8 @@ static struct read_waits waits(void)
     return read_queue_waits(leader->loops[0].shard);
 }
 
-/* For 200 ms, reads come ten times as fast as the leader can serve them. */
+/* For 200 ms, reads come ten times as fast as the leader can serve them. Half
+ * of them wait beyond their deadline. */
 static void burst(bool forwarded)
 {
     struct sim_node *n;
@@ -230,7 +231,7 @@ TEST(waiting_reads_get_a_part_of_every_turn)
         look(leader, 0);
     trial_run(&t, 20);
     before = waits().waiting;
-    read_queue_charge(l->shard, 10 * READ_QUEUE_TURN_US);
+    read_queue_charge(l->shard, READ_QUEUE_TURN_US);
     assert_true(read_queue_resume(l->shard, &l->fx));
     assert_int_equal(waits().waiting, before - 1);
     loop_step(&t.c, l, &(struct event){.type = EVENT_DISK});
