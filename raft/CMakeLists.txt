@@ -10,6 +10,7 @@ endif()
 
 set(COAT_RAFT_SOURCES
   group.c group_check.c group_effects.c group_forgot.c group_lag.c group_lead.c
+  group_work.c
   group_quiesce.c group_receive.c group_retain.c group_send.c group_snapshot.c
   group_start.c group_step.c group_suspect.c guard.c heap.c members.c message.c
   tail.c)

@@ -189,6 +189,7 @@ void group_applied(struct group *g, uint64_t index)
     if (index <= g->applied)
         return;
     assert(index <= g->commit);
+    group_work_applied(g, index);
     g->applied = index;
     index = MIN_OF(index, g->durable);
     tail_trim(&g->tail, index);

@@ -10,6 +10,7 @@
  *   group_lag.c       which followers could serve as leader
  *   group_snapshot.c  truncation, snapshots to and from others
  *   group_retain.c    which flushed entries stay for other members
+ *   group_work.c      what entries cost to apply
  *   group_forgot.c    replicas that have lost what they had acknowledged
  *   group_quiesce.c   heartbeats that are left out
  *   group_suspect.c   early elections
@@ -55,6 +56,7 @@ struct peer {
      * `catching_match` moved last at `catching_at`. */
     uint64_t catching_up, catching_match;
     instant catching_at;
+    duration catching_work; /* what it lacked when its snapshot ended */
     /* Entries being read from the wal for it: next .. end; token 0: none. */
     uint64_t read_token, read_next, read_end;
     bool read_paused;      /* until it acknowledges more; no read is out */
@@ -127,6 +129,12 @@ struct group {
     uint64_t commit_seen; /* libraft's highest */
     uint64_t commit;      /* given out */
     uint64_t applied;
+    struct {            /* group_work.h */
+        uint32_t total; /* tail_work() of `applied` */
+        duration next;  /* of the entries that are being applied */
+        duration recent; /* of the last few entries, as a moving sum */
+        duration max;   /* see group_limit_replay */
+    } work;
     struct lag_meter lag;
     uint64_t flushed;
     bool sated; /* as follower: it has too much to apply */
@@ -245,6 +253,18 @@ void group_transfer_step(struct group *g, struct group_effects *fx);
 /* Let somebody else lead who is in step, but not `replica`. */
 void group_give_way(struct group *g, uint64_t replica,
                     struct group_effects *fx);
+
+/* ---- group_work.c ---- */
+/* Call before `applied` moves on to `index`. */
+void group_work_applied(struct group *g, uint64_t index);
+/* The work of the entries after `from` up to `to`, as far as they are in the
+ * log and were applied here. */
+duration group_work(const struct group *g, uint64_t from, uint64_t to);
+/* Whether that exceeds the limit on replay by more than `slack`. */
+bool group_is_costly(const struct group *g, uint64_t from, uint64_t to,
+                     duration slack);
+/* An estimate of the work of the committed entries that are not applied. */
+duration group_work_ahead(const struct group *g);
 
 /* ---- group_lag.c ---- */
 /* `commit` is the leader's commit index now. */

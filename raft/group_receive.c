@@ -11,6 +11,8 @@ enum { RESULT_VERSION = 2, RESULT_FEATURES = 1 };
 /* A follower's entries that wait for its store: so many windows, and of all
  * groups so many budgets. */
 enum { BACKLOG_TIMES = 4 };
+/* The same as work (group_work.h). */
+enum { BACKLOG_MS = 3000 };
 
 struct received {
     struct step step;
@@ -133,9 +135,12 @@ static bool is_sated(struct group *g)
     uint64_t bytes =
         tail_bytes(&g->tail, MAX_OF(g->applied + 1, g->tail.first),
                    MIN_OF(g->commit, g->tail.last));
+    uint64_t ms = group_work_ahead(g).ms;
 
     bytes *= g->sated ? 2 : 1;
+    ms *= g->sated ? 2 : 1;
     g->sated = bytes > BACKLOG_TIMES * g->o.inflight_bytes_max ||
+               (ms > BACKLOG_MS && !PLANTED(COSTLY_BACKLOG)) ||
                (b && bytes > MESSAGE_BYTES_SPLIT &&
                 b->bytes / BACKLOG_TIMES > b->bytes_max);
     return g->sated;

@@ -48,7 +48,8 @@ uint64_t group_trailing(const struct group *g, uint64_t index)
     if (b && b->trailing_bytes_max)
         bytes_max = MIN_OF(bytes_max, b->trailing_bytes_max / b->groups);
     while (trailing &&
-           tail_bytes(&g->tail, index - trailing + 1, index) > bytes_max)
+           (tail_bytes(&g->tail, index - trailing + 1, index) > bytes_max ||
+            group_is_costly(g, index - trailing + 1, index, MS(0))))
         trailing /= 2;
     return trailing;
 }
@@ -95,7 +96,8 @@ bool group_snapshot_outrun(const struct group *g, uint64_t from, uint64_t to)
 static bool fits(const struct group *g, uint64_t from)
 {
     return cost(g, from, g->flushed) <= g->o.retention.bytes_max &&
-           count(from, g->flushed) <= entries_max(g);
+           count(from, g->flushed) <= entries_max(g) &&
+           !group_is_costly(g, from, g->flushed, MS(0));
 }
 
 /* ---- what members need ---- */

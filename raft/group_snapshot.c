@@ -13,7 +13,7 @@
  * Once it has the snapshot, the entries that came meanwhile stay until it is so
  * near that the usual trailing is enough; else it would need the next one at
  * once, and so on for ever while much is written. Both have a limit in bytes,
- * the latter one in time. */
+ * the latter one in time and in the work by which it falls further behind. */
 #include <assert.h>
 #include <limits.h>
 
@@ -77,7 +77,8 @@ static bool catches_up(struct group *g, struct peer *p)
     }
     if (match + 1 < g->tail.first ||
         instant_since(g->now, p->catching_at).ms >= QUIET_MS ||
-        group_snapshot_outrun(g, match + 1, last))
+        group_snapshot_outrun(g, match + 1, last) ||
+        group_is_costly(g, match, last, p->catching_work))
         p->catching_up = 0;
     else if (match >= p->catching_up)
         p->catching_up = last - match <= group_trailing(g, last) ? 0 : last;
@@ -314,6 +315,7 @@ void group_snapshot_check(struct group *g, struct peer *p,
         return;
     group_snapshot_end(g, p, true, fx);
     p->catching_up = g->tail.last;
+    p->catching_work = group_work(g, needed, g->tail.last);
     p->catching_match = 0; /* catches_up() sets both */
     group_try_truncate(g, fx);
 }

@@ -12,6 +12,7 @@ enum { SLOTS_MIN = 64, SLOTS_KEPT = 16384 };
 struct tail_slot {
     struct group_entry entry;
     uint32_t size;
+    uint32_t work;
     uint64_t end; /* payload bytes of all entries up to here, modulo 2^64 */
 };
 
@@ -101,6 +102,7 @@ void tail_append(struct tail *t, const struct group_entry *e, size_t size)
     s->entry = *e;
     blob_ref(e->payload);
     s->size = (uint32_t)size;
+    s->work = 0;
     s->end = before + size;
     if (t->budget && e->payload)
         t->budget->bytes += size;
@@ -176,6 +178,12 @@ bool tail_has_payload(const struct tail *t, uint64_t index)
         return false;
     s = slot(t, index);
     return s->entry.payload || s->size == 0;
+}
+
+uint32_t *tail_work(const struct tail *t, uint64_t index)
+{
+    assert(known(t, index));
+    return &slot(t, index)->work;
 }
 
 uint64_t tail_bytes(const struct tail *t, uint64_t from, uint64_t to)

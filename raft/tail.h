@@ -73,5 +73,8 @@ uint64_t tail_term(const struct tail *t, uint64_t index);
 bool tail_has_payload(const struct tail *t, uint64_t index);
 /* Payload bytes of from .. to, both included and here; O(1). */
 uint64_t tail_bytes(const struct tail *t, uint64_t from, uint64_t to);
+/* A running total, in ms modulo 2^32, of the work of applying the entries up to
+ * `index`, which is here. It is 0 until the caller sets it. */
+uint32_t *tail_work(const struct tail *t, uint64_t index);
 
 #endif

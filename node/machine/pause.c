@@ -6,6 +6,8 @@
 #include <sys/mman.h>
 #include <ucontext.h>
 
+#include "proto/base/macros.h"
+
 #if defined(__has_feature)
 #define HAS_FEATURE(name) __has_feature(name)
 #else
@@ -114,6 +116,40 @@ static void coroutine_free(struct coroutine *c)
 void pause_now(void)
 {
     switch_context(&running->own, &running->caller);
+}
+
+void pause_copy_large(void *to, const void *from, size_t size)
+{
+    const bool backwards = (uintptr_t)to - (uintptr_t)from < size;
+
+    for (size_t done = 0, n; done < size; done += n) {
+        n = MIN_OF(size - done, (size_t)PAUSE_COPY_BYTES);
+        const size_t at = backwards ? size - done - n : done;
+        pause_point(n / PAUSE_STEP_BYTES);
+        memmove((char *)to + at, (const char *)from + at, n);
+    }
+}
+
+void pause_append_large(struct buf *b, struct slice bytes)
+{
+    /* realloc() would move the contents without a pause. */
+    if (b->size > PAUSE_COPY_BYTES && b->cap - b->size < bytes.size) {
+        struct buf larger = {0};
+        buf_reserve(&larger, b->size + bytes.size);
+        pause_copy_large(buf_grow(&larger, b->size), b->data, b->size);
+        buf_release(b);
+        *b = larger;
+    }
+    pause_copy_large(buf_grow(b, bytes.size), bytes.data, bytes.size);
+}
+
+struct blob *pause_blob_copy(struct slice bytes)
+{
+    struct blob *b = blob_new(bytes.size);
+
+    if (bytes.size)
+        pause_copy(b->data, bytes.data, bytes.size);
+    return b;
 }
 
 /* Returns true if the call has returned. `steps` 0 lets it do so. */

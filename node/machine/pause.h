@@ -14,8 +14,14 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "proto/base/blob.h"
+
 /* A step is about 30 ns of work, so this is about 2 ms. */
-enum { PAUSE_INTERVAL = 65536 };
+enum { PAUSE_INTERVAL = 65536, PAUSE_STEPS_PER_MS = 32768 };
+/* The bytes that a step copies into memory that has not been touched yet. */
+enum { PAUSE_STEP_BYTES = 64 };
+/* The most that is copied between two pause points. */
+enum { PAUSE_COPY_BYTES = 64 << 10 };
 
 /* Zeroed, it never pauses. */
 struct pause {
@@ -29,6 +35,8 @@ struct pause {
 extern _Thread_local unsigned pause_steps_left;
 extern _Thread_local bool pause_cancelled;
 void pause_now(void);
+void pause_copy_large(void *to, const void *from, size_t size);
+void pause_append_large(struct buf *b, struct slice bytes);
 
 /* Counts work, and may pause. Does nothing outside pause_run(), as in a read or
  * a script. */
@@ -39,6 +47,26 @@ static inline void pause_point(size_t steps)
     else if (pause_steps_left)
         pause_now();
 }
+
+/* Like memmove() and buf_append(), but they pause within large copies. */
+static inline void pause_copy(void *to, const void *from, size_t size)
+{
+    if (size > PAUSE_COPY_BYTES)
+        pause_copy_large(to, from, size);
+    else
+        memmove(to, from, size);
+}
+
+static inline void pause_append(struct buf *b, struct slice bytes)
+{
+    if (bytes.size > PAUSE_COPY_BYTES)
+        pause_append_large(b, bytes);
+    else
+        buf_append(b, bytes.data, bytes.size);
+}
+
+/* Like blob_copy(), with such pauses. */
+struct blob *pause_blob_copy(struct slice bytes);
 
 /* Returns true if the running function should return as soon as it can. */
 static inline bool pause_is_cancelled(void)

@@ -31,6 +31,9 @@
     X(OLD_LIFE, "batches of a recycled file's earlier life are believed")      \
     X(FREED_TOO_EARLY, "a segment goes before what made it useless is safe")   \
     X(RELEASED_UNFLUSHED, "the log is cut at what is applied, not flushed")    \
+    X(WORK_UNFLUSHED, "only bytes make a flush due, and work does not")        \
+    X(COSTLY_LOG_KEPT, "entries are retained whatever their replay costs")     \
+    X(COSTLY_BACKLOG, "a slow follower takes entries whatever they cost")      \
     X(RESET_BEFORE_CURRENT, "the log is reset before the store is switched")   \
     X(FILE_BY_NAME, "a file of an earlier snapshot is known by its name")      \
     X(QUARANTINE_VOTES, "a damaged replica takes part with what is left")      \

@@ -48,8 +48,11 @@ struct applying {
     uint64_t term;             /* term of that entry */
     uint64_t next;             /* index of the next entry to execute */
     struct buf results;        /* partial results of `next` while it waits */
+    struct blob *paused_entry; /* `next`, which a snapshot may drop meanwhile */
     instant paused_at;         /* the step's first pause, or INSTANT_NEVER */
     uint64_t bytes;            /* log bytes in the step */
+    uint64_t work_before;      /* applying_work() when the step began */
+    uint64_t work_left_over;   /* below 1 ms, and not yet charged */
     /* How often the entry limit of a step was halved because the fetched
      * records were too large. */
     unsigned halved;

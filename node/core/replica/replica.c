@@ -10,10 +10,12 @@
 #include "node/core/peer/lease.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
+#include "raft/group_work.h"
 #include "raft/wal/salvage.h"
 
 enum {
     FLUSH_AGAIN_MS = 1000, /* after a refused flush */
+    UNFLUSHED_WORK_MS = 1000, /* of all replicas of a shard */
     OPEN_AGAIN_MS = 2000,
     RESTARTS_MAX = 8,
     RESTART_MS = 500, /* the first; then twice as long each time */
@@ -51,6 +53,7 @@ void replica_free(struct shard *s, struct replica *r)
                                  &r->reads.ready};
 
     pause_cancel(&applying_step(&r->apply)->pause);
+    blob_unref(r->apply.paused_entry);
     for (unsigned i = 0; i < ARRAY_LEN(lists); i++) {
         struct read *x;
         while ((x = read_list_pop(lists[i])))
@@ -570,6 +573,7 @@ void replica_restart_if_due(struct shard *s, struct replica *r,
         if (r->reopen) { /* no more than that is certain */
             r->applied = r->flushed;
             r->unflushed_bytes = 0;
+            r->unflushed_work = MS(0);
             r->era++;
         }
     }
@@ -629,7 +633,28 @@ void replica_flush(struct shard *s, struct replica *r, enum flush_cause cause,
     s->counts.flushes[cause]++;
     r->flushing = true;
     r->unflushed_bytes = 0;
+    r->unflushed_work = MS(0);
     effects_add(fx, EFFECT_FLUSH, r->group);
+}
+
+/* A start replays all of a shard's groups on one thread, so their work adds up.
+ * Flushes those that have at least the average. */
+static void flush_for_work(struct shard *s, struct effects *fx)
+{
+    uint64_t sum = 0, n = 0;
+
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct replica *r = s->replicas[i];
+        if (r->unflushed_work.ms && may_flush(s, r)) {
+            sum += r->unflushed_work.ms;
+            n++;
+        }
+    }
+    if (sum < UNFLUSHED_WORK_MS || PLANTED(WORK_UNFLUSHED))
+        return;
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        if (s->replicas[i]->unflushed_work.ms * n >= sum)
+            replica_flush(s, s->replicas[i], FLUSH_FOR_SIZE, fx);
 }
 
 bool replica_flush_due(struct shard *s, struct effects *fx)
@@ -637,6 +662,7 @@ bool replica_flush_due(struct shard *s, struct effects *fx)
     struct replica *largest = NULL;
     uint64_t sum = 0, most = 0;
 
+    flush_for_work(s, fx);
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
         if (r->unflushed_bytes >= s->o.group_flush_bytes)
@@ -809,6 +835,7 @@ void replica_on_flushed(struct shard *s, const struct event *e,
     forget_old_errors(s, r);
     r->flushed =
         PLANTED(RELEASED_UNFLUSHED) ? r->applied : e->flushed.index;
+    group_limit_replay(r->raft, retention_replay_max(r->store_bytes));
     group_flushed(r->raft, s->now, r->flushed, &s->raft_fx);
     replica_carry(s, r, fx);
     /* While a snapshot is being installed the group already begins behind it,

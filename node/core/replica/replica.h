@@ -102,6 +102,7 @@ struct replica {
     uint64_t store_bytes;      /* as of the last flush; 0: unknown */
     instant absence_until;     /* retention.c */
     uint64_t unflushed_bytes;  /* of log, applied since the last flush began */
+    duration unflushed_work;   /* of those entries: raft/group_work.h */
     bool flushing;
     instant flush_again;       /* a flush was refused: not before this */
     bool flush_fails;          /* the last one did, by an error of the disk */
@@ -260,7 +261,8 @@ void replica_restart_if_due(struct shard *s, struct replica *r,
 void replica_flush(struct shard *s, struct replica *r, enum flush_cause cause,
                    struct effects *fx);
 /* ... of those that have applied much since, and of the one with most if all
- * together have. True: it came to that, and more may be due soon. */
+ * together have. True: it came to that, and more may be due soon. Also bounds
+ * the work that the shard would repeat after a crash. */
 bool replica_flush_due(struct shard *s, struct effects *fx);
 /* It serves, but its store is known to have a bad block. */
 static inline bool replica_has_bad_block(const struct replica *r)

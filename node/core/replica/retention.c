@@ -20,6 +20,9 @@ enum {
     REWRITE_ENTRIES_MAX = 8192,
     /* Time that a reconnected member is assumed to need to catch up. */
     CATCH_UP_MS = 30000,
+    /* The assumed cost of a snapshot: a fixed part, and its rate. */
+    SNAPSHOT_MS = 2000,
+    SNAPSHOT_BYTES_PER_MS = 32 << 10,
 };
 
 struct group_retention retention_limits(const struct cluster_map *map,
@@ -35,6 +38,11 @@ struct group_retention retention_limits(const struct cluster_map *map,
         .snapshot_bytes_max = MAX_OF(snapshot, (uint64_t)SNAPSHOT_BYTES_MIN),
         .announce = map->level >= LEVEL_OF_RETENTION,
     };
+}
+
+duration retention_replay_max(uint64_t store_bytes)
+{
+    return MS(SNAPSHOT_MS + store_bytes / SNAPSHOT_BYTES_PER_MS);
 }
 
 uint64_t retention_entries_max(uint64_t memory_bytes)

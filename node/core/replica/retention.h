@@ -1,8 +1,9 @@
 /* retention.h - how much log a node keeps for members that are behind.
  *
  * Replaying the entries that a member missed is cheaper than copying a store to
- * it, as long as the log is the smaller of the two. raft/group_retain.c decides
- * which entries are needed; this file sets its limits. Pure. */
+ * it, as long as the log is the smaller of the two and is quick to apply.
+ * raft/group_retain.c decides which entries are needed; this file sets its
+ * limits. Pure. */
 #ifndef NODE_CORE_REPLICA_RETENTION_H
 #define NODE_CORE_REPLICA_RETENTION_H
 
@@ -16,6 +17,9 @@ struct shard;
 struct group_retention retention_limits(const struct cluster_map *map,
                                         uint64_t store_bytes,
                                         uint64_t free_bytes);
+
+/* The most work that a member should replay instead of getting a snapshot. */
+duration retention_replay_max(uint64_t store_bytes);
 
 /* How many entries a node with `memory_bytes` may retain in all its groups. */
 uint64_t retention_entries_max(uint64_t memory_bytes);

@@ -296,6 +296,7 @@ static void installed(struct shard *s, struct replica *r, struct effects *fx)
     buf_clear(&r->members);
     buf_append(&r->members, in->members.data, in->members.size);
     r->unflushed_bytes = 0;
+    r->unflushed_work = MS(0);
     r->store_bytes = 0; /* until it is flushed, which an idle one is not */
     for (unsigned i = 0; i < in->n_files; i++)
         r->store_bytes += in->files[i].size;

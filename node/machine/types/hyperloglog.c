@@ -170,7 +170,7 @@ static bool is_dense(const struct held *h)
 /* Merges a key's registers into `s`. Returns false if the call has failed. */
 static bool merge(struct call *c, const struct held *h, struct sketch *s)
 {
-    pause_point(h->present ? REGISTERS / 16 : 1);
+    pause_point(h->present ? REGISTERS / 4 : 1);
     if (is_dense(h)) {
         s->dense = true;
         for (size_t i = 0; i < REGISTERS; i += 4)
