@@ -157,7 +157,7 @@ static struct piece copy_to_output(struct apply_host *h, struct slice bytes)
                       .offset = out->size};
 
     buf_reserve(out, 1); /* so that even an empty result has an address */
-    buf_append(out, bytes.data, bytes.size);
+    pause_append(out, bytes);
     return p;
 }
 
@@ -310,7 +310,7 @@ static enum status put(struct apply_host *h, const struct found *f,
     }
     at = overlay_write(h->overlay, f->row, HEADER + to->body.size, 0);
     if (to->body.size) /* the old and new bodies may overlap */
-        memmove(at + HEADER, to->body.data, to->body.size);
+        pause_copy(at + HEADER, to->body.data, to->body.size);
     layout_value_header(at, &v);
     record_change(h, f->row, CHANGE_PUT,
                   v.flags & SPARSE_RECORD_FLAG ? SPARSE_LISTED_TYPE : v.type,

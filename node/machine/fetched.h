@@ -19,11 +19,15 @@ struct fetched {
     struct slice record;
     /* Not read, because the fetch was allowed to stop early. */
     bool unread;
+    /* NULL, or the whole record, to which the receiver may take a reference. */
+    struct blob *shared;
 };
 enum {
     FETCH_CUT_BYTES = 64,
     /* Larger records may be stored separately (large_values.h). */
     FETCH_SMALL_BYTES = 8 * 1024,
+    /* Calls get larger records from a worker, shared, to spare the loop. */
+    FETCH_COPY_BYTES = 2 << 20,
 };
 
 /* A flag in a FETCH's `want`: return the whole record if it has at most

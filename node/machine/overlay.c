@@ -278,7 +278,8 @@ static enum status check(const struct overlay_row *row, struct slice record)
 /* Stores a fetched record in the row, as far as `want` requires. */
 static enum status fill_row(struct overlay *d, struct overlay_row *row,
                             uint32_t want, const struct fetched *f,
-                            struct blob *shared)
+                            struct blob *shared,
+                            struct blob *copy(struct slice))
 {
     enum status st = f->present ? check(row, f->record) : STATUS_OK;
     size_t n;
@@ -292,7 +293,7 @@ static enum status fill_row(struct overlay *d, struct overlay_row *row,
     if (row->below.data && n <= row->below.have)
         return STATUS_OK;
     free_later(d, row->below.data, row->below.have);
-    shared = shared ? blob_ref(shared) : blob_copy(slice_of(f->record.data, n));
+    shared = shared ? blob_ref(shared) : copy(slice_of(f->record.data, n));
     row->below.data = shared->data;
     row->below.have = (uint32_t)n;
     row->below.size = (uint32_t)f->size;
@@ -306,12 +307,16 @@ struct peeking {
     uint32_t want;
 };
 
-/* Stores a cached record. If it is corrupt, the later fetch reports that. */
+/* Stores a cached record. If it is corrupt, the later fetch reports that. One
+ * that is too large to copy without a pause is left to the fetch too. */
 static void peeked(void *arg, const struct fetched *f, struct blob *shared)
 {
     const struct peeking *p = arg;
 
-    (void)fill_row(p->d, p->row, p->want, f, shared);
+    if (!shared && f->record.size > FETCH_COPY_BYTES &&
+        needed(p->row, f->record.data, f->size, p->want) > FETCH_COPY_BYTES)
+        return;
+    (void)fill_row(p->d, p->row, p->want, f, shared, blob_copy);
 }
 
 /* Returns how many bytes to request from the store, with any FETCH_SMALL. */
@@ -336,11 +341,13 @@ static void load(struct overlay *d, struct overlay_row *row, uint32_t want)
         if (fill_row(d, row, want,
                      &(struct fetched){true, in_set->size,
                                        slice_of(at, in_set->size)},
-                     NULL))
+                     NULL, pause_blob_copy))
             assert(!"a record of this step that cannot be read");
     } else if (d->peek.ask && !pause_is_cancelled()) {
         d->peek.ask(d->peek.arg, d->peek.group, row->key, fetch_want(row, want),
                     peeked, &p);
+        if (row->below.have > PAUSE_COPY_BYTES)
+            pause_point(row->below.have / PAUSE_STEP_BYTES);
     }
 }
 
@@ -409,7 +416,8 @@ enum status overlay_fill(struct overlay *d, const struct fetched *records)
 
     for (size_t i = 0; i < n && st == STATUS_OK; i++)
         if (!records[i].unread)
-            st = fill_row(d, rows[i], rows[i]->missing, &records[i], NULL);
+            st = fill_row(d, rows[i], rows[i]->missing, &records[i],
+                          records[i].shared, blob_copy);
     forget_missing(d);
     return st;
 }
@@ -560,7 +568,7 @@ uint8_t *overlay_write(struct overlay *d, struct overlay_row *row, size_t size,
         e->room = (uint32_t)room;
         d->bytes += room;
         if (kept)
-            memcpy(e->data, was, kept);
+            pause_copy(e->data, was, kept);
     }
     e->kind = OVERLAY_WRITTEN;
     e->size = (uint32_t)size;
@@ -651,7 +659,7 @@ static void write_page(const struct overlay_row *row, struct write_set *set)
 {
     const struct overlay_edit *e = &row->edit;
     struct blob *page = e->room - e->size > GROWTH_BYTES
-                            ? blob_copy(slice_of(e->data, e->size))
+                            ? pause_blob_copy(slice_of(e->data, e->size))
                             : blob_ref(blob_of(e->data));
 
     page->size = e->size;
@@ -670,12 +678,13 @@ static void write_row(const struct overlay_row *row, struct write_set *set,
         write_set_delete(set, row->key);
         *now = (struct view_state){.present = false};
     } else if (e->kind == OVERLAY_WRITTEN && !is_user_key(row) && e->size &&
-               e->size <= FETCH_SMALL_BYTES) {
+               (e->size <= FETCH_SMALL_BYTES || e->size > PAUSE_COPY_BYTES)) {
         write_page(row, set);
     } else if (e->kind == OVERLAY_WRITTEN) {
         if (e->moved)
             header_with(e->data, e->data, e->deadline);
-        write_set_put(set, row->key, slice_of(e->data, e->size));
+        pause_copy(write_set_put_reserve(set, row->key, e->size), e->data,
+                   e->size);
         *now = (struct view_state){
             .present = true, .size = e->size,
             .record = {.where = PIECE_SET, .size = e->size,

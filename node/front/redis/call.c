@@ -16,6 +16,8 @@ static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
 
 enum {
     ROOM_KEPT = 64 << 10,
+    IN_PLACE_BYTES = 1 << 20, /* a larger element is not copied */
+    STAND_IN_BYTES = 2 * KEY_BYTES_MAX, /* of it: too long for any name */
     NOTHING_BYTES = 64 << 20, /* memory limit of redis_call_on_empty() */
 };
 
@@ -320,10 +322,65 @@ static void answer_without_keys(struct redis_cmd *cmd)
     redis_end(cmd);
 }
 
+/* Returns the position of a large element in a collection's command whose input
+ * has memory of its own and will not be parsed again, or 0. */
+static uint32_t large_element(const struct redis_cmd *cmd,
+                              const struct redis_args *a)
+{
+    const struct redis_client *c = cmd->client;
+    const unsigned family = cmd->what->call->family;
+
+    if (family < FAMILY_HASH || family > FAMILY_STREAM ||
+        a->parser != &c->parser || c->pipeline.batch)
+        return 0;
+    for (uint32_t i = 2; i < a->n; i++)
+        if (redis_arg(a, i).size > IN_PLACE_BYTES)
+            return conn_memory(c->conn, redis_arg(a, i)) ? i : 0;
+    return 0;
+}
+
+/* Like redis_call_operation_of(), but rewrites the input around argument
+ * `large`, which stays where it is. That fits, because RESP has more bytes
+ * between two arguments than call_encode(). `a` remains valid. */
+static bool encode_in_place(struct redis_cmd *cmd, const struct redis_args *a,
+                            uint32_t large)
+{
+    struct resp_parser *p = &cmd->client->parser;
+    uint8_t *const base = (uint8_t *)(uintptr_t)p->base;
+    const struct resp_arg whole = p->args[large];
+    struct operation *o = &cmd->op;
+    uint32_t begin = whole.at - 4, at, key = 0;
+    struct reader words;
+    bool keys;
+
+    p->args[large].size = STAND_IN_BYTES;
+    keys = redis_call_operation_of(cmd->client, cmd->what, a, o);
+    p->args[large] = whole;
+    for (uint32_t i = 1; i < a->n; i++) {
+        key = redis_arg(a, i).data == o->key.data ? i : key;
+        begin -= i < large ? 4 + p->args[i].size : 0;
+    }
+    words = reader_of(o->value);
+    at = begin;
+    for (uint32_t i = 1; i < a->n; at += p->args[i++].size) {
+        const struct slice word = reader_bytes(&words, reader_u32(&words));
+        put_u32(base + at, p->args[i].size);
+        p->args[i].at = at += 4;
+        if (i != large)
+            memcpy(base + at, word.data, word.size);
+    }
+    o->key = key ? redis_arg(a, key) : o->key;
+    o->value = slice_of(base + begin, at - begin);
+    return keys;
+}
+
 void redis_call(struct redis_cmd *cmd, const struct redis_args *a)
 {
     struct redis *d = cmd->client->door;
-    bool keys = redis_call_operation_of(cmd->client, cmd->what, a, &cmd->op);
+    const uint32_t large = large_element(cmd, a);
+    bool keys = large ? encode_in_place(cmd, a, large)
+                      : redis_call_operation_of(cmd->client, cmd->what, a,
+                                                &cmd->op);
     const char *error = redis_cmd_too_large(cmd);
 
     if (cmd->op.op == OP_LOOK)

@@ -41,6 +41,12 @@ bool call_aborted(struct call *c)
                             reply_is_too_large(c));
 }
 
+void call_answer_bytes(struct buf *out, struct slice bytes)
+{
+    answer_begin(out, ANSWER_BYTES, (uint32_t)bytes.size);
+    pause_append(out, bytes);
+}
+
 size_t call_scans(struct call *c, size_t size)
 {
     size_t left = c->host->scans ? c->host->scans(c, size) : CALL_SCAN_MAX;
@@ -228,8 +234,9 @@ struct slice call_keep(struct call *c, struct slice bytes)
     void *at = bytes.size ? call_alloc(c, bytes.size) : NULL;
 
     call_pause_bytes(bytes.size);
-    return at ? slice_of(memcpy(at, bytes.data, bytes.size), bytes.size)
-              : slice_str("");
+    if (at)
+        pause_copy(at, bytes.data, bytes.size);
+    return at ? slice_of(at, bytes.size) : slice_str("");
 }
 
 /* ---- the host ---- */

@@ -188,6 +188,8 @@ void call_stop(struct call *c, enum status why);
  * its reply is too large. Loops that are not bounded by stored data must check
  * this. It is also a pause point. */
 bool call_over(struct call *c);
+/* Like answer_bytes(), for what may be large. It may pause. */
+void call_answer_bytes(struct buf *out, struct slice bytes);
 /* Like call_over(), but returns false if the command only lacks records.
  * Continuing then finds the other missing ones, so that one fetch gets all. */
 bool call_aborted(struct call *c);

@@ -228,6 +228,6 @@ uint32_t pager_add(struct pager *p, struct slice bytes, uint8_t **at)
         *at = data;
     if (!data)
         return PAGE_NONE;
-    memmove(data, bytes.data, bytes.size);
+    pause_copy(data, bytes.data, bytes.size);
     return number;
 }

@@ -161,7 +161,10 @@ static void end_step(void *step)
 
 bool machine_step_end(struct machine_step *s)
 {
-    if (s->calling && s->calling->step_lookups >= LONG_END_LOOKUPS)
+    if (s->calling &&
+        (machine_is_paused(s) ||
+         s->calling->step_lookups >= LONG_END_LOOKUPS ||
+         overlay_bytes(s->calling->host.overlay) > FETCH_COPY_BYTES))
         return pause_run(&s->pause, end_step, s);
     if (s->calling)
         end_step(s);
@@ -479,7 +482,7 @@ static void end(struct calling *x, enum status st, struct slice answer,
         r->version = h->sum.wrote ? h->doing->version : 0;
         r->value = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
                                   .size = (uint32_t)answer.size};
-        buf_append(&s->out, answer.data, answer.size);
+        pause_append(&s->out, answer);
         r->messages = (struct piece){.where = PIECE_OUT, .offset = s->out.size,
                                      .size = (uint32_t)x->messages.size};
         buf_append(&s->out, x->messages.data, x->messages.size);

@@ -27,8 +27,7 @@ static enum status recall(struct machine_step *s, struct slice bytes,
     r->value = (struct piece){.where = PIECE_OUT,
                               .size = (uint32_t)m.value.size,
                               .offset = s->out.size};
-    if (m.value.size)
-        buf_append(&s->out, m.value.data, m.value.size);
+    pause_append(&s->out, m.value);
     return STATUS_OK;
 }
 
@@ -54,19 +53,29 @@ bool machine_session_first(struct machine *m, struct machine_step *s,
     return false;
 }
 
+/* Like operation_reply_encode(), but may pause. The value comes last. */
+static void encode(struct operation_reply reply, struct buf *out)
+{
+    enum { VALUE_SIZE_AT = 4 };
+    const struct slice value = reply.value;
+    const size_t at = out->size;
+
+    reply.value.size = 0;
+    operation_reply_encode(&reply, out);
+    put_u32(out->data + at + VALUE_SIZE_AT, (uint32_t)value.size);
+    pause_append(out, value);
+}
+
 void machine_session_remember(struct machine *m, struct machine_step *s,
                               const struct session *q, const struct result *r)
 {
-    struct operation_reply reply;
-
     /* What changed nothing and may be tried again is no result. Nor is that its
      * keyspace has gone: there may be a new one of that name, and a door that
      * did not know has it tried again (replies_no_keyspace()). */
     if (status_retry(r->status) == RETRY_SAFE || r->open ||
         r->status == STATUS_NO_KEYSPACE || PLANTED(RETRY_RUNS_AGAIN))
         return;
-    reply = machine_reply(s, r);
-    operation_reply_encode(&reply, sessions_remember(&m->sessions, q));
+    encode(machine_reply(s, r), sessions_remember(&m->sessions, q));
     sessions_remembered(&m->sessions, q);
 }
 
@@ -75,7 +84,7 @@ enum status machine_leave_known(const struct machine *m,
 {
     (void)m;
     return o->value.size % LEAVE_ID_BYTES ||
-                   o->value.size > LEAVE_IDS_MAX * LEAVE_ID_BYTES
+                   o->value.size > (size_t)LEAVE_IDS_MAX * LEAVE_ID_BYTES
                ? STATUS_WRONG_VERSION
                : STATUS_OK;
 }

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "node/machine/pause.h"
 #include "node/machine/state/sessions_impl.h"
 #include "node/store/layout.h"
 #include "proto/base/memory.h"
@@ -451,7 +452,14 @@ static void record_put(struct session_record *r,
     put_u64(at + 8, c->acknowledged);
     put_u64(at + 16, c->not_after_max);
     key_write(key, c, r);
-    write_set_put(set, slice_of(key, sizeof key), buf_slice(&r->bytes));
+    if (r->bytes.size > RECORD_FULL) { /* so that the store need not copy it */
+        struct blob *copy = pause_blob_copy(buf_slice(&r->bytes));
+        write_set_put_far(set, slice_of(key, sizeof key), blob_slice(copy),
+                          copy);
+        blob_unref(copy);
+    } else {
+        write_set_put(set, slice_of(key, sizeof key), buf_slice(&r->bytes));
+    }
     trim(&r->bytes);
 }
 

@@ -51,9 +51,12 @@ static void write_part(struct call *c, uint64_t tree,
                                          keeps ? p->size : 0, &at));
     if (!at || call_over(c))
         return;
-    if (!whole && !keeps)
-        memset(at, 0, p->size);
-    memcpy(at + p->offset, p->bytes.data, p->bytes.size);
+    for (size_t i = 0, n; !whole && !keeps && i < p->size; i += n) {
+        n = MIN_OF(p->size - i, (size_t)PAUSE_COPY_BYTES);
+        memset(at + i, 0, n);
+        pause_point(n / PAUSE_STEP_BYTES);
+    }
+    pause_copy(at + p->offset, p->bytes.data, p->bytes.size);
 }
 
 static void write_parts(struct call *c, uint64_t tree, struct reader *r)

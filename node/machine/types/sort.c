@@ -286,7 +286,7 @@ static void emit_results(struct sorting *x)
         if (stored.k)
             bulk_add(&stored, &(struct element){.value = value});
         else if (found)
-            answer_bytes(c->out, value);
+            call_answer_bytes(c->out, value);
         else
             answer_null(c->out);
     }

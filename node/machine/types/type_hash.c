@@ -117,7 +117,7 @@ void call_hincrbyfloat(struct call *c)
     }
     e.value = float80_text(number, room);
     set_field(c, k, e.value, KEY_EVENT_HINCRBYFLOAT);
-    answer_bytes(c->out, e.value);
+    call_answer_bytes(c->out, e.value);
 }
 
 /* ---- reading ---- */
@@ -131,7 +131,7 @@ void call_hget(struct call *c)
         answer_begin(c->out, ANSWER_ARRAY, c->n - 2);
     for (uint32_t i = 2; k && i < c->n && !call_aborted(c); i++) {
         if (collection_find(k, c->words[i], &e))
-            answer_bytes(c->out, e.value);
+            call_answer_bytes(c->out, e.value);
         else
             answer_null(c->out);
     }
@@ -157,9 +157,9 @@ static bool answer_field(void *arg, const struct element *e)
     if (!call_is_live(c, e->deadline))
         return true;
     if (c->kind->number != CALL_HVALS)
-        answer_bytes(c->out, e->name);
+        call_answer_bytes(c->out, e->name);
     if (c->kind->number != CALL_HKEYS)
-        answer_bytes(c->out, e->value);
+        call_answer_bytes(c->out, e->value);
     return true;
 }
 

@@ -225,7 +225,7 @@ static bool answer_value(struct call *c, struct collection *k,
     bool there = collection_find(k, field, &e);
 
     if (there)
-        answer_bytes(c->out, e.value);
+        call_answer_bytes(c->out, e.value);
     else
         answer_null(c->out);
     return there;

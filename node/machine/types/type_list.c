@@ -17,7 +17,7 @@ static int64_t length(const struct collection *k)
 
 static bool answer_value(void *arg, const struct element *e)
 {
-    answer_bytes(arg, e->value);
+    call_answer_bytes(arg, e->value);
     return true;
 }
 
@@ -68,7 +68,7 @@ static void pop(struct call *c, struct collection *k, bool left, int64_t n,
         answer_begin(c->out, ANSWER_ARRAY, (uint32_t)taken);
         collection_walk(k, from, taken, !left, answer_value, c->out);
     } else if (collection_at(k, from, &e)) {
-        answer_bytes(c->out, e.value);
+        call_answer_bytes(c->out, e.value);
     }
     collection_cut(k, from, taken);
     collection_end(k, left ? KEY_EVENT_LPOP : KEY_EVENT_RPOP);
@@ -136,7 +136,7 @@ static void move(struct call *c, struct collection *from, bool from_left,
      * yet, push anyway, so that the same fetch gets the target's pages. */
     if (collection_at(from, place, &e) && from == to)
         e.value = call_keep(c, e.value);
-    answer_bytes(c->out, e.value);
+    call_answer_bytes(c->out, e.value);
     push(to, to_left, e.value);
     collection_cut(from, place + (from == to && to_left), 1);
     collection_end(to, to_left ? KEY_EVENT_LPUSH : KEY_EVENT_RPUSH);
@@ -186,7 +186,7 @@ void call_lindex(struct call *c)
 
     if (k && length(k) && read_place(c, k, &place) &&
         collection_at(k, place, &e))
-        answer_bytes(c->out, e.value);
+        call_answer_bytes(c->out, e.value);
     else
         answer_null(c->out);
 }

@@ -170,7 +170,7 @@ static bool answer_scanned(void *arg, const struct element *e)
     if ((s->pattern && !matches(*s->pattern, e->name)) ||
         !call_is_live(c, e->deadline))
         return true;
-    answer_bytes(c->out, e->name);
+    call_answer_bytes(c->out, e->name);
     s->n += s->only_names ? 1 : 2;
     if (!s->only_names)
         answer_bytes(c->out,
@@ -344,9 +344,9 @@ static bool answer_picked(void *arg, const struct element *e)
 
     if (!call_is_live(c, e->deadline))
         return true;
-    answer_bytes(c->out, e->name);
+    call_answer_bytes(c->out, e->name);
     if (c->n == 4 && c->kind->family == FAMILY_HASH)
-        answer_bytes(c->out, e->value);
+        call_answer_bytes(c->out, e->value);
     else if (c->n == 4)
         answer_double(c->out, e->score);
     return true;

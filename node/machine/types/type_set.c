@@ -246,7 +246,7 @@ static void answer_names(struct call *c, struct name *all, uint32_t n)
         qsort(all, n, sizeof *all, by_set_order);
     answer_begin(c->out, ANSWER_SET, n);
     for (uint32_t i = 0; i < n && !call_over(c); i++)
-        answer_bytes(c->out, all[i].bytes);
+        call_answer_bytes(c->out, all[i].bytes);
 }
 
 static void store_names(struct call *c, const struct name *all, uint32_t n,
@@ -295,7 +295,7 @@ static bool stored_union(const struct algebra *a)
 
 static bool answer_member(void *arg, const struct element *e)
 {
-    answer_bytes(arg, e->name);
+    call_answer_bytes(arg, e->name);
     return true;
 }
 

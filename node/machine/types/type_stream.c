@@ -177,7 +177,7 @@ static struct slice fields_of(struct call *c, uint32_t from)
         call_pause_bytes(c->words[i].size);
         put_u32(at, (uint32_t)c->words[i].size);
         if (c->words[i].size)
-            memcpy(at + 4, c->words[i].data, c->words[i].size);
+            pause_copy(at + 4, c->words[i].data, c->words[i].size);
         at += 4 + c->words[i].size;
     }
     return begin ? slice_of(begin, size) : slice_str("");
@@ -297,7 +297,7 @@ void stream_answer_entry(struct call *c, const struct stream_entry *e)
     stream_id_answer(c->out, e->id);
     fields = answer_begin(c->out, ANSWER_ARRAY, 0);
     for (; reader_left(&r) && !r.failed; n++)
-        answer_bytes(c->out, reader_bytes(&r, reader_u32(&r)));
+        call_answer_bytes(c->out, reader_bytes(&r, reader_u32(&r)));
     answer_count(c->out, fields, n);
     if (r.failed)
         call_stop(c, STATUS_CORRUPT);

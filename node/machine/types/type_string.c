@@ -43,7 +43,7 @@ void string_write(struct call *c, struct slice key, struct slice value,
 static void answer_value(struct call *c, const struct held *h)
 {
     if (h->present && h->type == LAYOUT_TYPE_BYTES)
-        answer_bytes(c->out, h->body);
+        call_answer_bytes(c->out, h->body);
     else
         answer_null(c->out);
 }

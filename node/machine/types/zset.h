@@ -17,7 +17,7 @@ static inline bool zset_answer_name(void *arg, const struct element *e)
 {
     struct call *c = arg;
 
-    answer_bytes(c->out, e->name);
+    call_answer_bytes(c->out, e->name);
     return !call_over(c);
 }
 
@@ -25,7 +25,7 @@ static inline bool zset_answer_scored(void *arg, const struct element *e)
 {
     struct call *c = arg;
 
-    answer_bytes(c->out, e->name);
+    call_answer_bytes(c->out, e->name);
     answer_double(c->out, e->score);
     return !call_over(c);
 }

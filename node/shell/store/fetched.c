@@ -26,8 +26,11 @@ struct fetched_records fetched_of(const struct effect *e)
 
 static void unpin(struct fetched_records *f)
 {
-    for (unsigned i = 0; i < f->n; i++)
+    for (unsigned i = 0; i < f->n; i++) {
         store_value_release(&f->values[i]);
+        blob_unref(f->records[i].shared);
+        f->records[i].shared = NULL;
+    }
     buf_clear(&f->copies);
 }
 
@@ -51,6 +54,14 @@ static void copy(struct fetched_records *f, unsigned i, size_t n)
         buf_append(&f->copies, v->bytes.data, n);
     f->records[i].record = slice_of(NULL, n);
     store_value_release(v);
+}
+
+/* Gives the record memory of its own, which the receiver may keep. */
+static void share(struct fetched_records *f, unsigned i)
+{
+    f->records[i].shared = blob_copy(f->values[i].bytes);
+    f->records[i].record = blob_slice(f->records[i].shared);
+    store_value_release(&f->values[i]);
 }
 
 /* Nothing is copied any more: the buffer does not move. */
@@ -106,6 +117,8 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
         f->records[i] = (struct fetched){st == STATUS_OK, size, v->bytes};
         if (st == STATUS_NOT_FOUND)
             continue;
+        if (st == STATUS_OK && !view && f->some && want > FETCH_COPY_BYTES)
+            st = STATUS_INCOMPLETE;
         if (st != STATUS_OK) {
             unpin(f);
             return st;
@@ -116,6 +129,8 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
             copy(f, i, FETCH_CUT_BYTES);
         else if (size < FETCHED_PIN_MIN || size > want)
             copy(f, i, fetch_given(size, f->want[i]));
+        else if (f->some && size > FETCH_COPY_BYTES)
+            share(f, i);
         sum += want;
     }
     for (; i < f->n; i++)

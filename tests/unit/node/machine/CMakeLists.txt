@@ -53,7 +53,10 @@ coat_unit_tests(
   history/image_bits standby/replay_page
   transfer txn/deferred
   txn/predict txn/remote txn/split txn/transact txn/txn_run
+  large_elements
   LIBS coat_caller coat_sim)
+target_link_options(unit_node_machine_large_elements PRIVATE
+  -Wl,--wrap=memcpy -Wl,--wrap=memmove)
 
 # Only for tests/run --full, because it compiles the state machine again.
 get_target_property(counted coat_machine SOURCES)

@@ -29,6 +29,30 @@ TEST(every_call_is_a_command)
     talk_close(fd);
 }
 
+/* Breaks if encoding a command around its large element damages the arguments
+ * on either side, or the next command. */
+TEST(a_large_element_stays_in_the_input)
+{
+    enum { SIZE = 3 << 20 };
+    struct buf element = {0}, command = {0};
+    int fd = talk_open();
+
+    buf_append(&element, "$3145728\r\n", 10);
+    for (unsigned i = 0; i < SIZE; i++)
+        buf_u8(&element, (uint8_t)('a' + i % 23));
+    buf_append(&element, "\r\n", 2);
+    buf_append(&command, element.data, element.size);
+    buf_append(&command, "$0\r\n\r\n$1\r\nz\r\nlpop big 5\r\n", 25);
+    talk_send(fd, "*7\r\n$5\r\nRPUSH\r\n$3\r\nbig\r\n$0\r\n\r\n$1\r\na\r\n");
+    talk_send_bytes(fd, buf_slice(&command));
+    talk_expect(fd, ":5\r\n*5\r\n$0\r\n\r\n$1\r\na\r\n");
+    talk_expect_bytes(fd, buf_slice(&element));
+    talk_expect(fd, "$0\r\n\r\n$1\r\nz\r\n");
+    buf_release(&element);
+    buf_release(&command);
+    talk_close(fd);
+}
+
 /* Breaks if a read sees a later write, or misses an earlier one, on a key other
  * than its first. */
 TEST(a_pipeline_is_in_order_by_all_keys)
