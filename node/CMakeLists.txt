@@ -96,7 +96,8 @@ add_library(coat_front STATIC
   front/redis/void.c
   front/redis/pipeline/batch.c front/redis/pipeline/collect.c
   front/redis/pipeline/chain.c front/redis/pipeline/redirect.c
-  front/redis/pipeline/launch.c front/redis/pipeline/order.c
+  front/redis/pipeline/launch.c front/redis/pipeline/memory_wait.c
+  front/redis/pipeline/order.c
   front/redis/pipeline/reads.c front/redis/pipeline/rule.c
   front/redis/admin/acl.c front/redis/admin/acl_change.c
   front/redis/admin/acl_rules.c front/redis/admin/auth.c

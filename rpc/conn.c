@@ -67,7 +67,7 @@ void conn_update_reading(struct conn *c)
         return;
     if (now && (c->stashed || owes_end(c)))
         conn_set_mark_ready(c);
-    if (!c->ended && (read || conn_reads_ahead(c))) {
+    if (!c->ended && !conn_awaits_memory(c) && (read || conn_reads_ahead(c))) {
         if (c->in_line_as == LINE_PARKED)
             c->stream->ops->read_stop(c->stream);
         else if (c->stream->ops->read_start(c->stream) != STATUS_OK)
@@ -454,6 +454,8 @@ static size_t deliver(struct conn *c, struct slice bytes)
         assert(c->begun == NO_FRAME);
     }
     c->delivering = false;
+    if (c->claim && (left.size < bytes.size || c->deaf))
+        conn_reserve_end(c);
     if (conn_closing(c) || c->deaf) {
         c->stashed = false;
         return bytes.size;
@@ -543,9 +545,14 @@ static uint8_t *on_space(struct stream *s, size_t *size)
     struct conn *c = s->user;
     size_t missing =
         c->in.size && c->wanted > c->in.size ? c->wanted - c->in.size : 0;
-    size_t room = c->in.cap - c->in.size;
+    size_t room = c->in.cap - c->in.size, allowed = conn_reserve(c);
 
     *size = 0;
+    if (!allowed) {
+        c->stream->ops->read_stop(c->stream);
+        conn_line_leave(c);
+        return NULL;
+    }
     if (!conn_line_may_read(c))
         return NULL;
     if (c->stashed && room >= READ_SIZE) { /* ahead, behind what waits */
@@ -561,27 +568,42 @@ static uint8_t *on_space(struct stream *s, size_t *size)
             *size = MIN_OF(*size, (size_t)TURN_SIZE);
         return c->in.data + c->in.size;
     }
-    *size = READ_SIZE;
+    *size = allowed;
     return c->set->space;
 }
 
-/* Beginnings of frames take too much memory: the one that has most goes. */
-static void bound_partial(struct conn_set *set)
+void conn_evict(struct conn *c)
 {
     uint8_t error[FRAME_ERROR_SIZE];
-    struct conn *worst = conn_set_greediest(set);
 
-    if (!worst)
-        return;
-    if (worst->events->on_overfull) {
-        conn_drop_input(worst);
-        worst->events->on_overfull(worst, false);
+    conn_drop_input(c);
+    if (c->events->on_overfull) {
+        c->events->on_overfull(c, false);
         return;
     }
     frame_error(error, STATUS_BUSY);
-    finish_with(worst, slice_of(error, sizeof error), STATUS_BUSY,
+    finish_with(c, slice_of(error, sizeof error), STATUS_BUSY,
                 "incomplete frames use too much memory");
-    conn_drop_input(worst);
+}
+
+/* A side that asks must always read, so it cannot wait for memory. */
+static void bound_partial(struct conn_set *set)
+{
+    const struct conn_options *o = &set->options;
+
+    if (!o->gate_reads && o->partial_max && set->partial > o->partial_max &&
+        conn_set_greediest(set))
+        conn_evict(conn_set_greediest(set));
+}
+
+/* Frees the part of `in` that delivering has left unused. */
+static void trim_input(struct conn *c)
+{
+    if (!c->in.size)
+        conn_input_return(c);
+    else if (c->in.cap > (size_t)4 * READ_SIZE)
+        conn_input_shrink(c);
+    conn_set_note_held(c);
 }
 
 /* Keep what cannot be delivered, or is not whole. */
@@ -620,13 +642,9 @@ static void on_bytes(struct stream *s, uint8_t *data, size_t size)
         return;
     if (left.size && !c->deaf)
         keep(c, left);
-    if (!c->in.size)
-        conn_input_return(c);
-    conn_set_note_held(c);
+    trim_input(c);
     conn_update_reading(c);
-    if (c->set->options.partial_max &&
-        c->set->partial > c->set->options.partial_max)
-        bound_partial(c->set);
+    bound_partial(c->set);
 }
 
 void conn_run_ready(struct conn *c)
@@ -644,9 +662,7 @@ void conn_run_ready(struct conn *c)
             conn_input_consume(c, c->in_at);
             c->in_at = 0;
         }
-        if (!c->in.size)
-            conn_input_return(c);
-        conn_set_note_held(c);
+        trim_input(c);
     }
     if (owes_end(c) && may_deliver(c)) {
         c->end_told = true;
@@ -657,18 +673,24 @@ void conn_run_ready(struct conn *c)
 
 /* ---- beginning and end ---- */
 
-static void on_end(struct stream *s, enum status why, const char *detail)
+void conn_end_input(struct conn *c, enum status why, const char *detail)
 {
-    struct conn *c = s->user;
     /* Without conn_gather(), a reset would be seen only after this input. */
     bool early = c->gathers && c->stashed && !c->flying;
 
     c->ended = true;
+    if (c->claim && !c->stashed)
+        conn_drop_input(c);
     if ((why != STATUS_CLOSED && !early) || c->was_shut ||
         !(c->events->on_end || c->finishing))
         conn_close(c, why, detail);
     else
         conn_update_reading(c);
+}
+
+static void on_end(struct stream *s, enum status why, const char *detail)
+{
+    conn_end_input(s->user, why, detail);
 }
 
 static void on_shut(struct stream *s)

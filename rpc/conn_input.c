@@ -80,6 +80,17 @@ void conn_input_consume(struct conn *c, size_t n)
     c->in = rest;
 }
 
+void conn_input_shrink(struct conn *c)
+{
+    struct buf smaller = {0};
+
+    if (c->stashed || c->in.size > c->in.cap / 4 || c->reserved ||
+        !conn_must_reserve(c))
+        return;
+    buf_reserve(&smaller, c->in.size);
+    move(c, smaller, NULL);
+}
+
 void conn_postpone(struct conn *c)
 {
     assert(c->delivering);

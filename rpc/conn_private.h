@@ -5,6 +5,7 @@
 #include <sys/queue.h>
 
 #include "rpc/conn_hold.h"
+#include "rpc/conn_reserve.h"
 
 enum {
     READ_SIZE = 64 * 1024,  /* the shared read buffer */
@@ -43,6 +44,11 @@ struct conn_set {
     size_t pending, partial; /* of all: `counted`, `held` */
     struct conn_stats stats;
 
+    struct conn_list claims; /* granted or not, oldest first */
+    unsigned waiting;        /* claims that are not granted in full */
+    size_t reserved;         /* sum of `conn.reserved` */
+    size_t unreserved;       /* sum of `conn.held` without a reservation */
+
     /* With options.reading_ms: when reading began after the last flush, on the
      * clock of uv_hrtime(), 0: not yet; and who is in line. */
     uint64_t reading_since;
@@ -72,6 +78,7 @@ struct conn {
     TAILQ_ENTRY(conn) in_held; /* while `held_list` is not 0 */
     TAILQ_ENTRY(conn) in_slow;
     TAILQ_ENTRY(conn) in_line; /* while it waits, or is parked */
+    TAILQ_ENTRY(conn) in_claims; /* while `claim` is not 0 */
     struct conn_set *set;
     struct stream *stream;
     const struct conn_events *events;
@@ -98,6 +105,8 @@ struct conn {
     size_t wanted;
     size_t held; /* memory of `in`, in set->partial */
     unsigned held_list; /* index + 1 in set->held */
+    size_t claim, reserved; /* bytes asked for the next message, and granted */
+    bool preferred;
     uint32_t payload_max;
     /* Large one-way frames do not count toward pending_max: so many bytes,
      * until conn_sent() reaches `exempt_until`. */
@@ -130,6 +139,8 @@ struct conn {
     bool is_slow;
     uint64_t received, seen_received, seen_sent;
     unsigned silent, untaken;
+    uint64_t progress; /* `received` when `stalls` was last reset */
+    unsigned stalls;   /* checks since then */
 
     enum status why;
     char detail[DETAIL_SIZE];
@@ -178,6 +189,28 @@ void conn_input_consume(struct conn *c, size_t n);
 void conn_input_drop(struct conn *c);
 void conn_input_return(struct conn *c);
 
+/* Moves a small remainder out of a large buffer. */
+void conn_input_shrink(struct conn *c);
+
+/* conn_reserve.c */
+
+/* Without on_overfull, the owner of an on_bytes bounds its input itself. */
+static inline bool conn_must_reserve(const struct conn *c)
+{
+    return c->set->options.gate_reads && c->set->options.partial_max &&
+           (c->events->on_frame || c->events->on_overfull);
+}
+static inline bool conn_awaits_memory(const struct conn *c)
+{
+    return c->claim > c->reserved;
+}
+/* Claims memory if necessary. Returns how much to read, or 0 to wait. */
+size_t conn_reserve(struct conn *c);
+/* Gives up the claim, if any. Call conn_reserve_admit() afterward. */
+void conn_reserve_end(struct conn *c);
+/* Grants the claims that fit now. No callback runs. */
+void conn_reserve_admit(struct conn_set *set);
+
 /* conn_count.c: it has ended. */
 void conn_count_end(const struct conn *c);
 
@@ -186,6 +219,8 @@ void conn_count_end(const struct conn *c);
 /* A write is under way that the peer did not take at once, or it is to end: see
  * what becomes of it. */
 void conn_slow_begin(struct conn *c);
+/* Begins to check whether its input stalls. */
+void conn_slow_watch(struct conn *c);
 /* It is being closed. */
 void conn_slow_forget(struct conn *c);
 /* How its stream stands. */
@@ -202,6 +237,11 @@ void conn_slow_look(struct conn_set *set);
 
 /* Ask for bytes or stop, as is right now. */
 void conn_update_reading(struct conn *c);
+
+/* Drops the input to free its memory, tells the peer, and finishes. */
+void conn_evict(struct conn *c);
+/* Handles the end of the input. */
+void conn_end_input(struct conn *c, enum status why, const char *detail);
 
 /* Write what waits; no callback runs. */
 void conn_write_out(struct conn *c);

@@ -5,6 +5,8 @@
  * exceeds the limit and reads nothing for FULL_CHECKS seconds is considered
  * deadlocked.
  *
+ * A sender that stalls is disconnected only if others wait for its memory.
+ *
  * Connections at risk are kept on a list that is checked once a second. */
 #include <stdlib.h>
 
@@ -13,6 +15,7 @@
 enum {
     CHECK_MS = 1000,
     FULL_CHECKS = 10,
+    STALL_CHECKS = 10,
     SILENT_CHECKS = 20,
     SHUT_CHECKS = 5, /* silence allowed after all output was sent */
     UNREAD_CHECKS = 120,
@@ -43,11 +46,11 @@ static bool is_full(const struct conn *c)
     return c->in.size + READ_SIZE > c->events->ahead_max;
 }
 
-static bool is_crowded(const struct conn_set *set)
+static bool is_crowded(const struct conn_set *set, size_t bytes)
 {
     size_t max = set->options.partial_max;
 
-    return max && set->partial > max / 4 * 3;
+    return max && bytes > max / 4 * 3;
 }
 
 void conn_gather(struct conn *c)
@@ -64,7 +67,7 @@ bool conn_reads_ahead(const struct conn *c)
         (!max || c->set->partial < max / 8))
         return true;
     return c->flying && c->events->ahead_max && !is_full(c) &&
-           !is_crowded(c->set);
+           !is_crowded(c->set, c->set->partial);
 }
 
 void conn_drop_input(struct conn *c)
@@ -72,6 +75,7 @@ void conn_drop_input(struct conn *c)
     conn_input_drop(c);
     c->in_at = 0;
     c->stashed = false;
+    conn_reserve_end(c);
     conn_set_note_held(c);
 }
 
@@ -90,12 +94,15 @@ void conn_ignore(struct conn *c)
 
 static bool is_slow(const struct conn *c)
 {
-    return c->flying || c->deaf;
+    return c->flying || c->deaf || c->claim || c->preferred;
 }
 
 /* Handles a possible deadlock in which neither side is reading. */
 static void check_full(struct conn *c)
 {
+    /* The reservations of others will end, so they are no deadlock. */
+    size_t lasting = c->set->unreserved + (c->reserved ? c->held : 0);
+
     if (c->in_at) { /* free input that was already processed */
         conn_input_consume(c, c->in_at);
         c->in_at = 0;
@@ -103,10 +110,9 @@ static void check_full(struct conn *c)
     if (is_full(c) && c->untaken >= FULL_CHECKS) {
         conn_drop_input(c);
         c->events->on_overfull(c, true);
-    } else if (is_crowded(c->set) && c->untaken >= FULL_CHECKS &&
+    } else if (is_crowded(c->set, lasting) && c->untaken >= FULL_CHECKS &&
                c == conn_set_greediest(c->set)) {
-        conn_drop_input(c);
-        c->events->on_overfull(c, false);
+        conn_evict(c);
     } else {
         conn_update_reading(c); /* resume reading if there is room again */
     }
@@ -125,21 +131,55 @@ static bool is_late(const struct conn *c)
            (c->silent >= silent_max && !may_pause);
 }
 
+bool conn_has_stalled(const struct conn *c)
+{
+    return c->stalls > STALL_CHECKS;
+}
+
+/* Returns true if this side is the reason why no input arrives. */
+static bool is_held_up(const struct conn *c)
+{
+    if (conn_awaits_memory(c))
+        return true;
+    if (c->paused || c->gated || c->stashed)
+        return !c->flying || !c->untaken;
+    return conn_look(c).unread;
+}
+
+/* With TLS, the number of unread bytes may be too low by a few records. */
+bool conn_is_cut_short(const struct conn *c, size_t size)
+{
+    struct stream_look look = conn_look(c);
+
+    return look.ended && c->in.size + look.unread + READ_SIZE < size;
+}
+
 static void check_conn(struct conn *c)
 {
     uint64_t sent = conn_sent(c);
     bool took = sent != c->seen_sent, spoke = c->received != c->seen_received;
 
-    c->untaken = took ? 0 : c->untaken + 1;
+    c->untaken = took || !(c->flying || c->deaf) ? 0 : c->untaken + 1;
     c->silent = took || spoke ? 0 : c->silent + 1;
     c->seen_sent = sent;
     c->seen_received = c->received;
+    if ((c->claim || c->preferred) && c->received - c->progress < READ_SIZE &&
+        !is_held_up(c)) {
+        c->stalls++;
+    } else {
+        c->stalls = 0;
+        c->progress = c->received;
+    }
     if (c->untaken >= SILENT_CHECKS && conn_look(c).lost)
         conn_close(c, STATUS_CONNECTION, "its machine does not answer");
     else if (c->finishing && is_late(c))
         conn_close(c, c->why, c->detail);
     else if (c->deaf && c->flying && c->untaken >= UNREAD_CHECKS)
         conn_close(c, STATUS_CONNECTION, "replies are not being read");
+    else if (c->reserved && c->set->waiting && conn_has_stalled(c))
+        conn_evict(c);
+    else if (conn_awaits_memory(c) && conn_is_cut_short(c, c->wanted))
+        conn_end_input(c, STATUS_CLOSED, "the peer closed the connection");
     else if (c->stashed && c->events->ahead_max && !conn_reads_ahead(c))
         check_full(c);
 }
@@ -180,6 +220,13 @@ void conn_slow_begin(struct conn *c)
     c->is_slow = true;
     c->silent = c->untaken = 0;
     TAILQ_INSERT_TAIL(&set->slow, c, in_slow);
+}
+
+void conn_slow_watch(struct conn *c)
+{
+    c->stalls = 0;
+    c->progress = c->received;
+    conn_slow_begin(c);
 }
 
 void conn_slow_forget(struct conn *c)

@@ -10,6 +10,7 @@
 #include "node/front/http/probes.h"
 #include "node/front/http/server.h"
 #include "node/front/logins.h"
+#include "rpc/conn_reserve.h"
 #include "rpc/listener.h"
 
 /* Timeouts, in ticks of 100 ms. Ticks do not advance while the loop is
@@ -18,6 +19,7 @@ enum {
     IDLE_TICKS = 1200,      /* longer than a usual scrape interval */
     READER_TICKS = 300,     /* a logged-in client has stopped reading */
     HALF_CLOSED_TICKS = 20, /* a half-closed connection has had no output */
+    QUEUED_TICKS = 600,     /* no large body has arrived or been answered */
     TIMEOUT_TICKS = 100,   /* the timeout for all other waits */
 };
 
@@ -65,11 +67,6 @@ static void on_end(struct conn *conn)
     abort_request(x);
 }
 
-static void on_overfull(struct conn *conn, bool one UNUSED)
-{
-    disconnect(conn_user(conn), "incomplete requests use too much memory");
-}
-
 static void on_close(struct conn *conn, enum status why UNUSED,
                      const char *detail UNUSED)
 {
@@ -91,7 +88,6 @@ static const struct conn_events callbacks = {
     .on_bytes = intake_bytes,
     .on_close = on_close,
     .on_end = on_end,
-    .on_overfull = on_overfull,
 };
 
 /* Keeps some connections available by closing the least recently active one. A
@@ -161,6 +157,19 @@ static void check_output(struct exchange *x, void *arg UNUSED)
         disconnect(x, "the response is not being read");
 }
 
+/* A request waits for memory as long as other bodies make progress. */
+static void check_queued(struct exchange *x, void *arg UNUSED)
+{
+    const struct http_server *s = x->server;
+
+    if (s->l->ticks - s->bodies_moved >= QUEUED_TICKS &&
+        age_of(x) >= TIMEOUT_TICKS)
+        exchange_refuse_last(x, 503, "request bodies use too much memory");
+    else if (age_of(x) % 10 == 9 &&
+             conn_is_cut_short(x->conn, x->reader.announced - x->body.size))
+        disconnect(x, "the client closed the connection");
+}
+
 static void time_out(struct exchange *x)
 {
     if (x->phase == PHASE_HEAD) {
@@ -171,8 +180,6 @@ static void time_out(struct exchange *x)
     } else if (x->phase == PHASE_LOGIN) {
         logins_cancel(&x->pass);
         exchange_refuse_last(x, 503, "the login did not finish within 10 s");
-    } else if (x->phase == PHASE_QUEUED) {
-        exchange_refuse_last(x, 503, "request bodies use too much memory");
     } else if (x->phase == PHASE_WAITING || x->phase == PHASE_GATHERING) {
         exchange_line(x, 503,
                       "an event loop of the node has not answered for 10 s");
@@ -192,6 +199,8 @@ static void tick(struct loop *l)
         unsigned limit = phase == PHASE_IDLE ? IDLE_TICKS : TIMEOUT_TICKS;
         if (phase == PHASE_SENDING || phase >= PHASE_HANDLING)
             server_each(s, phase, check_output, NULL);
+        else if (phase == PHASE_QUEUED)
+            server_each(s, phase, check_queued, NULL);
         else
             while ((x = TAILQ_FIRST(&s->in[phase])) && age_of(x) >= limit)
                 time_out(x);

@@ -27,13 +27,21 @@ static bool has_api(const struct exchange *x)
 
 /* ---- memory ---- */
 
-/* Returns true if a body of `size` bytes fits the memory budget. A body is
- * always admitted if no other body holds memory. */
-static bool fits(const struct exchange *x, uint64_t size)
+static bool fits(const struct exchange *x)
 {
-    size_t others = x->server->body_bytes - x->reserved;
+    return x->server->body_bytes - x->reserved + x->reader.announced <=
+           budget(BUDGET_CLIENT_INPUT) / 4;
+}
 
-    return !others || others + size <= budget(BUDGET_CLIENT_INPUT) / 4;
+/* One body at a time may exceed the budget. Otherwise chunked bodies, which
+ * grow, could all wait for each other. */
+static bool is_next(const struct exchange *x)
+{
+    const struct http_server *s = x->server;
+    const struct exchange *first = TAILQ_FIRST(&s->in[PHASE_QUEUED]);
+
+    return s->overdrawn == x ||
+           ((!first || first == x) && (!s->overdrawn || fits(x)));
 }
 
 /* Reserves memory for the request's body, or returns false. The reservation
@@ -44,8 +52,11 @@ static bool reserve_body(struct exchange *x)
 
     if (size <= BODY_SMALL || size <= x->reserved)
         return true;
-    if (!fits(x, size))
+    if (!is_next(x) && !(x->reserved && fits(x)))
         return false;
+    if (!fits(x))
+        x->server->overdrawn = x;
+    x->server->bodies_moved = x->server->l->ticks;
     x->server->body_bytes += size - x->reserved;
     x->reserved = size;
     return true;
@@ -55,7 +66,7 @@ bool intake_can_admit(const struct http_server *s)
 {
     const struct exchange *x = TAILQ_FIRST(&s->in[PHASE_QUEUED]);
 
-    return x && fits(x, x->reader.announced);
+    return x && is_next(x);
 }
 
 void intake_admit_queued(struct http_server *s)
@@ -63,7 +74,7 @@ void intake_admit_queued(struct http_server *s)
     struct exchange *x;
 
     while ((x = TAILQ_FIRST(&s->in[PHASE_QUEUED])) && reserve_body(x))
-        server_resume(x, PHASE_HEAD);
+        server_resume(x, x->head.size ? PHASE_BODY : PHASE_HEAD);
 }
 
 /* Accounts for a buffered request head (request line and headers). If too many
@@ -170,6 +181,12 @@ static enum http_result read_body(struct exchange *x, struct slice bytes,
     return result;
 }
 
+static void note_progress(struct exchange *x)
+{
+    x->server->bodies_moved = x->server->l->ticks;
+    server_move(x, PHASE_BODY);
+}
+
 static size_t take_body(struct exchange *x, struct slice bytes)
 {
     size_t before = x->body.size, taken;
@@ -179,12 +196,12 @@ static size_t take_body(struct exchange *x, struct slice bytes)
         exchange_refuse_last(x, 400, x->reader.why);
     else if (x->reader.announced > body_max(x))
         refuse_size(x);
-    else if (!reserve_body(x))
-        exchange_fail(x, STATUS_BUSY, "request bodies use too much memory");
+    else if (!reserve_body(x) && result != HTTP_REQUEST)
+        server_pause(x, PHASE_QUEUED);
     else if (result == HTTP_REQUEST)
         dispatch_buffered(x);
     else if (before / PROGRESS_BYTES != x->body.size / PROGRESS_BYTES)
-        server_move(x, PHASE_BODY);
+        note_progress(x);
     return taken;
 }
 

@@ -74,6 +74,10 @@ void server_release_request(struct exchange *x)
 {
     server_release_head(x);
     x->server->body_bytes -= x->reserved;
+    if (x->reserved)
+        x->server->bodies_moved = x->server->l->ticks;
+    if (x->server->overdrawn == x)
+        x->server->overdrawn = NULL;
     x->reserved = 0;
     buf_release(&x->head);
     buf_release(&x->body);

@@ -101,6 +101,8 @@ struct http_server {
     uint64_t moves, displaced;
     unsigned large_heads;
     size_t body_bytes;
+    struct exchange *overdrawn; /* its body may exceed the budget */
+    unsigned bodies_moved;      /* tick when a large body last made progress */
     bool gathering, stopping;
     struct process process;
     struct collector *collector; /* NULL without http-api */

@@ -195,6 +195,8 @@ static bool still_stalled(const struct redis_client *c)
     case REDIS_STALL_TURN:
     case REDIS_STALL_TICK:
         break;
+    case REDIS_STALL_MEMORY:
+        return c->memory.queue;
     case REDIS_STALL_EMPTY:
         return c->count > 0;
     case REDIS_STALL_ROOM:

@@ -29,8 +29,8 @@
  * BOUNDS per client: CMDS_MAX commands and KEEP_BYTES of their arguments under
  * way; above, nothing is read from it, unless it does not take its replies:
  * then AHEAD_MAX, as it may have to send everything before it reads. For all
- * clients of a loop: KEEP_ALL of arguments; above, most wait. Unsent replies:
- * backpressure.h for one client, admission.h for all together.
+ * clients of a loop: pipeline/memory_wait.h. Unsent replies: backpressure.h for
+ * one client, admission.h for all together.
  *
  * WAITING. A refused command is retried for 5 s. Once one has failed that way,
  * the commands behind it have waited as long, and get only one attempt.
@@ -53,6 +53,7 @@
 #include "node/front/redis/database.h"
 #include "node/front/redis/keys.h"
 #include "node/front/redis/pipeline/chain.h"
+#include "node/front/redis/pipeline/memory_wait.h"
 #include "node/front/redis/pipeline/pipeline.h"
 #include "node/front/redis/pubsub/channels.h"
 #include "node/front/redis/pubsub/deliveries.h"
@@ -93,6 +94,7 @@ enum redis_stall {
     REDIS_STALL_BUCKETS, /* no reads under way in some buckets */
     REDIS_STALL_TURN,    /* others have had theirs: redis_yield() */
     REDIS_STALL_TICK,    /* the next tick: pipeline/order.c */
+    REDIS_STALL_MEMORY,  /* its turn in pipeline/memory_wait.h */
 };
 
 enum {
@@ -165,6 +167,7 @@ struct redis_client {
     struct write_chains chains;
     bool resumes;           /* they have room for its held writes */
     instant short_since;    /* of its wait for the loop's memory, or 0 */
+    struct redis_memory_waiter memory;
     instant progress;       /* its commands last waited only for load */
     uint16_t reading[64];   /* reads under way, by bucket */
     bool alone;             /* one under way wants to be alone */
@@ -287,6 +290,7 @@ struct redis {
     TAILQ_HEAD(, redis_pieces) pieces; /* whose next one waits: pieces.h */
     bool yielded;           /* some client waits for the turn */
     bool awaits_tick;       /* ... or for the tick */
+    struct redis_memory memory;
     bool resumes;           /* ... or has `resumes` set */
     unsigned hurry;         /* turns that are wanted at once */
     uint64_t round;         /* of asking again */

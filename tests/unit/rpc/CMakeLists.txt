@@ -20,4 +20,4 @@ coat_unit_tests(
   WITH bench.c
   LIBS coat_tls_test)
 coat_unit_tests(tls/secret LIBS coat_secret)
-coat_unit_tests(net/memory net/pipe LIBS coat_rpc)
+coat_unit_tests(conn_reserve net/memory net/pipe LIBS coat_rpc)

@@ -240,8 +240,8 @@ TEST(the_counters_count)
     bench_close(&b);
 }
 
-/* Ten thousand clients that each send most of a large frame and then nothing
- * must not take all memory: whoever has most is told so, and goes. */
+/* Peers that each send most of a large frame and then nothing must not take all
+ * memory of a side that always reads: whoever has most is told so, and goes. */
 TEST(beginnings_of_frames_are_bounded_together)
 {
     enum { PIECE = 50000, TRIES = 100 };
@@ -254,6 +254,7 @@ TEST(beginnings_of_frames_are_bounded_together)
     struct bench b;
 
     o.partial_max = 1 << 20;
+    o.gate_reads = false;
     bench_open(&b, o);
     frame_open(begun, &h);
     put_u32(begun, 8 << 20);

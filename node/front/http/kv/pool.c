@@ -233,7 +233,7 @@ static struct pooled *add(struct pool *pool, const struct login_context *login,
     snprintf(c->keyspace, sizeof c->keyspace, "%s", keyspace);
     options.keyspace = keyspace;
     options.requests_max = REQUESTS_MAX;
-    options.bytes_max = budget(BUDGET_CLIENT_INPUT) / 2;
+    options.bytes_max = budget(BUDGET_CLIENT_INPUT); /* above intake.c's */
     c->client.library =
         embedded_client_new(pool->l->uv, options, open_stream, c);
     TAILQ_INSERT_HEAD(&pool->clients, c, link);

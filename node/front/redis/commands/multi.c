@@ -44,7 +44,7 @@ bool redis_multi_count(struct redis_client *c)
     m->counted = bytes_of(m);
     c->door->queued += m->counted;
     return c->door->queued <= budget(BUDGET_REDIS_MULTI) ||
-           redis_batch_covers(c);
+           m->counted <= REDIS_SMALL_BYTES || redis_batch_covers(c);
 }
 
 unsigned redis_multi_items_max(const struct redis_client *c)
@@ -81,6 +81,7 @@ void redis_multi_end(struct redis_client *c)
     if (!m)
         return;
     c->door->queued -= m->counted;
+    redis_memory_end_multi(c);
     redis_watches_release(&m->watches);
     buf_release(&m->answers);
     buf_release(&m->messages);
@@ -340,10 +341,8 @@ static const char *limit_error(struct redis_client *c, char *text, size_t size)
                  bytes >> 20);
         return text;
     }
-    return redis_multi_count(c) ? NULL
-                                : "TRYAGAIN not executed: the node's limit for "
-                                  "the queued commands of all clients is "
-                                  "reached";
+    (void)redis_multi_count(c); /* the next command waits: memory_wait.h */
+    return NULL;
 }
 
 /* Gives a large queue its final capacity, because doubling it would copy up to

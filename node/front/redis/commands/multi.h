@@ -116,8 +116,14 @@ void redis_multi_end(struct redis_client *c);
 /* Frees the transaction state of a disconnected client. */
 void redis_multi_free(struct redis_client *c);
 /* Updates the memory accounting. Returns false if the transactions of all
- * clients together exceed their budget. */
+ * clients together exceed their budget, and this one is not small. */
 bool redis_multi_count(struct redis_client *c);
+/* Returns true if the transaction is small, including the current command. */
+static inline bool redis_multi_is_small(const struct redis_client *c)
+{
+    return (c->multi ? c->multi->counted : 0) + (c->ends - c->taken) <=
+           REDIS_SMALL_BYTES;
+}
 
 /* Queues a command, or writes an error. Its rights and arity must have been
  * checked. */

@@ -183,16 +183,27 @@ static bool wait_for_memory(struct redis_client *c)
     return false;
 }
 
-/* Returns true if a command should wait for its loop's memory. Blocked clients
- * may hold that forever. Large commands that waited would fill the input
- * buffers, at which clients are disconnected. */
-static bool may_wait_for_memory(struct redis_client *c)
+/* Returns true if the loop has had too many commands for too long. Blocked
+ * clients may hold them forever. */
+static bool gives_up(struct redis_client *c)
 {
     if (!c->short_since.ms)
         c->short_since = node_now();
-    return c->count ||
-           (c->ends - c->taken <= REDIS_LARGE_BYTES &&
-            instant_since(node_now(), c->short_since).ms < REDIS_GIVE_UP_MS);
+    return !c->count &&
+           instant_since(node_now(), c->short_since).ms >= REDIS_GIVE_UP_MS;
+}
+
+/* Returns true if there is memory for the command; otherwise stalls the client.
+ * A small command waits only for its own client's earlier ones. */
+static bool has_memory(struct redis_client *c, const struct redis_command *what,
+                       bool is_large)
+{
+    if (c->count && (c->door->kept > budget(BUDGET_REDIS_ARGUMENTS) ||
+                     (is_large && redis_memory_is_pinned(c->door))))
+        return wait_for_memory(c);
+    if (what->flags & REDIS_PUBLISHES)
+        return redis_memory_admits(c, REDIS_MEMORY_MESSAGES);
+    return !is_large || redis_memory_admits(c, REDIS_MEMORY_ARGUMENTS);
 }
 
 /* Answers BUSY to a client that has no commands in progress. */
@@ -273,7 +284,8 @@ static bool follows_failure(const struct redis_client *c)
 bool redis_launch(struct redis_client *c, const struct redis_command *what,
                   const struct redis_args *a, struct redis_plan plan)
 {
-    const bool is_full = c->door->kept > budget(BUDGET_REDIS_ARGUMENTS);
+    const bool is_large = !redis_multi_is_small(c) &&
+                          !redis_multi_is_replying(c);
     struct redis_cmd *cmd;
 
     redis_share_note_key(c, what, a);
@@ -302,8 +314,12 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         redis_farewell(c, NULL);
         return true;
     }
-    cmd = is_full ? NULL : redis_cmd_new(c, what);
-    if (!cmd && may_wait_for_memory(c))
+    if (!has_memory(c, what, is_large))
+        return false;
+    if (is_large && redis_memory_is_pinned(c->door))
+        return refuse_busy(c, what) && refused(c, what);
+    cmd = redis_cmd_new(c, what);
+    if (!cmd && !gives_up(c))
         return wait_for_memory(c);
     if (!cmd)
         return refuse_busy(c, what) && refused(c, what);

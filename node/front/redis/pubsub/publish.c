@@ -201,6 +201,12 @@ void redis_publish_turn(struct redis *d)
     }
 }
 
+/* The other half is for the messages of commits, which cannot wait. */
+bool redis_publish_has_room(const struct redis *d)
+{
+    return d->publishing->bytes <= budget(BUDGET_PUBLISHED) / 2;
+}
+
 bool redis_publish_is_pending(const struct redis *d)
 {
     return d->publishing->bytes > 0;

@@ -57,6 +57,8 @@ void redis_publish(struct redis *d, unsigned database, bool sharded,
 void redis_publish_begin(struct redis *d, const struct effect *e);
 void redis_publish_end(struct redis *d, const struct effect *e);
 void redis_publish_turn(struct redis *d);
+/* Returns false while PUBLISH must wait for earlier messages. */
+bool redis_publish_has_room(const struct redis *d);
 /* Returns true while other nodes may still lack a message of this loop. */
 bool redis_publish_is_pending(const struct redis *d);
 

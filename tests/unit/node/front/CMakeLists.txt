@@ -52,7 +52,7 @@ coat_unit_tests(
   doors
   redis/admin/cluster redis/pipeline/redirect
   redis/commands/several redis/admin/share redis/reply/outage
-  redis/commands/exec
+  redis/commands/exec redis/pipeline/memory_wait
   redis/pubsub/deliveries
   redis/tracking/tracking
   WITH redis/staged.c
@@ -73,8 +73,10 @@ target_link_options(unit_node_front_redis_pipeline_redirect PRIVATE
   -Wl,--wrap=detector_suspects_node)
 target_link_options(unit_node_front_redis_reply_outage PRIVATE
   -Wl,--wrap=conn_peer_has_ended)
+target_link_options(unit_node_front_redis_pipeline_memory_wait PRIVATE
+  -Wl,--wrap=conn_prefer,--wrap=conn_has_stalled)
 foreach(t across commands_admission reread commands_several tracking_tracking
-        reply_outage pipeline_redirect commands_exec)
+        reply_outage pipeline_redirect commands_exec pipeline_memory_wait)
   foreach(f authorize_request shard_leader_node shard_clock conn_memory
           turns_within)
     target_link_options(unit_node_front_redis_${t} PRIVATE -Wl,--wrap=${f})
@@ -82,7 +84,8 @@ foreach(t across commands_admission reread commands_several tracking_tracking
 endforeach()
 foreach(t backpressure pubsub_deliveries database admin_cluster across reread
         commands_admission commands_several tracking_tracking
-        admin_share pipeline_redirect reply_outage commands_exec)
+        admin_share pipeline_redirect reply_outage commands_exec
+        pipeline_memory_wait)
   foreach(f conn_begin_bytes conn_end_bytes conn_pending conn_set_pending
           conn_closing conn_close conn_peer conn_pause conn_resume node_now
           shard_map authorize_internal links_send_message progress_reported

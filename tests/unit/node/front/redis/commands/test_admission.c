@@ -189,18 +189,13 @@ ANSWERING_TEST(a_resent_write_waits_for_an_earlier_read)
 }
 
 /* Breaks if other clients' large commands make a small one fail. */
-ANSWERING_TEST(a_command_waits_for_its_loops_memory)
+ANSWERING_TEST(a_small_command_passes_large_ones)
 {
     staged.door->kept = SIZE_MAX / 2;
-    assert_false(says("set a 1"));
-    staged.door->kept = 0;
-    redis_order_tick(staged.door);
-    assert_false(client->conn->paused);
-    staged_hears(client, "");
-    staged.door->kept = SIZE_MAX / 2; /* blocked clients can keep it so */
-    staged.now.ms += REDIS_GIVE_UP_MS;
     assert_begins("set a 1");
-    assert_memory_equal(client->conn->out.data, "-TRYAGAIN", 9);
+    assert_false(says("set b 1")); /* but its pipeline waits */
+    staged.door->kept = client->kept;
+    staged_hears(client, "");
 }
 
 /* Breaks if a client that does not read can pile up the old values. */

@@ -1,0 +1,32 @@
+/* conn_reserve.h - reserves memory for large messages before they are read.
+ *
+ * In a set with `gate_reads` and `partial_max`, a connection claims the size
+ * that its message has announced, and is not read until the claim is granted.
+ * Claims are granted in order, up to half of `partial_max`. The reservation
+ * lasts until the message is delivered.
+ *
+ * A claim may grow, because RESP announces one argument at a time. The oldest
+ * claim is therefore always granted, so holders cannot deadlock. A holder that
+ * stalls while others wait is disconnected (conn_slow.c). */
+#ifndef RPC_CONN_RESERVE_H
+#define RPC_CONN_RESERVE_H
+
+#include "rpc/conn.h"
+
+/* A message of this size never waits. It covers what a client may send before
+ * it has logged in, so that such a client cannot claim anything. */
+enum { CONN_SMALL_BYTES = 17 << 10 };
+
+/* While `on`, grants every claim of `c` at once. For a connection that others
+ * wait for, possibly with reservations. The caller bounds their number. */
+void conn_prefer(struct conn *c, bool on);
+
+/* Returns true if a preferred connection or a holder has sent less than 64 KiB
+ * in 10 s, and its peer is to blame. */
+bool conn_has_stalled(const struct conn *c);
+
+/* Returns true if the peer has closed before it sent `size` bytes beyond those
+ * delivered. For a connection that is not being read. Asks the kernel. */
+bool conn_is_cut_short(const struct conn *c, size_t size);
+
+#endif
