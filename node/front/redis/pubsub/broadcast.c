@@ -45,6 +45,7 @@ enum {
     /* Limit on all queries in flight; a single one may exceed it. */
     OUT_BYTES = 8 << 20,
     LINK_LATE_BYTES = 16 << 20,
+    LOCAL_PATIENCE_MS = 5000,
     CONNECT_TICKS = 30, /* of 100 ms; enough for both ends to redial */
 };
 
@@ -280,8 +281,9 @@ static void run_tour(struct loop *to, struct post *p)
 {
     struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
 
-    x->delivery =
-        (struct delivery){.work = answer_here, .done = visit_next_loop};
+    x->delivery = (struct delivery){.work = answer_here,
+                                    .done = visit_next_loop,
+                                    .patience = x->delivery.patience};
     x->rows = reader_of(x->question.body);
     x->row = 0;
     if (x->question.kind < BROADCAST_MESSAGE_KILL) {
@@ -295,11 +297,25 @@ static void run_tour(struct loop *to, struct post *p)
     visit_next_loop(redis_of(to), &x->delivery);
 }
 
+/* Returns how long a query may wait for subscribers to read. That must lose no
+ * message for other subscribers: commits do not wait, another node waits only
+ * until this one is late, and what the others send meanwhile must fit. */
+static duration patience_of(const struct loop *l, const struct broadcast_job *x)
+{
+    const size_t others = l->shard ? shard_map(l->shard)->n_nodes - 1 : 0;
+
+    if (x->order.advances ||
+        (x->from && others * VALUE_BYTES_MAX > budget(BUDGET_PUBLISHED) * 2))
+        return MS(0);
+    return MS(x->from ? SLOW_PEERS_ANSWER_MS / 5 * 3 : LOCAL_PATIENCE_MS);
+}
+
 /* Starts passing the query through this node's event loops, one after another.
  * Call on loop 0. */
 static void begin_tour(struct loop *l, struct broadcast_job *x)
 {
     tally_begin(&x->tally, &x->question);
+    x->delivery.patience = instant_add(node_now(), patience_of(l, x));
     x->post.run = run_tour;
     run_tour(l, &x->post);
 }

@@ -50,5 +50,7 @@ bool redis_deliveries_want_turn(const struct redis *d)
 {
     const struct delivery *x = STAILQ_FIRST(&d->deliveries.line);
 
+    if (x && x->reader && x->reader->conn && conn_pending(x->reader->conn))
+        return false;
     return x && (!x->lacks || redis_push_has_room(d, x->lacks));
 }

@@ -20,6 +20,7 @@
 #include "proto/base/time.h"
 
 struct redis;
+struct redis_client;
 
 /* A work item, embedded in its owner. Zero it, and set the two callbacks. */
 struct delivery {
@@ -35,6 +36,11 @@ struct delivery {
     size_t lacks; /* bytes waited for, or 0 */
     instant until;
     bool timed_out; /* the wait timed out, and is not repeated */
+
+    /* Until then, this delivery and earlier ones may wait for a subscriber that
+     * is reading. The owner sets it if its producer can wait. */
+    instant patience;
+    const struct redis_client *reader; /* the one waited for, or NULL */
 };
 
 struct deliveries {

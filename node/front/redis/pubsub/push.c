@@ -3,6 +3,7 @@
  * A message follows the replies to the client's commands in flight, except a
  * blocking command, and is never inserted into an EXEC's reply.
  *
+ * The delivery queue, and thus PUBLISH, waits for a subscriber that is reading.
  * A client that does not read is disconnected. Each subscriber gets its own
  * copy, however, so one large message can exhaust the memory before any client
  * could read it. The delivery queue then waits, for up to ROOM_MS at a time. */
@@ -16,6 +17,7 @@ enum {
     /* The limit on a subscriber's unsent bytes while memory is short. */
     PUSHED_FEW = 256 << 10,
     ROOM_MS = 5000,
+    SILENT_TICKS = 7, /* after these, a subscriber counts as not reading */
     /* Work charged to the loop's delivery budget for each message, and again
      * for each subscriber. */
     PUSH_STEPS = 32,
@@ -186,6 +188,25 @@ static bool waits_for_room(struct redis *d, struct delivery *x, size_t size)
     return !x->timed_out;
 }
 
+/* Returns true if the next copy must wait until `c` has read more. */
+static bool waits_for_reader(struct redis_client *c, const struct delivery *x,
+                             size_t size)
+{
+    const size_t pending = conn_pending(c->conn);
+    const unsigned ticks = c->door->l->ticks;
+    instant now;
+
+    if (!pending ||
+        (pending + size <= REDIS_PUSHED_MAX / 4 && !is_too_slow(c, size)))
+        return false;
+    now = node_now();
+    for (; x; x = STAILQ_NEXT(x, next))
+        if (instant_reached(now, x->patience))
+            return false;
+    (void)room_is_stuck(&c->taking, ticks, conn_sent(c->conn), pending, 0);
+    return ticks - c->taking.moved < SILENT_TICKS;
+}
+
 void redis_push_write(struct buf *out, unsigned protocol,
                       const struct topic *by,
                       const struct broadcast_message_row *m)
@@ -244,6 +265,7 @@ bool redis_push(struct redis *d, struct delivery *x,
     int64_t *steps = &d->deliveries.steps;
     const struct subscription *s;
 
+    x->reader = NULL;
     if (*steps <= 0)
         return false;
     if (!x->walks) {
@@ -257,7 +279,9 @@ bool redis_push(struct redis *d, struct delivery *x,
         struct redis_client *c =
             CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
         if (is_for(&p, c)) {
-            if (waits_for_room(d, x, message->name.size + message->text.size))
+            size_t size = message->name.size + message->text.size;
+            x->reader = waits_for_reader(c, x, size) ? c : NULL;
+            if (x->reader || waits_for_room(d, x, size))
                 return false;
             *count += message->silent || push_to(&p, c, s->channel);
         }

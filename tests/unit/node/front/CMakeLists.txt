@@ -73,6 +73,8 @@ target_link_options(unit_node_front_redis_pipeline_redirect PRIVATE
   -Wl,--wrap=detector_suspects_node)
 target_link_options(unit_node_front_redis_reply_outage PRIVATE
   -Wl,--wrap=conn_peer_has_ended)
+target_link_options(unit_node_front_redis_pubsub_deliveries PRIVATE
+  -Wl,--wrap=conn_sent)
 target_link_options(unit_node_front_redis_pipeline_memory_wait PRIVATE
   -Wl,--wrap=conn_prefer,--wrap=conn_has_stalled)
 foreach(t across commands_admission reread commands_several tracking_tracking

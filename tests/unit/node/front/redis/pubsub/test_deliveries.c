@@ -330,26 +330,112 @@ STAGED_TEST(what_other_nodes_send_meanwhile_is_bounded)
 
 enum { LARGE = 1 << 20, LISTENERS = 8, FITTING = 3 };
 
-/* Publishes a large message to LISTENERS subscribers, with buffer space for
- * only FITTING of them. Returns the publisher. */
-static struct redis_client *publish_large(void)
-{
-    struct redis_client *from;
-    struct buf b = {0};
+static uint64_t taken; /* bytes that subscribers have read */
 
-    for (unsigned i = 0; i < LISTENERS; i++)
-        says(staged_client(), "subscribe c\r\n");
-    staged.ballast = (512 << 20) - FITTING * LARGE - LARGE / 2;
+uint64_t sent(const struct conn *c) __asm__("__wrap_conn_sent");
+
+uint64_t sent(const struct conn *c UNUSED)
+{
+    return taken;
+}
+
+/* Returns false if the PUBLISH has to wait. */
+static bool publishes_large(struct redis_client *from)
+{
+    struct buf b = {0};
+    bool ran;
+
     resp_array(&b, 3);
     resp_bulk_text(&b, "publish");
     resp_bulk_text(&b, "c");
     buf_append(&b, "$1048576\r\n", 10);
     memset(buf_grow(&b, LARGE), 'x', LARGE);
     buf_append(&b, "\r\n", 2);
-    from = staged_client();
-    assert_true(staged_sends(from, buf_slice(&b)));
+    ran = staged_sends(from, buf_slice(&b));
     buf_release(&b);
     turns_until_done();
+    return ran;
+}
+
+/* Publishes LARGE messages until one is not answered. Returns their number. */
+static unsigned publish_until_held(struct redis_client *from, unsigned most)
+{
+    unsigned n = 0;
+
+    do {
+        buf_clear(&from->conn->out);
+        assert_true(publishes_large(from));
+    } while (++n < most && from->conn->out.size);
+    return n;
+}
+
+/* Breaks if a burst disconnects a subscriber that reads, or if one that does
+ * not read holds up the publishers for long. */
+STAGED_TEST(publishers_wait_only_for_a_subscriber_that_reads)
+{
+    struct redis_client *c = says(staged_client(), "subscribe c\r\n");
+    struct redis_client *from = staged_client();
+
+    assert_int_equal(publish_until_held(from, 40), 8);
+    for (unsigned i = 0; i < 30; i++, taken++) {
+        staged.loop.ticks++;
+        staged.now.ms += 100;
+        staged_turn();
+    }
+    staged_hears(from, "");
+    buf_clear(&c->conn->out);
+    assert_true(turns_until_done() > 0);
+    staged_hears(from, ":1\r\n");
+
+    assert_int_equal(publish_until_held(from, 40), 7);
+    staged.loop.ticks += 7;
+    staged_turn();
+    staged_hears(from, ":1\r\n");
+    assert_int_equal(publish_until_held(from, 40), 40);
+    assert_true(c->conn->closed);
+}
+
+/* Breaks if a commit's messages, which cannot wait, pile up behind a reader. */
+STAGED_TEST(a_commit_does_not_wait_for_a_subscriber)
+{
+    struct redis_client *c = says(staged_client(), "subscribe c\r\n");
+
+    assert_int_equal(publish_until_held(staged_client(), 40), 8);
+    commit((struct message_mark){1, 0, 1}, (struct message_mark){0});
+    staged_turn();
+    assert_true(c->conn->out.size > (size_t)8 * LARGE);
+    assert_false(redis_publish_is_pending(staged.door));
+}
+
+/* Breaks if PUBLISH fails with TRYAGAIN behind many messages. */
+STAGED_TEST(publish_waits_for_earlier_messages)
+{
+    struct redis_client *from = staged_client();
+    struct redis_client *c = says(staged_client(), "subscribe c\r\n");
+
+    for (unsigned n = 0; publishes_large(from); n++) {
+        assert_true(n < 100);
+        redis_cmds_drop(from);
+    }
+    while (redis_publish_is_pending(staged.door)) {
+        buf_clear(&c->conn->out);
+        turns_until_done();
+    }
+    assert_false(from->conn->paused);
+    assert_int_equal(times(from, "TRYAGAIN"), 0);
+}
+
+/* Publishes a large message to LISTENERS subscribers, with buffer space for
+ * only FITTING of them. Returns the publisher. */
+static struct redis_client *publish_large(void)
+{
+    struct redis_client *from;
+
+    for (unsigned i = 0; i < LISTENERS; i++)
+        says(staged_client(), "subscribe c\r\n");
+    staged.ballast = (512 << 20) - FITTING * LARGE - LARGE / 2;
+    from = staged_client();
+    assert_true(publishes_large(from));
     return from;
 }
 
