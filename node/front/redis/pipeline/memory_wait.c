@@ -38,6 +38,17 @@ static bool may_go(const struct redis_client *c, enum redis_memory_kind kind)
     return d->kept <= ARGUMENTS_MAX || redis_memory_is_pinned(d);
 }
 
+/* The queue has moved, and its next command may overtake large ones that a
+ * group has refused as busy. That is load, so their time starts again. */
+static void note_progress(struct redis *d)
+{
+    struct redis_cmd *cmd;
+
+    TAILQ_FOREACH(cmd, &d->retrying, retry.link)
+        if (cmd->large && cmd->retry.refused == STATUS_BUSY)
+            cmd->client->progress = node_now();
+}
+
 bool redis_memory_admits(struct redis_client *c, enum redis_memory_kind kind)
 {
     struct redis_memory *m = &c->door->memory;
@@ -53,6 +64,8 @@ bool redis_memory_admits(struct redis_client *c, enum redis_memory_kind kind)
             m->overdrawn = c;
             conn_prefer(c->conn, true); /* the waiters hold input memory */
         }
+        if (called && kind != REDIS_MEMORY_MESSAGES)
+            note_progress(c->door);
         return true;
     }
     redis_memory_forget(c);
