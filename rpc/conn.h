@@ -14,8 +14,8 @@
  *
  * Bounds: at most pending_max + reserve + one frame wait for sending, at most
  * one frame for its missing rest (it grows only with what has arrived), and
- * one read (64 KiB) of whole frames while paused, or `ahead_max`. What has
- * arrived of all such frames of a set is at most partial_max.
+ * one read (64 KiB) of whole frames while paused, or `ahead_max`. The large
+ * frames of a set share partial_max: see conn_reserve.h.
  *
  * Who does not take what it is sent is left alone; the owner may mind. Only a
  * peer whose machine does not answer any more for 20 s is given up. */
@@ -74,8 +74,8 @@ struct conn_events {
     size_t ahead_max;
     /* With on_bytes: what was read of it and cannot be delivered takes too much
      * memory; it is dropped. `one`: more than ahead_max, and the peer has taken
-     * nothing for 10 s; else too much with that of all others. Tell the peer,
-     * in the order of its protocol, and conn_finish(). */
+     * nothing for 10 s; else others wait for it. Tell the peer, in the order of
+     * its protocol, and conn_finish(). NULL: the owner bounds its input. */
     void (*on_overfull)(struct conn *c, bool one);
 };
 
@@ -87,8 +87,8 @@ struct conn_options {
     /* Largest payload accepted; at most LARGE_FRAME_PAYLOAD_MAX. */
     uint32_t payload_max;
     /* Memory for beginnings of frames, and what is read ahead, of all
-     * connections together; beyond it the one that has most is told BUSY and
-     * closed. Reading ahead stops at three quarters. 0: no bound. */
+     * connections together. With gate_reads they wait for it; without, the
+     * largest is closed. Reading ahead stops at three quarters. 0: no bound. */
     size_t partial_max;
     /* For the side that answers: stop reading while half of pending_max waits
      * to be sent, go on at a quarter, so that a peer that does not take its
