@@ -59,7 +59,7 @@ bool redis_memory_admits(struct redis_client *c, enum redis_memory_kind kind)
         return true;
     if (called)
         c->memory.called = NULL;
-    if ((called || TAILQ_EMPTY(queue)) && may_go(c, kind)) {
+    if ((called || m->last == c || TAILQ_EMPTY(queue)) && may_go(c, kind)) {
         if (kind == REDIS_MEMORY_MULTI && !multi_fits(c)) {
             m->overdrawn = c;
             conn_prefer(c->conn, true); /* the waiters hold input memory */
@@ -69,6 +69,8 @@ bool redis_memory_admits(struct redis_client *c, enum redis_memory_kind kind)
         return true;
     }
     redis_memory_forget(c);
+    if (m->last == c)
+        m->last = NULL;
     if (called)
         TAILQ_INSERT_HEAD(queue, c, memory.link);
     else
@@ -116,6 +118,7 @@ void redis_memory_turn(struct redis *d)
     if (!c)
         return;
     c->memory.called = c->memory.queue;
+    d->memory.last = c;
     redis_memory_forget(c);
     redis_resume(c);
 }

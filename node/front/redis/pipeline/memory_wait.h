@@ -38,6 +38,8 @@ struct redis_memory_waiter {
 struct redis_memory {
     struct redis_memory_queue queues[REDIS_MEMORY_KINDS];
     unsigned waiting;
+    /* The client called last. Its pipeline may continue while there is room. */
+    const struct redis_client *last;
     struct redis_client *overdrawn; /* its transaction may exceed the budget */
     instant pinned_since; /* see redis_memory_is_pinned(); 0 if it is not */
 };

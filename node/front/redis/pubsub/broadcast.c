@@ -46,6 +46,7 @@ enum {
     OUT_BYTES = 8 << 20,
     LINK_LATE_BYTES = 16 << 20,
     LOCAL_PATIENCE_MS = 5000,
+    HURRY_MS = 1000,
     CONNECT_TICKS = 30, /* of 100 ms; enough for both ends to redial */
 };
 
@@ -88,6 +89,7 @@ struct broadcasts {
     bool starting;
     unsigned connect_ticks;
     atomic_bool connected; /* all loops read this */
+    _Atomic uint64_t hurries_until_ms; /* all loops read and write this */
     uint64_t last_id;
     struct slow_peers lateness;
     struct holdback holdback;
@@ -595,6 +597,18 @@ void redis_broadcast_text(struct redis_cmd *cmd,
                           &(struct broadcast_message_row){.text = text});
     buf_u64(&id, redis_cmd_id(cmd));
     redis_broadcast_ask(cmd->client->door, &question, &id, near, on_done);
+}
+
+void redis_broadcast_hurry(struct redis *d)
+{
+    redis_of(&d->l->node->loops[0])->everywhere->hurries_until_ms =
+        node_now().ms + HURRY_MS;
+}
+
+bool redis_broadcast_hurries(const struct redis *d, instant now)
+{
+    return now.ms <
+           redis_of(&d->l->node->loops[0])->everywhere->hurries_until_ms;
 }
 
 bool redis_broadcast_is_full(const struct redis *d)

@@ -132,6 +132,9 @@ void redis_publish(struct redis *d, unsigned database, bool sharded,
         sharded ? SPACE_SHARDS : SPACE_CHANNELS, database, channel, message};
     const char *fault = fault_of(d, &row);
 
+    /* A commit cannot wait, so neither may the messages ahead of it. */
+    if (d->publishing->bytes)
+        redis_broadcast_hurry(d);
     if (fault)
         log_warn("messages_lost", "node=%u why=\"%s\"", d->l->node->id, fault);
     else

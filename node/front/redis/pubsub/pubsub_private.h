@@ -110,6 +110,9 @@ void redis_broadcast_text(struct redis_cmd *cmd,
 /* True if this loop has so many unanswered queries, including those of
  * disconnected clients, that no large one should follow. */
 bool redis_broadcast_is_full(const struct redis *d);
+/* For a second, no delivery on this node waits for a subscriber. */
+void redis_broadcast_hurry(struct redis *d);
+bool redis_broadcast_hurries(const struct redis *d, instant now);
 /* Returns false while a node that has started or joined waits for its links. */
 bool redis_broadcast_is_connected(struct redis *d);
 /* Handles a query or reply from another node; a `struct frontend` callback. */

@@ -200,6 +200,8 @@ static bool waits_for_reader(struct redis_client *c, const struct delivery *x,
         (pending + size <= REDIS_PUSHED_MAX / 4 && !is_too_slow(c, size)))
         return false;
     now = node_now();
+    if (redis_broadcast_hurries(c->door, now))
+        return false;
     for (; x; x = STAILQ_NEXT(x, next))
         if (instant_reached(now, x->patience))
             return false;

@@ -51,6 +51,21 @@ ANSWERING_TEST(large_commands_wait_in_order)
     assert_asks("SET:a SET:b");
 }
 
+/* Breaks if two pipelines keep a queue alive, at one command per turn. */
+ANSWERING_TEST(a_called_pipeline_continues_while_there_is_room)
+{
+    struct redis_client *second = staged_client();
+
+    staged.door->kept = SIZE_MAX / 2;
+    assert_false(says_large(client, "set a 1\r\n"));
+    assert_false(says_large(second, "set b 1\r\n"));
+    staged.door->kept = 0;
+    staged_turn();
+    assert_true(says_large(client, "set a 1\r\n"));
+    assert_true(says_large(client, "set c 1\r\n"));
+    assert_asks("SET:a SET:c");
+}
+
 /* Breaks if a client that does not read makes others wait forever. */
 ANSWERING_TEST(a_wait_for_pinned_memory_ends)
 {

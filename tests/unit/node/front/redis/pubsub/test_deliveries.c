@@ -407,6 +407,23 @@ STAGED_TEST(a_commit_does_not_wait_for_a_subscriber)
     assert_false(redis_publish_is_pending(staged.door));
 }
 
+/* Breaks if it waits behind messages that have not been started yet. */
+STAGED_TEST(a_commit_does_not_wait_behind_a_backlog)
+{
+    struct redis_client *from = staged_client();
+
+    says(staged_client(), "subscribe c\r\n");
+    for (unsigned i = 0; i < 24; i++) {
+        assert_true(publishes_large(from));
+        redis_cmds_drop(from);
+    }
+    assert_true(redis_publish_is_pending(staged.door));
+    redis_publish(staged.door, 0, false, slice_str("d"), slice_str("commit"));
+    staged_turn();
+    turns_until_done();
+    assert_false(redis_publish_is_pending(staged.door));
+}
+
 /* Breaks if PUBLISH fails with TRYAGAIN behind many messages. */
 STAGED_TEST(publish_waits_for_earlier_messages)
 {
