@@ -309,19 +309,32 @@ static struct pinned_view **find_pinned(struct loop *l, const struct effect *e)
     return at;
 }
 
+static void unpin(struct pinned_view **at)
+{
+    struct pinned_view *p = *at;
+
+    *at = p->next;
+    store_view_unref(p->view);
+    free(p);
+}
+
+void scans_unpin_all(struct loop *l)
+{
+    while (l->pinned)
+        unpin(&l->pinned);
+}
+
 void scans_pin(struct loop *l, const struct effect *e)
 {
-    struct pinned_view **at = find_pinned(l, e), *p = *at;
+    struct pinned_view **at = find_pinned(l, e);
 
     if (e->type == EFFECT_VIEW_PIN) {
         *at = xmalloc(sizeof **at);
         **at = (struct pinned_view){.id = e->scan.view,
                                     .view = view_job_view(l, e->group)};
-        return;
+    } else {
+        unpin(at);
     }
-    *at = p->next;
-    store_view_unref(p->view);
-    free(p);
 }
 
 /* Returns a reference to the view that `e` scans, or NULL. */

@@ -9,5 +9,7 @@ struct loop;
 void scans_begin(struct loop *l, const struct effect *e);
 /* Performs an EFFECT_VIEW_PIN or EFFECT_VIEW_UNPIN. */
 void scans_pin(struct loop *l, const struct effect *e);
+/* Releases the views that are still pinned at shutdown. */
+void scans_unpin_all(struct loop *l);
 
 #endif
