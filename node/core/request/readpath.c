@@ -176,10 +176,18 @@ bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
         refuse(s, x, STATUS_NOT_LEADER, fx);
         return false;
     }
-    if (x->op == OP_SCAN)
+    if (x->op == OP_SCAN) {
         readpath_read(s, r, x, fx);
-    else
-        read_store(x, fx);
+        return true;
+    }
+    /* Waiting for the lock here would let later reads of the key pass it. */
+    if (x->op == OP_GET && !participant_allows_get(r, x)) {
+        refuse(s, x, STATUS_BUSY, fx);
+        return false;
+    }
+    x->clock_ms = r->applied_clock_ms;
+    x->gone_ms = expired_up_to(s, r, x);
+    read_store(x, fx);
     return true;
 }
 

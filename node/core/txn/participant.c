@@ -636,6 +636,15 @@ bool participant_defers_read(struct replica *r, struct read *x)
     return true;
 }
 
+bool participant_allows_get(const struct replica *r, struct read *x)
+{
+    if (x->partial != r->machine.locks.partial &&
+        (r->machine.open_slot.index || (!x->stale && stops_read(r, x))))
+        return false;
+    x->partial = r->machine.locks.partial;
+    return true;
+}
+
 /* ---- resolving stale locks ---- */
 
 /* Returns `usual_ms`, or less if the coordinator has just been replaced. */

@@ -62,6 +62,9 @@ bool participant_blocks(const struct replica *r, const struct routed *q);
 
 /* Returns true, and queues `x`, if this confirmed read must wait for a lock. */
 bool participant_defers_read(struct replica *r, struct read *x);
+/* Repeats that check for a GET that has waited since. Returns false if it might
+ * find a part of a transaction now. */
+bool participant_allows_get(const struct replica *r, struct read *x);
 
 /* ---- for the shard ---- */
 

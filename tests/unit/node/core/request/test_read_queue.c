@@ -21,6 +21,7 @@ static struct sim_node *leader;
 static struct caller {
     unsigned asked, answered;
     uint64_t next_look; /* the lowest ID that may be answered */
+    uint64_t clock;     /* of the last GET */
     enum status failed;
 } callers[HERD + 1];
 
@@ -40,6 +41,8 @@ static void on_replied(void *arg, struct sim_node *n, const struct effect *e)
         assert_true(e->reply.to.id >= c->next_look);
         c->next_look = e->reply.to.id + 1;
     }
+    if (e->reply.op == OP_GET)
+        c->clock = e->reply.reply.clock;
     c->answered++;
 }
 
@@ -216,6 +219,40 @@ TEST(the_reads_of_a_closed_connection_are_not_run)
     trial_run(&t, 50);
     read_queue_forget(leader->loops[0].shard, conn_of(0));
     assert_in_range(await(0, STATUS_CANCELLED), 0, FAIR_MS);
+    stop();
+}
+
+/* Broken: each chunk of a large transaction, on any keys, sent the waiting GETs
+ * back to the end of the queue. */
+TEST(a_waiting_get_keeps_its_place_while_chunks_are_applied)
+{
+    start(costly());
+    for (unsigned i = 0; i < 5000; i++)
+        get(leader, 0);
+    for (unsigned ms = 0; ms < 200; ms++) {
+        trial_replica(leader, 1)->machine.locks.partial++;
+        trial_run(&t, 1);
+    }
+    assert_int_equal(callers[0].answered, callers[0].asked);
+    await_all();
+    stop();
+}
+
+/* Broken: it could return a key that an earlier read had seen expire. */
+TEST(a_waiting_get_uses_the_clock_of_the_state_that_it_reads)
+{
+    uint64_t clock;
+
+    start(costly());
+    for (unsigned i = 0; i < 500; i++)
+        look(leader, 0);
+    get(leader, 0);
+    trial_run(&t, 100);
+    assert_int_equal(trial_answer(&t, leader, OP_SET, 0)->status, STATUS_OK);
+    clock = trial_replica(leader, 1)->applied_clock_ms;
+    assert_in_range(callers[0].answered, 1, 499);
+    await_all();
+    assert_true(callers[0].clock >= clock);
     stop();
 }
 
