@@ -28,6 +28,7 @@ struct leader_hint {
     uint32_t node; /* who led it last */
     uint64_t term;
     instant changed; /* when either of those last changed */
+    instant progress; /* when it was last busy but advancing: txn/progress.h */
     uint64_t knows; /* it has all changes of keyspaces up to this epoch */
     struct group_wait wait;
 };

@@ -9,6 +9,7 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/leader_transfer.h"
 #include "node/core/jobs/recover.h"
+#include "node/core/order/admission.h"
 #include "node/core/order/parked.h"
 #include "node/core/order/wait_script.h"
 #include "node/core/order/wait_slot.h"
@@ -196,10 +197,12 @@ static void apply_on(struct shard *s, struct effects *fx)
     s->next_apply = INSTANT_NEVER;
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
+        if (r->apply.state == APPLY_PAUSED && r->role == GROUP_LEADER)
+            admission_sample(s, r);
         apply_turn(s, r, fx);
         if (r->apply.state == APPLY_PAUSED && r->role == GROUP_LEADER) {
             readpath_run(s, r, fx);
-            progress_report_entry(s, r->apply.paused_at);
+            progress_report_log(s, r);
         }
     }
 }

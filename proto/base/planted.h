@@ -207,6 +207,12 @@
     X(SCRIPT_OVERTAKEN, "what follows a script to another group goes on")      \
     X(GRANT_BEFORE_COMMIT, "a round reads under its predecessor's locks")      \
     X(LOCK_OVERTAKES, "a round locks ahead of the requests that wait")         \
+    X(ALL_WRITES_ADMITTED, "writes enter the log whatever its backlog")        \
+    X(FIRST_BURST_ADMITTED, "writes of unknown cost have no window")           \
+    X(WRITES_UNCHARGED, "waiting writes are taken in order of arrival")        \
+    X(BUSY_LOG_TIMES_OUT, "a logged write times out despite progress")         \
+    X(BUSY_GROUP_IS_DOWN, "a coordinator takes a busy group for down")         \
+    X(ANY_PROGRESS_COUNTS, "a busy group hides that another is down")          \
     X(COMMIT_DROPPED, "a failed LOCK forgets the COMMIT before it")            \
     X(PEEK_COUNTS, "a pass on unlocked records is decided")                    \
     X(PEEK_KEPT, "a peeked record is not replaced once it is locked")          \

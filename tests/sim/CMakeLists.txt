@@ -157,6 +157,10 @@ planted_tests(
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view)
 planted_tests(node/core/control/resizing)
+add_executable(planted_write_bursts EXCLUDE_FROM_ALL unit_with_plant.c
+  ${root}/tests/unit/node/core/order/test_write_bursts.c)
+target_link_libraries(planted_write_bursts PRIVATE test_runner ${all_planted})
+add_dependencies(sim_table planted_write_bursts)
 planted_tests(client/agent/shipper client/agent/follower)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
 planted_tests(

@@ -82,6 +82,7 @@ struct group_jobs {
         uint64_t term, after, last;
     } keyless; /* the latest run of entries from propose_own_now() */
     struct group_slowdown slowdown;
+    struct admission *admission; /* order/admission.h; NULL until it is used */
     struct load_meter load;
     struct client_meter clients;
     struct large_slots large;

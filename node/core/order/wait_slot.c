@@ -6,11 +6,13 @@
 #include "node/core/jobs/eviction/evictor.h"
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/move/mover.h"
+#include "node/core/order/admission.h"
 #include "node/core/order/backlog.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
+#include "node/core/txn/progress.h"
 #include "proto/base/hash_table.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
@@ -21,31 +23,63 @@ enum {
     /* Longest wait of a request; longer than mover.c keeps a slot frozen. */
     WAITING_MS = 1000,
     HOPS_MAX = 4,       /* slot handovers followed; usually 1 or 2 */
+    REVIEW_MS = 100,    /* how often the lines are searched for timeouts */
+    REMEMBER_MS = 10000, /* an idle connection keeps its account this long */
 };
 
 /* The outcome for a connection's latest request in one pass over the queue. If
  * that request waits or is refused, so do the connection's later ones. */
-enum lane_state { LANE_FREE, LANE_WAITS, LANE_REFUSED };
+enum lane_state { LANE_FREE, LANE_WAITS, LANE_IN_LINE, LANE_REFUSED };
 
-/* A connection that has requests in the queue. Order is kept per connection and
- * not per slot, because a transaction is routed by only one of its keys. */
+/* A connection that has waiting requests, or an account. Order is kept per
+ * connection, because a transaction is routed by only one of its keys. */
 struct lane {
     struct hash_table_item item; /* must be first */
     struct origin from;
     unsigned n;
     enum lane_state state; /* valid during wait_slot_turn() */
+    /* While its first request waits for admission, all of them are here. */
+    struct deferred_queue queue;
+    struct lane *left, *right; /* in its line's heap */
+    /* Its account in the line of `group`, or zeros. */
+    struct lane *next_account;
+    uint32_t group;
+    uint64_t start, finish; /* virtual times of its latest write */
+    uint64_t arrival;       /* breaks ties; 0 once that write is admitted */
+    uint64_t cost_us;       /* of its last applied write; 0: unknown */
+    instant used;
+};
+
+/* The connections that wait for one group's log, in weighted fair queuing
+ * (Demers, Keshav and Shenker, 1989). */
+struct line {
+    struct line *next;
+    uint32_t group;
+    unsigned n;
+    struct lane *first; /* a skew heap by `finish` */
+    /* Virtual time in microseconds. It is the latest `start` that was served,
+     * and also advances while the longest waiting write is passed. */
+    uint64_t time;
+    uint64_t oldest_finish; /* of that write, at the last review */
 };
 
 struct held {
     struct deferred_request request; /* must be first */
     struct lane *lane;
     bool pipelined; /* earlier requests of its connection were waiting */
+    bool has_turn;  /* it has been first in its line */
+    instant since;
 };
 
 struct wait_slot {
     struct deferred_queue queue, spent;
     struct hash_table lanes;
-    instant next;
+    instant next, next_review;
+    struct line *lines;
+    struct lane *accounts;
+    uint64_t arrivals;
+    size_t bytes_in_line;
+    struct admission_counts counts;
 };
 
 static uint64_t hash_of(struct origin from)
@@ -80,7 +114,7 @@ static struct lane *lane_join(struct wait_slot *w, struct origin from)
 
 static void lane_leave(struct wait_slot *w, struct lane *l)
 {
-    if (--l->n)
+    if (--l->n || l->group)
         return;
     hash_table_remove(&w->lanes, &l->item);
     free(l);
@@ -99,13 +133,156 @@ struct wait_slot *wait_slot_new(void)
     return w;
 }
 
+/* Frees the accounts last used before `before`, and the lines with the last. */
+static void forget_accounts(struct wait_slot *w, instant before)
+{
+    for (struct lane **at = &w->accounts, *l; (l = *at);) {
+        if (l->n || l->used.ms >= before.ms) {
+            at = &l->next_account;
+            continue;
+        }
+        *at = l->next_account;
+        hash_table_remove(&w->lanes, &l->item);
+        free(l);
+    }
+    for (struct line *x; !w->accounts && (x = w->lines); free(x))
+        w->lines = x->next;
+}
+
 void wait_slot_free(struct wait_slot *w)
 {
     for (struct deferred_request *x = w->queue.head; x; x = x->next)
         lane_leave(w, held_of(x)->lane);
     deferred_clear(&w->queue);
     deferred_clear(&w->spent);
+    for (struct lane *l = w->accounts; l; l = l->next_account) {
+        deferred_clear(&l->queue);
+        l->n = 0;
+    }
+    forget_accounts(w, INSTANT_NEVER);
     free(w);
+}
+
+/* ---- lines ---- */
+
+static struct line *line_find(const struct wait_slot *w, uint32_t group)
+{
+    struct line *x = w->lines;
+
+    while (x && x->group != group)
+        x = x->next;
+    return x;
+}
+
+static struct lane *heap_merge(struct lane *a, struct lane *b)
+{
+    struct lane *root, **at = &root;
+
+    while (a && b) {
+        const bool a_first = a->finish == b->finish || PLANTED(WRITES_UNCHARGED)
+                                 ? a->arrival < b->arrival
+                                 : a->finish < b->finish;
+        struct lane *top = a_first ? a : b;
+        b = a_first ? b : a;
+        a = top->right;
+        top->right = top->left;
+        *at = top;
+        at = &top->left;
+    }
+    *at = a ? a : b;
+    return root;
+}
+
+static struct lane *heap_pop(struct lane **heap)
+{
+    struct lane *l = *heap;
+
+    *heap = heap_merge(l->left, l->right);
+    l->left = l->right = NULL;
+    return l;
+}
+
+static void open_account(struct wait_slot *w, struct lane *l, uint32_t group)
+{
+    if (l->group)
+        return;
+    l->group = group;
+    l->next_account = w->accounts;
+    w->accounts = l;
+}
+
+/* Inserts `l`, at the cost of its last write or else the current estimate. */
+static void place(const struct shard *s, struct line *x, struct lane *l)
+{
+    l->finish = l->start + (l->cost_us
+                                ? l->cost_us
+                                : admission_estimate(s, &l->queue.head->q));
+    x->first = heap_merge(x->first, l);
+}
+
+/* Gives `l` a place for its first request. A write that was refused in the line
+ * is usually sent again, so its connection keeps that place. */
+static void line_up(struct shard *s, struct lane *l)
+{
+    struct wait_slot *w = s->waiting;
+    const struct routed *q = &l->queue.head->q;
+    struct line *x = line_find(w, q->group);
+
+    if (!x) {
+        x = xmalloc(sizeof *x);
+        *x = (struct line){.next = w->lines, .group = q->group};
+        w->lines = x;
+    }
+    open_account(w, l, q->group);
+    if (l->group != q->group)
+        l->finish = l->arrival = 0;
+    l->group = q->group;
+    if (!l->arrival) {
+        l->arrival = ++w->arrivals;
+        l->start = MAX_OF(l->finish, x->time);
+    }
+    held_of(l->queue.head)->has_turn = false;
+    place(s, x, l);
+    x->n++;
+    shard_wake_by(&w->next, instant_add(s->now, MS(REVIEW_MS)));
+}
+
+static void wait_in_line(struct shard *s, struct held *h)
+{
+    h->since = s->now;
+    deferred_push(&h->lane->queue, &h->request);
+    s->waiting->counts.waiting++;
+    s->waiting->bytes_in_line += h->request.bytes;
+    if (h->lane->queue.n == 1)
+        line_up(s, h->lane);
+}
+
+static bool needs_line(struct shard *s, const struct routed *q, bool has_turn)
+{
+    const struct line *x = line_find(s->waiting, q->group);
+
+    return admission_blocks(s, q, x && x->n && !has_turn);
+}
+
+void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
+                      uint64_t cost_us)
+{
+    struct wait_slot *w = s->waiting;
+    struct lane *l;
+
+    if (w->lanes.count >= WAITING_MAX && !lane_find(w, from))
+        return;
+    l = lane_join(w, from);
+    open_account(w, l, group);
+    l->cost_us = cost_us + 1;
+    l->used = s->now;
+    lane_leave(w, l);
+    shard_wake_by(&w->next, instant_add(s->now, MS(REMEMBER_MS)));
+}
+
+struct admission_counts wait_slot_counts(const struct shard *s)
+{
+    return s->waiting->counts;
 }
 
 /* ---- holding requests ---- */
@@ -190,7 +367,17 @@ static bool find_group(struct shard *s, struct routed *q)
            !slot_hints_overtakes(s, q);
 }
 
-static void add(struct shard *s, const struct routed *q)
+/* Pipelines may fill only half of the room in the lines. */
+static bool has_room(const struct wait_slot *w, bool pipelined)
+{
+    const unsigned shares = pipelined ? 1 : 2;
+
+    return w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX &&
+           w->counts.waiting < shares * WAITING_MAX &&
+           w->bytes_in_line < (size_t)shares * WAITING_BYTES_MAX;
+}
+
+static void add(struct shard *s, const struct routed *q, bool in_line)
 {
     struct wait_slot *w = s->waiting;
     struct held *h = deferred_new_in(sizeof *h, q);
@@ -198,6 +385,10 @@ static void add(struct shard *s, const struct routed *q)
 
     h->lane = lane_join(w, q->from);
     h->pipelined = h->lane->n > 1;
+    if (in_line || h->lane->queue.n) {
+        wait_in_line(s, h);
+        return;
+    }
     x->until = instant_min(q->deadline, instant_add(s->now, MS(WAITING_MS)));
     deferred_push(&w->queue, x);
     shard_wake_by(&w->next, x->until);
@@ -206,14 +397,18 @@ static void add(struct shard *s, const struct routed *q)
 bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx)
 {
     struct wait_slot *w = s->waiting;
+    const struct lane *l;
+    bool is_free;
 
     if (!is_join(q) && !needs_slot_owner(q))
         return false;
-    if (find_group(s, q) && !(w->queue.n && lane_find(w, q->from)) &&
-        !is_locked(s, q) && !is_throttled(s, q, SLOWDOWN_NEW))
+    l = w->lanes.count ? lane_find(w, q->from) : NULL;
+    is_free = find_group(s, q) && !(l && l->n) && !is_locked(s, q) &&
+              !is_throttled(s, q, SLOWDOWN_NEW);
+    if (is_free && !needs_line(s, q, false))
         return false;
-    if (w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX)
-        add(s, q);
+    if (has_room(w, l && l->n))
+        add(s, q, is_free);
     else
         replies_refuse(s, q->from, routed_op(q), q->group, STATUS_BUSY, fx);
     return true;
@@ -232,7 +427,7 @@ bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace)
 
 void wait_slot_wake(struct shard *s)
 {
-    if (s->waiting->queue.n)
+    if (s->waiting->queue.n || s->waiting->counts.waiting)
         shard_wake_by(&s->waiting->next, s->now);
 }
 
@@ -257,21 +452,133 @@ static enum lane_state decide(struct shard *s, struct deferred_request *x)
         x->q.group = slot_hints_group(s, x->q.slot);
     if (find_group(s, &x->q) && !is_locked(s, &x->q) &&
         !is_throttled(s, &x->q, wait_of(held_of(x), s->now)))
-        return LANE_FREE;
+        return needs_line(s, &x->q, held_of(x)->has_turn) ? LANE_IN_LINE
+                                                          : LANE_FREE;
     return instant_reached(s->now, x->until) ? LANE_REFUSED : LANE_WAITS;
 }
 
-static void release(struct shard *s, const struct routed *q,
-                    enum lane_state state, struct effects *fx)
+/* Lets `x` proceed if `why` is OK, and otherwise refuses it. */
+static void release(struct shard *s, struct deferred_request *x,
+                    enum status why, struct effects *fx)
 {
+    struct lane *l = held_of(x)->lane;
+    const struct routed *q = &x->q;
     enum status st = backlog_resume(s, q);
 
-    if (st == STATUS_OK && state == LANE_FREE)
+    if (why == STATUS_OK && held_of(x)->has_turn) {
+        struct line *line = line_find(s->waiting, l->group);
+        line->time = MAX_OF(line->time, l->start);
+        if (l->finish < line->oldest_finish)
+            line->time += 1 + (l->finish - l->start) / (line->n + 1);
+        l->arrival = 0;
+    }
+    l->used = s->now;
+    lane_leave(s->waiting, l);
+    deferred_push(&s->waiting->spent, x);
+    if (st == STATUS_OK && why == STATUS_OK)
         requests_go(s, q, fx);
     else
-        replies_refuse(s, q->from, routed_op(q), q->group,
-                       st ? st : STATUS_BUSY, fx);
+        replies_refuse(s, q->from, routed_op(q), q->group, st ? st : why, fx);
     backlog_end(s);
+}
+
+/* Carries out a decision on a request that is in no queue. */
+static void settle(struct shard *s, struct deferred_request *x,
+                   enum lane_state state, struct effects *fx)
+{
+    held_of(x)->lane->state = state;
+    if (state == LANE_IN_LINE) {
+        wait_in_line(s, held_of(x));
+    } else if (state == LANE_WAITS) {
+        deferred_push(&s->waiting->queue, x);
+        /* A request past its deadline needs no timer: it waits only for
+         * earlier requests of its connection, and is decided with them. */
+        if (!instant_reached(s->now, x->until))
+            shard_wake_by(&s->waiting->next, x->until);
+    } else {
+        release(s, x, state == LANE_FREE ? STATUS_OK : STATUS_BUSY, fx);
+    }
+}
+
+/* Decides on the requests of `l`, which has left its line, until one needs a
+ * new place. With LANE_REFUSED, it refuses them all. */
+static void leave_line(struct shard *s, struct lane *l, enum lane_state state,
+                       struct effects *fx)
+{
+    struct wait_slot *w = s->waiting;
+    struct deferred_request *x;
+
+    l->state = state;
+    while ((x = l->queue.head)) {
+        x->until =
+            instant_min(x->q.deadline, instant_add(s->now, MS(WAITING_MS)));
+        if ((state = decide(s, x)) == LANE_IN_LINE) {
+            line_up(s, l);
+            return;
+        }
+        deferred_pop(&l->queue);
+        w->counts.waiting--;
+        w->counts.waits++;
+        w->counts.waited_ms += instant_since(s->now, held_of(x)->since).ms;
+        w->bytes_in_line -= x->bytes;
+        if (l->state == LANE_REFUSED && instant_reached(s->now, x->q.deadline))
+            release(s, x, STATUS_TIMEOUT, fx);
+        else
+            settle(s, x, state, fx);
+    }
+}
+
+static void admit_from(struct shard *s, struct line *line, struct effects *fx)
+{
+    while (line->first && !needs_line(s, &line->first->queue.head->q, true)) {
+        struct lane *l = heap_pop(&line->first);
+        line->n--;
+        held_of(l->queue.head)->has_turn = true;
+        progress_report_entry(s, held_of(l->queue.head)->since);
+        leave_line(s, l, LANE_FREE, fx);
+    }
+}
+
+/* Refuses the connections whose first request has timed out or lost its
+ * sender, and sorts the others by the latest estimates. */
+static void review(struct shard *s, struct line *line, struct effects *fx)
+{
+    struct lane *rest = line->first;
+    uint64_t oldest = UINT64_MAX;
+
+    for (line->first = NULL; rest;) {
+        struct lane *l = heap_pop(&rest);
+        if (instant_reached(s->now, l->queue.head->q.deadline) ||
+            deferred_is_orphan(s, l->queue.head) ||
+            proposed_writes_is_gone(s, l->from.conn)) {
+            line->n--;
+            leave_line(s, l, LANE_REFUSED, fx);
+            continue;
+        }
+        place(s, line, l);
+        if (l->arrival < oldest)
+            line->oldest_finish = l->finish;
+        oldest = MIN_OF(oldest, l->arrival);
+    }
+}
+
+static void serve_lines(struct shard *s, struct effects *fx)
+{
+    struct wait_slot *w = s->waiting;
+
+    if (instant_reached(s->now, w->next_review)) {
+        w->next_review = instant_add(s->now, MS(REVIEW_MS));
+        for (struct line *x = w->lines; x; x = x->next)
+            review(s, x, fx);
+        if (s->now.ms > REMEMBER_MS)
+            forget_accounts(w, (instant){s->now.ms - REMEMBER_MS});
+    }
+    for (struct line *x = w->lines; x; x = x->next)
+        admit_from(s, x, fx);
+    if (w->accounts)
+        shard_wake_by(&w->next, w->counts.waiting
+                                    ? w->next_review
+                                    : instant_add(s->now, MS(REMEMBER_MS)));
 }
 
 void wait_slot_turn(struct shard *s, struct effects *fx)
@@ -286,22 +593,13 @@ void wait_slot_turn(struct shard *s, struct effects *fx)
         held_of(x)->lane->state = LANE_FREE;
     for (unsigned left = w->queue.n; left; left--) {
         struct deferred_request *x = deferred_pop(&w->queue);
-        enum lane_state state = decide(s, x);
-        held_of(x)->lane->state = state;
-        if (state == LANE_WAITS) {
-            deferred_push(&w->queue, x);
-            /* A request past its deadline needs no timer: it waits only for
-             * earlier requests of its connection, and is decided with them. */
-            if (!instant_reached(s->now, x->until))
-                shard_wake_by(&w->next, x->until);
-            continue;
-        }
-        lane_leave(w, held_of(x)->lane);
-        deferred_push(&w->spent, x);
-        release(s, &x->q, state, fx);
+        settle(s, x, decide(s, x), fx);
     }
-    /* A connection has a lane only while one of its requests waits. */
-    INVARIANT(w->lanes.count <= w->queue.n);
+    if (w->accounts)
+        serve_lines(s, fx);
+    /* A lane lasts only while it has a waiting request or an account. */
+    INVARIANT(w->accounts || (w->lanes.count <= w->queue.n &&
+                              !w->counts.waiting && !w->bytes_in_line));
 }
 
 instant wait_slot_wake_at(const struct shard *s)

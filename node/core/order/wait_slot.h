@@ -1,7 +1,8 @@
 /* wait_slot.h - holds requests for keys whose slot is moving to another group,
  * writes to keys that a transaction has locked (txn/participant.h), writes to
- * a keyspace whose eviction is behind (jobs/eviction/evictor.h), and writes
- * above their group's rate (jobs/fitness/slowdown.h).
+ * a keyspace whose eviction is behind (jobs/eviction/evictor.h), writes above
+ * their group's rate (jobs/fitness/slowdown.h), and expensive writes for which
+ * the log has no room (admission.h).
  *
  * No group owns a frozen slot (node/machine/move/move.h). Requests for it wait
  * at the leader, usually for a few milliseconds, and then go to the slot's next
@@ -15,7 +16,12 @@
  * request of its connection, whatever its slot. If a request times out here, so
  * do those that wait after it (large_write.c may restart its own). All requests
  * that a node of an earlier release forwards count as one connection. The queue
- * is bounded in count, bytes and time; beyond a bound, the reply is BUSY. */
+ * is bounded in count, bytes and time; beyond a bound, the reply is BUSY.
+ *
+ * A connection whose first request waits for admission leaves that queue for
+ * its group's LINE. There, connections take turns, and each is charged what its
+ * writes cost. A write waits in line until its deadline, and then gets TIMEOUT.
+ * Its connection keeps its place for the retry. */
 #ifndef NODE_CORE_ORDER_WAIT_SLOT_H
 #define NODE_CORE_ORDER_WAIT_SLOT_H
 
@@ -24,9 +30,15 @@
 #include "proto/base/time.h"
 
 struct effects;
+struct origin;
 struct routed;
 struct shard;
 struct wait_slot;
+
+struct admission_counts {
+    unsigned waiting;          /* requests in the lines */
+    uint64_t waits, waited_ms; /* of all that have left a line */
+};
 
 struct wait_slot *wait_slot_new(void);
 void wait_slot_free(struct wait_slot *w);
@@ -37,6 +49,11 @@ bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx);
 
 /* Returns true if a request for this group and keyspace is waiting. */
 bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace);
+
+/* Records the cost of an applied write of the connection `from`. */
+void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
+                      uint64_t cost_us);
+struct admission_counts wait_slot_counts(const struct shard *s);
 
 /* Schedules a recheck of the waiting requests. */
 void wait_slot_wake(struct shard *s);

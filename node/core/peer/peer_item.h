@@ -40,7 +40,7 @@ enum item_type {
     ITEM_ACCESS_DATA,
     ITEM_BIND,  /* leader leases: lease.h. Level 6, both */
     ITEM_BOUND,
-    ITEM_PROGRESS, /* u32 keyspace: txn/progress.h. Level 7 */
+    ITEM_PROGRESS, /* txn/progress.h. Level 7 */
     ITEM_FITNESS,  /* fitness.h. Level 7 */
     ITEM_PRESSURE, /* slowdown.h. Level 7 */
     ITEM_CUT,      /* history/cut_message.h. Level 7 */

@@ -51,6 +51,7 @@ struct read {
     bool overtaken;      /* a later read of its key was answered */
     bool swept;          /* it has proposed a sweep of its expired key */
     bool yields;         /* of OP_LOCK: its PREPARE is not proposed yet */
+    bool patient;        /* of OP_LOCK: it waits while its group advances */
     uint16_t locked;     /* of OP_LOCK: slots that its round held */
     uint32_t partial;    /* locks.partial when the store was asked */
     uint64_t clock_ms;   /* the group clock when the store was asked */

@@ -2,6 +2,7 @@
 #include "node/core/request/forwarding.h"
 
 #include "node/core/budget.h"
+#include "node/core/order/admission.h"
 #include "node/core/request/forward_term.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/routes.h"
@@ -11,12 +12,12 @@
 #include "node/core/txn/progress.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
+#include "proto/op/round.h"
 
 enum {
     FOLLOW_EVERY_MS = 200,
     FOLLOW_SOON_MS = 10, /* while a former leader owes replies */
     REMAINING_MS_MAX = 3600000,
-    BUSY_FOR_MS = 1000, /* after a report of progress */
 };
 
 /* ---- requests ---- */
@@ -67,7 +68,8 @@ static uint32_t remaining_ms(const struct shard *s, const struct routed *q)
                                          (uint64_t)REMAINING_MS_MAX);
 
     if (route_is(routed_op(q), ROUTE_WAITS_FOR_LOCKS) ||
-        q->operation->flags & OPERATION_ANY_GROUP)
+        q->operation->flags & OPERATION_ANY_GROUP ||
+        admission_meters(q->operation))
         return ms - ms / 16;
     return ms;
 }
@@ -181,15 +183,17 @@ static void answer_forwarded(void *arg, const struct forwarded *w,
     replies_refuse(a->shard, w->from, w->op, w->group, why, a->fx);
 }
 
-/* Returns true if this read may be waiting for its turn at a busy leader. A
- * retry would only wait behind it. */
+/* Returns true if the leader is busy, and will answer. A retry would only wait
+ * behind this attempt. */
 static bool is_worth_waiting(const struct shard *s, const struct forwarded *w)
 {
-    const instant at = progress_reported(s, slice_str(""));
-
-    return (w->op == OP_GET || w->op == OP_LOOK || w->op == OP_SCAN) &&
-           !(w->from.conn & ORIGIN_SELF) && at.ms &&
-           instant_since(s->now, at).ms < BUSY_FOR_MS;
+    if (w->op == OP_GET || w->op == OP_LOOK || w->op == OP_SCAN)
+        return !(w->from.conn & ORIGIN_SELF) && progress_in_group(s, w->group);
+    return (operation_is_write(w->op) || w->op == OP_LOCK) &&
+           !PLANTED(BUSY_LOG_TIMES_OUT) &&
+           (progress_in_group(s, w->group) ||
+            (w->slot == round_slot(w->keyspace) &&
+             progress_in_rounds(s, w->keyspace)));
 }
 
 instant forwarding_expire(struct shard *s, uint32_t node, struct effects *fx)

@@ -4,7 +4,8 @@
  * A request stays in the table of forwards.h until it is answered, exactly
  * once: by the leader's reply, or here, when its deadline passes, the
  * connection closes or the leader is replaced. Without the leader's reply, a
- * write has an unknown outcome. */
+ * write has an unknown outcome. It therefore outlives its deadline while the
+ * leader reports progress (txn/progress.h). */
 #ifndef NODE_CORE_REQUEST_FORWARDING_H
 #define NODE_CORE_REQUEST_FORWARDING_H
 

@@ -9,6 +9,7 @@
 #include "node/core/order/final_refusal.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_private.h"
+#include "node/core/txn/progress.h"
 
 enum {
     SCRIPT_REQUESTS_MAX = 32768, /* per shard */
@@ -344,7 +345,8 @@ static void sweep(struct shard *s, struct group_queue *g, bool leads,
             refuse_one(s, x, STATUS_NOT_LEADER, fx);
         else if (is_in_burst(s, x))
             script_request_reject(s, x, STATUS_BUSY, fx);
-        else if (instant_reached(s->now, deadline))
+        else if (instant_reached(s->now, deadline) &&
+                 !(is_proposed(x) && progress_in_group(s, g->group)))
             script_request_reject(
                 s, x, is_proposed(x) ? STATUS_UNKNOWN : STATUS_TIMEOUT, fx);
         else

@@ -186,6 +186,7 @@ void txn_queue(struct shard *s, struct replica *r, const struct routed *q,
     c = coordinator_of(s, r, q->keyspace, TXN_LANE_QUICK);
     c->entry_node = c->lanes->slow.entry_node = q->entry_node;
     x = deferred_new_in(sizeof *x, q);
+    x->queued = s->now;
     x->slow = x->request.bytes > TXN_QUICK_BYTES;
     TAILQ_INSERT_TAIL(&c->lanes->queue, x, in_queue);
     if (c->round && c->round->returning)
@@ -204,6 +205,7 @@ static void propose_no_op(struct shard *s, struct replica *r,
     struct buf *value = &s->coordinators->value;
     struct operation o = {.op = OP_OUTCOME};
     struct routed outcome = *q;
+    uint64_t *until = txn_cancelled_until(s, q->session);
 
     buf_clear(value);
     operation_reply_encode(&(struct operation_reply){.status = STATUS_NOT_MET},
@@ -211,8 +213,7 @@ static void propose_no_op(struct shard *s, struct replica *r,
     o.value = buf_slice(value);
     outcome.operation = &o;
     outcome.asked = OP_DELETE;
-    s->coordinators->cancelled_until =
-        MAX_OF(s->coordinators->cancelled_until, q->session->not_after);
+    *until = MAX_OF(*until, q->session->not_after);
     propose_write(s, r, &outcome, fx);
 }
 
@@ -463,9 +464,8 @@ static void sweep(struct shard *s, struct coordinator *c, enum status all,
         behind = TAILQ_NEXT(x, in_queue);
         if (x->in_round)
             continue;
-        /* While a large transaction is logged, do not time out a postponed
-         * transaction early: the group that it needs may be busy rather than
-         * down. */
+        /* Do not time out a postponed transaction early while the group that it
+         * needs may be busy rather than down. */
         if (busy)
             x->postponed = (instant){0};
         if (x->postponed.ms)

@@ -24,7 +24,7 @@
  * From level 7 on, the next round's LOCK may follow a COMMIT of one chunk at
  * once. Otherwise, or if that COMMIT fails or is overdue, a participant is used
  * only when it has answered. Until then, transactions that need it are
- * postponed, for a second at most unless chunks are still being committed.
+ * postponed, for a second at most unless it makes progress (progress.h).
  *
  * Transactions of one sender run in order. If one is refused, or its outcome is
  * unknown, those that wait behind it are refused. The queues of a shard are

@@ -45,6 +45,7 @@ enum {
 struct txn {
     struct deferred_request request;
     TAILQ_ENTRY(txn) in_queue;
+    instant queued;
     instant postponed; /* when first postponed; 0 if not postponed */
     instant again;     /* earliest time of the next attempt */
     bool in_round;
@@ -251,8 +252,9 @@ struct coordinators {
      * them. */
     struct txn_round *spent;
     struct deferred_queue answered;
-    /* The latest end of a session whose write was cancelled here. */
-    uint64_t cancelled_until;
+    /* The latest end of a session whose write was cancelled here, by a hash of
+     * that write's ID. */
+    uint64_t cancelled_until[1024];
     struct upload *uploads;
     struct download *downloads;
     struct progress_report {
@@ -284,6 +286,15 @@ static inline uint64_t txn_sender(const struct txn *x)
     struct origin from = x->request.q.from;
 
     return from.conn * 31 + origin_sender(from);
+}
+
+static inline uint64_t *txn_cancelled_until(const struct shard *s,
+                                            const struct session *id)
+{
+    struct coordinators *all = s->coordinators;
+
+    return &all->cancelled_until[(get_u64(id->client) + id->sequence) %
+                                 ARRAY_LEN(all->cancelled_until)];
 }
 
 /* ---- coordinator.c ---- */
@@ -485,7 +496,7 @@ void flushall_receive(struct shard *s, struct coordinator *c,
 /* ---- progress.c ---- */
 
 /* Returns true if a large transaction is being staged, decided or committed,
- * possibly one of an earlier coordinator. */
+ * possibly one of an earlier coordinator, or if a participant is busy. */
 bool progress_fills_logs(const struct shard *s, const struct txn_lanes *l);
 
 /* Sends a progress report if due. Call while `c` has a round or COMMITs. */

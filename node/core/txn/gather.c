@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "node/core/txn/progress.h"
+
 enum {
     /* A round exceeds these two only up to `members_fit`. */
     MEMBERS_USUAL = 256,
@@ -350,7 +352,11 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
     }
     g->lost = true;
     round->time_ms = 0;
-    if (r->status == STATUS_TIMEOUT)
+    /* The first LOCK gives up, so that one long command does not stop the
+     * lane. The next one waits for a busy group: see participant_lock(). */
+    if (r->status == STATUS_TIMEOUT && progress_in_group(s, p->group))
+        p->patience = MS(TXN_PATIENCE_MAX_MS);
+    else if (r->status == STATUS_TIMEOUT)
         p->patience =
             MS(MIN_OF(2 * p->patience.ms, (uint64_t)TXN_PATIENCE_MAX_MS));
     if (r->status == STATUS_STALE_REQUEST)

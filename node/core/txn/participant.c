@@ -27,6 +27,8 @@ enum {
     RESOLVE_SOON_MS = 10,
     /* If the expiry sweep is this late, assume that it waits for slot locks. */
     SWEEP_LATE_MS = 100,
+    /* A LOCK that allows this long is of a coordinator at its most patient. */
+    PATIENT_LOCK_MS = 3000,
     FLOODED_MS = 4000, /* staged pages excuse a stalled store this long */
 };
 
@@ -346,6 +348,7 @@ bool participant_lock(struct shard *s, struct replica *r,
     }
     x->after = after;
     x->yields = yields;
+    x->patient = instant_since(q->deadline, s->now).ms >= PATIENT_LOCK_MS;
     shard_wake_by(&s->earliest, q->deadline);
     read_list_add(&r->reads.locking, x);
     read_locked(s, r, fx);

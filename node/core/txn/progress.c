@@ -3,7 +3,11 @@
 
 #include "node/core/txn/coordinator_private.h"
 
-enum { LONG_ROUND_MS = 500 };
+enum {
+    LONG_ROUND_MS = 500,
+    FRESH_MS = 2000, /* a report counts this long */
+    STUCK_MS = 500,  /* for a commit, or for a participant's reply */
+};
 
 #define ALL_KEYSPACES UINT32_MAX
 
@@ -20,17 +24,58 @@ static void remember(struct shard *s, uint32_t keyspace)
     *place = (struct progress_report){keyspace, s->now};
 }
 
-instant progress_reported(const struct shard *s, struct slice keyspace)
+static instant last_report(const struct shard *s, uint32_t keyspace)
+{
+    for (unsigned i = 0; i < TXN_REPORTS_MAX; i++)
+        if (s->coordinators->reports[i].keyspace == keyspace)
+            return s->coordinators->reports[i].at;
+    return (instant){0};
+}
+
+static instant last_of_group(const struct shard *s, uint32_t group)
+{
+    const int place = shard_place_of(s, group);
+
+    if (PLANTED(ANY_PROGRESS_COUNTS))
+        return last_report(s, ALL_KEYSPACES);
+    return place == NO_PLACE ? (instant){0} : s->hints[place].progress;
+}
+
+static instant reported_since(const struct shard *s, struct slice keyspace,
+                              instant backlog)
 {
     const struct map_keyspace *k = map_keyspace_named(s->map, keyspace);
-    instant at = {0};
 
-    for (unsigned i = 0; k && i < TXN_REPORTS_MAX; i++) {
-        const struct progress_report *r = &s->coordinators->reports[i];
-        if (r->keyspace == k->id || r->keyspace == ALL_KEYSPACES)
-            at.ms = MAX_OF(at.ms, r->at.ms);
-    }
-    return at;
+    return (instant){k ? MAX_OF(last_report(s, k->id).ms, backlog.ms) : 0};
+}
+
+instant progress_reported(const struct shard *s, struct slice keyspace)
+{
+    return reported_since(s, keyspace, last_report(s, ALL_KEYSPACES));
+}
+
+instant progress_reported_for(const struct shard *s, struct slice keyspace,
+                              uint16_t slot)
+{
+    if (s->map->level < LEVEL_OF_GROUP_PROGRESS)
+        return progress_reported(s, keyspace);
+    return reported_since(s, keyspace,
+                          last_of_group(s, slot_hints_group(s, slot)));
+}
+
+static bool is_fresh(const struct shard *s, instant at)
+{
+    return at.ms && instant_since(s->now, at).ms < FRESH_MS;
+}
+
+bool progress_in_group(const struct shard *s, uint32_t group)
+{
+    return is_fresh(s, last_of_group(s, group));
+}
+
+bool progress_in_rounds(const struct shard *s, uint32_t keyspace)
+{
+    return is_fresh(s, last_report(s, keyspace));
 }
 
 bool progress_on_report(struct shard *s, struct slice body)
@@ -38,9 +83,15 @@ bool progress_on_report(struct shard *s, struct slice body)
     struct reader in = reader_of(body);
     uint32_t keyspace = reader_u32(&in);
 
-    if (!in.failed)
-        remember(s, keyspace);
-    return !in.failed;
+    if (in.failed)
+        return false;
+    remember(s, keyspace);
+    while (reader_left(&in) >= sizeof(uint32_t)) {
+        const int place = shard_place_of(s, reader_u32(&in));
+        if (place != NO_PLACE)
+            s->hints[place].progress = s->now;
+    }
+    return true;
 }
 
 static bool is_recent(const struct shard *s, instant at)
@@ -59,57 +110,113 @@ static bool sends_chunks(const struct shard *s, const struct coordinator *c)
     return false;
 }
 
+/* Returns true if a group that the lanes use is busy, and none seems down. */
+static bool uses_busy_group(const struct shard *s, const struct txn_lanes *l)
+{
+    const struct coordinator *const both[] = {&l->quick, &l->slow};
+    bool busy = progress_in_group(s, l->quick.group);
+
+    for (unsigned lane = 0; lane < TXN_LANES; lane++)
+        for (unsigned i = 0; i < both[lane]->n_participants; i++) {
+            const struct txn_participant *p = &both[lane]->participants[i];
+            if (progress_in_group(s, p->group))
+                busy = true;
+            else if (p->state >= PARTICIPANT_LOOKING_UP &&
+                     instant_since(s->now, p->progress).ms >= STUCK_MS)
+                return false;
+        }
+    return busy && !PLANTED(BUSY_GROUP_IS_DOWN);
+}
+
 bool progress_fills_logs(const struct shard *s, const struct txn_lanes *l)
 {
     const struct txn_round *slow = l->slow.round;
 
     return sends_chunks(s, &l->quick) || sends_chunks(s, &l->slow) ||
            (slow && slow->state >= TXN_STAGING &&
-            is_recent(s, l->slow.progress));
+            is_recent(s, l->slow.progress)) ||
+           uses_busy_group(s, l);
 }
 
-/* Returns true if a long transaction is making progress. Running on a worker
- * always counts, because that has its own time limit. */
+/* Returns true if transactions are slow, but making progress. Running on a
+ * worker always counts, because that has its own time limit. */
 static bool is_advancing(const struct shard *s, const struct coordinator *c)
 {
     const struct txn_round *round = c->round;
+    const struct txn *first = TAILQ_FIRST(&c->lanes->queue);
 
     if (sends_chunks(s, c))
         return true;
-    return round && coordinator_leader(s, c) &&
-           instant_since(s->now, round->began).ms >= LONG_ROUND_MS &&
+    if (!coordinator_leader(s, c))
+        return false;
+    if (first && instant_since(s->now, first->queued).ms >= LONG_ROUND_MS &&
+        (uses_busy_group(s, c->lanes) ||
+         (round && round->has_backlog && is_fresh(s, c->progress))))
+        return true;
+    return round && instant_since(s->now, round->began).ms >= LONG_ROUND_MS &&
            (round->state == TXN_RUNNING || is_recent(s, c->progress));
 }
 
 /* Peers learn of it only from feature level `level` on. */
-static void report(struct shard *s, uint32_t keyspace, unsigned level)
+static void report(struct shard *s, struct slice body, unsigned level)
 {
-    uint8_t body[4];
-
-    remember(s, keyspace);
-    if (s->map->level < level)
-        return;
-    put_u32(body, keyspace);
-    for (unsigned i = 0; i < s->n_peers; i++)
-        peers_tell(&s->peers[i], ITEM_PROGRESS, slice_of(body, sizeof body));
+    (void)progress_on_report(s, body);
+    if (s->map->level < LEVEL_OF_GROUP_PROGRESS)
+        body.size = sizeof(uint32_t);
+    for (unsigned i = 0; s->map->level >= level && i < s->n_peers; i++)
+        peers_tell(&s->peers[i], ITEM_PROGRESS, body);
 }
 
 void progress_report(struct shard *s, struct coordinator *c)
 {
     bool due = instant_reached(s->now, c->next_report);
+    uint8_t body[4];
 
     if (due)
         c->next_report = instant_add(s->now, MS(PROGRESS_EVERY_MS));
     shard_wake_by(&s->coordinators->next, c->next_report);
+    put_u32(body, c->keyspace);
     if (due && is_advancing(s, c))
-        report(s, c->keyspace, LEVEL_OF_PROGRESS);
+        report(s, slice_of(body, sizeof body), LEVEL_OF_PROGRESS);
+}
+
+/* Returns when the oldest batch in flight began, if it is `committed` or not,
+ * as asked. Otherwise returns INSTANT_NEVER. */
+static instant oldest_batch(const struct replica *r, bool committed)
+{
+    const struct batch *b = &r->proposals.flight[r->proposals.head];
+
+    return r->proposals.count && b->begun.ms &&
+                   (b->index <= r->committed) == committed
+               ? b->begun
+               : INSTANT_NEVER;
 }
 
 void progress_report_entry(struct shard *s, instant began)
 {
+    struct buf body = {0};
+
     if (instant_since(s->now, began).ms < PROGRESS_EVERY_MS ||
         !instant_reached(s->now, s->next_progress))
         return;
     s->next_progress = instant_add(s->now, MS(PROGRESS_EVERY_MS));
-    report(s, ALL_KEYSPACES, LEVEL_OF_LONG_ENTRIES);
+    buf_u32(&body, ALL_KEYSPACES);
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        const struct replica *r = s->replicas[i];
+        if (r->raft && r->role == GROUP_LEADER &&
+            r->apply.state != APPLY_STALLED &&
+            instant_since(s->now, oldest_batch(r, false)).ms < STUCK_MS)
+            buf_u32(&body, r->group);
+    }
+    report(s, buf_slice(&body), LEVEL_OF_LONG_ENTRIES);
+    buf_release(&body);
+}
+
+void progress_report_log(struct shard *s, const struct replica *r)
+{
+    if (r->role == GROUP_LEADER)
+        progress_report_entry(
+            s, instant_min(oldest_batch(r, true), r->apply.state == APPLY_PAUSED
+                                                      ? r->apply.paused_at
+                                                      : INSTANT_NEVER));
 }

@@ -1,13 +1,19 @@
-/* progress.h - tells every shard that a long transaction is making progress.
+/* progress.h - tells every shard that work is slow, but making progress.
  *
- * A request that waits for a lock is refused from time to time, and its
- * frontend retries it. The frontend cannot tell a large transaction from locks
- * whose coordinator has failed. So a coordinator reports its keyspace every
- * PROGRESS_EVERY_MS while a long round advances, and frontends do not count
- * that time against their requests. Without reports, the requests time out.
- * A leader that applies a long entry reports all keyspaces in the same way.
+ * A timeout cannot tell a busy group from one that is down. So a shard reports
+ * every PROGRESS_EVERY_MS while it works off a backlog, and a coordinator while
+ * its keyspace's transactions are slow but advance. While reports arrive:
  *
- * Reports affect only how long a request is retried, so they may be lost. */
+ * - A write that is logged or forwarded outlives its deadline, because a
+ *   timeout would leave its outcome unknown.
+ * - Other requests are refused at their deadline, and frontends retry them
+ *   without counting that time.
+ *
+ * Reports affect only how long a request waits, so they may be lost.
+ *
+ * PROGRESS: u32 keyspace, or UINT32_MAX for a backlog. From level 10, the
+ * latter is followed by the u32 IDs of the working groups that the shard leads.
+ * Below that level, it extends the retries of all requests. */
 #ifndef NODE_CORE_TXN_PROGRESS_H
 #define NODE_CORE_TXN_PROGRESS_H
 
@@ -15,17 +21,28 @@
 #include "proto/base/time.h"
 #include "proto/levels.h"
 
+struct replica;
 struct shard;
 
 enum {
     PROGRESS_EVERY_MS = 250,
+    LEVEL_OF_GROUP_PROGRESS = 10,
 };
 
-/* Returns when the last report for `keyspace` arrived, or 0 if unknown. */
+/* Returns when the last report about `keyspace` or any backlog arrived, or 0 if
+ * unknown. */
 instant progress_reported(const struct shard *s, struct slice keyspace);
+/* The same, but only a backlog at the owner of `slot` counts. */
+instant progress_reported_for(const struct shard *s, struct slice keyspace,
+                              uint16_t slot);
+/* These return true while reports keep arriving. */
+bool progress_in_group(const struct shard *s, uint32_t group);
+bool progress_in_rounds(const struct shard *s, uint32_t keyspace);
 
-/* Call whenever a leader's entry pauses. `began` is its first pause. */
+/* Call when work that has waited since `began` advances. */
 void progress_report_entry(struct shard *s, instant began);
+/* Call whenever an entry of `r` pauses or has been applied. */
+void progress_report_log(struct shard *s, const struct replica *r);
 
 /* Handles ITEM_PROGRESS. Returns false if it is malformed. */
 bool progress_on_report(struct shard *s, struct slice body);

@@ -218,7 +218,7 @@ void staging_extend_session(const struct shard *s, const struct coordinator *c,
 
     if (r && c->round->pages.unanswered &&
         instant_since(s->now, c->round->began).ms >= LONG_ROUND_MS &&
-        s->coordinators->cancelled_until < session->not_after)
+        *txn_cancelled_until(s, session) < session->not_after)
         session->not_after =
             MAX_OF(session->not_after, shard_clock(s) + EXTENSION_MS);
 }

@@ -12,6 +12,9 @@
 enum {
     /* Timeout of one attempt, as the leader may change. */
     ATTEMPT_MS = 3000,
+    /* A busy shard keeps a logged write beyond its deadline. A fixed deadline
+     * is therefore enforced here, this much later. */
+    LATE_MS = 100,
     /* Larger writes are exempt from ATTEMPT_MS; the shard resends them. */
     LARGE_BYTES = 240 << 10,
     /* How often a write is tried while the group's session table is full. Each
@@ -61,7 +64,8 @@ static void take_reply(struct submission *s, struct reply r)
                    "ones have expired";
         final = true;
     }
-    if (r.status == STATUS_BUSY && s->patience.ms)
+    if ((r.status == STATUS_BUSY || r.status == STATUS_TIMEOUT) &&
+        s->patience.ms)
         extend_deadline(s);
     if (final || exchange_loop(s->x)->closing)
         finish(s, r);
@@ -145,9 +149,14 @@ void submissions_tick(struct loop *l)
 {
     const struct submissions *all = &server_of(l)->submissions;
 
-    for (uint32_t i = 0; i < all->count; i++)
-        if (all->places[i].submission && all->places[i].submission->waiting)
-            attempt(all->places[i].submission);
+    for (uint32_t i = 0; i < all->count; i++) {
+        struct submission *s = all->places[i].submission;
+        if (s && s->waiting)
+            attempt(s);
+        else if (s && !s->patience.ms &&
+                 instant_since(node_now(), s->request.deadline).ms >= LATE_MS)
+            finish(s, (struct reply){.status = STATUS_UNKNOWN});
+    }
 }
 
 void submissions_release(struct loop *l)

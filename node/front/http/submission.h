@@ -21,7 +21,7 @@ struct submission {
      * if an attempt got no reply and no later attempt had a definite
      * outcome. */
     void (*done)(struct submission *s, const struct reply *r);
-    /* While a long transaction in the keyspace makes progress, the deadline is
+    /* While a busy group or a long transaction makes progress, the deadline is
      * kept this far ahead. With 0, the deadline is fixed. */
     duration patience;
 

@@ -6,9 +6,9 @@
  * as they are, writes with the session they had (dedup.c), so that they
  * get their first result if there is one. All of it in the order of commands,
  * and nothing of that client begins meanwhile. While the client has no room for
- * the reply a command is held, and its time does not run. Nor does it while a
- * long transaction in its database makes progress (txn/progress.h), or while
- * its connection waits only for load. A write that may have taken something is
+ * the reply a command is held, and its time does not run. Nor does it while
+ * its group or a long transaction makes progress (txn/progress.h), or while its
+ * connection waits only for load. A write that may have taken something is
  * awaited for TAKE_WAIT_MS. */
 #include "node/front/redis/retry_private.h"
 
@@ -514,19 +514,40 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
     return true;
 }
 
-/* Restart its time at the last progress of a long transaction. That does not
- * explain a group that stays without a leader. */
-static void extend_time(struct redis_cmd *cmd, enum status why)
+/* Restart its time at the last progress of its group or of a long transaction.
+ * That does not explain a group that stays without a leader. */
+static void extend_time(struct redis_cmd *cmd, uint32_t part, enum status why)
 {
     const struct loop *l = cmd->client->door->l;
     char name[REDIS_KEYSPACE_SIZE];
+    struct slice keyspace;
+    struct operation o;
     instant at;
 
     allow_for_load(cmd);
     if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->retry.refused == why))
         return;
-    at = progress_reported(l->shard, redis_keyspace_in(l, cmd->database, name));
+    keyspace = redis_keyspace_in(l, cmd->database, name);
+    at = progress_reported(l->shard, keyspace);
+    if (at.ms <= cmd->retry.begun.ms)
+        return;
+    redis_part_operation(cmd, part, &o);
+    if (o.op != OP_SCAN && read_mode_of(&o) != READ_STALE)
+        at = progress_reported_for(l->shard, keyspace,
+                                   redis_route(l, cmd->database, &o));
     restart_time(cmd, at);
+}
+
+/* Keeps the session of a refused write from ending while that waits for a busy
+ * group. If an earlier attempt is lost, only a void can free it of that one. */
+static void renew_session(const struct redis_cmd *cmd, struct redis_write *w,
+                          enum status why)
+{
+    if (cmd->retry.extended_ms < REDIS_GIVE_UP_MS || redis_is_keyed(cmd))
+        return;
+    if (!w->lost && redis_was_not_executed(why))
+        w->id.not_after = 0;
+    w->voided |= w->lost && why == STATUS_TIMEOUT;
 }
 
 bool redis_is_awaited(struct redis_cmd *cmd, uint32_t part)
@@ -629,7 +650,7 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
     struct redis *d = cmd->client->door;
 
     if (early || (why != STATUS_OK && status_retry(why) != RETRY_NO))
-        extend_time(cmd, r->status);
+        extend_time(cmd, part, r->status);
     if (cmd->op.op == OP_EVAL)
         authorize_audit_script(&cmd->client->pass, r);
     if (cmd->op.op == OP_EVAL && redis_eval_continues(cmd, r))
@@ -661,6 +682,8 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
     if ((early || redis_is_worth_it(w, r) ||
          (why == STATUS_READONLY && redis_role_is_changing(cmd->client))) &&
         may_retry(cmd, part)) {
+        if (w)
+            renew_session(cmd, w, why);
         redis_retry_later(cmd, part, why);
         return;
     }

@@ -126,3 +126,17 @@ CROSSING_TEST(a_cancelled_transfer_does_not)
     assert_string_equal(text_of(x), "!EXPIRED");
     assert_is_at(Y, Z);
 }
+
+/* Would break: a cancelled pop, whose session lasts minutes, keeps all other
+ * transfers from outlasting theirs. */
+CROSSING_TEST(cancelling_another_write_does_not_shorten_a_transfer)
+{
+    struct told *x = begin_rename();
+    struct operation cancel = given_up_void(slice_str(Y));
+
+    delay(BEYOND_SESSION_MS);
+    cancel.flags |= OPERATION_ANY_GROUP;
+    assert_string_equal(text_of(ask(leader_of(X), 2, cancel, 2)), "!NOT_MET");
+    trial_run(&sim, BEYOND_SESSION_MS);
+    assert_string_equal(text_of(x), "[+OK]");
+}

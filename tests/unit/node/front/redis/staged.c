@@ -33,6 +33,8 @@ void hold_conn(struct conn *c, conn_hold_check *check) IN_PLACE_OF(conn_hold);
 void resume_conn(struct conn *c) IN_PLACE_OF(conn_resume);
 instant progress_staged(const void *shard, struct slice keyspace)
     IN_PLACE_OF(progress_reported);
+instant progress_of_slot(const void *shard, struct slice keyspace,
+                         uint16_t slot) IN_PLACE_OF(progress_reported_for);
 instant now_staged(void) IN_PLACE_OF(node_now);
 const struct cluster_map *map_staged(const void *shard) IN_PLACE_OF(shard_map);
 void ask_shard(struct loop *l, const struct request *q, instant now)
@@ -107,6 +109,12 @@ instant now_staged(void)
 }
 
 instant progress_staged(const void *shard UNUSED, struct slice keyspace UNUSED)
+{
+    return staged.progress;
+}
+
+instant progress_of_slot(const void *shard UNUSED, struct slice keyspace UNUSED,
+                         uint16_t slot UNUSED)
 {
     return staged.progress;
 }

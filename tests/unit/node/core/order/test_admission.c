@@ -1,0 +1,146 @@
+/* test_admission.c - which writes wait before the log, and how they leave. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/order/admission.h"
+#include "node/core/order/wait_slot.h"
+
+enum { CLIENTS = 40, OTHER = CLIENTS };
+
+static struct operation in_group(const char *lines)
+{
+    struct operation o = multi("%s", lines);
+
+    o.flags = 0;
+    o.key = slice_str(Y);
+    return o;
+}
+
+static bool meters(const char *lines)
+{
+    const struct operation o = in_group(lines);
+
+    return admission_meters(&o);
+}
+
+CROSSING_TEST(only_work_beyond_the_size_of_a_request_is_metered)
+{
+    assert_false(meters("set a 1; mset a 1 b 2; del a; incr a; mget a b"));
+    assert_false(meters("hset h f 1; zadd z 1 m; lpop l; blpop l 0; spop s"));
+    assert_true(meters("incr a; zunionstore z 1 y"));
+    assert_true(meters("incr a; sinter s t"));
+    assert_true(meters("bitop not a b"));
+    assert_true(meters("ltrim l 0 1"));
+    assert_true(meters("lpop l 1000"));
+}
+
+static struct admission_counts counts(void)
+{
+    return wait_slot_counts(leader_of(Y)->loops[0].shard);
+}
+
+/* Increments Y, and copies a sorted set. */
+static struct told *report(struct sim_node *n, unsigned conn)
+{
+    char lines[64];
+
+    snprintf(lines, sizeof lines, "incr %s; zunionstore {%s}to 1 {%s}from", Y,
+             Y, Y);
+    return ask(n, conn, in_group(lines), 0);
+}
+
+/* Makes a report take about a second. */
+static void make_expensive(void)
+{
+    for (unsigned i = 0; i < 50; i++) {
+        char line[32];
+        snprintf(line, sizeof line, "zadd {%s}from 1 m%u", Y, i);
+        done(Y, in_group(line));
+    }
+    for (unsigned i = 0; i < 3; i++) {
+        struct applying *a =
+            &trial_replica(&sim.c.nodes[i], group_of(Y))->apply;
+        a->steps[0].pause.interval = a->steps[1].pause.interval = 10;
+        a->steps[0].pause.used = a->steps[1].pause.used = 0;
+    }
+    sim.c.o.step_ns = 1000000;
+}
+
+/* Returns the number of log entries that a burst of reports takes. */
+static uint64_t entries_of_burst(void)
+{
+    const uint64_t before = replica_of(Y)->applied;
+    struct told *x = NULL;
+
+    for (unsigned i = 0; i < 200; i++)
+        x = report(leader_of(Y), 0);
+    text_of(x);
+    return replica_of(Y)->applied - before;
+}
+
+CROSSING_TEST(the_window_opens_for_writes_that_prove_cheap)
+{
+    assert_in_range(entries_of_burst(), 3, 6);
+    entries_of_burst();
+    assert_int_equal(entries_of_burst(), 1);
+    trial_run(&sim, 15000);
+    assert_in_range(entries_of_burst(), 3, 6);
+    assert_string_equal(told[n_asked - 1].text, "[800 0]");
+}
+
+CROSSING_TEST(no_request_passes_a_waiting_write_of_its_connection)
+{
+    struct sim_node *n = trial_other(&sim, leader_of(Y));
+    struct told *write, *read, *other;
+
+    make_expensive();
+    for (unsigned i = 0; i < 3; i++)
+        report(n, i);
+    write = ask(n, 2, on_key(OP_INCR, Y), 0);
+    read = ask(n, 2, on_key(OP_GET, Y), 0);
+    other = ask(n, OTHER, on_key(OP_INCR, Y), 0);
+    assert_string_equal(text_of(other), "3");
+    assert_string_equal(text_of(write), "5");
+    assert_string_equal(text_of(read), "5");
+}
+
+/* Breaks if a deadline leaves the outcome of a waiting or logged write open. */
+CROSSING_TEST(each_write_is_executed_or_refused)
+{
+    struct told *x[CLIENTS];
+    unsigned executed = 0;
+
+    make_expensive();
+    for (unsigned i = 0; i < CLIENTS; i++)
+        x[i] = report(&sim.c.nodes[i % 3], i);
+    for (unsigned i = 0; i < CLIENTS; i++) {
+        text_of(x[i]);
+        if (x[i]->r.status == STATUS_OK)
+            executed++;
+        else
+            assert_string_equal(x[i]->text, "!TIMEOUT");
+    }
+    assert_in_range(executed, 2, CLIENTS / 2);
+    assert_int_equal(strtoul(done(Y, on_key(OP_GET, Y))->text, NULL, 10),
+                     executed);
+    assert_int_equal(counts().waiting, 0);
+    assert_int_equal(counts().waits, CLIENTS - 2);
+}
+
+CROSSING_TEST(writes_from_a_node_that_has_left_are_dropped)
+{
+    struct sim_node *n = trial_other(&sim, leader_of(Y));
+
+    make_expensive();
+    for (unsigned i = 0; i < CLIENTS; i++)
+        report(n, i);
+    trial_run(&sim, 100);
+    assert_int_equal(counts().waiting, CLIENTS - 2);
+    trial_isolate(&sim, n, true);
+    trial_run(&sim, 3000);
+    assert_int_equal(counts().waiting, 0);
+    assert_string_equal(done(Y, on_key(OP_INCR, Y))->text, "3");
+    sim.c.o.step_ns = 0;
+    trial_run(&sim, 100);
+    trial_isolate(&sim, n, false);
+    trial_run(&sim, 5000);
+}

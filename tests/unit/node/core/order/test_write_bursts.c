@@ -1,0 +1,327 @@
+/* test_write_bursts.c - bursts of expensive writes through the real Redis
+ * frontend, in a simulated cluster where work takes time.
+ *
+ * The frontend has static state, so the tests share one cluster. The
+ * applications fail the trial on any error reply. */
+#include "tests/unit/test.h"
+
+#include "node/core/order/wait_slot.h"
+#include "node/core/shard_state.h"
+#include "proto/op/round.h"
+#include "proto/slot.h"
+#include "tests/sim/redis/app.h"
+#include "tests/sim/redis/scenario.h"
+
+enum {
+    GROUPS = 3,
+    JOBS = 100,
+    MEMBERS = 160,
+    STEP_NS = 15000,
+    PAUSE_STEPS = 400, /* 6 ms */
+    WAIT_MS = 2000,    /* a second and one command */
+};
+
+static struct trial sim;
+static const struct app_workload workload;
+static struct app *jobs[JOBS], *bystanders[6];
+static unsigned n_made;
+/* Hash tags in the flooded group, the coordinator's group and the third. */
+static char busy[2], home[2], quiet[2];
+static int64_t number;
+
+static uint32_t group_of(const char *tag)
+{
+    return sim.c.initial->owner[slot_of(slice_str(tag))];
+}
+
+static struct sim_node *leader_of(const char *tag)
+{
+    return trial_elect(&sim, group_of(tag));
+}
+
+static struct admission_counts counts(void)
+{
+    return wait_slot_counts(leader_of(busy)->loops[0].shard);
+}
+
+static uint64_t terms(void)
+{
+    uint64_t sum = 0;
+
+    for (uint32_t g = 0; g <= GROUPS; g++)
+        sum += trial_replica(trial_elect(&sim, g), g)->term;
+    return sum;
+}
+
+static void keep_app(struct app *a)
+{
+    *(n_made < JOBS ? &jobs[n_made] : &bystanders[n_made - JOBS]) = a;
+    n_made++;
+    a->workload = &workload;
+}
+
+static void connect_to(struct app *a, struct sim_node *n)
+{
+    while (!app_connect(a, n, PORT_ORDINARY))
+        trial_run(&sim, 1);
+    a->fragments = false;
+}
+
+static void keep_number(struct app *a UNUSED, const struct resp *r,
+                        unsigned tag UNUSED)
+{
+    number = r->number;
+}
+
+static int begin(void **state UNUSED)
+{
+    struct course x = {.o = trial_three()};
+    char *const tags[] = {home, busy, quiet};
+
+    x.o.front = &nodes_front;
+    x.o.level = FEATURE_LEVEL;
+    x.o.wall_offset_ms = INT64_C(1800000000000);
+    x.o.across = x.o.contiguous = true;
+    x.o.nodes = 5;
+    x.o.groups = GROUPS;
+    x.o.segment_bytes = 512 << 10;
+    x.o.flush_bytes = 1 << 18;
+    x.o.step_ns = STEP_NS;
+    x.o.pause_interval = PAUSE_STEPS;
+    apps = (struct apps){.trial = &sim, .nodes = {.on_died = apps_on_died}};
+    front_trial_start(&sim, &x);
+    for (uint32_t i = 0; i < GROUPS; i++) {
+        uint32_t group = 1 + (sim.c.initial->owner[round_slot(0)] + 2 + i) % 3;
+        for (tags[i][0] = 'A'; group_of(tags[i]) != group;)
+            tags[i][0]++;
+    }
+    while (n_made < JOBS + ARRAY_LEN(bystanders))
+        apps_call(keep_app);
+    connect_to(jobs[0], leader_of(busy));
+    for (unsigned i = 0; i < MEMBERS; i++)
+        app_send(jobs[0], NULL, 0, "ZADD {%s}all %u m%u", busy, i, i);
+    app_send(jobs[0], NULL, 0, "ZADD {%s}one 1 m", busy);
+    app_wait(jobs[0]);
+    return 0;
+}
+
+TEST_GROUP(begin, NULL)
+
+/* Lets the leader forget all costs, and connects the bystanders. */
+static int rest(void **state UNUSED)
+{
+    trial_run(&sim, 21000);
+    for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++)
+        connect_to(bystanders[i], &sim.c.nodes[i % 3]);
+    app_send(bystanders[0], NULL, 0, "DEL {%s}runs", busy);
+    app_wait(bystanders[0]);
+    return 0;
+}
+
+#define BURST_TEST(f) TEST_WITH(f, rest, NULL)
+
+static void send_report(struct app *a, unsigned unions)
+{
+    app_send(a, NULL, 0, "MULTI");
+    app_send(a, NULL, 0, "INCR {%s}runs", busy);
+    while (unions--)
+        app_send(a, NULL, 0, "ZUNIONSTORE {%s}top 2 {%s}all {%s}all", busy,
+                 busy, busy);
+    app_send(a, NULL, 0, "EXEC");
+}
+
+/* `n` clients each send a transaction, to `node` or else to all nodes. */
+static void burst(unsigned n, unsigned unions, struct sim_node *node)
+{
+    for (unsigned i = 0; i < n; i++)
+        connect_to(jobs[i], node ? node : &sim.c.nodes[i % 3]);
+    for (unsigned i = 0; i < n; i++)
+        send_report(jobs[i], unions);
+}
+
+static bool is_bursting(void)
+{
+    for (unsigned i = 0; i < JOBS; i++)
+        if (jobs[i]->answered < jobs[i]->sent)
+            return true;
+    return false;
+}
+
+static int64_t runs(void)
+{
+    app_send(bystanders[0], keep_number, 0, "INCRBY {%s}runs 0", busy);
+    app_wait(bystanders[0]);
+    return number;
+}
+
+/* Repeats `send` on each bystander until the burst is over. Returns the longest
+ * wait. */
+static uint64_t stand_by(void (*send)(struct app *a, unsigned i))
+{
+    uint64_t sent_at[ARRAY_LEN(bystanders)] = {0}, longest = 0;
+    const uint64_t end = sim.c.now + 300000;
+
+    for (bool waits = true; waits; trial_run(&sim, 50)) {
+        const bool bursting = is_bursting();
+        assert_true(sim.c.now < end);
+        waits = bursting;
+        for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++) {
+            struct app *a = bystanders[i];
+            if (a->answered == a->sent && bursting) {
+                sent_at[i] = sim.c.now;
+                send(a, i);
+            }
+            if (a->answered == a->sent)
+                continue;
+            longest = MAX_OF(longest, sim.c.now - sent_at[i]);
+            waits = true;
+        }
+    }
+    return longest;
+}
+
+static void send_cheap(struct app *a, unsigned i)
+{
+    if (i < 3)
+        app_send(a, NULL, 0, "SET {%s}plain 1", busy);
+    else if (i < 5)
+        app_send(a, NULL, 0, "LTRIM {%s}list 0 9", busy);
+    else
+        app_send(a, NULL, 0, "EVAL return(redis.call('INCR',KEYS[1])) 1 {%s}n",
+                 busy);
+}
+
+/* Breaks if a burst of unknown cost fills the log, or if a write that waits
+ * longer than its session fails or runs twice. */
+BURST_TEST(cheap_writes_pass_a_minute_of_expensive_ones)
+{
+    const uint64_t began = sim.c.now, before = terms();
+
+    burst(JOBS, 2, NULL);
+    assert_in_range(stand_by(send_cheap), 0, 2 * WAIT_MS);
+    assert_true(sim.c.now - began > 45000);
+    assert_int_equal(runs(), JOBS);
+    assert_int_equal(terms(), before);
+    assert_int_equal(counts().waiting, 0);
+    assert_true(counts().waited_ms > UINT64_C(10000) * JOBS);
+}
+
+static void send_small_union(struct app *a, unsigned i UNUSED)
+{
+    app_send(a, NULL, 0, "ZUNIONSTORE {%s}few 1 {%s}one", busy, busy);
+}
+
+/* Breaks if a connection is charged for others' use of the same command. */
+BURST_TEST(a_connection_is_charged_what_its_own_writes_cost)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++) {
+        send_small_union(bystanders[i], i);
+        app_wait(bystanders[i]);
+    }
+    burst(60, 1, NULL);
+    assert_in_range(stand_by(send_small_union), 0, 3 * WAIT_MS);
+    assert_int_equal(runs(), 60);
+}
+
+static void send_mset(struct app *a, unsigned i)
+{
+    app_send(a, NULL, 0, "MSET {%s}a 1 {%s}b 1", busy, i % 2 ? home : quiet);
+}
+
+BURST_TEST(transactions_across_groups_pass_a_burst)
+{
+    const uint64_t before = terms();
+
+    burst(40, 2, NULL);
+    assert_in_range(stand_by(send_mset), 0, 4 * WAIT_MS);
+    assert_int_equal(runs(), 40);
+    assert_int_equal(terms(), before);
+}
+
+/* Each of these writes takes longer than any timeout of a coordinator. */
+BURST_TEST(transactions_across_groups_wait_for_long_writes)
+{
+    const uint64_t began = sim.c.now;
+    uint64_t longest;
+
+    burst(20, 18, NULL);
+    longest = stand_by(send_mset);
+    assert_in_range(longest, 5000, (sim.c.now - began) / 2);
+    assert_int_equal(runs(), 20);
+}
+
+/* A retry would find its session ended, and could only report UNKNOWN. */
+BURST_TEST(a_logged_write_outlasts_its_session)
+{
+    const uint64_t began = sim.c.now;
+
+    burst(1, 260, trial_other(&sim, leader_of(busy)));
+    stand_by(send_cheap);
+    assert_true(sim.c.now - began > 45000);
+    assert_int_equal(runs(), 1);
+}
+
+/* The frontends cannot tell which of the forwarded writes were executed. */
+BURST_TEST(a_burst_outlasts_its_leader)
+{
+    struct sim_node *leader = leader_of(busy);
+
+    burst(JOBS, 2, trial_other(&sim, leader));
+    trial_run(&sim, 2000);
+    trial_isolate(&sim, leader, true);
+    trial_run(&sim, 3000);
+    trial_isolate(&sim, leader, false);
+    stand_by(send_cheap);
+    assert_int_equal(runs(), JOBS);
+}
+
+static void expect_outage(struct app *a UNUSED, const struct resp *r,
+                          unsigned tag UNUSED)
+{
+    assert_true(reply_is_outage(r));
+}
+
+static bool hosts(struct sim_node *n, const char *tag)
+{
+    return trial_replica(n, group_of(tag));
+}
+
+/* Cuts off two nodes that are a majority only of the quiet group. */
+static void take_down_quiet_group(void)
+{
+    struct sim_node *const end = sim.c.nodes + sim.c.o.nodes;
+
+    for (struct sim_node *a = sim.c.nodes; a < end; a++)
+        for (struct sim_node *b = a + 1; b < end; b++) {
+            if (!hosts(a, quiet) || !hosts(b, quiet) ||
+                (hosts(a, busy) && hosts(b, busy)) ||
+                (hosts(a, home) && hosts(b, home)))
+                continue;
+            trial_isolate(&sim, a, true);
+            trial_isolate(&sim, b, true);
+            return;
+        }
+    fail();
+}
+
+/* The last test, as it leaves two nodes cut off. */
+BURST_TEST(a_group_that_is_down_fails_beside_a_busy_one)
+{
+    uint64_t began;
+
+    take_down_quiet_group();
+    trial_run(&sim, 3000);
+    burst(JOBS / 2, 2, leader_of(busy));
+    trial_run(&sim, 1000);
+    apps.faults = true;
+    began = sim.c.now;
+    for (unsigned i = 0; i < 2; i++)
+        connect_to(bystanders[i], leader_of(home));
+    app_send(bystanders[0], expect_outage, 0, "SET {%s}c 1", quiet);
+    app_send(bystanders[1], expect_outage, 0, "MSET {%s}a 1 {%s}b 1", home,
+             quiet);
+    for (unsigned i = 0; i < 2; i++)
+        app_wait(bystanders[i]);
+    assert_in_range(sim.c.now - began, 0, 13000);
+    assert_true(is_bursting());
+}
