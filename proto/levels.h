@@ -91,6 +91,7 @@ enum {
     LEVEL_OF_NAMING_LEADERS = 10, /* sentinels prefer leaders and heavy nodes */
     LEVEL_OF_REFERRALS = 10, /* sentinels announce the readers of replicas */
     LEVEL_OF_SLOT_MAP_READS = 10, /* nodes announce cluster clients */
+    LEVEL_OF_GROUP_PROGRESS = 10, /* reports of progress name their groups */
     /* These describe one node's program, whatever the cluster's level. */
     LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */
     LEVEL_OF_LAG_REPORTS = 10, /* a leader reads its followers' apply lag */

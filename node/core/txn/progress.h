@@ -26,7 +26,6 @@ struct shard;
 
 enum {
     PROGRESS_EVERY_MS = 250,
-    LEVEL_OF_GROUP_PROGRESS = 10,
 };
 
 /* Returns when the last report about `keyspace` or any backlog arrived, or 0 if
