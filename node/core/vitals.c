@@ -10,7 +10,9 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/jobs/verify.h"
+#include "node/core/order/wait_slot.h"
 #include "node/core/peer/reach.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "proto/base/sorted.h"
@@ -305,6 +307,13 @@ static struct leading_vitals why_not_leading(const struct shard *s)
     return v;
 }
 
+static void add_waits(struct queue_waits *sum, struct queue_waits w)
+{
+    sum->waiting += w.waiting;
+    sum->requests += w.requests;
+    sum->waited_ms += w.waited_ms;
+}
+
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
 {
     if (!s->o.shard)
@@ -324,6 +333,8 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     sum->counts.evicted += s->counts.evicted;
     sum->counts.rounds += s->counts.rounds;
     sum->counts.transactions += s->counts.transactions;
+    add_waits(&sum->waits[WAIT_FOR_TURN], read_queue_waits(s));
+    add_waits(&sum->waits[WAIT_FOR_LOG], wait_slot_counts(s));
     coordinator_add_vitals(s, &sum->coordinator);
     for (unsigned i = 0; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];

@@ -54,6 +54,18 @@ struct shard_counts {
     uint64_t rounds, transactions; /* cross-group work coordinated here */
 };
 
+/* What requests wait for under load. */
+enum wait_cause {
+    WAIT_FOR_TURN, /* reads: request/read_queue.h */
+    WAIT_FOR_LOG,  /* expensive writes: order/admission.h */
+    WAIT_CAUSES
+};
+
+struct queue_waits {
+    unsigned waiting;             /* now */
+    uint64_t requests, waited_ms; /* since the start */
+};
+
 /* Replica roles for metrics, coarser than those in the status output. */
 enum vital_role {
     VITAL_LEADER,
@@ -112,6 +124,7 @@ struct leading_vitals {
 /* Totals over any number of shards. Start from a zeroed struct. */
 struct shard_vitals {
     struct shard_counts counts;
+    struct queue_waits waits[WAIT_CAUSES];
     unsigned roles[VITAL_ROLES];
     uint64_t lag_max; /* maximum of vitals_lag() */
     uint64_t retained_bytes; /* log retained for lagging members */

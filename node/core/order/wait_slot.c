@@ -79,7 +79,7 @@ struct wait_slot {
     struct lane *accounts;
     uint64_t arrivals;
     size_t bytes_in_line;
-    struct admission_counts counts;
+    struct queue_waits counts;
 };
 
 static uint64_t hash_of(struct origin from)
@@ -280,7 +280,7 @@ void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
     shard_wake_by(&w->next, instant_add(s->now, MS(REMEMBER_MS)));
 }
 
-struct admission_counts wait_slot_counts(const struct shard *s)
+struct queue_waits wait_slot_counts(const struct shard *s)
 {
     return s->waiting->counts;
 }
@@ -518,7 +518,7 @@ static void leave_line(struct shard *s, struct lane *l, enum lane_state state,
         }
         deferred_pop(&l->queue);
         w->counts.waiting--;
-        w->counts.waits++;
+        w->counts.requests++;
         w->counts.waited_ms += instant_since(s->now, held_of(x)->since).ms;
         w->bytes_in_line -= x->bytes;
         if (l->state == LANE_REFUSED && instant_reached(s->now, x->q.deadline))

@@ -27,6 +27,7 @@
 
 #include <stdbool.h>
 
+#include "node/core/vitals.h"
 #include "proto/base/time.h"
 
 struct effects;
@@ -34,11 +35,6 @@ struct origin;
 struct routed;
 struct shard;
 struct wait_slot;
-
-struct admission_counts {
-    unsigned waiting;          /* requests in the lines */
-    uint64_t waits, waited_ms; /* of all that have left a line */
-};
 
 struct wait_slot *wait_slot_new(void);
 void wait_slot_free(struct wait_slot *w);
@@ -53,7 +49,7 @@ bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace);
 /* Records the cost of an applied write of the connection `from`. */
 void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
                       uint64_t cost_us);
-struct admission_counts wait_slot_counts(const struct shard *s);
+struct queue_waits wait_slot_counts(const struct shard *s);
 
 /* Schedules a recheck of the waiting requests. */
 void wait_slot_wake(struct shard *s);

@@ -49,7 +49,7 @@ struct read_queue {
     uint64_t active, full;  /* bits of kinds with flows; with too many pages */
     uint64_t virtual_us;    /* `spent_us` of the kind that was chosen last */
     struct read_list cancelled;
-    struct read_waits waits;
+    struct queue_waits waits;
     instant counted, began; /* of `waited_ms`; of the present backlog */
     /* The reads that were resumed last. */
     struct flow *current;
@@ -196,7 +196,7 @@ static void add(struct shard *s, struct read *x)
     if (!q->began.ms)
         q->began = s->now;
     q->waits.waiting++;
-    q->waits.reads++;
+    q->waits.requests++;
 }
 
 static bool has_time(const struct read_queue *q)
@@ -381,7 +381,7 @@ instant read_queue_wake_at(const struct shard *s)
     return q->active & ~q->full || q->cancelled.n ? s->now : INSTANT_NEVER;
 }
 
-struct read_waits read_queue_waits(const struct shard *s)
+struct queue_waits read_queue_waits(const struct shard *s)
 {
     return s->read_queue->waits;
 }

@@ -25,6 +25,7 @@
 #define NODE_CORE_REQUEST_READ_QUEUE_H
 
 #include "node/core/event.h"
+#include "node/core/vitals.h"
 
 enum {
     READ_QUEUE_TURN_US = 2000,
@@ -33,12 +34,6 @@ enum {
 
 struct read;
 struct shard;
-
-struct read_waits {
-    unsigned waiting;   /* reads in the queue now */
-    uint64_t reads;     /* all that have entered it */
-    uint64_t waited_ms; /* the sum of their times in it */
-};
 
 /* ---- for the shell and the frontends ---- */
 
@@ -57,7 +52,7 @@ bool read_queue_may_release(const struct shard *s);
 /* Cancels the waiting reads of a connection that has closed. They are answered
  * CANCELLED by read_queue_resume(). */
 void read_queue_forget(struct shard *s, uint64_t conn);
-struct read_waits read_queue_waits(const struct shard *s);
+struct queue_waits read_queue_waits(const struct shard *s);
 
 /* ---- for the shard ---- */
 
@@ -71,7 +66,7 @@ void read_queue_scanned(struct shard *s, const struct read *x);
 /* Adds up the waiting time. */
 void read_queue_turn(struct shard *s);
 instant read_queue_wake_at(const struct shard *s);
-/* Counts the waiting reads one by one, to check `read_waits.waiting`. */
+/* Counts the waiting reads one by one, to check `queue_waits.waiting`. */
 unsigned read_queue_recount(const struct shard *s);
 
 #endif

@@ -437,6 +437,30 @@ SOURCE(reads)
                s->v->shards.counts.reads[i]);
 }
 
+static const char *const wait_causes[WAIT_CAUSES] = {[WAIT_FOR_TURN] = "turn",
+                                                     [WAIT_FOR_LOG] = "log"};
+
+SOURCE(waiting)
+{
+    for (unsigned i = 0; i < WAIT_CAUSES; i++)
+        expose(x, LABELS("cause", wait_causes[i]),
+               s->v->shards.waits[i].waiting);
+}
+
+SOURCE(waits)
+{
+    for (unsigned i = 0; i < WAIT_CAUSES; i++)
+        expose(x, LABELS("cause", wait_causes[i]),
+               s->v->shards.waits[i].requests);
+}
+
+SOURCE(waited)
+{
+    for (unsigned i = 0; i < WAIT_CAUSES; i++)
+        expose_us(x, LABELS("cause", wait_causes[i]),
+                  s->v->shards.waits[i].waited_ms * 1000);
+}
+
 SOURCE(flushes)
 {
     static const char *const names[FLUSH_CAUSES] = {"size", "memory", "log",
@@ -562,6 +586,13 @@ static const struct metric metrics[] = {
     {"coatcheck_loop_iteration_max_seconds", "gauge", longest_turn,
      "Longest iteration of an event loop in the last one to two minutes. All "
      "of the loop's requests wait for it."},
+    {"coatcheck_requests_waiting", "gauge", waiting,
+     "Reads that wait for their turn (turn), and expensive writes that wait "
+     "for room in the log (log)."},
+    {"coatcheck_request_waits_total", "counter", waits,
+     "Requests that have waited for their turn, or for room in the log."},
+    {"coatcheck_request_wait_seconds_total", "counter", waited,
+     "Time that requests have waited for their turn, or for room in the log."},
 
     {"coatcheck_coordinated_transactions_total", "counter", transactions,
      "Transactions that coordinators on this node have decided."},

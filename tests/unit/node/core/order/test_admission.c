@@ -33,7 +33,7 @@ CROSSING_TEST(only_work_beyond_the_size_of_a_request_is_metered)
     assert_true(meters("lpop l 1000"));
 }
 
-static struct admission_counts counts(void)
+static struct queue_waits counts(void)
 {
     return wait_slot_counts(leader_of(Y)->loops[0].shard);
 }
@@ -123,7 +123,7 @@ CROSSING_TEST(each_write_is_executed_or_refused)
     assert_int_equal(strtoul(done(Y, on_key(OP_GET, Y))->text, NULL, 10),
                      executed);
     assert_int_equal(counts().waiting, 0);
-    assert_int_equal(counts().waits, CLIENTS - 2);
+    assert_int_equal(counts().requests, CLIENTS - 2);
 }
 
 CROSSING_TEST(writes_from_a_node_that_has_left_are_dropped)

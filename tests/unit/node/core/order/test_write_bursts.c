@@ -39,9 +39,12 @@ static struct sim_node *leader_of(const char *tag)
     return trial_elect(&sim, group_of(tag));
 }
 
-static struct admission_counts counts(void)
+static struct queue_waits counts(void)
 {
-    return wait_slot_counts(leader_of(busy)->loops[0].shard);
+    struct shard_vitals v = {0};
+
+    vitals_add(leader_of(busy)->loops[0].shard, &v);
+    return v.waits[WAIT_FOR_LOG];
 }
 
 static uint64_t terms(void)

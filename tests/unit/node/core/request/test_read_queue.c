@@ -140,9 +140,12 @@ static void await_all(void)
         await(i, STATUS_OK);
 }
 
-static struct read_waits waits(void)
+static struct queue_waits waits(void)
 {
-    return read_queue_waits(leader->loops[0].shard);
+    struct shard_vitals v = {0};
+
+    vitals_add(leader->loops[0].shard, &v);
+    return v.waits[WAIT_FOR_TURN];
 }
 
 /* For 200 ms, reads come ten times as fast as the leader can serve them. Half
@@ -169,7 +172,7 @@ static void burst(bool forwarded)
     trial_run(&t, 1000);
     assert_int_equal(group_term(trial_replica(leader, 1)->raft), term);
     assert_true(progress_reported(n->loops[0].shard, slice_str("")).ms);
-    assert_in_range(waits().waited_ms / waits().reads, 500, 2000);
+    assert_in_range(waits().waited_ms / waits().requests, 500, 2000);
     stop();
 }
 
@@ -315,7 +318,7 @@ TEST(waiting_reads_stay_linearizable)
             trial_isolate(&t, leader, true);
             trial_run(&t, 1500);
             trial_isolate(&t, leader, false);
-            waited += waits().reads;
+            waited += waits().requests;
         }
         clients_stop(&t.clients);
         trial_run(&t, 6000);
