@@ -519,6 +519,7 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
 static void extend_time(struct redis_cmd *cmd, uint32_t part, enum status why)
 {
     const struct loop *l = cmd->client->door->l;
+    const struct redis_cmd *first = TAILQ_FIRST(&cmd->client->cmds);
     char name[REDIS_KEYSPACE_SIZE];
     struct slice keyspace;
     struct operation o;
@@ -536,6 +537,12 @@ static void extend_time(struct redis_cmd *cmd, uint32_t part, enum status why)
         at = progress_reported_for(l->shard, keyspace,
                                    redis_route(l, cmd->database, &o));
     restart_time(cmd, at);
+    /* It waits behind an expensive write, whatever its group (wait_slot.h). */
+    if (first != cmd && !first->part_of && first->state <= CMD_RETRYING &&
+        (first->op.op == OP_CALL || first->op.op == OP_EXEC))
+        restart_time(cmd, progress_reported_for(
+                              l->shard, keyspace,
+                              redis_route(l, first->database, &first->op)));
 }
 
 /* Keeps the session of a refused write from ending while that waits for a busy

@@ -278,6 +278,29 @@ BURST_TEST(a_burst_outlasts_its_leader)
     assert_int_equal(runs(), JOBS);
 }
 
+/* Each client sends an expensive write, and then increments a key of `tag`. */
+static void burst_of_pipelines(struct sim_node *node, const char *tag)
+{
+    for (unsigned i = 0; i < JOBS; i++)
+        connect_to(jobs[i], node);
+    for (unsigned i = 0; i < JOBS; i++) {
+        app_send(jobs[i], NULL, 0,
+                 "ZUNIONSTORE {%s}top 8 {%s}all {%s}all {%s}all {%s}all "
+                 "{%s}all {%s}all {%s}all {%s}all",
+                 busy, busy, busy, busy, busy, busy, busy, busy, busy);
+        app_send(jobs[i], NULL, 0, "INCR {%s}runs", tag);
+    }
+}
+
+/* Breaks if it times out there because its own group reports no progress. */
+BURST_TEST(a_write_to_an_idle_group_waits_behind_its_connection)
+{
+    struct sim_node *leader = leader_of(busy);
+
+    burst_of_pipelines(leader, leader_of(quiet) != leader ? quiet : home);
+    stand_by(send_cheap);
+}
+
 static void expect_outage(struct app *a UNUSED, const struct resp *r,
                           unsigned tag UNUSED)
 {
