@@ -185,7 +185,9 @@ void transfer_finish(struct script_run *r)
 
     assert(t->done == t->pages && !t->batch.size);
     COUNT_PATH(assign_staged, true);
-    put_u64(writes->data + t->piece_at, t->tree);
+    /* The target refuses a staged tree that lacks `last_page`. If there is no
+     * page at all, it makes a new tree, and the audit reclaims this one. */
+    put_u64(writes->data + t->piece_at, t->rewrites.size ? t->tree : 0);
     put_u32(writes->data + t->piece_at + 8, t->last_page);
     if (size) {
         buf_grow(writes, size);

@@ -140,3 +140,16 @@ CROSSING_TEST(cancelling_another_write_does_not_shorten_a_transfer)
     trial_run(&sim, BEYOND_SESSION_MS);
     assert_string_equal(text_of(x), "[+OK]");
 }
+
+/* A bitmap of zeroes that grew beyond 16 MiB has page numbers, but no page.
+ *
+ * Breaks if its target takes that for lost pages, and drops the key. */
+CROSSING_TEST(a_bitmap_without_pages_arrives)
+{
+    done(X, multi("setbit %s 100000000 0; setbit %s 200000000 0", Y, Y));
+    assert_string_equal(done(X, multi("rename %s %s", Y, Z))->text, "[+OK]");
+    assert_string_equal(done(X, multi("strlen %s; exists %s", Z, Y))->text,
+                        "[25000001 0]");
+    done(X, multi("del %s", Z));
+    trial_wait(&sim, 10000, has_no_pages, Z, "the reclaiming");
+}
