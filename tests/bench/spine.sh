@@ -8,7 +8,8 @@
 #                             limits|listing|archive|images|replay|streams|
 #                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
-#                             cloud|cuts|soak|order|ycsb|kvrocks|documents|all]
+#                             cloud|cuts|soak|order|ycsb|kvrocks|documents|
+#                             overload|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -43,6 +44,7 @@
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
 #   versus     beside Valkey, etcd or other builds; not part of all
 #   jobs       21 everyday jobs beside Valkey or another build; not part of all
+#   overload   up to ten times the capacity, beside Valkey; not part of all
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
 #   hit_ratio  of the eviction policies, beside Valkey; not part of all
 #   cuts       void cuts and latency while archiving; not part of all
@@ -62,7 +64,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
-    instructions | soak | \
+    instructions | soak | overload | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
@@ -84,7 +86,7 @@ make_release() {
         cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
             -DCOAT_TESTS=ON &&
         ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk \
-            ycsb_client job_load driven_clock
+            ycsb_client job_load open_load driven_clock
 }
 
 if [[ " $* " =~ \ --build[\ =] ]]; then

@@ -49,6 +49,8 @@ add_executable(ycsb_client ${CMAKE_SOURCE_DIR}/tests/bench/storage/ycsb_client.c
 target_link_libraries(ycsb_client PRIVATE coat_client m)
 # The load of tests/bench/jobs.py.
 add_executable(job_load ${CMAKE_SOURCE_DIR}/tests/bench/job_load.c)
+# The load of tests/bench/overload.py.
+add_executable(open_load ${CMAKE_SOURCE_DIR}/tests/bench/open_load.c)
 # An emulated volume: tests/bench/cloud.py.
 add_library(slow_disk MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/slow_disk.c)
