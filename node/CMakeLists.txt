@@ -31,7 +31,7 @@ add_library(coat_shell STATIC
   shell/resources/idle.c
   shell/resources/activity.c shell/resources/keyspace_meter.c
   shell/resources/cgroup.c shell/resources/memory_limit.c
-  shell/resources/threads.c
+  shell/resources/overload.c shell/resources/threads.c
   shell/resources/slow_log.c shell/resources/top_meter.c
   shell/resources/memory_share.c shell/resources/meter.c
   shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c

@@ -136,6 +136,9 @@
     X(COORDINATOR_BUSY, coordinator_busy, warning,                             \
       "transactions across groups queue up at a coordinator on this node",     \
       "use hash tags, more keyspaces, or a cluster client for pipelines")      \
+    X(OVERLOADED, overloaded, warning,                                         \
+      "requests have queued up on this node for 20 s, and wait over 0.5 s",    \
+      "see `coatcheck top --by user`; limit that user, or add capacity")       \
     X(GROUP_LARGE, group_large, warning,                                       \
       "this node leads a group that is too large to be repaired quickly",      \
       "see `coatcheck plan`, and look for a very large database or hash tag")  \

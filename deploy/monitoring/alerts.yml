@@ -187,6 +187,13 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: transactions across groups queue up at a coordinator on this node"
           description: "use hash tags, more keyspaces, or a cluster client for pipelines"
+      - alert: CoatcheckOverloaded
+        expr: coatcheck_alarm{alarm="overloaded"} == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }}: requests have queued up on this node for 20 s, and wait over 0.5 s"
+          description: "`coatcheck status` names the busiest users; limit them, or add capacity"
       - alert: CoatcheckGroupLarge
         expr: coatcheck_alarm{alarm="group_large"} == 1
         for: 30m
@@ -329,7 +336,7 @@ groups:
           description: "replace it with `coatcheck token create` or `cert renew`, or revoke it"
       # Catches alarms that are newer than this file.
       - alert: CoatcheckAlarm
-        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|group_large|change_stalled|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced|setting_ignored|value_limit_high|credential_expiring"} == 1
+        expr: coatcheck_alarm{alarm!~"no_leader|lagging|quarantined|lost|node_down|link_down|disk_low|log_damaged|clock_jump|sync_slow|certificate_expiring|certificate_bad|insecure|mixed_versions|connections_full|store_damaged|replicas_differ|under_replicated|clock_skew|group_clock_ahead|certificate_expired|certificate_flawed|not_a_member|address_unconfirmed|log_dropped|slots_locked|coordinator_busy|overloaded|group_large|change_stalled|data_disputed|zone_risk|archive_behind|archive_gap|archive_misplaced|archive_contested|archive_base_failing|archive_prune_failing|archive_keep_pending|stream_shortened|standby_behind|standby_stopped|no_primary|deposed|writes_fenced|setting_ignored|value_limit_high|credential_expiring"} == 1
         for: 5m
         labels: {severity: warning}
         annotations:

@@ -34,6 +34,7 @@ tests:
       - {series: 'coatcheck_alarm{instance="bad", alarm="log_dropped"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="slots_locked"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="coordinator_busy"}', values: '1+0x65 0+0x5'}
+      - {series: 'coatcheck_alarm{instance="bad", alarm="overloaded"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="group_large"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="change_stalled"}', values: '1+0x65 0+0x5'}
       - {series: 'coatcheck_alarm{instance="bad", alarm="data_disputed"}', values: '1+0x65 0+0x5'}
@@ -95,6 +96,7 @@ tests:
           - {labels: '{alertname="CoatcheckLogDropped", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckSlotsLocked", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckCoordinatorBusy", instance="bad"}', value: 1}
+          - {labels: '{alertname="CoatcheckOverloaded", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckGroupLarge", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckChangeStalled", instance="bad"}', value: 1}
           - {labels: '{alertname="CoatcheckDataDisputed", instance="bad"}', value: 1}

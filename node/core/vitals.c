@@ -13,6 +13,7 @@
 #include "node/core/order/wait_slot.h"
 #include "node/core/peer/reach.h"
 #include "node/core/request/read_queue.h"
+#include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "proto/base/sorted.h"
@@ -307,11 +308,33 @@ static struct leading_vitals why_not_leading(const struct shard *s)
     return v;
 }
 
-static void add_waits(struct queue_waits *sum, struct queue_waits w)
+void queue_waits_add(struct queue_waits *sum, struct queue_waits w)
 {
     sum->waiting += w.waiting;
     sum->requests += w.requests;
     sum->waited_ms += w.waited_ms;
+    if (w.longest_ms > sum->longest_ms) {
+        sum->longest_ms = w.longest_ms;
+        sum->longest_node = w.longest_node;
+    }
+}
+
+void vitals_note_wait(const struct shard *s, struct queue_waits *w,
+                      uint64_t conn, instant since)
+{
+    const uint32_t node = conn & ORIGIN_PEER ? (uint32_t)conn : 0;
+
+    queue_waits_add(w, (struct queue_waits){
+                           .longest_ms = instant_since(s->now, since).ms,
+                           .longest_node = node == s->o.node ? 0 : node});
+}
+
+void vitals_add_waits(const struct shard *s,
+                      struct queue_waits sum[WAIT_CAUSES])
+{
+    queue_waits_add(&sum[WAIT_FOR_TURN], read_queue_waits(s));
+    queue_waits_add(&sum[WAIT_FOR_LOG], wait_slot_counts(s));
+    queue_waits_add(&sum[WAIT_FOR_SCRIPTS], script_queue_waits(s));
 }
 
 void vitals_add(const struct shard *s, struct shard_vitals *sum)
@@ -333,8 +356,7 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     sum->counts.evicted += s->counts.evicted;
     sum->counts.rounds += s->counts.rounds;
     sum->counts.transactions += s->counts.transactions;
-    add_waits(&sum->waits[WAIT_FOR_TURN], read_queue_waits(s));
-    add_waits(&sum->waits[WAIT_FOR_LOG], wait_slot_counts(s));
+    vitals_add_waits(s, sum->waits);
     coordinator_add_vitals(s, &sum->coordinator);
     for (unsigned i = 0; i < s->map->n_groups; i++) {
         const struct map_group *g = &s->map->groups[i];

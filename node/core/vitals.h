@@ -10,6 +10,7 @@
 
 #include "node/core/history/history_vitals.h"
 #include "proto/base/latency_buckets.h"
+#include "proto/base/time.h"
 #include "proto/limits.h"
 
 struct buf;
@@ -58,13 +59,18 @@ struct shard_counts {
 enum wait_cause {
     WAIT_FOR_TURN, /* reads: request/read_queue.h */
     WAIT_FOR_LOG,  /* expensive writes: order/admission.h */
+    WAIT_FOR_SCRIPTS, /* request/script_queue.h */
     WAIT_CAUSES
 };
 
 struct queue_waits {
     unsigned waiting;             /* now */
     uint64_t requests, waited_ms; /* since the start */
+    uint64_t longest_ms;          /* the age of the oldest that waits now */
+    uint32_t longest_node;        /* the other node that forwarded it, or 0 */
 };
+
+void queue_waits_add(struct queue_waits *sum, struct queue_waits w);
 
 /* Replica roles for metrics, coarser than those in the status output. */
 enum vital_role {
@@ -164,6 +170,10 @@ enum { VITALS_CLOCK_MS = 5000 }; /* tolerated clock difference */
 /* Adds this shard's figures to `sum`. */
 void vitals_add(const struct shard *s, struct shard_vitals *sum);
 
+/* Adds only its queues. Takes time in proportion to the waiting connections. */
+void vitals_add_waits(const struct shard *s,
+                      struct queue_waits sum[WAIT_CAUSES]);
+
 /* Keys that expired, or were evicted, in groups while this shard led them. */
 uint64_t vitals_expired(const struct shard *s);
 uint64_t vitals_expired_fields(const struct shard *s);
@@ -211,6 +221,9 @@ void vitals_stamp(struct shard *s, uint32_t us);
 
 /* ---- for the core itself; replica.c counts commits and leaders ---- */
 
+/* Updates the longest wait in `w` for a request of the origin `conn`. */
+void vitals_note_wait(const struct shard *s, struct queue_waits *w,
+                      uint64_t conn, instant since);
 /* Records that a majority has confirmed the ReadIndex round of `r`. */
 void vitals_confirmed(struct shard *s, const struct replica *r);
 /* Records the leader's commit index from a Raft message to `r`. */

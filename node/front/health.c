@@ -9,6 +9,8 @@ enum {
     SLOW_SYNCS_MIN = 3,  /* fewer slow syncs raise no alarm */
     SLOW_SYNCS_PART = 10, /* the alarm needs 1 in this many syncs to be slow */
     UNSYNCED_MS = 2000,
+    BUSY_CLIENTS_NAMED = 3,
+    BUSY_PERCENT_MIN = 5,
     DAY_SECONDS = 24 * 3600,
 };
 
@@ -18,6 +20,16 @@ static PRINTF(2, 3) void set_text(char *to, const char *format, ...)
 
     va_start(ap, format);
     vsnprintf(to, HEALTH_TEXT_SIZE, format, ap);
+    va_end(ap);
+}
+
+static PRINTF(2, 3) void add_text(char *to, const char *format, ...)
+{
+    const size_t used = strlen(to);
+    va_list ap;
+
+    va_start(ap, format);
+    vsnprintf(to + used, HEALTH_TEXT_SIZE - used, format, ap);
     va_end(ap);
 }
 
@@ -165,6 +177,35 @@ static void check_coordinator(const struct coordinator_vitals *v,
         set_text(h->alarms[ALARM_COORDINATOR_BUSY],
                  "keyspace %s: rounds were full %u%% of the time", v->keyspace,
                  v->busy_percent);
+}
+
+static void check_overload(const struct overload *o, struct health *h)
+{
+    static const char *const what[WAIT_CAUSES][2] = {
+        [WAIT_FOR_TURN] = {"reads", "their turn"},
+        [WAIT_FOR_LOG] = {"writes", "room in the log"},
+        [WAIT_FOR_SCRIPTS] = {"scripts", "other scripts"}};
+    char *to = h->alarms[ALARM_OVERLOADED];
+    struct queue_waits all = {0};
+
+    for (unsigned i = 0; i < WAIT_CAUSES; i++) {
+        if (o->waits[i].longest_ms)
+            add_text(to, "%s%s wait up to %.1f s for %s", to[0] ? ", " : "",
+                     what[i][0], (double)o->waits[i].longest_ms / 1e3,
+                     what[i][1]);
+        queue_waits_add(&all, o->waits[i]);
+    }
+    if (all.longest_node)
+        add_text(to, "; the oldest came through node %" PRIu32,
+                 all.longest_node);
+    for (unsigned i = 0; to[0] && o->total_us && i < BUSY_CLIENTS_NAMED; i++) {
+        const struct busy_client *c = &o->clients[i];
+        const uint64_t percent = (c->us * 100 + o->total_us / 2) / o->total_us;
+        if (percent >= BUSY_PERCENT_MIN)
+            add_text(to, "%s %s %.*s (%" PRIu64 "%%)",
+                     i ? "," : "; busiest on this node:",
+                     c->is_user ? "user" : "host", c->size, c->name, percent);
+    }
 }
 
 static void check_agents(const struct archive_vitals *v, struct health *h)
@@ -397,6 +438,7 @@ void health_evaluate(const struct vitals *v, struct health *out)
     check_replicas(&v->shards, out);
     check_locks(&v->shards, out);
     check_coordinator(&v->shards.coordinator, out);
+    check_overload(&v->overload, out);
     check_history(&v->shards.history, out);
     check_peers(v, out);
     check_links(v, out);

@@ -576,6 +576,16 @@ static void before_poll(uv_prepare_t *p)
     post_flush(p->data);
 }
 
+static void sample_overload(struct loop *l, instant now)
+{
+    struct queue_waits waits[WAIT_CAUSES] = {0};
+
+    if (!overload_is_due(&l->overload, now))
+        return;
+    vitals_add_waits(l->shard, waits);
+    overload_sample(&l->overload, waits, now);
+}
+
 static void on_tick(uv_timer_t *t)
 {
     struct loop *l = t->data;
@@ -592,6 +602,7 @@ static void on_tick(uv_timer_t *t)
     top_meter_tick(&l->top, node_now());
     frontends_tick(l);
     if (l->shard) {
+        sample_overload(l, node_now());
         stores_tick(l);
         store_env_lend(l->node->env, &l->borrowed_bytes,
                        evictor_bytes(l->shard));

@@ -19,6 +19,7 @@
 #include "node/shell/frontend.h"
 #include "node/shell/resources/keyspace_meter.h"
 #include "node/shell/resources/meter.h"
+#include "node/shell/resources/overload.h"
 #include "node/shell/resources/top_meter.h"
 #include "node/shell/turns.h"
 #include "raft/wal/wal.h"
@@ -88,6 +89,7 @@ struct loop {
      * `answered` that no client is waiting for a reply. */
     bool closing, answered;
     struct keyspace_meter keyspace_meter;
+    struct overload_meter overload;
 };
 
 /* Adds a random offset to the monotonic clocks below. Call once, before any

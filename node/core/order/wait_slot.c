@@ -282,7 +282,13 @@ void wait_slot_charge(struct shard *s, struct origin from, uint32_t group,
 
 struct queue_waits wait_slot_counts(const struct shard *s)
 {
-    return s->waiting->counts;
+    struct queue_waits w = s->waiting->counts;
+
+    for (struct lane *l = s->waiting->accounts; l; l = l->next_account)
+        if (l->queue.head)
+            vitals_note_wait(s, &w, l->from.conn,
+                             held_of(l->queue.head)->since);
+    return w;
 }
 
 /* ---- holding requests ---- */

@@ -33,6 +33,7 @@ struct read {
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
     bool archive;        /* OP_SCAN: it is an OP_ARCHIVE */
     instant deadline;
+    instant queued;      /* when it entered the read queue */
     uint32_t group;
     uint64_t replica;    /* whose store is asked */
     uint32_t keyspace;   /* of OP_SCAN, OP_WATCH */

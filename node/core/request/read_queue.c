@@ -191,6 +191,7 @@ static void add(struct shard *s, struct read *x)
         LIST_INSERT_HEAD(&q->buckets[hash % BUCKETS], f, bucket);
         join(s, f, kind_of(x));
     }
+    x->queued = s->now;
     read_list_add(&f->reads, x);
     read_queue_turn(s);
     if (!q->began.ms)
@@ -383,7 +384,15 @@ instant read_queue_wake_at(const struct shard *s)
 
 struct queue_waits read_queue_waits(const struct shard *s)
 {
-    return s->read_queue->waits;
+    const struct read_queue *q = s->read_queue;
+    struct queue_waits w = q->waits;
+    const struct flow *f;
+
+    for (uint64_t left = q->active; left; left &= left - 1)
+        TAILQ_FOREACH(f, &q->kinds[__builtin_ctzll(left)].round, round)
+            if (f->reads.n)
+                vitals_note_wait(s, &w, f->conn, f->reads.head->queued);
+    return w;
 }
 
 unsigned read_queue_recount(const struct shard *s)

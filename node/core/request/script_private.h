@@ -25,6 +25,7 @@ struct script_request {
     struct script_batch *batch;   /* NULL while waiting */
     uint64_t after, index; /* write batch and log index to apply first */
     uint64_t produced;     /* script_queue.produced when it arrived */
+    instant arrived;
     unsigned tries;        /* runs discarded because of a conflict */
     unsigned outdated;     /* runs discarded because data expired */
     uint32_t releases;     /* locks.releases when it last hit a slot lock */
@@ -83,6 +84,7 @@ struct script_queue {
     unsigned n;
     size_t bytes;
     uint64_t batches;
+    uint64_t ended, waited_ms;  /* of all requests that have left */
     uint64_t produced;          /* bytes of all large replies so far */
     /* Ended batches. They are freed in the next loop iteration, because pending
      * effects may still use them. */

@@ -15,6 +15,7 @@ enum {
     SCRIPT_REQUESTS_MAX = 32768, /* per shard */
     HOLD_MS = 100,
     SWEEP_MS = 50,
+    RUNNING_MAX = 4, /* so many old scripts may just be long ones */
 };
 
 struct script_queue *script_queue_new(void)
@@ -102,6 +103,8 @@ void script_request_free(struct shard *s, struct script_request *x)
     TAILQ_REMOVE(&x->queue->all, x, in_queue);
     TAILQ_REMOVE(bucket_of(s, x), x, in_bucket);
     s->evaluations->n--;
+    s->evaluations->ended++;
+    s->evaluations->waited_ms += instant_since(s->now, x->arrived).ms;
     s->evaluations->bytes -= x->held->bytes;
     x->queue->may_start = true;
     deferred_free(x->held);
@@ -198,6 +201,7 @@ void script_queue_submit(struct shard *s, struct replica *r,
     x->held = deferred_new(q);
     x->index = r->committed;
     x->produced = e->produced;
+    x->arrived = s->now;
     /* The script runs after its connection's earlier writes, and after the
      * keyspace's settings if admit() has just proposed them. */
     x->after = r->proposals.waiting > waiting
@@ -426,6 +430,22 @@ void script_queue_turn(struct shard *s, struct effects *fx)
         *at = g->next;
         free(g);
     }
+}
+
+struct queue_waits script_queue_waits(const struct shard *s)
+{
+    const struct script_queue *e = s->evaluations;
+    struct queue_waits w = {e->n, e->ended, e->waited_ms};
+
+    for (const struct group_queue *g = e->queues; g; g = g->next) {
+        const struct script_request *x = TAILQ_FIRST(&g->all);
+        unsigned passed = 0;
+        while (x && (x->locked || is_proposed(x) || passed++ < RUNNING_MAX))
+            x = TAILQ_NEXT(x, in_queue);
+        if (x)
+            vitals_note_wait(s, &w, x->held->q.from.conn, x->arrived);
+    }
+    return w;
 }
 
 instant script_queue_wake_at(const struct shard *s)

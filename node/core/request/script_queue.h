@@ -38,6 +38,7 @@
 #define NODE_CORE_REQUEST_SCRIPT_QUEUE_H
 
 #include "node/core/event.h"
+#include "node/core/vitals.h"
 
 struct script_queue;
 struct replica;
@@ -77,6 +78,10 @@ void script_queue_applied(struct shard *s, const struct replica *r);
 /* Refuses the scripts that are not proposed yet, after a loss of leadership. */
 void script_queue_deposed(struct shard *s, struct replica *r,
                           struct effects *fx);
+
+/* Counts each script from its arrival to its reply. The longest wait leaves out
+ * a group's oldest few, and those that wait for a lock or for their commit. */
+struct queue_waits script_queue_waits(const struct shard *s);
 
 void script_queue_turn(struct shard *s, struct effects *fx);
 instant script_queue_wake_at(const struct shard *s);

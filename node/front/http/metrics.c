@@ -437,8 +437,9 @@ SOURCE(reads)
                s->v->shards.counts.reads[i]);
 }
 
-static const char *const wait_causes[WAIT_CAUSES] = {[WAIT_FOR_TURN] = "turn",
-                                                     [WAIT_FOR_LOG] = "log"};
+static const char *const wait_causes[WAIT_CAUSES] = {
+    [WAIT_FOR_TURN] = "turn", [WAIT_FOR_LOG] = "log",
+    [WAIT_FOR_SCRIPTS] = "scripts"};
 
 SOURCE(waiting)
 {
@@ -459,6 +460,13 @@ SOURCE(waited)
     for (unsigned i = 0; i < WAIT_CAUSES; i++)
         expose_us(x, LABELS("cause", wait_causes[i]),
                   s->v->shards.waits[i].waited_ms * 1000);
+}
+
+SOURCE(longest_wait)
+{
+    for (unsigned i = 0; i < WAIT_CAUSES; i++)
+        expose_us(x, LABELS("cause", wait_causes[i]),
+                  s->v->shards.waits[i].longest_ms * 1000);
 }
 
 SOURCE(flushes)
@@ -587,12 +595,14 @@ static const struct metric metrics[] = {
      "Longest iteration of an event loop in the last one to two minutes. All "
      "of the loop's requests wait for it."},
     {"coatcheck_requests_waiting", "gauge", waiting,
-     "Reads that wait for their turn (turn), and expensive writes that wait "
-     "for room in the log (log)."},
+     "Reads that wait for their turn (turn), expensive writes that wait for "
+     "room in the log (log), and scripts that wait or run (scripts)."},
     {"coatcheck_request_waits_total", "counter", waits,
-     "Requests that have waited for their turn, or for room in the log."},
+     "Requests that have been in these queues."},
     {"coatcheck_request_wait_seconds_total", "counter", waited,
-     "Time that requests have waited for their turn, or for room in the log."},
+     "Time that requests have spent in these queues."},
+    {"coatcheck_request_wait_max_seconds", "gauge", longest_wait,
+     "How long the oldest request in each of these queues has waited."},
 
     {"coatcheck_coordinated_transactions_total", "counter", transactions,
      "Transactions that coordinators on this node have decided."},

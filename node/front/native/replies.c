@@ -3,6 +3,7 @@
 #include "node/front/native/native.h"
 #include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
+#include "node/front/traffic.h"
 #include "node/shell/resources/memory_limit.h"
 #include "proto/base/log.h"
 #include "proto/codec/top.h"
@@ -175,6 +176,7 @@ void native_reply(struct loop *l, const struct effect *e)
         return;
     }
     native_outcome_end(c, e);
+    traffic_reply(l, &c->pass, e);
     encode_reply(l, asked, e, out);
     end_reply(c);
     native_end_if_answered(c);

@@ -233,6 +233,7 @@ void vitals_of_loop(struct loop *l, struct vitals *v)
     free(v->links);
     v->links = NULL;
     add_frontends(l, v);
+    overload_add(&l->overload, &v->overload);
     v->shards.history.startup_wait |=
         l->shard && startup_wait_blocks(l->shard, node_now());
     if (l->shard)

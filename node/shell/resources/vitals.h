@@ -9,6 +9,7 @@
 #include "node/shell/ignored_settings.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/resources/meter.h"
+#include "node/shell/resources/overload.h"
 #include "node/shell/security/certificates.h"
 #include "node/shell/security/credential_watch.h"
 #include "proto/codec/message.h"
@@ -46,6 +47,7 @@ struct vitals {
     uint64_t uptime_ms, wall_ms, map_epoch, last_backup_ms;
     unsigned map_level; /* feature level; 0 without a map */
     struct shard_vitals shards;
+    struct overload overload;
     struct peer_vitals peers[NODE_COUNT_MAX];
     struct {
         uint32_t via;   /* the first node that relays; 0: none */

@@ -14,6 +14,7 @@ from cluster import (Cluster, Hammer, Skipped, authority_of, die_with_parent,
                      expect, wait_until)
 from failures.test_machines import set_clock, with_own_clocks
 from harness import test
+from resp import Resp, encode
 from scrape import fetch, http_port, metric
 from spread import Placement, connect
 
@@ -393,3 +394,52 @@ def alarms_tell_of_wrong_clocks():
             set_clock(node, "+0")
         wait_on(c, c.nodes[c.wait_home(1)], "group_clock_ahead", "s ahead")
         wait_off(c.nodes[1], "clock_skew")
+
+
+@test(full=True)
+def lasting_overload_names_its_user():
+    """Breaks if a herd of long reads raises no alarm, or if the alarm names a
+    user whose clients only block or send cheap requests, or never clears."""
+    with Cluster(nodes=1, groups=2, options=["--threads", "2"],
+                 secure=False) as c, contextlib.ExitStack() as stack:
+        node = c.nodes[1]
+
+        def log_in(user):
+            r = stack.enter_context(contextlib.closing(
+                Resp(node.redis_port, seconds=300)))
+            wait_until(lambda: r.ask("AUTH", user, "sesame") == "OK", 30, user)
+            return r
+
+        def detail():
+            return "".join(a["detail"] for a in c.status()["nodes"][0].get(
+                "alarms", []) if a["name"] == "overloaded")
+
+        for user in "admin", "report", "shop":
+            done = c.cli("user", "add", user, "--role", "admin",
+                         "--new-password-file", "-", stdin=b"sesame")
+            expect(done.code == 0, done.err)
+            c.prefix = ["env", "COATCHECK_CA=", "COATCHECK_USER=admin",
+                        "COATCHECK_PASSWORD=sesame"]
+        shop, *blocked = (log_in("shop") for _ in range(200))
+        for _ in range(5):
+            shop.ask("RPUSH", "list", *range(20_000))
+        herd = [log_in("report") for _ in range(20)]
+        look = encode(("LPOS", "list", "coat"))
+        for r in herd:
+            r.socket.sendall(look * 100)
+        give_up = time.monotonic() + 120
+        while not metric(node, "coatcheck_alarm", alarm="overloaded"):
+            expect(time.monotonic() < give_up, "no alarm")
+            for r in blocked:
+                r.send("BLPOP", "empty", 1)
+            for r in herd * 80:
+                expect(r.read() is None, "LPOS has failed")
+                r.socket.sendall(look)
+            expect(shop.ask("GET", "coat") is None and
+                   all(r.read() is None for r in blocked), "shop has failed")
+        expect(re.fullmatch(
+            r"reads wait up to [\d.]+ s for their turn; busiest on this node: "
+            r"user report \(\d+%\)", detail()), detail())
+        for r in herd:
+            r.close()
+        wait_off(node, "overloaded")

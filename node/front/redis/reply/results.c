@@ -10,6 +10,7 @@
 #include "node/front/redis/reply/pieces.h"
 #include "node/front/redis/retry_private.h"
 #include "node/front/redis/tracking/tracking.h"
+#include "node/front/traffic.h"
 #include "proto/op/scan.h"
 
 /* Synthesizes the reply from a database without a keyspace. Reads find nothing.
@@ -83,6 +84,7 @@ void redis_reply(struct loop *l, const struct effect *e)
         redis_pieces_unclaimed(redis_of(l), e);
         return;
     }
+    traffic_reply(l, &cmd->client->pass, e);
     if (write)
         redis_accept_write_reply(cmd, r);
     if (!redis_admission_accepts(cmd, write, r) ||

@@ -59,6 +59,29 @@ TEST(a_hung_disk_fails_both_probes_but_a_slow_one_neither)
                         "it has slow disk syncs (20 ms; other nodes: 0.5 ms)");
 }
 
+TEST(overload_names_its_queues_and_the_busiest_clients)
+{
+    const struct overload busy = {
+        .clients = {{700, true, 3, "app"}, {260, false, 8, "10.0.0.7"},
+                    {40, true, 5, "small"}},
+        .total_us = 1000};
+
+    be_well();
+    v.overload = busy;
+    health_evaluate(&v, &h);
+    assert_string_equal(h.alarms[ALARM_OVERLOADED], "");
+    v.overload.waits[WAIT_FOR_TURN].longest_ms = 2100;
+    must_raise(ALARM_OVERLOADED,
+               "reads wait up to 2.1 s for their turn; busiest on this node: "
+               "user app (70%), host 10.0.0.7 (26%)");
+    v.overload.waits[WAIT_FOR_LOG] =
+        (struct queue_waits){.longest_ms = 4000, .longest_node = 2};
+    v.overload.waits[WAIT_FOR_SCRIPTS].longest_ms = 500;
+    must_raise(ALARM_OVERLOADED,
+               "writes wait up to 4.0 s for room in the log, scripts wait up "
+               "to 0.5 s for other scripts; the oldest came through node 2");
+}
+
 /* Would break: an operator would be sent to the wrong group or node. */
 TEST(alarms_of_the_cluster_name_what_is_wrong)
 {

@@ -55,6 +55,7 @@ coat_unit_tests(resources/meter security/password_worker LIBS coat_shell)
 coat_unit_tests(resources/keyspace_meter resources/slow_log LIBS coat_shell)
 coat_unit_tests(ignored_settings shared_settings security/credential_watch
   LIBS coat_shell)
+coat_unit_tests(resources/overload LIBS coat_shell)
 coat_unit_tests(resources/idle resources/top_meter LIBS coat_shell)
 coat_unit_tests(inline_scripts LIBS coat_shell coat_lua_rig)
 coat_unit_tests(wal/disk WITH bare.c LIBS coat_daemon_test)

@@ -112,6 +112,8 @@ CROSSING_TEST(each_write_is_executed_or_refused)
     make_expensive();
     for (unsigned i = 0; i < CLIENTS; i++)
         x[i] = report(&sim.c.nodes[i % 3], i);
+    trial_run(&sim, 600);
+    assert_in_range(counts().longest_ms, 550, 600);
     for (unsigned i = 0; i < CLIENTS; i++) {
         text_of(x[i]);
         if (x[i]->r.status == STATUS_OK)
@@ -123,6 +125,7 @@ CROSSING_TEST(each_write_is_executed_or_refused)
     assert_int_equal(strtoul(done(Y, on_key(OP_GET, Y))->text, NULL, 10),
                      executed);
     assert_int_equal(counts().waiting, 0);
+    assert_int_equal(counts().longest_ms, 0);
     assert_int_equal(counts().requests, CLIENTS - 2);
 }
 

@@ -168,7 +168,11 @@ static void burst(bool forwarded)
         assert_in_range(await(BYSTANDER, STATUS_OK), 0, FAIR_MS);
     }
     assert_in_range(waits().waiting, HERD / 2, HERD);
+    assert_in_range(waits().longest_ms, 150, 1000);
+    assert_int_equal(waits().longest_node,
+                     forwarded ? n->loops[0].shard->o.node : 0);
     await_all();
+    assert_int_equal(waits().longest_ms, 0);
     trial_run(&t, 1000);
     assert_int_equal(group_term(trial_replica(leader, 1)->raft), term);
     assert_true(progress_reported(n->loops[0].shard, slice_str("")).ms);

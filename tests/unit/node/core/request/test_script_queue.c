@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "node/core/request/script_queue.h"
 #include "proto/given_up.h"
 #include "tests/sim/course.h"
 #include "tests/unit/proto/typed_call.h"
@@ -45,6 +46,28 @@ SCRIPTING_TEST(scripts_on_one_key_share_an_entry)
         script(i % 2 ? leader : follower, i % 50, "rw");
     assert_counted();
     assert_in_range(entries() - before, 1, 10);
+}
+
+/* Would break: one long script raises the alarm `overloaded`, or a queue of
+ * them does not. */
+SCRIPTING_TEST(only_a_queue_of_scripts_has_a_longest_wait)
+{
+    const struct shard *s = leader->loops[0].shard;
+    struct told *x = script(leader, 0, "rssssssw");
+
+    trial_run(&t, 100);
+    assert_false(x->answered);
+    assert_int_equal(script_queue_waits(s).longest_ms, 0);
+    for (unsigned i = 0; i < 10; i++)
+        script(leader, 0, "rw");
+    trial_run(&t, 50);
+    assert_int_equal(script_queue_waits(s).waiting, 11);
+    assert_in_range(script_queue_waits(s).longest_ms, 1, 50);
+    assert_counted();
+    trial_run(&t, 10);
+    assert_int_equal(script_queue_waits(s).longest_ms, 0);
+    assert_int_equal(script_queue_waits(s).requests, 11);
+    assert_in_range(script_queue_waits(s).waited_ms, 600, 11 * 5000);
 }
 
 /* Would break: a script overwrites a write made between its read and its write;
