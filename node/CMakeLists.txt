@@ -30,6 +30,7 @@ add_library(coat_shell STATIC
   shell/peer/routing.c shell/peer/tunnel.c
   shell/resources/idle.c
   shell/resources/activity.c shell/resources/keyspace_meter.c
+  shell/resources/spill_file.c
   shell/resources/cgroup.c shell/resources/memory_limit.c
   shell/resources/overload.c shell/resources/threads.c
   shell/resources/slow_log.c shell/resources/top_meter.c
@@ -166,6 +167,9 @@ target_link_libraries(coatcheckd PRIVATE coat_front PkgConfig::YAML)
 if(COAT_JEMALLOC)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_link_libraries(coatcheckd PRIVATE PkgConfig::JEMALLOC)
+  set_source_files_properties(shell/resources/spill_file.c PROPERTIES
+    COMPILE_DEFINITIONS COAT_JEMALLOC
+    INCLUDE_DIRECTORIES "${JEMALLOC_INCLUDE_DIRS}")
 endif()
 install(TARGETS coatcheckd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR}
   COMPONENT daemon)

@@ -3,6 +3,7 @@ add_library(coat_machine STATIC
   apply_host.c command.c digest.c machine.c machine_needs.c operations.c
   overlay.c page_prefetch.c paged_string.c pause.c read_hint.c scan_run.c view.c
   ../store/layout.c ../store/write_set.c
+  spill.c calls/merge_sort.c
   calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
   calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
   calls/script_run.c calls/script_scan.c calls/script_store.c

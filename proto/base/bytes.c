@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
+#include "proto/base/alloc_hook.h"
 #include "proto/base/log.h"
 
 int slice_compare(struct slice a, struct slice b)
@@ -21,9 +22,14 @@ void out_of_memory(size_t bytes)
     abort();
 }
 
+void *(*alloc_hook)(void *old, size_t size);
+
 void *xmalloc(size_t size)
 {
-    void *p = malloc(size ? size : 1);
+    void *p = alloc_hook ? alloc_hook(NULL, size) : NULL;
+
+    if (!p)
+        p = malloc(size ? size : 1);
     if (!p)
         out_of_memory(size);
     return p;
@@ -31,7 +37,14 @@ void *xmalloc(size_t size)
 
 void *xcalloc(size_t n, size_t size)
 {
-    void *p = calloc(n ? n : 1, size ? size : 1);
+    size_t bytes;
+    void *p = alloc_hook && !__builtin_mul_overflow(n, size, &bytes)
+                  ? alloc_hook(NULL, bytes)
+                  : NULL;
+
+    if (p)
+        return memset(p, 0, n * size);
+    p = calloc(n ? n : 1, size ? size : 1);
     if (!p)
         out_of_memory(size);
     return p;
@@ -39,8 +52,11 @@ void *xcalloc(size_t n, size_t size)
 
 void *xrealloc(void *old, size_t size)
 {
+    void *p = old && alloc_hook ? alloc_hook(old, size) : NULL;
+
     /* Only malloc() has a fast path in jemalloc. */
-    void *p = old ? realloc(old, size ? size : 1) : xmalloc(size);
+    if (!p)
+        p = old ? realloc(old, size ? size : 1) : xmalloc(size);
     if (!p)
         out_of_memory(size);
     return p;

@@ -21,6 +21,7 @@
 
 #include "node/core/event.h"
 #include "node/machine/machine.h"
+#include "node/machine/spill.h"
 
 struct replica;
 struct shard;
@@ -65,6 +66,7 @@ struct applying {
      * next is running. */
     struct machine_step steps[2];
     unsigned step;
+    struct spill spill; /* of the running step */
     struct settled *settled;
     unsigned n_settled, cap_settled;
     /* A follower may delay applying entries that commit before this time. */

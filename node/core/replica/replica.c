@@ -53,6 +53,7 @@ void replica_free(struct shard *s, struct replica *r)
                                  &r->reads.ready};
 
     pause_cancel(&applying_step(&r->apply)->pause);
+    spill_end(&r->apply.spill);
     blob_unref(r->apply.paused_entry);
     for (unsigned i = 0; i < ARRAY_LEN(lists); i++) {
         struct read *x;

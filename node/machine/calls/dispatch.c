@@ -1,6 +1,8 @@
 /* dispatch.c - finds and runs the function of a call; see call.h. */
 #include "node/machine/calls/functions.h"
 
+#include "node/machine/spill.h"
+
 static call_function *const functions[CALL_NEXT] = {
 #define CALL(name, number, text, function, ...) [number] = call_##function,
 #define INTERNAL CALL
@@ -29,11 +31,16 @@ enum status call_run_piece(const struct call_host *host, void *on,
                      .words = w->words, .n = w->n, .clock_ms = clock_ms,
                      .rng = {chance}, .out = out, .begins = out->size,
                      .piece = piece};
+    struct spill spill = {0};
 
     if (!run)
         return STATUS_WRONG_VERSION;
     arena_init(&c.memory, first, sizeof first, CALL_MEMORY_MAX);
+    if (!host->applies) /* an apply step has its own, and may pause */
+        spill_enter(&spill);
     run(&c);
+    if (!host->applies)
+        spill_end(&spill);
     call_over(&c);
     arena_release(&c.memory);
     if (c.stop != STATUS_OK) {

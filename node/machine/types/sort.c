@@ -1,12 +1,12 @@
 /* sort.c - SORT and SORT_RO.
  *
- * The order is total, so that it is the same on all replicas whatever their
- * qsort(). ALPHA compares bytes, as Redis does in the locale "C". */
+ * The order is total, so that it is the same on all replicas and in all
+ * releases. ALPHA compares bytes, as Redis does in the locale "C". */
 #include "node/machine/calls/functions.h"
 
 #include <ctype.h>
-#include <stdlib.h>
 
+#include "node/machine/calls/merge_sort.h"
 #include "node/machine/collection/bulk.h"
 
 /* A BY or GET pattern. Its key is `before` + the element + `after`. */
@@ -248,7 +248,7 @@ static void put_in_order(struct sorting *x, struct collection *k)
         weigh(x, &x->items[i]);
     if (!x->n || call_over(x->c))
         return;
-    qsort(x->items, x->n, sizeof *x->items, compare);
+    merge_sort(x->items, x->n, sizeof *x->items, compare);
     if (x->descending)
         reverse(x->items, x->n);
     x->items += from;

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/functions.h"
+#include "node/machine/calls/merge_sort.h"
 #include "node/machine/calls/piece.h"
 #include "node/machine/collection/collection.h"
 #include "proto/base/glob.h"
@@ -457,7 +458,7 @@ static void pop_some(struct call *c, struct collection *k, uint64_t n)
         collection_cut(k, 0, n);
     if (!places || call_over(c))
         return;
-    qsort(places, n, sizeof *places, last_first);
+    merge_sort(places, n, sizeof *places, last_first);
     for (uint64_t i = 0; i < n; i++)
         collection_cut(k, places[i], 1);
 }

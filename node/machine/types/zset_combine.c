@@ -7,6 +7,7 @@
 #include <math.h>
 #include <stdlib.h>
 
+#include "node/machine/calls/merge_sort.h"
 #include "node/machine/types/zset.h"
 
 /* With more than SOURCES_FEW sources, member lookups are capped at FINDS_MAX.
@@ -211,7 +212,7 @@ static void merge(struct combining *m)
 {
     uint64_t n = 0;
 
-    qsort(m->members, m->n, sizeof *m->members, by_name);
+    merge_sort(m->members, m->n, sizeof *m->members, by_name);
     for (uint64_t i = 0; i < m->n; i++) {
         const struct member *next = &m->members[i];
         call_pause_bytes(next->name.size);
@@ -253,7 +254,7 @@ static bool combine(struct combining *m)
     m->n = MIN_OF(m->n, m->room);
     if (m->how == UNION)
         merge(m);
-    qsort(m->members, m->n, sizeof *m->members, by_score);
+    merge_sort(m->members, m->n, sizeof *m->members, by_score);
     return true;
 }
 

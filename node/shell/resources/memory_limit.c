@@ -8,8 +8,10 @@
 #include <unistd.h>
 
 #include "node/core/budget.h"
+#include "node/machine/spill.h"
 #include "node/shell/node.h"
 #include "node/shell/resources/cgroup.h"
+#include "node/shell/resources/spill_file.h"
 #include "proto/base/log.h"
 
 enum { LARGE_BYTES = 256 << 10 };
@@ -64,8 +66,14 @@ static void retain_freed_pages(bool retain)
     mallctl("arenas.narenas", &arenas, &size, NULL, 0);
     for (unsigned i = 0; i < arenas; i++) { /* unused arenas fail harmlessly */
         snprintf(name, sizeof name, "arena.%u.dirty_decay_ms", i);
-        mallctl(name, NULL, NULL, &decay_ms, sizeof decay_ms);
+        if (!spill_file_has_arena(i))
+            mallctl(name, NULL, NULL, &decay_ms, sizeof decay_ms);
     }
+}
+
+static size_t room_for_commands(void)
+{
+    return memory_for_commands(plan.limit, anonymous_bytes());
 }
 
 void memory_limit_tick(void)
@@ -146,6 +154,10 @@ bool memory_limit_start(const struct node_options *o, bool is_new, char *error,
              plan.limited ? "cgroup" : "machine");
     if (mallctl)
         purge_in_background();
+    /* The rest of the reserve is for the log and for flushes. */
+    if (spill_file_start(o->data, o->disk_reserve_bytes / 2))
+        spill_start(
+            (struct spill_host){room_for_commands, spill_file_allocate});
     memory_limit_tick();
     return true;
 }

@@ -2,7 +2,8 @@
  *
  * memory_share.h makes the plan. This module reads the limit, applies the plan
  * and watches the actual use, because the floors of all budgets together exceed
- * a small limit. Without a limit it measures and rejects nothing. */
+ * a small limit. Without a limit it rejects nothing, and large commands spill
+ * (node/machine/spill.h) only near the machine's memory. */
 #ifndef NODE_SHELL_RESOURCES_MEMORY_LIMIT_H
 #define NODE_SHELL_RESOURCES_MEMORY_LIMIT_H
 

@@ -102,6 +102,14 @@ bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight)
     return resident + headroom + (was_tight ? 64 * MIB : 0) > limit;
 }
 
+uint64_t memory_for_commands(uint64_t limit, uint64_t resident)
+{
+    const uint64_t most =
+        limit - MAX_OF(limit / 8, MIN_OF(limit / 2, 320 * MIB));
+
+    return most - MIN_OF(resident, most);
+}
+
 uint64_t memory_for_background(uint64_t spare)
 {
     return MIN_OF(spare / 3 * 2, 192 * MIB);

@@ -75,6 +75,11 @@ struct script_memory memory_for_scripts(uint64_t total);
  * returned to the system immediately. */
 bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight);
 
+/* Returns the bytes that large commands may still take from the heap before
+ * they spill. What it leaves of the limit is for other work, and for the pages
+ * of the spill file that are in use. */
+uint64_t memory_for_commands(uint64_t limit, uint64_t resident);
+
 /* Returns true if a large value of `size` bytes fits under the limit. */
 bool memory_has_room(uint64_t limit, uint64_t resident, uint64_t size);
 

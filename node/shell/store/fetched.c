@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "node/machine/spill.h"
 #include "node/shell/cold/prefetch.h"
 #include "node/store/rocks/large_values.h"
 #include "proto/base/memory.h"
@@ -98,9 +99,9 @@ static enum status get_from_view(struct fetched_records *f, unsigned i,
                           STORE_ANY, &f->values[i]);
 }
 
-enum status fetched_read(struct fetched_records *f, struct store *store,
-                         const struct store_view *view,
-                         struct inline_reads *near)
+static enum status read_all(struct fetched_records *f, struct store *store,
+                            const struct store_view *view,
+                            struct inline_reads *near)
 {
     size_t sum = 0;
     unsigned i;
@@ -137,4 +138,17 @@ enum status fetched_read(struct fetched_records *f, struct store *store,
         f->records[i] = (struct fetched){.unread = true};
     point(f);
     return STATUS_OK;
+}
+
+enum status fetched_read(struct fetched_records *f, struct store *store,
+                         const struct store_view *view,
+                         struct inline_reads *near)
+{
+    struct spill spill = {0};
+    enum status st;
+
+    spill_enter(&spill);
+    st = read_all(f, store, view, near);
+    spill_end(&spill);
+    return st;
 }

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "node/core/watch/watches.h"
+#include "node/machine/spill.h"
 #include "node/shell/cold/prefetch.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/node.h"
@@ -301,11 +302,14 @@ void stores_apply(struct loop *l, const struct effect *e)
     struct store *store = stores_find(l, e->group);
     struct event done = {.type = EVENT_APPLIED, .now = node_now()};
     uint32_t began = node_last_us();
+    struct spill spill = {0};
 
     done.applied.group = e->group;
+    spill_enter(&spill);
     done.applied.status = !store || FAILPOINT(APPLY_BEFORE)
                               ? STATUS_IO_ERROR
                               : store_apply(store, e->apply.set);
+    spill_end(&spill);
     FAILPOINT_PASS(APPLY_AFTER);
     latency_buckets_add(&l->meter.apply, (uint32_t)node_now_us().us - began);
     loop_step(l, &done);

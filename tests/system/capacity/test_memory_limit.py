@@ -96,8 +96,8 @@ def anonymous_mib(node):
 
 @contextlib.contextmanager
 def survives(c, what):
-    """Checks that no node is killed in this block. Prints each node's peak of
-    unreclaimable memory."""
+    """Checks that no node is killed in this block. Yields and prints each
+    node's peak of unreclaimable memory."""
     done, peaks = threading.Event(), dict.fromkeys(c.nodes, 0)
 
     def sample():
@@ -107,7 +107,7 @@ def survives(c, what):
     sampler = threading.Thread(target=sample)
     sampler.start()
     try:
-        yield
+        yield peaks
     finally:
         done.set()
         sampler.join()

@@ -1,8 +1,7 @@
 /* geo_search.c - GEOSEARCH, GEORADIUS and their variants. */
 #include "node/machine/calls/functions.h"
 
-#include <stdlib.h>
-
+#include "node/machine/calls/merge_sort.h"
 #include "node/machine/types/geo/geo.h"
 
 enum origin { FROM_NOWHERE, FROM_POINT, FROM_MEMBER };
@@ -243,7 +242,7 @@ static int compare(const void *left, const void *right)
 static void sort_and_trim(struct search *s)
 {
     if (s->direction && s->n)
-        qsort(s->matches, s->n, sizeof *s->matches, compare);
+        merge_sort(s->matches, s->n, sizeof *s->matches, compare);
     if (s->count && s->n > (uint64_t)s->count)
         s->n = (size_t)s->count;
 }

@@ -1,8 +1,7 @@
 /* json_call.c - see json_call.h. */
 #include "node/machine/types/json/json_call.h"
 
-#include <stdlib.h>
-
+#include "node/machine/calls/merge_sort.h"
 #include "proto/json/doc_parse.h"
 
 /* Costs, in bytes of the budget. */
@@ -300,7 +299,7 @@ struct slice json_call_apply(struct json_call *j, struct slice text,
     uint8_t *room = NULL;
 
     if (*n > 1)
-        qsort(splices, *n, sizeof *splices, by_position);
+        merge_sort(splices, *n, sizeof *splices, by_position);
     *n = doc_splices_prune(&j->budget, splices, *n, &size);
     if (json_value_fits(j->c, size) && spend(j, size / 2))
         room = call_alloc(j->c, size);
@@ -331,7 +330,7 @@ static void add_edits(struct json_call *j, struct doc_splice *splices, size_t n)
     const uint8_t *end = e->text.data;
 
     if (n > 1)
-        qsort(splices, n, sizeof *splices, by_position);
+        merge_sort(splices, n, sizeof *splices, by_position);
     n = doc_splices_prune(&j->budget, splices, n, &(size_t){0});
     for (size_t i = 0; i < n; i++) {
         const struct doc_splice *s = &splices[i];

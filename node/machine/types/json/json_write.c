@@ -1,6 +1,6 @@
 /* json_write.c - the JSON commands that set, merge, delete and clear values. */
-#include <stdlib.h>
 
+#include "node/machine/calls/merge_sort.h"
 #include "node/machine/types/json/json_call.h"
 
 static void remove_node(struct json_call *j, const struct jsonpath_match *m)
@@ -49,7 +49,7 @@ static void merge_matches(struct json_call *j)
     struct doc_splice *done = call_alloc(j->c, j->n * sizeof *done);
     size_t first = j->n; /* the results so far are done[first] and later */
 
-    qsort(j->found.data, j->n, sizeof *j->matches, by_position);
+    merge_sort(j->found.data, j->n, sizeof *j->matches, by_position);
     for (size_t i = j->n; i-- && json_call_fits_at(j, j->matches[i].depth);) {
         struct slice range = j->matches[i].value, old = range;
         size_t inner = first;

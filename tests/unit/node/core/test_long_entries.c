@@ -2,6 +2,7 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/txn/progress.h"
+#include "node/machine/spill.h"
 #include "proto/op/scan.h"
 
 enum { WRITER, READER, OTHER };
@@ -170,4 +171,63 @@ LONG_TEST(a_node_can_crash_within_an_entry)
     start_node(&sim.c, leader);
     trial_run(&sim, 3000);
     assert_string_equal(text_of(get(leader, READER, Y)), "1001");
+}
+
+static size_t heap_room;
+static unsigned n_spilled;
+
+static size_t measure(void)
+{
+    return heap_room;
+}
+
+static void *allocate(void *old, size_t size)
+{
+    n_spilled++;
+    return realloc(old, size);
+}
+
+/* Returns true if a block of SPILL_CHECK_BYTES spills. */
+static bool spills(struct spill *s)
+{
+    const unsigned before = n_spilled;
+
+    spill_enter(s);
+    free(xmalloc(SPILL_CHECK_BYTES));
+    spill_leave(s);
+    return n_spilled > before;
+}
+
+/* Breaks if an entry allocates only from the heap after a pause, or keeps its
+ * reservation after it has ended or its replica has stopped. */
+LONG_TEST(a_paused_entry_spills_and_returns_its_reservation)
+{
+    struct sim_node *leader = leader_of(Y);
+    struct spill *own = &replica_of(Y)->apply.spill, other = {0};
+
+    spill_start((struct spill_host){measure, allocate});
+    for (unsigned crashes = 0; crashes < 2; crashes++) {
+        struct told *entry = begin_long_entry(leader);
+
+        heap_room = 2ul * SPILL_CHECK_BYTES;
+        assert_false(spills(own));
+        assert_true(spills(&other));
+        if (crashes) {
+            start_crash(&sim.c, leader);
+            start_node(&sim.c, leader);
+        } else {
+            heap_room = 0;
+            assert_true(spills(own));
+            n_spilled = 0;
+            trial_run(&sim, 200);
+            assert_true(n_spilled && !entry->answered);
+            text_of(entry);
+        }
+        heap_room = 2ul * SPILL_CHECK_BYTES;
+        assert_false(spills(&other));
+        spill_end(&other);
+    }
+    heap_room = SIZE_MAX;
+    trial_run(&sim, 3000);
+    assert_string_equal(text_of(get(leader, READER, Y)), "2001");
 }

@@ -20,6 +20,7 @@ coat_unit_tests(
   state/sessions state/sessions_import state/tree_owner
   LIBS coat_sim)
 coat_unit_tests(
+  calls/merge_sort spill
   calls/args calls/call calls/dispatch calls/scratch_host
   collection/collection collection/packed collection/page collection/paged
   collection/bulk collection/pager collection/tree

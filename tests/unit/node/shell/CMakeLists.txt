@@ -69,5 +69,10 @@ if(COAT_SYSTEMD)
 endif()
 target_compile_definitions(unit_node_shell_failpoint PRIVATE COAT_FAILPOINTS)
 
+if(COAT_JEMALLOC)
+  pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
+  coat_unit_tests(resources/spill_file WITH scratch.c
+    LIBS coat_shell PkgConfig::JEMALLOC)
+endif()
 target_link_options(unit_node_shell_resources_memory_limit PRIVATE
   -Wl,--wrap=cgroup_memory_limit)

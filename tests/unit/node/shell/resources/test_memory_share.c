@@ -139,6 +139,14 @@ TEST(background_work_gets_only_spare_memory)
     assert_true(memory_has_room(2048 * MIB - most, resident, 16 * MIB));
 }
 
+TEST(large_commands_leave_room_for_the_spill_file)
+{
+    assert_int_equal(memory_for_commands(256 * MIB, 100 * MIB), 28 * MIB);
+    assert_int_equal(memory_for_commands(256 * MIB, 300 * MIB), 0);
+    assert_int_equal(memory_for_commands(1024 * MIB, 0), 704 * MIB);
+    assert_int_equal(memory_for_commands(8192 * MIB, 0), 7168 * MIB);
+}
+
 TEST(the_value_limit_follows_the_memory)
 {
     const uint64_t mib = 1 << 20;

@@ -1,0 +1,69 @@
+/* spill.c - see spill.h. */
+#include "node/machine/spill.h"
+
+#include <stdatomic.h>
+
+#include "proto/base/alloc_hook.h"
+
+static struct spill_host host;
+static atomic_size_t reserved; /* the sum of all spill.reserved */
+static _Thread_local struct spill *current;
+
+/* Measures the room. Returns true if a block of `size` bytes must spill. */
+static bool check(struct spill *s, size_t size)
+{
+    const size_t large = size >= SPILL_CHECK_BYTES ? size : 0;
+    const size_t taken = atomic_fetch_add(&reserved, large) + SPILL_CHECK_BYTES;
+    const size_t room = host.room();
+
+    s->unchecked = 0;
+    s->on = taken > room;
+    if (taken + large > room) {
+        atomic_fetch_sub(&reserved, large);
+        return true;
+    }
+    s->reserved += large;
+    return false;
+}
+
+static void *allocate(void *old, size_t size)
+{
+    struct spill *s = current;
+    void *block;
+
+    if (!s)
+        return NULL;
+    s->unchecked += size;
+    if (!(s->unchecked >= SPILL_CHECK_BYTES ? check(s, size) : s->on))
+        return NULL;
+    block = host.allocate(old, size ? size : 1);
+    if (!block)
+        s->on = false; /* try again at the next check */
+    return block;
+}
+
+void spill_start(struct spill_host with)
+{
+    host = with;
+    alloc_hook = allocate;
+}
+
+void spill_enter(struct spill *s)
+{
+    s->outer = current;
+    current = s;
+}
+
+void spill_leave(const struct spill *s)
+{
+    if (current == s)
+        current = s->outer;
+}
+
+void spill_end(struct spill *s)
+{
+    spill_leave(s);
+    if (s->reserved)
+        atomic_fetch_sub(&reserved, s->reserved);
+    *s = (struct spill){0};
+}

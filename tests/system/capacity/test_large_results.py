@@ -1,0 +1,127 @@
+"""test_large_results.py - commands that need more memory than a node has."""
+import concurrent.futures
+import contextlib
+import os
+import pathlib
+
+import cgroups
+from capacity.test_memory_limit import MIB, anonymous_mib, survives
+from cluster import Cluster, expect, program, wait_until
+from harness import skip, test
+from resp import Resp
+from upgrades.test_mixed_releases import SIXTH, build_release
+
+LIMIT_MIB, DAY = 256, 300_000
+TAGS = "a", "b", "c"  # one in each of three groups
+
+
+def ask(c, *commands):
+    with contextlib.closing(Resp(c.nodes[1].redis_port, seconds=600)) as r:
+        return r.pipeline(commands)[-1]
+
+
+def must(c, reply, *commands):
+    got = ask(c, *commands)
+    expect(got == reply, f"{commands[-1][:3]}: {str(got)[:200]}")
+
+
+def add_days(c, tag, days):
+    """Adds disjoint sorted sets, and returns the command for their union."""
+    for first in range(0, days * DAY, 5000):
+        words = (word for i in range(first, first + 5000)
+                 for word in (i * 7919 % 100_003, b"u%08d" % i))
+        must(c, 5000, ("ZADD", f"{{{tag}}}{first // DAY}", *words))
+    return ("ZUNIONSTORE", f"{{{tag}}}all", days,
+            *(f"{{{tag}}}{day}" for day in range(days)))
+
+
+@contextlib.contextmanager
+def small_node(prefix, groups, daemon="coatcheckd"):
+    if b"libjemalloc" not in pathlib.Path(program("coatcheckd")).read_bytes():
+        skip("spilling needs a build with jemalloc and no sanitizer")
+    with Cluster(nodes=1, groups=groups, start=False) as c:
+        c.nodes[1].prefix, c.nodes[1].daemon = prefix, daemon
+        c.start()
+        yield c
+
+
+@contextlib.contextmanager
+def fits(c, what):
+    with survives(c, what) as peaks:
+        yield
+    expect(peaks[1] < LIMIT_MIB, f"{what} took {peaks[1]} MiB")
+
+
+def store_collections(c):
+    unions = [add_days(c, tag, days) for tag, days in zip(TAGS, (4, 2, 2))]
+    with fits(c, "three groups at once"), \
+            concurrent.futures.ThreadPoolExecutor(3) as pool:
+        list(pool.map(lambda union: must(c, union[2] * DAY, union), unions))
+    with fits(c, "a replay"):
+        c.kill_all_and_start()
+        c.wait_healthy(300)
+        must(c, b"7919", ("ZSCORE", "{a}all", "u00000001"))
+    for reply, *command in (
+            (4 * DAY, "SORT", "{a}all", "ALPHA", "STORE", "{a}list"),
+            (4 * DAY, "ZRANGESTORE", "{a}copy", "{a}all", 0, -1),
+            (2 * DAY, "ZINTERSTORE", "{b}both", 2, "{b}all", "{b}all"),
+            (1, "COPY", "{b}all", "{b}copy"),
+            (DAY, "ZREMRANGEBYRANK", "{b}all", 0, DAY - 1)):
+        with fits(c, command[0]):
+            must(c, reply, command)
+    with fits(c, "a MULTI of unions"):
+        must(c, [2 * DAY] * 2, ("MULTI",), unions[2], unions[2], ("EXEC",))
+    must(c, [b"u%08d" % (4 * DAY - 1)], ("LRANGE", "{a}list", -1, -1))
+
+
+def store_strings(c):
+    keys, value = [f"{{a}}s{i}" for i in range(50)], os.urandom(2 * MIB)
+    for key in keys:
+        wait_until(lambda: ask(c, ("SET", key, value)) == "OK", 120, "a SET")
+    with fits(c, "BITOP"):
+        must(c, len(value), ("BITOP", "OR", "{a}or", *keys))
+    with fits(c, "a MULTI of copies"):
+        must(c, [1] * 25, ("MULTI",),
+             *(("COPY", "{a}or", key, "REPLACE") for key in keys[:25]),
+             ("EXEC",))
+    wait_until(lambda: ask(c, ("GET", keys[0])) == value, 120, "the value")
+
+
+def store_large_results(prefix):
+    with small_node(prefix, groups=3) as c:
+        store_collections(c)
+        store_strings(c)
+        said = c.nodes[1].said()
+        expect("spill_started" in said and "spill_failed" not in said, said)
+
+
+@test(full=True)
+def large_results_stay_below_the_memory_limit():
+    """Would break: a short command takes its replicas past their limit, and
+    does so again at every start."""
+    store_large_results(cgroups.mock_limit(LIMIT_MIB))
+
+
+@test(full=True)
+def the_kernel_reclaims_spilled_memory():
+    """Would break: spilled memory only hides from the node's own count."""
+    with cgroups.real_limit(LIMIT_MIB) as prefix:
+        store_large_results(prefix)
+
+
+@test(full=True)
+def an_entry_that_killed_release_6_is_applied():
+    """Would break: an upgrade is no way out for a node that dies in replay."""
+    build_release(6)
+    with small_node(cgroups.mock_limit(LIMIT_MIB), 1, SIXTH) as c:
+        node, union = c.nodes[1], add_days(c, "a", 4)
+        with contextlib.closing(Resp(node.redis_port)) as r:
+            r.send(*union)
+            wait_until(lambda: anonymous_mib(node) > 200, 120, "the union runs")
+            node.kill()
+        node.daemon = "coatcheckd"
+        with fits(c, "the replay"):
+            node.start().wait_ready(300)
+            wait_until(lambda: ask(c, ("ZCARD", "{a}all")) == 4 * DAY, 300,
+                       "the union is stored")
+        expect("spill_started" in node.said(), node.said())
