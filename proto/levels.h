@@ -92,6 +92,7 @@ enum {
     LEVEL_OF_REFERRALS = 10, /* sentinels announce the readers of replicas */
     LEVEL_OF_SLOT_MAP_READS = 10, /* nodes announce cluster clients */
     LEVEL_OF_GROUP_PROGRESS = 10, /* reports of progress name their groups */
+    LEVEL_OF_KEY_RANGES = 10, /* scripts list ranges of keys, and use tallies */
     /* These describe one node's program, whatever the cluster's level. */
     LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */
     LEVEL_OF_LAG_REPORTS = 10, /* a leader reads its followers' apply lag */

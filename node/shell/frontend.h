@@ -14,6 +14,7 @@
 
 struct loop;
 struct login_context;
+struct script_cursors;
 struct script_query;
 struct stream;
 
@@ -64,6 +65,9 @@ struct frontend {
     /* Returns the scope (script/subscribers.h) of a keyspace's messages. May be
      * NULL. */
     uint32_t (*message_scope)(struct loop *l, uint32_t keyspace);
+    /* Gives a script the SCAN cursors of its keyspace. May be NULL. */
+    void (*cursors)(struct loop *l, uint32_t keyspace,
+                    struct script_cursors *out);
     /* Runs a server command, such as INFO, for a script, then calls
      * script_query_done(). May be NULL. */
     void (*query)(struct loop *l, struct script_query *q);

@@ -23,6 +23,7 @@
 #include "node/shell/resources/memory_share.h"
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/stores.h"
+#include "node/store/store_key_estimate.h"
 #include "node/store/store_view.h"
 #include "proto/call/function.h"
 
@@ -38,6 +39,7 @@ struct job {
     /* The job is killed once scripts.kills differs from this. */
     unsigned kills;
     struct store_reader reader;
+    struct script_cursors cursors;
     struct page_fill fill;
     struct scratch_host *scratch;  /* set only while a command runs */
     bool prefetches;             /* call script_prefetch() before the run */
@@ -169,6 +171,14 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
     return store_reader_walk(&j->reader, lower, upper, visit, visit_arg);
 }
 
+static uint32_t draw(void *arg, uint32_t keyspace, uint32_t chance,
+                     struct buf *name)
+{
+    const struct job *j = arg;
+
+    return store_peek_key(j->view, keyspace, chance, name).gap;
+}
+
 static uint64_t spent_ms(void *arg)
 {
     const struct job *j = arg;
@@ -196,7 +206,9 @@ static void work(struct job *j, struct interpreter *lua)
     const struct script_memory *memory = &j->from->node->scripts->memory;
     struct script_context_tools tools = {.read = read_record,
                                          .walk = walk,
+                                         .draw = draw,
                                          .arg = j,
+                                         .cursors = j->cursors,
                                          .spent_ms = spent_ms,
                                          .killed = killed,
                                          .query = query,
@@ -413,6 +425,10 @@ void scripts_evaluate(struct loop *l, const struct effect *e)
                       .script_run = e->evaluate.script_run,
                       .view = store ? store_view_take(store) : NULL,
                       .request.done = on_libraries};
+    for (unsigned i = 0; i < l->node->o.n_doors; i++)
+        if (l->node->o.doors[i]->cursors)
+            l->node->o.doors[i]->cursors(l, j->script_run->keyspace,
+                                         &j->cursors);
     j->prefetches = !j->script_run->slow && !j->script_run->remote &&
                     (stores_are_cold(l) ||
                      !instant_reached(node_now(), own(l)->cold_until));

@@ -227,6 +227,18 @@ struct key_draw store_draw_key(struct store_view *view, uint32_t keyspace,
     return draw;
 }
 
+struct key_draw store_peek_key(struct store_view *view, uint32_t keyspace,
+                               uint32_t chance, struct buf *name)
+{
+    struct store *s = store_view_store(view);
+    struct key_draw draw;
+
+    pthread_mutex_lock(&s->lock);
+    draw = key_estimate_draw(&s->estimate, keyspace, 0, chance, name);
+    pthread_mutex_unlock(&s->lock);
+    return draw;
+}
+
 void store_add_key_counts(struct store *s, uint32_t keyspace, uint64_t clock_ms,
                           struct key_counts *sum)
 {

@@ -12,5 +12,9 @@ struct store_view;
 struct key_draw store_draw_key(struct store_view *view, uint32_t keyspace,
                                uint64_t clock_ms, uint32_t chance,
                                struct buf *name);
+/* Like store_draw_key(), but changes nothing and includes expired keys, so
+ * equal calls draw the same key until the keyspace changes. */
+struct key_draw store_peek_key(struct store_view *view, uint32_t keyspace,
+                               uint32_t chance, struct buf *name);
 
 #endif

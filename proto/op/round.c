@@ -99,13 +99,20 @@ void lock_item_encode(const struct lock_item *item, struct buf *out)
     buf_append(out, item->name.data, item->name.size);
 }
 
+static bool has_number(enum lock_name kind)
+{
+    return kind == LOCK_RANGE || kind == LOCK_COUNT;
+}
+
 void lock_list_encode(const struct lock_list *list, struct buf *name)
 {
     buf_u8(name, (uint8_t)list->kind);
     buf_u32(name, list->group);
     sized(list->prefix, name);
-    if (list->kind == LOCK_MATCHES)
+    if (list->kind == LOCK_MATCHES || has_number(list->kind))
         sized(list->pattern, name);
+    if (has_number(list->kind))
+        buf_u64(name, list->number);
     buf_append(name, list->from.data, list->from.size);
 }
 
@@ -116,8 +123,10 @@ struct lock_list lock_list_of(struct slice name)
 
     list.group = reader_u32(&r);
     list.prefix = reader_bytes(&r, reader_u32(&r));
-    if (list.kind == LOCK_MATCHES)
+    if (list.kind == LOCK_MATCHES || has_number(list.kind))
         list.pattern = reader_bytes(&r, reader_u32(&r));
+    if (has_number(list.kind))
+        list.number = reader_u64(&r);
     list.from = rest_of(&r);
     return r.failed ? (struct lock_list){0} : list;
 }
@@ -141,6 +150,8 @@ static bool name_fits(struct slice name)
     case LOCK_LIST:
     case LOCK_HINTS:
     case LOCK_MATCHES:
+    case LOCK_RANGE:
+    case LOCK_COUNT:
         name = lock_list_of(name).prefix;
         return name.size >= PREFIX_BYTES && name.data[0] == DATA;
     default:

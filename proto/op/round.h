@@ -143,18 +143,30 @@ enum lock_name {
     /* Level 9: like LOCK_LIST, with u32 size | a pattern (glob.h) after the
      * prefix. The participant may omit the keys that do not match it. */
     LOCK_MATCHES = 'M',
+    /* Level 10: like LOCK_MATCHES, with a u64 number after the pattern, which
+     * may be empty. The participant returns its share of that many keys, and
+     * visits at most LOCK_RANGE_VISITS. */
+    LOCK_RANGE = 'R',
+    /* Level 10: named like LOCK_RANGE. Counts the keyspace's keys in locked
+     * slots that have not expired at the time `number`. The returned record is:
+     * u8 1 if there are more | u64 count | the key to continue at, if any. */
+    LOCK_COUNT = 'N',
 };
+
+enum { LOCK_RANGE_VISITS = 16384 };
 
 static inline bool lock_name_is_list(struct slice name)
 {
     return name.data[0] == LOCK_LIST || name.data[0] == LOCK_HINTS ||
-           name.data[0] == LOCK_MATCHES;
+           name.data[0] == LOCK_MATCHES || name.data[0] == LOCK_RANGE ||
+           name.data[0] == LOCK_COUNT;
 }
 
 struct lock_list {
     enum lock_name kind;
     uint32_t group;
     struct slice prefix, pattern, from;
+    uint64_t number;
 };
 
 void lock_list_encode(const struct lock_list *list, struct buf *name);

@@ -78,6 +78,8 @@ static const struct {
      "master names move to the group's leader; no connection is closed"},
     {LEVEL_OF_BACKUP_FORMATS, NULL, "backups",
      "only 0.5.0 and later can restore new ones; dumps stay readable"},
+    {LEVEL_OF_KEY_RANGES, NULL, "scripts",
+     "a SCAN page may be short or empty before the last one, as in Redis"},
 };
 
 static void add(json_t *list, const char *subject, const char *change)

@@ -10,6 +10,12 @@
 #include "proto/op/handover.h"
 #include "proto/slot_set.h"
 
+/* Counts a keyspace's keys in `slots` that have not expired at `clock_ms`,
+ * without a walk. Fails like key_tally_count(). */
+typedef enum status read_call_count(void *arg, uint32_t keyspace,
+                                    const struct slot_set *slots,
+                                    uint64_t clock_ms, uint64_t *keys);
+
 /* A read request, and the group state that it needs besides records. */
 struct read_call {
     /* A validated read-only command (OP_LOOK) or transaction read (OP_LOCK). */
@@ -28,6 +34,8 @@ struct read_call {
     struct call_piece *piece; /* part of the reply to produce; NULL: all */
     uint64_t cut;          /* OP_LOCK: the cut number of the locks, or 0 */
     struct handover handover; /* precedes the records of a LOCK */
+    /* OP_LOCK: gets the `arg` of read_call_run(). If NULL, keys are walked. */
+    read_call_count *count;
 };
 
 /* Returns true if the command reports a TTL, and so needs `now_ms`. */

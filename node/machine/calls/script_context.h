@@ -22,10 +22,47 @@ enum {
 
 struct script_context;
 
+enum script_place {
+    SCRIPT_PLACE_KNOWN,  /* the scan continues there */
+    SCRIPT_PLACE_NEAR,   /* the cursor's key may follow soon after it */
+    SCRIPT_PLACE_SEARCH, /* the search for the cursor's key continues there */
+};
+
+/* The node's table of SCAN cursors, which plain SCAN uses too. A place is the
+ * key at which a scan continues. */
+struct script_cursors {
+    void *table;
+    unsigned database;
+    /* Returns the cursor of a place, and remembers it. */
+    uint64_t (*put)(const struct script_cursors *t, struct slice place);
+    /* Appends a place. For an unknown cursor, only searched() changes it. */
+    enum script_place (*find)(const struct script_cursors *t, uint64_t cursor,
+                              struct buf *place);
+    /* Returns true if `key` is the cursor's place. */
+    bool (*is)(const struct script_cursors *t, uint64_t cursor,
+               struct slice key);
+    /* Records where the search for an unknown cursor continues. */
+    void (*searched)(const struct script_cursors *t, uint64_t cursor,
+                     struct slice place);
+};
+
+/* Limits a listing to the user keys in [from, end). The walk chooses `end`:
+ * after about `keys` matches, or after a bounded number of other keys. */
+struct key_range {
+    struct slice from;
+    uint32_t keys, found;
+    struct buf end; /* empty: no keys follow */
+};
+
 struct script_context_tools {
     scratch_host_read *read; /* reads a fixed view of the group's store */
     scratch_host_walk *walk; /* iterates over the same view */
+    /* Sets `name` to a key from the store's sample, which stands for the
+     * returned number of keys. Equal calls draw the same key. May be NULL. */
+    uint32_t (*draw)(void *arg, uint32_t keyspace, uint32_t chance,
+                     struct buf *name);
     void *arg;
+    struct script_cursors cursors; /* zeroed if there is no table */
     /* Returns the time since the script run began. Called very often. */
     uint64_t (*spent_ms)(void *arg);
     /* Returns true if SCRIPT KILL has arrived; polled only for long-running
@@ -99,7 +136,11 @@ struct script_context {
                             struct buf *answer);
     /* Empties the keyspace. NULL within one group. */
     void (*flush)(struct script_context *c);
-    uint64_t begun_ms;       /* spent_ms() when the script began */
+    /* Returns the number of keys without a walk. NULL within one group. */
+    int64_t (*count)(struct script_context *c);
+    /* The bitmap of the group's slots, or NULL if some may be unreadable. */
+    const uint8_t *slots;
+    uint64_t begun_ms; /* spent_ms() when the script began */
 
     /* OK while running. INCOMPLETE means that the script must run again with
      * higher time and memory limits. */
@@ -114,10 +155,12 @@ struct script_context {
     bool tried_write;        /* a write was attempted during this run */
     /* Some records were missing, so the script will run again. */
     bool guessed;
-    bool counts_all;         /* DBSIZE or RANDOMKEY is walking all slots */
-    unsigned flushed;        /* the highest enum flushdb_kind that ran */
-    bool lists;              /* the script has listed keys */
-    struct slice pattern;    /* of the walk; empty if its prefix is enough */
+    bool counts_all;          /* DBSIZE or RANDOMKEY is walking all slots */
+    unsigned flushed;         /* the highest enum flushdb_kind that ran */
+    bool lists;               /* the script has listed keys */
+    struct slice pattern;     /* of the walk; empty if its prefix is enough */
+    struct key_range *range;  /* of the walk; NULL: all keys with the prefix */
+    unsigned draws;           /* the script's RANDOMKEYs from the sample */
     struct script_scan *scan; /* the SCAN that has more pages, or NULL */
     uint64_t expired_ms;     /* latest deadline of a key omitted as expired */
     struct buf *messages;    /* to publish; see struct script_task */

@@ -9,6 +9,7 @@
 #include "node/machine/txn/transfer.h"
 #include "node/machine/txn/txn_run.h"
 #include "proto/base/planted.h"
+#include "proto/op/round.h"
 #include "proto/slot.h"
 
 enum {
@@ -52,12 +53,45 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return st;
 }
 
+struct range_walk {
+    struct key_range *range;
+    uint32_t visits; /* left */
+    scratch_host_record *visit;
+    void *arg;
+};
+
+static bool visit_range(void *arg, struct slice key, struct slice record)
+{
+    struct range_walk *w = arg;
+    struct key_range *range = w->range;
+
+    if (range->end.size)
+        return false;
+    if (range->found < range->keys && w->visits--)
+        return w->visit(w->arg, key, record);
+    buf_append(&range->end, key.data + LAYOUT_DATA_PREFIX_BYTES,
+               key.size - LAYOUT_DATA_PREFIX_BYTES);
+    return false;
+}
+
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
     const struct running *x = arg;
+    struct range_walk w = {x->context.range, 0, visit, visit_arg};
+    struct buf from = {0};
+    enum status st = STATUS_OK;
 
-    return x->tools->walk(x->tools->arg, lower, upper, visit, visit_arg);
+    if (!w.range)
+        return x->tools->walk(x->tools->arg, lower, upper, visit, visit_arg);
+    w.visits = MAX_OF(w.range->keys, (uint32_t)LOCK_RANGE_VISITS);
+    layout_data_key_append(&from, x->r->keyspace, w.range->from);
+    if (slice_compare(buf_slice(&from), lower) > 0)
+        lower = buf_slice(&from);
+    if (slice_compare(lower, upper) < 0)
+        st = x->tools->walk(x->tools->arg, lower, upper, visit_range, &w);
+    buf_release(&from);
+    return st;
 }
 
 static bool is_own(void *arg, struct slice key)
@@ -328,6 +362,7 @@ void script_run_run(struct script_run *r,
                                         .keyspace = r->keyspace,
                                         .time_us = r->time_us,
                                         .clock_ms = r->clock_ms};
+    x.context.slots = r->has_locks || x.open.now ? NULL : r->slots;
     rng_init(&x.context.rng, r->seed);
     while (r->done < r->n && run_task(&x, &r->tasks[r->done]))
         continue;

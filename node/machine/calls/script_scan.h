@@ -1,17 +1,18 @@
 /* script_scan.h - KEYS, SCAN, DBSIZE and RANDOMKEY inside a script.
  *
  * They report keys as the script's context sees them: the group's records plus
- * the writes in its scratch host. Within one group all keys that can match must
- * be in one slot, and the script's sender must be allowed to read all of them.
- * The pattern's prefix decides both, and only keys with that prefix are
- * visited.
+ * the writes in its scratch host. The group must own all keys that can match,
+ * and the script's sender must be allowed to read them. The pattern's prefix
+ * decides both, and only keys with that prefix are visited.
  *
- * SCAN orders keys by hash. A page holds the lowest hashes from its cursor on,
- * and the next cursor is the page's last hash plus one. A cursor is therefore a
- * small number that is valid in any script on any node, and each key that
- * exists throughout the scan is returned once. Finding a page visits all keys
- * with the prefix, so a script that continues its own scan reads ahead: one
- * walk then finds megabytes of keys, and serves many pages.
+ * SCAN reads bounded ranges of keys in the order of their names, and shares the
+ * cursors of plain SCAN. For a cursor that the node does not know, each call
+ * searches one range, and returns no keys and the same cursor until it is
+ * found.
+ *
+ * Below LEVEL_OF_KEY_RANGES, SCAN orders keys by a 32-bit hash, and a cursor is
+ * the lowest hash of its page. Finding a page visits all keys with the prefix,
+ * so a script that continues its own scan reads megabytes of keys ahead.
  *
  * No check can prove that no other keys have appeared: see `lists` in
  * script_run.h. Pure. */
@@ -20,7 +21,7 @@
 
 #include "node/machine/calls/script_context.h"
 
-/* The minimum number of keys per SCAN page, unless they are very long. */
+/* The keys per SCAN page for a lower COUNT, unless they are long or sparse. */
 enum { SCRIPT_SCAN_PAGE_MIN = 1000 };
 
 /* Each function appends a reply or an error, unless the context stops. */
@@ -28,7 +29,7 @@ void script_scan_keys(struct script_context *c, const struct slice *words,
                       uint32_t n, struct buf *answer);
 void script_scan_scan(struct script_context *c, const struct slice *words,
                       uint32_t n, struct buf *answer);
-/* These two visit all keys, like KEYS *. */
+/* Below LEVEL_OF_KEY_RANGES, these two visit all keys, like KEYS *. */
 void script_scan_dbsize(struct script_context *c, const struct slice *words,
                         uint32_t n, struct buf *answer);
 void script_scan_randomkey(struct script_context *c, const struct slice *words,

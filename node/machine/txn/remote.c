@@ -409,11 +409,10 @@ static struct remote_row *find_list(struct remote *t, struct slice prefix,
     return find(t, list_name(t, list), true);
 }
 
-enum status remote_walk(struct remote *t, struct slice prefix,
-                        struct slice pattern, uint32_t keys_max,
-                        scratch_host_record *visit, void *arg)
+/* Returns OK if the listing has been fetched. Otherwise, queues it. */
+static enum status need_list(struct remote *t, struct remote_row *list,
+                             uint32_t keys_max, uint32_t left)
 {
-    struct remote_row *list = find_list(t, prefix, pattern, keys_max);
     enum status st = list ? check_list(t, list) : STATUS_INCOMPLETE;
 
     t->reads++;
@@ -421,20 +420,77 @@ enum status remote_walk(struct remote *t, struct slice prefix,
         return STATUS_TOO_LARGE;
     if (list && list->state == UNKNOWN && st != STATUS_UNAVAILABLE) {
         note_failure(t);
-        list->list.left = UINT32_MAX;
+        list->list.left = left;
         list->list.keys_max = keys_max;
         remote_want_row(t, list, LAYOUT_EXPIRY_BYTES);
         return STATUS_INCOMPLETE;
     }
-    for (size_t at = 0; st == STATUS_OK && at < t->all.size;
-         at += sizeof(struct remote_row *)) {
+    return st;
+}
+
+static void visit_rows(const struct remote *t, struct slice prefix,
+                       scratch_host_record *visit, void *arg)
+{
+    for (size_t at = 0; at < t->all.size; at += sizeof(struct remote_row *)) {
         const struct remote_row *row = row_at(&t->all, at);
         if (row->state == PRESENT && row->name.size >= prefix.size &&
             !memcmp(row->name.data, prefix.data, prefix.size) &&
             !visit(arg, row->name, slice_of(row->data, row->have)))
             break;
     }
+}
+
+enum status remote_walk(struct remote *t, struct slice prefix,
+                        struct slice pattern, uint32_t keys_max,
+                        scratch_host_record *visit, void *arg)
+{
+    enum status st = need_list(t, find_list(t, prefix, pattern, keys_max),
+                               keys_max, UINT32_MAX);
+
+    if (st == STATUS_OK)
+        visit_rows(t, prefix, visit, arg);
     return st;
+}
+
+enum status remote_walk_range(struct remote *t, struct slice prefix,
+                              struct slice pattern, struct key_range *range,
+                              uint32_t keys_max, scratch_host_record *visit,
+                              void *arg)
+{
+    struct lock_list name = {LOCK_RANGE, keys_max, prefix,
+                             .number = range->keys};
+    struct remote_row *list;
+    struct buf from = {0};
+    enum status st;
+
+    layout_data_key_append(&from, t->keyspace, range->from);
+    name.from = buf_slice(&from);
+    if (pattern.size <= PATTERN_BYTES_MAX)
+        name.pattern = pattern;
+    list = find(t, list_name(t, name), true);
+    buf_release(&from);
+    st = need_list(t, list, keys_max, 1 + range->keys / LOCK_RANGE_VISITS);
+    if (st != STATUS_OK)
+        return st;
+    buf_append(&range->end, list->data, list->have);
+    visit_rows(t, prefix, visit, arg);
+    return STATUS_OK;
+}
+
+enum status remote_count(struct remote *t, uint64_t *clock_ms, uint64_t *keys)
+{
+    struct lock_list name = {LOCK_COUNT};
+    struct remote_row *list;
+    struct buf all = {0};
+
+    name.number = *clock_ms = t->count_ms ? t->count_ms : *clock_ms;
+    t->count_ms = *clock_ms;
+    layout_data_key_append(&all, t->keyspace, slice_str(""));
+    name.prefix = buf_slice(&all);
+    list = find(t, list_name(t, name), true);
+    buf_release(&all);
+    *keys = list ? list->list.count : 0;
+    return need_list(t, list, 0, UINT32_MAX);
 }
 
 /* Returns true if reading `bytes` ahead fits the budget. Locked read-ahead (no
@@ -488,18 +544,21 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
         remote_want_row(t, list, MIN_OF(2 * a->have, (uint32_t)GUESS_BYTES));
 }
 
+/* Queues a group's first part of a listing, or the one that begins at `from`.
+ */
 static void want_part(struct remote *t, struct remote_row *whole,
-                      unsigned number, struct slice from, uint32_t left)
+                      unsigned number, const struct slice *from, uint32_t left)
 {
     struct lock_list list = lock_list_of(whole->name);
     struct remote_row *part;
 
     list.group = t->groups[number].id;
-    list.from = from;
+    list.from = from ? *from : list.from;
     part = row_new(t, &t->memory, list_name(t, list));
     if (!part)
         return;
     part->group = (uint16_t)number;
+    part->is_first_part = !from;
     part->list.whole = whole;
     part->list.left = left;
     remote_want_row(t, part, whole->want);
@@ -508,7 +567,7 @@ static void want_part(struct remote *t, struct remote_row *whole,
 void remote_list_at(struct remote *t, struct remote_row *list, unsigned number)
 {
     list->state = ABSENT;
-    want_part(t, list, number, slice_str(""), list->list.left);
+    want_part(t, list, number, NULL, list->list.left);
 }
 
 /* ---- fetching ---- */
@@ -643,11 +702,41 @@ static void keep_hint(struct remote *t, struct slice key,
     row->hinted = true;
 }
 
+/* Ends a range at the lowest key at which a group has stopped. */
+static void end_range(struct remote *t, struct remote_row *range,
+                      struct slice key)
+{
+    uint8_t *copy;
+
+    if (range->have &&
+        slice_compare(key, slice_of(range->data, range->have)) >= 0)
+        return;
+    copy = allocate(t, &t->memory, key.size);
+    if (!copy)
+        return;
+    range->data = memcpy(copy, key.data, key.size);
+    range->have = (uint32_t)key.size;
+}
+
+static bool fill_count(struct remote *t, struct remote_row *part,
+                       struct slice bytes)
+{
+    struct reader r = reader_of(bytes);
+    const bool more = reader_u8(&r);
+    struct slice next;
+
+    part->list.whole->list.count += reader_u64(&r);
+    next = reader_bytes(&r, reader_left(&r));
+    if (more && !t->full)
+        want_part(t, part->list.whole, part->group, &next, UINT32_MAX);
+    return !r.failed;
+}
+
 static bool fill_list(struct remote *t, struct remote_row *part,
                       struct slice bytes)
 {
     struct remote_row *whole = part->list.whole, *row;
-    bool first = part->name.size == whole->name.size;
+    const bool is_range = part->name.data[0] == LOCK_RANGE;
     struct reader r = reader_of(bytes);
     uint32_t left = part->list.left;
     const uint32_t cost = MAX_OF((uint32_t)bytes.size, part->want);
@@ -655,6 +744,10 @@ static bool fill_list(struct remote *t, struct remote_row *part,
     struct slice key = {0};
     struct lock_record record;
 
+    if (part->is_first_part)
+        whole->list.slots += t->groups[part->group].grant.slots;
+    if (part->name.data[0] == LOCK_COUNT)
+        return fill_count(t, part, bytes);
     while (reader_left(&r) && !t->full) {
         key = reader_bytes(&r, reader_u32(&r));
         if (!lock_record_read(&r, &record) ||
@@ -672,14 +765,14 @@ static bool fill_list(struct remote *t, struct remote_row *part,
         if (!keep(t, row, &record))
             return false;
     }
-    if (first)
-        whole->list.slots += t->groups[part->group].grant.slots;
     if (left != UINT32_MAX) /* charge the read-ahead budget */
-        left -= MIN_OF(left, cost);
+        left -= MIN_OF(left, is_range ? 1 : cost);
     if (t->hints_full && part->name.data[0] == LOCK_HINTS)
         left = 0;
     if (more && left && key.size && !is_cut_off(whole))
-        want_part(t, whole, part->group, key, left);
+        want_part(t, whole, part->group, &key, left);
+    else if (more && key.size && is_range)
+        end_range(t, whole, user_part(key));
     return !r.failed;
 }
 

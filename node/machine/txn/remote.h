@@ -17,7 +17,7 @@
 #ifndef NODE_MACHINE_TXN_REMOTE_H
 #define NODE_MACHINE_TXN_REMOTE_H
 
-#include "node/machine/calls/scratch_host.h"
+#include "node/machine/calls/script_context.h"
 #include "proto/op/round.h"
 
 struct remote;
@@ -87,6 +87,19 @@ bool remote_lacks(struct remote *t, struct slice key);
 MUST_CHECK enum status remote_walk(struct remote *t, struct slice prefix,
                                    struct slice pattern, uint32_t keys_max,
                                    scratch_host_record *visit, void *arg);
+
+/* Like remote_walk(), but only guarantees the keys of `range`, whose end it
+ * sets before it visits any. */
+MUST_CHECK enum status remote_walk_range(struct remote *t, struct slice prefix,
+                                         struct slice pattern,
+                                         struct key_range *range,
+                                         uint32_t keys_max,
+                                         scratch_host_record *visit, void *arg);
+
+/* Counts the stored keys that have not expired at `*clock_ms`. Later calls get
+ * the time of the first. Fails like remote_read(). */
+MUST_CHECK enum status remote_count(struct remote *t, uint64_t *clock_ms,
+                                    uint64_t *keys);
 
 /* Gets the participant from which a user key was fetched, or returns false. */
 bool remote_group_of(struct remote *t, struct slice key, unsigned *number);

@@ -24,6 +24,7 @@ struct remote_row {
     bool optional;
     bool peeked;         /* it is, or was, read without a lock */
     bool is_tree;
+    bool is_first_part; /* of a group's parts of a key listing */
     union {
         struct { /* for a data key: its group's grant at the fetch */
             uint64_t locked_ms, locked_us;
@@ -43,10 +44,12 @@ struct remote_row {
             /* If this row is one part of a key listing, the row of the whole
              * listing. */
             struct remote_row *whole;
-            uint32_t slots;           /* slots locked when the listing began */
-            /* Bytes left to fetch; UINT32_MAX: no limit. */
+            uint32_t slots; /* slots locked when the listing began */
+            /* Bytes left to fetch, or replies for a LOCK_RANGE, whose end is
+             * in the whole listing's `data`. UINT32_MAX: no limit. */
             uint32_t left;
-            uint32_t keys, keys_max;  /* keys in all parts; limit, or 0 */
+            uint32_t keys, keys_max; /* keys in all parts; limit, or 0 */
+            uint64_t count;          /* of a LOCK_COUNT */
         } list;
     };
 };
@@ -74,7 +77,8 @@ struct remote {
     bool predicted;     /* this run has guessed a command's reply */
     size_t speculated;  /* bytes of large records requested after the guess */
     uint32_t reads_ahead;
-    uint32_t patterns;  /* key listings with a pattern */
+    uint64_t count_ms; /* the time of the LOCK_COUNT, or 0 */
+    uint32_t patterns; /* key listings with a pattern */
     /* Bytes read again after the first COSTLY_PASSES runs. */
     uint64_t reread;
     /* The first key missed in each of the last two runs of the transactions. */

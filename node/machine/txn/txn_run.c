@@ -75,8 +75,8 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return *size || layout_is_page_key(key) ? st : STATUS_NOT_FOUND;
 }
 
-/* The most keys that DBSIZE and RANDOMKEY cover in a script. Applications
- * expect them to be cheap, but here all other clients wait during the fetch. */
+/* The most keys that DBSIZE and RANDOMKEY cover in a script below
+ * LEVEL_OF_KEY_RANGES, where all other clients wait while they are fetched. */
 enum { COUNTED_KEYS_MAX = 50000 };
 static const char too_many_keys[] =
     "ERR DBSIZE and RANDOMKEY in a script cover at most 50000 keys, because "
@@ -90,14 +90,18 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
     uint32_t keys_max = x->context.counts_all ? COUNTED_KEYS_MAX
                         : x->r->quick_lane    ? QUICK_COST / KEY_COST
                                               : 0;
+    struct slice pattern = filters ? x->context.pattern : slice_str("");
     enum status st;
 
     (void)upper;
     if (x->context.flushed)
         return STATUS_OK;
-    st = remote_walk(x->r->remote, lower,
-                     filters ? x->context.pattern : slice_str(""), keys_max,
-                     visit, visit_arg);
+    if (x->context.range)
+        st = remote_walk_range(x->r->remote, lower, pattern, x->context.range,
+                               keys_max, visit, visit_arg);
+    else
+        st = remote_walk(x->r->remote, lower, pattern, keys_max, visit,
+                         visit_arg);
     if (st == STATUS_TOO_LARGE && !x->context.counts_all)
         return outgrow(x);
     if (st == STATUS_TOO_LARGE)
@@ -106,6 +110,49 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
         return st;
     guess(x);
     return STATUS_OK;
+}
+
+struct counting {
+    struct pass *x;
+    uint64_t stored_ms; /* the time at which the participants counted */
+    uint64_t keys;
+};
+
+static bool is_live(struct slice record, uint64_t clock_ms)
+{
+    struct layout_value v;
+
+    return layout_value_parse(record, &v) == STATUS_OK &&
+           !layout_value_expired(&v, clock_ms);
+}
+
+/* A written key was read first, so it is fetched unless the pass is a guess. */
+static void count_written(void *arg, struct slice key, const struct slice *now)
+{
+    struct counting *n = arg;
+    struct slice stored;
+    size_t size;
+
+    if (key.data[0] != LAYOUT_DATA)
+        return;
+    n->keys += now && is_live(*now, n->x->r->clock_ms);
+    if (remote_read(n->x->r->remote, key, 0, &stored, &size) == STATUS_OK)
+        n->keys -= is_live(stored, n->stored_ms);
+}
+
+static int64_t count(struct script_context *c)
+{
+    struct pass *x = CONTAINER_OF(c, struct pass, context);
+    struct counting n = {x, c->clock_ms};
+    enum status st = remote_count(x->r->remote, &n.stored_ms, &n.keys);
+
+    if (st == STATUS_OK)
+        scratch_host_each_written(c->scratch, count_written, &n);
+    else if (st == STATUS_INCOMPLETE)
+        guess(x);
+    else
+        script_context_stop(c, st, NULL);
+    return (int64_t)n.keys;
 }
 
 bool pass_record(struct pass *x, struct slice key, uint32_t want,
@@ -477,13 +524,20 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     r->writes = xcalloc(r->n_writes + 1, sizeof *r->writes);
     x.segments = xcalloc(r->n_writes + 1, sizeof *x.segments);
     x.context = (struct script_context){
-        .tools = tools, .slow = r->slow, .keyspace = r->keyspace,
-        .clock_ms = r->clock_ms, .run_call = predict_call, .lists_any = true,
-        .read_only = r->read_only, .time_us = r->time_us, .level = r->level,
-        .memory_max = r->slow ? MAX_OF(2 * most,
-                                       script_context_slow_memory(tools))
-                              : 0,
-        .flush = flush, .scratch = scratch_host_new(&setup)};
+        .tools = tools,
+        .slow = r->slow,
+        .keyspace = r->keyspace,
+        .clock_ms = r->clock_ms,
+        .run_call = predict_call,
+        .lists_any = true,
+        .read_only = r->read_only,
+        .time_us = r->time_us,
+        .level = r->level,
+        .memory_max =
+            r->slow ? MAX_OF(2 * most, script_context_slow_memory(tools)) : 0,
+        .flush = flush,
+        .count = count,
+        .scratch = scratch_host_new(&setup)};
     remote_pass(r->remote);
     while (x.task < r->n && run_task(&x, &r->tasks[x.task], &answer) &&
            !x.context.flushed) {

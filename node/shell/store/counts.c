@@ -6,6 +6,7 @@
 #include "node/machine/scan_run.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/loop.h"
+#include "node/shell/store/read_calls.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/key_tally.h"
 #include "node/store/store_iter.h"
@@ -138,6 +139,22 @@ static void count_many(struct scan_run *run, struct store_view *view,
         scan_run_put_off(run, st == STATUS_TOO_LARGE);
     else
         run->status = st;
+}
+
+enum status counts_read(void *arg, uint32_t keyspace,
+                        const struct slot_set *slots, uint64_t clock_ms,
+                        uint64_t *keys)
+{
+    const struct store_reader *reader = arg;
+    struct scan_run run = {.keyspace = keyspace, .gone_ms = clock_ms};
+
+    memcpy(run.slots, slots->bits, sizeof slots->bits);
+    count_many(&run, reader->view, 0);
+    *keys = run.counted;
+    if (run.status == STATUS_OK && run.more)
+        run.status = run.next.size ? STATUS_TOO_LARGE : STATUS_INCOMPLETE;
+    buf_release(&run.next);
+    return run.status;
 }
 
 static enum status count_work(void *job)

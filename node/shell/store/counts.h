@@ -7,7 +7,7 @@
 #ifndef NODE_SHELL_STORE_COUNTS_H
 #define NODE_SHELL_STORE_COUNTS_H
 
-#include <stdbool.h>
+#include "node/machine/calls/read_call.h"
 
 struct effect;
 struct loop;
@@ -15,5 +15,8 @@ struct loop;
 /* Carries out an EFFECT_SCAN. Returns false, and does nothing, if it is not
  * such a count. */
 bool counts_begin(struct loop *l, const struct effect *e);
+
+/* Counts for a transaction. `arg` is a struct store_reader with a view. */
+read_call_count counts_read;
 
 #endif

@@ -12,6 +12,7 @@
 #include "node/shell/frontends.h"
 #include "node/shell/loop.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/shell/store/counts.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/store_iter.h"
@@ -306,6 +307,7 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
     j->context.share = store_reader_share;
     j->context.walk = store_reader_walk;
     j->look = *look;
+    j->look.count = counts_read;
     j->look.slots = memcpy(j->slots, look->slots, sizeof j->slots);
     if (look->frozen)
         j->look.frozen = memcpy(j->frozen, look->frozen, sizeof j->frozen);

@@ -98,6 +98,7 @@ void host_evaluate(struct host *h, struct script_run *run,
 
     *j = (struct job){{.done = run_job}, h, run, *tools};
     run->scope = redis_frontend.message_scope(l, run->keyspace);
+    redis_frontend.cursors(l, run->keyspace, &j->tools.cursors);
     for (unsigned i = 0; i < run->n; i++)
         if (function_is_called(run->tasks[i].operation)) {
             libraries_confirm(l->node->scripts->libraries, l, &j->request);

@@ -57,6 +57,10 @@ static const struct rare_trial {
 /* Returns NULL for an ordinary trial. */
 static const struct rare_trial *rare_trial_of(uint64_t seed)
 {
+    static const struct rare_trial listings = {APP_listings, FEATURE_LEVEL};
+
+    if (seed % 1000 / 10 == 90)
+        return &listings;
     return seed % 1000 >= 910 && !has_flushes(seed)
                ? &rare_trials[seed % ARRAY_LEN(rare_trials)]
                : NULL;
@@ -65,7 +69,8 @@ static const struct rare_trial *rare_trial_of(uint64_t seed)
 static void make_rare(struct cluster_options *o)
 {
     o->level = rare_trial_of(o->seed)->level;
-    o->groups = MAX_OF(o->groups, 2u);
+    if (rare_trial_of(o->seed)->workload != APP_listings)
+        o->groups = MAX_OF(o->groups, 2u);
     o->view_bytes = 0; /* a command must fit within this limit */
 }
 

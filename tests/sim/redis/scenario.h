@@ -8,8 +8,9 @@
 /* Each NAME has a file apps/NAME.c, which defines NAME_workload. `flushes` and
  * those after it have seeds of their own. */
 #define APP_LIST(X)                                                            \
-    X(pipelines) X(registers) X(conflicts) X(scans) X(queues) X(messages)      \
-    X(caches) X(sentinels) X(generated) X(flushes) X(renames) X(triples)
+    X(pipelines)                                                               \
+    X(registers) X(conflicts) X(scans) X(queues) X(messages) X(caches)         \
+        X(sentinels) X(generated) X(flushes) X(renames) X(triples) X(listings)
 
 enum {
 #define X(name) APP_##name,

@@ -150,21 +150,47 @@ def pipelines_do_not_defer_commands_without_keys():
         same(Resp(c.nodes[1].redis_port).ask("GET", "n"), b"8")
 
 
-@test(full=True)
-def scripts_count_a_bounded_number_of_keys():
-    """Breaks if DBSIZE or RANDOMKEY in a script locks a database of more than
-    50,000 keys, or if that limit also applies to KEYS."""
-    with Cluster(nodes=1, groups=3) as c:
-        r = Resp(c.nodes[1].redis_port)
-        for tag in range(50):
-            same(r.ask("MSET", *(word for i in range(1000)
-                                 for word in (f"{{{tag}}}{i}", 1))), "OK")
-        same(r.ask("EVAL", CALL, 0, "DBSIZE"), 50000)
-        r.ask("SET", "extra", 1)
-        for name in "DBSIZE", "RANDOMKEY":
-            fails(r.ask("EVAL", "redis.call('del', 'extra') " + CALL, 0, name),
-                  "at most 50000 keys")
-        same(r.ask("EVAL", CALL, 0, "KEYS", "*tra"), [b"extra"])
+COUNT_ALL = """local at, n = 0, 0
+repeat local p = redis.call('scan', at) at, n = p[1], n + #p[2] until at == '0'
+return n"""
+
+
+@test(ci=True)
+def scripts_page_count_and_draw_in_a_large_database():
+    """Breaks if DBSIZE or RANDOMKEY in a script has a limit, or if a cursor
+    loses keys between scripts, plain SCANs and restarts."""
+    keys = {b"k%05d" % i for i in range(51000)}
+    for groups in 1, 3:
+        with Cluster(nodes=1, groups=groups) as c:
+            r, names = Resp(c.nodes[1].redis_port), sorted(keys)
+            for i in range(0, len(names), 1000):
+                same(r.ask("MSET", *(word for key in names[i:i + 1000]
+                                     for word in (key, 1))), "OK")
+            same(r.ask("EVAL", "redis.call('set', 'new', 1) "
+                       "local n = redis.call('dbsize') redis.call('del', 'new')"
+                       " return {n, redis.call('dbsize')}", 0), [51001, 51000])
+            drawn = r.pipeline([("EVAL", CALL, 0, "RANDOMKEY")] * 40)
+            expect(keys >= set(drawn) and max(drawn) > b"k25000", f"{drawn}")
+            got = r.pipeline([("MULTI",), ("DBSIZE",), ("RANDOMKEY",),
+                              ("EVAL", CALL, 0, "DBSIZE"), ("EXEC",)])[-1]
+            same((got[0], got[1] in keys, got[2]), (51000, True, 51000))
+            same(r.ask("EVAL", COUNT_ALL, 0), 51000)
+            cursor, seen = b"0", []
+            for page in range(200):
+                if page == 20:
+                    c.kill_all_and_start()
+                    c.wait_healthy()
+                    r = Resp(c.nodes[1].redis_port)
+                script = () if page < 20 and page % 2 else ("EVAL", CALL, 0)
+                cursor, found = r.ask(*script, "SCAN", cursor, "COUNT", 500)
+                seen += found
+                if cursor == b"0":
+                    break
+            same((cursor, sorted(seen) == names), (b"0", True))
+            r.ask("SELECT", 1)
+            r.ask("MSET", *(word for key in names[:2000] for word in (key, 1)))
+            same(r.ask("EVAL", "redis.call('del', redis.call('randomkey')) " +
+                       CALL, 0, "DBSIZE"), 1999)
 
 
 @test(full=True)

@@ -7,6 +7,7 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/keys.h"
+#include "node/machine/calls/script_context.h"
 #include "proto/limits.h"
 
 enum {
@@ -249,4 +250,62 @@ bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
         buf_append(next, p->key, p->size);
     pthread_mutex_unlock(&t->lock);
     return p != NULL;
+}
+
+/* ---- for scripts ---- */
+
+/* The table keeps the progress of a search under the cursor plus one of these.
+ * No client can name such a number. */
+#define NEAR_BIT   (UINT64_C(1) << 61)
+#define SEARCH_BIT (UINT64_C(1) << 62)
+
+static void replace(const struct script_cursors *s, uint64_t number,
+                    struct slice place)
+{
+    struct redis_cursors *t = s->table;
+    struct position *p;
+
+    pthread_mutex_lock(&t->lock);
+    if ((p = find(t, number)))
+        forget(t, p);
+    add(t, number, s->database, place.size ? place : slice_str(""));
+    pthread_mutex_unlock(&t->lock);
+}
+
+static uint64_t script_put(const struct script_cursors *s, struct slice place)
+{
+    return redis_cursors_put(s->table, CURSORS_ALL, s->database, place);
+}
+
+static enum script_place script_find(const struct script_cursors *s,
+                                     uint64_t cursor, struct buf *place)
+{
+    if (redis_cursors_find(s->table, cursor, s->database, place))
+        return SCRIPT_PLACE_KNOWN;
+    if (redis_cursors_find(s->table, cursor | SEARCH_BIT, s->database, place))
+        return SCRIPT_PLACE_SEARCH;
+    if (!redis_cursors_find(s->table, cursor | NEAR_BIT, s->database, place)) {
+        (void)redis_cursors_near(s->table, cursor, s->database, 0, place);
+        replace(s, cursor | NEAR_BIT, buf_slice(place));
+    }
+    return SCRIPT_PLACE_NEAR;
+}
+
+static bool script_is(const struct script_cursors *s, uint64_t cursor,
+                      struct slice key)
+{
+    return redis_cursor_is(cursor, s->database, key);
+}
+
+static void script_searched(const struct script_cursors *s, uint64_t cursor,
+                            struct slice place)
+{
+    replace(s, cursor | SEARCH_BIT, place);
+}
+
+void redis_cursors_lend(struct redis_cursors *t, unsigned database,
+                        struct script_cursors *out)
+{
+    *out = (struct script_cursors){t,           database,  script_put,
+                                   script_find, script_is, script_searched};
 }

@@ -56,6 +56,7 @@ enum {
 };
 
 struct redis_cursors;
+struct script_cursors;
 
 struct redis_cursors *redis_cursors_new(void);
 /* NULL is legal. */
@@ -81,5 +82,9 @@ bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key);
  * take long. */
 bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
                         unsigned database, unsigned i, struct buf *next);
+
+/* Gives scripts access to the table (node/machine/calls/script_context.h). */
+void redis_cursors_lend(struct redis_cursors *t, unsigned database,
+                        struct script_cursors *out);
 
 #endif

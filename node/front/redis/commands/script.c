@@ -2,6 +2,7 @@
 #include "node/front/redis/commands/script.h"
 
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/function.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/reply/outage.h"
@@ -253,6 +254,12 @@ static unsigned database_of(struct loop *l, uint32_t keyspace)
 uint32_t redis_eval_message_scope(struct loop *l, uint32_t keyspace)
 {
     return redis_message_scope(database_of(l, keyspace));
+}
+
+void redis_eval_cursors(struct loop *l, uint32_t keyspace,
+                        struct script_cursors *out)
+{
+    redis_cursors_lend(l->node->redis_cursors, database_of(l, keyspace), out);
 }
 
 void redis_eval_publish(struct loop *l, const struct effect *e)

@@ -57,6 +57,9 @@ bool redis_eval_continues(struct redis_cmd *cmd,
  * frontend`. */
 void redis_eval_publish(struct loop *l, const struct effect *e);
 uint32_t redis_eval_message_scope(struct loop *l, uint32_t keyspace);
+/* Implements frontend.cursors. */
+void redis_eval_cursors(struct loop *l, uint32_t keyspace,
+                        struct script_cursors *out);
 /* Handles a broadcast SCRIPT KILL or SCRIPT FLUSH on this loop. Returns the
  * number of scripts killed. */
 uint32_t redis_script_asked(struct redis *d, enum broadcast_message_kind kind);

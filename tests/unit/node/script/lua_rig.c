@@ -36,30 +36,41 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return f.found ? STATUS_OK : STATUS_NOT_FOUND;
 }
 
-struct walking {
-    struct slice lower, upper;
-    scratch_host_record *visit;
-    void *arg;
-    bool over;
-};
-
-static void walk_by(void *arg, struct slice key, const struct slice *record)
+static void collect(void *all, struct slice key, const struct slice *record)
 {
-    struct walking *w = arg;
+    if (record)
+        buf_append(all, &(struct finding){key, *record, true},
+                   sizeof(struct finding));
+}
 
-    if (record && !w->over && slice_compare(key, w->lower) >= 0 &&
-        slice_compare(key, w->upper) < 0)
-        w->over = !w->visit(w->arg, key, *record);
+static int by_key(const void *a, const void *b)
+{
+    return slice_compare(((const struct finding *)a)->key,
+                         ((const struct finding *)b)->key);
 }
 
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
     struct lua_rig *t = arg;
-    struct walking w = {lower, upper, visit, visit_arg, false};
+    struct buf all = {0};
+    struct finding *v;
+    size_t n;
 
     t->walks++;
-    scratch_host_each_written(t->records, walk_by, &w);
+    scratch_host_each_written(t->records, collect, &all);
+    v = (void *)all.data;
+    n = all.size / sizeof *v;
+    if (n)
+        qsort(v, n, sizeof *v, by_key);
+    for (size_t i = 0; i < n && slice_compare(v[i].key, upper) < 0; i++) {
+        if (slice_compare(v[i].key, lower) < 0)
+            continue;
+        t->visited++;
+        if (!visit(visit_arg, v[i].key, v[i].record))
+            break;
+    }
+    buf_release(&all);
     return t->walk_ends;
 }
 
@@ -170,7 +181,9 @@ const char *lua_rig_run(struct lua_rig *t)
 {
     struct script_context_tools tools = {.read = read_record,
                                          .walk = walk,
+                                         .draw = t->draw,
                                          .arg = t,
+                                         .cursors = t->cursors,
                                          .spent_ms = spent_ms,
                                          .killed = killed};
     struct script_run *r = &t->script_run;

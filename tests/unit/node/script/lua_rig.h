@@ -14,8 +14,12 @@ struct lua_rig {
     uint64_t clock_reads;             /* clock readings so far */
     uint64_t reads_per_ms;      /* 0: the clock is stopped */
     bool killed;
-    unsigned walks;             /* key scans so far */
-    enum status walk_ends;      /* status returned at the end of a key scan */
+    unsigned walks;   /* key scans so far */
+    unsigned visited; /* keys that they have passed */
+    struct script_cursors cursors;
+    uint32_t (*draw)(void *arg, uint32_t keyspace, uint32_t chance,
+                     struct buf *name);
+    enum status walk_ends;        /* status returned at the end of a key scan */
     struct script_run script_run; /* the batch being built, or just run */
     struct script_task tasks[LUA_RIG_TASKS];
     struct operation operations[LUA_RIG_TASKS];

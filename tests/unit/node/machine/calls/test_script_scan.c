@@ -1,6 +1,9 @@
 /* test_script_scan.c - KEYS and SCAN in scripts. */
 #include "tests/unit/node/script/script_test.h"
 
+#include <stdio.h>
+
+#include "proto/levels.h"
 #include "proto/slot.h"
 
 #define KEYS                                                                   \
@@ -186,4 +189,181 @@ LUA_RIG_TEST(time_and_memory_are_bounded)
     SAYS("local at, n = 0, 0 repeat "
          "local page = redis.call('scan', at, 'match', 'b*') "
          "at = page[1] n = n + #page[2] until at == '0' return n", "302");
+}
+
+/* ---- ranges of keys ---- */
+
+/* A node's cursors, for the keys k0 to k99999: a cursor is its key's number. */
+#define FIRST_CURSOR (UINT64_C(1) << 42)
+
+static struct {
+    bool forgets, searches;
+    char search[16];
+} table;
+
+static uint64_t put(const struct script_cursors *s UNUSED, struct slice key)
+{
+    uint64_t number = 0;
+
+    for (size_t i = 1; i < MIN_OF(key.size, sizeof "00000"); i++)
+        number = 10 * number + (uint8_t)(key.data[i] - '0');
+    return FIRST_CURSOR + number;
+}
+
+static enum script_place find(const struct script_cursors *s UNUSED,
+                              uint64_t cursor, struct buf *place)
+{
+    char key[32];
+
+    snprintf(key, sizeof key, "k%05u", (unsigned)(cursor - FIRST_CURSOR));
+    if (table.forgets)
+        snprintf(key, sizeof key, "%s", table.searches ? table.search : "z");
+    buf_append(place, key, strlen(key));
+    return !table.forgets   ? SCRIPT_PLACE_KNOWN
+           : table.searches ? SCRIPT_PLACE_SEARCH
+                            : SCRIPT_PLACE_NEAR;
+}
+
+static bool is(const struct script_cursors *s, uint64_t cursor,
+               struct slice key)
+{
+    return put(s, key) == cursor;
+}
+
+static void searched(const struct script_cursors *s UNUSED,
+                     uint64_t cursor UNUSED, struct slice place)
+{
+    table.searches = true;
+    snprintf(table.search, sizeof table.search, "%.*s", (int)place.size,
+             place.size ? (const char *)place.data : "");
+}
+
+static void store_keys(unsigned n)
+{
+    uint8_t record[LAYOUT_VALUE_HEADER_BYTES];
+    struct buf key = {0};
+    char name[16];
+
+    memset(&table, 0, sizeof table);
+    t->cursors = (struct script_cursors){&table, 0, put, find, is, searched};
+    layout_value_header(record, &(struct layout_value){.version = 1});
+    for (unsigned i = 0; i < n; i++) {
+        snprintf(name, sizeof name, "k%05u", i);
+        buf_clear(&key);
+        layout_data_key_append(&key, 0, slice_str(name));
+        assert_int_equal(scratch_host_put(t->records, buf_slice(&key),
+                                          slice_of(record, sizeof record)),
+                         STATUS_OK);
+    }
+    buf_release(&key);
+}
+
+/* Returns the number in the next cursor, the page's size and its first key. */
+#define PAGE(cursor, options)                                                  \
+    "local p = redis.call('scan', " cursor options ") "                        \
+    "return {p[1] % 2^42, #p[2], p[2][1]}"
+
+/* Would break: a page costs as much as the whole database. */
+LUA_RIG_TEST(a_page_reads_only_its_keys)
+{
+    store_keys(60000);
+    SAYS(PAGE("0", ""), "[1000 1000 'k00000']");
+    SAYS(PAGE("2^42 + 7000", ", 'count', 1500"), "[8500 1500 'k07000']");
+    assert_int_equal(t->visited, 1001 + 1501);
+    SAYS(PAGE("0", ", 'match', '*x'"), "[49152 0]");
+    SAYS(PAGE("2^42 + 59990", ""), "[0 10 'k59990']");
+    /* A cluster client's cursor covers only its node's share. */
+    SAYS(PAGE("2^43 + 2^42 + 5", ""), "[1000 1000 'k00000']");
+}
+
+/* Would break: a page misses the script's writes, or lists them twice. */
+LUA_RIG_TEST(ranges_have_the_writes_of_the_script)
+{
+    store_keys(2500);
+    SAYS("local c, at, all = redis.call, 0, {} "
+         "c('del', 'k01000') c('mset', 'k00999+', 1, 'k02000', 1, 'l', 1) "
+         "repeat local p = c('scan', at) at = p[1] "
+         "for _, k in ipairs(p[2]) do all[#all + 1] = k end "
+         "c('del', 'k02400') until at == '0' "
+         "return {#all, all[1001], all[1002], all[#all], c('dbsize')}",
+         "[2500 'k00999+' 'k01001' 'l' 2500]");
+}
+
+/* Would break: after a leader change, one call walks the whole database, or the
+ * scan skips keys or never continues. */
+LUA_RIG_TEST(an_unknown_cursor_is_searched_in_steps)
+{
+    store_keys(7000);
+    table.forgets = true;
+    for (unsigned i = 0; i < 3; i++)
+        SAYS(PAGE("2^42 + 6500", ""), "[6500 0]");
+    assert_int_equal(t->visited, 2 * 3001);
+    SAYS(PAGE("2^42 + 6500", ""), "[0 500 'k06500']");
+    /* Its key is gone, so the scan starts again. */
+    SAYS(PAGE("2^42 + 9999", ""), "[1000 1000 'k00000']");
+    assert_string_equal(table.search, "");
+}
+
+/* Would break: a scan fails or skips keys during an upgrade. */
+LUA_RIG_TEST(lower_levels_and_their_cursors_keep_the_order_of_hashes)
+{
+    static const char rest[] = "return #redis.call('scan', 2^32 - 1)[2]";
+
+    lua_rig_use(t, KEYSPACE_TOGETHER);
+    store_keys(0);
+    SAYS("for i = 1, 1100 do redis.call('set', 'k' .. i, 1) end", "null");
+    SAYS(rest, "0");
+    lua_rig_clear(t);
+    t->script_run.level = LEVEL_OF_KEY_RANGES - 1;
+    lua_rig_script(t, "return redis.call('scan', 0)[1] + 0 < 2^32", "0");
+    lua_rig_script(t, "return redis.pcall('scan', 2^42 + 5)", "0");
+    assert_string_equal(lua_rig_run(t), "1 -ERR invalid cursor");
+}
+
+/* Would break: a group lists a database while it lacks some of its keys. */
+LUA_RIG_TEST(only_a_group_with_all_slots_lists_ranges_itself)
+{
+    store_keys(10);
+    for (unsigned i = 0; i < 3; i++) {
+        lua_rig_clear(t);
+        t->script_run.has_locks = i == 1;
+        t->script_run.slots[700] ^= i == 2;
+        lua_rig_script(t, "return redis.call('dbsize')", "0");
+        assert_has(lua_rig_run(t), i ? "need one of the databases" : "10");
+    }
+}
+
+static uint32_t draw(void *arg UNUSED, uint32_t keyspace UNUSED,
+                     uint32_t chance, struct buf *name)
+{
+    buf_append(name, chance % 2 ? "k04000" : "z", chance % 2 ? 6 : 1);
+    return 1;
+}
+
+/* Would break: RANDOMKEY walks a large database, stays at its first keys, or
+ * finds nothing after the sampled key. */
+LUA_RIG_TEST(randomkey_draws_near_a_sampled_key)
+{
+    store_keys(5000);
+    t->draw = draw;
+    SAYS("local n = {0, 0} for i = 1, 20 do "
+         "local k = redis.call('randomkey'):sub(2) + 0 "
+         "local near = k >= 4000 and k < 4016 and 1 or k < 1000 and 2 "
+         "n[near] = 1 end return n",
+         "[1 1]");
+    assert_in_range(t->visited, 20 * 1001, 20 * (1001 + 17));
+}
+
+/* Would break: a page of long names exceeds the limit of a reply. */
+LUA_RIG_TEST(a_range_of_long_keys_is_split)
+{
+    store_keys(0);
+    for (unsigned i = 0; i < 5; i++)
+        SAYS("local n = redis.call('incr', 'c') for i = 1, 60 do "
+             "redis.call('set', ('b'):rep(60000) .. n .. i, 1) end",
+             "null");
+    SAYS("local at, n = 0, 0 repeat "
+         "local page = redis.call('scan', at, 'match', 'b*') "
+         "at = page[1] n = n + #page[2] until at == '0' return n",
+         "300");
 }

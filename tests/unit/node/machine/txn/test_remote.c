@@ -201,6 +201,70 @@ ROUNDS_TEST(a_pattern_spans_replies_and_costly_keys)
     assert_int_equal(keys_matching("*00000000000000000000007"), 1);
 }
 
+static void set_numbered(unsigned n)
+{
+    char key[16];
+
+    for (unsigned i = 0; i < n; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        set(key, "v");
+    }
+}
+
+/* Would break: a page fetches all keys, or ends beyond a key that some group
+ * has not returned. */
+ROUNDS_TEST(a_range_ends_where_the_first_group_stops)
+{
+    struct key_range range = {slice_str("k0100"), 90};
+    unsigned n = 0, group, end;
+    char key[16];
+
+    set_numbered(900);
+    round_begin();
+    while (remote_walk_range(w.run.remote, KEY("k"), slice_str(""), &range, 0,
+                             count_key, &n) == STATUS_INCOMPLETE)
+        fetch_wanted_rows();
+    assert_in_range(n, 90, 2 * 90 + GROUPS * 16);
+    buf_u8(&range.end, 0);
+    end = (unsigned)strtoul((const char *)range.end.data + 1, NULL, 10);
+    assert_in_range(end, 190, 100 + n);
+    for (unsigned i = 0; i <= end; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        assert_int_equal(remote_group_of(w.run.remote, slice_str(key), &group),
+                         i >= 100 && i < end);
+    }
+    buf_release(&range.end);
+}
+
+static void change_and_count(void *arg UNUSED, struct script_context *c,
+                             const struct eval *script UNUSED,
+                             struct buf *answer)
+{
+    const struct slice del[] = {slice_str("del"), slice_str("k0001"),
+                                slice_str("k0002"), slice_str("none")};
+    const struct slice add[] = {slice_str("mset"), slice_str("k0003"), del[0],
+                                slice_str("new"), del[0]};
+
+    answer_begin(answer, ANSWER_ARRAY, 3);
+    script_context_command(c, del, ARRAY_LEN(del), false, answer);
+    script_context_command(c, add, ARRAY_LEN(add), false, answer);
+    script_context_command(c, (struct slice[]){slice_str("dbsize")}, 1, false,
+                           answer);
+}
+
+/* Would break: DBSIZE fetches all keys, or ignores the script's writes. */
+ROUNDS_TEST(participants_count_their_keys)
+{
+    unsigned group;
+
+    set_numbered(3000);
+    w.script = change_and_count;
+    add_script("", "");
+    round_run();
+    assert_string_equal(said(0), "[2 +OK 2999]");
+    assert_false(remote_group_of(w.run.remote, slice_str("k2999"), &group));
+}
+
 /* Would break: KEYS misses the keys of a slot that is moving. */
 ROUNDS_TEST(a_list_needs_all_slots)
 {

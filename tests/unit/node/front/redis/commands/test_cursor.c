@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/commands/cursor.h"
+#include "node/machine/calls/script_context.h"
 
 static bool finds(struct redis_cursors *t, uint64_t cursor, const char *key)
 {
@@ -137,4 +138,37 @@ TEST(the_latest_places_of_a_group_are_near)
     assert_true(slice_equal(buf_slice(&next), slice_str("da")));
     buf_release(&next);
     redis_cursors_free(t);
+}
+
+static void script_finds(const struct script_cursors *s, uint64_t cursor,
+                         enum script_place kind, const char *key)
+{
+    struct buf place = {0};
+
+    assert_int_equal(s->find(s, cursor, &place), kind);
+    assert_true(slice_equal(buf_slice(&place), slice_str(key)));
+    buf_release(&place);
+}
+
+/* Would break: each pass of a script searches elsewhere, so none finishes. */
+TEST(a_search_moves_only_when_its_script_says_so)
+{
+    struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
+    uint64_t unknown = redis_cursors_put(other, CURSORS_ALL, 0, slice_str("x"));
+    struct script_cursors s;
+
+    redis_cursors_lend(t, 0, &s);
+    assert_true(finds(t, s.put(&s, slice_str("a")), "a"));
+    s.put(&s, slice_str("b"));
+    script_finds(&s, unknown, SCRIPT_PLACE_NEAR, "b");
+    s.put(&s, slice_str("c"));
+    script_finds(&s, unknown, SCRIPT_PLACE_NEAR, "b");
+    s.searched(&s, unknown, slice_str(""));
+    s.searched(&s, unknown, slice_str("m"));
+    script_finds(&s, unknown, SCRIPT_PLACE_SEARCH, "m");
+    assert_true(s.is(&s, unknown, slice_str("x")));
+    assert_int_equal(s.put(&s, slice_str("x")), unknown);
+    script_finds(&s, unknown, SCRIPT_PLACE_KNOWN, "x");
+    redis_cursors_free(t);
+    redis_cursors_free(other);
 }
