@@ -93,6 +93,7 @@ enum {
     LEVEL_OF_SLOT_MAP_READS = 10, /* nodes announce cluster clients */
     LEVEL_OF_GROUP_PROGRESS = 10, /* reports of progress name their groups */
     LEVEL_OF_KEY_RANGES = 10, /* scripts list ranges of keys, and use tallies */
+    LEVEL_OF_FORGOTTEN_READS = 10, /* forwarded reads can be cancelled */
     /* These describe one node's program, whatever the cluster's level. */
     LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */
     LEVEL_OF_LAG_REPORTS = 10, /* a leader reads its followers' apply lag */

@@ -24,3 +24,11 @@ bool room_is_stuck(struct room_taking *t, unsigned tick, uint64_t sent,
     }
     return tick - t->moved > STUCK_TICKS && all > ROOM_MANY;
 }
+
+bool room_is_abandoned(struct room_ending *e, uint64_t sent, unsigned *silent)
+{
+    if (!e->looks++)
+        e->sent = sent;
+    return e->looks > ROOM_ENDING_LOOKS && sent == e->sent &&
+           ++*silent > ROOM_ENDING_KEPT;
+}

@@ -39,4 +39,19 @@ struct room_taking {
 bool room_is_stuck(struct room_taking *t, unsigned tick, uint64_t sent,
                    size_t pending, size_t all);
 
+/* A client that has closed its sending side may be waiting, or may be gone.
+ * Only output to it can tell. */
+struct room_ending {
+    uint64_t sent; /* all that it had been sent at the first look */
+    unsigned looks;
+};
+
+enum { ROOM_ENDING_LOOKS = 2, ROOM_ENDING_KEPT = 4 };
+
+/* Call every ROOM_LOOK_TICKS for each such client that is owed replies, with
+ * one `silent` counter that starts at 0. Returns true if its reads should be
+ * cancelled: it has been sent nothing for ROOM_ENDING_LOOKS, and so have
+ * ROOM_ENDING_KEPT others. */
+bool room_is_abandoned(struct room_ending *e, uint64_t sent, unsigned *silent);
+
 #endif

@@ -190,7 +190,8 @@ static bool killed(void *arg)
 {
     const struct job *j = arg;
 
-    return atomic_load(&j->from->node->scripts->kills) != j->kills;
+    return atomic_load(&j->from->node->scripts->kills) != j->kills ||
+           (j->script_run->cancelled && *j->script_run->cancelled);
 }
 
 static void query(void *arg, struct script_context *c,
@@ -290,8 +291,8 @@ static struct per_loop *own(const struct loop *l)
 
 static void report_result(struct loop *l, struct script_run *r)
 {
-    const struct event e = {.type = EVENT_EVALUATED, .now = node_now(),
-                            .evaluated = {r}};
+    const struct event e = {
+        .type = EVENT_EVALUATED, .now = node_now(), .evaluated = {r}};
 
     loop_step(l, &e);
 }
@@ -421,7 +422,8 @@ void scripts_evaluate(struct loop *l, const struct effect *e)
     if (store && run_inline(l, store, e->evaluate.script_run))
         return;
     j = xmalloc(sizeof *j);
-    *j = (struct job){.post.run = run_done, .from = l,
+    *j = (struct job){.post.run = run_done,
+                      .from = l,
                       .script_run = e->evaluate.script_run,
                       .view = store ? store_view_take(store) : NULL,
                       .request.done = on_libraries};

@@ -137,6 +137,8 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
         return true;
     case ITEM_FORWARD_REPLY:
         return forwarding_on_reply(s, p, body, fx);
+    case ITEM_FORGET:
+        return forwarding_on_forget(s, p, body);
     case ITEM_GOSSIP:
         return on_gossip(s, p, body);
     case ITEM_FANOUT:

@@ -48,6 +48,7 @@ enum item_type {
     ITEM_SERVED_ASK, /* standby/startup_wait.h. Level 9, both */
     ITEM_SERVED,
     ITEM_SLOT_MAP_READ, /* empty: leaders/cluster_clients.h. Level 10 */
+    ITEM_FORGET, /* u32 sender, as in FORWARD: its client has left. Level 10 */
 };
 
 enum { ITEM_HEADER_BYTES = 8 };

@@ -4,6 +4,7 @@
 #include "node/core/budget.h"
 #include "node/core/order/admission.h"
 #include "node/core/request/forward_term.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/routes.h"
 #include "node/core/shard_state.h"
@@ -74,6 +75,12 @@ static uint32_t remaining_ms(const struct shard *s, const struct routed *q)
     return ms;
 }
 
+static uint32_t sender_of(struct origin from)
+{
+    return (uint32_t)from.conn ^ (uint32_t)(from.conn >> 32) << 20 ^
+           origin_sender(from) * 31;
+}
+
 void forwarding_send(struct shard *s, const struct routed *q,
                      struct effects *fx)
 {
@@ -107,12 +114,49 @@ void forwarding_send(struct shard *s, const struct routed *q,
     f.seen = p->seen;
     f.forwarder = forward_term_for(s, p, q);
     if (p->level >= LEVEL_OF_ROUNDS)
-        f.sender = (uint32_t)q->from.conn ^
-                   (uint32_t)(q->from.conn >> 32) << 20 ^
-                   origin_sender(q->from) * 31;
+        f.sender = sender_of(q->from);
     f.remaining_ms = remaining_ms(s, q);
     shard_wake_by(&s->earliest, q->deadline);
     forward_encode(peers_out(p, CHANNEL_BULK), &f);
+}
+
+static bool is_queued_read(enum op op)
+{
+    return op == OP_GET || op == OP_LOOK || op == OP_SCAN;
+}
+
+void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
+{
+    const struct peer *told = NULL;
+
+    if (s->map->level < LEVEL_OF_FORGOTTEN_READS || !s->forwards.count)
+        return;
+    for (uint32_t at = 0; at < s->forwards.n; at++) {
+        struct forwarded *w = &s->forwards.v[at];
+        struct peer *p;
+        struct buf *out;
+        size_t begun;
+        if (!w->used || w->from.conn != conn ||
+            origin_sender(w->from) != sender)
+            continue;
+        w->forgotten = is_queued_read(w->op) || w->op == OP_EVAL;
+        p = peers_with(s, w->node, w->group);
+        if (!w->forgotten || !p || p == told || !p->up[CHANNEL_BULK])
+            continue;
+        told = p;
+        out = peers_out(p, CHANNEL_BULK); /* behind the requests */
+        begun = item_begin(out, ITEM_FORGET);
+        buf_u32(out, sender_of(w->from));
+        item_end(out, begun);
+    }
+}
+
+bool forwarding_on_forget(struct shard *s, struct peer *p, struct slice body)
+{
+    if (body.size != sizeof(uint32_t))
+        return false;
+    read_queue_forget(s, peers_origin(p), get_u32(body.data));
+    return true;
 }
 
 /* ---- replies ---- */
@@ -160,6 +204,8 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
     ended(s, &w);
     if (w.node != p->node)
         r = (struct reply){.status = STATUS_UNKNOWN}; /* not whom we asked */
+    if (r.status == STATUS_BUSY && w.forgotten && !r.clock)
+        r.status = read_queue_cancel_status(w.from);
     if (r.status == STATUS_NO_KEYSPACE && w.group)
         r.status = replies_no_keyspace(s, w.from.conn, w.keyspace);
     take_hints(s, &w, &r);
@@ -187,7 +233,7 @@ static void answer_forwarded(void *arg, const struct forwarded *w,
  * behind this attempt. */
 static bool is_worth_waiting(const struct shard *s, const struct forwarded *w)
 {
-    if (w->op == OP_GET || w->op == OP_LOOK || w->op == OP_SCAN)
+    if (is_queued_read(w->op))
         return !(w->from.conn & ORIGIN_SELF) && progress_in_group(s, w->group);
     return (operation_is_write(w->op) || w->op == OP_LOCK) &&
            !PLANTED(BUSY_LOG_TIMES_OUT) &&

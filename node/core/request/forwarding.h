@@ -18,6 +18,11 @@ void forwarding_send(struct shard *s, const struct routed *q,
  * malformed. */
 bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
                          struct effects *fx);
+/* Tells the leaders that have reads or scripts of this client that it has left
+ * (read_queue_forget()). They still answer each request. */
+void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender);
+/* Handles ITEM_FORGET. Returns false if it is malformed. */
+bool forwarding_on_forget(struct shard *s, struct peer *p, struct slice body);
 
 /* Fails the requests that are past their deadline, and those forwarded to
  * `node` (0: none), whose bulk connection has closed. Returns the earliest

@@ -3,17 +3,22 @@
 
 #include <stdlib.h>
 
+#include "node/core/request/forwarding.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/progress.h"
 #include "proto/base/planted.h"
 #include "proto/call/calls.h"
+#include "proto/call/pieces.h"
 #include "proto/op/scan.h"
 
 enum {
     /* The first kinds are scans. Commands share the last ones by number. */
     KIND_GET = 4,
+    /* Jobs have these instead of scans. */
+    KIND_SCRIPT = 0,
+    KIND_PIECE = 1, /* of a long reply that has begun */
     KINDS = 64,
     SHORT_PAGE_KEYS = 256,
     BUCKETS = 2048,
@@ -21,15 +26,18 @@ enum {
     CHEAP_US = 100,     /* a read that takes longer is expensive */
     SLOW_ROUND_MS = 10,
     GETS_AT_ONCE = 16,  /* so that the shell can prefetch for them */
+    STARTED_US = 16000, /* a kind's started jobs should cost about so much */
+    STUCK_MS = 10000,   /* without a finished job, there is no progress */
 };
 
-/* The waiting reads, or the waiting scans, of one connection. */
+/* The waiting reads, scans, or jobs of one kind, of one connection. */
 struct flow {
     LIST_ENTRY(flow) bucket;
     TAILQ_ENTRY(flow) round, newest;
     uint64_t conn;
     uint32_t sender, hash;
     struct read_list reads;
+    TAILQ_HEAD(, read_job) jobs;
     unsigned kind;     /* that of its first read */
     instant since;     /* when it joined the end of the round */
     int64_t credit_us;
@@ -41,7 +49,8 @@ struct kind {
     TAILQ_HEAD(, flow) round, newest;
     uint64_t spent_us; /* virtual time: the lowest goes next */
     int64_t lead_us;   /* what `newest` has had more than `round` */
-    unsigned pages;    /* being read */
+    unsigned pages;    /* being read; or started jobs */
+    uint64_t usual_us; /* a moving average of its jobs' cost, or 0 */
 };
 
 struct read_queue {
@@ -60,12 +69,17 @@ struct read_queue {
     struct kind kinds[KINDS];
     LIST_HEAD(, flow) buckets[BUCKETS];
     uint32_t expensive[BUCKETS]; /* hashes of flows whose last read was */
+    struct read_queue *jobs;     /* the second queue, which alone uses these: */
+    TAILQ_HEAD(, read_job) started;
+    instant advanced; /* when a job last started */
 };
 
-struct read_queue *read_queue_new(void)
+static struct read_queue *queue_new(struct read_queue *jobs)
 {
     struct read_queue *q = xcalloc(1, sizeof *q);
 
+    q->jobs = jobs;
+    TAILQ_INIT(&q->started);
     read_list_init(&q->cancelled);
     for (unsigned i = 0; i < KINDS; i++) {
         TAILQ_INIT(&q->kinds[i].round);
@@ -74,7 +88,12 @@ struct read_queue *read_queue_new(void)
     return q;
 }
 
-void read_queue_free(struct read_queue *q)
+struct read_queue *read_queue_new(void)
+{
+    return queue_new(queue_new(NULL));
+}
+
+static void queue_free(struct read_queue *q)
 {
     for (unsigned i = 0; i < KINDS; i++)
         for (struct flow *f = TAILQ_FIRST(&q->kinds[i].round), *next; f;
@@ -83,6 +102,12 @@ void read_queue_free(struct read_queue *q)
             free(f);
         }
     free(q);
+}
+
+void read_queue_free(struct read_queue *q)
+{
+    queue_free(q->jobs);
+    queue_free(q);
 }
 
 /* ---- kinds and flows ---- */
@@ -117,8 +142,8 @@ static uint32_t hash_of(uint64_t conn, uint32_t sender, bool scans)
 {
     const uint64_t odd = UINT64_C(0x9e3779b97f4a7c15);
 
-    return (uint32_t)((conn * odd + sender) * odd >> 33) |
-           (uint32_t)scans << 31;
+    return (uint32_t)((conn * odd + sender) * odd >> 33) | (uint32_t)scans
+                                                               << 31;
 }
 
 static struct flow *find(const struct read_queue *q, uint64_t conn,
@@ -131,9 +156,9 @@ static struct flow *find(const struct read_queue *q, uint64_t conn,
     return f;
 }
 
-static void join(struct shard *s, struct flow *f, unsigned kind)
+static void join(const struct shard *s, struct read_queue *q, struct flow *f,
+                 unsigned kind)
 {
-    struct read_queue *q = s->read_queue;
     struct kind *k = &q->kinds[kind];
 
     f->kind = kind;
@@ -165,6 +190,47 @@ static void flow_free(struct read_queue *q, struct flow *f)
     free(f);
 }
 
+static struct flow *flow_new(const struct shard *s, struct read_queue *q,
+                             struct origin from, uint32_t hash, unsigned kind)
+{
+    struct flow *f = xmalloc(sizeof *f);
+
+    *f = (struct flow){.conn = from.conn,
+                       .sender = origin_sender(from),
+                       .hash = hash,
+                       .credit_us = QUANTUM_US};
+    read_list_init(&f->reads);
+    TAILQ_INIT(&f->jobs);
+    LIST_INSERT_HEAD(&q->buckets[hash % BUCKETS], f, bucket);
+    join(s, q, f, kind);
+    return f;
+}
+
+static void note_cost(struct read_queue *q, uint32_t hash, bool is_cheap)
+{
+    if (!is_cheap)
+        q->expensive[hash % BUCKETS] = hash;
+    else if (q->expensive[hash % BUCKETS] == hash)
+        q->expensive[hash % BUCKETS] = 0;
+}
+
+static struct flow *next_flow(const struct shard *s, struct read_queue *q,
+                              struct kind *k)
+{
+    struct flow *f = TAILQ_FIRST(&k->round);
+
+    q->as_newest = k->lead_us <= 0 && !TAILQ_EMPTY(&k->newest) &&
+                   instant_since(s->now, f->since).ms >= SLOW_ROUND_MS;
+    if (q->as_newest)
+        return TAILQ_FIRST(&k->newest);
+    while (f->credit_us <= 0 && (f->credit_us += QUANTUM_US) <= 0) {
+        TAILQ_REMOVE(&k->round, f, round);
+        TAILQ_INSERT_TAIL(&k->round, f, round);
+        f = TAILQ_FIRST(&k->round);
+    }
+    return f;
+}
+
 /* ---- arriving ---- */
 
 void read_queue_turn(struct shard *s)
@@ -174,6 +240,20 @@ void read_queue_turn(struct shard *s)
     q->waits.waited_ms +=
         q->waits.waiting * instant_since(s->now, q->counted).ms;
     q->counted = s->now;
+    if (q->jobs->active &&
+        instant_since(s->now, q->jobs->advanced).ms < STUCK_MS)
+        progress_report_entry(s, q->began);
+}
+
+static void count_arrival(struct shard *s)
+{
+    struct read_queue *q = s->read_queue;
+
+    if (!q->began.ms)
+        q->began = s->now;
+    read_queue_turn(s);
+    q->waits.waiting++;
+    q->waits.requests++;
 }
 
 static void add(struct shard *s, struct read *x)
@@ -183,21 +263,11 @@ static void add(struct shard *s, struct read *x)
     const uint32_t hash = hash_of(x->from.conn, sender, x->op == OP_SCAN);
     struct flow *f = find(q, x->from.conn, sender, hash);
 
-    if (!f) {
-        f = xmalloc(sizeof *f);
-        *f = (struct flow){.conn = x->from.conn, .sender = sender, .hash = hash,
-                           .credit_us = QUANTUM_US};
-        read_list_init(&f->reads);
-        LIST_INSERT_HEAD(&q->buckets[hash % BUCKETS], f, bucket);
-        join(s, f, kind_of(x));
-    }
+    if (!f)
+        f = flow_new(s, q, x->from, hash, kind_of(x));
     x->queued = s->now;
     read_list_add(&f->reads, x);
-    read_queue_turn(s);
-    if (!q->began.ms)
-        q->began = s->now;
-    q->waits.waiting++;
-    q->waits.requests++;
+    count_arrival(s);
 }
 
 static bool has_time(const struct read_queue *q)
@@ -256,12 +326,144 @@ bool read_queue_may_release(const struct shard *s)
     return s->read_queue->turn_us < READ_QUEUE_TURN_US / 2;
 }
 
-void read_queue_forget(struct shard *s, uint64_t conn)
+/* ---- jobs ---- */
+
+static uint32_t job_hash(const struct read_job *j)
+{
+    return hash_of(j->from.conn, origin_sender(j->from), false) + j->kind;
+}
+
+static struct flow *flow_of(const struct read_queue *q,
+                            const struct read_job *j)
+{
+    return find(q, j->from.conn, origin_sender(j->from), job_hash(j));
+}
+
+static bool has_worker(const struct kind *k)
+{
+    return k->pages < READ_QUEUE_JOBS_MIN ||
+           (k->usual_us && k->pages * k->usual_us < STARTED_US &&
+            k->pages < READ_QUEUE_JOBS_MAX);
+}
+
+static void start_job(struct shard *s, struct read_job *j)
+{
+    struct read_queue *q = s->read_queue->jobs;
+
+    j->state = JOB_STARTED;
+    TAILQ_INSERT_TAIL(&q->started, j, link);
+    q->kinds[j->kind].pages++;
+    q->advanced = s->now;
+    j->start(s, j);
+}
+
+/* Takes `j` out of `f`, which goes to the end of its round or is freed. */
+static void dequeue(struct shard *s, struct flow *f, struct read_job *j)
+{
+    struct read_queue *q = s->read_queue->jobs;
+
+    s->read_queue->waits.waiting--;
+    j->state = JOB_IDLE;
+    TAILQ_REMOVE(&f->jobs, j, link);
+    if (TAILQ_EMPTY(&f->jobs)) {
+        flow_free(q, f);
+        return;
+    }
+    f->credit_us = 0;
+    leave(q, f);
+    join(s, q, f, f->kind);
+}
+
+void read_queue_submit(struct shard *s, struct read_job *j,
+                       const struct read *x)
+{
+    struct read_queue *q = s->read_queue->jobs;
+    const struct operation o = x ? read_operation(x) : (struct operation){0};
+    struct flow *f;
+
+    if (o.op == OP_LOCK || j->from.conn & ORIGIN_SELF) {
+        j->start(s, j);
+        return;
+    }
+    j->kind = !x                           ? KIND_SCRIPT
+              : pieces_is_continuation(&o) ? KIND_PIECE
+                                           : kind_of(x);
+    if (has_worker(&q->kinds[j->kind])) {
+        start_job(s, j);
+        return;
+    }
+    if (!(f = flow_of(q, j)))
+        f = flow_new(s, q, j->from, job_hash(j), j->kind);
+    j->state = JOB_WAITING;
+    TAILQ_INSERT_TAIL(&f->jobs, j, link);
+    count_arrival(s);
+}
+
+void read_queue_finish(struct shard *s, struct read_job *j, uint64_t us)
+{
+    struct read_queue *q = s->read_queue->jobs;
+    struct kind *k = &q->kinds[j->kind];
+
+    if (j->state == JOB_WAITING)
+        dequeue(s, flow_of(q, j), j);
+    if (j->state == JOB_IDLE)
+        return;
+    j->state = JOB_IDLE;
+    TAILQ_REMOVE(&q->started, j, link);
+    k->pages--;
+    if (us && !j->cancelled) {
+        k->usual_us = k->usual_us ? (7 * k->usual_us + us) / 8 : us;
+        note_cost(q, job_hash(j), us <= k->usual_us / 2);
+    }
+    while (!TAILQ_EMPTY(&k->round) && has_worker(k)) {
+        struct flow *f = next_flow(s, q, k);
+        struct read_job *next = TAILQ_FIRST(&f->jobs);
+        k->lead_us = q->as_newest;
+        next->cancelled =
+            !next->writes && readpath_has_lost_link(s, next->from);
+        dequeue(s, f, next);
+        start_job(s, next);
+    }
+}
+
+/* ---- clients that have left ---- */
+
+static void cancel_jobs(struct shard *s, uint64_t conn, uint32_t sender)
+{
+    struct read_queue *q = s->read_queue->jobs;
+    const uint32_t hash = hash_of(conn, sender, false);
+    struct read_job *j, *next;
+
+    TAILQ_FOREACH(j, &q->started, link)
+    if (j->from.conn == conn && origin_sender(j->from) == sender)
+        j->cancelled = !j->writes;
+    for (uint64_t left = q->active; left; left &= left - 1) {
+        struct flow *f =
+            find(q, conn, sender, hash + (uint32_t)__builtin_ctzll(left));
+        for (j = f ? TAILQ_FIRST(&f->jobs) : NULL; j; j = next) {
+            next = TAILQ_NEXT(j, link);
+            if (j->writes)
+                continue;
+            dequeue(s, f, j);
+            j->cancelled = true;
+            j->start(s, j);
+        }
+    }
+}
+
+enum status read_queue_cancel_status(struct origin from)
+{
+    return from.conn & ORIGIN_PEER ? STATUS_BUSY : STATUS_CANCELLED;
+}
+
+void read_queue_forget(struct shard *s, uint64_t conn, uint32_t sender)
 {
     struct read_queue *q = s->read_queue;
 
+    cancel_jobs(s, conn, sender);
+    forwarding_forget(s, conn, sender);
     for (unsigned scans = 0; scans < 2; scans++) {
-        struct flow *f = find(q, conn, 0, hash_of(conn, 0, scans));
+        struct flow *f = find(q, conn, sender, hash_of(conn, sender, scans));
         if (f)
             read_list_move(&q->cancelled, &f->reads);
         if (f && f != q->current)
@@ -278,7 +480,6 @@ static void settle(struct shard *s)
     struct flow *f = q->current;
     struct kind *k = &q->kinds[f->kind];
     const int64_t us = (int64_t)MAX_OF(q->turn_us - q->before_us, q->resumed);
-    uint32_t *expensive = &q->expensive[f->hash % BUCKETS];
     unsigned next;
 
     q->current = NULL;
@@ -288,10 +489,7 @@ static void settle(struct shard *s)
                         (int64_t)-READ_QUEUE_TURN_US);
     f->credit_us -= us;
     f->is_cheap = us <= (int64_t)q->resumed * CHEAP_US;
-    if (!f->is_cheap)
-        *expensive = f->hash;
-    else if (*expensive == f->hash)
-        *expensive = 0;
+    note_cost(q, f->hash, f->is_cheap);
     if (!f->reads.n) {
         flow_free(q, f);
         return;
@@ -299,7 +497,7 @@ static void settle(struct shard *s)
     next = kind_of(f->reads.head);
     if (next != f->kind || f->credit_us <= 0) {
         leave(q, f);
-        join(s, f, next);
+        join(s, q, f, next);
     }
 }
 
@@ -307,7 +505,6 @@ static struct flow *choose(struct shard *s)
 {
     struct read_queue *q = s->read_queue;
     struct kind *k = NULL;
-    struct flow *f;
 
     for (uint64_t left = q->active & ~q->full; left; left &= left - 1) {
         struct kind *other = &q->kinds[__builtin_ctzll(left)];
@@ -318,17 +515,7 @@ static struct flow *choose(struct shard *s)
     if (!k)
         return NULL;
     q->virtual_us = k->spent_us;
-    f = TAILQ_FIRST(&k->round);
-    q->as_newest = k->lead_us <= 0 && !TAILQ_EMPTY(&k->newest) &&
-                   instant_since(s->now, f->since).ms >= SLOW_ROUND_MS;
-    if (q->as_newest)
-        return TAILQ_FIRST(&k->newest);
-    while (f->credit_us <= 0 && (f->credit_us += QUANTUM_US) <= 0) {
-        TAILQ_REMOVE(&k->round, f, round);
-        TAILQ_INSERT_TAIL(&k->round, f, round);
-        f = TAILQ_FIRST(&k->round);
-    }
-    return f;
+    return next_flow(s, q, k);
 }
 
 static void resume_flow(struct shard *s, struct flow *f, struct effects *fx)
@@ -356,9 +543,9 @@ bool read_queue_resume(struct shard *s, struct effects *fx)
     struct flow *f;
 
     if (!q->current && q->cancelled.n) {
+        struct read *x = read_list_pop(&q->cancelled);
         q->waits.waiting--;
-        replies_on_read_ended(&a, read_list_pop(&q->cancelled),
-                              STATUS_CANCELLED);
+        replies_on_read_ended(&a, x, read_queue_cancel_status(x->from));
         return true;
     }
     if (q->current)
@@ -399,8 +586,13 @@ unsigned read_queue_recount(const struct shard *s)
 {
     const struct read_queue *q = s->read_queue;
     unsigned n = q->cancelled.n;
+    const struct read_job *j;
     const struct flow *f;
 
+    for (uint64_t left = q->jobs->active; left; left &= left - 1)
+        TAILQ_FOREACH(f, &q->jobs->kinds[__builtin_ctzll(left)].round, round)
+            TAILQ_FOREACH(j, &f->jobs, link)
+                n++;
     for (uint64_t left = q->active; left; left &= left - 1)
         TAILQ_FOREACH(f, &q->kinds[__builtin_ctzll(left)].round, round)
             n += f->reads.n;

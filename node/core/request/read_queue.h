@@ -20,9 +20,17 @@
  * transactions and of the shard itself never wait, nor do inline scripts. They
  * are charged, but the queue always gets half a budget.
  *
+ * Long reads and slow scripts are JOBS for worker threads. They wait in a
+ * second queue with the same rules, but connections take turns job by job, and
+ * a kind may only start READ_QUEUE_JOBS_MIN at once. That leaves a worker to
+ * the other kinds. Cheap jobs, which mostly wait for the disk, may be more.
+ *
  * Pure: the shell measures the time. The shard's read pool bounds the queue. */
 #ifndef NODE_CORE_REQUEST_READ_QUEUE_H
 #define NODE_CORE_REQUEST_READ_QUEUE_H
+
+#include <stdatomic.h>
+#include <sys/queue.h>
 
 #include "node/core/event.h"
 #include "node/core/vitals.h"
@@ -30,10 +38,25 @@
 enum {
     READ_QUEUE_TURN_US = 2000,
     READ_QUEUE_PAGES_MAX = 8, /* keeps a loop's four workers busy */
+    READ_QUEUE_JOBS_MIN = 3,
+    READ_QUEUE_JOBS_MAX = 32,
 };
 
 struct read;
 struct shard;
+
+/* Part of its owner's request. Zero it, and set the first three fields. */
+struct read_job {
+    struct origin from;
+    bool writes; /* it is never cancelled */
+    /* Must not call back into the queue. A cancelled job is started at once. */
+    void (*start)(struct shard *s, struct read_job *j);
+    atomic_bool cancelled; /* its client has left; any thread may look */
+    enum { JOB_IDLE, JOB_WAITING, JOB_STARTED } state;
+    /* Private. */
+    TAILQ_ENTRY(read_job) link;
+    unsigned kind;
+};
 
 /* ---- for the shell and the frontends ---- */
 
@@ -49,9 +72,18 @@ bool read_queue_resume(struct shard *s, struct effects *fx);
 /* Returns true if a frontend may run a read that it has held back. Such reads
  * get half of the budget. */
 bool read_queue_may_release(const struct shard *s);
-/* Cancels the waiting reads of a connection that has closed. They are answered
- * CANCELLED by read_queue_resume(). */
-void read_queue_forget(struct shard *s, uint64_t conn);
+/* Starts `j` now or later, for the read of an EFFECT_READ, or for a script if
+ * `x` is NULL. */
+void read_queue_submit(struct shard *s, struct read_job *j,
+                       const struct read *x);
+/* Ends a job that has cost `us`, or withdraws one that is waiting. */
+void read_queue_finish(struct shard *s, struct read_job *j, uint64_t us);
+/* Cancels the waiting reads and the jobs of a client that has left, also where
+ * they were forwarded. `sender` is 0 for a frontend's connection. */
+void read_queue_forget(struct shard *s, uint64_t conn, uint32_t sender);
+/* Returns the reply to a cancelled request. `sender` is only a hash, so a
+ * forwarder must retry unless its client has really left. */
+enum status read_queue_cancel_status(struct origin from);
 struct queue_waits read_queue_waits(const struct shard *s);
 
 /* ---- for the shard ---- */

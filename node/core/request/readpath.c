@@ -151,15 +151,14 @@ static bool evades_hold(const struct replica *r, const struct read *x)
     return r && r->role != GROUP_LEADER && r->machine.images.on && !x->stale;
 }
 
-/* Returns true if `x` came over a link that can no longer take its reply. */
-static bool has_lost_link(struct shard *s, const struct read *x)
+bool readpath_has_lost_link(struct shard *s, struct origin from)
 {
     const struct peer *p;
 
-    if (!(x->from.conn & ORIGIN_PEER))
+    if (!(from.conn & ORIGIN_PEER))
         return false;
-    p = peers_of_origin(s, x->from.conn);
-    return !p || !p->up[CHANNEL_BULK] || x->from.conn != peers_origin(p);
+    p = peers_of_origin(s, from.conn);
+    return !p || !p->up[CHANNEL_BULK] || from.conn != peers_origin(p);
 }
 
 /* The result of a GET or a LOOK is checked when it is read. A scan has no such
@@ -168,7 +167,8 @@ bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
 {
     struct replica *r = shard_find(s, x->group);
 
-    if (!r || !r->raft || has_other_store(r, x) || has_lost_link(s, x)) {
+    if (!r || !r->raft || has_other_store(r, x) ||
+        readpath_has_lost_link(s, x->from)) {
         refuse(s, x, STATUS_UNAVAILABLE, fx);
         return false;
     }
@@ -604,6 +604,9 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
         store_failed(s, x, st, fx);
     else if (st == STATUS_QUARANTINED) /* the store's CORRUPT, not the call's */
         store_failed(s, x, STATUS_CORRUPT, fx);
+    else if (st == STATUS_CLOSED) /* its job was cancelled */
+        replies_refuse(s, x->from, x->op, x->group,
+                       read_queue_cancel_status(x->from), fx);
     else if (st != STATUS_CANCELLED)
         replies_refuse(s, x->from, x->op, x->group, st, fx);
     read_free(&s->read_pool, x);

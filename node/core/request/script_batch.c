@@ -162,8 +162,11 @@ void script_batch_run(struct shard *s, struct replica *r,
         .limit = s->map->value_limit,
         .bytes_max = s->o.entry_bytes_max,
         .read_only = !gate_is_open(&r->machine.gate, r->applied_clock_ms),
-        .disk_full = s->nearly_full, .slow = first->slow,
-        .deadline = first->held->q.deadline, .n = batch->n,
+        .disk_full = s->nearly_full,
+        .slow = first->slow,
+        .deadline = first->held->q.deadline,
+        .n = batch->n,
+        .cancelled = first->slow ? &first->job.cancelled : NULL,
         .tasks = xcalloc(batch->n, sizeof(struct script_task))};
     h->time_us = script_order_time(s, h->clock_ms, r->handover.time_us);
     memcpy(h->slots, r->slots, sizeof h->slots);
@@ -323,6 +326,8 @@ static void settle_next(struct shard *s, struct script_request *x,
 
     if (h->next == STATUS_INCOMPLETE) {
         x->slow = true;
+        if (x->source)
+            *slow_source_at(x) = x->source;
     } else if (h->next == STATUS_BUSY) {
         x->locked = true;
         x->lock_waits++;
@@ -379,6 +384,20 @@ static void note_uses(struct shard *s, const struct script_batch *batch)
     }
 }
 
+static void end_slow_run(struct shard *s, struct script_batch *batch,
+                         struct effects *fx)
+{
+    struct script_request *x = batch->members[0];
+    const uint64_t ms = instant_since(s->now, batch->began).ms;
+
+    script_request_end_job(s, x, ms + 1);
+    if (x->job.cancelled && !x->answered)
+        script_request_reject(s, x, read_queue_cancel_status(x->job.from), fx);
+    else if (ms < SCRIPT_CONTEXT_QUICK_MS / 2 &&
+             *slow_source_at(x) == x->source)
+        *slow_source_at(x) = 0;
+}
+
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
                                struct effects *fx)
 {
@@ -393,6 +412,8 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
 
     batch->state = READY;
     wake(s, 0);
+    if (h->slow)
+        end_slow_run(s, batch, fx);
     count_large_replies(s, h);
     note_uses(s, batch);
     if (r)

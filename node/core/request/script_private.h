@@ -5,6 +5,7 @@
 #include <sys/queue.h>
 
 #include "node/core/order/deferred.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/calls/script_run.h"
 
@@ -32,6 +33,9 @@ struct script_request {
     unsigned lock_waits;   /* times that it waited for a slot lock */
     bool locked;           /* waiting for a slot lock's release */
     bool slow;
+    struct read_job job; /* admits a slow script to a thread */
+    uint32_t source;     /* a hash, if the script is read-only; else 0 */
+    duration time_left;  /* its deadline is suspended while it has a job */
     bool answered;         /* replied to, but kept until its batch ends */
     bool must_refuse;           /* an earlier request of its sender failed */
 };
@@ -70,6 +74,9 @@ struct group_queue {
     /* A recent conflict lets even a script's first run delay other writes,
      * until this time. */
     instant contended;
+    /* Read-only sources whose last run was slow. They skip the quick run, in
+     * which each would delay the group's other scripts. */
+    uint32_t slow_sources[16];
     struct {
         /* Other writes wait until then; 0 if they do not. */
         instant until;
@@ -113,6 +120,12 @@ static inline bool is_proposed(const struct script_request *x)
     return x->batch && x->batch->state == PROPOSED;
 }
 
+static inline uint32_t *slow_source_at(const struct script_request *x)
+{
+    return &x->queue
+                ->slow_sources[x->source % ARRAY_LEN(x->queue->slow_sources)];
+}
+
 static inline void release_hold(struct shard *s, struct group_queue *g)
 {
     struct replica *r = leader_of(s, g);
@@ -124,6 +137,9 @@ static inline void release_hold(struct shard *s, struct group_queue *g)
 
 /* ---- script_queue.c ---- */
 
+/* Ends the job of `x`, if it has one, after a run of `ms`. */
+void script_request_end_job(struct shard *s, struct script_request *x,
+                            uint64_t ms);
 /* Frees a request that has been answered and is in no batch. */
 void script_request_free(struct shard *s, struct script_request *x);
 /* Fails the sender's later scripts, so that they cannot overtake a retry of

@@ -3,6 +3,7 @@
 #include "node/core/request/script_queue.h"
 
 #include <stdlib.h>
+#include <xxhash.h>
 
 #include "node/core/budget.h"
 #include "node/core/jobs/tenancy.h"
@@ -96,10 +97,66 @@ static bool is_next(struct script_request *x, const struct script_batch *batch)
     return !y || (batch && y->batch == batch);
 }
 
+/* ---- slow scripts ---- */
+
+static uint32_t source_of(const struct operation *o)
+{
+    struct reader words;
+    struct slice source;
+    struct eval e;
+
+    if (!(o->argument & EVAL_READ_ONLY) || eval_decode(o, &e) != STATUS_OK ||
+        e.kind != EVAL_SCRIPT)
+        return 0;
+    words = reader_of(e.words);
+    source = eval_word(&words);
+    return (uint32_t)XXH3_64bits(source.data, source.size) | 1u << 31;
+}
+
+static void on_admitted(struct shard *s, struct read_job *j)
+{
+    CONTAINER_OF(j, struct script_request, job)->queue->may_start = true;
+    if (j->cancelled)
+        s->evaluations->next_sweep = s->now;
+    wake(s, 0);
+}
+
+void script_request_end_job(struct shard *s, struct script_request *x,
+                            uint64_t ms)
+{
+    if (x->job.state != JOB_IDLE && x->source) {
+        x->held->q.deadline = instant_add(s->now, x->time_left);
+        shard_wake_by(&s->evaluations->next_sweep, x->held->q.deadline);
+    }
+    read_queue_finish(s, &x->job, ms * 1000);
+}
+
+/* Returns true if `x` is slow, or probably so, and has to wait for a thread. */
+static bool waits_for_thread(struct shard *s, struct script_request *x)
+{
+    if (x->tries ||
+        !(x->slow || (x->source && *slow_source_at(x) == x->source))) {
+        script_request_end_job(s, x, 0);
+        return false;
+    }
+    if (!is_next(x, NULL))
+        return true;
+    if (x->job.state == JOB_IDLE) {
+        x->job = (struct read_job){x->held->q.from, !x->source, on_admitted};
+        x->time_left = instant_since(x->held->q.deadline, s->now);
+        if (x->source)
+            x->held->q.deadline = INSTANT_NEVER;
+        read_queue_submit(s, &x->job, NULL);
+    }
+    x->slow |= x->job.state != JOB_WAITING;
+    return x->job.state == JOB_WAITING;
+}
+
 /* ---- replies ---- */
 
 void script_request_free(struct shard *s, struct script_request *x)
 {
+    read_queue_finish(s, &x->job, 0);
     TAILQ_REMOVE(&x->queue->all, x, in_queue);
     TAILQ_REMOVE(bucket_of(s, x), x, in_bucket);
     s->evaluations->n--;
@@ -199,6 +256,7 @@ void script_queue_submit(struct shard *s, struct replica *r,
     x = xcalloc(1, sizeof *x);
     x->queue = g;
     x->held = deferred_new(q);
+    x->source = source_of(q->operation);
     x->index = r->committed;
     x->produced = e->produced;
     x->arrived = s->now;
@@ -261,17 +319,19 @@ static void choose(struct shard *s, struct group_queue *g,
     struct script_request *x;
 
     g->may_start = false;
-    TAILQ_FOREACH(x, &g->all, in_queue) {
+    TAILQ_FOREACH(x, &g->all, in_queue)
+    {
         const struct script_request *first =
             g->front ? g->front->members[0] : NULL;
         x->locked &= x->releases == r->participant.releases;
         if (!x->batch && !x->must_refuse &&
-            deferred_is_disconnected(s, x->held)) {
-            x->must_refuse = true;
+            (x->job.cancelled || deferred_is_disconnected(s, x->held))) {
+            x->must_refuse = !x->job.cancelled;
             s->evaluations->next_sweep = s->now;
             wake(s, 0);
         }
-        if (x->batch || x->must_refuse || x->locked)
+        if (x->batch || x->must_refuse || x->locked || x->job.cancelled ||
+            waits_for_thread(s, x))
             continue;
         if (!is_next(x, x->slow ? NULL : g->front))
             continue;
@@ -328,7 +388,8 @@ void script_queue_applied(struct shard *s, const struct replica *r)
  * its sender needs the result. */
 static bool is_in_burst(const struct shard *s, const struct script_request *x)
 {
-    return !x->batch && x->held->operation.argument & EVAL_FIRST &&
+    return !x->batch && x->job.state == JOB_IDLE &&
+           x->held->operation.argument & EVAL_FIRST &&
            s->evaluations->produced - x->produced >
                budget(BUDGET_CLIENT_OUTPUT) / 2;
 }
@@ -347,6 +408,9 @@ static void sweep(struct shard *s, struct group_queue *g, bool leads,
             continue;
         if ((x->must_refuse || !leads) && !is_proposed(x))
             refuse_one(s, x, STATUS_NOT_LEADER, fx);
+        else if (x->job.cancelled && !is_proposed(x))
+            script_request_reject(s, x, read_queue_cancel_status(x->job.from),
+                                  fx);
         else if (is_in_burst(s, x))
             script_request_reject(s, x, STATUS_BUSY, fx);
         else if (instant_reached(s->now, deadline) &&

@@ -12,7 +12,8 @@
  *
  * A group runs one batch at a time, so that its scripts do not conflict. A slow
  * script is interrupted and runs again in a separate, concurrent batch. Only
- * later requests from its own sender wait for it.
+ * later requests from its own sender wait for it. It takes its turn for a
+ * thread in read_queue.h, and is cancelled there if it is read-only.
  *
  * The checks in its EXEC make a script atomic. A script that has listed keys
  * must also follow its view with only cuts and trims in between. If either

@@ -519,8 +519,9 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
                  detail);
     if (c->watches)
         watch_cancel(d->l, (struct origin){.conn = native_number(c)}, true);
-    if (d->l->shard)
-        read_queue_forget(d->l->shard, native_number(c));
+    if (d->l->shard && c->under_way)
+        read_queue_forget(d->l->shard, native_number(c), 0);
+    c->silence = (struct room_ending){0};
     relay_forget(c);
     native_clear_reserved(c);
     login_context_end(&c->pass);
@@ -666,6 +667,7 @@ static void reply(struct loop *l, const struct effect *e)
 static void tick(struct loop *l)
 {
     struct native *d = native_of(l);
+    unsigned silent = 0;
 
     authorize_tick(l);
     relay_tick(l);
@@ -676,6 +678,9 @@ static void tick(struct loop *l)
         struct client *c = d->v[i];
         if (!c->conn || conn_closing(c->conn))
             continue;
+        if (c->ending && c->under_way && l->shard &&
+            room_is_abandoned(&c->silence, conn_sent(c->conn), &silent))
+            read_queue_forget(l->shard, native_number(c), 0);
         if (c->refused)
             conn_finish(c->conn, STATUS_BUSY, d->full);
         else if (room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),

@@ -67,6 +67,7 @@ struct client {
     unsigned reading;    /* reads running on worker threads */
     size_t usual;        /* decaying maximum of recent value sizes */
     struct room_taking taking;
+    struct room_ending silence;
     TAILQ_HEAD(, request_key) keys; /* for the slow log: activity.c */
     LIST_HEAD(, relayed) relayed;   /* requests relayed to other nodes */
 };

@@ -267,14 +267,20 @@ bool redis_wants_turn(const struct loop *l)
     return false;
 }
 
+static void cancel_reads(const struct redis_client *c)
+{
+    if (c->door->l->shard && c->count)
+        read_queue_forget(c->door->l->shard,
+                          origin_conn(c->generation, c->place, FRONTEND_REDIS),
+                          0);
+}
+
 void redis_forget_held(struct redis_client *c)
 {
     struct event e = {.type = EVENT_READ, .now = node_now()};
     struct redis_held *x;
 
-    if (c->door->l->shard)
-        read_queue_forget(c->door->l->shard,
-                          origin_conn(c->generation, c->place, FRONTEND_REDIS));
+    cancel_reads(c);
     e.read.status = STATUS_CANCELLED;
     while ((x = STAILQ_FIRST(&c->held))) {
         e.read.token = x->effect.read.token;
@@ -305,6 +311,7 @@ void redis_tick(struct loop *l)
 {
     struct redis *d = redis_of(l);
     size_t own = 0, all = conn_set_pending(l->conns);
+    unsigned silent = 0;
     bool starved;
 
     if (l->ticks % ROOM_LOOK_TICKS)
@@ -318,6 +325,9 @@ void redis_tick(struct loop *l)
             end_if_garbled(c);
         if (!c->conn)
             continue;
+        if (c->ending && c->count &&
+            room_is_abandoned(&c->silence, conn_sent(c->conn), &silent))
+            cancel_reads(c);
         own += conn_pending(c->conn);
         if (!room_is_stuck(&c->taking, l->ticks, conn_sent(c->conn),
                            conn_pending(c->conn), all) &&

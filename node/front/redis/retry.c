@@ -163,6 +163,9 @@ void redis_command_error(const struct redis_cmd *cmd, struct buf *out,
     } else if (cmd->complaint && status_retry(why) != RETRY_UNSAFE) {
         snprintf(text, sizeof text, "ERR %s", cmd->complaint);
         redis_error(out, text);
+    } else if (why == STATUS_CANCELLED && !redis_refuses(cmd->client->door)) {
+        redis_error(out, "TRYAGAIN not executed: the node is busy, and the "
+                         "client has closed its sending side");
     } else {
         redis_outage_error(cmd->client, cmd->what, out, why);
     }

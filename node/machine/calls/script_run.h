@@ -14,6 +14,8 @@
 #ifndef NODE_MACHINE_CALLS_SCRIPT_RUN_H
 #define NODE_MACHINE_CALLS_SCRIPT_RUN_H
 
+#include <stdatomic.h>
+
 #include "node/machine/calls/script_context.h"
 #include "proto/base/time.h"
 #include "proto/slot_set.h"
@@ -93,6 +95,7 @@ struct script_run {
     bool slow;
     /* When the first task times out. Only the caller checks this. */
     instant deadline;
+    const atomic_bool *cancelled; /* true: nobody wants the result; or NULL */
     struct script_task *tasks;
     unsigned n;
 

@@ -3,9 +3,11 @@
 
 #include <stdlib.h>
 #include <sys/random.h>
+#include <time.h>
 #include <xxhash.h>
 
 #include "node/core/budget.h"
+#include "node/core/request/read_queue.h"
 #include "node/core/shard.h"
 #include "node/machine/calls/piece.h"
 #include "node/shell/cold/read_batches.h"
@@ -36,6 +38,8 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     enum status st;
 
     store_value_release(&r->value);
+    if (r->cancelled && *r->cancelled)
+        return STATUS_BUSY;
     if (r->batches)
         st = read_batches_get(r->batches, r->view, key, want, &r->value);
     else if (r->view)
@@ -62,7 +66,8 @@ struct blob *store_reader_share(void *arg, struct slice key)
     if (!r->view)
         return store_page(r->store, key);
     /* After a miss, read_batches_get() decides how far the call continues. */
-    if (r->batches && r->batches->run.missed)
+    if ((r->batches && r->batches->run.missed) ||
+        (r->cancelled && *r->cancelled))
         return NULL;
     page = store_view_page(r->view, key);
     if (!page)
@@ -80,7 +85,8 @@ enum status store_reader_walk(void *arg, struct slice lower, struct slice upper,
                               scratch_host_record *visit, void *visit_arg)
 {
     const struct store_reader *r = arg;
-    const struct store_iter_options o = {.lower = lower, .upper = upper,
+    const struct store_iter_options o = {.lower = lower,
+                                         .upper = upper,
                                          .tier = STORE_ANY,
                                          .want = LAYOUT_VALUE_HEADER_BYTES};
     struct store_iter *it = store_iter_new(r->view, &o);
@@ -128,7 +134,8 @@ struct call_job {
     struct read_calls *calls;
     uint32_t group;
     uint64_t token;
-    struct origin from;
+    struct read_job turn; /* it waits with its view, so it keeps its order */
+    uint64_t cpu_us;
     struct read_call look; /* borrows the shard's operation until EVENT_READ */
     uint8_t slots[SLOT_COUNT / 8], frozen[SLOT_COUNT / 8];
     struct slot_set locked;
@@ -169,14 +176,15 @@ static enum status call_once(struct call_job *j)
 
     if (is_in_burst(j))
         return STATUS_BUSY;
+    r.cancelled = &j->turn.cancelled;
     r.batches = &j->batches;
     r.fill = &j->fill;
     page_fill_release(r.fill); /* of the previous attempt */
     /* near the memory limit, run one command at a time */
     locked = memory_limit_lock();
-    st = read_call_run(
-        &j->context, &j->look, READ_CALL_ON_WORKER,
-        j->look.operation.op == OP_LOCK ? read_for_lock : store_reader_read,
+    st = read_call_run(&j->context, &j->look, READ_CALL_ON_WORKER,
+                       j->look.operation.op == OP_LOCK ? read_for_lock
+                                                       : store_reader_read,
         &r);
     if (j->batches.run.missed)
         read_call_context_release(&j->context);
@@ -197,14 +205,25 @@ static enum status call_once(struct call_job *j)
     return outcome(&r, st);
 }
 
+static uint64_t thread_cpu_us(void)
+{
+    struct timespec t = {0};
+
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
 /* Runs the command, prefetches its cache misses, and repeats until there are
  * none. Between attempts, it holds no records and no lock. */
 static enum status call_work(void *job)
 {
     struct call_job *j = job;
     const struct call_piece piece = j->piece;
+    const uint64_t began_us = thread_cpu_us();
     enum status st;
 
+    if (j->turn.cancelled)
+        return STATUS_BUSY;
     do {
         j->piece = piece;
         /* After a wait for the disk, is_in_burst() must not count the replies
@@ -216,6 +235,8 @@ static enum status call_work(void *job)
         read_pool_leave();
     } while (read_batches_next(&j->batches, j->job.view));
     read_batches_release(&j->batches);
+    /* A refusal says nothing about the cost of this kind of read. */
+    j->cpu_us = st == STATUS_BUSY ? 0 : thread_cpu_us() - began_us;
     return st;
 }
 
@@ -254,8 +275,8 @@ static void piece_done(struct call_job *j, struct event *e)
         if (m && m->making)
             pinned_view_answered(m, !next, e->now);
     } else if (next) {
-        struct pinned_view m = {
-            .view = store_view_ref(j->job.view), .group = j->group,
+        struct pinned_view m = {.view = store_view_ref(j->job.view),
+                                .group = j->group,
             .reader = reader_hash(k, j->group, &j->look),
             .clock_ms = j->look.clock_ms};
         do
@@ -274,16 +295,25 @@ static void piece_done(struct call_job *j, struct event *e)
 static void call_done(void *job)
 {
     struct call_job *j = job;
-    struct event e = answer_of(j->token, j->job.status, &j->context);
+    struct event e;
 
+    if (j->turn.cancelled)
+        j->job.status = STATUS_CLOSED;
+    e = answer_of(j->token, j->job.status, &j->context);
     e.now = node_now();
     j->calls->delivered += j->produced;
     if (j->look.piece)
         piece_done(j, &e);
-    frontends_reading(j->job.l, j->from, false);
+    read_queue_finish(j->job.l->shard, &j->turn, j->cpu_us);
+    frontends_reading(j->job.l, j->turn.from, false);
     loop_step(j->job.l, &e);
     read_call_context_release(&j->context);
     page_fill_enqueue(stores_page_fill(j->job.l), &j->fill);
+}
+
+static void call_start(struct shard *s UNUSED, struct read_job *turn)
+{
+    view_job_start(&CONTAINER_OF(turn, struct call_job, turn)->job);
 }
 
 /* Queues the read-only command for a worker. Takes the view. */
@@ -294,14 +324,18 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
     const struct operation *o = &look->operation;
     struct call_job *j = xcalloc(1, sizeof *j);
 
-    j->job = (struct view_job){.l = l, .view = view, .work = call_work,
-                               .done = call_done, .lane = READ_LANE_CALLS};
+    j->job = (struct view_job){.l = l,
+                               .view = view,
+                               .work = call_work,
+                               .done = call_done,
+                               .lane = READ_LANE_CALLS};
     j->batches.cold = stores_are_cold(l);
     j->calls = k;
     j->delivered = k->delivered;
     j->group = e->group;
     j->token = e->read.token;
-    j->from = e->read.from;
+    j->turn.from = e->read.from;
+    j->turn.start = call_start;
     j->context.seed = k->context.seed;
     j->context.bytes_max = budget(BUDGET_READ_CALL);
     j->context.share = store_reader_share;
@@ -318,8 +352,8 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
         pieces_is_continuation(o) ? PIECE_BYTES : PIECE_FIRST_BYTES;
     if (o->flags & OPERATION_PIECES)
         j->look.piece = &j->piece;
-    frontends_reading(l, j->from, true);
-    view_job_start(&j->job);
+    frontends_reading(l, e->read.from, true);
+    read_queue_submit(l->shard, &j->turn, (struct read *)(uintptr_t)j->token);
 }
 
 /* ---- on the loop ---- */
@@ -333,8 +367,7 @@ static void continue_reply(struct loop *l, struct read_calls *k,
     struct pinned_view *m;
 
     if (!look->operation.if_version) {
-        pinned_views_remove_reader(&k->views,
-                                   reader_hash(k, e->group, look));
+        pinned_views_remove_reader(&k->views, reader_hash(k, e->group, look));
     } else if ((m = pinned_view_of(k, e->group, look))) {
         pinned_view_asked(m, node_now());
         look->clock_ms = m->clock_ms;
@@ -378,8 +411,8 @@ void read_calls_run(struct loop *l, struct read_calls *k,
     struct store_reader r = {.store = store, .near = near};
     struct event done;
     struct read_call look;
-    enum status st = store ? shard_look(l->shard, e->read.token, &look)
-                           : STATUS_UNAVAILABLE;
+    enum status st =
+        store ? shard_look(l->shard, e->read.token, &look) : STATUS_UNAVAILABLE;
 
     if (st == STATUS_OK && pieces_is_continuation(&look.operation)) {
         continue_reply(l, k, &look, e);

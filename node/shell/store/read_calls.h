@@ -27,11 +27,12 @@ struct store_reader {
     /* borrowed; if NULL, reads go through `near` */
     struct store_view *view;
     struct inline_reads *near;
-    struct read_batches *batches;    /* optional; requires a view */
-    struct page_fill *fill;          /* optional; requires a view */
-    struct store_value value;      /* result of the last read */
-    enum status failed;            /* why the store could not be read, or OK */
-    bool stalled;                  /* the store was temporarily unreadable */
+    struct read_batches *batches; /* optional; requires a view */
+    struct page_fill *fill;       /* optional; requires a view */
+    const atomic_bool *cancelled; /* optional; makes reads fail with BUSY */
+    struct store_value value;     /* result of the last read */
+    enum status failed;           /* why the store could not be read, or OK */
+    bool stalled;                 /* the store was temporarily unreadable */
 };
 
 struct store_reader store_reader_of(struct store_view *view);

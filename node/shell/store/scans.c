@@ -368,6 +368,8 @@ void scans_begin(struct loop *l, const struct effect *e)
     j->request = e->scan.request;
     if (e->type == EFFECT_VIEW_SCAN || !read_on_loop(j)) {
         j->tier = STORE_ANY;
+        if (e->type == EFFECT_SCAN && looks_short(j->request))
+            j->job.lane = READ_LANE_CALLS; /* not behind long pages */
         view_job_start(&j->job);
         return;
     }

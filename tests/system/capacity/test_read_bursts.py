@@ -110,3 +110,19 @@ def waiting_reads_do_not_see_their_connections_later_writes() -> None:
         for r in clients:
             replies = [r.read() for _ in range(12)]
             expect(replies == [None] * 10 + [4001, 0], f"got {replies}")
+
+
+@test(ci=True)
+def a_crowd_of_half_closed_clients_is_taken_for_gone() -> None:
+    """A killed client only seems to have closed its sending side. Breaks if
+    each of its endless scripts runs until the time limit."""
+    with Cluster(nodes=1) as c, contextlib.ExitStack() as stack:
+        other, *herd = [stack.enter_context(contextlib.closing(
+            Resp(c.nodes[1].redis_port))) for _ in range(60)]
+        other.pipeline([("SET", "k", 1)])
+        for r in herd:
+            r.socket.sendall(encode(("EVAL_RO", "while 1 do end", 1, "k")))
+            r.socket.shutdown(socket.SHUT_WR)
+        expect(other.ask("EVAL_RO", "return 1", 1, "k") == 1, "no reply")
+        reply = str(herd[30].read())
+        expect("closed its sending side" in reply, reply)

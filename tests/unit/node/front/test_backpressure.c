@@ -38,3 +38,20 @@ TEST(who_takes_nothing_is_stuck_once_memory_is_short)
     assert_false(room_is_stuck(&t, 963, 101, 5, ROOM_ALL_MAX));
     assert_true(room_is_stuck(&t, 964, 101, 5, ROOM_ALL_MAX));
 }
+
+/* Broken: the reads of a herd that was killed all run, or a few clients that
+ * only closed their sending side get no reply. */
+TEST(only_a_crowd_of_silent_half_closed_clients_is_abandoned)
+{
+    struct room_ending all[ROOM_ENDING_KEPT + 2] = {0};
+
+    for (unsigned look = 0; look <= ROOM_ENDING_LOOKS; look++) {
+        unsigned silent = 0;
+        for (unsigned i = 0; i < ROOM_ENDING_KEPT; i++)
+            assert_false(room_is_abandoned(&all[i], 7, &silent));
+        assert_false(room_is_abandoned(&all[ROOM_ENDING_KEPT], look, &silent));
+        assert_int_equal(
+            room_is_abandoned(&all[ROOM_ENDING_KEPT + 1], 7, &silent),
+            look == ROOM_ENDING_LOOKS);
+    }
+}

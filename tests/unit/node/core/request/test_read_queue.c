@@ -224,9 +224,151 @@ TEST(the_reads_of_a_closed_connection_are_not_run)
     for (unsigned i = 0; i < 1000; i++)
         look(leader, 0);
     trial_run(&t, 50);
-    read_queue_forget(leader->loops[0].shard, conn_of(0));
+    read_queue_forget(leader->loops[0].shard, conn_of(0), 0);
     assert_in_range(await(0, STATUS_CANCELLED), 0, FAIR_MS);
     stop();
+}
+
+/* Broken: the leader ran them, and only their replies were dropped. */
+TEST(the_forwarded_reads_of_a_closed_connection_are_not_run)
+{
+    struct sim_node *n;
+
+    start(costly());
+    n = trial_other(&t, leader);
+    for (unsigned i = 0; i < 500; i++) {
+        look(n, 0);
+        look(n, BYSTANDER);
+    }
+    trial_run(&t, 50);
+    read_queue_forget(n->loops[0].shard, conn_of(0), 0);
+    assert_in_range(await(0, STATUS_CANCELLED), 0, FAIR_MS);
+    await(BYSTANDER, STATUS_OK);
+    stop();
+}
+
+/* ---- jobs, which the tests finish themselves ---- */
+
+enum { LONG_US = 100000 };
+
+static struct read_job jobs[200];
+static unsigned n_jobs, n_started;
+
+static void on_start(struct shard *s UNUSED, struct read_job *j UNUSED)
+{
+    n_started++;
+}
+
+static struct shard *start_jobs(void)
+{
+    n_jobs = n_started = 0;
+    start(trial_three());
+    return leader->loops[0].shard;
+}
+
+static struct read_job *submit(unsigned caller, const char *command)
+{
+    const struct slice words[] = {slice_str(command), slice_str("k")};
+    struct read_job *j = &jobs[n_jobs++];
+    struct read x = {.op = OP_LOOK};
+    struct buf value = {0};
+    struct operation o;
+
+    call_encode(&(struct call_words){call_kind_named(words[0]), words, 2}, 0,
+                &value, &o);
+    x.key = x.inlined;
+    x.key_size = (uint32_t)operation_bytes(&o);
+    operation_write(&o, x.key);
+    *j = (struct read_job){.from.conn = conn_of(caller), .start = on_start};
+    read_queue_submit(leader->loops[0].shard, j, &x);
+    buf_release(&value);
+    return j;
+}
+
+/* Finishes the first started job. Returns false if there is none. */
+static bool finish_one(uint64_t us)
+{
+    for (struct read_job *j = jobs; j < jobs + n_jobs; j++)
+        if (j->state == JOB_STARTED) {
+            read_queue_finish(leader->loops[0].shard, j, us);
+            return true;
+        }
+    return false;
+}
+
+static void stop_jobs(void)
+{
+    while (finish_one(LONG_US))
+        continue;
+    assert_int_equal(n_started, n_jobs);
+    assert_int_equal(waits().waiting, 0);
+    stop();
+}
+
+TEST(a_herd_of_long_reads_leaves_a_worker_to_other_commands)
+{
+    start_jobs();
+    for (unsigned i = 0; i < 100; i++)
+        submit(i, "SMEMBERS");
+    for (unsigned i = 0; i < 10; i++)
+        finish_one(LONG_US);
+    assert_int_equal(n_started, 10 + READ_QUEUE_JOBS_MIN);
+    assert_int_equal(submit(BYSTANDER, "HGETALL")->state, JOB_STARTED);
+    stop_jobs();
+}
+
+TEST(a_new_client_passes_waiting_jobs_of_its_kind)
+{
+    struct read_job *newest;
+
+    start_jobs();
+    for (unsigned i = 0; i < 100; i++)
+        submit(i / 2, "SMEMBERS");
+    trial_run(&t, 50);
+    newest = submit(BYSTANDER, "SMEMBERS");
+    assert_int_equal(newest->state, JOB_WAITING);
+    finish_one(LONG_US);
+    finish_one(LONG_US);
+    assert_int_equal(newest->state, JOB_STARTED);
+    assert_int_equal(jobs[READ_QUEUE_JOBS_MIN].state, JOB_STARTED);
+    stop_jobs();
+}
+
+TEST(many_jobs_may_wait_for_the_disk_at_once)
+{
+    start_jobs();
+    for (unsigned i = 0; i < 100; i++)
+        submit(i, "HGETALL");
+    finish_one(50);
+    assert_int_equal(n_started, 1 + READ_QUEUE_JOBS_MAX);
+    stop_jobs();
+}
+
+TEST(waiting_jobs_count_as_progress_until_the_workers_are_stuck)
+{
+    struct shard *s = start_jobs();
+
+    for (unsigned i = 0; i < 10; i++)
+        submit(i, "SMEMBERS");
+    trial_run(&t, 6000);
+    assert_true(progress_in_group(s, 1));
+    trial_run(&t, 8000);
+    assert_false(progress_in_group(s, 1));
+    stop_jobs();
+}
+
+TEST(only_the_jobs_of_a_closed_connection_are_cancelled)
+{
+    struct shard *s = start_jobs();
+
+    for (unsigned i = 0; i < 40; i++)
+        submit(i % 2, i < 20 ? "SMEMBERS" : "HGETALL");
+    read_queue_forget(s, conn_of(0), 0);
+    for (unsigned i = 0; i < n_jobs; i++) {
+        assert_int_equal(jobs[i].cancelled, i % 2 == 0);
+        assert_true(i % 2 || jobs[i].state != JOB_WAITING);
+    }
+    stop_jobs();
 }
 
 /* Broken: each chunk of a large transaction, on any keys, sent the waiting GETs

@@ -354,3 +354,63 @@ TEST(no_storm_makes_a_script_count_twice)
         trial_release(&t);
     }
 }
+
+/* ---- herds of slow scripts ---- */
+
+enum { HERD = 80, READS = EVAL_READ_ONLY | EVAL_FIRST };
+
+static void send_herd(struct sim_node *n, const char *source, unsigned flags)
+{
+    for (unsigned i = 0; i < HERD; i++)
+        script_as(n, i, source, flags, NULL);
+}
+
+static void forget_herd(struct sim_node *n)
+{
+    for (unsigned i = 0; i < HERD; i++)
+        read_queue_forget(n->loops[0].shard,
+                          UINT64_C(1) << 32 | (FIRST_PLACE + i), 0);
+}
+
+/* Would break: each has a quick run that delays the group's other scripts, or
+ * they time out while they wait for a thread. */
+SCRIPTING_TEST(slow_read_only_scripts_only_wait_for_each_other)
+{
+    uint64_t began;
+
+    send_herd(follower, "sr", READS);
+    trial_run(&t, 500);
+    began = t.c.now;
+    number_of(script_as(follower, HERD, "r", READS, NULL));
+    assert_in_range(t.c.now - began, 0, 100);
+    assert_in_range(n_told, 1, HERD / 4);
+    for (unsigned i = 0; i < HERD; i++)
+        number_of(&told[i]);
+    assert_true(t.c.now - began > 3000); /* beyond their deadlines */
+}
+
+SCRIPTING_TEST(slow_read_only_scripts_end_when_their_clients_leave)
+{
+    unsigned answered;
+
+    send_herd(follower, "sr", READS);
+    trial_run(&t, 500);
+    answered = n_told;
+    assert_in_range(answered, 0, HERD / 4);
+    forget_herd(follower);
+    trial_run(&t, 500);
+    assert_int_equal(n_told, HERD);
+    for (unsigned i = 0; i < HERD; i++)
+        answered += told[i].status == STATUS_CANCELLED;
+    assert_in_range(answered, HERD - READ_QUEUE_JOBS_MIN, HERD);
+}
+
+SCRIPTING_TEST(a_slow_script_that_may_write_outlives_its_client)
+{
+    for (unsigned i = 0; i < 6; i++)
+        script(leader, i, "sr");
+    trial_run(&t, 300);
+    forget_herd(leader);
+    for (unsigned i = 0; i < n_asked; i++)
+        number_of(&told[i]);
+}
