@@ -395,6 +395,7 @@ void read_queue_submit(struct shard *s, struct read_job *j,
     if (!(f = flow_of(q, j)))
         f = flow_new(s, q, j->from, job_hash(j), j->kind);
     j->state = JOB_WAITING;
+    j->queued = s->now;
     TAILQ_INSERT_TAIL(&f->jobs, j, link);
     count_arrival(s);
 }
@@ -435,8 +436,8 @@ static void cancel_jobs(struct shard *s, uint64_t conn, uint32_t sender)
     struct read_job *j, *next;
 
     TAILQ_FOREACH(j, &q->started, link)
-    if (j->from.conn == conn && origin_sender(j->from) == sender)
-        j->cancelled = !j->writes;
+        if (j->from.conn == conn && origin_sender(j->from) == sender)
+            j->cancelled = !j->writes;
     for (uint64_t left = q->active; left; left &= left - 1) {
         struct flow *f =
             find(q, conn, sender, hash + (uint32_t)__builtin_ctzll(left));
@@ -579,6 +580,10 @@ struct queue_waits read_queue_waits(const struct shard *s)
         TAILQ_FOREACH(f, &q->kinds[__builtin_ctzll(left)].round, round)
             if (f->reads.n)
                 vitals_note_wait(s, &w, f->conn, f->reads.head->queued);
+    q = q->jobs;
+    for (uint64_t left = q->active; left; left &= left - 1)
+        TAILQ_FOREACH(f, &q->kinds[__builtin_ctzll(left)].round, round)
+            vitals_note_wait(s, &w, f->conn, TAILQ_FIRST(&f->jobs)->queued);
     return w;
 }
 

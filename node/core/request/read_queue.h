@@ -56,6 +56,7 @@ struct read_job {
     /* Private. */
     TAILQ_ENTRY(read_job) link;
     unsigned kind;
+    instant queued;
 };
 
 /* ---- for the shell and the frontends ---- */

@@ -319,8 +319,7 @@ static void choose(struct shard *s, struct group_queue *g,
     struct script_request *x;
 
     g->may_start = false;
-    TAILQ_FOREACH(x, &g->all, in_queue)
-    {
+    TAILQ_FOREACH(x, &g->all, in_queue) {
         const struct script_request *first =
             g->front ? g->front->members[0] : NULL;
         x->locked &= x->releases == r->participant.releases;

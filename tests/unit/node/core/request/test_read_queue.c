@@ -325,6 +325,7 @@ TEST(a_new_client_passes_waiting_jobs_of_its_kind)
     for (unsigned i = 0; i < 100; i++)
         submit(i / 2, "SMEMBERS");
     trial_run(&t, 50);
+    assert_in_range(waits().longest_ms, 1, 50);
     newest = submit(BYSTANDER, "SMEMBERS");
     assert_int_equal(newest->state, JOB_WAITING);
     finish_one(LONG_US);
