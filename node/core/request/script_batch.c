@@ -398,6 +398,27 @@ static void end_slow_run(struct shard *s, struct script_batch *batch,
         *slow_source_at(x) = 0;
 }
 
+/* Requeues the first script whose messages find no room, and those after it.
+ * One that has already waited for room is not discarded again. */
+static void admit_messages(struct shard *s, struct script_batch *batch)
+{
+    struct message_window *w = s->evaluations->window;
+    unsigned n = batch->n;
+
+    for (unsigned i = 0; i < batch->n; i++) {
+        struct script_request *x = batch->members[i];
+        const struct message_claim claim = message_claim_of_script(
+            buf_slice(&batch->script_run.tasks[i].messages));
+        if (!x->messages.bytes && message_window_blocks(w, claim, s->now)) {
+            x->messages = claim;
+            n = MIN_OF(n, i);
+        } else if (i < n) {
+            message_window_admit(w, claim, s->now);
+        }
+    }
+    dismiss(s, batch, n);
+}
+
 void script_queue_on_evaluated(struct shard *s, const struct event *e,
                                struct effects *fx)
 {
@@ -423,6 +444,8 @@ void script_queue_on_evaluated(struct shard *s, const struct event *e,
         dismiss(s, batch, h->done);
         settle_next(s, next, h, batch->releases, fx);
     }
+    if (r && !batch->spoiled)
+        admit_messages(s, batch);
     if (!r || batch->spoiled || !batch->n) {
         script_batch_end(s, batch);
     } else if (!h->logged) {

@@ -5,6 +5,7 @@
 #include <sys/queue.h>
 
 #include "node/core/order/deferred.h"
+#include "node/core/order/message_window.h"
 #include "node/core/request/read_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/calls/script_run.h"
@@ -31,6 +32,7 @@ struct script_request {
     unsigned outdated;     /* runs discarded because data expired */
     uint32_t releases;     /* locks.releases when it last hit a slot lock */
     unsigned lock_waits;   /* times that it waited for a slot lock */
+    struct message_claim messages; /* if it had to wait for their window */
     bool locked;           /* waiting for a slot lock's release */
     bool slow;
     struct read_job job; /* admits a slow script to a thread */
@@ -96,6 +98,7 @@ struct script_queue {
     /* Ended batches. They are freed in the next loop iteration, because pending
      * effects may still use them. */
     struct script_batch *spent;
+    struct message_window *window; /* or NULL */
     instant next, next_sweep;
     /* A direct-mapped cache of the sessions that were answered without a log
      * entry. A miss only makes the client's next write be sent again. */

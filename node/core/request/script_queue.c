@@ -58,6 +58,16 @@ void script_queue_free(struct script_queue *e)
     free(e);
 }
 
+void script_queue_set_window(struct shard *s, struct message_window *w)
+{
+    s->evaluations->window = w;
+}
+
+struct message_window *script_queue_window(const struct shard *s)
+{
+    return s->evaluations->window;
+}
+
 static struct group_queue *queue_of(const struct shard *s, uint32_t group)
 {
     struct group_queue *g = s->evaluations->queues;
@@ -332,6 +342,13 @@ static void choose(struct shard *s, struct group_queue *g,
         if (x->batch || x->must_refuse || x->locked || x->job.cancelled ||
             waits_for_thread(s, x))
             continue;
+        if (message_window_blocks(script_queue_window(s), x->messages,
+                                  s->now)) {
+            progress_report_entry(s, (instant){0});
+            g->may_start = true;
+            wake(s, AGAIN_MS);
+            continue;
+        }
         if (!is_next(x, x->slow ? NULL : g->front))
             continue;
         if (x->slow && !x->tries)

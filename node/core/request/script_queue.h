@@ -27,6 +27,9 @@
  * if other scripts run first. So at its third lock a script that may cross
  * groups ends with CROSS_GROUP, and the coordinator runs it.
  *
+ * A script whose messages find no room (order/message_window.h) is discarded
+ * too, and runs again when they fit.
+ *
  * Of a session, only `after` is checked here. A duplicate of an executed script
  * runs again, and its EXEC finds the cached reply when it is applied.
  *
@@ -41,6 +44,7 @@
 #include "node/core/event.h"
 #include "node/core/vitals.h"
 
+struct message_window;
 struct script_queue;
 struct replica;
 struct routed;
@@ -48,6 +52,11 @@ struct shard;
 
 struct script_queue *script_queue_new(void);
 void script_queue_free(struct script_queue *e);
+
+/* Lends the shard the window of its commits' messages. The frontend on the same
+ * thread, which sends them, keeps it current. Until then, there is none. */
+void script_queue_set_window(struct shard *s, struct message_window *w);
+struct message_window *script_queue_window(const struct shard *s);
 
 /* Called when a write from `conn` is refused while applying, and may be resent.
  * Refuses its scripts that have not started, as they may use the same key

@@ -21,6 +21,7 @@
 #include <sys/queue.h>
 
 #include "node/core/order/deferred.h"
+#include "node/core/order/message_window.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
@@ -55,6 +56,7 @@ struct txn {
     bool slow;         /* large or long-running, so it must run alone */
     bool outgrown;     /* needs the slow lane, even without being `slow` */
     uint64_t blocker;  /* number of the slow round that has its slots, or 0 */
+    struct message_claim messages; /* if it had to wait for their window */
 };
 
 /* Bounds on a clock's offset from this node's monotonic clock, in ms. */

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/request/script_queue.h"
 #include "node/core/txn/progress.h"
 
 enum {
@@ -524,6 +525,29 @@ static unsigned keep_decided(struct shard *s, struct txn_round *round)
     return n;
 }
 
+/* Returns false if the round must be discarded, because messages find no room.
+ * Their transactions then wait without locks, but only once. */
+static bool admit_messages(struct shard *s, struct txn_round *round)
+{
+    struct message_window *w = script_queue_window(s);
+    const struct script_task *tasks = round->run.tasks;
+    bool fits = true;
+
+    for (unsigned i = 0; i < round->n; i++) {
+        struct txn *x = round->members[i];
+        const struct message_claim claim =
+            message_claim_of_script(buf_slice(&tasks[i].messages));
+        if (!x->messages.bytes && message_window_blocks(w, claim, s->now)) {
+            x->messages = claim;
+            fits = false;
+        }
+    }
+    for (unsigned i = 0; fits && i < round->n; i++)
+        message_window_admit(
+            w, message_claim_of_script(buf_slice(&tasks[i].messages)), s->now);
+    return fits;
+}
+
 /* Refuses the round's only transaction, which needs a group that was excluded
  * for clock skew. */
 static void refuse_for_skew(struct shard *s, struct coordinator *c,
@@ -606,7 +630,7 @@ static void end_pass(struct shard *s, struct coordinator *c,
     next->outgrown |= run->next == STATUS_INCOMPLETE && run->outgrown;
     next->slow |= run->next == STATUS_INCOMPLETE && !run->outgrown;
     gather_size_next_round(c);
-    if (keep_decided(s, round)) {
+    if (keep_decided(s, round) && admit_messages(s, round)) {
         txn_round_move(round, run->large ? TXN_STAGING : TXN_READY);
         flushall_after_pass(s, c, r, fx);
     } else {

@@ -10,6 +10,9 @@
  * (machine/state/locks.h), also after a change of coordinators. */
 #include "node/core/txn/coordinator_private.h"
 
+#include "node/core/request/script_queue.h"
+#include "node/core/txn/progress.h"
+
 enum txn_lane lanes_choose(const struct shard *s, const struct txn *x)
 {
     return s->map->level >= LEVEL_OF_SLOW_LANE &&
@@ -51,6 +54,11 @@ static bool must_wait(struct shard *s, const struct txn_lanes *lanes,
 {
     const struct txn_round *slow = lanes->slow.round;
 
+    if (message_window_blocks(script_queue_window(s), x->messages, s->now)) {
+        progress_report_entry(s, x->queued);
+        coordinator_wake(s, TXN_AGAIN_MS);
+        return true;
+    }
     if (instant_reached(s->now, x->again))
         return x->must_refuse || (x->slow && s->coordinators->slow) ||
                (slow && x->blocker == slow->id.number);

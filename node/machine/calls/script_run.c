@@ -276,7 +276,8 @@ static bool encode_result(struct running *x, struct script_task *t)
     /* A script that listed keys must run again if another entry is applied
      * first. Exempt it if it has no effects: the list was correct when read. */
     t->lists = c->lists && (x->acts || x->ahead) && !PLANTED(LIST_NOT_KEPT);
-    x->bytes += COMMAND_BYTES + t->operation->key.size + t->exec.size;
+    x->bytes += COMMAND_BYTES + t->operation->key.size + t->exec.size +
+                t->messages.size;
     if (x->r->done && x->bytes > x->r->bytes_max)
         return false;
     /* Writes, messages and observed expiries must be made durable. */

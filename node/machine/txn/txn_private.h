@@ -27,6 +27,7 @@ struct pass {
      * have a result in this round (`place`). */
     unsigned task, place;
     size_t bytes;                  /* logged size of all writes */
+    size_t messages;               /* size of all pub/sub messages */
     uint64_t work;                 /* pages that the writes touch */
     size_t cost;                   /* of the current task's reads, in bytes */
     uint32_t calls;                /* writing calls of the current task */

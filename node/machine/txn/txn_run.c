@@ -510,7 +510,8 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     reply.value = buf_slice(answer);
     operation_reply_encode(&reply, &t->exec);
     x->place++;
-    return !r->large;
+    x->messages += t->messages.size;
+    return !r->large && x->messages < ENTRY_BYTES_MAX;
 }
 
 void txn_run(struct script_run *r, const struct script_context_tools *tools)

@@ -12,6 +12,7 @@ enum {
      * slower follower falls behind. */
     FOLLOWER_PRESSURE_MAX = 6 * HALVING,
     REPORT_FRESH_MS = 1000,
+    READER_FRESH_MS = 500,
     /* How far writes may run ahead of the rate. A connection with nothing in
      * the queue gets more, so that a bulk load does not delay light clients. */
     QUEUED_BURST_MS = 2 * SLOWDOWN_RETRY_MS,
@@ -31,10 +32,28 @@ static unsigned reported(const struct shard *s, const struct peer *p)
     return p && !instant_reached(s->now, p->pressure_until) ? p->pressure : 0;
 }
 
+static unsigned of_readers(const struct shard *s)
+{
+    const struct slowdown *t = &s->jobs->slowdown;
+
+    return instant_reached(s->now, t->readers_until) ? 0 : t->readers;
+}
+
+void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
+{
+    struct slowdown *t = &s->jobs->slowdown;
+
+    if (pressure < t->readers &&
+        instant_since(t->readers_until, now).ms > READER_FRESH_MS / 2)
+        return; /* another reader is further behind */
+    t->readers = pressure;
+    t->readers_until = instant_add(now, MS(READER_FRESH_MS));
+}
+
 static unsigned group_pressure(struct shard *s, const struct replica *r)
 {
     const struct members *m = group_members(r->raft);
-    unsigned worst = r->jobs->pacing.pressure;
+    unsigned worst = MAX_OF(r->jobs->pacing.pressure, of_readers(s));
 
     for (unsigned i = 0; i < m->n; i++) {
         const uint32_t node = shard_node_of(s, r->group, m->v[i].replica);
@@ -85,7 +104,7 @@ void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard)
         s->map->level >= SINCE_7)
         report(s, pressure);
     s->store_pressure = pressure;
-    if (!log_pacing_review(s) && !pressure && !t->active &&
+    if (!log_pacing_review(s) && !pressure && !t->active && !of_readers(s) &&
         instant_reached(s->now, t->reported_until))
         return;
     t->active = false;

@@ -5,7 +5,8 @@
  * highest pressure among the group's voters. Writes above that rate wait in
  * order/wait_slot.h. Heartbeats, applying and the meta group are never delayed,
  * and safety does not depend on any of this. A long snapshot counts like a
- * follower under pressure (log_pacing.h).
+ * follower under pressure (log_pacing.h), as does a Redis client that reads a
+ * burst of key events too slowly.
  *
  * PRESSURE: u32 pressure. From feature level 7, a node's first shard sends it
  * to all shards on every tick while it is not 0, and once when it ends. Other
@@ -27,6 +28,8 @@ enum { SLOWDOWN_RETRY_MS = 10 };
 
 struct slowdown {
     instant reported_until; /* expiry of the latest peer report */
+    unsigned readers;       /* pressure from lagging readers of key events */
+    instant readers_until;
     bool active;            /* some group has a limit */
 };
 
@@ -46,6 +49,8 @@ uint32_t slowdown_rate(unsigned pressure);
 
 /* Updates the rate limits from local pressures. Call ten times a second. */
 void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard);
+/* Slows all groups for a moment. A frontend on the same thread calls this. */
+void slowdown_for_reader(struct shard *s, unsigned pressure, instant now);
 /* Handles ITEM_PRESSURE. Returns false if it is malformed. */
 bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body);
 

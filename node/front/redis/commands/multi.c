@@ -234,6 +234,8 @@ static const char *add_message(struct redis_client *c,
         return redis_call_too_large(c, &o);
     operation_encode(&o, &c->multi->messages);
     c->multi->n_messages++;
+    c->multi->claim = message_claim_of(
+        words[2], c->multi->claim.bytes + redis_publish_claim(a).bytes);
     return NULL;
 }
 

@@ -22,6 +22,7 @@
 #ifndef NODE_FRONT_REDIS_COMMANDS_MULTI_H
 #define NODE_FRONT_REDIS_COMMANDS_MULTI_H
 
+#include "node/core/order/message_window.h"
 #include "node/front/redis/across.h"
 #include "proto/op/absence.h"
 
@@ -59,6 +60,7 @@ struct redis_multi {
     uint32_t n_calls, n_keyless;
     /* PUBLISH commands for the leader to send; not in `n_calls` */
     uint32_t n_messages;
+    struct message_claim claim; /* of those messages */
     uint64_t offset;      /* of MULTI in the input, like `c->taken` */
     bool first_reply;     /* no earlier reply was unsent or owed at MULTI */
     unsigned exec_tick;   /* when replies were last held; outlasts the EXEC */

@@ -267,6 +267,7 @@ void redis_eval_publish(struct loop *l, const struct effect *e)
     const unsigned database = database_of(l, e->publish.keyspace);
     struct reader r = reader_of(e->publish.messages);
 
+    redis_publish_lend_window(redis_of(l));
     redis_publish_begin(redis_of(l), e);
     while (reader_left(&r)) {
         bool sharded = reader_u8(&r);

@@ -8,6 +8,7 @@
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/base/path_count.h"
@@ -167,6 +168,7 @@ static bool may_batch(const struct redis_client *c)
 static bool try_batch(struct redis_client *c)
 {
     struct redis_pipeline *p = &c->pipeline;
+    struct message_window *window = redis_publish_window(c->door);
     struct batch_survey survey = batch_look_ahead(c);
     struct redis_batch *b;
 
@@ -194,6 +196,12 @@ static bool try_batch(struct redis_client *c)
         batch_free(c);
         return true;
     }
+    if (message_window_blocks(window, b->claim, b->sent)) {
+        p->single_until = b->ends; /* each EXEC then waits for its turn */
+        batch_free(c);
+        return true;
+    }
+    message_window_admit(window, b->claim, b->sent);
     if (c->tracker)
         b->changes = redis_tracking_changes(c->door);
     send_batch(c);

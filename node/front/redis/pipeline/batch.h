@@ -6,6 +6,7 @@
 #ifndef NODE_FRONT_REDIS_PIPELINE_BATCH_H
 #define NODE_FRONT_REDIS_PIPELINE_BATCH_H
 
+#include "node/core/order/message_window.h"
 #include "node/front/redis/redis.h"
 
 enum {
@@ -46,6 +47,7 @@ struct redis_batch {
     struct buf members; /* array of struct batch_member */
     struct buf key, calls;
     uint32_t n_calls;
+    struct message_claim claim; /* of the messages that the leader publishes */
     bool writes, scripts;
     bool closes;        /* close the connection after the batch */
     instant sent;

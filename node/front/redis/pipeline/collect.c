@@ -289,6 +289,8 @@ static void take_queued(struct redis_multi *m, struct redis_batch *b,
     if (m->writes && m->n_messages) { /* the leader publishes at commit */
         redis_multi_add_messages(m);
         member.n += m->n_messages;
+        b->claim.bytes += m->claim.bytes;
+        b->claim.bucket = m->claim.bucket;
     }
     if (m->n_calls)
         buf_append(&b->members, &member, sizeof member);

@@ -193,17 +193,38 @@ static bool gives_up(struct redis_client *c)
            instant_since(node_now(), c->short_since).ms >= REDIS_GIVE_UP_MS;
 }
 
+/* Returns the messages that the command will cause, unless they are sent. */
+static struct message_claim claim_of(const struct redis_client *c,
+                                     const struct redis_command *what,
+                                     const struct redis_args *a)
+{
+    if (redis_multi_is_open(c) && c->multi->writes)
+        return c->multi->claim;
+    return what->flags & REDIS_PUBLISHES && !(c->multi && c->multi->published)
+               ? redis_publish_claim(a)
+               : (struct message_claim){0};
+}
+
 /* Returns true if there is memory for the command; otherwise stalls the client.
  * A small command waits only for its own client's earlier ones. */
 static bool has_memory(struct redis_client *c, const struct redis_command *what,
-                       bool is_large)
+                       const struct redis_args *a, bool is_large)
 {
+    const struct message_claim claim = claim_of(c, what, a);
+    struct message_window *window = redis_publish_window(c->door);
+    const instant now = claim.bytes ? node_now() : (instant){0};
+
     if (c->count && (c->door->kept > budget(BUDGET_REDIS_ARGUMENTS) ||
                      (is_large && redis_memory_is_pinned(c->door))))
         return wait_for_memory(c);
-    if (what->flags & REDIS_PUBLISHES)
-        return redis_memory_admits(c, REDIS_MEMORY_MESSAGES);
-    return !is_large || redis_memory_admits(c, REDIS_MEMORY_ARGUMENTS);
+    if (claim.bytes && !message_window_is_light(window, claim, now) &&
+        !redis_memory_admits(c, REDIS_MEMORY_MESSAGES))
+        return false;
+    if (is_large && !(what->flags & REDIS_PUBLISHES) &&
+        !redis_memory_admits(c, REDIS_MEMORY_ARGUMENTS))
+        return false;
+    message_window_admit(window, claim, now);
+    return true;
 }
 
 /* Answers BUSY to a client that has no commands in progress. */
@@ -314,7 +335,7 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
         redis_farewell(c, NULL);
         return true;
     }
-    if (!has_memory(c, what, is_large))
+    if (!has_memory(c, what, a, is_large))
         return false;
     if (is_large && redis_memory_is_pinned(c->door))
         return refuse_busy(c, what) && refused(c, what);

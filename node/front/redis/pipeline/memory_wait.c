@@ -31,7 +31,7 @@ static bool may_go(const struct redis_client *c, enum redis_memory_kind kind)
     const struct redis *d = c->door;
 
     if (kind == REDIS_MEMORY_MESSAGES)
-        return redis_publish_has_room(d);
+        return !message_window_is_full(redis_publish_window(d), node_now());
     if (kind == REDIS_MEMORY_MULTI && (multi_fits(c) || d->memory.overdrawn))
         return multi_fits(c);
     /* A transaction exceeds the budget only once the last one has left. */

@@ -24,6 +24,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/peer/detector.h"
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/info.h"
@@ -45,8 +46,8 @@ enum {
     /* Limit on all queries in flight; a single one may exceed it. */
     OUT_BYTES = 8 << 20,
     LINK_LATE_BYTES = 16 << 20,
-    LOCAL_PATIENCE_MS = 5000,
-    HURRY_MS = 1000,
+    LOCAL_PATIENCE_MS = 1000,
+    PATIENCE_BYTES_PER_MS = 4 << 10, /* a large query gets more time */
     CONNECT_TICKS = 30, /* of 100 ms; enough for both ends to redial */
 };
 
@@ -89,7 +90,6 @@ struct broadcasts {
     bool starting;
     unsigned connect_ticks;
     atomic_bool connected; /* all loops read this */
-    _Atomic uint64_t hurries_until_ms; /* all loops read and write this */
     uint64_t last_id;
     struct slow_peers lateness;
     struct holdback holdback;
@@ -190,6 +190,11 @@ static bool answer_row(struct redis *d, struct broadcast_job *x,
         return true;
     case BROADCAST_MESSAGE_MONITOR_LINES:
         redis_monitor_deliver(d, row->text, x->from != 0);
+        return true;
+    case BROADCAST_MESSAGE_READERS_LAG:
+        if (d->l->shard)
+            slowdown_for_reader(d->l->shard, get_u32(row->text.data),
+                                node_now());
         return true;
     case BROADCAST_MESSAGE_CLIENT_END:
         count = redis_clients_end(d, row->text);
@@ -300,16 +305,17 @@ static void run_tour(struct loop *to, struct post *p)
 }
 
 /* Returns how long a query may wait for subscribers to read. That must lose no
- * message for other subscribers: commits do not wait, another node waits only
- * until this one is late, and what the others send meanwhile must fit. */
+ * message for other subscribers: another node waits only until this one is
+ * late, and what the others send meanwhile must fit. */
 static duration patience_of(const struct loop *l, const struct broadcast_job *x)
 {
     const size_t others = l->shard ? shard_map(l->shard)->n_nodes - 1 : 0;
 
-    if (x->order.advances ||
-        (x->from && others * VALUE_BYTES_MAX > budget(BUDGET_PUBLISHED) * 2))
-        return MS(0);
-    return MS(x->from ? SLOW_PEERS_ANSWER_MS / 5 * 3 : LOCAL_PATIENCE_MS);
+    if (!x->from)
+        return MS(LOCAL_PATIENCE_MS + x->bytes.size / PATIENCE_BYTES_PER_MS);
+    return MS(others * VALUE_BYTES_MAX > budget(BUDGET_PUBLISHED) * 2
+                  ? 0
+                  : SLOW_PEERS_ANSWER_MS / 5 * 3);
 }
 
 /* Starts passing the query through this node's event loops, one after another.
@@ -597,18 +603,6 @@ void redis_broadcast_text(struct redis_cmd *cmd,
                           &(struct broadcast_message_row){.text = text});
     buf_u64(&id, redis_cmd_id(cmd));
     redis_broadcast_ask(cmd->client->door, &question, &id, near, on_done);
-}
-
-void redis_broadcast_hurry(struct redis *d)
-{
-    redis_of(&d->l->node->loops[0])->everywhere->hurries_until_ms =
-        node_now().ms + HURRY_MS;
-}
-
-bool redis_broadcast_hurries(const struct redis *d, instant now)
-{
-    return now.ms <
-           redis_of(&d->l->node->loops[0])->everywhere->hurries_until_ms;
 }
 
 bool redis_broadcast_is_full(const struct redis *d)

@@ -76,7 +76,8 @@ static bool row_fits(enum broadcast_message_kind kind,
                      const struct broadcast_message_row *row)
 {
     if (kind == BROADCAST_MESSAGE_SETTLED ||
-        kind == BROADCAST_MESSAGE_KEY_COUNTS)
+        kind == BROADCAST_MESSAGE_KEY_COUNTS ||
+        kind == BROADCAST_MESSAGE_READERS_LAG)
         return row->text.size == sizeof(uint32_t);
     if (kind == BROADCAST_MESSAGE_CHANNELS)
         return row->name.size <= PATTERN_BYTES_MAX;

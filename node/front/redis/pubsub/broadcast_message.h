@@ -38,6 +38,11 @@
  *                struct holdback_item. That row is not a message. If it is
  *                the only row, the ID is 0 and there is no reply
  *
+ * From feature level 10 on:
+ *
+ *   READERS_LAG  one row, whose text is u32 pressure: slow down writes for a
+ *                moment (core/jobs/fitness/slowdown.h) -> COUNTS: 0
+ *
  * A reply has the ID of its query. Pure; the decoder checks bounds. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
 #define NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
@@ -62,7 +67,8 @@ enum broadcast_message_kind {
     BROADCAST_MESSAGE_KEY_COUNTS = 11,
     BROADCAST_MESSAGE_MONITOR_WANTED = 12,
     BROADCAST_MESSAGE_MONITOR_LINES = 13,
-    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_MONITOR_LINES,
+    BROADCAST_MESSAGE_READERS_LAG = 14,
+    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_READERS_LAG,
 };
 
 enum {

@@ -11,6 +11,23 @@ void redis_deliveries_init(struct deliveries *all)
     STAILQ_INIT(&all->line);
 }
 
+/* Moves the first notifications to the front, if that delivery rests. They
+ * would otherwise fall out of their group's history. */
+static bool let_events_pass(struct deliveries *all)
+{
+    struct delivery *x = STAILQ_FIRST(&all->line);
+
+    if (!x->rests)
+        return false;
+    while (x && !x->has_events)
+        x = STAILQ_NEXT(x, next);
+    if (x) {
+        STAILQ_REMOVE(&all->line, x, delivery, next);
+        STAILQ_INSERT_HEAD(&all->line, x, next);
+    }
+    return x;
+}
+
 static void work(struct redis *d, bool in_turn)
 {
     struct deliveries *all = &d->deliveries;
@@ -19,7 +36,12 @@ static void work(struct redis *d, bool in_turn)
     if (all->working)
         return; /* reentered from a `done` callback */
     all->working = true;
-    while ((x = STAILQ_FIRST(&all->line)) && x->work(d, x)) {
+    while ((x = STAILQ_FIRST(&all->line))) {
+        if (!x->work(d, x)) {
+            if (let_events_pass(all))
+                continue;
+            break;
+        }
         STAILQ_REMOVE_HEAD(&all->line, next);
         x->done(d, x);
         if (in_turn)
@@ -33,7 +55,7 @@ void redis_deliver(struct redis *d, struct delivery *x)
     bool first = STAILQ_EMPTY(&d->deliveries.line);
 
     STAILQ_INSERT_TAIL(&d->deliveries.line, x, next);
-    if (first) /* start now, unless an earlier delivery is waiting */
+    if (first || x->has_events) /* otherwise an earlier one is waiting */
         work(d, false);
 }
 

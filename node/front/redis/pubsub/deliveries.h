@@ -41,6 +41,11 @@ struct delivery {
      * is reading. The owner sets it if its producer can wait. */
     instant patience;
     const struct redis_client *reader; /* the one waited for, or NULL */
+    /* The current message's receiver with the most output pending, if any is
+     * behind. It is waited for after the walk, while the delivery `rests`. */
+    struct redis_client *laggard;
+    bool rests;
+    bool has_events; /* notifications: they pass a delivery that rests */
 };
 
 struct deliveries {

@@ -44,7 +44,6 @@ static struct holdback_item *take(struct holdback_source *s)
     struct holdback_item *x = STAILQ_FIRST(&s->held);
 
     STAILQ_REMOVE_HEAD(&s->held, next);
-    x->advances = x->mark.number != s->delivered.number;
     s->delivered = x->mark;
     return x;
 }

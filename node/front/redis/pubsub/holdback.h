@@ -20,7 +20,6 @@ enum { HOLDBACK_TICKS = 8 };
 struct holdback_item {
     struct message_mark mark;  /* the source's position after this batch */
     struct message_mark after; /* must be delivered first; may be zeroed */
-    bool advances; /* set on release: it has messages of a new commit */
     uint64_t arrived;
     STAILQ_ENTRY(holdback_item) next;
 };

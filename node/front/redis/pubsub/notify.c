@@ -256,7 +256,8 @@ static void queue_batch(struct redis *d, struct feed_group *g)
     struct event_batch *t = xmalloc(sizeof *t);
 
     *t = (struct event_batch){
-        .delivery = {.work = deliver_batch, .done = on_delivered},
+        .delivery = {.work = deliver_batch, .done = on_delivered,
+                     .has_events = true},
         .group = g->id,
         .run = d->notifier->feed.run,
         .value = feed_take(g)};

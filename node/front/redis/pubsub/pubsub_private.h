@@ -20,6 +20,7 @@
 #ifndef NODE_FRONT_REDIS_PUBSUB_PUBSUB_PRIVATE_H
 #define NODE_FRONT_REDIS_PUBSUB_PUBSUB_PRIVATE_H
 
+#include "node/core/order/message_window.h"
 #include "node/front/redis/pubsub/broadcast_message.h"
 #include "node/front/redis/redis.h"
 #include "proto/op/await.h"
@@ -49,16 +50,22 @@ bool redis_fail_without_messages(struct redis_cmd *cmd);
 struct publishing *redis_publishing_new(void);
 redis_start redis_publish_command, redis_spublish_command;
 /* Publishes a copy of an already authorized message from a script, without
- * counting receivers. A message that PUBLISH would refuse is dropped, and
- * logged as messages_lost. */
+ * counting receivers. A message that PUBLISH would refuse, or that exceeds the
+ * budget, is dropped and logged as messages_lost. */
 void redis_publish(struct redis *d, unsigned database, bool sharded,
                    struct slice channel, struct slice message);
+/* Lets the shard see the backlog of its messages. May be repeated. */
+void redis_publish_lend_window(struct redis *d);
 /* Call these before and after publishing the messages of an EFFECT_PUBLISH. */
 void redis_publish_begin(struct redis *d, const struct effect *e);
 void redis_publish_end(struct redis *d, const struct effect *e);
 void redis_publish_turn(struct redis *d);
-/* Returns false while PUBLISH must wait for earlier messages. */
-bool redis_publish_has_room(const struct redis *d);
+/* Returns the window that paces this loop's PUBLISH and EXEC commands. */
+struct message_window *redis_publish_window(const struct redis *d);
+/* Returns the share of that window that a PUBLISH takes. */
+struct message_claim redis_publish_claim(const struct redis_args *a);
+/* Records that `bytes` of key events went to a reader with this backlog. */
+void redis_publish_note_lag(struct redis *d, size_t backlog, size_t bytes);
 /* Returns true while other nodes may still lack a message of this loop. */
 bool redis_publish_is_pending(const struct redis *d);
 
@@ -110,9 +117,6 @@ void redis_broadcast_text(struct redis_cmd *cmd,
 /* True if this loop has so many unanswered queries, including those of
  * disconnected clients, that no large one should follow. */
 bool redis_broadcast_is_full(const struct redis *d);
-/* For a second, no delivery on this node waits for a subscriber. */
-void redis_broadcast_hurry(struct redis *d);
-bool redis_broadcast_hurries(const struct redis *d, instant now);
 /* Returns false while a node that has started or joined waits for its links. */
 bool redis_broadcast_is_connected(struct redis *d);
 /* Handles a query or reply from another node; a `struct frontend` callback. */
@@ -143,6 +147,9 @@ bool redis_push(struct redis *d, struct delivery *x,
 /* Sends an encoded message, in order with those of redis_push(). Disconnects a
  * client that is too slow. */
 void redis_push_bytes(struct redis_client *c, struct slice message);
+/* Call when `c` gets `size` bytes of notifications or invalidations. These
+ * cannot wait, so writes slow down instead if it reads but lags. */
+void redis_push_note_event(struct redis_client *c, size_t size);
 /* Returns true if this loop can buffer `size` more bytes of output. */
 bool redis_push_has_room(const struct redis *d, size_t size);
 /* Sends the messages that were held back during an EXEC's reply. */

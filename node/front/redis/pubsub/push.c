@@ -3,7 +3,9 @@
  * A message follows the replies to the client's commands in flight, except a
  * blocking command, and is never inserted into an EXEC's reply.
  *
- * The delivery queue, and thus PUBLISH, waits for a subscriber that is reading.
+ * The delivery queue, and thus each publisher, waits for a subscriber that is
+ * reading. It waits between two messages if it can, so that notifications pass.
+ *
  * A client that does not read is disconnected. Each subscriber gets its own
  * copy, however, so one large message can exhaust the memory before any client
  * could read it. The delivery queue then waits, for up to ROOM_MS at a time. */
@@ -16,6 +18,8 @@
 enum {
     /* The limit on a subscriber's unsent bytes while memory is short. */
     PUSHED_FEW = 256 << 10,
+    WAIT_BYTES = REDIS_PUSHED_MAX / 4, /* backlog at which publishers wait */
+    LAG_BYTES = 1 << 20,               /* and at which writes slow down */
     ROOM_MS = 5000,
     SILENT_TICKS = 7, /* after these, a subscriber counts as not reading */
     /* Work charged to the loop's delivery budget for each message, and again
@@ -188,25 +192,58 @@ static bool waits_for_room(struct redis *d, struct delivery *x, size_t size)
     return !x->timed_out;
 }
 
-/* Returns true if the next copy must wait until `c` has read more. */
-static bool waits_for_reader(struct redis_client *c, const struct delivery *x,
-                             size_t size)
+static bool is_reading(struct redis_client *c)
 {
-    const size_t pending = conn_pending(c->conn);
     const unsigned ticks = c->door->l->ticks;
-    instant now;
 
-    if (!pending ||
-        (pending + size <= REDIS_PUSHED_MAX / 4 && !is_too_slow(c, size)))
-        return false;
-    now = node_now();
-    if (redis_broadcast_hurries(c->door, now))
-        return false;
-    for (; x; x = STAILQ_NEXT(x, next))
-        if (instant_reached(now, x->patience))
-            return false;
-    (void)room_is_stuck(&c->taking, ticks, conn_sent(c->conn), pending, 0);
+    (void)room_is_stuck(&c->taking, ticks, conn_sent(c->conn),
+                        conn_pending(c->conn), 0);
     return ticks - c->taking.moved < SILENT_TICKS;
+}
+
+void redis_push_note_event(struct redis_client *c, size_t size)
+{
+    if (conn_pending(c->conn) > LAG_BYTES && is_reading(c))
+        redis_publish_note_lag(c->door, conn_pending(c->conn), size);
+}
+
+/* Returns true if `x` waits until `c`, which is behind, has read more. */
+static bool waits_for_reader(struct redis_client *c, struct delivery *x)
+{
+    const instant now = node_now();
+
+    for (const struct delivery *y = x; y; y = STAILQ_NEXT(y, next))
+        if (instant_reached(now, y->patience) && !(x->rests && y->has_events))
+            return false;
+    x->reader = conn_pending(c->conn) && is_reading(c) ? c : NULL;
+    return x->reader;
+}
+
+static bool is_behind(const struct redis_client *c, size_t bytes)
+{
+    return c && c->conn && !conn_closing(c->conn) &&
+           conn_pending(c->conn) > bytes;
+}
+
+static void note_backlog(struct delivery *x, struct redis_client *c,
+                         size_t size)
+{
+    if (x->has_events)
+        redis_push_note_event(c, size);
+    else if (is_behind(c, WAIT_BYTES) && is_reading(c) &&
+             !is_behind(x->laggard, conn_pending(c->conn)))
+        x->laggard = c;
+}
+
+/* Ends a message that all have received. Returns false while `x` rests. */
+static bool end_message(struct delivery *x)
+{
+    x->rests = true;
+    if (is_behind(x->laggard, WAIT_BYTES) && waits_for_reader(x->laggard, x))
+        return false;
+    x->rests = false;
+    x->laggard = NULL;
+    return true;
 }
 
 void redis_push_write(struct buf *out, unsigned protocol,
@@ -268,6 +305,8 @@ bool redis_push(struct redis *d, struct delivery *x,
     const struct subscription *s;
 
     x->reader = NULL;
+    if (x->rests)
+        return end_message(x);
     if (*steps <= 0)
         return false;
     if (!x->walks) {
@@ -282,15 +321,16 @@ bool redis_push(struct redis *d, struct delivery *x,
             CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
         if (is_for(&p, c)) {
             size_t size = message->name.size + message->text.size;
-            x->reader = waits_for_reader(c, x, size) ? c : NULL;
-            if (x->reader || waits_for_room(d, x, size))
+            if ((is_too_slow(c, size) && waits_for_reader(c, x)) ||
+                waits_for_room(d, x, size))
                 return false;
             *count += message->silent || push_to(&p, c, s->channel);
+            note_backlog(x, c, size);
         }
         *steps -= PUSH_STEPS;
         channels_pass_listener(&d->channels);
     }
     x->lacks = 0; /* stop waiting for memory; that subscriber may have left */
     x->walks = !channels_walk_is_over(&d->channels);
-    return !x->walks;
+    return !x->walks && end_message(x);
 }

@@ -40,6 +40,7 @@ static void push(struct redis_client *c, struct slice keys, uint32_t n,
     else
         resp_null(&out, c->protocol);
     buf_append(&out, keys.data, keys.size);
+    redis_push_note_event(c, out.size);
     redis_push_bytes(c, buf_slice(&out));
     buf_release(&out);
 }

@@ -5,7 +5,9 @@
  * applications fail the trial on any error reply. */
 #include "tests/unit/test.h"
 
+#include "node/core/order/message_window.h"
 #include "node/core/order/wait_slot.h"
+#include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "proto/op/round.h"
 #include "proto/slot.h"
@@ -328,6 +330,53 @@ static void take_down_quiet_group(void)
             return;
         }
     fail();
+}
+
+/* Has 20 clients run a script that publishes 600 KiB, beside one that publishes
+ * to another channel. Returns how many had committed when that one ended. */
+static int64_t publish_burst(const char *other_tag)
+{
+    static const char script[] =
+        "redis.call('incr',KEYS[1])redis.call('incr',KEYS[2])"
+        "redis.call('publish',ARGV[1],string.rep('x',ARGV[2]))";
+    int64_t early;
+
+    for (unsigned i = 0; i < 20; i++) {
+        connect_to(jobs[i], leader_of(busy));
+        app_send(jobs[i], NULL, 0, "EVAL %s 2 {%s}runs {%s}n news 614400",
+                 script, busy, other_tag);
+    }
+    trial_run(&sim, 50);
+    app_send(bystanders[1], NULL, 0, "EVAL %s 2 {%s}m {%s}n other 9", script,
+             busy, other_tag);
+    app_wait(bystanders[1]);
+    early = runs();
+    (void)stand_by(send_cheap);
+    return early;
+}
+
+/* Breaks if scripts commit faster than their messages are delivered, if one
+ * that has waited runs twice or never, or if another channel waits for them. */
+BURST_TEST(scripts_wait_for_room_for_their_messages)
+{
+    const struct message_claim backlog = message_claim_of(slice_str("news"),
+                                                          2 << 20);
+    const char *const tags[] = {busy, home};
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct message_window *w;
+        app_send(bystanders[0], NULL, 0,
+                 "EVAL redis.call('del',KEYS[1],KEYS[2])redis.call('publish',"
+                 "'c','x') 2 {%s}runs {%s}n", busy, tags[i]);
+        app_wait(bystanders[0]);
+        w = script_queue_window(leader_of(tags[i])->loops[0].shard);
+        assert_non_null(w);
+        message_window_send(w, backlog);
+        assert_in_range(publish_burst(tags[i]), 0, 3);
+        assert_int_equal(runs(), 20);
+        message_window_delivered(w, backlog);
+        assert_int_equal(w->sent.total, 0);
+    }
 }
 
 /* The last test, as it leaves two nodes cut off. */

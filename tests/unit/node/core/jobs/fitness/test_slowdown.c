@@ -234,3 +234,19 @@ TEST(a_move_slows_down_and_lets_clients_write)
     moves_wait(move);
     end();
 }
+
+/* Breaks if writes outrun a reader of key events, if it can stop them, or if
+ * they stay slow after its reports have ended. */
+TEST(a_lagging_reader_slows_writes_for_a_moment)
+{
+    struct shard *s;
+
+    start(1, FEATURE_LEVEL);
+    s = leader->loops[0].shard;
+    slowdown_for_reader(s, 5000, s->now);
+    trial_run(&t, 100);
+    assert_in_range(write_rate(10), 900, 1500);
+    trial_run(&t, 600);
+    assert_true(write_rate(10) > 4000);
+    end();
+}

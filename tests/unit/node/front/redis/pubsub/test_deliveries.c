@@ -377,7 +377,7 @@ STAGED_TEST(publishers_wait_only_for_a_subscriber_that_reads)
     struct redis_client *from = staged_client();
 
     assert_int_equal(publish_until_held(from, 40), 8);
-    for (unsigned i = 0; i < 30; i++, taken++) {
+    for (unsigned i = 0; i < 10; i++, taken++) {
         staged.loop.ticks++;
         staged.now.ms += 100;
         staged_turn();
@@ -387,7 +387,7 @@ STAGED_TEST(publishers_wait_only_for_a_subscriber_that_reads)
     assert_true(turns_until_done() > 0);
     staged_hears(from, ":1\r\n");
 
-    assert_int_equal(publish_until_held(from, 40), 7);
+    assert_int_equal(publish_until_held(from, 40), 8);
     staged.loop.ticks += 7;
     staged_turn();
     staged_hears(from, ":1\r\n");
@@ -395,33 +395,46 @@ STAGED_TEST(publishers_wait_only_for_a_subscriber_that_reads)
     assert_true(c->conn->closed);
 }
 
-/* Breaks if a commit's messages, which cannot wait, pile up behind a reader. */
-STAGED_TEST(a_commit_does_not_wait_for_a_subscriber)
+/* Breaks if a commit disconnects a reader, or a trickle holds it up forever. */
+STAGED_TEST(a_commit_waits_for_a_subscriber_for_a_while)
 {
     struct redis_client *c = says(staged_client(), "subscribe c\r\n");
 
     assert_int_equal(publish_until_held(staged_client(), 40), 8);
     commit((struct message_mark){1, 0, 1}, (struct message_mark){0});
     staged_turn();
-    assert_true(c->conn->out.size > (size_t)8 * LARGE);
+    assert_true(redis_publish_is_pending(staged.door));
+    staged.now.ms += 1300;
+    staged_turn();
     assert_false(redis_publish_is_pending(staged.door));
+    assert_int_equal(times(c, "message"), 9);
 }
 
-/* Breaks if it waits behind messages that have not been started yet. */
-STAGED_TEST(a_commit_does_not_wait_behind_a_backlog)
+/* Breaks if notifications wait for another subscriber, or end its wait. */
+STAGED_TEST(notifications_pass_a_waiting_message)
 {
-    struct redis_client *from = staged_client();
+    struct redis_client *c = staged_client(), *from = staged_client();
 
     says(staged_client(), "subscribe c\r\n");
-    for (unsigned i = 0; i < 24; i++) {
-        assert_true(publishes_large(from));
-        redis_cmds_drop(from);
-    }
-    assert_true(redis_publish_is_pending(staged.door));
-    redis_publish(staged.door, 0, false, slice_str("d"), slice_str("commit"));
+    says(c, "subscribe __keyspace@0__:k\r\n");
+    staged.map.notify = NOTIFY_KEYSPACE | NOTIFY_STRING;
     staged_turn();
+    tell_of(NULL, 0);
+    staged_turn();
+    assert_int_equal(publish_until_held(from, 40), 8);
+    tell_of((const char *[]){"k"}, 1);
     turns_until_done();
-    assert_false(redis_publish_is_pending(staged.door));
+    assert_int_equal(times(c, "message"), 1);
+    staged_hears(from, "");
+}
+
+/* Breaks if a flood on one channel stops the publishers of others. */
+STAGED_TEST(a_quiet_channel_passes_a_full_window)
+{
+    says(staged_client(), "subscribe c\r\n");
+    assert_int_equal(publish_until_held(staged_client(), 40), 8);
+    assert_false(staged_says(staged_client(), "publish c x\r\n"));
+    assert_true(staged_says(staged_client(), "publish d x\r\n"));
 }
 
 /* Breaks if PUBLISH fails with TRYAGAIN behind many messages. */

@@ -1,0 +1,106 @@
+"""test_message_bursts.py - producers outrun a subscriber that reads."""
+import concurrent.futures
+import contextlib
+import time
+from collections.abc import Callable
+
+from cluster import Cluster, Node, expect
+from harness import test
+from resp import Error, Resp
+
+MIB = 1 << 20
+PUBLISH = "redis.call('publish', 'news', string.rep('x', ARGV[1]))"
+WRITE = "for _, k in ipairs(KEYS) do redis.call('incr', k) end "
+Burst = Callable[[int], list[tuple]]
+
+
+def read_slowly(r: Resp, marker: bytes, count: int, mib_per_s: int) -> int:
+    """Returns how often `marker` arrived before the end or a long silence."""
+    seen, tail = 0, b""
+    with contextlib.suppress(OSError):
+        while seen < count and (data := r.file.read1(MIB // 4)):
+            seen += (tail + data).count(marker)
+            tail = (tail + data)[1 - len(marker):]
+            time.sleep(len(data) / (mib_per_s * MIB))
+    return seen
+
+
+def outrun(what: str, reader: Resp, marker: bytes, node: Node, clients: int,
+           burst: Burst, count: int, mib_per_s: int = 30) -> None:
+    def send(client: int) -> list:
+        with contextlib.closing(Resp(node.redis_port, seconds=120)) as r:
+            return [x for x in r.pipeline(burst(client))
+                    if isinstance(x, Error)]
+    with concurrent.futures.ThreadPoolExecutor(clients + 1) as pool:
+        seen = pool.submit(read_slowly, reader, marker, count, mib_per_s)
+        errors = sum(pool.map(send, range(clients)), [])
+        expect(not errors, f"{what}: {errors[:3]}")
+        expect(seen.result() == count, f"{what}: {seen.result()} of {count}")
+    reader.close()
+
+
+def subscriber(node: Node, channel: str) -> Resp:
+    r = Resp(node.redis_port, seconds=20)
+    r.ask("SUBSCRIBE", channel)
+    return r
+
+
+def commits(size: int) -> dict[str, list[tuple]]:
+    return {
+        "script": [("EVAL", WRITE + PUBLISH, 1, "a", size)],
+        "script across groups": [("EVAL", WRITE + PUBLISH, 4, *"abcd", size)],
+        "MULTI": [("MULTI",), ("INCR", "a"), ("PUBLISH", "news", bytes(size)),
+                  ("EXEC",)]}
+
+
+def every_commit(source: Node, target: Node, clients: int, size: int,
+                 total: int) -> None:
+    each = total // size // clients
+    for what, commands in commits(size).items():
+        outrun(what, subscriber(target, "news"), b"$4\r\nnews\r\n", source,
+               clients, lambda _, x=commands: x * each, clients * each)
+
+
+def every_key_event(source: Node, target: Node) -> None:
+    def sets(client: int) -> list[tuple]:
+        return [("SET", f"key:{client}:{i % 50}:" + "k" * 4000, i)
+                for i in range(2000)]
+    admin = Resp(source.redis_port)
+    setting = "CONFIG", "SET", "notify-keyspace-events"
+    expect(admin.ask(*setting, "E$") == "OK", "CONFIG SET")
+    outrun("notifications", subscriber(target, "__keyevent@0__:set"), b"key:",
+           source, 8, sets, 16000, 8)
+    expect(admin.ask(*setting, "") == "OK", "CONFIG SET")
+    cache = Resp(target.redis_port, seconds=20)
+    cache.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "ON", "BCAST")])
+    outrun("invalidations", cache, b"key:", source, 8, sets, 16000, 8)
+
+
+@test(ci=True)
+def commits_wait_for_a_subscriber_that_reads():
+    """Breaks if it is disconnected, or a message is dropped."""
+    with Cluster(1, 3) as c:
+        every_commit(c.nodes[1], c.nodes[1], 16, MIB, 64 * MIB)
+
+
+@test(full=True)
+def commits_wait_for_a_subscriber_on_another_node():
+    with Cluster(3, 3) as c:
+        every_commit(c.nodes[1], c.nodes[2], 160, MIB, 160 * MIB)
+        every_commit(c.nodes[3], c.nodes[1], 16, 4096, 64 * MIB)
+
+
+@test(full=True)
+def writes_slow_down_for_a_reader_of_key_events():
+    with Cluster(3, 2) as c:
+        every_key_event(c.nodes[1], c.nodes[2])
+
+
+@test(full=True)
+def a_subscriber_that_does_not_read_is_disconnected():
+    """Breaks if scripts wait for it forever."""
+    with Cluster(1, 1) as c:
+        silent = subscriber(c.nodes[1], "news")
+        said = Resp(c.nodes[1].redis_port).pipeline(commits(MIB)["script"] * 64)
+        expect(said == [None] * 64, f"{said}")
+        expect(read_slowly(silent, b"news", 64, 1000) < 32, "it is connected")
