@@ -86,7 +86,7 @@ void conn_pause(struct conn *c)
 
 void conn_resume(struct conn *c)
 {
-    c->paused = c->gathers = false;
+    c->paused = c->gathers = c->seeks_end = false;
     conn_update_reading(c);
 }
 

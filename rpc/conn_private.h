@@ -121,6 +121,7 @@ struct conn {
     bool flying; /* a write of `flight` is under way */
     bool paused; /* by the owner */
     bool gathers; /* ... who wants input to be read meanwhile */
+    bool seeks_end; /* ... all of it, to see whether the peer has left */
     bool gated;  /* by output that waits */
     bool stashed;
     bool delivering; /* inside the loop that calls on_frame */

@@ -29,4 +29,9 @@ bool conn_has_stalled(const struct conn *c);
  * delivered. For a connection that is not being read. Asks the kernel. */
 bool conn_is_cut_short(const struct conn *c, size_t size);
 
+/* Reads a paused connection on until conn_resume, without a reservation, while
+ * the set holds under a sixteenth of `partial_max`. TCP reports that the peer
+ * has closed only after all that it has sent. */
+void conn_seek_end(struct conn *c);
+
 #endif

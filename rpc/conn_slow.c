@@ -58,6 +58,12 @@ void conn_gather(struct conn *c)
     c->gathers = true;
 }
 
+void conn_seek_end(struct conn *c)
+{
+    c->seeks_end = c->paused;
+    conn_update_reading(c);
+}
+
 bool conn_reads_ahead(const struct conn *c)
 {
     enum { GATHER_BYTES = 512 << 10 };
@@ -65,6 +71,8 @@ bool conn_reads_ahead(const struct conn *c)
 
     if (c->gathers && c->in.size - c->in_at < GATHER_BYTES && !is_full(c) &&
         (!max || c->set->partial < max / 8))
+        return true;
+    if (c->seeks_end && !is_full(c) && (!max || c->set->partial < max / 16))
         return true;
     return c->flying && c->events->ahead_max && !is_full(c) &&
            !is_crowded(c->set, c->set->partial);

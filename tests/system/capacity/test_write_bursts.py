@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import cgroups
-from cluster import Cluster, Node, expect, program
+from cluster import Cluster, Node, expect, program, wait_until
 from harness import test
 from http_client import API, Http
 from resp import Resp, encode
@@ -118,3 +118,24 @@ def large_transactions_across_groups_wait_for_memory():
     sets = [("SET", key, bytes(MIB // 2)) for key in "abcd"]
     with limited(256, groups=3) as c:
         redis_burst(c.nodes[1], 100, [("MULTI",), *sets, ("EXEC",)], ["OK"] * 4)
+
+
+@test(full=True, plain="it fills the socket without waiting")
+def a_blocked_client_that_leaves_behind_a_large_write_is_noticed():
+    """Breaks if its FIN stays behind unread input, so that it keeps waiting."""
+    with Cluster(1, 1) as c:
+        other, r = Resp(c.nodes[1].redis_port), Resp(c.nodes[1].redis_port)
+
+        def blocked(n: int) -> bool:
+            return b"blocked_clients:%d" % n in other.ask("INFO", "clients")
+        r.send("BLPOP", "jobs", 0)
+        wait_until(lambda: blocked(1), 30, "the client to block")
+        r.socket.setblocking(False)
+        rest = memoryview(encode(("SET", "page", bytes(12 * MIB))))
+        with contextlib.suppress(BlockingIOError):
+            while rest:
+                rest = rest[r.socket.send(rest):]
+        r.close()
+        wait_until(lambda: blocked(0), 15, "the wait to end")
+        expect(other.pipeline([("RPUSH", "jobs", 1), ("LPOP", "jobs")]) ==
+               [1, b"1"], "the element is gone")

@@ -8,6 +8,7 @@
 
 #include "node/front/redis/blocking/state.h"
 #include "node/front/redis/call.h"
+#include "rpc/conn_reserve.h"
 
 void block_schedule(struct redis_block *b)
 {
@@ -178,8 +179,12 @@ void redis_block_tick(struct redis *d)
         return;
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];
-        if (c->stalled && redis_is_blocked(c) && has_gone(c))
+        if (!c->stalled || !redis_is_blocked(c))
+            continue;
+        if (has_gone(c))
             redis_farewell(c, NULL);
+        else
+            conn_seek_end(c->conn);
     }
 }
 
