@@ -374,12 +374,13 @@ static bool find_group(struct shard *s, struct routed *q)
 }
 
 /* Pipelines may fill only half of the room in the lines. */
-static bool has_room(const struct wait_slot *w, bool pipelined)
+static bool has_room(const struct wait_slot *w, bool in_line, bool pipelined)
 {
     const unsigned shares = pipelined ? 1 : 2;
 
-    return w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX &&
-           w->counts.waiting < shares * WAITING_MAX &&
+    if (!in_line)
+        return w->queue.n < WAITING_MAX && w->queue.bytes < WAITING_BYTES_MAX;
+    return w->counts.waiting < shares * WAITING_MAX &&
            w->bytes_in_line < (size_t)shares * WAITING_BYTES_MAX;
 }
 
@@ -391,7 +392,7 @@ static void add(struct shard *s, const struct routed *q, bool in_line)
 
     h->lane = lane_join(w, q->from);
     h->pipelined = h->lane->n > 1;
-    if (in_line || h->lane->queue.n) {
+    if (in_line) {
         wait_in_line(s, h);
         return;
     }
@@ -404,7 +405,7 @@ bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx)
 {
     struct wait_slot *w = s->waiting;
     const struct lane *l;
-    bool is_free;
+    bool is_free, in_line;
 
     if (!is_join(q) && !needs_slot_owner(q))
         return false;
@@ -413,8 +414,9 @@ bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx)
               !is_throttled(s, q, SLOWDOWN_NEW);
     if (is_free && !needs_line(s, q, false))
         return false;
-    if (has_room(w, l && l->n))
-        add(s, q, is_free);
+    in_line = is_free || (l && l->queue.n);
+    if (has_room(w, in_line, l && l->n))
+        add(s, q, in_line);
     else
         replies_refuse(s, q->from, routed_op(q), q->group, STATUS_BUSY, fx);
     return true;
@@ -492,6 +494,9 @@ static void release(struct shard *s, struct deferred_request *x,
 static void settle(struct shard *s, struct deferred_request *x,
                    enum lane_state state, struct effects *fx)
 {
+    if (state == LANE_IN_LINE &&
+        !has_room(s->waiting, true, held_of(x)->pipelined))
+        state = LANE_REFUSED;
     held_of(x)->lane->state = state;
     if (state == LANE_IN_LINE) {
         wait_in_line(s, held_of(x));

@@ -129,6 +129,28 @@ CROSSING_TEST(each_write_is_executed_or_refused)
     assert_int_equal(counts().requests, CLIENTS - 2);
 }
 
+/* Breaks if the lines take the room of requests that wait only briefly. */
+CROSSING_TEST(a_write_waits_for_a_lock_while_the_lines_are_full)
+{
+    static char lines[12 << 10];
+    struct sim_node *n = leader_of(Y);
+    char key[2] = {(char)(Y[0] + 1)};
+    struct told *x;
+
+    while (group_of(key) != group_of(Y))
+        key[0]++;
+    lock(1, key);
+    n->loops[0].shard->o.part_bytes = sizeof lines;
+    snprintf(lines, sizeof lines, "set %s %012000d; sinter {%s}s {%s}t", Y, 0,
+             Y, Y);
+    for (unsigned i = 0; i < 750; i++)
+        x = ask(n, OTHER + 1 + i, in_group(lines), 0);
+    assert_string_equal(x->text, "!BUSY");
+    x = ask(n, OTHER, on_key(OP_INCR, key), 0);
+    text_of(commit(1, key, 0, 1, multi("set %s 1", key)));
+    assert_string_equal(text_of(x), "2");
+}
+
 CROSSING_TEST(writes_from_a_node_that_has_left_are_dropped)
 {
     struct sim_node *n = trial_other(&sim, leader_of(Y));
