@@ -91,7 +91,9 @@ uint64_t sim_random(struct sim_loop *l);
 void sim_step(struct sim_loop *l, struct event *e);
 void sim_read(struct sim_loop *l, const struct effect *e);
 /* `view` is the `arg` of the tools. */
-void sim_evaluated(struct sim_loop *l, struct script_run *run, void *view);
+void sim_evaluated(struct sim_loop *l, struct script_run *run, void *view,
+                   uint64_t spent_ms);
+unsigned sim_step_ns(const struct sim_loop *l);
 void sim_post(struct sim_loop *from, struct sim_loop *to, void *post);
 bool sim_is_linked(struct sim_loop *l, uint32_t node, enum channel channel);
 /* Returns the epoch of the map of a linked node. */

@@ -1,11 +1,14 @@
 /* host_scripts.c - node/shell/scripts.h without threads. Lua and the function
- * libraries are real, but a script takes no time. */
+ * libraries are real. Only the steps of its commands make a script take time,
+ * as they do when an entry is applied. */
 #include "tests/sim/redis/host_private.h"
 
+#include <limits.h>
 #include <stdlib.h>
 
 #include "node/core/budget.h"
 #include "node/front/doors.h"
+#include "node/machine/pause.h"
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
 #include "node/script/subscribers.h"
@@ -59,9 +62,11 @@ unsigned scripts_kill(struct scripts *s UNUSED)
     return 0;
 }
 
+static uint64_t step_ns; /* of the running job's cluster */
+
 static uint64_t spent_ms(void *arg UNUSED)
 {
-    return 0;
+    return (UINT_MAX - pause_steps_left) * step_ns / 1000000;
 }
 
 static bool killed(void *arg UNUSED)
@@ -81,11 +86,14 @@ static void run_job(struct libraries_request *q, struct library_set *libraries)
     j->tools.subscribers = s->subscribers;
     interpreter_set_tools(s->lua, &j->tools);
     interpreter_use_libraries(s->lua, libraries);
+    step_ns = sim_step_ns(j->host->sim);
+    pause_steps_left = step_ns ? UINT_MAX : 0; /* counts, but never pauses */
     if (instant_reached(node_now(), j->run->deadline))
         j->run->next = STATUS_TIMEOUT;
     else
         script_run_run(j->run, &j->tools);
-    sim_evaluated(j->host->sim, j->run, j->tools.arg);
+    sim_evaluated(j->host->sim, j->run, j->tools.arg, spent_ms(NULL));
+    pause_steps_left = 0;
     library_set_unref(libraries);
     free(j);
 }

@@ -147,14 +147,20 @@ static void report_run(struct cluster *c, struct sim_loop *l, void *run,
         loop_step(c, l, &e);
 }
 
-void sim_evaluated(struct sim_loop *l, struct script_run *run, void *view)
+void sim_evaluated(struct sim_loop *l, struct script_run *run, void *view,
+                   uint64_t spent_ms)
 {
     struct cluster *c = l->cluster;
 
     mem_table_release(view);
     free(view);
-    cluster_later(c, l, cluster_draw(c, STREAM_STORE, c->store_max), report_run,
-                  run);
+    cluster_later(c, l, spent_ms + cluster_draw(c, STREAM_STORE, c->store_max),
+                  report_run, run);
+}
+
+unsigned sim_step_ns(const struct sim_loop *l)
+{
+    return l->cluster->o.step_ns;
 }
 
 /* ---- other loops and nodes ---- */
