@@ -54,13 +54,17 @@ instant progress_reported(const struct shard *s, struct slice keyspace)
     return reported_since(s, keyspace, last_report(s, ALL_KEYSPACES));
 }
 
+instant progress_of_owner(const struct shard *s, uint16_t slot)
+{
+    return last_of_group(s, slot_hints_group(s, slot));
+}
+
 instant progress_reported_for(const struct shard *s, struct slice keyspace,
                               uint16_t slot)
 {
     if (s->map->level < LEVEL_OF_GROUP_PROGRESS)
         return progress_reported(s, keyspace);
-    return reported_since(s, keyspace,
-                          last_of_group(s, slot_hints_group(s, slot)));
+    return reported_since(s, keyspace, progress_of_owner(s, slot));
 }
 
 static bool is_fresh(const struct shard *s, instant at)

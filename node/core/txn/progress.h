@@ -34,6 +34,8 @@ instant progress_reported(const struct shard *s, struct slice keyspace);
 /* The same, but only a backlog at the owner of `slot` counts. */
 instant progress_reported_for(const struct shard *s, struct slice keyspace,
                               uint16_t slot);
+/* The same, and transactions do not count. */
+instant progress_of_owner(const struct shard *s, uint16_t slot);
 /* These return true while reports keep arriving. */
 bool progress_in_group(const struct shard *s, uint32_t group);
 bool progress_in_rounds(const struct shard *s, uint32_t keyspace);

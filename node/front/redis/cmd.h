@@ -79,7 +79,6 @@ struct redis_write {
     struct identity *by;       /* NULL until it is sent */
     struct write_chain *chain; /* while an attempt is in one */
     bool lost;                 /* it may have been executed */
-    bool crosses;              /* as its command */
     bool takes;                /* proto/call/takes.h */
     bool voided;               /* a no-op was sent to cancel it: retry.c */
 };
@@ -120,6 +119,7 @@ struct redis_cmd {
         uint8_t verdict;             /* enum redis_verdict */
         bool lost;                   /* an attempt got no reply */
         bool hurried;                /* it fails at its first refusal */
+        bool delayed;                /* it has waited for others' work */
         bool rerun;                  /* a script's second run: script.c */
     } retry;
 

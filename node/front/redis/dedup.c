@@ -16,6 +16,11 @@
 #include "proto/base/planted.h"
 #include "proto/call/takes.h"
 
+/* After a change of leader, a lost write's retry is logged only when all
+ * earlier entries are applied. Its session must outlast that, and
+ * identity_session() adds 30 s. */
+enum { SESSION_MS = 120000 };
+
 /* A name that nobody has: without one nothing could be told apart. */
 static void name_new(uint8_t *client)
 {
@@ -62,8 +67,7 @@ void redis_write_session(struct redis_senders *s, struct redis_write *w,
         identity_add(w->by, &w->id);
     }
     identity_session(w->by, &w->id, now,
-                     w->takes ? MS(TAKE_WAIT_MS) : redis_timeout(w->crosses),
-                     out);
+                     MS(w->takes ? TAKE_WAIT_MS : SESSION_MS), out);
 }
 
 bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
@@ -83,7 +87,6 @@ bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
         !write_chains_admit(&c->chains, map->epoch, group,
                             w->by ? w->by : sender_of(senders, group)))
         return false;
-    w->crosses = cmd->crosses;
     redis_write_session(senders, w, group, now, shard_clock(shard), out);
     if (redis_is_keyed(cmd))
         *out = c->gateway.session;

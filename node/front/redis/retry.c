@@ -42,7 +42,7 @@ enum {
     IN_VAIN_MS = 1000,        /* a later command is a new try, with its time */
     ATTEMPT_MS = 5000,        /* for a silent leader without a successor */
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
-    EXTENDED_MAX_MS = 600000, /* the long transaction may be its own */
+    EXTENDED_MAX_MS = 600000, /* for a transaction: the work may be its own */
     QUOTA_WAIT_MS = 25000,
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
 };
@@ -104,6 +104,7 @@ void redis_cmd_begins(struct redis_cmd *cmd)
 
     cmd->retry.begun = node_now();
     cmd->retry.extended_ms = 0;
+    cmd->retry.delayed = false;
     cmd->retry.hurried =
         in_vain.ms && instant_since(cmd->retry.begun, in_vain).ms < IN_VAIN_MS;
 }
@@ -111,7 +112,7 @@ void redis_cmd_begins(struct redis_cmd *cmd)
 static void restart_time(struct redis_cmd *cmd, instant at)
 {
     if (at.ms <= cmd->retry.begun.ms ||
-        cmd->retry.extended_ms >= EXTENDED_MAX_MS)
+        (cmd->crosses && cmd->retry.extended_ms >= EXTENDED_MAX_MS))
         return;
     cmd->retry.extended_ms += (uint32_t)instant_since(at, cmd->retry.begun).ms;
     cmd->retry.begun = at;
@@ -124,6 +125,54 @@ static void allow_for_load(struct redis_cmd *cmd)
 {
     if (!cmd->retry.hurried)
         restart_time(cmd, cmd->client->progress);
+}
+
+/* Returns the last progress of its group or of a long transaction. If a leader
+ * is missing again, only the group's own shows that it had one in between. */
+static instant last_progress(struct redis_cmd *cmd, uint32_t part,
+                             enum status why)
+{
+    const struct loop *l = cmd->client->door->l;
+    const struct redis_cmd *first = TAILQ_FIRST(&cmd->client->cmds);
+    const bool again = why == STATUS_UNAVAILABLE && cmd->retry.refused == why;
+    char name[REDIS_KEYSPACE_SIZE];
+    struct slice keyspace;
+    struct operation o;
+    instant at, ahead = {0};
+
+    if (!l->shard || (again && cmd->crosses))
+        return (instant){0};
+    keyspace = redis_keyspace_in(l, cmd->database, name);
+    at = progress_reported(l->shard, keyspace);
+    if (at.ms <= cmd->retry.begun.ms)
+        return at;
+    redis_part_operation(cmd, part, &o);
+    if (again && o.op == OP_SCAN)
+        return (instant){0};
+    if (again)
+        return progress_of_owner(l->shard, redis_route(l, cmd->database, &o));
+    if (o.op != OP_SCAN && read_mode_of(&o) != READ_STALE)
+        at = progress_reported_for(l->shard, keyspace,
+                                   redis_route(l, cmd->database, &o));
+    /* It waits behind an expensive write, whatever its group (wait_slot.h). */
+    if (first != cmd && !first->part_of && first->state <= CMD_RETRYING &&
+        (first->op.op == OP_CALL || first->op.op == OP_EXEC))
+        ahead = progress_reported_for(
+            l->shard, keyspace, redis_route(l, first->database, &first->op));
+    return at.ms > ahead.ms ? at : ahead;
+}
+
+static void extend_time(struct redis_cmd *cmd, uint32_t part, enum status why)
+{
+    const instant at = last_progress(cmd, part, why);
+    const bool is_busy = at.ms > cmd->retry.begun.ms;
+
+    allow_for_load(cmd);
+    restart_time(cmd, at);
+    /* A transaction without a reply may be the work that is being reported. */
+    if (!cmd->crosses || redis_was_not_executed(why))
+        cmd->retry.delayed |=
+            is_busy || cmd->retry.extended_ms >= REDIS_GIVE_UP_MS;
 }
 
 /* It ends early enough for another one, at another node; but a page of a scan
@@ -317,6 +366,8 @@ static void retry(struct redis_cmd *cmd, enum redis_verdict verdict)
     bool rest = !n || cmd->issued < cmd->n_parts; /* else answers see to it */
     struct buf room = {0};
 
+    if (n && cmd->retry.delayed)
+        extend_time(cmd, parts[0], cmd->retry.refused);
     allow_for_load(cmd);
     redis_retry_ends(cmd);
     if (cmd->is_read)
@@ -517,47 +568,21 @@ static bool is_mistimed(struct redis_write *w, const struct operation_reply *r)
     return true;
 }
 
-/* Restart its time at the last progress of its group or of a long transaction.
- * That does not explain a group that stays without a leader. */
-static void extend_time(struct redis_cmd *cmd, uint32_t part, enum status why)
-{
-    const struct loop *l = cmd->client->door->l;
-    const struct redis_cmd *first = TAILQ_FIRST(&cmd->client->cmds);
-    char name[REDIS_KEYSPACE_SIZE];
-    struct slice keyspace;
-    struct operation o;
-    instant at;
-
-    allow_for_load(cmd);
-    if (!l->shard || (why == STATUS_UNAVAILABLE && cmd->retry.refused == why))
-        return;
-    keyspace = redis_keyspace_in(l, cmd->database, name);
-    at = progress_reported(l->shard, keyspace);
-    if (at.ms <= cmd->retry.begun.ms)
-        return;
-    redis_part_operation(cmd, part, &o);
-    if (o.op != OP_SCAN && read_mode_of(&o) != READ_STALE)
-        at = progress_reported_for(l->shard, keyspace,
-                                   redis_route(l, cmd->database, &o));
-    restart_time(cmd, at);
-    /* It waits behind an expensive write, whatever its group (wait_slot.h). */
-    if (first != cmd && !first->part_of && first->state <= CMD_RETRYING &&
-        (first->op.op == OP_CALL || first->op.op == OP_EXEC))
-        restart_time(cmd, progress_reported_for(
-                              l->shard, keyspace,
-                              redis_route(l, first->database, &first->op)));
-}
-
 /* Keeps the session of a refused write from ending while that waits for a busy
- * group. If an earlier attempt is lost, only a void can free it of that one. */
+ * group. After a long wait it also gives up its sequence number, which keeps
+ * the group from dropping the replies to this loop's later writes. If an
+ * earlier attempt is lost, only a void can free it of that one. */
 static void renew_session(const struct redis_cmd *cmd, struct redis_write *w,
                           enum status why)
 {
-    if (cmd->retry.extended_ms < REDIS_GIVE_UP_MS || redis_is_keyed(cmd))
+    if (!cmd->retry.delayed || redis_is_keyed(cmd))
         return;
-    if (!w->lost && redis_was_not_executed(why))
+    if (w->lost)
+        w->voided |= why == STATUS_TIMEOUT;
+    else if (why == STATUS_TIMEOUT)
+        redis_write_end(w);
+    else if (redis_was_not_executed(why))
         w->id.not_after = 0;
-    w->voided |= w->lost && why == STATUS_TIMEOUT;
 }
 
 bool redis_is_awaited(struct redis_cmd *cmd, uint32_t part)
@@ -659,7 +684,8 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
     struct operation_reply failed = {.status = why};
     struct redis *d = cmd->client->door;
 
-    if (early || (why != STATUS_OK && status_retry(why) != RETRY_NO))
+    if (early || (w && w->voided) ||
+        (why != STATUS_OK && status_retry(why) != RETRY_NO))
         extend_time(cmd, part, r->status);
     if (cmd->op.op == OP_EVAL)
         authorize_audit_script(&cmd->client->pass, r);

@@ -100,10 +100,19 @@ static enum redis_verdict verdict_of(const struct retry_entry *e,
                                                        : REDIS_RETRY_NOW;
 }
 
-/* Marks unanswered writes that share a key with an earlier retrying write. */
+static bool is_delayed(const struct retry_entry *v, unsigned n)
+{
+    while (n && !v[n - 1].delayed)
+        n--;
+    return n;
+}
+
+/* Marks the lost writes that need a void whatever later commands have done. A
+ * delay does not affect flushes, whose steps are not all writes. */
 static void find_those_in_the_way(struct retry_entry *v, unsigned n,
                                   retry_keys *keys)
 {
+    const bool delayed = is_delayed(v, n);
     struct uses earlier = {.keys_of = keys};
     unsigned lost = 0;
 
@@ -113,7 +122,8 @@ static void find_those_in_the_way(struct retry_entry *v, unsigned n,
     }
     for (struct retry_entry *e = v; lost; e++) {
         if (is_lost_write(e)) {
-            e->in_the_way = find(&earlier, e);
+            e->in_the_way =
+                (delayed && e->buckets && !e->all_keys) || find(&earlier, e);
             lost--;
         }
         if (e->retrying && !e->is_read)
@@ -150,9 +160,14 @@ void retry_order_judge(struct retry_entry *v, unsigned n, retry_keys *keys)
 unsigned retry_order_schedule(const struct retry_entry *v, unsigned n,
                               unsigned *order)
 {
+    const bool delayed = is_delayed(v, n);
     unsigned count = 0;
+    bool held = false;
 
-    for (unsigned i = 0; i < n; i++) {
+    for (const struct retry_entry *e = v; delayed && e < v + n; e++)
+        held |= (e->retrying && e->verdict == REDIS_RETRY_VOID) ||
+                (e->in_flight && e->voided);
+    for (unsigned i = 0; i < n && !held; i++) {
         if ((v[i].retrying || v[i].in_flight) && v[i].crosses != v[0].crosses)
             break;
         if (v[i].retrying && (v[i].verdict == REDIS_RETRY_WAIT ||

@@ -6,7 +6,11 @@
  * A command is LOST if an attempt went unanswered, so that it may have been
  * executed. A VOID is a no-op under a write's session (proto/given_up.h): it
  * returns the write's cached reply, or ensures that the write never executes.
- * The client library follows the same rule (client/engine/order.h). */
+ * The client library follows the same rule (client/engine/order.h).
+ *
+ * A resent write can wait for admission longer than a session lasts, and so can
+ * all that its connection sends after it. A connection that is DELAYED by load
+ * therefore resolves all its lost writes with voids before it resends any. */
 #ifndef NODE_FRONT_REDIS_RETRY_ORDER_H
 #define NODE_FRONT_REDIS_RETRY_ORDER_H
 
@@ -33,8 +37,9 @@ struct retry_entry {
     bool lost;
     bool voided;      /* a no-op was sent to cancel an operation */
     bool crosses;     /* routed to the coordinator (across.h) */
-    /* Has an unknown outcome, and shares a key with an earlier retrying
-     * write. */
+    bool delayed;     /* unfinished, and has waited for a busy group */
+    /* Has an unknown outcome, and shares a key with an earlier retrying write,
+     * or its connection is delayed. */
     bool in_the_way;
     enum redis_verdict verdict; /* set only if `retrying` */
 };

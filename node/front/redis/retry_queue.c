@@ -126,6 +126,7 @@ static struct retry_entry *entries_of(struct redis_client *c, unsigned *n)
             .in_flight = is_in_flight(cmd),
             .retrying = cmd->state == CMD_RETRYING, .lost = is_lost(cmd),
             .voided = is_voided(cmd), .crosses = cmd->crosses,
+            .delayed = cmd->retry.delayed && cmd->state != CMD_DONE,
             .verdict = (enum redis_verdict)cmd->retry.verdict};
     return v;
 }

@@ -2,13 +2,17 @@
  * frontend, in a simulated cluster where work takes time.
  *
  * The frontend has static state, so the tests share one cluster. The
- * applications fail the trial on any error reply. */
+ * applications fail the trial on any error reply. COAT_SEED=N chooses another
+ * seed, and COAT_SEEDS=N runs more random bursts. */
 #include "tests/unit/test.h"
+
+#include <stdlib.h>
 
 #include "node/core/order/message_window.h"
 #include "node/core/order/wait_slot.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
+#include "proto/base/log.h"
 #include "proto/op/round.h"
 #include "proto/slot.h"
 #include "tests/sim/redis/app.h"
@@ -26,7 +30,7 @@ enum {
 static struct trial sim;
 static const struct app_workload workload;
 static struct app *jobs[JOBS], *bystanders[6];
-static unsigned n_made;
+static unsigned n_made, transfers;
 /* Hash tags in the flooded group, the coordinator's group and the third. */
 static char busy[2], home[2], quiet[2];
 static int64_t number;
@@ -49,13 +53,19 @@ static struct queue_waits counts(void)
     return v.waits[WAIT_FOR_LOG];
 }
 
-static uint64_t terms(void)
+static void count_transfers(enum log_level level UNUSED, const char *line)
+{
+    transfers += strstr(line, "group_transfer_end") && strstr(line, "ok=1");
+}
+
+/* Leaders also move to follow their clients, which is no election. */
+static uint64_t elections(void)
 {
     uint64_t sum = 0;
 
     for (uint32_t g = 0; g <= GROUPS; g++)
         sum += trial_replica(trial_elect(&sim, g), g)->term;
-    return sum;
+    return sum - transfers;
 }
 
 static void keep_app(struct app *a)
@@ -78,11 +88,20 @@ static void keep_number(struct app *a UNUSED, const struct resp *r,
     number = r->number;
 }
 
+static unsigned setting(const char *name, unsigned otherwise)
+{
+    const char *text = getenv(name);
+
+    return text ? (unsigned)strtoul(text, NULL, 10) : otherwise;
+}
+
 static int begin(void **state UNUSED)
 {
     struct course x = {.o = trial_three()};
     char *const tags[] = {home, busy, quiet};
 
+    log_set(count_transfers, LOG_LEVEL_INFO);
+    x.o.seed = setting("COAT_SEED", (unsigned)x.o.seed);
     x.o.front = &nodes_front;
     x.o.level = FEATURE_LEVEL;
     x.o.wall_offset_ms = INT64_C(1800000000000);
@@ -115,6 +134,8 @@ TEST_GROUP(begin, NULL)
 /* Lets the leader forget all costs, and connects the bystanders. */
 static int rest(void **state UNUSED)
 {
+    sim.c.o.step_ns = STEP_NS;
+    sim.c.o.look_steps = 0;
     trial_run(&sim, 21000);
     for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++)
         connect_to(bystanders[i], &sim.c.nodes[i % 3]);
@@ -164,7 +185,7 @@ static int64_t runs(void)
 static uint64_t stand_by(void (*send)(struct app *a, unsigned i))
 {
     uint64_t sent_at[ARRAY_LEN(bystanders)] = {0}, longest = 0;
-    const uint64_t end = sim.c.now + 300000;
+    const uint64_t end = sim.c.now + 600000;
 
     for (bool waits = true; waits; trial_run(&sim, 50)) {
         const bool bursting = is_bursting();
@@ -200,13 +221,13 @@ static void send_cheap(struct app *a, unsigned i)
  * longer than its session fails or runs twice. */
 BURST_TEST(cheap_writes_pass_a_minute_of_expensive_ones)
 {
-    const uint64_t began = sim.c.now, before = terms();
+    const uint64_t began = sim.c.now, before = elections();
 
     burst(JOBS, 2, NULL);
     assert_in_range(stand_by(send_cheap), 0, 2 * WAIT_MS);
     assert_true(sim.c.now - began > 45000);
     assert_int_equal(runs(), JOBS);
-    assert_int_equal(terms(), before);
+    assert_int_equal(elections(), before);
     assert_int_equal(counts().waiting, 0);
     assert_true(counts().waited_ms > UINT64_C(10000) * JOBS);
 }
@@ -235,12 +256,12 @@ static void send_mset(struct app *a, unsigned i)
 
 BURST_TEST(transactions_across_groups_pass_a_burst)
 {
-    const uint64_t before = terms();
+    const uint64_t before = elections();
 
     burst(40, 2, NULL);
     assert_in_range(stand_by(send_mset), 0, 4 * WAIT_MS);
     assert_int_equal(runs(), 40);
-    assert_int_equal(terms(), before);
+    assert_int_equal(elections(), before);
 }
 
 /* Each of these writes takes longer than any timeout of a coordinator. */
@@ -266,6 +287,36 @@ BURST_TEST(a_logged_write_outlasts_its_session)
     assert_int_equal(runs(), 1);
 }
 
+static void cut_off(struct sim_node *n)
+{
+    trial_isolate(&sim, n, true);
+    trial_run(&sim, 3000);
+    trial_isolate(&sim, n, false);
+}
+
+static void transfer_from(struct sim_node *n, const char *tag)
+{
+    struct replica *r = trial_replica(n, group_of(tag));
+
+    assert_int_equal(group_transfer(r->raft, cluster_clock(&sim.c, n), 0,
+                                    &n->loops[0].shard->raft_fx),
+                     STATUS_OK);
+    cluster_carry(&sim.c, n, r);
+}
+
+/* The former leader's reply is lost, and the new one can log no retry before it
+ * has applied the write. */
+BURST_TEST(a_long_write_outlasts_a_leader_transfer)
+{
+    struct sim_node *leader = leader_of(busy);
+
+    burst(1, 260, trial_other(&sim, leader));
+    trial_run(&sim, 2000);
+    transfer_from(leader, busy);
+    stand_by(send_cheap);
+    assert_int_equal(runs(), 1);
+}
+
 /* The frontends cannot tell which of the forwarded writes were executed. */
 BURST_TEST(a_burst_outlasts_its_leader)
 {
@@ -273,15 +324,14 @@ BURST_TEST(a_burst_outlasts_its_leader)
 
     burst(JOBS, 2, trial_other(&sim, leader));
     trial_run(&sim, 2000);
-    trial_isolate(&sim, leader, true);
-    trial_run(&sim, 3000);
-    trial_isolate(&sim, leader, false);
+    cut_off(leader);
     stand_by(send_cheap);
     assert_int_equal(runs(), JOBS);
 }
 
 /* Each client sends an expensive write, and then increments a key of `tag`. */
-static void burst_of_pipelines(struct sim_node *node, const char *tag)
+static void burst_of_pipelines(struct sim_node *node, const char *tag,
+                               unsigned increments)
 {
     for (unsigned i = 0; i < JOBS; i++)
         connect_to(jobs[i], node);
@@ -290,7 +340,8 @@ static void burst_of_pipelines(struct sim_node *node, const char *tag)
                  "ZUNIONSTORE {%s}top 8 {%s}all {%s}all {%s}all {%s}all "
                  "{%s}all {%s}all {%s}all {%s}all",
                  busy, busy, busy, busy, busy, busy, busy, busy, busy);
-        app_send(jobs[i], NULL, 0, "INCR {%s}runs", tag);
+        for (unsigned k = 0; k < increments; k++)
+            app_send(jobs[i], NULL, 0, "INCR {%s}runs", tag);
     }
 }
 
@@ -299,8 +350,158 @@ BURST_TEST(a_write_to_an_idle_group_waits_behind_its_connection)
 {
     struct sim_node *leader = leader_of(busy);
 
-    burst_of_pipelines(leader, leader_of(quiet) != leader ? quiet : home);
+    burst_of_pipelines(leader, leader_of(quiet) != leader ? quiet : home, 1);
     stand_by(send_cheap);
+}
+
+/* Breaks if the no-op of a lost write waits behind its connection's first. */
+BURST_TEST(lost_writes_are_resolved_before_their_connection_waits_again)
+{
+    struct sim_node *leader = leader_of(busy);
+    const uint64_t began = sim.c.now;
+
+    sim.c.o.step_ns = 3 * STEP_NS;
+    burst_of_pipelines(trial_other(&sim, leader), busy, 8);
+    trial_run(&sim, 2000);
+    cut_off(leader);
+    stand_by(send_cheap);
+    assert_true(sim.c.now - began > 160000);
+    assert_int_equal(runs(), 8 * JOBS);
+}
+
+/* ---- random bursts ---- */
+
+enum kind { READS, WRITES, MULTIS, SCRIPTS, CROSSINGS, KINDS };
+
+static unsigned counters[JOBS];
+
+/* Each job has its own counter, which shows order and duplicates. */
+static void expect_count(struct app *a UNUSED, const struct resp *r,
+                         unsigned count)
+{
+    assert_non_null(r);
+    assert_int_equal((r->type == '*' ? reply_item(r, 0) : r)->number, count);
+}
+
+static void send_job(unsigned i, enum kind kind)
+{
+    struct app *a = jobs[i];
+
+    if (kind == READS) {
+        for (unsigned k = 0; k < 20; k++)
+            app_send(a, NULL, 0, "ZRANGE {%s}all 0 9", busy);
+    } else if (kind == SCRIPTS) {
+        app_send(a, expect_count, ++counters[i],
+                 "EVAL redis.call('ZUNIONSTORE',KEYS[2],2,KEYS[3],KEYS[3])"
+                 "return(redis.call('INCR',KEYS[1])) 3 {%s}c%u {%s}top {%s}all",
+                 busy, i, busy, busy);
+    } else {
+        if (kind != WRITES)
+            app_send(a, NULL, 0, "MULTI");
+        app_send(a, kind == WRITES ? expect_count : NULL, ++counters[i],
+                 "INCR {%s}c%u", busy, i);
+        app_send(a, NULL, 0, "ZUNIONSTORE {%s}top 2 {%s}all {%s}all", busy,
+                 busy, busy);
+        if (kind == CROSSINGS)
+            app_send(a, NULL, 0, "INCR {%s}c%u", i % 2 ? home : quiet, i);
+        if (kind != WRITES)
+            app_send(a, expect_count, counters[i], "EXEC");
+    }
+}
+
+static void connect_except(struct app *a, const struct sim_node *except)
+{
+    struct sim_node *n;
+
+    do
+        n = &sim.c.nodes[app_draw(sim.c.o.nodes)];
+    while (n == except);
+    connect_to(a, n);
+    app_wait(a);
+}
+
+/* Offers over ten seconds of work at once. With KINDS, the kinds are mixed. */
+static void random_burst(enum kind kind, const struct sim_node *except)
+{
+    const unsigned depth = 1 + app_draw(4), n = JOBS / depth;
+
+    rest(NULL);
+    sim.c.o.look_steps = PAUSE_STEPS;
+    for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++)
+        connect_except(bystanders[i], except);
+    for (unsigned i = 0; i < n; i++)
+        connect_except(jobs[i], except);
+    for (unsigned i = 0; i < n * depth; i++)
+        send_job(i % n, kind == KINDS ? (enum kind)app_draw(KINDS) : kind);
+}
+
+static void send_plain(struct app *a, unsigned i)
+{
+    app_send(a, NULL, 0, i % 2 ? "SET {%s}plain 1" : "GET {%s}plain",
+             i < 4 ? busy : quiet);
+}
+
+BURST_TEST(bursts_of_every_kind_only_make_clients_wait)
+{
+    for (unsigned i = 0; i < setting("COAT_SEEDS", 1) * (KINDS + 1); i++) {
+        uint64_t before, began;
+
+        random_burst((enum kind)(i % (KINDS + 1)), NULL);
+        before = elections();
+        began = sim.c.now;
+        assert_in_range(stand_by(send_plain), 0, 2 * WAIT_MS);
+        assert_true(sim.c.now - began > 10000);
+        assert_int_equal(elections(), before);
+    }
+}
+
+/* Breaks if two missing leaders count as one outage, despite work between. */
+BURST_TEST(a_burst_of_reads_outlasts_two_leaders)
+{
+    struct sim_node *first = leader_of(busy), *outsider = sim.c.nodes;
+
+    while (trial_replica(outsider, group_of(busy)))
+        outsider++;
+    sim.c.o.look_steps = 2 * PAUSE_STEPS;
+    for (unsigned i = 0; i < JOBS; i++)
+        connect_to(jobs[i], outsider);
+    for (unsigned i = 0; i < JOBS; i++)
+        send_job(i, READS);
+    trial_run(&sim, 1000);
+    cut_off(first);
+    trial_run(&sim, 8000);
+    assert_true(is_bursting());
+    cut_off(leader_of(busy));
+    stand_by(send_plain);
+}
+
+static void restart(struct sim_node *n)
+{
+    for (unsigned i = 0; i < JOBS; i++)
+        if (jobs[i]->node == n)
+            app_close(jobs[i]);
+    start_crash(&sim.c, n);
+    trial_run(&sim, 3000);
+    start_node(&sim.c, n);
+}
+
+BURST_TEST(bursts_of_every_kind_outlast_a_change_of_leader)
+{
+    for (unsigned i = 0; i < setting("COAT_SEEDS", 1) * (KINDS + 1); i++) {
+        const char *tag = app_draw(3) ? busy : home;
+        struct sim_node *leader;
+
+        trial_run(&sim, 21000);
+        leader = leader_of(tag);
+        random_burst((enum kind)(i % (KINDS + 1)), leader);
+        sim.c.o.step_ns *= 1 + app_draw(4);
+        trial_run(&sim, app_draw(10000));
+        if (app_draw(3) || leader != leader_of(tag))
+            (app_draw(2) ? cut_off : restart)(leader);
+        else
+            transfer_from(leader, tag);
+        stand_by(app_draw(2) ? send_cheap : send_mset);
+    }
 }
 
 static void expect_outage(struct app *a UNUSED, const struct resp *r,

@@ -35,6 +35,8 @@ instant progress_staged(const void *shard, struct slice keyspace)
     IN_PLACE_OF(progress_reported);
 instant progress_of_slot(const void *shard, struct slice keyspace,
                          uint16_t slot) IN_PLACE_OF(progress_reported_for);
+instant progress_of_group(const void *shard, uint16_t slot)
+    IN_PLACE_OF(progress_of_owner);
 instant now_staged(void) IN_PLACE_OF(node_now);
 const struct cluster_map *map_staged(const void *shard) IN_PLACE_OF(shard_map);
 void ask_shard(struct loop *l, const struct request *q, instant now)
@@ -117,6 +119,11 @@ instant progress_of_slot(const void *shard UNUSED, struct slice keyspace UNUSED,
                          uint16_t slot UNUSED)
 {
     return staged.progress;
+}
+
+instant progress_of_group(const void *shard UNUSED, uint16_t slot UNUSED)
+{
+    return (instant){0};
 }
 
 const struct cluster_map *map_staged(const void *shard UNUSED)

@@ -195,6 +195,39 @@ ANSWERING_TEST(bystanders_wait_as_long_as_there_is_progress)
     staged_hears(client, "-TRYAGAIN busy, try again later\r\n");
 }
 
+/* Lets the last request time out while progress is reported. Returns true if it
+ * is sent again. */
+static bool outlasts(duration wait)
+{
+    const unsigned before = n_asked;
+
+    staged.progress = staged.now = instant_add(staged.now, wait);
+    refuse(n_asked - 1, STATUS_TIMEOUT);
+    redis_on_retry(&staged.door->retry);
+    return n_asked > before;
+}
+
+/* The work that a coordinator reports may be the transaction's own attempts. */
+ANSWERING_TEST(progress_has_a_limit_only_for_transactions_across_groups)
+{
+    assert_begins("set a 2");
+    for (unsigned i = 0; i < 10; i++)
+        assert_true(outlasts(MS(600000)));
+    decide(n_asked - 1, STATUS_OK);
+    staged_hears(client, "+OK\r\n");
+    assert_begins("smove a b m");
+    assert_true(outlasts(MS(600000)));
+    assert_false(outlasts(MS(600000)));
+}
+
+/* Breaks if a waiting write keeps its group from dropping cached replies. */
+ANSWERING_TEST(a_write_that_waits_again_acknowledges_its_refusal)
+{
+    assert_begins("set a 2");
+    assert_true(outlasts(MS(5000)));
+    assert_true(asked[1].session.acknowledged > asked[0].session.sequence);
+}
+
 ANSWERING_TEST(progress_does_not_excuse_a_missing_leader)
 {
     assert_begins("set a 2");

@@ -74,7 +74,7 @@ TEST(the_time_is_what_the_group_tells)
     session_of(&s, &a, 1, 100);
     redis_write_clock(&a, (instant){200}, 900);
     redis_write_end(&a);
-    assert_true(session_of(&s, &b, 1, 300).not_after < 100000);
+    assert_true(session_of(&s, &b, 1, 300).not_after < SESSION_AHEAD_MAX_MS);
     redis_write_end(&b);
     redis_senders_release(&s);
 }

@@ -243,13 +243,16 @@ static void stand_still(void)
     w.pending = 0;
 }
 
-static void try_all(uint32_t keys, bool slow)
+enum hindrance { NO_HINDRANCE, SLOW_CLIENT, BUSY_GROUP };
+
+static void try_all(uint32_t keys, enum hindrance hindrance)
 {
     for (unsigned mask = 0; mask < 1u << CMDS * keys; mask++)
         for (unsigned heard = 0; heard <= CMDS * keys; heard++) {
             begin(keys);
             lose(mask, heard);
-            if (slow)
+            w.cmds[0].retry.delayed = hindrance == BUSY_GROUP;
+            if (hindrance == SLOW_CLIENT)
                 stand_still();
             ask_again();
             check(mask, keys);
@@ -261,14 +264,37 @@ static void try_all(uint32_t keys, bool slow)
  * its reply, or a SET fails although nothing overtook it. */
 TEST(lost_writes_keep_their_order_whichever_were_executed)
 {
-    try_all(1, false);
+    try_all(1, NO_HINDRANCE);
 }
 
 /* Breaks if retries reorder the parts of MSETs, or an executed write to one key
  * fails the retry for another key. */
 TEST(lost_parts_keep_their_order)
 {
-    try_all(KEYS, false);
+    try_all(KEYS, NO_HINDRANCE);
+}
+
+TEST(lost_writes_keep_their_order_in_a_busy_group)
+{
+    try_all(1, BUSY_GROUP);
+    try_all(KEYS, BUSY_GROUP);
+}
+
+/* Breaks if a void can wait for admission behind a write that is resent. */
+TEST(a_delayed_connection_resends_nothing_before_its_voids_are_answered)
+{
+    begin(1);
+    for (unsigned i = 0; i < CMDS; i++)
+        w.cmds[i].buckets = 1u << i; /* as if they shared no key */
+    lose(0, 1);
+    w.cmds[0].retry.delayed = true;
+    for (unsigned round = 0; round < 2; round++)
+        redis_on_retry(&w.door.retry);
+    assert_int_equal(w.n_asked, CMDS + 2);
+    assert_true(w.asked[CMDS].is_void && w.asked[CMDS + 1].is_void);
+    ask_again();
+    assert_string_equal(w.written[0], "abc");
+    end();
 }
 
 /* Breaks if a client that does not read accumulates replies or gets errors, or
@@ -276,8 +302,8 @@ TEST(lost_parts_keep_their_order)
  * refuses their writes. */
 TEST(writes_wait_for_a_client_that_does_not_read)
 {
-    try_all(1, true);
-    try_all(KEYS, true);
+    try_all(1, SLOW_CLIENT);
+    try_all(KEYS, SLOW_CLIENT);
 }
 
 /* Breaks if pops continue for a client that does not read, or the result of an
