@@ -4,8 +4,8 @@
 # All that the libraries may contain from other directories. A reference to
 # anything else fails the link.
 set(from_rpc
-  calls.c conn.c conn_count.c conn_fairness.c conn_input.c conn_reserve.c
-  conn_set.c conn_slow.c dial_queue.c dialer.c frame.c
+  calls.c conn.c conn_backlog.c conn_count.c conn_fairness.c conn_input.c
+  conn_reserve.c conn_set.c conn_slow.c dial_queue.c dialer.c frame.c
   net/address.c net/descriptors.c net/lookup.c net/nosigpipe.c net/pipe.c
   net/tcp.c
   tls/tls.c tls/tls_context.c tls/tls_flaws.c tls/tls_handshake.c tls/tls_hub.c

@@ -15,8 +15,8 @@ target_compile_options(coat_rpc_pure PRIVATE -fno-semantic-interposition)
 target_link_libraries(coat_rpc_pure PUBLIC coat_proto)
 
 add_library(coat_rpc STATIC
-  conn.c conn_count.c conn_fairness.c conn_input.c conn_reserve.c conn_set.c
-  conn_slow.c dialer.c listener.c oneshot.c
+  conn.c conn_backlog.c conn_count.c conn_fairness.c conn_input.c
+  conn_reserve.c conn_set.c conn_slow.c dialer.c listener.c oneshot.c
   net/descriptors.c
   net/lookup.c net/mailbox.c net/memory.c net/nosigpipe.c net/pipe.c net/tcp.c
   tls/accept_queue.c tls/tls.c tls/tls_context.c tls/tls_flaws.c

@@ -435,6 +435,7 @@ static size_t deliver(struct conn *c, struct slice bytes)
 {
     enum { AT_ONCE = 256 * 1024 }; /* of what was read ahead; then others */
     struct slice left = bytes;
+    const uint64_t until = c->burst + conn_quantum(c);
 
     assert(!c->delivering);
     c->delivering = true;
@@ -442,7 +443,8 @@ static size_t deliver(struct conn *c, struct slice bytes)
     while (left.size) {
         size_t size;
 
-        if (!may_deliver(c) || bytes.size - left.size >= AT_ONCE) {
+        if (!may_deliver(c) || bytes.size - left.size >= AT_ONCE ||
+            c->burst == until) {
             c->stashed = true;
             break;
         }
@@ -451,9 +453,11 @@ static size_t deliver(struct conn *c, struct slice bytes)
             break;
         left = slice_of(left.data + size, left.size - size);
         c->set->stats.frames_in++;
+        c->burst++;
         assert(c->begun == NO_FRAME);
     }
     c->delivering = false;
+    conn_backlog_update(c);
     if (c->claim && (left.size < bytes.size || c->deaf))
         conn_reserve_end(c);
     if (conn_closing(c) || c->deaf) {

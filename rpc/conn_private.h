@@ -31,16 +31,22 @@ enum line_place {
 
 TAILQ_HEAD(conn_list, conn);
 
+/* Connections that have a callback due from the loop: see `idle`. */
+struct ready_queue {
+    struct conn_list conns;
+    unsigned count;
+};
+
 struct conn_set {
     uv_loop_t *loop;
     struct conn_options options;
     struct conn_list all;
     struct conn_list dirty; /* has output that no write is under way for */
-    struct conn_list ready; /* has a callback due from the loop: see `idle` */
+    struct ready_queue ready, backlog; /* see conn_backlog.h */
+    unsigned backlogged;               /* connections, also paused ones */
     struct conn_list held[HELD_LISTS]; /* by the size of `conn.held` */
     struct conn_list slow; /* to be looked at by `timer`: conn_slow.c */
     unsigned count;
-    unsigned ready_count;
     size_t pending, partial; /* of all: `counted`, `held` */
     struct conn_stats stats;
 
@@ -57,7 +63,7 @@ struct conn_set {
     uint64_t turn; /* flushes so far */
     uint64_t late; /* the turn behind which a whole line was called, or 0 */
 
-    /* Runs while `ready` is not empty: the loop does not wait then. */
+    /* Runs while `ready` or `backlog` is not empty: the loop does not wait. */
     uv_idle_t idle;
     uv_timer_t timer; /* runs while `slow` is not empty */
     uv_prepare_t prepare; /* these two only when driven */
@@ -112,9 +118,11 @@ struct conn {
      * until conn_sent() reaches `exempt_until`. */
     uint64_t exempt, exempt_until;
     size_t dropping; /* bytes left of a frame that is not delivered */
+    uint64_t burst;  /* messages delivered since nothing was left stashed */
+    bool backlogged;
 
+    struct ready_queue *ready_in; /* or NULL */
     bool is_dirty;
-    bool is_ready;
     enum line_place in_line_as;
     uint64_t read_in; /* the set's turn in which it was read from, */
     size_t read_now;  /* ... and how much */
@@ -179,6 +187,13 @@ void conn_line_leave(struct conn *c);
 void conn_line_turn(struct conn_set *set);
 /* Is the time for reading over that began at `since`, by uv_hrtime()? */
 bool conn_line_is_over(const struct conn_set *set, uint64_t since);
+
+/* conn_backlog.c */
+
+/* Call after delivering, and when the input is dropped. */
+void conn_backlog_update(struct conn *c);
+/* Returns how many messages `c` may deliver before others have their turn. */
+unsigned conn_quantum(const struct conn *c);
 
 /* conn_input.c: all that changes the memory of `in` */
 

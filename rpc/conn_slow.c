@@ -83,6 +83,7 @@ void conn_drop_input(struct conn *c)
     conn_input_drop(c);
     c->in_at = 0;
     c->stashed = false;
+    conn_backlog_update(c);
     conn_reserve_end(c);
     conn_set_note_held(c);
 }

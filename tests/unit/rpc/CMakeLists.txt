@@ -5,11 +5,12 @@ add_library(coat_tls_test STATIC pki.c duplex.c)
 target_link_libraries(coat_tls_test PUBLIC coat_rpc)
 
 coat_unit_tests(
-  conn conn_bytes conn_count conn_fairness conn_input conn_set conn_slow dialer
-  listener oneshot
+  conn conn_backlog conn_bytes conn_count conn_fairness conn_input conn_set
+  conn_slow dialer listener oneshot
   net/lookup net/mailbox net/nosigpipe net/tcp
   WITH bench.c
   LIBS coat_rpc)
+target_link_options(unit_rpc_conn_backlog PRIVATE -Wl,--wrap=uv_hrtime)
 coat_unit_tests(
   calls dial_queue frame types
   net/address

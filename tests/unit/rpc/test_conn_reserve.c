@@ -158,7 +158,7 @@ static bool read_once(struct sender *x)
 /* Reads from the connections in turn until none can go on. */
 static void run(void)
 {
-    for (bool moved = true; moved || set->ready_count;) {
+    for (bool moved = true; moved || set->ready.count;) {
         size_t buffered = 0;
         moved = false;
         uv_timer_stop(&set->timer); /* only seconds_pass() checks */

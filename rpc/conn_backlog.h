@@ -1,0 +1,24 @@
+/* conn_backlog.h - lets connections with deep pipelines take turns.
+ *
+ * One read can hold a thousand commands. If each connection handled all of its
+ * read, a single request would wait for a thousand commands of every other. So
+ * a connection delivers only a quantum of messages at a time, which shrinks as
+ * more connections wait. It keeps the rest, and is not read meanwhile.
+ *
+ * A connection that has had its first quantum and still holds input is
+ * backlogged. Such connections take turns in a queue with its own time budget,
+ * so they hold up neither new input nor the callbacks of other connections.
+ *
+ * All this applies only to a set with `reading_ms`. */
+#ifndef RPC_CONN_BACKLOG_H
+#define RPC_CONN_BACKLOG_H
+
+#include "rpc/conn.h"
+
+enum { CONN_ROUND_MESSAGES = 8192 };
+
+/* Divides CONN_ROUND_MESSAGES among the connections that have input waiting,
+ * paused ones included. */
+unsigned conn_set_share(const struct conn_set *set);
+
+#endif
