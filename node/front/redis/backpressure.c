@@ -6,6 +6,7 @@
 #include "node/core/request/read_queue.h"
 #include "node/shell/resources/memory_limit.h"
 #include "proto/call/calls.h"
+#include "rpc/conn_backlog.h"
 
 enum {
     USUAL_FIRST = 128 << 10,
@@ -25,6 +26,17 @@ void redis_room_init(struct redis_client *c)
     c->usual = USUAL_FIRST;
     c->told = TOLD_FIRST;
     c->taking = (struct room_taking){.moved = c->door->l->ticks};
+}
+
+unsigned redis_cmds_allowed(const struct redis *d)
+{
+    unsigned share;
+
+    if (d->n_cmds - d->n_free < CONN_ROUND_MESSAGES / 2 + d->blocked)
+        return REDIS_CMDS_MAX;
+    share = conn_set_share(d->l->conns);
+    return MIN_OF(MAX_OF(share, (unsigned)REDIS_CMDS_MIN),
+                  (unsigned)REDIS_CMDS_MAX);
 }
 
 static size_t waiting(const struct redis_client *c)

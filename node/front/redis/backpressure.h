@@ -20,8 +20,13 @@
 
 #include "node/front/redis/redis.h"
 
-enum { REDIS_HOLD_BYTES = 4 << 20 };
+enum { REDIS_HOLD_BYTES = 4 << 20, REDIS_CMDS_MIN = 16 };
 
+/* Returns how many commands a client may have in progress. While its loop has
+ * many, that is an equal share. This bounds the replies that one iteration can
+ * have to handle, and the commands that a new one finds ahead of it. A client
+ * waits only for its own commands, so those of others cannot block it. */
+unsigned redis_cmds_allowed(const struct redis *d);
 /* Returns true if too many replies are pending to start another command. */
 bool redis_is_full(const struct redis_client *c);
 /* Returns true if a client that was paused for having too many pending replies

@@ -200,7 +200,7 @@ static bool still_stalled(const struct redis_client *c)
     case REDIS_STALL_EMPTY:
         return c->count > 0;
     case REDIS_STALL_ROOM:
-        return c->count > REDIS_CMDS_MAX / 2 ||
+        return c->count > redis_cmds_allowed(c->door) / 2 ||
                c->kept > REDIS_KEEP_BYTES / 2 || redis_stays_full(c);
     case REDIS_STALL_BUCKETS:
         for (uint64_t left = c->stalled_for; left; left &= left - 1)

@@ -152,8 +152,9 @@ static bool waits_for_chains(const struct redis_client *c,
 static bool may_start(struct redis_client *c, const struct redis_command *what,
                       const struct redis_args *a, struct redis_plan plan)
 {
-    if (c->alone || c->retrying || c->count >= REDIS_CMDS_MAX ||
-        c->kept >= REDIS_KEEP_BYTES) {
+    if (c->alone || c->retrying || c->kept >= REDIS_KEEP_BYTES ||
+        (c->count >= REDIS_CMDS_MIN &&
+         c->count >= redis_cmds_allowed(c->door))) {
         redis_stall(c, REDIS_STALL_ROOM);
         return false;
     }

@@ -47,6 +47,8 @@ coat_unit_tests(
   redis/backpressure redis/database
   WITH redis/talk.c redis/staged.c
   LIBS coat_daemon_test coat_front)
+target_link_options(unit_node_front_redis_backpressure PRIVATE
+  -Wl,--wrap=conn_set_share)
 coat_unit_tests(
   redis/across redis/commands/admission redis/reread
   doors

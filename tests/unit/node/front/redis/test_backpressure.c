@@ -119,4 +119,54 @@ STAGED_TEST(replies_behind_a_command_under_way_are_bounded)
     buf_release(&b);
 }
 
+/* Starts as many commands as the client may have. */
+static void start_all_allowed(struct redis_client *c)
+{
+    static const struct redis_command slow = {.name = "slow"};
+
+    while (c->count < redis_cmds_allowed(c->door))
+        assert_non_null(redis_cmd_new(c, &slow));
+}
+
+static void finish_until(struct redis_client *c, unsigned left)
+{
+    while (c->count > left) {
+        struct redis_cmd *cmd = TAILQ_FIRST(&c->cmds);
+        (void)redis_begin(cmd);
+        redis_end(cmd);
+    }
+}
+
+static unsigned share;
+
+unsigned share_of(const void *set) __asm__("__wrap_conn_set_share");
+
+unsigned share_of(const void *set UNUSED)
+{
+    return share;
+}
+
+/* Breaks if each of many pipelines can have a thousand commands in progress, or
+ * one waits for the commands of others. */
+STAGED_TEST(a_busy_loop_gives_each_pipeline_its_share)
+{
+    struct redis_client *c = NULL;
+
+    share = 40;
+    for (unsigned i = 0; i < MANY; i++) {
+        start_all_allowed(c = staged_client());
+        assert_int_equal(c->count, i < 4 ? REDIS_CMDS_MAX : share);
+    }
+    assert_false(staged_says(c, "get a\r\n"));
+    finish_until(c, share / 2 + 1);
+    assert_true(c->conn->paused);
+    finish_until(c, share / 2);
+    assert_false(c->conn->paused);
+    share = 0;
+    assert_int_equal(redis_cmds_allowed(c->door), REDIS_CMDS_MIN);
+    staged.door->blocked = 4 * REDIS_CMDS_MAX; /* these do not count */
+    assert_int_equal(redis_cmds_allowed(c->door), REDIS_CMDS_MAX);
+    staged.door->blocked = 0;
+}
+
 TEST_GROUP(start_with_one_loop, redis_daemon_stop)
