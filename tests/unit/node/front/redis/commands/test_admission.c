@@ -151,16 +151,16 @@ ANSWERING_TEST(a_lost_write_keeps_its_sequence_number)
     assert_int_equal(asked[2].session.sequence, asked[0].session.sequence);
 }
 
-/* Breaks if load fails a write after five seconds, or holds it forever. */
+/* Breaks if load fails a write whose group still answers. */
 ANSWERING_TEST(a_write_waits_while_its_group_has_no_room)
 {
     assert_begins("getdel a");
     for (unsigned minute = 0; minute <= 10; minute++) {
         staged.now.ms += 60000;
         decide(minute, STATUS_BUSY);
-        assert_admits(minute < 10 ? "DELETE:a" : "");
+        assert_admits("DELETE:a");
     }
-    assert_memory_equal(client->conn->out.data, "-TRYAGAIN", 9);
+    assert_int_equal(client->conn->out.size, 0);
 }
 
 /* Breaks if the end of a slow pipeline times out while its start succeeds. */
