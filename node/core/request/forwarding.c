@@ -13,6 +13,7 @@
 #include "node/core/txn/progress.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
+#include "proto/call/eval.h"
 #include "proto/op/round.h"
 
 enum {
@@ -81,6 +82,17 @@ static uint32_t sender_of(struct origin from)
            origin_sender(from) * 31;
 }
 
+static bool is_queued_read(enum op op)
+{
+    return op == OP_GET || op == OP_LOOK || op == OP_SCAN;
+}
+
+static bool is_cancellable(const struct routed *q)
+{
+    return is_queued_read(routed_op(q)) ||
+           (routed_op(q) == OP_EVAL && q->operation->argument & EVAL_READ_ONLY);
+}
+
 void forwarding_send(struct shard *s, const struct routed *q,
                      struct effects *fx)
 {
@@ -91,6 +103,7 @@ void forwarding_send(struct shard *s, const struct routed *q,
                           .group = q->group, .keyspace = q->keyspace,
                           .slot = q->slot, .changes = s->owners.changes,
                           .deadline = q->deadline,
+                          .cancellable = is_cancellable(q),
                           .bytes = (uint32_t)operation_bytes(q->operation)};
     struct forward f = {.keyspace = q->keyspace, .operation = *q->operation,
                         .session = *q->session, .entry_node = q->entry_node};
@@ -120,11 +133,6 @@ void forwarding_send(struct shard *s, const struct routed *q,
     forward_encode(peers_out(p, CHANNEL_BULK), &f);
 }
 
-static bool is_queued_read(enum op op)
-{
-    return op == OP_GET || op == OP_LOOK || op == OP_SCAN;
-}
-
 void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
 {
     const struct peer *told = NULL;
@@ -139,7 +147,7 @@ void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
         if (!w->used || w->from.conn != conn ||
             origin_sender(w->from) != sender)
             continue;
-        w->forgotten = is_queued_read(w->op) || w->op == OP_EVAL;
+        w->forgotten = w->cancellable;
         p = peers_with(s, w->node, w->group);
         if (!w->forgotten || !p || p == told || !p->up[CHANNEL_BULK])
             continue;

@@ -18,6 +18,7 @@ struct forwarded {
     instant deadline;
     uint32_t bytes;      /* of the request */
     bool used;
+    bool cancellable; /* it changes nothing */
     bool forgotten; /* its client has left, and the leader was told */
     uint32_t generation;
     uint32_t next_free;

@@ -339,17 +339,17 @@ static void choose(struct shard *s, struct group_queue *g,
             s->evaluations->next_sweep = s->now;
             wake(s, 0);
         }
-        if (x->batch || x->must_refuse || x->locked || x->job.cancelled ||
-            waits_for_thread(s, x))
+        if (x->batch || x->must_refuse || x->locked || x->job.cancelled)
             continue;
         if (message_window_blocks(script_queue_window(s), x->messages,
                                   s->now)) {
+            script_request_end_job(s, x, 0); /* others may use its thread */
             progress_report_entry(s, (instant){0});
             g->may_start = true;
             wake(s, AGAIN_MS);
             continue;
         }
-        if (!is_next(x, x->slow ? NULL : g->front))
+        if (waits_for_thread(s, x) || !is_next(x, x->slow ? NULL : g->front))
             continue;
         if (x->slow && !x->tries)
             batch_begin(s, x);

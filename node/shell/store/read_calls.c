@@ -135,6 +135,7 @@ struct call_job {
     uint32_t group;
     uint64_t token;
     struct read_job turn; /* it waits with its view, so it keeps its order */
+    struct shard *shard;  /* a stopping loop forgets it before its jobs end */
     uint64_t cpu_us;
     struct read_call look; /* borrows the shard's operation until EVENT_READ */
     uint8_t slots[SLOT_COUNT / 8], frozen[SLOT_COUNT / 8];
@@ -304,7 +305,7 @@ static void call_done(void *job)
     j->calls->delivered += j->produced;
     if (j->look.piece)
         piece_done(j, &e);
-    read_queue_finish(j->job.l->shard, &j->turn, j->cpu_us);
+    read_queue_finish(j->shard, &j->turn, j->cpu_us);
     frontends_reading(j->job.l, j->turn.from, false);
     loop_step(j->job.l, &e);
     read_call_context_release(&j->context);
@@ -331,6 +332,7 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
                                .lane = READ_LANE_CALLS};
     j->batches.cold = stores_are_cold(l);
     j->calls = k;
+    j->shard = l->shard;
     j->delivered = k->delivered;
     j->group = e->group;
     j->token = e->read.token;
