@@ -89,6 +89,7 @@ enum {
     LEVEL_OF_BACKUP_FORMATS = 10, /* a manifest's format is its level */
     LEVEL_OF_CLEANUP = 10, /* stores record the cleanup after a flush */
     LEVEL_OF_NAMING_LEADERS = 10, /* sentinels prefer leaders and heavy nodes */
+    LEVEL_OF_POSITIONS = 10, /* a page of a scan says where a watch continues */
     LEVEL_OF_READERS_LAG = 10, /* readers of key events slow down all nodes */
     LEVEL_OF_REFERRALS = 10, /* sentinels announce the readers of replicas */
     LEVEL_OF_SLOT_MAP_READS = 10, /* nodes announce cluster clients */

@@ -288,6 +288,9 @@ static inline uint64_t machine_version(const struct machine *m, uint64_t index)
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: `slots` is as it was. */
 MUST_CHECK enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
                                           struct slice record);
+/* Returns machine_version() of a store, whose slots record must be valid. */
+uint64_t machine_stored_version(const struct group_record *record,
+                                struct slice slots);
 /* The rest: the records of kinds 'a', 'e', 'h', 'k', 'l', 'n', 'p', 'r', 'v'
  * and '~K' as puts, in the order of their keys; NULL: there are none. */
 MUST_CHECK enum status machine_load_kept(struct machine *m,

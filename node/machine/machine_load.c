@@ -128,6 +128,12 @@ static enum status check_slots(struct slice record)
                : STATUS_CORRUPT;
 }
 
+uint64_t machine_stored_version(const struct group_record *record,
+                                struct slice slots)
+{
+    return (record->applied_index + get_u64(slots.data + 8)) << 10 | 1023;
+}
+
 enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
                                struct slice record)
 {

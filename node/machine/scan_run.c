@@ -52,7 +52,7 @@ enum status scan_run_begin(struct scan_run *r, uint32_t group,
     if (!group) /* the meta group has no keys */
         return STATUS_INVALID;
     *r = (struct scan_run){.keyspace = keyspace, .first_end_ms = UINT64_MAX,
-                           .work_max = SCAN_WORK_MAX};
+                           .work_max = SCAN_WORK_MAX, .position.group = group};
     st = scan_decode(request, &r->scan);
     if (st != STATUS_OK)
         return st;
@@ -85,6 +85,8 @@ enum status scan_run_state(struct scan_run *r,
                      : MAX_OF(r->gone_ms, record->clock_ms);
     r->record.members = slice_of(NULL, 0);
     r->status = machine_load_slots(r->slots, slots);
+    if (r->status == STATUS_OK)
+        r->position.version = machine_stored_version(record, slots);
     if (r->status == STATUS_OK && r->scan.key.size &&
         !slots_own(r->slots, slot_in(r->keyspace, r->scan.key)))
         r->status = STATUS_MOVED;
@@ -116,8 +118,11 @@ static bool stop(struct scan_run *r, struct slice key, bool taken)
 static bool wanted(struct scan_run *r, struct slice key,
                    const struct layout_value *v)
 {
-    if (layout_value_expired(v, r->gone_ms) ||
-        !scan_wants_type(&r->scan.listing, layout_public_type(v->type)))
+    if (layout_value_expired(v, r->gone_ms)) {
+        r->position.expired_ms = layout_value_end(v);
+        return false;
+    }
+    if (!scan_wants_type(&r->scan.listing, layout_public_type(v->type)))
         return false;
     if (!slots_own(r->slots, slot_in(r->keyspace, key)) &&
         !PLANTED(SCAN_NOT_OWNED))
@@ -373,9 +378,12 @@ enum status scan_run_end(struct scan_run *r)
         .counted = r->counted,
         .index = r->record.applied_index,
         .clock_ms = r->record.clock_ms,
+        .position = r->position,
         .next = buf_slice(&r->next),
     };
 
+    if (r->scan.flags & SCAN_POSITION)
+        page.flags |= SCAN_PAGE_POSITION;
     if (r->status == STATUS_OK) {
         page.ownership = ownership(r);
         scan_writer_end(&r->writer, &page);

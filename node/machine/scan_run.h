@@ -46,6 +46,7 @@ struct scan_run {
     struct buf lower, upper;   /* of the walk, as store keys */
     struct group_record record;
     uint8_t slots[SLOT_TABLE_BYTES]; /* the group owns, bit per slot */
+    struct scan_position position;   /* lacks the anchor's id */
     struct scan_writer writer;
     struct buf next;
     /* The store key at which the walk leaves the common prefix that was just

@@ -93,6 +93,8 @@ static const char *for_scan(const struct holder *h, struct slice value)
 
     if (scan_decode(value, &s) != STATUS_OK)
         return "scan";
+    if (scan_is_get(&s))
+        return named(h, "get");
     if (s.flush && named(h, "flushdb"))
         return "flushdb";
     return either(named(h, "scan"), s.flags & (SCAN_KEYS_ONLY | SCAN_COUNT_ONLY)

@@ -269,7 +269,8 @@ static enum lack for_range(const struct holder *h, uint64_t keyspace,
     bool may = false;
 
     if (o->op == OP_SCAN && scan_decode(o->value, &scan) == STATUS_OK)
-        may = may_scan(h, keyspace, &scan);
+        may = scan_is_get(&scan) ? !for_key(h, RIGHT_READ, keyspace, scan.key)
+                                 : may_scan(h, keyspace, &scan);
     else if (o->op == OP_WATCH && watch_decode(o->value, &w) == STATUS_OK)
         may = (w.kind == WATCH_KEY ? rights_cover_key : rights_cover)(
             h, RIGHT_READ, keyspace,

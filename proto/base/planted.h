@@ -322,6 +322,9 @@
     /* the C library */                                                        \
     X(POP_NOT_AWAITED, "a pop that is being committed ends at its timeout")    \
     X(STRANDED_WATCH_STAYS, "a watch that finds no leader never ends")         \
+    X(POSITION_OF_LAST_PAGE, "a scan's position follows its later pages")      \
+    X(POSITION_AT_REPLY, "a page's position is that of its reply")             \
+    X(POSITION_UNSWEPT, "a position precedes the expiry of a missing key")     \
     X(ELECTED_TOO_LATE, "a reply that outlasted its lease makes a leader")     \
     X(LATE_LOOP_EXPIRES, "a late loop expires requests before it reads")       \
     X(TIMEOUT_BY_CACHED_TIME, "a timeout starts when the loop last ran")       \

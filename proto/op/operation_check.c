@@ -17,6 +17,7 @@
 #include "proto/op/keyspace.h"
 #include "proto/op/operation_limit.h"
 #include "proto/op/round.h"
+#include "proto/op/scan.h"
 #include "proto/standby/standby.h"
 
 static bool several(uint32_t flags)
@@ -461,6 +462,8 @@ unsigned operation_level(const struct operation *o)
 
     if (o->flags & (OPERATION_ANY_GROUP | OPERATION_ABSENCE))
         level = MAX_OF(level, (unsigned)LEVEL_OF_ROUNDS);
+    if (o->op == OP_SCAN && o->value.size && o->value.data[0] & SCAN_POSITION)
+        level = LEVEL_OF_POSITIONS;
     return operation_has_calls(o->op) || o->op == OP_EVAL
                ? MAX_OF(level, call_level(o))
                : level;

@@ -68,6 +68,8 @@ enum status scan_decode(struct slice bytes, struct scan *out)
     if (out->listing.delimiter.size > SCAN_DELIMITER_BYTES_MAX ||
         (out->flags & SCAN_LISTING && out->flags & SCAN_COUNT_ONLY))
         return STATUS_INVALID;
+    if (out->flags & SCAN_POSITION && out->flags & SCAN_STALE)
+        return STATUS_INVALID;
     /* Rights are checked by the bounds, which a sample does not keep to. */
     if (out->flags & SCAN_SAMPLE && (!(out->flags & SCAN_COUNT_ONLY) ||
                                      begin_size || end_size || pattern_size))
@@ -77,6 +79,14 @@ enum status scan_decode(struct slice bytes, struct scan *out)
     if (!out->bytes_max)
         out->bytes_max = SCAN_PAGE_BYTES_DEFAULT;
     return STATUS_OK;
+}
+
+bool scan_is_get(const struct scan *s)
+{
+    return s->flags == SCAN_POSITION && !s->group && !s->flush &&
+           slice_equal(s->begin, s->key) && s->end.size == s->key.size + 1 &&
+           slice_equal(slice_of(s->end.data, s->key.size), s->key) &&
+           !s->end.data[s->key.size];
 }
 
 void scan_prefix_end(struct slice prefix, struct buf *out)
@@ -122,6 +132,14 @@ enum status scan_page_decode(struct slice bytes, struct scan_page *out)
     out->ownership = reader_u64(&r);
     next_size = reader_u32(&r);
     out->gap = reader_u32(&r);
+    if (out->flags & SCAN_PAGE_POSITION) {
+        if (reader_left(&r) < SCAN_POSITION_BYTES)
+            return STATUS_BAD_MESSAGE;
+        r.end -= SCAN_POSITION_BYTES;
+        out->position =
+            (struct scan_position){get_u64(r.end), get_u64(r.end + 8),
+                                   get_u32(r.end + 16), get_u32(r.end + 20)};
+    }
     if (r.failed || next_size > reader_left(&r) ||
         next_size > SCAN_BOUND_BYTES_MAX)
         return STATUS_BAD_MESSAGE;
@@ -181,6 +199,9 @@ void scan_writer_end(struct scan_writer *w, const struct scan_page *p)
 
     assert(!(p->flags & SCAN_PAGE_VALUES));
     buf_append(w->out, p->next.data, p->next.size);
+    if (p->flags & SCAN_PAGE_POSITION)
+        scan_position_write(buf_grow(w->out, SCAN_POSITION_BYTES) +
+                                SCAN_POSITION_BYTES, &p->position);
     at = w->out->data + w->begun;
     put_u32(at, p->flags | (w->values ? SCAN_PAGE_VALUES : 0));
     put_u32(at + 4, w->records);
@@ -190,6 +211,16 @@ void scan_writer_end(struct scan_writer *w, const struct scan_page *p)
     put_u64(at + 32, p->ownership);
     put_u32(at + 40, (uint32_t)p->next.size);
     put_u32(at + 44, p->gap);
+}
+
+void scan_position_write(uint8_t *page_end, const struct scan_position *p)
+{
+    uint8_t *at = page_end - SCAN_POSITION_BYTES;
+
+    put_u64(at, p->version);
+    put_u64(at + 8, p->expired_ms);
+    put_u32(at + 16, p->group);
+    put_u32(at + 20, p->anchor_id);
 }
 
 /* A bijection that spreads bits well (the finalizer of splitmix64; Steele, Lea,

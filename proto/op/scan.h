@@ -42,6 +42,14 @@
  * which has that prefix as its key and the type of the first matching key. A
  * collection's record has its length in place of the value size.
  *
+ * SCAN_POSITION (feature level 10; not with SCAN_STALE) appends to the page
+ *
+ *   u64 version | u64 expired | u32 group | u32 anchor id
+ *
+ * A watch (watch.h) after that version gets exactly the changes that the page
+ * lacks, and the expiry of keys that it omits but that await their removal.
+ * `expired` is the deadline of one such key, or 0.
+ *
  * Pure; all decoders check bounds; any thread. */
 #ifndef PROTO_OP_SCAN_H
 #define PROTO_OP_SCAN_H
@@ -62,12 +70,15 @@ enum scan_flag {
     SCAN_STALE = 1u << 3,      /* any replica's state */
     SCAN_SAMPLE = 1u << 4,
     SCAN_LISTING = 1u << 5,
+    SCAN_POSITION = 1u << 7,
 };
-enum { SCAN_FLAGS_ALL = (1u << 6) - 1, LEVEL_OF_LISTINGS = 7 };
+enum { SCAN_FLAGS_ALL = ((1u << 6) - 1) | SCAN_POSITION };
+enum { LEVEL_OF_LISTINGS = 7 };
 
 enum {
     SCAN_HEADER_BYTES = 28,
     SCAN_PAGE_HEADER_BYTES = 48,
+    SCAN_POSITION_BYTES = 24,
     SCAN_RECORD_BYTES = 24,             /* before key and value */
     SCAN_BOUND_BYTES_MAX = KEY_BYTES_MAX + 1, /* of begin and end */
     SCAN_PATTERN_BYTES_MAX = 256,
@@ -106,6 +117,9 @@ void scan_encode(const struct scan *s, struct buf *out);
  * that is not closed; KEY_EMPTY: no group. */
 MUST_CHECK enum status scan_decode(struct slice bytes, struct scan *out);
 
+/* Returns true for a get with a position: a scan of only its routing key. */
+bool scan_is_get(const struct scan *s);
+
 /* Append the smallest bound above all keys that begin with `prefix` to `out`;
  * nothing when there is none (only 0xff bytes, or empty). */
 void scan_prefix_end(struct slice prefix, struct buf *out);
@@ -124,6 +138,7 @@ static inline bool scan_wants_type(const struct scan_listing *l, uint8_t type)
 enum scan_page_flag {
     SCAN_PAGE_MORE = 1u << 0,    /* `next` says where */
     SCAN_PAGE_VALUES = 1u << 1,  /* records have their values */
+    SCAN_PAGE_POSITION = 1u << 7,
 };
 
 struct scan_record {
@@ -138,6 +153,11 @@ struct scan_record {
 /* Is that its name? Case does not count. */
 bool scan_type_is(uint8_t type, struct slice name);
 
+struct scan_position {
+    uint64_t version, expired_ms;
+    uint32_t group, anchor_id;
+};
+
 struct scan_page {
     unsigned flags;
     uint32_t records;      /* in it */
@@ -147,6 +167,7 @@ struct scan_page {
     uint64_t clock_ms;     /* the group clock there */
     uint64_t ownership;    /* of the slots owned there: the XOR over all groups
                               is the same whenever every slot has one owner */
+    struct scan_position position; /* with SCAN_PAGE_POSITION */
     struct slice next;
     struct reader rows;    /* scan_page_record() reads them in turn */
 };
@@ -176,6 +197,9 @@ static inline size_t scan_writer_bytes(const struct scan_writer *w)
 /* `p`: flags but VALUES, counted, index, clock, ownership, next (copied; must
  * not point into `out`). */
 void scan_writer_end(struct scan_writer *w, const struct scan_page *p);
+
+/* Overwrites the position that ends a page with SCAN_PAGE_POSITION. */
+void scan_position_write(uint8_t *page_end, const struct scan_position *p);
 
 /* What a slot adds (by XOR) to the ownership; all slots together. */
 uint64_t scan_ownership_of(uint16_t slot);

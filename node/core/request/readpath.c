@@ -13,6 +13,7 @@
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/blocked.h"
 #include "node/core/request/overdue.h"
+#include "node/core/request/page_position.h"
 #include "node/core/request/read_queue.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
@@ -717,6 +718,9 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
         read_queue_scanned(s, x);
     if (reply.status == STATUS_EXPIRED && x->due_ms &&
         overdue_after_read(s, x, true, fx))
+        return;
+    if (reply.status == STATUS_OK && !x->backup && !x->archive &&
+        page_position_finish(s, x, &reply, fx))
         return;
     if (reply.status == STATUS_OK && !x->backup &&
         evades_hold(shard_find(s, x->group), x))

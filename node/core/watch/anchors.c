@@ -8,8 +8,8 @@
 
 /* Before the first leader id, the cluster's id at least detects a restore. The
  * keyspace's id tells it from a dropped one of the same name. */
-static uint32_t id_at(const struct shard *s, const struct replica *r,
-                      uint32_t keyspace, uint64_t version)
+uint32_t anchors_id_at(const struct shard *s, const struct replica *r,
+                       uint32_t keyspace, uint64_t version)
 {
     const uint32_t initial = leader_ids_mix(get_u64(s->map->cluster), r->group);
     const uint32_t id = leader_ids_at(r->machine.leader_ids, version, initial);
@@ -43,7 +43,7 @@ bool anchors_admit(struct shard *s, struct replica *r, struct origin from,
         want_id(s, r, fx);
     if (!m->anchor.id || PLANTED(CURSOR_ID_IGNORED))
         return true;
-    id = id_at(s, r, keyspace, m->anchor.version);
+    id = anchors_id_at(s, r, keyspace, m->anchor.version);
     if (id == m->anchor.id && m->anchor.version <= r->watched->recent.through)
         return true;
     reply.detail = id ? WATCH_FORKED_TEXT
@@ -55,7 +55,7 @@ bool anchors_admit(struct shard *s, struct replica *r, struct origin from,
 void anchors_stamp(struct shard *s, struct watch *w)
 {
     const uint64_t head = w->replica->watched->recent.through;
-    const uint32_t id = id_at(s, w->replica, w->range.keyspace, head);
+    const uint32_t id = anchors_id_at(s, w->replica, w->range.keyspace, head);
     const size_t before = w->sending.cap;
 
     if (w->anchored)

@@ -5,6 +5,10 @@
 
 #include "node/core/watch/watches.h"
 
+/* Returns the id of an anchor at an applied version, or 0 if it is too old. */
+uint32_t anchors_id_at(const struct shard *s, const struct replica *r,
+                       uint32_t keyspace, uint64_t version);
+
 /* Returns true if the request has no anchor, or one in the group's history.
  * Otherwise replies COMPACTED. Makes a group without a leader id log one. */
 bool anchors_admit(struct shard *s, struct replica *r, struct origin from,
