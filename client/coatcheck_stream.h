@@ -48,10 +48,9 @@
  * process: keep the text that coat_scan_cursor() or coat_watch_cursor()
  * returns, and pass it as the option `cursor`.
  *
- * TO KEEP A COPY of some keys, open the watch first, then scan, then take the
- * events: so no change is missed. Skip events of versions that the copy has
- * already: those up to the version of its entry. client/example_mirror.c does
- * this. */
+ * TO KEEP A COPY of some keys, read them with coat_get_with_position() or a
+ * scan with COAT_POSITION. Pass the read's POSITION to a watch as its `cursor`,
+ * and read again if that ends with COAT_COMPACTED. */
 #ifndef CLIENT_COATCHECK_STREAM_H
 #define CLIENT_COATCHECK_STREAM_H
 
@@ -69,6 +68,7 @@ enum coat_scan_flag {
     COAT_REVERSE = 1 << 0,   /* from the last key to the first */
     COAT_KEYS_ONLY = 1 << 1, /* no values, only their sizes */
     COAT_LENGTHS = 1 << 2,   /* enables coat_scan_length() */
+    COAT_POSITION = 1 << 4,  /* enables coat_scan_position() */
 };
 
 /* Which keys. Begin with COAT_SCAN_OPTIONS, which means all; each option that
@@ -167,6 +167,19 @@ void coat_scan_cancel(struct coat_scan *scan);
  * and _ that is a little longer than that entry's key. Free it with
  * free(). */
 char *coat_scan_cursor(const struct coat_scan *scan);
+
+/* With COAT_POSITION, returns a cursor from which a watch misses no change that
+ * the scan lacks. The watch may repeat changes that later pages already showed:
+ * skip an event unless its version is above that of the key's entry. It may
+ * also report the removal of a key that the scan did not list.
+ *
+ * Give the watch the scan's keyspace and tag, and its `prefix`; without one,
+ * its `begin` and `end`; without those, the start of `pattern` before the first
+ * wildcard as `prefix`. If you resume a scan, keep its first position.
+ *
+ * Returns NULL until the first entry or a successful end. Free it with free().
+ * Such a scan is never stale, and needs feature level 10. */
+char *coat_scan_position(const struct coat_scan *scan);
 
 /* The type of the last entry delivered, as Redis' TYPE names it: "string",
  * "hash", "set", "zset", "list", "stream", "ReJSON-RL" or "MBbloom--"; or
@@ -279,7 +292,8 @@ struct coat_watch_options {
                            choose keys have to be the same as before */
     uint64_t after; /* begin after this version, from a reply or event; 0: not
                        used. Only with `key` or `tag`, because each group has
-                       its own versions, and without a cursor */
+                       its own versions, and without a cursor. A read's position
+                       is better: it also detects a rollback */
 };
 
 #ifdef __cplusplus
@@ -416,6 +430,33 @@ enum coat_status coat_watch_next(struct coat_watch *watch, unsigned timeout,
 
 /* Close a watch that was opened on a session; NULL is legal. */
 void coat_watch_close(struct coat_watch *watch);
+
+/* ---- reading a key before watching it ---- */
+
+/* As coat_on_reply. `position` is valid until the callback returns. It is NULL
+ * unless the status is COAT_OK, COAT_NOT_FOUND, COAT_WRONG_TYPE or
+ * COAT_VALUE_TOO_LARGE. */
+typedef void coat_on_position(const struct coat_reply *reply,
+                              const char *position, void *user);
+
+/* As coat_get(), and also gives a position. With that as its `cursor`, a watch
+ * of this `key` delivers exactly the changes after the read. It always reads
+ * from the leader, and ignores the lane. The blocking form sets *position to
+ * NULL or to a text that you free with free().
+ *
+ *   COAT_INVALID        `how` asks for COAT_STALE
+ *   COAT_READONLY       the cluster is a standby, which has no watches
+ *   COAT_WRONG_VERSION  the cluster is below feature level 10 */
+enum coat_status coat_get_with_position(struct coat_client *client,
+                                        struct coat_bytes key,
+                                        const struct coat_call *how,
+                                        coat_on_position *on_position,
+                                        void *user);
+enum coat_status coat_get_with_position_wait(struct coat_session *session,
+                                             struct coat_bytes key,
+                                             const struct coat_call *how,
+                                             const struct coat_reply **reply,
+                                             char **position);
 
 /* ---- change streams ---- */
 

@@ -139,3 +139,99 @@ enum coat_status document_submit(struct coat_client *c,
     buf_release(&room);
     return st;
 }
+
+/* ---- with a position ----
+ *
+ * The position's read has no content, but the key's version. It also fits the
+ * content that is read next, if that has the same version. */
+
+struct positioned_get {
+    struct coat_client *client;
+    struct document_request request;
+    struct coat_call how;
+    instant deadline;
+    coat_on_position *on_position;
+    void *user;
+    uint64_t version;
+    char *position;
+    uint8_t bytes[]; /* the key and the path */
+};
+
+static coat_on_position on_position_read;
+
+static void finish(struct positioned_get *g, const struct coat_reply *r,
+                   const char *position)
+{
+    g->on_position(r, position, g->user);
+    free(g->position);
+    free(g);
+}
+
+static void finish_if_refused(struct positioned_get *g, enum coat_status st)
+{
+    if (st)
+        finish(g, &(struct coat_reply){.status = st, .detail = ""}, NULL);
+}
+
+static enum coat_status read_position(struct positioned_get *g)
+{
+    const struct slice key = g->request.key;
+
+    return coat_get_with_position(g->client, COAT_BYTES(key.data, key.size),
+                                  &g->how, on_position_read, g);
+}
+
+static void on_content(const struct coat_reply *r, void *user)
+{
+    struct positioned_get *g = user;
+    const bool deleted = r->status == COAT_NOT_FOUND && !r->detail[0];
+
+    if (r->status ? !deleted : r->version == g->version)
+        finish(g, r, r->status ? NULL : g->position);
+    else if (instant_reached(engine_now(g->client), g->deadline))
+        finish_if_refused(g, COAT_TIMEOUT);
+    else
+        finish_if_refused(g, read_position(g));
+}
+
+static void on_position_read(const struct coat_reply *r, const char *position,
+                             void *user)
+{
+    struct positioned_get *g = user;
+
+    if (!r->version) {
+        finish(g, r, position);
+        return;
+    }
+    free(g->position);
+    g->position = xstrdup(position);
+    g->version = r->version;
+    g->how.consistency = COAT_LINEARIZABLE;
+    finish_if_refused(
+        g, document_submit(g->client, &g->request, &g->how, on_content, g));
+}
+
+enum coat_status document_get_with_position(struct coat_client *c,
+                                            const struct document_request *d,
+                                            const struct coat_call *how,
+                                            coat_on_position *on_position,
+                                            void *user)
+{
+    struct positioned_get *g = xmalloc(sizeof *g + d->key.size + d->path.size);
+    enum coat_status st;
+
+    *g = (struct positioned_get){c, *d, *how, .on_position = on_position,
+                                 .user = user};
+    g->request.key.data = g->bytes;
+    g->request.path.data = g->bytes + d->key.size;
+    if (d->key.size)
+        memcpy(g->bytes, d->key.data, d->key.size);
+    if (d->path.size)
+        memcpy(g->bytes + d->key.size, d->path.data, d->path.size);
+    st = read_position(g);
+    g->deadline = instant_add(
+        engine_now(c), how->timeout ? MS(how->timeout) : c->settings.timeout);
+    if (st)
+        free(g);
+    return st;
+}

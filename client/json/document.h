@@ -38,4 +38,12 @@ enum coat_status document_submit(struct coat_client *c,
                                  const struct coat_call *how,
                                  coat_on_reply *on_reply, void *user);
 
+/* Submits a JSON_GET like coat_get_with_position(). A path that matches nothing
+ * and a key of another type get no position. */
+enum coat_status document_get_with_position(struct coat_client *c,
+                                            const struct document_request *d,
+                                            const struct coat_call *how,
+                                            coat_on_position *on_position,
+                                            void *user);
+
 #endif

@@ -55,6 +55,19 @@ const char *cursor_keyspace_alias(const char *keyspace)
 
 /* ---- cursors of watches ---- */
 
+uint32_t cursor_watch_identity(const char *keyspace, enum watch_kind kind,
+                               struct slice begin, struct slice end,
+                               struct slice tag)
+{
+    uint8_t byte = (uint8_t)kind;
+    uint32_t id = cursor_identity(2, slice_str(keyspace));
+
+    id = cursor_identity(id, begin);
+    id = cursor_identity(id, end);
+    id = cursor_identity(id, tag);
+    return cursor_identity(id, slice_of(&byte, 1));
+}
+
 void cursor_add(struct buf *rows, struct cursor_row row)
 {
     buf_append(rows, &row, sizeof row);

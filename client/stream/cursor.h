@@ -41,6 +41,11 @@ const char *cursor_keyspace_alias(const char *keyspace);
 
 /* ---- cursors of watches ---- */
 
+/* Returns the identity of a watch with these options. */
+uint32_t cursor_watch_identity(const char *keyspace, enum watch_kind kind,
+                               struct slice begin, struct slice end,
+                               struct slice tag);
+
 /* A watch's position in one group. watch_tools.c has two more kinds of row. */
 struct cursor_row {
     uint32_t group;

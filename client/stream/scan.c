@@ -71,8 +71,11 @@ static const char *check(const struct coat_scan_options *o)
         return "a bound, prefix or tag is longer than a key";
     if (o->pattern.size > SCAN_PATTERN_BYTES_MAX)
         return "a pattern can have at most 256 bytes";
-    if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS))
+    if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS |
+                               COAT_POSITION))
         return "a flag does not apply to a scan";
+    if (o->flags & COAT_POSITION && o->consistency == COAT_STALE)
+        return POSITION_NOT_STALE;
     if (o->page_bytes > SCAN_PAGE_BYTES_MAX)
         return "a page can have at most 1 MiB";
     if (o->timeout > COAT_TIMEOUT_MAX ||
@@ -101,6 +104,8 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
         s->consistency = o->consistency == COAT_STALE
                              ? CONSISTENCY_STALE
                              : CONSISTENCY_LINEARIZABLE;
+    if (o->flags & COAT_POSITION)
+        position_configure(s, o);
     if (s->consistency == CONSISTENCY_STALE)
         s->flags |= SCAN_STALE;
     s->limit = o->limit;
@@ -265,6 +270,7 @@ static void take_page(struct source *x, struct slice bytes)
         return;
     }
     look_at_owners(x, p.ownership);
+    position_add_page(x, &p);
     s->counted += p.counted;
     x->done = !(p.flags & SCAN_PAGE_MORE);
     buf_clear(&x->bound);
@@ -304,6 +310,9 @@ static void on_page(const struct coat_reply *reply, void *user)
         return;
     if (reply->status == COAT_OK)
         take_page(x, slice_from(reply->value));
+    else if (s->flags & SCAN_POSITION &&
+             position_is_unsupported(s->flow.client, reply->status))
+        fail(s, STATUS_WRONG_VERSION, POSITION_NEEDS_LEVEL);
     else if (is_misplaced(s, reply->status))
         s->moved = s->astray = true;
     else
@@ -331,7 +340,8 @@ static void open_sources(struct coat_scan *s)
 {
     const struct coat_client *c = s->flow.client;
     const struct cluster_map *map = c->routes.map;
-    bool one = listing_infer_tag(s);
+    /* A watch without a tag needs a position in every group. */
+    bool one = s->flags & SCAN_POSITION ? s->tag.size : listing_infer_tag(s);
     unsigned n = one ? 1 : map->n_groups;
 
     s->nodes_list = map->level >= LEVEL_OF_LISTINGS;
@@ -345,6 +355,7 @@ static void open_sources(struct coat_scan *s)
         source_add(s, map->owner[slot], slot);
     }
     s->cover = (struct scan_cover){0};
+    position_restart(s);
     for (unsigned i = 0; !one && i < map->n_groups; i++) {
         int slot = map->groups[i].id ? flow_slot_of(c, map->groups[i].id) : -1;
         if (slot >= 0)
@@ -626,6 +637,7 @@ void scan_free(struct coat_scan *s)
     buf_release(&s->pattern);
     buf_release(&s->tag);
     buf_release(&s->last);
+    buf_release(&s->position.rows);
     free(s);
 }
 

@@ -18,6 +18,7 @@
 
 #include "client/stream/flow.h"
 #include "client/stream/merge.h"
+#include "client/stream/position.h"
 #include "proto/op/scan.h"
 #include "proto/op/scan_cover.h"
 
@@ -67,6 +68,7 @@ struct coat_scan {
     unsigned n_sources, waiting;
     unsigned n_told;        /* sources that have said which slots they have */
     struct scan_cover cover;
+    struct position position; /* with SCAN_POSITION */
     bool moved;             /* some slots have moved: begin anew ... */
     instant anew_at;        /* ... not before this */
     unsigned in_vain;       /* so often in a row was some slot nobody's */

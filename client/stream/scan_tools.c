@@ -59,7 +59,7 @@ enum coat_status coat_count(struct coat_client *client,
     c = xcalloc(1, sizeof *c);
     o.limit = 0;
     o.page_keys = 0;
-    o.flags &= ~(unsigned)(COAT_REVERSE | COAT_LENGTHS);
+    o.flags &= ~(unsigned)(COAT_REVERSE | COAT_LENGTHS | COAT_POSITION);
     o.cursor = NULL;
     rv = scan_new(client, &o, SCAN_COUNT_ONLY, &c->scan);
     if (rv != STATUS_OK) {

@@ -75,13 +75,8 @@ static bool is_too_large(const struct coat_watch_options *o)
 
 static void set_identity(struct coat_watch *w, const char *keyspace)
 {
-    uint8_t kind = (uint8_t)w->kind;
-    uint32_t id = cursor_identity(2, slice_str(keyspace));
-
-    id = cursor_identity(id, buf_slice(&w->begin));
-    id = cursor_identity(id, buf_slice(&w->end));
-    id = cursor_identity(id, buf_slice(&w->tag));
-    w->identity = cursor_identity(id, slice_of(&kind, 1));
+    w->identity = cursor_watch_identity(keyspace, w->kind, buf_slice(&w->begin),
+                                        buf_slice(&w->end), buf_slice(&w->tag));
 }
 
 static enum status set_options(struct coat_watch *w, struct coat_client *c,
@@ -243,6 +238,8 @@ static void on_end(const struct coat_reply *reply, void *user)
     if (misplaced)
         map_fetch_want(w->flow.client);
     if (status == STATUS_UNAUTHENTICATED && logs_in_again(x))
+        return;
+    if (status == STATUS_COMPACTED && strand_checks_key(x, reply->detail))
         return;
     if (!passes(status) && !misplaced)
         watch_fail(w, status, reply->detail);
@@ -495,7 +492,8 @@ bool watch_pull(struct coat_watch *w, struct coat_event *out)
                 strand_on_mark(q->strand, &e);
                 continue;
             }
-            if (!is_new(q->strand, e.version))
+            /* A slot that left and came back leads to earlier changes. */
+            if (!is_new(q->strand, e.version) || e.version <= w->after)
                 continue;
             show(q->strand, &e, out);
             return true;

@@ -83,6 +83,7 @@ struct coat_watch {
     struct buf begin, end, tag;
     uint32_t identity;
     uint64_t after;         /* the version it begins behind; 0: none */
+    bool after_checked;     /* see strand_checks_key() */
     struct buf cursor;      /* the rows it began from; empty: none */
     instant deadline;       /* for the map to come */
     uint64_t fetches;       /* maps there were when another one was asked for,
@@ -132,6 +133,7 @@ char *watch_cursor(const struct coat_watch *w, bool packed);
 enum {
     WATCH_ROW_EMPTY = 1u << 31,     /* in a cursor row's count: place.empty */
     WATCH_ROW_MADE = 1u << 30,      /* as its count: place.made and .last */
+    WATCH_ROW_BEGAN = 1u << 29,     /* in its count: place.began */
     WATCH_LEVEL = 3,                /* since which nodes tell of slots */
 };
 
@@ -153,6 +155,10 @@ void watch_close_strands(struct coat_watch *w);
 bool strand_has_group(struct strand *x);
 /* Places a strand that has no position where its first part says. */
 void strand_begin(struct strand *x, const struct watch_part *first);
+/* Call when a request ends with COMPACTED. Returns true if the watch began
+ * after a version of its key, and now reads that key. If it still has this
+ * version, nothing was missed, and the watch continues from that read. */
+bool strand_checks_key(struct strand *x, const char *detail);
 /* Returns true until all groups have reported their oldest position. Events
  * wait meanwhile, because their cursors would lack the other groups. */
 static inline bool watch_seeks_oldest(const struct coat_watch *w)

@@ -1,8 +1,10 @@
 /* watch_positions.c - where the per-group streams of a watch (the strands of
  * watch.h) start, and how they move. */
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/stream/cursor.h"
+#include "client/stream/position.h"
 #include "client/stream/watch.h"
 #include "proto/slot.h"
 
@@ -212,7 +214,8 @@ static bool open_from_cursor(struct coat_watch *w)
         x = strand_add(w, place_at(group, row.version));
         x->in_progress = row.in_progress;
         x->place.empty = count & WATCH_ROW_EMPTY;
-        x->count = count & ~(uint32_t)WATCH_ROW_EMPTY;
+        x->place.began = count & WATCH_ROW_BEGAN ? row.version : 0;
+        x->count = count & ~(uint32_t)(WATCH_ROW_EMPTY | WATCH_ROW_BEGAN);
         x->placed = true;
         x->anchor.latest = row.anchor;
         x->anchor.arrival = row.arrival;
@@ -265,6 +268,45 @@ void strand_begin(struct strand *x, const struct watch_part *first)
     x->place.began = x->watch->oldest ? 0 : first->through;
     x->owned = first->owned;
     x->place.empty = x->follows && !x->watch->one && !x->owned;
+}
+
+static void on_key_checked(const struct coat_reply *page, void *strand)
+{
+    struct strand *x = strand;
+    struct coat_watch *w = x->watch;
+    struct cursor_row row;
+    const struct coat_reply key = position_decode(w->flow.client, page, &row);
+
+    x->asked = 0;
+    if (row.group && key.version == w->after) {
+        strand_stop(x);
+        x->place = place_at(row.group, row.version);
+        x->place.anew = false;
+        x->anchor = (struct strand_anchor){.latest = row.anchor};
+        x->placed = w->after_checked = true;
+    } else if (status_retry((enum status)key.status) == RETRY_NO) {
+        w->failed = w->failed ? w->failed : STATUS_COMPACTED;
+    } else {
+        strand_later(x);
+    }
+    sleep_end(w->flow.client);
+    watch_pump(w);
+}
+
+bool strand_checks_key(struct strand *x, const char *detail)
+{
+    struct coat_watch *w = x->watch;
+    enum status rv;
+
+    if (w->kind != WATCH_KEY || !w->after || w->after_checked || w->failed ||
+        !strcmp(detail, WATCH_FORKED_TEXT))
+        return false;
+    snprintf(w->detail, sizeof w->detail, "%s", detail);
+    rv = position_submit(w->flow.client, w->keyspace, buf_slice(&w->begin), 0,
+                         on_key_checked, x, &x->asked);
+    if (rv == STATUS_BUSY)
+        strand_later(x);
+    return rv != STATUS_CLOSED;
 }
 
 uint64_t strand_rest(const struct strand *x, uint32_t *count)

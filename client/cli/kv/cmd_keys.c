@@ -15,6 +15,7 @@
 #include "client/cli/kv/write_options.h"
 #include "client/cli/options.h"
 #include "client/json/document.h"
+#include "client/stream/position.h"
 #include "proto/json/doc.h"
 #include "proto/text/unicode.h"
 #include "proto/call/call_flags.h"
@@ -171,7 +172,7 @@ int cmd_set(struct cli *cli, int argc, char **argv)
 
 struct get_args {
     const char *key, *file;
-    bool stale;
+    bool stale, position;
 };
 
 static const struct option_row get_rows[] = {
@@ -179,6 +180,9 @@ static const struct option_row get_rows[] = {
      "Write the value to this file", .letter = 'f'},
     {"stale", NULL, OPTION_FLAG(get_args, stale),
      "Read from any replica; cheaper, but may be out of date", .letter = 's'},
+    {"position", NULL, OPTION_FLAG(get_args, position),
+     "Also print where `watch KEY --cursor` continues, even if KEY is missing: "
+     "on standard error, or in the output of -o json"},
     {0},
 };
 OPTIONS_FOR_ARGP(get_options, get_rows)
@@ -208,7 +212,7 @@ static const struct argp get_argp = {
     cli_common, NULL, NULL};
 
 static void get_print(struct cli *cli, const char *key, bool document,
-                      const struct coat_reply *reply)
+                      const struct coat_reply *reply, const char *position)
 {
     struct slice value = slice_of(reply->value.data, reply->value.size);
     json_t *j;
@@ -218,6 +222,8 @@ static void get_print(struct cli *cli, const char *key, bool document,
         return;
     }
     j = key_object(slice_str(key), COAT_OK, reply->version);
+    if (position)
+        json_object_set_new(j, "position", json_string(position));
     if (document)
         json_object_set_new(j, "type",
                             json_string(value_type_name(LAYOUT_TYPE_JSON)));
@@ -298,9 +304,12 @@ static bool value_write(const char *path, struct slice value)
  * user's rights or the feature level may not allow JSON.GET. */
 static enum coat_status get_document(struct keys *k, const char *key,
                                      const struct coat_call *how,
-                                     const struct coat_reply **reply)
+                                     const struct coat_reply **reply,
+                                     char **position)
 {
     const struct document_request d = {CALL_JSON_GET, .key = slice_str(key)};
+    struct coat_client *c = coat_session_client(k->session);
+    struct position_waiter waiter = {k->session, position};
     enum coat_status rv = coat_look_wait(k->session, COAT_STR(key), how, reply);
 
     if (rv)
@@ -308,8 +317,9 @@ static enum coat_status get_document(struct keys *k, const char *key,
     if (!(*reply)->value.size ||
         *(const uint8_t *)(*reply)->value.data != LAYOUT_TYPE_JSON)
         return COAT_WRONG_TYPE;
-    rv = document_submit(coat_session_client(k->session), &d, how,
-                         coat_session_reply, k->session);
+    rv = *position
+             ? document_get_with_position(c, &d, how, position_keep, &waiter)
+             : document_submit(c, &d, how, coat_session_reply, k->session);
     return keys_wait(k, rv, reply);
 }
 
@@ -319,6 +329,7 @@ int cmd_get(struct cli *cli, int argc, char **argv)
     struct coat_call how = {0};
     const struct coat_reply *reply;
     struct slice bytes;
+    char *position = NULL;
     bool document;
     struct keys k;
     enum coat_status rv;
@@ -327,12 +338,17 @@ int cmd_get(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &get_argp, argc, argv, &a) || !keys_open(&k, cli))
         return EXIT_USAGE;
     how.consistency = a.stale ? COAT_STALE : COAT_DEFAULT;
-    rv = coat_get(coat_session_client(k.session), COAT_STR(a.key), &how,
-                  coat_session_reply, k.session);
-    rv = keys_wait(&k, rv, &reply);
+    if (a.position) {
+        rv = coat_get_with_position_wait(k.session, COAT_STR(a.key), &how,
+                                         &reply, &position);
+    } else {
+        rv = coat_get(coat_session_client(k.session), COAT_STR(a.key), &how,
+                      coat_session_reply, k.session);
+        rv = keys_wait(&k, rv, &reply);
+    }
     document = rv == COAT_WRONG_TYPE;
     if (document)
-        rv = get_document(&k, a.key, &how, &reply);
+        rv = get_document(&k, a.key, &how, &reply, &position);
     bytes = slice_of(reply->value.data, reply->value.size);
     if (rv)
         code = keys_fail(&k, "get", slice_str(a.key), rv);
@@ -342,7 +358,10 @@ int cmd_get(struct cli *cli, int argc, char **argv)
                    : cli_error(cli, EXIT_REFUSED, "get: cannot write %s: %s",
                                a.file, strerror(errno));
     else
-        get_print(cli, a.key, document, reply);
+        get_print(cli, a.key, document, reply, position);
+    if (rv || a.file || cli->output != OUTPUT_JSON)
+        keys_print_position(cli, position);
+    free(position);
     keys_close(&k);
     return code;
 }

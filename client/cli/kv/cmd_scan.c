@@ -14,7 +14,7 @@ enum { KEY_DELIMITER = 300 };
 struct scan_args {
     struct range_options range;
     uint64_t limit, limit_bytes;
-    bool reverse, keys, show_cursor;
+    bool reverse, keys, show_cursor, position;
     const char *cursor, *delimiter, *type;
 };
 
@@ -40,6 +40,9 @@ static const struct option_row scan_rows[] = {
      "Continue an earlier scan of the same keys"},
     {"show-cursor", NULL, OPTION_FLAG(scan_args, show_cursor),
      "Print the final cursor on standard error"},
+    {"position", NULL, OPTION_FLAG(scan_args, position),
+     "Also print where `watch --cursor` continues: on standard error, or as "
+     "the last line of -o json"},
     {0},
 };
 OPTIONS_FOR_ARGP(scan_options, scan_rows)
@@ -180,6 +183,7 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
     struct scan_args a = {0};
     struct coat_scan_options o;
     struct coat_scan *scan;
+    char *position;
     uint64_t n;
     struct keys k;
     enum coat_status rv;
@@ -189,6 +193,7 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     o = range_scan(&a.range);
     o.flags = (a.reverse ? COAT_REVERSE : 0u) | (a.keys ? COAT_KEYS_ONLY : 0u);
+    o.flags |= a.position ? COAT_POSITION : 0u;
     o.limit = a.limit;
     o.limit_bytes = a.limit_bytes;
     o.cursor = a.cursor;
@@ -200,6 +205,9 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
         rv = entries_print(cli, scan, a.keys, &n);
         if (a.show_cursor || stopped || (n && rv && rv != COAT_NOT_FOUND))
             cursor_show(cli, scan);
+        position = coat_scan_position(scan);
+        keys_print_position(cli, position);
+        free(position);
         coat_scan_close(scan);
         if (rv == COAT_NOT_FOUND)
             rv = COAT_OK; /* there are no more */

@@ -142,6 +142,14 @@ json_t *key_object(struct slice key, enum coat_status status, uint64_t version)
     return j;
 }
 
+void keys_print_position(struct cli *cli, const char *position)
+{
+    if (position && cli->output == OUTPUT_JSON)
+        json_print_line(json_pack("{ss}", "position", position), cli->out);
+    else if (position)
+        fprintf(cli->err, "position: %s\n", position);
+}
+
 uint64_t keys_ttl(const struct coat_reply *reply)
 {
     return reply->deadline > reply->clock ? reply->deadline - reply->clock : 0;

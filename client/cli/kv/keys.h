@@ -64,4 +64,8 @@ void keys_print_value(struct cli *cli, struct slice value);
 /* Part of a line: as it is with -o raw, else escaped (words.h). */
 void text_print(struct cli *cli, struct slice bytes);
 
+/* Prints a read's position, if it is not NULL: as a line of JSON output, or
+ * else on standard error. */
+void keys_print_position(struct cli *cli, const char *position);
+
 #endif

@@ -19,6 +19,7 @@ struct key_request {
     struct kv_client *client;
     enum kv_operation operation;
     bool document, removes_key;
+    const char *position; /* only while responding */
     struct kv_tags match, none_match;
 };
 
@@ -41,6 +42,11 @@ static const char *fields_of(const struct key_request *k,
                              reply->deadline - now);
         json_text_raw(out, "\r\n");
     }
+    if (k->position) {
+        json_text_raw(out, "Coatcheck-Position: ");
+        json_text_raw(out, k->position);
+        json_text_raw(out, "\r\n");
+    }
     buf_u8(out, 0);
     return (const char *)out->data;
 }
@@ -56,6 +62,11 @@ static void respond(const struct key_request *k, const struct coat_reply *reply)
     struct http_response r = {.code = 200};
     bool get = k->operation == KV_GET;
 
+    if (reply->status == COAT_NOT_FOUND && k->position) {
+        exchange_refuse(k->x, 404, coat_status_text(reply->status),
+                        fields_of(k, reply));
+        return;
+    }
     if (reply->status) {
         fail(k, reply->status, reply->detail);
         return;
@@ -84,6 +95,17 @@ static void on_reply(const struct coat_reply *reply, void *user)
         respond(k, reply);
     kv_pool_release(k->client);
     free(k);
+}
+
+static void on_position(const struct coat_reply *reply, const char *position,
+                        void *user)
+{
+    struct key_request *k = user;
+
+    k->position = position;
+    /* kv_fail_document() would name the level of documents. */
+    k->document &= reply->status != COAT_WRONG_VERSION;
+    on_reply(reply, k);
 }
 
 static void on_cancel(void *user)
@@ -237,8 +259,12 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
     how.lane = k->client->last_lane = k->client->last_lane % UINT_MAX + 1;
     if (k->document) {
         const struct document_request d = document_of(k, q, body);
-        return document_submit(c, &d, &how, on_reply, k);
+        return q->number[KV_POSITION]
+                   ? document_get_with_position(c, &d, &how, on_position, k)
+                   : document_submit(c, &d, &how, on_reply, k);
     }
+    if (q->number[KV_POSITION])
+        return coat_get_with_position(c, key, &how, on_position, k);
     switch (k->operation) {
     case KV_PUT:
         return coat_set_with(c, key, kv_bytes(body), &with, &how, on_reply, k);

@@ -30,6 +30,7 @@ struct scan_stream {
     uint64_t limit, count;
     size_t unpaced; /* bytes since exchange_pace() */
     struct buf last; /* key of the last entry in the response */
+    char *position;
     bool more;       /* the limit has ended the scan early */
     struct buf lines; /* not sent yet */
 };
@@ -43,6 +44,7 @@ static void release(struct scan_stream *s)
     kv_pool_release(s->client);
     buf_release(&s->lines);
     buf_release(&s->last);
+    free(s->position);
     free(s);
 }
 
@@ -144,6 +146,8 @@ static void finish(struct scan_stream *s, enum coat_status st,
         kv_format_string(&s->lines, ",\"cursor\":", cursor);
     else
         json_text_raw(&s->lines, ",\"cursor\":null");
+    if (s->position)
+        kv_format_string(&s->lines, ",\"position\":", s->position);
     if (s->bound_outside)
         kv_format_string(&s->lines, ",\"warning\":",
                          "begin and end take whole keys, and a bound that does "
@@ -166,6 +170,7 @@ static void on_end(enum coat_status st, const char *detail, void *user)
 {
     struct scan_stream *s = user;
 
+    s->position = coat_scan_position(s->scan);
     if (!st && coat_scan_unfinished(s->scan))
         finish(s, st, detail, coat_scan_cursor(s->scan));
     else
@@ -184,6 +189,7 @@ static void shed(struct kv_stream *stream)
     struct scan_stream *s = CONTAINER_OF(stream, struct scan_stream, stream);
     char *cursor = cursor_after_last(s);
 
+    s->position = coat_scan_position(s->scan);
     coat_scan_cancel(s->scan);
     finish(s, COAT_BUSY, KV_STREAMS_FULL, cursor);
 }
@@ -220,6 +226,7 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     o.budget = (uint64_t)q->number[KV_BUDGET_MS];
     o.flags = COAT_LENGTHS | (q->number[KV_REVERSE] ? COAT_REVERSE : 0) |
               (s->keys_only ? COAT_KEYS_ONLY : 0);
+    o.flags |= q->number[KV_POSITION] ? COAT_POSITION : 0;
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
