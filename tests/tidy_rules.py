@@ -230,6 +230,9 @@ UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
 UNTESTED["client/stream/command.c"] = \
     "see tests/system/native_api/test_commands.py"
+UNTESTED |= {name: "see tests/sim/library/workloads/positions.c"
+             for name in ("client/stream/position.c",
+                          "node/core/request/page_position.c")}
 UNTESTED["proto/base/headroom.c"] = \
     "see tests/system/native_api/test_library.py"
 UNTESTED["rpc/net/descriptors.c"] = \

@@ -51,6 +51,7 @@ add_library(coat_sim_redis OBJECT
 target_sources(coat_sim_redis PRIVATE
   library/network.c library/program.c library/scenario.c redis/host_admin.c
   library/workloads/counters.c library/workloads/locks.c
+  library/workloads/positions.c
   library/workloads/queues.c library/workloads/registers.c
   library/workloads/scans.c library/workloads/streams.c
   library/workloads/timeouts.c library/workloads/watches.c)
@@ -228,8 +229,8 @@ if(NOT COAT_SANITIZE)
   sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
   sim_sample(redis_listings --seed 900 --redis --seeds 3)
-  sim_sample(library --seed 0 --library --seeds 8) # each workload
-  sim_sample(library_more --seed 8 --library --seeds 64) # in CI
+  sim_sample(library --seed 0 --library --seeds 9) # each workload
+  sim_sample(library_more --seed 9 --library --seeds 63) # in CI
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
   sim_sample(service --seed 0 --service all --seeds 13) # each row once

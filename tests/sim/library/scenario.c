@@ -85,6 +85,9 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
                                               : WORKLOAD_watches);
     if (x->o.level < SINCE_9)
         chosen = (chosen & ~blocking) | 1u << WORKLOAD_registers;
+    if (x->o.level < SINCE_10)
+        chosen = (chosen & ~(1u << WORKLOAD_positions)) |
+                 1u << WORKLOAD_registers;
     return chosen;
 }
 
