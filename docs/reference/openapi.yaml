@@ -31,6 +31,8 @@ paths:
     get:
       operationId: getKey
       summary: Read a value
+      parameters:
+        - $ref: "#/components/parameters/position"
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/Version"}
@@ -39,6 +41,8 @@ paths:
     head:
       operationId: headKey
       summary: Read a value's version, size and expiry
+      parameters:
+        - $ref: "#/components/parameters/position"
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/Version"}
@@ -120,6 +124,7 @@ paths:
       summary: Read a JSON document, or a part of it
       parameters:
         - $ref: "#/components/parameters/indent"
+        - $ref: "#/components/parameters/position"
       responses:
         "200": {$ref: "#/components/responses/Document"}
         "304": {$ref: "#/components/responses/Version"}
@@ -131,6 +136,7 @@ paths:
       summary: Read a document's version, size and expiry
       parameters:
         - $ref: "#/components/parameters/indent"
+        - $ref: "#/components/parameters/position"
       responses:
         "200": {$ref: "#/components/responses/Document"}
         "304": {$ref: "#/components/responses/Version"}
@@ -198,6 +204,7 @@ paths:
             type: string
             enum: [string, hash, set, zset, list, stream, json, bloom,
                    ReJSON-RL, MBbloom--]
+        - $ref: "#/components/parameters/position"
         - name: budget_ms
           in: query
           description: Ends the scan with a cursor after about this time.
@@ -402,6 +409,13 @@ components:
       in: query
       description: Keep the key's expiry if it has one.
       schema: {type: boolean}
+    position:
+      name: position
+      in: query
+      description: >-
+        Return a cursor from which a watch continues after this read: in the
+        header `Coatcheck-Position`, also with 404, or in a scan's last line.
+      schema: {type: boolean}
     indent:
       name: indent
       in: query
@@ -468,6 +482,9 @@ components:
         Coatcheck-Expires-At-Ms:
           description: When the key expires, since 1970.
           schema: {type: string, pattern: "^[0-9]+$"}
+        Coatcheck-Position:
+          description: The cursor for a watch, if `position` is set.
+          schema: {type: string}
         Coatcheck-Ttl-Ms:
           description: The time until the key expires.
           schema: {type: string, pattern: "^[0-9]+$"}
@@ -479,6 +496,9 @@ components:
         Coatcheck-Expires-At-Ms:
           description: When the key expires, since 1970.
           schema: {type: string, pattern: "^[0-9]+$"}
+        Coatcheck-Position:
+          description: The cursor for a watch, if `position` is set.
+          schema: {type: string}
         Coatcheck-Ttl-Ms:
           description: The time until the key expires.
           schema: {type: string, pattern: "^[0-9]+$"}
@@ -558,6 +578,7 @@ components:
         done: {const: true}
         count: {type: integer}
         cursor: {type: [string, "null"], description: Null if no key is left.}
+        position: {type: string, description: The cursor for a watch.}
     Error:
       type: object
       required: [error]
@@ -570,6 +591,7 @@ components:
             message: {type: string}
             maybe_executed: {type: boolean}
         cursor: {type: string, description: Where an interrupted scan resumes.}
+        position: {type: string, description: The cursor for a watch.}
     Command:
       type: array
       minItems: 1
