@@ -23,7 +23,8 @@ set(client_sources
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c
   engine/settle.c engine/sleep.c engine/timing/catch_up.c engine/timing/pacer.c
   stream/command.c stream/cursor.c stream/flow.c stream/listing.c stream/merge.c
-  stream/position.c stream/scan.c stream/scan_tools.c
+  stream/position.c stream/scan.c stream/scan_snapshot.c stream/scan_tools.c
+  stream/snapshot.c
   stream/watch.c stream/watch_moves.c stream/watch_positions.c
   stream/watch_anchors.c stream/watch_tools.c)
 

@@ -23,6 +23,13 @@
  *    With COAT_STALE keys may be missing whose slots go to another group
  *    meanwhile, or have gone and a replica does not know yet.
  *  - Memory is bounded: two pages for each group, however large the range is.
+ *  - With COAT_SNAPSHOT, a scan or count shows one moment between its start and
+ *    its first entry, with no half transaction. It needs feature level 10. The
+ *    nodes keep that state while the client's loop runs, and for a minute after
+ *    its last use. If they lose it, the scan ends with COAT_COMPACTED.
+ *    Its cursor continues at the same moment, for the same user. Taking the
+ *    cursor of an unfinished scan therefore leaves the state on the nodes. A
+ *    small scan that fits into its limits leaves none, and cannot be resumed.
  *
  * A WATCH delivers changes of keys as they happen:
  *
@@ -68,6 +75,7 @@ enum coat_scan_flag {
     COAT_REVERSE = 1 << 0,   /* from the last key to the first */
     COAT_KEYS_ONLY = 1 << 1, /* no values, only their sizes */
     COAT_LENGTHS = 1 << 2,   /* enables coat_scan_length() */
+    COAT_SNAPSHOT = 1 << 3,  /* show all keys as they were at one moment */
     COAT_POSITION = 1 << 4,  /* enables coat_scan_position() */
 };
 

@@ -6,6 +6,7 @@
 
 #include "client/stream/cursor.h"
 #include "client/stream/scan.h"
+#include "client/stream/scan_snapshot.h"
 #include "client/stream/watch.h"
 
 struct coat_client *embedded_client_new(struct uv_loop_s *loop,
@@ -65,6 +66,11 @@ void embedded_scan_on_wait(struct coat_scan *scan, void (*on_wait)(void *user))
 
 char *embedded_scan_cursor(const struct coat_scan *scan, struct coat_bytes key)
 {
+    if (scan->is_snapshot) /* without a key, it stays where it resumed */
+        return key.size || scan->delivered
+                   ? scan_snapshot_cursor(scan, slice_of(key.data, key.size),
+                                          false)
+                   : coat_scan_cursor(scan);
     return cursor_text(CURSOR_SCAN, scan->identity,
                        slice_of(key.data, key.size));
 }

@@ -94,6 +94,7 @@ enum {
     LEVEL_OF_REFERRALS = 10, /* sentinels announce the readers of replicas */
     LEVEL_OF_SLOT_MAP_READS = 10, /* nodes announce cluster clients */
     LEVEL_OF_GROUP_PROGRESS = 10, /* reports of progress name their groups */
+    LEVEL_OF_SNAPSHOT_READS = 10, /* scans of all groups at one moment */
     LEVEL_OF_KEY_RANGES = 10, /* scripts list ranges of keys, and use tallies */
     LEVEL_OF_FORGOTTEN_READS = 10, /* forwarded reads can be cancelled */
     /* These describe one node's program, whatever the cluster's level. */

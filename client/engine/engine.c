@@ -624,7 +624,7 @@ static bool take_hint(struct coat_client *c, const struct link *l,
                                                     h->node))
         map_fetch_want(c);
     /* A slot that moves has its new group before the map says so. */
-    if (r && h->group && h->epoch >= c->routes.map->epoch &&
+    if (r && !r->group && h->group && h->epoch >= c->routes.map->epoch &&
         (request_is_write(r) || request_is_ordered_read(r)))
         routes_set_owner(&c->routes, engine_slot(c, r), h->group);
     node = h->node ? map_node_find(c->routes.map, h->node) : NULL;

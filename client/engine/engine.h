@@ -193,6 +193,7 @@ struct coat_client {
     struct denial denial;
     const char *why;              /* ... the last submission was refused */
 
+    bool drops_views; /* some releases of views may still be unsent */
     struct flow *flows, *flows_at; /* scans and watches; flow.h */
     uv_idle_t resume;              /* see flow_resume() */
 
@@ -425,6 +426,10 @@ void sleep_end(struct coat_client *c);
 /* The client ends: tell the groups that know it, as far as they can be reached
  * at once. Nobody waits for that. */
 void leave_groups(struct coat_client *c);
+/* Sends an OPERATE to the slot's leader, if it is connected, while the client
+ * closes. */
+bool leave_send(const struct coat_client *c, uint16_t slot,
+                struct slice payload);
 
 /* ---- client.c ---- */
 

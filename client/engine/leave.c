@@ -35,6 +35,18 @@ static struct conn *conn_to(const struct coat_client *c, uint16_t slot)
     return l ? dialer_conn(l->dialer) : NULL;
 }
 
+bool leave_send(const struct coat_client *c, uint16_t slot,
+                struct slice payload)
+{
+    /* No request has this id: the answer is nobody's. */
+    const struct frame_header header = {
+        .id = UINT64_MAX, .type = MESSAGE_OPERATE, .kind = FRAME_REQUEST};
+    struct conn *conn = conn_to(c, slot);
+
+    return conn &&
+           conn_send(conn, &header, &payload, 1, CONN_CONTROL) == STATUS_OK;
+}
+
 /* False: it could not be said, and is forgotten in time. */
 static bool leave(const struct coat_client *c, uint32_t group,
                   const struct identity *i)
@@ -45,23 +57,14 @@ static bool leave(const struct coat_client *c, uint32_t group,
         .operation = {.op = OP_LEAVE,
                       .value = slice_of(i->client, sizeof i->client)},
     };
-    /* No request has this id: the answer is nobody's. */
-    const struct frame_header header = {
-        .id = UINT64_MAX, .type = MESSAGE_OPERATE, .kind = FRAME_REQUEST};
     struct buf payload = {0};
-    struct slice part;
-    struct conn *conn;
     bool said;
 
     if (!key_of(c->routes.map, group, key))
         return false;
     m.operation.key = slice_str(key);
-    conn = conn_to(c, slot_of(m.operation.key));
-    if (!conn)
-        return false;
     operate_request_encode(&m, &payload);
-    part = buf_slice(&payload);
-    said = conn_send(conn, &header, &part, 1, CONN_CONTROL) == STATUS_OK;
+    said = leave_send(c, slot_of(m.operation.key), buf_slice(&payload));
     buf_release(&payload);
     return said;
 }
@@ -69,7 +72,7 @@ static bool leave(const struct coat_client *c, uint32_t group,
 void leave_groups(struct coat_client *c)
 {
     instant now = engine_now(c);
-    bool said = false;
+    bool said = c->drops_views;
 
     if (!c->routes.map)
         return;

@@ -1,9 +1,11 @@
 /* pieces.c - see pieces.h. */
 #include "client/engine/pieces.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "client/engine/detail.h"
+#include "client/stream/snapshot.h"
 #include "proto/base/headroom.h"
 #include "proto/call/pieces.h"
 
@@ -11,6 +13,8 @@ enum { ATTEMPTS_MAX = 3 };
 
 struct pieces {
     struct coat_client *client;
+    struct snapshot_part *part; /* NULL: it reads the present */
+    char keyspace[KEYSPACE_NAME_MAX + 1]; /* with `part` */
     struct coat_call how;
     coat_on_reply *on_reply;
     void *user;
@@ -38,10 +42,19 @@ static void fail(struct pieces *p, const struct coat_reply *last,
                                    .attempts = last->attempts});
 }
 
+static enum coat_status submit(struct pieces *p, coat_on_reply *on_reply)
+{
+    uint64_t id;
+
+    if (!p->part)
+        return operate_submit(p->client, &p->o, &p->how, on_reply, p);
+    return (enum coat_status)snapshot_submit(p->part, p->keyspace, &p->o,
+                                             on_reply, p, &id);
+}
+
 static void ask(struct pieces *p, const struct coat_reply *last)
 {
-    enum coat_status rv =
-        operate_submit(p->client, &p->o, &p->how, on_piece, p);
+    enum coat_status rv = submit(p, on_piece);
 
     if (rv)
         fail(p, last, rv == COAT_CLOSED ? COAT_CANCELLED : rv, "");
@@ -65,7 +78,7 @@ static void restart(struct pieces *p, const struct coat_reply *last)
 static void release_view(struct pieces *p)
 {
     pieces_set_cursor(&p->o, 0);
-    (void)operate_submit(p->client, &p->o, &p->how, NULL, NULL);
+    (void)submit(p, NULL);
 }
 
 static void on_piece(const struct coat_reply *reply, void *user)
@@ -104,25 +117,46 @@ static void on_piece(const struct coat_reply *reply, void *user)
     finish(p, &whole);
 }
 
-enum coat_status pieces_submit(struct coat_client *c, const struct operation *o,
-                               const struct coat_call *how, size_t bytes_max,
-                               coat_on_reply *on_reply, void *user)
+static enum coat_status start(const struct pieces *first)
 {
+    const struct operation *o = &first->o;
     struct pieces *p = xmalloc(sizeof *p + o->key.size + o->value.size);
     enum coat_status rv;
 
-    *p = (struct pieces){.client = c, .on_reply = on_reply, .user = user,
-                         .bytes_max = bytes_max, .o = *o};
-    if (how)
-        p->how = *how;
+    *p = *first;
     p->o.flags |= OPERATION_PIECES;
     if (o->key.size)
         p->o.key.data = memcpy(p->bytes, o->key.data, o->key.size);
     if (o->value.size)
         p->o.value.data =
             memcpy(p->bytes + o->key.size, o->value.data, o->value.size);
-    rv = operate_submit(c, &p->o, how, on_piece, p);
+    rv = submit(p, on_piece);
     if (rv)
         free(p);
     return rv;
+}
+
+enum coat_status pieces_submit(struct coat_client *c, const struct operation *o,
+                               const struct coat_call *how, size_t bytes_max,
+                               coat_on_reply *on_reply, void *user)
+{
+    struct pieces p = {.client = c, .on_reply = on_reply, .user = user,
+                       .bytes_max = bytes_max, .o = *o};
+
+    if (how)
+        p.how = *how;
+    return start(&p);
+}
+
+enum coat_status pieces_submit_in(struct snapshot_part *part,
+                                  const char *keyspace,
+                                  const struct operation *o, size_t bytes_max,
+                                  coat_on_reply *on_reply, void *user)
+{
+    struct pieces p = {.client = part->snapshot->flow.client, .part = part,
+                       .on_reply = on_reply, .user = user,
+                       .bytes_max = bytes_max, .o = *o};
+
+    snprintf(p.keyspace, sizeof p.keyspace, "%s", keyspace);
+    return start(&p);
 }

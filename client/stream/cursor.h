@@ -18,6 +18,7 @@
 enum cursor_kind {
     CURSOR_SCAN = 'S',
     CURSOR_SCAN_BOUND = 'B', /* between keys, where a budget ran out */
+    CURSOR_SNAPSHOT = 'V',   /* either of them, with a snapshot's views */
     CURSOR_WATCH = 'W',
     CURSOR_WATCH_PACKED = 'P',
     CURSOR_WATCH_ANCHORED = 'A', /* since feature level 7 */

@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "client/stream/cursor.h"
+#include "client/stream/scan_snapshot.h"
 #include "proto/base/glob.h"
 #include "proto/op/sparse_string.h"
 #include "proto/slot.h"
@@ -107,20 +108,25 @@ static bool widens_range(const struct coat_scan *s)
 
 enum status listing_parse_cursor(struct coat_scan *s, const char *cursor)
 {
-    enum status rv = cursor_parse(cursor, CURSOR_SCAN, s->identity, &s->last);
-    size_t size_max = KEY_BYTES_MAX;
+    enum status rv = s->is_snapshot
+                         ? scan_snapshot_parse(s, cursor)
+                         : cursor_parse(cursor, CURSOR_SCAN, s->identity,
+                                        &s->last);
+    size_t size_max;
 
-    if (rv != STATUS_OK) {
+    if (rv != STATUS_OK && !s->is_snapshot) {
         rv = cursor_parse(cursor, CURSOR_SCAN_BOUND, s->identity, &s->last);
         s->last_is_bound = true;
-        size_max = SCAN_BOUND_BYTES_MAX;
     }
+    size_max = s->last_is_bound ? SCAN_BOUND_BYTES_MAX : KEY_BYTES_MAX;
     s->has_last = s->last.size > 0; /* empty: nothing was delivered yet */
     return s->last.size > size_max || widens_range(s) ? STATUS_BAD_CURSOR : rv;
 }
 
 char *coat_scan_cursor(const struct coat_scan *s)
 {
+    if (s->is_snapshot)
+        return scan_snapshot_cursor(s, buf_slice(&s->last), s->last_is_bound);
     return cursor_text(s->last_is_bound ? CURSOR_SCAN_BOUND : CURSOR_SCAN,
                        s->identity,
                        s->has_last ? buf_slice(&s->last) : slice_of("", 0));

@@ -7,6 +7,7 @@
 
 #include "client/stream/cursor.h"
 #include "client/stream/listing.h"
+#include "client/stream/scan_snapshot.h"
 #include "proto/base/glob.h"
 #include "proto/base/headroom.h"
 #include "proto/codec/codec.h"
@@ -72,10 +73,12 @@ static const char *check(const struct coat_scan_options *o)
     if (o->pattern.size > SCAN_PATTERN_BYTES_MAX)
         return "a pattern can have at most 256 bytes";
     if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS |
-                               COAT_POSITION))
+                               COAT_SNAPSHOT | COAT_POSITION))
         return "a flag does not apply to a scan";
     if (o->flags & COAT_POSITION && o->consistency == COAT_STALE)
         return POSITION_NOT_STALE;
+    if (o->flags & COAT_SNAPSHOT && o->consistency == COAT_STALE)
+        return "a snapshot cannot be stale";
     if (o->page_bytes > SCAN_PAGE_BYTES_MAX)
         return "a page can have at most 1 MiB";
     if (o->timeout > COAT_TIMEOUT_MAX ||
@@ -106,7 +109,8 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
                              : CONSISTENCY_LINEARIZABLE;
     if (o->flags & COAT_POSITION)
         position_configure(s, o);
-    if (s->consistency == CONSISTENCY_STALE)
+    s->is_snapshot = s->snapshot || o->flags & COAT_SNAPSHOT;
+    if (s->consistency == CONSISTENCY_STALE && !s->is_snapshot)
         s->flags |= SCAN_STALE;
     s->limit = o->limit;
     s->limit_bytes = o->limit_bytes;
@@ -121,6 +125,7 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
         return STATUS_OK;
     s->last_is_bound = false;
     buf_clear(&s->last);
+    buf_clear(&s->views);
     set_identity(s, cursor_keyspace_alias(s->keyspace));
     return listing_parse_cursor(s, o->cursor);
 }
@@ -145,8 +150,8 @@ static void ask(struct source *x)
     struct slice bound = buf_slice(&x->bound);
     struct scan scan = {
         /* Which group a tag is in the node may know better. */
-        .group = s->tag.size ? 0 : x->group,
-        .key = buf_slice(&s->tag),
+        .group = s->tag.size && !x->part ? 0 : x->group,
+        .key = x->part ? slice_of(NULL, 0) : buf_slice(&s->tag),
         .flags = s->flags & ~(s->nodes_list ? 0u : SCAN_LISTING),
         .listing = s->listing,
         .flush = s->flush,
@@ -175,10 +180,16 @@ static void ask(struct source *x)
     }
     scan_encode(&scan, &body);
     m.body = buf_slice(&body);
-    stream_request_encode(&m, &payload);
-    rv = flow_submit(s->flow.client, REQUEST_SCAN, scan.group, x->slot,
-                     s->consistency, buf_slice(&payload), s->timeout, 0,
-                     on_page, x, &x->asked);
+    if (x->part) {
+        const struct operation o = {OP_SCAN, .key = slice_str("-"),
+                                    .value = m.body};
+        rv = snapshot_submit(x->part, s->keyspace, &o, on_page, x, &x->asked);
+    } else {
+        stream_request_encode(&m, &payload);
+        rv = flow_submit(s->flow.client, REQUEST_SCAN, scan.group, x->slot,
+                         s->consistency, buf_slice(&payload), s->timeout, 0,
+                         on_page, x, &x->asked);
+    }
     x->busy = rv == STATUS_BUSY;
     if (rv == STATUS_OK && s->flush)
         s->flush = SCAN_FLUSH_CONTINUES;
@@ -236,7 +247,7 @@ static void look_at_owners(struct source *x, uint64_t owns)
 {
     struct coat_scan *s = x->scan;
 
-    if (s->tag.size || s->stale_anew >= STALE_ANEW_MAX)
+    if (s->tag.size || s->is_snapshot || s->stale_anew >= STALE_ANEW_MAX)
         return;
     s->n_told += !x->owner.told;
     scan_cover_page(&s->cover, &x->owner, owns);
@@ -296,7 +307,7 @@ static void pump(struct coat_scan *s);
  * younger. */
 static bool is_misplaced(struct coat_scan *s, enum coat_status status)
 {
-    return status == COAT_INVALID && !s->tag.size &&
+    return status == COAT_INVALID && !s->tag.size && !s->is_snapshot &&
            (s->astray || s->misplaced++ < MISPLACED_MAX); /* once a round */
 }
 
@@ -333,6 +344,37 @@ static void source_add(struct coat_scan *s, uint32_t group, uint16_t slot)
     s->waiting += !x->done;
 }
 
+/* Returns true once the scan's snapshot can be read. */
+static bool has_snapshot(struct coat_scan *s)
+{
+    enum status rv = s->snapshot ? STATUS_OK : scan_snapshot_open(s);
+
+    if (rv != STATUS_OK)
+        fail(s, rv, status_text(rv));
+    else if (s->snapshot->failed)
+        fail(s, s->snapshot->failed, s->snapshot->detail);
+    return !s->failed && s->snapshot->taken;
+}
+
+static void add_snapshot_sources(struct coat_scan *s)
+{
+    struct snapshot *t = s->snapshot;
+    const struct snapshot_part *only =
+        s->borrows && s->tag.size
+            ? snapshot_part_of(t, s->keyspace, buf_slice(&s->tag))
+            : NULL;
+
+    for (struct snapshot_part *p = t->parts; p < t->parts + t->n; p++) {
+        struct source *x = &s->sources[s->n_sources];
+        if (only && p != only)
+            continue;
+        source_add(s, p->group, 0);
+        x->part = p;
+        if (!p->node)
+            take_page(x, buf_slice(&p->bytes));
+    }
+}
+
 /* The map is here: who has keys? Of a keyspace whose keys live together all
  * groups are asked as well: it may have been dropped and made anew since, in
  * another group than our map says. (Where a tag is the node finds out.) */
@@ -344,19 +386,25 @@ static void open_sources(struct coat_scan *s)
     bool one = s->flags & SCAN_POSITION ? s->tag.size : listing_infer_tag(s);
     unsigned n = one ? 1 : map->n_groups;
 
-    s->nodes_list = map->level >= LEVEL_OF_LISTINGS;
+    if (s->is_snapshot && (s->exhausted || !has_snapshot(s)))
+        return;
+    if (s->is_snapshot)
+        n = s->snapshot->n;
+    s->nodes_list = s->is_snapshot || map->level >= LEVEL_OF_LISTINGS;
     if (!s->nodes_list && s->flags & SCAN_LISTING)
         map_fetch_want(s->flow.client); /* to notice an upgrade */
     s->sources = xcalloc(n, sizeof *s->sources);
     merge_init(&s->merge, n, s->flags & SCAN_REVERSE);
-    if (one) {
+    if (s->is_snapshot) {
+        add_snapshot_sources(s);
+    } else if (one) {
         uint16_t slot = routes_slot(&c->routes, slice_str(s->keyspace),
                                     buf_slice(&s->tag));
         source_add(s, map->owner[slot], slot);
     }
     s->cover = (struct scan_cover){0};
     position_restart(s);
-    for (unsigned i = 0; !one && i < map->n_groups; i++) {
+    for (unsigned i = 0; !one && !s->is_snapshot && i < n; i++) {
         int slot = map->groups[i].id ? flow_slot_of(c, map->groups[i].id) : -1;
         if (slot >= 0)
             source_add(s, map->groups[i].id, (uint16_t)slot);
@@ -478,7 +526,7 @@ enum pulled scan_pull(struct coat_scan *s, struct coat_entry *entry)
     enum pulled pulled;
 
     for (;;) {
-        if (s->failed || s->unfinished)
+        if (s->failed || s->unfinished || s->exhausted)
             return PULL_END;
         if (!s->sources)
             return PULL_WAIT;
@@ -494,7 +542,8 @@ enum pulled scan_pull(struct coat_scan *s, struct coat_entry *entry)
         }
         if (s->waiting && (pulled = listing_drain(s)) != PULL_ENTRY)
             return pulled;
-        if (!s->merge.n)
+        s->exhausted = !s->merge.n;
+        if (s->exhausted)
             return PULL_END;
         r = &s->sources[merge_top(&s->merge)].entry;
         s->taken = true;
@@ -566,7 +615,7 @@ static void on_other_cluster(struct flow *flow)
 {
     struct coat_scan *s = CONTAINER_OF(flow, struct coat_scan, flow);
 
-    if (s->delivered)
+    if (s->delivered || (s->is_snapshot && s->sources))
         fail(s, STATUS_WRONG_CLUSTER,
              "the endpoints now belong to another cluster");
     else if (s->sources)
@@ -593,9 +642,9 @@ static bool covers_all_keys(const struct coat_scan *s)
     return !s->begin.size && !s->end.size && !s->tag.size && !s->limit;
 }
 
-enum status scan_new(struct coat_client *c,
-                     const struct coat_scan_options *options, unsigned flags,
-                     struct coat_scan **out)
+static enum status create(struct coat_client *c, struct snapshot *snapshot,
+                          const struct coat_scan_options *options,
+                          unsigned flags, struct coat_scan **out)
 {
     struct coat_scan_options o = {0};
     struct coat_scan *s = xcalloc(1, sizeof *s);
@@ -604,6 +653,8 @@ enum status scan_new(struct coat_client *c,
     if (options)
         memcpy(&o, options, MIN_OF(options->size, sizeof o));
     s->flags = flags & ~(unsigned)SCAN_TO_DELETE;
+    s->snapshot = snapshot;
+    s->borrows = snapshot;
     rv = set_options(s, c, &o);
     if (flags & SCAN_TO_DELETE && covers_all_keys(s))
         s->flush = SCAN_FLUSH_BEGINS;
@@ -627,9 +678,26 @@ enum status scan_new(struct coat_client *c,
     return STATUS_OK;
 }
 
+enum status scan_new(struct coat_client *c,
+                     const struct coat_scan_options *options, unsigned flags,
+                     struct coat_scan **out)
+{
+    return create(c, NULL, options, flags, out);
+}
+
+enum status scan_new_in(struct snapshot *snapshot,
+                        const struct coat_scan_options *options, unsigned flags,
+                        struct coat_scan **out)
+{
+    return snapshot->flow.client
+               ? create(snapshot->flow.client, snapshot, options, flags, out)
+               : STATUS_CLOSED;
+}
+
 void scan_free(struct coat_scan *s)
 {
     close_sources(s);
+    scan_snapshot_close(s);
     if (s->flow.client)
         flow_close(&s->flow);
     buf_release(&s->begin);

@@ -12,6 +12,7 @@
  *
  *   scan.c        pages asked for, merged, handed out
  *   listing.c     common prefixes, the type filter, the budget, cursors
+ *   scan_snapshot.c  its snapshot, if it has one
  *   scan_tools.c  counting, deleting, waiting */
 #ifndef CLIENT_STREAM_SCAN_H
 #define CLIENT_STREAM_SCAN_H
@@ -19,11 +20,13 @@
 #include "client/stream/flow.h"
 #include "client/stream/merge.h"
 #include "client/stream/position.h"
+#include "client/stream/snapshot.h"
 #include "proto/op/scan.h"
 #include "proto/op/scan_cover.h"
 
 struct source {
     struct coat_scan *scan;
+    struct snapshot_part *part; /* of a snapshot */
     uint32_t group;
     uint16_t slot;          /* of that group: routes the requests */
     struct buf pages[2];
@@ -64,6 +67,12 @@ struct coat_scan {
     enum consistency consistency;
     instant deadline;       /* for the map to come */
 
+    bool is_snapshot;
+    struct snapshot *snapshot; /* NULL until the map has come */
+    bool borrows;           /* `snapshot` is its caller's */
+    struct buf views;       /* of its cursor: see snapshot_write() */
+    bool exhausted;         /* its range has no more entries */
+
     struct source *sources; /* NULL: no map yet */
     unsigned n_sources, waiting;
     unsigned n_told;        /* sources that have said which slots they have */
@@ -99,6 +108,11 @@ enum { SCAN_TO_DELETE = 1 << 8 };
 MUST_CHECK enum status scan_new(struct coat_client *c,
                                 const struct coat_scan_options *options,
                                 unsigned flags, struct coat_scan **out);
+/* The same in a snapshot that was taken with `everything`, and outlives the
+ * scan. Any keyspace can be scanned. `options` must have no cursor. */
+MUST_CHECK enum status scan_new_in(struct snapshot *snapshot,
+                                   const struct coat_scan_options *options,
+                                   unsigned flags, struct coat_scan **out);
 /* Not from inside its own callbacks: coat_scan_cancel() is for these. */
 void scan_free(struct coat_scan *s);
 

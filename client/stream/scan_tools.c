@@ -187,6 +187,9 @@ enum coat_status coat_delete_range(struct coat_client *client,
 
     if (refuse_listing(client, &o))
         return COAT_INVALID;
+    client->why = "a snapshot applies only to a scan or count";
+    if (o.flags & COAT_SNAPSHOT)
+        return COAT_INVALID;
     /* Deletes go to the client's keyspace. */
     client->why = "deletes apply only to the client's keyspace";
     if (o.keyspace && strcmp(o.keyspace, client->settings.keyspace) != 0)
@@ -300,6 +303,11 @@ enum coat_status coat_scan_next(struct coat_scan *scan,
 
 void coat_scan_close(struct coat_scan *scan)
 {
-    if (scan && !session_is_parents(scan->session))
-        scan_free(scan);
+    struct coat_client *c = scan && scan->snapshot ? scan->flow.client : NULL;
+
+    if (!scan || session_is_parents(scan->session))
+        return;
+    scan_free(scan);
+    if (c) /* release the views now: the loop may not run for long */
+        conn_set_flush(c->set);
 }

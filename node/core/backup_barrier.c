@@ -10,6 +10,13 @@
 #include "proto/backup/backup.h"
 #include "proto/base/planted.h"
 
+enum {
+    PAUSE_SHARE = 10,     /* snapshots pause a group for 1 ms in so many */
+    PAUSE_SAVED_MS = 300, /* unused pause time that they can save up */
+    BACKUP_TURN_MS = 250, /* longer than a backup waits between attempts */
+};
+#define SNAPSHOTS_HOLD UINT64_MAX /* the ID of their pause */
+
 static bool is_held(const struct shard *s, const struct replica *r)
 {
     return r->hold.id && r->hold.term == r->term &&
@@ -73,19 +80,36 @@ void backup_barrier_read_failed(struct shard *s, const struct read *x)
         end(s, r, ask.view);
 }
 
-static void release(struct shard *s, struct replica *r, const struct request *q,
-                    const struct backup_request *ask, struct effects *fx)
+void backup_barrier_confirm(struct shard *s, struct replica *r,
+                            const struct request *q, uint64_t version,
+                            struct effects *fx)
 {
-    if (r->hold.id == ask->view && ask->known)
-        coordinator_resume(s, r);
-    end(s, r, ask->view);
-    if ((!is_at_version(r, ask->known) && !PLANTED(HOLD_EXPIRED_UNSEEN)) ||
+    if ((!is_at_version(r, version) && !PLANTED(HOLD_EXPIRED_UNSEEN)) ||
         (locks_overlap(&r->machine.locks, NULL) && !PLANTED(BACKUP_WITH_LOCK)))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
     else if (PLANTED(HOLD_UNCONFIRMED))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_OK, fx);
     else
         readpath_confirm(s, r, q, false, fx);
+}
+
+/* Pauses the coordinators. Returns false if a transaction is still running. */
+static bool drain(struct shard *s, struct replica *r)
+{
+    return (coordinator_pause(s, r) && !participant_is_locked(r)) ||
+           PLANTED(BACKUP_WITH_LOCK);
+}
+
+static void begin(struct shard *s, struct replica *r, uint64_t id)
+{
+    r->hold.id = id;
+    r->hold.term = r->term;
+    /* Pause writes only after the batch that is being filled. Holding that
+     * batch back could stall the backup: its read waits for earlier reads,
+     * which may wait for the batch. */
+    r->hold.last =
+        r->proposals.open.seq - proposals_open_empty(&r->proposals);
+    r->hold.until = instant_add(s->now, MS(BACKUP_HOLD_MS));
 }
 
 bool backup_barrier_serve(struct shard *s, struct replica *r,
@@ -98,24 +122,66 @@ bool backup_barrier_serve(struct shard *s, struct replica *r,
     if (backup_request_decode(q->operation->value, &ask) != STATUS_OK ||
         (ask.what != BACKUP_HOLD && ask.what != BACKUP_RELEASE))
         return false;
+    r->hold.backup_until = instant_add(s->now, MS(BACKUP_TURN_MS));
     if (ask.what == BACKUP_RELEASE) {
-        release(s, r, &read, &ask, fx);
+        if (r->hold.id == ask.view && ask.known)
+            coordinator_resume(s, r);
+        end(s, r, ask.view);
+        backup_barrier_confirm(s, r, &read, ask.known, fx);
         return true;
     }
-    if ((!coordinator_pause(s, r) || participant_is_locked(r)) &&
-        !PLANTED(BACKUP_WITH_LOCK)) {
+    if (!drain(s, r)) {
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
         return true;
     }
-    r->hold.id = ask.view;
-    r->hold.term = r->term;
-    /* Pause writes only after the batch that is being filled. Holding that
-     * batch back could stall the backup: its read waits for earlier reads,
-     * which may wait for the batch. */
-    r->hold.last =
-        r->proposals.open.seq - proposals_open_empty(&r->proposals);
-    r->hold.until = instant_add(s->now, MS(BACKUP_HOLD_MS));
+    begin(s, r, ask.view);
     if (!readpath_submit(s, r, &read, q->keyspace, 0, r->hold.last, false, fx))
         end(s, r, ask.view);
     return true;
+}
+
+/* ---- snapshots ---- */
+
+/* Charges the time for which they have paused writes or coordinators. */
+static void charge(const struct shard *s, struct replica *r)
+{
+    const duration paused = instant_since(
+        instant_min(s->now, r->hold.paused_until), r->hold.charged);
+
+    r->hold.repaid.ms = MAX_OF(r->hold.repaid.ms, r->hold.charged.ms) +
+                        PAUSE_SHARE * paused.ms;
+    r->hold.charged = s->now;
+}
+
+static bool backup_has_turn(const struct shard *s, const struct replica *r)
+{
+    return !instant_reached(s->now, r->hold.backup_until) ||
+           (is_held(s, r) && r->hold.id != SNAPSHOTS_HOLD);
+}
+
+bool backup_barrier_join(struct shard *s, struct replica *r, uint64_t *wait_ms)
+{
+    const instant limit = instant_add(s->now, MS(PAUSE_SHARE * PAUSE_SAVED_MS));
+
+    charge(s, r);
+    *wait_ms = backup_has_turn(s, r) ? BACKUP_TURN_MS
+                                     : instant_since(r->hold.repaid, limit).ms;
+    if (*wait_ms)
+        return false;
+    r->hold.paused_until = instant_add(s->now, MS(BACKUP_HOLD_MS));
+    if (!drain(s, r))
+        return false;
+    if (!is_held(s, r))
+        begin(s, r, SNAPSHOTS_HOLD);
+    return true;
+}
+
+void backup_barrier_leave(struct shard *s, struct replica *r, bool resume)
+{
+    end(s, r, SNAPSHOTS_HOLD);
+    if (!resume || instant_reached(s->now, r->hold.paused_until))
+        return;
+    r->hold.paused_until = s->now;
+    if (!backup_has_turn(s, r))
+        coordinator_resume(s, r);
 }

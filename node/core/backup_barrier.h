@@ -15,15 +15,20 @@
  *
  * The pause only makes success likely. No clock is trusted, and a late or
  * duplicate HOLD is harmless. A group that is not released resumes after
- * BACKUP_HOLD_MS (proto/backup/backup.h), or immediately if the HOLD fails. */
+ * BACKUP_HOLD_MS (proto/backup/backup.h), or immediately if the HOLD fails.
+ *
+ * Snapshots (request/snapshot_reads.h) use the same barrier. They share one
+ * pause, give way to backups, and get at most a tenth of a group's time. */
 #ifndef NODE_CORE_BACKUP_BARRIER_H
 #define NODE_CORE_BACKUP_BARRIER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct effects;
 struct read;
 struct replica;
+struct request;
 struct routed;
 struct shard;
 
@@ -31,6 +36,15 @@ struct shard;
  * to resume them (RELEASE). Returns false for any other backup request. */
 bool backup_barrier_serve(struct shard *s, struct replica *r,
                           const struct routed *q, struct effects *fx);
+/* Starts or joins the snapshots' pause. Otherwise returns false, and sets
+ * `*wait_ms` unless a transaction is in the way. */
+bool backup_barrier_join(struct shard *s, struct replica *r, uint64_t *wait_ms);
+/* Ends that pause. The coordinators stay paused unless `resume` is set. */
+void backup_barrier_leave(struct shard *s, struct replica *r, bool resume);
+/* Replies OK to `q` if the group is still at `version`, and has no locks. */
+void backup_barrier_confirm(struct shard *s, struct replica *r,
+                            const struct request *q, uint64_t version,
+                            struct effects *fx);
 /* Called when a read fails. If a backup paused the group's writes for that
  * read, they resume now, because the backup will send no RELEASE. */
 void backup_barrier_read_failed(struct shard *s, const struct read *x);

@@ -251,6 +251,7 @@ struct event {
                                    CORRUPT, WRONG_VERSION, IO_ERROR; of a backup
                                    also NOT_FOUND, BUSY */
             struct slice page;  /* proto/op/scan.h, backup.h */
+            uint64_t first_end_ms; /* as in struct scan_run; 0: unknown */
         } scanned;
         struct {
             uint64_t token;
@@ -468,6 +469,8 @@ struct effect {
             bool look;        /* instead of a key: run shard_look() of the
                                  token on the state as of then */
             uint32_t keyspace; /* of a look, whose operation is in `key` */
+            uint64_t view;     /* read that of an EFFECT_VIEW_PIN, or answer
+                                  COMPACTED if it is gone; 0: the store */
         } read;
         struct {
             uint64_t token;

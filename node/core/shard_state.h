@@ -119,6 +119,8 @@ struct shard {
     struct script_queue *evaluations; /* script_queue.h */
     struct wait_script *evaluation_order; /* wait_script.h */
     struct coordinators *coordinators; /* txn/coordinator.h */
+    struct snapshot_view *snapshot_views; /* request/snapshot_reads.h */
+    instant next_view_review;
     struct removals removals;
     struct flusher flusher;
     struct script_order script_order;

@@ -25,6 +25,7 @@
 #include "node/core/request/read_queue.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/script_queue.h"
+#include "node/core/request/snapshot_reads.h"
 #include "node/core/request/unlogged.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
@@ -308,6 +309,7 @@ static instant send_wake_at(const struct shard *s)
     X(READS, read_queue_turn(s), read_queue_wake_at(s), ANY)                   \
     X(PARTS, large_write_turn(s, fx), large_write_wake_at(s), ANY)             \
     X(BARRIER, backup_barrier_turn(s), s->next_release, ANY)                   \
+    X(VIEWS, snapshot_reads_turn(s, fx), snapshot_reads_wake_at(s), ANY)       \
     X(SCRIPTS, script_queue_turn(s, fx), script_queue_wake_at(s),              \
       AFTER(APPLY))                                                            \
     X(COORDINATOR, coordinator_turn(s, fx), coordinator_wake_at(s),            \

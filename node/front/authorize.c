@@ -15,11 +15,13 @@
 #include "node/shell/security/credential_watch.h"
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
+#include "proto/base/crc.h"
 #include "proto/base/log.h"
 #include "proto/call/calls.h"
 #include "proto/call/eval.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/scan.h"
+#include "proto/op/snapshot.h"
 #include "rpc/conn.h"
 #include "rpc/tls/secret.h"
 
@@ -508,6 +510,24 @@ static enum status send_limited(struct login_context *p,
     return st;
 }
 
+/* Submits a request for a snapshot in its user's name. A view belongs to one
+ * user, and counts toward that user's share. */
+static void send_as_user(struct login_context *p, const struct request *q,
+                         instant now)
+{
+    const struct slice name = login_context_name(p);
+    struct snapshot_ref ref = snapshot_of(&q->operation);
+    uint8_t room[SNAPSHOT_REF_BYTES];
+    struct request named = *q;
+
+    ref.user = p->who->user ? p->who->user->created << 32 |
+                                  crc32c(0, name.data, name.size)
+                            : 0;
+    snapshot_attach(&named.operation, &ref, room);
+    named.memory = NULL;
+    authorize_internal(p->guard->l, &named, now);
+}
+
 enum status authorize_request(struct login_context *p, const struct request *q,
                               instant now, const char **why)
 {
@@ -530,7 +550,10 @@ enum status authorize_request(struct login_context *p, const struct request *q,
     if (operation_is(q->operation.op, KIND_ALONE))
         audit_request(login_context_name(p), p->from, q->from.id,
                       &q->operation);
-    authorize_internal(p->guard->l, q, now);
+    if (q->operation.flags & OPERATION_SNAPSHOT)
+        send_as_user(p, q, now);
+    else
+        authorize_internal(p->guard->l, q, now);
     return STATUS_OK;
 }
 

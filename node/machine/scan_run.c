@@ -255,8 +255,8 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
         r->status = STATUS_EXPIRED;
         return false;
     }
+    note_end(r, layout_value_end(&v));
     if (r->scan.flags & SCAN_COUNT_ONLY) {
-        note_end(r, layout_value_end(&v));
         r->counted++;
         return true;
     }
@@ -349,7 +349,7 @@ void scan_run_put_off(struct scan_run *r, bool walk)
 }
 
 /* Every page needs it, and it seldom changes: the last groups' are kept. */
-static uint64_t ownership(const struct scan_run *r)
+uint64_t scan_run_ownership(const uint8_t slots[SLOT_TABLE_BYTES])
 {
     enum { KEPT = 16 };
     static _Thread_local struct {
@@ -360,12 +360,12 @@ static uint64_t ownership(const struct scan_run *r)
     uint64_t sum = 0;
 
     for (unsigned i = 0; i < KEPT; i++)
-        if (!memcmp(kept[i].slots, r->slots, SLOT_TABLE_BYTES))
+        if (!memcmp(kept[i].slots, slots, SLOT_TABLE_BYTES))
             return kept[i].sum;
     for (unsigned s = 0; s < SLOT_COUNT; s++)
-        if (slots_own(r->slots, (uint16_t)s))
+        if (slots_own(slots, (uint16_t)s))
             sum ^= scan_ownership_of((uint16_t)s);
-    memcpy(kept[next % KEPT].slots, r->slots, SLOT_TABLE_BYTES);
+    memcpy(kept[next % KEPT].slots, slots, SLOT_TABLE_BYTES);
     kept[next++ % KEPT].sum = sum;
     return sum;
 }
@@ -385,7 +385,7 @@ enum status scan_run_end(struct scan_run *r)
     if (r->scan.flags & SCAN_POSITION)
         page.flags |= SCAN_PAGE_POSITION;
     if (r->status == STATUS_OK) {
-        page.ownership = ownership(r);
+        page.ownership = scan_run_ownership(r->slots);
         scan_writer_end(&r->writer, &page);
     } else {
         r->writer.out->size = r->writer.begun;

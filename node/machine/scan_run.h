@@ -54,8 +54,8 @@ struct scan_run {
     struct buf skip_to;
     unsigned skipped;
     uint64_t counted, work, work_max;
-    uint64_t first_end_ms;     /* of SCAN_COUNT_ONLY: when the first of the
-                                  counted keys expires, or UINT64_MAX */
+    uint64_t first_end_ms;     /* when the first of the counted keys expires,
+                                  or UINT64_MAX */
     uint32_t gap;              /* of SCAN_SAMPLE */
     bool more;                 /* stopped before the end of the range */
     enum status status;
@@ -108,6 +108,9 @@ void scan_run_take_due(struct scan_run *r, const struct layout_deadline *row,
 /* Ends such a page with nothing counted. The request for the next page is the
  * same again or, with `walk`, an ordinary walk from the lowest possible key. */
 void scan_run_put_off(struct scan_run *r, bool walk);
+
+/* Returns the `ownership` of a page whose group has these slots. */
+uint64_t scan_run_ownership(const uint8_t slots[SLOT_TABLE_BYTES]);
 
 /* Complete the page; frees what the run holds, always call it after a begin
  * that was OK. CORRUPT: a record was damaged; `out` is as before then. */

@@ -204,6 +204,7 @@
     X(SPLIT_NOT_REPLAYED, "the coordinator keeps a value as it was made")      \
     X(ABSENT_TWICE, "a key that is absent twice was absent between")           \
     X(BACKUP_WITH_LOCK, "a consistent backup takes a view with locks")         \
+    X(SNAPSHOT_UNCHECKED, "a snapshot overlooks a change in its range")        \
     X(SCRIPT_OVERTAKEN, "what follows a script to another group goes on")      \
     X(GRANT_BEFORE_COMMIT, "a round reads under its predecessor's locks")      \
     X(LOCK_OVERTAKES, "a round locks ahead of the requests that wait")         \

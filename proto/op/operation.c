@@ -20,6 +20,11 @@ static bool has_expire(uint32_t flags)
     return flags & (OPERATION_TTL | OPERATION_DEADLINE);
 }
 
+static bool has_if_value(uint32_t flags)
+{
+    return flags & (OPERATION_IF_VALUE | OPERATION_SNAPSHOT);
+}
+
 size_t operation_bytes(const struct operation *o)
 {
     size_t n = OPERATION_HEADER_BYTES + o->key.size + o->value.size;
@@ -27,7 +32,7 @@ size_t operation_bytes(const struct operation *o)
     n += has_expire(o->flags) ? 8 : 0;
     n += o->flags & OPERATION_IF_VERSION ? 8 : 0;
     n += o->flags & OPERATION_IF_FENCE ? 8 : 0;
-    n += o->flags & OPERATION_IF_VALUE ? 4 + o->if_value.size : 0;
+    n += has_if_value(o->flags) ? 4 + o->if_value.size : 0;
     return n;
 }
 
@@ -85,7 +90,7 @@ uint8_t *operation_write(const struct operation *o, uint8_t *at)
         at = put_number(at, o->if_version);
     if (o->flags & OPERATION_IF_FENCE)
         at = put_number(at, o->fence);
-    if (o->flags & OPERATION_IF_VALUE) {
+    if (has_if_value(o->flags)) {
         put_u32(at, (uint32_t)o->if_value.size);
         at = put_slice(at + 4, o->if_value);
     }
@@ -126,7 +131,7 @@ enum status operation_decode(struct reader *r, struct operation *out)
         out->if_version = reader_u64(r);
     if (out->flags & OPERATION_IF_FENCE)
         out->fence = reader_u64(r);
-    if (out->flags & OPERATION_IF_VALUE)
+    if (has_if_value(out->flags))
         out->if_value = reader_bytes(r, reader_u32(r));
     if (r->failed || zero || out->flags & ~(uint32_t)OPERATION_FLAGS_ALL ||
         out->op < OP_GET || out->op > OP_LAST ||

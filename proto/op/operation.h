@@ -9,7 +9,7 @@
  *     u64 expire    OPERATION_TTL, OPERATION_DEADLINE
  *     u64 version   OPERATION_IF_VERSION
  *     u64 fence     OPERATION_IF_FENCE
- *     u32 size and that many bytes   OPERATION_IF_VALUE
+ *     u32 size and that many bytes   OPERATION_IF_VALUE, OPERATION_SNAPSHOT
  *
  * Which there are, and what each takes: operation_table.h.
  *
@@ -132,7 +132,7 @@ struct operation {
     uint64_t expire;       /* with TTL or DEADLINE */
     uint64_t if_version;
     uint64_t fence;
-    struct slice if_value;
+    struct slice if_value; /* with SNAPSHOT: the reference of snapshot.h */
 };
 
 /* Bytes that operation_encode() appends. */

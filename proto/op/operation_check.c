@@ -18,6 +18,7 @@
 #include "proto/op/operation_limit.h"
 #include "proto/op/round.h"
 #include "proto/op/scan.h"
+#include "proto/op/snapshot.h"
 #include "proto/standby/standby.h"
 
 static bool several(uint32_t flags)
@@ -416,12 +417,28 @@ enum status operation_check_logged(const struct operation *o)
     return check_one(o, &why);
 }
 
+/* Only here may a client send an OP_SCAN as an operation. */
+static enum status check_snapshot(const struct operation *o, const char **why)
+{
+    struct operation plain = *o;
+
+    if (!snapshot_is_valid(o))
+        return invalid("a malformed request for a snapshot", why);
+    plain.flags &= ~(uint32_t)OPERATION_SNAPSHOT;
+    plain.if_value = slice_of(NULL, 0);
+    if (o->op == OP_SCAN)
+        return invalid(plain.flags ? "a scan takes no other flag" : NULL, why);
+    return check_one(&plain, why);
+}
+
 enum status operation_check(const struct operation *o, const char **why)
 {
     const char *reason = NULL;
     enum status st = STATUS_TOO_LARGE;
 
-    if (o->op != OP_TRANSACT || o->value.size <= TRANSACT_BYTES_MAX)
+    if (o->flags & OPERATION_SNAPSHOT)
+        st = check_snapshot(o, &reason);
+    else if (o->op != OP_TRANSACT || o->value.size <= TRANSACT_BYTES_MAX)
         st = check_one(o, &reason);
     else
         reason = too_large;
@@ -464,6 +481,8 @@ unsigned operation_level(const struct operation *o)
         level = MAX_OF(level, (unsigned)LEVEL_OF_ROUNDS);
     if (o->op == OP_SCAN && o->value.size && o->value.data[0] & SCAN_POSITION)
         level = LEVEL_OF_POSITIONS;
+    if (o->flags & OPERATION_SNAPSHOT)
+        level = MAX_OF(level, (unsigned)LEVEL_OF_SNAPSHOT_READS);
     return operation_has_calls(o->op) || o->op == OP_EVAL
                ? MAX_OF(level, call_level(o))
                : level;

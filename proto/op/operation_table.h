@@ -35,8 +35,9 @@ enum operation_flag {
     OPERATION_PIECES = 1u << 16,     /* split a long reply; see pieces.h */
     OPERATION_ANY_GROUP = 1u << 17,  /* keys may span groups; see round.h */
     OPERATION_ABSENCE = 1u << 18,    /* GET: track a missing key; absence.h */
+    OPERATION_SNAPSHOT = 1u << 19,   /* reads: at one moment; snapshot.h */
 };
-enum { OPERATION_FLAGS_ALL = (1u << 19) - 1 };
+enum { OPERATION_FLAGS_ALL = (1u << 20) - 1 };
 
 /* Common sets of accepted flags. */
 enum {

@@ -307,7 +307,8 @@ static bool needs_slot_owner(const struct routed *q)
 {
     enum op op = q->operation->op;
     bool read = (op == OP_GET || op == OP_LOOK) &&
-                read_mode_of(q->operation) != READ_STALE;
+                read_mode_of(q->operation) != READ_STALE &&
+                !(q->operation->flags & OPERATION_SNAPSHOT);
     bool write = operation_is_write(op) && operation_is(op, KIND_CLIENT) &&
                  op != OP_LEAVE;
 

@@ -21,6 +21,7 @@
 #include <sys/queue.h>
 
 #include "node/core/event.h"
+#include "proto/op/snapshot.h"
 
 enum { READ_KEY_INLINE = 80, READ_LANES = 251 };
 
@@ -60,6 +61,8 @@ struct read {
     uint64_t due_ms;     /* what is due by then must be expired first */
     uint64_t index;      /* applied must reach it */
     uint64_t after;      /* so must the connection's batch of this number */
+    struct snapshot_ref snapshot;
+    uint64_t view;       /* of SNAPSHOT_USE: as in EFFECT_VIEW_PIN */
     uint8_t *key;        /* the store key; the encoded LOOK; the request */
     uint8_t inlined[READ_KEY_INLINE];
 };

@@ -141,6 +141,9 @@ struct replica {
         uint64_t term;
         uint64_t last;         /* the batch behind which nothing is submitted */
         instant until;
+        instant backup_until;  /* snapshots give way to a backup */
+        instant charged, paused_until; /* snapshots' pause, not yet charged */
+        instant repaid;        /* when writers have made up for those pauses */
     } hold;                    /* backup_barrier.h */
     struct participant participant;
     instant rounds_paused;     /* its coordinators begin none before */

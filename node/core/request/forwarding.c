@@ -96,14 +96,17 @@ static bool is_cancellable(const struct routed *q)
 void forwarding_send(struct shard *s, const struct routed *q,
                      struct effects *fx)
 {
-    uint32_t node = shard_leader_node(s, q->group);
+    const uint32_t viewer = q->operation->flags & OPERATION_SNAPSHOT
+                                ? snapshot_of(q->operation).node
+                                : 0;
+    uint32_t node = viewer ? viewer : shard_leader_node(s, q->group);
     struct peer *p = node ? peers_with(s, node, q->group) : NULL;
     enum op op = routed_op(q);
     struct forwarded w = {.from = q->from, .op = op, .node = node,
                           .group = q->group, .keyspace = q->keyspace,
                           .slot = q->slot, .changes = s->owners.changes,
                           .deadline = q->deadline,
-                          .cancellable = is_cancellable(q),
+                          .cancellable = is_cancellable(q), .for_view = viewer,
                           .bytes = (uint32_t)operation_bytes(q->operation)};
     struct forward f = {.keyspace = q->keyspace, .operation = *q->operation,
                         .session = *q->session, .entry_node = q->entry_node};
@@ -216,8 +219,9 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
         r.status = read_queue_cancel_status(w.from);
     if (r.status == STATUS_NO_KEYSPACE && w.group)
         r.status = replies_no_keyspace(s, w.from.conn, w.keyspace);
-    take_hints(s, &w, &r);
-    if (!r.hint_node && r.status != STATUS_NOT_LEADER) {
+    if (!w.for_view)
+        take_hints(s, &w, &r);
+    if (!r.hint_node && r.status != STATUS_NOT_LEADER && !w.for_view) {
         r.hint_group = w.group; /* so that the client goes there next time */
         r.hint_node = w.node;
     }
@@ -311,7 +315,7 @@ void forwarding_turn(struct shard *s, struct effects *fx)
     s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));
     for (uint32_t at = 0; s->forwards.count && at < s->forwards.n; at++) {
         struct forwarded w = s->forwards.v[at];
-        if (!w.used || !went_to_former_leader(s, &w))
+        if (!w.used || w.for_view || !went_to_former_leader(s, &w))
             continue;
         if (!is_repeatable(&w) && may_still_reply(s, w.node, w.group)) {
             s->next_follow = instant_add(s->now, MS(FOLLOW_SOON_MS));

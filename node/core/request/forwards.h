@@ -19,6 +19,7 @@ struct forwarded {
     uint32_t bytes;      /* of the request */
     bool used;
     bool cancellable; /* it changes nothing */
+    bool for_view;  /* it went to a snapshot's view, not to the leader */
     bool forgotten; /* its client has left, and the leader was told */
     uint32_t generation;
     uint32_t next_free;

@@ -17,6 +17,7 @@
 #include "node/core/request/read_queue.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
+#include "node/core/request/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
 #include "node/core/watch/watches.h"
@@ -28,8 +29,10 @@
 
 static void scan_store(struct read *x, struct effects *fx)
 {
-    struct effect *e = effects_add(fx, EFFECT_SCAN, x->group);
+    struct effect *e =
+        effects_add(fx, x->view ? EFFECT_VIEW_SCAN : EFFECT_SCAN, x->group);
 
+    e->scan.view = x->view;
     e->scan.token = (uint64_t)(uintptr_t)x;
     e->scan.keyspace = x->keyspace;
     e->scan.request = slice_of(x->key, x->key_size);
@@ -74,6 +77,8 @@ static bool follow(struct shard *s, const struct replica *r, struct read *x,
 static uint64_t expired_up_to(struct shard *s, const struct replica *r,
                               const struct read *x)
 {
+    if (x->view)
+        return x->snapshot.clock;
     return x->stale ? timekeeper_reached(s, r) : r->applied_clock_ms;
 }
 
@@ -87,6 +92,7 @@ static void read_store(struct read *x, struct effects *fx)
     e->read.want = x->meta ? LAYOUT_HEADS_BYTES : 0;
     e->read.look = x->op != OP_GET;
     e->read.keyspace = x->keyspace;
+    e->read.view = x->view;
 }
 
 void readpath_ask_store(const struct replica *r, struct read *x,
@@ -97,6 +103,22 @@ void readpath_ask_store(const struct replica *r, struct read *x,
     read_store(x, fx);
 }
 
+static void read_view(struct shard *s, struct replica *r, struct read *x,
+                      struct effects *fx)
+{
+    const uint8_t *slots;
+    enum status st = snapshot_reads_use(s, x, &slots);
+
+    x->era = r->era;
+    x->partial = r->machine.locks.partial;
+    if (st != STATUS_OK)
+        refuse(s, x, st, fx);
+    else if (x->op != OP_SCAN)
+        readpath_ask_store(r, x, fx);
+    else if (!read_queue_defers_scan(s, x))
+        scan_store(x, fx);
+}
+
 /* The group clock is that of a state which the store is not behind; and so is
  * whether the key's slot is the group's. */
 void readpath_read(struct shard *s, struct replica *r, struct read *x,
@@ -104,6 +126,10 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
 {
     x->clock_ms = r->applied_clock_ms;
     x->gone_ms = expired_up_to(s, r, x);
+    if (x->snapshot.step == SNAPSHOT_USE) {
+        read_view(s, r, x, fx);
+        return;
+    }
     if (!r->group) {
         const struct reply epoch = {.version = r->machine.map->epoch};
         replies_send(s, x->from, x->op, &epoch, fx);
@@ -126,6 +152,8 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
     }
     if (x->op == OP_SCAN) {
         x->era = r->era;
+        if (x->snapshot.step && snapshot_reads_answer(s, r, x, fx))
+            return;
         if (x->backup || !read_queue_defers_scan(s, x))
             scan_store(x, fx);
         return;
@@ -223,7 +251,11 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
     if (x->op == OP_LOOK &&
         read_call_reports_idle(call_kind_of(&out->operation)))
         out->now_ms = shard_clock(s);
-    return participant_check_read(r, x, out);
+    if (!x->view)
+        return participant_check_read(r, x, out);
+    out->frozen = NULL;
+    out->now_ms = 0;
+    return snapshot_reads_use(s, x, &out->slots);
 }
 
 struct read *readpath_new(struct shard *s, const struct replica *r,
@@ -262,6 +294,8 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
     x->meta = o->flags & OPERATION_META;
     x->stale = read_mode_of(o) == READ_STALE;
     x->absence = o->flags & OPERATION_ABSENCE;
+    if (o->flags & OPERATION_SNAPSHOT)
+        x->snapshot = snapshot_of(o);
     x->deadline = q->deadline;
     return x;
 }
@@ -513,7 +547,8 @@ static void pass_entries(struct shard *s, struct replica *r)
         const bool own = x->from.conn & ORIGIN_SELF;
         const bool polls = own && x->from.tag == RECEIVER_UNLOGGED;
         const bool reads = x->op == OP_GET || x->op == OP_LOOK ||
-                           (x->op == OP_SCAN && !x->backup && !x->archive);
+                           (x->op == OP_SCAN && !x->backup && !x->archive &&
+                            x->snapshot.step != SNAPSHOT_HOLD);
         const bool follows_write =
             x->after > r->done_seq &&
             (own || proposed_writes_is_pending(s, x->from, r));
@@ -701,6 +736,8 @@ void readpath_on_read(struct shard *s, const struct event *e,
         replies_send(s, x->from, OP_GET, &reply, fx);
     else if (reply.status == STATUS_BUSY) /* no memory for the value */
         replies_refuse(s, x->from, OP_GET, x->group, STATUS_BUSY, fx);
+    else if (reply.status == STATUS_COMPACTED)
+        replies_refuse(s, x->from, OP_GET, x->group, STATUS_COMPACTED, fx);
     else
         store_failed(s, x, reply.status, fx);
     read_free(&s->read_pool, x);
@@ -729,6 +766,8 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
         backup_barrier_read_failed(s, x);
     switch (reply.status) {
     case STATUS_OK:
+        if (x->snapshot.step == SNAPSHOT_READ)
+            snapshot_reads_describe(s, x, e->scanned.first_end_ms, &reply);
         replies_send(s, x->from, OP_SCAN, &reply, fx);
         break;
     case STATUS_CORRUPT:

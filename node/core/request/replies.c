@@ -86,6 +86,8 @@ void replies_send(struct shard *s, struct origin to, enum op op,
     e->reply.reply = *r;
     if (r->status == STATUS_TOO_LARGE && !r->detail && operation_has_calls(op))
         e->reply.reply.detail = op == OP_LOOK ? look_too_large : call_too_large;
+    if (r->status == STATUS_COMPACTED && op != OP_WATCH && !r->detail)
+        e->reply.reply.detail = SNAPSHOT_LOST;
 }
 
 void replies_send_result(struct shard *s, struct origin to, enum op op,

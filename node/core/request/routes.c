@@ -11,6 +11,7 @@
 #include "node/core/request/blocked.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_queue.h"
+#include "node/core/request/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/replay_requests.h"
 #include "node/core/txn/coordinator.h"
@@ -150,6 +151,23 @@ static enum status locate_download(const struct shard *s, struct routed *q)
     return to_slot(s, q, download_slot(q->operation->argument));
 }
 
+/* A key is read in the group that had it at the snapshot's moment. */
+static enum status locate_snapshot(const struct shard *s, struct routed *q)
+{
+    const struct snapshot_ref ref = snapshot_of(q->operation);
+    struct scan scan;
+
+    if (!ref.group)
+        return scan_decode(q->operation->value, &scan) == STATUS_OK
+                   ? to_key(s, q, scan.key)
+                   : STATUS_INVALID;
+    if (q->operation->op != OP_SCAN)
+        q->slot = slot_in(q->keyspace, q->operation->key);
+    if (to_group(s, q, ref.group) == STATUS_OK)
+        return STATUS_OK;
+    return ref.node ? STATUS_COMPACTED : STATUS_NOT_MET;
+}
+
 enum status route_locate(const struct shard *s, struct routed *q)
 {
     const struct operation *o = q->operation;
@@ -160,6 +178,8 @@ enum status route_locate(const struct shard *s, struct routed *q)
     }
     if (o->flags & OPERATION_ANY_GROUP)
         return locate_coordinator(s, q);
+    if (o->flags & OPERATION_SNAPSHOT)
+        return locate_snapshot(s, q);
     if (route_of(o->op)->locate)
         return route_of(o->op)->locate(s, q);
     return to_key(s, q, o->key);
@@ -266,7 +286,8 @@ const struct route operation_routes[UINT8_MAX + 1] = {
     [OP_EVAL] = {.serve = serve_script, .traits = ROUTE_WAITS_FOR_LOCKS},
     [OP_LEAVE] = {.serve = serve_leave,
                   .traits = ROUTE_UNQUEUED | ROUTE_BEST_EFFORT},
-    [OP_SCAN] = {.check = check_later, .locate = locate_scan},
+    [OP_SCAN] = {.check = check_later, .locate = locate_scan,
+                 .serve = snapshot_reads_serve},
     [OP_WATCH] = {.locate = locate_watch,
                   .traits = ROUTE_UNQUEUED | ROUTE_STREAM},
     /* Large writes. */

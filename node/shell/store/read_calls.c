@@ -15,6 +15,7 @@
 #include "node/shell/loop.h"
 #include "node/shell/resources/memory_limit.h"
 #include "node/shell/store/counts.h"
+#include "node/shell/store/scans.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/store_iter.h"
@@ -43,7 +44,8 @@ enum status store_reader_read(void *arg, struct slice key, uint32_t want,
     if (r->batches)
         st = read_batches_get(r->batches, r->view, key, want, &r->value);
     else if (r->view)
-        st = store_get_some(r->store, r->view, key, want, STORE_ANY, &r->value);
+        st = store_get_some(r->store, r->view, key, want,
+                            r->near ? STORE_CACHE_ONLY : STORE_ANY, &r->value);
     else
         st = inline_reads_get(r->near, r->store, key, want, &r->value);
     if (st == STATUS_OK && r->fill)
@@ -416,6 +418,9 @@ void read_calls_run(struct loop *l, struct read_calls *k,
     enum status st =
         store ? shard_look(l->shard, e->read.token, &look) : STATUS_UNAVAILABLE;
 
+    if (st == STATUS_OK && e->read.view &&
+        !(r.view = scans_pinned(l, e->read.view)))
+        st = STATUS_COMPACTED;
     if (st == STATUS_OK && pieces_is_continuation(&look.operation)) {
         continue_reply(l, k, &look, e);
         return;
@@ -426,7 +431,9 @@ void read_calls_run(struct loop *l, struct read_calls *k,
     store_reader_release(&r);
     st = outcome(&r, st);
     if (st == STATUS_INCOMPLETE) {
-        call_on_worker(l, k, store_view_take(store), &look, e);
+        call_on_worker(l, k,
+                       r.view ? store_view_ref(r.view) : store_view_take(store),
+                       &look, e);
     } else {
         done = answer_of(e->read.token, st, &k->context);
         loop_step_replies(l, &done);

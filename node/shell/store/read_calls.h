@@ -26,7 +26,7 @@ struct store_reader {
     struct store *store;
     /* borrowed; if NULL, reads go through `near` */
     struct store_view *view;
-    struct inline_reads *near;
+    struct inline_reads *near;    /* set on the event loop */
     struct read_batches *batches; /* optional; requires a view */
     struct page_fill *fill;       /* optional; requires a view */
     const atomic_bool *cancelled; /* optional; makes reads fail with BUSY */

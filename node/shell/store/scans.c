@@ -36,7 +36,7 @@ enum {
 struct scan_job {
     struct view_job job;
     uint32_t group, keyspace;
-    uint64_t token, gone_ms, due_ms;
+    uint64_t token, gone_ms, due_ms, first_end_ms;
     size_t value_max;
     struct slice request; /* the shard keeps it until EVENT_SCANNED */
     struct buf page;
@@ -242,6 +242,7 @@ static enum status read_page(struct scan_job *j)
         walked = sample(&run, j->job.view);
     else
         walked = walk(&run, j->job.view, j->tier);
+    j->first_end_ms = run.first_end_ms;
     st = scan_run_end(&run);
     return walked != STATUS_OK ? walked : st;
 }
@@ -286,6 +287,7 @@ static void scan_done(void *job)
     e.scanned.token = j->token;
     e.scanned.status = j->job.status;
     e.scanned.page = buf_slice(&j->page);
+    e.scanned.first_end_ms = j->first_end_ms;
     if (j->tier == STORE_ANY)
         loop_step(j->job.l, &e);
     else
@@ -299,12 +301,12 @@ struct pinned_view {
     struct store_view *view; /* NULL if no store was open */
 };
 
-/* Returns the link to the effect's view, or the end of the list. */
-static struct pinned_view **find_pinned(struct loop *l, const struct effect *e)
+/* Returns the link to the view, or the end of the list. */
+static struct pinned_view **find_pinned(struct loop *l, uint64_t id)
 {
     struct pinned_view **at = &l->pinned;
 
-    while (*at && (*at)->id != e->scan.view)
+    while (*at && (*at)->id != id)
         at = &(*at)->next;
     return at;
 }
@@ -326,7 +328,7 @@ void scans_unpin_all(struct loop *l)
 
 void scans_pin(struct loop *l, const struct effect *e)
 {
-    struct pinned_view **at = find_pinned(l, e);
+    struct pinned_view **at = find_pinned(l, e->scan.view);
 
     if (e->type == EFFECT_VIEW_PIN) {
         *at = xmalloc(sizeof **at);
@@ -337,6 +339,13 @@ void scans_pin(struct loop *l, const struct effect *e)
     }
 }
 
+struct store_view *scans_pinned(struct loop *l, uint64_t id)
+{
+    const struct pinned_view *p = *find_pinned(l, id);
+
+    return p ? p->view : NULL;
+}
+
 /* Returns a reference to the view that `e` scans, or NULL. */
 static struct store_view *view_of(struct loop *l, const struct effect *e)
 {
@@ -344,7 +353,7 @@ static struct store_view *view_of(struct loop *l, const struct effect *e)
 
     if (e->type == EFFECT_SCAN)
         return view_job_view(l, e->group);
-    pinned = (*find_pinned(l, e))->view;
+    pinned = scans_pinned(l, e->scan.view);
     return pinned ? store_view_ref(pinned) : NULL;
 }
 

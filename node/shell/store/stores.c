@@ -22,6 +22,7 @@
 #include "node/shell/store/read_calls.h"
 #include "node/shell/store/readahead.h"
 #include "node/shell/store/reopen.h"
+#include "node/shell/store/scans.h"
 #include "node/shell/store/string_pages.h"
 #include "node/shell/store/worker_reads.h"
 #include "node/shell/wal/logread.h"
@@ -333,9 +334,14 @@ void stores_read(struct loop *l, const struct effect *e)
         return;
     }
     done.read.token = e->read.token;
-    done.read.status = store ? inline_reads_get(&l->stores->near, store,
-                                                e->read.key, want_of(e), &value)
-                             : STATUS_IO_ERROR;
+    if (e->read.view)
+        done.read.status = scans_pinned(l, e->read.view) ? STATUS_INCOMPLETE
+                                                         : STATUS_COMPACTED;
+    else
+        done.read.status =
+            store ? inline_reads_get(&l->stores->near, store, e->read.key,
+                                     want_of(e), &value)
+                  : STATUS_IO_ERROR;
     if (!e->read.want &&
         record_flattens(value.bytes,
                         value_limit_peak(shard_map(l->shard)->value_limit)))

@@ -9,6 +9,7 @@
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/memory_limit.h"
+#include "node/shell/store/scans.h"
 #include "node/shell/store/string_pages.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
@@ -154,7 +155,8 @@ void worker_reads_start(struct worker_reads *r, struct store *store,
                        ? value_limit_peak(shard_map(r->l->shard)->value_limit)
                        : VALUE_BYTES_MAX;
     frontends_reading(r->l, j->from, true);
-    j->view = store_view_take(store);
+    j->view = e->read.view ? store_view_ref(scans_pinned(r->l, e->read.view))
+                           : store_view_take(store);
     buf_append(&j->key, e->read.key.data, e->read.key.size);
     submit(j);
 }

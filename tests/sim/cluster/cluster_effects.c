@@ -410,9 +410,10 @@ static void read_key(struct cluster *c, struct sim_loop *l,
                      const struct effect *e)
 {
     struct sim_replica *replica = must_find(c, l, e);
-    const struct mem_row *row =
-        mem_table_get(&replica->open->live, e->read.key);
-    struct reading r = {.token = e->read.token, .status = STATUS_NOT_FOUND};
+    const struct mem_table *t = stream_table(l, replica, e);
+    const struct mem_row *row = t ? mem_table_get(t, e->read.key) : NULL;
+    struct reading r = {.token = e->read.token,
+                        .status = t ? STATUS_NOT_FOUND : STATUS_COMPACTED};
     uint64_t delay = store_delay(c);
 
     if (damaged(c, replica)) {
@@ -422,8 +423,7 @@ static void read_key(struct cluster *c, struct sim_loop *l,
     } else if (read_stalls(c, replica)) {
         r.status = STATUS_STALLED;
     } else if (row) {
-        r.status =
-            stream_record(&replica->open->live, row, !e->read.want, &r.bytes);
+        r.status = stream_record(t, row, !e->read.want, &r.bytes);
     }
     if (delay) {
         struct reading *copy = xmalloc(sizeof *copy);

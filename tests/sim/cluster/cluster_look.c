@@ -4,6 +4,7 @@
 
 #include "node/machine/calls/read_call.h"
 #include "tests/sim/cluster/cluster.h"
+#include "tests/sim/cluster/cluster_stream.h"
 
 void look_peek(void *arg, uint32_t group, struct slice key, uint32_t want,
                peek_found *found, void *with)
@@ -123,7 +124,7 @@ void look_begin(struct cluster *c, struct sim_loop *l, struct sim_replica *r,
         x->status = STATUS_STALLED;
     if (x->status == STATUS_OK)
         x->status = read_call_run(&k, &look, READ_CALL_ON_WORKER, read_row,
-                                  &r->open->live);
+                                  stream_table(l, r, e));
     if (x->status == STATUS_OK)
         x->answer = blob_copy(buf_slice(&k.answer));
     read_call_context_release(&k);

@@ -6,7 +6,7 @@
 #include "tests/sim/cluster/cluster_stream.h"
 
 struct scanning {
-    uint64_t token;
+    uint64_t token, first_end_ms;
     enum status status;
     struct buf page;
 };
@@ -20,6 +20,7 @@ static void scan_done(struct cluster *c, struct sim_loop *l, void *arg,
     e.scanned.token = s->token;
     e.scanned.status = s->status;
     e.scanned.page = buf_slice(&s->page);
+    e.scanned.first_end_ms = s->first_end_ms;
     if (!dropped)
         loop_step(c, l, &e);
     buf_release(&s->page);
@@ -120,6 +121,18 @@ void stream_pin(struct cluster *c, struct sim_loop *l, const struct effect *e)
                    &cluster_replica(l->node, e->group)->open->live);
 }
 
+struct mem_table *stream_table(struct sim_loop *l, struct sim_replica *r,
+                               const struct effect *read)
+{
+    struct pinned_table *p = l->views;
+
+    if (!read->read.view)
+        return &r->open->live;
+    while (p && p->id != read->read.view)
+        p = p->next;
+    return p ? &p->table : NULL;
+}
+
 void stream_unpin_all(struct sim_loop *l)
 {
     while (l->views)
@@ -203,6 +216,7 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
             check_count(c, &run, t);
             walk(c, &run, t);
         }
+        s->first_end_ms = run.first_end_ms;
         s->status = scan_run_end(&run);
     }
     if (s->status == STATUS_OK && read_stalls(c, r))
