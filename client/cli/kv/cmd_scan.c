@@ -14,11 +14,16 @@ enum { KEY_DELIMITER = 300 };
 struct scan_args {
     struct range_options range;
     uint64_t limit, limit_bytes;
-    bool reverse, keys, show_cursor, position;
+    bool reverse, keys, show_cursor, snapshot, position;
     const char *cursor, *delimiter, *type;
 };
 
+#define SNAPSHOT_ROW                                                           \
+    {"snapshot", NULL, OPTION_FLAG(scan_args, snapshot),                       \
+     "Read all keys as they were at one moment, with no half transaction"}
+
 static const struct option_row scan_rows[] = {
+    SNAPSHOT_ROW,
     {"delimiter", "TEXT", OPTION_CASE(KEY_DELIMITER),
      "List one level: for keys that contain TEXT after PREFIX, print each "
      "common prefix once"},
@@ -97,9 +102,10 @@ static const struct argp scan_argp = {
     "ends and binary bytes are escaped unless you use -o raw; -o json writes "
     "one object per line. Hashes, lists and the other collections are printed "
     "without a value, with their type in a third column.\v"
-    "Keys are read page by page: each page is linearizable, but the scan as a "
-    "whole is not a snapshot. If it fails or is interrupted by Ctrl-C, it "
-    "prints a cursor on standard error; pass that to --cursor to continue.",
+    "Keys are read page by page. Each page is linearizable, but only with "
+    "--snapshot do all show the same moment. If a scan fails or is interrupted "
+    "by Ctrl-C, it prints a cursor on standard error; pass that to --cursor to "
+    "continue, with --snapshot within a minute.",
     children, NULL, NULL};
 
 static void entry_print(struct cli *cli, const struct coat_entry *e,
@@ -192,7 +198,8 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
     if (cli_parse(cli, &scan_argp, argc, argv, &a) || !keys_open(&k, cli))
         return EXIT_USAGE;
     o = range_scan(&a.range);
-    o.flags = (a.reverse ? COAT_REVERSE : 0u) | (a.keys ? COAT_KEYS_ONLY : 0u);
+    o.flags = (a.reverse ? COAT_REVERSE : 0u) | (a.keys ? COAT_KEYS_ONLY : 0u) |
+              (a.snapshot ? COAT_SNAPSHOT : 0u);
     o.flags |= a.position ? COAT_POSITION : 0u;
     o.limit = a.limit;
     o.limit_bytes = a.limit_bytes;
@@ -203,7 +210,8 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
     rv = coat_scan_open(k.session, &o, &scan);
     if (!rv) {
         rv = entries_print(cli, scan, a.keys, &n);
-        if (a.show_cursor || stopped || (n && rv && rv != COAT_NOT_FOUND))
+        if (rv != COAT_COMPACTED &&
+            (a.show_cursor || stopped || (n && rv && rv != COAT_NOT_FOUND)))
             cursor_show(cli, scan);
         position = coat_scan_position(scan);
         keys_print_position(cli, position);
@@ -213,20 +221,29 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
             rv = COAT_OK; /* there are no more */
     }
     if (rv)
-        code = cli_fail(cli, "scan", rv, coat_session_detail(k.session));
+        code = cli_fail_advising(cli, "scan", rv,
+                                 coat_session_detail(k.session),
+                                 rv == COAT_COMPACTED ? "" : NULL);
     keys_close(&k);
     return code;
 }
 
 /* ---- count ---- */
 
+static const struct option_row count_rows[] = {SNAPSHOT_ROW, {0}};
+OPTIONS_FOR_ARGP(count_options, count_rows)
+
 static error_t count_take(int key, char *arg, struct argp_state *state)
 {
-    return take_keys(key, arg, state, state->input);
+    struct scan_args *a = state->input;
+
+    if (options_take(count_rows, a, key, arg, state) == 0)
+        return 0;
+    return take_keys(key, arg, state, &a->range);
 }
 
 static const struct argp count_argp = {
-    NULL, count_take, "[PREFIX|PATTERN]",
+    count_options, count_take, "[PREFIX|PATTERN]",
     "Print how many keys there are, or how many begin with PREFIX or match "
     "PATTERN (an argument that contains * ? or [). The nodes do the counting; "
     "no keys are transferred.",
@@ -234,20 +251,22 @@ static const struct argp count_argp = {
 
 int cmd_count(struct cli *cli, int argc, char **argv)
 {
-    struct range_options range = {0};
+    struct scan_args a = {0};
     struct coat_scan_options o;
     struct keys k;
     uint64_t count = 0;
     enum coat_status rv;
     int code = EXIT_DONE;
 
-    if (cli_parse(cli, &count_argp, argc, argv, &range) ||
-        !keys_open(&k, cli))
+    if (cli_parse(cli, &count_argp, argc, argv, &a) || !keys_open(&k, cli))
         return EXIT_USAGE;
-    o = range_scan(&range);
+    o = range_scan(&a.range);
+    o.flags = a.snapshot ? COAT_SNAPSHOT : 0u;
     rv = coat_count_wait(k.session, &o, &count);
     if (rv) {
-        code = cli_fail(cli, "count", rv, coat_session_detail(k.session));
+        code = cli_fail_advising(cli, "count", rv,
+                                 coat_session_detail(k.session),
+                                 rv == COAT_COMPACTED ? "" : NULL);
     } else if (cli->output == OUTPUT_JSON) {
         json_t *j = json_object();
         json_object_set_new(j, "count", json_u64(count));

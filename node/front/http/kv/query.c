@@ -45,6 +45,7 @@ static const struct parameter {
     [KV_DELIMITER] = {"delimiter", KV_SCAN, BYTES, 0, 0},
     [KV_TYPE] = {"type", KV_SCAN, TEXT, 0, 0},
     [KV_BUDGET_MS] = {"budget_ms", KV_SCAN, INTEGER, 1, 60000},
+    [KV_SNAPSHOT] = {"snapshot", KV_SCAN, BOOLEAN, 0, 0},
     [KV_OLDEST] = {"oldest", KV_WATCH, BOOLEAN, 0, 0},
     [KV_POSITION] = {"position", KV_GET | KV_SCAN, BOOLEAN, 0, 0},
     [KV_PATH] = {"path", ONE_KEY, TEXT, 0, 0, true},

@@ -225,7 +225,8 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     o.type = kv_query_string(q, KV_TYPE);
     o.budget = (uint64_t)q->number[KV_BUDGET_MS];
     o.flags = COAT_LENGTHS | (q->number[KV_REVERSE] ? COAT_REVERSE : 0) |
-              (s->keys_only ? COAT_KEYS_ONLY : 0);
+              (s->keys_only ? COAT_KEYS_ONLY : 0) |
+              (q->number[KV_SNAPSHOT] ? COAT_SNAPSHOT : 0);
     o.flags |= q->number[KV_POSITION] ? COAT_POSITION : 0;
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
