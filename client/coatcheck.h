@@ -657,6 +657,11 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_EVICT_OLDEST = 1 << 8, /* ... keys written longest ago go */
     COAT_KEYSPACE_EVICT_UNUSED = 1 << 10, /* ... keys not used recently go */
     COAT_KEYSPACE_EVICT_VOLATILE_LRU = 1 << 11, /* ... only those with a ttl */
+    /* What a change stream keeps besides keys and strings (feature level 10):
+     * nothing, or one or both of the others. Setting any replaces all. */
+    COAT_KEYSPACE_STREAM_PLAIN = 1 << 12,
+    COAT_KEYSPACE_STREAM_PREVIOUS = 1 << 13,  /* previous values */
+    COAT_KEYSPACE_STREAM_DOCUMENTS = 1 << 14, /* the text of JSON documents */
 };
 
 /* Limits are keyspace-wide, within a margin: docs/reference/keyspaces.md. */

@@ -77,6 +77,9 @@ enum coat_scan_flag {
     COAT_LENGTHS = 1 << 2,   /* enables coat_scan_length() */
     COAT_SNAPSHOT = 1 << 3,  /* show all keys as they were at one moment */
     COAT_POSITION = 1 << 4,  /* enables coat_scan_position() */
+    /* A JSON document's entry has its text as the value. Above 1 MiB, it has
+     * only the `value_size`. Below feature level 10: COAT_WRONG_VERSION. */
+    COAT_DOCUMENTS = 1 << 8,
 };
 
 /* Which keys. Begin with COAT_SCAN_OPTIONS, which means all; each option that
@@ -192,7 +195,8 @@ char *coat_scan_position(const struct coat_scan *scan);
 /* The type of the last entry delivered, as Redis' TYPE names it: "string",
  * "hash", "set", "zset", "list", "stream", "ReJSON-RL" or "MBbloom--"; or
  * "prefix" with a delimiter; or "bitmap" for a string that is too long to read
- * whole. Only a "string" has a value in its entry. The text is static. */
+ * whole. Only a "string" has a value in its entry, and a document with
+ * COAT_DOCUMENTS. The text is static. */
 const char *coat_scan_type(const struct coat_scan *scan);
 
 /* With COAT_LENGTHS, the number of elements of the last entry delivered, if it
@@ -262,7 +266,8 @@ enum coat_watch_flag {
      * and it can keep fewer changes. Previous values are kept while there are
      * such watches, and for four minutes after the last one: resume such a
      * watch within that time. With an older cursor, or one of a watch without
-     * this flag, it may end with COAT_COMPACTED. */
+     * this flag, it may end with COAT_COMPACTED. A change stream can keep them
+     * for longer: COAT_KEYSPACE_STREAM_PREVIOUS. */
     COAT_WATCH_PREVIOUS = 1 << 0,
     /* coat_watch_next() returns COAT_EVENT_PROGRESS, too. */
     COAT_WATCH_PROGRESS = 1 << 1,
@@ -276,10 +281,16 @@ enum coat_watch_flag {
     COAT_WATCH_MAY_OMIT = 1 << 3,
     /* Without a cursor, start at each group's oldest stored change: in the
      * keyspace's change stream, or else in memory. Even a watch of one key then
-     * reads all groups. Cannot be combined with `tag`, `after` or
-     * COAT_WATCH_PREVIOUS. Below feature level 8, the watch ends with
-     * COAT_WRONG_VERSION. */
+     * reads all groups. Cannot be combined with `tag` or `after`. Below
+     * feature level 8, the watch ends with COAT_WRONG_VERSION. */
     COAT_WATCH_OLDEST = 1 << 4,
+    /* A JSON document of up to 1 MiB has its text as `value` and `previous`.
+     * Groups record that on demand, like previous values. With
+     * COAT_WATCH_MAY_OMIT, a stream need not keep documents. Needs feature
+     * level 10, and cannot be combined with COAT_WATCH_KEYS_ONLY. */
+    COAT_WATCH_DOCUMENTS = 1 << 8,
+    /* Enables COAT_CHANGE_LAST. Needs feature level 10. */
+    COAT_WATCH_TRANSACTIONS = 1 << 9,
 };
 
 /* Which changes. Begin with COAT_WATCH_OPTIONS, which means all, and set one of
@@ -341,13 +352,13 @@ enum { COAT_PUT_OMITTED = 128 };  /* a string without its value */
 struct coat_event {
     enum coat_event_kind kind;
     uint32_t group;
-    uint64_t version;         /* equal for all changes of one transaction */
+    uint64_t version;         /* equal within all but large transactions */
     struct coat_bytes key;    /* of PUT, DELETE, EXPIRE */
     struct coat_bytes value;  /* of PUT */
     enum coat_before before;
     uint32_t type;            /* of PUT: 0 a string; else as coat_look() tells
-                                 it, and there is no value. Of DELETE: 0, or
-                                 COAT_DELETE_EVICTED */
+                                 it, and only a document may have a value. Of
+                                 DELETE: 0, or COAT_DELETE_EVICTED */
     struct coat_bytes previous;
 };
 
@@ -415,6 +426,18 @@ char *coat_watch_cursor(const struct coat_watch *watch);
  * the pair (version, index) grows with every change, so it identifies a change
  * that is repeated after you resume from an older cursor. */
 uint32_t coat_watch_index(const struct coat_watch *watch);
+
+enum coat_change_flag {
+    /* The watch gets no more changes of this transaction from this group. A
+     * single write is a transaction. So are several that commit together, or a
+     * large one and the writes that run between its steps. */
+    COAT_CHANGE_LAST = 1 << 0,
+    COAT_CHANGE_OMITTED = 1 << 1,      /* the new value is missing */
+    COAT_CHANGE_HAD_DOCUMENT = 1 << 2, /* `before` describes a document */
+};
+
+/* Returns the enum coat_change_flag of the change just delivered. */
+unsigned coat_watch_change_flags(const struct coat_watch *watch);
 
 /* The version up to which all changes in the group of `key` were delivered; 0:
  * none yet. It grows also if nothing changes. A copy that you keep with this

@@ -16,7 +16,10 @@ _Static_assert(
         (int)COAT_KEYSPACE_EVICT_OLDEST == (int)KEYSPACE_SET_EVICT_OLDEST &&
         (int)COAT_KEYSPACE_EVICT_UNUSED == (int)KEYSPACE_SET_EVICT_UNUSED &&
         (int)COAT_KEYSPACE_EVICT_VOLATILE_LRU ==
-            (int)KEYSPACE_SET_EVICT_VOLATILE_LRU,
+            (int)KEYSPACE_SET_EVICT_VOLATILE_LRU &&
+        (int)COAT_KEYSPACE_STREAM_PLAIN == (int)KEYSPACE_SET_PLAIN &&
+        (int)COAT_KEYSPACE_STREAM_PREVIOUS == (int)KEYSPACE_SET_PREVIOUS &&
+        (int)COAT_KEYSPACE_STREAM_DOCUMENTS == (int)KEYSPACE_SET_DOCUMENTS,
     "one number each");
 
 struct keyspace_change keyspace_change_of(enum keyspace_action action,
@@ -116,6 +119,7 @@ static void tell(const struct map_keyspace *k, coat_on_keyspace *on_keyspace,
         .set = (keyspace_is_together(k->id) ? COAT_KEYSPACE_TOGETHER : 0) |
                (k->atomic ? COAT_KEYSPACE_ATOMIC : 0) |
                (k->evict ? keyspace_policy_bit(k->evict) : 0) |
+               k->stream_content * (unsigned)KEYSPACE_SET_PREVIOUS |
                (k->counted ? COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES : 0),
         .id = k->id,
         .dropping = k->state == KEYSPACE_DROPPING,

@@ -96,6 +96,8 @@ enum {
     LEVEL_OF_GROUP_PROGRESS = 10, /* reports of progress name their groups */
     LEVEL_OF_SNAPSHOT_READS = 10, /* scans of all groups at one moment */
     LEVEL_OF_KEY_RANGES = 10, /* scripts list ranges of keys, and use tallies */
+    LEVEL_OF_DOCUMENT_VALUES = 10, /* in scans, watches and change streams */
+    LEVEL_OF_TRANSACTION_ENDS = 10, /* the history shows where they end */
     LEVEL_OF_FORGOTTEN_READS = 10, /* forwarded reads can be cancelled */
     /* These describe one node's program, whatever the cluster's level. */
     LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */

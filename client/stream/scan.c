@@ -73,7 +73,7 @@ static const char *check(const struct coat_scan_options *o)
     if (o->pattern.size > SCAN_PATTERN_BYTES_MAX)
         return "a pattern can have at most 256 bytes";
     if (o->flags & ~(unsigned)(COAT_REVERSE | COAT_KEYS_ONLY | COAT_LENGTHS |
-                               COAT_SNAPSHOT | COAT_POSITION))
+                               COAT_SNAPSHOT | COAT_POSITION | COAT_DOCUMENTS))
         return "a flag does not apply to a scan";
     if (o->flags & COAT_POSITION && o->consistency == COAT_STALE)
         return POSITION_NOT_STALE;
@@ -112,6 +112,7 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
     s->is_snapshot = s->snapshot || o->flags & COAT_SNAPSHOT;
     if (s->consistency == CONSISTENCY_STALE && !s->is_snapshot)
         s->flags |= SCAN_STALE;
+    s->documents = o->flags & COAT_DOCUMENTS;
     s->limit = o->limit;
     s->limit_bytes = o->limit_bytes;
     s->page_keys = o->page_keys;
@@ -155,6 +156,7 @@ static void ask(struct source *x)
         .flags = s->flags & ~(s->nodes_list ? 0u : SCAN_LISTING),
         .listing = s->listing,
         .flush = s->flush,
+        .documents = s->documents,
         .keys_max = s->page_keys,
         .bytes_max = s->page_bytes,
         .begin = reverse ? buf_slice(&s->begin) : bound,
@@ -326,6 +328,11 @@ static void on_page(const struct coat_reply *reply, void *user)
         fail(s, STATUS_WRONG_VERSION, POSITION_NEEDS_LEVEL);
     else if (is_misplaced(s, reply->status))
         s->moved = s->astray = true;
+    else if (s->documents && (reply->status == COAT_WRONG_VERSION ||
+                              reply->status == COAT_BAD_MESSAGE))
+        fail(s, STATUS_WRONG_VERSION,
+             "scanning documents needs feature level 10: upgrade all nodes, "
+             "then run `coatcheck upgrade`");
     else
         fail(s, (enum status)reply->status, reply->detail);
     pump(s);

@@ -53,6 +53,7 @@ struct coat_scan {
 
     char keyspace[KEYSPACE_NAME_MAX + 1];
     unsigned flags;         /* enum scan_flag */
+    bool documents;
     uint8_t flush;          /* enum scan_flush, for the next request */
     struct buf begin, end, pattern, tag;
     struct scan_listing listing;

@@ -45,14 +45,16 @@ static const char *check(const struct coat_watch_options *o)
         return "a watch takes only one of a key, a prefix and a range";
     if (o->flags & ~(unsigned)(COAT_WATCH_PREVIOUS | COAT_WATCH_PROGRESS |
                                COAT_WATCH_KEYS_ONLY | COAT_WATCH_MAY_OMIT |
-                               COAT_WATCH_OLDEST))
+                               COAT_WATCH_OLDEST | COAT_WATCH_DOCUMENTS |
+                               COAT_WATCH_TRANSACTIONS))
         return "a flag does not apply to a watch";
     if (o->flags & COAT_WATCH_PREVIOUS && o->flags & COAT_WATCH_KEYS_ONLY)
         return "a watch of keys only cannot have previous values";
-    if (o->flags & COAT_WATCH_OLDEST &&
-        (o->flags & COAT_WATCH_PREVIOUS || o->tag.size || o->after))
-        return "a watch from the oldest change cannot have a tag, a version to "
-               "start after, or previous values";
+    if (o->flags & COAT_WATCH_DOCUMENTS && o->flags & COAT_WATCH_KEYS_ONLY)
+        return "a watch of keys only cannot have documents";
+    if (o->flags & COAT_WATCH_OLDEST && (o->tag.size || o->after))
+        return "a watch from the oldest change cannot have a tag, or a version "
+               "to start after";
     if (o->progress && (o->progress < WATCH_PROGRESS_MIN_MS ||
                         o->progress > WATCH_PROGRESS_MAX_MS))
         return "the progress interval must be 100 to 60000 ms";
@@ -101,6 +103,8 @@ static enum status set_options(struct coat_watch *w, struct coat_client *c,
     }
     w->flags = o->flags & COAT_WATCH_PREVIOUS ? WATCH_PREVIOUS : 0;
     w->flags |= o->flags & COAT_WATCH_MAY_OMIT ? WATCH_MAY_OMIT : 0;
+    w->flags |= o->flags & COAT_WATCH_DOCUMENTS ? WATCH_DOCUMENTS : 0;
+    w->flags |= o->flags & COAT_WATCH_TRANSACTIONS ? WATCH_ENDS : 0;
     w->keys_only = o->flags & COAT_WATCH_KEYS_ONLY;
     w->tells_progress = o->flags & COAT_WATCH_PROGRESS;
     w->progress = o->progress ? o->progress : WATCH_PROGRESS_DEFAULT_MS;
@@ -241,7 +245,12 @@ static void on_end(const struct coat_reply *reply, void *user)
         return;
     if (status == STATUS_COMPACTED && strand_checks_key(x, reply->detail))
         return;
-    if (!passes(status) && !misplaced)
+    if (w->flags & (WATCH_DOCUMENTS | WATCH_ENDS) && !misplaced &&
+        (status == STATUS_WRONG_VERSION || status == STATUS_BAD_MESSAGE))
+        watch_fail(w, STATUS_WRONG_VERSION,
+                   "watching documents or transactions needs feature level 10: "
+                   "upgrade all nodes, then run `coatcheck upgrade`");
+    else if (!passes(status) && !misplaced)
         watch_fail(w, status, reply->detail);
     else if (is_full(x, status))
         watch_fail(w, status,
@@ -308,6 +317,7 @@ static void ask(struct strand *x)
     x->skip_version = strand_rest(x, &x->skip);
     x->in_progress = 0;
     x->count = 0;
+    buf_clear(&x->held);
     x->heard_tick = w->flow.client->ticks;
     rv = flow_submit(w->flow.client, REQUEST_WATCH, m.group, x->slot,
                      CONSISTENCY_LINEARIZABLE, buf_slice(&payload), 0,
@@ -370,14 +380,14 @@ void watch_on_part(void *strand, struct slice payload)
         x->place.head = q->part.anchor.id ? q->part.anchor.version : 0;
     x->place.has_head = true;
     q->empty = !q->part.events;
-    if (q->empty && x->beats_left) {
+    if (q->empty && x->beats_left && !x->held.size) {
         x->beats_left--;
         free(q);
         return;
     }
     x->beats_left = x->beats - 1;
     /* Parts can arrive just before a session polls: it must not block long. */
-    if (w->session && (!q->empty || w->tells_progress))
+    if (w->session && (!q->empty || w->tells_progress || x->held.size))
         sleep_end(w->flow.client);
     if (q->empty && !x->place.known && !x->queued)
         strand_begin(x, &q->part);
@@ -413,6 +423,7 @@ void strand_stop(struct strand *x)
         else
             at = &(*at)->next;
     flow_end(w->flow.client, x->asked);
+    buf_clear(&x->held);
     x->asked = x->in_progress = x->skip_version = 0;
     x->count = x->skip = x->failures = x->misplaced = 0;
     x->ask_at = engine_now(w->flow.client);
@@ -423,6 +434,14 @@ void strand_stop(struct strand *x)
 static void show(const struct strand *x, const struct watch_event *e,
                  struct coat_event *out)
 {
+    const bool omitted =
+        e->type == COAT_PUT_OMITTED ||
+        (e->type == LAYOUT_TYPE_JSON && x->watch->flags & WATCH_DOCUMENTS &&
+         !e->value.size);
+
+    x->watch->change_flags =
+        (omitted ? COAT_CHANGE_OMITTED : 0) |
+        (e->notes & WATCH_HAD_DOCUMENT ? COAT_CHANGE_HAD_DOCUMENT : 0);
     *out = (struct coat_event){
         .kind = (enum coat_event_kind)e->kind,
         .group = x->place.group,
@@ -451,7 +470,42 @@ static bool is_new(struct strand *x, uint64_t version)
     x->watch->index = x->count++;
     x->place.empty = false;
     x->place.last = MAX_OF(x->place.last, version);
-    return version != x->skip_version || x->count > x->skip;
+    /* A slot that left and came back leads to changes before `after`. */
+    return version > x->watch->after &&
+           (version != x->skip_version || x->count > x->skip);
+}
+
+static bool read_held(const struct strand *x, struct watch_event *out)
+{
+    struct watch_part part = {.rows = reader_of(buf_slice(&x->held))};
+
+    return x->held.size && watch_part_event(&part, out);
+}
+
+/* Delivers the strand's held event, if `q` shows whether it is the last of its
+ * transaction. */
+static bool release_held(struct queued *q, struct coat_event *out)
+{
+    struct strand *x = q->strand;
+    struct watch_part rest = q->part;
+    struct watch_event held, next;
+    bool last;
+
+    if (!read_held(x, &held))
+        return false;
+    last = !(held.notes & WATCH_CONTINUED);
+    if (watch_part_event(&rest, &next))
+        last = next.kind == CHANGE_END ||
+               (last && (next.version != held.version || !next.key.size));
+    else if (!(last && (q->part.through >= held.version ||
+                        PLANTED(PART_ENDS_TRANSACTION))))
+        return false;
+    buf_clear(&x->held); /* its bytes stay until the next pull */
+    if (!is_new(x, held.version))
+        return false;
+    show(x, &held, out);
+    x->watch->change_flags |= last ? COAT_CHANGE_LAST : 0;
+    return true;
 }
 
 /* The part is over: everything up to `through` was handed out. */
@@ -460,7 +514,12 @@ static bool finish_part(struct coat_watch *w, struct queued *q,
 {
     struct strand *x = q->strand;
     bool empty = q->empty;
+    struct watch_event held;
 
+    if (read_held(x, &held))
+        q->part.through = MIN_OF(q->part.through, held.version - 1);
+    else
+        buf_release(&x->held);
     if (x->in_progress <= q->part.through)
         x->in_progress = x->count = 0;
     x->place.version = MAX_OF(x->place.version, q->part.through);
@@ -486,14 +545,17 @@ bool watch_pull(struct coat_watch *w, struct coat_event *out)
         }
         if (!q || watch_seeks_oldest(w))
             return false;
+        if (release_held(q, out))
+            return true;
         if (watch_part_event(&q->part, &e)) {
             if (watch_is_mark(e.kind)) {
                 sleep_end(w->flow.client);
                 strand_on_mark(q->strand, &e);
                 continue;
             }
-            /* A slot that left and came back leads to earlier changes. */
-            if (!is_new(q->strand, e.version) || e.version <= w->after)
+            if (w->flags & WATCH_ENDS && e.kind != CHANGE_END)
+                watch_event_encode(&e, &q->strand->held);
+            if (w->flags & WATCH_ENDS || !is_new(q->strand, e.version))
                 continue;
             show(q->strand, &e, out);
             return true;

@@ -53,6 +53,9 @@ struct strand {
     uint32_t count;       /* ... so many events */
     uint64_t skip_version; /* of this one so many came before it was asked */
     uint32_t skip;
+    /* With WATCH_ENDS: an encoded event that waits until it is known whether it
+     * ends its transaction. The strand's position stays before it. */
+    struct buf held;
 };
 
 /* A part that waits. */
@@ -78,6 +81,7 @@ struct coat_watch {
     bool keys_only;
     bool oldest;            /* strands begin at their oldest stored change */
     uint32_t index;         /* see coat_watch_index() */
+    unsigned change_flags;  /* see coat_watch_change_flags() */
     bool tells_progress;    /* to who waits for the next event */
     unsigned progress;
     struct buf begin, end, tag;

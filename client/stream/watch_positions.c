@@ -169,6 +169,7 @@ void watch_close_strands(struct coat_watch *w)
     for (unsigned i = 0; i < w->n_strands; i++) {
         if (w->flow.client) /* without a client, no request is pending */
             strand_stop(w->strands[i]);
+        buf_release(&w->strands[i]->held);
         free(w->strands[i]);
     }
     free(w->strands);

@@ -108,6 +108,11 @@ uint32_t coat_watch_index(const struct coat_watch *w)
     return w->index;
 }
 
+unsigned coat_watch_change_flags(const struct coat_watch *w)
+{
+    return w->change_flags;
+}
+
 uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)
 {
     const struct coat_client *c = w->flow.client;

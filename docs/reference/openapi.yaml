@@ -211,6 +211,7 @@ paths:
           schema: {type: integer, minimum: 1, maximum: 60000}
         - {name: limit, in: query, schema: {type: integer, minimum: 1}}
         - {name: reverse, in: query, schema: {type: boolean}}
+        - $ref: "#/components/parameters/documents"
       responses:
         "200":
           description: One Entry or Prefix per line, then ScanEnd or Error.
@@ -240,6 +241,15 @@ paths:
         - name: oldest
           in: query
           description: Without a cursor, start at the oldest stored change.
+          schema: {type: boolean}
+        - $ref: "#/components/parameters/documents"
+        - name: previous
+          in: query
+          description: Add each change's previous value.
+          schema: {type: boolean}
+        - name: transactions
+          in: query
+          description: Mark the last event of each transaction in a group.
           schema: {type: boolean}
         - name: Last-Event-ID
           in: header
@@ -436,6 +446,11 @@ components:
       in: query
       description: Only keys before this one.
       schema: {type: string}
+    documents:
+      name: documents
+      in: query
+      description: Give JSON documents of up to 1 MiB their text as the value.
+      schema: {type: boolean}
     keys_only:
       name: keys_only
       in: query
@@ -558,7 +573,13 @@ components:
         size: {type: integer, description: Only in scans.}
         length: {type: integer, description: Elements; only in scans.}
         expires_at_ms: {type: [integer, "null"], description: Only in scans.}
-        value_omitted: {const: true, description: Only in put events.}
+        value_omitted: {const: true}
+        previous: {type: [string, "null"], description: Null if it was absent.}
+        previous_base64: {type: string, contentEncoding: base64}
+        previous_too_large: {const: true}
+        previous_type: {const: ReJSON-RL}
+        group: {type: integer, description: Only with `transactions`.}
+        last: {const: true, description: It ends its transaction in its group.}
         evicted: {const: true, description: Only in delete events.}
         index:
           type: integer

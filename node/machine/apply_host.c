@@ -170,8 +170,8 @@ static enum status read_old_value(struct apply_host *h, const struct found *f,
 
     *out = (struct current){.present = f->held.present, .size = f->held.size,
                             .v.type = f->held.type};
-    if (!h->doing->s->previous || !out->present || f->held.type ||
-        out->size > WATCH_PREVIOUS_BYTES_MAX ||
+    if (!(machine_content(h->doing) & CONTENT_PREVIOUS) || !out->present ||
+        f->held.type || out->size > WATCH_PREVIOUS_BYTES_MAX ||
         h->sum.previous > APPLY_HOST_PREVIOUS_BYTES)
         return STATUS_OK;
     st = read_row(h, f->row, out->size, 0, &whole);

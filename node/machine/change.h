@@ -23,13 +23,15 @@ struct change {
                               looked */
     uint32_t keyspace;
     struct slice key;      /* the user's */
-    struct slice value;    /* of PUT: the user's bytes, if it is a string */
+    struct slice value;    /* of PUT: the user's bytes, if it is a string or a
+                              listed document */
     struct slice previous; /* the user's bytes, with WATCH_HAD_PREVIOUS */
     uint64_t version;
     uint8_t key_event, then;    /* enum key_event: what was done, and then; or
                                    none */
     uint8_t type;          /* enum layout_type: what the key holds now. Or
                               LAYOUT_TYPE_PAGED: a string without `value` */
+    uint8_t notes;         /* enum watch_event_note */
 };
 
 #endif

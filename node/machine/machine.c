@@ -85,6 +85,7 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
     s->needs_due = UINT64_MAX;
     s->needs_first = 0;
     s->needs_remember = m->remember_until;
+    s->needs_events = &m->events;
     s->due_min = UINT64_MAX;
     s->needs_all = s->refuses = false;
     s->map_changed = s->asked = s->ends = s->moved = s->gained = false;
@@ -366,10 +367,25 @@ void machine_remove(struct doing *d, struct slice key, struct view_row *row,
     }
 }
 
+struct piece machine_record(const struct current *c)
+{
+    struct piece p = c->value;
+
+    if (p.where == PIECE_NONE || c->cut)
+        return (struct piece){0};
+    p.size += LAYOUT_VALUE_HEADER_BYTES;
+    if (p.where == PIECE_AT)
+        p.data -= LAYOUT_VALUE_HEADER_BYTES;
+    else
+        p.offset -= LAYOUT_VALUE_HEADER_BYTES;
+    return p;
+}
+
 struct made_change *machine_change(struct doing *d, enum change_kind kind,
                                    struct slice key, struct piece value,
                                    const struct current *before)
 {
+    const unsigned content = machine_content(d);
     struct machine_step *s = d->s;
     struct made_change *c;
 
@@ -387,13 +403,22 @@ struct made_change *machine_change(struct doing *d, enum change_kind kind,
                                            : kind == CHANGE_DELETE
                                                ? KEY_EVENT_DEL
                                                : KEY_EVENT_EXPIRED};
-    if (!s->previous || !before)
+    c->notes = content & CONTENT_DOCUMENTS ? WATCH_LISTED : 0;
+    if (d->m->locks.n && machine_is_committing(d))
+        c->notes |= WATCH_CONTINUED;
+    if (!(content & CONTENT_PREVIOUS) || !before)
         return c; /* nobody asks; what is known of it by chance is not told */
     if (!before->present) {
         c->flags = WATCH_HAD_NOTHING;
     } else if (before->v.type == LAYOUT_TYPE_PAGED && !before->assembled) {
         c->flags = WATCH_HAD_LARGE; /* until machine_assemble_previous() */
         c->previous = before->value;
+        s->assembly.has_previous |= c->previous.where != PIECE_NONE;
+    } else if (before->v.type == LAYOUT_TYPE_JSON) {
+        c->flags = WATCH_HAD_LARGE; /* likewise */
+        c->notes |= WATCH_HAD_DOCUMENT;
+        if (content & CONTENT_DOCUMENTS)
+            c->previous = machine_record(before);
         s->assembly.has_previous |= c->previous.where != PIECE_NONE;
     } else if (layout_public_type(before->v.type) ||
                before->value.size < before->size ||
@@ -437,6 +462,7 @@ const struct change *machine_changes(struct machine_step *s, unsigned *n)
             .key_event = c->key_event,
             .then = c->then,
             .type = c->type,
+            .notes = c->notes,
         };
     }
     return s->changes;
@@ -541,12 +567,13 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
     s->recordings = 0;
     s->entry_pass = m->move.pass;
     s->clock_ms = MAX_OF(s->clock_ms, s->entry.clock_ms);
-    s->previous = m->remember_until > s->clock_ms;
+    s->content = (m->remember_until > s->clock_ms ? CONTENT_PREVIOUS : 0) |
+                 (m->documents_until > s->clock_ms ? CONTENT_DOCUMENTS : 0);
     s->index = index;
     s->entry_set = counted(s);
     s->entry_out = s->out.size;
     s->executed = s->next_clock_ms = 0;
-    s->assembly.needed = s->assembly.listed = 0;
+    s->assembly.needed = s->assembly.listed = s->assembly.agreed = 0;
     if (s->calling)
         machine_calls_entry(s->calling);
 }

@@ -112,6 +112,7 @@ struct machine {
                                          may change the group's members */
     uint64_t remember_until;          /* of the group clock: entries before it
                                          list what was before */
+    uint64_t documents_until;         /* ... and the text of documents */
     uint64_t trees;                   /* the number of its last tree */
     struct expiry expiry;             /* These two are this replica's own */
     struct written written;           /* ... knowledge, no state */
@@ -131,7 +132,8 @@ struct made_change {
     struct slice key;
     struct piece value, previous;
     uint64_t version;
-    uint8_t key_event, then, type;
+    uint8_t key_event, then, type, notes;
+    bool is_record;          /* `value` is still a document's record */
     bool wanted;             /* the value of a paged string */
     uint32_t expired_fields; /* for statistics */
 };
@@ -147,8 +149,9 @@ struct assembly {
     struct buf old_values; /* of the running call's keys */
     size_t bytes;          /* of all values */
     size_t needed, listed; /* by the entry's operations; for its changes */
+    size_t agreed;         /* for its changes, equally on all replicas */
     size_t needed_before;  /* the running transaction */
-    bool has_previous;     /* a change's `previous` is still a paged body */
+    bool has_previous;     /* a change still has a record in place of a value */
     bool is_listing;       /* the command is done, and waits only for that */
     struct result result;  /* of that command */
 };
@@ -191,6 +194,7 @@ struct machine_step {
     uint64_t needs_due;        /* the earliest deadline the step may have set */
     uint64_t needs_first;      /* index of the step's first entry; 0: none */
     uint64_t needs_remember;   /* machine.remember_until, then */
+    const struct event_logs *needs_events; /* the machine's */
     unsigned needs_calls;      /* CALLs and EXECs in all those entries */
     bool needs_previous;       /* this entry lists what was before */
     bool needs_all;            /* a keyspace became a counted one */
@@ -216,7 +220,7 @@ struct machine_step {
     bool patched;              /* the entry has an image of a WRITE_PATCH */
     uint32_t recordings;       /* its calls of images_record() for filters */
     struct write_set images;   /* scratch for images_record() */
-    bool previous;             /* it lists what was before */
+    uint8_t content;           /* enum change_content, in all keyspaces */
     size_t entry_set, entry_out; /* bytes of `set` and `out` before it */
     size_t uncounted;          /* bytes of `set` that are no part of its room */
     struct saved_row *saved;

@@ -68,6 +68,7 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
     move_release(&m->move);
     history_clear(m);
     buf_clear(&m->access);
+    m->documents_until = 0;
     m->remember_until = m->members_epoch = m->trees = m->expiry.recorded = 0;
     while (kept && st == STATUS_OK && !PLANTED(SESSIONS_FORGOTTEN) &&
            write_set_next(kept, &at, &r))
@@ -111,6 +112,7 @@ enum status machine_load_kept(struct machine *m, const struct write_set *kept)
         default:
             st = sessions_load(&m->sessions, r.key, r.value);
         }
+    event_logs_adopt(m);
     m->expiry.removed =
         recorded ? m->expiry.recorded : flushed || m->keyspaces.n_purged;
     return st;

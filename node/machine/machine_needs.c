@@ -136,7 +136,7 @@ enum status machine_need(struct machine *m, struct machine_step *s,
         need_target(m, s, keyspace, o);
     if (!blind)
         machine_need_data(s, keyspace, o->key, wanted(o));
-    else if (s->needs_previous)
+    else if (machine_needs_previous(s, keyspace))
         machine_remember_need(s, machine_data_key(s, keyspace, o->key));
     else if (!s->needs_more)
         s->needs_more = plain_set_reads(m, s, o->key) || plain_sets_check(m, s);
@@ -187,6 +187,7 @@ bool machine_cut_alone(struct machine *m, struct machine_step *s,
 
     machine_step_init(&alone, s->view.seed);
     alone.needs_index = s->needs_index;
+    alone.needs_events = &m->events;
     alone.needs_clock_ms = s->clock_ms;
     alone.needs_due = UINT64_MAX;
     machine_fence_need(&alone, keyspace, o);
@@ -268,6 +269,7 @@ enum status machine_needs(struct machine *m, struct machine_step *s,
     enum status st;
 
     s->needs_index = index;
+    s->needs_events = &m->events;
     if (!s->needs_first)
         s->needs_first = index;
     s->needs_clock_ms =

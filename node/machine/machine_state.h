@@ -75,6 +75,14 @@ void machine_remove(struct doing *d, struct slice key, struct view_row *row,
 struct made_change *machine_change(struct doing *d, enum change_kind kind,
                                    struct slice key, struct piece value,
                                    const struct current *before);
+/* Returns what the entry lists with the keyspace's changes: a set of enum
+ * change_content. */
+static inline unsigned machine_content(const struct doing *d)
+{
+    return d->s->content | event_logs_content(&d->m->events, d->keyspace);
+}
+/* Returns the whole record, with its header, or nothing if it is cut. */
+struct piece machine_record(const struct current *c);
 /* List a key event that has changed no value. */
 void machine_key_event(struct doing *d, struct slice key, uint8_t type,
                   enum key_event key_event);
@@ -307,6 +315,9 @@ enum status machine_round_known(const struct machine *m,
                                 const struct operation *o);
 bool machine_is_locked(const struct machine *m, uint32_t keyspace,
                        struct slice key);
+/* Returns true while a round has committed only some of its chunks in the
+ * keyspace. Always false below LEVEL_OF_TRANSACTION_ENDS. */
+bool machine_is_committing(const struct doing *d);
 void machine_prepare(struct doing *d, const struct operation *o,
                      struct result *r);
 void machine_commit(struct doing *d, const struct operation *o,
@@ -387,8 +398,16 @@ void machine_remember(struct doing *d, const struct operation *o,
                       struct result *r);
 /* CORRUPT, WRONG_VERSION */
 enum status machine_remember_load(struct machine *m, struct slice value);
-/* What its record says; 0: that cannot be read. */
-uint64_t machine_remember_until(struct slice value);
+/* Returns the enum change_content that its record asks for at `clock_ms`. */
+unsigned machine_remember_content(struct slice value, uint64_t clock_ms);
+/* Makes the following entries list `content`, up to the time `until`. */
+void machine_remember_until(struct doing *d, unsigned content, uint64_t until);
+static inline bool machine_needs_previous(const struct machine_step *s,
+                                          uint32_t keyspace)
+{
+    return s->needs_previous ||
+           event_logs_content(s->needs_events, keyspace) & CONTENT_PREVIOUS;
+}
 /* The store key of some data: if this entry lists what was before. */
 void machine_remember_need(struct machine_step *s, struct slice key);
 

@@ -50,9 +50,9 @@ struct overlay_row {
     uint64_t saved;        /* savepoint counter when last saved for undo */
     uint32_t missing;      /* bytes to fetch; 0: none */
     bool listed;           /* the row is in a list of edited rows */
-    struct {               /* private to apply_host.c; initially zero */
+    struct {               /* private to the calls' host; initially zero */
         uint64_t call, command, changed, born;
-        uint32_t held, change;
+        uint32_t held, change, old_value;
     } note;
 };
 

@@ -2,6 +2,7 @@
 #include "node/machine/scan_run.h"
 
 #include "node/machine/flat_record.h"
+#include "node/machine/types/json/json_value.h"
 #include "proto/base/glob.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
@@ -147,7 +148,8 @@ bool scan_run_needs_value(const struct scan_run *r, struct slice key,
                           size_t size)
 {
     return r->writer.values && room_for(r, size - LAYOUT_VALUE_HEADER_BYTES) &&
-           scan_wants_type(&r->scan.listing, LAYOUT_TYPE_BYTES) &&
+           (r->scan.documents ||
+            scan_wants_type(&r->scan.listing, LAYOUT_TYPE_BYTES)) &&
            !scan_common_prefix(&r->scan.listing, user_key(key)).size;
 }
 
@@ -219,6 +221,29 @@ static bool add_paged(struct scan_run *r, struct scan_record *record,
     return true;
 }
 
+/* Reads the text only if the page has room for it. */
+static bool add_document(struct scan_run *r, struct scan_record *record,
+                         struct slice stored)
+{
+    struct json_stored document = {stored, r->read_page, r->read_arg};
+    struct blob *text = NULL;
+
+    r->status = json_value_text(&document, 0, &text);
+    if (r->status == STATUS_OK && document.size <= LISTED_DOCUMENT_BYTES_MAX) {
+        if (!room_for(r, SCAN_RECORD_BYTES + record->key.size + document.size))
+            return stop(r, record->key, false);
+        r->status = json_value_text(&document, document.size, &text);
+    }
+    if (r->status != STATUS_OK)
+        return false;
+    record->value_size = document.size;
+    record->value = text ? blob_slice(text) : slice_of(NULL, 0);
+    scan_writer_add(&r->writer, record);
+    blob_unref(text);
+    r->counted++;
+    return true;
+}
+
 static void note_end(struct scan_run *r, uint64_t end_ms)
 {
     if (end_ms)
@@ -282,6 +307,11 @@ bool scan_run_take_some(struct scan_run *r, struct slice store_key,
     if (!room_for(r, SCAN_RECORD_BYTES + key.size +
                          (r->writer.values ? record.value_size : 0)))
         return stop(r, key, false);
+    /* A record is cut only if scan_run_needs_value() has found no room. */
+    if (record.type == LAYOUT_TYPE_JSON && r->scan.documents &&
+        r->writer.values)
+        return value.size < size ? stop(r, key, false)
+                                 : add_document(r, &record, value);
     r->counted++;
     if (v.type == LAYOUT_TYPE_PAGED && r->writer.values && record.value_size)
         return add_paged(r, &record, value);

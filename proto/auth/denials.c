@@ -97,6 +97,8 @@ static const char *for_scan(const struct holder *h, struct slice value)
         return named(h, "get");
     if (s.flush && named(h, "flushdb"))
         return "flushdb";
+    if (s.documents && named(h, "json.get"))
+        return "json.get";
     return either(named(h, "scan"), s.flags & (SCAN_KEYS_ONLY | SCAN_COUNT_ONLY)
                                         ? NULL
                                         : named(h, "get"));
@@ -107,6 +109,8 @@ static const char *for_watch(const struct holder *h, struct slice value)
     struct watch_request w;
     bool one = watch_decode(value, &w) == STATUS_OK && w.kind == WATCH_KEY;
 
+    if (w.flags & WATCH_DOCUMENTS && named(h, "json.get"))
+        return "json.get";
     return either(named(h, "get"), one ? NULL : named(h, "scan"));
 }
 

@@ -21,6 +21,7 @@ enum {
     ROW_COUNTED_LATE = 4,
     ROW_EVICT_SHIFT = 3, /* the eviction policy is in the bits from here */
     ROW_STREAM = 1 << 16, /* a u64 retention follows the name */
+    ROW_CONTENT_SHIFT = 17, /* enum change_content; level 10 */
 };
 
 /* ---- chunks ---- */
@@ -116,6 +117,7 @@ static void put_keyspace(const struct map_keyspace *k, struct buf *out)
     buf_u32(out, (k->counted ? ROW_COUNTED : 0) | (k->atomic ? ROW_ATOMIC : 0) |
                      (k->counted_late ? ROW_COUNTED_LATE : 0) |
                      (k->stream_ms ? ROW_STREAM : 0) |
+                     (uint32_t)k->stream_content << ROW_CONTENT_SHIFT |
                      (uint32_t)k->evict << ROW_EVICT_SHIFT);
     buf_u64(out, k->keys_max);
     buf_u64(out, k->bytes_max);
@@ -145,11 +147,14 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
 {
     const unsigned flags = m->flags | (m->access.size ? HAS_ACCESS : 0) |
                            (m->notify ? HAS_NOTIFY : 0);
-    const unsigned level = MAX_OF(
+    unsigned level = MAX_OF(
         m->level, flags > FLAGS_OF_FORMAT_1 ? LEVEL_OF_BACKUP_FORMATS : 0U);
     size_t begun = out->size, body;
     uint32_t crc;
 
+    for (unsigned i = 0; i < m->n_keyspaces; i++)
+        if (m->keyspaces[i].stream_content)
+            level = MAX_OF(level, (unsigned)LEVEL_OF_DOCUMENT_VALUES);
     buf_append(out, manifest_name, NAME_BYTES);
     buf_u32(out, level < LEVEL_OF_BACKUP_FORMATS ? BACKUP_FORMAT : level);
     buf_u32(out, 0); /* placeholder for the checksum */
@@ -207,6 +212,8 @@ static bool take_keyspace(struct reader *r, struct map_keyspace *k)
     name = take_text(r, KEYSPACE_NAME_MAX);
     k->stream_ms = flags & ROW_STREAM ? reader_u64(r) : 0;
     flags ^= k->stream_ms ? ROW_STREAM : 0;
+    k->stream_content = flags >> ROW_CONTENT_SHIFT & CONTENT_ALL;
+    flags ^= (uint32_t)k->stream_content << ROW_CONTENT_SHIFT;
     if (r->failed || !name.size ||
         flags >> ROW_EVICT_SHIFT > EVICT_VOLATILE_LRU ||
         ((k->evict || k->counted_late) && !k->counted) ||

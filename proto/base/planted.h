@@ -304,6 +304,9 @@
     /* change streams */                                                       \
     X(STREAM_SEAM_SKIPS, "events are lost between the disk and the ring")      \
     X(STREAM_TRIM_UNSEEN, "a stream's reader does not check for a trim")       \
+    X(DOCUMENT_IF_CACHED, "a change lacks a document that is not in memory")   \
+    X(PART_ENDS_TRANSACTION, "a part's last event ends its transaction")       \
+    X(CHUNK_ENDS_TRANSACTION, "each chunk of a commit ends its transaction")   \
     X(STREAM_NOT_INHERITED, "a stream's setting does not move with slots")     \
     /* the Redis frontend */                                                   \
     X(PIPELINE_GAP, "an ordered pipeline goes on after a failed write")        \

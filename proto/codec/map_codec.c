@@ -143,6 +143,7 @@ static void keyspace_fill(const struct map_keyspace *k,
     row->has_bytes_max = (row->bytes_max = k->bytes_max) != 0;
     row->has_default_ttl = (row->default_ttl = k->default_ttl_ms) != 0;
     row->has_stream = (row->stream = k->stream_ms) != 0;
+    row->has_stream_content = (row->stream_content = k->stream_content) != 0;
     row->has_changed = (row->changed = k->changed) != 0;
     row->has_altered = (row->altered = k->altered) != 0;
 }
@@ -388,6 +389,7 @@ static bool keyspace_read(const Coat__Wire__MapKeyspace *k,
         .bytes_max = k->bytes_max,
         .default_ttl_ms = k->default_ttl,
         .stream_ms = k->stream,
+        .stream_content = k->stream_content & CONTENT_ALL,
         .changed = k->changed,
         .altered = k->altered,
     };

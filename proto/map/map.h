@@ -24,6 +24,7 @@
 #include "proto/codec/message.h"
 #include "proto/limits.h"
 #include "proto/map/map_role.h"
+#include "proto/op/value_type.h"
 #include "proto/slot_set.h"
 #include "proto/value_limit.h"
 
@@ -160,6 +161,7 @@ struct map_keyspace {
     uint64_t keys_max, bytes_max; /* 0: no limit */
     uint64_t default_ttl_ms; /* 0: none */
     uint64_t stream_ms;      /* retention of its change stream; 0: none */
+    uint8_t stream_content;  /* enum change_content; kept while that is off */
     uint64_t changed;        /* the epoch of its last change */
     uint64_t altered;        /* the same if it was not its creation; 0 */
 };

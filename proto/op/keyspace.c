@@ -55,6 +55,7 @@ enum status keyspace_change_decode(struct slice bytes, bool client,
         !keyspace_stream_is_valid(out->stream_ms) ||
         (out->set & KEYSPACE_SET_MULTI_KEY) == KEYSPACE_SET_MULTI_KEY ||
         __builtin_popcount(out->set & KEYSPACE_SET_EVICT) > 1 ||
+        (out->set & KEYSPACE_SET_PLAIN && out->set >= KEYSPACE_SET_PREVIOUS) ||
         (out->set & KEYSPACE_SET_TOGETHER && out->action != KEYSPACE_CREATE) ||
         out->default_ttl_ms > OPERATION_EXPIRE_MAX)
         return STATUS_INVALID;
@@ -106,6 +107,24 @@ unsigned keyspace_policy_level(enum evict_policy policy)
     return policies[policy].level;
 }
 
+static const char *const contents[] = {"none", "previous", "documents",
+                                       "documents,previous"};
+
+const char *keyspace_content_name(uint32_t set)
+{
+    return contents[set / KEYSPACE_SET_PREVIOUS & CONTENT_ALL];
+}
+
+uint32_t keyspace_content_bits(struct slice name)
+{
+    if (slice_equal(name, slice_str("previous,documents")))
+        return KEYSPACE_SET_PREVIOUS | KEYSPACE_SET_DOCUMENTS;
+    for (unsigned i = 0; i < ARRAY_LEN(contents); i++)
+        if (slice_equal(name, slice_str(contents[i])))
+            return i ? i * KEYSPACE_SET_PREVIOUS : KEYSPACE_SET_PLAIN;
+    return 0;
+}
+
 /* ---- on the map ---- */
 
 bool keyspace_change_fits_level(const struct cluster_map *map,
@@ -115,6 +134,8 @@ bool keyspace_change_fits_level(const struct cluster_map *map,
             map->level >= LEVEL_OF_ATOMIC_KEYSPACES) &&
            (!(c->set & KEYSPACE_SET_STREAM) ||
             map->level >= LEVEL_OF_CHANGE_STREAMS) &&
+           (!(c->set & KEYSPACE_SET_CONTENT) ||
+            map->level >= LEVEL_OF_DOCUMENT_VALUES) &&
            (!(c->set & KEYSPACE_SET_EVICT) ||
             map->level >= keyspace_policy_level(policy_in(c->set)));
 }
@@ -142,6 +163,8 @@ static void set_fields(struct map_keyspace *k, const struct keyspace_change *c)
         k->evict = (uint8_t)policy_in(c->set);
     if (c->set & KEYSPACE_SET_STREAM)
         k->stream_ms = c->stream_ms;
+    if (c->set & KEYSPACE_SET_CONTENT)
+        k->stream_content = c->set / KEYSPACE_SET_PREVIOUS & CONTENT_ALL;
 }
 
 static bool has_limit(const struct map_keyspace *k)
@@ -154,7 +177,8 @@ static bool same_settings(const struct map_keyspace *a,
 {
     return a->keys_max == b->keys_max && a->bytes_max == b->bytes_max &&
            a->default_ttl_ms == b->default_ttl_ms && a->atomic == b->atomic &&
-           a->evict == b->evict && a->stream_ms == b->stream_ms;
+           a->evict == b->evict && a->stream_ms == b->stream_ms &&
+           a->stream_content == b->stream_content;
 }
 
 /* ---- creating ---- */
@@ -259,6 +283,7 @@ static enum status create(struct cluster_map *m, struct slice name,
     k.atomic = at >= 0 ? m->keyspaces[at].atomic
                        : !together && m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
     k.stream_ms = at >= 0 ? m->keyspaces[at].stream_ms : 0;
+    k.stream_content = at >= 0 ? m->keyspaces[at].stream_content : 0;
     set_fields(&k, c);
     if (k.evict && !has_limit(&k))
         return STATUS_INVALID;
@@ -429,6 +454,8 @@ enum status keyspace_restore(struct cluster_map *map,
      * refusal would make them diverge. */
     if (map->level < keyspace_policy_level(k->evict))
         row.evict = evict_base(k->evict);
+    if (map->level < LEVEL_OF_DOCUMENT_VALUES)
+        row.stream_content = 0;
     row.state = KEYSPACE_ACTIVE;
     row.atomic = k->atomic && !keyspace_is_together(k->id) &&
                  map->level >= LEVEL_OF_ATOMIC_KEYSPACES;

@@ -24,7 +24,8 @@
  *
  * STREAM is the retention of the keyspace's change stream in ms, or 0 for none.
  * A CREATE without it accepts an existing keyspace's. WRONG_VERSION: given
- * below LEVEL_OF_CHANGE_STREAMS.
+ * below LEVEL_OF_CHANGE_STREAMS. The same holds for the stream's CONTENT, which
+ * is PLAIN, or PREVIOUS, DOCUMENTS or both, and LEVEL_OF_DOCUMENT_VALUES.
  *
  * An answer is given when it holds at every node and in every group; UNKNOWN:
  * it was done, but a group has no leader who could know it
@@ -92,7 +93,12 @@ enum keyspace_set {
                          KEYSPACE_SET_EVICT_OLDEST | KEYSPACE_SET_EVICT_UNUSED |
                          KEYSPACE_SET_EVICT_VOLATILE_LRU,
     KEYSPACE_SET_STREAM = 512,
-    KEYSPACE_SET_ALL = 4095,
+    KEYSPACE_SET_PLAIN = 4096,
+    KEYSPACE_SET_PREVIOUS = 8192, /* times an enum change_content */
+    KEYSPACE_SET_DOCUMENTS = 16384,
+    KEYSPACE_SET_CONTENT =
+        KEYSPACE_SET_PLAIN | KEYSPACE_SET_PREVIOUS | KEYSPACE_SET_DOCUMENTS,
+    KEYSPACE_SET_ALL = 32767,
 };
 
 /* Returns true if `ms` is 0, or between one second and 365 days. */
@@ -122,6 +128,11 @@ const char *keyspace_evict_name(uint32_t set);
 uint32_t keyspace_evict_bit(struct slice name);
 /* The bit of `set` for `policy`. */
 uint32_t keyspace_policy_bit(enum evict_policy policy);
+
+/* The name of the stream's content in `set`, such as "documents,previous". */
+const char *keyspace_content_name(uint32_t set);
+/* The bits of `set` for the content of that name; 0: there is none. */
+uint32_t keyspace_content_bits(struct slice name);
 
 /* The feature level that `policy` needs. */
 unsigned keyspace_policy_level(enum evict_policy policy);

@@ -6,6 +6,8 @@
 #include "proto/base/glob.h"
 #include "proto/call/calls.h"
 
+#define IS_DOCUMENT (UINT32_C(1) << 16) /* beside a record's key size */
+
 void scan_encode(const struct scan *s, struct buf *out)
 {
     uint8_t *at = buf_grow(out, SCAN_HEADER_BYTES);
@@ -23,12 +25,14 @@ void scan_encode(const struct scan *s, struct buf *out)
     buf_append(out, s->begin.data, s->begin.size);
     buf_append(out, s->end.data, s->end.size);
     buf_append(out, s->pattern.data, s->pattern.size);
-    if (!(s->flags & SCAN_LISTING))
-        return;
-    buf_u32(out, s->listing.offset);
-    buf_u8(out, s->listing.types);
-    buf_u8(out, (uint8_t)s->listing.delimiter.size);
-    buf_append(out, s->listing.delimiter.data, s->listing.delimiter.size);
+    if (s->flags & SCAN_LISTING) {
+        buf_u32(out, s->listing.offset);
+        buf_u8(out, s->listing.types);
+        buf_u8(out, (uint8_t)s->listing.delimiter.size);
+        buf_append(out, s->listing.delimiter.data, s->listing.delimiter.size);
+    }
+    if (s->documents)
+        buf_u8(out, 1);
 }
 
 enum status scan_decode(struct slice bytes, struct scan *out)
@@ -58,6 +62,7 @@ enum status scan_decode(struct slice bytes, struct scan *out)
         out->listing.types = reader_u8(&r);
         out->listing.delimiter = reader_bytes(&r, reader_u8(&r));
     }
+    out->documents = reader_left(&r) == 1 && *r.at == 1 && reader_u8(&r);
     if (r.failed || reader_left(&r))
         return STATUS_BAD_MESSAGE;
     if (out->flags & ~(unsigned)SCAN_FLAGS_ALL ||
@@ -151,22 +156,25 @@ enum status scan_page_decode(struct slice bytes, struct scan_page *out)
 bool scan_page_record(struct scan_page *p, struct scan_record *out)
 {
     uint32_t key_size, size;
+    bool document, has_value;
 
     if (!reader_left(&p->rows))
         return false;
     key_size = reader_u32(&p->rows);
     out->type = (uint8_t)(key_size >> 24);
-    key_size &= 0xffffff;
+    document = out->type == LAYOUT_TYPE_JSON && key_size & IS_DOCUMENT;
+    key_size &= document ? 0xffff : 0xffffff;
     size = reader_u32(&p->rows);
-    out->value_size = out->type ? 0 : size;
-    out->length = out->type ? size : 0;
+    out->value_size = out->type && !document ? 0 : size;
+    out->length = size - out->value_size;
     out->version = reader_u64(&p->rows);
     out->expire_at = reader_u64(&p->rows);
     if (key_size > KEY_BYTES_MAX || !key_size)
         p->rows.failed = true;
     out->key = reader_bytes(&p->rows, key_size);
-    out->value = reader_bytes(
-        &p->rows, p->flags & SCAN_PAGE_VALUES ? out->value_size : 0);
+    has_value = p->flags & SCAN_PAGE_VALUES &&
+                !(document && size > LISTED_DOCUMENT_BYTES_MAX);
+    out->value = reader_bytes(&p->rows, has_value ? out->value_size : 0);
     return !p->rows.failed;
 }
 
@@ -178,12 +186,14 @@ void scan_writer_begin(struct scan_writer *w, struct buf *out, bool values)
 
 void scan_writer_add(struct scan_writer *w, const struct scan_record *r)
 {
+    const bool document = r->type == LAYOUT_TYPE_JSON && r->value_size;
     size_t value_size = w->values ? r->value.size : 0;
     uint8_t *at =
         buf_grow(w->out, SCAN_RECORD_BYTES + r->key.size + value_size);
 
-    put_u32(at, (uint32_t)r->key.size | (uint32_t)r->type << 24);
-    put_u32(at + 4, r->type ? r->length : r->value_size);
+    put_u32(at, (uint32_t)r->key.size | (uint32_t)r->type << 24 |
+                    (document ? IS_DOCUMENT : 0));
+    put_u32(at + 4, r->type && !document ? r->length : r->value_size);
     put_u64(at + 8, r->version);
     put_u64(at + 16, r->expire_at);
     memcpy(at + SCAN_RECORD_BYTES, r->key.data, r->key.size);

@@ -50,6 +50,10 @@
  * lacks, and the expiry of keys that it omits but that await their removal.
  * `expired` is the deadline of one such key, or 0.
  *
+ * A last byte of 1 (feature level 10) asks for documents. A document's record
+ * then has 1 in its third byte, the size of its text, and that text as its
+ * value, unless it exceeds LISTED_DOCUMENT_BYTES_MAX.
+ *
  * Pure; all decoders check bounds; any thread. */
 #ifndef PROTO_OP_SCAN_H
 #define PROTO_OP_SCAN_H
@@ -106,6 +110,7 @@ struct scan {
     struct slice begin;    /* inclusive; empty: the first key */
     struct slice end;      /* exclusive; empty: behind the last key */
     struct slice pattern;  /* glob_check() likes it; empty: all */
+    bool documents;        /* wants their text */
     bool typeless;         /* who asks knows no types */
     uint8_t flush;         /* enum scan_flush */
     struct scan_listing listing; /* with SCAN_LISTING */

@@ -31,6 +31,16 @@ enum layout_type {
     LAYOUT_TYPE_LAST = LAYOUT_TYPES - 1,
 };
 
+/* What a change has besides its key and the new value of a string. */
+enum change_content {
+    CONTENT_PREVIOUS = 1,
+    CONTENT_DOCUMENTS = 2,
+    CONTENT_ALL = 3,
+};
+
+/* Scans and changes omit the text of a larger document. */
+enum { LISTED_DOCUMENT_BYTES_MAX = 1 << 20 };
+
 struct value_type {
     const char *name, *encoding;
     uint8_t number, shape, level;

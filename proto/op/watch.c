@@ -30,6 +30,8 @@ void watch_encode(const struct watch_request *m, struct buf *out)
         buf_u32(out, m->slot);
     if (m->flags & WATCH_ANCHORED)
         put_anchor(out, m->anchor);
+    if (m->flags >> 8)
+        buf_u8(out, (uint8_t)(m->flags >> 8));
 }
 
 static enum status check(const struct watch_request *m)
@@ -40,7 +42,8 @@ static enum status check(const struct watch_request *m)
         return STATUS_INVALID;
     if (m->flags & WATCH_OWNER && m->slot == WATCH_ANY_SLOT)
         return STATUS_INVALID;
-    if (m->flags & WATCH_KEYS_ONLY && m->flags & WATCH_PREVIOUS)
+    if (m->flags & WATCH_KEYS_ONLY &&
+        m->flags & (WATCH_PREVIOUS | WATCH_DOCUMENTS))
         return STATUS_INVALID;
     switch (m->kind) {
     case WATCH_KEY:
@@ -84,6 +87,8 @@ enum status watch_decode(struct slice bytes, struct watch_request *out)
         out->anchor.version = reader_u64(&r);
         out->anchor.id = reader_u32(&r);
     }
+    if (reader_left(&r) && *r.at)
+        out->flags |= (unsigned)reader_u8(&r) << 8;
     if (r.failed || reader_left(&r))
         return STATUS_BAD_MESSAGE;
     if (!out->progress_ms)
@@ -105,11 +110,29 @@ void watch_event_encode(const struct watch_event *e, struct buf *out)
     at[12] = e->key_event;
     at[13] = e->then;
     at[14] = e->type;
-    at[15] = 0;
+    at[15] = e->notes;
     put_u64(at + 16, e->version);
     buf_append(out, e->key.data, e->key.size);
     buf_append(out, e->value.data, e->value.size);
     buf_append(out, e->previous.data, e->previous.size);
+}
+
+void watch_event_limit(struct watch_event *e, unsigned content)
+{
+    if (!(content & CONTENT_DOCUMENTS)) {
+        e->notes &= (uint8_t)~WATCH_LISTED;
+        if (e->type == LAYOUT_TYPE_JSON)
+            e->value = slice_of(NULL, 0);
+        if (e->notes & WATCH_HAD_DOCUMENT) {
+            e->flags = WATCH_HAD_LARGE;
+            e->previous = slice_of(NULL, 0);
+        }
+    }
+    if (!(content & CONTENT_PREVIOUS)) {
+        e->notes &= (uint8_t)~WATCH_HAD_DOCUMENT;
+        e->flags = 0;
+        e->previous = slice_of(NULL, 0);
+    }
 }
 
 void watch_mark_encode(const struct watch_mark *m, struct buf *value)
@@ -216,13 +239,13 @@ bool watch_part_event(struct watch_part *p, struct watch_event *out)
     out->key_event = reader_u8(r);
     out->then = reader_u8(r);
     out->type = reader_u8(r);
-    reader_u8(r);
+    out->notes = reader_u8(r);
     out->version = reader_u64(r);
     out->key = reader_bytes(r, key_size);
     out->value = reader_bytes(r, value_size);
     out->previous = reader_bytes(r, previous_size);
-    if (out->kind < CHANGE_PUT || out->kind > CHANGE_DEED ||
-        !key_size != watch_is_mark(out->kind))
+    if (out->kind < CHANGE_PUT || out->kind > CHANGE_END ||
+        !key_size != (watch_is_mark(out->kind) || out->kind == CHANGE_END))
         r->failed = true;
     return !r->failed;
 }

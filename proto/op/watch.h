@@ -11,14 +11,15 @@
  *
  *   request  u8 flags | u8 kind | u16 progress ms / 10 | u32 group |
  *            u64 after | u32 begin size | u32 end size | begin | end |
- *            FOLLOWS: u32 slot | ANCHORED: anchor
+ *            FOLLOWS: u32 slot | ANCHORED: anchor |
+ *            u8 flags >> 8, unless that is 0
  *
  *   part     u64 through | u64 clock | u32 events | u32 owned | events |
  *            anchor, if the top bit of `events` is set
  *   anchor   u64 version | u32 id
  *   event    u8 kind | u8 flags | u16 key size | u32 value size |
- *            u32 previous size | u8 key event | u8 then | u8 type | u8 0 |
- *            u64 version | key | value | previous
+ *            u32 previous size | u8 key event | u8 then | u8 type |
+ *            u8 notes | u64 version | key | value | previous
  *
  * Events come in the order of their versions, each once, none left out; equal
  * versions (of one transaction) in the order in which they were made.
@@ -52,6 +53,14 @@
  *
  * MAY_OMIT: where a change stream lacks the value of a paged string, the PUT
  * comes with the type 128 and no value. Other watches are COMPACTED there.
+ *
+ * DOCUMENTS: a JSON document's text is its value, and with PREVIOUS its
+ * previous value, up to LISTED_DOCUMENT_BYTES_MAX. Groups record that on
+ * demand, like previous values. MAY_OMIT accepts a stream that lacks it.
+ *
+ * ENDS: a transaction's events in a group have one version, unless it takes
+ * several log entries. Then they are CONTINUED, like other events of the
+ * keyspace in between, and an END without a key follows, whatever the range.
  *
  * OLDEST: with `after` = WATCH_AFTER_OLDEST, the watch begins where the
  * keyspace's change stream does, or without one, the history in memory. Nodes
@@ -90,6 +99,7 @@
 #include "proto/base/macros.h"
 #include "proto/base/status.h"
 #include "proto/limits.h"
+#include "proto/op/value_type.h"
 
 enum watch_flag {
     WATCH_FROM_NOW = 1u << 0, /* `after` is not looked at */
@@ -101,8 +111,10 @@ enum watch_flag {
     WATCH_KEYS_ONLY = 1u << 5, /* since feature level 7; not with PREVIOUS */
     WATCH_ANCHORED = 1u << 6,  /* since feature level 7 */
     WATCH_MAY_OMIT = 1u << 7,  /* since feature level 7 */
+    WATCH_DOCUMENTS = 1u << 8, /* since feature level 10; not with KEYS_ONLY */
+    WATCH_ENDS = 1u << 9,      /* since feature level 10 */
 };
-enum { WATCH_FLAGS_ALL = (1u << 8) - 1 };
+enum { WATCH_FLAGS_ALL = (1u << 10) - 1 };
 
 enum watch_kind {
     WATCH_KEY = 1,    /* begin: the key */
@@ -163,6 +175,7 @@ enum change_kind {
     CHANGE_GIVEN = 4,
     CHANGE_TAKEN = 5,
     CHANGE_DEED = 6, /* no mark, and no change of the value */
+    CHANGE_END = 7,  /* likewise: see ENDS */
 };
 
 static inline bool watch_is_mark(enum change_kind kind)
@@ -177,6 +190,12 @@ enum watch_event_flag {
                                      nobody looked */
 };
 
+enum watch_event_note {
+    WATCH_CONTINUED = 1u << 0,    /* its transaction lasts until the next END */
+    WATCH_HAD_DOCUMENT = 1u << 1, /* what was there before is a document */
+    WATCH_LISTED = 1u << 2,       /* a document is missing only if too large */
+};
+
 struct watch_event {
     enum change_kind kind;
     unsigned flags;
@@ -185,6 +204,7 @@ struct watch_event {
     struct slice previous;
     uint64_t version;
     uint8_t key_event, then, type;
+    uint8_t notes; /* enum watch_event_note */
 };
 
 static inline size_t watch_event_bytes(const struct watch_event *e)
@@ -192,6 +212,8 @@ static inline size_t watch_event_bytes(const struct watch_event *e)
     return WATCH_EVENT_BYTES + e->key.size + e->value.size + e->previous.size;
 }
 void watch_event_encode(const struct watch_event *e, struct buf *out);
+/* Removes from `e` what is not in `content` (enum change_content). */
+void watch_event_limit(struct watch_event *e, unsigned content);
 
 struct watch_mark {
     enum change_kind kind; /* GIVEN, TAKEN */

@@ -407,6 +407,8 @@ static void space_write(struct dump *d, const struct dump_space *s)
 {
     if (s->settings.set & KEYSPACE_SET_EVICT_VOLATILE_LRU)
         d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_VOLATILE_LRU);
+    if (s->settings.set & KEYSPACE_SET_CONTENT)
+        d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_DOCUMENT_VALUES);
     keyspace_row_write(d->out, s->name, &s->settings);
 }
 

@@ -444,6 +444,8 @@ static int space_write(struct load *l)
                     m.status == COAT_EXISTS
                         ? "its settings differ from those in the file: alter "
                           "or drop the keyspace first"
+                    : k.set & KEYSPACE_SET_CONTENT && unknown
+                        ? "stream_with needs feature level 10"
                     : k.set & KEYSPACE_SET_EVICT_VOLATILE_LRU && unknown
                         ? "the policy volatile-lru needs feature level 9"
                     : k.set & KEYSPACE_SET_EVICT_UNUSED && unknown

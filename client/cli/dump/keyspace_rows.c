@@ -23,6 +23,9 @@ void keyspace_row_write(FILE *f, const char *name,
     if (k->set & KEYSPACE_SET_EVICT)
         json_object_set_new(j, "evict",
                             json_string(keyspace_evict_name(k->set)));
+    if (k->set & KEYSPACE_SET_CONTENT)
+        json_object_set_new(j, "stream_with",
+                            json_string(keyspace_content_name(k->set)));
     if (k->set & COAT_KEYSPACE_TOGETHER)
         json_object_set_new(j, "together", json_true());
     else
@@ -98,7 +101,7 @@ const char *keyspace_row_read(const struct fields *f,
                               struct coat_keyspace *k)
 {
     struct slice s = field_value(f, (unsigned)find(f, "keyspace"));
-    int together = find(f, "together");
+    int together = find(f, "together"), with = find(f, "stream_with");
     const char *error;
 
     *k = (struct coat_keyspace){0};
@@ -114,6 +117,11 @@ const char *keyspace_row_read(const struct fields *f,
     if (together >= 0 && slice_equal(field_value(f, (unsigned)together),
                                      slice_str("true")))
         k->set |= COAT_KEYSPACE_TOGETHER;
+    if (with >= 0)
+        k->set |= keyspace_content_bits(field_value(f, (unsigned)with));
+    if (with >= 0 && !(k->set & KEYSPACE_SET_CONTENT))
+        return "stream_with must be \"documents\", \"previous\", "
+               "\"documents,previous\" or \"none\"";
     error = policy(f, k);
     return error ? error : multi_key(f, k);
 }
@@ -151,7 +159,8 @@ enum coat_status keyspace_row_apply(const char *name, struct coat_keyspace k,
 
     *note = NULL;
     if (is_default && !k.keys_max && !k.bytes_max)
-        k.set &= COAT_KEYSPACE_TTL | KEYSPACE_SET_MULTI_KEY;
+        k.set &=
+            COAT_KEYSPACE_TTL | KEYSPACE_SET_MULTI_KEY | KEYSPACE_SET_CONTENT;
     /* Dumps from before feature level 6 lack "multi_key"; assume per-key. */
     implied = !(k.set & (KEYSPACE_SET_MULTI_KEY | COAT_KEYSPACE_TOGETHER));
     if (implied)

@@ -17,7 +17,7 @@
 
 enum {
     KEY_KEYS = 300, KEY_BYTES, KEY_TTL, KEY_TOGETHER, KEY_MULTI_KEY, KEY_EVICT,
-    KEY_STREAM,
+    KEY_STREAM, KEY_CONTENT,
 };
 
 struct keyspace_args {
@@ -42,6 +42,9 @@ static const struct argp_option options[] = {
     {"stream", KEY_STREAM, "TIME", 0,
      "Keep changes on disk for this long, so that watches can resume after "
      "restarts: 30m, 24h, 7d (off: delete them)", 0},
+    {"stream-with", KEY_CONTENT, "WHAT", 0,
+     "What the stream keeps besides keys and strings: documents, previous "
+     "(values), documents,previous or none (the default)", 0},
     {"together", KEY_TOGETHER, 0, 0,
      "With create: keep all keys in one group, which makes transactions "
      "faster", 0},
@@ -89,6 +92,17 @@ static void take_stream(const char *arg, struct argp_state *state,
                           "not '%s'", arg);
 }
 
+static void take_content(const char *arg, struct argp_state *state,
+                         struct coat_keyspace *k)
+{
+    unsigned bits = keyspace_content_bits(slice_str(arg));
+
+    if (!bits)
+        argp_error(state, "--stream-with must be documents, previous, "
+                          "documents,previous or none, not '%s'", arg);
+    k->set = (k->set & ~(unsigned)KEYSPACE_SET_CONTENT) | bits;
+}
+
 static void check_args(const struct keyspace_args *a, struct argp_state *state)
 {
     const struct coat_keyspace *k = &a->settings;
@@ -111,6 +125,9 @@ static void check_args(const struct keyspace_args *a, struct argp_state *state)
         argp_error(state, "%s takes no settings", a->verb);
     if (!k->set && !strcmp(a->verb, "alter"))
         argp_error(state, "alter needs at least one setting to change");
+    if (k->set & KEYSPACE_SET_CONTENT && !a->stream_ms &&
+        !strcmp(a->verb, "create"))
+        argp_error(state, "--stream-with needs --stream");
     if (k->set & COAT_KEYSPACE_TOGETHER && !strcmp(a->verb, "alter"))
         argp_error(state, "--together can only be set when a keyspace is "
                           "created");
@@ -127,6 +144,9 @@ static error_t take(int key, char *arg, struct argp_state *state)
     switch (key) {
     case KEY_STREAM:
         take_stream(arg, state, a);
+        return 0;
+    case KEY_CONTENT:
+        take_content(arg, state, k);
         return 0;
     case KEY_KEYS:
         k->set |= COAT_KEYSPACE_KEYS;
@@ -275,6 +295,13 @@ static int change(struct keys *k, const struct keyspace_args *a)
                          k->session);
     rv = keys_wait(k, rv, NULL);
     snprintf(what, sizeof what, "keyspace %s %.100s", a->verb, a->name);
+    if (request.set & KEYSPACE_SET_CONTENT &&
+        (rv == COAT_WRONG_VERSION ||
+         (rv == COAT_INVALID && c->routes.map &&
+          c->routes.map->level < LEVEL_OF_DOCUMENT_VALUES)))
+        return cli_fail(k->cli, what, COAT_WRONG_VERSION,
+                        "--stream-with needs feature level 10: upgrade all "
+                        "nodes, then run `coatcheck upgrade`");
     if (lacks_streams(a, rv))
         return cli_fail(k->cli, what, COAT_WRONG_VERSION,
                         "--stream needs feature level 7: upgrade all nodes, "
@@ -329,6 +356,9 @@ static void list_one(const char *name, const struct coat_keyspace *k,
     report_text(r, "evict", k->set & KEYSPACE_SET_EVICT ? "EVICT" : NULL,
                 keyspace_evict_name(k->set));
     report_put(r, "stream_ms", json_u64(stream_ms), "STREAM", "%s", stream);
+    report_text(r, "stream_with",
+                k->set & KEYSPACE_SET_CONTENT ? "STREAM WITH" : NULL,
+                keyspace_content_name(k->set));
     report_put(r, "dropping", json_boolean(k->dropping), "", "%s",
                k->dropping ? "being removed" : together ? "together" : "");
     json_object_set_new(r->row, "together", json_boolean(together));
@@ -363,6 +393,7 @@ static int list(struct keys *k)
                                                    {"MULTI-KEY", false},
                                                    {"EVICT", false},
                                                    {"STREAM", true},
+                                                   {"STREAM WITH", false},
                                                    {"", false}};
     struct listing l = {.client = session_client(k->session)};
     enum coat_status rv;

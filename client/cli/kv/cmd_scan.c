@@ -14,7 +14,7 @@ enum { KEY_DELIMITER = 300 };
 struct scan_args {
     struct range_options range;
     uint64_t limit, limit_bytes;
-    bool reverse, keys, show_cursor, snapshot, position;
+    bool reverse, keys, documents, show_cursor, snapshot, position;
     const char *cursor, *delimiter, *type;
 };
 
@@ -41,6 +41,8 @@ static const struct option_row scan_rows[] = {
      "List keys in reverse order", .letter = 'r'},
     {"keys", NULL, OPTION_FLAG(scan_args, keys),
      "Print only keys, without values"},
+    {"documents", NULL, OPTION_FLAG(scan_args, documents),
+     "Print JSON documents as values; above 1 MiB, \\... stands for the text"},
     {"cursor", "TEXT", OPTION_TEXT(scan_args, cursor),
      "Continue an earlier scan of the same keys"},
     {"show-cursor", NULL, OPTION_FLAG(scan_args, show_cursor),
@@ -114,6 +116,7 @@ static void entry_print(struct cli *cli, const struct coat_entry *e,
     bool string = !strcmp(type, "string");
     struct slice key = slice_of(e->key.data, e->key.size);
     struct slice value = slice_of(e->value.data, e->value.size);
+    bool omitted = !keys && value.size < e->value_size;
     json_t *j;
 
     if (cli->output == OUTPUT_JSON) {
@@ -126,10 +129,12 @@ static void entry_print(struct cli *cli, const struct coat_entry *e,
         json_set_bytes(j, "key", key);
         if (!string)
             json_object_set_new(j, "type", json_string(type));
-        else if (keys)
+        if (omitted)
+            json_object_set_new(j, "value_omitted", json_true());
+        else if (string && keys)
             json_object_set_new(j, "size",
                                 json_integer((json_int_t)e->value_size));
-        else
+        else if (string || value.size)
             json_set_bytes(j, "value", value);
         json_object_set_new(j, "version", json_u64(e->version));
         if (e->deadline)
@@ -141,6 +146,8 @@ static void entry_print(struct cli *cli, const struct coat_entry *e,
     if (!keys) {
         fputc('\t', cli->out);
         text_print(cli, value);
+        if (omitted)
+            fputs("\\...", cli->out);
         if (!string) /* a third column: no value can be taken for it */
             fprintf(cli->out, "\t(%s)", type);
     }
@@ -201,6 +208,7 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
     o.flags = (a.reverse ? COAT_REVERSE : 0u) | (a.keys ? COAT_KEYS_ONLY : 0u) |
               (a.snapshot ? COAT_SNAPSHOT : 0u);
     o.flags |= a.position ? COAT_POSITION : 0u;
+    o.flags |= a.documents ? COAT_DOCUMENTS : 0;
     o.limit = a.limit;
     o.limit_bytes = a.limit_bytes;
     o.cursor = a.cursor;

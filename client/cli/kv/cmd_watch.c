@@ -12,7 +12,7 @@
 
 struct watch_args {
     const char *key, *prefix, *from, *to, *tag, *cursor;
-    bool previous, keys, oldest;
+    bool previous, keys, oldest, documents, transactions;
     uint64_t count, after;
 };
 
@@ -34,6 +34,11 @@ static const struct option_row rows[] = {
      "Without --cursor, start at the oldest stored change"},
     {"previous", NULL, OPTION_FLAG(watch_args, previous),
      "Print the previous value, too"},
+    {"documents", NULL, OPTION_FLAG(watch_args, documents),
+     "Print JSON documents as values; above 1 MiB, \\... stands for the text"},
+    {"transactions", NULL, OPTION_FLAG(watch_args, transactions),
+     "Mark the last event of each transaction in a group: with a line "
+     "\"commit\" after it, or with \"last\":true in JSON"},
     {"keys", NULL, OPTION_FLAG(watch_args, keys), "Omit values"},
     {"count", "N", OPTION_NUMBER(watch_args, count, parse_u64, 1, UINT64_MAX),
      "Exit after N events",
@@ -97,9 +102,11 @@ static error_t take(int key, char *arg, struct argp_state *state)
             argp_error(state, "give only one of a key, a prefix and a range");
         if (a->keys && a->previous)
             argp_error(state, "use --keys or --previous, not both");
-        if (a->oldest && (a->after || a->tag || a->previous))
-            argp_error(state, "--oldest cannot be combined with --after, --tag "
-                              "or --previous");
+        if (a->keys && a->documents)
+            argp_error(state, "use --keys or --documents, not both");
+        if (a->oldest && (a->after || a->tag))
+            argp_error(state, "--oldest cannot be combined with --after or "
+                              "--tag");
         if (a->after && a->cursor)
             argp_error(state, "use --after or --cursor, not both");
         if (a->after && !a->key && !a->tag)
@@ -150,6 +157,7 @@ static const char *name_of(const struct coat_event *e)
 static void event_json(struct cli *cli, const struct coat_watch *watch,
                        const struct coat_event *e, bool keys)
 {
+    const unsigned flags = coat_watch_change_flags(watch);
     char *cursor = coat_watch_cursor(watch);
     json_t *j = json_object();
 
@@ -159,9 +167,9 @@ static void event_json(struct cli *cli, const struct coat_watch *watch,
     json_object_set_new(j, "group", json_integer(e->group));
     if (e->kind == COAT_EVENT_PUT && e->type && e->type != COAT_PUT_OMITTED)
         json_object_set_new(j, "type", json_string(value_type_name(e->type)));
-    else if (e->type == COAT_PUT_OMITTED)
+    if (flags & COAT_CHANGE_OMITTED)
         json_object_set_new(j, "value_omitted", json_true());
-    else if (e->kind == COAT_EVENT_PUT && !keys)
+    else if (e->kind == COAT_EVENT_PUT && !keys && (!e->type || e->value.size))
         json_set_bytes(j, "value", slice_of(e->value.data, e->value.size));
     if (e->before == COAT_BEFORE_VALUE)
         json_set_bytes(j, "previous",
@@ -170,6 +178,11 @@ static void event_json(struct cli *cli, const struct coat_watch *watch,
         json_object_set_new(j, "previous", json_null());
     else if (e->before == COAT_BEFORE_LARGE)
         json_object_set_new(j, "previous_too_large", json_true());
+    if (flags & COAT_CHANGE_HAD_DOCUMENT)
+        json_object_set_new(j, "previous_type",
+                            json_string(value_type_name(LAYOUT_TYPE_JSON)));
+    if (flags & COAT_CHANGE_LAST)
+        json_object_set_new(j, "last", json_true());
     if (coat_watch_index(watch))
         json_object_set_new(j, "index", json_integer(coat_watch_index(watch)));
     json_object_set_new(j, "cursor", json_string(cursor));
@@ -187,7 +200,7 @@ static void event_print(struct cli *cli, const struct coat_watch *watch,
         text_print(cli, slice_of(e->key.data, e->key.size));
         fprintf(cli->out, "\t%" PRIu64 "%s", e->version, keys ? "" : "\t");
         text_print(cli, slice_of(e->value.data, e->value.size));
-        if (e->type == COAT_PUT_OMITTED)
+        if (coat_watch_change_flags(watch) & COAT_CHANGE_OMITTED)
             fputs("\\...", cli->out);
         if (e->before == COAT_BEFORE_VALUE) {
             fputc('\t', cli->out);
@@ -196,6 +209,8 @@ static void event_print(struct cli *cli, const struct coat_watch *watch,
             fputs("\t\\...", cli->out);
         }
         fputc('\n', cli->out);
+        if (coat_watch_change_flags(watch) & COAT_CHANGE_LAST)
+            fputs("commit\n", cli->out);
     }
     fflush(cli->out);
 }
@@ -215,6 +230,8 @@ static struct coat_watch_options watch_options(const struct watch_args *a)
     o.end = bytes_of(a->to);
     o.tag = bytes_of(a->tag);
     o.flags = (a->previous ? COAT_WATCH_PREVIOUS : 0u) |
+              (a->documents ? COAT_WATCH_DOCUMENTS : 0u) |
+              (a->transactions ? COAT_WATCH_TRANSACTIONS : 0u) |
               (a->oldest ? COAT_WATCH_OLDEST : 0u) |
               (a->keys ? COAT_WATCH_KEYS_ONLY : COAT_WATCH_MAY_OMIT);
     o.cursor = a->cursor;

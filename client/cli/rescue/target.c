@@ -133,6 +133,9 @@ int target_configure(struct cli *cli, const struct target *t,
             (s.default_ttl ? COAT_KEYSPACE_TTL : 0);
     if (source->evict && supports(cli, t, LEVEL_OF_EVICTION, "--evict"))
         s.set |= keyspace_policy_bit(policy_for(cli, t, source->evict));
+    if (source->stream_content &&
+        supports(cli, t, LEVEL_OF_DOCUMENT_VALUES, "--stream-with"))
+        s.set |= source->stream_content * (unsigned)KEYSPACE_SET_PREVIOUS;
     if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     if (s.set)

@@ -212,6 +212,7 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
     struct keyspace_limits l = {.keyspace = k->id, .changed = k->changed,
                                 .flags = flags_of(k),
                                 .stream_ms = k->stream_ms,
+                                .stream_content = k->stream_content,
                                 .default_ttl_ms = k->default_ttl_ms};
 
     if (k->keys_max) {
@@ -427,6 +428,7 @@ static enum status tell_whole(struct shard *s, struct replica *r,
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,
         .keys_most = k->keys_max, .bytes_most = k->bytes_max,
         .stream_ms = k->stream_ms,
+        .stream_content = k->stream_content,
         .default_ttl_ms = k->default_ttl_ms};
 
     if (is_told(&r->jobs->told, k) ||
@@ -445,6 +447,7 @@ static enum status tell_policy(struct shard *s, struct replica *r,
         .evict = k->evict == EVICT_UNUSED ? EVICT_OLDEST : k->evict,
         .flags = flags_of(k) | evictor_refusals(s, r->group, k->id),
         .stream_ms = k->stream_ms,
+        .stream_content = k->stream_content,
         .keys_max = k->keys_max, .bytes_max = k->bytes_max,
         .default_ttl_ms = k->default_ttl_ms};
 

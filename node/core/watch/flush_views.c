@@ -147,6 +147,7 @@ bool flush_views_read(struct shard *s, struct stream_read *read,
     v->used = s->now;
     scan_encode(&(struct scan){.group = w->replica->group,
                                .flags = w->previous ? 0 : SCAN_KEYS_ONLY,
+                               .documents = w->previous && w->documents,
                                .keys_max = PAGE_KEYS, .bytes_max = bytes_max,
                                .begin = buf_slice(&w->stored.key),
                                .end = w->range.end},
@@ -167,11 +168,16 @@ static struct watch_event deletion_of(const struct watch *w,
 {
     struct watch_event e = {.kind = CHANGE_DELETE, .key = record->key,
                             .version = w->stored.flush,
-                            .key_event = KEY_EVENT_DEL};
+                            .key_event = KEY_EVENT_DEL,
+                            .notes = w->ends ? w->stored.notes : 0};
 
+    e.notes &= WATCH_CONTINUED;
     if (!w->previous)
         return e;
-    if (record->type || record->value_size > WATCH_PREVIOUS_BYTES_MAX) {
+    if (w->documents && record->type == LAYOUT_TYPE_JSON)
+        e.notes |= WATCH_HAD_DOCUMENT;
+    if ((record->type && !record->value.size) ||
+        record->value_size > WATCH_PREVIOUS_BYTES_MAX) {
         e.flags = WATCH_HAD_LARGE;
     } else {
         e.flags = WATCH_HAD_PREVIOUS;

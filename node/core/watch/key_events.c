@@ -67,7 +67,7 @@ uint64_t key_events_reply(const struct recent *h, uint64_t after,
         if (!every_change) {
             append(out, keyspace, e.key_event, e.key);
             append(out, keyspace, e.then, e.key);
-        } else if (!watch_is_mark(e.kind)) {
+        } else if (e.key.size) {
             key_events_append(out, &(struct key_event_row){
                                        keyspace, (enum key_event)e.key_event,
                                        e.key, e.version});

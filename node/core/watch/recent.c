@@ -98,9 +98,13 @@ struct watch_event recent_event(const struct change *c, size_t bytes_max)
         .key_event = c->key_event,
         .then = c->then,
         .type = c->type,
+        .notes = c->notes,
     };
+    struct watch_event plain = e;
 
-    if (e.flags & WATCH_HAD_PREVIOUS && too_large(&e, bytes_max)) {
+    /* Documents must not cost other watches anything. */
+    watch_event_limit(&plain, CONTENT_PREVIOUS);
+    if (plain.flags & WATCH_HAD_PREVIOUS && too_large(&plain, bytes_max)) {
         e.flags = WATCH_HAD_LARGE;
         e.previous = slice_of(NULL, 0);
     }
@@ -118,6 +122,8 @@ struct recent_place recent_add(struct recent *h, const struct change *c,
     size_t bytes;
 
     assert(c->version >= h->through);
+    if (too_large(&e, bytes_max))
+        watch_event_limit(&e, CONTENT_PREVIOUS);
     if (too_large(&e, bytes_max) || c->type == LAYOUT_TYPE_PAGED) {
         e.value = e.previous = slice_of(NULL, 0);
         e.flags = ONLY_KEY;
@@ -197,6 +203,7 @@ static void read_event(const uint8_t *at, struct watch_event *e)
     e->key_event = at[12];
     e->then = at[13];
     e->type = at[14];
+    e->notes = at[15];
     e->version = get_u64(at + 16);
     e->key = slice_of(p, get_u16(at + 2));
     e->value = slice_of(e->key.data + e->key.size, get_u32(at + 4));

@@ -30,9 +30,9 @@ enum {
 
 /* How long it still holds, for entries stamped from now on: the group clock
  * runs, though nothing is proposed. */
-static uint64_t left(struct shard *s, const struct replica *r)
+static uint64_t left(struct shard *s, const struct replica *r, uint64_t until)
 {
-    uint64_t until = r->watched->listed_until, clock_ms;
+    uint64_t clock_ms;
 
     if (!timekeeper_stamp(s, r, &clock_ms))
         return 0; /* whatever it will be */
@@ -41,7 +41,12 @@ static uint64_t left(struct shard *s, const struct replica *r)
 
 bool remember_stands(struct shard *s, const struct replica *r)
 {
-    return left(s, r) > RENEW_MS;
+    return left(s, r, r->watched->listed_until) > RENEW_MS;
+}
+
+bool remember_has_documents(struct shard *s, const struct replica *r)
+{
+    return left(s, r, r->watched->documents_until) > RENEW_MS;
 }
 
 void remember_want(struct shard *s)
@@ -111,14 +116,30 @@ static uint64_t due_buckets(const struct replica *r)
     return mask;
 }
 
-static bool propose(struct shard *s, struct replica *r, struct effects *fx)
+/* Returns the enum change_content that is to be started or renewed. */
+static unsigned due_content(struct shard *s, const struct replica *r)
+{
+    const uint64_t fresh = REMEMBER_MS - RENEW_MS;
+    const struct watched *d = r->watched;
+    unsigned due = 0;
+
+    if (d->wanted_buckets ||
+        (d->wants_previous && left(s, r, d->listed_until) <= fresh))
+        due |= CONTENT_PREVIOUS;
+    if (d->wants_documents && left(s, r, d->documents_until) <= fresh)
+        due |= CONTENT_DOCUMENTS;
+    return due;
+}
+
+static bool propose(struct shard *s, struct replica *r, unsigned content,
+                    struct effects *fx)
 {
     struct operation o = {.op = OP_REMEMBER, .argument = REMEMBER_MS};
-    uint8_t mask[8];
+    uint8_t value[9] = {[8] = (uint8_t)content};
 
-    put_u64(mask, r->watched->wanted_buckets);
+    put_u64(value, r->watched->wanted_buckets);
     if (s->map && s->map->level >= SINCE_7)
-        o.value = slice_of(mask, sizeof mask);
+        o.value = slice_of(value, content == CONTENT_PREVIOUS ? 8 : 9);
     return propose_own(s, r, &o, RECEIVER_REMEMBER, fx);
 }
 
@@ -126,16 +147,16 @@ static void renew(struct shard *s, struct replica *r, struct effects *fx)
 {
     struct watched *d = r->watched;
     uint64_t again = LOOK_MS;
+    unsigned due;
 
     d->wanted_buckets = due_buckets(r);
-    if (!d->wants_previous && !d->wanted_buckets)
+    if (!d->wants_previous && !d->wants_documents && !d->wanted_buckets)
         return;
-    if (d->waiting && remember_stands(s, r))
+    if (d->waiting)
         watches_listed(s, r); /* no clock told so before */
     /* One at a time: it may not be applied, or not even stamped, for long. */
-    if (!d->remembering &&
-        (d->wanted_buckets || left(s, r) <= REMEMBER_MS - RENEW_MS)) {
-        d->remembering = propose(s, r, fx);
+    if (!d->remembering && (due = due_content(s, r))) {
+        d->remembering = propose(s, r, due, fx);
         if (!d->remembering)
             again = RETRY_MS;
     }

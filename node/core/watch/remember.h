@@ -1,4 +1,5 @@
-/* remember.h - makes a group record previous values while a watch needs them.
+/* remember.h - makes a group record previous values, or the text of documents,
+ * while a watch needs them.
  *
  * The leader enables this with an OP_REMEMBER, for a few minutes at a time, and
  * renews it while such a watch exists. */
@@ -22,6 +23,8 @@ void remember_want_key(struct replica *r, uint32_t keyspace, struct slice key);
 /* Returns true if `r` leads and the group will keep recording previous values
  * for more than a minute. */
 bool remember_stands(struct shard *s, const struct replica *r);
+/* The same for the text of documents. */
+bool remember_has_documents(struct shard *s, const struct replica *r);
 /* Handles the result of our proposal to record previous values. */
 void remember_decided(struct shard *s, uint32_t group);
 /* Proposes that groups start or keep recording previous values, where due. */

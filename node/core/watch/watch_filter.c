@@ -22,21 +22,30 @@ struct watch_event watch_filter_of(const struct watch *w,
         if (out.type == LAYOUT_TYPE_PAGED)
             out.type = LAYOUT_TYPE_BYTES;
     }
-    if (!w->previous) {
-        out.flags = 0;
-        out.previous = slice_of(NULL, 0);
-    } else if (e->key.size + out.value.size + e->previous.size >
-               KEY_BYTES_MAX + (size_t)VALUE_BYTES_MAX) {
+    watch_event_limit(&out, (w->previous ? CONTENT_PREVIOUS : 0) |
+                                (w->documents ? CONTENT_DOCUMENTS : 0));
+    out.notes &= (w->documents ? WATCH_HAD_DOCUMENT : 0) |
+                 (w->ends ? WATCH_CONTINUED : 0);
+    if (e->key.size + out.value.size + out.previous.size >
+        KEY_BYTES_MAX + (size_t)VALUE_BYTES_MAX) {
         out.flags = WATCH_HAD_LARGE;
         out.previous = slice_of(NULL, 0);
     }
     return out;
 }
 
+bool watch_filter_lacks_document(const struct watch *w,
+                                 const struct watch_event *e)
+{
+    return w->documents && !(e->notes & WATCH_LISTED) &&
+           ((e->kind == CHANGE_PUT && e->type == LAYOUT_TYPE_JSON) ||
+            (w->previous && e->notes & WATCH_HAD_DOCUMENT));
+}
+
 bool watch_filter_is_unlisted(const struct watch *w,
                               const struct watch_event *e)
 {
-    return e->type == LAYOUT_TYPE_PAGED ||
+    return e->type == LAYOUT_TYPE_PAGED || watch_filter_lacks_document(w, e) ||
            (w->previous && !e->flags && e->kind != CHANGE_DEED);
 }
 
@@ -45,6 +54,8 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
 {
     if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->key_events))
         return false;
+    if (e->kind == CHANGE_END)
+        return w->ends && keyspace == w->range.keyspace;
     if (change_is_flush(e->kind, e->key))
         return keyspace == w->range.keyspace;
     return watch_is_mark(e->kind)
@@ -62,10 +73,12 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                    : NULL;
     if (change_is_flush(e->kind, e->key))
         return "the keyspace was flushed, and its former keys are not known";
-    if (w->keys_only)
+    if (w->keys_only || e->kind == CHANGE_END)
         return NULL;
     if (kind == RECENT_LARGE)
         return "a value was too large for the history";
+    if (watch_filter_lacks_document(w, e))
+        return "a document was not recorded, or was too large for the history";
     return watch_filter_is_unlisted(w, e)
                ? "previous values are not kept that far back"
                : NULL;
@@ -74,8 +87,11 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
 const char *watch_filter_stored_error(const struct watch *w,
                                       const struct watch_event *e)
 {
-    if (e->type != LAYOUT_TYPE_PAGED || w->previous)
-        return watch_filter_error(w, RECENT_EVENT, e);
+    struct watch_event accepted = *e;
+
+    accepted.notes |= w->may_omit ? WATCH_LISTED : 0;
+    if (e->type != LAYOUT_TYPE_PAGED || (w->previous && !e->flags))
+        return watch_filter_error(w, RECENT_EVENT, &accepted);
     return w->keys_only || w->may_omit
                ? NULL
                : "the stream omits the value of a large string that was "

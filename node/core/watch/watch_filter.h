@@ -8,7 +8,11 @@
 struct watch_event watch_filter_of(const struct watch *w,
                                    const struct watch_event *e);
 
-/* Returns true if `e` lacks a value that the watch needs. */
+/* Returns true if `e` lacks a document that the watch needs. */
+bool watch_filter_lacks_document(const struct watch *w,
+                                 const struct watch_event *e);
+
+/* Returns true if `e` lacks any value that the watch needs. */
 bool watch_filter_is_unlisted(const struct watch *w,
                               const struct watch_event *e);
 

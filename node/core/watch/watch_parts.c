@@ -36,15 +36,19 @@ static bool catch_up(struct shard *s, struct watch *w, size_t *left)
         if (!watch_filter_concerns(w, keyspace, &e))
             continue;
         if (change_is_flush(e.kind, e.key) &&
-            flush_views_enter(s, w, e.version))
+            flush_views_enter(s, w, e.version)) {
+            w->stored.notes = e.notes;
             return true;
+        }
         w->untold = watch_filter_error(w, kind, &e);
         if (w->untold && e.type == LAYOUT_TYPE_PAGED) {
             /* for its client's next attempt */
             remember_want_key(w->replica, keyspace, e.key);
             remember_want(s);
         }
-        if (w->untold && kind == RECENT_LARGE && stream_reads_enter(w))
+        if (w->untold &&
+            (kind == RECENT_LARGE || watch_filter_lacks_document(w, &e)) &&
+            stream_reads_enter(w))
             return true;
         if (w->untold) {
             w->at = before;

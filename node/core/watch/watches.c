@@ -121,6 +121,7 @@ static void watch_leave(struct shard *s, struct watch *w)
         w->conn_next->conn_slot = w->conn_slot;
     d->count--;
     d->wants_previous -= w->previous;
+    d->wants_documents -= w->documents;
     d->waiting -= w->waits;
     w->waits = false;
     w->replica = NULL;
@@ -247,7 +248,20 @@ static bool must_wait(struct shard *s, const struct replica *r,
                       const struct watch *w)
 {
     return r->watched->skipped_value || r->watched->flush_index > r->applied ||
-           (w->previous && !remember_stands(s, r));
+           (w->previous && !remember_stands(s, r)) ||
+           (w->documents && !remember_has_documents(s, r));
+}
+
+static void set_flags(struct watch *w, unsigned flags)
+{
+    w->previous = flags & WATCH_PREVIOUS;
+    w->documents = flags & WATCH_DOCUMENTS;
+    w->ends = flags & WATCH_ENDS;
+    w->key_events = flags & WATCH_DEEDS;
+    w->keys_only = flags & WATCH_KEYS_ONLY;
+    w->may_omit = flags & WATCH_MAY_OMIT;
+    w->follows = flags & WATCH_FOLLOWS;
+    w->anchored = flags & WATCH_ANCHORED;
 }
 
 void watches_begin(struct shard *s, struct replica *r, struct origin from,
@@ -286,12 +300,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->replica = r;
     w->from = from;
     w->progress_ms = m.progress_ms;
-    w->previous = m.flags & WATCH_PREVIOUS;
-    w->key_events = m.flags & WATCH_DEEDS;
-    w->keys_only = m.flags & WATCH_KEYS_ONLY;
-    w->may_omit = m.flags & WATCH_MAY_OMIT;
-    w->follows = m.flags & WATCH_FOLLOWS;
-    w->anchored = m.flags & WATCH_ANCHORED;
+    set_flags(w, m.flags);
     w->key_slot = move_marks_slot(keyspace, &m);
     w->of_owner =
         w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
@@ -312,8 +321,9 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     bucket_in(bucket_of(s, from.conn), w);
     d->count++;
     d->wants_previous += w->previous;
+    d->wants_documents += w->documents;
     d->waiting += w->waits;
-    if (w->previous)
+    if (w->previous || w->documents)
         remember_want(s);
     s->watches->count++;
     watch_account(s->watches, 0, w->bounds_size);
@@ -417,12 +427,13 @@ void watches_listed(struct shard *s, struct replica *r)
     }
 }
 
-/* Sends the watches of a keyspace to read the flush at `place`. */
-static void on_flush(struct shard *s, struct watched *d, uint32_t keyspace,
-                     struct recent_place place)
+/* Sends the watches of a keyspace to read the flush or END at `place`. */
+static void on_keyless(struct shard *s, struct watched *d,
+                       const struct change *c, struct recent_place place)
 {
     for (struct watch *w = d->first; w; w = w->next) {
-        if (w->state != WATCH_LIVE || w->range.keyspace != keyspace)
+        if (w->state != WATCH_LIVE || w->range.keyspace != c->keyspace ||
+            (c->kind == CHANGE_END && !w->ends))
             continue;
         w->state = WATCH_BEHIND;
         w->at = place;
@@ -440,9 +451,10 @@ void watches_changed(struct shard *s, struct replica *r,
     for (unsigned i = 0; i < n; i++) {
         const struct change *c = &changes[i];
         m.place = recent_add(&d->recent, c, bytes_max);
-        if (change_is_flush(c->kind, c->key)) {
+        if (change_is_flush(c->kind, c->key))
             flush_views_applied(s, r, c->version);
-            on_flush(s, d, c->keyspace, m.place);
+        if (!c->key.size) {
+            on_keyless(s, d, c, m.place);
         } else if (d->count) {
             m.event = recent_event(c, bytes_max);
             watch_index_find(&d->index, c->keyspace, c->key, on_match, &m);
@@ -452,6 +464,7 @@ void watches_changed(struct shard *s, struct replica *r,
     if (r->apply.steps[r->apply.step].reowned)
         d->owned = watch_owned(r->slots);
     d->listed_until = r->machine.remember_until;
+    d->documents_until = r->machine.documents_until;
     d->skipped_value = false;
     d->history_max = bytes_max;
     if (d->wanted_buckets)
@@ -469,6 +482,7 @@ void watches_reset(struct replica *r)
     recent_reset(&r->watched->recent, machine_version(&r->machine, r->applied));
     r->watched->recent.whole = !move_marks_slots_owned(r->slots);
     r->watched->listed_until = r->machine.remember_until;
+    r->watched->documents_until = r->machine.documents_until;
     r->watched->owned = watch_owned(r->slots);
 }
 
@@ -509,7 +523,8 @@ bool watches_trim(struct shard *s, uint32_t group, uint64_t wall_ms)
     if (!r)
         return true;
     /* The applied clock stands still in a group without writes. */
-    if (r->watched->listed_until > MAX_OF(r->applied_clock_ms, wall_ms))
+    if (MAX_OF(r->watched->listed_until, r->watched->documents_until) >
+        MAX_OF(r->applied_clock_ms, wall_ms))
         return false;
     for (const struct watch *w = r->watched->first; w; w = w->next)
         if (w->state != WATCH_LIVE)

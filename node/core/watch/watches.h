@@ -70,6 +70,8 @@ struct watch {
     struct origin from;
     enum watch_state state;
     bool previous;            /* wants to know what was before */
+    bool documents;           /* ... and their text */
+    bool ends;                /* ... and where transactions end */
     bool key_events;               /* ... and what changes no value */
     bool keys_only;           /* needs no values */
     bool may_omit;            /* accepts a stored event without its value */
@@ -96,6 +98,7 @@ struct watch {
         uint32_t skip;        /* events that it already got from the history */
         uint64_t flush;       /* not 0: it reads the keys of this flush, */
         struct buf key;       /* ... from here on */
+        uint8_t notes;        /* of that flush */
     } stored;
     uint8_t *bounds;          /* range.begin and .end point into it */
     size_t bounds_size;
@@ -120,10 +123,11 @@ struct watched {
     struct recent recent;
     struct watch_index index;
     struct watch *first;
-    unsigned count, wants_previous, waiting;
+    unsigned count, wants_previous, wants_documents, waiting;
     /* See remember.c. machine.remember_until as it was when `applied` was: the
      * machine is ahead of that while a step is being written. */
     uint64_t listed_until;
+    uint64_t documents_until; /* likewise */
     bool remembering;         /* a REMEMBER of ours is not decided yet */
     /* Values of paged strings: see remember.c. */
     uint64_t wanted_buckets;  /* a watch needs a REMEMBER for these keys */

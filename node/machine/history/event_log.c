@@ -6,7 +6,6 @@
 
 #include "node/machine/history/event_row.h"
 #include "node/machine/machine.h"
-#include "proto/base/sorted.h"
 
 enum {
     /* A segment ends at this fraction of the retention or of the log's size. */
@@ -219,6 +218,25 @@ void event_logs_configure(struct machine *m, struct machine_step *s)
             log->begin = machine_version(m, s->index - 1);
         put_state(log, EVENT_STATE_OPEN, &s->set);
     }
+    m->events.reconfigured = true;
+}
+
+bool event_logs_adopt(struct machine *m)
+{
+    bool changed = false;
+
+    m->events.content = 0;
+    m->events.reconfigured = false;
+    for (unsigned i = 0; i < m->events.n; i++) {
+        struct event_log *log = &m->events.v[i];
+        const struct group_keyspace *g =
+            keyspaces_find(&m->keyspaces, log->keyspace);
+        const uint8_t content = g ? g->stream_content : 0;
+
+        changed |= content != log->content;
+        m->events.content |= log->content = content;
+    }
+    return changed;
 }
 
 /* ---- rows ---- */
@@ -246,13 +264,21 @@ static void append(const struct machine *m, struct machine_step *s,
     struct watch_event e = {
         .kind = c->kind, .key = c->key, .version = c->version,
         .value.size = value.size, .key_event = c->key_event, .then = c->then,
-        .type = paged ? LAYOUT_TYPE_PAGED : c->type};
+        .type = paged ? LAYOUT_TYPE_PAGED : c->type, .flags = c->flags,
+        .previous.size = c->previous.size, .notes = c->notes};
 
+    watch_event_limit(&e, log->content);
+    if (e.previous.size && e.value.size + e.previous.size > VALUE_BYTES_MAX) {
+        e.flags = WATCH_HAD_LARGE;
+        e.previous.size = 0;
+    }
     if (!log->row.size)
         open_segment(m, s, log);
     else if (log->row.size + watch_event_bytes(&e) > EVENT_ROW_BYTES)
         put_row(m, s, log);
-    e.value = machine_bytes(s, value); /* only now: the write set may move */
+    /* Only now, because the write set may have moved. */
+    e.value.data = machine_bytes(s, value).data;
+    e.previous.data = machine_bytes(s, c->previous).data;
     watch_event_encode(&e, &log->row);
     log->segments[log->n - 1].last = c->version;
 }
@@ -306,6 +332,7 @@ static void restart(struct machine *m, struct machine_step *s)
         struct event_log *log = &m->events.v[i];
 
         *log = (struct event_log){.keyspace = log->keyspace,
+                                  .content = log->content,
                                   .begin = machine_version(m, s->index)};
         write_trim(log, &s->set);
     }

@@ -12,6 +12,7 @@
 #define NODE_MACHINE_HISTORY_EVENT_LOG_H
 
 #include "node/store/write_set.h"
+#include "proto/base/sorted.h"
 #include "proto/op/watch.h"
 
 struct machine;
@@ -28,6 +29,7 @@ struct event_segment {
 
 struct event_log {
     uint32_t keyspace;
+    uint8_t content; /* enum change_content, for the current entry */
     uint64_t begin; /* a version */
     uint64_t bytes; /* of all segments */
     uint64_t lost_ms; /* time of the last row trimmed for its size, or 0 */
@@ -43,6 +45,8 @@ struct event_log {
 struct event_logs {
     struct event_log *v; /* sorted by keyspace */
     unsigned n;
+    uint8_t content;   /* the union of theirs */
+    bool reconfigured; /* event_logs_adopt() is due */
 };
 
 /* Leaves `all` empty. */
@@ -62,6 +66,21 @@ bool event_logs_cover(const struct event_logs *all, uint32_t keyspace,
 /* Starts and deletes logs to match the keyspaces' settings. A new log includes
  * all of the current entry. */
 void event_logs_configure(struct machine *m, struct machine_step *s);
+
+/* Makes the logs keep the content that their keyspaces name. An entry's reads
+ * are planned before it runs, so call it only between entries. Returns true if
+ * a content has changed. */
+bool event_logs_adopt(struct machine *m);
+
+/* Returns the enum change_content that the keyspace's log keeps. */
+static inline unsigned event_logs_content(const struct event_logs *all,
+                                          uint32_t keyspace)
+{
+    const struct event_log *log =
+        all->content ? SORTED_FIND(all->v, all->n, keyspace, keyspace) : NULL;
+
+    return log ? log->content : 0;
+}
 
 /* Stores the changes of the entry that ends. */
 void event_logs_append(struct machine *m, struct machine_step *s);

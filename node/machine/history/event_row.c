@@ -68,7 +68,7 @@ static enum status check_begin(const struct copy_source *from,
 static bool matches(const struct event_query *q, const struct watch_event *e)
 {
     return e->version > q->after &&
-           (watch_is_mark(e->kind) ||
+           (!e->key.size ||
             (slice_compare(e->key, q->begin) >= 0 &&
              (!q->end.size || slice_compare(e->key, q->end) < 0)));
 }

@@ -8,9 +8,9 @@
  *       u64 format | u64 begin | u64 lost ms | per segment: u64 last |
  *       u64 first ms | u64 last ms | u64 bytes
  *
- * Rows hold only what is equal on all replicas. They therefore lack previous
- * values, and the values of paged strings, whose events have the type
- * LAYOUT_TYPE_PAGED. Pure. */
+ * Rows hold only what is equal on all replicas. They therefore lack the new
+ * values of paged strings, whose events have the type LAYOUT_TYPE_PAGED, and
+ * have previous values and documents only as the keyspace asks. Pure. */
 #ifndef NODE_MACHINE_HISTORY_EVENT_ROW_H
 #define NODE_MACHINE_HISTORY_EVENT_ROW_H
 

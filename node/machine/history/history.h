@@ -21,6 +21,8 @@ static inline void history_entry_end(struct machine *m, struct machine_step *s)
         images_entry_end(m, s);
     if (m->events.n)
         event_logs_append(m, s);
+    if (m->events.reconfigured)
+        s->ends |= event_logs_adopt(m);
 }
 
 #endif

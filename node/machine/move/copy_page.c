@@ -77,7 +77,7 @@ struct copy_reader copy_reader_of(struct slice page)
     }
     if (at[0] != FORMAT ||
         at[1] & ~(COPY_END | COPY_FROZEN | COPY_REMEMBERS | COPY_REPLAY |
-                  COPY_OWNED)) {
+                  COPY_OWNED | COPY_DOCUMENTS)) {
         r.status = STATUS_WRONG_VERSION;
         return r;
     }

@@ -61,6 +61,7 @@ enum copy_flag {
     /* With REPLAY: for the slots that a standby's group owns, and not part of a
      * move (standby/replay_page.h). */
     COPY_OWNED = 16,
+    COPY_DOCUMENTS = 32, /* like REMEMBERS, for documents (level 10) */
 };
 
 struct copy_head {

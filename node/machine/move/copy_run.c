@@ -623,13 +623,17 @@ static void count_marks(struct run *r, struct copy_head *h)
     buf_release(&keys);
 }
 
-/* Returns true if the source's watches need previous values. */
-static bool remembers(struct run *r)
+/* Returns the flags for what the source's watches need with their changes. */
+static unsigned remembers(struct run *r)
 {
     struct slice value;
+    const unsigned content =
+        find(r->in, layout_single_key(LAYOUT_REMEMBER), &value)
+            ? machine_remember_content(value, r->clock)
+            : 0;
 
-    return find(r->in, layout_single_key(LAYOUT_REMEMBER), &value) &&
-           machine_remember_until(value) > r->clock;
+    return (content & CONTENT_PREVIOUS ? COPY_REMEMBERS : 0) |
+           (content & CONTENT_DOCUMENTS ? COPY_DOCUMENTS : 0);
 }
 
 static uint64_t current_cut(struct run *r)
@@ -656,7 +660,7 @@ enum status copy_run(const struct copy_source *from,
         h.clock = r.clock;
         h.version = r.move.version;
         if (r.move.phase == MOVE_FROZEN)
-            h.flags |= COPY_FROZEN | (remembers(&r) ? COPY_REMEMBERS : 0);
+            h.flags |= COPY_FROZEN | remembers(&r);
         if (ask->pass == 1 ? first_pass(&r) : later_pass(&r))
             h.flags |= COPY_END;
         if (!ask->owned)

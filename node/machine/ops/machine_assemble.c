@@ -3,10 +3,12 @@
 
 #include "node/machine/apply_host.h"
 #include "node/machine/paged_string.h"
+#include "node/machine/types/json/json_value.h"
 #include "proto/call/call_keys.h"
+#include "proto/slot.h"
 
 /* Bytes of values reported to watches per entry. */
-enum { LISTED_BYTES_MAX = 64 << 20 };
+enum { LISTED_BYTES_MAX = 2 * ASSEMBLY_ENTRY_BYTES };
 
 struct source {
     struct machine_step *step;
@@ -80,6 +82,15 @@ static enum status find(struct source *from, struct overlay_row *row,
     return paged_string_parse(v.bytes, out);
 }
 
+/* Takes over `value` until the next step. */
+static struct piece keep(struct assembly *a, struct blob *value)
+{
+    buf_append(&a->values, &value, sizeof(struct blob *));
+    a->bytes += value->size;
+    return (struct piece){
+        .where = PIECE_AT, .size = (uint32_t)value->size, .data = value->data};
+}
+
 static enum status assemble(struct source *from,
                             const struct paged_string *string, size_t size,
                             struct piece *out)
@@ -94,10 +105,7 @@ static enum status assemble(struct source *from,
         blob_unref(value);
         return st;
     }
-    buf_append(&a->values, &value, sizeof(struct blob *));
-    a->bytes += size;
-    *out = (struct piece){
-        .where = PIECE_AT, .size = (uint32_t)size, .data = value->data};
+    *out = keep(a, value);
     return STATUS_OK;
 }
 
@@ -175,18 +183,76 @@ static bool is_wanted(const struct source *from, struct slice key, size_t size)
  * success. Only one string at a time requests missing pages, which bounds the
  * size of a fetch. */
 static bool list(struct source *from, const struct paged_string *string,
-                 struct piece *out)
+                 bool agreed, struct piece *out)
 {
     struct assembly *a = &from->step->assembly;
+    size_t *sum = agreed ? &a->agreed : &a->listed;
 
-    if (from->waits || a->listed >= LISTED_BYTES_MAX ||
+    if (from->waits || *sum >= LISTED_BYTES_MAX ||
         assemble(from, string, string->size, out) != STATUS_OK)
         return false;
-    a->listed += string->size;
+    *sum += string->size;
     return true;
 }
 
-/* An overwritten string can still be read here, because its pages stay until a
+static bool stream_keeps_previous(const struct source *from)
+{
+    return event_logs_content(&from->step->run.m->events, from->keyspace) &
+           CONTENT_PREVIOUS;
+}
+
+/* Returns the text of the document in `record`, or nothing if it is too large
+ * or `from` waits. */
+static struct piece list_document(struct source *from, struct slice record)
+{
+    struct assembly *a = &from->step->assembly;
+    struct json_stored document = {record, read_page, from};
+    struct blob *text = NULL;
+
+    if (from->waits || a->agreed >= LISTED_BYTES_MAX)
+        return (struct piece){0};
+    from->waits = json_value_text(&document, LISTED_DOCUMENT_BYTES_MAX,
+                                  &text) == STATUS_INCOMPLETE &&
+                  !PLANTED(DOCUMENT_IF_CACHED);
+    a->agreed += text ? text->size : 0;
+    return text ? keep(a, text) : (struct piece){0};
+}
+
+/* The same for the document in `row`, if it has one. */
+static struct piece list_document_in(struct source *from,
+                                     struct overlay_row *row)
+{
+    struct overlay_record r;
+    struct layout_value v;
+    enum status st =
+        overlay_read(from->overlay, row, LAYOUT_VALUE_HEADER_BYTES, &r);
+
+    from->waits |= st == STATUS_INCOMPLETE;
+    return st == STATUS_OK && r.present && !layout_value_parse(r.bytes, &v) &&
+                   v.type == LAYOUT_TYPE_JSON
+               ? list_document(from, r.bytes)
+               : (struct piece){0};
+}
+
+/* Replaces the record in `c->previous` with its value, unless `from` waits. */
+static void list_previous(struct source *from, struct made_change *c)
+{
+    const struct slice stored = machine_bytes(from->step, c->previous);
+    struct paged_string string;
+    struct piece value = {0};
+
+    if (c->notes & WATCH_HAD_DOCUMENT)
+        value = list_document(from, stored);
+    else if (!paged_string_parse(stored, &string) &&
+             string.size <= WATCH_PREVIOUS_BYTES_MAX)
+        list(from, &string, stream_keeps_previous(from), &value);
+    if (!from->waits)
+        c->previous = value;
+    if (value.where != PIECE_NONE)
+        c->flags = WATCH_HAD_PREVIOUS;
+}
+
+/* An overwritten value can still be read here, because its pages stay until a
  * later entry reclaims them. */
 void machine_assemble_previous(struct doing *d, struct result *r)
 {
@@ -197,19 +263,19 @@ void machine_assemble_previous(struct doing *d, struct result *r)
     if (!a->is_listing)
         a->result = *r;
     *r = a->result;
-    for (unsigned i = 0; i < s->n_made; i++) {
+    for (unsigned i = s->entry_made; i < s->n_made; i++) {
         struct made_change *c = &s->made[i];
-        struct paged_string string;
 
-        if (c->flags != WATCH_HAD_LARGE || c->previous.where == PIECE_NONE)
-            continue;
         from.keyspace = c->keyspace;
-        if (!paged_string_parse(machine_bytes(s, c->previous), &string) &&
-            string.size <= WATCH_PREVIOUS_BYTES_MAX &&
-            list(&from, &string, &c->previous))
-            c->flags = WATCH_HAD_PREVIOUS;
-        else if (!from.waits)
-            c->previous = (struct piece){0};
+        if (c->flags == WATCH_HAD_LARGE && c->previous.where != PIECE_NONE)
+            list_previous(&from, c);
+        if (c->is_record) {
+            const struct piece text =
+                list_document(&from, machine_bytes(s, c->value));
+
+            c->is_record = from.waits;
+            c->value = from.waits ? c->value : text;
+        }
     }
     s->waits = a->is_listing = a->has_previous = from.waits;
 }
@@ -218,17 +284,26 @@ static struct old_value *old_value_of(const struct assembly *a,
                                       const struct overlay_row *row)
 {
     struct old_value *all = (void *)a->old_values.data;
+    const size_t i = row->note.old_value;
 
-    for (size_t i = 0; i < a->old_values.size / sizeof *all; i++)
-        if (all[i].row == row)
-            return &all[i];
-    return NULL;
+    return i < a->old_values.size / sizeof *all && all[i].row == row ? &all[i]
+                                                                     : NULL;
+}
+
+static void save_old_value(struct assembly *a, struct overlay_row *row,
+                           struct piece value)
+{
+    row->note.old_value =
+        (uint32_t)(a->old_values.size / sizeof(struct old_value));
+    buf_append(&a->old_values, &(struct old_value){row, value},
+               sizeof(struct old_value));
 }
 
 struct saving_keys {
     struct source from;
     const struct call_words *call;
     size_t held; /* bytes in the overlay, or requested for it */
+    bool documents;
 };
 
 /* Requests the old value of a flat string. A command stops writing at the first
@@ -252,21 +327,27 @@ static bool save_key(void *arg, uint32_t place, unsigned use)
     struct saving_keys *x = arg;
     struct assembly *a = &x->from.step->assembly;
     const struct slice key = x->call->words[place];
+    const bool agreed = stream_keeps_previous(&x->from);
     struct paged_string string;
     struct overlay_row *row;
     struct piece value = {0};
 
-    if (!(use & USE_WRITE) || !key.size || key.size > KEY_BYTES_MAX)
+    if (!(use & USE_WRITE) || !key.size || key.size > KEY_BYTES_MAX ||
+        !machine_owns(x->from.step->run.m, slot_in(x->from.keyspace, key)))
         return true;
     row = row_of(&x->from, key);
     if (x->call->kind->last != 1)
         load_flat(x, row);
-    if (find(&x->from, row, &string) == STATUS_OK && !x->from.waits &&
-        string.size <= WATCH_PREVIOUS_BYTES_MAX && !old_value_of(a, row) &&
-        (!is_wanted(&x->from, key, string.size) ||
-         list(&x->from, &string, &value)))
-        buf_append(&a->old_values, &(struct old_value){row, value},
-                   sizeof(struct old_value));
+    if (old_value_of(a, row))
+        return true;
+    if (x->documents)
+        value = list_document_in(&x->from, row);
+    if (value.where != PIECE_NONE ||
+        (find(&x->from, row, &string) == STATUS_OK && !x->from.waits &&
+         string.size <= WATCH_PREVIOUS_BYTES_MAX &&
+         ((!agreed && !is_wanted(&x->from, key, string.size)) ||
+          list(&x->from, &string, agreed, &value))))
+        save_old_value(a, row, value);
     return true;
 }
 
@@ -274,7 +355,8 @@ bool machine_assemble_before(struct doing *d, struct overlay *overlay,
                              const struct call_words *w)
 {
     struct saving_keys x = {{d->s, overlay, d->keyspace}, w,
-                            overlay_bytes(overlay)};
+                            overlay_bytes(overlay),
+                            machine_content(d) & CONTENT_DOCUMENTS};
 
     call_keys(w, save_key, &x);
     return !x.from.waits;
@@ -300,7 +382,7 @@ static void list_new_value(struct source *from, struct made_change *c)
         paged_string_is_sparse(&string))
         return;
     c->wanted = c->wanted || is_wanted(from, c->key, string.size);
-    if (c->wanted && list(from, &string, &c->value))
+    if (c->wanted && list(from, &string, false, &c->value))
         c->type = LAYOUT_TYPE_BYTES;
 }
 
@@ -313,11 +395,23 @@ bool machine_assemble_after(struct doing *d, struct overlay *overlay,
     for (unsigned i = first; i < s->n_made; i++) {
         struct made_change *c = &s->made[i];
 
-        if (c->flags == WATCH_HAD_LARGE && s->assembly.old_values.size)
-            list_old_value(&from, c);
         if (c->type == LAYOUT_TYPE_PAGED)
             list_new_value(&from, c);
+        else if (c->type == LAYOUT_TYPE_JSON && c->kind == CHANGE_PUT &&
+                 c->notes & WATCH_LISTED && c->value.where == PIECE_NONE)
+            c->value = list_document_in(&from, row_of(&from, c->key));
+    }
+    if (from.waits)
+        return false;
+    for (unsigned i = first; i < s->n_made; i++) {
+        struct made_change *c = &s->made[i];
+
+        if (c->flags == WATCH_HAD_LARGE && s->assembly.old_values.size)
+            list_old_value(&from, c);
+        /* JSON.MSET may change the key again. */
+        if (c->type == LAYOUT_TYPE_JSON && c->flags && c->value.size)
+            save_old_value(&s->assembly, row_of(&from, c->key), c->value);
     }
     buf_clear(&s->assembly.old_values);
-    return !from.waits;
+    return true;
 }

@@ -8,13 +8,20 @@
  * that depends only on the entry. A CHANGE (a write as reported to watches)
  * gets its values only on replicas that want them, so assembling those must
  * never affect a result or count towards a limit. A PUT change that did not get
- * its value keeps the type LAYOUT_TYPE_PAGED. */
+ * its value keeps the type LAYOUT_TYPE_PAGED.
+ *
+ * The text of documents, and old values for a change stream, are AGREED: the
+ * state decides whether they are listed, so all replicas list the same. */
 #ifndef NODE_MACHINE_OPS_MACHINE_ASSEMBLE_H
 #define NODE_MACHINE_OPS_MACHINE_ASSEMBLE_H
 
 #include "node/machine/machine_state.h"
 #include "node/machine/overlay.h"
 #include "proto/call/calls.h"
+
+/* Once an entry has so many agreed bytes, its remaining calls get BUSY. Only a
+ * command that needs as many again loses values. */
+enum { ASSEMBLY_ENTRY_BYTES = 32 << 20 };
 
 /* Free all values. */
 void machine_assemble_clear(struct assembly *a);
@@ -37,14 +44,14 @@ void machine_assemble_rollback(struct assembly *a);
 
 /* ---- changes ---- */
 
-/* Adds the old values of overwritten paged strings to a command's changes, for
- * watches. Call it after a command that set `has_previous`. If pages must be
- * fetched first, repeat this function, not the command. */
+/* Adds documents, and the old values of paged strings, to a command's changes.
+ * Call it after a command that set `has_previous`. If pages must be fetched
+ * first, repeat this function, not the command. */
 void machine_assemble_previous(struct doing *d, struct result *r);
 
-/* These add the old and new values of paged strings to a Redis command's
- * changes, which start at index `first`. Call them before and after the
- * command. On false, fetch the overlay's missing records and retry. */
+/* These add the old and new values of paged strings and documents to a Redis
+ * command's changes, which start at index `first`. Call them before and after
+ * the command. On false, fetch the overlay's missing records and retry. */
 bool machine_assemble_before(struct doing *d, struct overlay *overlay,
                              const struct call_words *w);
 bool machine_assemble_after(struct doing *d, struct overlay *overlay,

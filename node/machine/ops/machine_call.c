@@ -278,7 +278,8 @@ static enum status run_words(struct calling *x, const struct call_words *w,
     if (h->trial)
         return apply_host_run(h, w, chance, clock_ms, out);
     if (!x->listing) {
-        if (d->s->previous && !machine_assemble_before(d, h->overlay, w))
+        if (machine_content(d) & CONTENT_PREVIOUS &&
+            !machine_assemble_before(d, h->overlay, w))
             return STATUS_INCOMPLETE;
         x->first_change = d->s->n_made;
         st = apply_host_run(h, w, chance, clock_ms, out);
@@ -416,7 +417,8 @@ static bool begin(struct calling *x, struct slice route, struct result *r)
     if (x->open)
         return true;
     if ((x->entry_work > APPLY_HOST_ENTRY_WORK ||
-         x->entry_bytes > APPLY_HOST_ENTRY_BYTES) &&
+         x->entry_bytes > APPLY_HOST_ENTRY_BYTES ||
+         h->doing->s->assembly.agreed > ASSEMBLY_ENTRY_BYTES) &&
         !h->doing->commit) {
         r->status = STATUS_BUSY;
         return false;

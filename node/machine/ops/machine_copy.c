@@ -88,6 +88,10 @@ static void put_record(struct doing *d, const struct operation *o,
     c->type = from->v.flags & SPARSE_RECORD_FLAG
                   ? SPARSE_LISTED_TYPE
                   : layout_public_type(from->v.type);
+    if (c->type == LAYOUT_TYPE_JSON && c->notes & WATCH_LISTED) {
+        c->value = machine_record(from);
+        c->is_record = d->s->assembly.has_previous = true;
+    }
 }
 
 static void copy_tree(struct doing *d, const struct operation *o,

@@ -483,6 +483,9 @@ void machine_import(struct doing *d, const struct operation *o,
     m->version = page.head.version;
     if (page.head.flags & COPY_REMEMBERS)
         machine_remember(d, &remember, r);
+    if (page.head.flags & COPY_DOCUMENTS)
+        machine_remember_until(d, CONTENT_DOCUMENTS,
+                               d->s->clock_ms + remember.argument);
     images_inherit(d, page.head.cut);
     if (page.head.flags & COPY_END)
         end_pass(m, &page.head);

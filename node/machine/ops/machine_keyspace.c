@@ -132,10 +132,11 @@ static void limit(struct doing *d, const struct keyspace_limits *l)
     struct group_keyspace *g = keyspaces_find(all, l->keyspace);
     const uint8_t policy = g ? g->evict : EVICT_NONE;
     const uint64_t stream_ms = g ? g->stream_ms : 0;
+    const uint8_t content = g ? g->stream_content : 0;
 
     keyspaces_limit(all, l);
     g = keyspaces_find(all, l->keyspace);
-    if (g && g->stream_ms != stream_ms)
+    if (g && (g->stream_ms != stream_ms || g->stream_content != content))
         event_logs_configure(d->m, d->s);
     if (!g || g->evict == policy)
         return;

@@ -7,6 +7,7 @@
 #include "node/machine/ops/machine_stage.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/call/eval.h"
+#include "proto/op/flushdb.h"
 #include "proto/slot.h"
 
 static bool decisions_are_whole(struct slice value)
@@ -90,6 +91,38 @@ static void record_commit(struct doing *d, struct lock *k,
                   PLANTED(COMMIT_IN_CURRENT_CUT) ? own : k->last_cut);
 }
 
+bool machine_is_committing(const struct doing *d)
+{
+    const struct locks *l = &d->m->locks;
+    const struct lock *quick = locks_held(l, d->keyspace, TXN_LANE_QUICK);
+    const struct lock *slow = locks_held(l, d->keyspace, TXN_LANE_SLOW);
+
+    return ((quick && quick->chunk) || (slow && slow->chunk)) &&
+           d->s->entry.level >= LEVEL_OF_TRANSACTION_ENDS &&
+           !PLANTED(CHUNK_ENDS_TRANSACTION);
+}
+
+/* Tells watches whether a commit of several entries goes on or has ended. */
+static void note_progress(struct doing *d, const struct commit *c, bool goes_on)
+{
+    struct machine_step *s = d->s;
+    struct made_change *end;
+
+    if (s->entry.level < LEVEL_OF_TRANSACTION_ENDS ||
+        d->m->gate.mode == GATE_STANDBY || PLANTED(CHUNK_ENDS_TRANSACTION))
+        return;
+    for (unsigned i = s->n_made;
+         goes_on && i-- > 0 && s->made[i].version == d->version;)
+        s->made[i].notes |= WATCH_CONTINUED;
+    if (goes_on || machine_is_committing(d))
+        return;
+    end = machine_change(d, CHANGE_END, slice_str(""), (struct piece){0}, NULL);
+    end->key_event = KEY_EVENT_NONE;
+    /* Watches pass all of a range deletion's version. It ends its entry. */
+    if (flushdb_kind_in(c->operations) == FLUSHDB_RANGE)
+        end->version = machine_version(d->m, s->index);
+}
+
 void machine_commit(struct doing *d, const struct operation *o,
                     struct result *r)
 {
@@ -97,7 +130,7 @@ void machine_commit(struct doing *d, const struct operation *o,
     struct machine_step *s = d->s;
     struct lock *k;
     struct commit c;
-    bool holds, due;
+    bool holds, due, is_long;
 
     if (commit_decode(o->value, &c) != STATUS_OK)
         assert(!"a command that machine_needs() did not let pass");
@@ -110,6 +143,8 @@ void machine_commit(struct doing *d, const struct operation *o,
         return;
     }
     due = holds && c.chunks && c.chunk == k->chunk;
+    is_long = holds && (k->chunk || (due && (c.chunks > 1 ||
+                                             flushdb_kind_in(c.operations))));
     /* A standby's rounds only read: the final cut waits for all others. */
     if (due && d->m->gate.mode != GATE_STANDBY &&
         !(PLANTED(DEMOTED_DROPS_COMMIT) && d->m->gate.mode == GATE_CLOSED))
@@ -129,6 +164,8 @@ void machine_commit(struct doing *d, const struct operation *o,
     k = locks_held(locks, d->keyspace, round_lane(c.round));
     r->version = k != NULL;
     r->argument = k && round_id_equal(k->round, c.round) ? k->chunk + 1 : 0;
+    if (is_long)
+        note_progress(d, &c, r->argument);
 }
 
 /* ---- the coordinator's group ---- */

@@ -141,7 +141,7 @@ static void set_blind(struct doing *d, const struct operation *o,
     if (!view_empty(&d->s->view))
         row = view_find(&d->s->view,
                         machine_data_key(d->s, d->keyspace, o->key));
-    assert(row || !d->s->previous);
+    assert(row || !(machine_content(d) & CONTENT_PREVIOUS));
     if (row) {
         bool stored = row->now.present;
         machine_current(d, o->key, &c);

@@ -15,6 +15,7 @@ enum {
     FORMAT_3 = 3,      /* as long as FORMAT_2 */
     FORMAT_4 = 4,
     FORMAT_5 = 5,
+    FORMAT_6 = 6,      /* as long as FORMAT_5; byte 4 is `stream_content` */
     BYTES_SHORT = 48,  /* of FORMAT_1, as it once was */
     BYTES_1 = 64,
     BYTES_2 = 72,
@@ -146,7 +147,7 @@ static enum status load_purged(struct keyspaces *k, uint32_t id,
 
 static size_t record_bytes(uint8_t format)
 {
-    if (format == FORMAT_5)
+    if (format >= FORMAT_5)
         return BYTES_5;
     return format == FORMAT_1 ? BYTES_1 : format < FORMAT_4 ? BYTES_2 : BYTES_4;
 }
@@ -160,7 +161,7 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
     if (key.size != LAYOUT_KEYSPACE_KEY_BYTES ||
         key.data[0] != LAYOUT_KEYSPACE || !value.size)
         return STATUS_CORRUPT;
-    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_5)
+    if (value.data[0] < FORMAT_1 || value.data[0] > FORMAT_6)
         return STATUS_WRONG_VERSION;
     if ((value.size != record_bytes(value.data[0]) &&
          (value.data[0] != FORMAT_1 || value.size != BYTES_SHORT)) ||
@@ -197,6 +198,8 @@ enum status keyspaces_load(struct keyspaces *k, struct slice key,
         g->stream_ms = get_u64(value.data + 80);
         g->stream_changed = get_u64(value.data + 88);
     }
+    if (value.data[0] >= FORMAT_6)
+        g->stream_content = value.data[4] & CONTENT_ALL;
     return STATUS_OK;
 }
 
@@ -216,7 +219,7 @@ static uint8_t *put_record(struct write_set *set, uint32_t id, uint8_t format)
 static uint8_t format_of(const struct group_keyspace *g)
 {
     if (g->stream_ms)
-        return FORMAT_5;
+        return g->stream_content ? FORMAT_6 : FORMAT_5;
     if (g->overdraft)
         return FORMAT_4;
     if (g->evict || g->counting || g->flags & KEYSPACE_COUNTED_LATE)
@@ -235,6 +238,7 @@ static void write_living(const struct group_keyspace *g,
         at[3] = MIN_OF(g->evict, STORED_VOLATILE_LRU) |
                 (g->indexing ? INDEXING : 0) | (g->counting ? COUNTING : 0);
     at[2] = g->flags;
+    at[4] = g->stream_content;
     put_u64(at + 8, g->changed);
     put_u64(at + 16, g->keys_max);
     put_u64(at + 24, g->bytes_max);
@@ -305,6 +309,7 @@ void keyspaces_limit(struct keyspaces *k, const struct keyspace_limits *l)
     g->default_ttl_ms = l->default_ttl_ms;
     if (l->changed >= g->stream_changed) {
         g->stream_ms = l->stream_ms;
+        g->stream_content = l->stream_ms ? l->stream_content : 0;
         g->stream_changed = l->stream_ms ? l->changed : 0;
     }
     g->flags = l->flags;
@@ -320,6 +325,7 @@ void keyspaces_inherit_stream(struct keyspaces *k,
     if (!g || from->stream_changed <= MAX_OF(g->changed, g->stream_changed))
         return;
     g->stream_ms = from->stream_ms;
+    g->stream_content = from->stream_content;
     g->stream_changed = from->stream_changed;
     keyspaces_changed(k, g);
 }
@@ -445,6 +451,8 @@ void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out)
         buf_u8(out, l->evict);
     if (l->stream_ms)
         buf_u64(out, l->stream_ms);
+    if (l->stream_ms && l->stream_content)
+        buf_u8(out, l->stream_content);
 }
 
 enum status keyspace_limits_decode(struct slice value,
@@ -466,7 +474,9 @@ enum status keyspace_limits_decode(struct slice value,
         out->default_ttl_ms = reader_u64(&r);
     out->evict = reader_left(&r) ? reader_u8(&r) : EVICT_NONE;
     out->stream_ms = reader_left(&r) ? reader_u64(&r) : 0;
+    out->stream_content = reader_left(&r) && *r.at ? reader_u8(&r) : 0;
     return r.failed || reader_left(&r) || !out->changed ||
+                   out->stream_content > CONTENT_ALL ||
                    out->evict > EVICT_VOLATILE_LRU ||
                    out->evict == EVICT_UNUSED ||
                    (out->flags & KEYSPACE_UNCOUNTED &&

@@ -63,6 +63,7 @@ struct group_keyspace {
     uint64_t overdraft;
     uint64_t default_ttl_ms; /* of a SET that says nothing of it; 0: none */
     uint64_t stream_ms; /* retention of its change stream; 0: none */
+    uint8_t stream_content; /* enum change_content; 0 without a stream */
     /* The map's epoch of `stream_ms`. It is ahead of `changed` if the setting
      * came with moved slots. 0 without a stream. */
     uint64_t stream_changed;
@@ -132,6 +133,7 @@ struct keyspace_limits {
     uint64_t default_ttl_ms;
     uint8_t evict; /* enum evict_policy */
     uint64_t stream_ms;
+    uint8_t stream_content; /* ignored without a stream */
 };
 /* The settings of a keyspace as of epoch `changed`; of older epochs than those
  * known they are passed over. */

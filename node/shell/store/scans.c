@@ -146,7 +146,8 @@ static bool fits_loop(const struct scan_run *run, const struct store_iter *it,
         once++;
     *bytes += once + store_iter_key(it).size * (1 + pattern.size - once);
     if (run->writer.values) {
-        if (value.size < store_iter_size(it) || record_is_paged(value))
+        if (value.size < store_iter_size(it) || record_is_paged(value) ||
+            run->scan.documents)
             return false;
         *bytes += value.size;
     }

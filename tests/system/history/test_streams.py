@@ -136,7 +136,7 @@ def a_consumer_starts_at_the_oldest_change_and_resumes_after_any():
             first = watched(c, 1, key)
             rest = watched(c, 3, key, "--cursor", first[0]["cursor"])
             same(by_key(first + rest), its)
-        same(c.cli("watch", "--oldest", "--previous").code, 2)
+        same(c.cli("watch", "--oldest", "--tag", "a").code, 2)
 
 
 @test(full=True, plain=PLAIN)

@@ -48,6 +48,9 @@ static const struct parameter {
     [KV_SNAPSHOT] = {"snapshot", KV_SCAN, BOOLEAN, 0, 0},
     [KV_OLDEST] = {"oldest", KV_WATCH, BOOLEAN, 0, 0},
     [KV_POSITION] = {"position", KV_GET | KV_SCAN, BOOLEAN, 0, 0},
+    [KV_DOCUMENTS] = {"documents", RANGE, BOOLEAN, 0, 0},
+    [KV_PREVIOUS] = {"previous", KV_WATCH, BOOLEAN, 0, 0},
+    [KV_TRANSACTIONS] = {"transactions", KV_WATCH, BOOLEAN, 0, 0},
     [KV_PATH] = {"path", ONE_KEY, TEXT, 0, 0, true},
     [KV_INDENT] = {"indent", KV_GET, INTEGER, 0, DOCUMENT_INDENT_MAX, true},
 };

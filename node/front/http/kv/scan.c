@@ -97,9 +97,11 @@ static void format_entry(struct scan_stream *s, const struct coat_entry *e)
         kv_format_number(&s->lines, ",\"expires_at_ms\":", e->deadline);
     else
         json_text_raw(&s->lines, ",\"expires_at_ms\":null");
-    if (string)
+    if (string || e->value_size)
         kv_format_number(&s->lines, ",\"size\":", e->value_size);
-    if (string && !s->keys_only) {
+    if (!string && e->value.size < e->value_size)
+        json_text_raw(&s->lines, ",\"value_omitted\":true");
+    if ((string && !s->keys_only) || e->value.size) {
         buf_u8(&s->lines, ',');
         kv_format_bytes(&s->lines, "value", e->value);
     }
@@ -228,6 +230,7 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
               (s->keys_only ? COAT_KEYS_ONLY : 0) |
               (q->number[KV_SNAPSHOT] ? COAT_SNAPSHOT : 0);
     o.flags |= q->number[KV_POSITION] ? COAT_POSITION : 0;
+    o.flags |= q->number[KV_DOCUMENTS] ? COAT_DOCUMENTS : 0;
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];

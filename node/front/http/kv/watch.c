@@ -26,7 +26,7 @@ struct watch_stream {
     struct kv_client *client;
     struct coat_watch *watch;
     uv_timer_t timer; /* the start timeout; after `begun`, the progress timer */
-    bool keys_only, oldest, resumed, begun;
+    bool keys_only, transactions, oldest, resumed, begun;
     char *id;       /* the last cursor sent, or the one resumed from */
     unsigned quiet; /* timer periods since the last event */
 };
@@ -100,8 +100,25 @@ static void send_empty(struct watch_stream *s, const char *name)
     send_event(s, &event);
 }
 
+static void format_previous(struct buf *event, const struct coat_event *e,
+                            unsigned flags)
+{
+    if (e->before == COAT_BEFORE_VALUE) {
+        buf_u8(event, ',');
+        kv_format_bytes(event, "previous", e->previous);
+    } else if (e->before == COAT_BEFORE_NOTHING) {
+        json_text_raw(event, ",\"previous\":null");
+    } else if (e->before == COAT_BEFORE_LARGE) {
+        json_text_raw(event, ",\"previous_too_large\":true");
+    }
+    if (flags & COAT_CHANGE_HAD_DOCUMENT)
+        kv_format_string(event, ",\"previous_type\":",
+                         value_type_name(LAYOUT_TYPE_JSON));
+}
+
 static void send_change(struct watch_stream *s, const struct coat_event *e)
 {
+    const unsigned flags = coat_watch_change_flags(s->watch);
     bool put = e->kind == COAT_EVENT_PUT;
     struct buf event = event_named(put                            ? "put"
                                    : e->kind == COAT_EVENT_EXPIRE ? "expire"
@@ -109,15 +126,22 @@ static void send_change(struct watch_stream *s, const struct coat_event *e)
 
     kv_format_key(&event, e->key, e->version);
     if (e->type == COAT_PUT_OMITTED)
-        json_text_raw(&event, ",\"type\":\"string\",\"value_omitted\":true");
+        json_text_raw(&event, ",\"type\":\"string\"");
     else if (put)
         kv_format_string(&event, ",\"type\":", value_type_name(e->type));
-    if (put && !e->type && !s->keys_only) {
+    if (flags & COAT_CHANGE_OMITTED)
+        json_text_raw(&event, ",\"value_omitted\":true");
+    if ((put && !e->type && !s->keys_only) || e->value.size) {
         buf_u8(&event, ',');
         kv_format_bytes(&event, "value", e->value);
     }
     if (e->kind == COAT_EVENT_DELETE && e->type == COAT_DELETE_EVICTED)
         json_text_raw(&event, ",\"evicted\":true");
+    format_previous(&event, e, flags);
+    if (s->transactions)
+        kv_format_number(&event, ",\"group\":", e->group);
+    if (flags & COAT_CHANGE_LAST)
+        json_text_raw(&event, ",\"last\":true");
     if (coat_watch_index(s->watch))
         kv_format_number(&event, ",\"index\":", coat_watch_index(s->watch));
     send_event(s, &event);
@@ -129,7 +153,7 @@ static void on_event(const struct coat_event *e, void *user)
 
     if (e->kind == COAT_EVENT_READY)
         send_empty(s, "ready");
-    else if (!kv_streams_can_send(s->x, e->value.size))
+    else if (!kv_streams_can_send(s->x, e->value.size + e->previous.size))
         shed(&s->stream);
     else if (e->kind != COAT_EVENT_PROGRESS &&
              (s->begun || s->resumed || s->oldest))
@@ -244,9 +268,13 @@ static void start(struct exchange *x, const struct http_request *r,
     o.flags =
         q->number[KV_KEYS_ONLY] ? COAT_WATCH_KEYS_ONLY : COAT_WATCH_MAY_OMIT;
     o.flags |= q->number[KV_OLDEST] ? COAT_WATCH_OLDEST : 0;
+    o.flags |= q->number[KV_DOCUMENTS] ? COAT_WATCH_DOCUMENTS : 0;
+    o.flags |= q->number[KV_PREVIOUS] ? COAT_WATCH_PREVIOUS : 0;
+    o.flags |= q->number[KV_TRANSACTIONS] ? COAT_WATCH_TRANSACTIONS : 0;
     o.cursor = kv_query_string(q, KV_CURSOR);
     s = xmalloc(sizeof *s);
     *s = (struct watch_stream){.x = x, .client = client, .resumed = o.cursor,
+                               .transactions = q->number[KV_TRANSACTIONS],
                                .oldest = q->number[KV_OLDEST],
                                .keys_only = q->number[KV_KEYS_ONLY]};
     s->stream = (struct kv_stream){.buffered = buffered, .shed = shed};

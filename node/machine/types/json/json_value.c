@@ -210,3 +210,57 @@ void json_value_edit(struct call *c, struct json_value *v,
     json_value_write(c, v, buf_slice(&text), event);
     buf_release(&text);
 }
+
+/* ---- outside a command ---- */
+
+static enum status stored_record(struct call *c, struct slice key UNUSED,
+                                 uint32_t want UNUSED, struct held *out)
+{
+    const struct json_stored *d = c->on;
+    struct layout_value v;
+
+    if (layout_value_parse(d->record, &v) != STATUS_OK)
+        return STATUS_CORRUPT;
+    *out = (struct held){.present = true, .type = v.type, .flags = v.flags,
+                         .size = (uint32_t)v.bytes.size, .body = v.bytes};
+    return STATUS_OK;
+}
+
+static enum status stored_page(struct call *c, uint64_t tree, uint32_t page,
+                               struct slice *out)
+{
+    const struct json_stored *d = c->on;
+    enum status st = d->read_page(d->arg, tree, page, out);
+
+    if (st == STATUS_OK)
+        *out = call_keep(c, *out); /* the source lends one page at a time */
+    return st == STATUS_NOT_FOUND ? STATUS_CORRUPT : st;
+}
+
+enum status json_value_text(struct json_stored *d, size_t most,
+                            struct blob **text)
+{
+    static const struct call_host host = {.read = stored_record,
+                                          .page = stored_page};
+    _Alignas(16) uint8_t first[4096];
+    struct buf no_reply = {0};
+    struct call c = {.host = &host, .on = d, .kind = call_kind(CALL_JSON_GET),
+                     .out = &no_reply};
+    struct json_value v = {.key = slice_str("document"), .exists = true};
+    struct collection *k;
+    struct reader note;
+
+    arena_init(&c.memory, first, sizeof first, CALL_MEMORY_MAX);
+    k = collection_open(&c, v.key, LAYOUT_TYPE_JSON);
+    note = reader_of(k ? collection_note(k) : slice_str(""));
+    d->size = reader_u32(&note); /* both forms begin with it */
+    if (!d->size)
+        call_stop(&c, STATUS_CORRUPT);
+    if (!call_over(&c) && d->size <= most && json_value_read(&c, &v)) {
+        *text = blob_new(v.text.size);
+        memcpy((*text)->data, v.text.data, v.text.size);
+    }
+    arena_release(&c.memory);
+    buf_release(&no_reply);
+    return c.stop;
+}

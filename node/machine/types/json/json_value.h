@@ -13,6 +13,7 @@
 #define NODE_MACHINE_TYPES_JSON_JSON_VALUE_H
 
 #include "node/machine/types/json/json_index.h"
+#include "proto/base/blob.h"
 
 struct json_value {
     struct slice key;
@@ -48,5 +49,20 @@ void json_value_write(struct call *c, const struct json_value *v,
 struct doc_budget json_value_budget(size_t granted);
 /* Fails the call, and returns false, if no document may have this size. */
 bool json_value_fits(struct call *c, size_t size);
+
+/* A document that is read outside a command. */
+struct json_stored {
+    struct slice record; /* whole, with its header */
+    /* The page is borrowed until the next call. */
+    enum status (*read_page)(void *arg, uint64_t tree, uint32_t page,
+                             struct slice *out);
+    void *arg;
+    uint32_t size; /* of the text */
+};
+
+/* Sets `d->size`. If that is at most `most`, also sets `*text`, which the
+ * caller must release. Fails with CORRUPT, or as `read_page` does. */
+MUST_CHECK enum status json_value_text(struct json_stored *d, size_t most,
+                                       struct blob **text);
 
 #endif

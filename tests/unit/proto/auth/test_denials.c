@@ -4,6 +4,8 @@
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
 #include "proto/given_up.h"
+#include "proto/op/scan.h"
+#include "proto/op/watch.h"
 #include "tests/unit/proto/access_sample.h"
 
 /* Returns a table in which the user "u" and its role have these rules. */
@@ -51,6 +53,30 @@ TEST(any_list_can_deny)
     before.denied = NULL;
     assert_false(rights_keep_reads(&before, h)); /* ends the user's watches */
     buf_release(&grants);
+    rights_free(t);
+}
+
+/* Breaks if a scan or watch reveals documents that JSON.GET may not. */
+TEST(documents_need_json_get)
+{
+    struct rights *t = table_of("", "-json.get");
+    const struct holder *h = rights_holder(t, slice_str("u"));
+
+    for (unsigned asks = 0; asks < 2; asks++) {
+        struct buf scan = {0}, watch = {0};
+        struct operation o = {.op = OP_SCAN};
+
+        scan_encode(&(struct scan){.group = 1, .documents = asks}, &scan);
+        o.value = buf_slice(&scan);
+        assert_int_equal(denials_operation(h, &o) != NULL, asks);
+        watch_encode(&(struct watch_request){.group = 1, .kind = WATCH_PREFIX,
+                                             .flags = asks * WATCH_DOCUMENTS},
+                     &watch);
+        o = (struct operation){.op = OP_WATCH, .value = buf_slice(&watch)};
+        assert_int_equal(denials_operation(h, &o) != NULL, asks);
+        buf_release(&scan);
+        buf_release(&watch);
+    }
     rights_free(t);
 }
 

@@ -14,6 +14,7 @@ TEST(settings_read_back)
     enum { COUNTED = COAT_KEYSPACE_KEYS | COAT_KEYSPACE_BYTES };
     static const struct coat_keyspace some[] = {
         {.set = COAT_KEYSPACE_PER_KEY},
+        {.set = COAT_KEYSPACE_PER_KEY | COAT_KEYSPACE_STREAM_DOCUMENTS},
         {.set = COUNTED | COAT_KEYSPACE_ATOMIC},
         {.set = COUNTED | COAT_KEYSPACE_PER_KEY, .keys_max = 5,
          .bytes_max = UINT64_C(1) << 60},

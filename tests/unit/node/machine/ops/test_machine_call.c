@@ -69,7 +69,7 @@ RIG_TEST(the_old_values_of_a_call_share_a_fetch)
         r->rounds = 0;
         assert_string_equal(rig_many(r, i < 2 ? "MSET" : "DEL", 200, 8),
                             i < 2 ? "+OK" : "100");
-        assert_true(r->step.previous);
+        assert_true(r->step.content & CONTENT_PREVIOUS);
         assert_in_range(r->rounds, 1, 2);
     }
 }

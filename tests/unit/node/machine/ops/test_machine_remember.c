@@ -179,7 +179,7 @@ FIXTURE_TEST(it_is_part_of_the_state)
     write_set_put(&kept, h, slice_str(""));
     assert_int_equal(machine_load_kept(&r.m, &kept), STATUS_CORRUPT);
     write_set_clear(&kept);
-    write_set_put(&kept, h, slice_of("\x02 0123456789012345", 16));
+    write_set_put(&kept, h, slice_of("\x03 0123456789012345", 16));
     assert_int_equal(machine_load_kept(&r.m, &kept), STATUS_WRONG_VERSION);
     write_set_release(&kept);
 }
