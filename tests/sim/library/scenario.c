@@ -83,6 +83,8 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
     if (scene)
         chosen |= 1u << (scene == SCENE_STALL ? WORKLOAD_queues
                                               : WORKLOAD_watches);
+    if (x->o.level < LEVEL_OF_DOCUMENT_VALUES)
+        chosen &= ~(1u << WORKLOAD_documents);
     if (x->o.level < SINCE_9)
         chosen = (chosen & ~blocking) | 1u << WORKLOAD_registers;
     if (x->o.level < SINCE_10)
