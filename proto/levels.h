@@ -88,6 +88,7 @@ enum {
 
     LEVEL_OF_BACKUP_FORMATS = 10, /* a manifest's format is its level */
     LEVEL_OF_CLEANUP = 10, /* stores record the cleanup after a flush */
+    LEVEL_OF_LOCK_QUEUES = 10, /* waiters for a lock queue at its leader */
     LEVEL_OF_NAMING_LEADERS = 10, /* sentinels prefer leaders and heavy nodes */
     LEVEL_OF_POSITIONS = 10, /* a page of a scan says where a watch continues */
     LEVEL_OF_READERS_LAG = 10, /* readers of key events slow down all nodes */

@@ -288,7 +288,8 @@ static enum lack for_await(const struct holder *h, uint64_t keyspace,
         a.more_keys.size)
         return LACK_ADMIN;
     return for_key(h,
-                   a.kind == AWAIT_ELEMENTS || a.kind == AWAIT_GROUP
+                   a.kind == AWAIT_ELEMENTS || a.kind == AWAIT_GROUP ||
+                           a.kind == AWAIT_LOCK
                        ? RIGHTS_OF_KEYS
                        : RIGHT_READ,
                    keyspace, a.key);

@@ -330,6 +330,9 @@
     X(POSITION_AT_REPLY, "a page's position is that of its reply")             \
     X(POSITION_UNSWEPT, "a position precedes the expiry of a missing key")     \
     X(ELECTED_TOO_LATE, "a reply that outlasted its lease makes a leader")     \
+    X(LOCK_QUEUE_JUMPED, "a free lock goes to whoever asks first")             \
+    X(LOCK_NOT_AWAITED, "an attempt to lock ends at its timeout")              \
+    X(CANCELLED_LOCK_KEPT, "a cancelled wait keeps the lock that it took")     \
     X(LATE_LOOP_EXPIRES, "a late loop expires requests before it reads")       \
     X(TIMEOUT_BY_CACHED_TIME, "a timeout starts when the loop last ran")       \
     /* addresses */                                                            \

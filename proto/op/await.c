@@ -37,7 +37,8 @@ static bool more_keys_are_valid(const struct await *a)
 
     for (unsigned n = 1; reader_left(&r); n++)
         if (a->kind == AWAIT_KEY_EVENTS || a->kind == AWAIT_OVER ||
-            n == AWAIT_KEYS_MAX || !await_next_key(&r).size)
+            a->kind == AWAIT_LOCK || n == AWAIT_KEYS_MAX ||
+            !await_next_key(&r).size)
             return false;
     return true;
 }
@@ -48,7 +49,7 @@ enum status await_decode(const struct operation *o, struct await *out)
     bool of_group;
 
     if (o->flags || o->value.size < AWAIT_BYTES || get_u16(at + 2) ||
-        at[0] < AWAIT_ELEMENTS || at[0] > AWAIT_GROUP)
+        at[0] < AWAIT_ELEMENTS || at[0] > AWAIT_LOCK)
         return STATUS_BAD_MESSAGE;
     *out = (struct await){.kind = (enum await_kind)at[0], .id = o->argument,
                           .key = o->key, .type = at[1],
@@ -66,6 +67,7 @@ enum status await_decode(const struct operation *o, struct await *out)
     of_group = out->kind == AWAIT_KEY_EVENTS;
     if (of_group != (out->group != 0) || of_group != !o->key.size ||
         (out->kind == AWAIT_ELEMENTS && !(out->takes && out->type)) ||
+        (out->kind == AWAIT_LOCK && out->takes) ||
         !more_keys_are_valid(out) || !key_filter_is_valid(out->filter))
         return STATUS_BAD_MESSAGE;
     return STATUS_OK;

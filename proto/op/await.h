@@ -29,6 +29,10 @@
  *             reply lists the events up to its own version. AWAIT_FROM_NOW, or
  *             a version that the leader has not reached, gets an empty list
  *             after a ReadIndex round
+ *   LOCK      `key` is absent, or its deletion has been proposed, and no waiter
+ *             has an earlier `since`. The waiter then sends a ticketed SET. It
+ *             keeps its place for a second after any reply, also a TIMEOUT.
+ *             From feature level 10 on
  *   OVER      ends the wait with this id on `key`. Returns OK
  *
  * From feature level 7 on, ELEMENTS, CHANGE and GROUP may be a BATCH: the value
@@ -36,6 +40,9 @@
  * batch is queued on each key. It is answered once, for the first key that is
  * ready, with a version that covers all its keys. It gets MOVED if any key is
  * in another group. Its OVER names only `key`.
+ *
+ * A TICKETED SET has only the flags IF_ABSENT and TTL, and a wait's id as its
+ * `argument`. It gets NOT_MET if another wait is first in the key's queue.
  *
  * The value of a reply to KEY_EVENTS:
  *
@@ -69,6 +76,7 @@ enum await_kind {
     AWAIT_KEY_EVENTS = 3,
     AWAIT_OVER = 4,
     AWAIT_GROUP = 5,
+    AWAIT_LOCK = 6,
 };
 
 enum {
@@ -103,6 +111,12 @@ struct await {
 static inline bool await_is_filtered(const struct await *a)
 {
     return a->kind == AWAIT_KEY_EVENTS && a->type == AWAIT_FILTERED;
+}
+
+static inline bool await_is_ticketed(const struct operation *o)
+{
+    return o->op == OP_SET && o->argument &&
+           o->flags == (OPERATION_IF_ABSENT | OPERATION_TTL);
 }
 
 /* Encodes `a` without `more_keys` and `filter`. The result borrows the key and

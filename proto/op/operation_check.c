@@ -14,6 +14,7 @@
 #include "proto/call/eval.h"
 #include "proto/call/exec.h"
 #include "proto/map/map_change.h"
+#include "proto/op/await.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/operation_limit.h"
 #include "proto/op/round.h"
@@ -407,6 +408,18 @@ const struct operation_kind operation_kinds[UINT8_MAX + 1] = {
 #undef X
 };
 
+/* Checks an operation that is not part of another, and may have a ticket. */
+static enum status check_outer(const struct operation *o, const char **why)
+{
+    struct operation plain;
+
+    if (!await_is_ticketed(o))
+        return check_one(o, why);
+    plain = *o;
+    plain.argument = 0;
+    return check_one(&plain, why);
+}
+
 enum status operation_check_logged(const struct operation *o)
 {
     const char *why;
@@ -414,7 +427,7 @@ enum status operation_check_logged(const struct operation *o)
     /* A leader's own call, which no client may request. */
     if (o->op == OP_CALL && (uint32_t)o->argument == CALL_HSWEEP && !o->flags)
         return call_check_logged(o, &why);
-    return check_one(o, &why);
+    return check_outer(o, &why);
 }
 
 /* Only here may a client send an OP_SCAN as an operation. */
@@ -439,7 +452,7 @@ enum status operation_check(const struct operation *o, const char **why)
     if (o->flags & OPERATION_SNAPSHOT)
         st = check_snapshot(o, &reason);
     else if (o->op != OP_TRANSACT || o->value.size <= TRANSACT_BYTES_MAX)
-        st = check_one(o, &reason);
+        st = check_outer(o, &reason);
     else
         reason = too_large;
     if (why)
@@ -477,6 +490,9 @@ unsigned operation_level(const struct operation *o)
 {
     unsigned level = operation_kind(o->op)->since;
 
+    if (await_is_ticketed(o) ||
+        (o->op == OP_AWAIT && o->value.size && o->value.data[0] == AWAIT_LOCK))
+        return LEVEL_OF_LOCK_QUEUES;
     if (o->flags & (OPERATION_ANY_GROUP | OPERATION_ABSENCE))
         level = MAX_OF(level, (unsigned)LEVEL_OF_ROUNDS);
     if (o->op == OP_SCAN && o->value.size && o->value.data[0] & SCAN_POSITION)

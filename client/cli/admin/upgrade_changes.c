@@ -76,6 +76,8 @@ static const struct {
      "on`"},
     {LEVEL_OF_NAMING_LEADERS, has_one_group, "sentinel",
      "master names move to the group's leader; no connection is closed"},
+    {LEVEL_OF_LOCK_QUEUES, NULL, "locks",
+     "waiters are served in order, and a try without waiting passes none"},
     {LEVEL_OF_BACKUP_FORMATS, NULL, "backups",
      "only 0.5.0 and later can restore new ones; dumps stay readable"},
     {LEVEL_OF_KEY_RANGES, NULL, "scripts",

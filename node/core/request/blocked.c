@@ -21,6 +21,7 @@
 enum {
     SWEEP_MS = 100,   /* minimum interval between deadline checks */
     AGAIN_MS = 10,    /* retry delay when the read pool is full */
+    HANDOVER_MS = 3,  /* a batch waits this long for a lock's next holder */
     TURN_QUEUES = 512, /* keys read per loop iteration */
     TURN_REPLY_BYTES = 4 << 20, /* key event bytes per loop iteration */
 };
@@ -103,7 +104,8 @@ static enum status check_key(const struct shard *s, const struct replica *r,
  * then woken, so that it runs and gets READONLY. */
 static bool cannot_consume(const struct replica *r, enum await_kind kind)
 {
-    return (kind == AWAIT_ELEMENTS || kind == AWAIT_GROUP) &&
+    return (kind == AWAIT_ELEMENTS || kind == AWAIT_GROUP ||
+            kind == AWAIT_LOCK) &&
            !gate_is_open(&r->machine.gate, r->applied_clock_ms);
 }
 
@@ -218,7 +220,8 @@ void blocked_submit(struct shard *s, struct replica *r, const struct routed *q,
 
     if (await_decode(q->operation, &a) != STATUS_OK)
         assert(!"it was decoded to find its group");
-    if (a.kind == AWAIT_KEY_EVENTS || a.kind == AWAIT_GROUP)
+    if (a.kind == AWAIT_KEY_EVENTS || a.kind == AWAIT_GROUP ||
+        a.kind == AWAIT_LOCK)
         reaper_listen(s, r, q->deadline);
     replaced = wait_batch_find(s->blocked, a.id);
     if (a.more_keys.size && !cannot_consume(r, a.kind))
@@ -269,7 +272,7 @@ static void note_change(struct blocked *b, struct queue *q,
         q->news = c->version;
     else if (q->news == UINT64_MAX)
         q->news = c->version - 1;
-    if (c->kind == CHANGE_PUT || q->consumer_groups)
+    if (c->kind == CHANGE_PUT || q->consumer_groups || q->lock_waits)
         queue_mark(b, q);
 }
 
@@ -360,6 +363,7 @@ static bool is_due(struct shard *s, const struct wait *w,
         return v->type != LAYOUT_TYPE_STREAM ||
                has_turn(w->consumers, v->version);
     return v->version && w->asked.type == v->type &&
+           w->asked.kind != AWAIT_LOCK &&
            (w->asked.kind == AWAIT_ELEMENTS || version > w->asked.after);
 }
 
@@ -404,6 +408,93 @@ static void wake(struct shard *s, struct queue *q, const struct layout_value *v,
     }
 }
 
+/* Returns the first wait for the lock, or NULL. `q` may be NULL. */
+static struct wait *first_lock_wait(const struct queue *q)
+{
+    struct wait *w = q && q->lock_waits ? TAILQ_FIRST(&q->waits) : NULL;
+
+    while (w && w->asked.kind != AWAIT_LOCK)
+        w = TAILQ_NEXT(w, in_queue);
+    return w;
+}
+
+/* Answers a wait for a lock, which keeps its place for a while. */
+static void reply_and_keep(struct shard *s, struct wait *w, enum status st,
+                           struct effects *fx)
+{
+    refuse(s, w, st, fx);
+    w->woken = true;
+    ends_at(s->blocked, w, instant_add(s->now, MS(AWAIT_CLAIM_MS)));
+}
+
+/* Returns true if it has woken a wait. */
+static bool offer_lock(struct shard *s, const struct queue *q,
+                       struct effects *fx)
+{
+    struct wait *w = first_lock_wait(q);
+
+    if (!w || w->woken)
+        return false;
+    reply_and_keep(s, w, STATUS_OK, fx);
+    return true;
+}
+
+static void end_handover(struct shard *s)
+{
+    const uint32_t group = s->blocked->handover.group;
+    struct replica *r = group ? shard_find(s, group) : NULL;
+
+    if (r)
+        shard_mark(s, r);
+    s->blocked->handover.group = 0;
+}
+
+void blocked_deleting(struct shard *s, const struct replica *r,
+                      const struct routed *q, struct effects *fx)
+{
+    struct blocked *b = s->blocked;
+
+    if (!b->count ||
+        !offer_lock(s, queue_find(s, q->group, q->keyspace, q->operation->key),
+                    fx))
+        return;
+    end_handover(s);
+    b->handover.group = r->group;
+    b->handover.batch = r->proposals.open.seq;
+    b->handover.until = instant_add(r->proposals.open.begun, MS(HANDOVER_MS));
+}
+
+bool blocked_holds(const struct shard *s, const struct replica *r)
+{
+    const struct blocked *b = s->blocked;
+
+    return r->group && b->handover.group == r->group &&
+           b->handover.batch == r->proposals.open.seq &&
+           !instant_reached(s->now, b->handover.until);
+}
+
+void blocked_check_ticket(struct shard *s, struct routed *q,
+                          struct operation *o, struct session *session)
+{
+    const struct wait *first = first_lock_wait(
+        queue_find(s, q->group, q->keyspace, q->operation->key));
+
+    *o = *q->operation;
+    *session = *q->session;
+    if (first && first == wait_find(s->blocked, o->argument)) {
+        /* The applied state may lack the release, so the log must decide. */
+        session->only_attempt = false;
+        end_handover(s);
+    } else if (first && !PLANTED(LOCK_QUEUE_JUMPED)) {
+        /* A refusal here would hide the result of an earlier attempt. */
+        o->flags = OPERATION_IF_VERSION | OPERATION_TTL;
+        o->if_version = UINT64_MAX;
+    }
+    o->argument = 0;
+    q->operation = o;
+    q->session = session;
+}
+
 void blocked_on_read(struct shard *s, struct read *x, const struct event *e,
                      struct effects *fx)
 {
@@ -428,6 +519,7 @@ void blocked_on_read(struct shard *s, struct read *x, const struct event *e,
         return;
     }
     if (st == STATUS_OK || st == STATUS_NOT_FOUND) {
+        offer_lock(s, q, fx);
         if (q->consumer_groups)
             wake(s, q, &(struct layout_value){0}, 0, fx);
         return;
@@ -578,6 +670,9 @@ static void sweep(struct shard *s, struct effects *fx)
             w->until = instant_add(s->now, MS(SWEEP_MS));
             queue_mark(b, w->queue);
         }
+        if (w->asked.kind == AWAIT_LOCK && !w->woken &&
+            instant_reached(s->now, w->until))
+            reply_and_keep(s, w, STATUS_TIMEOUT, fx);
         if (instant_reached(s->now, w->until))
             end(s, w, STATUS_TIMEOUT, fx);
         else
@@ -594,6 +689,8 @@ void blocked_turn(struct shard *s, struct effects *fx)
     struct queue *q;
 
     free_replies(b);
+    if (instant_reached(s->now, b->handover.until))
+        end_handover(s);
     if (instant_reached(s->now, b->next_sweep))
         sweep(s, fx);
     b->next_check = INSTANT_NEVER;
@@ -616,5 +713,8 @@ void blocked_turn(struct shard *s, struct effects *fx)
 
 instant blocked_wake_at(const struct shard *s)
 {
-    return instant_min(s->blocked->next_check, s->blocked->next_sweep);
+    const struct blocked *b = s->blocked;
+    const instant next = instant_min(b->next_check, b->next_sweep);
+
+    return b->handover.group ? instant_min(next, b->handover.until) : next;
 }

@@ -3,7 +3,7 @@
  *
  *                data is available            pop done, wait renewed,
  *   WAITS ------------------------------> WOKEN  or one second passed
- *     |      (ELEMENTS and GROUP only)      +------------------------> gone
+ *     |      (ELEMENTS, GROUP and LOCK)     +------------------------> gone
  *     +-- deadline, OVER, the group or the slot is not led here ------> gone
  *
  * Each key has a queue, ordered by `since`. The key's header is read from the
@@ -15,6 +15,11 @@
  * The header does not show what a consumer group has left to read, so its waits
  * (GROUP) take turns to find out. Changes without a key event, such as XACK and
  * XREADGROUP itself, wake none of them.
+ *
+ * Of a lock's waits, only the first is woken, and only its ticketed SET can
+ * succeed. It is woken as soon as a DELETE of the key is proposed, and that
+ * batch waits briefly, so that both writes share an entry. A wait that times
+ * out stays as WOKEN, which keeps its place until the client renews it.
  *
  * This state is not replicated. A refused client retries at the next leader
  * with the same `since`, and so keeps its position.
@@ -33,9 +38,11 @@ enum {
 
 struct blocked;
 struct change;
+struct operation;
 struct read;
 struct replica;
 struct routed;
+struct session;
 struct shard;
 
 struct blocked *blocked_new(void);
@@ -53,6 +60,16 @@ void blocked_submit(struct shard *s, struct replica *r, const struct routed *q,
  * round has confirmed the leader `r`. */
 void blocked_confirmed(struct shard *s, const struct replica *r,
                        const struct read *x, struct effects *fx);
+
+/* Turns the ticketed SET `q` into a plain one, which fails unless it is its
+ * turn. `q` then refers to `o` and `session`. */
+void blocked_check_ticket(struct shard *s, struct routed *q,
+                          struct operation *o, struct session *session);
+/* Called after the DELETE `q` was proposed. */
+void blocked_deleting(struct shard *s, const struct replica *r,
+                      const struct routed *q, struct effects *fx);
+/* Returns true if the open batch should wait for a lock's next holder. */
+bool blocked_holds(const struct shard *s, const struct replica *r);
 
 /* Called when the changes of an apply step are in the store. */
 void blocked_changed(struct shard *s, const struct replica *r,

@@ -137,6 +137,8 @@ void wait_drop(struct blocked *b, struct wait *w)
 
     wait_unclaim(b, w);
     leave(b, w);
+    if (w->asked.kind == AWAIT_LOCK && --q->lock_waits)
+        queue_mark(b, q);
     TAILQ_REMOVE(&q->waits, w, in_queue);
     LIST_REMOVE(w, in_all);
     b->count--;
@@ -192,6 +194,8 @@ void wait_set(struct blocked *b, struct wait *w, const struct await *a)
 
     leave(b, w);
     w->consumers = consumers;
+    w->queue->lock_waits -= w->asked.kind == AWAIT_LOCK;
+    w->queue->lock_waits += a->kind == AWAIT_LOCK;
     w->asked.kind = a->kind;
     w->asked.type = a->type;
     w->asked.takes = a->takes;

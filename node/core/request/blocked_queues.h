@@ -62,6 +62,7 @@ struct queue {
     uint64_t claimed; /* elements claimed by woken waits */
     uint64_t news;    /* last version relevant to consumer groups */
     unsigned consumer_groups;
+    unsigned lock_waits;
     uint32_t group, keyspace;
     uint16_t slot, size;
     uint8_t key[];
@@ -76,6 +77,11 @@ struct blocked {
     size_t batch_bytes; /* total size of the waits in batches */
     bool needs_review;  /* the current apply step may have ended waits */
     instant next_check, next_sweep;
+    struct { /* the batch with a release that waits for the next holder's SET */
+        uint32_t group; /* 0: none */
+        uint64_t batch;
+        instant until;
+    } handover;
     struct buf *replies; /* reply buffers of this loop iteration */
     unsigned n_replies, cap_replies;
     size_t reply_bytes;

@@ -45,7 +45,8 @@ TEST(a_wait_names_a_key_or_a_group)
         {.kind = AWAIT_ELEMENTS, .key = k, .takes = 1},
         {.key = k},
         {.kind = AWAIT_GROUP},
-        {.kind = AWAIT_GROUP + 1, .key = k}};
+        {.kind = AWAIT_LOCK, .key = k, .takes = 1},
+        {.kind = AWAIT_LOCK + 1, .key = k}};
     struct await back;
 
     for (unsigned i = 0; i < ARRAY_LEN(wrong); i++)

@@ -609,3 +609,96 @@ TEST(a_batch_ends_if_any_of_its_slots_moves)
     assert_int_equal(kept_by(leader), 0);
     end();
 }
+
+/* ---- locks ---- */
+
+static void waits_for_lock(struct sim_node *door, unsigned i, uint64_t since)
+{
+    send_await(door, (struct await){.kind = AWAIT_LOCK, .id = i, .key = key,
+                                    .since = since}, AWAIT_CLIENT_MS);
+    trial_run(&t, 20);
+}
+
+static enum status try_lock(struct sim_node *door, uint64_t ticket,
+                            uint64_t ttl)
+{
+    const struct operation o = {
+        .op = OP_SET, .flags = OPERATION_IF_ABSENT | OPERATION_TTL, .key = key,
+        .argument = ticket, .expire = ttl};
+
+    return ask_op(door, "", o, NULL)->status;
+}
+
+/* Would break: a newcomer or a later waiter takes a released or expired lock,
+ * or the lock stays free. */
+TEST(a_lock_goes_to_its_waiters_in_order)
+{
+    struct sim_node *leader = begin(), *other = trial_other(&t, leader);
+
+    assert_int_equal(try_lock(other, 9, 60000), STATUS_OK);
+    waits_for_lock(leader, 2, 20);
+    waits_for_lock(other, 1, 10);
+    assert_waits("---");
+    call("del", NULL);
+    assert_waits("-w-");
+    assert_int_equal(try_lock(other, 9, 60000), STATUS_NOT_MET);
+    assert_int_equal(try_lock(leader, 2, 60000), STATUS_NOT_MET);
+    assert_int_equal(try_lock(other, 1, 300), STATUS_OK);
+    is_over(other, 1);
+    assert_waits("-w-");
+    trial_run(&t, 300);
+    assert_waits("-ww");
+    assert_int_equal(try_lock(leader, 0, 60000), STATUS_OK); /* no ticket */
+    end();
+}
+
+static void send_release(struct sim_node *door)
+{
+    waits[0].answers = 0;
+    loop_request(&t.c, &door->loops[0],
+                 &(struct request){.from = {.conn = WAIT_CONN, .id = 0},
+                                   .operation = {.op = OP_DELETE, .key = key},
+                                   .deadline = {t.c.now + AWAIT_MS}});
+}
+
+/* Would break: a handover takes two commits, or a release waits for a waiter
+ * that does not answer. */
+TEST(a_release_and_the_next_holder_share_an_entry)
+{
+    struct sim_node *leader = begin();
+    const struct replica *r = shard_find(leader->loops[0].shard, group());
+    uint64_t before;
+
+    assert_int_equal(try_lock(leader, 9, 60000), STATUS_OK);
+    waits_for_lock(leader, 1, 10);
+    waits_for_lock(leader, 2, 20);
+    before = r->applied;
+    send_release(leader);
+    trial_run(&t, 1);
+    assert_int_equal(waits[1].answers, 1);
+    assert_int_equal(try_lock(leader, 1, 60000), STATUS_OK);
+    assert_int_equal(r->applied, before + 1);
+    is_over(leader, 1);
+    send_release(leader);
+    assert_waits("www");
+    end();
+}
+
+/* Would break: a waiter is passed between two polls, or a dead one blocks the
+ * lock forever. */
+TEST(an_expired_wait_keeps_its_place_for_a_second)
+{
+    struct sim_node *leader = begin();
+
+    assert_int_equal(try_lock(leader, 9, 60000), STATUS_OK);
+    waits_for_lock(leader, 1, 10);
+    trial_run(&t, AWAIT_CLIENT_MS + CALM_MS);
+    waits_for_lock(leader, 2, 20);
+    call("del", NULL);
+    assert_waits("-x-");
+    trial_run(&t, AWAIT_CLAIM_MS - CALM_MS);
+    assert_waits("-xw");
+    trial_run(&t, AWAIT_CLAIM_MS + CALM_MS);
+    assert_int_equal(kept_by(leader), 0);
+    end();
+}
