@@ -410,6 +410,20 @@ enum coat_status operate_submit_with(struct coat_client *c,
                                      const struct coat_call *how, bool firm,
                                      coat_on_reply *on_reply, void *user)
 {
+    const bool takes = !firm && !c->settings.timeout_is_firm &&
+                       operation_takes(op, c->settings.awaits_scripts) &&
+                       !PLANTED(POP_NOT_AWAITED);
+    struct request *unused;
+
+    return operate_start(c, op, how, takes, on_reply, user, &unused);
+}
+
+enum coat_status operate_start(struct coat_client *c,
+                               const struct operation *op,
+                               const struct coat_call *how, bool takes,
+                               coat_on_reply *on_reply, void *user,
+                               struct request **out)
+{
     struct operation o = *op;
     bool write = operation_is_write(o.op);
     struct request *r;
@@ -423,7 +437,7 @@ enum coat_status operate_submit_with(struct coat_client *c,
     }
     if (!PLANTED(TIMEOUT_BY_CACHED_TIME))
         engine_read_clock(c);
-    r = request_take(&c->pool);
+    r = *out = request_take(&c->pool);
     r->consistency = write || (o.op == OP_LOOK && !(o.flags & OPERATION_META))
                          ? CONSISTENCY_LINEARIZABLE
                          : consistency_of(c, how);
@@ -439,9 +453,7 @@ enum coat_status operate_submit_with(struct coat_client *c,
     if (o.op == OP_RESTORE) /* a page may hold a value of a raised limit */
         r->deadline.ms +=
             o.value.size / VALUE_BYTES_MAX * c->settings.timeout.ms;
-    r->takes = !firm && !c->settings.timeout_is_firm &&
-               operation_takes(&o, c->settings.awaits_scripts) &&
-               !PLANTED(POP_NOT_AWAITED);
+    r->takes = takes;
     r->born = c->failures;
     r->on_reply = on_reply;
     r->user = user;

@@ -44,7 +44,8 @@ const char *coat_session_detail(const struct coat_session *session);
  * A canceled call returns COAT_CANCELLED and was not executed, except that a
  * write that was already sent returns COAT_UNKNOWN. Open watches lose no event.
  * An open scan may have ended; continue from its cursor. To release a lock,
- * resume first. */
+ * resume first. coat_lock_wait() may take up to the timeout to undo its
+ * work. */
 void coat_session_cancel(struct coat_session *session);
 /* Undo coat_session_cancel(). Call it on the thread that uses the session. */
 void coat_session_resume(struct coat_session *session);
@@ -245,13 +246,22 @@ enum coat_status coat_session_wait(struct coat_session *session,
  * identify the holder. `ttl` is at least 10 ms. *token receives the fencing
  * token.
  *
+ * Waiters get the lock in their order of arrival, and a call without patience
+ * does not pass them. Below feature level 10, they poll instead.
+ *
+ * The wait continues through outages. An attempt that may have taken the lock
+ * is awaited for up to 4 minutes, even beyond `patience`. A call that fails or
+ * is canceled leaves no lock behind, unless it returns COAT_UNKNOWN.
+ *
  * COAT_OK means that the caller holds the lock when the call returns, and for
  * 90% of `ttl`, counted from when the request was sent. The other 10% must
  * cover changes in the nodes' clocks.
  *
- *   COAT_NOT_MET  another client holds the lock; *token is its token
+ *   COAT_NOT_MET  another client holds the lock; *token is its token, or 0 if
+ *                 the lock is being passed to a waiter
  *   COAT_TIMEOUT  no reply within the timeout or `ttl`; use a longer one
- *   COAT_UNKNOWN  the lock may have been acquired; if so, it will expire
+ *   COAT_UNKNOWN  the outage outlasted those 4 minutes or a cancellation, or
+ *                 `at_most_once` is set; if the lock was taken, it will expire
  *   COAT_INVALID  `ttl` is too short */
 enum coat_status coat_lock_wait(struct coat_session *session,
                                 struct coat_bytes name,
@@ -276,7 +286,8 @@ enum coat_status coat_unlock(struct coat_session *session,
 
 /* Choose one leader among several programs: a lock that the library takes when
  * it is free, renews, and gives up when it cannot renew it in time. This is for
- * the asynchronous API, and runs on the client's loop. */
+ * the asynchronous API, and runs on the client's loop. Candidates queue with
+ * the callers of coat_lock_wait(). */
 struct coat_election;
 
 /* Called with a fencing token when we become the leader, and with 0 when we

@@ -5,6 +5,8 @@
  *      \                         |
  *       `------- end ------------+--> ENDING --given back--> gone
  *
+ * acquire.h takes the lock and gives it back.
+ *
  * One request is under way at most. `until` is when our time is over by this
  * machine's clock, counted from before the request that took or kept the lock
  * was sent, so it is never later than the cluster's idea of it but for the
@@ -18,6 +20,7 @@
 
 #include "client/lease.h"
 #include "client/operate.h"
+#include "client/stream/acquire.h"
 #include "proto/base/headroom.h"
 #include "proto/base/planted.h"
 
@@ -34,6 +37,7 @@ struct coat_election {
     void *end_user;
     enum election_state state;
     bool asked;         /* a request is under way */
+    struct acquisition *acquisition; /* set if that is the request */
     uint64_t asked_at;  /* ms */
     uint64_t token, until;
     enum coat_status status; /* of the last request */
@@ -149,9 +153,6 @@ static void on_reply(const struct coat_reply *reply, void *user)
     e->asked = false;
     note(e, reply->status, reply->detail);
     if (e->state == ENDING) {
-        /* The try that was under way may have taken it after all. */
-        if (!e->token && reply->status == COAT_OK && reply->version)
-            e->token = reply->version;
         give_back(e);
     } else if (e->state == LEADING) {
         on_kept(e, reply);
@@ -160,38 +161,49 @@ static void on_reply(const struct coat_reply *reply, void *user)
     }
 }
 
-static void on_given_back(const struct coat_reply *reply UNUSED, void *user)
+static void on_progress(const struct acquire_result *r, void *user)
+{
+    note(user, r->status, r->detail);
+}
+
+static void on_acquired(const struct acquire_result *r, void *user)
+{
+    struct coat_election *e = user;
+
+    e->acquisition = NULL;
+    e->asked_at = r->asked_at;
+    on_reply(&(struct coat_reply){.status = r->status, .version = r->token,
+                                  .detail = r->detail}, e);
+}
+
+static void on_given_back(const struct acquire_result *r UNUSED, void *user)
 {
     gone(user);
 }
 
 static void give_back(struct coat_election *e)
 {
-    struct coat_write with = {.flags = COAT_IF_VERSION,
-                              .if_version = e->token};
+    const struct acquire_request q = {
+        .name = bytes_of(&e->name), .ttl = e->ttl, .release = e->token,
+        .on_result = on_given_back, .user = e};
 
-    if (!e->token ||
-        coat_delete_with(e->client, bytes_of(&e->name), &with, NULL,
-                         on_given_back, e))
+    if (!e->token || acquire_start(e->client, &q, &e->acquisition))
         gone(e);
 }
 
 static enum coat_status ask(struct coat_election *e)
 {
-    struct coat_write with = {.ttl = e->ttl};
-    struct coat_call how = {.timeout = (unsigned)MIN_OF(
-                                MAX_OF(e->ttl / 2, 50u), 10000u)};
+    const struct coat_write with = {.flags = COAT_IF_VERSION,
+                                    .if_version = e->token, .ttl = e->ttl};
+    const struct acquire_request q = {
+        .name = bytes_of(&e->name), .owner = bytes_of(&e->owner), .ttl = e->ttl,
+        .how.timeout = (unsigned)MIN_OF(MAX_OF(e->ttl / 2, 50u), 10000u),
+        .patience = UINT64_MAX, .on_result = on_acquired,
+        .on_progress = on_progress, .user = e};
 
     e->asked_at = lease_now();
-    if (e->token) {
-        with.flags = COAT_IF_VERSION;
-        with.if_version = e->token;
-        return coat_expire(e->client, bytes_of(&e->name), &with, &how,
-                           on_reply, e);
-    }
-    with.flags = COAT_IF_ABSENT;
-    return coat_set_with(e->client, bytes_of(&e->name), bytes_of(&e->owner),
-                         &with, &how, on_reply, e);
+    return e->token ? coat_expire(e->client, q.name, &with, &q.how, on_reply, e)
+                    : acquire_start(e->client, &q, &e->acquisition);
 }
 
 /* Time to try or to keep; and the watch over our own time meanwhile. */
@@ -254,7 +266,9 @@ void coat_election_end(struct coat_election *e, coat_on_close *on_end,
     e->on_end = on_end;
     e->end_user = user;
     uv_timer_stop(&e->timer);
-    if (!e->asked)
+    if (e->acquisition)
+        acquire_cancel(e->acquisition);
+    else if (!e->asked)
         give_back(e);
 }
 

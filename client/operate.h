@@ -30,6 +30,13 @@ enum coat_status operate_submit_with(struct coat_client *c,
                                      const struct operation *op,
                                      const struct coat_call *how, bool firm,
                                      coat_on_reply *on_reply, void *user);
+/* The same, but `takes` says whether it is awaited beyond its timeout once it
+ * may have been executed. On success, `*out` is valid until the reply. */
+enum coat_status operate_start(struct coat_client *c,
+                               const struct operation *op,
+                               const struct coat_call *how, bool takes,
+                               coat_on_reply *on_reply, void *user,
+                               struct request **out);
 
 /* Converts `settings`, which may be NULL. The caller can add what the public
  * struct, whose size is fixed, cannot hold. */

@@ -195,10 +195,15 @@ void session_begin(struct coat_session *s)
     catch_up(s);
 }
 
-void session_turn(struct coat_session *s)
+void session_run(struct coat_session *s)
 {
     update_time(s);
     uv_run(&s->loop, UV_RUN_ONCE);
+}
+
+void session_turn(struct coat_session *s)
+{
+    session_run(s);
     if (s->client->cancelled)
         client_cancel(s->client);
 }

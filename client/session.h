@@ -33,6 +33,8 @@ void session_say(struct coat_session *session, const char *detail);
 /* The same; gives `status`, whose usual detail stands in for an empty one. */
 enum coat_status session_end(struct coat_session *session,
                              enum coat_status status, const char *detail);
+/* As session_turn(), but a cancellation ends no request. */
+void session_run(struct coat_session *session);
 /* As session_turn(), but waits up to `ms` if the client is idle. */
 void session_sleep(struct coat_session *session, uint64_t ms);
 /* Why no call may wait: COAT_CLOSED, COAT_CANCELLED, with its detail said. Else

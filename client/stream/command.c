@@ -5,7 +5,6 @@
 
 #include "client/engine/detail.h"
 #include "client/engine/pieces.h"
-#include "client/engine/retry.h"
 #include "client/stream/flow.h"
 #include "proto/base/headroom.h"
 #include "proto/call/answer.h"
@@ -65,17 +64,6 @@ static bool is_stopped(const struct coat_client *c)
     return c->closing || c->cancelled;
 }
 
-/* Returns true if a request was not executed, and may succeed soon. */
-static bool is_transient(const struct coat_client *c, enum coat_status status)
-{
-    enum status st = (enum status)status;
-
-    if (st == STATUS_CONNECTION && c->settings.fail_fast)
-        return false;
-    return status_retry(st) == RETRY_SAFE &&
-           (st == STATUS_TIMEOUT || retry_verdict(st, true) != VERDICT_DONE);
-}
-
 static void pause_for(struct command *x, unsigned ms)
 {
     x->again = instant_add(engine_now(x->flow.client), MS(ms));
@@ -104,7 +92,7 @@ static void on_wait(const struct coat_reply *reply, void *user)
     if (!reply->status) {
         x->due = true;
     } else if (reply->status == COAT_BUSY ||
-               (!quiet && !is_transient(x->flow.client, reply->status))) {
+               (!quiet && !flow_may_retry(x->flow.client, reply->status))) {
         x->due = true; /* the attempt reports an error that lasts */
         pause_for(x, POLL_MS);
     } else if (!quiet) {
@@ -121,19 +109,8 @@ static enum status send_wait(struct wait *w, enum await_kind kind)
         .kind = kind, .id = w->id, .key = key_of(w), .type = x->plan.type,
         .takes = x->plan.takes, .consumer_group = x->plan.consumer_group,
         .since = x->since, .after = w->after};
-    uint8_t room[AWAIT_BYTES];
-    const struct operate_request m = {slice_str(c->settings.keyspace),
-                                      await_encode(&a, room)};
-    struct buf payload = {0};
-    enum status st;
 
-    operate_request_encode(&m, &payload);
-    st = flow_submit(c, REQUEST_AWAIT, 0, slot_of(a.key),
-                     CONSISTENCY_LINEARIZABLE, buf_slice(&payload),
-                     AWAIT_CLIENT_MS + (unsigned)c->settings.timeout.ms, 0,
-                     on_wait, w, &w->request);
-    buf_release(&payload);
-    return st;
+    return flow_await(c, &a, on_wait, w, &w->request);
 }
 
 static void send_waits(struct command *x)
@@ -264,7 +241,7 @@ static bool has_failed(struct command *x, const struct coat_reply *reply)
     x->busy = false;
     if (!reply->status)
         return false;
-    if (!x->plan.wait || !is_transient(x->flow.client, reply->status)) {
+    if (!x->plan.wait || !flow_may_retry(x->flow.client, reply->status)) {
         finish(x, reply);
         return true;
     }

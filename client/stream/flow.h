@@ -8,6 +8,8 @@
 
 #include "client/engine/engine.h"
 
+struct await;
+
 struct flow {
     struct flow *next, *prev;
     struct coat_client *client;
@@ -51,6 +53,12 @@ MUST_CHECK enum status flow_submit(struct coat_client *c,
                                    struct slice payload, unsigned timeout,
                                    unsigned turn, coat_on_reply *on_reply,
                                    void *user, uint64_t *id);
+/* The same for a long poll on one key. */
+MUST_CHECK enum status flow_await(struct coat_client *c, const struct await *a,
+                                  coat_on_reply *on_reply, void *user,
+                                  uint64_t *id);
+/* Returns true if a request was not executed, and may succeed soon. */
+bool flow_may_retry(const struct coat_client *c, enum coat_status status);
 /* Its reply is not wanted any more; 0 and ended ones are legal. */
 void flow_forget(struct coat_client *c, uint64_t id);
 

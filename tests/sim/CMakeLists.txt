@@ -52,7 +52,7 @@ target_sources(coat_sim_redis PRIVATE
   library/network.c library/program.c library/scenario.c redis/host_admin.c
   library/workloads/documents.c
   library/workloads/counters.c library/workloads/locks.c
-  library/workloads/positions.c
+  library/workloads/positions.c library/workloads/waiters.c
   library/workloads/queues.c library/workloads/registers.c
   library/workloads/scans.c library/workloads/streams.c
   library/workloads/timeouts.c library/workloads/watches.c)

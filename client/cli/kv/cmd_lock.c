@@ -38,7 +38,7 @@ static const struct option_row rows[] = {
      "The lock expires after this time unless renewed (default: 30s)",
      .error = "--ttl must be a time of at least 10ms, not '%s'"},
     {"wait", "TIME", OPTION_CASE(KEY_WAIT),
-     "Wait up to this time if the lock is held (default: do not wait)"},
+     "Wait in line for up to this time (default: do not wait)"},
     {"owner", "TEXT", OPTION_TEXT(lock_args, owner),
      "The holder's name, shown to other clients (default: host and process)"},
     {0},
@@ -265,6 +265,45 @@ static int hold(struct keys *k, const struct lock_args *a, uint64_t token,
     return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
 }
 
+/* ---- waiting for it ---- */
+
+static struct coat_session *waiting;
+
+static void on_signal_while_waiting(int number)
+{
+    asked = number;
+    coat_session_cancel(waiting);
+}
+
+/* A signal that ends the process first ends the wait, so that no lock remains.
+ * The same signal again ends it at once. */
+static enum coat_status acquire(struct keys *k, const struct lock_args *a,
+                                const char *owner, uint64_t *token)
+{
+    const struct sigaction action = {.sa_handler = on_signal_while_waiting,
+                                     .sa_flags = (int)SA_RESETHAND};
+    struct sigaction before[SIGNALS];
+    enum coat_status rv;
+
+    asked = 0;
+    waiting = k->session;
+    for (unsigned i = 0; i < SIGNALS; i++) {
+        sigaction(signals[i], NULL, &before[i]);
+        if (signals[i] != SIGCHLD && before[i].sa_handler == SIG_DFL)
+            sigaction(signals[i], &action, NULL);
+    }
+    rv = coat_lock_wait(k->session, COAT_STR(a->name), COAT_STR(owner), a->ttl,
+                        a->wait, token);
+    signals_restore(before);
+    if (!asked)
+        return rv;
+    coat_session_resume(k->session);
+    if (!rv)
+        (void)coat_unlock(k->session, COAT_STR(a->name), *token);
+    raise(asked);
+    return COAT_CANCELLED;
+}
+
 int cmd_lock(struct cli *cli, int argc, char **argv)
 {
     struct lock_args a = {.ttl = TTL_DEFAULT};
@@ -278,10 +317,8 @@ int cmd_lock(struct cli *cli, int argc, char **argv)
         !keys_open_lasting(&k, cli))
         return EXIT_USAGE;
     default_owner(owner, sizeof owner);
-    rv = coat_lock_wait(k.session, COAT_STR(a.name),
-                        COAT_STR(a.owner ? a.owner : owner), a.ttl, a.wait,
-                        &token);
-    if (rv == COAT_NOT_MET) {
+    rv = acquire(&k, &a, a.owner ? a.owner : owner, &token);
+    if (rv == COAT_NOT_MET && token) {
         code = not_met(cli, "lock", a.name,
                        "another client holds it (use get to see which, or "
                        "--wait to wait); its token is", token);

@@ -98,6 +98,12 @@ int uv_async_init(uv_loop_t *loop, uv_async_t *async, uv_async_cb cb UNUSED)
     return add(loop, (uv_handle_t *)async);
 }
 
+/* A session's pulse ends its poll soon enough. */
+int uv_async_send(uv_async_t *async UNUSED)
+{
+    return 0;
+}
+
 static void on_closed(uv_handle_t *handle UNUSED)
 {
 }

@@ -125,6 +125,10 @@ static void execute(struct fake_node *n, const struct operation *o,
         map_execute(n, o, m);
         return;
     }
+    if (o->op == OP_AWAIT) { /* there are no queues, so clients must poll */
+        *m = (struct operation_reply){.status = STATUS_WRONG_VERSION};
+        return;
+    }
     text_of(key, o->key);
     old = fake_present(f, key);
     *m = (struct operation_reply){.clock = FAKE_CLOCK,

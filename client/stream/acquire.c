@@ -1,0 +1,384 @@
+/* acquire.c - see acquire.h. */
+#include "client/stream/acquire.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/engine/detail.h"
+#include "client/lease.h"
+#include "client/operate.h"
+#include "client/stream/flow.h"
+#include "proto/base/planted.h"
+#include "proto/call/takes.h"
+#include "proto/op/await.h"
+
+enum { POLL_MIN_MS = 5, POLL_MAX_MS = 200, PAUSE_MS = 50 };
+
+#define HELD "another owner holds the lock"
+
+struct acquisition {
+    struct flow flow;
+    struct acquire_request q; /* on_result is NULL once it was called */
+    struct slice name, owner;
+
+    uint64_t id;    /* of our wait, and our ticket */
+    uint64_t since; /* our first arrival, on the group clock */
+    bool queued;    /* a leader may have our wait */
+    bool must_wait; /* the last attempt found the lock held */
+
+    struct request *request; /* outstanding, or NULL; not a long poll */
+    uint64_t poll;           /* the outstanding long poll, or 0 */
+    uint64_t token;          /* nonzero while the key may be ours */
+    uint64_t holder;         /* the token of another owner */
+    unsigned late;           /* replies in a row that came too late */
+    bool stopping;           /* it only cleans up */
+    bool unknown;            /* a lock may have been left behind */
+
+    /* By lease_now(). */
+    uint64_t asked_at, again, ends, result_by, release_by;
+    uint64_t poll_ms;
+
+    enum coat_status status; /* of the last attempt; OK before the first */
+    char detail[COAT_ERROR_MAX];
+    uint8_t bytes[]; /* the name and the owner */
+};
+
+static void advance(struct acquisition *a);
+
+static uint64_t after(uint64_t at, uint64_t ms)
+{
+    return at + MIN_OF(ms, UINT64_MAX - at);
+}
+
+static bool has_queues(const struct coat_client *c)
+{
+    return c->routes.map && c->routes.map->level >= LEVEL_OF_LOCK_QUEUES;
+}
+
+/* ---- results ---- */
+
+static void stop(struct acquisition *a)
+{
+    if (!a->stopping)
+        a->release_by = lease_now() + MIN_OF(a->q.ttl, (uint64_t)TAKE_WAIT_MS);
+    a->stopping = true;
+}
+
+static void note(struct acquisition *a, enum coat_status st, const char *detail)
+{
+    if (a->stopping)
+        return;
+    a->status = st;
+    snprintf(a->detail, sizeof a->detail, "%s",
+             detail_or_usual((enum status)st, detail));
+    if (a->q.on_progress)
+        a->q.on_progress(
+            &(struct acquire_result){.status = st, .detail = a->detail},
+            a->q.user);
+}
+
+/* Notes an error, and stops unless it may pass. */
+static void fail(struct acquisition *a, enum coat_status st, const char *detail)
+{
+    note(a, st, detail);
+    a->again = lease_now() + PAUSE_MS;
+    if (flow_may_retry(a->flow.client, st) ||
+        coat_status_retry(st) == COAT_RETRY_UNSAFE)
+        return;
+    if (a->stopping)
+        a->release_by = 0;
+    stop(a);
+}
+
+static void report(struct acquisition *a, bool unknown)
+{
+    acquire_callback *on_result = a->q.on_result;
+    struct acquire_result r = {a->status, a->detail, 0, a->asked_at};
+
+    if (unknown && r.status != COAT_UNKNOWN) {
+        r.status = COAT_UNKNOWN;
+        r.detail = "the cluster did not answer, and may have granted the lock";
+    }
+    if (r.status == COAT_OK || r.status == COAT_NOT_MET)
+        r.token = r.status ? a->holder : a->token;
+    a->q.on_result = NULL;
+    if (on_result)
+        on_result(&r, a->q.user);
+}
+
+/* If this message is lost, the wait expires. */
+static void leave_queue(struct acquisition *a)
+{
+    const struct await over = {.kind = AWAIT_OVER, .id = a->id, .key = a->name};
+    struct coat_client *c = a->flow.client;
+
+    flow_end(c, a->poll);
+    if (a->queued && flow_await(c, &over, NULL, NULL, &a->poll) == STATUS_OK)
+        flow_end(c, a->poll);
+    a->poll = 0;
+    a->queued = false;
+}
+
+static void finish(struct acquisition *a)
+{
+    leave_queue(a);
+    flow_close(&a->flow);
+    report(a, a->status && (a->unknown || a->token));
+    if (a->q.on_freed)
+        a->q.on_freed(a->q.user);
+    free(a);
+}
+
+/* ---- replies ---- */
+
+static void poll_later(struct acquisition *a)
+{
+    a->poll_ms = MIN_OF(2 * a->poll_ms, (uint64_t)POLL_MAX_MS);
+    a->again = MIN_OF(lease_now() + a->poll_ms, a->ends);
+}
+
+static void on_held(struct acquisition *a, const struct coat_reply *reply)
+{
+    a->holder = reply->version;
+    a->since = a->since ? a->since : reply->clock;
+    a->must_wait = has_queues(a->flow.client);
+    note(a, COAT_NOT_MET,
+         a->holder ? HELD : "others are waiting for the lock, and go first");
+    if (!a->must_wait)
+        poll_later(a);
+}
+
+/* Returns true if the caller may be told that it has the lock. After a long
+ * wait for the reply, little of the lease may be left. */
+static bool is_in_time(const struct acquisition *a)
+{
+    const uint64_t now = lease_now();
+
+    return PLANTED(ELECTED_TOO_LATE) ||
+           (now < lease_end(a->asked_at, a->q.ttl) &&
+            now - a->asked_at <= a->flow.client->settings.timeout.ms);
+}
+
+/* Handles the reply to a SET or a renewal. */
+static void on_attempt(const struct coat_reply *reply, void *user)
+{
+    struct acquisition *a = user;
+    const enum coat_status st = reply->status;
+
+    a->request = NULL;
+    if (st == COAT_NOT_MET || st == COAT_NOT_FOUND) {
+        a->token = a->late = 0;
+        on_held(a, reply);
+    } else if (st) {
+        a->unknown |= !a->token && coat_status_retry(st) == COAT_RETRY_UNSAFE;
+        fail(a, st, reply->detail);
+    } else if (a->stopping) {
+        a->token = PLANTED(CANCELLED_LOCK_KEPT) ? 0 : reply->version;
+        a->release_by = lease_now() + MIN_OF(a->q.ttl, (uint64_t)TAKE_WAIT_MS);
+    } else {
+        a->token = reply->version;
+        a->status = COAT_OK;
+        a->detail[0] = 0;
+        if (is_in_time(a)) {
+            finish(a);
+            return;
+        }
+        if (a->late++ == LOCK_RENEWALS_MAX) {
+            note(a, COAT_TIMEOUT, "replies take longer than the lock's ttl");
+            stop(a);
+        }
+    }
+    advance(a);
+}
+
+static void on_released(const struct coat_reply *reply, void *user)
+{
+    struct acquisition *a = user;
+
+    a->request = NULL;
+    if (reply->status == COAT_OK || reply->status == COAT_NOT_MET ||
+        reply->status == COAT_NOT_FOUND)
+        a->token = 0;
+    else
+        fail(a, reply->status, reply->detail);
+    advance(a);
+}
+
+/* Handles the reply to a read that only served to fetch the map. */
+static void on_connected(const struct coat_reply *reply, void *user)
+{
+    struct acquisition *a = user;
+
+    a->request = NULL;
+    if (!a->flow.client->routes.map)
+        fail(a, reply->status, reply->detail);
+    advance(a);
+}
+
+/* After an error, the next attempt finds out whether it lasts. */
+static void on_poll(const struct coat_reply *reply, void *user)
+{
+    struct acquisition *a = user;
+
+    a->poll = 0;
+    a->must_wait = reply->status == COAT_NOT_FOUND; /* it has expired */
+    if (reply->status && !a->must_wait)
+        poll_later(a);
+    advance(a);
+}
+
+/* ---- requests ---- */
+
+static void send_poll(struct acquisition *a)
+{
+    const struct await wait = {
+        .kind = AWAIT_LOCK, .id = a->id, .key = a->name, .since = a->since};
+
+    a->must_wait = !flow_await(a->flow.client, &wait, on_poll, a, &a->poll);
+    a->queued |= a->must_wait;
+    if (!a->must_wait)
+        poll_later(a);
+}
+
+static struct operation set_of(const struct acquisition *a)
+{
+    return (struct operation){.op = OP_SET,
+                              .flags = OPERATION_IF_ABSENT | OPERATION_TTL,
+                              .argument =
+                                  has_queues(a->flow.client) ? a->id : 0,
+                              .key = a->name,
+                              .value = a->owner,
+                              .expire = a->q.ttl};
+}
+
+static void send_request(struct acquisition *a)
+{
+    struct coat_client *c = a->flow.client;
+    struct operation o = {.key = a->name, .if_version = a->token};
+    coat_on_reply *on_reply = on_attempt;
+    enum coat_status rv;
+
+    if (a->stopping) {
+        o.op = OP_DELETE;
+        o.flags = OPERATION_IF_VERSION;
+        on_reply = on_released;
+    } else if (a->token) {
+        o.op = OP_EXPIRE;
+        o.flags = OPERATION_IF_VERSION | OPERATION_TTL;
+        o.expire = a->q.ttl;
+    } else if (c->routes.map) {
+        o = set_of(a);
+    } else {
+        o.op = OP_GET;
+        o.flags = OPERATION_META;
+        on_reply = on_connected;
+    }
+    a->asked_at = lease_now();
+    rv = operate_start(c, &o, &a->q.how,
+                       o.op == OP_SET && !PLANTED(LOCK_NOT_AWAITED), on_reply,
+                       a, &a->request);
+    if (rv) {
+        a->request = NULL;
+        fail(a, rv, coat_client_refusal(c));
+    }
+}
+
+/* Takes the next step that is due. May free `a`. */
+static void advance(struct acquisition *a)
+{
+    struct coat_client *c = a->flow.client;
+    const uint64_t now = lease_now();
+    /* A write that decides who has the lock is never withdrawn. */
+    const bool decides =
+        a->request && (a->token || request_is_awaited(a->request));
+
+    if (c->closing || now >= a->result_by) {
+        note(a, c->closing ? COAT_CANCELLED : COAT_TIMEOUT,
+             c->closing ? "" : c->trouble);
+        stop(a);
+    } else if (a->status && now >= a->ends && !decides) {
+        stop(a);
+    }
+    if (a->stopping && a->request && !decides && !c->closing) {
+        engine_finish(c, a->request,
+                      &(struct outcome){.status = STATUS_CANCELLED});
+        return; /* its callback has advanced */
+    }
+    if (a->stopping && !c->closing)
+        leave_queue(a);
+    if (a->stopping && !a->request && !a->poll &&
+        (!a->token || now >= a->release_by || c->closing)) {
+        finish(a);
+        return;
+    }
+    if (!a->request && !a->poll && now >= a->again)
+        (a->must_wait && !a->stopping ? send_poll : send_request)(a);
+    if (now >= a->result_by)
+        report(a, true);
+}
+
+static void on_tick(struct flow *flow)
+{
+    advance(CONTAINER_OF(flow, struct acquisition, flow));
+}
+
+/* ---- the interface ---- */
+
+void acquire_cancel(struct acquisition *a)
+{
+    const uint64_t by = lease_now() + a->flow.client->settings.timeout.ms;
+
+    note(a, COAT_CANCELLED, "");
+    stop(a);
+    a->result_by = MIN_OF(a->result_by, by);
+    flow_resume(&a->flow);
+}
+
+static enum status admit(struct coat_client *c, const struct acquire_request *q)
+{
+    const struct operation o = {.op = OP_SET,
+                                .flags = OPERATION_TTL,
+                                .expire = q->ttl,
+                                .key = slice_of(q->name.data, q->name.size),
+                                .value =
+                                    slice_of(q->owner.data, q->owner.size)};
+    enum status st = operate_admit(c, operation_bytes(&o), &q->how);
+
+    if (st == STATUS_OK || st == STATUS_BUSY) /* each request is admitted too */
+        st = operation_check(&o, &c->why);
+    c->why = st ? detail_or_usual(st, c->why) : NULL;
+    return st;
+}
+
+enum coat_status acquire_start(struct coat_client *c,
+                               const struct acquire_request *q,
+                               struct acquisition **out)
+{
+    enum status st = admit(c, q);
+    struct acquisition *a;
+
+    if (st)
+        return (enum coat_status)st;
+    a = *out = xmalloc(sizeof *a + q->name.size + q->owner.size);
+    *a = (struct acquisition){.flow = {.on_tick = on_tick, .on_close = on_tick},
+                              .q = *q,
+                              .id = rng_next(&c->rng) | 1,
+                              .token = q->release,
+                              .ends = after(lease_now(), q->patience),
+                              .result_by = UINT64_MAX,
+                              .poll_ms = POLL_MIN_MS};
+    a->name =
+        slice_of(memcpy(a->bytes, q->name.data, q->name.size), q->name.size);
+    a->owner = slice_of(a->bytes + q->name.size, q->owner.size);
+    if (q->owner.size)
+        memcpy(a->bytes + q->name.size, q->owner.data, q->owner.size);
+    if (c->settings.timeout_is_firm)
+        a->result_by = after(a->ends, q->how.timeout ? q->how.timeout
+                                                     : c->settings.timeout.ms);
+    if (flow_open(&a->flow, c) != STATUS_OK)
+        abort(); /* admit() has checked that the client is open */
+    if (q->release)
+        acquire_cancel(a);
+    send_request(a);
+    return COAT_OK;
+}
