@@ -96,6 +96,7 @@ MAY_INCLUDE = {
                                "node/front/redis/admin/gateway.h"],
     "node/front/http/kv/": [*_FOR_FRONTENDS, "node/front/http/",
                             "client/coatcheck.h", "client/json/document.h",
+                            "client/lease.h", "client/stream/acquire.h",
                             "client/embedded.h"],
     "node/store/": ["proto/", "node/store/"],
     "node/shell/": ["proto/", "rpc/", "raft/", "node/machine/", "node/core/",

@@ -53,6 +53,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/keep_ttl"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       requestBody:
         content: {application/octet-stream: {}}
@@ -70,6 +71,7 @@ paths:
           schema: {type: integer, format: int64}
         - $ref: "#/components/parameters/ttl_ms"
         - $ref: "#/components/parameters/keep_ttl"
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       responses:
         "200":
@@ -85,6 +87,7 @@ paths:
       operationId: deleteKey
       summary: Delete a key of any type
       parameters:
+        - $ref: "#/components/parameters/fence"
         - $ref: "#/components/parameters/idempotency_key"
       responses:
         "204": {description: Deleted.}
@@ -269,6 +272,65 @@ paths:
                   - {type: object, maxProperties: 0}
         default: {$ref: "#/components/responses/Error"}
 
+  /v1/locks/{name}:
+    parameters:
+      - name: name
+        in: path
+        required: true
+        description: The lock's key; any bytes, percent-encoded.
+        schema: {type: string}
+      - name: key
+        in: query
+        description: The key, if the path is `/v1/locks/`.
+        schema: {type: string}
+      - $ref: "#/components/parameters/keyspace"
+      - $ref: "#/components/parameters/timeout_ms"
+    post:
+      operationId: acquireLock
+      summary: Acquire a lock; ttl_ms is required, and at least 10
+      parameters:
+        - $ref: "#/components/parameters/ttl_ms"
+        - name: wait_ms
+          in: query
+          description: How long to wait in line.
+          schema: {type: integer, minimum: 0, maximum: 3600000, default: 0}
+        - name: owner
+          in: query
+          description: The key's value; by default the client's address.
+          schema: {type: string}
+      responses:
+        "200":
+          description: The fencing token, and how long the lock is safe to use.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [token, valid_ms]
+                properties:
+                  token: {type: string, pattern: "^[0-9]+$"}
+                  valid_ms: {type: integer}
+        "409": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    put:
+      operationId: renewLock
+      summary: Renew a lock; ttl_ms is required, and at least 10
+      parameters:
+        - $ref: "#/components/parameters/token"
+        - $ref: "#/components/parameters/ttl_ms"
+      responses:
+        "204": {description: Renewed.}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: releaseLock
+      summary: Release a lock
+      parameters:
+        - $ref: "#/components/parameters/token"
+      responses:
+        "204": {description: Released.}
+        "412": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/status:
     get:
       operationId: status
@@ -414,6 +476,17 @@ components:
       in: query
       description: The key expires after this time.
       schema: {type: integer, minimum: 1, maximum: 1000000000000000}
+    token:
+      name: token
+      in: query
+      required: true
+      description: The lock's fencing token.
+      schema: {type: integer, format: int64, minimum: 1}
+    fence:
+      name: fence
+      in: query
+      description: A lock's token; 409 if the key has seen a higher one.
+      schema: {type: integer, format: int64, minimum: 1}
     keep_ttl:
       name: keep_ttl
       in: query

@@ -244,6 +244,7 @@ static const struct {
     {STATUS_OVERFLOW, 409},        {STATUS_COMPACTED, 410},
     {STATUS_NOT_MET, 412},         {STATUS_QUOTA, 507},
     {STATUS_DISK_FULL, 507},       {STATUS_BUSY, 429},
+    {STATUS_FENCED, 409},
 };
 
 static unsigned code_of(enum status st)

@@ -28,6 +28,11 @@ static bool has_handler(const struct exchange *x)
     return x->phase >= PHASE_HANDLING && x->phase <= PHASE_STALLED;
 }
 
+static bool takes_lock(const struct exchange *x)
+{
+    return x->route->takes && x->method == HTTP_POST;
+}
+
 /* ---- connections ---- */
 
 static void disconnect(struct exchange *x, const char *why)
@@ -55,13 +60,13 @@ static void interrupt(struct exchange *x, enum status st, const char *why)
 
 /* Handles EOF. The client may have disconnected, or may still await its
  * response. Redis requests are aborted, because a blocking command must not pop
- * an element for a disconnected client. */
+ * an element for a disconnected client. So are requests to take a lock. */
 static void on_end(struct conn *conn)
 {
     struct exchange *x = conn_user(conn);
 
     x->half_closed = x->last = true;
-    if (has_handler(x) && x->route->kind != ROUTE_REDIS)
+    if (has_handler(x) && x->route->kind != ROUTE_REDIS && !takes_lock(x))
         return;
     x->reader = (struct http_body){0};
     abort_request(x);
@@ -150,7 +155,9 @@ static void check_output(struct exchange *x, void *arg UNUSED)
     x->progress = sent;
     if (follows_login && !authenticate_is_valid(x))
         interrupt(x, STATUS_UNAUTHENTICATED, "the login has ended");
-    else if (!unsent && has_handler(x) && age_of(x) >= HALF_CLOSED_TICKS)
+    else if (!unsent && has_handler(x) &&
+             (age_of(x) >= HALF_CLOSED_TICKS ||
+              (x->half_closed && takes_lock(x))))
         abort_request(x);
     else if (age_of(x) >=
              (route_needs_login(x->route) ? READER_TICKS : TIMEOUT_TICKS))

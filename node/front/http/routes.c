@@ -29,6 +29,8 @@ static const struct route routes[] = {
      kv_key},
     {"/v1/kv", GET, ROUTE_API, BODY_SMALL, kv_scan},
     {"/v1/watch", GET, ROUTE_API, BODY_SMALL, kv_watch},
+    {"/v1/locks/*", POST | PUT | DELETE, ROUTE_API, BODY_SMALL, kv_lock,
+     .takes = true},
     {"/v1/openapi.yaml", GET, ROUTE_API, BODY_SMALL, kv_openapi},
     {"/v1/*", 0, ROUTE_API, BODY_SMALL, NULL},
 

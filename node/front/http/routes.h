@@ -40,6 +40,7 @@ struct route {
     enum route_kind kind;
     size_t body_max;
     exchange_handler *handler; /* NULL: 404 in the format of `kind` */
+    bool takes; /* a POST is cancelled when its client stops sending */
 };
 
 static inline bool route_needs_login(const struct route *route)

@@ -13,6 +13,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 STALE, ANY = {"If-Match": '"0"'}, {"If-None-Match": "*"}
 COMMANDS = [["SET", "r", {"base64": "/w=="}], ["INCR", "r"], ["MGET", "x", 1]]
 DOC = "/v1/json/d"
+LOCK = "/v1/locks/l?ttl_ms=900000"
 REQUESTS = [
     ("PUT", "/v1/kv/a?ttl_ms=900000", b"1"), ("PUT", "/v1/kv/%ff", b"\0"),
     ("GET", "/v1/kv/a"), ("GET", "/v1/kv/a", None, ANY), ("GET", "/v1/kv/b"),
@@ -34,6 +35,8 @@ REQUESTS = [
     ("GET", "/v1/kv?delimiter=a"), ("GET", "/v1/kv?delimiter=%ff"),
     ("GET", "/v1/kv"), ("GET", "/v1/kv?limit=1"),
     ("DELETE", "/v1/kv/a"), ("DELETE", "/v1/kv/a"),
+    ("POST", LOCK), ("POST", LOCK), ("PUT", LOCK + "&token=1"),
+    ("DELETE", "/v1/locks/l?token=1"),
     ("GET", "/v1/status"), ("GET", "/v1/openapi.yaml"),
 ]
 
@@ -55,7 +58,7 @@ def check_request(h, paths, validate, method, url, body=None, headers=None):
     file. Returns the path, method and status."""
     path = url.partition("?")[0]
     if path not in paths:
-        path = re.match("/v1/kv/|/v1/json/|/redis/", path)[0] + "{path}"
+        path = re.match("/v1/(kv|json|locks)/|/redis/", path)[0] + "{path}"
     operation = paths[path][method.lower()]
     if isinstance(body, list):
         validate(body, operation["requestBody"]["content"]["application/json"]
@@ -117,6 +120,9 @@ def the_openapi_file_describes_the_server():
             EventStream(c.nodes[1]) as events:
         expect(h.request("GET", "/v1/openapi.yaml").body == text, "not served")
         seen = {check_request(h, paths, validate, *r) for r in REQUESTS}
+        token = "token=" + h.request("GET", "/v1/kv/l").headers["ETag"][1:-1]
+        for r in ("PUT", f"{LOCK}&{token}"), ("DELETE", "/v1/locks/l?" + token):
+            seen.add(check_request(h, paths, validate, *r))
         content = paths["/v1/watch"]["get"]["responses"]["200"]["content"]
         name = None
         while name != "delete":
@@ -129,5 +135,6 @@ def the_openapi_file_describes_the_server():
                 for status in set(item[method]["responses"]) - {"default"}:
                     expect((path, method, status) in seen,
                            f"{method} {path} never returned {status}")
-                if re.match("/v1/(kv|json|watch)", path) and method != "head":
+                if (re.match("/v1/(kv|json|watch|locks)", path) and
+                        method != "head"):
                     check_parameters(h, path, method, item)

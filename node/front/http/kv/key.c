@@ -196,7 +196,9 @@ static struct coat_write options_of(const struct key_request *k,
     struct coat_write with = {
         .flags = (k->match.any ? COAT_IF_PRESENT : 0) |
                  (k->match.count ? COAT_IF_VERSION : 0) |
+                 (q->number[KV_FENCE] ? COAT_IF_FENCE : 0) |
                  (k->none_match.any ? COAT_IF_ABSENT : 0),
+        .fence = (uint64_t)q->number[KV_FENCE],
         .if_version = k->match.versions[0],
         .ttl = (uint64_t)q->number[KV_TTL_MS],
     };
@@ -225,6 +227,7 @@ static struct operation write_of(const struct key_request *k,
         .value = k->operation == KV_PUT ? body : slice_str(""),
         .expire = with.ttl,
         .if_version = with.if_version,
+        .fence = with.fence,
     };
 }
 

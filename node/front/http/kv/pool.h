@@ -19,6 +19,7 @@ struct kv_client {
     struct coat_client *library;
     unsigned last_lane;
     unsigned scans;    /* number of running scans */
+    unsigned lock_waits;
     struct buf fields; /* scratch space for a response's headers */
 };
 

@@ -13,6 +13,7 @@
 enum {
     ONE_KEY = KV_GET | KV_PUT | KV_DELETE | KV_POST | KV_PATCH,
     RANGE = KV_SCAN | KV_WATCH,
+    LOCKS = KV_LOCK | KV_RENEW | KV_UNLOCK,
     TIMEOUT_DEFAULT_MS = 10000,
     NAME_SHOWN_MAX = 40,
 };
@@ -27,11 +28,12 @@ static const struct parameter {
     int64_t min, max;
     bool only_documents;
 } parameters[KV_PARAMETERS] = {
-    [KV_KEYSPACE] = {"keyspace", ONE_KEY | RANGE, TEXT, 0, 0},
-    [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | RANGE, INTEGER, 1, 60000},
-    [KV_KEY] = {"key", ONE_KEY | KV_WATCH, BYTES, 0, 0},
-    [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST | KV_PATCH, INTEGER, 1,
-                   TTL_MAX_MS},
+    [KV_KEYSPACE] = {"keyspace", ONE_KEY | RANGE | LOCKS, TEXT, 0, 0},
+    [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | RANGE | LOCKS, INTEGER, 1,
+                       60000},
+    [KV_KEY] = {"key", ONE_KEY | KV_WATCH | LOCKS, BYTES, 0, 0},
+    [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST | KV_PATCH | KV_LOCK | KV_RENEW,
+                   INTEGER, 1, TTL_MAX_MS},
     [KV_KEEP_TTL] = {"keep_ttl", KV_PUT | KV_POST, BOOLEAN, 0, 0},
     [KV_INCR] = {"incr", KV_POST, INTEGER, INT64_MIN, INT64_MAX},
     [KV_PREFIX] = {"prefix", RANGE, BYTES, 0, 0},
@@ -53,6 +55,10 @@ static const struct parameter {
     [KV_TRANSACTIONS] = {"transactions", KV_WATCH, BOOLEAN, 0, 0},
     [KV_PATH] = {"path", ONE_KEY, TEXT, 0, 0, true},
     [KV_INDENT] = {"indent", KV_GET, INTEGER, 0, DOCUMENT_INDENT_MAX, true},
+    [KV_FENCE] = {"fence", KV_PUT | KV_POST | KV_DELETE, INTEGER, 1, INT64_MAX},
+    [KV_WAIT_MS] = {"wait_ms", KV_LOCK, INTEGER, 0, 3600000},
+    [KV_OWNER] = {"owner", KV_LOCK, BYTES, 0, 0},
+    [KV_TOKEN] = {"token", KV_RENEW | KV_UNLOCK, INTEGER, 1, INT64_MAX},
 };
 
 /* ---- parameters ---- */
@@ -101,7 +107,7 @@ static bool applies(const struct kv_query *q, enum kv_operation operation,
                     unsigned i)
 {
     return parameters[i].operations & operation &&
-           (q->document || !parameters[i].only_documents);
+           (q->document ? i != KV_FENCE : !parameters[i].only_documents);
 }
 
 static bool take_pair(struct kv_query *q, enum kv_operation operation,
@@ -135,6 +141,8 @@ static bool check(const struct http_request *r, enum kv_operation operation,
                          "A-Z a-z 0-9 . _ -");
     if (operation == KV_POST && !q->text[KV_INCR].data)
         return refuse(q, "POST requires ?incr=N; use PUT to store a value");
+    if (operation & LOCKS && r->body.size)
+        return refuse(q, "a request for a lock takes parameters, but no body");
     if (!(operation & (KV_PUT | KV_PATCH)) && r->body.size)
         return refuse(q, "only PUT %s a body",
                       q->document ? "and PATCH take" : "takes");
