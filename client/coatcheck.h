@@ -158,7 +158,7 @@ static inline struct coat_bytes coat_bytes_of(const void *data, size_t size)
 enum coat_consistency {
     COAT_DEFAULT = 0,  /* the client's option; by default linearizable */
     COAT_LINEARIZABLE, /* sees every write that ended before the read began */
-    COAT_STALE,        /* from any replica; cheaper, may be out of date */
+    COAT_STALE,        /* from the nearest replica; may be out of date */
 };
 
 /* Begin with COAT_OPTIONS and set what you need; 0 means the default. */

@@ -273,6 +273,7 @@ UNTESTED["node/shell/query/script_query.c"] = \
 # Parts of a module that are tested through it: the name of that test.
 TESTED_BY = {
     "client/cli/cluster/compact.c": "cmd_move",
+    "client/engine/nearest.c": "engine",
     "client/cli/doctor/facts.c": "cmd_doctor",
     "client/cli/doctor/findings.c": "checks",
     **{f"client/cli/dump/loader/{name}.c": "cmd_load"

@@ -99,6 +99,16 @@ void engine_ignore_replies(struct coat_client *c, struct request *r)
         assert(!"no room for a call where one was taken");
 }
 
+/* The index of the group in the map to which it goes. */
+static unsigned group_of(const struct coat_client *c, const struct request *r)
+{
+    const struct map_group *g =
+        r->group ? map_group_find(c->routes.map, r->group) : NULL;
+
+    return g ? (unsigned)(g - c->routes.map->groups)
+             : c->routes.group_at[engine_slot(c, r)];
+}
+
 void engine_resend(struct coat_client *c, struct request *r)
 {
     assert(r->place == REQUEST_SENT && engine_may_resend(c, r));
@@ -106,6 +116,8 @@ void engine_resend(struct coat_client *c, struct request *r)
         engine_ignore_replies(c, r); /* see session.only_attempt */
     if (request_is_write(r))
         order_doubt(&c->order, &r->order);
+    if (r->consistency == CONSISTENCY_STALE && !r->link->peer->liveness.silent)
+        nearest_avoid(c, r->link->peer, group_of(c, r), MS(AVOID_STUCK));
     engine_ready(c, r);
 }
 
@@ -123,16 +135,6 @@ void engine_delay(struct coat_client *c, struct request *r)
 }
 
 /* ---- routing ---- */
-
-/* The index of the group in the map to which it goes. */
-static unsigned group_of(const struct coat_client *c, const struct request *r)
-{
-    const struct map_group *g =
-        r->group ? map_group_find(c->routes.map, r->group) : NULL;
-
-    return g ? (unsigned)(g - c->routes.map->groups)
-             : c->routes.group_at[engine_slot(c, r)];
-}
 
 uint32_t engine_leader_of(const struct coat_client *c, const struct request *r)
 {
@@ -194,6 +196,8 @@ struct peer *engine_choose_peer(struct coat_client *c, const struct request *r)
     /* A silent leader stays first: other nodes would only forward to it. */
     if (!leader_first || doubts || !c->routes.leader[group])
         n = skip_silent(c, nodes, n);
+    if (!leader_first)
+        nearest_first(c, group, nodes, n, r->refusal);
     return fallback_choose(c, nodes, n, r->pauses);
 }
 
@@ -566,6 +570,27 @@ static void refused(struct coat_client *c, struct request *r,
                     : retry_pause(r->pauses, &c->rng));
 }
 
+/* Avoids a replica that is behind or cannot serve a stale read. Its answer is
+ * used only if no other replica promises a better one. */
+static bool seeks_fresher(struct coat_client *c, struct request *r,
+                          const struct outcome *o)
+{
+    const struct peer *next;
+
+    if (r->consistency != CONSISTENCY_STALE ||
+        !(o->hint.behind || retry_verdict(o->status, true) == VERDICT_ROUTE))
+        return false;
+    nearest_avoid(c, r->link->peer, group_of(c, r), MS(AVOID_BEHIND));
+    if (!o->hint.behind ||
+        r->attempts >= MIN_OF(c->settings.attempts_max, REPLICA_COUNT_MAX))
+        return false;
+    next = engine_choose_peer(c, r);
+    if (nearest_avoids(c, next, group_of(c, r)) || peer_is_suspect(c, next))
+        return false;
+    engine_ready(c, r);
+    return true;
+}
+
 static bool answered(struct coat_client *c, struct request *r,
                      const struct outcome *o)
 {
@@ -638,6 +663,7 @@ static engine_reaction *const reactions[] = {
     settle_void_won,    /* not executed: it starts over with a new ID */
     across_escalates,   /* its keys span groups: it goes to the coordinator */
     settle_void_denied, /* the user lacks rights: a modest void follows */
+    seeks_fresher,      /* a stale read leaves a replica that is behind */
     answered,           /* it ends, unless it is a read that came too early */
     mistimed,           /* it is repeated with a new time */
     follows_refusal,    /* it is repeated after an earlier write */

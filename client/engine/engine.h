@@ -4,6 +4,7 @@
  * handshake.c  identifies the node behind a connection, and logs in
  * fallback.c   routes around advertised addresses that do not work
  * failover.c   notices silent nodes, and follows new leaders
+ * nearest.c    chooses the replica for a stale read
  * map_fetch.c  asks for the cluster map, keeps the nodes' peers up to date
  * engine.c     where a request goes next, and how it ends
  * across.c     which requests go to the coordinator
@@ -28,6 +29,7 @@
 #include "client/engine/cert_reload.h"
 #include "client/engine/failover.h"
 #include "client/engine/login.h"
+#include "client/engine/nearest.h"
 #include "client/engine/primary/primary.h"
 #include "client/engine/request.h"
 #include "client/engine/routes.h"
@@ -73,6 +75,7 @@ struct link {
     uint32_t node;       /* ... and which node, or 0 */
     bool identifying;    /* nothing else is sent until it has said so */
     instant failing_since; /* it has served nothing since; 0: it has */
+    uint64_t probed_ns;    /* when its timed probe was sent, or 0: nearest.h */
     struct link_progress progress;
     struct request_list queue; /* wait for it to be up, or to drain */
     struct request_list sent;  /* by time of sending */
@@ -87,6 +90,7 @@ struct peer {
     bool in_map;
     instant suspect_until; /* others are tried first until then */
     struct liveness liveness;
+    struct proximity proximity;
     uint64_t failed; /* which failure of the client's was its last one, since
                         it was heard of; 0: none */
     bool stranger;   /* ... because it is no node of Coatcheck */

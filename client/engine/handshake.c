@@ -144,6 +144,7 @@ void handshake_begin(struct link *l, struct conn *conn)
     l->node = 0;
     l->identifying = true;
     login_identify(conn);
+    nearest_probe_sent(l);
     if (!l->client->routes.map)
         log_in(l, conn);
 }
@@ -152,6 +153,7 @@ bool handshake_take(struct link *l, const struct frame_header *header,
                     struct slice payload)
 {
     if (header->id == IDENTIFY_ID) {
+        nearest_probe_answered(l);
         l->node = login_identity(header, payload, l->cluster);
         if (dialer_conn(l->dialer))
             on_identity(l, dialer_conn(l->dialer));

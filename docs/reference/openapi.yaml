@@ -33,6 +33,7 @@ paths:
       summary: Read a value
       parameters:
         - $ref: "#/components/parameters/position"
+        - $ref: "#/components/parameters/stale"
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/Version"}
@@ -43,6 +44,7 @@ paths:
       summary: Read a value's version, size and expiry
       parameters:
         - $ref: "#/components/parameters/position"
+        - $ref: "#/components/parameters/stale"
       responses:
         "200": {$ref: "#/components/responses/Value"}
         "304": {$ref: "#/components/responses/Version"}
@@ -128,6 +130,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/indent"
         - $ref: "#/components/parameters/position"
+        - $ref: "#/components/parameters/stale"
       responses:
         "200": {$ref: "#/components/responses/Document"}
         "304": {$ref: "#/components/responses/Version"}
@@ -140,6 +143,7 @@ paths:
       parameters:
         - $ref: "#/components/parameters/indent"
         - $ref: "#/components/parameters/position"
+        - $ref: "#/components/parameters/stale"
       responses:
         "200": {$ref: "#/components/responses/Document"}
         "304": {$ref: "#/components/responses/Version"}
@@ -215,6 +219,7 @@ paths:
         - {name: limit, in: query, schema: {type: integer, minimum: 1}}
         - {name: reverse, in: query, schema: {type: boolean}}
         - $ref: "#/components/parameters/documents"
+        - $ref: "#/components/parameters/stale"
       responses:
         "200":
           description: One Entry or Prefix per line, then ScanEnd or Error.
@@ -523,6 +528,11 @@ components:
       name: documents
       in: query
       description: Give JSON documents of up to 1 MiB their text as the value.
+      schema: {type: boolean}
+    stale:
+      name: stale
+      in: query
+      description: Read this node's own replica, which may be out of date.
       schema: {type: boolean}
     keys_only:
       name: keys_only

@@ -107,6 +107,7 @@ struct reply {
     uint32_t hint_group;     /* with NOT_LEADER, MOVED, UNAVAILABLE */
     uint32_t hint_node;      /* 0: unknown */
     const char *detail;      /* NULL or what exactly, static text */
+    bool behind;             /* a stale read's replica lags or is cut off */
 };
 
 /* The two connections to a peer. CONTROL is for what is small and urgent. */

@@ -23,6 +23,8 @@ static size_t hint_size(const struct hint *h)
         n += 1 + wire_varint_size(h->role);
     if (h->read_only)
         n += 1 + wire_varint_size(h->read_only);
+    if (h->behind)
+        n += 1 + wire_varint_size(h->behind);
     return n;
 }
 
@@ -45,6 +47,8 @@ uint8_t *hint_put(uint8_t *at, uint32_t number, const struct hint *h)
         at = wire_put_number(at, 5, h->role);
     if (h->read_only)
         at = wire_put_number(at, 6, h->read_only);
+    if (h->behind)
+        at = wire_put_number(at, 7, h->behind);
     return at;
 }
 
@@ -72,6 +76,9 @@ bool hint_get(struct slice bytes, struct hint *h)
             break;
         case 6:
             wire_take_u32(&r, &f, &h->read_only);
+            break;
+        case 7:
+            wire_take_u32(&r, &f, &h->behind);
             break;
         }
     }

@@ -8,7 +8,7 @@
 /* Upper bound of an encoded hint with its own tag and length. */
 static inline size_t hint_bound(const struct hint *h)
 {
-    return h->address.size + 7 * WIRE_FIELD_MAX;
+    return h->address.size + 8 * WIRE_FIELD_MAX;
 }
 
 /* Write `h` as field `number`; nothing if it is all zero. */

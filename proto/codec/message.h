@@ -31,6 +31,7 @@ struct hint {
     uint64_t epoch;       /* the answering node's map epoch */
     uint32_t role;        /* of its cluster: enum cluster_role */
     uint32_t read_only;   /* 1: the reply's DENIED stands for READONLY */
+    uint32_t behind;      /* 1: a stale read's replica lags or is cut off */
 };
 
 struct get_request {

@@ -50,7 +50,7 @@ add_library(coat_sim_redis OBJECT
   redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
 target_sources(coat_sim_redis PRIVATE
   library/network.c library/program.c library/scenario.c redis/host_admin.c
-  library/workloads/documents.c
+  library/stale_reads.c library/workloads/documents.c
   library/workloads/counters.c library/workloads/locks.c
   library/workloads/positions.c library/workloads/waiters.c
   library/workloads/queues.c library/workloads/registers.c

@@ -102,13 +102,16 @@ bool forward_decode(struct slice body, struct forward *out)
     return !r.failed && !reader_left(&r);
 }
 
+/* A flag in `hint_group`. Only shards of one node send it to each other. */
+#define REPLY_BEHIND (UINT32_C(1) << 31)
+
 void forward_reply_encode(struct buf *out, uint64_t id, uint32_t refused,
                           const struct reply *r)
 {
     size_t begun = item_begin(out, ITEM_FORWARD_REPLY);
 
     buf_u64(out, id);
-    buf_u32(out, r->hint_group);
+    buf_u32(out, r->hint_group | (r->behind ? REPLY_BEHIND : 0));
     buf_u32(out, r->hint_node);
     buf_u32(out, refused);
     operation_reply_encode(&r->operation, out);
@@ -123,6 +126,8 @@ bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
     *out = (struct reply){0};
     *id = reader_u64(&r);
     out->hint_group = reader_u32(&r);
+    out->behind = out->hint_group & REPLY_BEHIND;
+    out->hint_group &= ~REPLY_BEHIND;
     out->hint_node = reader_u32(&r);
     *refused = reader_u32(&r);
     if (r.failed ||

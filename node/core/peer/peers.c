@@ -51,6 +51,11 @@ struct peer *peers_with(const struct shard *s, uint32_t node, uint32_t group)
                : NULL;
 }
 
+bool peers_origin_is_local(const struct shard *s, uint64_t conn)
+{
+    return !(conn & ORIGIN_PEER) || (uint32_t)conn == s->o.node;
+}
+
 struct peer *peers_of_origin(struct shard *s, uint64_t conn)
 {
     return peers_find(s, (uint32_t)conn, (uint32_t)(conn >> 32) & 0xff);

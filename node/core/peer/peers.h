@@ -113,6 +113,8 @@ static inline uint64_t peers_origin(const struct peer *p)
     return ORIGIN_PEER | (number & 0x3fffff) << 40 |
            (uint64_t)p->shard << 32 | p->node;
 }
+/* Returns true unless the request of `conn` came from another node. */
+bool peers_origin_is_local(const struct shard *s, uint64_t conn);
 /* Returns the shard that forwarded a request from `conn`. It may have
  * reconnected since; compare `conn` with peers_origin() to find out. */
 struct peer *peers_of_origin(struct shard *s, uint64_t conn);

@@ -93,19 +93,42 @@ static bool is_cancellable(const struct routed *q)
            (routed_op(q) == OP_EVAL && q->operation->argument & EVAL_READ_ONLY);
 }
 
+/* Returns true if `q` is a stale read for a replica on another local shard. */
+static bool stays_local(const struct shard *s, const struct routed *q)
+{
+    const struct map_group *g;
+
+    if (read_mode_of(q->operation) != READ_STALE ||
+        q->from.conn & ORIGIN_PEER || q->group % s->o.shards == s->o.shard)
+        return false;
+    g = map_group_find(s->map, q->group);
+    return g && map_replica_on(g, s->o.node);
+}
+
+bool forwarding_is_allowed(const struct shard *s, const struct routed *q)
+{
+    return !(q->from.conn & ORIGIN_PEER) || q->goes_on ||
+           (read_mode_of(q->operation) == READ_STALE &&
+            peers_origin_is_local(s, q->from.conn) &&
+            shard_leader_node(s, q->group) != s->o.node);
+}
+
 void forwarding_send(struct shard *s, const struct routed *q,
                      struct effects *fx)
 {
     const uint32_t viewer = q->operation->flags & OPERATION_SNAPSHOT
                                 ? snapshot_of(q->operation).node
                                 : 0;
-    uint32_t node = viewer ? viewer : shard_leader_node(s, q->group);
+    const bool local = stays_local(s, q);
+    uint32_t node = viewer  ? viewer
+                    : local ? s->o.node
+                            : shard_leader_node(s, q->group);
     struct peer *p = node ? peers_with(s, node, q->group) : NULL;
     enum op op = routed_op(q);
     struct forwarded w = {.from = q->from, .op = op, .node = node,
                           .group = q->group, .keyspace = q->keyspace,
                           .slot = q->slot, .changes = s->owners.changes,
-                          .deadline = q->deadline,
+                          .deadline = q->deadline, .local = local,
                           .cancellable = is_cancellable(q), .for_view = viewer,
                           .bytes = (uint32_t)operation_bytes(q->operation)};
     struct forward f = {.keyspace = q->keyspace, .operation = *q->operation,
@@ -113,7 +136,7 @@ void forwarding_send(struct shard *s, const struct routed *q,
     enum status st = admit(s, p, q);
 
     /* Nodes with different ideas of the leader must not form a cycle. */
-    INVARIANT(!(q->from.conn & ORIGIN_PEER) || q->goes_on);
+    INVARIANT(forwarding_is_allowed(s, q));
     if (st == STATUS_OK && !(f.id = forwards_add(&s->forwards, &w)))
         st = STATUS_BUSY;
     if (st != STATUS_OK) {
@@ -221,7 +244,8 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
         r.status = replies_no_keyspace(s, w.from.conn, w.keyspace);
     if (!w.for_view)
         take_hints(s, &w, &r);
-    if (!r.hint_node && r.status != STATUS_NOT_LEADER && !w.for_view) {
+    if (!r.hint_node && r.status != STATUS_NOT_LEADER && !w.for_view &&
+        !w.local) {
         r.hint_group = w.group; /* so that the client goes there next time */
         r.hint_node = w.node;
     }
@@ -315,7 +339,7 @@ void forwarding_turn(struct shard *s, struct effects *fx)
     s->next_follow = instant_add(s->now, MS(FOLLOW_EVERY_MS));
     for (uint32_t at = 0; s->forwards.count && at < s->forwards.n; at++) {
         struct forwarded w = s->forwards.v[at];
-        if (!w.used || w.for_view || !went_to_former_leader(s, &w))
+        if (!w.used || w.for_view || w.local || !went_to_former_leader(s, &w))
             continue;
         if (!is_repeatable(&w) && may_still_reply(s, w.node, w.group)) {
             s->next_follow = instant_add(s->now, MS(FOLLOW_SOON_MS));

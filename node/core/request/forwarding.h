@@ -11,7 +11,10 @@
 
 #include "node/core/request/requests.h"
 
-/* Forwards `q` to the leader of its group, or refuses it. */
+/* Returns false if `q` has been forwarded already, and must go no further. */
+bool forwarding_is_allowed(const struct shard *s, const struct routed *q);
+/* Forwards `q` to the leader of its group, or refuses it. A stale read first
+ * goes to this node's own replica, if another shard has one. */
 void forwarding_send(struct shard *s, const struct routed *q,
                      struct effects *fx);
 /* Handles the reply to a request forwarded to `p`. Returns false if

@@ -18,6 +18,7 @@ struct forwarded {
     instant deadline;
     uint32_t bytes;      /* of the request */
     bool used;
+    bool local; /* a stale read, sent to this node's own replica */
     bool cancellable; /* it changes nothing */
     bool for_view;  /* it went to a snapshot's view, not to the leader */
     bool forgotten; /* its client has left, and the leader was told */

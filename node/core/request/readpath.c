@@ -9,6 +9,7 @@
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/users.h"
 #include "node/core/move/mover.h"
+#include "node/core/peer/detector.h"
 #include "node/core/peer/lease.h"
 #include "node/core/replica/prefetch.h"
 #include "node/core/request/blocked.h"
@@ -20,12 +21,14 @@
 #include "node/core/request/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
+#include "node/core/vitals.h"
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
 #include "node/machine/flat_record.h"
 #include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 #include "proto/call/lookups.h"
+#include "raft/group_lag.h"
 
 static void scan_store(struct read *x, struct effects *fx)
 {
@@ -49,6 +52,28 @@ static void refuse(struct shard *s, struct read *x, enum status why,
     backup_barrier_read_failed(s, x);
     s->scans -= x->backup || x->archive;
     read_free(&s->read_pool, x);
+}
+
+/* Returns true if `r` knows no live leader, or lags behind it. An idle group
+ * has few heartbeats, so group_lags() alone would be true for it. */
+static bool is_behind(const struct shard *s, const struct replica *r)
+{
+    if (!r || !r->raft || !r->leader)
+        return true;
+    return r->role != GROUP_LEADER &&
+           (r->seen.commit > r->applied + VITALS_LAG_ENTRIES ||
+            (r->seen.commit > r->applied && group_lags(r->raft)) ||
+            detector_suspects(
+                peers_with(s, replica_leader_node(s, r), r->group)));
+}
+
+static void answer(struct shard *s, const struct read *x, struct reply *reply,
+                   struct effects *fx)
+{
+    reply->behind = x->stale && !x->view &&
+                    peers_origin_is_local(s, x->from.conn) &&
+                    is_behind(s, shard_find(s, x->group));
+    replies_send(s, x->from, x->op, reply, fx);
 }
 
 /* Its slot has gone since it came: where that is, or will be, it is read.
@@ -635,7 +660,7 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, x->from.conn, x->keyspace);
     if (st == STATUS_OK)
-        replies_send(s, x->from, x->op, &reply, fx);
+        answer(s, x, &reply, fx);
     else if (st == STATUS_IO_ERROR || st == STATUS_STALLED)
         store_failed(s, x, st, fx);
     else if (st == STATUS_QUARANTINED) /* the store's CORRUPT, not the call's */
@@ -733,7 +758,7 @@ void readpath_on_read(struct shard *s, const struct event *e,
     if (reply.status == STATUS_OK || reply.status == STATUS_NOT_FOUND ||
         reply.status == STATUS_WRONG_TYPE ||
         reply.status == STATUS_VALUE_TOO_LARGE)
-        replies_send(s, x->from, OP_GET, &reply, fx);
+        answer(s, x, &reply, fx);
     else if (reply.status == STATUS_BUSY) /* no memory for the value */
         replies_refuse(s, x->from, OP_GET, x->group, STATUS_BUSY, fx);
     else if (reply.status == STATUS_COMPACTED)
@@ -768,7 +793,7 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
     case STATUS_OK:
         if (x->snapshot.step == SNAPSHOT_READ)
             snapshot_reads_describe(s, x, e->scanned.first_end_ms, &reply);
-        replies_send(s, x->from, OP_SCAN, &reply, fx);
+        answer(s, x, &reply, fx);
         break;
     case STATUS_CORRUPT:
     case STATUS_WRONG_VERSION:

@@ -23,7 +23,7 @@ void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
 
 struct hint native_hint(struct loop *l, const struct reply *r)
 {
-    struct hint h = {0};
+    struct hint h = {.behind = r->behind};
     const struct map_node *m;
 
     if (l->shard)

@@ -47,8 +47,10 @@ static task_fn carry;
 
 static void carry_within(struct socket *s, unsigned ms)
 {
+    const unsigned least = s->node ? s->program->far_ms[s->node->place] : 0;
+
     if (!s->carrying)
-        cluster_later(&apps.trial->c, NULL, app_draw(ms + 1), carry, s);
+        cluster_later(&apps.trial->c, NULL, least + app_draw(ms + 1), carry, s);
     s->carrying = true;
 }
 
@@ -134,6 +136,7 @@ static void carry_replies(struct socket *s)
     if (bytes.size) {
         buf_append(&s->received, bytes.data, bytes.size);
         buf_consume(&s->far.input, bytes.size);
+        s->program->received[s->node->place] += bytes.size;
     }
     if (s->far.ended && !s->far.input.size && !s->end)
         s->end = STATUS_CLOSED;

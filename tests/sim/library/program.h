@@ -40,6 +40,8 @@ struct program {
     /* of network.c */
     enum cut cuts[CLUSTER_NODES_MAX];
     unsigned delay_ms;
+    unsigned far_ms[CLUSTER_NODES_MAX];   /* added to the delay, each way */
+    uint64_t received[CLUSTER_NODES_MAX]; /* bytes */
     struct socket *sockets;
     /* private */
     struct host *host;

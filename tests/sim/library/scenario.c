@@ -2,6 +2,7 @@
 #include "tests/sim/library/scenario.h"
 
 #include "tests/sim/library/program.h"
+#include "tests/sim/library/stale_reads.h"
 #include "tests/sim/redis/scenario.h"
 
 enum {
@@ -257,6 +258,8 @@ void library_trial_run(struct trial *t, const struct course *x,
         program_enter(first[i]);
         workloads[i]->check(first[i]);
     }
+    if (first[WORKLOAD_registers] && x->o.seed % 3 == 1 && !x->o.moves)
+        stale_reads_check(first[WORKLOAD_registers]);
     programs_close();
     front_trial_judge(t);
 }

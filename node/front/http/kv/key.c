@@ -256,6 +256,7 @@ static enum coat_status submit(struct key_request *k, const struct kv_query *q,
     struct coat_call how = {.timeout = (unsigned)q->number[KV_TIMEOUT_MS]};
     struct coat_write with = options_of(k, q);
 
+    how.consistency = q->number[KV_STALE] ? COAT_STALE : COAT_DEFAULT;
     /* Concurrent HTTP requests are unordered, so each gets its own lane
      * (ordering domain). On a shared lane, a retried write would delay other
      * writes to its key, or fail once they overtake it. */

@@ -59,6 +59,7 @@ static const struct parameter {
     [KV_WAIT_MS] = {"wait_ms", KV_LOCK, INTEGER, 0, 3600000},
     [KV_OWNER] = {"owner", KV_LOCK, BYTES, 0, 0},
     [KV_TOKEN] = {"token", KV_RENEW | KV_UNLOCK, INTEGER, 1, INT64_MAX},
+    [KV_STALE] = {"stale", KV_GET | KV_SCAN, BOOLEAN, 0, 0},
 };
 
 /* ---- parameters ---- */

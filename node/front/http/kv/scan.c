@@ -234,6 +234,7 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
+    o.consistency = q->number[KV_STALE] ? COAT_STALE : COAT_DEFAULT;
     o.page_bytes = MAX_OF(map ? PAGES_BYTES / (unsigned)map->n_groups : 0,
                           (unsigned)PAGE_BYTES_MIN);
     return o;
