@@ -6,6 +6,7 @@
 #include "client/coatcheck.h"
 #include "proto/base/time.h"
 
+struct deleting;
 struct stream;
 
 /* A client that opens no socket: each of its connections comes from `open`,
@@ -15,6 +16,15 @@ struct coat_client *embedded_client_new(struct uv_loop_s *loop,
                                         struct coat_options options,
                                         struct stream *(*open)(void *user),
                                         void *user);
+
+/* Like coat_delete_range(). `*out` is valid until `on_count` is called. */
+enum coat_status embedded_delete_range(struct coat_client *client,
+                                       const struct coat_scan_options *options,
+                                       bool dry_run, coat_on_count *on_count,
+                                       void *user, struct deleting **out);
+/* Starts no further deletes. `on_count` is called once none is under way, which
+ * may be before this returns. Not from a callback of the client. */
+void embedded_delete_range_cancel(struct deleting *d);
 
 /* Give each outstanding request this much more time. */
 void embedded_client_postpone(struct coat_client *c, duration time);

@@ -2,6 +2,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "client/embedded.h"
 #include "client/session.h"
 #include "client/stream/scan.h"
 
@@ -94,7 +95,7 @@ struct deleting {
 static void go_wrong(struct deleting *d, enum coat_status status,
                      const char *detail)
 {
-    if (!d->status) {
+    if (!d->status || status == COAT_UNKNOWN) { /* `count` may be too low */
         d->status = status;
         snprintf(d->detail, sizeof d->detail, "%s", detail);
     }
@@ -176,10 +177,10 @@ static void on_scanned(enum coat_status status, const char *detail, void *user)
     end_if_done(d);
 }
 
-enum coat_status coat_delete_range(struct coat_client *client,
-                                   const struct coat_scan_options *options,
-                                   int dry_run, coat_on_count *on_count,
-                                   void *user)
+enum coat_status embedded_delete_range(struct coat_client *client,
+                                       const struct coat_scan_options *options,
+                                       bool dry_run, coat_on_count *on_count,
+                                       void *user, struct deleting **out)
 {
     struct coat_scan_options o = copy_of(options);
     struct deleting *d;
@@ -208,7 +209,24 @@ enum coat_status coat_delete_range(struct coat_client *client,
     d->scan->on_entry = on_entry_to_delete;
     d->scan->on_end = on_scanned;
     d->scan->user = d;
+    *out = d;
     return COAT_OK;
+}
+
+void embedded_delete_range_cancel(struct deleting *d)
+{
+    go_wrong(d, COAT_CANCELLED, "");
+    end_if_done(d);
+}
+
+enum coat_status coat_delete_range(struct coat_client *client,
+                                   const struct coat_scan_options *options,
+                                   int dry_run, coat_on_count *on_count,
+                                   void *user)
+{
+    struct deleting *d;
+
+    return embedded_delete_range(client, options, dry_run, on_count, user, &d);
 }
 
 /* ---- waiting ---- */

@@ -232,6 +232,34 @@ paths:
                   - $ref: "#/components/schemas/ScanEnd"
                   - $ref: "#/components/schemas/Error"
         default: {$ref: "#/components/responses/Error"}
+    delete:
+      operationId: deleteRange
+      summary: Delete the keys of a prefix, pattern or range; not atomic
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/timeout_ms"
+        - $ref: "#/components/parameters/prefix"
+        - $ref: "#/components/parameters/begin"
+        - $ref: "#/components/parameters/end"
+        - {name: match, in: query, description: A glob., schema: {type: string}}
+        - name: all
+          in: query
+          description: Selects all keys, instead of the parameters above.
+          schema: {type: boolean}
+        - {name: dry_run, in: query, schema: {type: boolean}}
+      responses:
+        "200":
+          description: The number of keys.
+          content:
+            application/json:
+              schema:
+                type: object
+                additionalProperties: false
+                properties:
+                  deleted: {type: integer}
+                  would_delete: {type: integer}
+        "400": {$ref: "#/components/responses/Error"}
+        default: {$ref: "#/components/responses/Error"}
 
   /v1/watch:
     get:
@@ -696,6 +724,7 @@ components:
             maybe_executed: {type: boolean}
         cursor: {type: string, description: Where an interrupted scan resumes.}
         position: {type: string, description: The cursor for a watch.}
+        deleted: {type: integer, description: Keys deleted before the error.}
     Command:
       type: array
       minItems: 1

@@ -247,7 +247,7 @@ static const struct {
     {STATUS_FENCED, 409},
 };
 
-static unsigned code_of(enum status st)
+unsigned exchange_code_of(enum status st)
 {
     enum retry retry = status_retry(st);
     unsigned code = retry == RETRY_NO ? 400 : retry == RETRY_SAFE ? 503 : 500;
@@ -260,7 +260,7 @@ static unsigned code_of(enum status st)
 
 void exchange_fail(struct exchange *x, enum status st, const char *message)
 {
-    exchange_error(x, code_of(st), status_name(st),
+    exchange_error(x, exchange_code_of(st), status_name(st),
                    message ? message : status_text(st),
                    status_retry(st) == RETRY_UNSAFE && x->method != HTTP_GET);
 }
@@ -332,7 +332,7 @@ bool exchange_explain_end(struct exchange *x, enum status st,
 
     if (!x->event_stream)
         return false;
-    put_error_event(x, code_of(st), status_name(st), message, &event);
+    put_error_event(x, exchange_code_of(st), status_name(st), message, &event);
     send_chunk(x, buf_slice(&event));
     buf_release(&event);
     return true;

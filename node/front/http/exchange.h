@@ -57,6 +57,8 @@ void exchange_error(struct exchange *x, unsigned code, const char *name,
                     const char *message, bool maybe_executed);
 /* Sends the error for `st`. If `message` is NULL, the status's text is used. */
 void exchange_fail(struct exchange *x, enum status st, const char *message);
+/* Returns the HTTP status with which exchange_fail() reports `st`. */
+unsigned exchange_code_of(enum status st);
 /* Returns true if the client is an EventSource. It can read only the errors
  * that these two functions send. */
 bool exchange_errors_are_events(const struct exchange *x);

@@ -60,13 +60,15 @@ static void interrupt(struct exchange *x, enum status st, const char *why)
 
 /* Handles EOF. The client may have disconnected, or may still await its
  * response. Redis requests are aborted, because a blocking command must not pop
- * an element for a disconnected client. So are requests to take a lock. */
+ * an element for a disconnected client. So are requests to take a lock or to
+ * delete a range. */
 static void on_end(struct conn *conn)
 {
     struct exchange *x = conn_user(conn);
 
     x->half_closed = x->last = true;
-    if (has_handler(x) && x->route->kind != ROUTE_REDIS && !takes_lock(x))
+    if (has_handler(x) && x->route->kind != ROUTE_REDIS && !takes_lock(x) &&
+        (x->method != HTTP_DELETE || strcmp(x->route->path, "/v1/kv") != 0))
         return;
     x->reader = (struct http_body){0};
     abort_request(x);

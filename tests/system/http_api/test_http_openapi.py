@@ -37,6 +37,8 @@ REQUESTS = [
     ("DELETE", "/v1/kv/a"), ("DELETE", "/v1/kv/a"),
     ("POST", LOCK), ("POST", LOCK), ("PUT", LOCK + "&token=1"),
     ("DELETE", "/v1/locks/l?token=1"),
+    ("DELETE", "/v1/kv"), ("DELETE", "/v1/kv?prefix=r"),
+    ("DELETE", "/v1/kv?all=1&dry_run=1"),
     ("GET", "/v1/status"), ("GET", "/v1/openapi.yaml"),
 ]
 

@@ -102,7 +102,10 @@ def guarded_requests():
         if kind in ("CONSOLE_FILE", "CONSOLE_SESSION"):
             continue
         for method in re.findall("[A-Z]+", methods):
-            if kind != "REDIS":
+            if (method, path) == ("DELETE", "/v1/kv"):
+                for query in ("all=1", "prefix=h", "prefix=h&dry_run=1"):
+                    yield method, f"{path}?{query}", None
+            elif kind != "REDIS":
                 query = "?prefix=" if path == "/v1/watch" else \
                     "?incr=1" if method == "POST" else ""
                 key = "hidden.json" if "json" in path else "hidden"

@@ -17,6 +17,7 @@ enum {
     POOLED_MAX = 256,
     REQUESTS_MAX = 4096, /* the native frontend's limit per connection */
     RUNNING_SCANS_MAX = 64, /* per client */
+    RUNNING_DELETES_MAX = 4, /* of ranges; each has up to 513 requests */
     IDLE_TICKS = 300,
 };
 
@@ -29,6 +30,7 @@ struct pooled {
     size_t host_size;  /* length of "host:" in login.from */
     char keyspace[KEYSPACE_NAME_MAX + 1];
     bool patient;
+    bool deletes; /* it is only for deleting ranges */
     unsigned users, idle_ticks;
     struct kv_queue waiting;
     TAILQ_ENTRY(pooled) link;
@@ -51,6 +53,8 @@ static bool is_unused(const struct pooled *c)
 
 static bool has_room(const struct pooled *c)
 {
+    if (c->deletes)
+        return c->users < RUNNING_DELETES_MAX;
     return c->keyspace[0] ? c->users < REQUESTS_MAX
                           : c->client.scans < RUNNING_SCANS_MAX;
 }
@@ -202,12 +206,12 @@ static bool same_login(const struct login_context *a,
 
 static struct pooled *find(struct pool *pool, const struct login_context *login,
                            const char *address, const char *keyspace,
-                           bool patient)
+                           bool patient, bool deletes)
 {
     struct pooled *c;
 
     TAILQ_FOREACH(c, &pool->clients, link)
-        if (c->patient == patient &&
+        if (c->patient == patient && c->deletes == deletes &&
             !strncmp(c->login.from, address, c->host_size) &&
             !strcmp(c->keyspace, keyspace) && same_login(&c->login, login))
             return c;
@@ -262,12 +266,13 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
 {
     const bool stream = operation == KV_SCAN || operation == KV_WATCH;
     const bool patient = !stream && !q->text[KV_TIMEOUT_MS].data;
+    const bool deletes = operation == KV_DELETE_RANGE;
     const char *keyspace = stream ? "" : kv_query_string(q, KV_KEYSPACE);
     int64_t *timeout_ms = &q->number[KV_TIMEOUT_MS];
     struct pool *pool = exchange_loop_state(x, &module);
     const struct login_context *login = exchange_login(x);
     const char *address = login->from;
-    struct pooled *c = find(pool, login, address, keyspace, patient);
+    struct pooled *c = find(pool, login, address, keyspace, patient, deletes);
     struct kv_queue *queue;
 
     if (!pool->l->shard) {
@@ -276,14 +281,14 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
     }
     if (!c && pool->count >= BY_HOST_MAX) {
         address = shared_address;
-        c = find(pool, login, address, keyspace, patient);
+        c = find(pool, login, address, keyspace, patient, deletes);
     }
     queue = queue_for(pool, c, operation);
     if (queue) {
         kv_backlog_add(&pool->backlog, queue, x, r, MS((uint64_t)*timeout_ms));
         return NULL;
     }
-    if (pool->backlog.resuming && operation != KV_SCAN) {
+    if (pool->backlog.resuming && operation != KV_SCAN && !deletes) {
         duration left = instant_since(pool->backlog.deadline, node_now());
         *timeout_ms = MAX_OF((int64_t)left.ms, INT64_C(1));
     }
@@ -292,6 +297,7 @@ struct kv_client *kv_pool_acquire(struct exchange *x,
     TAILQ_REMOVE(&pool->clients, c, link);
     TAILQ_INSERT_HEAD(&pool->clients, c, link);
     c->patient = patient;
+    c->deletes = deletes;
     c->users++;
     c->idle_ticks = 0;
     return &c->client;

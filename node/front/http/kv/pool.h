@@ -1,9 +1,9 @@
 /* pool.h - a loop's pool of in-process instances of the client library.
  *
  * Requests share a client if they have the same login, keyspace and source
- * host. Scans and watches have clients of their own, so their pages never delay
- * a single-key request. A client always reads its connection: a slow HTTP
- * reader pauses only its own stream.
+ * host. Scans, watches and deletes of ranges have separate clients, so they
+ * never delay a single-key request. A client always reads its connection: a
+ * slow HTTP reader pauses only its own stream.
  *
  * Each client has its own queue for the requests beyond its limit, so a burst
  * from one login does not make another wait. A further queue holds the requests

@@ -14,6 +14,7 @@ enum {
     ONE_KEY = KV_GET | KV_PUT | KV_DELETE | KV_POST | KV_PATCH,
     RANGE = KV_SCAN | KV_WATCH,
     LOCKS = KV_LOCK | KV_RENEW | KV_UNLOCK,
+    ANY_RANGE = RANGE | KV_DELETE_RANGE,
     TIMEOUT_DEFAULT_MS = 10000,
     NAME_SHOWN_MAX = 40,
 };
@@ -28,18 +29,18 @@ static const struct parameter {
     int64_t min, max;
     bool only_documents;
 } parameters[KV_PARAMETERS] = {
-    [KV_KEYSPACE] = {"keyspace", ONE_KEY | RANGE | LOCKS, TEXT, 0, 0},
-    [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | RANGE | LOCKS, INTEGER, 1,
+    [KV_KEYSPACE] = {"keyspace", ONE_KEY | ANY_RANGE | LOCKS, TEXT, 0, 0},
+    [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | ANY_RANGE | LOCKS, INTEGER, 1,
                        60000},
     [KV_KEY] = {"key", ONE_KEY | KV_WATCH | LOCKS, BYTES, 0, 0},
     [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST | KV_PATCH | KV_LOCK | KV_RENEW,
                    INTEGER, 1, TTL_MAX_MS},
     [KV_KEEP_TTL] = {"keep_ttl", KV_PUT | KV_POST, BOOLEAN, 0, 0},
     [KV_INCR] = {"incr", KV_POST, INTEGER, INT64_MIN, INT64_MAX},
-    [KV_PREFIX] = {"prefix", RANGE, BYTES, 0, 0},
-    [KV_BEGIN] = {"begin", RANGE, BYTES, 0, 0},
-    [KV_END] = {"end", RANGE, BYTES, 0, 0},
-    [KV_MATCH] = {"match", KV_SCAN, BYTES, 0, 0},
+    [KV_PREFIX] = {"prefix", ANY_RANGE, BYTES, 0, 0},
+    [KV_BEGIN] = {"begin", ANY_RANGE, BYTES, 0, 0},
+    [KV_END] = {"end", ANY_RANGE, BYTES, 0, 0},
+    [KV_MATCH] = {"match", KV_SCAN | KV_DELETE_RANGE, BYTES, 0, 0},
     [KV_LIMIT] = {"limit", KV_SCAN, INTEGER, 1, INT64_MAX},
     [KV_REVERSE] = {"reverse", KV_SCAN, BOOLEAN, 0, 0},
     [KV_KEYS_ONLY] = {"keys_only", RANGE, BOOLEAN, 0, 0},
@@ -59,6 +60,8 @@ static const struct parameter {
     [KV_WAIT_MS] = {"wait_ms", KV_LOCK, INTEGER, 0, 3600000},
     [KV_OWNER] = {"owner", KV_LOCK, BYTES, 0, 0},
     [KV_TOKEN] = {"token", KV_RENEW | KV_UNLOCK, INTEGER, 1, INT64_MAX},
+    [KV_ALL] = {"all", KV_DELETE_RANGE, BOOLEAN, 0, 0},
+    [KV_DRY_RUN] = {"dry_run", KV_DELETE_RANGE, BOOLEAN, 0, 0},
     [KV_STALE] = {"stale", KV_GET | KV_SCAN, BOOLEAN, 0, 0},
 };
 
