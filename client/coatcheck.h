@@ -607,6 +607,11 @@ enum coat_status coat_transact(struct coat_client *client,
 int coat_transaction_results(struct coat_bytes value, int *first,
                              struct coat_reply *out, unsigned n);
 
+/* From the same `value`: the index of the first condition that did not hold: 0,
+ * 1, ..., not counting a fence. Returns -1 if the first list was executed, or
+ * if the cluster is below feature level 10. */
+int coat_transaction_failed_condition(struct coat_bytes value);
+
 /* ---- many keys at once: fast, but not atomic ---- */
 
 /* Called for each key when its request has ended, in any order; `place` is the

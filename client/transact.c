@@ -298,3 +298,10 @@ int coat_transaction_results(struct coat_bytes value, int *first,
         *first = ran == 1;
     return (int)count;
 }
+
+int coat_transaction_failed_condition(struct coat_bytes value)
+{
+    return coat_transaction_results(value, NULL, NULL, 0) < 0
+               ? -1
+               : ((const uint8_t *)value.data)[1] - 1;
+}

@@ -152,7 +152,7 @@ include(front/http/console/console.cmake)
 target_sources(coat_front PRIVATE
   front/http/kv/backlog.c
   front/http/kv/format.c front/http/kv/key.c front/http/kv/openapi.c
-  front/http/kv/delete_range.c front/http/kv/lock.c
+  front/http/kv/delete_range.c front/http/kv/lock.c front/http/kv/txn.c
   front/http/kv/pool.c front/http/kv/query.c front/http/kv/scan.c
   front/http/kv/streams.c front/http/kv/watch.c front/http/kv/keyed_write.c)
 target_link_libraries(coat_front PRIVATE coat_client)

@@ -87,6 +87,7 @@ enum {
     LEVEL_OF_STOPPED_PLACING = 9, /* a cancelled move is not planned again */
 
     LEVEL_OF_BACKUP_FORMATS = 10, /* a manifest's format is its level */
+    LEVEL_OF_FAILED_CONDITIONS = 10, /* a transaction names the first one */
     LEVEL_OF_CLEANUP = 10, /* stores record the cleanup after a flush */
     LEVEL_OF_LOCK_QUEUES = 10, /* waiters for a lock queue at its leader */
     LEVEL_OF_NAMING_LEADERS = 10, /* sentinels prefer leaders and heavy nodes */

@@ -364,6 +364,71 @@ paths:
         "412": {$ref: "#/components/responses/Error"}
         default: {$ref: "#/components/responses/Error"}
 
+  /v1/txn:
+    post:
+      operationId: transact
+      summary: Run `then` if all conditions hold, and otherwise `else`
+      parameters:
+        - $ref: "#/components/parameters/keyspace"
+        - $ref: "#/components/parameters/timeout_ms"
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              additionalProperties: false
+              properties:
+                if:
+                  type: array
+                  items:
+                    type: object
+                    description: A key, and one of version, value and number.
+                    properties:
+                      key: {type: string}
+                      key_base64: {type: string}
+                      is: {enum: ["=", "!=", "<", ">", "<=", ">="]}
+                      version: {type: string}
+                      value: {type: string}
+                      value_base64: {type: string}
+                      number: {type: string}
+                fence:
+                  type: array
+                  maxItems: 1
+                  items:
+                    type: object
+                    required: [token]
+                    properties:
+                      key: {type: string}
+                      key_base64: {type: string}
+                      token: {type: string}
+                then: {$ref: "#/components/schemas/Operations"}
+                else: {$ref: "#/components/schemas/Operations"}
+      responses:
+        "200":
+          description: The list that ran, and a result for each operation.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [ran, results]
+                properties:
+                  ran: {enum: [then, else]}
+                  failed_condition:
+                    type: integer
+                    description: An index into `if`; needs feature level 10.
+                  results:
+                    type: array
+                    items:
+                      type: object
+                      required: [status, version]
+                      properties:
+                        status: {enum: [OK, NOT_FOUND]}
+                        version: {type: string}
+                        value: {type: string}
+                        value_base64: {type: string}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/status:
     get:
       operationId: status
@@ -702,6 +767,19 @@ components:
       properties:
         prefix: {type: string}
         prefix_base64: {type: string, contentEncoding: base64}
+    Operations:
+      type: array
+      items:
+        type: object
+        required: [op]
+        properties:
+          op: {enum: [get, set, del, incr, append, expire]}
+          key: {type: string}
+          key_base64: {type: string}
+          value: {type: string}
+          value_base64: {type: string}
+          by: {type: integer, format: int64, default: 1}
+          ttl_ms: {type: integer, minimum: 1}
     ScanEnd:
       type: object
       required: [done, count, cursor]

@@ -96,8 +96,9 @@
  * place in the reply's argument. So does a reply beyond 16 MiB: TOO_LARGE.
  * A value that is to be compared as a number and is none ends it, too, whatever
  * the other compares say: NOT_A_NUMBER, with -1 less the compare's place.
- * Its reply's value: u8 1 if the first list ran, else 0 | u8 0 | u16 n | n
- * times {u32 size, a reply as operation_reply_encode writes it}.
+ * Its reply's value: u8 1 if the first list ran, else 0 | u8 failed | u16 n | n
+ * times {u32 size, a reply as operation_reply_encode writes it}. From level 10,
+ * `failed` is the first compare that did not hold, from 1; otherwise it is 0.
  *
  * Pure. All decoders check bounds; any thread. */
 #ifndef PROTO_OP_OPERATION_H

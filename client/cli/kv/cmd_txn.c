@@ -57,7 +57,8 @@ static const struct argp argp = {
     "  then|else expire KEY TIME\n"
     "Quote words that contain spaces with \"...\" or '...'. `then` clauses "
     "come before `else` clauses. Exits with 0 if `then` ran, with 1 if `else` "
-    "did. A RELATION is one of = != < > <= >=. Comparing a non-numeric value "
+    "did, and then names the first condition that failed. "
+    "A RELATION is one of = != < > <= >=. Comparing a non-numeric value "
     "as a number is an error, and nothing is done. `if fence` presents a "
     "lock's TOKEN for KEY: if a newer token was presented before, nothing is "
     "done and the command exits with 4.\n"
@@ -300,7 +301,7 @@ static int build(struct cli *cli, struct building *b, const struct txn_args *a)
 
 static void print_results(struct cli *cli, const struct building *b,
                           const struct coat_reply *results, unsigned n,
-                          bool first)
+                          bool first, int condition)
 {
     json_t *list = json_array(), *j;
     unsigned at = 0;
@@ -332,8 +333,17 @@ static void print_results(struct cli *cli, const struct building *b,
     if (cli->output == OUTPUT_JSON) {
         j = json_object();
         json_object_set_new(j, "ran", json_string(first ? "then" : "else"));
+        if (condition >= 0) {
+            json_object_set_new(j, "failed_condition", json_integer(condition));
+            json_set_bytes(j, "failed_clause",
+                           buf_slice(&b->compares[condition]));
+        }
         json_object_set(j, "results", list);
         json_print(j, cli->out);
+    } else if (condition >= 0 && cli->output == OUTPUT_TABLE) {
+        fprintf(cli->err, "coatcheck: txn: '%.*s' does not hold\n",
+                (int)MIN_OF(b->compares[condition].size, (size_t)100),
+                (const char *)b->compares[condition].data);
     }
     json_decref(list);
 }
@@ -364,7 +374,7 @@ static int transact(struct cli *cli, const struct building *b)
     const struct coat_reply *reply;
     struct keys k;
     enum coat_status rv;
-    int first = 0, n, code;
+    int first = 0, n, code, condition;
 
     if (!keys_open(&k, cli))
         return EXIT_USAGE;
@@ -377,7 +387,9 @@ static int transact(struct cli *cli, const struct building *b)
     } else {
         n = coat_transaction_results(reply->value, &first, results,
                                      ARRAY_LEN(results));
-        print_results(cli, b, results, n > 0 ? (unsigned)n : 0, first);
+        condition = coat_transaction_failed_condition(reply->value);
+        print_results(cli, b, results, n > 0 ? (unsigned)n : 0, first,
+                      condition < (int)b->n_compares ? condition : -1);
         code = first ? EXIT_DONE : EXIT_NOT_FOUND;
     }
     keys_close(&k);

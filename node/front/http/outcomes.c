@@ -10,6 +10,7 @@ void http_outcome_begin(struct exchange *x)
 {
     x->timed = x->route && (x->route->kind == ROUTE_REDIS ||
                             !strcmp(x->route->path, "/v1/json/*") ||
+                            !strcmp(x->route->path, "/v1/txn") ||
                             !strncmp(x->route->path, KEYS, strlen(KEYS)));
     if (x->timed)
         x->began_us = (uint32_t)node_now_us().us;

@@ -31,6 +31,7 @@ static const struct route routes[] = {
     {"/v1/watch", GET, ROUTE_API, BODY_SMALL, kv_watch},
     {"/v1/locks/*", POST | PUT | DELETE, ROUTE_API, BODY_SMALL, kv_lock,
      .takes = true},
+    {"/v1/txn", POST, ROUTE_API, BODY_VALUE, kv_txn},
     {"/v1/openapi.yaml", GET, ROUTE_API, BODY_SMALL, kv_openapi},
     {"/v1/*", 0, ROUTE_API, BODY_SMALL, NULL},
 

@@ -9,6 +9,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_assemble.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 
 
 /* Where the step stood. */
@@ -227,8 +228,19 @@ static enum status run(struct doing *d, struct reader *list, unsigned n,
     return STATUS_OK;
 }
 
+/* A client may cancel a write with a lone compare that can never hold, and then
+ * expects an exact reply (given_up_modest_won()). */
+static bool is_void(const struct transaction *t, const struct compare *c)
+{
+    return t->n_compares == 1 && !t->n_then && !t->n_else &&
+           c->what == COMPARE_VERSION && c->relation == RELATION_LESS &&
+           !c->version;
+}
+
+/* `*failed`: the compare that the reply names, from 1; or unchanged. */
 static enum status decide(struct doing *d, struct slice route,
-                          struct transaction *t, bool *holds, int64_t *place)
+                          struct transaction *t, bool *holds, uint8_t *failed,
+                          int64_t *place)
 {
     *holds = true;
     for (unsigned i = 0; i < t->n_compares; i++) {
@@ -241,6 +253,9 @@ static enum status decide(struct doing *d, struct slice route,
             *place = -1 - (int64_t)i;
         if (st != STATUS_OK)
             return st;
+        if (*holds && !one && !is_void(t, &c) &&
+            d->s->entry.level >= LEVEL_OF_FAILED_CONDITIONS)
+            *failed = (uint8_t)(i + 1);
         *holds &= one;
     }
     return STATUS_OK;
@@ -251,8 +266,9 @@ static enum status execute(struct doing *d, struct slice route,
 {
     struct buf *replies = &d->s->replies;
     bool holds;
+    uint8_t failed = 0;
     unsigned n;
-    enum status st = decide(d, route, t, &holds, place);
+    enum status st = decide(d, route, t, &holds, &failed, place);
     struct operation skipped;
 
     if (st == STATUS_OK)
@@ -264,7 +280,7 @@ static enum status execute(struct doing *d, struct slice route,
         if (operation_decode(&t->operations, &skipped) != STATUS_OK)
             return STATUS_CORRUPT;
     buf_u8(replies, holds);
-    buf_u8(replies, 0);
+    buf_u8(replies, failed);
     buf_u16(replies, (uint16_t)n);
     return run(d, &t->operations, n, place);
 }

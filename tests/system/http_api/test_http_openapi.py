@@ -39,6 +39,8 @@ REQUESTS = [
     ("DELETE", "/v1/locks/l?token=1"),
     ("DELETE", "/v1/kv"), ("DELETE", "/v1/kv?prefix=r"),
     ("DELETE", "/v1/kv?all=1&dry_run=1"),
+    ("POST", "/v1/txn", {"if": [{"key": "a", "version": "1"}],
+                         "else": [{"op": "incr", "key": "n"}]}),
     ("GET", "/v1/status"), ("GET", "/v1/openapi.yaml"),
 ]
 

@@ -105,6 +105,9 @@ def guarded_requests():
             if (method, path) == ("DELETE", "/v1/kv"):
                 for query in ("all=1", "prefix=h", "prefix=h&dry_run=1"):
                     yield method, f"{path}?{query}", None
+            elif path == "/v1/txn":
+                yield method, path, {"if": [{"key": "hidden", "value": "x"}]}
+                yield method, path, {"then": [{"op": "get", "key": "hidden"}]}
             elif kind != "REDIS":
                 query = "?prefix=" if path == "/v1/watch" else \
                     "?incr=1" if method == "POST" else ""

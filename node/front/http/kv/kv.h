@@ -9,6 +9,7 @@ exchange_handler kv_range;   /* /v1/kv */
 exchange_handler kv_scan;    /* its GET */
 exchange_handler kv_watch;   /* /v1/watch */
 exchange_handler kv_lock;    /* /v1/locks/NAME */
+exchange_handler kv_txn;     /* /v1/txn */
 exchange_handler kv_openapi; /* /v1/openapi.yaml */
 
 #endif

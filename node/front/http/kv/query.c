@@ -15,6 +15,7 @@ enum {
     RANGE = KV_SCAN | KV_WATCH,
     LOCKS = KV_LOCK | KV_RENEW | KV_UNLOCK,
     ANY_RANGE = RANGE | KV_DELETE_RANGE,
+    ANY = ONE_KEY | ANY_RANGE | LOCKS | KV_TXN,
     TIMEOUT_DEFAULT_MS = 10000,
     NAME_SHOWN_MAX = 40,
 };
@@ -29,9 +30,8 @@ static const struct parameter {
     int64_t min, max;
     bool only_documents;
 } parameters[KV_PARAMETERS] = {
-    [KV_KEYSPACE] = {"keyspace", ONE_KEY | ANY_RANGE | LOCKS, TEXT, 0, 0},
-    [KV_TIMEOUT_MS] = {"timeout_ms", ONE_KEY | ANY_RANGE | LOCKS, INTEGER, 1,
-                       60000},
+    [KV_KEYSPACE] = {"keyspace", ANY, TEXT, 0, 0},
+    [KV_TIMEOUT_MS] = {"timeout_ms", ANY, INTEGER, 1, 60000},
     [KV_KEY] = {"key", ONE_KEY | KV_WATCH | LOCKS, BYTES, 0, 0},
     [KV_TTL_MS] = {"ttl_ms", KV_PUT | KV_POST | KV_PATCH | KV_LOCK | KV_RENEW,
                    INTEGER, 1, TTL_MAX_MS},
@@ -147,7 +147,7 @@ static bool check(const struct http_request *r, enum kv_operation operation,
         return refuse(q, "POST requires ?incr=N; use PUT to store a value");
     if (operation & LOCKS && r->body.size)
         return refuse(q, "a request for a lock takes parameters, but no body");
-    if (!(operation & (KV_PUT | KV_PATCH)) && r->body.size)
+    if (!(operation & (KV_PUT | KV_PATCH | KV_TXN)) && r->body.size)
         return refuse(q, "only PUT %s a body",
                       q->document ? "and PATCH take" : "takes");
     /* JSON.GET could take a bare name for one of its options. */

@@ -17,6 +17,7 @@ enum kv_operation {
     KV_GET = 1, KV_PUT = 2, KV_DELETE = 4, KV_POST = 8, KV_SCAN = 16,
     KV_WATCH = 32, KV_PATCH = 64,
     KV_LOCK = 128, KV_RENEW = 256, KV_UNLOCK = 512, KV_DELETE_RANGE = 1024,
+    KV_TXN = 2048,
 };
 
 struct kv_query {

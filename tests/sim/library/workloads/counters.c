@@ -2,10 +2,12 @@
  * transactions, which also increment a total in another slot.
  *
  * An increment runs once if it succeeds, at most once if it ends UNKNOWN, and
- * otherwise never. Results follow real time, and the order on each lane. */
+ * otherwise never. Results follow real time, and the order on each lane. A
+ * transaction names its first failed condition, also in a cached reply. */
 #include "tests/sim/library/program.h"
 
 enum { KEYS = 3, TOTAL = KEYS, PROGRAMS = 3, LANES = 3, CALLS_MAX = 1 << 15 };
+enum { CONDITIONS = 3 };
 
 static struct increment {
     unsigned key, lane, program;
@@ -32,6 +34,23 @@ static void note_result(unsigned k, int64_t n)
     c->done++;
 }
 
+/* The conditions of a transaction fail from this index on. */
+static int first_failure(uint64_t number)
+{
+    return (int)(number % (CONDITIONS + 1));
+}
+
+static void check_condition(const struct coat_reply *r, uint64_t number)
+{
+    const int named = coat_transaction_failed_condition(r->value);
+    const int failed =
+        first_failure(number) < CONDITIONS ? first_failure(number) : -1;
+
+    if (named != failed &&
+        (named >= 0 || apps.trial->c.o.level >= LEVEL_OF_FAILED_CONDITIONS))
+        app_fail("a transaction names condition %d, not %d", named, failed);
+}
+
 static void on_reply(struct program *p UNUSED, const struct coat_reply *r,
                      uint64_t number)
 {
@@ -46,6 +65,7 @@ static void on_reply(struct program *p UNUSED, const struct coat_reply *r,
     if (x->is_transaction) {
         if (coat_transaction_results(r->value, NULL, results, 2) != 2)
             app_fail("a transaction lacks its results");
+        check_condition(r, number);
         x->result = results[0].number;
         note_result(TOTAL, results[1].number);
     }
@@ -72,8 +92,16 @@ static void submit(struct program *p, unsigned k, bool is_transaction)
         return;
     }
     t = coat_transaction_new();
-    coat_transaction_incr(t, key, 1, NULL);
-    coat_transaction_incr(t, text_of("counter%u", TOTAL), 1, NULL);
+    for (int i = 0; i < CONDITIONS; i++)
+        coat_transaction_if_value(
+            t, key,
+            i < first_failure(n_calls - 1) ? COAT_NOT_EQUAL : COAT_EQUAL,
+            COAT_STR("no number"));
+    for (unsigned list = 0; list < 2; list++) {
+        coat_transaction_incr(t, key, 1, NULL);
+        coat_transaction_incr(t, text_of("counter%u", TOTAL), 1, NULL);
+        coat_transaction_else(t);
+    }
     program_submitted(coat_transact(p->client, t, &how, program_replied, call));
     coat_transaction_free(t);
 }

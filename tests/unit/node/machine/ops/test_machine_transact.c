@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "proto/base/decimal.h"
+#include "proto/levels.h"
 
 static struct rig r;
 static struct buf bytes; /* of the transaction */
@@ -85,6 +86,26 @@ static struct operation_reply reply(unsigned place, bool *first)
 }
 
 #define FIXTURE_TEST(f) TEST_WITH(f, setup, teardown)
+
+/* Broken: old entries would replay with other cached replies, or released
+ * clients would not recognize the reply to their void. */
+FIXTURE_TEST(the_first_failed_compare_is_named_from_level_10)
+{
+    begin(3, 0, 0);
+    compare(COMPARE_VERSION, RELATION_EQUAL, "a", 0, "");
+    compare(COMPARE_VALUE, RELATION_EQUAL, "a", 0, "x");
+    compare(COMPARE_VALUE, RELATION_EQUAL, "a", 0, "y");
+    r.level = LEVEL_OF_FAILED_CONDITIONS - 1;
+    assert_int_equal(run(), STATUS_OK);
+    assert_memory_equal(rig_value(&r, 0).data, "\0\0\0\0", 4);
+    r.level = LEVEL_OF_FAILED_CONDITIONS;
+    assert_int_equal(run(), STATUS_OK);
+    assert_memory_equal(rig_value(&r, 0).data, "\0\2\0\0", 4);
+    begin(1, 0, 0);
+    compare(COMPARE_VERSION, RELATION_LESS, "a", 0, "");
+    assert_int_equal(run(), STATUS_OK);
+    assert_memory_equal(rig_value(&r, 0).data, "\0\0\0\0", 4);
+}
 
 /* Broken: money would be made or lost. */
 FIXTURE_TEST(the_list_that_the_compares_choose_runs)
