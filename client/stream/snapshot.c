@@ -179,8 +179,9 @@ static void retry(struct snapshot *s)
 
         s->wait_ms += rng_below(&c->rng, (uint64_t)DELAY_MS << doublings);
         s->delays++;
-        map_fetch_want(c);
     }
+    if (s->wait_ms)
+        map_fetch_want(c);
     s->conflict = false;
     s->next = instant_add(now, MS(s->wait_ms));
     if (!s->wait_ms && !instant_reached(engine_active_now(c), s->deadline))
@@ -266,6 +267,8 @@ static void on_step(const struct coat_reply *reply, void *user)
     if (reply->status == COAT_NOT_MET && reply->deadline) {
         delay(s, 1 + reply->deadline,
               "too many are open, or they have paused writes too often");
+    } else if (reply->status == COAT_NOT_MET && s->step < SNAPSHOT_HOLD) {
+        delay(s, DELAY_MS, "groups or slots keep moving");
     } else if (reply->status == COAT_NOT_MET) {
         s->conflict = true;
     } else if (reply->status ||

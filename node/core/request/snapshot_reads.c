@@ -11,6 +11,7 @@
 #include "node/core/watch/watches.h"
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/scan_run.h"
+#include "proto/base/glob.h"
 #include "proto/base/planted.h"
 #include "proto/slot.h"
 
@@ -270,26 +271,35 @@ bool snapshot_reads_serve(struct shard *s, struct replica *r,
 
 /* ---- reads ---- */
 
+static bool covers(const struct scan *scan, struct slice prefix,
+                   struct slice key)
+{
+    return slice_compare(key, scan->begin) >= 0 &&
+           (!scan->end.size || slice_compare(key, scan->end) < 0) &&
+           slice_equal(prefix,
+                       slice_of(key.data, MIN_OF(key.size, prefix.size)));
+}
+
 /* Looks at the changes rather than at the keys, so it also sees a key that came
  * and went. Returns true if the history no longer reaches back that far. */
 static bool has_changed(const struct replica *r, const struct read *x,
                         const struct scan *scan)
 {
     const struct recent *h = &r->watched->recent;
+    struct buf prefix = {0};
     struct recent_place at;
     struct watch_event e;
     uint32_t keyspace;
+    bool changed = !recent_find(h, x->snapshot.version, &at);
 
-    if (!recent_find(h, x->snapshot.version, &at))
-        return true;
-    while (recent_next(h, &at, &keyspace, &e) != RECENT_END)
-        if (watch_is_mark(e.kind) ||
-            (keyspace == x->keyspace &&
-             (change_is_flush(e.kind, e.key) ||
-              (slice_compare(e.key, scan->begin) >= 0 &&
-               (!scan->end.size || slice_compare(e.key, scan->end) < 0)))))
-            return !PLANTED(SNAPSHOT_UNCHECKED);
-    return false;
+    glob_prefix(scan->pattern, &prefix);
+    while (!changed && recent_next(h, &at, &keyspace, &e) != RECENT_END)
+        changed = watch_is_mark(e.kind) ||
+                  (keyspace == x->keyspace &&
+                   (change_is_flush(e.kind, e.key) ||
+                    covers(scan, buf_slice(&prefix), e.key)));
+    buf_release(&prefix);
+    return changed && !PLANTED(SNAPSHOT_UNCHECKED);
 }
 
 static void note_keyspace(struct snapshot_view *v, uint32_t id)
