@@ -229,6 +229,10 @@ UNTESTED |= {f"deploy/tarball/{name}.c":
              for name in ("isolate", "launcher")}
 UNTESTED["deploy/deps/raft_probe.c"] = \
     "see tests/system/deployment/test_setup.py"
+UNTESTED["proto/op/snapshot.c"] = \
+    "tested with its server, in test_snapshot_reads.c"
+UNTESTED["client/stream/snapshot.c"] = \
+    "needs a cluster: tests/sim/library/workloads/snapshots.c"
 UNTESTED["client/stream/command.c"] = \
     "see tests/system/native_api/test_commands.py"
 UNTESTED |= {name: "see tests/sim/library/workloads/positions.c"

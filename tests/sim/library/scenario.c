@@ -75,12 +75,15 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
 {
     const unsigned blocking = 1u << WORKLOAD_queues | 1u << WORKLOAD_streams;
     const enum scene scene = scene_of(x->o.seed);
-    unsigned chosen = 1u << x->o.seed % WORKLOAD_KINDS;
+    unsigned chosen = 1u << x->o.seed % WORKLOAD_snapshots;
 
-    chosen |= 1u << below(rng, WORKLOAD_KINDS);
-    chosen |= 1u << below(rng, WORKLOAD_KINDS);
+    chosen |= 1u << below(rng, WORKLOAD_snapshots);
+    chosen |= 1u << below(rng, WORKLOAD_snapshots);
     if (scene == SCENE_STRANDED) /* it is long */
         return 1u << WORKLOAD_watches;
+    /* It is not drawn, because its pauses would slow down most trials. */
+    if (x->o.seed % 8 == 2 && x->o.level >= LEVEL_OF_SNAPSHOT_READS)
+        chosen |= 1u << WORKLOAD_snapshots;
     if (scene)
         chosen |= 1u << (scene == SCENE_STALL ? WORKLOAD_queues
                                               : WORKLOAD_watches);
