@@ -216,6 +216,12 @@ paths:
           in: query
           description: Ends the scan with a cursor after about this time.
           schema: {type: integer, minimum: 1, maximum: 60000}
+        - name: snapshot
+          in: query
+          description: >-
+            Shows all keys at one moment, also on the pages that the cursor
+            leads to. If that state is lost, the scan fails with COMPACTED.
+          schema: {type: boolean}
         - {name: limit, in: query, schema: {type: integer, minimum: 1}}
         - {name: reverse, in: query, schema: {type: boolean}}
         - $ref: "#/components/parameters/documents"
