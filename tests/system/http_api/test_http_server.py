@@ -105,6 +105,10 @@ def guarded_requests():
             if (method, path) == ("DELETE", "/v1/kv"):
                 for query in ("all=1", "prefix=h", "prefix=h&dry_run=1"):
                     yield method, f"{path}?{query}", None
+            elif path == "/v1/locks/*":
+                query = {"POST": "ttl_ms=100", "PUT": "ttl_ms=100&token=1",
+                         "DELETE": "token=1"}[method]
+                yield method, f"/v1/locks/hidden?{query}", None
             elif path == "/v1/txn":
                 yield method, path, {"if": [{"key": "hidden", "value": "x"}]}
                 yield method, path, {"then": [{"op": "get", "key": "hidden"}]}
