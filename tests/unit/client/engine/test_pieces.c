@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/engine/pieces.h"
+#include "client/stream/snapshot.h"
 
 static struct coat_client client;
 static struct {
@@ -13,6 +14,7 @@ static struct {
     enum coat_status refusal;
 } asked;
 static char told[64];
+static unsigned asked_of_view;
 
 enum coat_status operate_submit(struct coat_client *c UNUSED,
                                 const struct operation *o,
@@ -24,6 +26,16 @@ enum coat_status operate_submit(struct coat_client *c UNUSED,
     asked.on_reply = on_reply;
     asked.user = user;
     return asked.refusal;
+}
+
+enum status snapshot_submit(struct snapshot_part *p UNUSED,
+                            const char *keyspace, const struct operation *o,
+                            coat_on_reply *on_reply, void *user,
+                            uint64_t *id UNUSED)
+{
+    assert_string_equal(keyspace, "other");
+    asked_of_view++;
+    return (enum status)operate_submit(&client, o, NULL, on_reply, user);
 }
 
 static void tell(const struct coat_reply *r, void *user UNUSED)
@@ -68,6 +80,23 @@ TEST(what_was_broken_off_is_read_anew)
     assert_int_equal(asked.o.if_version, 9);
     reply(COAT_OK, "ef", 0);
     assert_string_equal(told, "OK abcdef");
+}
+
+/* Breaks if a later piece is read from the present. */
+TEST(all_pieces_come_from_the_snapshot)
+{
+    const struct operation o = {.op = OP_LOOK, .value = slice_str("words")};
+    struct snapshot snapshot = {.flow.client = &client};
+    struct snapshot_part part = {&snapshot};
+
+    told[0] = 0;
+    asked.refusal = COAT_OK;
+    assert_int_equal(pieces_submit_in(&part, "other", &o, 6, tell, NULL),
+                     COAT_OK);
+    reply(COAT_OK, "ab", 7);
+    reply(COAT_OK, "cd", 0);
+    assert_string_equal(told, "OK abcd");
+    assert_int_equal(asked_of_view, 2);
 }
 
 /* Breaks if a partial reply is returned as complete, or the read retries
