@@ -161,7 +161,8 @@ static bool backup_has_turn(const struct shard *s, const struct replica *r)
 
 bool backup_barrier_join(struct shard *s, struct replica *r, uint64_t *wait_ms)
 {
-    const instant limit = instant_add(s->now, MS(PAUSE_SHARE * PAUSE_SAVED_MS));
+    const instant limit =
+        instant_add(s->now, MS((uint64_t)PAUSE_SHARE * PAUSE_SAVED_MS));
 
     charge(s, r);
     *wait_ms = backup_has_turn(s, r) ? BACKUP_TURN_MS
