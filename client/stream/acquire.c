@@ -25,6 +25,8 @@ struct acquisition {
     uint64_t since; /* our first arrival, on the group clock */
     bool queued;    /* a leader may have our wait */
     bool must_wait; /* the last attempt found the lock held */
+    bool ticketed;  /* the last SET had a ticket */
+    bool plain;     /* the next one has none: its node is not upgraded yet */
 
     struct request *request; /* outstanding, or NULL; not a long poll */
     uint64_t poll;           /* the outstanding long poll, or 0 */
@@ -166,7 +168,10 @@ static void on_attempt(const struct coat_reply *reply, void *user)
     const enum coat_status st = reply->status;
 
     a->request = NULL;
-    if (st == COAT_NOT_MET || st == COAT_NOT_FOUND) {
+    a->plain = st == COAT_WRONG_VERSION && a->ticketed;
+    if (a->plain) {
+        a->ticketed = false;
+    } else if (st == COAT_NOT_MET || st == COAT_NOT_FOUND) {
         a->token = a->late = 0;
         on_held(a, reply);
     } else if (st) {
@@ -244,8 +249,7 @@ static struct operation set_of(const struct acquisition *a)
 {
     return (struct operation){.op = OP_SET,
                               .flags = OPERATION_IF_ABSENT | OPERATION_TTL,
-                              .argument =
-                                  has_queues(a->flow.client) ? a->id : 0,
+                              .argument = a->ticketed ? a->id : 0,
                               .key = a->name,
                               .value = a->owner,
                               .expire = a->q.ttl};
@@ -267,6 +271,7 @@ static void send_request(struct acquisition *a)
         o.flags = OPERATION_IF_VERSION | OPERATION_TTL;
         o.expire = a->q.ttl;
     } else if (c->routes.map) {
+        a->ticketed = has_queues(c) && !a->plain;
         o = set_of(a);
     } else {
         o.op = OP_GET;
@@ -275,8 +280,9 @@ static void send_request(struct acquisition *a)
     }
     a->asked_at = lease_now();
     rv = operate_start(c, &o, &a->q.how,
-                       o.op == OP_SET && !PLANTED(LOCK_NOT_AWAITED), on_reply,
-                       a, &a->request);
+                       o.op == OP_SET && !c->settings.at_most_once &&
+                           !PLANTED(LOCK_NOT_AWAITED),
+                       on_reply, a, &a->request);
     if (rv) {
         a->request = NULL;
         fail(a, rv, coat_client_refusal(c));

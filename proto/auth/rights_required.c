@@ -287,9 +287,12 @@ static enum lack for_await(const struct holder *h, uint64_t keyspace,
     if (await_decode(o, &a) != STATUS_OK || a.kind == AWAIT_KEY_EVENTS ||
         a.more_keys.size)
         return LACK_ADMIN;
+    /* Whoever may take a lock may wait for it, and end that wait. */
+    if (a.kind == AWAIT_LOCK ||
+        (a.kind == AWAIT_OVER && !for_key(h, RIGHT_WRITE, keyspace, a.key)))
+        return for_key(h, RIGHT_WRITE, keyspace, a.key);
     return for_key(h,
-                   a.kind == AWAIT_ELEMENTS || a.kind == AWAIT_GROUP ||
-                           a.kind == AWAIT_LOCK
+                   a.kind == AWAIT_ELEMENTS || a.kind == AWAIT_GROUP
                        ? RIGHTS_OF_KEYS
                        : RIGHT_READ,
                    keyspace, a.key);

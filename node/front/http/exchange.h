@@ -38,6 +38,9 @@ struct exchange_events {
     /* Called when the output has drained after exchange_has_room() returned
      * false. May be NULL. */
     void (*drain)(void *user);
+    /* Called when the node begins to stop, and waits for the response. May be
+     * NULL. */
+    void (*stopping)(void *user);
 };
 
 /* Registers the callbacks for a response that will be completed later. Required

@@ -28,11 +28,6 @@ static bool has_handler(const struct exchange *x)
     return x->phase >= PHASE_HANDLING && x->phase <= PHASE_STALLED;
 }
 
-static bool takes_lock(const struct exchange *x)
-{
-    return x->route->takes && x->method == HTTP_POST;
-}
-
 /* ---- connections ---- */
 
 static void disconnect(struct exchange *x, const char *why)
@@ -67,7 +62,8 @@ static void on_end(struct conn *conn)
     struct exchange *x = conn_user(conn);
 
     x->half_closed = x->last = true;
-    if (has_handler(x) && x->route->kind != ROUTE_REDIS && !takes_lock(x) &&
+    if (has_handler(x) && x->route->kind != ROUTE_REDIS &&
+        !server_takes_lock(x) &&
         (x->method != HTTP_DELETE || strcmp(x->route->path, "/v1/kv") != 0))
         return;
     x->reader = (struct http_body){0};
@@ -159,7 +155,7 @@ static void check_output(struct exchange *x, void *arg UNUSED)
         interrupt(x, STATUS_UNAUTHENTICATED, "the login has ended");
     else if (!unsent && has_handler(x) &&
              (age_of(x) >= HALF_CLOSED_TICKS ||
-              (x->half_closed && takes_lock(x))))
+              (x->half_closed && server_takes_lock(x))))
         abort_request(x);
     else if (age_of(x) >=
              (route_needs_login(x->route) ? READER_TICKS : TIMEOUT_TICKS))
@@ -258,6 +254,12 @@ static void continue_shutdown(struct http_server *s)
     s->n_modules = 0;
 }
 
+static void announce_stop(struct exchange *x, void *arg UNUSED)
+{
+    if (x->events && x->events->stopping)
+        x->events->stopping(x->user);
+}
+
 /* Begins the shutdown. The node calls this again when it stops waiting for
  * replies, which fails the remaining requests. */
 static void stop(struct loop *l)
@@ -266,8 +268,8 @@ static void stop(struct loop *l)
 
     listener_free(s->listener);
     s->listener = NULL;
-    if (s->stopping)
-        server_each(s, PHASE_HANDLING, fail_unknown, NULL);
+    server_each(s, PHASE_HANDLING, s->stopping ? fail_unknown : announce_stop,
+                NULL);
     s->stopping = true;
     continue_shutdown(s);
 }

@@ -99,15 +99,17 @@ static void dispatch(struct exchange *x, const struct http_request *r)
 {
     const struct http_server *s = x->server;
     unsigned busy = s->counts[PHASE_HANDLING] + server_streams(s);
+    const unsigned quarters = server_takes_lock(x) ? 2 : 3;
 
     server_release_head(x);
     if (s->stopping) {
         exchange_fail(x, STATUS_UNAVAILABLE, "the node is stopping");
     } else if (!authenticate_is_valid(x)) {
         exchange_fail(x, STATUS_UNAUTHENTICATED, "the login has ended");
-    } else if (busy >= s->l->node->files.http / 4 * 3) {
+    } else if (busy >= s->l->node->files.http / 4 * quarters) {
         /* Connections with a running handler cannot be evicted. Limit them to
-         * three quarters, so that a health probe can always connect. */
+         * three quarters, so that a health probe can always connect. Waiters
+         * for locks leave room for the holders' requests. */
         exchange_fail(x, STATUS_BUSY, "too many HTTP requests are in progress");
     } else {
         server_move(x, PHASE_HANDLING);

@@ -126,6 +126,11 @@ static inline unsigned server_streams(const struct http_server *s)
     return s->counts[PHASE_STREAMING] + s->counts[PHASE_STALLED];
 }
 
+static inline bool server_takes_lock(const struct exchange *x)
+{
+    return x->route->takes && x->method == HTTP_POST;
+}
+
 /* ---- phases ---- */
 
 /* Adds a new connection to the list of its first phase. */

@@ -53,11 +53,24 @@ def an_http_lock_is_handed_over_and_fences():
 
 
 @test(ci=True)
+def a_stopping_node_refuses_its_lock_waits():
+    """Breaks if the node waits for them, and then answers UNKNOWN."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h, \
+            Http(c.nodes[1]) as waiter:
+        h.request("POST", LOCK)
+        begin_wait(waiter, "next")
+        refused(h.request("POST", LOCK + "&wait_ms=20"), 409, "NOT_MET")
+        c.nodes[1].stop()
+        status = waiter.conn.getresponse().status
+        expect(status == 503, status)
+
+
+@test(ci=True)
 def an_http_lock_needs_rights_on_its_key():
     """Breaks if a user cannot wait for its own lock, or can take another."""
     with guarded(nodes=1, options=API) as c, \
             Http(c.nodes[1], basic("anna", "sesame")) as h:
-        done(c, "role", "add", "some", "--read-write", "default/l")
+        done(c, "role", "add", "some", "--write", "default/l")
         add(c, "anna", "some")
         for _ in range(2):  # the second waits for the first to expire
             r = h.request("POST", "/v1/locks/l?ttl_ms=500&wait_ms=600000")

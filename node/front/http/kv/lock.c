@@ -38,6 +38,14 @@ static void on_cancel(void *user)
         acquire_cancel(k->acquisition);
 }
 
+static void on_stopping(void *user)
+{
+    struct lock_request *k = user;
+
+    if (k->acquisition && k->waits)
+        acquire_cancel(k->acquisition);
+}
+
 static void grant(const struct lock_request *k, const struct acquire_result *r)
 {
     const uint64_t end = lease_end(r->asked_at, k->ttl), now = lease_now();
@@ -59,6 +67,8 @@ static void on_acquired(const struct acquire_result *r, void *user)
         return;
     if (r->status == COAT_NOT_MET)
         exchange_error(k->x, 409, "NOT_MET", r->detail, false);
+    else if (r->status == COAT_CANCELLED)
+        kv_fail(k->x, COAT_UNAVAILABLE, "the node is stopping");
     else if (r->status)
         kv_fail(k->x, r->status, r->detail);
     else
@@ -129,7 +139,8 @@ static const char *check(const struct http_request *r,
 static void start(struct exchange *x, struct kv_client *client,
                   enum kv_operation operation, const struct kv_query *q)
 {
-    static const struct exchange_events events = {.cancel = on_cancel};
+    static const struct exchange_events events = {.cancel = on_cancel,
+                                                  .stopping = on_stopping};
     struct lock_request *k = xmalloc(sizeof *k);
     enum coat_status st;
 

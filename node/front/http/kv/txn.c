@@ -283,7 +283,8 @@ static void on_reply(const struct coat_reply *r, void *user)
 
     if (k->x && !r->status)
         respond(k->x, r->value);
-    else if (k->x && exchange_code_of((enum status)r->status) == 409)
+    else if (k->x && r->status != COAT_FENCED &&
+             exchange_code_of((enum status)r->status) == 409)
         fail_at(k->x, r);
     else if (k->x)
         kv_fail(k->x, r->status, r->detail);
