@@ -24,6 +24,7 @@ enum status scan_snapshot_open(struct coat_scan *s)
         .keyspace = s->keyspace,
         .scan = {.flags = s->flags,
                  .listing = s->listing,
+                 .documents = s->documents,
                  .keys_max = s->page_keys ? s->page_keys : SMALL_KEYS,
                  .bytes_max = s->page_bytes,
                  .key = buf_slice(&s->tag),

@@ -12,7 +12,7 @@ enum {
     QUICK_ATTEMPTS = 16, /* that follow each other without a delay */
     DELAY_MS = 10,
     DELAY_DOUBLINGS = 7,
-    KEEP_MS = SNAPSHOT_IDLE_MS / 4,
+    KEEP_MS = SNAPSHOT_SPARE_MS / 3,
     IDLE_TICKS = 100,
     PART_BYTES = 16, /* in a cursor */
 };

@@ -93,12 +93,12 @@ static const char *for_scan(const struct holder *h, struct slice value)
 
     if (scan_decode(value, &s) != STATUS_OK)
         return "scan";
+    if (s.documents && named(h, "json.get"))
+        return "json.get";
     if (scan_is_get(&s))
         return named(h, "get");
     if (s.flush && named(h, "flushdb"))
         return "flushdb";
-    if (s.documents && named(h, "json.get"))
-        return "json.get";
     return either(named(h, "scan"), s.flags & (SCAN_KEYS_ONLY | SCAN_COUNT_ONLY)
                                         ? NULL
                                         : named(h, "get"));

@@ -32,6 +32,7 @@
 enum {
     SNAPSHOT_REF_BYTES = 44,
     SNAPSHOT_IDLE_MS = 60000, /* an unused view is released after this long */
+    SNAPSHOT_SPARE_MS = 15000, /* or after this, if its user needs another */
 };
 
 #define SNAPSHOT_LOST                                                          \

@@ -3,10 +3,33 @@
 
 #include "node/core/jobs/reaper.h"
 #include "node/core/request/overdue.h"
+#include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/anchors.h"
+#include "node/core/watch/remember.h"
 #include "proto/base/planted.h"
 #include "proto/op/scan.h"
+
+bool page_position_defers(struct shard *s, struct replica *r,
+                          const struct routed *q, struct effects *fx)
+{
+    const struct slice value = q->operation->value;
+    const unsigned step = snapshot_of(q->operation).step;
+    struct scan scan;
+
+    if (!value.size || !(value.data[0] & SCAN_POSITION) ||
+        (step && (step < SNAPSHOT_READ || step > SNAPSHOT_HOLD)) ||
+        scan_decode(value, &scan) != STATUS_OK || !scan.documents ||
+        s->log_full || !gate_is_open(&r->machine.gate, r->applied_clock_ms))
+        return false;
+    r->watched->scans_documents = true;
+    remember_want(s);
+    if (remember_has_documents(s, r))
+        return false;
+    replies_refuse(s, q->from, OP_SCAN, r->group, STATUS_BUSY, fx);
+    return true;
+}
 
 /* A watch would report the expiry of a key that the get has found missing. So
  * the get removes that key and reads again, or else its client must retry.

@@ -8,7 +8,15 @@
 #include "node/core/event.h"
 
 struct read;
+struct replica;
+struct routed;
 struct shard;
+
+/* A watch from the position of a scan of documents needs those that change
+ * after it. So the leader starts to record them, and returns true if it has
+ * told the scan `q` to retry until then. */
+bool page_position_defers(struct shard *s, struct replica *r,
+                          const struct routed *q, struct effects *fx);
 
 /* Call with the page that the store has read for `x`. If it has a position,
  * this changes the page in place, or sets the reply's status to an error.

@@ -9,6 +9,7 @@
 #include "node/core/jobs/leaving.h"
 #include "node/core/move/restore.h"
 #include "node/core/request/blocked.h"
+#include "node/core/request/page_position.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/script_queue.h"
 #include "node/core/request/snapshot_reads.h"
@@ -214,6 +215,13 @@ static bool serve_await(struct shard *s, struct replica *r,
     return true;
 }
 
+static bool serve_scan(struct shard *s, struct replica *r,
+                       const struct routed *q, struct effects *fx)
+{
+    return page_position_defers(s, r, q, fx) ||
+           snapshot_reads_serve(s, r, q, fx);
+}
+
 /* The reply does not wait for the entry that ends the sessions. */
 static bool serve_leave(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx)
@@ -292,7 +300,7 @@ const struct route operation_routes[UINT8_MAX + 1] = {
     [OP_LEAVE] = {.serve = serve_leave,
                   .traits = ROUTE_UNQUEUED | ROUTE_BEST_EFFORT},
     [OP_SCAN] = {.check = check_later, .locate = locate_scan,
-                 .serve = snapshot_reads_serve},
+                 .serve = serve_scan},
     [OP_WATCH] = {.locate = locate_watch,
                   .traits = ROUTE_UNQUEUED | ROUTE_STREAM},
     /* Large writes. */

@@ -26,6 +26,7 @@ struct snapshot_view {
     uint64_t index, version, clock_ms; /* of the state that it shows */
     uint32_t last_keyspace[2];         /* by keyspace_is_together() */
     instant until, end;                /* of its idle time, and of its life */
+    instant used;
     instant hold; /* the end of the write pause that it joined */
     union {
         uint8_t reply[4 + SLOT_TABLE_BYTES]; /* the value of PIN's reply */
@@ -65,6 +66,7 @@ static struct snapshot_view *renew(struct shard *s, uint32_t group,
 
     if (!v || !v->token || v->version != ref->version)
         return NULL;
+    v->used = s->now;
     v->until = instant_min(v->end, instant_add(s->now, MS(SNAPSHOT_IDLE_MS)));
     return v;
 }
@@ -89,11 +91,22 @@ static bool has_room(const struct shard *s, const struct replica *r,
            periods <= SNAPSHOT_PERIODS_MAX / share;
 }
 
+/* A client that reads only a first page leaves its views behind. */
+static void drop_abandoned(struct shard *s, uint32_t group, uint64_t user)
+{
+    for (struct snapshot_view *v = s->snapshot_views; v; v = v->next)
+        if (v->group == group && v->user == user && v->token &&
+            instant_since(s->now, v->used).ms >= SNAPSHOT_SPARE_MS)
+            v->until = s->now;
+}
+
 static struct snapshot_view *add(struct shard *s, const struct replica *r,
                                  const struct snapshot_ref *ref)
 {
     struct snapshot_view *v;
 
+    if (!has_room(s, r, NULL) || !has_room(s, r, &ref->user))
+        drop_abandoned(s, r->group, ref->user);
     if (!has_room(s, r, NULL) || !has_room(s, r, &ref->user))
         return NULL;
     v = xmalloc(sizeof *v);
@@ -318,6 +331,7 @@ static void pin(struct shard *s, const struct replica *r,
     v->version = r->watched->recent.through;
     (void)timekeeper_stamp(s, r, &v->clock_ms);
     v->clock_ms = MAX_OF(v->clock_ms, r->applied_clock_ms);
+    v->used = s->now;
     v->until = instant_add(s->now, MS(SNAPSHOT_IDLE_MS));
     put_u32(v->node, s->o.node);
     memcpy(v->slots, r->slots, sizeof v->slots);

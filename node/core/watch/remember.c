@@ -116,6 +116,11 @@ static uint64_t due_buckets(const struct replica *r)
     return mask;
 }
 
+static bool wants_documents(const struct watched *d)
+{
+    return d->wants_documents || d->scans_documents;
+}
+
 /* Returns the enum change_content that is to be started or renewed. */
 static unsigned due_content(struct shard *s, const struct replica *r)
 {
@@ -126,7 +131,7 @@ static unsigned due_content(struct shard *s, const struct replica *r)
     if (d->wanted_buckets ||
         (d->wants_previous && left(s, r, d->listed_until) <= fresh))
         due |= CONTENT_PREVIOUS;
-    if (d->wants_documents && left(s, r, d->documents_until) <= fresh)
+    if (wants_documents(d) && left(s, r, d->documents_until) <= fresh)
         due |= CONTENT_DOCUMENTS;
     return due;
 }
@@ -150,7 +155,7 @@ static void renew(struct shard *s, struct replica *r, struct effects *fx)
     unsigned due;
 
     d->wanted_buckets = due_buckets(r);
-    if (!d->wants_previous && !d->wants_documents && !d->wanted_buckets)
+    if (!d->wants_previous && !wants_documents(d) && !d->wanted_buckets)
         return;
     if (d->waiting)
         watches_listed(s, r); /* no clock told so before */
@@ -160,6 +165,7 @@ static void renew(struct shard *s, struct replica *r, struct effects *fx)
         if (!d->remembering)
             again = RETRY_MS;
     }
+    d->scans_documents = false;
     shard_wake_by(&s->watches->next_remember, instant_add(s->now, MS(again)));
 }
 

@@ -128,6 +128,7 @@ struct watched {
      * machine is ahead of that while a step is being written. */
     uint64_t listed_until;
     uint64_t documents_until; /* likewise */
+    bool scans_documents;     /* a scan's position needs them recorded */
     bool remembering;         /* a REMEMBER of ours is not decided yet */
     /* Values of paged strings: see remember.c. */
     uint64_t wanted_buckets;  /* a watch needs a REMEMBER for these keys */

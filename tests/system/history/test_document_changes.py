@@ -86,6 +86,18 @@ def a_watch_carries_documents_only_if_it_asks():
             same(sorted(plain.next()[1]), ["key", "type", "version"])
 
 
+@test(ci=True)
+def a_watch_has_the_documents_after_a_snapshot():
+    """Breaks if a small snapshot lacks its documents, or if only the watch
+    makes the groups record them."""
+    with Cluster(1, 2, options=API) as c:
+        redis(c, ("JSON.SET", "a", "$", "1"))
+        entry, end = lines(c, "scan", "--snapshot", "--documents", "--position")
+        same(entry["value"], "1")
+        redis(c, ("JSON.SET", "a", "$", "2"))
+        same(value(*resumed(c, "documents=true", end["position"], 1)), "2")
+
+
 @test
 def a_stream_keeps_documents_and_previous_values():
     """Breaks if the setting or the values do not outlive a restart, or if a

@@ -69,6 +69,14 @@ TEST(documents_need_json_get)
         scan_encode(&(struct scan){.group = 1, .documents = asks}, &scan);
         o.value = buf_slice(&scan);
         assert_int_equal(denials_operation(h, &o) != NULL, asks);
+        buf_clear(&scan); /* as a get with a position */
+        scan_encode(&(struct scan){.flags = SCAN_POSITION, .documents = asks,
+                                   .key = slice_str("k"),
+                                   .begin = slice_str("k"),
+                                   .end = slice_of("k", 2)},
+                    &scan);
+        o.value = buf_slice(&scan);
+        assert_int_equal(denials_operation(h, &o) != NULL, asks);
         watch_encode(&(struct watch_request){.group = 1, .kind = WATCH_PREFIX,
                                              .flags = asks * WATCH_DOCUMENTS},
                      &watch);

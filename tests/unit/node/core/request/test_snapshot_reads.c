@@ -146,6 +146,21 @@ TEST(a_user_gets_half_of_the_views)
 }
 
 /* Would break: a user who never releases his pauses stops a group's writes. */
+TEST(abandoned_views_make_room_for_their_user)
+{
+    struct snapshot_ref first = {0}, last = {0};
+
+    start();
+    for (unsigned i = 0; i < SNAPSHOT_VIEWS_MAX / 2; i++)
+        *(i ? &last : &first) = take(1 + i, 1, SNAPSHOT_PIN);
+    trial_run(&t, SNAPSHOT_SPARE_MS);
+    assert_int_equal(get(first, "k"), STATUS_NOT_FOUND);
+    take(1000, 1, SNAPSHOT_PIN);
+    assert_int_equal(get(first, "k"), STATUS_NOT_FOUND);
+    assert_int_equal(get(last, "k"), STATUS_COMPACTED);
+    end();
+}
+
 TEST(pauses_take_a_tenth_of_the_time)
 {
     unsigned paused = 0;
