@@ -56,8 +56,8 @@
  * returns, and pass it as the option `cursor`.
  *
  * TO KEEP A COPY of some keys, read them with coat_get_with_position() or a
- * scan with COAT_POSITION. Pass the read's POSITION to a watch as its `cursor`,
- * and read again if that ends with COAT_COMPACTED. */
+ * scan with COAT_SNAPSHOT | COAT_POSITION. Pass the read's POSITION to a watch
+ * as its `cursor`, and read again if that ends with COAT_COMPACTED. */
 #ifndef CLIENT_COATCHECK_STREAM_H
 #define CLIENT_COATCHECK_STREAM_H
 
@@ -180,13 +180,14 @@ void coat_scan_cancel(struct coat_scan *scan);
 char *coat_scan_cursor(const struct coat_scan *scan);
 
 /* With COAT_POSITION, returns a cursor from which a watch misses no change that
- * the scan lacks. The watch may repeat changes that later pages already showed:
- * skip an event unless its version is above that of the key's entry. It may
- * also report the removal of a key that the scan did not list.
+ * the scan lacks. Without COAT_SNAPSHOT, it may repeat changes that later pages
+ * showed: skip an event unless its version is above that of the key's entry. It
+ * may always report the removal of a key that had expired and was not listed.
  *
  * Give the watch the scan's keyspace and tag, and its `prefix`; without one,
  * its `begin` and `end`; without those, the start of `pattern` before the first
- * wildcard as `prefix`. If you resume a scan, keep its first position.
+ * wildcard as `prefix`. If you resume a scan, keep its first position. A
+ * snapshot needs the flag on every page, and expires keys by each group's time.
  *
  * Returns NULL until the first entry or a successful end. Free it with free().
  * Such a scan is never stale, and needs feature level 10. */

@@ -197,6 +197,13 @@ void position_restart(struct coat_scan *s)
     p->complete = false;
 }
 
+static int by_group(const void *a, const void *b)
+{
+    const struct cursor_row *x = a, *y = b;
+
+    return (x->group > y->group) - (x->group < y->group);
+}
+
 void position_add_page(struct source *x, const struct scan_page *page)
 {
     const struct coat_scan *s = x->scan;
@@ -217,8 +224,12 @@ void position_add_page(struct source *x, const struct scan_page *page)
     p->ownership ^= page->ownership;
     p->complete = s->tag.size || (cursor_count(&p->rows) == s->n_sources &&
                                   p->ownership == scan_ownership_all());
-    if (p->complete && !s->tag.size) /* no group starts at the present */
-        cursor_add(&p->rows, (struct cursor_row){0});
+    if (!p->complete || s->tag.size)
+        return;
+    /* A snapshot has one position, in whichever order its pages arrive. */
+    qsort(p->rows.data, cursor_count(&p->rows), sizeof row, by_group);
+    /* No group starts at the present. */
+    cursor_add(&p->rows, (struct cursor_row){0});
 }
 
 char *coat_scan_position(const struct coat_scan *s)

@@ -59,6 +59,8 @@ static void set_identity(struct coat_scan *s, const char *keyspace)
     id = cursor_identity(id, buf_slice(&s->pattern));
     id = cursor_identity(id, buf_slice(&s->tag));
     id = listing_identity(s, id);
+    if (s->is_snapshot && s->flags & SCAN_POSITION) /* it holds for all pages */
+        id = cursor_identity(id, slice_str("position"));
     s->identity = cursor_identity(id, slice_of(&reverse, 1));
 }
 
@@ -402,6 +404,7 @@ static void open_sources(struct coat_scan *s)
         map_fetch_want(s->flow.client); /* to notice an upgrade */
     s->sources = xcalloc(n, sizeof *s->sources);
     merge_init(&s->merge, n, s->flags & SCAN_REVERSE);
+    position_restart(s);
     if (s->is_snapshot) {
         add_snapshot_sources(s);
     } else if (one) {
@@ -410,7 +413,6 @@ static void open_sources(struct coat_scan *s)
         source_add(s, map->owner[slot], slot);
     }
     s->cover = (struct scan_cover){0};
-    position_restart(s);
     for (unsigned i = 0; !one && !s->is_snapshot && i < n; i++) {
         int slot = map->groups[i].id ? flow_slot_of(c, map->groups[i].id) : -1;
         if (slot >= 0)

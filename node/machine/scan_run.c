@@ -84,6 +84,10 @@ enum status scan_run_state(struct scan_run *r,
     r->gone_ms = r->gone_ms == SCAN_RUN_WITH_EXPIRED
                      ? 0
                      : MAX_OF(r->gone_ms, record->clock_ms);
+    /* A later entry may still renew a key that only a snapshot's time has
+     * expired. No event would tell the watch that this key exists. */
+    if (r->scan.flags & SCAN_POSITION)
+        r->gone_ms = record->clock_ms;
     r->record.members = slice_of(NULL, 0);
     r->status = machine_load_slots(r->slots, slots);
     if (r->status == STATUS_OK)

@@ -66,9 +66,10 @@ bool page_position_finish(struct shard *s, struct read *x, struct reply *reply,
         !(page.flags & SCAN_PAGE_POSITION))
         return false;
     r = shard_find(s, x->group);
+    /* A pinned view is applied state, which any replica can anchor. */
     if (!r || r->id != x->replica || r->era != x->era ||
-        r->role != GROUP_LEADER) {
-        reply->status = STATUS_NOT_LEADER;
+        (r->role != GROUP_LEADER && !x->view)) {
+        reply->status = x->view ? STATUS_COMPACTED : STATUS_NOT_LEADER;
         return false;
     }
     if (r->machine.gate.mode == GATE_STANDBY) { /* imports have no events */

@@ -5,6 +5,7 @@
 
 #include "node/core/backup_barrier.h"
 #include "node/core/request/forwarding.h"
+#include "node/core/request/overdue.h"
 #include "node/core/request/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
@@ -366,6 +367,9 @@ bool snapshot_reads_answer(struct shard *s, struct replica *r, struct read *x,
         reply.status = STATUS_NOT_MET;
     else if (!v)
         reply.expire_at = scan_run_ownership(r->slots);
+    /* Pages with a position expire keys by the log, so that must be current. */
+    if (v && !v->token && x->due_ms && scan.flags & SCAN_POSITION)
+        return overdue_after_read(s, x, true, fx);
     if (v) {
         if (!v->token)
             pin(s, r, v, x, fx);

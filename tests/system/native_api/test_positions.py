@@ -1,4 +1,5 @@
 """test_positions.py - a watch continues where a get or a scan has read."""
+import itertools
 import json
 import signal
 
@@ -93,10 +94,42 @@ def a_watch_continues_after_a_scan():
                 (["{a}"], ["{a}*"]), (["{a}*"], ["{a}*"]), ([], []),
                 (["--from", "{a}", "--to", "{b}"],) * 2,
                 (["--tag", "{a}"],) * 2, (["{a}5"], ["{a}5*"]))):
-            position = read(c, "scan", *scan)["position"]
+            positions = [read(c, "scan", *scan, *how)["position"] for how in (
+                [], ["--snapshot"], ["--snapshot", "--limit", "1"])]
             c.set("{a}%d" % n, b"new")
-            same(events(c, 1, *watch, "--cursor", position),
-                 [("put", "{a}%d" % n, "new")])
+            for position in positions:
+                same(events(c, 1, *watch, "--cursor", position),
+                     [("put", "{a}%d" % n, "new")])
+
+
+@test(ci=True)
+def every_page_of_a_snapshot_has_its_position():
+    """Breaks if the position follows later writes, or needs the views' nodes to
+    lead, or if a listing has a key that had expired before it began."""
+    def page(node, query):
+        with Http(c.nodes[node]) as h:
+            r = h.request("GET", "/v1/kv?snapshot=true&limit=2&" + query)
+        return r.status, [json.loads(line) for line in r.body.splitlines()]
+
+    with Cluster(groups=2, options=API) as c:
+        done(c, "mset", "b", "1", "c", "1", "d", "1", "e", "1", "f", "1")
+        leader = c.wait_home(1)
+        Resp(c.nodes[leader].redis_port).ask("SET", "a", "1", "PX", "1")
+        c.wait_healthy()
+        *keys, first = page(1, "position=true")[1]
+        same([row["key"] for row in keys], ["b", "c"])
+        done(c, "leader", "transfer", "1", str(leader % 3 + 1), "--wait")
+        done(c, "mset", "d", "2", "e", "2")
+        cursor = "cursor=" + first["cursor"]
+        *keys, second = page(2, cursor + "&position=true")[1]
+        same([row["value"] for row in keys], ["1", "1"])
+        same(second["position"], first["position"])
+        same(page(3, cursor)[0], 400)
+        with EventStream(c.nodes[3], "cursor=" + first["position"]) as s:
+            changes = (s.next()[1] for _ in range(3))
+            puts = (e for e in changes if e["key"] != "a")
+            same({(e["key"], e["value"]) for e in itertools.islice(puts, 2)},
+                 {("d", "2"), ("e", "2")})
 
 
 @test(ci=True)
@@ -154,8 +187,8 @@ def positions_need_level_10():
         newest, node.daemon = node.daemon, "coatcheckd of release 6"
         c.start()
         for _ in range(2):
-            for command in "get", "scan":
-                ran = c.cli(command, "k", "--position")
+            for command in ["get"], ["scan"], ["scan", "--snapshot"]:
+                ran = c.cli(*command, "k", "--position")
                 expect(ran.code and "feature level 10" in ran.err, ran.err)
             node.stop()
             node.daemon = newest

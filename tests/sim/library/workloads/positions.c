@@ -2,19 +2,19 @@
  * others get one key or scan all, and watch from that read's position a little
  * later. One watches after its key's version instead.
  *
- * After a get, each event is the next change of the key. After a scan, events
- * may repeat what its pages showed, but skip nothing. */
+ * After a get or a snapshot, each event is the next change of its key. After a
+ * plain scan, events may repeat what its pages showed, but skip nothing. */
 #include <stdlib.h>
 
 #include "tests/sim/library/program.h"
 
 enum {
     KEYS = 12,
-    EXPIRING = KEYS - 1, /* this key; scans leave it out */
+    EXPIRING = KEYS - 1, /* this key; plain scans leave it out */
     QUIET = KEYS - 2,    /* this key is written rarely */
     CAUGHT_UP_MS = 45000,
 };
-enum role { WRITER, GETS, GETS_EXPIRING, AFTER_VERSION, SCANS, ROLES };
+enum role { WRITER, GETS, GETS_EXPIRING, AFTER_VERSION, SCANS, SNAPS, ROLES };
 
 /* Each key's value is between these two, unless it expires. */
 static unsigned least[KEYS], most[KEYS];
@@ -26,6 +26,9 @@ static struct follower {
     struct coat_scan *scan;
     struct coat_watch *watch;
     char *position;
+    char *cursor;  /* of a snapshot that its limit has ended */
+    unsigned left; /* entries until that limit */
+    bool unlisted; /* an expired key may still await its removal */
     uint64_t began, version;
     unsigned seen[KEYS]; /* 0: missing */
     bool exact[KEYS];    /* the next event must be the next change */
@@ -36,9 +39,19 @@ static enum role role_of(const struct follower *f)
     return (enum role)(f - followers);
 }
 
+static bool scans(const struct follower *f)
+{
+    return role_of(f) == SCANS || role_of(f) == SNAPS;
+}
+
+static struct coat_bytes prefix_of(const struct follower *f)
+{
+    return COAT_STR(role_of(f) == SNAPS ? "position" : "positioned");
+}
+
 static struct coat_bytes key_of(unsigned k)
 {
-    return text_of(k == EXPIRING ? "expiring%u" : "positioned%u", k);
+    return text_of(k == EXPIRING ? "positionx%u" : "positioned%u", k);
 }
 
 static void on_written(struct program *p UNUSED, const struct coat_reply *r,
@@ -89,6 +102,7 @@ static void on_entry(const struct coat_entry *e, void *user)
     struct follower *f = user;
 
     f->seen[number_in(e->key)] = number_in(e->value);
+    f->left--;
 }
 
 static void on_scanned(enum coat_status status, const char *detail, void *user)
@@ -96,13 +110,44 @@ static void on_scanned(enum coat_status status, const char *detail, void *user)
     struct follower *f = user;
     char *position = coat_scan_position(f->scan);
 
-    note_read(f, status, detail, position);
+    if (!status && f->cursor && (!position || strcmp(position, f->position)))
+        app_fail("the pages of a snapshot have different positions");
+    free(f->cursor);
+    free(f->position);
+    f->position = NULL;
+    f->cursor = status || f->left ? NULL : coat_scan_cursor(f->scan);
+    if (status == COAT_COMPACTED && role_of(f) == SNAPS && !apps.stable)
+        f->state = IDLE; /* a view is lost */
+    else
+        note_read(f, status, detail, position);
     free(position);
+}
+
+/* A snapshot is read at once, or from views, which a cursor may resume. */
+static void start_scan(struct follower *f)
+{
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+
+    o.prefix = prefix_of(f);
+    o.flags = COAT_POSITION;
+    o.page_keys = 1 + app_draw(3);
+    if (role_of(f) == SNAPS) {
+        o.flags |= COAT_SNAPSHOT;
+        o.page_keys *= app_draw(2);
+        o.limit = app_draw(3) ? 0 : 1 + app_draw(KEYS);
+        o.cursor = f->cursor;
+        memset(f->exact, true, sizeof f->exact);
+        f->unlisted = true;
+    }
+    f->left = o.limit ? (unsigned)o.limit : KEYS + 1;
+    f->state = READING;
+    f->began = app_now();
+    program_submitted(coat_scan_start(f->program->client, &o, on_entry,
+                                      on_scanned, f, &f->scan));
 }
 
 static void start_read(struct follower *f)
 {
-    struct coat_scan_options o = COAT_SCAN_OPTIONS;
     struct program *p = f->program;
 
     free(f->position);
@@ -110,14 +155,11 @@ static void start_read(struct follower *f)
     f->key = role_of(f) == GETS_EXPIRING   ? EXPIRING
              : role_of(f) == AFTER_VERSION ? QUIET
                                            : app_draw(EXPIRING);
-    o.prefix = COAT_STR("positioned");
-    o.flags = COAT_POSITION;
-    o.page_keys = 1 + app_draw(3);
-    program_submitted(
-        role_of(f) == SCANS
-            ? coat_scan_start(p->client, &o, on_entry, on_scanned, f, &f->scan)
-            : coat_get_with_position(p->client, key_of(f->key), NULL, on_got,
-                                     f));
+    if (scans(f))
+        start_scan(f);
+    else
+        program_submitted(
+            coat_get_with_position(p->client, key_of(f->key), NULL, on_got, f));
 }
 
 /* ---- watching ---- */
@@ -133,7 +175,7 @@ static void on_event(const struct coat_event *e, void *user)
     value = e->kind == COAT_EVENT_PUT ? number_in(e->value) : 0;
     cluster_say(&apps.trial->c, "program %u sees %u in key %u, version %lu",
                 f->program->number, value, k, (unsigned long)e->version);
-    if (!value && !f->seen[k])
+    if (!value && !f->seen[k] && !f->unlisted)
         app_fail("program %u sees a missing key expire", f->program->number);
     /* An increment may replace an expired key before that is removed. */
     if (value > f->seen[k] + 1 ||
@@ -142,6 +184,7 @@ static void on_event(const struct coat_event *e, void *user)
                  value, f->seen[k], k);
     f->seen[k] = value;
     f->exact[k] = true;
+    f->unlisted &= k != EXPIRING;
     program_outcome(f->program, f->began, COAT_OK, "");
 }
 
@@ -160,8 +203,8 @@ static void start_watch(struct follower *f)
 {
     struct coat_watch_options o = COAT_WATCH_OPTIONS;
 
-    if (role_of(f) == SCANS)
-        o.prefix = COAT_STR("positioned");
+    if (scans(f))
+        o.prefix = prefix_of(f);
     else
         o.key = key_of(f->key);
     o.after = f->version;
@@ -178,6 +221,8 @@ static void advance(struct follower *f)
 {
     if (f->state == IDLE)
         start_read(f);
+    else if (f->state == HAS_READ && f->cursor)
+        start_scan(f);
     else if (f->state == HAS_READ)
         start_watch(f);
 }
@@ -203,19 +248,19 @@ static void step(struct program *p)
 static bool has_caught_up(const struct follower *f)
 {
     for (unsigned k = 0; k < EXPIRING; k++)
-        if ((role_of(f) == SCANS || k == f->key) && f->seen[k] < least[k])
+        if ((scans(f) || k == f->key) && f->seen[k] < least[k])
             return false;
     return f->state == WATCHING;
 }
 
 static void check(struct program *p)
 {
-    const uint64_t end = app_now() + CAUGHT_UP_MS;
-
     for (unsigned k = 0; k < KEYS; k++)
         write_key(p, k);
     program_wait(p);
     for (struct follower *f = followers + 1; f < followers + ROLES; f++) {
+        const uint64_t end = app_now() + CAUGHT_UP_MS;
+
         if (!f->program) /* it was paused all the time */
             continue;
         for (; !has_caught_up(f); trial_run(apps.trial, 20)) {
