@@ -1,126 +1,127 @@
-/* example_mirror.c - keeps a copy of all keys with a prefix up to date, by
- * combining a scan and a watch without a gap.
+/* example_mirror.c - keeps a local copy of all keys with a prefix up to date.
  *
  *     cc example_mirror.c -o mirror $(pkg-config --cflags --libs coatcheck)
  *     ./mirror 127.0.0.1:7410 session:
  *
- * The watch is opened before the scan, so it reports every later change,
- * including some that the scan has already seen. A key's version grows with
- * each change, so events that are not newer than the copy are skipped.
+ * A snapshot scan loads the copy, and a watch continues at that scan's
+ * position, so no change is missed or repeated. After an outage, the watch
+ * resumes from its cursor. If the next changes are gone, or the cluster was
+ * rolled back, the copy is loaded again.
  *
- * The program prints "complete" after the scan, and then each change. When the
- * key PREFIXend appears, it prints the copy and exits. */
-#include <inttypes.h>
+ * The program prints the copy whenever the changes pause. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #include <coatcheck.h>
+
+enum { QUIET_MS = 200 };
 
 /* ---- the copy: a list is enough here ---- */
 
 struct item {
     struct item *next;
-    uint64_t version;
-    char *key, *value; /* value NULL: deleted in this version */
+    size_t key_size, value_size;
+    char bytes[]; /* the key, then the value */
 };
 
-static char *text_of(struct coat_bytes b)
+static void remove_key(struct item **copy, struct coat_bytes key)
 {
-    char *text = malloc(b.size + 1);
+    for (struct item *i; (i = *copy); copy = &i->next)
+        if (i->key_size == key.size && !memcmp(i->bytes, key.data, key.size)) {
+            *copy = i->next;
+            free(i);
+            return;
+        }
+}
 
-    if (!text)
+static void add_key(struct item **copy, struct coat_bytes key,
+                    struct coat_bytes value)
+{
+    struct item *i = malloc(sizeof *i + key.size + value.size);
+
+    if (!i)
         abort();
-    if (b.size)
-        memcpy(text, b.data, b.size);
-    text[b.size] = 0;
-    return text;
+    *i = (struct item){*copy, key.size, value.size};
+    memcpy(i->bytes, key.data, key.size);
+    if (value.size)
+        memcpy(i->bytes + key.size, value.data, value.size);
+    *copy = i;
 }
 
-static struct item *find(struct item *list, struct coat_bytes key)
+static void clear(struct item **copy)
 {
-    while (list && (strlen(list->key) != key.size ||
-                    memcmp(list->key, key.data, key.size) != 0))
-        list = list->next;
-    return list;
-}
-
-/* Updates the copy. Returns nonzero if `version` was newer than the copy's. */
-static int take(struct item **copy, struct coat_bytes key, uint64_t version,
-                const struct coat_bytes *value)
-{
-    struct item *i = find(*copy, key);
-
-    if (i && i->version >= version)
-        return 0;
-    if (!i) {
-        i = calloc(1, sizeof *i);
-        if (!i)
-            abort();
-        i->key = text_of(key);
-        i->next = *copy;
-        *copy = i;
-    }
-    free(i->value);
-    i->value = value ? text_of(*value) : NULL;
-    i->version = version;
-    return 1;
-}
-
-static void forget(struct item **copy)
-{
-    while (*copy) {
-        struct item *i = *copy;
+    for (struct item *i; (i = *copy); free(i))
         *copy = i->next;
-        free(i->key);
-        free(i->value);
-        free(i);
-    }
 }
 
-/* ---- scanning and watching ---- */
+static void print(const struct item *copy)
+{
+    for (const struct item *i = copy; i; i = i->next)
+        printf("%.*s=%.*s\n", (int)i->key_size, i->bytes, (int)i->value_size,
+               i->bytes + i->key_size);
+    printf("--\n");
+    fflush(stdout);
+}
 
-static enum coat_status read_all(struct coat_session *s,
-                                 struct coat_bytes prefix, struct item **copy)
+/* ---- loading and following ---- */
+
+struct mirror {
+    struct coat_session *session;
+    struct coat_bytes prefix;
+    struct item *copy;
+    char *cursor; /* where the watch continues; NULL: the copy must be loaded */
+};
+
+static enum coat_status load(struct mirror *m)
 {
     struct coat_scan_options options = COAT_SCAN_OPTIONS;
     struct coat_entry entry;
     struct coat_scan *scan;
     enum coat_status rv;
 
-    options.prefix = prefix;
-    rv = coat_scan_open(s, &options, &scan);
+    clear(&m->copy);
+    options.prefix = m->prefix;
+    options.flags = COAT_SNAPSHOT | COAT_POSITION;
+    rv = coat_scan_open(m->session, &options, &scan);
     while (!rv && !(rv = coat_scan_next(scan, &entry)))
-        take(copy, entry.key, entry.version, &entry.value);
+        add_key(&m->copy, entry.key, entry.value);
+    if (rv == COAT_NOT_FOUND) { /* the end of the scan */
+        m->cursor = coat_scan_position(scan);
+        fprintf(stderr, "loaded\n");
+        rv = COAT_OK;
+    }
     coat_scan_close(scan);
-    return rv == COAT_NOT_FOUND ? COAT_OK : rv; /* NOT_FOUND: end of the scan */
+    return rv;
 }
 
-static enum coat_status follow(struct coat_session *s, const char *prefix,
-                               struct item **copy)
+/* Applies changes until the watch fails. */
+static enum coat_status follow(struct mirror *m)
 {
     struct coat_watch_options options = COAT_WATCH_OPTIONS;
     struct coat_watch *watch;
-    struct coat_event e;
+    struct coat_event event;
     enum coat_status rv;
-    char end[256];
+    int changed = 1;
 
-    snprintf(end, sizeof end, "%send", prefix);
-    options.prefix = COAT_STR(prefix);
-    rv = coat_watch_open(s, &options, &watch); /* must precede the scan */
-    if (!rv)
-        rv = read_all(s, COAT_STR(prefix), copy);
-    if (!rv)
-        printf("complete\n");
-    while (!rv && !find(*copy, COAT_STR(end))) {
-        fflush(stdout);
-        rv = coat_watch_next(watch, 1000, &e);
-        if (rv == COAT_TIMEOUT) /* nothing has changed */
-            rv = COAT_OK;
-        else if (!rv && take(copy, e.key, e.version,
-                             e.kind == COAT_EVENT_PUT ? &e.value : NULL))
-            printf("changed %.*s\n", (int)e.key.size, (const char *)e.key.data);
+    options.prefix = m->prefix;
+    options.cursor = m->cursor;
+    rv = coat_watch_open(m->session, &options, &watch);
+    if (rv)
+        return rv;
+    while (!rv || rv == COAT_TIMEOUT) { /* TIMEOUT: nothing has changed */
+        rv = coat_watch_next(watch, QUIET_MS, &event);
+        if (!rv)
+            remove_key(&m->copy, event.key);
+        if (!rv && event.kind == COAT_EVENT_PUT)
+            add_key(&m->copy, event.key, event.value);
+        if (rv == COAT_TIMEOUT && changed)
+            print(m->copy);
+        changed = !rv;
     }
+    free(m->cursor);
+    m->cursor = coat_watch_cursor(watch);
     coat_watch_close(watch);
     return rv;
 }
@@ -129,30 +130,36 @@ int main(int argc, char **argv)
 {
     struct coat_options options = COAT_OPTIONS;
     char error[COAT_ERROR_MAX];
-    struct coat_session *s;
-    struct item *copy = NULL;
-    enum coat_status rv;
+    struct mirror m = {0};
 
     if (argc != 3) {
         fprintf(stderr, "usage: %s ENDPOINTS PREFIX\n", argv[0]);
         return 2;
     }
     options.endpoints = argv[1];
-    s = coat_connect(&options, error, sizeof error);
-    if (!s) {
+    m.prefix = COAT_STR(argv[2]);
+    m.session = coat_connect(&options, error, sizeof error);
+    if (!m.session) {
         fprintf(stderr, "cannot connect: %s\n", error);
         return 1;
     }
-    /* Start over if the scan took longer than the cluster keeps changes. */
-    while ((rv = follow(s, argv[2], &copy)) == COAT_COMPACTED)
-        forget(&copy);
-    if (rv)
-        fprintf(stderr, "%s: %s\n", coat_status_text(rv),
-                coat_session_detail(s));
-    for (const struct item *i = copy; i && !rv; i = i->next)
-        if (i->value)
-            printf("%s=%s\n", i->key, i->value);
-    forget(&copy);
-    coat_disconnect(s);
-    return rv != COAT_OK;
+    for (;;) {
+        enum coat_status rv = m.cursor ? follow(&m) : load(&m);
+
+        if (!rv)
+            continue;
+        fprintf(stderr, "%s: %s\n", coat_status_name(rv),
+                coat_session_detail(m.session));
+        if (rv == COAT_COMPACTED || rv == COAT_WRONG_CLUSTER) {
+            free(m.cursor);
+            m.cursor = NULL;
+        } else if (coat_status_retry(rv) == COAT_RETRY_NO) {
+            break;
+        }
+        nanosleep(&(struct timespec){.tv_sec = 1}, NULL);
+    }
+    free(m.cursor);
+    clear(&m.copy);
+    coat_disconnect(m.session);
+    return 1;
 }

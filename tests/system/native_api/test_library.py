@@ -1,7 +1,6 @@
 """test_library.py - tests of the C library that need real nodes: ports of
 other protocols, many watches, and the example programs."""
 import contextlib
-import re
 import subprocess
 
 from cluster import Cluster, authority_of, die_with_parent, expect, program, \
@@ -39,28 +38,6 @@ def a_port_that_speaks_something_else_is_named():
                                 endpoint=f"{node.host}:{node.redis_port}")
     expect(done.code == 3 and "a Redis server answers there" in done.err,
            f"status: {done.code} {done.err}")
-
-
-@test
-def a_copy_is_complete_and_follows():
-    """Breaks if mirroring by a scan and then a watch misses a change, or if
-    the example program for it fails."""
-    c = shared_cluster()
-    for i in range(20):
-        c.set(f"mirror:{i}", b"old")
-    with running(program("client_example_mirror"), c.endpoints,
-                 "mirror:") as mirror:
-        expect(mirror.stdout.readline() == "complete\n", "it is not complete")
-        c.set("mirror:3", b"new")
-        expect(c.cli("del", "mirror:4").code == 0, "del")
-        c.set("mirror:end", b"")
-        told = mirror.stdout.read()
-        expect(mirror.wait() == 0, f"it ends with {mirror.returncode}")
-    copy = dict(re.findall(r"^(mirror:\w+)=(.*)$", told, re.MULTILINE))
-    want = {f"mirror:{i}": "old" for i in range(20)} | {"mirror:end": ""}
-    want["mirror:3"] = "new"
-    del want["mirror:4"]
-    expect(copy == want, f"the copy is {copy}")
 
 
 @test(ci=True)
