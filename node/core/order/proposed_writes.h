@@ -42,7 +42,7 @@ void proposed_writes_note(struct shard *s, struct origin from,
 bool proposed_writes_is_pending(struct shard *s, struct origin from,
                                 struct replica *r);
 
-/* Returns true if the write `q` would overtake one that may have to be resent.
+/* Returns true if `q` would overtake a write that may have to be resent.
  * For forwarded writes, see FORWARD in peer_item.h. */
 bool proposed_writes_overtakes(struct shard *s, const struct routed *q,
                                const struct replica *r);

@@ -152,12 +152,12 @@ TEST(writes_after_a_refused_write_are_refused)
 }
 
 /* While a connection's write is uncommitted on a deposed leader, its next write
- * is refused, not forwarded. It could overtake a retry of the first. */
+ * or read is refused, not forwarded. It could overtake the first's retry. */
 TEST(behind_an_undecided_write_nothing_goes_elsewhere)
 {
     struct cluster_options o = trial_three();
     struct sim_node *old;
-    size_t first, second, third;
+    size_t first, second, third, read;
 
     trial_start(&t, &o);
     old = trial_elect(&t, 1);
@@ -167,8 +167,10 @@ TEST(behind_an_undecided_write_nothing_goes_elsewhere)
     trial_run(&t, 5000); /* the other nodes elect a new leader */
     assert_int_equal(trial_past(&t, first)->state, PAST_PENDING);
     second = trial_ask(&t, old, OP_SET, 0);
+    read = trial_ask(&t, old, OP_GET, 0);
     trial_run(&t, 5);
     assert_int_equal(trial_past(&t, second)->status, STATUS_NOT_LEADER);
+    assert_int_equal(trial_past(&t, read)->status, STATUS_NOT_LEADER);
     trial_isolate(&t, old, false);
     cluster_heal(&t.c);
     trial_run(&t, 5000);
