@@ -1,7 +1,7 @@
 """test_positions.py - a watch continues where a get or a scan has read."""
-import itertools
 import json
 import signal
+import time
 
 from cluster import Cluster, expect, wait_until
 from harness import test
@@ -105,7 +105,7 @@ def a_watch_continues_after_a_scan():
 @test(ci=True)
 def every_page_of_a_snapshot_has_its_position():
     """Breaks if the position follows later writes, or needs the views' nodes to
-    lead, or if a listing has a key that had expired before it began."""
+    lead."""
     def page(node, query):
         with Http(c.nodes[node]) as h:
             r = h.request("GET", "/v1/kv?snapshot=true&limit=2&" + query)
@@ -114,8 +114,6 @@ def every_page_of_a_snapshot_has_its_position():
     with Cluster(groups=2, options=API) as c:
         done(c, "mset", "b", "1", "c", "1", "d", "1", "e", "1", "f", "1")
         leader = c.wait_home(1)
-        Resp(c.nodes[leader].redis_port).ask("SET", "a", "1", "PX", "1")
-        c.wait_healthy()
         *keys, first = page(1, "position=true")[1]
         same([row["key"] for row in keys], ["b", "c"])
         done(c, "leader", "transfer", "1", str(leader % 3 + 1), "--wait")
@@ -126,10 +124,22 @@ def every_page_of_a_snapshot_has_its_position():
         same(second["position"], first["position"])
         same(page(3, cursor)[0], 400)
         with EventStream(c.nodes[3], "cursor=" + first["position"]) as s:
-            changes = (s.next()[1] for _ in range(3))
-            puts = (e for e in changes if e["key"] != "a")
-            same({(e["key"], e["value"]) for e in itertools.islice(puts, 2)},
+            changes = s.next()[1], s.next()[1]
+            same({(e["key"], e["value"]) for e in changes},
                  {("d", "2"), ("e", "2")})
+
+
+@test(ci=True)
+def a_snapshot_with_a_position_lists_no_expired_key():
+    """Breaks if a view is pinned at the time of an idle group's last entry."""
+    with Cluster(nodes=1, groups=1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.ask("MSET", *(word for i in range(300) for word in (f"k{i}", "v")))
+        for _ in range(3):  # a sweep may happen to come first
+            r.ask("SET", "z", "v", "PX", "20")
+            time.sleep(0.03)
+            listed = done(c, "scan", "--snapshot", "--position").text
+            same(len(listed.splitlines()), 300)
 
 
 @test(ci=True)

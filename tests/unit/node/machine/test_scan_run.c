@@ -319,4 +319,39 @@ TEST(a_collection_has_a_type_and_no_value)
     buf_release(&page);
 }
 
+static uint64_t count_at(unsigned flags, uint64_t gone_ms)
+{
+    const struct group_record record = {.applied_index = 9, .clock_ms = CLOCK};
+    const struct scan s = {.group = GROUP, .flags = flags};
+    struct buf request = {0}, out = {0};
+    struct scan_run run;
+    uint64_t counted;
+
+    scan_encode(&s, &request);
+    assert_int_equal(
+        scan_run_begin(&run, GROUP, KEYSPACE, buf_slice(&request), &out),
+        STATUS_OK);
+    run.gone_ms = gone_ms;
+    assert_int_equal(scan_run_state(&run, &record, buf_slice(&slots)),
+                     STATUS_OK);
+    for (const struct row *r = rows; r < rows + ROWS; r++)
+        assert_true(scan_run_take(&run, buf_slice(&r->store_key),
+                                  buf_slice(&r->store_value)));
+    counted = run.counted;
+    assert_int_equal(scan_run_end(&run), STATUS_OK);
+    buf_release(&request);
+    buf_release(&out);
+    return counted;
+}
+
+/* Would break: a snapshot omits a key that a later entry renews. The watch from
+ * its position then never learns that the key exists. */
+TEST(a_page_with_a_position_expires_keys_by_the_log)
+{
+    const uint64_t alive = count_at(0, CLOCK);
+
+    assert_true(count_at(0, CLOCK + 1) < alive);
+    assert_int_equal(count_at(SCAN_POSITION, CLOCK + 1), alive);
+}
+
 TEST_GROUP(setup, teardown)
