@@ -108,13 +108,14 @@ static bool widens_range(const struct coat_scan *s)
 
 enum status listing_parse_cursor(struct coat_scan *s, const char *cursor)
 {
-    enum status rv = s->is_snapshot
+    const bool has_views = s->is_snapshot && !s->borrows;
+    enum status rv = has_views
                          ? scan_snapshot_parse(s, cursor)
                          : cursor_parse(cursor, CURSOR_SCAN, s->identity,
                                         &s->last);
     size_t size_max;
 
-    if (rv != STATUS_OK && !s->is_snapshot) {
+    if (rv != STATUS_OK && !has_views) {
         rv = cursor_parse(cursor, CURSOR_SCAN_BOUND, s->identity, &s->last);
         s->last_is_bound = true;
     }

@@ -32,7 +32,8 @@ static struct slice slice_from(struct coat_bytes b)
 }
 
 /* A prefix is a range; both together are what they have in common. */
-static void set_range(struct coat_scan *s, const struct coat_scan_options *o)
+void scan_bounds_of(const struct coat_scan_options *o, struct buf *from,
+                    struct buf *to)
 {
     struct slice prefix = slice_from(o->prefix);
     struct slice begin = slice_from(o->begin), end = slice_from(o->end);
@@ -44,8 +45,8 @@ static void set_range(struct coat_scan *s, const struct coat_scan_options *o)
     if (above.size &&
         (!end.size || slice_compare(buf_slice(&above), end) < 0))
         end = buf_slice(&above);
-    buf_append(&s->begin, begin.data, begin.size);
-    buf_append(&s->end, end.data, end.size);
+    buf_append(from, begin.data, begin.size);
+    buf_append(to, end.data, end.size);
     buf_release(&above);
 }
 
@@ -120,7 +121,7 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
     s->page_keys = o->page_keys;
     s->page_bytes = o->page_bytes;
     s->timeout = o->timeout;
-    set_range(s, o);
+    scan_bounds_of(o, &s->begin, &s->end);
     buf_append(&s->pattern, o->pattern.data, o->pattern.size);
     buf_append(&s->tag, o->tag.data, o->tag.size);
     set_identity(s, s->keyspace);

@@ -110,10 +110,13 @@ MUST_CHECK enum status scan_new(struct coat_client *c,
                                 const struct coat_scan_options *options,
                                 unsigned flags, struct coat_scan **out);
 /* The same in a snapshot that was taken with `everything`, and outlives the
- * scan. Any keyspace can be scanned. `options` must have no cursor. */
+ * scan. Any keyspace can be scanned. A cursor must be that of a plain scan. */
 MUST_CHECK enum status scan_new_in(struct snapshot *snapshot,
                                    const struct coat_scan_options *options,
                                    unsigned flags, struct coat_scan **out);
+/* Appends the bounds of the range that the options select. */
+void scan_bounds_of(const struct coat_scan_options *o, struct buf *from,
+                    struct buf *to);
 /* Not from inside its own callbacks: coat_scan_cancel() is for these. */
 void scan_free(struct coat_scan *s);
 
