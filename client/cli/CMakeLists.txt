@@ -51,7 +51,8 @@ add_library(coat_cli STATIC
   dump/loader/load_partial.c dump/loader/load_repeats.c
   dump/loader/load_step.c dump/loader/loader.c
   dump/rdb/rdb_check.c dump/rdb/rdb_input.c dump/rdb/rdb_load.c
-  dump/key_reader.c dump/rdb/rdb_dump.c dump/rdb/rdb_output.c dump/rdb/spool.c
+  dump/dump_scan.c dump/dump_snapshot.c
+  dump/rdb/rdb_dump.c dump/rdb/rdb_output.c dump/rdb/spool.c
   file/atomic_file.c file/columns.c file/csv.c file/fields.c file/json_parts.c
   file/rows.c file/temp_file.c file/text_in.c
   kv/bench.c kv/cmd_bench.c kv/cmd_change.c kv/cmd_keys.c kv/cmd_keyspace.c

@@ -8,6 +8,7 @@
  *   part SIZE KEYS CURSOR [KEYSPACE]
  *   of CLUSTER [KEYSPACE-ID]
  *   [level FEATURE-LEVEL]
+ *   [snapshot NAME]
  *
  * Earlier releases neither write nor read the later lines. */
 #include <argp.h>
@@ -21,8 +22,8 @@
 #include "client/cli/admin/current_map.h"
 #include "client/cli/dump/beside.h"
 #include "client/cli/dump/collection_types.h"
+#include "client/cli/dump/dump_scan.h"
 #include "client/cli/dump/jsonl.h"
-#include "client/cli/dump/key_reader.h"
 #include "client/cli/dump/keyspace_rows.h"
 #include "client/cli/dump/level_row.h"
 #include "client/cli/dump/library_rows.h"
@@ -135,8 +136,9 @@ static const struct argp argp = {
     "key expires. Hashes, lists and the other collections have a type and "
     "elements instead of a value. With --rdb, write a file for Redis or Valkey "
     "instead. FILE is replaced only when the dump is complete.\v"
-    "A dump is not a snapshot: each page of keys is linearizable, see "
-    "coatcheck scan --help.",
+    "A dump shows all keys at one moment, while clients keep writing. It does "
+    "not with --stale, and warns if it cannot: on a standby, below feature "
+    "level 10, or if --resume comes too late.",
     children, NULL, NULL};
 
 /* Where keys come from. A name does not say that: it may be given again. */
@@ -149,10 +151,8 @@ struct dump {
     struct cli *cli;
     const struct dump_args *args;
     struct keys keys;
-    struct keys runs;     /* for collections, in the keyspace under way; made
-                             with the first one */
-    struct cli its;       /* ... whose this is */
-    int code;             /* one of them could not be written */
+    struct dump_snapshot snapshot;
+    int code;             /* a collection could not be written */
     struct atomic_file file;
     FILE *out;
     struct dump_space *spaces; /* of --all-keyspaces */
@@ -161,6 +161,7 @@ struct dump {
     struct source source; /* ... as its scan began */
     struct source saved;  /* ... as FILE.dumped has it */
     char *state;          /* FILE.dumped, as --resume has read it */
+    char *earlier;        /* the name of its snapshot, or NULL */
     char *cursor;         /* where it begins; NULL: at the first key */
     char *begun;          /* ... of this one of all keyspaces; or NULL */
     long long size;       /* of what was written before, */
@@ -196,8 +197,9 @@ static bool is_as_saved(const struct dump *d, const struct dump_space *space)
            (!was->id[0] || !strcmp(was->id, now.id));
 }
 
-static void state_save(struct dump *d, const struct coat_scan *scan)
+static void state_save(struct dump *d, const struct dump_scan *scan)
 {
+    const char *name = d->snapshot.name;
     char *cursor, level[16] = "";
 
     /* fflush() succeeds when there is nothing left to write, also after an
@@ -205,15 +207,19 @@ static void state_save(struct dump *d, const struct coat_scan *scan)
     if (d->out == d->cli->out || ferror(d->out) || fflush(d->out) ||
         atomic_file_is_given(d->args->path) || d->args->backup.location)
         return;
-    cursor = coat_scan_cursor(scan);
+    if (!(cursor = dump_scan_cursor(scan)))
+        return;
+    if (name)
+        d->snapshot.views->keep = true;
     if (d->level >= LEVEL_ROW_MIN)
         snprintf(level, sizeof level, "level %u\n", d->level);
     beside_write(d->args->path, "dumped",
-                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n%s",
+                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n%s%s%s%s",
                  (long long)ftello(d->out), d->began_at + d->count,
-                 cursor ? cursor : "", d->keyspace ? " " : "",
+                 cursor, d->keyspace ? " " : "",
                  d->keyspace ? d->keyspace : "", d->source.cluster,
-                 d->source.id, level);
+                 d->source.id, level, name ? "snapshot " : "", name ? name : "",
+                 name ? "\n" : "");
     free(cursor);
 }
 
@@ -278,6 +284,11 @@ static int state_load(struct dump *d)
         return errno == ENOENT ? EXIT_DONE : misfit(d);
     d->in_place = strncmp(d->state, "part", 4) != 0;
     first = xstrdup(d->state);
+    third = strstr(first, "\nsnapshot ");
+    if (third) {
+        (void)sscanf(third, " snapshot %ms", &d->earlier);
+        *third = 0;
+    }
     third = strstr(first, "\nlevel ");
     if (third) {
         d->level = (uint8_t)strtoul(third + strlen("\nlevel "), NULL, 10);
@@ -342,25 +353,6 @@ static int file_open(struct dump *d)
     return EXIT_DONE;
 }
 
-/* Gives the exit code. */
-static int collection_write(struct dump *d, const char *keyspace,
-                            const char *type, const struct coat_entry *e,
-                            bool persist)
-{
-    const struct collection_dump c = {
-        keyspace, type, slice_of(e->key.data, e->key.size), e->deadline,
-        .persist = persist, .level = &d->level};
-
-    if (!d->runs.session) {
-        d->its = *d->cli;
-        if (d->keyspace)
-            d->its.keyspace = d->keyspace;
-        if (!keys_open_lasting_pinned(&d->runs, &d->its))
-            return EXIT_USAGE;
-    }
-    return key_reader_read(&d->runs, c, d->out);
-}
-
 /* May keys that are loaded into the keyspace under way get a default ttl? */
 static bool fades(const struct dump *d)
 {
@@ -373,22 +365,25 @@ static bool fades(const struct dump *d)
     return !k || k->default_ttl_ms;
 }
 
-/* `rv` and `e`: what the scan gave first. */
-static enum coat_status entries_write(struct dump *d, struct coat_scan *scan,
-                                      enum coat_status rv, struct coat_entry e)
+/* `rv`, `e` and `type`: what the scan gave first. */
+static enum coat_status entries_write(struct dump *d, struct dump_scan *scan,
+                                      enum coat_status rv, struct coat_entry e,
+                                      const char *type)
 {
     bool named = d->keyspace && strcmp(d->keyspace, "default") != 0;
     bool persist = fades(d);
 
-    for (; !rv && !ferror(d->out); rv = coat_scan_next(scan, &e)) {
-        const char *type = coat_scan_type(scan);
+    for (; !rv && !ferror(d->out); rv = dump_scan_next(scan, &e, &type)) {
+        const struct collection_dump c = {
+            named ? d->keyspace : NULL, type, slice_of(e.key.data, e.key.size),
+            e.deadline, .version = e.version, .persist = persist,
+            .level = &d->level};
+
         d->level = MAX_OF(d->level, level_of_size(e.value.size));
         if (strcmp(type, "string") != 0)
-            d->code = collection_write(d, named ? d->keyspace : NULL, type, &e,
-                                       persist);
+            d->code = dump_scan_read(scan, c, d->out);
         else
-            jsonl_write(d->out, named ? d->keyspace : NULL,
-                        slice_of(e.key.data, e.key.size),
+            jsonl_write(d->out, c.keyspace, c.key,
                         slice_of(e.value.data, e.value.size), e.deadline,
                         persist);
         if (d->code)
@@ -429,18 +424,19 @@ static int spaces_begin(struct dump *d, const struct dump_space *end)
 static int space_dump(struct dump *d, const struct dump_space *space)
 {
     struct coat_scan_options o = range_scan(&d->args->range);
-    struct coat_scan *scan = NULL;
-    struct coat_entry first;
+    struct dump_scan *scan =
+        dump_scan_new(&d->keys, &d->snapshot, space ? space->name : NULL);
+    struct coat_entry first = {0};
+    const char *type = NULL;
     enum coat_status rv;
     bool goes_on = d->cursor != NULL;
     int code = EXIT_DONE;
 
     d->keyspace = space ? space->name : NULL;
-    o.keyspace = d->keyspace;
     o.cursor = d->cursor;
-    rv = coat_scan_open(d->keys.session, &o, &scan);
+    rv = dump_scan_range(scan, o, ~0u);
     if (!rv)
-        rv = coat_scan_next(scan, &first);
+        rv = dump_scan_next(scan, &first, &type);
     d->source = source_of(d, space);
     if (!d->out && !space && rv == COAT_NOT_FOUND)
         code = nothing(d);
@@ -450,18 +446,14 @@ static int space_dump(struct dump *d, const struct dump_space *space)
     if (!code && d->out) {
         if (space && !goes_on)
             space_write(d, space);
-        rv = entries_write(d, scan, rv, first);
+        rv = entries_write(d, scan, rv, first, type);
         code = d->code;
     }
-    coat_scan_close(scan);
-    if (d->runs.session)
-        keys_close(&d->runs);
-    d->runs.session = NULL;
     if (!code && rv == COAT_BAD_CURSOR)
         code = misfit(d);
     else if (!code && rv && rv != COAT_NOT_FOUND)
-        code = cli_fail(d->cli, "dump", rv,
-                        coat_session_detail(d->keys.session));
+        code = dump_scan_fail(scan, rv);
+    dump_scan_free(scan);
     free(d->cursor);
     d->cursor = NULL;
     return code;
@@ -506,6 +498,16 @@ static int spaces_confirm(struct dump *d)
     return map_fetch_offer(c, map) ? spaces_list(d) : EXIT_DONE;
 }
 
+/* `first` is the keyspace where a dump of all begins; NULL: only that of -k. */
+static int snapshot_open(struct dump *d, const struct dump_space *first)
+{
+    struct coat_scan_options o = range_scan(&d->args->range);
+
+    o.keyspace = first ? first->name : NULL;
+    o.cursor = d->cursor;
+    return dump_snapshot_open(&d->snapshot, &d->keys, &o, first, d->earlier);
+}
+
 static int spaces_dump(struct dump *d)
 {
     struct buf libraries = {0};
@@ -519,6 +521,8 @@ static int spaces_dump(struct dump *d)
         i++;
     if (!code && (i == d->n_spaces || !is_as_saved(d, &d->spaces[i])))
         return misfit(d); /* the one that it was in has gone */
+    if (!code)
+        code = snapshot_open(d, &d->spaces[i]);
     for (; !code && i < d->n_spaces && !(d->out && ferror(d->out)); i++)
         code = space_dump(d, &d->spaces[i]);
     if (!code)
@@ -548,17 +552,21 @@ static int one_dump(struct dump *d)
         if (map)
             (void)map_fetch_offer(c, map);
     }
-    return is_as_saved(d, NULL) ? space_dump(d, NULL) : misfit(d);
+    code = is_as_saved(d, NULL) ? snapshot_open(d, NULL) : misfit(d);
+    return code ? code : space_dump(d, NULL);
 }
 
 static int rdb_file_dump(struct dump *d, uint64_t now_ms)
 {
     struct rdb_dump r = {.keys = &d->keys, .options = &d->args->rdb,
-                         .range = &d->args->range, .now_ms = now_ms};
+                         .range = &d->args->range, .now_ms = now_ms,
+                         .snapshot = &d->snapshot};
     int code = spaces_list(d);
 
     if (!code && !d->cli->keyspace)
         code = spaces_confirm(d);
+    if (!code)
+        code = snapshot_open(d, d->cli->keyspace ? NULL : d->spaces);
     r.spaces = d->spaces;
     r.n_spaces = d->n_spaces;
     if (!code)
@@ -620,7 +628,7 @@ static int file_end(struct dump *d, int code)
 int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level)
 {
     const struct dump_args a = {.path = "-"};
-    struct dump d = {.cli = cli, .args = &a};
+    struct dump d = {.cli = cli, .args = &a, .snapshot.unneeded = true};
     int code;
 
     if (!keys_open_lasting_pinned(&d.keys, cli))
@@ -635,7 +643,8 @@ int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level)
 static int dump_from(struct cli *cli, uint64_t now_ms, void *args)
 {
     const struct dump_args *a = args;
-    struct dump d = {.cli = cli, .args = a};
+    struct dump d = {
+        .cli = cli, .args = a, .snapshot.unneeded = a->backup.location};
     int code = a->resume ? state_load(&d) : EXIT_DONE;
 
     if (!code && !keys_open_lasting_pinned(&d.keys, cli))
@@ -646,9 +655,13 @@ static int dump_from(struct cli *cli, uint64_t now_ms, void *args)
                              : one_dump(&d);
         code = file_end(&d, code);
     }
+    if (!code && d.snapshot.views)
+        d.snapshot.views->keep = false;
+    dump_snapshot_close(&d.snapshot);
     if (d.keys.session)
         keys_close(&d.keys);
     free(d.state);
+    free(d.earlier);
     free(d.cursor);
     free(d.begun);
     free(d.spaces);

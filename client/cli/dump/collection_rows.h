@@ -36,6 +36,7 @@ enum {
     /* Limit for a row with several elements, because `load` limits the line
      * length. */
     COLLECTION_ROW_BYTES = 1 << 20,
+    COLLECTION_READS_AHEAD = 2, /* requests; see collection_rows_ahead() */
 };
 
 /* Runs a command, like coat_run_wait(). If `answer` is NULL, it need not
@@ -61,9 +62,9 @@ struct collection_dump {
     const char *type;     /* from coat_scan_type() */
     struct slice key;
     uint64_t deadline;
+    bool may_change;  /* the callbacks do not read a snapshot */
+    uint64_t version; /* with `may_change`: the scan's, or 0 */
     collection_run *run;
-    /* Reads the key's current version, which is 0 if the key does not exist. */
-    enum coat_status (*version)(void *arg, struct slice key, uint64_t *out);
     void *arg;
     /* Reads the key's value if `value`, and otherwise only its type, version
      * and expiry time. *out is valid until the next call of any of these
@@ -76,19 +77,22 @@ struct collection_dump {
     uint8_t *level; /* if set, is raised to the feature level of the rows */
 };
 
-/* Writes the key's rows, or none if it was deleted. The rows contain every
- * element that exists throughout the call; a list is a snapshot. A key whose
- * type has changed is written with its new type. Any rows already written are
- * then terminated, and `load` replaces their content with the later rows.
+/* Writes the key's rows, or none if it was deleted.
  *
- *   COAT_BUSY           a long list keeps changing
- *   COAT_WRONG_TYPE     the key's type keeps changing
+ * With `may_change`, a key that was replaced during the call is read again. A
+ * list, a document and a string other than a sparse one show one moment. Other
+ * types have every element that exists throughout the call.
+ *
+ *   COAT_BUSY           the key keeps changing
  *   COAT_WRONG_VERSION  the type is unknown
  *   COAT_IO_ERROR       the temporary file has failed
  *
  * Errors of `run` and `look` are passed on. */
 enum coat_status collection_rows_write(const struct collection_dump *d,
                                        FILE *out);
+/* Runs the same commands as collection_rows_write() would, up to the one with
+ * the index `last`, and writes nothing. Uses `type`, `key`, `run` and `arg`. */
+void collection_rows_ahead(const struct collection_dump *d, unsigned last);
 
 /* ---- load ---- */
 

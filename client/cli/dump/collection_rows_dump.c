@@ -10,11 +10,11 @@
 #include "client/cli/dump/collection_types.h"
 #include "client/cli/dump/hash_rows.h"
 #include "client/cli/dump/jsonl.h"
-#include "client/cli/file/temp_file.h"
+#include "client/cli/dump/rdb/spool.h"
 #include "client/cli/report.h"
 #include "proto/rdb/bloom.h"
 
-enum { LIST_TRIES = 5, TYPE_TRIES = 20 };
+enum { TRIES = 20, WHOLE_LIST = 1 << 30 };
 
 struct reading {
     const struct collection_dump *d;
@@ -23,12 +23,10 @@ struct reading {
     unsigned count;          /* elements per request */
     char place[PLACE_BYTES]; /* the cursor, stream ID or index to read next */
     bool more;
-    bool whole;              /* write a page only if it is the only one */
-    bool empty;              /* a stream without entries, or no key at all */
+    unsigned parts;          /* pages or ranges read so far */
+    bool whole;              /* read a list or string with one request */
     bool state;              /* writing a stream's state, after its entries */
 };
-
-static const struct coat_answer no_items = {.kind = COAT_ANSWER_ARRAY};
 
 static void need_level(const struct collection_dump *d, uint8_t level)
 {
@@ -284,8 +282,7 @@ static const struct coat_answer *parse_page(struct reading *r,
 }
 
 /* Reads one page of a collection and writes its rows to `out`. Returns
- * COAT_WRONG_TYPE if the key was replaced. It does so too, and sets r->empty,
- * if a stream reads as empty, since the key may be gone. */
+ * COAT_WRONG_TYPE if the key was replaced. */
 static enum coat_status read_some(struct reading *r, FILE *out)
 {
     const struct coat_answer *items;
@@ -297,10 +294,9 @@ static enum coat_status read_some(struct reading *r, FILE *out)
         r->count /= 2;
     if (rv)
         return rv;
-    r->empty = r->type == STREAM && !r->from &&
-               answer->kind == COAT_ANSWER_ARRAY && !answer->n;
-    if (r->empty || (answer->kind == COAT_ANSWER_ERROR &&
-                     !strncmp(answer->bytes.data, "WRONGTYPE", 9))) {
+    r->parts++;
+    if (answer->kind == COAT_ANSWER_ERROR &&
+        !strncmp(answer->bytes.data, "WRONGTYPE", 9)) {
         coat_answer_free(answer);
         return COAT_WRONG_TYPE;
     }
@@ -311,7 +307,7 @@ static enum coat_status read_some(struct reading *r, FILE *out)
         rv = stream_end_write(r, items, out);
     else if (r->type == HASH)
         rv = hash_write(r, items, out);
-    else if (!r->whole || !r->more)
+    else
         rows_write(r, items, out);
     coat_answer_free(answer);
     if (rv != COAT_TOO_LARGE || r->type != HASH || before.count == 1)
@@ -328,47 +324,6 @@ static enum coat_status read_all(struct reading *r, FILE *out)
     do
         rv = read_some(r, out);
     while (!rv && r->more && !(out && ferror(out)));
-    if (rv == COAT_WRONG_TYPE && r->from && out) /* terminate its rows */
-        row_write(r, &no_items, false, out);
-    return rv;
-}
-
-static bool copy_file(FILE *from, FILE *to)
-{
-    char bytes[16384];
-    size_t n;
-
-    if (ferror(from) || fflush(from) || fseek(from, 0, SEEK_SET))
-        return false;
-    while ((n = fread(bytes, 1, sizeof bytes, from)))
-        fwrite(bytes, 1, n, to);
-    return !ferror(from);
-}
-
-/* Reads a list through a temporary file. A change can shift the indexes, so the
- * rows are kept only if the version has not changed. */
-static enum coat_status read_unchanged(struct reading r, FILE *out)
-{
-    const struct collection_dump *d = r.d;
-    uint64_t before = 0, after = 0;
-    FILE *aside = d->sink ? NULL : temp_file_stream();
-    enum coat_status rv =
-        aside || d->sink ? d->version(d->arg, d->key, &before) : COAT_IO_ERROR;
-
-    sink_start(d, LIST);
-    r.whole = false;
-    if (!rv)
-        rv = read_all(&r, aside);
-    if (!rv)
-        rv = d->version(d->arg, d->key, &after);
-    if (!rv && (before != after || !after))
-        rv = after ? COAT_BUSY : COAT_OK;
-    else if (!rv && aside && !copy_file(aside, out))
-        rv = COAT_IO_ERROR;
-    if (!after)
-        sink_start(d, TYPES);
-    if (aside)
-        fclose(aside);
     return rv;
 }
 
@@ -442,17 +397,15 @@ static enum coat_status ask_identity(const struct reading *r, int64_t *out)
 }
 
 /* Bits are never cleared, so the layers in the header hold all items that were
- * added before it was read. Later layers are left out. A part of a filter would
- * forget items, so rows wait in a temporary file until the last is read. */
+ * added before it was read. Later layers are left out. */
 static enum coat_status read_filter(struct reading *r, FILE *out)
 {
     struct coat_answer *a = NULL;
     struct bloom first, last;
-    int64_t before, after;
-    enum coat_status rv = ask_identity(r, &before);
+    int64_t before = 0, after;
+    enum coat_status rv = r->d->may_change ? ask_identity(r, &before) : COAT_OK;
     json_t *elements = json_array();
     uint64_t bytes = 0, offset;
-    FILE *aside = NULL;
 
     if (!rv)
         rv = ask_header(r, &a, &first);
@@ -460,11 +413,7 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
         need_level(r->d, SINCE_9);
     for (bool more = !rv; more;) {
         if (bytes >= COLLECTION_ROW_BYTES) {
-            if (!aside && !(aside = temp_file_stream())) {
-                rv = COAT_IO_ERROR;
-                break;
-            }
-            row_print(r, "elements_base64", elements, true, aside);
+            row_print(r, "elements_base64", elements, true, out);
             elements = json_array();
             bytes = 0;
         }
@@ -480,14 +429,10 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
                bloom_chunk_offset(&first, a->items[0].integer,
                                   chunk_of(a).size, &offset);
     }
-    if (!rv && !(rv = ask_header(r, &a, &last)) &&
+    if (!rv && r->d->may_change && !(rv = ask_header(r, &a, &last)) &&
         !(rv = ask_identity(r, &after)) &&
         (before != after || !has_only_grown(&first, &last)))
         rv = COAT_WRONG_TYPE;
-    if (!rv && aside && !copy_file(aside, out))
-        rv = COAT_IO_ERROR;
-    if (aside)
-        fclose(aside);
     if (!rv && !r->d->sink)
         row_print(r, "elements_base64", elements, false, out);
     else
@@ -518,64 +463,23 @@ static enum coat_status read_bitmap(struct reading *r, FILE *out)
         if (!r->from)
             append_part(elements, length, slice_str(""));
         rv = bitmap_rows_next(r->d, length, &at, append_part, elements);
-        if (!rv || rv == COAT_WRONG_TYPE)
-            row_print(r, "elements_base64", elements, !rv && at < length, out);
+        r->parts += 2;
+        if (!rv)
+            row_print(r, "elements_base64", elements, at < length, out);
         else
             json_decref(elements);
     }
     return rv;
 }
 
-/* Writes the key's rows, provided that it still has the type r->type. */
-static enum coat_status read_as(struct reading *r, FILE *out)
+/* Passes a string to the sink in ranges. */
+static enum coat_status read_ranges(struct reading *r)
 {
-    enum coat_status rv;
+    const struct collection_dump *d = r->d;
+    uint64_t size;
+    enum coat_status rv = bitmap_rows_length(d, &size);
 
-    if (r->type >= TYPES)
-        return COAT_WRONG_VERSION;
-    if (r->type == BITMAP) /* a sink gets it as a string */
-        return r->d->sink ? COAT_WRONG_TYPE : read_bitmap(r, out);
-    sink_start(r->d, r->type);
-    if (r->type == JSON || r->type == BLOOM)
-        return (r->type == JSON ? read_document : read_filter)(r, out);
-    r->count = COLLECTION_ROW_ELEMENTS;
-    r->place[0] = r->type == STREAM ? '-' : '0';
-    if (r->type != LIST)
-        return read_all(r, out);
-    r->whole = true;
-    rv = read_some(r, out);
-    if (rv || !r->more)
-        return rv;
-    rv = COAT_BUSY;
-    for (unsigned i = 0; i < LIST_TRIES && rv == COAT_BUSY; i++)
-        rv = read_unchanged(*r, out);
-    return rv;
-}
-
-/* Writes the key's row, provided that it is a string. */
-static enum coat_status read_string(const struct collection_dump *d, FILE *out)
-{
-    const struct coat_reply *got;
-    enum coat_status rv = d->look(d->arg, d->key, true, &got);
-
-    if (!rv) {
-        need_level(d, level_of_size(got->value.size));
-        jsonl_write(out, d->keyspace, d->key,
-                    slice_of(got->value.data, got->value.size), got->deadline,
-                    d->persist);
-    }
-    if (rv == COAT_VALUE_TOO_LARGE)
-        return read_bitmap(&(struct reading){.d = d, .type = BITMAP}, out);
-    return rv == COAT_NOT_FOUND ? COAT_OK : rv;
-}
-
-/* Passes `size` bytes of a string to the sink, or fewer if it has shrunk. */
-static enum coat_status read_ranges(const struct collection_dump *d,
-                                    uint64_t size)
-{
-    enum coat_status rv = COAT_OK;
-
-    sink_start(d, BYTES);
+    r->parts += 2;
     for (uint64_t at = 0; !rv && at < size; at += COLLECTION_ROW_BYTES) {
         char first[PLACE_BYTES], last[PLACE_BYTES];
         struct coat_bytes w[4] = {word("GETRANGE"), {d->key.data, d->key.size}};
@@ -590,77 +494,147 @@ static enum coat_status read_ranges(const struct collection_dump *d,
             rv = COAT_WRONG_TYPE;
         if (!rv)
             sink_page(d, &(struct coat_answer){.n = 1, .items = a}, false);
+        r->from++;
         coat_answer_free(a);
     }
     return rv;
 }
 
-/* Reads a long string in ranges. If it changes meanwhile, reads it whole; a
- * bitmap that is too long for that stays as it was read. */
-static enum coat_status sink_string(struct collection_dump *d,
-                                    const struct coat_reply *seen)
+static enum coat_status read_string(struct reading *r, FILE *out)
 {
-    const uint64_t version = seen->version, size = (uint64_t)seen->number;
-    enum coat_status rv = COAT_WRONG_VERSION;
-    struct coat_answer whole = {.kind = COAT_ANSWER_BYTES};
-    uint64_t after = 0;
-    bool has_ranges;
+    const struct collection_dump *d = r->d;
+    struct coat_answer value = {.kind = COAT_ANSWER_BYTES};
+    const struct coat_reply *got;
+    enum coat_status rv;
 
-    if (size > COLLECTION_ROW_BYTES && !(rv = read_ranges(d, size)))
-        rv = d->version(d->arg, d->key, &after);
-    has_ranges = !rv;
-    if (rv ? rv != COAT_WRONG_VERSION : after == version)
+    if (d->sink && !r->whole && (rv = read_ranges(r)) != COAT_WRONG_VERSION)
         return rv;
-    rv = d->look(d->arg, d->key, true, &seen);
-    if (has_ranges && (rv == COAT_TOO_LARGE || rv == COAT_VALUE_TOO_LARGE))
-        return COAT_OK;
-    sink_start(d, TYPES);
+    rv = d->look(d->arg, d->key, true, &got);
+    if (rv == COAT_VALUE_TOO_LARGE || rv == COAT_TOO_LARGE) {
+        r->type = BITMAP;
+        return d->sink ? read_ranges(r) : read_bitmap(r, out);
+    }
     if (rv)
-        return rv == COAT_NOT_FOUND ? COAT_OK : rv;
-    d->deadline = seen->deadline;
-    whole.bytes = seen->value;
-    sink_start(d, BYTES);
-    sink_page(d, &(struct coat_answer){.n = 1, .items = &whole}, false);
+        return rv == COAT_NOT_FOUND ? COAT_WRONG_TYPE : rv;
+    r->from = r->parts = 1;
+    value.bytes = got->value;
+    need_level(d, level_of_size(got->value.size));
+    if (!sink_page(d, &(struct coat_answer){.n = 1, .items = &value}, false))
+        jsonl_write(out, d->keyspace, d->key,
+                    slice_of(got->value.data, got->value.size), got->deadline,
+                    d->persist);
     return COAT_OK;
 }
 
-/* Looks up the key's type and retries if it changes during the read. XRANGE
- * cannot distinguish an empty stream from a missing key, so an empty reply
- * counts as a stream only if the key's version is the same before and after it.
- * For a stream that changes constantly, the last attempt accepts an unchanged
- * type instead. */
+static struct reading reading_of(const struct collection_dump *d, bool whole)
+{
+    const unsigned type =
+        strcmp(d->type, "string") ? type_of(slice_str(d->type)) : BYTES;
+
+    return (struct reading){
+        .d = d, .type = type, .whole = whole,
+        .count = whole && type == LIST ? WHOLE_LIST : COLLECTION_ROW_ELEMENTS,
+        .place = {type == STREAM ? '-' : '0'}};
+}
+
+/* Writes the key's rows, provided that it still has the type r->type. */
+static enum coat_status read_as(struct reading *r, FILE *out)
+{
+    if (r->type >= TYPES)
+        return COAT_WRONG_VERSION;
+    sink_start(r->d, r->type == BITMAP ? BYTES : r->type);
+    if (r->type == BITMAP)
+        return r->d->sink ? read_ranges(r) : read_bitmap(r, out);
+    return (r->type == BYTES   ? read_string
+            : r->type == JSON  ? read_document
+            : r->type == BLOOM ? read_filter
+                               : read_all)(r, out);
+}
+
+void collection_rows_ahead(const struct collection_dump *d, unsigned last)
+{
+    struct reading r = reading_of(d, false);
+    struct coat_answer *first = NULL, *second = NULL;
+    const struct coat_answer *items;
+
+    if (r.type == JSON && !last)
+        (void)ask_part(&r, 0, &first);
+    if (r.type == BYTES || r.type > STREAM ||
+        (last && r.type != HASH && r.type != STREAM) || ask(&r, &first) ||
+        !last || !(items = parse_page(&r, first))) {
+        coat_answer_free(first);
+        return;
+    }
+    if (r.type == HASH && !hash_rows_elements(d, items, &second))
+        free(second);
+    else if (r.type == STREAM && !r.more && !ask_state(d, NULL, &second))
+        coat_answer_free(second);
+    coat_answer_free(first);
+}
+
+/* ---- without a snapshot ---- */
+
+static ssize_t hold_back(void *rows, const char *bytes, size_t size)
+{
+    spool_add(rows, slice_of(bytes, size));
+    return (ssize_t)size;
+}
+
+/* Reads the key into `rows`. Returns COAT_BUSY, and updates `d`, if it has
+ * changed in a way that can have spoiled them. */
+static enum coat_status read_checked(struct collection_dump *d, unsigned try,
+                                     struct spool *rows)
+{
+    FILE *f = fopencookie(rows, "w",
+                          (cookie_io_functions_t){.write = hold_back});
+    struct reading r = reading_of(d, try > 1);
+    enum coat_status rv = f ? read_as(&r, f) : COAT_NO_MEMORY;
+    const bool replaced = rv == COAT_WRONG_TYPE;
+    const struct coat_reply *now;
+    unsigned type;
+
+    if (f)
+        fclose(f);
+    if (rv ? !replaced : r.parts <= 1 && (r.from || r.type == BLOOM))
+        return rv;
+    if ((rv = d->look(d->arg, d->key, false, &now)))
+        return rv;
+    type = now->value.size ? *(const uint8_t *)now->value.data : BYTES;
+    /* No change shifts the pages of these types. An empty reply can mean that
+     * the key was absent, so it is believed only in the end. */
+    if (!replaced && type == (r.type == BITMAP ? BYTES : r.type) &&
+        (now->version == d->version ||
+         (r.type != LIST && r.type != BYTES && (r.from || try == TRIES))))
+        return COAT_OK;
+    d->type = value_type_name(type);
+    d->version = now->version;
+    d->deadline = now->deadline;
+    return COAT_BUSY;
+}
+
 enum coat_status collection_rows_write(const struct collection_dump *d,
                                        FILE *out)
 {
     struct collection_dump now = *d;
-    struct reading r = {.d = &now, .type = type_of(slice_str(d->type))};
-    enum coat_status rv = d->sink && !strcmp(d->type, "string")
-                              ? COAT_WRONG_TYPE
-                              : read_as(&r, out);
-    uint64_t version = 0; /* version before the last read; 0: unknown */
+    struct reading r = reading_of(d, false);
+    enum coat_status rv = COAT_BUSY;
+    int error = 0;
+    struct spool rows = {.error = &error};
+    char bytes[16384];
 
-    for (unsigned i = 1; i <= TYPE_TRIES && rv == COAT_WRONG_TYPE; i++) {
-        const struct coat_reply *seen;
-        bool was_empty = r.empty;
-        sink_start(d, TYPES);
-        rv = d->look(d->arg, d->key, false, &seen);
-        if (rv)
-            return rv == COAT_NOT_FOUND ? COAT_OK : rv;
-        r = (struct reading){.d = &now};
-        now.deadline = seen->deadline;
-        if (!seen->value.size) {
-            rv = d->sink ? sink_string(&now, seen) : read_string(&now, out);
-            continue;
-        }
-        r.type = type_of(
-            slice_str(value_type_name(*(const uint8_t *)seen->value.data)));
-        if (was_empty && r.type == STREAM &&
-            (seen->version == version || i == TYPE_TRIES)) {
-            sink_start(&now, STREAM);
-            return stream_end_write(&r, &no_items, out);
-        }
-        version = seen->version;
-        rv = read_as(&r, out);
+    if (!d->may_change)
+        return read_as(&r, out);
+    for (unsigned try = 1; try <= TRIES && rv == COAT_BUSY; try++) {
+        spool_clear(&rows);
+        rv = read_checked(&now, try, &rows);
     }
-    return rv;
+    for (uint64_t at = 0, n; !rv && !error && at < rows.size; at += n) {
+        n = MIN_OF(rows.size - at, (uint64_t)sizeof bytes);
+        spool_read(&rows, at, bytes, n);
+        (void)fwrite(bytes, 1, error ? 0 : n, out);
+    }
+    spool_clear(&rows);
+    if (rv == COAT_NOT_FOUND)
+        sink_start(d, TYPES);
+    return rv == COAT_NOT_FOUND ? COAT_OK : error ? COAT_IO_ERROR : rv;
 }

@@ -7,7 +7,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/cli/dump/key_reader.h"
+#include "client/cli/dump/collection_types.h"
+#include "client/cli/dump/dump_scan.h"
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/rdb/rdb_input.h"
 #include "client/cli/file/temp_file.h"
@@ -25,7 +26,7 @@ struct pass {
     uint64_t problems, long_keys_read;
 
     /* The current keyspace, and key. */
-    struct keys keys;
+    struct dump_scan *scan;
     uint32_t space;
     unsigned database;
     uint64_t counts[RDB_TYPES], unsupported[RDB_TYPES];
@@ -130,13 +131,14 @@ static void count_key(struct pass *p, enum rdb_type type)
 
 /* Reads a key whose value the scan has not returned. */
 static int read_key(struct pass *p, struct slice key, const char *type,
-                    uint64_t deadline)
+                    uint64_t deadline, uint64_t version)
 {
     const struct collection_sink sink = {on_start, on_page, p};
     struct rdb_output *o = &p->out;
-    int code = key_reader_read(
-        &p->keys, (struct collection_dump){.type = type, .key = key,
-                                           .deadline = deadline, .sink = &sink},
+    int code = dump_scan_read(
+        p->scan, (struct collection_dump){.type = type, .key = key,
+                                          .deadline = deadline,
+                                          .version = version, .sink = &sink},
         NULL);
 
     if (code || has_expired(p, p->deadline))
@@ -147,8 +149,13 @@ static int read_key(struct pass *p, struct slice key, const char *type,
         code = key_problem(p, key, RDB_HASH);
     if (!code && rdb_output_finish(o, key, p->deadline))
         count_key(p, o->type);
-    return o->malformed ? keys_fail(&p->keys, "dump", key, COAT_BAD_MESSAGE)
+    return o->malformed ? keys_fail(p->d->keys, "dump", key, COAT_BAD_MESSAGE)
                         : code;
+}
+
+static bool checks_fields(const struct pass *p)
+{
+    return !rdb_target_has_field_ttls(&p->d->options->target);
 }
 
 static int take_entry(struct pass *p, const struct coat_entry *e,
@@ -156,18 +163,16 @@ static int take_entry(struct pass *p, const struct coat_entry *e,
 {
     const struct slice key = slice_of(e->key.data, e->key.size);
     const enum rdb_type type = type_named(type_name);
-    const uint32_t head[] = {p->space, (uint32_t)key.size};
+    const uint64_t head[] = {p->space, key.size, e->deadline, e->version};
 
     if (has_expired(p, e->deadline))
         return EXIT_DONE;
     if (!is_supported(p, type))
         return key_problem(p, key, type);
-    if (type == RDB_OTHER) /* such as a sparse bitmap: look it up */
-        return read_key(p, key, "string", e->deadline);
-    if (p->file ? type != RDB_STRING || e->value.size < e->value_size
-                : type == RDB_HASH &&
-                      !rdb_target_has_field_ttls(&p->d->options->target))
-        return read_key(p, key, type_name, e->deadline);
+    if (type == RDB_OTHER || /* such as a sparse bitmap */
+        (p->file ? type != RDB_STRING || e->value.size < e->value_size
+                 : type == RDB_HASH && checks_fields(p)))
+        return read_key(p, key, type_name, e->deadline, e->version);
     if (p->file) {
         rdb_output_string(&p->out, key, e->deadline,
                           slice_of(e->value.data, e->value.size));
@@ -193,44 +198,42 @@ static int check_files(const struct pass *p, int code)
 
 static int scan_range(struct pass *p, const struct coat_scan_options *o)
 {
-    struct coat_scan *scan = NULL;
-    enum coat_status rv = coat_scan_open(p->d->keys->session, o, &scan);
+    const unsigned wanted = p->database >= RDB_INPUT_DATABASES ? 0
+                            : p->file                          ? ~0u
+                                      : (unsigned)checks_fields(p) << HASH;
+    enum coat_status rv = dump_scan_range(p->scan, *o, wanted);
+    const char *type;
     struct coat_entry e;
     int code = EXIT_DONE;
 
     while (!code && !rv && !(p->file && ferror(p->file)) &&
-           !(rv = coat_scan_next(scan, &e))) {
+           !(rv = dump_scan_next(p->scan, &e, &type))) {
         if (p->database < RDB_INPUT_DATABASES) {
-            code = check_files(p, take_entry(p, &e, coat_scan_type(scan)));
+            code = check_files(p, take_entry(p, &e, type));
             continue;
         }
         code = space_problem(p, "it has no database number: dump it to a file "
                                 "of its own with -k");
         break;
     }
-    coat_scan_close(scan);
-    return rv && rv != COAT_NOT_FOUND
-               ? cli_fail(p->cli, "dump", rv,
-                          coat_session_detail(p->d->keys->session))
-               : code;
+    return rv && rv != COAT_NOT_FOUND ? dump_scan_fail(p->scan, rv) : code;
 }
 
 /* ---- keyspaces ---- */
 
-static bool next_long_key(struct pass *p, struct buf *key)
+static bool next_long_key(struct pass *p, struct buf *key, uint64_t head[4])
 {
     struct spool *all = &p->d->long_keys;
-    uint32_t head[2];
+    const size_t size = 4 * sizeof *head;
 
     if (!p->file || p->long_keys_read == all->size)
         return false;
-    spool_read(all, p->long_keys_read, head, sizeof head);
+    spool_read(all, p->long_keys_read, head, size);
     if (head[0] != p->space || !head[1])
         return false;
     buf_clear(key);
-    spool_read(all, p->long_keys_read + sizeof head, buf_grow(key, head[1]),
-               head[1]);
-    p->long_keys_read += sizeof head + head[1];
+    spool_read(all, p->long_keys_read + size, buf_grow(key, head[1]), head[1]);
+    p->long_keys_read += size + head[1];
     return true;
 }
 
@@ -242,19 +245,20 @@ static int scan_space(struct pass *p)
     int code = EXIT_DONE;
     bool more = true;
 
-    o.keyspace = p->d->spaces[p->space].name;
     o.flags = p->file && p->database < RDB_INPUT_DATABASES ? 0 : COAT_KEYS_ONLY;
     while (!code && more) {
         const struct slice begin = slice_of(o.begin.data, o.begin.size);
+        uint64_t head[4];
 
-        more = next_long_key(p, &key);
+        more = next_long_key(p, &key, head);
         o.end = more ? COAT_BYTES(key.data, key.size) : end;
         if (!o.end.size ||
             slice_compare(begin, slice_of(o.end.data, o.end.size)) < 0)
             code = scan_range(p, &o);
         if (code || !more)
             break;
-        code = check_files(p, read_key(p, buf_slice(&key), "string", 0));
+        code = check_files(
+            p, read_key(p, buf_slice(&key), "string", head[2], head[3]));
         buf_clear(&after);
         buf_append(&after, key.data, key.size);
         /* The next possible key. */
@@ -306,20 +310,17 @@ static void add_rows(struct pass *p, const char *keyspace)
 
 static int read_space(struct pass *p, const struct dump_space *s)
 {
-    struct cli its = *p->cli;
     int code;
 
-    its.keyspace = s->name;
     p->database = database_of(p, s->name);
-    if (!keys_open_lasting_pinned(&p->keys, &its))
-        return EXIT_USAGE;
+    p->scan = dump_scan_new(p->d->keys, p->d->snapshot, s->name);
     if (p->database < RDB_INPUT_DATABASES) {
         if (!p->file)
             check_settings(p, &s->settings);
         rdb_output_database(&p->out, p->database);
     }
     code = scan_space(p);
-    keys_close(&p->keys);
+    dump_scan_free(p->scan);
     add_rows(p, s->name);
     return code;
 }
@@ -345,6 +346,7 @@ static int run_pass(struct pass *p)
     report_init(&p->report, columns, ARRAY_LEN(columns));
     rdb_output_open(&p->out, p->file, &d->options->target);
     p->out.now_ms = d->now_ms;
+    p->out.distinct = d->snapshot->views || d->snapshot->unneeded;
     if (!only)
         code = library_visit_all(d->keys, on_library, p);
     for (; !code && p->space < d->n_spaces; p->space++) {

@@ -5,8 +5,8 @@
 #ifndef CLIENT_CLI_DUMP_RDB_RDB_DUMP_H
 #define CLIENT_CLI_DUMP_RDB_RDB_DUMP_H
 
+#include "client/cli/dump/dump_snapshot.h"
 #include "client/cli/dump/rdb/rdb_output.h"
-#include "client/cli/kv/keys.h"
 #include "client/cli/kv/range_options.h"
 #include "client/cli/progress.h"
 #include "proto/limits.h"
@@ -27,6 +27,7 @@ struct dump_space {
 
 struct rdb_dump {
     struct keys *keys; /* its session has a map */
+    struct dump_snapshot *snapshot;
     const struct rdb_dump_options *options;
     const struct range_options *range;
     const struct dump_space *spaces; /* all of the cluster's */
@@ -37,7 +38,7 @@ struct rdb_dump {
     uint64_t count, libraries;
     /* Private. */
     int error;
-    struct spool long_keys; /* u32 keyspace | u32 size | key, in scan order */
+    struct spool long_keys; /* u64 keyspace, size, deadline, version | key */
 };
 
 /* With `dry_run`, prints a report. Fails if something is unsupported, unless

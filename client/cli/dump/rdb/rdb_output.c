@@ -119,7 +119,7 @@ static void keep(struct rdb_output *o, struct spool *to, uint64_t deadline,
 
     spool_add(to, slice_of(&e, sizeof e));
     flush(o, to);
-    if (!name)
+    if (!name || (o->distinct && to == &o->body))
         return;
     secret_digest(*name, hash); /* a collision would lose an element */
     memcpy(entry.name, hash, sizeof entry.name);
@@ -211,7 +211,8 @@ static uint8_t code_of(const struct rdb_output *o)
  * elements read in the order of the index, which is slower. */
 static void write_elements(struct rdb_output *o)
 {
-    const uint64_t n = o->type == RDB_LIST ? o->count : count_names(o);
+    const uint64_t n =
+        o->type == RDB_LIST || o->distinct ? o->count : count_names(o);
     const uint8_t code = code_of(o);
     uint64_t at = 0;
 

@@ -32,6 +32,7 @@ struct rdb_output {
     int error;       /* errno of a temporary file */
     bool malformed;  /* a page was not as described below */
     uint64_t now_ms; /* fields that have expired by then are left out */
+    bool distinct;   /* no member or field is added twice */
     /* Of the current value. */
     enum rdb_type type;
     uint64_t earliest; /* deadline of a field; 0: none has one */

@@ -52,13 +52,6 @@ static enum coat_status run(void *arg, const struct coat_bytes *words, size_t n,
     return COAT_OK;
 }
 
-static enum coat_status version_of(void *arg UNUSED, struct slice key UNUSED,
-                                   uint64_t *out)
-{
-    *out = 1 + (version += changes);
-    return COAT_OK;
-}
-
 /* Fake key lookup. A string has the value "v", and every type except a stream
  * has the deadline 7. */
 static enum coat_status look(void *arg, struct slice key UNUSED, bool value,
@@ -87,8 +80,9 @@ static enum coat_status look(void *arg, struct slice key UNUSED, bool value,
 /* Returns the rows of the key "k". The caller frees them. */
 static char *dump(struct caller *c, const char *type, enum coat_status status)
 {
-    const struct collection_dump d = {NULL, type, slice_str("k"), 0, run,
-                                      version_of, c, look, false};
+    const struct collection_dump d = {
+        .type = type, .key = slice_str("k"), .may_change = true,
+        .version = 1 + version, .run = run, .arg = c, .look = look};
     char *text;
     size_t size;
     FILE *f = open_memstream(&text, &size);
@@ -279,17 +273,21 @@ CALLER_TEST(consumer_groups_come_back)
 }
 
 /* Breaks if a queue is dumped with duplicate or missing elements. */
-CALLER_TEST(a_long_list_that_changes_is_refused)
+CALLER_TEST(a_long_list_that_changes_is_read_with_one_request)
 {
     struct caller *c = *state;
     char *text;
 
     for (unsigned i = 0; i <= COLLECTION_ROW_ELEMENTS; i++)
         caller_says(c, "rpush k %u", i);
+    meanwhile = (const char *const[]){"", "+lpop k", "+rpush k new", NULL};
     changes = 1;
-    text = dump(c, "list", COAT_BUSY);
+    text = dump(c, "list", COAT_OK);
     changes = 0;
-    assert_string_equal(text, "");
+    assert_null(load(c, text));
+    assert_says(c, "llen k", "1001");
+    assert_says(c, "lindex k 0", "'1'");
+    assert_says(c, "lindex k -1", "'new'");
     free(text);
 }
 
@@ -356,8 +354,7 @@ CALLER_TEST(a_large_one_may_be_replaced_while_it_is_read)
     caller_says(c, "del k");
     for (unsigned i = 1; i <= COLLECTION_ROW_ELEMENTS + 1; i++)
         caller_says(c, "xadd k %u f v", i);
-    dump_ends(c, "stream", LINES("", "set k v"),
-              "\"from\":1000,\"elements\":[]}\n" STRING_ROW, false);
+    dump_ends(c, "stream", LINES("", "set k v"), STRING_ROW, true);
 }
 
 /* Breaks if the dump never ends, or silently omits the key. */
@@ -369,7 +366,7 @@ CALLER_TEST(a_type_that_changes_all_the_time_is_refused)
     for (unsigned i = 0; i + 1 < ARRAY_LEN(lines); i++)
         lines[i] = i % 2 ? "hset k f v" : "sadd k m";
     meanwhile = lines;
-    text = dump(*state, "hash", COAT_WRONG_TYPE);
+    text = dump(*state, "hash", COAT_BUSY);
     assert_string_equal(text, "");
     free(text);
 }
