@@ -101,6 +101,10 @@ enum {
     LEVEL_OF_DOCUMENT_VALUES = 10, /* in scans, watches and change streams */
     LEVEL_OF_TRANSACTION_ENDS = 10, /* the history shows where they end */
     LEVEL_OF_FORGOTTEN_READS = 10, /* forwarded reads can be cancelled */
+    LEVEL_OF_PAGED_SOURCES = 10, /* large operands cross groups by pages */
+    LEVEL_OF_NAME_READS = 10, /* DEL and EXPIRE do not fetch values */
+    LEVEL_OF_KEY_LOCKS = 10, /* reads of other keys pass a large write */
+    LEVEL_OF_REPEATED_FUNCTIONS = 10, /* each master accepts a FUNCTION */
     /* These describe one node's program, whatever the cluster's level. */
     LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */
     LEVEL_OF_LAG_REPORTS = 10, /* a leader reads its followers' apply lag */
