@@ -281,9 +281,10 @@ BURST_TEST(a_logged_write_outlasts_its_session)
 {
     const uint64_t began = sim.c.now;
 
-    burst(1, 260, trial_other(&sim, leader_of(busy)));
+    sim.c.o.step_ns = UINT64_C(8) * STEP_NS;
+    burst(1, 130, trial_other(&sim, leader_of(busy)));
     stand_by(send_cheap);
-    assert_true(sim.c.now - began > 45000);
+    assert_true(sim.c.now - began > 170000);
     assert_int_equal(runs(), 1);
 }
 
