@@ -231,7 +231,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
   sim_sample(redis_listings --seed 900 --redis --seeds 3)
-  sim_sample(library --seed 0 --library --seeds 9) # each workload
+  sim_sample(library --seed 0 --library --seeds 11) # each workload
   sim_sample(library_more --seed 9 --library --seeds 63) # in CI
   sim_sample(addresses --seed 19 --addresses)
   sim_sample(retention --seed 21 --retain --moves)
