@@ -1,4 +1,4 @@
-"""test_dump_snapshots.py - a dump shows one moment, or says that it does not."""
+"""test_dump_snapshots.py - a dump shows one moment, or warns that it cannot."""
 import contextlib
 import json
 import os
@@ -125,7 +125,8 @@ def start_blocked(c, *words):
         [["HSET", f"k{i}", "f", "v" * 2000] for i in range(2000)])
     child = subprocess.Popen(
         [*c.prefix, program("coatcheck"), *PATIENT, "-e", c.endpoints, "dump",
-         *words, "-"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0)
+         *words, "-"], stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+        bufsize=0)
     child.stdout.readline()
     return child
 
