@@ -16,6 +16,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.insert(0, os.path.join(os.path.dirname(HERE), "system"))
@@ -27,11 +28,12 @@ RATE_LIMIT_SCRIPT = ("local n = redis.call('incr', KEYS[1]) if n == 1 then "
 READ_ONLY_SCRIPT = "return redis.call('get', KEYS[1])"
 
 
-def arguments(text):
+def arguments(text, groups=True):
     p = argparse.ArgumentParser(description=text)
     p.add_argument("--build", required=True,
                    help="the folder with coatcheckd, coatcheck and hammer")
-    p.add_argument("--groups", type=int, default=6)
+    if groups:
+        p.add_argument("--groups", type=int, default=6)
     return p
 
 
@@ -63,6 +65,11 @@ def need(packages, otherwise=""):
     if missing:
         sys.exit(f"missing: {', '.join(missing)}; as root: apt-get install "
                  + " ".join(packages[name] for name in missing) + otherwise)
+
+
+def load_generator(build: str, name: str) -> Path:
+    return next(Path(build).absolute().rglob(name), None) or \
+        sys.exit(f"there is no {name} in {build}: build that target")
 
 
 def need_files(count):
@@ -98,6 +105,11 @@ def percentile(values, p):
 def ratio(a, b):
     """The median of b / a, round by round."""
     return percentile([y / x for x, y in zip(a, b)], 50)
+
+
+def rounded(rate: float) -> str:
+    """With three significant digits."""
+    return f"{float(f'{rate:.3g}'):,.0f}"
 
 
 def print_table(head: list[str], rows: list[list[str]]) -> None:
@@ -207,7 +219,7 @@ def wait_known(c):
 
 
 def cluster_of(build: str, groups: int, options: list[str],
-               nodes: int = 3) -> cluster.Cluster:
+               nodes: int = 3, tls: bool | None = None) -> cluster.Cluster:
     """Nodes of any build, not yet started. From now on, all clusters use
     the command line of that build."""
     for name in ("coatcheckd", "coatcheck"):
@@ -215,7 +227,7 @@ def cluster_of(build: str, groups: int, options: list[str],
                 f"{glob.escape(build)}/**/{name}", recursive=True))):
             sys.exit(f"there is no {name} in {build}")
     cluster.setup(build)
-    c = cluster.Cluster(nodes, groups, options=options, start=False)
+    c = cluster.Cluster(nodes, groups, options=options, start=False, secure=tls)
     for node in c.nodes.values():
         node.has_cluster_port = False  # older builds lack the option
     return c

@@ -5,7 +5,7 @@ long ones, so that keys expire as fast as they are made."""
 import hashlib
 import random
 import re
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import NamedTuple
 
 from resp import encode
@@ -130,7 +130,7 @@ def script(job: Job, http: bool, waits: bool) -> bytes:
     return out
 
 
-def data(part: int, http: bool, deadlines_ms: list[int]) -> Iterator[str]:
+def data(part: int, http: bool, deadlines_ms: Sequence[int]) -> Iterator[str]:
     """The commands that load one of the PARTS of the data."""
     for i in range(part, USERS, PARTS):
         yield f"set sess:{i:013} {value(300)} ex 86400"

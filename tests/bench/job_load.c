@@ -1,9 +1,12 @@
 /* job_load.c - the closed-loop load of jobs.py.
  *
- *   job_load PORT CONNECTIONS SECONDS ROUNDS KEYS < STEPS
+ *   job_load PORT[:CA_FILE] CONNECTIONS WARM_UP SECONDS ROUNDS KEYS < STEPS
  *
- * Each connection to 127.0.0.1 repeats a round of steps until SECONDS or ROUNDS
- * are over. Prints the rounds, the seconds, the p99 in ms and the errors.
+ * Each connection to 127.0.0.1 repeats a round of steps: for WARM_UP seconds,
+ * and then until SECONDS or ROUNDS are over. Each part prints a line with its
+ * rounds, seconds, p99 in ms, errors, and longest pause between rounds in ms.
+ * The last rounds are not awaited: Valkey can take a second to answer a WAITAOF
+ * that no other request follows.
  *
  * A step is "KIND COUNT SIZE\n", followed by SIZE bytes to send. Its kind is
  *   r  Redis commands, with COUNT replies
@@ -14,8 +17,7 @@
  * is replaced by a number. Equal fields of a round get equal numbers.
  *   R  one of KEYS    K  the same, but a tenth of them get half of the draws
  *   U  unique         T  now, in ms    W  a second ago    S  now, in seconds */
-#include <arpa/inet.h>
-#include <netinet/tcp.h>
+#include <limits.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -23,7 +25,8 @@
 #include <string.h>
 #include <sys/epoll.h>
 #include <time.h>
-#include <unistd.h>
+
+#include "tests/bench/loopback.h"
 
 enum { FIELD = 13, STEPS_MAX = 8, BYTES_MAX = 1 << 19, BUCKETS = 100000 };
 
@@ -35,7 +38,7 @@ struct step {
 };
 
 struct connection {
-    int fd;
+    struct loopback socket;
     const struct step *step;
     long due; /* replies and array elements */
     bool nil;
@@ -115,7 +118,8 @@ static void send_step(struct connection *c)
             p[i] = (char)('0' + n % 10);
     }
     c->due = s->count;
-    require(write(c->fd, out, s->size) == (ssize_t)s->size, "cannot send");
+    require(loopback_write(c->socket, out, s->size) == (ssize_t)s->size,
+            "cannot send");
 }
 
 static bool parse_scan(struct connection *c)
@@ -156,8 +160,11 @@ static bool parse_replies(struct connection *c)
 /* Reads replies and sends the next step. Returns true at the end of a round. */
 static bool receive(struct connection *c)
 {
-    ssize_t got = read(c->fd, c->in + c->size, BYTES_MAX - 1 - c->size);
+    ssize_t got =
+        loopback_read(c->socket, c->in + c->size, BYTES_MAX - 1 - c->size);
 
+    if (got < 0 && errno == EAGAIN)
+        return false;
     require(got > 0, "the connection was closed");
     c->size += (size_t)got;
     c->in[c->size] = 0;
@@ -180,27 +187,37 @@ static void read_steps(void)
     require(steps->size, "there is no step");
 }
 
-static void connect_to(struct connection *c, uint16_t port, int poll)
+static void connect_to(struct connection *c, const char *target, int poll)
 {
-    struct sockaddr_in to = {.sin_family = AF_INET, .sin_port = htons(port),
-                             .sin_addr = {htonl(INADDR_LOOPBACK)}};
-
-    c->fd = socket(AF_INET, SOCK_STREAM, 0);
-    c->seed = mix((uint64_t)(now() * 1e6)) + (uint64_t)c->fd;
+    c->socket = loopback_connect(target);
+    c->seed = mix((uint64_t)(now() * 1e6)) + (uint64_t)c->socket.fd;
     c->step = steps;
-    require(!connect(c->fd, (struct sockaddr *)&to, sizeof to),
-            "cannot connect");
-    setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    epoll_ctl(poll, EPOLL_CTL_ADD, c->fd, &(struct epoll_event){EPOLLIN, {c}});
+    epoll_ctl(poll, EPOLL_CTL_ADD, c->socket.fd,
+              &(struct epoll_event){EPOLLIN, {c}});
 }
 
-/* Returns the number of rounds that the `live` connections have completed. */
-static long run(int poll, int live, double end, long rounds_max)
+static void report(long rounds, double seconds, double pause)
+{
+    int p99 = 0;
+
+    for (long sum = tenths_of_ms[0]; sum * 100 < rounds * 99;)
+        sum += tenths_of_ms[++p99];
+    printf("%ld %.4f %.1f %ld %.1f\n", rounds, seconds, p99 / 10.0, errors,
+           pause * 1e3);
+    fflush(stdout);
+    memset(tenths_of_ms, 0, sizeof tenths_of_ms);
+    errors = 0;
+}
+
+/* Returns with the first round that ends after `seconds`. */
+static void run(int poll, double seconds, long rounds_max)
 {
     struct epoll_event events[64];
+    const double began = now();
+    double last = began, pause = 0;
     long rounds = 0;
 
-    while (live) {
+    while (!rounds || (last < began + seconds && rounds < rounds_max)) {
         int n = epoll_wait(poll, events, 64, 30000);
         require(n, "no reply for 30 s");
         for (int i = 0; i < n; i++) {
@@ -212,39 +229,35 @@ static long run(int poll, int live, double end, long rounds_max)
             t = now();
             took = t > c->began ? (size_t)((t - c->began) * 1e4) : 0;
             tenths_of_ms[took < BUCKETS ? took : BUCKETS - 1]++;
+            pause = t - last > pause ? t - last : pause;
+            last = t;
+            rounds++;
             c->step = steps;
-            if (++rounds + live > rounds_max || t >= end)
-                live--;
-            else
-                send_step(c);
+            send_step(c);
         }
     }
-    return rounds;
+    report(rounds, last - began, pause);
 }
 
 int main(int argc, char **argv)
 {
-    int n, poll = epoll_create1(0), p99 = 0;
+    int n, poll = epoll_create1(0);
     struct connection *all;
-    double began;
-    long rounds;
 
-    require(argc == 6 && atoi(argv[2]) > 0 && atol(argv[5]) > 0,
-            "usage: PORT CONNECTIONS SECONDS ROUNDS KEYS < STEPS");
+    require(argc == 7 && atoi(argv[2]) > 0 && atol(argv[6]) > 0,
+            "usage: PORT[:CA_FILE] CONNECTIONS WARM_UP SECONDS ROUNDS KEYS "
+            "< STEPS");
     n = atoi(argv[2]);
-    keys = (uint64_t)atol(argv[5]);
+    keys = (uint64_t)atol(argv[6]);
     all = calloc((size_t)n, sizeof *all);
     require(all, "out of memory");
     read_steps();
     for (int i = 0; i < n; i++)
-        connect_to(&all[i], (uint16_t)atoi(argv[1]), poll);
-    began = now();
+        connect_to(&all[i], argv[1], poll);
     for (int i = 0; i < n; i++)
         send_step(&all[i]);
-    rounds = run(poll, n, began + atof(argv[3]), atol(argv[4]));
-    for (long sum = tenths_of_ms[0]; sum * 100 < rounds * 99;)
-        sum += tenths_of_ms[++p99];
-    printf("%ld %.4f %.1f %ld\n", rounds, now() - began, p99 / 10.0, errors);
+    run(poll, atof(argv[3]), LONG_MAX);
+    run(poll, atof(argv[4]), atol(argv[5]));
     free(all);
     return 0;
 }

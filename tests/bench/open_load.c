@@ -1,6 +1,7 @@
-/* open_load.c - the load of overload.py.
+/* open_load.c - the load of overload.py and percentiles.py.
  *
- *   open_load PORT CONNECTIONS DEPTH KEYS REPLIES RATE SECONDS... < REQUEST
+ *   open_load [--alone] PORT[:CA_FILE] CONNECTIONS DEPTH KEYS REPLIES
+ *             RATE SECONDS... < REQUEST
  *
  * Sends REQUEST, which has REPLIES replies, to 127.0.0.1. Each run of twelve
  * '#' in it becomes a random number below KEYS. Each pair of RATE and SECONDS
@@ -9,21 +10,21 @@
  * Requests are due at fixed times, whether or not earlier ones were answered,
  * and their latency counts from then. At high rates, several are due together.
  * With a RATE of 0, each connection instead keeps DEPTH requests in flight.
- * Two more connections, the bystanders, send one GET or SET at a time.
+ * Two more connections, the bystanders, send one GET or SET at a time, unless
+ * the load runs --alone.
  *
  * A phase prints a line with the fields of overload.py's Phase. If its replies
  * are still missing at the time limit, it is the last. */
-#include <arpa/inet.h>
-#include <errno.h>
 #include <fcntl.h>
-#include <netinet/tcp.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/prctl.h>
 #include <time.h>
-#include <unistd.h>
+
+#include "tests/bench/loopback.h"
 
 enum {
     FIELD = 12,
@@ -31,13 +32,14 @@ enum {
     RING = 16384, /* requests, prepared before the clock starts */
     INPUT_MAX = 1 << 16,
     WRITES_PER_SECOND = 10000,
-    BUCKETS = 1000000, /* of 0.1 ms */
+    FINE_BUCKETS = 10000,             /* of 1 us */
+    BUCKETS = FINE_BUCKETS + 1000000, /* the others are of 100 us */
     BYSTANDERS = 2,
     PATIENCE = 40, /* the time limit: 10 s and this many times SECONDS */
 };
 
 struct connection {
-    int fd; /* -1 once it is closed */
+    struct loopback socket; /* its fd is -1 once it is closed */
     const char *ring;
     long size, ring_size, first; /* bytes: of a request; of all; the offset */
     long replies;                /* to a request */
@@ -59,6 +61,7 @@ static struct phase {
 static struct connection *all; /* the bystanders are last */
 static long n, depth, histogram[BUCKETS];
 static int poller;
+static bool alone;
 
 static void require(bool condition, const char *otherwise)
 {
@@ -78,7 +81,7 @@ static double now(void)
 
 static void watch(struct connection *c, int op)
 {
-    epoll_ctl(poller, op, c->fd,
+    epoll_ctl(poller, op, c->socket.fd,
               &(struct epoll_event){EPOLLIN | (c->full ? EPOLLOUT : 0), {c}});
 }
 
@@ -89,7 +92,7 @@ static void flush(struct connection *c)
     while (took > 0 && (left = c->due * c->size - c->sent)) {
         long at = (c->first + c->sent) % c->ring_size;
         long size = left < c->ring_size - at ? left : c->ring_size - at;
-        took = send(c->fd, c->ring + at, (size_t)size, MSG_NOSIGNAL);
+        took = loopback_write(c->socket, c->ring + at, (size_t)size);
         c->sent += took > 0 ? took : 0;
     }
     if (c->full != (took <= 0)) {
@@ -100,7 +103,7 @@ static void flush(struct connection *c)
 
 static void ask(struct connection *c, long count)
 {
-    if (c->fd < 0 || !count)
+    if (c->socket.fd < 0 || !count)
         return;
     c->due += count;
     phase.pending += count;
@@ -116,7 +119,9 @@ static void count_answer(struct connection *c, double t)
         long batch = c->answered / phase.batch * n + (c - all);
         double due =
             phase.rate > 0 ? (double)(batch * phase.batch) / phase.rate : 0;
-        long bucket = (long)((t - phase.began - due) * 1e4);
+        long bucket = (long)((t - phase.began - due) * 1e6);
+        if (bucket > FINE_BUCKETS)
+            bucket = FINE_BUCKETS + (bucket - FINE_BUCKETS) / 100;
         histogram[bucket < BUCKETS ? bucket : BUCKETS - 1]++;
         phase.done++;
     }
@@ -129,15 +134,15 @@ static void count_answer(struct connection *c, double t)
 
 static void receive(struct connection *c)
 {
-    ssize_t got = read(c->fd, c->in + c->in_size, INPUT_MAX - c->in_size);
+    ssize_t got =
+        loopback_read(c->socket, c->in + c->in_size, INPUT_MAX - c->in_size);
     const char *p = c->in, *eol;
     const double t = now();
 
     if (got < 0 && errno == EAGAIN)
         return;
     if (got <= 0) {
-        close(c->fd);
-        c->fd = -1;
+        loopback_close(&c->socket);
         phase.closed++;
         phase.pending -= c->due - c->answered;
         return;
@@ -170,18 +175,32 @@ static void offer(double t)
     while ((double)(phase.batches * phase.batch) < until * phase.rate)
         ask(&all[phase.batches++ % n], phase.batch);
     for (struct connection *c = all + n; c < all + n + BYSTANDERS; c++)
-        if (c->due == c->answered && t > c->asked + 0.02 &&
+        if (!alone && c->due == c->answered && t > c->asked + 0.02 &&
             (t < phase.end || phase.pending > BYSTANDERS)) {
             c->asked = t;
             ask(c, 1);
         }
 }
 
+/* Nanoseconds until the next request is due, and at most a millisecond. */
+static long pause_ns(void)
+{
+    const double t = now();
+    double left = 1e-3;
+
+    if (phase.rate > 0 && t < phase.end)
+        left = phase.began - t +
+               (double)(phase.batches * phase.batch) / phase.rate;
+    return left < 0 ? 0 : left < 1e-3 ? (long)(left * 1e9) : 1000000;
+}
+
 static void serve(void)
 {
     struct epoll_event events[16];
-    int ready = epoll_wait(poller, events, 16, 1);
+    const struct timespec pause = {0, pause_ns()};
+    int ready = epoll_pwait2(poller, events, 16, &pause, NULL);
 
+    require(ready >= 0 || errno != ENOSYS, "this needs Linux 5.11 or later");
     for (int i = 0; i < ready; i++) {
         struct connection *c = events[i].data.ptr;
         if (events[i].events & EPOLLOUT)
@@ -191,18 +210,28 @@ static void serve(void)
     }
 }
 
+static double percentile_ms(long thousandths)
+{
+    long i = 0;
+
+    for (long sum = histogram[0]; sum * 1000 < phase.done * thousandths;)
+        sum += histogram[++i];
+    if (i > FINE_BUCKETS)
+        i = FINE_BUCKETS + (i - FINE_BUCKETS) * 100;
+    return (double)i / 1e3;
+}
+
 /* Returns false if replies are missing at the time limit. */
 static bool run(double rate, double seconds)
 {
     double t, offered = 0;
-    long p99 = 0;
 
     memset(histogram, 0, sizeof histogram);
     for (struct connection *c = all; c < all + n + BYSTANDERS; c++)
         c->longest = (double)(c->due = c->answered = c->sent = 0);
     t = now();
     phase = (struct phase){rate, t, t + seconds,
-                           1 + (long)(rate / WRITES_PER_SECOND)};
+                           1 + (long)((rate - 1) / WRITES_PER_SECOND)};
     for (long i = 0; rate <= 0 && i < n; i++)
         ask(&all[i], depth);
     for (; t < phase.end; serve())
@@ -212,12 +241,10 @@ static bool run(double rate, double seconds)
     offered /= (t = now()) - phase.began;
     for (; phase.pending && t < phase.end + 10 + PATIENCE * seconds; serve())
         offer(t = now());
-    for (long sum = histogram[0]; sum * 100 < phase.done * 99;)
-        sum += histogram[++p99];
-    printf("%.0f %.1f %ld %ld %ld %.1f %.1f %.1f\n", offered,
+    printf("%.0f %.1f %ld %ld %ld %.3f %.3f %.3f %.1f %.1f\n", offered,
            (double)phase.done / (now() - phase.began), phase.errors,
-           phase.closed, phase.pending, (double)p99 / 10, all[n].longest * 1e3,
-           all[n + 1].longest * 1e3);
+           phase.closed, phase.pending, percentile_ms(500), percentile_ms(990),
+           percentile_ms(999), all[n].longest * 1e3, all[n + 1].longest * 1e3);
     return !phase.pending;
 }
 
@@ -234,18 +261,11 @@ static char *make_ring(const char *request, long size, long keys)
     return ring;
 }
 
-static void connect_to(struct connection *c, uint16_t port)
+static void connect_to(struct connection *c, const char *target)
 {
-    struct sockaddr_in to = {.sin_family = AF_INET,
-                             .sin_port = htons(port),
-                             .sin_addr = {htonl(INADDR_LOOPBACK)}};
-
-    c->fd = socket(AF_INET, SOCK_STREAM, 0);
+    c->socket = loopback_connect(target);
     c->missing = c->replies;
-    require(!connect(c->fd, (struct sockaddr *)&to, sizeof to),
-            "cannot connect");
-    setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &(int){1}, sizeof(int));
-    fcntl(c->fd, F_SETFL, O_NONBLOCK);
+    fcntl(c->socket.fd, F_SETFL, O_NONBLOCK);
     watch(c, EPOLL_CTL_ADD);
 }
 
@@ -255,11 +275,15 @@ int main(int argc, char **argv)
     char request[REQUEST_MAX], *ring;
     const long size = (long)fread(request, 1, sizeof request, stdin);
 
+    alone = argc > 1 && !strcmp(argv[1], "--alone");
+    argc -= alone;
+    argv += alone;
     require(argc >= 8 && argc % 2 == 0 && (n = atol(argv[2])) > 0 &&
                 (depth = atol(argv[3])) > 0 && atol(argv[4]) > 0 &&
                 atol(argv[5]) > 0 && size && size < REQUEST_MAX,
-            "usage: PORT CONNECTIONS DEPTH KEYS REPLIES RATE SECONDS... "
-            "< REQUEST");
+            "usage: [--alone] PORT[:CA_FILE] CONNECTIONS DEPTH KEYS REPLIES "
+            "RATE SECONDS... < REQUEST");
+    prctl(PR_SET_TIMERSLACK, 1); /* the default would add 50 us */
     ring = make_ring(request, size, atol(argv[4]));
     all = calloc((size_t)n + BYSTANDERS, sizeof *all);
     require(all, "out of memory");
@@ -271,8 +295,10 @@ int main(int argc, char **argv)
         c->ring_size = i < n ? RING * size : c->size;
         c->first = i < n ? i * RING / n * size : 0;
         c->replies = i < n ? atol(argv[5]) : 1;
-        connect_to(c, (uint16_t)atoi(argv[1]));
+        connect_to(c, argv[1]);
     }
+    for (double end = now() + 0.05; now() < end;)
+        serve(); /* the server is still accepting, or ending handshakes */
     for (int i = 6; run(atof(argv[i]), atof(argv[i + 1])) && (i += 2) < argc;)
         sleep(1);
     free(all);

@@ -49,7 +49,9 @@ class Phase(NamedTuple):
     errors: float
     closed: float
     missing: float
+    p50_ms: float
     p99_ms: float
+    p999_ms: float
     get_ms: float  # the longest waits of the bystanders
     set_ms: float
 
@@ -128,7 +130,8 @@ def measure(o: Namespace, side: Side, name: str) -> tuple[list[list[str]], int]:
         f"{row.burst.rate:,.0f} ({row.burst.rate / peak:.0%})",
         *map(str, row.faults), str(row.peak_mib), f"{row.burst.p99_ms:,.0f}",
         f"{row.burst.get_ms:,.0f}; {row.burst.set_ms:,.0f}",
-        f"{row.after.p99_ms if row.after else 'never'} ({normal.p99_ms})",
+        (f"{row.after.p99_ms:.1f}" if row.after else "never") +
+        f" ({normal.p99_ms:.1f})",
     ] for multiple, row in rows.items()], \
         sum(sum(row.faults) for row in rows.values())
 
@@ -148,9 +151,7 @@ def options() -> Namespace:
     add_side_options(p)
     p.set_defaults(rows=[])
     o = p.parse_args()
-    o.loader = next(Path(o.build).absolute().rglob("open_load"), None)
-    if not o.loader:
-        p.error(f"there is no open_load in {o.build}: build that target")
+    o.loader = common.load_generator(o.build, "open_load")
     return o
 
 

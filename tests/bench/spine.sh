@@ -9,7 +9,7 @@
 #                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|soak|order|ycsb|kvrocks|documents|
-#                             overload|all]
+#                             overload|percentiles|peers|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -42,8 +42,10 @@
 #   idle_archive  the storage requests of an idle cluster, per day
 #   latency    one client's latency with a 1 ms round trip between the nodes
 #   nodes      CPU per request on 3, 12 and 30 nodes at the same load per node
-#   versus     beside Valkey, etcd or other builds; not part of all
+#   versus     beside Valkey or other builds; not part of all
 #   jobs       21 everyday jobs beside Valkey or another build; not part of all
+#   percentiles  GET and SET at fixed rates, beside Valkey; not part of all
+#   peers      the C library beside etcd, Consul and ZooKeeper; not part of all
 #   overload   up to ten times the capacity, beside Valkey; not part of all
 #   cloud      latency with slow syncs and links, beside Valkey; not part of all
 #   hit_ratio  of the eviction policies, beside Valkey; not part of all
@@ -64,7 +66,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
-    instructions | soak | overload | \
+    instructions | soak | overload | percentiles | peers | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
@@ -73,7 +75,7 @@ figures | operations | data | failover | members | restart | jobs | \
 ycsb | kvrocks | documents) what=storage/$1 && shift ;;
 order)
     what=versus && shift
-    set -- --redis-mode standalone unordered --no-peer --no-etcd --no-leases \
+    set -- --redis-mode standalone unordered --no-peer --no-leases \
         --only get1 set1 get set get16 set16 mixed16 get1x100 set1x100 \
         mixed1x100 --pairs 3 --duration 1 --keys 50000 --rest 3 "$@"
     ;;
@@ -86,7 +88,7 @@ make_release() {
         cmake -S "$root" -B "$build" -G Ninja -DCMAKE_BUILD_TYPE=Release \
             -DCOAT_TESTS=ON &&
         ninja -C "$build" coatcheckd coatcheck hammer watchers slow_disk \
-            ycsb_client job_load open_load driven_clock
+            ycsb_client job_load open_load peer_load driven_clock
 }
 
 if [[ " $* " =~ \ --build[\ =] ]]; then

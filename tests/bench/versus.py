@@ -1,4 +1,4 @@
-"""versus.py - three nodes beside Valkey, etcd and other builds of Coatcheck.
+"""versus.py - three nodes beside Valkey and other builds of Coatcheck.
 
 All of them sync a write before they acknowledge it. They are loaded with KEYS
 keys and left alone for REST seconds; then they take each workload in turns,
@@ -14,7 +14,6 @@ from argparse import Namespace
 
 import common
 import cluster
-from versus_etcd import Etcd
 from versus_resp import (Ours, Peer, Row, Turn, WithLeases, add_side_options,
                          builds, peer_program)
 
@@ -42,7 +41,7 @@ ROWS |= {
     "mixed1x100": Row("SET and GET, 1 client, pipeline 100", "mixed", 1, 100),
 }
 
-Side = Ours | WithLeases | Peer | Etcd
+Side = Ours | WithLeases | Peer
 Turns = dict[Side, list[Turn]]
 
 
@@ -108,7 +107,6 @@ def options() -> Namespace:
     p.add_argument("--only", nargs="+", choices=ROWS, default=DEFAULT_ROWS,
                    help="these rows; 16 is the pipeline")
     add_side_options(p)
-    p.add_argument("--no-etcd", action="store_true", help="leave etcd out")
     p.add_argument("--no-leases", action="store_true",
                    help="leave out the rows with read leases")
     o = p.parse_args()
@@ -121,11 +119,7 @@ def options() -> Namespace:
 
 def main() -> int:
     o = options()
-    with_etcd = not o.no_etcd and any(map(Etcd.supports, o.rows))
     common.need({"redis-benchmark": "redis-tools"})
-    if with_etcd:
-        common.need({"etcd": "etcd-server", "h2load": "nghttp2-client"},
-                    "; or leave etcd out: --no-etcd")
     common.begin(o)
     if not o.no_peer:
         o.peer = o.peer or peer_program(os.path.abspath(o.build))
@@ -141,8 +135,6 @@ def main() -> int:
             ours.append(WithLeases(current))
         if not o.no_peer:
             others.append(Peer(o, stack, folder))
-        if with_etcd:
-            others.append(Etcd(o, stack, folder))
         for side in [*reversed(others), current]:  # ours gets least idle time
             print(f"loading {side.name}", file=sys.stderr, flush=True)
             side.load()

@@ -35,6 +35,8 @@ MODES = {  # options of the nodes
     "standalone": ["--redis-mode", "standalone"],
     "unordered": ["--redis-mode", "standalone", "--redis-ordered", "off"],
 }
+SYNCING = ("--save", "", "--appendonly", "yes", "--appendfsync", "always",
+           "--auto-aof-rewrite-percentage", "0")
 Turn = tuple[float, float]  # operations per second, server CPU in us for each
 
 
@@ -278,18 +280,17 @@ def peer_program(build: str) -> str:
 
 
 class Server(RespSide):
-    """One Valkey or Redis server that syncs every write."""
+    """One Valkey or Redis server, which by default syncs every write."""
 
     def __init__(self, o: Namespace, stack: contextlib.ExitStack, folder: str,
-                 *options: str,
+                 *options: str, persistence: tuple[str, ...] = SYNCING,
                  environment: dict[str, str] | None = None) -> None:
         port = cluster.free_base_port(1) + 10
         folder = tempfile.mkdtemp(dir=folder)
         log = os.path.join(folder, "log")
         process = stack.enter_context(common.running(
             [o.peer, "--bind", "127.0.0.1", "--port", str(port),
-             "--dir", folder, "--save", "", "--appendonly", "yes",
-             "--appendfsync", "always", "--auto-aof-rewrite-percentage", "0",
+             "--dir", folder, *persistence,
              "--maxclients", str(o.clients + 100), "--tcp-backlog", "4096",
              "--repl-diskless-sync-delay", "0", *options],
             stack.enter_context(open(log, "wb")), environment))

@@ -49,8 +49,18 @@ add_executable(ycsb_client ${CMAKE_SOURCE_DIR}/tests/bench/storage/ycsb_client.c
 target_link_libraries(ycsb_client PRIVATE coat_client m)
 # The load of tests/bench/jobs.py.
 add_executable(job_load ${CMAKE_SOURCE_DIR}/tests/bench/job_load.c)
-# The load of tests/bench/overload.py.
+target_link_libraries(job_load PRIVATE ssl crypto)
+# The load of tests/bench/overload.py and percentiles.py.
 add_executable(open_load ${CMAKE_SOURCE_DIR}/tests/bench/open_load.c)
+target_link_libraries(open_load PRIVATE ssl crypto)
+# The load of tests/bench/peers.py.
+add_executable(peer_load
+  ${CMAKE_SOURCE_DIR}/tests/bench/peer_load.c
+  ${CMAKE_SOURCE_DIR}/tests/bench/peer_coatcheck.c
+  ${CMAKE_SOURCE_DIR}/tests/bench/peer_consul.c
+  ${CMAKE_SOURCE_DIR}/tests/bench/peer_etcd.c
+  ${CMAKE_SOURCE_DIR}/tests/bench/peer_zookeeper.c)
+target_link_libraries(peer_load PRIVATE coat_client)
 # An emulated volume: tests/bench/cloud.py.
 add_library(slow_disk MODULE
   ${CMAKE_SOURCE_DIR}/tests/bench/emulation/slow_disk.c)
