@@ -201,6 +201,7 @@ static struct slice read_compressed(struct rdb_in *in, struct buf *scratch,
 {
     uint64_t packed = rdb_read_length(in), size = rdb_read_length(in);
 
+    in->string_bytes = size;
     if (!size || size / LZF_RATIO_MAX > packed)
         rdb_fail(in, bad_lzf);
     if (size > max) {
@@ -281,9 +282,9 @@ void rdb_read_pieces(struct rdb_in *in, struct buf *scratch,
     if (first == STRING_LZF)
         read_compressed(in, scratch, SIZE_MAX, &pieces);
     else if (first >= STRING_INT8 && first <= STRING_INT32)
-        read_integer(in, first, scratch);
+        in->string_bytes = read_integer(in, first, scratch).size;
     else
-        unread = length_after(in, first);
+        in->string_bytes = unread = length_after(in, first);
     while (unread || scratch->size) {
         uint64_t size = MIN_OF(unread, (uint64_t)RDB_PIECE_BYTES);
 

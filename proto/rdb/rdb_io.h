@@ -48,6 +48,7 @@ struct rdb_in {
     uint64_t chunk_crc;    /* checksum of the bytes before this chunk */
     /* Compressed strings may still expand to this many bytes, in total. */
     uint64_t expand_budget;
+    uint64_t string_bytes; /* of the string that rdb_read_pieces() is reading */
     const char *error; /* the first error, or NULL */
 };
 

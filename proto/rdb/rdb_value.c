@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "proto/op/operation_limit.h"
+#include "proto/op/sparse_string.h"
 #include "proto/rdb/rdb_module.h"
 #include "proto/rdb/rdb_pack.h"
 #include "proto/rdb/rdb_stream.h"
@@ -275,6 +276,38 @@ static void read_collection(struct rdb_parser *p, const struct encoding *e)
     }
 }
 
+struct string_reading {
+    struct rdb_parser *p;
+    uint64_t offset;
+};
+
+static void on_string_piece(void *arg, struct slice piece)
+{
+    struct string_reading *r = arg;
+    struct rdb_parser *p = r->p;
+    const uint64_t length = p->in.string_bytes;
+
+    if (length > STRING_SPARSE_MAX)
+        p->unsupported = "it is a string of more than 512 MiB";
+    else if (length <= STRING_DENSE_MAX)
+        buf_append(&p->value, piece.data, piece.size);
+    else
+        rdb_emit(p, &(struct rdb_item){.value = piece, .count = r->offset,
+                                       .length = length});
+    r->offset += piece.size;
+}
+
+static void read_string_in_pieces(struct rdb_parser *p)
+{
+    struct string_reading r = {p, 0};
+
+    buf_clear(&p->value);
+    rdb_read_pieces(&p->in, &p->name, on_string_piece, &r);
+    if (r.offset <= STRING_DENSE_MAX)
+        rdb_emit(p, &(struct rdb_item){.value = r.offset ? buf_slice(&p->value)
+                                                         : slice_str("")});
+}
+
 /* ---- types that are only skipped ---- */
 
 static void skip_array(struct rdb_parser *p)
@@ -315,6 +348,8 @@ bool rdb_value_read(struct rdb_parser *p, uint8_t code, rdb_visit *visit,
         rdb_template_read_hash(p, code);
     else if (e->type == RDB_STREAM)
         rdb_stream_read(p, code);
+    else if (e->type == RDB_STRING && p->in_pieces)
+        read_string_in_pieces(p);
     else if (e->type == RDB_STRING)
         read_element(p, e, 0);
     else

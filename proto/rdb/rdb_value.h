@@ -1,7 +1,7 @@
 /* rdb_value.h - parses a value in any encoding of Redis or Valkey into a
  * sequence of items, without holding the value in memory.
  *
- *   string      one ELEMENT
+ *   string      one ELEMENT, or with `in_pieces` one for each piece
  *   list, set, sorted set, hash
  *               an ELEMENT for each; there may be none
  *   stream      an ELEMENT for each entry, by ID; then STREAM; then each GROUP,
@@ -88,8 +88,9 @@ struct rdb_item {
     uint64_t time;
     uint64_t active_time; /* CONSUMER; UINT64_MAX: never */
     /* STREAM: entries ever added. GROUP: entries read; UINT64_MAX: unknown.
-     * PENDING: deliveries. A piece of a filter: its offset. */
+     * PENDING: deliveries. A piece of a filter or string: its offset. */
     uint64_t count;
+    uint64_t length; /* of the whole string, if this is a piece of one */
 };
 
 /* Callback for each item, which is valid only during the call. Returning false
@@ -102,6 +103,7 @@ struct rdb_parser {
     struct rdb_in in;
     unsigned version;
     bool no_modules; /* treat documents and filters as RDB_OTHER */
+    bool in_pieces;  /* split strings above STRING_DENSE_MAX */
     /* The largest string or element. If 0, it is VALUE_BYTES_MAX, and
      * `unsupported` does not name the setting. */
     size_t value_max;

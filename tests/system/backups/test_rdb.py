@@ -155,6 +155,38 @@ def load(c, *arguments, code=0, says="", **how):
     return done(c, "load", *arguments, code=code, words=says, **how)
 
 
+@test(ci=True)
+def a_long_bitmap_needs_no_value_limit():
+    """Breaks if a string that SETBIT can store is refused, is stored with its
+    zeroes, or loses its deadline. Redis compresses it, and `dump` does not."""
+    bits = {"long": [0, 7, 2 ** 20 - 1, 2 ** 20, 1100000000],
+            "timed": [5, 2 ** 27]}
+    with RealRedis(REDIS_7) as real, Cluster(1, 1) as c:
+        theirs, ours = Resp(real.port), Resp(c.nodes[1].redis_port)
+        run(theirs, [*(["SETBIT", k, bit, 1] for k in bits for bit in bits[k]),
+                     ["SETBIT", "timed", 2 ** 27 + 80, 0], ["SET", "empty", ""],
+                     ["PEXPIREAT", "timed", FAR]])
+        done(c, "keyspace", "alter", "default", "--default-ttl", "1h")
+        run(ours, [["RPUSH", "long", "is replaced"]])
+
+        def has(key):
+            asks = [(name, key) for name in ("STRLEN", "BITCOUNT",
+                                             "PEXPIRETIME")]
+            asks += [("GETBIT", key, bit) for bit in bits.get(key, ())]
+            got = ours.pipeline(asks)
+            expect(got == theirs.pipeline(asks), f"{key}: {got}")
+
+        load(c, save(real), says="2 strings are longer")
+        for key in "long", "timed", "empty":
+            has(key)
+        expect(ours.ask("MEMORY", "USAGE", "long") < 1 << 20, "it is sparse")
+        run(ours, [["DEL", "long"]])
+        done(c, "dump", "--rdb", "redis-7.0", "--skip-unsupported", "own.rdb")
+        run(ours, [["DEL", "timed"]])
+        load(c, "own.rdb")
+        has("timed")
+
+
 def there_and_back(package):
     """Breaks if a key changes on its way through an RDB file, or through DUMP
     and RESTORE in either direction."""
@@ -215,7 +247,7 @@ def a_file_is_verified_before_anything_is_written():
         load(c, "-", stdin=good[:-12], code=2, says="truncated")
         load(c, "-", stdin=good.replace(b"value", b"VALUE"), code=2,
              says="checksum is wrong")
-        run(theirs, [["SETRANGE", "huge", 16 << 20, "x"],
+        run(theirs, [["RPUSH", "huge", "x" * ((16 << 20) + 1)],
                      *[["XADD", "wide", "*", "f", i] for i in range(1500)],
                      ["XGROUP", "CREATE", "wide", "g" * 2001, 0],
                      ["SELECT", 17], ["SET", "high", 1]])

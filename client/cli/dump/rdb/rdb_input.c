@@ -15,6 +15,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/call/call_level.h"
 #include "proto/op/operation.h"
+#include "proto/op/sparse_string.h"
 #include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_writer.h"
 
@@ -66,6 +67,7 @@ static void start_pass(struct rdb_input *in)
     in->file.parser.in.next_chunk = next_chunk;
     in->file.parser.in.arg = in;
     in->file.parser.value_max = LARGE_VALUE_BYTES_MAX;
+    in->file.parser.in_pieces = true;
 }
 
 static int open_copy(struct rdb_input *in)
@@ -184,6 +186,8 @@ unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item)
 {
     struct bloom b;
 
+    if (item->length)
+        return LEVEL_OF_SPARSE_STRINGS;
     if (item->kind == RDB_ITEM_FILTER && !bloom_decode(item->value, &b) &&
         b.n_layers > BLOOM_FEW_LAYERS)
         return SINCE_9;

@@ -45,6 +45,7 @@ struct load {
     struct reader filters; /* the rest of summary.filters */
 
     uint64_t expired, skipped, libraries;
+    uint64_t bitmaps; /* strings above the cluster's value limit */
     int library_code; /* exit code of a failed library installation */
     char what[RDB_NAME_SIZE]; /* the subject of the reported failure */
 };
@@ -344,6 +345,11 @@ static void begin_filter(struct load *l)
         run_on_key(l, "PERSIST");
 }
 
+static bool is_zero(struct slice v)
+{
+    return !v.data[0] && !memcmp(v.data, v.data + 1, v.size - 1);
+}
+
 static bool take_filter_item(void *arg, const struct rdb_item *item)
 {
     struct load *l = arg;
@@ -357,8 +363,35 @@ static bool take_filter_item(void *arg, const struct rdb_item *item)
         rdb_writer_add(&l->writer, item);
     else if (item->kind == RDB_ITEM_FILTER)
         l->current->is_key = true;
-    else if (v.data[0] || memcmp(v.data, v.data + 1, v.size - 1) != 0)
+    else if (!is_zero(v))
         run_numbered(l, "BF.LOADCHUNK", bloom_iterator(item->count, v.size), v);
+    return loader_running(l->out);
+}
+
+/* Writes a long string as a sparse one, which no value limit applies to. Its
+ * deadline comes last, or SETRANGE could re-create it after it has expired. */
+static bool take_string(void *arg, const struct rdb_item *item)
+{
+    struct load *l = arg;
+    const struct cluster_map *map = l->out->client->routes.map;
+
+    if (!item->length)
+        return send_item(l, item);
+    if (!item->count) {
+        run_on_key(l, "DEL");
+        run_numbered(l, "SETBIT", (int64_t)item->length * 8 - 1,
+                     slice_str("0"));
+        run_on_key(l, "PERSIST");
+    }
+    if (!is_zero(item->value))
+        run_numbered(l, "SETRANGE", (int64_t)item->count, item->value);
+    if (item->count + item->value.size == item->length) {
+        if (l->in.file.deadline)
+            run_numbered(l, "PEXPIREAT", (int64_t)l->in.file.deadline,
+                         slice_str(""));
+        l->current->is_key = true;
+        l->bitmaps += item->length > value_limit_peak(map->value_limit);
+    }
     return loader_running(l->out);
 }
 
@@ -424,9 +457,10 @@ static bool write_key(struct load *l)
 {
     const struct rdb_file *f = &l->in.file;
     struct load_write *s = l->current;
-    rdb_visit *take = f->type == RDB_JSON    ? take_document
-                      : f->type == RDB_BLOOM ? take_filter_item
-                                             : take_item;
+    rdb_visit *take = f->type == RDB_JSON     ? take_document
+                      : f->type == RDB_BLOOM  ? take_filter_item
+                      : f->type == RDB_STRING ? take_string
+                                              : take_item;
 
     if (l->in.expired || f->unsupported) {
         ++*(l->in.expired ? &l->expired : &l->skipped);
@@ -581,6 +615,10 @@ static int write_all(struct load *l)
     if (l->expired)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " keys had expired "
                 "and were not written\n", l->expired);
+    if (l->bitmaps)
+        fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " strings are longer "
+                "than `coatcheck value-limit`: bit commands and GETRANGE can "
+                "read them, but GET cannot\n", l->bitmaps);
     if (l->skipped)
         fprintf(l->cli->err, "coatcheck: load: %" PRIu64 " unsupported records "
                 "were skipped\n", l->skipped);
