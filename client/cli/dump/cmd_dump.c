@@ -168,6 +168,7 @@ struct dump {
     bool in_place;        /* ... by an earlier release, which knew no part */
     uint64_t count, began_at;
     uint8_t level;        /* the feature level that its rows need */
+    uint8_t steps;        /* ... and the value limit */
     struct progress progress;
 };
 
@@ -377,9 +378,10 @@ static enum coat_status entries_write(struct dump *d, struct dump_scan *scan,
         const struct collection_dump c = {
             named ? d->keyspace : NULL, type, slice_of(e.key.data, e.key.size),
             e.deadline, .version = e.version, .persist = persist,
-            .level = &d->level};
+            .level = &d->level, .steps = &d->steps};
 
         d->level = MAX_OF(d->level, level_of_size(e.value.size));
+        d->steps = MAX_OF(d->steps, steps_of_size(e.value.size));
         if (strcmp(type, "string") != 0)
             d->code = dump_scan_read(scan, c, d->out);
         else
@@ -404,7 +406,7 @@ static void space_write(struct dump *d, const struct dump_space *s)
         d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_VOLATILE_LRU);
     if (s->settings.set & KEYSPACE_SET_CONTENT)
         d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_DOCUMENT_VALUES);
-    keyspace_row_write(d->out, s->name, &s->settings);
+    keyspace_row_write(d->out, s->name, &s->settings, s->stream_ms);
 }
 
 /* Begin the file, with the keyspaces before `end`: nothing was in them. */
@@ -463,11 +465,14 @@ static void space_add(const char *name, const struct coat_keyspace *k,
                       void *user)
 {
     struct dump *d = user;
+    const struct map_keyspace *row =
+        map_keyspace_find(session_client(d->keys.session)->routes.map, k->id);
 
     if (k->dropping)
         return;
     d->spaces = xrealloc(d->spaces, (d->n_spaces + 1) * sizeof *d->spaces);
     snprintf(d->spaces[d->n_spaces].name, sizeof d->spaces->name, "%s", name);
+    d->spaces[d->n_spaces].stream_ms = row ? row->stream_ms : 0;
     d->spaces[d->n_spaces++].settings = *k;
 }
 
@@ -625,7 +630,8 @@ static int file_end(struct dump *d, int code)
     return code;
 }
 
-int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level)
+int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level,
+                  unsigned *steps)
 {
     const struct dump_args a = {.path = "-"};
     struct dump d = {.cli = cli, .args = &a, .snapshot.unneeded = true};
@@ -637,6 +643,7 @@ int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level)
     keys_close(&d.keys);
     *keys = d.count;
     *level = d.level;
+    *steps = d.steps;
     return code;
 }
 

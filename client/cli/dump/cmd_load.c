@@ -49,6 +49,7 @@ struct load {
     char keyspace[KEYSPACE_NAME_MAX + 1]; /* where rows go; "": the default */
     bool fades;             /* ... and its keys expire if nobody says that they
                                do not */
+    uint64_t stream_ms;     /* of the last row that makes a keyspace */
     bool open;              /* the file */
     bool spaces;            /* it begins with a row that makes a keyspace */
     struct collection_load collection;
@@ -97,7 +98,8 @@ static void state_drop(const struct load *l)
 static const char *space_enter(struct load *l, struct coat_keyspace *k,
                                char name[KEYSPACE_NAME_MAX + 1])
 {
-    const char *why = keyspace_row_read(&l->rows.fields, name, k);
+    const char *why =
+        keyspace_row_read(&l->rows.fields, name, k, &l->stream_ms);
 
     if (why)
         return why;
@@ -394,6 +396,27 @@ static enum coat_status space_send(void *user, bool alter,
     return m->status;
 }
 
+/* Starts the row's change stream, unless the keyspace has its own. */
+static enum coat_status stream_send(struct made *m, const char **note)
+{
+    struct load *l = m->load;
+    const struct cluster_map *map = l->out->client->routes.map;
+    const struct map_keyspace *k = map_keyspace_named(map, slice_str(m->name));
+
+    if (!l->stream_ms || (k && k->stream_ms))
+        return COAT_OK;
+    if (map->level < LEVEL_OF_CHANGE_STREAMS) {
+        *note = "its change stream needs feature level 7, and stays off";
+        return COAT_OK;
+    }
+    m->done = false;
+    m->status = coat_keyspace_set_stream(l->out->client, m->name, l->stream_ms,
+                                         NULL, on_made, m);
+    while (!m->status && !m->done)
+        uv_run(&l->out->loop, UV_RUN_ONCE);
+    return m->status;
+}
+
 /* A row without a key has been written, after all earlier rows. */
 static int row_made(struct load *l)
 {
@@ -430,7 +453,8 @@ static int space_write(struct load *l)
               : space_enter(l, &k, name);
     if (why)
         return row_error(l, why);
-    if (keyspace_row_apply(name, k, space_send, &m, &note) == COAT_OK) {
+    if (keyspace_row_apply(name, k, space_send, &m, &note) == COAT_OK &&
+        stream_send(&m, &note) == COAT_OK) {
         if (note)
             fprintf(l->cli->err, "coatcheck: load: keyspace %s: %s\n", name,
                     note);

@@ -75,6 +75,7 @@ struct collection_dump {
     /* If set, `out` is not used, and `type` may be "string". */
     const struct collection_sink *sink;
     uint8_t *level; /* if set, is raised to the feature level of the rows */
+    uint8_t *steps; /* likewise for their value limit (value_limit.h) */
 };
 
 /* Writes the key's rows, or none if it was deleted.

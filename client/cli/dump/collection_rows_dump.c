@@ -34,6 +34,13 @@ static void need_level(const struct collection_dump *d, uint8_t level)
         *d->level = MAX_OF(*d->level, level);
 }
 
+static void need_size(const struct collection_dump *d, size_t size)
+{
+    need_level(d, level_of_size(size));
+    if (d->steps)
+        *d->steps = MAX_OF(*d->steps, steps_of_size(size));
+}
+
 /* `type` is TYPES if the key is gone. */
 static void sink_start(const struct collection_dump *d, unsigned type)
 {
@@ -168,7 +175,7 @@ static void rows_write(struct reading *r, const struct coat_answer *items,
     for (size_t i = 0; i + each <= items->n; i += each) {
         const struct coat_answer one = {.n = each, .items = &items->items[i]};
         size_t size = bytes_of(&one);
-        need_level(r->d, level_of_size(size - each - 1));
+        need_size(r->d, size - each - 1);
         if (row.n && bytes + size > COLLECTION_ROW_BYTES) {
             row_write(r, &row, true, out);
             row = (struct coat_answer){.items = one.items};
@@ -518,7 +525,7 @@ static enum coat_status read_string(struct reading *r, FILE *out)
         return rv == COAT_NOT_FOUND ? COAT_WRONG_TYPE : rv;
     r->from = r->parts = 1;
     value.bytes = got->value;
-    need_level(d, level_of_size(got->value.size));
+    need_size(d, got->value.size);
     if (!sink_page(d, &(struct coat_answer){.n = 1, .items = &value}, false))
         jsonl_write(out, d->keyspace, d->key,
                     slice_of(got->value.data, got->value.size), got->deadline,

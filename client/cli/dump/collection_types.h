@@ -10,6 +10,7 @@
 #include "proto/op/operation_table.h"
 #include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
+#include "proto/value_limit.h"
 
 enum { PLACE_BYTES = 48 }; /* buffer size for a cursor, stream ID or number */
 
@@ -58,6 +59,16 @@ static inline uint8_t level_of_type(unsigned type)
 static inline uint8_t level_of_size(size_t size)
 {
     return size > VALUE_BYTES_MAX ? SINCE_9 : 0;
+}
+
+/* Returns the lowest value limit, in steps, that can allow for this size. */
+static inline uint8_t steps_of_size(size_t size)
+{
+    uint8_t steps = 0;
+
+    while (size > VALUE_BYTES_MAX + value_limit_room(steps))
+        steps++;
+    return steps;
 }
 
 static inline struct coat_bytes word(const char *text)

@@ -9,7 +9,7 @@
 #include "proto/op/keyspace.h"
 
 void keyspace_row_write(FILE *f, const char *name,
-                        const struct coat_keyspace *k)
+                        const struct coat_keyspace *k, uint64_t stream_ms)
 {
     json_t *j = json_object();
 
@@ -23,6 +23,8 @@ void keyspace_row_write(FILE *f, const char *name,
     if (k->set & KEYSPACE_SET_EVICT)
         json_object_set_new(j, "evict",
                             json_string(keyspace_evict_name(k->set)));
+    if (stream_ms)
+        json_object_set_new(j, "stream_ms", json_u64(stream_ms));
     if (k->set & KEYSPACE_SET_CONTENT)
         json_object_set_new(j, "stream_with",
                             json_string(keyspace_content_name(k->set)));
@@ -98,13 +100,14 @@ static const char *policy(const struct fields *f, struct coat_keyspace *k)
 
 const char *keyspace_row_read(const struct fields *f,
                               char name[KEYSPACE_NAME_MAX + 1],
-                              struct coat_keyspace *k)
+                              struct coat_keyspace *k, uint64_t *stream_ms)
 {
     struct slice s = field_value(f, (unsigned)find(f, "keyspace"));
     int together = find(f, "together"), with = find(f, "stream_with");
     const char *error;
 
     *k = (struct coat_keyspace){0};
+    *stream_ms = 0;
     if (keyspace_check(s))
         return "a keyspace name must be 1 to 64 characters from A-Z a-z 0-9 . "
                "_ -";
@@ -112,6 +115,7 @@ const char *keyspace_row_read(const struct fields *f,
     name[s.size] = 0;
     if (!number(f, "keys_max", COAT_KEYSPACE_KEYS, k, &k->keys_max) ||
         !number(f, "bytes_max", COAT_KEYSPACE_BYTES, k, &k->bytes_max) ||
+        !number(f, "stream_ms", 0, k, stream_ms) ||
         !number(f, "default_ttl_ms", COAT_KEYSPACE_TTL, k, &k->default_ttl))
         return "keyspace settings must be integers";
     if (together >= 0 && slice_equal(field_value(f, (unsigned)together),

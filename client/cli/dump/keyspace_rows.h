@@ -17,15 +17,15 @@
 
 /* Writes one row and a newline. `k` comes from coat_keyspaces_wait(). */
 void keyspace_row_write(FILE *f, const char *name,
-                        const struct coat_keyspace *k);
+                        const struct coat_keyspace *k, uint64_t stream_ms);
 
 /* Returns true if the row has a keyspace but no key. */
 bool keyspace_row_is(const struct fields *f);
-/* Parses the row into arguments for coat_keyspace_create(). Returns NULL, or a
- * static error message. */
+/* Parses the row into arguments for coat_keyspace_create() and
+ * coat_keyspace_set_stream(). Returns NULL, or a static error message. */
 const char *keyspace_row_read(const struct fields *f,
                               char name[KEYSPACE_NAME_MAX + 1],
-                              struct coat_keyspace *k);
+                              struct coat_keyspace *k, uint64_t *stream_ms);
 
 /* Create the row's keyspace with these settings, or alter it, and wait. */
 typedef enum coat_status keyspace_row_send(void *user, bool alter,

@@ -25,7 +25,7 @@ struct state {
     bool same_cluster;
     /* From STEP_PREPARE on. */
     uint64_t dumped;
-    unsigned level; /* that the dumped keys need */
+    unsigned level, steps; /* that the dumped keys need; see value_limit.h */
     struct rescue_result result;
     struct map_keyspace source;
     /* In STEP_LOAD. */
@@ -123,7 +123,8 @@ static int write_dump(struct rescue *r, struct cli node)
     node.out = fopen(workspace_path(&r->workspace, WRITE_BACK_DUMP).text, "we");
     if (!node.out)
         return workspace_report_unwritten(r->cli);
-    code = dump_keyspace(&node, &r->state.dumped, &r->state.level);
+    code = dump_keyspace(&node, &r->state.dumped, &r->state.level,
+                         &r->state.steps);
     errno = ENOSPC; /* ferror() does not keep the cause */
     if (fflush(node.out) || ferror(node.out) || fsync(fileno(node.out)))
         code = workspace_report_unwritten(r->cli);
@@ -194,6 +195,11 @@ static int prepare(struct rescue *r)
                          "the types of some keys need feature level %u: "
                          "upgrade all nodes, then run `coatcheck upgrade`",
                          r->state.level);
+    if (!code && r->target.steps < r->state.steps)
+        return cli_error(r->cli, EXIT_REFUSED, "restore: nothing was restored: "
+                         "the largest value or element needs `coatcheck "
+                         "value-limit %uM`",
+                         (r->state.steps + 1) * (VALUE_BYTES_MAX >> 20));
     if (!code && !r->target.exists) {
         r->state.result.created = true;
         code = save(r);

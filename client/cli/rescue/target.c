@@ -56,6 +56,7 @@ static int read_map(struct cli *cli, struct survey *s, struct target *out)
     k = map_keyspace_named(s->map, slice_str(cli->keyspace));
     memcpy(out->cluster, s->map->cluster, ID_BYTES);
     out->level = s->map->level;
+    out->steps = s->map->value_limit.steps;
     out->exists = k != NULL;
     if (k)
         out->keyspace = *k;

@@ -8,7 +8,7 @@
 
 struct target {
     uint8_t cluster[ID_BYTES];
-    unsigned level;
+    unsigned level, steps; /* the cluster's feature level and value limit */
     bool exists, has_keys;
     struct map_keyspace keyspace; /* if it exists */
 };

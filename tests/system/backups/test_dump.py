@@ -6,6 +6,7 @@ import signal
 import subprocess
 import time
 
+from backups.test_backup import ask, everything
 from cluster import PATIENT, Cluster, expect, program, wait_until
 from harness import test
 from proxy import one_behind
@@ -288,3 +289,23 @@ def a_dump_of_all_goes_on_only_where_it_was():
 def a_dump_of_one_goes_on_only_where_it_was():
     """Breaks if a resumed dump mixes two keyspaces that had the same name."""
     goes_on_only_where_it_was("-k", "a", "dump")
+
+
+@test
+def a_dump_of_all_keyspaces_has_their_streams():
+    """Breaks if `load` leaves a stream off, or changes an existing one."""
+    with Cluster(1, 1) as c, Cluster(1, 1) as new:
+        for name in "orders", "own":
+            ask(c, "keyspace", "create", name)
+            ask(c, "keyspace", "alter", name, "--stream=1h")
+        ask(c, "keyspace", "alter", "default", "--stream=2h",
+            "--stream-with=previous")
+        c.set("k", b"v")
+        ask(new, "keyspace", "create", "own")
+        ask(new, "keyspace", "alter", "own", "--stream=3h")
+        loaded = new.cli("load", "-", stdin=everything(c).encode())
+        expect(loaded.code == 0, f"load: {loaded.err}")
+        ask(c, "keyspace", "alter", "own", "--stream=3h")
+        want, got = ({k["name"]: k | {"id": 0} for k in json.loads(
+            ask(each, "-o", "json", "keyspace", "list"))} for each in (c, new))
+        expect(got == want, f"{got}, not {want}")

@@ -23,6 +23,7 @@ struct rdb_dump_options {
 struct dump_space {
     char name[KEYSPACE_NAME_MAX + 1];
     struct coat_keyspace settings;
+    uint64_t stream_ms;
 };
 
 struct rdb_dump {

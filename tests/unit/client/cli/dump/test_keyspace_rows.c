@@ -26,15 +26,17 @@ TEST(settings_read_back)
     for (unsigned i = 0; i < sizeof some / sizeof *some; i++) {
         char name[KEYSPACE_NAME_MAX + 1], *text;
         struct coat_keyspace got;
+        uint64_t stream_ms;
         struct rows rows;
         size_t size;
         FILE *f = open_memstream(&text, &size);
-        keyspace_row_write(f, "carts.v2", &some[i]);
+        keyspace_row_write(f, "carts.v2", &some[i], i * 1000);
         fclose(f);
         rows_of_text(&rows, text, size);
         assert_true(rows_next(&rows));
         assert_true(keyspace_row_is(&rows.fields));
-        assert_null(keyspace_row_read(&rows.fields, name, &got));
+        assert_null(keyspace_row_read(&rows.fields, name, &got, &stream_ms));
+        assert_int_equal(stream_ms, i * 1000);
         assert_string_equal(name, "carts.v2");
         assert_int_equal(got.keys_max, some[i].keys_max);
         assert_int_equal(got.bytes_max, some[i].bytes_max);
@@ -58,7 +60,7 @@ static void must_be(const char *text, bool is, const char *why)
     assert_true(rows_next(&rows));
     assert_int_equal(keyspace_row_is(&rows.fields), is);
     if (is) {
-        got = keyspace_row_read(&rows.fields, name, &k);
+        got = keyspace_row_read(&rows.fields, name, &k, &(uint64_t){0});
         assert_int_equal(!got, !why);
         if (why)
             assert_non_null(strstr(got, why));
