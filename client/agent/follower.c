@@ -358,3 +358,8 @@ const struct standby_status *follower_status(const struct follower *f)
 {
     return &f->status;
 }
+
+uint64_t follower_policies(const struct follower *f)
+{
+    return page_sender_policies(f->sender);
+}

@@ -90,6 +90,8 @@ void follower_transferred(struct follower *f, unsigned ticket,
 bool follower_is_over(const struct follower *f);
 /* Returns true if dropping it now could leave a run partly applied. */
 bool follower_is_applying(const struct follower *f);
+/* Returns the primary's policies (backup_file.h) if a run has them, or 0. */
+uint64_t follower_policies(const struct follower *f);
 /* Returns the cluster's latest status, which is zeroed at first. */
 const struct standby_status *follower_status(const struct follower *f);
 

@@ -21,7 +21,7 @@ add_library(coat_cli STATIC
   backup/backup_chain.c backup/backup_create.c backup/backup_dir.c
   backup/backup_proof.c backup/backup_restore.c backup/backup_session.c
   backup/backup_chunks.c backup/backup_series.c backup/backup_users.c
-  backup/cmd_backup.c backup/cmd_restore.c
+  backup/cmd_backup.c backup/cmd_restore.c backup/restore_setup.c
   backup/restore_run.c archive/archive_index.c archive/archive_plan.c
   archive/archive_reader.c archive/growth.c archive/moment.c archive/zone.c
   archive/time_gap.c

@@ -229,6 +229,8 @@ void archive_catalog_encode(const struct cluster_map *map, struct slice access,
         .next_keyspace = map->next_keyspace,
         .next_together = map->next_together,
         .notify = map->notify,
+        /* Older agents ignore this field, but would refuse `policies`. */
+        .version = backup_policies_encode(map),
         .keyspaces = xcalloc(map->n_keyspaces, sizeof(struct map_keyspace)),
         .groups = xcalloc(1, sizeof(struct backup_group)),
         .n_groups = 1,
@@ -264,7 +266,8 @@ enum status archive_catalog_decode(struct slice bytes,
             out->keyspaces[i].evict = EVICT_UNUSED;
         else if (out->base[i] == 'v' && out->keyspaces[i].evict == EVICT_TTL)
             out->keyspaces[i].evict = EVICT_VOLATILE_LRU;
-    out->n_groups = 0;
+    out->policies = out->version;
+    out->version = out->n_groups = 0;
     return st;
 }
 

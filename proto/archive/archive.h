@@ -190,8 +190,8 @@ static inline uint32_t archive_cut_group(const struct archive_cut *c,
 
 /* Appends the catalog of a cluster with this map and these users (access.h).
  * It is encoded as a backup manifest in which only these fields count: cluster,
- * recovered, keyspaces, next_keyspace, next_together, notify and access. Its
- * only group is a placeholder that carries the archive_settings. */
+ * recovered, keyspaces, next_keyspace, next_together, notify, policies and
+ * access. Its only group is a placeholder that carries the archive_settings. */
 void archive_catalog_encode(const struct cluster_map *map, struct slice access,
                             struct buf *out);
 /* `out` has no groups; free it with backup_manifest_release(). Fails like

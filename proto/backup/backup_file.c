@@ -9,6 +9,7 @@
 #include "proto/codec/codec.h"
 #include "proto/levels.h"
 #include "proto/limits.h"
+#include "proto/map/map_change.h"
 
 static const uint8_t chunk_name[8] = "ccchunk";
 static const char manifest_name[] = "coatcheck backup";
@@ -91,8 +92,26 @@ enum status backup_chunk_check(struct slice head, struct slice items)
 
 /* Manifest flags. An older release rejects them, so it cannot restore keys
  * without the users that protect them. */
-enum { HAS_ACCESS = 2, HAS_NOTIFY = 4 };
+enum { HAS_ACCESS = 2, HAS_NOTIFY = 4, HAS_POLICIES = 8 };
 enum { FLAGS_OF_FORMAT_1 = 7 }; /* frozen */
+
+uint64_t backup_policies_encode(const struct cluster_map *map)
+{
+    const uint64_t mib =
+        map->group_bytes == GROUP_BYTES_USUAL ? 0 : map->group_bytes >> 20;
+
+    if (map->level < LEVEL_OF_BACKUP_FORMATS)
+        return 0;
+    return mib << 8 | (unsigned)map->ignores_clients << 6 |
+           (unsigned)map->value_limit.peak_steps << 3 | map->value_limit.steps;
+}
+
+struct backup_policies backup_policies_decode(uint64_t bits)
+{
+    return (struct backup_policies){.value_limit = {bits & 7, bits >> 3 & 7},
+                                    .ignores_clients = bits >> 6 & 1,
+                                    .group_bytes = bits >> 8 << 20};
+}
 
 void backup_manifest_release(struct backup_manifest *m)
 {
@@ -146,7 +165,8 @@ static void put_group(const struct backup_group *g, struct buf *out)
 void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
 {
     const unsigned flags = m->flags | (m->access.size ? HAS_ACCESS : 0) |
-                           (m->notify ? HAS_NOTIFY : 0);
+                           (m->notify ? HAS_NOTIFY : 0) |
+                           (m->policies ? HAS_POLICIES : 0);
     unsigned level = MAX_OF(
         m->level, flags > FLAGS_OF_FORMAT_1 ? LEVEL_OF_BACKUP_FORMATS : 0U);
     size_t begun = out->size, body;
@@ -182,6 +202,8 @@ void backup_manifest_encode(const struct backup_manifest *m, struct buf *out)
     }
     if (m->notify)
         buf_u32(out, m->notify);
+    if (m->policies)
+        buf_u64(out, m->policies);
     crc = crc32c(0, out->data + begun, NAME_BYTES + 4);
     put_u32(out->data + body - 4,
             crc32c(crc, out->data + body, out->size - body));
@@ -302,13 +324,18 @@ static bool take_body(struct reader *r, struct backup_manifest *m)
         m->base = xcalloc(1, base.size + 1);
         memcpy(m->base, base.data, base.size);
     }
-    if (m->flags & ~(unsigned)(BACKUP_CONSISTENT | HAS_ACCESS | HAS_NOTIFY) ||
+    if (m->flags & ~(unsigned)(FLAGS_OF_FORMAT_1 | HAS_POLICIES) ||
         !take_rows(r, m) || (m->flags & HAS_ACCESS && !take_access(r, m)))
         return false;
     if (m->flags & HAS_NOTIFY) {
         m->notify = reader_u32(r);
         r->failed |= !m->notify;
         m->flags &= ~(unsigned)HAS_NOTIFY;
+    }
+    if (m->flags & HAS_POLICIES) {
+        m->policies = reader_u64(r);
+        r->failed |= !m->policies || m->level < LEVEL_OF_BACKUP_FORMATS;
+        m->flags &= ~(unsigned)HAS_POLICIES;
     }
     return !r->failed && !reader_left(r);
 }

@@ -13,7 +13,10 @@
  *             u32 next together | u32 keyspaces | u32 groups |
  *             u32 size, base | keyspaces | groups |
  *             with the flag 2: u32 size, users and roles (access.h) |
- *             with the flag 4: u32 notify-keyspace-events
+ *             with the flag 4: u32 notify-keyspace-events |
+ *             with the flag 8: u64 policies
+ *   policies  bits 0-2 value limit | 3-5 its peak | 6 follow-clients off |
+ *             8-63 size of automatic groups in MiB, or 0 for the default
  *   keyspace  u32 id | u32 flags | u64 keys | u64 bytes | u64 ttl |
  *             u32 size, name; flags: 1 counted, 2 atomic (feature level 6)
  *   group     u32 group | u32 chunks | u64 keys | u64 bytes | u64 version |
@@ -88,6 +91,17 @@ struct backup_group {
 /* BACKUP_CONSISTENT: all groups were backed up at the same point in time. */
 enum backup_flag { BACKUP_CONSISTENT = 1 };
 
+/* The cluster's settings that belong to its data rather than to its machines.
+ * Zero is the default. Recorded from LEVEL_OF_BACKUP_FORMATS on. */
+struct backup_policies {
+    struct value_limit value_limit;
+    bool ignores_clients;
+    uint64_t group_bytes;
+};
+/* Returns the encoded policies of `map`. */
+uint64_t backup_policies_encode(const struct cluster_map *map);
+struct backup_policies backup_policies_decode(uint64_t bits);
+
 struct backup_manifest {
     uint8_t id[ID_BYTES], cluster[ID_BYTES];
     uint8_t base_id[ID_BYTES]; /* zero for a full backup */
@@ -100,6 +114,7 @@ struct backup_manifest {
     unsigned level;
     uint32_t next_keyspace, next_together;
     uint32_t notify;           /* Redis' notify-keyspace-events, as bits */
+    uint64_t policies;         /* encoded */
     struct map_keyspace *keyspaces; /* owned; without state and epochs */
     unsigned n_keyspaces;
     struct backup_group *groups;    /* sorted by group; owned */

@@ -9,6 +9,7 @@
 #include "proto/op/value_type.h"
 #include "proto/rdb/bloom.h"
 #include "proto/slot.h"
+#include "proto/value_limit.h"
 
 enum { DATA = 'd', FENCE = 'f', KEYSPACE = 'k', NEXT_TREE = 'n', TREE = 't' };
 enum { USER_KEY_AT = 5 };
@@ -211,6 +212,20 @@ unsigned copy_items_level(struct slice items)
         level = MAX_OF(level, its);
     }
     return level;
+}
+
+unsigned copy_item_steps(const struct copy_item *i)
+{
+    const size_t size = i->value.size;
+    unsigned steps = 0;
+
+    if (size <= COPY_VALUE_HEADER_BYTES + VALUE_BYTES_MAX)
+        return 0;
+    if (copy_item_is_data(i) && i->value.data[1] == LAYOUT_TYPE_BYTES)
+        steps = (size - COPY_VALUE_HEADER_BYTES - 1) / VALUE_BYTES_MAX;
+    while (size > OPERATION_PAGE_BYTES_MAX + value_limit_room(steps))
+        steps++;
+    return MIN_OF(steps, (unsigned)VALUE_LIMIT_STEPS_MAX);
 }
 
 const char *copy_needs_upgrade(unsigned level)

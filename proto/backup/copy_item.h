@@ -104,6 +104,9 @@ static inline struct slice copy_item_page(const struct copy_item *i)
 unsigned copy_item_level(const struct copy_item *i);
 /* Returns the highest level of these items. */
 unsigned copy_items_level(struct slice items);
+/* Returns the value limit (value_limit.h) that an item needs. It is too low for
+ * a paged string, and for an element that is just above a limit. */
+unsigned copy_item_steps(const struct copy_item *i);
 /* Returns the message for a cluster that is below such a level. */
 const char *copy_needs_upgrade(unsigned level);
 #define COPY_NEEDS_UPGRADE                                                     \

@@ -53,7 +53,9 @@ enum restore_flag {
 struct restore_request {
     enum restore_what what;
     uint32_t group;
-    uint64_t version;   /* PAGE: new versions will exceed this value */
+    /* PAGE: new versions will exceed this value. BEGIN: the map epoch from
+     * which the slots' owners are final. */
+    uint64_t version;
     uint64_t clock;     /* PAGE: minimum for the group clock, in ms */
     unsigned flags;
     struct slice at;    /* the group's current position; empty at the start */

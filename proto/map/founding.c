@@ -349,7 +349,7 @@ static bool is_on_demand(const struct map_plan *plan, const struct founder *v,
 static unsigned groups_of(const struct map_plan *plan, const struct founder *v,
                           unsigned n)
 {
-    /* These cannot add groups while they load, and may need every disk. */
+    /* These cannot move slots while they load, and may need every disk. */
     const bool spreads =
         (plan->restoring || plan->standby) && n > (plan->replicas ?: 3);
 

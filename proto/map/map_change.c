@@ -453,6 +453,15 @@ static enum status setting(struct cluster_map *map, const struct map_change *c,
 
 /* ---- restoring a backup ---- */
 
+/* Gives the groups that were added their shares. No slot has to move, because
+ * no group takes over its slots before the restore has begun. */
+static void place_empty_groups(struct cluster_map *map)
+{
+    map_place_groups(map, map->owner);
+    for (unsigned i = 1; i < map->n_groups; i++)
+        map->groups[i].placing = false;
+}
+
 static enum status restore(struct cluster_map *map, const struct map_change *c,
                            struct outcome *o)
 {
@@ -468,6 +477,8 @@ static enum status restore(struct cluster_map *map, const struct map_change *c,
                           "begun: finish it, or create a new cluster");
         o->same = map->backup == c->value;
         map->backup = c->value;
+        if (!o->same && map->level >= LEVEL_OF_BACKUP_FORMATS)
+            place_empty_groups(map);
         return STATUS_OK;
     }
     if (c->kind == MAP_RESTORE_KEYSPACE) {
@@ -497,6 +508,12 @@ static bool changes_groups(enum map_change_kind kind)
 static bool moves_slots(enum map_change_kind kind)
 {
     return kind == MAP_MOVE_BEGIN || changes_groups(kind);
+}
+
+static bool adds_group(const struct cluster_map *map, enum map_change_kind kind)
+{
+    return map->level >= LEVEL_OF_BACKUP_FORMATS &&
+           (kind == MAP_GROUP_ADD || kind == MAP_GROUP_SERVES);
 }
 
 /* A standby's agent splits files by the slot owners, and its catalog is the
@@ -554,7 +571,8 @@ enum status map_change_apply(struct cluster_map *map,
         rv = map_recover_change(map, c, &o.id, &o.same, &o.why);
     else if (role_refusal(map, c->kind))
         rv = refuse(&o, STATUS_READONLY, role_refusal(map, c->kind));
-    else if (map->restoring && moves_slots(c->kind))
+    else if (map->restoring && moves_slots(c->kind) &&
+             !adds_group(map, c->kind))
         rv = refuse(&o, STATUS_INVALID,
                     "this new cluster is waiting for `coatcheck restore`");
     else if (c->kind <= MAP_NODE_REMOVE || c->kind == MAP_NODE_KEEP)

@@ -81,7 +81,8 @@ enum map_change_kind {
     /* Begins to restore the backup whose id starts with `value`. EXISTS if
      * another restore has begun. All three restore changes are INVALID unless
      * the cluster awaits a restore. Until it completes, slot moves and group
-     * changes are INVALID. */
+     * changes are INVALID. From level 10, groups may be added: those that serve
+     * by the time of this change get their slots with it. */
     MAP_RESTORE_BEGIN,
     /* Re-creates `keyspace` from a backup, with its original id. EXISTS if the
      * name is in use. */

@@ -333,3 +333,8 @@ void page_sender_reply(struct page_sender *s, unsigned ticket,
     while (q->confirmed <= call->number)
         dequeue(s, q);
 }
+
+uint64_t page_sender_policies(const struct page_sender *s)
+{
+    return s->catalog.policies;
+}

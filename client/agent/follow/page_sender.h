@@ -33,6 +33,8 @@ enum page_sender_result page_sender_advance(struct page_sender *s,
 void page_sender_reset(struct page_sender *s);
 /* Returns the latest error since a run was done. */
 const struct follow_trouble *page_sender_trouble(const struct page_sender *s);
+/* Returns the policies (backup_file.h) of the latest catalog in a run, or 0. */
+uint64_t page_sender_policies(const struct page_sender *s);
 
 /* See follower_next_request() and follower_reply(). */
 bool page_sender_next(struct page_sender *s, struct follower_request *out);

@@ -371,12 +371,18 @@ static int verify_log(struct archive_plan *p, const struct archive_base *b,
     enum archive_read result;
     uint64_t files = 0;
 
-    p->changes = p->level = 0;
+    p->changes = p->level = p->steps = 0;
     progress_begin(&progress, p->cli->err, p->cli->err_is_terminal,
                    "log files verified");
     progress_log_as(&progress, "restore");
     while (archive_reader_next(r)) {
-        p->level = MAX_OF(p->level, copy_items_level(r->items));
+        struct reader items = reader_of(r->items);
+        struct copy_item i;
+
+        while (reader_left(&items) && copy_item_read(&items, &i) == STATUS_OK) {
+            p->level = MAX_OF(p->level, copy_item_level(&i));
+            p->steps = MAX_OF(p->steps, copy_item_steps(&i));
+        }
         if (r->part < r->log.parts)
             continue;
         p->cut = r->log;

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <sys/file.h>
 #include <unistd.h>
+#include <zlib.h>
 
 /* Sets c->why and returns false. */
 static PRINTF(2, 3) bool fail(struct backup_chain *c, const char *fmt, ...)
@@ -101,7 +102,8 @@ bool backup_chain_open(struct backup_chain *c, const char *path)
     char at[PATH_MAX];
 
     *c = (struct backup_chain){
-        .dirs = xcalloc(BACKUP_CHAIN_MAX, sizeof *c->dirs)};
+        .dirs = xcalloc(BACKUP_CHAIN_MAX, sizeof *c->dirs),
+        .slot_bytes = xcalloc(SLOT_COUNT, sizeof *c->slot_bytes)};
     if (!open_one(c, path))
         return false;
     while (backup_has_base(&c->dirs[c->n - 1].m)) {
@@ -130,7 +132,9 @@ void backup_chain_close(struct backup_chain *c)
     for (unsigned i = 0; i < c->n; i++)
         backup_dir_close(&c->dirs[i]);
     free(c->dirs);
+    free(c->slot_bytes);
     c->dirs = NULL;
+    c->slot_bytes = NULL;
     c->n = 0;
 }
 
@@ -146,6 +150,30 @@ uint64_t backup_chain_chunks(const struct backup_chain *c)
     return chunks;
 }
 
+static void measure(struct backup_chain *c, const struct copy_item *i)
+{
+    enum copy_owner owner;
+    uint32_t keyspace;
+    uint16_t slot;
+
+    c->steps = MAX_OF(c->steps, copy_item_steps(i));
+    if (copy_item_owner(i, &owner, &slot, &keyspace) || owner != COPY_OF_SLOT)
+        return;
+    c->bytes += i->key.size + i->value.size;
+    c->slot_bytes[slot] += i->key.size + i->value.size;
+}
+
+static void sample(struct backup_chain *c, struct slice items)
+{
+    uint8_t packed[64 << 10];
+    const size_t size = MIN_OF(items.size, sizeof packed);
+    uLongf packed_size = size;
+
+    c->sampled += size;
+    c->compressed += compress2(packed, &packed_size, items.data, size,
+                               Z_BEST_SPEED) == Z_OK ? packed_size : size;
+}
+
 static void survey_items(struct backup_chain *c, struct slice items)
 {
     struct reader r = reader_of(items);
@@ -153,6 +181,8 @@ static void survey_items(struct backup_chain *c, struct slice items)
 
     c->level = MAX_OF(c->level, copy_items_level(items));
     while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK) {
+        if (c->n == 1) /* else backup_chain_fits() does it */
+            measure(c, &i);
         if (!backup_is_unlisted(&c->dirs[0].m, backup_keyspace_of(&i)))
             continue;
         c->unlisted_records++;
@@ -187,6 +217,8 @@ unsigned backup_chain_check(struct backup_chain *c,
                 got = backup_reader_next(&r);
                 bad = got == BACKUP_READ_DAMAGED || got == BACKUP_READ_LOST;
                 damaged += bad;
+                if (got == BACKUP_READ_CHUNK)
+                    sample(c, backup_reader_items(&r));
                 if (!i && got == BACKUP_READ_CHUNK)
                     survey_items(c, backup_reader_items(&r));
                 on_progress(chunks + r.next, bad ? d->why : NULL, user);
@@ -489,8 +521,10 @@ bool backup_chain_fits(struct backup_chain *c)
     if (c->n == 1)
         return true;
     w = backup_walk_new(c);
-    while (backup_walk_next(w, &item, &place))
+    while (backup_walk_next(w, &item, &place)) {
         c->level = MAX_OF(c->level, copy_item_level(&item));
+        measure(c, &item);
+    }
     backup_walk_free(w);
     return !c->why[0];
 }

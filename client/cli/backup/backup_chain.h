@@ -21,6 +21,11 @@ struct backup_chain {
     /* The feature level that that backup needs. backup_chain_fits() adds the
      * values that it takes from its bases. */
     unsigned level;
+    /* Likewise: the value limit (value_limit.h) that its records need, and
+     * their size in all and in each slot. */
+    unsigned steps;
+    uint64_t bytes, *slot_bytes;
+    uint64_t sampled, compressed; /* a sample of the chunks, and its deflate */
     /* That check stopped at a file that a remote did not deliver. */
     bool remote_failed;
     char why[1024];          /* error message */

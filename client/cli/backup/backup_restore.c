@@ -24,6 +24,7 @@ enum {
     PAGE_BYTES_MIN = 16 << 10,
     ALL_BYTES = 96 << 20,       /* approximate limit for all groups' pages */
     ASK_MS = 60000,
+    MAP_POLL_MS = 20,
     TRIES_MAX = 100,
     PROGRESS_ITEMS = 1024,
 };
@@ -112,7 +113,8 @@ static void on_state(const struct coat_reply *reply, void *user);
 
 static void ask(struct target *t, enum restore_what what)
 {
-    const struct restore_request a = {.what = what, .group = t->group};
+    const struct restore_request a = {.what = what, .group = t->group,
+                                      .version = t->of->g->epoch};
 
     t->what = what;
     t->asked = submit(t, &a, on_state, t);
@@ -437,6 +439,21 @@ static bool open_session(struct restore_job *x)
     return x->session;
 }
 
+/* An earlier map may lack the groups that were added for the restore. */
+static bool await_map(struct restore_job *x)
+{
+    const time_t end = time(NULL) + ASK_MS / 1000;
+
+    while (x->client->routes.map->epoch < x->g->epoch && time(NULL) < end) {
+        map_fetch_want(x->client);
+        session_sleep(x->session, MAP_POLL_MS);
+    }
+    if (x->client->routes.map->epoch < x->g->epoch)
+        x->code = cli_fail(x->g->cli, "restore", COAT_UNAVAILABLE,
+                           "the nodes that answer have an outdated map");
+    return !x->code;
+}
+
 static void prepare(struct restore_job *x)
 {
     const struct backup_manifest *m = &x->g->chain->dirs[0].m;
@@ -499,6 +516,7 @@ int backup_restore_run(struct backup_restore *g)
 
     if (!open_session(&x))
         return x.code;
+    x.failed = !await_map(&x);
     prepare(&x);
     if (advance_all(&x, RESTORE_NOTHING, RESTORE_BEGIN)) {
         send_all(&x);

@@ -18,6 +18,7 @@ struct backup_restore {
     /* If `chain` is the base of an archive, the log to replay after it. */
     const struct archive_plan *plan;
     uint64_t clock_ms;          /* the new cluster's approximate time, or 0 */
+    uint64_t epoch;             /* of a map in which the restore has begun */
     bool temporary;             /* the cluster is the node of `--only` */
     bool standby;               /* it keeps the source's versions */
     /* Results. */

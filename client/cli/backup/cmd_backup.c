@@ -94,7 +94,8 @@ static const struct argp argp = {
     "A backup contains all keyspaces with their settings, all keys with "
     "deadlines and versions, fencing tokens, the sessions that let clients "
     "retry writes safely, loaded scripts, function libraries, "
-    "notify-keyspace-events, and the users with the hashes of their secrets. "
+    "notify-keyspace-events, value-limit, follow-clients, the size of "
+    "automatic groups, and the users with the hashes of their secrets. "
     "Only the owner of DIR can read it. The backup is complete once the file "
     "`manifest` exists, which is written last.",
     cli_common, NULL, NULL};
@@ -240,6 +241,8 @@ static int keep_keyspaces(struct backup_create *t, bool partly)
         m->next_keyspace = k->map->next_keyspace;
         m->next_together = k->map->next_together;
         m->notify = k->map->notify;
+        /* A base leaves them to the archive's catalogs. */
+        m->policies = k->for_archive ? 0 : backup_policies_encode(k->map);
         /* An increment does not show the form of the values that it takes from
          * its base, which 0.4.0 may have written without a mark. */
         if (t->base && k->map->level == LEVEL_OF_ATOMIC_FLUSH)

@@ -13,6 +13,7 @@
 #include "client/cli/archive/archive_plan.h"
 #include "client/cli/backup/backup_restore.h"
 #include "client/cli/backup/backup_users.h"
+#include "client/cli/backup/restore_setup.h"
 #include "proto/base/crc.h"
 #include "proto/levels.h"
 #include "proto/op/keyspace.h"
@@ -146,7 +147,7 @@ static int prepare_catalog(struct cli *cli, const struct cluster_map *map,
     origin.access = buf_slice(&m->access);
     code = o->on_origin ? o->on_origin(&origin, o->user) : 0;
     if (o->temporary) {
-        m->notify = 0;
+        m->policies = m->notify = 0;
         buf_clear(&m->access);
     }
     if (!code && o->only)
@@ -211,13 +212,15 @@ static int check(struct cli *cli, struct backup_chain *chain)
 
 /* Records the backup in the map, so that the cluster accepts no other
  * backup. */
-static int announce(struct cli *cli, uint64_t number)
+static int announce(struct backup_restore *g, uint64_t number)
 {
     struct change_map c = {.what = "restore",
                            .change = {.kind = MAP_RESTORE_BEGIN,
                                       .value = number}};
+    const int code = change_map(g->cli, &c);
 
-    return change_map(cli, &c);
+    g->epoch = c.epoch;
+    return code;
 }
 
 static int restore_keyspaces(struct cli *cli, const struct backup_manifest *m)
@@ -267,8 +270,11 @@ static int start_serving(struct cli *cli, const struct backup_manifest *m)
 static int load(struct backup_restore *g, const struct backup_manifest *catalog,
                 uint64_t number, struct restore_result *out)
 {
-    int code = announce(g->cli, number);
+    int code = restore_setup(g, catalog, number);
 
+    if (code)
+        return code;
+    code = announce(g, number);
     if (!code)
         code = restore_keyspaces(g->cli, catalog);
     if (!code && !g->standby)

@@ -173,6 +173,8 @@ static struct plan place(const struct balance *p, const struct map_group *g,
     if (p->facts->switching ||
         (role != CLUSTER_PRIMARY && role != CLUSTER_DEPOSED))
         return wait_for(g, PLAN_SWITCH);
+    if (p->map->restoring) /* MAP_RESTORE_BEGIN assigns its slots */
+        return (struct plan){0};
     load_placing(p, x);
     if (x->moves[at] >= MOVES_AHEAD || x->blocked)
         return wait_for(g, PLAN_SLOTS);

@@ -160,7 +160,8 @@ void restore_serve(struct shard *s, struct replica *r, const struct routed *q,
     else if (!s->map->restoring)
         answer(s, q, STATUS_DENIED, "the cluster was not created with `cluster "
                "init --for-restore`, or has already been restored", fx);
-    else if (!mover_leads(r)) /* earlier entries are not applied yet */
+    else if (!mover_leads(r) || /* earlier entries are not applied yet */
+             (ask.what == RESTORE_BEGIN && s->map->epoch < ask.version))
         replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_UNAVAILABLE,
                        fx);
     else if (why)

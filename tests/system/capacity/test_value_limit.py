@@ -93,9 +93,6 @@ def old_library_gets_an_error(c):
 
 def restores(path):
     with Cluster(1, 2, init=WAITING) as new:
-        done = new.cli("restore", path)
-        expect(done.code and ADVICE in done.err, f"restore: {done.err}")
-        ask(new, "value-limit", "32M")
         ask(new, "restore", path)
         has_all(new)
 

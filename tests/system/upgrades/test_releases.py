@@ -255,7 +255,7 @@ def copy_is_whole(number, command, name, **how):
     with Cluster(nodes=1, groups=2, start=False, **how) as c:
         clock = unpack(c, release, "copies.tar.xz")
         c.start()
-        if number == 6:
+        if number == 6 and command == "load":  # a restore raises it
             ask(c, "value-limit", "32M")
         # The command compares deadlines with its own clock.
         c.prefix = ["env", *map("=".join, clock.items())]

@@ -4,6 +4,7 @@
 
 #include "client/cli/archive/follow/follow.h"
 #include "client/cli/archive/follow/spool.h"
+#include "client/cli/backup/restore_setup.h"
 #include "client/session.h"
 #include "client/stream/flow.h"
 #include "proto/base/log.h"
@@ -15,6 +16,7 @@ enum {
     POLL_MS = 25,
     POLL_REMOTE_MS = 100, /* each request is billed */
     REOPEN_MS = 1000,
+    RAISE_MS = 30000, /* between attempts to raise the value limit */
     PATIENCE_MIN_MS = 15000,
     PATIENCE_MAX_MS = 300000,
     BUSY_TICK_MS = 3,
@@ -42,6 +44,8 @@ struct following {
     struct trouble cluster_trouble;
     instant reopen_at;
     struct standby_position logged;
+    unsigned peak_steps; /* the standby's value limit has reached this */
+    instant raise_at;
 };
 
 void agent_note_trouble(struct agent *a, enum standby_trouble kind,
@@ -230,12 +234,28 @@ static void log_progress(struct following *f)
     agent_note_trouble(f->agent, s->trouble, s->text);
 }
 
+/* The groups refuse a value that is above the standby's own limit. */
+static void follow_value_limit(struct following *f)
+{
+    const struct value_limit primary =
+        backup_policies_decode(follower_policies(f->follower)).value_limit;
+
+    if (primary.peak_steps <= f->peak_steps ||
+        !instant_reached(agent_now(), f->raise_at))
+        return;
+    if (restore_raise_limit(f->agent->cli, primary, true))
+        f->raise_at = instant_add(agent_now(), MS(RAISE_MS));
+    else
+        f->peak_steps = primary.peak_steps;
+}
+
 static void run(struct following *f)
 {
     while (!f->rejected && !follower_is_over(f->follower) &&
            (!agent_is_stopping() || follower_is_applying(f->follower))) {
         end_transfers(f, false);
         follower_advance(f->follower, agent_now());
+        follow_value_limit(f);
         reopen_directory(f, agent_now());
         start_transfers(f);
         send_requests(f);

@@ -46,6 +46,24 @@ TEST(any_flipped_bit_of_a_chunk_is_found)
     buf_release(&b);
 }
 
+/* Breaks if a policy is lost, or makes a backup of level 9 unreadable for the
+ * release of that level. */
+TEST(policies_are_recorded_from_level_10)
+{
+    static struct cluster_map map = {.level = 9, .value_limit = {2, 7},
+                                     .ignores_clients = true,
+                                     .group_bytes = UINT64_C(3) << 40};
+    struct backup_policies got;
+
+    assert_int_equal(backup_policies_encode(&map), 0);
+    map.level = 10;
+    got = backup_policies_decode(backup_policies_encode(&map));
+    assert_int_equal(got.value_limit.steps, 2);
+    assert_int_equal(got.value_limit.peak_steps, 7);
+    assert_true(got.ignores_clients);
+    assert_int_equal(got.group_bytes, map.group_bytes);
+}
+
 static struct backup_manifest sample(void)
 {
     struct backup_manifest m = {.created_ms = 1, .version = 2, .clock = 3,

@@ -312,7 +312,7 @@ TEST(a_restore_excludes_other_backups_and_moves)
     struct cluster_map *m = sample_map(3, 2, 3), *back;
     struct map_change begin = {.kind = MAP_RESTORE_BEGIN, .value = 77};
     struct map_change moves[] = {
-        {.kind = MAP_GROUP_ADD},
+        {.kind = MAP_GROUP_MERGE, .value = 1},
         {.kind = MAP_GROUP_WEIGHT, .group = 1, .value = 50},
         {.kind = MAP_GROUP_LEAVE, .group = 2},
         {.kind = MAP_MOVE_BEGIN, .group = m->owner[0], .to = 3 - m->owner[0]},
@@ -334,6 +334,40 @@ TEST(a_restore_excludes_other_backups_and_moves)
     assert_int_equal(apply(back, moves[3]), STATUS_OK);
     buf_release(&bytes);
     map_free(back);
+    map_free(m);
+}
+
+static void add_serving_group(struct cluster_map *m)
+{
+    const struct map_change serves = {.kind = MAP_GROUP_SERVES,
+                                      .group = m->next_group};
+
+    assert_int_equal(apply(m, (struct map_change){.kind = MAP_GROUP_ADD}),
+                     STATUS_OK);
+    m->groups[m->n_groups - 1].replicas[0].state = REPLICA_ACTIVE;
+    assert_int_equal(apply(m, serves), STATUS_OK);
+}
+
+/* Breaks if slots change their owners once a group may have taken them. */
+TEST(new_groups_get_slots_only_as_a_restore_begins)
+{
+    struct cluster_map *m = sample_map(3, 1, 3);
+    const struct map_change begin = {.kind = MAP_RESTORE_BEGIN, .value = 77};
+
+    m->restoring = true;
+    m->level = 9;
+    assert_int_equal(apply(m, (struct map_change){.kind = MAP_GROUP_ADD}),
+                     STATUS_INVALID);
+    m->level = FEATURE_LEVEL;
+    add_serving_group(m);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(apply(m, begin), STATUS_OK);
+        assert_int_equal(map_check(m, NULL), STATUS_OK);
+        assert_int_equal(map_slots_of(m, 2), SLOT_COUNT / 2);
+        assert_int_equal(map_slots_of(m, 3), 0);
+        assert_false(m->groups[2].placing);
+        add_serving_group(m);
+    }
     map_free(m);
 }
 

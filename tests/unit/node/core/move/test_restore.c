@@ -114,6 +114,43 @@ static bool serves(struct trial *x, void *arg)
     return true;
 }
 
+static bool last_group_serves(struct trial *x, void *groups)
+{
+    for (unsigned i = 0; i < x->c.o.nodes; i++) {
+        const struct cluster_map *map = x->c.nodes[i].map;
+
+        if (map->n_groups != *(unsigned *)groups || map->n_moves ||
+            map->groups[map->n_groups - 1].state != GROUP_SERVING)
+            return false;
+    }
+    return true;
+}
+
+/* Would break: a group that is added for a restore gets no replicas, or the
+ * first group takes slots that belong to it. */
+TEST(a_group_can_be_added_before_the_restore_begins)
+{
+    struct restore_request begin = {.what = RESTORE_BEGIN, .group = 1};
+    unsigned groups;
+
+    start(true);
+    groups = t.c.nodes[0].map->n_groups + 1;
+    assert_int_equal(change((struct map_change){.kind = MAP_GROUP_ADD}),
+                     STATUS_OK);
+    trial_wait(&t, 60000, last_group_serves, &groups, "the new group");
+    begin.version = t.c.nodes[0].map->epoch + 1000;
+    assert_int_equal(ask(&begin)->status, STATUS_UNAVAILABLE);
+    assert_int_equal(
+        change((struct map_change){.kind = MAP_RESTORE_BEGIN, .value = 7}),
+        STATUS_OK);
+    cluster_run(&t.c, t.c.now + 1000);
+    assert_true(map_slots_of(t.c.nodes[0].map, groups - 1) > 0);
+    begin.version = t.c.nodes[0].map->epoch;
+    assert_int_equal(ask(&begin)->status, STATUS_OK);
+    trial_release(&t);
+    asking_end();
+}
+
 /* Would break: a batch of backup records that just fits its request aborts the
  * leader, because its header is longer in the log. */
 TEST(a_page_that_fills_its_request_is_refused)
