@@ -181,9 +181,10 @@ def a_long_bitmap_needs_no_value_limit():
             has(key)
         expect(ours.ask("MEMORY", "USAGE", "long") < 1 << 20, "it is sparse")
         run(ours, [["DEL", "long"]])
-        done(c, "dump", "--rdb", "redis-7.0", "--skip-unsupported", "own.rdb")
+        own = os.path.join(c.folder, "own.rdb")
+        done(c, "dump", "--rdb", "redis-7.0", "--skip-unsupported", own)
         run(ours, [["DEL", "timed"]])
-        load(c, "own.rdb")
+        load(c, own)
         has("timed")
 
 
