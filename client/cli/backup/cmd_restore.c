@@ -84,8 +84,7 @@ static const struct argp argp = {
     options, take, "DIR",
     "Restore the backup or archive in DIR, a directory or an rclone remote, "
     "into a new cluster created with `coatcheck cluster init --for-restore`. "
-    "The cluster can have any number of nodes and groups; with automatic "
-    "groups, it gets as many as the data needs. It serves no clients "
+    "The cluster can have any number of nodes and groups. It serves no clients "
     "until the restore is complete.\n\n"
     "With --only and --into, restore one keyspace into a running cluster "
     "instead. This needs coatcheckd on this machine, and space for two copies "
