@@ -4,11 +4,14 @@
 #include <assert.h>
 
 #include "node/machine/apply_limits.h"
+#include "node/machine/calls/head_calls.h"
 #include "node/machine/calls/scratch_host.h"
 #include "proto/base/path_count.h"
 #include "proto/call/call_check.h"
 
 enum { HEADER = LAYOUT_VALUE_HEADER_BYTES };
+/* As read_row()'s `want`: a collection's body may end after its head. */
+#define ONLY_HEAD UINT32_MAX
 
 /* ---- keys ---- */
 
@@ -52,13 +55,14 @@ static enum status key_row(struct apply_host *h, struct slice key,
 static enum status read_row(struct apply_host *h, struct overlay_row *row,
                             uint32_t want, uint64_t clock_ms, struct found *out)
 {
+    const bool head = want == ONLY_HEAD;
     struct overlay_record r;
     struct layout_value v;
     enum status st;
 
     *out = (struct found){.row = row, .key = user_key(row)};
-    want = MIN_OF(want, (uint32_t)LARGE_VALUE_BYTES_MAX);
-    st = overlay_read(h->overlay, row, HEADER + want, &r);
+    want = head ? 0 : MIN_OF(want, (uint32_t)LARGE_VALUE_BYTES_MAX);
+    st = overlay_read(h->overlay, row, head ? OVERLAY_HEAD : HEADER + want, &r);
     if (st != STATUS_OK || !r.present)
         return st;
     if (layout_value_parse(r.bytes, &v) != STATUS_OK ||
@@ -82,6 +86,11 @@ static enum status read_row(struct apply_host *h, struct overlay_row *row,
     return STATUS_OK;
 }
 
+static bool counts_only_heads(const struct apply_host *h)
+{
+    return h->doing->s->entry.level >= LEVEL_OF_NAME_READS;
+}
+
 /* Looks up a key and counts it against the command's limits. A large string is
  * counted before it is read, and is not read if it has expired. */
 static enum status find(struct call *c, struct slice key, uint32_t want,
@@ -89,6 +98,7 @@ static enum status find(struct call *c, struct slice key, uint32_t want,
 {
     struct apply_host *h = c->on;
     uint32_t first = MIN_OF(want, (uint32_t)FETCH_SMALL_BYTES - HEADER);
+    const bool head = !want && call_needs_only_heads(c->kind);
     struct overlay_row *row = NULL;
     enum status st = is_refused(c) ? c->stop : count_lookup(h);
 
@@ -101,9 +111,11 @@ static enum status find(struct call *c, struct slice key, uint32_t want,
         st = charge(h, row, 0);
     }
     if (st == STATUS_OK)
-        st = read_row(h, row, first, c->clock_ms, out);
+        st = read_row(h, row, head ? ONLY_HEAD : first, c->clock_ms, out);
     if (st != STATUS_OK || !out->held.present)
         return st;
+    if (head && out->held.type)
+        return charge(h, row, counts_only_heads(h) ? 0 : out->held.size);
     if (out->held.type || out->expired)
         return charge(h, row, out->held.body.size);
     want = MIN_OF(want, out->held.size);
@@ -140,7 +152,7 @@ enum status apply_host_header(struct apply_host *h, struct slice key,
     h->last = NULL;
     st = key_row(h, key, &row);
     if (st == STATUS_OK)
-        st = read_row(h, row, 0, h->doing->s->clock_ms, &f);
+        st = read_row(h, row, ONLY_HEAD, h->doing->s->clock_ms, &f);
     *stored = f.held.present;
     *version = is_live(&f) ? f.held.version : 0;
     *deadline = is_live(&f) ? f.held.deadline : 0;
@@ -353,6 +365,17 @@ static enum status remove_key(struct call *c, struct slice key)
     return remove_record(h, &f, CHANGE_DELETE);
 }
 
+/* Returns true if a new deadline is written as a patch of the header, without
+ * reading the value. A patch makes later reads slower, so a command rewrites
+ * small records until it has read REWRITE_BYTES. */
+static bool patches_header(const struct apply_host *h, uint32_t size)
+{
+    enum { TINY_BYTES = 256, REWRITE_BYTES = 128 << 10 };
+
+    return size > FETCH_SMALL_BYTES - HEADER ||
+           (size > TINY_BYTES && h->sum.bytes > REWRITE_BYTES);
+}
+
 /* Sets a key's deadline. Like OP_EXPIRE, rewrites all of a small record but
  * only the header of a large one. */
 static enum status expire_key(struct call *c, struct slice key,
@@ -361,11 +384,16 @@ static enum status expire_key(struct call *c, struct slice key,
     struct apply_host *h = c->on;
     struct key_state now;
     struct found f;
-    enum status st = find(c, key, FETCH_SMALL_BYTES - HEADER, &f);
+    enum status st = counts_only_heads(h) ? find(c, key, 0, &f) : STATUS_OK;
+    const bool patches = st == STATUS_OK && counts_only_heads(h) &&
+                         patches_header(h, f.held.size);
 
+    if (st == STATUS_OK && !patches)
+        st = find(c, key, FETCH_SMALL_BYTES - HEADER, &f);
     if (st != STATUS_OK || !is_live(&f) || deadline == f.held.deadline)
         return st;
-    if (f.held.body.size == f.held.size)
+    COUNT_PATH(deadline_patched, patches && f.held.size < FETCH_SMALL_BYTES);
+    if (!patches && f.held.body.size == f.held.size)
         overlay_write(h->overlay, f.row, HEADER + f.held.size,
                       HEADER + f.held.size);
     overlay_move_deadline(h->overlay, f.row, deadline);
@@ -420,7 +448,7 @@ static void record_key_event(struct call *c, struct slice key,
     } else if (made && !made->then) {
         made->then = (uint8_t)key_event;
     } else {
-        call_stop(c, read_row(h, row, 0, c->clock_ms, &f));
+        call_stop(c, read_row(h, row, ONLY_HEAD, c->clock_ms, &f));
         machine_key_event(h->doing, user_key(row), f.held.type, key_event);
         made = &s->made[s->n_made - 1];
     }

@@ -16,6 +16,10 @@ enum {
     SLOTS_LEAST = 64,
     SLOTS_KEPT = 32768,
     MISSING_MAX = 16384, /* records per fetch */
+    /* A collection is often read after its head. So an overlay keeps whole
+     * records for OVERLAY_HEAD, while it holds or lacks less than this. */
+    SPECULATED_BYTES = 4 << 20,
+    SPECULATED_MISSING = 1024,
     PATCHES_MAX = 64,    /* undo records beyond which a page copy is cheaper */
     GROWTH_BYTES = 64,   /* spare room in a user key's first edit */
     ROW_STEPS = 8,       /* for pause_point(): to free, undo or write a row */
@@ -256,6 +260,10 @@ static void drop_edit(struct overlay *d, const struct overlay_edit *e)
 static size_t needed(const struct overlay_row *row, const uint8_t *begins,
                      size_t size, uint32_t want)
 {
+    if (want == OVERLAY_HEAD)
+        return begins[0] == LAYOUT_VALUE_FORMAT
+                   ? LAYOUT_VALUE_HEADER_BYTES
+                   : MIN_OF(size, (size_t)LAYOUT_HEADS_BYTES);
     return is_user_key(row) && begins[0] == LAYOUT_VALUE_FORMAT
                ? MIN_OF(size, (size_t)want)
                : size;
@@ -273,6 +281,15 @@ static bool is_known(const struct overlay_row *row, uint32_t want)
 static enum status check(const struct overlay_row *row, struct slice record)
 {
     return is_user_key(row) ? layout_value_check(record) : STATUS_OK;
+}
+
+static uint32_t speculate(const struct overlay *d, uint32_t want)
+{
+    return want == OVERLAY_HEAD && d->bytes < SPECULATED_BYTES &&
+                   d->missing.size <
+                       SPECULATED_MISSING * sizeof(struct overlay_row *)
+               ? LAYOUT_VALUE_HEADER_BYTES
+               : want;
 }
 
 /* Stores a fetched record in the row, as far as `want` requires. */
@@ -293,7 +310,9 @@ static enum status fill_row(struct overlay *d, struct overlay_row *row,
     if (row->below.data && n <= row->below.have)
         return STATUS_OK;
     free_later(d, row->below.data, row->below.have);
-    shared = shared ? blob_ref(shared) : copy(slice_of(f->record.data, n));
+    shared = shared && want != OVERLAY_HEAD
+                 ? blob_ref(shared)
+                 : copy(slice_of(f->record.data, n));
     row->below.data = shared->data;
     row->below.have = (uint32_t)n;
     row->below.size = (uint32_t)f->size;
@@ -324,6 +343,8 @@ static uint32_t fetch_want(const struct overlay_row *row, uint32_t want)
 {
     if (!is_user_key(row))
         return VIEW_WHOLE;
+    if (want == OVERLAY_HEAD)
+        return LAYOUT_HEADS_BYTES;
     if (row->below.data)
         want = (uint32_t)needed(row, row->below.data, row->below.size, want);
     return want | FETCH_SMALL;
@@ -373,9 +394,10 @@ enum status overlay_read(struct overlay *d, struct overlay_row *row,
         out->bytes = slice_of(e->data, e->size);
         return STATUS_OK;
     }
-    assert(want >= LAYOUT_VALUE_HEADER_BYTES && want <= VIEW_WHOLE);
+    assert(want == OVERLAY_HEAD ||
+           (want >= LAYOUT_VALUE_HEADER_BYTES && want <= VIEW_WHOLE));
     if (!is_known(row, want)) {
-        load(d, row, want);
+        load(d, row, speculate(d, want));
         if (!is_known(row, want)) {
             miss(d, row, want);
             return STATUS_INCOMPLETE;
@@ -400,6 +422,7 @@ unsigned overlay_missing(struct overlay *d, const struct slice **keys,
     buf_clear(&d->missing_keys);
     buf_clear(&d->missing_wants);
     for (unsigned i = 0; i < n; i++) {
+        rows[i]->missing = speculate(d, rows[i]->missing);
         buf_append(&d->missing_keys, &rows[i]->key, sizeof rows[i]->key);
         buf_u32(&d->missing_wants, fetch_want(rows[i], rows[i]->missing));
     }

@@ -25,6 +25,9 @@
 
 struct overlay;
 
+/* As `want`: only the head of a user key's record (calls/head_calls.h). */
+enum { OVERLAY_HEAD = 1 };
+
 struct overlay_edit {
     enum { OVERLAY_UNCHANGED, OVERLAY_WRITTEN, OVERLAY_REMOVED } kind;
     bool moved;        /* `deadline` overrides the one in the record */

@@ -218,6 +218,7 @@
     X(PEEK_COUNTS, "a pass on unlocked records is decided")                    \
     X(PEEK_KEPT, "a peeked record is not replaced once it is locked")          \
     X(PEEK_PAGE_UNLOCKED, "a page is kept although its key is not locked")     \
+    X(HEAD_RELOADED, "reading a value undoes its key's new deadline")          \
     X(PEEK_TORN, "a pass reads pages of two versions of a tree")               \
     X(LANES_SHARE_SLOTS, "a round locks a slot that the other lane holds")     \
     X(LANES_SHARE_DECISION, "a round overwrites the other lane's decision")    \

@@ -28,6 +28,9 @@ enum path_trials {
     X(assign_staged, IN_ACROSS)   /* the pages go ahead of the decision */     \
     X(assign_elements, IN_BOTH)   /* after a flush, and below level 9 */       \
     X(assign_deferred, IN_ACROSS) /* a STORE's result waits for the end */     \
+    /* keys of which only the head was read */                                 \
+    X(value_after_head, IN_BOTH)  /* read after its deadline has changed */    \
+    X(deadline_patched, IN_REDIS) /* a small record is not written again */    \
     /* writes */                                                               \
     X(write_logged, IN_BOTH)                                                   \
     X(write_unlogged, IN_BOTH)                                                 \

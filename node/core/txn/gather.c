@@ -76,33 +76,6 @@ static bool is_answered(struct shard *s, struct coordinator *c,
     return true;
 }
 
-struct naming {
-    struct remote *remote;
-    /* The script, with its sender's permissions. Zeroed if the keys were
-     * already checked. */
-    struct eval script;
-    unsigned keys;
-};
-
-static bool want_key(void *arg, struct slice key)
-{
-    struct naming *n = arg;
-
-    if (key.size && key.size <= KEY_BYTES_MAX &&
-        (eval_may(&n->script, USE_READ, key) ||
-         eval_may(&n->script, USE_WRITE, key)))
-        remote_want(n->remote, key);
-    n->keys++;
-    return true;
-}
-
-static void want_named(struct naming *n, const struct operation *o)
-{
-    n->script = (struct eval){0};
-    if (o->op != OP_EVAL || eval_decode(o, &n->script) == STATUS_OK)
-        operation_keys(o, want_key, n);
-}
-
 static struct txn_round *round_new(struct shard *s, struct coordinator *c,
                                    const struct replica *r, bool slow)
 {
@@ -155,7 +128,7 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
                   struct effects *fx)
 {
     struct lanes_cursor at = {.next = TAILQ_FIRST(&c->lanes->queue)};
-    struct naming named = {0};
+    unsigned keys = 0;
     size_t bytes = 0;
     struct txn *x;
 
@@ -175,12 +148,12 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
             c->round = round_new(s, c, r, x->slow);
         c->round->members[c->round->n++] = x;
         x->in_round = true;
-        named.remote = c->round->remote;
         /* Collect the keys now, unless the request is large. The worker thread
          * then finds them while running it. */
         if (bytes <= TXN_QUICK_BYTES)
-            want_named(&named, &x->request.operation);
-        if (x->slow || c->lane == TXN_LANE_SLOW || is_full(c, named.keys))
+            keys += txn_want_declared(c->round->remote, &x->request.operation,
+                                      s->map->level);
+        if (x->slow || c->lane == TXN_LANE_SLOW || is_full(c, keys))
             break;
     }
     free(at.senders);

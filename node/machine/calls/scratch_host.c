@@ -1,7 +1,9 @@
 /* scratch_host.c - see scratch_host.h. */
 #include "node/machine/calls/scratch_rows.h"
 
+#include "node/machine/calls/head_calls.h"
 #include "node/machine/paged_string.h"
+#include "proto/levels.h"
 
 /* ---- keys ---- */
 
@@ -13,8 +15,19 @@ static enum status parse(const struct row *row, struct layout_value *v)
                : STATUS_OK;
 }
 
+static bool loads_only_head(struct call *c, bool unread)
+{
+    struct scratch_host *d = c->on;
+
+    if (!call_needs_only_heads(c->kind) ||
+        (d->setup.level && d->setup.level < LEVEL_OF_NAME_READS))
+        return false;
+    return !unread || !d->speculates || call_deletes(c->kind) ||
+           d->speculated++ >= HEAD_CALLS_SPECULATED;
+}
+
 /* Loads a key's row, with `want` bytes of a string or a collection's whole
- * body. */
+ * body, unless the call needs only its head. */
 static enum status key_row(struct call *c, struct slice key, uint32_t want,
                            struct row **out, struct layout_value *v)
 {
@@ -33,8 +46,10 @@ static enum status key_row(struct call *c, struct slice key, uint32_t want,
     if (unread && d->setup.owns)
         st = d->setup.owns(d->setup.arg, key);
     want = MIN_OF(MAX_OF(want, USUAL), HELD_WHOLE - LAYOUT_VALUE_HEADER_BYTES);
+    want = loads_only_head(c, unread) ? LAYOUT_HEADS_BYTES
+                                      : want + LAYOUT_VALUE_HEADER_BYTES;
     if (st == STATUS_OK)
-        st = scratch_rows_load(d, *out, want + LAYOUT_VALUE_HEADER_BYTES);
+        st = scratch_rows_load(d, *out, want);
     if (st == STATUS_OK)
         st = parse(*out, v);
     if (st == STATUS_OK && unread && d->setup.seen) {
@@ -218,14 +233,27 @@ static enum status remove_key(struct call *c, struct slice key)
     return st;
 }
 
+/* Rewrites only the loaded part of the record. The rest stays in the store
+ * until a call reads it. */
 static enum status expire_key(struct call *c, struct slice key,
                               uint64_t deadline)
 {
-    struct held h = {0};
-    enum status st = read_key(c, key, HELD_WHOLE, &h);
+    struct layout_value v;
+    struct row *row;
+    enum status st = key_row(c, key, 0, &row, &v);
+    uint32_t size;
 
-    h.deadline = deadline;
-    return st == STATUS_OK && h.present ? write_key(c, key, &h) : st;
+    if (st != STATUS_OK || !row->now.present ||
+        layout_value_expired(&v, c->clock_ms))
+        return st;
+    size = row->now.size;
+    if (!scratch_rows_rewrite(c->on, row, row->now.have, row->now.have))
+        return STATUS_TOO_LARGE;
+    row->now.size = size;
+    v.version = SCRATCH_HOST_VERSION;
+    v.expire_at_ms = deadline;
+    layout_value_header(row->now.data, &v);
+    return STATUS_OK;
 }
 
 static enum status rename_key(struct call *c, struct slice from,
@@ -420,6 +448,11 @@ void scratch_host_limit(struct scratch_host *d, uint64_t pages_max)
     d->setup.pages_max = pages_max;
 }
 
+void scratch_host_speculate(struct scratch_host *d, bool on)
+{
+    d->speculates = on;
+}
+
 uint64_t scratch_host_relied(const struct scratch_host *d)
 {
     return d->relied;
@@ -436,7 +469,7 @@ void scratch_host_each_written(const struct scratch_host *d,
     for (size_t i = 0; i < d->slots; i++) {
         const struct row *row = d->table[i];
         if (row && row->now.written) {
-            struct slice record = slice_of(row->now.data, row->now.size);
+            struct slice record = slice_of(row->now.data, row->now.have);
             visit(arg, row->key, row->now.present ? &record : NULL);
         }
     }

@@ -126,6 +126,10 @@ MUST_CHECK enum status scratch_host_put(struct scratch_host *d,
 /* Marks the start of the next script's calls. */
 void scratch_host_begin_script(struct scratch_host *d);
 
+/* While this is on, the first calls that need only a key's head (head_calls.h)
+ * read its value too. */
+void scratch_host_speculate(struct scratch_host *d, bool on);
+
 /* Undoes the current script's writes. */
 void scratch_host_undo_script(struct scratch_host *d);
 
@@ -139,7 +143,8 @@ uint64_t scratch_host_relied(const struct scratch_host *d);
 /* Returns the bytes of memory in use. */
 size_t scratch_host_bytes(const struct scratch_host *d);
 
-/* Visits the written records in any order. `record` is NULL for a removal. */
+/* Visits the written records in any order. `record` is NULL for a removal. If
+ * only the deadline has changed, it may end after its head. */
 typedef void scratch_host_written(void *arg, struct slice key,
                                   const struct slice *record);
 void scratch_host_each_written(const struct scratch_host *d,

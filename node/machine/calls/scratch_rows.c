@@ -5,6 +5,8 @@
 #include <xxhash.h>
 
 #include "node/machine/fetched.h"
+#include "proto/base/path_count.h"
+#include "proto/base/planted.h"
 
 enum { SLOTS_LEAST = 32, ROOM_LEAST = 32, WORK_BYTES = 4096 };
 
@@ -59,7 +61,7 @@ void scratch_host_reset(struct scratch_host *d,
         d->table = xcalloc(SLOTS_LEAST, sizeof(struct row *));
     }
     d->slots = SLOTS_LEAST;
-    d->n = 0;
+    d->n = d->speculated = 0;
     d->trees = d->script_scanned = d->bases.size = 0;
     d->relied = d->fields_due = UINT64_MAX;
     d->undo.size = d->undo_call = d->outgrown.size = 0;
@@ -162,9 +164,14 @@ enum status scratch_rows_load(struct scratch_host *d, struct row *row,
         return STATUS_TOO_LARGE;
     if (record.size)
         memcpy(copy, record.data, record.size);
-    row->now = (struct scratch_record){.present = true, .data = copy,
-                                       .have = (uint32_t)record.size,
-                                       .size = (uint32_t)size};
+    if (row->now.written && !PLANTED(HEAD_RELOADED))
+        memcpy(copy, row->now.data,
+               MIN_OF(record.size, (size_t)LAYOUT_VALUE_HEADER_BYTES));
+    COUNT_PATH(value_after_head, row->now.written);
+    row->now.data = copy;
+    row->now.have = (uint32_t)record.size;
+    row->now.size = (uint32_t)size;
+    row->now.room = 0;
     return STATUS_OK;
 }
 
@@ -360,7 +367,7 @@ void scratch_host_begin_script(struct scratch_host *d)
         recycle(d, &undo_at(d, at)->was, &undo_at(d, at)->row->now);
     d->undo.size = d->undo_call = 0;
     d->turn++;
-    d->script_scanned = 0;
+    d->script_scanned = d->speculated = 0;
     d->relied = d->fields_due = UINT64_MAX;
 }
 

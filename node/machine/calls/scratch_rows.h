@@ -9,7 +9,7 @@
 struct scratch_record {
     uint8_t *data;
     /* Bytes loaded, and full size. `size` is UINT32_MAX until the record is
-     * read. */
+     * read. If a written record is not whole, only its header has changed. */
     uint32_t have, size;
     uint32_t room;
     bool present, written;
@@ -41,6 +41,8 @@ struct scratch_host {
     uint64_t call, pages, written, trees;
     struct buf bases;   /* u64 by temporary tree: see scratch_host_base() */
     uint64_t turn, relied;
+    bool speculates;     /* see scratch_host_speculate() */
+    unsigned speculated; /* keys, by the current script */
     uint64_t scanned, script_scanned; /* by the call, and by the script */
     /* The earliest hash field deadline seen, ignoring those that the current
      * script has set. */

@@ -562,7 +562,9 @@ static void run_step(struct script_context *c, const struct operation *o,
         fail(answer, eval_no_script);
     } else if (o->op == OP_EVAL) {
         c->step = &script;
+        scratch_host_speculate(c->scratch, true);
         c->tools->run(c->tools->interpreter, c, &script, answer);
+        scratch_host_speculate(c->scratch, false);
         c->step = NULL;
         script_scan_end(c);
         c->time_us += c->time_us != 0;

@@ -9,8 +9,7 @@
 #include "proto/slot.h"
 
 enum {
-    /* The default read size, the same as in scratch_host.c. */
-    USUAL_BYTES = 4096 + LAYOUT_VALUE_HEADER_BYTES,
+    USUAL_BYTES = TXN_USUAL_BYTES,
     SMALL_TREE_PAGES = 16, /* trees up to this size are fetched whole */
     /* Read ahead in a tree after this many script runs have missed its
      * pages. */
@@ -308,7 +307,9 @@ enum status remote_read(struct remote *t, struct slice name, uint32_t bytes,
         t->missed[0] = t->missed[1];
         t->missed[1] = row;
     }
-    if (!row || bytes <= USUAL_BYTES) {
+    if (bytes <= LAYOUT_HEADS_BYTES) {
+        remote_want_row(t, row, LAYOUT_HEADS_BYTES);
+    } else if (!row || bytes <= USUAL_BYTES) {
         remote_want_row(t, row, USUAL_BYTES);
     } else if (t->predicted && !row->size) {
         row->optional |= !row->wanted;
@@ -572,12 +573,12 @@ void remote_list_at(struct remote *t, struct remote_row *list, unsigned number)
 
 /* ---- fetching ---- */
 
-void remote_want(struct remote *t, struct slice key)
+void remote_want(struct remote *t, struct slice key, bool only_head)
 {
     struct remote_row *row = find(t, data_key(t, key), true);
 
     if (row && row->state == UNKNOWN)
-        remote_want_row(t, row, USUAL_BYTES);
+        remote_want_row(t, row, only_head ? LAYOUT_HEADS_BYTES : USUAL_BYTES);
 }
 
 bool remote_next(struct remote *t, struct remote_wanted *out)

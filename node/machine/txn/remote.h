@@ -23,6 +23,9 @@
 struct remote;
 struct remote_row;
 
+/* The default read size, the same as in scratch_host.c. */
+enum { TXN_USUAL_BYTES = 4096 + LAYOUT_VALUE_HEADER_BYTES };
+
 /* A participating group. They are numbered from 0, in order of first use. */
 struct remote_group {
     uint32_t id;
@@ -107,7 +110,7 @@ bool remote_group_of(struct remote *t, struct slice key, unsigned *number);
 /* ---- for the coordinator ---- */
 
 /* Queues a user key for fetching, because a transaction declares it. */
-void remote_want(struct remote *t, struct slice key);
+void remote_want(struct remote *t, struct slice key, bool only_head);
 
 /* Queues keys that share a prefix with the first keys missed in the last two
  * runs of the transactions. The amount grows with the runs and bytes used so

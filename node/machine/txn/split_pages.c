@@ -140,7 +140,7 @@ enum status split_pages(struct pass *x,
     if (pass_moves_pages(x) && (st = page_if_long(x, change->key)))
         return st;
     if (!pass_moves_pages(x) ||
-        !pass_record(x, buf_slice(&x->name), 0, &found) ||
+        !pass_record(x, buf_slice(&x->name), TXN_USUAL_BYTES, &found) ||
         layout_value_parse(found.record, &v) ||
         !(layout_public_type(v.type) || v.flags & SPARSE_RECORD_FLAG) ||
         layout_collection_parse(v.flags, v.bytes, &head))

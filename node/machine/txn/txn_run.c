@@ -5,8 +5,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/machine/calls/head_calls.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
+#include "proto/call/call_names.h"
 #include "proto/call/pieces.h"
 #include "proto/op/download_id.h"
 #include "proto/op/flushdb.h"
@@ -331,6 +333,55 @@ static enum status decode(const struct operation *o, struct eval *out)
                          .n_checks = list.n_checks, .checks = list.checks,
                          .n_steps = list.n_calls, .steps = list.calls};
     return st;
+}
+
+struct declaring {
+    struct remote *remote;
+    struct eval task; /* has the sender's rights */
+    bool uses_heads;  /* the feature level allows it */
+    unsigned keys, script_keys;
+    const struct operation *step; /* NULL for watched keys */
+};
+
+static bool want_key(void *arg, struct slice key)
+{
+    struct declaring *d = arg;
+    const struct operation *o = d->step;
+    const struct call_kind *k =
+        o && (o->op == OP_CALL || o->op == OP_LOOK) ? call_kind_of(o) : NULL;
+    bool only_head = !o || (k && call_needs_only_heads(k));
+
+    if (o && o->op == OP_EVAL)
+        only_head = d->script_keys++ >= HEAD_CALLS_SPECULATED;
+    if (name_is_key(key) && (eval_may(&d->task, USE_READ, key) ||
+                             eval_may(&d->task, USE_WRITE, key)))
+        remote_want(d->remote, key, only_head && d->uses_heads);
+    d->keys++;
+    return true;
+}
+
+unsigned txn_want_declared(struct remote *t, const struct operation *o,
+                           unsigned level)
+{
+    struct declaring d = {t, .uses_heads = level >= LEVEL_OF_NAME_READS};
+    struct exec_check check;
+    struct operation step;
+    struct reader r;
+
+    if (decode(o, &d.task) != STATUS_OK)
+        return 0;
+    if (o->op != OP_EXEC && (o->op != OP_EVAL || d.task.kind != EVAL_MULTI)) {
+        d.step = o;
+        operation_keys(o, want_key, &d);
+        return d.keys;
+    }
+    for (r = reader_of(d.task.checks); !exec_check_decode(&r, &check);)
+        want_key(&d, check.key);
+    d.step = &step;
+    for (r = reader_of(d.task.steps); !operation_decode(&r, &step);)
+        if (!flushdb_is_step(&step))
+            operation_keys(&step, want_key, &d);
+    return d.keys;
 }
 
 /* Executes a task. Returns false if it must wait for the next transaction

@@ -34,6 +34,11 @@ bool txn_segment_adds(struct slice operations);
  * reply. */
 size_t txn_piece_end(struct slice answer, size_t offset);
 
+/* Queues the keys that a task declares for fetching, and returns their number.
+ * `level` is the cluster's feature level. */
+unsigned txn_want_declared(struct remote *t, const struct operation *o,
+                           unsigned level);
+
 /* Returns a transaction round's memory limit for fetched records. */
 static inline size_t txn_records_max(size_t writes_max)
 {

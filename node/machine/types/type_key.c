@@ -15,7 +15,7 @@ void call_key_del(struct call *c)
     int64_t n = 0;
 
     for (uint32_t i = 1; i < c->n; i++)
-        if (call_read(c, c->words[i], 0, &h)) {
+        if (call_read_record(c, c->words[i], 0, &h)) {
             call_remove(c, c->words[i]);
             call_key_event(c, c->words[i], KEY_EVENT_DEL);
             n++;
@@ -29,17 +29,18 @@ void call_key_exists(struct call *c)
     int64_t n = 0;
 
     for (uint32_t i = 1; i < c->n; i++)
-        n += call_read(c, c->words[i], 0, &h);
+        n += call_read_record(c, c->words[i], 0, &h);
     answer_integer(c->out, n);
 }
 
 void call_key_type(struct call *c)
 {
     struct held h;
-    bool there = call_read(c, c->words[1], 0, &h);
+    bool there = call_read_record(c, c->words[1], 0, &h);
+    const uint8_t type = layout_public_type(h.type);
 
     answer_text(c->out, ANSWER_STATUS,
-                slice_str(there ? args_type(h.type) : "none"));
+                slice_str(there ? args_type(type) : "none"));
 }
 
 /* ---- deadlines ---- */
@@ -91,7 +92,7 @@ void call_key_expire(struct call *c)
     struct held h;
 
     if (!call_fails(c, args_expire(&w, &o, &room)))
-        answer_integer(c->out, call_read(c, o.key, 0, &h) &&
+        answer_integer(c->out, call_read_record(c, o.key, 0, &h) &&
                                    key_give_deadline(c, &o, &h));
 }
 
@@ -100,7 +101,7 @@ void call_key_ttl(struct call *c)
     struct held h;
 
     answer_integer(c->out,
-                   call_read(c, c->words[1], 0, &h)
+                   call_read_record(c, c->words[1], 0, &h)
                        ? args_time_left(c->kind, h.deadline, c->clock_ms)
                        : -2);
 }

@@ -5,13 +5,18 @@
  * to its next name, copies it or builds it again, and may rotate it in the same
  * transaction. All clients read every name, and must find one whole list and at
  * most one whole copy. Its size exceeds that of an entry in most trials, so its
- * pages are staged (node/core/txn/staging.h). */
+ * pages are staged (node/core/txn/staging.h). Each write also changes the
+ * deadline of a string, and only then reads it. */
 #include "tests/sim/rows/rows.h"
+
+#include <stdlib.h>
 
 #include "proto/call/answer.h"
 #include "proto/call/exec.h"
 
 enum { NAMES = 3, COPY = NAMES, LENGTH = 12, ELEMENT_BYTES = 700 };
+enum { LABEL = COPY + 1 };
+#define LABEL_DEADLINE "4000000000000"
 
 struct place {
     unsigned name;  /* NAMES: the list does not exist */
@@ -73,6 +78,16 @@ static void ask_write(struct asker *x)
     const unsigned from = s->now.name % NAMES;
 
     *p = s->now;
+    if (s->made) {
+        add(&m, "pexpireat", LABEL, UINT32_MAX, LABEL_DEADLINE);
+        add(&m, "get", LABEL, UINT32_MAX, "");
+        add(&m, "pexpiretime", LABEL, UINT32_MAX, "");
+        add(&m, "persist", LABEL, UINT32_MAX, "");
+    } else {
+        asker_add_call(&m.calls, "set %s %0*u", key_of(x->of, LABEL).data,
+                       ELEMENT_BYTES, 1);
+        m.n++;
+    }
     if (!s->made || !asker_below(x, 16)) {
         *p = (struct place){from};
         add(&m, "del", from, UINT32_MAX, "");
@@ -154,6 +169,18 @@ static void check_read(struct asker *x, struct reader *in)
     s->now = s->next = found;
 }
 
+static void check_label(struct asker *x, struct reader *in)
+{
+    struct answer_item value, deadline;
+
+    if (answer_skip(in) || answer_read(in, &value) ||
+        value.bytes.size != ELEMENT_BYTES ||
+        value.bytes.data[ELEMENT_BYTES - 1] != '1' ||
+        answer_read(in, &deadline) ||
+        deadline.integer != strtoll(LABEL_DEADLINE, NULL, 10))
+        rows_fail(x, "the label has lost its value or its new deadline");
+}
+
 static void on_reply(struct asker *x, const struct reply *r)
 {
     struct renames_row *s = x->row;
@@ -167,6 +194,8 @@ static void on_reply(struct asker *x, const struct reply *r)
     } else if (x->number || !s->known) {
         check_read(x, &in);
     } else {
+        if (s->made)
+            check_label(x, &in);
         while (reader_left(&in))
             if (answer_read(&in, &item) || item.kind == ANSWER_ERROR ||
                 item.kind == ANSWER_NULL)

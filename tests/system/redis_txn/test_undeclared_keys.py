@@ -68,6 +68,45 @@ def a_wrong_prediction_does_not_fill_the_round():
                    "return n", 0), 20)
 
 
+def expire_and_delete_entries(groups):
+    """The values exceed what a transaction may read."""
+    keys = [f"entry:{i}" for i in range(11000)]
+    hashes = keys[8000:]
+    each = ("local n = 0 for i = 0, 10999 do n = n + redis.call(ARGV[1], "
+            "KEYS[i + 1] or 'entry:' .. i, unpack(ARGV, 2)) end return n")
+    with Cluster(nodes=1, groups=groups, options=("--memory-mib", "128")) as c:
+        r = Resp(c.nodes[1].redis_port)
+        for first in range(0, 8000, 500):
+            same(r.ask("MSET", *(word for key in keys[first:first + 500]
+                                 for word in (key, key.ljust(4000)))), "OK")
+        r.pipeline([["HSET", key, "f", key.ljust(1900)] for key in hashes])
+        same(r.ask("EVAL", each, 0, "EXPIRE", 5000), len(keys))
+        same(r.ask("EVAL", each, len(keys), *keys, "PERSIST"), len(keys))
+        same(r.pipeline([["MULTI"], *(["EXPIREAT", key, 4 * 10**9, "NX"]
+                                      for key in keys), ["EXEC"]])[-1],
+             [1] * len(keys))
+        same(r.ask("EVAL", each, 0, "EXPIRETIME"), 4 * 10**9 * len(keys))
+        same(r.ask("EVAL", "local n = 0 for i = 7900, 8099 do "
+                   "local k = 'entry:' .. i redis.call('expire', k, 900) "
+                   "redis.call('rename', k, 'moved') "
+                   "local v = i < 8000 and redis.call('get', 'moved') or "
+                   "redis.call('hget', 'moved', 'f') "
+                   "if v:match('%S+') == k and redis.call('ttl', 'moved') == "
+                   "900 then n = n + #v end end return n", 0),
+             100 * (4000 + 1900))
+        same(r.ask("EXISTS", *keys), len(keys) - 200)
+        same(r.ask("EVAL", each, 0, "UNLINK"), len(keys) - 200)
+        same(r.ask("DBSIZE"), 1)
+
+
+@test(full=True)
+def deadlines_and_deletions_cost_no_values():
+    """Breaks if values that a transaction does not use count toward its
+    limits."""
+    expire_and_delete_entries(1)
+    expire_and_delete_entries(3)
+
+
 @test(full=True)
 def a_script_logs_no_guess():
     """Breaks if redis.log() shows a value that its key never had."""

@@ -4,7 +4,8 @@
  * After each write it reads all names. Only the expected one may have the
  * value, which must be whole and keep its deadline. The value's size and the
  * trial's level decide which path a command takes (tests/sim/paths.h). Only
- * database 0 has more than one slot. */
+ * database 0 has more than one slot. Now and then, scripts change the deadlines
+ * of many other keys before they read them. */
 #include "proto/levels.h"
 #include "tests/sim/redis/app.h"
 
@@ -154,6 +155,45 @@ static void flush(struct app *a, struct owner *o, bool and_rename)
     app_send(a, on_written, true, "EXEC");
 }
 
+/* ---- deadlines of many keys ---- */
+
+enum { ENTRIES = 120 };
+enum stage { STORE, EXPIRE, DELETE };
+
+/* Returns the number of keys with the right value and deadline. */
+static const char entries_script[] =
+    "local\tcall,stage,good=redis.call,ARGV[2],0\n"
+    "for\ti=1,ARGV[3]\tdo\n"
+    "local\tk,v,t=ARGV[1]..i,string.rep(1000+i,300),4e12+i\n"
+    "if\tstage=='0'\tthen\n"
+    "if\ti%2==0\tthen\tcall('SET',k,v)else\tcall('HSET',k,'f',v)end\n"
+    "else\n"
+    "if\tstage=='1'\tthen\tcall('PEXPIREAT',k,t)end\n"
+    "local\tgot=i%2==0\tand\tcall('GET',k)or\tcall('HGET',k,'f')\n"
+    "if\tgot==v\tand\tcall('PEXPIRETIME',k)==t\tthen\tgood=good+1\tend\n"
+    "if\tstage=='2'\tthen\tcall('UNLINK',k)end\n"
+    "end\tend\treturn\tgood";
+
+static void on_entries(struct app *a, const struct resp *r, unsigned stage);
+
+static void run_stage(struct app *a, enum stage stage)
+{
+    app_send(a, on_entries, stage, "EVAL %s 0 e%u: %u %u", entries_script,
+             a->connection, stage, ENTRIES);
+}
+
+static void on_entries(struct app *a, const struct resp *r, unsigned stage)
+{
+    owners[a->index].failed |= !reply_is_ok(r);
+    if (!reply_is_ok(r))
+        return;
+    if (stage != STORE && r->number != ENTRIES)
+        app_fail("connection %u: only %d keys have their value and deadline",
+                 a->connection, (int)r->number);
+    if (stage != DELETE)
+        run_stage(a, stage + 1);
+}
+
 static void step(struct app *a)
 {
     struct owner *o = &owners[a->index];
@@ -165,6 +205,8 @@ static void step(struct app *a)
         app_close(a);
     else if (o->name == ABSENT)
         create(a, o, true);
+    else if (has_level(LEVEL_OF_NAME_READS) && !app_draw(24))
+        run_stage(a, STORE);
     else if (action >= RENAME)
         rename_value(a, o, true);
     else if (action == FILL)

@@ -232,3 +232,51 @@ RIG_TEST(an_entry_that_has_done_enough_is_busy)
     assert_string_equal(rig_ends(r), "16000001");
     assert_string_equal(rig_said(r, 7), "!BUSY");
 }
+
+enum { ENTRIES = 3000, ENTRY_BYTES = 2000 };
+
+/* Applies an EXEC with one command for each entry. Returns the size of its
+ * write set. */
+static size_t for_each_entry(struct rig *r, const char *command,
+                             const char *rest)
+{
+    struct buf lines = {0};
+
+    for (unsigned i = 0; i < ENTRIES; i++)
+        lines.size += (size_t)snprintf((char *)buf_reserve(&lines, 40), 40,
+                                       "%s%s e%u %s", i ? ";" : "", command, i,
+                                       rest);
+    rig_exec(r, (struct exec){0}, (const char *)lines.data);
+    buf_release(&lines);
+    assert_int_equal(rig_ends(r)[0], '[');
+    return write_set_bytes(&r->step.set);
+}
+
+/* Would break: new deadlines rewrite every value, a patched collection loses
+ * its elements, or replicas of 0.4.0 count differently. */
+RIG_TEST(many_deadlines_change_without_their_values)
+{
+    const size_t values = (size_t)ENTRIES * ENTRY_BYTES;
+    struct rig *r = *state;
+    char line[32];
+
+    limit(r, (struct keyspace_limits){0});
+    for (unsigned i = 0; i < ENTRIES; i++) {
+        snprintf(line, sizeof line, i % 2 ? "SET e%u" : "HSET e%u f", i);
+        rig_many(r, line, 1, ENTRY_BYTES);
+    }
+    r->level = LEVEL_OF_NAME_READS - 1;
+    assert_true(for_each_entry(r, "PEXPIRE", "50") > values);
+    r->level = LEVEL_OF_NAME_READS;
+    assert_true(for_each_entry(r, "PEXPIRE", "70") < values / 8);
+    assert_int_equal(rig_next_due(r), 1070);
+    says("HSET e2998 g 1", "1");
+    says("HSTRLEN e2998 f", "2000");
+    says("PTTL e2998", "70");
+    says("STRLEN e2999", "2000");
+    says("PTTL e2999", "70");
+    for_each_entry(r, "DEL", "");
+    assert_int_equal(rig_rows(r, LAYOUT_DATA), 0);
+    assert_int_equal(rig_next_due(r), UINT64_MAX);
+    assert_int_equal(keyspaces_counted(&r->m.keyspaces, 0)->bytes, 0);
+}

@@ -177,3 +177,30 @@ FIXTURE_TEST(a_truncated_record_is_fetched_again)
     assert_int_equal(overlay_read(d, page, VIEW_WHOLE, &r), STATUS_INCOMPLETE);
     assert_int_equal(overlay_fill(d, &f), STATUS_CORRUPT);
 }
+
+/* Would break: an entry that deletes many small collections holds them all. */
+FIXTURE_TEST(only_the_first_heads_come_with_their_values)
+{
+    enum { KEYS = 8000, BYTES = 2000 };
+    static uint8_t record[BYTES];
+    struct overlay_row *row = NULL;
+    struct overlay_record r;
+    struct buf key = {0};
+
+    layout_value_header(record,
+                        &(struct layout_value){.type = LAYOUT_TYPE_HASH});
+    for (uint32_t i = 0; i < KEYS; i++) {
+        buf_clear(&key);
+        layout_data_key_append(&key, 0, slice_of(&i, sizeof i));
+        write_set_put(&set, buf_slice(&key), slice_of(record, BYTES));
+        overlay_begin(d, &set);
+        row = overlay_row(d, buf_slice(&key));
+        assert_int_equal(overlay_read(d, row, OVERLAY_HEAD, &r), STATUS_OK);
+        assert_true(r.size == BYTES && r.bytes.size >= LAYOUT_HEADS_BYTES);
+    }
+    assert_true(overlay_bytes(d) < KEYS * BYTES / 2);
+    assert_int_equal(overlay_read(d, row, LAYOUT_VALUE_HEADER_BYTES, &r),
+                     STATUS_OK);
+    assert_int_equal(r.bytes.size, BYTES);
+    buf_release(&key);
+}

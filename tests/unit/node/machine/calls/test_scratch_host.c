@@ -108,3 +108,35 @@ CALLER_TEST(bytes_and_pages_are_bounded)
     assert_says(c, "GET s", "!TOO_LARGE");
     assert_in_range(scratch_host_bytes(c->scratch), 1, 8000);
 }
+
+/* Would break: a script that deletes or expires many keys runs out of memory,
+ * or reads a stale value or deadline afterward. */
+CALLER_TEST(a_value_is_read_only_when_a_call_needs_it)
+{
+    struct caller *c = *state;
+    int64_t keys, bytes;
+
+    begin(c, 1000, 100);
+    assert_says(c, "EXISTS s", "1");
+    assert_says(c, "TYPE s", "+string");
+    assert_says(c, "PEXPIRE s 5", "1");
+    assert_says(c, "PTTL s", "5");
+    scratch_host_growth(c->scratch, &keys, &bytes);
+    assert_true(!keys && !bytes);
+    assert_says(c, "UNLINK s", "1");
+    scratch_host_growth(c->scratch, &keys, &bytes);
+    assert_true(keys == -1 && bytes == -10001);
+    assert_int_equal(store.reads, 1);
+
+    begin(c, 1 << 20, 100);
+    scratch_host_begin_script(c->scratch);
+    assert_says(c, "PEXPIRE s 5", "1");
+    assert_says(c, "GETRANGE s 9998 -1", "'vv'");
+    assert_says(c, "PTTL s", "5");
+    scratch_host_undo_script(c->scratch);
+    assert_says(c, "PTTL s", "1000000");
+    assert_says(c, "PERSIST s", "1");
+    assert_says(c, "RENAME s t", "+OK");
+    assert_says(c, "PTTL t", "-1");
+    assert_says(c, "GETRANGE t 9998 -1", "'vv'");
+}

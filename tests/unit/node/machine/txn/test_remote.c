@@ -96,7 +96,7 @@ ROUNDS_TEST(reading_ahead_grows_only_with_the_work)
 static void lock_at(uint64_t clock_ms, const char *key)
 {
     w.grant.clock_ms = clock_ms;
-    remote_want(w.run.remote, slice_str(key));
+    remote_want(w.run.remote, slice_str(key), false);
     fetch_wanted_rows();
 }
 
@@ -300,7 +300,7 @@ static enum status filled(size_t room, struct lock_record record, bool *whole)
 
     remote_free(w.run.remote);
     w.run.remote = remote_new(0, 1, room);
-    remote_want(w.run.remote, slice_str("a"));
+    remote_want(w.run.remote, slice_str("a"), false);
     assert_true(remote_next(w.run.remote, &x));
     *whole = remote_fill(w.run.remote, x.row, &record);
     return remote_read(w.run.remote, KEY("a"), 0, &got, &size);

@@ -252,3 +252,76 @@ ROUNDS_TEST(a_script_cannot_use_commands_above_the_level)
     round_run();
     assert_non_null(strstr(said(0), "all nodes to be upgraded"));
 }
+
+enum { ENTRIES = 200, ENTRY_BYTES = 1500 };
+
+/* Stores strings and small hashes under the keys e0, e1, and so on. */
+static void store_entries(void)
+{
+    char key[16], line[32];
+
+    for (unsigned i = 0; i < ENTRIES; i++) {
+        snprintf(key, sizeof key, "e%u", i);
+        snprintf(line, sizeof line, i % 2 ? "set %s" : "hset %s f", key);
+        rig_many(rig_of(key), line, 1, ENTRY_BYTES);
+    }
+}
+
+/* Runs a MULTI with one command for each entry, in a round that has no room for
+ * their values. Returns false if it needs them. */
+static bool runs_on_heads(const char *command, const char *rest, unsigned level)
+{
+    char lines[ENTRIES * 32];
+    size_t at = 0;
+
+    for (unsigned i = 0; i < ENTRIES; i++)
+        at += (size_t)snprintf(lines + at, sizeof lines - at, "%s%s e%u %s",
+                               i ? ";" : "", command, i, rest);
+    w.n = 0;
+    w.run.level = level;
+    add_line(lines);
+    round_begin();
+    remote_free(w.run.remote);
+    w.run.remote = remote_new(0, 1, ENTRIES * ENTRY_BYTES / 4);
+    assert_int_equal(txn_want_declared(w.run.remote, w.asked, level), ENTRIES);
+    if (round_pass()) {
+        round_commit();
+        return true;
+    }
+    for (unsigned g = 0; g < GROUPS; g++) /* abort */
+        tell_commit(&w.groups[g], &(struct commit){w.id});
+    return false;
+}
+
+/* Would break: values that no command uses are fetched, and count toward the
+ * round's limit. */
+ROUNDS_TEST(values_that_no_command_uses_stay_in_their_groups)
+{
+    const unsigned level = LEVEL_OF_NAME_READS;
+
+    store_entries();
+    assert_false(runs_on_heads("exists", "", level - 1));
+    assert_false(runs_on_heads("dump", "", level));
+    assert_true(runs_on_heads("type", "", level));
+    assert_true(runs_on_heads("pexpire", "50", level));
+    assert_string_equal(rig_says(rig_of("e198"), "pttl e198"), "50");
+    assert_string_equal(rig_says(rig_of("e198"), "hstrlen e198 f"), "1500");
+    assert_true(runs_on_heads("del", "", level));
+    for (unsigned g = 0; g < GROUPS; g++)
+        assert_int_equal(rig_rows(&w.groups[g], LAYOUT_DATA), 0);
+}
+
+/* Would break: a command gets only the head that an earlier one has read. */
+ROUNDS_TEST(a_value_is_fetched_after_its_head)
+{
+    rig_many(rig_of("a"), "hset a f", 1, ENTRY_BYTES);
+    rig_many(rig_of("b"), "rpush b", 300, 20);
+    assert_string_equal(across("pexpire a 50; rename a c; pttl c; hstrlen c f;"
+                               "pexpire b 60; rename b a; llen a"),
+                        "[1 +OK 50 1500 1 +OK 300]");
+    assert_string_equal(rig_says(rig_of("c"), "hstrlen c f"), "1500");
+    assert_string_equal(rig_says(rig_of("c"), "pttl c"), "50");
+    assert_string_equal(rig_says(rig_of("a"), "pttl a"), "60");
+    assert_string_equal(rig_says(rig_of("a"), "lindex a -1"),
+                        "'00000000000000000299'");
+}
