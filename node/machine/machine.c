@@ -87,7 +87,7 @@ void machine_step_begin(struct machine_step *s, const struct machine *m,
     s->needs_remember = m->remember_until;
     s->needs_events = &m->events;
     s->due_min = UINT64_MAX;
-    s->needs_all = s->refuses = false;
+    s->needs_all = s->needs_commit = s->refuses = false;
     s->map_changed = s->asked = s->ends = s->moved = s->gained = false;
     s->reowned = s->anew = false;
     s->waits = s->unwritten = s->needs_each = false;

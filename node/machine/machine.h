@@ -196,6 +196,7 @@ struct machine_step {
     uint64_t needs_remember;   /* machine.remember_until, then */
     const struct event_logs *needs_events; /* the machine's */
     unsigned needs_calls;      /* CALLs and EXECs in all those entries */
+    bool needs_commit;         /* one of them has a COMMIT, which ends a step */
     bool needs_previous;       /* this entry lists what was before */
     bool needs_all;            /* a keyspace became a counted one */
     bool needs_more;           /* its plain sets may meet what is due */

@@ -224,6 +224,7 @@ enum status machine_call_need(struct machine *m, struct machine_step *s,
     if (s->needs_late)
         return STATUS_OK;
     s->needs_calls++;
+    s->needs_commit |= o->op == OP_COMMIT;
     if (o->op == OP_COMMIT)
         commit_need(&(struct noting){m, s, keyspace}, o->value);
     else

@@ -146,3 +146,30 @@ CROSSING_TEST(a_new_participant_gets_its_commit_at_once)
     trial_run(&sim, 3000);
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
 }
+
+static bool has_caught_up(struct trial *trial UNUSED, void *replica)
+{
+    struct replica *r = replica;
+
+    if (r->apply.state == APPLY_WRITING)
+        assert_true(applying_step(&r->apply)->needs_index <= r->apply.last);
+    return r->applied == r->committed;
+}
+
+/* Would break: the work of a follower grows with the square of its backlog. */
+CROSSING_TEST(a_step_prepares_no_entry_behind_its_commit)
+{
+    struct replica *r =
+        trial_replica(trial_other(&sim, leader_of(Y)), group_of(Y));
+
+    r->apply.state = APPLY_FETCHING; /* lets entries pile up */
+    for (unsigned round = 1; round <= 4; round++) {
+        lock(round, Y);
+        text_of(commit(round, Y, 0, 1, multi("incr %s", Y)));
+    }
+    assert_true(r->committed > r->applied + 4);
+    r->apply.state = APPLY_IDLE;
+    sim.c.store_max = 20;
+    done(Y, on_key(OP_INCR, Y));
+    trial_wait(&sim, 2000, has_caught_up, r, "the follower");
+}
