@@ -1,11 +1,33 @@
 /* slot_set.c - see slot_set.h. */
 #include "proto/slot_set.h"
 
+#include "proto/slot_set_ops.h"
+
 enum { RUN_BYTES = 4 };
 
 static uint64_t word_at(const struct slot_set *s, unsigned slot)
 {
     return get_u64(s->bits + (size_t)slot / 64 * 8);
+}
+
+void slot_set_unite(struct slot_set *restrict s, const uint8_t *restrict bits)
+{
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        s->bits[i] |= bits[i];
+}
+
+void slot_set_intersect(struct slot_set *restrict s,
+                        const uint8_t *restrict bits)
+{
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        s->bits[i] &= bits[i];
+}
+
+void slot_set_subtract(struct slot_set *restrict s,
+                       const uint8_t *restrict bits)
+{
+    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
+        s->bits[i] &= (uint8_t)~bits[i];
 }
 
 unsigned slot_set_count(const struct slot_set *s)
@@ -42,17 +64,16 @@ bool slot_set_run(const struct slot_set *s, unsigned slot, unsigned *first,
 
 void slot_set_encode(const struct slot_set *s, struct buf *out)
 {
-    unsigned first, last, runs = 0;
+    const size_t begin = out->size;
+    unsigned first, last;
 
-    for (unsigned at = 0; slot_set_run(s, at, &first, &last); at = last + 1)
-        runs++;
-    if (runs * RUN_BYTES >= SLOT_SET_BYTES) {
-        buf_append(out, s->bits, SLOT_SET_BYTES);
-        return;
-    }
     for (unsigned at = 0; slot_set_run(s, at, &first, &last); at = last + 1) {
         buf_u16(out, (uint16_t)first);
         buf_u16(out, (uint16_t)last);
+        if (out->size - begin == SLOT_SET_BYTES) {
+            memcpy(out->data + begin, s->bits, SLOT_SET_BYTES);
+            return;
+        }
     }
 }
 

@@ -21,6 +21,7 @@
 #include "proto/op/absence.h"
 #include "proto/op/staging.h"
 #include "proto/slot.h"
+#include "proto/slot_set_ops.h"
 
 enum {
     RESOLVE_EVERY_MS = 250,
@@ -109,8 +110,7 @@ static void note_pending(struct replica *r, uint32_t keyspace,
     if (x->seq <= r->done_seq)
         *x = (struct pending_lock){.keyspace = keyspace, .lane = lane};
     x->seq = r->proposals.open.seq;
-    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
-        x->slots.bits[i] |= slots->bits[i];
+    slot_set_unite(&x->slots, slots->bits);
 }
 
 /* Sets `out` to the slots to lock beyond `held`. Returns false if none. */
@@ -123,19 +123,16 @@ static bool slots_of(const struct shard *s, const struct replica *r,
     struct reader items = reader_of(request->items);
     struct lock_item item;
     struct slice key;
-    uint8_t any = 0;
 
     memset(out->bits, all ? UINT8_MAX : 0, sizeof out->bits);
     while (!all && lock_item_read(&items, &item))
         if (lock_item_key(&item, &key))
             slot_set_add(out, slot_in(keyspace, key));
-    for (unsigned i = 0; leaving && i < SLOT_SET_BYTES; i++)
-        out->bits[i] &= (uint8_t)~leaving[i];
-    for (unsigned i = 0; i < SLOT_SET_BYTES; i++) {
-        out->bits[i] &= r->machine.slots[i] & (uint8_t)~held->bits[i];
-        any |= out->bits[i];
-    }
-    return any;
+    if (leaving)
+        slot_set_subtract(out, leaving);
+    slot_set_subtract(out, held->bits);
+    slot_set_intersect(out, r->machine.slots);
+    return slot_set_count(out) > 0;
 }
 
 /* Proposes locking the slots that the request needs and its round does not hold

@@ -9,6 +9,7 @@
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
+#include "proto/slot_set_ops.h"
 
 static bool decisions_are_whole(struct slice value)
 {
@@ -71,8 +72,7 @@ void machine_prepare(struct doing *d, const struct operation *o,
                     : locks_admit(&m->locks, keyspace, round);
     if (r->status != STATUS_OK)
         return;
-    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
-        slots.bits[i] &= m->slots[i];
+    slot_set_intersect(&slots, m->slots);
     locks_acquire(&m->locks, keyspace, round, &slots,
                   images_current_cut(&m->images), d->s->index, &d->s->set);
 }

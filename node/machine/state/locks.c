@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "node/store/layout.h"
+#include "proto/slot_set_ops.h"
 
 enum { FORMAT = 1, FORMAT_WITH_CUTS = 2, KEY_BYTES_QUICK = 5, KEY_BYTES = 6 };
 
@@ -75,8 +76,8 @@ bool locks_slots(const struct locks *l, uint32_t keyspace, struct slot_set *out)
 
     if (quick || slow)
         *out = (quick ? quick : slow)->slots;
-    for (unsigned i = 0; quick && slow && i < SLOT_SET_BYTES; i++)
-        out->bits[i] |= slow->slots.bits[i];
+    if (quick && slow)
+        slot_set_unite(out, slow->slots.bits);
     return quick || slow;
 }
 
@@ -108,18 +109,17 @@ void locks_acquire(struct locks *l, uint32_t keyspace, struct round_id round,
                    struct write_set *set)
 {
     struct lock *k = find_or_add(l, keyspace, round_lane(round));
-    struct slot_set taken = {0};
+    struct slot_set added = *slots, taken;
 
-    if (!PLANTED(LANES_SHARE_SLOTS))
-        locks_slots(l, keyspace, &taken);
+    if (!PLANTED(LANES_SHARE_SLOTS) && locks_slots(l, keyspace, &taken))
+        slot_set_subtract(&added, taken.bits);
     if (!k->round.number) {
         k->began = index;
         k->first_cut = cut;
     }
     k->last_cut = MAX_OF(k->last_cut, cut);
     k->round = round;
-    for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
-        k->slots.bits[i] |= slots->bits[i] & (uint8_t)~taken.bits[i];
+    slot_set_unite(&k->slots, added.bits);
     store(k, index, set);
 }
 

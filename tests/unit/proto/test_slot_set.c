@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
-#include "proto/slot_set.h"
+#include "proto/slot_set_ops.h"
 
 static void assert_round_trip(const struct slot_set *s, size_t bytes_max)
 {
@@ -69,4 +69,41 @@ TEST(overlap_is_detected)
     assert_false(slot_set_overlaps(&a, &b));
     slot_set_add(&b, 77);
     assert_true(slot_set_overlaps(&a, &b));
+}
+
+/* Breaks if the encoding in the log differs from that of earlier releases. */
+TEST(runs_are_used_only_if_they_are_shorter)
+{
+    struct slot_set s = {0};
+    struct buf b = {0};
+
+    for (unsigned runs = 1; runs <= SLOT_SET_BYTES / 4 + 1; runs++) {
+        slot_set_add(&s, 3 * runs);
+        buf_clear(&b);
+        buf_u8(&b, 0);
+        slot_set_encode(&s, &b);
+        assert_int_equal(b.size - 1, MIN_OF(4 * runs, SLOT_SET_BYTES));
+        assert_int_equal(!memcmp(b.data + 1, s.bits, b.size - 1),
+                         4 * runs >= SLOT_SET_BYTES);
+    }
+    buf_release(&b);
+}
+
+TEST(sets_are_combined)
+{
+    struct slot_set a = {0}, b = {0}, both, either;
+
+    slot_set_add(&a, 0);
+    slot_set_add(&a, SLOT_COUNT - 1);
+    slot_set_add(&b, SLOT_COUNT - 1);
+    slot_set_add(&b, SLOT_COUNT - 2);
+    both = either = a;
+    slot_set_unite(&either, b.bits);
+    assert_int_equal(slot_set_count(&either), 3);
+    slot_set_intersect(&both, b.bits);
+    assert_int_equal(slot_set_count(&both), 1);
+    assert_true(slot_set_has(&both, SLOT_COUNT - 1));
+    slot_set_subtract(&a, b.bits);
+    assert_int_equal(slot_set_count(&a), 1);
+    assert_true(slot_set_has(&a, 0));
 }
