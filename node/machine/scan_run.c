@@ -76,6 +76,19 @@ enum status scan_run_begin(struct scan_run *r, uint32_t group,
     return STATUS_OK;
 }
 
+/* Returns true if the whole range is in one slot, and the group owns that. */
+static bool owns_range(const struct scan_run *r)
+{
+    struct slice common = slice_of(r->lower.data, 0);
+
+    while (common.size < MIN_OF(r->lower.size, r->upper.size) &&
+           r->lower.data[common.size] == r->upper.data[common.size])
+        common.size++;
+    return common.size >= LAYOUT_DATA_PREFIX_BYTES &&
+           slot_is_decided(r->keyspace, user_key(common)) &&
+           slots_own(r->slots, slot_in(r->keyspace, user_key(common)));
+}
+
 enum status scan_run_state(struct scan_run *r,
                            const struct group_record *record,
                            struct slice slots)
@@ -97,6 +110,7 @@ enum status scan_run_state(struct scan_run *r,
         r->status = STATUS_MOVED;
     if (r->status == STATUS_OK && open_slot_stored(slots).now)
         r->status = STATUS_BUSY;
+    r->owns_range = r->status == STATUS_OK && owns_range(r);
     return r->status;
 }
 
@@ -129,7 +143,7 @@ static bool wanted(struct scan_run *r, struct slice key,
     }
     if (!scan_wants_type(&r->scan.listing, layout_public_type(v->type)))
         return false;
-    if (!slots_own(r->slots, slot_in(r->keyspace, key)) &&
+    if (!r->owns_range && !slots_own(r->slots, slot_in(r->keyspace, key)) &&
         !PLANTED(SCAN_NOT_OWNED))
         return false;
     if (!r->scan.pattern.size)

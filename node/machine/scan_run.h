@@ -46,6 +46,7 @@ struct scan_run {
     struct buf lower, upper;   /* of the walk, as store keys */
     struct group_record record;
     uint8_t slots[SLOT_TABLE_BYTES]; /* the group owns, bit per slot */
+    bool owns_range;                 /* no key's slot needs a check */
     struct scan_position position;   /* lacks the anchor's id */
     struct scan_writer writer;
     struct buf next;

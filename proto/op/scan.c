@@ -38,25 +38,21 @@ void scan_encode(const struct scan *s, struct buf *out)
 enum status scan_decode(struct slice bytes, struct scan *out)
 {
     struct reader r = reader_of(bytes);
-    uint8_t marks;
-    uint16_t key_size;
-    uint32_t begin_size, end_size, pattern_size;
+    const uint8_t *at = reader_bytes(&r, SCAN_HEADER_BYTES).data;
 
-    *out = (struct scan){.flags = reader_u8(&r)};
-    marks = reader_u8(&r);
-    out->typeless = !marks;
-    out->flush = marks / 2;
-    key_size = reader_u16(&r);
-    out->group = reader_u32(&r);
-    out->keys_max = reader_u32(&r);
-    out->bytes_max = reader_u32(&r);
-    begin_size = reader_u32(&r);
-    end_size = reader_u32(&r);
-    pattern_size = reader_u32(&r);
-    out->key = reader_bytes(&r, key_size);
-    out->begin = reader_bytes(&r, begin_size);
-    out->end = reader_bytes(&r, end_size);
-    out->pattern = reader_bytes(&r, pattern_size);
+    *out = (struct scan){0};
+    if (r.failed)
+        return STATUS_BAD_MESSAGE;
+    out->flags = at[0];
+    out->typeless = !at[1];
+    out->flush = at[1] / 2;
+    out->group = get_u32(at + 4);
+    out->keys_max = get_u32(at + 8);
+    out->bytes_max = get_u32(at + 12);
+    out->key = reader_bytes(&r, get_u16(at + 2));
+    out->begin = reader_bytes(&r, get_u32(at + 16));
+    out->end = reader_bytes(&r, get_u32(at + 20));
+    out->pattern = reader_bytes(&r, get_u32(at + 24));
     if (out->flags & SCAN_LISTING) {
         out->listing.offset = reader_u32(&r);
         out->listing.types = reader_u8(&r);
@@ -67,8 +63,8 @@ enum status scan_decode(struct slice bytes, struct scan *out)
         return STATUS_BAD_MESSAGE;
     if (out->flags & ~(unsigned)SCAN_FLAGS_ALL ||
         out->bytes_max > SCAN_PAGE_BYTES_MAX ||
-        begin_size > SCAN_BOUND_BYTES_MAX || end_size > SCAN_BOUND_BYTES_MAX ||
-        pattern_size > SCAN_PATTERN_BYTES_MAX || glob_check(out->pattern))
+        MAX_OF(out->begin.size, out->end.size) > SCAN_BOUND_BYTES_MAX ||
+        out->pattern.size > SCAN_PATTERN_BYTES_MAX || glob_check(out->pattern))
         return STATUS_INVALID;
     if (out->listing.delimiter.size > SCAN_DELIMITER_BYTES_MAX ||
         (out->flags & SCAN_LISTING && out->flags & SCAN_COUNT_ONLY))
@@ -76,10 +72,11 @@ enum status scan_decode(struct slice bytes, struct scan *out)
     if (out->flags & SCAN_POSITION && out->flags & SCAN_STALE)
         return STATUS_INVALID;
     /* Rights are checked by the bounds, which a sample does not keep to. */
-    if (out->flags & SCAN_SAMPLE && (!(out->flags & SCAN_COUNT_ONLY) ||
-                                     begin_size || end_size || pattern_size))
+    if (out->flags & SCAN_SAMPLE &&
+        (!(out->flags & SCAN_COUNT_ONLY) || out->begin.size || out->end.size ||
+         out->pattern.size))
         return STATUS_INVALID;
-    if (!out->group && !key_size)
+    if (!out->group && !out->key.size)
         return STATUS_KEY_EMPTY;
     if (!out->bytes_max)
         out->bytes_max = SCAN_PAGE_BYTES_DEFAULT;
@@ -155,20 +152,24 @@ enum status scan_page_decode(struct slice bytes, struct scan_page *out)
 
 bool scan_page_record(struct scan_page *p, struct scan_record *out)
 {
+    const uint8_t *at;
     uint32_t key_size, size;
     bool document, has_value;
 
     if (!reader_left(&p->rows))
         return false;
-    key_size = reader_u32(&p->rows);
+    at = reader_bytes(&p->rows, SCAN_RECORD_BYTES).data;
+    if (p->rows.failed)
+        return false;
+    key_size = get_u32(at);
     out->type = (uint8_t)(key_size >> 24);
     document = out->type == LAYOUT_TYPE_JSON && key_size & IS_DOCUMENT;
     key_size &= document ? 0xffff : 0xffffff;
-    size = reader_u32(&p->rows);
+    size = get_u32(at + 4);
     out->value_size = out->type && !document ? 0 : size;
     out->length = size - out->value_size;
-    out->version = reader_u64(&p->rows);
-    out->expire_at = reader_u64(&p->rows);
+    out->version = get_u64(at + 8);
+    out->expire_at = get_u64(at + 16);
     if (key_size > KEY_BYTES_MAX || !key_size)
         p->rows.failed = true;
     out->key = reader_bytes(&p->rows, key_size);

@@ -31,6 +31,7 @@ enum {
     LOOK_AT_CLOCK = 256, /* keys between two looks */
     LOOP_KEYS_MAX = 256, /* that a page may visit on the loop */
     LOOP_BYTES_MAX = 128 << 10, /* that it may copy or compare there */
+    SHORT_PAGE_BYTES = 8 << 10,
 };
 
 struct scan_job {
@@ -230,6 +231,7 @@ static enum status read_page(struct scan_job *j)
     enum status st, walked = STATUS_OK;
 
     buf_clear(&j->page);
+    (void)buf_reserve(&j->page, SHORT_PAGE_BYTES);
     st = scan_run_begin(&run, j->group, j->keyspace, j->request, &j->page);
     if (st != STATUS_OK)
         return st;

@@ -2,7 +2,7 @@
 #include "node/front/http/kv/format.h"
 #include "proto/text/utf8.h"
 
-void kv_format_number(struct buf *out, const char *before, uint64_t number)
+void kv_format_digits(struct buf *out, uint64_t number)
 {
     char digits[20];
     size_t at = sizeof digits;
@@ -11,7 +11,6 @@ void kv_format_number(struct buf *out, const char *before, uint64_t number)
         digits[--at] = (char)('0' + number % 10);
         number /= 10;
     } while (number);
-    json_text_raw(out, before);
     buf_append(out, digits + at, sizeof digits - at);
 }
 
@@ -33,31 +32,31 @@ static bool is_text(struct slice s)
     return utf8_is_valid(s);
 }
 
-/* Returns true for eight or more bytes of ASCII that JSON need not escape. Each
- * term of the test sets the high bit of one kind of other byte. */
-static bool is_plain(struct slice s)
+/* Copies eight or more bytes of ASCII that JSON need not escape, or returns
+ * false. Each term of the test sets the high bit of one kind of other byte. */
+static bool copy_plain(uint8_t *to, struct slice s)
 {
     const uint64_t ones = 0x0101010101010101;
 
     for (size_t i = 0; i < s.size && s.size >= 8; i += 8) {
-        uint64_t w = get_u64(s.data + MIN_OF(i, s.size - 8));
+        size_t at = MIN_OF(i, s.size - 8);
+        uint64_t w = get_u64(s.data + at);
         if ((w | (w - ones * ' ') | ((w ^ ones * '"') - ones) |
              ((w ^ ones * '\\') - ones)) & ones * 0x80)
             return false;
+        put_u64(to + at, w);
     }
     return s.size >= 8;
 }
 
-void kv_format_bytes(struct buf *out, const char *name, struct coat_bytes b)
+void kv_format_after_name(struct buf *out, struct slice s)
 {
-    struct slice s = slice_of(b.data, b.size);
+    uint8_t *at = buf_reserve(out, s.size + 4);
 
-    buf_u8(out, '"');
-    json_text_raw(out, name);
-    if (is_plain(s)) {
-        json_text_raw(out, "\":\"");
-        buf_append(out, s.data, s.size);
-        buf_u8(out, '"');
+    if (copy_plain(at + 3, s)) {
+        at[0] = at[2] = at[3 + s.size] = '"';
+        at[1] = ':';
+        out->size += s.size + 4;
     } else if (is_text(s)) {
         json_text_raw(out, "\":");
         json_text_string(out, s);

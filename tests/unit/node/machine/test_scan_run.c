@@ -355,3 +355,46 @@ TEST(a_page_with_a_position_expires_keys_by_the_log)
 }
 
 TEST_GROUP(setup, teardown)
+
+/* Returns how many keys a scan of the range finds in a store with one key. */
+static uint64_t count_one(const char *begin, const char *end, const char *key)
+{
+    const struct group_record record = {.clock_ms = CLOCK};
+    const struct scan s = {.group = GROUP, .begin = slice_str(begin),
+                           .end = slice_str(end)};
+    uint8_t value[LAYOUT_VALUE_HEADER_BYTES];
+    struct buf request = {0}, out = {0}, name = {0};
+    struct scan_run run;
+
+    scan_encode(&s, &request);
+    layout_data_key_append(&name, KEYSPACE, slice_str(key));
+    layout_value_header(value, &(struct layout_value){.version = 1});
+    assert_int_equal(
+        scan_run_begin(&run, GROUP, KEYSPACE, buf_slice(&request), &out),
+        STATUS_OK);
+    assert_int_equal(scan_run_state(&run, &record, buf_slice(&slots)),
+                     STATUS_OK);
+    assert_true(
+        scan_run_take(&run, buf_slice(&name), slice_of(value, sizeof value)));
+    assert_int_equal(scan_run_end(&run), STATUS_OK);
+    buf_release(&request);
+    buf_release(&out);
+    buf_release(&name);
+    return run.counted;
+}
+
+/* Broken: a scan lists the leftovers of a slot that has moved away. */
+TEST(only_a_range_within_one_tag_has_one_slot)
+{
+    for (unsigned i = 0; i < 40; i++) {
+        char key[16], begin[16], end[16];
+
+        snprintf(key, sizeof key, "{1%u}:k", i);
+        snprintf(begin, sizeof begin, "{1%u}:", i);
+        snprintf(end, sizeof end, "{1%u};", i);
+        assert_int_equal(count_one(begin, end, key), owned(key));
+        assert_int_equal(count_one(begin, "", key), owned(key));
+        assert_int_equal(count_one("{1", "{1~", key), owned(key));
+        assert_int_equal(count_one("{0}", "{2}", key), owned(key));
+    }
+}
