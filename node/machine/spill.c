@@ -26,20 +26,29 @@ static bool check(struct spill *s, size_t size)
     return false;
 }
 
-static void *allocate(void *old, size_t size)
+/* Not inline, so that the usual allocation saves no registers for it. */
+__attribute__((noinline)) static void *try_spill(struct spill *s, void *old,
+                                                 size_t size)
 {
-    struct spill *s = current;
     void *block;
 
-    if (!s)
-        return NULL;
-    s->unchecked += size;
-    if (!(s->unchecked >= SPILL_CHECK_BYTES ? check(s, size) : s->on))
+    if (s->unchecked >= SPILL_CHECK_BYTES && !check(s, size))
         return NULL;
     block = host.allocate(old, size ? size : 1);
     if (!block)
         s->on = false; /* try again at the next check */
     return block;
+}
+
+static void *allocate(void *old, size_t size)
+{
+    struct spill *s = current;
+
+    if (!s)
+        return NULL;
+    s->unchecked += size;
+    return s->unchecked >= SPILL_CHECK_BYTES || s->on ? try_spill(s, old, size)
+                                                      : NULL;
 }
 
 void spill_start(struct spill_host with)

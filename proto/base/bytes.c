@@ -77,14 +77,21 @@ void buf_release(struct buf *b)
 
 void buf_enlarge(struct buf *b, size_t more)
 {
+    enum { COPIED_MAX = 4096 };
     size_t cap = b->cap;
+    uint8_t *old = b->data;
 
     assert(more <= SIZE_MAX / 4);
     if (cap < 64)
         cap = 64;
     while (cap - b->size < more)
         cap *= 2;
-    b->data = xrealloc(b->data, cap);
+    if (old && b->cap <= COPIED_MAX) { /* faster than jemalloc's realloc() */
+        b->data = memcpy(xmalloc(cap), old, b->cap);
+        free(old);
+    } else {
+        b->data = xrealloc(old, cap);
+    }
     b->cap = cap;
 }
 
