@@ -20,11 +20,14 @@ void sha_of(struct slice text, char out[EVAL_SHA_BYTES])
 
 bool sha_normalize(struct slice word, char out[EVAL_SHA_BYTES])
 {
+    /* The compiler vectorizes only a multiple of 16, and not tolower(). */
+    uint8_t text[(EVAL_SHA_BYTES + 15) / 16 * 16] = {0};
+
     if (word.size != EVAL_SHA_BYTES)
         return false;
-    /* In place and without tolower(), so that the compiler vectorizes it. */
-    memmove(out, word.data, EVAL_SHA_BYTES);
-    for (size_t i = 0; i < EVAL_SHA_BYTES; i++)
-        out[i] = (char)(out[i] | (out[i] >= 'A' && out[i] <= 'Z' ? 0x20 : 0));
+    memcpy(text, word.data, EVAL_SHA_BYTES);
+    for (size_t i = 0; i < sizeof text; i++)
+        text[i] |= text[i] >= 'A' && text[i] <= 'Z' ? 0x20 : 0;
+    memcpy(out, text, EVAL_SHA_BYTES);
     return true;
 }

@@ -80,7 +80,7 @@ void resp_refused_told(struct resp_parser *p)
     forget(p);
 }
 
-static void add_arg(struct resp_parser *p, size_t at, size_t size)
+static inline void add_arg(struct resp_parser *p, size_t at, size_t size)
 {
     if (p->n_args == p->cap) {
         p->cap = p->cap ? p->cap * 2 : 8;
@@ -234,23 +234,36 @@ static enum resp_result parse_words(struct resp_parser *p, struct slice bytes,
 
 /* ---- arrays of bulk strings ---- */
 
-/* A shortcut for the usual line at `p->at`: a type byte, a number from 1 to
- * 999, and CR LF. Steps over it, or returns false and changes nothing. */
-static inline bool take_small(struct resp_parser *p, struct slice bytes,
-                              uint32_t *n)
+/* A shortcut for the usual line at `*at`: a type byte, a number from 1 to 999,
+ * and CR LF. Steps over it, or returns false and changes nothing. */
+static inline bool take_small(struct slice bytes, uint32_t *at, uint32_t *n)
 {
-    const uint8_t *s = bytes.data + p->at;
+    const uint8_t *s = bytes.data + *at;
     uint32_t i = 1, value = 0;
 
-    if (bytes.size - p->at < sizeof "$999\r\n" - 1)
+    if (bytes.size - *at < sizeof "$999\r\n" - 1)
         return false;
     for (; i <= 3 && s[i] >= '0' && s[i] <= '9'; i++)
         value = value * 10 + (uint32_t)(s[i] - '0');
     if (!value || s[1] == '0' || s[i] != '\r' || s[i + 1] != '\n')
         return false;
     *n = value;
-    p->at += i + 2;
+    *at += i + 2;
     return true;
+}
+
+/* A shortcut for the leading arguments that are small and have arrived. */
+static void take_small_bulks(struct resp_parser *p, struct slice bytes)
+{
+    uint32_t at = p->at, size;
+
+    while (p->wanted && take_small(bytes, &at, &size) &&
+           bytes.data[p->at] == '$' && bytes.size - at >= size + 2 &&
+           !memcmp(bytes.data + at + size, "\r\n", 2)) {
+        add_arg(p, at, size);
+        p->at = at += size + 2;
+        p->wanted--;
+    }
 }
 
 static enum resp_result parse_count(struct resp_parser *p, struct slice bytes,
@@ -261,7 +274,8 @@ static enum resp_result parse_count(struct resp_parser *p, struct slice bytes,
     int64_t n;
     enum resp_result r;
 
-    if (take_small(p, bytes, &p->wanted)) {
+    if (take_small(bytes, &p->at, &p->wanted)) {
+        take_small_bulks(p, bytes);
         p->state = AT_LENGTH;
         return RESP_COMMAND;
     }
@@ -326,7 +340,7 @@ static enum resp_result parse_length(struct resp_parser *p,
     enum resp_result r;
 
     if (p->at < RESP_COMMAND_MAX / 2 && bytes.data[p->at] == '$' &&
-        take_small(p, bytes, &p->bulk)) { /* far below the limits */
+        take_small(bytes, &p->at, &p->bulk)) { /* far below the limits */
         p->state = AT_BULK;
         return RESP_COMMAND;
     }
