@@ -58,12 +58,10 @@ static enum frame_result look(struct slice b, uint32_t payload_max)
 }
 
 /* The checksum of a frame whose payload follows its header. */
-static uint32_t frame_crc(const uint8_t *at, struct slice payload)
+static uint32_t frame_crc(const uint8_t *at, size_t payload_size)
 {
-    uint32_t crc = crc32c(0, at, AT_CRC);
-
-    crc = crc32c(crc, at + AT_VERSION, FRAME_HEADER_SIZE - AT_VERSION);
-    return payload.size ? crc32c(crc, payload.data, payload.size) : crc;
+    return crc32c(crc32c(0, at, AT_CRC), at + AT_VERSION,
+                  FRAME_HEADER_SIZE - AT_VERSION + payload_size);
 }
 
 struct frame_header frame_peek(const uint8_t *at)
@@ -100,7 +98,7 @@ enum frame_result frame_parse(struct slice bytes, uint32_t payload_max,
     if (bytes.size < *size)
         return FRAME_INCOMPLETE;
     *payload = slice_of(at + FRAME_HEADER_SIZE, length);
-    if (get_u32(at + AT_CRC) != frame_crc(at, *payload))
+    if (get_u32(at + AT_CRC) != frame_crc(at, length))
         return FRAME_DAMAGED;
     *header = frame_peek(at);
     return FRAME_OK;
@@ -127,11 +125,9 @@ void frame_open(uint8_t *at, const struct frame_header *header)
 
 void frame_seal(uint8_t *at, size_t payload_size)
 {
-    struct slice payload = slice_of(at + FRAME_HEADER_SIZE, payload_size);
-
     assert(payload_size <= LARGE_FRAME_PAYLOAD_MAX);
     put_u32(at + AT_LENGTH, (uint32_t)payload_size);
-    put_u32(at + AT_CRC, frame_crc(at, payload));
+    put_u32(at + AT_CRC, frame_crc(at, payload_size));
 }
 
 void frame_encode(uint8_t *at, const struct frame_header *header,
@@ -146,7 +142,7 @@ void frame_encode(uint8_t *at, const struct frame_header *header,
         length += parts[i].size;
     }
     put_u32(at + AT_LENGTH, (uint32_t)length);
-    crc = frame_crc(at, slice_of(NULL, 0));
+    crc = frame_crc(at, 0);
     for (unsigned i = 0; i < n; i++) {
         if (parts[i].size)
             crc = crc32c(crc, parts[i].data, parts[i].size);
