@@ -1,5 +1,5 @@
-# libcoatcheck.so and libcoatcheck.a. Their sources are compiled separately, for
-# size, and the linker drops whatever no public function reaches.
+# libcoatcheck.so and libcoatcheck.a. Their sources are compiled separately,
+# most for size, and the linker drops whatever no public function reaches.
 
 # All that the libraries may contain from other directories. A reference to
 # anything else fails the link.
@@ -33,6 +33,15 @@ set_target_properties(coat_thin PROPERTIES POSITION_INDEPENDENT_CODE ON
 target_compile_definitions(coat_thin PRIVATE COAT_LIBRARY)
 target_compile_options(coat_thin PRIVATE -ffunction-sections -fdata-sections
   -fno-semantic-interposition -fno-plt $<$<NOT:$<CONFIG:Debug>>:-Os>)
+# Every request passes through these, and -Os would inline hardly anything.
+set(for_speed client.c engine/engine.c engine/fallback.c engine/link.c
+  engine/order.c engine/request.c engine/routes.c ../rpc/calls.c ../rpc/conn.c
+  ../rpc/frame.c ../proto/identity.c ../proto/base/crc.c
+  ../proto/codec/codec_fast.c ../proto/codec/codec_operate.c
+  ../proto/op/operation.c)
+if(CMAKE_BUILD_TYPE STREQUAL Release AND NOT COAT_SANITIZE)
+  set_source_files_properties(${for_speed} PROPERTIES COMPILE_OPTIONS -O2)
+endif()
 # Applications call the library on small stacks: see STACK in coatcheck.h.
 if(NOT COAT_SANITIZE)
   target_compile_options(coat_thin PRIVATE -Wframe-larger-than=5120 -Walloca)

@@ -142,8 +142,8 @@ static enum coat_status value_keep(struct coat_value *v,
 static void keep_detail(struct coat_session *s, enum coat_status status,
                         const struct coat_reply *reply)
 {
-    snprintf(s->detail, sizeof s->detail, "%s",
-             status == reply->status ? reply->detail : DETAIL_REPLY_DROPPED);
+    session_say(s,
+                status == reply->status ? reply->detail : DETAIL_REPLY_DROPPED);
 }
 
 static void on_reply(const struct coat_reply *reply, void *user)
@@ -234,7 +234,10 @@ void coat_session_resume(struct coat_session *s)
 
 void session_say(struct coat_session *s, const char *detail)
 {
-    snprintf(s->detail, sizeof s->detail, "%s", detail);
+    size_t size = strnlen(detail, sizeof s->detail - 1);
+
+    memmove(s->detail, detail, size);
+    s->detail[size] = 0;
 }
 
 enum coat_status session_end(struct coat_session *s, enum coat_status status,
