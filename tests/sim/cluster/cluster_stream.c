@@ -171,6 +171,7 @@ static void check_count(struct cluster *c, const struct scan_run *run,
     struct scan_run indexed = *run, walked;
 
     indexed.scan = (struct scan){.flags = SCAN_COUNT_ONLY};
+    indexed.owns_range = false; /* the range is now the whole keyspace */
     indexed.due_ms = 0;
     indexed.work_max = UINT64_MAX;
     walked = indexed;
