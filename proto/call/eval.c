@@ -175,10 +175,10 @@ enum status eval_decode(const struct operation *o, struct eval *out)
         (eval_is_for_store(o) &&
          !slice_equal(o->key, eval_store_key(out->kind))))
         return STATUS_BAD_MESSAGE;
-    /* Reject flags on a FUNCTION request: a client could use them to route it
-     * to the coordinator of transactions across groups. */
+    /* Reject other flags on a FUNCTION request: a client could use them to
+     * route it to the coordinator of transactions across groups. */
     if (eval_is_of_libraries(o) &&
-        (o->flags || out->flags & ~(unsigned)EVAL_FIRST))
+        (o->flags || out->flags & ~(unsigned)(EVAL_FIRST | EVAL_REPEATED)))
         return STATUS_BAD_MESSAGE;
     if (out->kind == EVAL_MULTI)
         return decode_multi(&r, exec_items_max(o), out);

@@ -83,8 +83,12 @@ enum eval_flag {
     EVAL_RULES = 1 << 19, /* `grants` has command rules. Feature level 7. */
     /* After a FLUSHALL, the sender will empty the other databases. */
     EVAL_MAY_FLUSH_ALL = 1 << 20,
+    /* The client sends this FUNCTION to every master, so a change that is
+     * already in effect succeeds. Feature level 10. */
+    EVAL_REPEATED = 1 << 21,
     EVAL_FLAGS_ALL = 0x7f00 | EVAL_TRACKED | EVAL_LONG_REPLY | EVAL_BATCH |
-                     EVAL_SILENT | EVAL_RULES | EVAL_MAY_FLUSH_ALL,
+                     EVAL_SILENT | EVAL_RULES | EVAL_MAY_FLUSH_ALL |
+                     EVAL_REPEATED,
 };
 
 /* These overlap neither enum call_use nor EXEC_PUBLISHED. */

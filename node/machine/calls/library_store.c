@@ -92,6 +92,17 @@ static bool old_has(const struct function_request *x, struct slice name)
     return x->old && has_library(blob_slice(x->old->value), name);
 }
 
+/* Returns true if another master may have stored this code for the client. */
+static bool is_repeated(const struct function_request *x, struct slice code)
+{
+    if (!(x->c->eval->flags & EVAL_REPEATED))
+        return false;
+    for (uint32_t i = 0; x->old && i < x->old->n_libraries; i++)
+        if (slice_equal(x->old->libraries[i].code, code))
+            return true;
+    return false;
+}
+
 static bool fail_full(struct function_request *x)
 {
     return fail(x, "ERR not executed: all libraries together can have at most "
@@ -157,6 +168,7 @@ static bool add(struct function_request *x, struct slice code, bool replace,
     if (!library_header_parse(code, header))
         return fail(x, header->error);
     name = slice_str(header->name);
+    replace = replace || is_repeated(x, code);
     if (has_library(buf_slice(&x->added), name) ||
         (!replace && x->sub == FUNCTION_LOAD && old_has(x, name)))
         return fail_word(x, "Library '", name, "' already exists");
@@ -254,9 +266,9 @@ static void delete_one(struct function_request *x)
 
     if (!read_old(x))
         return;
-    if (!old_has(x, name))
+    if (!old_has(x, name) && !(x->c->eval->flags & EVAL_REPEATED))
         fail(x, "ERR Library not found");
-    else if (write_all(x, name))
+    else if (!old_has(x, name) || write_all(x, name))
         answer_ok(x->answer);
 }
 

@@ -553,6 +553,7 @@ def a_cluster_of_the_sixth_release_is_upgraded_under_load():
             level_7_through_each(c, step)
             level_8_works(c)
             level_9_through_each(c)
+            delete_missing_library(c, number, "ERR Library not found")
             if number == 2:
                 ask(c, "archive", "start")  # flushes then delete key by key
                 check_mixed(c, "0.4.0", "copy")
@@ -563,8 +564,17 @@ def a_cluster_of_the_sixth_release_is_upgraded_under_load():
         old_daemon_stays_out(c, SIXTH)
         transfer_through_each(c, count)
         level_9_through_each(c)
+        delete_missing_library(c, 2, "OK")
         expect(hammer.acknowledged(), "there was no load")
         hammer.verify()
+
+
+def delete_missing_library(c, number, reply):
+    """As a cluster client, if the node runs this release."""
+    node = c.nodes[number]
+    port = node.cluster_port if node.daemon == "coatcheckd" else node.redis_port
+    got = Resp(port).ask("FUNCTION", "DELETE", "missing")
+    expect(got == reply, f"FUNCTION DELETE: {got}")
 
 
 def compose_mode():

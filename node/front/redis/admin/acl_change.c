@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/admin/acl_rules.h"
+#include "node/front/redis/admin/cluster.h"
 #include "node/shell/security/password_worker.h"
 #include "proto/auth/access_change.h"
 #include "proto/base/log.h"
@@ -226,9 +227,12 @@ static const char *apply_password(struct acl_job *j, const struct hashing *h)
 
     if (h->status != STATUS_OK)
         return status_text(h->status);
+    /* A cluster client may have removed it through another node. */
     if (!h->make && h->match == HASHING_NO_MATCH)
-        return "The password you are trying to remove from the user does not "
-               "exist";
+        return redis_is_clustered(j->cmd->client)
+                   ? NULL
+                   : "The password you are trying to remove from the user does "
+                     "not exist";
     if (!h->make)
         remove_password(u, h->match);
     if (h->match != HASHING_NO_MATCH)

@@ -1,6 +1,7 @@
 /* function.c - see function.h. */
 #include "node/front/redis/commands/function.h"
 
+#include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/commands/script.h"
@@ -43,6 +44,9 @@ void redis_function_store(struct redis_cmd *cmd, const struct redis_args *a)
     w = redis_call_words(NULL, a, &d->words);
     buf_clear(&d->value);
     error = function_encode(w.words + 1, w.n - 1, &d->value, &cmd->op);
+    if (redis_is_clustered(cmd->client) && d->l->shard &&
+        shard_map(d->l->shard)->level >= LEVEL_OF_REPEATED_FUNCTIONS)
+        cmd->op.argument |= EVAL_REPEATED;
     cmd->database = 0;
     if (!redis_fails(cmd, error ? error
                                 : redis_call_too_large(cmd->client, &cmd->op)))
