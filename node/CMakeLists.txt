@@ -108,7 +108,7 @@ add_library(coat_front STATIC
   front/redis/admin/ignored_config.c front/redis/admin/info.c
   front/redis/admin/kill.c front/redis/admin/meta.c front/redis/admin/rights.c
   front/redis/admin/durability.c front/redis/admin/server.c
-  front/redis/reply/docs.c
+  front/redis/reply/docs.c front/redis/reply/tips.c
   front/redis/blocking/attempts.c front/redis/blocking/key_batches.c
   front/redis/blocking/waits.c
   front/redis/commands/bits.c front/redis/commands/block.c

@@ -5,6 +5,7 @@
 
 #include "node/front/redis/call.h"
 #include "node/front/redis/reply/docs.h"
+#include "node/front/redis/reply/tips.h"
 #include "proto/auth/command_rules.h"
 #include "proto/call/call_names.h"
 
@@ -143,8 +144,36 @@ static void reply_key_specs(struct redis_client *c,
 
 /* ---- the subcommands ---- */
 
-static void reply_info(struct redis_client *c, const struct redis_command *w,
-                       struct buf *out)
+/* Returns true if `row` is a supported subcommand of `w`. */
+static bool is_sub(const struct command_row *row, const struct redis_command *w)
+{
+    size_t size = strlen(w->name);
+
+    return row->arity && !strncmp(row->name, w->name, size) &&
+           row->name[size] == '|';
+}
+
+/* Describes a subcommand of `w`. Only those that read or write have keys. */
+static struct redis_command sub_of(const struct command_row *row,
+                                   const struct redis_command *w)
+{
+    const uint32_t is = row->categories;
+    const bool has_keys = is & (CATEGORY_READ | CATEGORY_WRITE);
+
+    return (struct redis_command){
+        .name = row->name, .arity = row->arity,
+        .flags = (w->flags & (REDIS_NOSCRIPT | REDIS_LOADING | REDIS_STALE)) |
+                 (is & CATEGORY_READ ? REDIS_READONLY : 0) |
+                 (is & CATEGORY_WRITE ? REDIS_WRITE : 0) |
+                 (is & CATEGORY_ADMIN ? REDIS_ADMIN : 0) |
+                 (is & CATEGORY_PUBSUB ? REDIS_PUBSUB : 0),
+        .first = has_keys ? w->first : 0, .last = has_keys ? w->last : 0,
+        .step = has_keys ? w->step : 0};
+}
+
+/* Writes all of a command's entry but its subcommands. */
+static void reply_fields(struct redis_client *c, const struct redis_command *w,
+                         uint32_t categories, struct buf *out)
 {
     resp_array(out, 10);
     resp_bulk_text(out, w->name);
@@ -153,17 +182,64 @@ static void reply_info(struct redis_client *c, const struct redis_command *w,
     resp_integer(out, w->first);
     resp_integer(out, w->last);
     resp_integer(out, w->step);
-    reply_categories(c->protocol, categories_of(w->name), out);
-    resp_set(out, c->protocol, 0); /* hints */
+    reply_categories(c->protocol, categories, out);
+    redis_reply_tips(w->name, c->protocol, out);
     reply_key_specs(c, w, out);
-    resp_array(out, 0); /* subcommands are not listed */
+}
+
+static void reply_sub(struct redis_client *c, const struct command_row *row,
+                      const struct redis_command *w, struct buf *out)
+{
+    const struct redis_command sub = sub_of(row, w);
+
+    reply_fields(c, &sub, row->categories, out);
+    resp_array(out, 0);
+}
+
+static void reply_info(struct redis_client *c, const struct redis_command *w,
+                       struct buf *out)
+{
+    const struct command_row *row =
+        command_row_find(slice_str(w->name), slice_of("", 0));
+    const struct command_row *end = row + 1;
+    size_t n = 0;
+
+    /* The table is sorted, so the subcommands are among the names that begin
+     * with the command's. */
+    for (; end < command_table + command_table_rows &&
+           !strncmp(end->name, w->name, strlen(w->name)); end++)
+        n += is_sub(end, w);
+    reply_fields(c, w, row->categories, out);
+    resp_array(out, n);
+    for (; row < end; row++)
+        if (is_sub(row, w))
+            reply_sub(c, row, w, out);
+}
+
+/* `name` is "command" or "command|subcommand". */
+static void reply_named(struct redis_client *c, struct slice name,
+                        struct buf *out)
+{
+    const uint8_t *bar = name.size ? memchr(name.data, '|', name.size) : NULL;
+    const struct slice head =
+        bar ? slice_of(name.data, (size_t)(bar - name.data)) : name;
+    const struct redis_command *w = redis_command_find(head);
+    const struct command_row *row =
+        bar ? command_row_find(head,
+                               slice_of(bar + 1, name.size - head.size - 1))
+            : NULL;
+
+    if (w && row && is_sub(row, w))
+        reply_sub(c, row, w, out);
+    else if (w && !bar && !(w->flags & REDIS_HIDDEN))
+        reply_info(c, w, out);
+    else
+        redis_no_array(out, c->protocol);
 }
 
 static void command_info(struct redis_client *c, const struct redis_args *a,
                          struct buf *out)
 {
-    const struct redis_command *w;
-
     if (a->n < 3) {
         resp_array(out, redis_commands_count);
         for (unsigned i = 0; i < redis_commands_count; i++)
@@ -171,13 +247,8 @@ static void command_info(struct redis_client *c, const struct redis_args *a,
         return;
     }
     resp_array(out, a->n - 2);
-    for (uint32_t i = 2; i < a->n; i++) {
-        w = redis_command_find(redis_arg(a, i));
-        if (w && !(w->flags & REDIS_HIDDEN))
-            reply_info(c, w, out);
-        else
-            redis_no_array(out, c->protocol);
-    }
+    for (uint32_t i = 2; i < a->n; i++)
+        reply_named(c, redis_arg(a, i), out);
 }
 
 static void command_count(struct redis_client *c, const struct redis_args *a,
