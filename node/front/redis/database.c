@@ -138,8 +138,8 @@ bool redis_has(const struct redis_client *c, unsigned database,
 
     /* A database that lives in one group (`home`) has keys only there. The meta
      * group (ID 0) and a group that is being created have none. */
-    if (home || !g->id || !map_group_is_created(g))
-        return home && g->id == home;
+    if (home ? g->id != home : !g->id || !map_group_is_created(g))
+        return false;
     return !visible || redis_sees_group(c, g);
 }
 

@@ -45,8 +45,8 @@ uint16_t redis_route(const struct loop *l, unsigned database,
                      const struct operation *o);
 /* Returns true if the database refuses writes above a limit. */
 bool redis_has_quota(const struct loop *l, unsigned database);
-/* Returns true if `g` may hold keys of the database. With `visible`, a group of
- * a spread database must also be visible to the client (redis_sees_group()). */
+/* Returns true if `g` may hold keys of the database. With `visible`, the group
+ * must also be visible to the client (redis_sees_group()). */
 bool redis_has(const struct redis_client *c, unsigned database,
                const struct map_group *g, bool visible);
 /* Returns OK if the database exists. Otherwise starts to create it and returns

@@ -185,6 +185,7 @@ struct redis_client {
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
     bool capa_redirect;     /* CLIENT CAPA */
     bool clustered;         /* it acts like a Redis Cluster client */
+    bool read_map;          /* it has requested the slot map */
     uint8_t plain;          /* for cluster_clients_count() */
     bool readonly;          /* it has sent READONLY, and no READWRITE since */
     bool referred;          /* its INFO reports a replica: referrals.h */

@@ -186,15 +186,27 @@ bool redis_sees_all_nodes(const struct redis_client *c)
            l->shard && shard_map(l->shard)->level >= LEVEL_OF_CLUSTER_PORT;
 }
 
-bool redis_is_clustered(const struct redis_client *c)
+/* Returns true if `c` has shown more of a cluster client than READONLY. */
+static bool is_surely_clustered(const struct redis_client *c)
 {
     static const char word[] = "cluster";
 
+    return c->port == REDIS_PORT_CLUSTER || c->read_map ||
+           (c->name && !strncmp(c->name, word, sizeof word - 1));
+}
+
+bool redis_is_clustered(const struct redis_client *c)
+{
     if (redis_is_standalone(c) ||
         (redis_sees_all_nodes(c) && !PLANTED(READONLY_LISTS_SHARE)))
         return false;
-    return c->port == REDIS_PORT_CLUSTER || c->clustered ||
-           (c->name && !strncmp(c->name, word, sizeof word - 1));
+    return c->clustered || is_surely_clustered(c);
+}
+
+bool redis_lists_share(const struct redis_client *c)
+{
+    return redis_is_clustered(c) &&
+           (is_surely_clustered(c) || !redis_home(c->door->l, c->database));
 }
 
 uint32_t redis_master_of(const struct loop *l, const struct map_group *g)
@@ -210,7 +222,7 @@ bool redis_sees_group(const struct redis_client *c, const struct map_group *g)
     const struct loop *l = c->door->l;
     uint32_t master;
 
-    if (!redis_is_clustered(c))
+    if (!redis_lists_share(c))
         return true;
     master = redis_master_of(l, g);
     if (PLANTED(SHARE_ONLY_LED))
@@ -279,7 +291,7 @@ static void cluster_slots(struct redis_client *c, const struct redis_args *a,
     struct view v;
 
     (void)a;
-    c->clustered = c->door->cluster_clients.map_read = true;
+    c->clustered = c->read_map = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     add_spare_range(&v);
     resp_array(out, v.n);
@@ -361,7 +373,7 @@ static void cluster_shards(struct redis_client *c, const struct redis_args *a,
     unsigned n = 0;
 
     (void)a;
-    c->clustered = c->door->cluster_clients.map_read = true;
+    c->clustered = c->read_map = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     for (unsigned i = 0; i < v.map->n_nodes; i++)
         n += is_master(&v, i);
@@ -416,7 +428,7 @@ static void cluster_nodes(struct redis_client *c, const struct redis_args *a,
     struct view v;
 
     (void)a;
-    c->clustered = c->door->cluster_clients.map_read = true;
+    c->clustered = c->read_map = c->door->cluster_clients.map_read = true;
     look(c->door->l, &v);
     for (unsigned i = 0; i < v.map->n_nodes; i++)
         if (v.map->nodes[i].redis_address[0])

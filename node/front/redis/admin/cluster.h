@@ -37,6 +37,9 @@ extern const char redis_no_cluster[];
 
 /* Returns true if `c` sees only this node's share of keys and channels. */
 bool redis_is_clustered(const struct redis_client *c);
+/* The same for the keys of the selected database. If that is in one group,
+ * READONLY is not enough: single-server tools send it too. */
+bool redis_lists_share(const struct redis_client *c);
 /* Returns the ID of the group's node in CLUSTER SLOTS, or 0. */
 uint32_t redis_master_of(const struct loop *l, const struct map_group *g);
 /* Returns true if group `g` is in this client's share (admin/share.h). */
@@ -46,11 +49,12 @@ bool redis_sees_group(const struct redis_client *c, const struct map_group *g);
 bool redis_sees_all_nodes(const struct redis_client *c);
 
 /* Returns true if INFO, HELLO and CONFIG GET report cluster mode to the client.
- * They do so only in database 0, because Redis Cluster has no other and tools
- * would ignore the selected one. */
+ * The ordinary port does so only in database 0, because Redis Cluster has no
+ * other and tools would ignore the selected one. */
 static inline bool redis_claims_cluster(const struct redis_client *c)
 {
-    return c->database == 0 && !redis_is_standalone(c);
+    return c->port == REDIS_PORT_CLUSTER ||
+           (c->database == 0 && !redis_is_standalone(c));
 }
 
 /* Returns the mode that INFO and HELLO report to the client. */

@@ -156,7 +156,7 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     (void)a;
     c->protocol = 2;
     c->database = 0;
-    c->clustered = c->readonly = c->muted = false;
+    c->clustered = c->read_map = c->readonly = c->muted = false;
     c->skips = 0;
     redis_multi_end(c);
     redis_pubsub_forget(c);
@@ -579,7 +579,8 @@ static const char *refusal_of(const struct redis_client *c,
         call_word_is(w.name, "appendfsync"))
         return "every write is synced to disk before its reply";
     if (call_word_is(w.name, "requirepass"))
-        return "use ACL SETUSER or `coatcheck user`";
+        return "set requirepass in the configuration of coatcheckd, or use "
+               "ACL SETUSER";
     return "change settings in the configuration of coatcheckd";
 }
 

@@ -221,7 +221,7 @@ unsigned redis_share_tag(const struct redis_client *c)
 {
     struct redis *d = c->door;
 
-    if (!redis_is_clustered(c) || redis_home(d->l, c->database) ||
+    if (!redis_lists_share(c) ||
         !instant_reached(node_now(), c->stale_map_until))
         return 0;
     redis_share_update(d);

@@ -83,10 +83,7 @@ static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
     w->elsewhere = false;
     for (unsigned d = 0; d < w->databases; d++) {
         unsigned database = w->databases > 1 ? d : cmd->database;
-        if (redis_home(c->door->l, database)) {
-            w->v[w->n++].database = database;
-            continue;
-        }
+        bool together = redis_home(l, database);
         for (unsigned i = 0; i < map->n_groups; i++) {
             const struct map_group *g = &map->groups[i];
             if (!redis_has(c, database, g, w->visible) ||
@@ -94,7 +91,7 @@ static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
                  redis_master_of(l, g) != l->node->id))
                 continue;
             w->ownership ^= redis_share_ownership(c->door, g->id);
-            w->v[w->n].group = g->id;
+            w->v[w->n].group = together ? 0 : g->id;
             w->v[w->n++].database = database;
         }
     }
@@ -107,7 +104,7 @@ struct key_walk *redis_walk_all(struct redis_cmd *cmd,
     struct key_walk *w = redis_walk_new(cmd, 0);
 
     w->databases = databases;
-    w->visible = visible && redis_is_clustered(cmd->client) &&
+    w->visible = visible && redis_lists_share(cmd->client) &&
                  !redis_share_is_everything(cmd->client);
     free(w->v);
     add_parts(cmd, w, map);
