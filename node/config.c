@@ -473,6 +473,20 @@ static bool take_security(const struct settings *f, struct node_options *o)
            take_flag("insecure", f->insecure, &s->insecure);
 }
 
+static bool take_password(const struct settings *f, struct node_options *o)
+{
+    const char *text = f->requirepass;
+    const char *fault = text ? access_password_fault(slice_str(text)) : NULL;
+
+    if (text && f->requirepass_file)
+        fault = "set either this or requirepass-file, not both";
+    if (fault)
+        return bad("requirepass", fault);
+    snprintf(o->requirepass, sizeof o->requirepass, "%s", text ? text : "");
+    return take_path("requirepass-file", f->requirepass_file,
+                     o->requirepass_file);
+}
+
 /* A list of client addresses. */
 struct address_list {
     struct address v[JOIN_MEMBERS_MAX];
@@ -573,7 +587,7 @@ static bool take(const struct settings *f, struct config *c)
         !take_redis_cluster(f, o) ||
         !take_redis_sentinel(f, o) ||
         !take_http(f, o) ||
-        !take_security(f, o) ||
+        !take_security(f, o) || !take_password(f, o) ||
         !take_level(f->log_level, &c->log_level) ||
         !take_format(f->log_format, &c->log_json) ||
         !take_slow_log(f, o) ||

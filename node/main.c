@@ -36,14 +36,14 @@ static void log_versions(void)
              protobuf_c_version());
 }
 
-static bool check_password(const char *path)
+/* Leaves `password` as it is if `path` is empty. */
+static bool read_password(const char *setting, const char *path,
+                          char password[INITIAL_PASSWORD_SIZE])
 {
-    char password[INITIAL_PASSWORD_SIZE];
     const char *fault = path[0] ? initial_admin_password(path, password) : NULL;
 
     if (fault)
-        fprintf(stderr, "coatcheckd: initial-admin-password-file: %s: %s\n",
-                path, fault);
+        fprintf(stderr, "coatcheckd: %s: %s: %s\n", setting, path, fault);
     else if (path[0] && password_has_mark(password))
         fprintf(stderr, "coatcheckd: warning: %s: " PASSWORD_MARK_WARNING "\n",
                 path);
@@ -69,16 +69,19 @@ static uid_t become_owner(const char *data)
     return st.st_uid;
 }
 
-static bool check_security(const struct config *c)
+static bool check_security(struct config *c)
 {
     const uid_t owner = c->check_only ? become_owner(c->node.data) : 0;
-    char error[CERTIFICATES_ERROR_SIZE];
+    char error[CERTIFICATES_ERROR_SIZE], unused[INITIAL_PASSWORD_SIZE];
 
     if (!plaintext_check(&c->node, error) ||
         !certificates_check(&c->node.security, c->check_only, error))
         fprintf(stderr, "coatcheckd: %s\n", error);
-    else if (!c->check_only ||
-             check_password(c->node.initial_admin_password_file))
+    else if (read_password("requirepass-file", c->node.requirepass_file,
+                           c->node.requirepass) &&
+             (!c->check_only ||
+              read_password("initial-admin-password-file",
+                            c->node.initial_admin_password_file, unused)))
         return true;
     if (owner)
         fprintf(stderr, "coatcheckd: checked as user %u, who owns %s and must "

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "node/config_file.h"
+#include "proto/auth/access.h"
 #include "proto/base/log.h"
 
 #define PREFIX "COATCHECKD_"
@@ -193,6 +194,11 @@ static const struct argp_option options[] = {
     {"initial-admin-password-file", OPT_INITIAL_ADMIN_PASSWORD_FILE, "FILE", 0,
      "create the cluster with the user admin, whose password is in this file",
      0},
+    {"requirepass", OPT_REQUIREPASS, "PASSWORD", 0,
+     "require a login, and accept the user default with this password and all "
+     "rights; give the same value to all nodes", 0},
+    {"requirepass-file", OPT_REQUIREPASS_FILE, "FILE", 0,
+     "read --requirepass from this file", 0},
     {"auto-replace", OPT_AUTO_REPLACE, NULL, 0,
      "if the data directory is empty, replace the member that has this node's "
      "--name", 0},
@@ -228,6 +234,7 @@ static struct {
     const char *path;
     struct config_key keys[COUNT];
     enum { FROM_OPTION, FROM_VARIABLE, FROM_FILE } from[COUNT];
+    char password[ACCESS_PASSWORD_MAX + 2]; /* one too long stays too long */
 } source;
 
 static const char **value_of(struct settings *s, unsigned i)
@@ -247,6 +254,11 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         break;
     case OPT_PAST_CLOCK: s->past_clock = true; break;
     case OPT_CHECK: s->check = true; break;
+    case OPT_REQUIREPASS: /* hide it from the process list */
+        s->requirepass = source.password;
+        snprintf(source.password, sizeof source.password, "%s", arg);
+        memset(arg, '*', strlen(arg));
+        break;
     case ARGP_KEY_ARG:
         /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
         argp_failure(state, 2, 0, "unexpected argument '%s'", arg);

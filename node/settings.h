@@ -82,6 +82,8 @@
     X(INITIAL_REPLICAS, initial_replicas, "initial-replicas", false)           \
     X(INITIAL_ADMIN_PASSWORD_FILE, initial_admin_password_file,                \
       "initial-admin-password-file", false)                                    \
+    X(REQUIREPASS, requirepass, "requirepass", false)                          \
+    X(REQUIREPASS_FILE, requirepass_file, "requirepass-file", false)           \
     X(AUTO_REPLACE, auto_replace, "auto-replace", false)                       \
     X(JOIN, join, "join", true)                                                \
     X(ZONE, zone, "zone", false)                                               \

@@ -76,7 +76,9 @@ static const struct holder *holder_of(const struct login_context *p)
 
     if (p->user[0]) {
         h = enabled(l, p->user);
-        return h && h->user->created == p->created &&
+        /* A login by `requirepass` outlasts the storing of its user. */
+        return h && (h->user->created == p->created ||
+                     p->created == RIGHTS_NOT_STORED) &&
                        (!p->by_token || has_token(p->guard, h->user, p->token))
                    ? h
                    : NULL;
@@ -387,8 +389,10 @@ enum status authorize_allows_join(struct login_context *p,
     /* Report an unknown ticket as UNAVAILABLE, which makes the invited node
      * retry: the ticket may not have been replicated to this node yet. */
     *why = ticket->given ? "the invitation is unknown or has expired"
-                         : "this cluster has users: add the node with "
-                           "`coatcheck node add`, or give it a certificate";
+           : a->guarded && !rights_is_guarded(p->guard->l->rights)
+               ? "this cluster has a password: set requirepass on the new node"
+               : "this cluster has users: add the node with "
+                 "`coatcheck node add`, or give it a certificate";
     return ticket->given ? STATUS_UNAVAILABLE : st;
 }
 

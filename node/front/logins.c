@@ -340,6 +340,10 @@ enum status logins_try(struct login_context *p, struct slice user,
         p->unchecked = p->who;
         return authorize_allows(p, 0, "AUTH", why);
     }
+    if (!u && g->l->rights_unknown) { /* it has only `requirepass` so far */
+        *why = "this node has not received the cluster's users yet";
+        return STATUS_UNAVAILABLE;
+    }
     *why = logins_need_tls;
     if (!login_takes_secret(&p->arrival))
         return refuse(g, p->from, user, "tls");

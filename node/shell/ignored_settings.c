@@ -17,6 +17,7 @@ static const char *const names[IGNORABLES] = {
     [IGNORED_ZONE] = "zone",
     [IGNORED_WEIGHT] = "weight",
     [IGNORED_ADMIN_PASSWORD] = "initial-admin-password-file",
+    [IGNORED_REQUIREPASS] = "requirepass",
     [IGNORED_VALUE_MIB] = "initial-value-mib",
     [IGNORED_REDIS_ORDERED] = "redis-ordered",
     [IGNORED_REDIS_OUTAGE_ERROR] = "redis-outage-error",
@@ -102,6 +103,10 @@ bool ignored_settings_check(enum ignorable which, const struct node_options *o,
                f->without_users &&
                append(text, "the cluster was formed without users; run "
                             "`coatcheck user add admin --role admin`");
+    case IGNORED_REQUIREPASS:
+        return o->requirepass[0] && f->has_default &&
+               append(text, "the cluster has its own user default; remove the "
+                            "setting, or run `coatcheck user remove default`");
     case IGNORED_VALUE_MIB:
         return check_value_mib(o, f, text);
     /* Standalone mode selects the layout of a new cluster even without the
@@ -142,11 +147,14 @@ void ignored_settings_describe(const struct node_options *o,
 
 struct setting_facts ignored_settings_facts(const struct loop *l)
 {
+    const struct access_user *u = access_user_find(
+        rights_access(l->rights), slice_str(RIGHTS_DEFAULT_USER));
+
     return (struct setting_facts){
         .map = l->shard ? shard_map(l->shard) : NULL,
         .node = l->node->id,
-        .without_users =
-            !l->rights_unknown && !rights_access(l->rights)->guarded,
+        .without_users = !l->rights_unknown && !rights_is_guarded(l->rights),
+        .has_default = u && u->created != RIGHTS_NOT_STORED,
         .settled = l->node->member_ticks >= SETTLE_TICKS};
 }
 

@@ -16,6 +16,7 @@ enum ignorable {
     IGNORED_ZONE,
     IGNORED_WEIGHT,
     IGNORED_ADMIN_PASSWORD,
+    IGNORED_REQUIREPASS,
     IGNORED_VALUE_MIB,
     IGNORED_REDIS_ORDERED,
     IGNORED_REDIS_OUTAGE_ERROR,
@@ -29,6 +30,7 @@ struct setting_facts {
     const struct cluster_map *map; /* NULL: the node is not a member */
     uint32_t node;
     bool without_users; /* false while the users are unknown */
+    bool has_default;   /* the cluster stores a user `default` */
     bool settled;       /* the cluster has had time to apply initial settings */
 };
 

@@ -34,6 +34,7 @@
 #include "node/shell/snapshot/rate_limit.h"
 #include "node/shell/wal/disk.h"
 #include "node/shell/wal/walfiles.h"
+#include "proto/auth/access.h"
 #include "rpc/net/address.h"
 
 struct conn_set;
@@ -114,6 +115,8 @@ struct node_options {
     uint32_t initial_groups;      /* 0: two per founder */
     uint32_t initial_replicas;    /* 0: min(3, founders) */
     char initial_admin_password_file[CERTIFICATES_PATH_SIZE]; /* "": none */
+    char requirepass[ACCESS_PASSWORD_MAX + 4];     /* "": none */
+    char requirepass_file[CERTIFICATES_PATH_SIZE]; /* main.c reads it */
     bool auto_replace;            /* when blank, replace the member that has
                                      this node's name */
     char zone[ZONE_NAME_MAX + 1]; /* of a node that joins ... */
@@ -148,6 +151,7 @@ struct node {
     /* Loop 0's. */
     bool users_unsaved;    /* the users in memory are newer than the file */
     uint64_t access_epoch; /* of the map */
+    char requirepass_hash[ACCESS_HASH_MAX + 1]; /* constant once loops run */
     /* ignored_settings.c: a bit for each that it has logged; time served. */
     unsigned ignored_settings, member_ticks;
 

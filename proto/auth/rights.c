@@ -49,6 +49,7 @@ struct rights {
     atomic_uint owners;
     unsigned level;
     struct buf bytes;
+    bool guarded; /* by `bytes` */
     struct access access;
     struct holder *holders;  /* parallel to access.users */
     /* built-in roles, other roles, then per-user and merged sets */
@@ -252,7 +253,30 @@ static void holder_make(struct rights *t, struct merged_sets *merged,
         h->rights |= RIGHT_WRITE;
 }
 
+static void add_default(struct access *a, struct slice hash)
+{
+    const struct access_user u = {
+        .name = slice_str(RIGHTS_DEFAULT_USER), .created = RIGHTS_NOT_STORED,
+        .n_roles = 1, .roles = {slice_str("admin")},
+        .n_secrets = 1, .secrets = {{.kind = SECRET_PASSWORD, .hash = hash}}};
+    unsigned at = a->n_users;
+
+    if (!hash.size || access_user_find(a, u.name))
+        return;
+    a->users = xrealloc(a->users, ++a->n_users * sizeof u);
+    for (; at && slice_compare(a->users[at - 1].name, u.name) > 0; at--)
+        a->users[at] = a->users[at - 1];
+    a->users[at] = u;
+    a->guarded = true;
+}
+
 enum status rights_new(struct slice document, struct rights **out)
+{
+    return rights_new_with_default(document, slice_str(""), out);
+}
+
+enum status rights_new_with_default(struct slice document, struct slice hash,
+                                    struct rights **out)
 {
     struct rights *t = xcalloc(1, sizeof *t);
     const struct access *a = &t->access;
@@ -267,6 +291,8 @@ enum status rights_new(struct slice document, struct rights **out)
         *out = NULL;
         return st;
     }
+    t->guarded = a->guarded;
+    add_default(&t->access, hash);
     t->holders = xcalloc(a->n_users + 1, sizeof *t->holders);
     t->sets = xcalloc(ACCESS_BUILTIN_ROLES + a->n_roles + a->n_users +
                           MERGED_SETS_MAX,
@@ -367,6 +393,11 @@ void rights_free(struct rights *t)
 const struct access *rights_access(const struct rights *t)
 {
     return &t->access;
+}
+
+bool rights_is_guarded(const struct rights *t)
+{
+    return t->guarded;
 }
 
 struct slice rights_bytes(const struct rights *t)

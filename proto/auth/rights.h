@@ -23,6 +23,11 @@ struct rights_set;
  * all keyspaces match it. */
 #define RIGHTS_NO_KEYSPACE (UINT64_C(1) << 32)
 
+/* The user that AUTH means if it names none. */
+#define RIGHTS_DEFAULT_USER "default"
+/* Its access_user.created, if it is not in the document. */
+#define RIGHTS_NOT_STORED UINT64_MAX
+
 /* The permissions of one user. */
 struct holder {
     /* Cluster rights, plus READ or WRITE if granted for all keys; an admin has
@@ -50,6 +55,15 @@ extern const struct holder rights_unrestricted;
 /* Builds a table from a copy of `document`. Fails like access_decode(), and
  * then sets `*out` to NULL. */
 MUST_CHECK enum status rights_new(struct slice document, struct rights **out);
+/* Like rights_new(), but unless `hash` is empty, a login is required, and the
+ * table has an admin `default` with that password hash, which it borrows. A
+ * user of that name in the document takes precedence. rights_bytes() returns
+ * the document unchanged. */
+MUST_CHECK enum status rights_new_with_default(struct slice document,
+                                               struct slice hash,
+                                               struct rights **out);
+/* Returns true if the document itself requires a login. */
+bool rights_is_guarded(const struct rights *t);
 /* Enables the rules that need the feature level `level`: exact keys, and
  * grants of channels. A new table has level 0. Call it before sharing `t`. */
 void rights_set_level(struct rights *t, unsigned level);

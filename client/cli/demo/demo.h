@@ -108,6 +108,9 @@ uint64_t demo_now_seconds(void);
 pid_t demo_fork(const struct demo *d, bool detached);
 /* Sets d->cli_dir and d->daemon, each empty if it is not found. */
 void demo_find_programs(struct demo *d);
+/* Returns the variable COATCHECKD_REQUIREPASS with `suffix`, or NULL if it is
+ * unset or empty. */
+const char *demo_requirepass(const char *suffix);
 /* Replaces environment variables that describe another cluster with this
  * one's. */
 void demo_isolate_environment(const struct demo *d);

@@ -74,6 +74,13 @@ void demo_print_exports(const struct demo *d, const char *indent, FILE *f)
                   "export COATCHECK_ENDPOINTS=", demo_endpoints(d).text);
     if (d->cli_dir.text[0])
         print_command(f, indent, "export PATH=\"$PATH\":", d->cli_dir.text);
+    if (!d->config.secure && demo_requirepass("_FILE"))
+        print_command(f, indent,
+                      "export COATCHECK_USER=default COATCHECK_PASSWORD_FILE=",
+                      demo_requirepass("_FILE"));
+    else if (!d->config.secure && demo_requirepass(""))
+        fprintf(f, "%sexport COATCHECK_USER=default COATCHECK_PASSWORD="
+                   "\"${COATCHECKD_REQUIREPASS-}\"\n", indent);
     if (!d->config.secure)
         return;
     print_command(f, indent,

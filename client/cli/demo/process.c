@@ -146,8 +146,17 @@ static bool hides_progress(const char *entry)
            !strcmp(entry, "COATCHECKD_LOG_LEVEL=error");
 }
 
+const char *demo_requirepass(const char *suffix)
+{
+    const char *value =
+        getenv(demo_format("COATCHECKD_REQUIREPASS%s", suffix).text);
+
+    return value && *value ? value : NULL;
+}
+
 void demo_isolate_environment(const struct demo *d)
 {
+    const char *password, *file;
     char **kept = environ;
 
     for (char **entry = environ; *entry; entry++) {
@@ -171,11 +180,21 @@ void demo_isolate_environment(const struct demo *d)
     unsetenv("COATCHECK_CERT");
     unsetenv("COATCHECK_KEY");
     unsetenv("COATCHECK_TLS");
-    if (d->config.initialised && !d->config.secure)
+    password = demo_requirepass("");
+    file = demo_requirepass("_FILE");
+    if (d->config.initialised && !d->config.secure && !password && !file)
         return; /* users may have been added, so keep the login */
     unsetenv("COATCHECK_USER");
     unsetenv("COATCHECK_PASSWORD");
     unsetenv("COATCHECK_PASSWORD_FILE");
+    if ((password || file) && d->config.secure) { /* no node is ever open */
+        setenv("COATCHECKD_INITIAL_ADMIN_PASSWORD_FILE",
+               demo_path(d, "admin.password").text, 1);
+    } else if (password || file) {
+        setenv("COATCHECK_USER", "default", 1);
+        setenv(file ? "COATCHECK_PASSWORD_FILE" : "COATCHECK_PASSWORD",
+               file ? file : password, 1);
+    }
     if (!d->config.secure)
         return;
     setenv("COATCHECK_CA", demo_path(d, "ca/ca.crt").text, 1);

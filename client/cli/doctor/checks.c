@@ -472,7 +472,8 @@ static void add_admin(const struct doctor_facts *f, const char *where,
                       struct findings *out)
 {
     finding(out, "warning", "logins", 0,
-            say("without logins, any client may read, write and flush"),
+            say("without logins, any client may read, write and flush, except "
+                "at nodes with requirepass"),
             say("%sfirst give every client, including this command, admin's "
                 "login until it has its own: %s; then add that user: see "
                 "docs/how-to/users.md", where,

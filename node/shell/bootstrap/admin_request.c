@@ -1,9 +1,12 @@
 /* admin_request.c - see admin_request.h. */
 #include "node/shell/bootstrap/admin_request.h"
 
+#include <stdio.h>
+
 #include "node/shell/node.h"
 #include "node/shell/security/initial_admin.h"
 #include "proto/auth/login.h"
+#include "proto/auth/rights.h"
 #include "proto/base/log.h"
 #include "rpc/types.h"
 
@@ -34,15 +37,19 @@ void admin_request_login(const struct node *n, struct conn *c)
 
     conn_peer(c, peer);
     way.loopback = address_is_loopback(peer);
-    if (!path[0] || !login_takes_secret(&way))
+    if (!(path[0] || n->o.requirepass[0]) || !login_takes_secret(&way))
         return;
-    fault = initial_admin_password(path, password);
+    snprintf(password, sizeof password, "%s", n->o.requirepass);
+    fault = path[0] ? initial_admin_password(path, password) : NULL;
     if (fault) {
         log_warn("admin_password_not_read", "path=%s why=\"%s\"", path, fault);
         return;
     }
-    auth_request_encode(&(struct auth_request){slice_str(INITIAL_ADMIN),
-                                               slice_str(password)}, &payload);
+    auth_request_encode(
+        &(struct auth_request){
+            slice_str(path[0] ? INITIAL_ADMIN : RIGHTS_DEFAULT_USER),
+            slice_str(password)},
+        &payload);
     explicit_bzero(password, sizeof password);
     admin_request_send(c, MESSAGE_AUTH, MS(LOGIN_MS), &payload);
 }

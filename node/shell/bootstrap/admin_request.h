@@ -12,8 +12,8 @@
 struct node;
 
 /* Sends a login as the initial admin. Call from oneshot_options.say, with
- * oneshot_options.skip set. Does nothing without initial-admin-password-file,
- * which is read again each time. */
+ * oneshot_options.skip set. Reads initial-admin-password-file again each time.
+ * Without it, logs in as `default` if the node has `requirepass`. */
 void admin_request_login(const struct node *n, struct conn *c);
 /* Call from oneshot_options.skip. Returns true if the frame is the reply to the
  * login, and then sets `*rejected` if the password was rejected. */

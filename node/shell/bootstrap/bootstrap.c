@@ -186,8 +186,10 @@ static void act(struct node *n)
     if (self && a.verdict == FOUNDING_STEP)
         follow(n, &a, self);
     else if (failed && failed->rejected)
-        report(b, "%s rejects the password in initial-admin-password-file: it "
-                  "must be the same on all nodes", failed->answer->address);
+        report(b, "%s rejects the password in %s: it must be the same on all "
+                  "nodes", failed->answer->address,
+               n->o.initial_admin_password_file[0]
+                   ? "initial-admin-password-file" : "requirepass");
     else if (failed)
         report(b, "no status from founder %s: %s", failed->answer->address,
                failed->error);
@@ -234,7 +236,7 @@ static void on_status(void *arg, enum status st, const char *detail,
     else if (st == STATUS_OK && h->type == MESSAGE_ERROR &&
              error_reply_decode(payload, &e) == STATUS_OK && e.detail.size)
         why = e.status == STATUS_UNAUTHENTICATED
-                  ? slice_str("it requires a login: set "
+                  ? slice_str("it requires a login: set requirepass or "
                               "initial-admin-password-file on all nodes")
                   : e.detail;
     else if (st == STATUS_OK)

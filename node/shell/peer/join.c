@@ -228,9 +228,12 @@ static void on_reply(void *arg, enum status st, const char *detail,
         is_from_member(m.status))
         join_note_member(n, member);
     if (m.status == STATUS_UNAUTHENTICATED && j->rejected)
-        snprintf(text, sizeof text,
-                 "the password in initial-admin-password-file was rejected: "
-                 "put admin's current password there");
+        snprintf(text, sizeof text, "%s",
+                 n->o.initial_admin_password_file[0]
+                     ? "the password in initial-admin-password-file was "
+                       "rejected: put admin's current password there"
+                     : "the password in requirepass was rejected: it must be "
+                       "the same on all nodes");
     if (m.status == STATUS_BAD_MESSAGE)
         snprintf(text, sizeof text, "the member's release is too old to accept "
                                     "joining nodes: upgrade the cluster");
@@ -254,8 +257,10 @@ static void say(struct conn *c, void *arg)
 
     n->joining->rejected = false;
     /* Log in as admin, unless a certificate or an invitation already authorizes
-     * the join. */
-    if (n->joining->persistent && !conn_stream(c)->ops->identity)
+     * the join. An invitation has no ticket if the cluster stores no users. */
+    if ((n->joining->persistent ||
+         (n->o.requirepass[0] && !n->joining->request.ticket.given)) &&
+        !conn_stream(c)->ops->identity)
         admin_request_login(n, c);
     join_request_encode(&n->joining->request, &payload);
     admin_request_send(c, MESSAGE_JOIN, MS(ASK_MS), &payload);

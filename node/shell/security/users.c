@@ -12,15 +12,21 @@
 #include "node/shell/threads/main_loop.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
+#include "rpc/tls/secret.h"
 
 enum { FILE_LEVEL = 1, SAVE_AGAIN_TICKS = 100 };
 static const char name[] = "access"; /* file name and magic string */
 
 static bool is_unknown(const struct rights *t, uint64_t access_epoch)
 {
-    const struct access *a = rights_access(t);
+    return !rights_is_guarded(t) && rights_access(t)->epoch < access_epoch;
+}
 
-    return !a->guarded && a->epoch < access_epoch;
+static enum status build(const struct node *n, struct slice document,
+                         struct rights **out)
+{
+    return rights_new_with_default(document, slice_str(n->requirepass_hash),
+                                   out);
 }
 
 /* ---- publishing to the loops ---- */
@@ -69,7 +75,7 @@ static void run_follow(struct loop *first, void *arg)
     if (is_unknown(first->rights, n->access_epoch) == first->rights_unknown &&
         rights_level(first->rights) == c->map->level)
         return;
-    if (rights_new(rights_bytes(first->rights), &t) != STATUS_OK)
+    if (build(n, rights_bytes(first->rights), &t) != STATUS_OK)
         node_die("users", "cannot copy the table");
     rights_set_level(t, c->map->level);
     publish(n, t, is_unknown(t, n->access_epoch));
@@ -103,7 +109,7 @@ void users_save(struct node *n)
     const struct access *a;
     struct rights *t;
 
-    if (rights_new(shard_access(n->loops[0].shard), &t) != STATUS_OK)
+    if (build(n, shard_access(n->loops[0].shard), &t) != STATUS_OK)
         node_die("users", "the shard has taken what cannot be read");
     rights_set_level(t, shard_map(n->loops[0].shard)->level);
     a = rights_access(t);
@@ -121,7 +127,7 @@ static enum status enter(struct node *n, const struct cluster_map *map)
 {
     struct rights *none;
 
-    if (!rights_access(n->loops[0].rights)->guarded)
+    if (!rights_is_guarded(n->loops[0].rights))
         return STATUS_OK;
     if (n->dir.init == INIT_STATE_CREATED && map->access_epoch) {
         keep(n);
@@ -130,7 +136,7 @@ static enum status enter(struct node *n, const struct cluster_map *map)
     if (!map->access_epoch)
         log_warn("initial_admin_ignored", "why=\"%s\"",
                  "the cluster was formed without users, and is open");
-    if (rights_new(slice_of("", 0), &none) != STATUS_OK)
+    if (build(n, slice_of("", 0), &none) != STATUS_OK)
         node_die("users", "cannot create an empty table");
     publish(n, none, is_unknown(none, map->access_epoch));
     rights_free(none);
@@ -170,7 +176,7 @@ static enum status unseal(const struct node *n, const struct buf *bytes,
     if (rest.size <= ID_BYTES ||
         memcmp(rest.data, n->dir.cluster, ID_BYTES) != 0)
         return STATUS_CORRUPT;
-    st = rights_new(slice_of(rest.data + ID_BYTES, rest.size - ID_BYTES), out);
+    st = build(n, slice_of(rest.data + ID_BYTES, rest.size - ID_BYTES), out);
     return st == STATUS_OK || st == STATUS_WRONG_VERSION ? st : STATUS_CORRUPT;
 }
 
@@ -183,16 +189,17 @@ static enum status check(const void *node, const struct buf *bytes)
     return st;
 }
 
-static enum status read_initial_admin(const char *path, struct rights **out,
+static enum status read_initial_admin(const struct node *n, struct rights **out,
                                       char *error)
 {
+    const char *path = n->o.initial_admin_password_file;
     struct buf document = {0};
     const char *fault = initial_admin_document(path, &document);
 
     if (fault)
         snprintf(error, DATADIR_ERROR_SIZE,
                  "initial-admin-password-file: %.300s: %s", path, fault);
-    else if (rights_new(buf_slice(&document), out) != STATUS_OK)
+    else if (build(n, buf_slice(&document), out) != STATUS_OK)
         node_die("users", "the initial admin is not valid");
     buf_release(&document);
     return fault ? STATUS_DENIED : STATUS_OK;
@@ -202,10 +209,13 @@ enum status users_open(struct node *n, char *error)
 {
     struct rights *t = NULL;
     struct buf bytes = {0};
-    enum status st = n->dir.init == INIT_STATE_ACTIVE
-                         ? file_recall(n->dir.path, name, check, n, &bytes)
-                         : STATUS_NOT_FOUND;
+    enum status st = STATUS_NOT_FOUND;
 
+    if (n->o.requirepass[0] &&
+        secret_hash(slice_str(n->o.requirepass), n->requirepass_hash))
+        node_die("users", "there is not enough memory to hash requirepass");
+    if (n->dir.init == INIT_STATE_ACTIVE)
+        st = file_recall(n->dir.path, name, check, n, &bytes);
     if (st == STATUS_OK)
         st = unseal(n, &bytes, &t);
     buf_release(&bytes);
@@ -217,18 +227,17 @@ enum status users_open(struct node *n, char *error)
         log_warn("users_not_read", "path=%s/%s status=%s", n->dir.path, name,
                  status_name(st));
     if (n->dir.init < INIT_STATE_ACTIVE &&
-        n->o.initial_admin_password_file[0] &&
-        read_initial_admin(n->o.initial_admin_password_file, &t, error))
+        n->o.initial_admin_password_file[0] && read_initial_admin(n, &t, error))
         return STATUS_DENIED;
+    if (!t && build(n, slice_of("", 0), &t) != STATUS_OK)
+        node_die("users", "cannot create an empty table");
     n->access_epoch = n->dir.map ? n->dir.map->access_epoch : 0;
-    if (t && n->dir.map)
+    if (n->dir.map)
         rights_set_level(t, n->dir.map->level);
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct loop *l = &n->loops[i];
-        if (t) {
-            rights_free(l->rights);
-            l->rights = rights_ref(t);
-        }
+        rights_free(l->rights);
+        l->rights = rights_ref(t);
         l->rights_unknown = n->dir.init == INIT_STATE_ACTIVE &&
                             is_unknown(l->rights, n->access_epoch);
     }

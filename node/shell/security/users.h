@@ -11,7 +11,8 @@
  * the file, is never open by accident.
  *
  * Until it is a member, a node with initial-admin-password-file has that admin
- * as its only user.
+ * as its only user. The setting `requirepass` adds the user `default` to every
+ * table of this node, but never to the document.
  *
  * Call users_save() and users_tick() on loop 0, the rest on the main loop. */
 #ifndef NODE_SHELL_SECURITY_USERS_H

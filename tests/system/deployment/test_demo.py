@@ -72,12 +72,13 @@ class Demo:
         expect(self.process.wait(120) == code and self.is_gone(),
                self.output.read_text())
 
-    def client(self, script):
+    def client(self, script, **variables):
         """Runs the script after the command that the demo has printed."""
         source = re.search("all with: (.*)", self.output.read_text())[1]
         return subprocess.check_output(
-            ["/bin/sh", "-ec", f"{source}; {script}"], env={"PATH": ""},
-            cwd=self.folder, text=True, timeout=120)
+            ["/bin/sh", "-ec", f"{source}; {script}"],
+            env={"PATH": "", **variables}, cwd=self.folder, text=True,
+            timeout=120)
 
 
 @contextlib.contextmanager
@@ -154,6 +155,18 @@ def demo_restarts_a_killed_node_and_keeps_its_directory():
         d.call(0, "", "--stop", "--dir", d.kept)
         expect(is_running(d.pids()[0]), "a stale pid file is ignored")
         d.stop(signal.SIGTERM)
+
+
+@test(ci=True)
+def up_logs_in_with_requirepass():
+    """Breaks if the demo locks itself out, or prints the password."""
+    for options, user in ((), "default"), (("--secure",), "admin"):
+        with demo() as d:
+            d.start("--nodes", "1", *options, COATCHECKD_REQUIREPASS="sesame")
+            expect("sesame" not in d.output.read_text(), "it is shown")
+            said = d.client("coatcheck user whoami",
+                            COATCHECKD_REQUIREPASS="sesame")
+            expect(user in said, said)
 
 
 @test(full=True)

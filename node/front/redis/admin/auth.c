@@ -180,8 +180,11 @@ bool redis_login_first(struct redis_client *c, const struct redis_command *what,
     if (!at || l->decided ||
         (c->pass.who && !authorize_has_users(c->pass.guard)))
         return true;
+    /* For redis://:PASSWORD@host, redis-cli sends an empty name. */
     l->status = logins_try(&c->pass,
-                           at > 1 ? redis_arg(a, at - 1) : slice_str("default"),
+                           at > 1 && redis_arg(a, at - 1).size
+                               ? redis_arg(a, at - 1)
+                               : slice_str(RIGHTS_DEFAULT_USER),
                            redis_arg(a, at), &l->why);
     l->decided = l->status != STATUS_INCOMPLETE;
     if (!l->decided)

@@ -274,3 +274,30 @@ TEST(lost_read_access_is_detected)
     }
     assert_in_range(kept, 10, TABLES / 2);
 }
+
+/* Would break: `default` hides another user, or reaches the stored document. */
+TEST(the_default_user_is_only_in_the_table)
+{
+    static const char *const names[] = {"admin", "zoe", "default"};
+    const struct slice name = slice_str("default"), hash = slice_str("hash");
+    struct buf document = {0};
+    struct rights *t;
+
+    for (unsigned n = 0; n <= ARRAY_LEN(names); n++) {
+        if (n)
+            assert_int_equal(
+                sample_put_user(&document, sample_user(names[n - 1],
+                                                       n > 1 ? NULL : "admin")),
+                STATUS_OK);
+        assert_int_equal(
+            rights_new_with_default(buf_slice(&document), hash, &t), STATUS_OK);
+        assert_true(rights_access(t)->guarded);
+        assert_int_equal(rights_is_guarded(t), n > 0);
+        assert_true(slice_equal(rights_bytes(t), buf_slice(&document)));
+        assert_int_equal(rights_allow_all(rights_holder(t, name)), n < 3);
+        for (unsigned i = 0; i < n; i++)
+            assert_non_null(rights_holder(t, slice_str(names[i])));
+        rights_free(t);
+    }
+    buf_release(&document);
+}
