@@ -2,8 +2,8 @@
 #
 #     docker compose -f deploy/container/compose.yaml up --wait
 #
-# They have no TLS and no login, so their ports are published only on 127.0.0.1.
-# See docs/how-to/containers.md.
+# They have no TLS, and no login unless you set COAT_PASSWORD, so their ports
+# are published only on 127.0.0.1. See docs/how-to/containers.md.
 name: coatcheck
 
 x-node: &node
@@ -14,6 +14,7 @@ x-node: &node
     COATCHECKD_FOUNDERS: node1:7410,node2:7410,node3:7410
     COATCHECKD_AUTO_REPLACE: "true"
     COATCHECKD_INSECURE: "true"
+    COATCHECKD_REQUIREPASS: ${COAT_PASSWORD:-} # of the user default
     COATCHECKD_METRICS_OPEN: "true"
     COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-keep} # or cluster, standalone
     COATCHECKD_REDIS_ORDERED: ${COAT_REDIS_ORDERED:-} # empty: by the mode

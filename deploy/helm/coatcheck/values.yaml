@@ -43,6 +43,10 @@ auth:
   enabled: true
   # A secret with the key `password`. By default, the chart generates one.
   existingSecret: ""
+  # The password of the user `default`, as in Redis; or the name of a secret
+  # that has it under the key `password`. Nodes read it when they start.
+  requirepass: ""
+  requirepassSecret: ""
 
 # Set one of these to use TLS on all ports.
 tls:

@@ -19,6 +19,7 @@ STANDBY = ("archive.enabled=true,archive.existingClaim=coatcheck-archive,"
 ACCEPTED = (
     f"{STANDBY},restore.standby=true",
     "replicas=3",
+    "auth.requirepass=sesame,auth.enabled=false,backup.enabled=true",
     "archive.enabled=true,archive.className=slow,archive.every=5s,"
     "archive.keep=1d,archive.overrides={--keep-now,--new-archive}",
     "rclone.existingSecret=r,archive.enabled=true,archive.remote=vault:a,"
@@ -54,6 +55,8 @@ REJECTED = {
     "tls.existingSecret=a,tls.certManager.issuerRef.name=b": "not both",
     "tls.existingSecret=a,auth.enabled=false": "TLS requires auth.enabled",
     "auth.existingSecret=a,auth.enabled=false": "require auth.enabled",
+    "auth.requirepass=a,auth.requirepassSecret=b": "not both",
+    "settings.requirepass=a": "set auth.requirepass",
     "archive.enabled=true,archive.remote=a:b": "rclone.existingSecret",
     "archive.overrides={--force}": "overrides",
     "archive.keep=14": "keep",
@@ -112,6 +115,20 @@ def check_alerts(k):
     expect(done.returncode == 0, done.stdout + done.stderr)
 
 
+def check_requirepass(k):
+    """Checks that all pods mount the password, and that only a Secret has
+    it."""
+    for value, secret in (("requirepass=sesame", "coatcheck-requirepass"),
+                          ("requirepassSecret=mine", "mine")):
+        said = k.run("helm", "template", "coatcheck", CHART, IMAGE, "--set",
+                     f"auth.{value},auth.enabled=false,backup.enabled=true")
+        expect(said.count(f'secretName: "{secret}"') ==
+               said.count(" containers:") and "sesame" not in said and
+               ("c2VzYW1l" in said) == (secret != "mine"), said)
+        expect("COATCHECKD_REQUIREPASS_FILE" in said and
+               "COATCHECK_USER, value: default" in said, said)
+
+
 @test(full=True)
 def the_chart_is_accepted_and_bad_values_are_named():
     """Breaks if a template has a wrong field or needs privileges."""
@@ -146,6 +163,7 @@ def the_chart_is_accepted_and_bad_values_are_named():
                      "settings.defaults=0.4")
         expect(re.search(r'COATCHECKD_DEFAULTS\s+value: "0.4"', said),
                "the nodes do not get settings.defaults")
+        check_requirepass(k)
         check_alerts(k)
 
 

@@ -64,6 +64,13 @@ they are the first ones: scaling does not change them, so it restarts no node. *
 {{ .Values.auth.existingSecret | default (print (include "coatcheck.name" .) "-admin") }}
 {{- end }}
 
+{{/* The name of the secret with the password of `default`; empty without one. */}}
+{{- define "coatcheck.requirepassSecret" -}}
+{{- if .Values.auth.requirepass }}{{ include "coatcheck.name" . }}-requirepass
+{{- else }}{{ .Values.auth.requirepassSecret | default "" }}
+{{- end }}
+{{- end }}
+
 {{/* What all pods share. Ends with the volumes, so that the caller can add more. */}}
 {{- define "coatcheck.pod" -}}
 automountServiceAccountToken: false
@@ -89,6 +96,12 @@ volumes:
       secretName: {{ include "coatcheck.adminSecret" . | quote }}
       defaultMode: 0440
   {{- end }}
+  {{- with include "coatcheck.requirepassSecret" . }}
+  - name: requirepass
+    secret:
+      secretName: {{ quote . }}
+      defaultMode: 0440
+  {{- end }}
   {{- with include "coatcheck.tlsSecret" . }}
   - name: tls
     secret:
@@ -110,6 +123,9 @@ volumeMounts:
   - {name: run, mountPath: /run/coatcheck}
   {{- if .Values.auth.enabled }}
   - {name: admin, mountPath: /run/secrets/admin, readOnly: true}
+  {{- end }}
+  {{- if include "coatcheck.requirepassSecret" . }}
+  - {name: requirepass, mountPath: /run/secrets/requirepass, readOnly: true}
   {{- end }}
   {{- if include "coatcheck.tlsSecret" . }}
   - {name: tls, mountPath: /run/secrets/tls, readOnly: true}
@@ -145,5 +161,8 @@ spec:
 {{- else if .Values.auth.enabled }}
 - {name: COATCHECK_USER, value: admin}
 - {name: COATCHECK_PASSWORD_FILE, value: /run/secrets/admin/password}
+{{- else if include "coatcheck.requirepassSecret" . }}
+- {name: COATCHECK_USER, value: default}
+- {name: COATCHECK_PASSWORD_FILE, value: /run/secrets/requirepass/password}
 {{- end }}
 {{- end }}

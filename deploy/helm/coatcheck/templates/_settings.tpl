@@ -38,6 +38,9 @@ http-names: {{ concat $names (.Values.http.names | default list) | join "," | qu
 {{- if .Values.auth.enabled }}
 initial-admin-password-file: /run/secrets/admin/password
 {{- end }}
+{{- if include "coatcheck.requirepassSecret" . }}
+requirepass-file: /run/secrets/requirepass/password
+{{- end }}
 {{- if include "coatcheck.tlsSecret" . }}
 tls-cert: /run/secrets/tls/tls.crt
 tls-key: /run/secrets/tls/tls.key

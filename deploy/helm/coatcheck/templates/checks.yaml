@@ -16,6 +16,12 @@
 {{- if and (or $v.auth.existingSecret $v.serviceMonitor.existingSecret) (not $v.auth.enabled) }}
 {{- fail "auth.existingSecret and serviceMonitor.existingSecret require auth.enabled" }}
 {{- end }}
+{{- if and $v.auth.requirepass $v.auth.requirepassSecret }}
+{{- fail "set auth.requirepass or auth.requirepassSecret, not both" }}
+{{- end }}
+{{- if ($v.settings).requirepass }}
+{{- fail "settings.requirepass would show in the pods' definitions: set auth.requirepass" }}
+{{- end }}
 {{- if and ($v.http).console (not ($v.http).api) }}
 {{- fail "http.console requires http.api" }}
 {{- end }}
