@@ -1,5 +1,5 @@
 """test_cluster_clients.py - what Redis Cluster clients send to every node."""
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from harness import test
 from real_servers import VALKEY_9, RealRedis
 from redis_api.test_redis_scan import (act_like_cluster_clients, each_sees_all,
@@ -96,7 +96,7 @@ def every_node_accepts_what_clients_send_to_all():
                        f"{name}: {got}")
 
 
-@test
+@test(full=True)
 def command_has_the_tips_and_subcommands_of_valkey():
     """Breaks if a client that follows COMMAND asks too few nodes, combines
     their replies wrongly, or misses a subcommand's key."""
@@ -119,7 +119,8 @@ def command_has_the_tips_and_subcommands_of_valkey():
 
 def fill_database(nodes):
     keys = [b"order:%03d" % i for i in range(100)]
-    same(in_turn(nodes, "SELECT", 3), ["OK"] * len(nodes))
+    same(in_turn(nodes, "SELECT", 11), ["OK"] * len(nodes))
+    same(nodes[0].ask("FLUSHDB"), "OK")
     same(nodes[0].ask("MSET", *[w for k in keys for w in (k, 1)]), "OK")
     return keys
 
@@ -134,8 +135,9 @@ def cluster_clients_count_each_key_of_another_database_once():
         act_like_cluster_clients(plain)
         each_sees_all(plain, keys)
         each_sees_a_share(c, masters, keys)
-        infos = in_turn(masters, "INFO", "keyspace", "cluster")
-        same(sum(b"db3:keys=100," in text for text in infos), 1)
+        wait_until(lambda: str(in_turn(masters, "INFO", "keyspace")).count(
+            "db11:keys=100,") == 1, 30, "one master counts the keys")
+        infos = in_turn(masters, "INFO", "cluster")
         expect(all(b"cluster_enabled:1" in text for text in infos), infos)
         expect(set(in_turn(masters, "RANDOMKEY")) <= set(keys), "RANDOMKEY")
         same(at_once(masters, "FLUSHDB"), ["OK"] * 3)
