@@ -57,16 +57,27 @@ void spill_start(struct spill_host with)
     alloc_hook = allocate;
 }
 
+/* Nested work continues the count of the work around it, and hands it back. The
+ * many small calls of one transaction would otherwise never be measured. */
+static void switch_to(struct spill *s)
+{
+    if (s && current) {
+        s->unchecked = current->unchecked;
+        s->on = current->on;
+    }
+    current = s;
+}
+
 void spill_enter(struct spill *s)
 {
     s->outer = current;
-    current = s;
+    switch_to(s);
 }
 
 void spill_leave(const struct spill *s)
 {
     if (current == s)
-        current = s->outer;
+        switch_to(s->outer);
 }
 
 void spill_end(struct spill *s)

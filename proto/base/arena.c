@@ -6,6 +6,9 @@
 #include "proto/base/bytes.h"
 
 enum { ARENA_ALIGN = 16, ARENA_BLOCK = 4096 };
+/* A large arena uses large blocks for its small allocations, because releasing
+ * it touches each block, and that may be on disk. */
+enum { LARGE_ARENA = 4 << 20, LARGE_BLOCK = 256 << 10 };
 
 struct arena_block {
     struct arena_block *next;
@@ -46,7 +49,9 @@ void *arena_alloc(struct arena *a, size_t size)
         return NULL;
     need = (size + ARENA_ALIGN - 1) & ~(size_t)(ARENA_ALIGN - 1);
     if ((size_t)(a->end - a->at) < need) {
-        size_t bytes = MAX_OF(need, (size_t)ARENA_BLOCK);
+        size_t bytes = a->bytes >= LARGE_ARENA && need <= LARGE_BLOCK / 8
+                           ? LARGE_BLOCK - sizeof *a->blocks
+                           : MAX_OF(need, (size_t)ARENA_BLOCK);
         struct arena_block *b = xmalloc(sizeof *b + bytes);
         b->next = a->blocks;
         a->blocks = b;

@@ -97,12 +97,27 @@ TEST(nested_work_returns_to_the_outer_one)
     start(0);
     spill_enter(&outer);
     free(xmalloc(2 * MIB));
-    assert_int_equal(take(&inner, 1, 8), 0);
+    assert_int_equal(take(&inner, 1, 8), 8);
     spill_end(&inner);
     free(xmalloc(8));
     spill_end(&outer);
     free(xmalloc(8));
-    assert_int_equal(spilled, 2 * MIB + 8);
+    assert_int_equal(spilled, 2 * MIB + 16);
+}
+
+/* Would break: a transaction of many small calls never spills. */
+TEST(nested_work_adds_up)
+{
+    struct spill outer = {0}, inner = {0};
+
+    start(0);
+    spill_enter(&outer);
+    for (int i = 0; i < 10; i++) {
+        take(&inner, 1, MIB);
+        spill_end(&inner);
+    }
+    spill_end(&outer);
+    assert_int_equal(spilled, 9 * MIB);
 }
 
 TEST(spilled_blocks_are_zeroed_and_resized)

@@ -64,3 +64,22 @@ TEST(nothing_at_all_is_still_something)
     assert_non_null(arena_alloc(&a, 0));
     arena_release(&a);
 }
+
+/* Would break: releasing a spilled arena reads every page from the disk. */
+TEST(a_large_arena_uses_large_blocks)
+{
+    enum { PAGE = 4096, PAGES = 4096 };
+    unsigned adjacent = 0;
+    uint8_t *last = NULL;
+    struct arena a;
+
+    arena_init(&a, NULL, 0, SIZE_MAX);
+    for (unsigned i = 0; i < PAGES; i++) {
+        uint8_t *page = arena_alloc(&a, PAGE);
+        page[0] = page[PAGE - 1] = 1;
+        adjacent += last && page == last + PAGE;
+        last = page;
+    }
+    assert_true(adjacent > PAGES / 2);
+    arena_release(&a);
+}
