@@ -176,6 +176,14 @@ static struct need need_of(const struct balance *p)
     return n;
 }
 
+/* Returns true if programs may rely on all keys being in one group. Across
+ * groups, a reply or a moved element cannot exceed the default value limit. */
+static bool needs_one_group(const struct cluster_map *map, uint64_t groups)
+{
+    return groups == 1 && map->value_limit.peak_steps &&
+           map->level >= LEVEL_OF_PAGED_SOURCES;
+}
+
 bool auto_groups_would_split(const struct cluster_map *map,
                              const struct facts *facts, uint64_t groups)
 {
@@ -195,7 +203,7 @@ bool auto_groups_would_split(const struct cluster_map *map,
     }
     bytes = (bytes - largest) / groups;
     /* The merge itself takes up to `bytes` of the free space. */
-    return map->group_bytes &&
+    return map->group_bytes && !needs_one_group(map, groups) &&
            (bytes + bytes / 4 > map->group_bytes ||
             (n.demand.seconds >= DEMAND_SECONDS && n.useful > groups) ||
             outgrows_disks(map, facts, groups, 2 * bytes));
@@ -243,7 +251,7 @@ struct plan auto_groups_next(const struct balance *p, bool *fills)
     if (!p->map->group_bytes || !may_grow(p))
         return next;
     n = need_of(p);
-    if (n.serving >= n.wanted)
+    if (n.serving >= n.wanted || needs_one_group(p->map, n.groups))
         return next;
     if (n.groups < n.wanted && p->clock_ms < due_ms && !p->facts->simulated) {
         *fills = true;
@@ -332,7 +340,11 @@ void auto_groups_describe(const struct balance *p, struct plan_reply *out)
         return;
     }
     format_need(&n, why, sizeof why);
-    if (!p->map->group_bytes) {
+    if (needs_one_group(p->map, n.groups)) {
+        snprintf(out->advice, sizeof out->advice,
+                 "%s: none is added, as LMOVE and MULTI could then fail on "
+                 "values above 16 MiB; run `coatcheck group add`", why);
+    } else if (!p->map->group_bytes) {
         snprintf(out->advice, sizeof out->advice,
                  "%s: to add them, run %s`coatcheck auto-groups on`", why,
                  p->map->level < LEVEL_OF_AUTO_GROUPS

@@ -2,6 +2,7 @@
 #include "node/core/control/auto_groups.h"
 #include "node/core/control/demand_meter.h"
 #include "node/core/control/plan_text.h"
+#include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "tests/unit/node/core/control/planner_rig.h"
 
@@ -213,6 +214,22 @@ TEST(on_demand_data_is_a_reason_and_nodes_are_none)
         s = on_demand(nodes, 1, 5 * GIB);
         s->nodes[0].free_bytes = 9 * GIB;
         assert_int_equal(final_groups(s), nodes == 3 ? 1 : nodes);
+    }
+}
+
+/* Would break: an LMOVE of an element above 16 MiB starts to fail. */
+TEST(a_raised_value_limit_keeps_a_single_group)
+{
+    for (unsigned groups = 1; groups <= 2; groups++) {
+        struct context *s = on_demand(3, groups, 26 * GIB);
+
+        s->map->level = LEVEL_OF_PAGED_SOURCES;
+        s->map->value_limit.peak_steps = 1;
+        assert_int_equal(plan_says(s, "above 16 MiB; run `coatcheck group "
+                                      "add`"), groups == 1);
+        assert_int_equal(auto_groups_would_split(s->map, &s->facts, groups),
+                         groups == 2);
+        assert_int_equal(final_groups(s), groups == 1 ? 1 : 6);
     }
 }
 
