@@ -26,6 +26,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/staging.h"
+#include "node/machine/spill.h"
 #include "node/machine/txn/remote.h"
 #include "node/machine/txn/txn_run.h"
 
@@ -156,6 +157,7 @@ struct txn_round {
     unsigned passes;
     size_t fetched;         /* bytes of records */
     struct remote *remote;
+    struct spill spill;     /* see txn_round_spill() */
     struct script_run run;  /* the last pass */
     /* Group clock time at which the last pass ran, which the next pass may
      * reuse; 0 if it must not. */
@@ -281,6 +283,21 @@ static inline struct origin coordinator_origin(struct shard *s,
     *ticket = ++s->coordinators->tickets;
     return (struct origin){.conn = ORIGIN_SELF, .id = *ticket,
                            .tag = RECEIVER_COORDINATOR};
+}
+
+/* Lets the allocations between these spill. `step` starts at zero. The round
+ * carries the count from step to step, but reserves no memory in between. */
+static inline void txn_round_spill(struct txn_round *round, struct spill *step)
+{
+    spill_enter(&round->spill);
+    spill_enter(step);
+}
+
+static inline void txn_round_spill_end(struct txn_round *round,
+                                       struct spill *step)
+{
+    spill_end(step);
+    spill_leave(&round->spill);
 }
 
 static inline uint64_t txn_sender(const struct txn *x)

@@ -76,6 +76,14 @@ static bool is_answered(struct shard *s, struct coordinator *c,
     return true;
 }
 
+static void make_slow(struct shard *s, struct txn_round *round)
+{
+    s->coordinators->slow = round;
+    round->slow = true;
+    if (s->map->level >= LEVEL_OF_PAGED_SOURCES)
+        remote_enlarge(round->remote, TXN_RUN_DATA_BYTES);
+}
+
 static struct txn_round *round_new(struct shard *s, struct coordinator *c,
                                    const struct replica *r, bool slow)
 {
@@ -89,11 +97,10 @@ static struct txn_round *round_new(struct shard *s, struct coordinator *c,
     if (c->lane == TXN_LANE_SLOW)
         round->id.number |= ROUND_SLOW_LANE;
     round->began = s->now;
-    round->slow = slow;
     round->remote = remote_new(c->keyspace, rng_next(&s->rng),
                                txn_records_max(s->o.transaction_bytes_max));
     if (slow)
-        all->slow = round;
+        make_slow(s, round);
     return round;
 }
 
@@ -293,6 +300,18 @@ bool gather_records(struct remote *remote, struct txn_participant *p,
     return true;
 }
 
+static bool keep_records(struct txn_round *round, struct txn_participant *p,
+                         struct slice records)
+{
+    struct spill step = {0};
+    bool valid;
+
+    txn_round_spill(round, &step);
+    valid = gather_records(round->remote, p, records);
+    txn_round_spill_end(round, &step);
+    return valid;
+}
+
 void gather_on_reply(struct shard *s, struct coordinator *c,
                      struct txn_participant *p, const struct reply *r)
 {
@@ -321,7 +340,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
         round->fetched += r->value.size;
         p->has_granted = true;
         p->has_all |= p->asked_all;
-        if (gather_records(round->remote, p, records))
+        if (keep_records(round, p, records))
             return;
     }
     g->lost = true;
@@ -584,8 +603,8 @@ static void end_pass(struct shard *s, struct coordinator *c,
     if (run->next == STATUS_INCOMPLETE && !run->quick_lane &&
         (c->lane == TXN_LANE_SLOW || round->passes >= PASSES_OF_CHAIN) &&
         !s->coordinators->slow && !round->skew[0]) {
-        s->coordinators->slow = round;
-        round->slow = next->slow = true;
+        make_slow(s, round);
+        next->slow = true;
         txn_round_move(round, TXN_GATHERING);
         return;
     }

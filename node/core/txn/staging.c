@@ -104,7 +104,10 @@ static void step(struct shard *s, const struct coordinator *c,
     } else if (t->batch.size) {
         send_batch(s, c, fx);
     } else if (t->done == t->pages) {
+        struct spill spill = {0};
+        txn_round_spill(round, &spill); /* the writes may be reallocated */
         transfer_finish(&round->run);
+        txn_round_spill_end(round, &spill);
     } else if (t->base) {
         buf_clear(value);
         lock_request_begin(round->id, LOCK_NAMED, value);

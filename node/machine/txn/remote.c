@@ -63,6 +63,17 @@ void remote_free(struct remote *t)
     free(t);
 }
 
+void remote_enlarge(struct remote *t, size_t data_max)
+{
+    t->data_max = data_max;
+    t->memory.bytes_max = MAX_OF(t->memory.bytes_max, data_max);
+}
+
+size_t remote_data_max(const struct remote *t)
+{
+    return t->data_max;
+}
+
 unsigned remote_groups(const struct remote *t)
 {
     return t->n_groups;

@@ -36,6 +36,11 @@ struct remote_group {
 struct remote *remote_new(uint32_t keyspace, uint64_t seed, size_t bytes_max);
 void remote_free(struct remote *t);
 
+/* Raises `bytes_max` to `data_max`, which then also limits the scratch host and
+ * the results of a slow pass. remote_data_max() is 0 until then. */
+void remote_enlarge(struct remote *t, size_t data_max);
+size_t remote_data_max(const struct remote *t);
+
 unsigned remote_groups(const struct remote *t);
 /* Returns a participating group. The pointer is valid until one is added. */
 struct remote_group *remote_group(const struct remote *t, unsigned number);

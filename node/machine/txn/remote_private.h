@@ -61,6 +61,7 @@ struct remote {
     /* Records read ahead without locks; separate so that they cannot fill
      * `memory`. */
     struct arena hints;
+    size_t data_max;
     bool full, hints_full;
     bool torn;
     struct hash_table rows;

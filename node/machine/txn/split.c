@@ -19,6 +19,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/machine/apply_host.h"
 #include "node/machine/calls/assign.h"
 #include "node/machine/txn/transfer.h"
 #include "proto/base/path_count.h"
@@ -35,6 +36,8 @@ enum {
     CALL_BYTES_MAX = VALUE_BYTES_MAX - 256,
     NOTHING_BYTES = 4 << 20,
     POP_WORDS_MAX = 8,
+    /* The most that a command touches in one group, with a large removal. */
+    GROUP_PAGES_MAX = 3 * APPLY_HOST_WORK_MAX,
 };
 
 /* ---- recording writes ---- */
@@ -79,7 +82,7 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work)
         return;
     x->bytes += size;
     x->work += work;
-    if (size > CALL_BYTES_MAX || x->bytes > r->writes_max ||
+    if (size > CALL_BYTES_MAX || x->bytes > pass_bytes_max(x) ||
         (!r->slow && x->bytes > SCRIPT_RUN_QUICK_BYTES))
         script_context_too_large(&x->context);
     if (x->context.stop || !remote_group_of(r->remote, o->key, &to))
@@ -463,6 +466,27 @@ static bool is_replayed(const struct pass *x, const struct call_words *w)
            bytes + s.key_size <= CALL_BYTES_MAX && !call_reads_any(w);
 }
 
+/* Returns the page limit of a call that replicas will replay. It is no lower
+ * than if the transaction ran in one group. */
+static uint64_t replayed_pages_max(const struct pass *x)
+{
+    return remote_data_max(x->r->remote) &&
+                   !eval_has_script(x->r->tasks[x->task].operation)
+               ? GROUP_PAGES_MAX
+               : CALL_PAGES_MAX;
+}
+
+static void record_replayed(struct pass *x, const struct call_words *w,
+                            uint32_t chance)
+{
+    const size_t before = x->bytes;
+
+    record_call(x, w, chance, scratch_host_work(x->context.scratch));
+    x->replayed += x->bytes - before;
+    if (x->replayed > x->r->writes_max)
+        script_context_too_large(&x->context);
+}
+
 static enum status run_one(struct script_context *c, const struct call_words *w,
                            uint32_t chance, struct buf *answer)
 {
@@ -476,9 +500,8 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
     if (c->stop)
         return c->stop;
     replayed &= !defers;
-    /* A call that replicas will replay must obey the usual page limit. */
     if (replayed) {
-        scratch_host_limit(c->scratch, CALL_PAGES_MAX);
+        scratch_host_limit(c->scratch, replayed_pages_max(x));
         st = scratch_host_run(c->scratch, w, chance, c->clock_ms, answer);
         /* A large RESTORE, or a COPY of a tree, stops with CROSS_GROUP. */
         replayed = st != STATUS_CROSS_GROUP;
@@ -501,7 +524,7 @@ static enum status run_one(struct script_context *c, const struct call_words *w,
     x->adds = may_add(w);
     x->drains += call_drains(w->kind->number);
     if (replayed && !is_too_long(w, answer->size - at))
-        record_call(x, w, chance, scratch_host_work(c->scratch));
+        record_replayed(x, w, chance);
     else if (!defers || !deferred_record(x, w))
         st = replace(x, w, slice_of(answer->data + at, answer->size - at));
     return st == STATUS_INCOMPLETE ? STATUS_OK : st;

@@ -36,7 +36,7 @@ static enum status collect(struct pass *x, uint64_t tree, bool reads_base,
                 &(struct assign_part){page, st ? 1 : (uint32_t)found.size, 0,
                                       st ? slice_str("") : found.record},
                 &t->written);
-        if (x->bytes + t->written.size > x->r->writes_max)
+        if (x->bytes + t->written.size > pass_bytes_max(x))
             return t->base ? STATUS_TOO_LARGE : STATUS_NOT_MET;
     }
     if (reads_base)
@@ -124,6 +124,14 @@ static enum status page_if_long(struct pass *x, struct slice key)
         0, x->context.clock_ms, &x->discarded);
 }
 
+/* Returns true if the transaction has read so much that it leaves all further
+ * stored trees to transfers. One group renames any number without reading
+ * them. */
+static bool saves_reads(const struct pass *x)
+{
+    return remote_data_max(x->r->remote) && x->cost > x->r->writes_max;
+}
+
 enum status split_pages(struct pass *x,
                         const struct scratch_host_change *change)
 {
@@ -133,7 +141,7 @@ enum status split_pages(struct pass *x,
     struct transfer t = {0};
     struct layout_value v;
     enum status st = STATUS_OK;
-    bool small;
+    bool small, unread;
 
     buf_clear(&x->name);
     layout_data_key_append(&x->name, r->keyspace, change->key);
@@ -141,13 +149,16 @@ enum status split_pages(struct pass *x,
         return st;
     if (!pass_moves_pages(x) ||
         !pass_record(x, buf_slice(&x->name), TXN_USUAL_BYTES, &found) ||
-        layout_value_parse(found.record, &v) ||
-        !(layout_public_type(v.type) || v.flags & SPARSE_RECORD_FLAG) ||
+        layout_value_parse(found.record, &v) || !v.type ||
         layout_collection_parse(v.flags, v.bytes, &head))
         return STATUS_NOT_MET;
     t.base = scratch_host_base(x->context.scratch, head.tree);
     t.pages = head.pages;
-    small = head.bytes <= r->bytes_max &&
+    unread = t.base && saves_reads(x);
+    if (!layout_public_type(v.type) && !(v.flags & SPARSE_RECORD_FLAG) &&
+        !unread)
+        return STATUS_NOT_MET; /* a dense string is sent flat */
+    small = !unread && head.bytes <= r->bytes_max &&
             head.pages <= r->bytes_max / SMALL_PAGE_BYTES;
     if (t.base && !small && !r->slow)
         return STATUS_TOO_LARGE; /* it runs again in a round of its own */

@@ -27,6 +27,7 @@ struct pass {
      * have a result in this round (`place`). */
     unsigned task, place;
     size_t bytes;                  /* logged size of all writes */
+    size_t replayed;               /* ... of those that were not replaced */
     size_t messages;               /* size of all pub/sub messages */
     uint64_t work;                 /* pages that the writes touch */
     size_t cost;                   /* of the current task's reads, in bytes */
@@ -38,6 +39,12 @@ struct pass {
     int64_t keys, weight;          /* growth of the keyspace so far */
     struct buf name, value, discarded;
 };
+
+/* Returns the limit on `bytes`. `replayed` is limited by `writes_max`. */
+static inline size_t pass_bytes_max(const struct pass *x)
+{
+    return MAX_OF(x->r->writes_max, remote_data_max(x->r->remote));
+}
 
 /* ---- txn_run.c ---- */
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/head_calls.h"
+#include "node/machine/spill.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_names.h"
@@ -178,8 +179,8 @@ static struct scratch_host_setup scratch_setup(struct pass *x)
         .read = read_record, .walk = walk, .arg = x, .recycles = true,
         .keyspace = r->keyspace, .default_ttl_ms = r->default_ttl_ms,
         .seed = r->seed, .answer_max = most, .level = r->level,
-        .limit = r->limit,
-        .clones = pass_moves_pages(x), .bytes_max = r->slow ? 3 * most : most};
+        .limit = r->limit, .clones = pass_moves_pages(x),
+        .bytes_max = r->slow ? MAX_OF(3 * most, pass_bytes_max(x)) : most};
 }
 
 /* ---- FLUSHDB ---- */
@@ -489,7 +490,7 @@ static void begin(struct pass *x, struct script_task *t, const struct eval *e)
     if (c->slow && !eval_has_script(t->operation))
         c->limit_ms = COMMANDS_MS;
     x->calls = x->drains = 0;
-    x->cost = 0;
+    x->cost = x->replayed = 0;
 }
 
 /* Runs one transaction. Returns false if no more may follow it in this run. */
@@ -571,7 +572,10 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     struct pass x = {.r = r};
     const struct scratch_host_setup setup = scratch_setup(&x);
     struct buf answer = {0};
+    struct spill spill = {0};
 
+    if (r->slow)
+        spill_enter(&spill);
     r->n_writes = remote_groups(r->remote);
     r->writes = xcalloc(r->n_writes + 1, sizeof *r->writes);
     x.segments = xcalloc(r->n_writes + 1, sizeof *x.segments);
@@ -606,4 +610,5 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
     buf_release(&x.discarded);
     buf_release(&answer);
     free(x.segments);
+    spill_end(&spill);
 }

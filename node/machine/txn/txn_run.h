@@ -23,6 +23,10 @@
 enum { TXN_RUN_DECISION_BYTES = VALUE_BYTES_MAX };
 /* The maximum overhead of a reply in that entry. */
 enum { TXN_RUN_OUTCOME_BYTES = 128 };
+/* From level 10, the limit on what a slow round reads, and on the values that
+ * it stores. It does not follow the node's memory, because a group's own limits
+ * do not: what does not fit spills (spill.h). */
+enum { TXN_RUN_DATA_BYTES = 512 << 20 };
 
 void txn_run(struct script_run *r, const struct script_context_tools *tools);
 

@@ -83,7 +83,7 @@ static void write_record(struct call *c, uint64_t tree, uint64_t deadline,
     r->failed |= !h.type ||
                  (h.type > LAYOUT_TYPE_LAST &&
                   (h.type != LAYOUT_TYPE_PAGED ||
-                   h.flags != (LAYOUT_TREE | SPARSE_RECORD_FLAG))) ||
+                   (h.flags & ~SPARSE_RECORD_FLAG) != LAYOUT_TREE)) ||
                  layout_collection_parse(h.flags, h.body, &head) != STATUS_OK ||
                  (tree && !c->host->adopt_tree);
     if (r->failed)

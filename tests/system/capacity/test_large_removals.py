@@ -52,3 +52,14 @@ def a_removal_beyond_its_limit_changes_nothing():
         same(r.ask("LLEN", KEY), 275000)
         same(r.ask("LTRIM", KEY, 250000, -1), "OK")
         same(r.ask("LLEN", KEY), 25000)
+
+
+@test(full=True)
+def a_large_removal_can_share_a_multi_with_another_group():
+    """Breaks if a MULTI that one group accepts fails once it spans two."""
+    with Cluster(1, 2) as c:
+        r, far = redis_at(c), far_from_a(c, "far")
+        push(r, 80)
+        same(r.pipeline([["MULTI"], ["INCR", far], TRIM, ["EXEC"]])[-1],
+             [1, "OK"])
+        same(r.ask("LLEN", KEY), 10000)

@@ -109,6 +109,41 @@ def the_kernel_reclaims_spilled_memory():
         store_large_results(prefix)
 
 
+def load_report(c):
+    """Writes the sources of a report. Returns its commands and their replies.
+    The BITOP reads nearly all that one group allows."""
+    days = [f"day:{i}" for i in range(30)]
+    for i, day in enumerate(days):
+        value = bytes(i) + b"\x01" + bytes(4_000_000 - i - 1)
+        wait_until(lambda: ask(c, ("SET", day, value)) == "OK", 120, "a SET")
+    for first in range(0, 48_000, 200):
+        must(c, 200, ("SADD", f"set:{first % 800}",
+                      *(b"%0900d" % i for i in range(first, first + 200))))
+    return ((("BITOP", "OR", "month", *days), 4_000_000),
+            (("SUNIONSTORE", "all", *(f"set:{200 * i}" for i in range(4))),
+             48_000))
+
+
+@test(full=True)
+def large_sources_and_results_survive_new_groups():
+    """Would break: a command that one group accepts is refused once its keys
+    are in several, or takes the coordinator past its memory limit."""
+    script = "return redis.call(unpack(ARGV))"
+    with small_node(cgroups.mock_limit(LIMIT_MIB), groups=1) as c:
+        report = load_report(c)
+        for command, reply in report:
+            must(c, reply, command)
+        must(c, 2, ("DEL", "month", "all"))
+        expect(c.cli("group", "add", "--wait=300s").code == 0, "a new group")
+        for command, reply in report:
+            with fits(c, command[0]):
+                must(c, reply, command)
+                must(c, [reply], ("MULTI",), command, ("EXEC",))
+                must(c, reply, ("EVAL", script, 0, *command))
+        must(c, b"\x01" * 30 + b"\0", ("GETRANGE", "month", 0, 30))
+        must(c, [1, 0], ("SMISMEMBER", "all", b"%0900d" % 47_999, "other"))
+
+
 @test(full=True)
 def an_entry_that_killed_release_6_is_applied():
     """Would break: an upgrade is no way out for a node that dies in replay."""

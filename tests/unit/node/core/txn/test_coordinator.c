@@ -450,10 +450,11 @@ CROSSING_TEST(decisions_go_with_their_keyspace)
 
 /* Would break: a small transaction fails because another one has read too
  * much. */
-CROSSING_TEST(only_one_that_is_too_large_is_refused)
+TEST(only_one_that_is_too_large_is_refused)
 {
     struct told *small, *large;
 
+    crossing_begin_at(3, LEVEL_OF_PAGED_SOURCES - 1); /* for its low limit */
     assert_incremented(insist(LARGE, 1), 1);
     coordinating()->o.transaction_bytes_max = LARGE;
     small = ask(leader_of(X), 1, multi("incr %s; incr %s", X, Z), 0);
@@ -461,6 +462,7 @@ CROSSING_TEST(only_one_that_is_too_large_is_refused)
     assert_string_equal(text_of(small), "[2 2]");
     assert_string_equal(text_of(large), "!TOO_LARGE");
     assert_string_equal(insist(LARGE, 2), "!TOO_LARGE");
+    crossing_end(NULL);
 }
 
 static struct told *download(uint64_t id, uint32_t offset, bool release)
