@@ -26,6 +26,7 @@ void archive_plan_release(struct archive_plan *p)
     backup_chain_close(&p->chain);
     backup_manifest_release(&p->catalog);
     buf_release(&p->catalog_bytes);
+    buf_release(&p->large);
 }
 
 /* Prints the index's last error. */
@@ -371,7 +372,8 @@ static int verify_log(struct archive_plan *p, const struct archive_base *b,
     enum archive_read result;
     uint64_t files = 0;
 
-    p->changes = p->level = p->steps = 0;
+    p->changes = p->level = 0;
+    buf_clear(&p->large);
     progress_begin(&progress, p->cli->err, p->cli->err_is_terminal,
                    "log files verified");
     progress_log_as(&progress, "restore");
@@ -381,7 +383,7 @@ static int verify_log(struct archive_plan *p, const struct archive_base *b,
 
         while (reader_left(&items) && copy_item_read(&items, &i) == STATUS_OK) {
             p->level = MAX_OF(p->level, copy_item_level(&i));
-            p->steps = MAX_OF(p->steps, copy_item_steps(&i));
+            backup_note_large(&p->large, &i);
         }
         if (r->part < r->log.parts)
             continue;

@@ -32,7 +32,7 @@ struct archive_plan {
     struct buf catalog_bytes;       /* the same, as it is stored */
     uint64_t changes;               /* puts and deletes since the base */
     unsigned level;                 /* that base, log and catalog need */
-    unsigned steps;                 /* the value limit that the log needs */
+    struct buf large;               /* in the log: see backup_note_large() */
 };
 void archive_plan_release(struct archive_plan *p);
 

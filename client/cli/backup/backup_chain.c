@@ -133,6 +133,7 @@ void backup_chain_close(struct backup_chain *c)
         backup_dir_close(&c->dirs[i]);
     free(c->dirs);
     free(c->slot_bytes);
+    buf_release(&c->large);
     c->dirs = NULL;
     c->slot_bytes = NULL;
     c->n = 0;
@@ -150,13 +151,23 @@ uint64_t backup_chain_chunks(const struct backup_chain *c)
     return chunks;
 }
 
+void backup_note_large(struct buf *large, const struct copy_item *i)
+{
+    const unsigned steps = copy_item_steps(i);
+
+    if (!steps)
+        return;
+    buf_u32(large, backup_keyspace_of(i));
+    buf_u8(large, (uint8_t)steps);
+}
+
 static void measure(struct backup_chain *c, const struct copy_item *i)
 {
     enum copy_owner owner;
     uint32_t keyspace;
     uint16_t slot;
 
-    c->steps = MAX_OF(c->steps, copy_item_steps(i));
+    backup_note_large(&c->large, i);
     if (copy_item_owner(i, &owner, &slot, &keyspace) || owner != COPY_OF_SLOT)
         return;
     c->bytes += i->key.size + i->value.size;

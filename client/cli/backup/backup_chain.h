@@ -21,9 +21,9 @@ struct backup_chain {
     /* The feature level that that backup needs. backup_chain_fits() adds the
      * values that it takes from its bases. */
     unsigned level;
-    /* Likewise: the value limit (value_limit.h) that its records need, and
-     * their size in all and in each slot. */
-    unsigned steps;
+    /* Likewise: its records that need a higher value limit, and the size of
+     * all records and of those in each slot. */
+    struct buf large; /* see backup_note_large() */
     uint64_t bytes, *slot_bytes;
     uint64_t sampled, compressed; /* a sample of the chunks, and its deflate */
     /* That check stopped at a file that a remote did not deliver. */
@@ -69,5 +69,9 @@ void backup_walk_free(struct backup_walk *w);
  * at the end, or on an error, which sets the chain's `why`. */
 bool backup_walk_next(struct backup_walk *w, struct copy_item *item,
                       struct backup_position *place);
+
+/* Appends u32 keyspace | u8 steps (value_limit.h) if the item needs more than
+ * the default value limit. */
+void backup_note_large(struct buf *large, const struct copy_item *i);
 
 #endif

@@ -6,6 +6,7 @@
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/archive/archive_plan.h"
 #include "client/cli/report.h"
+#include "proto/backup/restore_split.h"
 #include "proto/levels.h"
 
 enum { POLL_MS = 100, GROUP_WAIT_MS = 60000 };
@@ -73,13 +74,27 @@ int restore_raise_limit(struct cli *cli, struct value_limit to, bool standby)
     return code || to.steps == to.peak_steps ? code : set_limit(cli, to.steps);
 }
 
+/* Returns the value limit that the restored keyspaces need. */
+static uint8_t steps_of(const struct buf *large,
+                        const struct backup_manifest *catalog)
+{
+    uint8_t most = 0;
+
+    for (struct reader r = reader_of(buf_slice(large)); reader_left(&r);) {
+        const uint32_t keyspace = reader_u32(&r);
+        const uint8_t steps = reader_u8(&r);
+
+        if (restore_split_wants(catalog, keyspace))
+            most = MAX_OF(most, steps);
+    }
+    return most;
+}
+
 /* Nodes that lack the memory for the saved limit may have enough for the data.
  * An older backup does not state its limit. */
 static int restore_limit(const struct backup_restore *g,
-                         struct value_limit saved)
+                         struct value_limit saved, uint8_t needed)
 {
-    const uint8_t needed =
-        (uint8_t)MAX_OF(g->chain->steps, g->plan ? g->plan->steps : 0);
     int code;
 
     if (saved.peak_steps > needed) {
@@ -166,15 +181,20 @@ static int add_groups(const struct backup_restore *g,
 /* ---- the whole ---- */
 
 static int set_up(const struct backup_restore *g, const struct survey *s,
-                  struct backup_policies saved)
+                  const struct backup_manifest *catalog)
 {
+    const struct backup_policies saved =
+        backup_policies_decode(catalog->policies);
+    const uint8_t needed =
+        MAX_OF(steps_of(&g->chain->large, catalog),
+               g->plan ? steps_of(&g->plan->large, catalog) : 0);
     const struct cluster_map *map = s->map;
     uint64_t limit = map->group_bytes;
     int code =
         map->backup || g->temporary ? 0 : check_space(g->cli, s, g->chain);
 
     if (!code)
-        code = restore_limit(g, saved.value_limit);
+        code = restore_limit(g, saved.value_limit, needed);
     if (code || map->backup)
         return code;
     if (saved.ignores_clients && map->level >= LEVEL_OF_FOLLOWING)
@@ -185,6 +205,10 @@ static int set_up(const struct backup_restore *g, const struct survey *s,
     }
     if (code || !limit || g->standby || map->level < LEVEL_OF_BACKUP_FORMATS)
         return code;
+    /* Its programs may rely on one group: see auto_groups.c. */
+    if (g->chain->dirs[0].m.n_groups == 1 &&
+        (needed || saved.value_limit.peak_steps))
+        return 0;
     return add_groups(g, map, limit);
 }
 
@@ -197,7 +221,7 @@ int restore_setup(const struct backup_restore *g,
     /* MAP_RESTORE_BEGIN refuses all other cases. */
     if (!code && s.map && s.map->restoring &&
         (!s.map->backup || s.map->backup == number))
-        code = set_up(g, &s, backup_policies_decode(catalog->policies));
+        code = set_up(g, &s, catalog);
     survey_release(&s);
     return code;
 }

@@ -103,7 +103,7 @@ def large_values_are_checked_before_anything_is_written():
 @test(ci=True)
 def a_restore_gets_the_groups_that_its_data_needs():
     """Breaks if a large backup lands in one group, if a fixed layout changes,
-    or if groups are added for one slot."""
+    or if groups are added for one slot, or beside a raised value limit."""
     with Cluster(1, 1) as c:
         fill(c, 4)
         fill(c, 3, "{tag}")
@@ -124,6 +124,10 @@ def a_restore_gets_the_groups_that_its_data_needs():
         with Cluster(1, 1, init=ON_DEMAND) as new:
             done(new, "restore", path + "2", words="restored into 6 groups")
             is_as(new, before)
+        ask(c, "value-limit", "32M")
+        ask(c, "backup", path + "3", "--base", path)
+        with Cluster(1, 1, init=ON_DEMAND) as new:
+            done(new, "restore", path + "3", words="restored into 1 group;")
 
 
 @test(ci=True)
