@@ -369,11 +369,13 @@ static bool take_filter_item(void *arg, const struct rdb_item *item)
 }
 
 /* Writes a long string as a sparse one, which no value limit applies to. Its
- * deadline comes last, or SETRANGE could re-create it after it has expired. */
+ * deadline comes last, or SETRANGE could re-create it after it has expired.
+ * Until then it has a later one, as a resumed load skips expired records. */
 static bool take_string(void *arg, const struct rdb_item *item)
 {
     struct load *l = arg;
     const struct cluster_map *map = l->out->client->routes.map;
+    const uint64_t deadline = l->in.file.deadline, margin_ms = 3600000;
 
     if (!item->length)
         return send_item(l, item);
@@ -381,14 +383,17 @@ static bool take_string(void *arg, const struct rdb_item *item)
         run_on_key(l, "DEL");
         run_numbered(l, "SETBIT", (int64_t)item->length * 8 - 1,
                      slice_str("0"));
-        run_on_key(l, "PERSIST");
+        if (deadline && deadline <= INT64_MAX / 2)
+            run_numbered(l, "PEXPIREAT", (int64_t)(deadline + margin_ms),
+                         slice_str(""));
+        else
+            run_on_key(l, "PERSIST");
     }
     if (!is_zero(item->value))
         run_numbered(l, "SETRANGE", (int64_t)item->count, item->value);
     if (item->count + item->value.size == item->length) {
-        if (l->in.file.deadline)
-            run_numbered(l, "PEXPIREAT", (int64_t)l->in.file.deadline,
-                         slice_str(""));
+        if (deadline)
+            run_numbered(l, "PEXPIREAT", (int64_t)deadline, slice_str(""));
         l->current->is_key = true;
         l->bitmaps += item->length > value_limit_peak(map->value_limit);
     }
