@@ -213,8 +213,8 @@ static enum coat_status fill(struct dump_scan *s)
     }
     if (!s->n) /* otherwise the next call gets the error again */
         return rv;
-    if (!has_reader(s))
-        return COAT_INVALID;
+    if (!has_reader(s)) /* dump_scan_read() fails at the first entry */
+        return COAT_OK;
     for (unsigned i = 0; i < COLLECTION_READS_AHEAD; i++)
         read_ahead(s, i);
     s->window = s->bytes < BATCH_BYTES / 2
