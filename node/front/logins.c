@@ -340,7 +340,7 @@ enum status logins_try(struct login_context *p, struct slice user,
         p->unchecked = p->who;
         return authorize_allows(p, 0, "AUTH", why);
     }
-    if (!u && g->l->rights_unknown) { /* it has only `requirepass` so far */
+    if (g->l->rights_unknown) { /* they may have replaced `requirepass` */
         *why = "this node has not received the cluster's users yet";
         return STATUS_UNAVAILABLE;
     }

@@ -131,6 +131,8 @@ def each_node_follows_its_own_requirepass():
             copy.unlink()
         second.start().wait_ready()
         fails(Resp(second.redis_port).ask("AUTH", "root", "r"), "LOADING")
+        # Nor may it trust its setting, which a stored `default` would replace.
+        fails(Resp(second.redis_port).ask("AUTH", "new"), "LOADING")
 
 
 @test(plain=PLAIN)
