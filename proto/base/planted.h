@@ -220,6 +220,7 @@
     X(PEEK_PAGE_UNLOCKED, "a page is kept although its key is not locked")     \
     X(HEAD_RELOADED, "reading a value undoes its key's new deadline")          \
     X(PEEK_TORN, "a pass reads pages of two versions of a tree")               \
+    X(NAMED_KEY_PASSES, "a read of a slow round's key passes its locks")       \
     X(LANES_SHARE_SLOTS, "a round locks a slot that the other lane holds")     \
     X(LANES_SHARE_DECISION, "a round overwrites the other lane's decision")    \
     X(FLUSH_ENDS_EARLY, "a flush releases its locks before its last page")     \

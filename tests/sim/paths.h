@@ -41,6 +41,7 @@ enum path_trials {
     X(read_by_round, IN_BOTH)                                                  \
     X(read_by_lease, IN_BOTH)                                                  \
     X(read_by_forward, IN_BOTH)                                                \
+    X(read_passes_lock, IN_BOTH) /* of a slow round with other keys */         \
     X(read_optimistic, IN_BOTH)                                                \
     X(mget_in_group, IN_REDIS)                                                 \
     X(mget_by_versions, IN_REDIS)                                              \

@@ -171,7 +171,7 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
     }
     if (overdue_before_read(s, r, x))
         return;
-    if (participant_defers_read(r, x)) {
+    if (participant_defers_read(s, r, x)) {
         shard_wake_by(&s->earliest, x->deadline);
         return;
     }
@@ -235,7 +235,7 @@ bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
         return true;
     }
     /* Waiting for the lock here would let later reads of the key pass it. */
-    if (x->op == OP_GET && !participant_allows_get(r, x)) {
+    if (x->op == OP_GET && !participant_allows_get(s, r, x)) {
         refuse(s, x, STATUS_BUSY, fx);
         return false;
     }
@@ -277,7 +277,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         read_call_reports_idle(call_kind_of(&out->operation)))
         out->now_ms = shard_clock(s);
     if (!x->view)
-        return participant_check_read(r, x, out);
+        return participant_check_read(s, r, x, out);
     out->frozen = NULL;
     out->now_ms = 0;
     return snapshot_reads_use(s, x, &out->slots);

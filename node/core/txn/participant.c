@@ -12,9 +12,11 @@
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/open_reads.h"
+#include "node/core/txn/hashed_keys.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
 #include "proto/base/invariant.h"
+#include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/pieces.h"
@@ -33,15 +35,22 @@ enum {
     FLOODED_MS = 4000, /* staged pages excuse a stalled store this long */
 };
 
+/* What a leader knows about a lane's locks beyond the state machine. */
 struct pending_lock {
     uint32_t keyspace;
     enum txn_lane lane;
     uint64_t seq; /* the write batch with the last proposed locks */
     struct slot_set slots;
+    /* The keys that the slow round with this `began` (0: none) has named, and
+     * the waiters of its slots; see passes_slow(). */
+    uint64_t began;
+    struct hashed_keys named;
 };
 
 void participant_release(struct participant *p)
 {
+    for (unsigned i = 0; i < p->n_pending; i++)
+        hashed_keys_release(&p->pending[i].named);
     free(p->pending);
     *p = (struct participant){0};
 }
@@ -88,27 +97,151 @@ static bool is_committing(const struct replica *r, uint32_t keyspace,
     return k && (k->release_seq > r->done_seq || is_releasing(r, k));
 }
 
-/* ---- LOCK ---- */
-
-static void note_pending(struct replica *r, uint32_t keyspace,
-                         enum txn_lane lane, const struct slot_set *slots)
+/* Finds or adds the lane's entry. Adding one invalidates earlier pointers. */
+static struct pending_lock *entry_of(struct replica *r, uint32_t keyspace,
+                                     enum txn_lane lane)
 {
     struct participant *p = &r->participant;
     struct pending_lock *x = NULL;
 
     for (unsigned i = 0; i < p->n_pending; i++)
-        if (p->pending[i].seq > r->done_seq
-                ? p->pending[i].keyspace == keyspace &&
-                      p->pending[i].lane == lane
-                : !x)
+        if (p->pending[i].seq <= r->done_seq && !p->pending[i].began)
             x = &p->pending[i];
+        else if (p->pending[i].keyspace == keyspace &&
+                 p->pending[i].lane == lane)
+            return &p->pending[i];
     if (!x) {
         p->pending = xrealloc(p->pending, (p->n_pending + 1) * sizeof *x);
         x = &p->pending[p->n_pending++];
-        x->seq = 0;
     }
+    *x = (struct pending_lock){.keyspace = keyspace, .lane = lane};
+    return x;
+}
+
+/* ---- the keys that a slow round may write ---- */
+
+/* Returns true if `k` is a slow round's, and began under this leader. Only a
+ * later leader can then have served other LOCKs of that round. */
+static bool knows_keys(const struct replica *r, const struct lock *k)
+{
+    return k && k->lane == TXN_LANE_SLOW && r->role == GROUP_LEADER &&
+           k->began > r->lead_floor;
+}
+
+static struct hashed_keys *named_of(struct replica *r, const struct lock *k)
+{
+    struct pending_lock *x = entry_of(r, k->keyspace, k->lane);
+
+    if (x->began != k->began) {
+        hashed_keys_release(&x->named);
+        x->named.seed = k->round.random;
+        x->began = k->began;
+    }
+    return &x->named;
+}
+
+/* Call before reading a LOCK's records. A round writes only the keys that it
+ * has named or listed, and a flush begins with a listing. */
+static void name_keys(struct hashed_keys *named, struct slice items)
+{
+    struct reader in = reader_of(items);
+    struct lock_item item;
+    struct slice key;
+
+    while (lock_item_read(&in, &item))
+        if (lock_item_key(&item, &key))
+            hashed_keys_add(named, key);
+        else
+            named->all |= lock_name_is_list(item.name);
+}
+
+static void forget_keys(struct replica *r)
+{
+    for (unsigned i = 0; i < r->participant.n_pending; i++) {
+        struct pending_lock *x = &r->participant.pending[i];
+        const struct lock *k =
+            locks_held(&r->machine.locks, x->keyspace, x->lane);
+        if (k && k->began == x->began)
+            continue;
+        hashed_keys_release(&x->named);
+        x->began = 0;
+    }
+}
+
+/* A read, and the slow round's locks that it may pass. */
+struct passing {
+    const struct read *x;
+    const struct slot_set *slots;
+    const struct hashed_keys *named;
+    bool in_order; /* it must stay behind its connection's waiting reads */
+};
+
+/* Returns the filter's key for a connection whose read waits for a slot. */
+static struct slice waiter_of(const struct read *x, uint16_t slot,
+                              uint64_t room[2])
+{
+    room[0] = x->from.conn;
+    room[1] = (uint64_t)origin_sender(x->from) << 16 | slot;
+    return slice_of(room, 2 * sizeof *room);
+}
+
+static bool key_passes(void *arg, struct slice key)
+{
+    const struct passing *p = arg;
+    const uint16_t slot = slot_in(p->x->keyspace, key);
+    uint64_t room[2];
+
+    return !slot_set_has(p->slots, slot) || PLANTED(NAMED_KEY_PASSES) ||
+           !(hashed_keys_has(p->named, key) ||
+             (p->in_order &&
+              hashed_keys_has(p->named, waiter_of(p->x, slot, room))));
+}
+
+/* Returns true if the slow round holds locks that the GET or LOOK `x` may
+ * ignore, because it has named none of its keys. A read that has tried to sweep
+ * its key (overdue.h) may not, as sweeps skip locked slots. */
+static bool passes_slow(const struct shard *s, const struct replica *r,
+                        const struct read *x, bool in_order)
+{
+    static const struct hashed_keys none;
+    const struct participant *all = &r->participant;
+    const struct lock *k =
+        locks_held(&r->machine.locks, x->keyspace, TXN_LANE_SLOW);
+    struct passing p = {x, k ? &k->slots : NULL, &none, in_order};
+    struct operation o;
+
+    if (!knows_keys(r, k) || x->swept || s->map->level < LEVEL_OF_KEY_LOCKS)
+        return false;
+    for (unsigned i = 0; i < all->n_pending; i++)
+        if (all->pending[i].began == k->began &&
+            all->pending[i].keyspace == k->keyspace)
+            p.named = &all->pending[i].named;
+    o = read_operation(x);
+    return !operation_reads_any(&o) && operation_keys(&o, key_passes, &p);
+}
+
+/* Makes the connection's later reads of the slot wait like `x`. */
+static void note_waiter(struct replica *r, struct read *x)
+{
+    const struct lock *k =
+        locks_held(&r->machine.locks, x->keyspace, TXN_LANE_SLOW);
+    uint64_t room[2];
+
+    if (x->op == OP_SCAN || !knows_keys(r, k))
+        return;
+    hashed_keys_add(named_of(r, k), waiter_of(x, x->slot, room));
+    x->swept = false; /* it sweeps again after the release */
+}
+
+/* ---- LOCK ---- */
+
+static void note_pending(struct replica *r, uint32_t keyspace,
+                         enum txn_lane lane, const struct slot_set *slots)
+{
+    struct pending_lock *x = entry_of(r, keyspace, lane);
+
     if (x->seq <= r->done_seq)
-        *x = (struct pending_lock){.keyspace = keyspace, .lane = lane};
+        x->slots = (struct slot_set){0};
     x->seq = r->proposals.open.seq;
     slot_set_unite(&x->slots, slots->bits);
 }
@@ -235,7 +368,10 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         if (x->yields)
             /* So that participant_turn() proposes the delayed lock. */
             shard_mark(s, r);
+        /* A slow grant's clock must cover the reads that passed the locks at
+         * an earlier leader, or a key that they saw expired could return. */
         if (x->yields || x->after > r->done_seq ||
+            (lane == TXN_LANE_SLOW && r->applied < r->lead_floor) ||
             (k && k->changed > r->applied) ||
             is_committing(r, x->keyspace, lane) || open_reads_stops(r, x)) {
             read_list_add(&r->reads.locking, x);
@@ -244,6 +380,8 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         request = request_of(x);
         st = locks_admit(&r->machine.locks, x->keyspace, request.round);
         if (st == STATUS_OK && (k || request.mode == LOCK_PEEK)) {
+            if (request.mode != LOCK_PEEK && knows_keys(r, k))
+                name_keys(named_of(r, k), request.items);
             judge_absences(s, r, x, request.items);
             readpath_ask_store(r, x, fx);
             continue;
@@ -410,8 +548,8 @@ static const struct slot_set *stored_of(const struct replica *r,
     return k && (k->began <= r->applied || k->chunk) ? &k->slots : NULL;
 }
 
-enum status participant_check_read(struct replica *r, struct read *x,
-                                   struct read_call *out)
+enum status participant_check_read(const struct shard *s, struct replica *r,
+                                   struct read *x, struct read_call *out)
 {
     const struct slot_set *quick = stored_of(r, x->keyspace, TXN_LANE_QUICK);
     const struct slot_set *slow = stored_of(r, x->keyspace, TXN_LANE_SLOW);
@@ -423,6 +561,8 @@ enum status participant_check_read(struct replica *r, struct read *x,
     if (x->stale || pieces_is_continuation(&out->operation) ||
         PLANTED(LOCKED_READ))
         return STATUS_OK;
+    if (slow && passes_slow(s, r, x, false))
+        slow = NULL;
     out->locked = quick ? quick : slow;
     if (quick && slow &&
         locks_slots(&r->machine.locks, x->keyspace, &r->participant.locked))
@@ -503,15 +643,14 @@ struct locked_slots {
     unsigned n;
 };
 
-static struct locked_slots locked_of(const struct replica *r, uint32_t keyspace,
-                                     bool with_pending)
+static struct locked_slots locked_of(const struct replica *r, uint32_t keyspace)
 {
     struct locked_slots m = {.keyspace = keyspace};
 
     for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
         if ((m.sets[m.n] = held_of(r, keyspace, lane)))
             m.n++;
-        if (with_pending && (m.sets[m.n] = pending_of(r, keyspace, lane)))
+        if ((m.sets[m.n] = pending_of(r, keyspace, lane)))
             m.n++;
     }
     return m;
@@ -540,7 +679,7 @@ static bool may_conflict(const struct operation *o, struct locked_slots *m)
  * exempt: they wait when they hit a lock (script_queue.h). */
 bool participant_blocks(const struct replica *r, const struct routed *q)
 {
-    struct locked_slots m = locked_of(r, q->keyspace, true);
+    struct locked_slots m = locked_of(r, q->keyspace);
     const struct operation *o = q->operation;
     struct operation whole;
 
@@ -605,19 +744,33 @@ static bool is_wide(const struct read *x)
     return call_kind_of(&o)->last != 1 || operation_reads_any(&o);
 }
 
-static bool stops_read(const struct replica *r, struct read *x)
+static bool meets_lane(const struct replica *r, uint32_t keyspace,
+                       const struct operation *o, enum txn_lane lane)
+{
+    struct locked_slots m = {keyspace, {held_of(r, keyspace, lane)}, 1};
+
+    return m.sets[0] && may_conflict(o, &m);
+}
+
+static bool stops_read(const struct shard *s, const struct replica *r,
+                       struct read *x)
 {
     const struct operation o = read_operation(x);
-    struct locked_slots m = locked_of(r, x->keyspace, false);
 
     if (pieces_is_continuation(&o)) /* continues reading an earlier view */
         return false;
     x->wide = is_wide(x);
-    return participant_is_releasing(r, x->keyspace) ||
-           (m.n && may_conflict(&o, &m)) || follows_wide(r, x);
+    if (participant_is_releasing(r, x->keyspace) ||
+        meets_lane(r, x->keyspace, &o, TXN_LANE_QUICK) || follows_wide(r, x))
+        return true;
+    if (!meets_lane(r, x->keyspace, &o, TXN_LANE_SLOW))
+        return false;
+    COUNT_PATH(read_passes_lock, passes_slow(s, r, x, true));
+    return !passes_slow(s, r, x, true);
 }
 
-bool participant_defers_read(struct replica *r, struct read *x)
+bool participant_defers_read(const struct shard *s, struct replica *r,
+                             struct read *x)
 {
     const struct locks *l = &r->machine.locks;
     const bool had_rounds = SORTED_FIND(l->v, l->n, keyspace, x->keyspace);
@@ -629,17 +782,25 @@ bool participant_defers_read(struct replica *r, struct read *x)
     else if (!r->machine.locks.n || x->stale || PLANTED(LOCKED_READ) ||
              !(x->backup          ? stops_backup(r, x)
                : x->op == OP_SCAN ? stops_scan(r, x->keyspace, x)
-                                  : had_rounds && stops_read(r, x)))
+                                  : had_rounds && stops_read(s, r, x)))
         return false;
+    note_waiter(r, x);
     r->participant.wide += x->wide;
     read_list_add(&r->reads.locked, x);
     return true;
 }
 
-bool participant_allows_get(const struct replica *r, struct read *x)
+bool participant_allows_get(const struct shard *s, const struct replica *r,
+                            struct read *x)
 {
+    const struct slot_set *slow = held_of(r, x->keyspace, TXN_LANE_SLOW);
+
     if (x->partial != r->machine.locks.partial &&
-        (r->machine.open_slot.index || (!x->stale && stops_read(r, x))))
+        (r->machine.open_slot.index || (!x->stale && stops_read(s, r, x))))
+        return false;
+    /* If the key was named meanwhile, the clock may be later than the grant. */
+    if (slow && slot_set_has(slow, x->slot) && !x->stale && !x->view &&
+        x->clock_ms != r->applied_clock_ms && !passes_slow(s, r, x, false))
         return false;
     x->partial = r->machine.locks.partial;
     return true;
@@ -683,6 +844,7 @@ void participant_applied(struct shard *s, struct replica *r, struct effects *fx)
         return;
     r->participant.releases = r->machine.locks.releases;
     r->participant.wide = 0;
+    forget_keys(r);
     read_list_init(&waiting);
     read_list_move(&waiting, &r->reads.locked);
     while ((x = read_list_pop(&waiting)))

@@ -9,6 +9,9 @@
  * the state machine would refuse them. Once it is applied, linearizable reads
  * wait too, on the replica. Both resume when the COMMIT is applied.
  *
+ * A read passes a slow round's locks if no LOCK of that round has named its
+ * keys or listed any. Only the leader under which the locks began knows that.
+ *
  * The next round's PREPARE may be proposed right after that COMMIT. If any
  * request is waiting for the locks, the LOCK yields instead: its PREPARE is
  * proposed only after those requests have resumed, so they cannot starve.
@@ -40,7 +43,8 @@ route_serve participant_lock, participant_commit;
 /* Sets `out->locked` to the locked slots, for a read-only Redis command or a
  * coordinator's fetch. They are valid until the next call or change of `r`. If
  * the result is not OK, reply with it. */
-MUST_CHECK enum status participant_check_read(struct replica *r, struct read *x,
+MUST_CHECK enum status participant_check_read(const struct shard *s,
+                                              struct replica *r, struct read *x,
                                               struct read_call *out);
 
 /* Adds the group's clock and remaining quota to the reply to the lock request
@@ -61,10 +65,12 @@ bool participant_is_releasing(const struct replica *r, uint32_t keyspace);
 bool participant_blocks(const struct replica *r, const struct routed *q);
 
 /* Returns true, and queues `x`, if this confirmed read must wait for a lock. */
-bool participant_defers_read(struct replica *r, struct read *x);
+bool participant_defers_read(const struct shard *s, struct replica *r,
+                             struct read *x);
 /* Repeats that check for a GET that has waited since. Returns false if it might
  * find a part of a transaction now. */
-bool participant_allows_get(const struct replica *r, struct read *x);
+bool participant_allows_get(const struct shard *s, const struct replica *r,
+                            struct read *x);
 
 /* ---- for the shard ---- */
 

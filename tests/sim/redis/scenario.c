@@ -71,6 +71,8 @@ static void make_rare(struct cluster_options *o)
     o->level = rare_trial_of(o->seed)->level;
     if (rare_trial_of(o->seed)->workload != APP_listings)
         o->groups = MAX_OF(o->groups, 2u);
+    if (rare_trial_of(o->seed)->workload == APP_triples && !o->entry_bytes)
+        o->entry_bytes = 2400; /* so that its padding reaches the slow lane */
     o->view_bytes = 0; /* a command must fit within this limit */
 }
 

@@ -64,3 +64,27 @@ def bystanders_outwait_a_large_transaction():
         for job in jobs:
             job.result()
         expect(int(c.get("{a}n")) == INCREMENTS * len(c.nodes), "each once")
+
+
+@test(plain="it speaks plain HTTP")
+def reads_of_other_keys_pass_a_slow_transaction():
+    """Breaks if a read on any port waits for the lock of its slot, although the
+    transaction does not use its key."""
+    endless = ("redis.call('mset', KEYS[1], 1, KEYS[2], 1) "
+               "redis.log(redis.LOG_WARNING, 'locked') while true do end")
+    large = "v" * 300_000  # so that it starts in the slow lane
+    with Cluster(1, 2, options=["--http-api"]) as c:
+        node = c.nodes[1]
+        r, slow = Resp(node.redis_port), Resp(node.redis_port)
+        web = http.client.HTTPConnection(node.host, node.http_port, 60)
+        r.ask("MSET", "{a}other", "a", "{b}other", "b")
+        slow.send("EVAL", endless, 2, "{a}n", "{b}n", large)
+        wait_until(lambda: "script_says" in node.said(), 30, "locks")
+        web.request("GET", "/v1/kv/%7Ba%7Dother")
+        read = [web.getresponse().read(), c.get("{a}other"),
+                *r.pipeline([("GET", "{a}other"), ("STRLEN", "{b}other"),
+                             ("MGET", "{a}other", "{b}other", "{b}absent")])]
+        expect(read == [b"a", b"a", b"a", 1, [b"a", b"b", None]], f"{read}")
+        wait_until(lambda: r.ask("SCRIPT", "KILL") == "OK", 4, "it still runs")
+        expect("killed" in slow.read(), "it is killed")
+        web.close()

@@ -1,0 +1,234 @@
+/* test_passing_reads.c - reads that pass the locks of a slow round. The test is
+ * the coordinator, and all its keys are in the slot of Y. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "node/core/txn/participant.h"
+#include "node/machine/calls/read_call.h"
+#include "proto/op/absence.h"
+
+#define ROUND (ROUND_SLOW_LANE | 5)
+
+enum { SOON_MS = 30 }; /* a test ends before its locks are resolved */
+
+static const char *key(char letter)
+{
+    static char keys[26][8];
+
+    snprintf(keys[letter - 'a'], sizeof keys[0], "{%s}%c", Y, letter);
+    return keys[letter - 'a'];
+}
+
+static struct told *lock_name(uint64_t round, struct buf *name)
+{
+    struct buf value = {0};
+
+    lock_request_begin((struct round_id){round, 1}, LOCK_NAMED, &value);
+    lock_item_encode(&(struct lock_item){0, buf_slice(name)}, &value);
+    buf_release(name);
+    return tell_group(Y, OP_LOCK, &value);
+}
+
+static void lock_key(uint64_t round, char letter)
+{
+    assert_int_not_equal(lock(round, key(letter))[0], '!');
+}
+
+static struct told *get(unsigned conn, char letter)
+{
+    return ask(leader_of(Y), conn, on_key(OP_GET, key(letter)), 0);
+}
+
+static PRINTF(2, 3) struct told *call(unsigned conn, const char *format, ...)
+{
+    char line[64];
+    va_list list;
+
+    va_start(list, format);
+    vsnprintf(line, sizeof line, format, list);
+    va_end(list);
+    return ask(leader_of(Y), conn, typed_call(line, &room), 0);
+}
+
+static const char *soon(struct told *x)
+{
+    trial_run(&sim, SOON_MS);
+    return x->answered ? x->text : "waits";
+}
+
+static void finish(uint32_t chunk, char letter)
+{
+    text_of(commit(ROUND, Y, chunk, chunk + 1, multi("incr %s", key(letter))));
+}
+
+/* Sets a, b and c to 1, and locks their slot in the name of a. */
+static void begin(void)
+{
+    text_of(call(0, "mset %s 1 %s 1 %s 1", key('a'), key('b'), key('c')));
+    lock_key(ROUND, 'a');
+}
+
+CROSSING_TEST(only_reads_of_named_keys_wait)
+{
+    struct told *a, *b, *both, *write;
+
+    begin();
+    assert_string_equal(soon(get(1, 'b')), "1");
+    lock_key(ROUND, 'b');
+    text_of(commit(ROUND, Y, 0, 2, multi("incr %s", key('a'))));
+    a = get(1, 'a');
+    b = get(2, 'b');
+    both = call(3, "mget %s %s", key('c'), key('b'));
+    write = call(4, "incr %s", key('e'));
+    assert_string_equal(soon(get(5, 'c')), "1");
+    assert_string_equal(soon(call(5, "exists %s %s", key('c'), key('d'))), "1");
+    assert_false(a->answered || b->answered || both->answered ||
+                 write->answered);
+    finish(1, 'b');
+    assert_string_equal(text_of(a), "2");
+    assert_string_equal(text_of(b), "2");
+    assert_string_equal(text_of(both), "['1' '2']");
+}
+
+CROSSING_TEST(a_read_stays_behind_its_connection)
+{
+    struct told *after_read, *after_write;
+
+    begin();
+    get(1, 'a');
+    after_read = get(1, 'b');
+    call(2, "incr %s", key('c'));
+    after_write = get(2, 'c');
+    assert_string_equal(soon(get(3, 'b')), "1");
+    assert_false(after_read->answered || after_write->answered);
+    finish(0, 'a');
+    assert_string_equal(text_of(after_read), "1");
+    assert_string_equal(text_of(after_write), "2");
+}
+
+CROSSING_TEST(a_read_of_computed_keys_waits)
+{
+    begin();
+    assert_string_equal(soon(call(1, "sort_ro %s get {%s}*", key('d'), Y)),
+                        "waits");
+    finish(0, 'a');
+}
+
+/* Would break: a read sees half of a flush, or a listed key's old value. */
+CROSSING_TEST(no_read_passes_a_round_that_has_listed_keys)
+{
+    struct buf prefix = {0}, name = {0};
+
+    begin();
+    layout_data_key_append(&prefix, 0, slice_str("other"));
+    lock_list_encode(&(struct lock_list){LOCK_LIST, 0, buf_slice(&prefix)},
+                     &name);
+    buf_release(&prefix);
+    assert_int_not_equal(text_of(lock_name(ROUND, &name))[0], '!');
+    assert_string_equal(soon(get(1, 'b')), "waits");
+    finish(0, 'b');
+}
+
+CROSSING_TEST(the_next_round_has_its_own_keys)
+{
+    begin();
+    finish(0, 'a');
+    lock_key(ROUND + 1, 'b');
+    assert_string_equal(soon(get(1, 'a')), "2");
+    assert_string_equal(soon(get(1, 'b')), "waits");
+    text_of(commit(ROUND + 1, Y, 0, 1, multi("incr %s", key('b'))));
+}
+
+/* Would break: the new leader knows only the keys that were named to it. */
+CROSSING_TEST(no_read_passes_locks_from_before_a_leader_change)
+{
+    struct sim_node *old = leader_of(Y);
+    struct shard *s = old->loops[0].shard;
+    struct replica *r = replica_of(Y);
+    struct told *a;
+
+    begin();
+    assert_int_equal(group_transfer(r->raft, s->now, 0, &s->raft_fx),
+                     STATUS_OK);
+    cluster_carry(&sim.c, old, r);
+    while (leader_of(Y) == old)
+        trial_run(&sim, 1);
+    trial_run(&sim, SOON_MS);
+    lock_key(ROUND, 'b');
+    a = get(1, 'a');
+    assert_string_equal(soon(a), "waits");
+    finish(0, 'a');
+    assert_string_equal(text_of(a), "2");
+}
+
+/* Would break: a key that a read saw expired at the former leader returns. */
+CROSSING_TEST(a_grant_waits_for_the_entries_of_earlier_leaders)
+{
+    struct replica *r = replica_of(Y);
+    const uint64_t floor = r->lead_floor;
+    struct buf name = {0};
+    struct told *grant;
+
+    begin();
+    layout_data_key_append(&name, 0, slice_str(key('b')));
+    grant = lock_name(ROUND, &name);
+    r->lead_floor = r->applied + 1;
+    assert_string_equal(soon(grant), "waits");
+    r->lead_floor = floor;
+    finish(0, 'a');
+}
+
+/* A frontend may hold a read back after it has passed the locks. */
+CROSSING_TEST(a_late_read_notices_that_its_key_was_named)
+{
+    const struct shard *s = leader_of(Y)->loops[0].shard;
+    struct replica *r = replica_of(Y);
+    uint8_t name[16];
+    struct read x = {.op = OP_GET, .key = name,
+                     .key_size = LAYOUT_DATA_PREFIX_BYTES + 4,
+                     .slot = slot_of(slice_str(Y))};
+    struct read_call look = {0};
+
+    layout_data_key(name, 0, slice_str(key('b')));
+    begin();
+    x.partial = r->machine.locks.partial;
+    assert_true(participant_allows_get(s, r, &x));
+    assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_OK);
+    assert_null(look.locked);
+    lock_key(ROUND, 'b');
+    assert_false(participant_allows_get(s, r, &x));
+    assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_OK);
+    assert_non_null(look.locked);
+    finish(0, 'b');
+}
+
+/* Would break: the key is swept after the WATCH, which aborts the EXEC. */
+CROSSING_TEST(a_watch_of_an_expired_key_waits_for_its_sweep)
+{
+    struct operation o = on_key(OP_GET, key('d'));
+    struct told *watch;
+
+    text_of(call(0, "set %s 1 px 100", key('d')));
+    begin();
+    trial_run(&sim, 100);
+    assert_string_equal(soon(get(1, 'd')), "!NOT_FOUND");
+    o.flags = OPERATION_ABSENCE;
+    watch = ask(leader_of(Y), 1, o, 0);
+    assert_string_equal(soon(watch), "waits");
+    finish(0, 'a');
+    assert_string_equal(text_of(watch), "!NOT_FOUND");
+    trial_run(&sim, 2000);
+    assert_true(key_state_holds(key_state_of(&watch->r), &done(Y, o)->r));
+}
+
+static int start_below_level(void **state UNUSED)
+{
+    crossing_begin_at(3, LEVEL_OF_KEY_LOCKS - 1);
+    return 0;
+}
+
+TEST_WITH(below_its_level_reads_wait, start_below_level, crossing_end)
+{
+    begin();
+    assert_string_equal(soon(get(1, 'b')), "waits");
+    finish(0, 'a');
+}
