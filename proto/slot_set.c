@@ -1,8 +1,6 @@
 /* slot_set.c - see slot_set.h. */
 #include "proto/slot_set.h"
 
-#include "proto/slot_set_ops.h"
-
 enum { RUN_BYTES = 4 };
 
 static uint64_t word_at(const struct slot_set *s, unsigned slot)

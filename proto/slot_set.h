@@ -40,4 +40,12 @@ void slot_set_encode(const struct slot_set *s, struct buf *out);
 MUST_CHECK enum status slot_set_decode(struct slice bytes,
                                        struct slot_set *out);
 
+/* Combine `s` with a bitmap of the same layout. Without `restrict`, the
+ * compiler would go byte by byte. */
+void slot_set_unite(struct slot_set *restrict s, const uint8_t *restrict bits);
+void slot_set_intersect(struct slot_set *restrict s,
+                        const uint8_t *restrict bits);
+void slot_set_subtract(struct slot_set *restrict s,
+                       const uint8_t *restrict bits);
+
 #endif

@@ -23,7 +23,7 @@
 #include "proto/op/absence.h"
 #include "proto/op/staging.h"
 #include "proto/slot.h"
-#include "proto/slot_set_ops.h"
+#include "proto/slot_set.h"
 
 enum {
     RESOLVE_EVERY_MS = 250,

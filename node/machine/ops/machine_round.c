@@ -9,7 +9,7 @@
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
-#include "proto/slot_set_ops.h"
+#include "proto/slot_set.h"
 
 static bool decisions_are_whole(struct slice value)
 {

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "node/store/layout.h"
-#include "proto/slot_set_ops.h"
+#include "proto/slot_set.h"
 
 enum { FORMAT = 1, FORMAT_WITH_CUTS = 2, KEY_BYTES_QUICK = 5, KEY_BYTES = 6 };
 

@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
-#include "proto/slot_set_ops.h"
+#include "proto/slot_set.h"
 
 static void assert_round_trip(const struct slot_set *s, size_t bytes_max)
 {
