@@ -42,10 +42,10 @@ void shard_options_complete(struct shard_options *o)
         o->forwards_bytes_max = budget(BUDGET_FORWARDS);
     if (!o->tail_bytes_max)
         o->tail_bytes_max = budget(BUDGET_ENTRY_CACHE);
-    if (!o->group_flush_bytes)
-        o->group_flush_bytes = 32u << 20;
     if (!o->node_flush_bytes)
         o->node_flush_bytes = budget(BUDGET_UNFLUSHED_LOG);
+    if (!o->group_flush_bytes)
+        o->group_flush_bytes = o->node_flush_bytes;
     if (!o->log_trailing)
         o->log_trailing = LOG_TRAILING;
     if (!o->uses_bytes_max)

@@ -41,10 +41,12 @@ static struct store_env_options with_defaults(
         o.cache_bytes = 64 * MIB;
     if (!o.row_cache_bytes)
         o.row_cache_bytes = 128 * MIB;
-    if (!o.group_flush_bytes)
-        o.group_flush_bytes = 32 * MIB;
     if (!o.node_flush_bytes)
         o.node_flush_bytes = 128 * MIB;
+    /* The other half takes a busy store's writes during its flush. */
+    if (!o.group_flush_bytes)
+        o.group_flush_bytes =
+            MIN_OF(MAX_OF(o.node_flush_bytes / 2, 32 * MIB), 128 * MIB);
     if (!o.flush_threads)
         o.flush_threads = 1;
     if (!o.compaction_threads)

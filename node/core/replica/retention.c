@@ -18,6 +18,7 @@ enum {
      * be half empty. */
     ENTRY_MEMORY_BYTES = 128,
     REWRITE_ENTRIES_MAX = 8192,
+    REWRITE_BYTES_MAX = 8 << 20,
     /* Time that a reconnected member is assumed to need to catch up. */
     CATCH_UP_MS = 30000,
     /* The assumed cost of a snapshot: a fixed part, and its rate. */
@@ -95,7 +96,7 @@ bool retention_is_large(const struct shard *s, const struct replica *r)
     uint64_t bytes = group_retained_bytes(r->raft);
 
     return bytes && retention_of(s, r).time.ms &&
-           (bytes > s->o.group_flush_bytes / 4 ||
+           (bytes > REWRITE_BYTES_MAX || bytes > s->o.group_flush_bytes / 4 ||
             bytes * s->map->n_groups > s->o.node_flush_bytes ||
             r->flushed > group_first(r->raft) + REWRITE_ENTRIES_MAX);
 }

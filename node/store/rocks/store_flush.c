@@ -129,18 +129,21 @@ static double gone(uint64_t at, uint64_t from, uint64_t to)
     return at >= to ? 1 : (double)(at - from) / (double)(to - from);
 }
 
-/* None when somebody waits for it, when what comes in meanwhile is enough for
- * the next flush of this store (as much again, and writes stall), or has taken
- * a sixteenth of the node's budget: a flush is as fast as it has to be. */
+/* A flush is as fast as it has to be. It does not rest when somebody waits for
+ * it, or when the writes since its start are enough for the store's next flush.
+ * Overwrites count too, because they lengthen the log. Nor does it rest when
+ * the node exceeds its budget by a margin, which grows with the flush. */
 unsigned store_flush_rest_us(struct store *s)
 {
     const struct store_env_options *o = &s->env->options;
     uint64_t all = atomic_load(&s->env->active_bytes) +
                    atomic_load(&s->env->flushing_bytes);
-    double of_node = gone(all, o->node_flush_bytes,
-                          o->node_flush_bytes + o->node_flush_bytes / 16);
-    double of_group =
-        gone(atomic_load(&s->table_bytes), 0, o->group_flush_bytes);
+    uint64_t budget = o->node_flush_bytes;
+    uint64_t size = MIN_OF(atomic_load(&s->flushing_bytes), budget / 2);
+    uint64_t written =
+        MAX_OF(atomic_load(&s->table_bytes), atomic_load(&s->unflushed_bytes));
+    double of_node = gone(all, budget, budget + MAX_OF(size / 2, budget / 16));
+    double of_group = gone(written, 0, o->group_flush_bytes);
 
     if (atomic_load(&s->env->hurry) || atomic_load(&s->closing) ||
         store_now_ms() < atomic_load(&s->reclaim.urgent_until_ms))

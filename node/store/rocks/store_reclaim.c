@@ -52,7 +52,8 @@ enum {
     INDEX_SAMPLE = 1024, /* only every n-th delete from an index is recorded */
     TOMBSTONES_MIN = 32768,    /* fewest tombstones that justify a compaction */
     STEP_BYTES = 512,    /* bytes of rewriting that one tombstone justifies */
-    WHOLE_FLUSHES = 8,   /* this and the next two: see struct compaction_plan */
+    WHOLE_FLUSHES = 8, /* this and the next three: see struct compaction_plan */
+    WHOLE_BYTES_MAX = 256 << 20,
     KEY_BYTES = 16 << 10,
     LEAST_BYTES = 1 << 20,
     SEARCHED_KEYS = 4,   /* in a row, by search_hidden() */
@@ -262,10 +263,10 @@ static void compact_keys(void *arg, struct slice first, struct slice last)
 static void compact_deleted(struct pass *p, struct deleted_keys *d)
 {
     struct store_env *e = p->store->env;
+    const uint64_t whole = MIN_OF(WHOLE_FLUSHES * e->options.group_flush_bytes,
+                                  (uint64_t)WHOLE_BYTES_MAX);
     const struct compaction_plan plan = {
-        .whole_bytes = atomic_load(&e->space_scarce)
-                           ? UINT64_MAX
-                           : WHOLE_FLUSHES * e->options.group_flush_bytes,
+        .whole_bytes = atomic_load(&e->space_scarce) ? UINT64_MAX : whole,
         .key_bytes = p->bodies ? 2 * (uint64_t)VALUE_BYTES_MAX : KEY_BYTES,
         .least_bytes = LEAST_BYTES,
         .size = size_of_keys,

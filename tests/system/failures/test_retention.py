@@ -5,6 +5,8 @@ from harness import test
 from monitoring.test_alarms import metric
 from upgrades.test_mixed_releases import THIRD, build_release, change
 
+SMALL_FLUSHES = ("--memory-mib", "256")  # at 32 MiB
+
 
 def write(c, turn):
     """Writes enough to cause a flush, but less than the lowest retention
@@ -27,7 +29,7 @@ def expect_no_snapshot(node):
 def a_rolling_restart_copies_no_store():
     """Breaks if a leader or follower drops the log that a paused or stopped
     node needs, forgets it in a restart, or never releases it."""
-    with Cluster(3, 1) as c:
+    with Cluster(3, 1, options=SMALL_FLUSHES) as c:
         hammers = [write(c, 0)]
         for away in c.nodes:
             others = [n for n in c.nodes if n != away]
@@ -50,7 +52,7 @@ def release_3_catches_up_from_a_retained_log():
     """Breaks if release 3 gets entries that it cannot decode, or if a
     downgrade fails."""
     build_release(3)
-    with Cluster(3, 1, start=False) as c:
+    with Cluster(3, 1, start=False, options=SMALL_FLUSHES) as c:
         c.nodes[3].daemon = THIRD
         c.start()
         hammers = [write(c, 0)]

@@ -220,6 +220,23 @@ TEST(many_replicas_are_flushed_until_it_is_enough)
     effects_release(&fx);
 }
 
+/* Would break: a busy group's short-lived keys reach its files, although the
+ * loop could hold more log. */
+TEST(one_group_may_use_the_whole_flush_budget)
+{
+    struct effects fx = {0};
+    struct shard *s = many_replicas(&fx);
+
+    assert_int_equal(s->o.group_flush_bytes, s->o.node_flush_bytes);
+    s->replicas[7]->applied = 5;
+    s->replicas[7]->unflushed_bytes = s->o.node_flush_bytes - 1;
+    assert_int_equal(sweep(s, &fx, 6, EFFECT_FLUSH), 0);
+    s->replicas[7]->unflushed_bytes++;
+    assert_int_equal(sweep(s, &fx, 6, EFFECT_FLUSH), 1);
+    shard_free(s);
+    effects_release(&fx);
+}
+
 /* Would break: shard_find() would give what was freed. */
 TEST(a_dropped_replica_is_not_found)
 {

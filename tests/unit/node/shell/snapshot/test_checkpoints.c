@@ -29,6 +29,7 @@ static int setup(void **state)
     struct fixture *f = xcalloc(1, sizeof *f);
     char endpoints[128], out[1024];
 
+    setenv("COATCHECKD_MEMORY_MIB", "256", 1); /* for flushes at 32 MiB */
     for (unsigned i = 0; i < NODES; i++) {
         f->d[i] = daemon_new();
         daemon_start(f->d[i]);

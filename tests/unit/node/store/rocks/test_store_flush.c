@@ -318,6 +318,36 @@ TEST(a_flush_rests_the_less_the_more_comes_in_meanwhile)
     fixture_release(&f);
 }
 
+/* Would break: a busy store is flushed early although the node has room, or so
+ * late that the writes during its flush exceed the node's budget. */
+TEST(a_store_may_take_half_of_the_nodes_budget)
+{
+    static const uint64_t mib[][2] = {{16, 32}, {128, 64}, {1024, 128}};
+
+    for (unsigned i = 0; i < ARRAY_LEN(mib); i++) {
+        struct store_env *e = store_env_new(
+            &(struct store_env_options){.node_flush_bytes = mib[i][0] << 20});
+        assert_int_equal(e->options.group_flush_bytes, mib[i][1] << 20);
+        store_env_free(e);
+    }
+}
+
+/* Would break: a slow flush beside overwrites, which do not grow the table,
+ * leaves gigabytes of log to replay. */
+TEST(overwrites_hurry_a_flush)
+{
+    struct store_env_options options = {.group_flush_bytes = 1 << 20};
+    struct fixture f;
+
+    fixture_init(&f, &options);
+    fixture_open(&f);
+    for (unsigned i = 0; i < 15; i++)
+        put_many(f.store, "a", 100);
+    assert_true(atomic_load(&f.store->table_bytes) < 1 << 20);
+    assert_int_equal(store_flush_rest_us(f.store), 0);
+    fixture_release(&f);
+}
+
 struct rested {
     struct store *store;
     atomic_uint us;
@@ -329,6 +359,32 @@ static void note_rest(enum store_flush_step step, void *arg)
 
     if (step == STORE_FLUSH_WRITING)
         r->us = store_flush_rest_us(r->store);
+}
+
+/* Would break: a large flush runs at full speed for seconds, because the node
+ * is slightly above its budget. */
+TEST(a_large_flush_still_rests_near_the_nodes_budget)
+{
+    struct rested r = {0};
+    struct store_env_options options = {.node_flush_bytes = 4 << 20,
+                                        .on_flush_step = note_rest,
+                                        .flush_step_arg = &r};
+    struct fixture f;
+
+    fixture_init(&f, &options);
+    fixture_open(&f);
+    r.store = f.store;
+    /* Up to an eighth above the budget. */
+    for (unsigned i = 0; atomic_load(&f.store->active_bytes) < 9 << 19; i++) {
+        char prefix[16];
+        snprintf(prefix, sizeof prefix, "p%u-", i);
+        put_many(f.store, prefix, 50);
+    }
+    assert_int_equal(store_flush_begin(f.store), STATUS_OK);
+    while (store_flush_busy(f.store))
+        usleep(1000);
+    assert_true(r.us > 0);
+    fixture_release(&f);
 }
 
 /* Would break: a checkpoint or a stop would wait for rests. */
