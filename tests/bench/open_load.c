@@ -14,8 +14,10 @@
  * the load runs --alone.
  *
  * A phase prints a line with the fields of overload.py's Phase. If its replies
- * are still missing at the time limit, it is the last. */
+ * are still missing at the time limit, it is the last. SIGUSR1 ends a phase
+ * early. */
 #include <fcntl.h>
+#include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -62,6 +64,12 @@ static struct connection *all; /* the bystanders are last */
 static long n, depth, histogram[BUCKETS];
 static int poller;
 static bool alone;
+static volatile sig_atomic_t ends_early;
+
+static void end_early(int signal_number)
+{
+    ends_early = signal_number;
+}
 
 static void require(bool condition, const char *otherwise)
 {
@@ -234,8 +242,10 @@ static bool run(double rate, double seconds)
                            1 + (long)((rate - 1) / WRITES_PER_SECOND)};
     for (long i = 0; rate <= 0 && i < n; i++)
         ask(&all[i], depth);
-    for (; t < phase.end; serve())
+    for (; t < phase.end && !ends_early; serve())
         offer(t = now());
+    phase.end = t < phase.end ? t : phase.end;
+    ends_early = 0;
     for (long i = 0; i < n; i++) /* what the kernel has taken in time */
         offered += (double)all[i].sent / (double)all[i].size;
     offered /= (t = now()) - phase.began;
@@ -284,6 +294,7 @@ int main(int argc, char **argv)
             "usage: [--alone] PORT[:CA_FILE] CONNECTIONS DEPTH KEYS REPLIES "
             "RATE SECONDS... < REQUEST");
     prctl(PR_SET_TIMERSLACK, 1); /* the default would add 50 us */
+    signal(SIGUSR1, end_early);
     ring = make_ring(request, size, atol(argv[4]));
     all = calloc((size_t)n + BYSTANDERS, sizeof *all);
     require(all, "out of memory");

@@ -9,7 +9,7 @@
 #                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
 #                             cloud|cuts|soak|order|ycsb|kvrocks|documents|
-#                             overload|percentiles|peers|all]
+#                             overload|percentiles|peers|flushes|all]
 #                            [OPTION...]
 #
 #   figures    throughput, latency, server CPU per operation (default)
@@ -26,7 +26,8 @@
 #   snapshot   how fast a replica that was away for long gets its store
 #   scale      what an operation costs with 64 groups, as a ratio to three
 #   moves      how fast slots go to another group, and what clients feel of it
-#   backup     keys a second into a backup, and back into a new cluster
+#   backup     keys a second into a backup and back, and the p99 beside it
+#   flushes    CPU and compaction bytes of pipelined jobs; not part of all
 #   console    the CPU that an open console costs
 #   idle       what idle nodes cost, and reads in the minutes after a bulk load
 #   secure     what TLS, logins and a scrape cost
@@ -66,7 +67,7 @@ what=figures
 case ${1:-} in
 figures | operations | data | failover | members | restart | jobs | \
     bystanders | limits | listing | resume | cloud | cuts | hit_ratio | \
-    instructions | soak | overload | percentiles | peers | \
+    instructions | soak | overload | percentiles | peers | flushes | \
     archive | images | replay | streams | switchover | idle_archive | \
     console | data_types | transactions | rest | latency | nodes | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
