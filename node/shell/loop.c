@@ -654,6 +654,6 @@ void loop_init(struct loop *l, struct node *n, unsigned index)
     l->stores = stores_new(l);
     l->checkpoints = checkpoints_new(l);
     l->installs = installs_new(l);
-    l->backups = backups_new();
+    l->backups = backups_new(l);
     turns_init(&l->turns, l->uv, turn, l);
 }

@@ -20,6 +20,7 @@
 
 enum {
     SYNC_BYTES = 64 << 20, /* sync interval; bounds the final fsync */
+    PAGE_BYTES = 4096,     /* of the kernel's cache */
     NAME_BYTES = 32,
     PREFETCH_CHUNKS = 3,
 };
@@ -318,7 +319,7 @@ bool backup_writer_begin(struct backup_writer *w)
     char name[NAME_BYTES];
 
     w->row.chunks = w->level = 0;
-    w->row.keys = w->row.bytes = w->unsynced = 0;
+    w->row.keys = w->row.bytes = w->unsynced = w->sent = 0;
     next_chunk(w);
     if (storage_is_remote(w->dir->storage))
         return true;
@@ -369,11 +370,28 @@ static bool write_chunk(struct backup_writer *w, unsigned flags)
     return true;
 }
 
+/* Sends about `bytes` more of the file to the disk, without waiting. A sync of
+ * many chunks at once would delay the log of a node on that disk. Errors show
+ * in the next sync. */
+static void write_behind(struct backup_writer *w, size_t bytes)
+{
+    /* Whole pages, so that the next chunk does not wait for one of them. */
+    const uint64_t end = MIN_OF(w->sent + bytes + PAGE_BYTES, w->row.bytes) /
+                         PAGE_BYTES * PAGE_BYTES;
+
+    if (w->fd < 0 || end <= w->sent)
+        return;
+    (void)sync_file_range(w->fd, (off_t)w->sent, (off_t)(end - w->sent),
+                          SYNC_FILE_RANGE_WRITE);
+    w->sent = end;
+}
+
 bool backup_writer_add(struct backup_writer *w, struct slice items,
                        unsigned keys)
 {
     const unsigned level = copy_items_level(items);
 
+    write_behind(w, items.size);
     buf_append(&w->chunk, items.data, items.size);
     w->row.keys += keys;
     w->level = MAX_OF(w->level, level);

@@ -47,6 +47,7 @@ struct backup_writer {
     /* The caller sets the group and view fields; the writer sets the rest. */
     struct backup_group row;
     uint64_t unsynced;
+    uint64_t sent;       /* bytes whose writeback has started */
     unsigned level;      /* that its items need */
 };
 /* Creates or truncates the file. w->dir and w->row.group must be set. */

@@ -2,13 +2,17 @@
 #include "node/shell/store/backups.h"
 
 #include <stdlib.h>
+#include <time.h>
 
+#include "node/core/backup_pace.h"
 #include "node/machine/machine.h"
 #include "node/machine/move/copy_run.h"
+#include "node/shell/background.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/move_reader.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
+#include "node/store/rocks/patient.h"
 #include "node/store/store.h"
 #include "node/store/store_view.h"
 #include "proto/backup/backup.h"
@@ -22,11 +26,15 @@ struct kept_view {
     unsigned jobs;  /* worker jobs that are reading the view */
     bool dropped;   /* hidden from find(); freed when `jobs` reaches 0 */
     instant until;
+    instant asked_at; /* when its latest job was requested */
 };
 
 struct backups {
     struct kept_view *first;
     uint64_t last_id;
+    struct background paced; /* the pages that yield to clients */
+    struct rate_limit pace;  /* counts microseconds instead of bytes */
+    uint64_t owed_us;        /* for finished pages; the next one pays it */
 };
 
 struct backup_job {
@@ -36,11 +44,17 @@ struct backup_job {
     struct backup_request ask; /* the shard owns `ask.at` until the reply */
     struct buf page;
     size_t begin;          /* offset of the reply in `page` */
+    struct background_job paced; /* runs a paced page instead of `job` */
+    uint64_t cpu_us;
 };
 
-struct backups *backups_new(void)
+struct backups *backups_new(struct loop *l)
 {
-    return xcalloc(1, sizeof(struct backups));
+    struct backups *b = xcalloc(1, sizeof *b);
+
+    b->pace.rate = 1000000;
+    background_init(&b->paced, l->uv, &b->pace);
+    return b;
 }
 
 static void touch(struct kept_view *k)
@@ -82,8 +96,7 @@ static enum status read_page(struct backup_job *j)
 {
     const struct copy_request ask = {.move = 1, .pass = 1, .owned = true,
                                      .at = j->ask.at, .known = j->ask.known,
-                                     .bytes = j->ask.bytes ? j->ask.bytes
-                                                           : BACKUP_PAGE_BYTES};
+                                     .bytes = j->ask.bytes};
     struct copy_walk walk = {.view = j->job.view};
     const struct copy_source from = copy_walk_begin(&walk);
     enum status st = copy_walk_end(&walk, copy_run(&from, &ask, &j->page));
@@ -103,6 +116,26 @@ static enum status work(void *job)
     struct backup_job *j = job;
 
     return j->ask.what == BACKUP_PAGE ? read_page(j) : describe(j);
+}
+
+static uint64_t thread_cpu_us(void)
+{
+    struct timespec t = {0};
+
+    clock_gettime(CLOCK_THREAD_CPUTIME_ID, &t);
+    return (uint64_t)t.tv_sec * 1000000 + (uint64_t)t.tv_nsec / 1000;
+}
+
+static void paced_work(struct background_job *task)
+{
+    struct backup_job *j = CONTAINER_OF(task, struct backup_job, paced);
+    const uint64_t began_us = thread_cpu_us();
+    const bool patient = patient_begin();
+
+    j->job.status = read_page(j);
+    if (patient)
+        patient_end();
+    j->cpu_us = thread_cpu_us() - began_us;
 }
 
 /* ---- replies ---- */
@@ -134,6 +167,26 @@ static void done(void *job)
     buf_release(&j->page);
 }
 
+static void paced_done(struct background_job *task)
+{
+    struct backup_job *j = CONTAINER_OF(task, struct backup_job, paced);
+
+    j->job.l->backups->owed_us +=
+        backup_pace_period_us(j->cpu_us, j->page.size);
+    done(j);
+    store_view_unref(j->job.view);
+    free(j);
+}
+
+static void start_paced(struct backups *b, struct backup_job *j)
+{
+    j->ask.bytes = MIN_OF(j->ask.bytes, (uint32_t)BACKUP_PACE_PAGE_BYTES);
+    j->paced = (struct background_job){.bytes = b->owed_us, .run = paced_work,
+                                       .done = paced_done};
+    b->owed_us = 0;
+    background_add(&b->paced, &j->paced);
+}
+
 static void begin(struct loop *l, const struct effect *e,
                   struct kept_view *k, const struct backup_request *ask)
 {
@@ -146,13 +199,19 @@ static void begin(struct loop *l, const struct effect *e,
     j->kept = k;
     j->token = e->scan.token;
     j->ask = *ask;
+    if (!ask->bytes)
+        j->ask.bytes = BACKUP_PAGE_BYTES;
     if (ask->what != BACKUP_PAGE) {
         store_stats(store_view_store(k->view), &stats);
         j->keys = stats.keys_estimate;
     }
     k->jobs++;
     touch(k);
-    view_job_start(&j->job);
+    if (ask->what == BACKUP_PAGE && backup_pace_applies(l->shard, k->asked_at))
+        start_paced(l->backups, j);
+    else
+        view_job_start(&j->job);
+    k->asked_at = node_now();
 }
 
 /* ---- the list of views ---- */

@@ -1,5 +1,5 @@
 /* backups.h - holds the store views that backups read, and serves their pages
- * on workers. See proto/backup/backup.h.
+ * on workers. See proto/backup/backup.h and node/core/backup_pace.h.
  *
  * A view pins its store's memory and old versions on disk. So a group has at
  * most BACKUPS_MAX views, and each is released after BACKUP_IDLE_MS without a
@@ -13,7 +13,7 @@ struct loop;
 
 enum { BACKUPS_MAX = 4 };
 
-struct backups *backups_new(void);
+struct backups *backups_new(struct loop *l);
 /* Opens, reads, renews or releases a view for a backup request. Replies with
  * EVENT_SCANNED. */
 void backups_serve(struct loop *l, const struct effect *e);

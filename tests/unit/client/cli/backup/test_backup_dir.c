@@ -3,6 +3,7 @@
 #include <dirent.h>
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -57,6 +58,38 @@ static enum backup_read read_first(const char *path, unsigned *good, char *why)
 }
 
 #define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
+
+static off64_t sent_bytes, largest_piece;
+
+int sync_file_range(int fd UNUSED, off64_t at, off64_t bytes,
+                    unsigned flags UNUSED)
+{
+    sent_bytes = at == sent_bytes ? at + bytes : 0;
+    largest_piece = MAX_OF(largest_piece, bytes);
+    return 0;
+}
+
+/* Breaks if a file reaches the disk in one burst, which delays the log of a
+ * node on the same disk. */
+FIXTURE_TEST(a_file_goes_to_the_disk_piece_by_piece)
+{
+    struct backup_dir d;
+    struct backup_writer w = {.dir = &d, .fd = -1, .row.group = 1};
+    struct buf page = {0};
+
+    while (page.size < 100000)
+        made_item(&page, "key", 1, "some value");
+    sent_bytes = largest_piece = 0;
+    assert_true(backup_dir_make(&d, path_of(*state, "b")));
+    assert_true(backup_writer_begin(&w));
+    while (w.row.chunks < 2)
+        assert_true(backup_writer_add(&w, buf_slice(&page), 1));
+    assert_in_range(sent_bytes, BACKUP_CHUNK_BYTES, w.row.bytes);
+    assert_in_range(largest_piece, 1, 2 * page.size);
+    backup_writer_release(&w);
+    backup_dir_close(&d);
+    buf_release(&page);
+}
 
 /* Breaks if other users of the machine can read the data. */
 FIXTURE_TEST(only_its_owner_reads_it)

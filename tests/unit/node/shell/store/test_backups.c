@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "node/core/backup_pace.h"
 #include "node/shell/store/backups.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/copy_item.h"
@@ -143,6 +144,20 @@ FIXTURE_TEST(a_view_stays_as_it_was)
     assert_int_equal(ask_delete(*state, "another"), STATUS_OK);
     assert_int_equal(about(*state, BACKUP_DROP, v.id), STATUS_OK);
     assert_int_equal(about(*state, BACKUP_DROP, later.id), STATUS_OK);
+}
+
+/* Breaks if a backup keeps a core busy for many milliseconds at a time, beside
+ * clients. A whole page would hold all of this store. */
+FIXTURE_TEST(pages_are_small_while_clients_are_active)
+{
+    const struct backup_request b = {.what = BACKUP_PAGE, .group = 1,
+                                     .view = pin(*state).id};
+    struct slice page;
+
+    ask_must_set(*state, "k000", "k000");
+    assert_int_equal(ask(*state, &b, &page), STATUS_OK);
+    assert_in_range(page.size, 1, BACKUP_PACE_PAGE_BYTES);
+    assert_int_equal(about(*state, BACKUP_DROP, b.view), STATUS_OK);
 }
 
 /* Breaks if the views of crashed backups fill the disk. */
