@@ -46,7 +46,7 @@ struct shard_options {
     size_t read_key_bytes_max; /* of keys that are being read; 0: 32 MiB */
     size_t forwards_bytes_max; /* of requests passed on; 0: 32 MiB */
     size_t tail_bytes_max;    /* entry cache; 0: 64 MiB */
-    uint64_t group_flush_bytes; /* of log unflushed; 0: 32 MiB */
+    uint64_t group_flush_bytes; /* of log unflushed; 0: node_flush_bytes */
     uint64_t node_flush_bytes;  /* 0: 128 MiB */
     unsigned log_trailing;    /* flushed entries kept for slow followers;
                                  0: 4096 */

@@ -34,8 +34,8 @@ struct store_env_options {
                                   * 128 MiB, taken as they are read */
     bool cache_grows;            /* with the files, at the expense of the row
                                   * caches, to three quarters of both */
-    uint64_t group_flush_bytes;  /* a store wants a flush; default 32 MiB of
-                                  * table; see README.md */
+    uint64_t group_flush_bytes;  /* of table: a store wants a flush; default
+                                  * half of the next, from 32 to 128 MiB */
     uint64_t node_flush_bytes;   /* the largest one wants it; default 128 MiB */
     uint64_t write_rate_bytes;   /* all compactions, bytes per second;
                                   * default 0: unlimited */
