@@ -5,7 +5,8 @@
 
 enum {
     CLIENTS_MS = 100,
-    CPU_FACTOR = 3,     /* the workers get a third of a core */
+    CPU_FACTOR = 3,     /* the workers get at most a third of a core */
+    LATE_FACTOR = 4,    /* and at least a quarter of that */
     BYTES_PER_US = 100, /* large values cost more elsewhere than on a worker */
 };
 
@@ -14,7 +15,9 @@ bool backup_pace_applies(const struct shard *s, instant asked_at)
     return s->used_at.ms && s->used_at.ms + CLIENTS_MS > asked_at.ms;
 }
 
-uint64_t backup_pace_period_us(uint64_t cpu_us, size_t bytes)
+uint64_t backup_pace_period_us(uint64_t cpu_us, uint64_t late_us, size_t bytes)
 {
-    return MAX_OF(CPU_FACTOR * cpu_us, bytes / BYTES_PER_US);
+    const uint64_t cost_us = MIN_OF(cpu_us + late_us, LATE_FACTOR * cpu_us);
+
+    return MAX_OF(CPU_FACTOR * cost_us, bytes / BYTES_PER_US);
 }

@@ -2,8 +2,8 @@
  *
  * At full speed, the workers that read pages and the command that writes them
  * keep several cores busy, and the loop waits for one. So while clients are
- * active, pages are small, and a pause follows each. It depends on CPU time
- * rather than elapsed time, so that a busy machine cannot starve a backup.
+ * active, pages are small, and a pause follows each. It grows if the loop is
+ * late, but only fourfold, so that a busy machine cannot starve a backup.
  *
  * Pure. */
 #ifndef NODE_CORE_BACKUP_PACE_H
@@ -23,7 +23,8 @@ enum { BACKUP_PACE_PAGE_BYTES = 256 << 10 };
  * the time of the backup's previous request. */
 bool backup_pace_applies(const struct shard *s, instant asked_at);
 
-/* Returns the time to allot to a paced page, including its pause. */
-uint64_t backup_pace_period_us(uint64_t cpu_us, size_t bytes);
+/* Returns the time to allot to a paced page, including its pause. `late_us` is
+ * how long the finished page waited for the loop. */
+uint64_t backup_pace_period_us(uint64_t cpu_us, uint64_t late_us, size_t bytes);
 
 #endif

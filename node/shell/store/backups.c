@@ -45,7 +45,7 @@ struct backup_job {
     struct buf page;
     size_t begin;          /* offset of the reply in `page` */
     struct background_job paced; /* runs a paced page instead of `job` */
-    uint64_t cpu_us;
+    uint64_t cpu_us, ended_us;
 };
 
 struct backups *backups_new(struct loop *l)
@@ -136,6 +136,7 @@ static void paced_work(struct background_job *task)
     if (patient)
         patient_end();
     j->cpu_us = thread_cpu_us() - began_us;
+    j->ended_us = uv_hrtime() / 1000;
 }
 
 /* ---- replies ---- */
@@ -171,8 +172,8 @@ static void paced_done(struct background_job *task)
 {
     struct backup_job *j = CONTAINER_OF(task, struct backup_job, paced);
 
-    j->job.l->backups->owed_us +=
-        backup_pace_period_us(j->cpu_us, j->page.size);
+    j->job.l->backups->owed_us += backup_pace_period_us(
+        j->cpu_us, uv_hrtime() / 1000 - j->ended_us, j->page.size);
     done(j);
     store_view_unref(j->job.view);
     free(j);

@@ -54,6 +54,14 @@ TEST(only_clients_slow_a_backup_down)
  * they are small because little has changed. */
 TEST(both_work_and_size_earn_a_pause)
 {
-    assert_int_equal(backup_pace_period_us(2000, 1000), 6000);
-    assert_int_equal(backup_pace_period_us(100, 1000000), 10000);
+    assert_int_equal(backup_pace_period_us(2000, 0, 1000), 6000);
+    assert_int_equal(backup_pace_period_us(100, 0, 1000000), 10000);
+}
+
+/* Would break: a backup keeps its pace on a machine without a free core, or
+ * hardly advances there. */
+TEST(a_late_loop_lengthens_the_pause_up_to_a_limit)
+{
+    assert_int_equal(backup_pace_period_us(2000, 1000, 1000), 9000);
+    assert_int_equal(backup_pace_period_us(2000, 1000000, 1000), 24000);
 }
