@@ -4,7 +4,11 @@
  * calls step(). */
 #include "client/cli/backup/backup_create.h"
 
+#include <sched.h>
 #include <stdlib.h>
+#include <sys/resource.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "client/cli/backup/backup_proof.h"
 #include "client/cli/backup/backup_session.h"
@@ -27,6 +31,7 @@ enum {
     REST_FACTOR = 4,
     ASK_MS = 60000,       /* request timeout; allows for an election */
     DROP_VIEWS_MS = 1000,
+    SLICE_NS = 100000000, /* the longest that the kernel grants */
 };
 
 enum state {
@@ -665,9 +670,26 @@ static void drop_views(struct backup_job *x)
         session_turn(x->session);
 }
 
+/* Changes the thread's scheduling policy, if it is `from`. With SCHED_BATCH and
+ * a long time slice, a node on this machine preempts the command at once. */
+static void change_policy(int from, uint32_t to, uint64_t slice_ns)
+{
+    const struct { /* the kernel's struct sched_attr */
+        uint32_t size, policy;
+        uint64_t flags;
+        int32_t nice, priority;
+        uint64_t runtime, deadline, period;
+    } a = {.size = sizeof a, .policy = to, .runtime = slice_ns,
+           .nice = getpriority(PRIO_PROCESS, 0)};
+
+    if (sched_getscheduler(0) == from)
+        (void)syscall(SYS_sched_setattr, 0, &a, 0);
+}
+
 int backup_create(struct backup_create *t)
 {
     struct backup_job x = {.t = t};
+    const bool is_normal = sched_getscheduler(0) == SCHED_OTHER;
 
     if (!open_sessions(&x))
         return x.code;
@@ -682,7 +704,11 @@ int backup_create(struct backup_create *t)
     while (!x.over) {
         session_turn(x.session);
         announce_views(&x);
+        if (x.all) /* writes have resumed */
+            change_policy(SCHED_OTHER, SCHED_BATCH, SLICE_NS);
     }
+    if (is_normal)
+        change_policy(SCHED_BATCH, SCHED_OTHER, 0);
     progress_clear(&x.progress);
     drop_views(&x);
     if (!x.code)
