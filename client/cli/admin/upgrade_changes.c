@@ -22,6 +22,12 @@ static bool has_one_group(const struct cluster_map *map)
     return map->n_nodes > 1 && map->n_groups == 2; /* with the meta group */
 }
 
+static bool has_large_values(const struct cluster_map *map)
+{
+    return map->n_groups == 2 && map->group_bytes &&
+           map->value_limit.peak_steps;
+}
+
 static bool has_default_copies(const struct cluster_map *map)
 {
     return map->copies == COPIES_USUAL && map->n_nodes / 3 > COPIES_USUAL;
@@ -82,6 +88,8 @@ static const struct {
      "only 0.5.0 and later can restore new ones; dumps stay readable"},
     {LEVEL_OF_KEY_RANGES, NULL, "scripts",
      "a SCAN page may be short or empty before the last one, as in Redis"},
+    {LEVEL_OF_PAGED_SOURCES, has_large_values, "groups",
+     "the value limit was raised, so only `coatcheck group add` adds a second"},
 };
 
 static void add(json_t *list, const char *subject, const char *change)

@@ -88,6 +88,11 @@ TEST(only_this_clusters_changes_are_listed)
     map.n_nodes = 3;
     assert_true(lists(NULL, "standbys"));
     assert_true(lists(NULL, "follow-clients"));
+    map.n_groups = 2;
+    map.group_bytes = 1 << 30;
+    assert_false(lists(NULL, "group add"));
+    map.value_limit.peak_steps = 1;
+    assert_true(lists(NULL, "group add"));
     map.level = FEATURE_LEVEL;
     assert_false(lists(NULL, "subject"));
 }
