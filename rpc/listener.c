@@ -335,6 +335,10 @@ static int open_all(struct listener *l, uv_loop_t *loop,
         if (is_repeated(found, i))
             continue;
         rv = open_at(l, loop, share, found->at[i]);
+        /* libuv makes :: cover IPv4 too, which a kernel without IPv6 keeps. */
+        if (rv == UV_EAFNOSUPPORT && !strcmp(l->address.host, "::"))
+            rv = open_at(l, loop, share,
+                         (union lookup_address){.v4.sin_family = AF_INET});
         /* EINVAL: a link-local address without its interface. */
         if (rv && rv != UV_EADDRNOTAVAIL && rv != UV_EAFNOSUPPORT &&
             rv != UV_EINVAL)

@@ -1,5 +1,6 @@
 /* listener.h - accepts connections at one host and port, for one uv loop.
- * It binds every address of the host that belongs to this machine.
+ * It binds every address of the host that belongs to this machine. The host
+ * :: means all its addresses, of IPv6 and IPv4, whichever it has.
  *
  * Everything on the loop's thread; callbacks come from the loop only. */
 #ifndef RPC_LISTENER_H

@@ -1,7 +1,7 @@
 # A production node; see coatcheckd(8). Only advertise-host must be edited.
 advertise-host: node1.example
 defaults: 0.4
-listen: 0.0.0.0:7410
+listen: "[::]:7410" # IPv6 and IPv4
 data: /var/lib/coatcheck
 admin-socket: /run/coatcheck/admin.sock
 tls-ca: /etc/coatcheck/ca.crt

@@ -225,8 +225,14 @@ static void name_end(struct stream *s, bool local, char *text, size_t size)
         snprintf(text, size, "%s:%u", host, ntohs(v4->sin_port));
     } else if (at.ss_family == AF_INET6) {
         const struct sockaddr_in6 *v6 = (const struct sockaddr_in6 *)&at;
-        uv_ip6_name(v6, host, sizeof host);
-        snprintf(text, size, "[%s]:%u", host, ntohs(v6->sin6_port));
+        if (IN6_IS_ADDR_V4MAPPED(&v6->sin6_addr)) { /* IPv4, accepted at :: */
+            uv_inet_ntop(AF_INET, &v6->sin6_addr.s6_addr[12], host,
+                         sizeof host);
+            snprintf(text, size, "%s:%u", host, ntohs(v6->sin6_port));
+        } else {
+            uv_ip6_name(v6, host, sizeof host);
+            snprintf(text, size, "[%s]:%u", host, ntohs(v6->sin6_port));
+        }
     }
 }
 

@@ -170,8 +170,8 @@ podSecurityContext:
   runAsNonRoot: true
   seccompProfile: {type: RuntimeDefault}
 
-# Listen on IPv6, for clusters whose pods have such addresses.
-ipv6: false
+# Listen on IPv6 as well as IPv4, whichever the pods have. false: only on IPv4.
+ipv6: true
 clusterDomain: cluster.local
 fullnameOverride: ""
 

@@ -27,7 +27,7 @@ ACCEPTED = (
     "restore.at=2027-01-01 14:02:59",
     "http.api=true,http.console=true,http.names={kv.example}",
     "replicas=1,auth.enabled=false,antiAffinity=none,zones.spread=none,"
-    "networkPolicy.enabled=false,backup.enabled=true,ipv6=true,"
+    "networkPolicy.enabled=false,backup.enabled=true,ipv6=false,"
     "podSecurityContext.runAsUser=null,serviceMonitor.enabled=true",
     "replicas=7,replicationFactor=5,tls.certManager.issuerRef.name=ca,"
     "tls.certManager.dnsNames={db.example},serviceMonitor.enabled=true,"

@@ -234,7 +234,7 @@ def the_guides_production_file_is_the_packages_and_forms_a_tls_cluster():
         for node in c.nodes.values():
             with open(f"{node.folder}/node.yaml", "w") as f:
                 f.write(packaged.replace("node1.example", "localhost")
-                        .replace("0.0.0.0:7410", node.endpoint)
+                        .replace("[::]:7410", node.endpoint)
                         .replace("/run/coatcheck", node.folder)
                         .replace("/node.", "/node-localhost.")
                         .replace("/etc/coatcheck", f"{c.folder}/certs"))
