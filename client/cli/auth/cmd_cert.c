@@ -172,7 +172,6 @@ static bool holds_key(const char *path)
 /* Returns a renewed copy of the certificate in `path`, or NULL. */
 static X509 *renewed(struct job *j, const char *path)
 {
-    const ASN1_TIME *ends = X509_get0_notAfter(j->authority.cert);
     char why[TLS_ERROR_SIZE] = "the file contains more than one certificate or "
                                "key, and renewing would discard the rest: put "
                                "the certificate in a file of its own";
@@ -186,11 +185,6 @@ static X509 *renewed(struct job *j, const char *path)
         cert = cert_renew(&j->authority, sk_X509_value(pem.certs, 0), j->days,
                           why);
     tls_pem_release(&pem);
-    if (cert && X509_cmp_current_time(ends) < 0 && !X509_check_ca(cert)) {
-        snprintf(why, sizeof why, "the authority has expired: renew it first");
-        X509_free(cert);
-        cert = NULL;
-    }
     if (!cert)
         tls_pem_fail(j->error, path, "%s", why);
     return cert;
@@ -201,10 +195,18 @@ static int run_renew(struct job *j)
 {
     X509 *certs[CERT_HOSTS_MAX] = {0};
     int code = read_authority(j, true) ? EXIT_DONE : fail(j, EXIT_USAGE);
+    const X509 *authority = j->authority.cert;
 
     for (unsigned i = 0; !code && i < j->n; i++) {
         certs[i] = renewed(j, j->operands[i]);
         code = certs[i] ? EXIT_DONE : fail(j, EXIT_USAGE);
+        if (certs[i] && X509_check_ca(certs[i]))
+            authority = certs[i];
+    }
+    if (!code && X509_cmp_current_time(X509_get0_notAfter(authority)) < 0) {
+        tls_pem_fail(j->error, j->operands[0], "the authority has expired: "
+                     "renew it first, or add its ca.crt to this command");
+        code = fail(j, EXIT_USAGE);
     }
     for (unsigned i = 0; i < j->n; i++) {
         if (!code && !cert_write(j->operands[i], certs[i], true, j->error))

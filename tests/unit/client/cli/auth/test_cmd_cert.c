@@ -1,6 +1,7 @@
 /* test_cmd_cert.c - the command cert, and the options of TLS. */
 #include "tests/unit/client/cli/run_cli.h"
 
+#include "client/cli/auth/cert.h"
 #include "tests/unit/node/shell/scratch.h"
 
 /* Runs the CLI and expects exit code `want`, with `text` on stdout if `want` is
@@ -65,6 +66,24 @@ FIXTURE_TEST(nothing_is_overwritten_without_force)
     SAYS(2, "both: the file contains more than", "cert", "renew", "both");
     buf_release(&before);
     buf_release(&after);
+}
+
+/* Breaks if renewing a whole folder fails when it is needed most. */
+FIXTURE_TEST(an_expired_authority_is_renewed_with_its_certificates)
+{
+    char error[TLS_ERROR_SIZE];
+    struct cert_pair ca;
+
+    RUN_CODE(0, "cert", "ca", "a");
+    assert_true(
+        cert_read_authority("certs/ca.crt", "certs/ca.key", &ca, error));
+    assert_non_null(X509_gmtime_adj(X509_getm_notAfter(ca.cert), -60));
+    assert_true(X509_sign(ca.cert, ca.key, EVP_sha256()) > 0);
+    assert_true(cert_write("certs/ca.crt", ca.cert, true, error));
+    cert_pair_release(&ca);
+    SAYS(2, "the authority has expired", "cert", "renew", "certs/node-a.crt");
+    RUN_CODE(0, "cert", "renew", "certs/node-a.crt", "certs/ca.crt");
+    RUN_CODE(0, "cert", "renew", "certs/node-a.crt");
 }
 
 FIXTURE_TEST(mistakes_are_named)
