@@ -232,6 +232,26 @@ static int place(struct cli *cli, const struct node_args *a,
     return EXIT_DONE;
 }
 
+/* Says why a new node leads no data group, if the layout is the reason. */
+static void print_layout(struct cli *cli, const struct survey *s, uint32_t node)
+{
+    const struct cluster_map *map = s->map;
+    unsigned groups = 0;
+
+    for (unsigned i = 1; i < map->n_groups; i++) {
+        if (survey_group(s, i).leader == node)
+            return;
+        groups += map->groups[i].state != GROUP_LEAVING;
+    }
+    if (groups < map->n_nodes)
+        fprintf(cli->out, "it leads no data group, because %u nodes share only "
+                "%u; %s\n", map->n_nodes, groups,
+                !map->group_bytes ? "`coatcheck group add` adds more"
+                : map->on_demand  ? "more are added when the data or the load "
+                                    "needs them, or with `coatcheck group add`"
+                                  : "`coatcheck plan` shows when more are due");
+}
+
 /* Prints how many replicas and leaderships the new node has. */
 static void print_share(struct cli *cli, const struct new_node *g)
 {
@@ -245,6 +265,7 @@ static void print_share(struct cli *cli, const struct new_node *g)
         fprintf(cli->out, "it has %u replica%s and leads %u group%s\n",
                 replicas, replicas == 1 ? "" : "s", leads,
                 leads == 1 ? "" : "s");
+        print_layout(cli, &s, g->node);
     }
     survey_release(&s);
 }

@@ -77,6 +77,14 @@ def fill(c, keys, size):
 
 
 @test(ci=True)
+def a_node_that_gets_no_group_is_told_why():
+    """Breaks if `node add --wait` reports an idle node without the reason."""
+    with three_of(4, "--on-demand") as (c, spare):
+        said = add(c, 4, spare[4], "--wait").text
+        expect("4 nodes share only 1; more are added when" in said, said)
+
+
+@test(ci=True)
 def fixed_groups_get_advice_and_one_command_frees_them():
     """Breaks if --groups is overruled, the advice is missing, or `node add
     --wait` returns before the node has its share."""
