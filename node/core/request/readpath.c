@@ -241,6 +241,8 @@ bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
     }
     x->clock_ms = r->applied_clock_ms;
     x->gone_ms = expired_up_to(s, r, x);
+    if (x->op == OP_GET && !x->stale && !x->view)
+        x->clock_ms = x->gone_ms = participant_slot_clock(r, x);
     read_store(x, fx);
     return true;
 }

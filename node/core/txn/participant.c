@@ -35,22 +35,35 @@ enum {
     FLOODED_MS = 4000, /* staged pages excuse a stalled store this long */
 };
 
+struct granted {
+    uint64_t changed, clock_ms;
+    struct slot_set slots;
+};
+
 /* What a leader knows about a lane's locks beyond the state machine. */
 struct pending_lock {
     uint32_t keyspace;
     enum txn_lane lane;
     uint64_t seq; /* the write batch with the last proposed locks */
     struct slot_set slots;
-    /* The keys that the slow round with this `began` (0: none) has named, and
-     * the waiters of its slots; see passes_slow(). */
+    /* The keys that the round with this `began` (0: none) has named, if it is
+     * slow, and the waiters of its slots; see passes_slow(). */
     uint64_t began;
     struct hashed_keys named;
+    struct buf grants; /* of a quick round: a `struct granted` per PREPARE */
 };
+
+static void forget_round(struct pending_lock *x)
+{
+    hashed_keys_release(&x->named);
+    buf_release(&x->grants);
+    x->began = 0;
+}
 
 void participant_release(struct participant *p)
 {
     for (unsigned i = 0; i < p->n_pending; i++)
-        hashed_keys_release(&p->pending[i].named);
+        forget_round(&p->pending[i]);
     free(p->pending);
     *p = (struct participant){0};
 }
@@ -128,16 +141,16 @@ static bool knows_keys(const struct replica *r, const struct lock *k)
            k->began > r->lead_floor;
 }
 
-static struct hashed_keys *named_of(struct replica *r, const struct lock *k)
+static struct pending_lock *round_of(struct replica *r, const struct lock *k)
 {
     struct pending_lock *x = entry_of(r, k->keyspace, k->lane);
 
     if (x->began != k->began) {
-        hashed_keys_release(&x->named);
+        forget_round(x);
         x->named.seed = k->round.random;
         x->began = k->began;
     }
-    return &x->named;
+    return x;
 }
 
 /* Call before reading a LOCK's records. A round writes only the keys that it
@@ -161,10 +174,8 @@ static void forget_keys(struct replica *r)
         struct pending_lock *x = &r->participant.pending[i];
         const struct lock *k =
             locks_held(&r->machine.locks, x->keyspace, x->lane);
-        if (k && k->began == x->began)
-            continue;
-        hashed_keys_release(&x->named);
-        x->began = 0;
+        if (!k || k->began != x->began)
+            forget_round(x);
     }
 }
 
@@ -229,7 +240,7 @@ static void note_waiter(struct replica *r, struct read *x)
 
     if (x->op == OP_SCAN || !knows_keys(r, k))
         return;
-    hashed_keys_add(named_of(r, k), waiter_of(x, x->slot, room));
+    hashed_keys_add(&round_of(r, k)->named, waiter_of(x, x->slot, room));
     x->swept = false; /* it sweeps again after the release */
 }
 
@@ -353,6 +364,16 @@ static enum txn_lane lane_of(const struct read *x)
     return round_lane(round_id_read(&in));
 }
 
+static void note_grant(struct replica *r, const struct lock *k)
+{
+    struct buf *all = &round_of(r, k)->grants;
+    const struct granted g = {k->changed, r->applied_clock_ms, k->slots};
+
+    if (!all->size ||
+        ((struct granted *)(all->data + all->size))[-1].changed != g.changed)
+        buf_append(all, &g, sizeof g);
+}
+
 /* Starts reading the records for lock requests whose locks are now stored. A
  * request that takes no locks (LOCK_PEEK) waits only until the previous
  * transaction round's writes are stored; before that it would find the wrong
@@ -368,10 +389,9 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         if (x->yields)
             /* So that participant_turn() proposes the delayed lock. */
             shard_mark(s, r);
-        /* A slow grant's clock must cover the reads that passed the locks at
+        /* A grant's clock must cover the reads that passed the locks at
          * an earlier leader, or a key that they saw expired could return. */
-        if (x->yields || x->after > r->done_seq ||
-            (lane == TXN_LANE_SLOW && r->applied < r->lead_floor) ||
+        if (x->yields || x->after > r->done_seq || r->applied < r->lead_floor ||
             (k && k->changed > r->applied) ||
             is_committing(r, x->keyspace, lane) || open_reads_stops(r, x)) {
             read_list_add(&r->reads.locking, x);
@@ -381,7 +401,9 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         st = locks_admit(&r->machine.locks, x->keyspace, request.round);
         if (st == STATUS_OK && (k || request.mode == LOCK_PEEK)) {
             if (request.mode != LOCK_PEEK && knows_keys(r, k))
-                name_keys(named_of(r, k), request.items);
+                name_keys(&round_of(r, k)->named, request.items);
+            if (request.mode != LOCK_PEEK && lane == TXN_LANE_QUICK)
+                note_grant(r, k);
             judge_absences(s, r, x, request.items);
             readpath_ask_store(r, x, fx);
             continue;
@@ -793,17 +815,35 @@ bool participant_defers_read(const struct shard *s, struct replica *r,
 bool participant_allows_get(const struct shard *s, const struct replica *r,
                             struct read *x)
 {
+    const struct locks *l = &r->machine.locks;
     const struct slot_set *slow = held_of(r, x->keyspace, TXN_LANE_SLOW);
+    const bool new_leader = r->role != GROUP_LEADER || x->index < r->lead_floor;
 
     if (x->partial != r->machine.locks.partial &&
         (r->machine.open_slot.index || (!x->stale && stops_read(s, r, x))))
         return false;
-    /* If the key was named meanwhile, the clock may be later than the grant. */
-    if (slow && slot_set_has(slow, x->slot) && !x->stale && !x->view &&
-        x->clock_ms != r->applied_clock_ms && !passes_slow(s, r, x, false))
+    /* The clock may be later than a grant whose time is not known here. */
+    if (!x->stale && !x->view && x->clock_ms != r->applied_clock_ms &&
+        ((slow && slot_set_has(slow, x->slot) &&
+          !passes_slow(s, r, x, false)) ||
+         is_releasing(r, locks_find(l, x->keyspace, TXN_LANE_SLOW)) ||
+         (new_leader && (held_of(r, x->keyspace, TXN_LANE_QUICK) ||
+                         participant_is_releasing(r, x->keyspace)))))
         return false;
     x->partial = r->machine.locks.partial;
     return true;
+}
+
+uint64_t participant_slot_clock(const struct replica *r, const struct read *x)
+{
+    for (unsigned i = 0; i < r->participant.n_pending; i++) {
+        const struct pending_lock *p = &r->participant.pending[i];
+        const struct granted *g = (const void *)p->grants.data;
+        for (size_t n = p->grants.size / sizeof *g; n; n--, g++)
+            if (p->keyspace == x->keyspace && slot_set_has(&g->slots, x->slot))
+                return g->clock_ms;
+    }
+    return r->applied_clock_ms;
 }
 
 /* ---- resolving stale locks ---- */

@@ -71,6 +71,9 @@ bool participant_defers_read(const struct shard *s, struct replica *r,
  * find a part of a transaction now. */
 bool participant_allows_get(const struct shard *s, const struct replica *r,
                             struct read *x);
+/* Returns the group clock for such a GET. It stands still while a quick round
+ * has the slot, because the round may extend a key that expires meanwhile. */
+uint64_t participant_slot_clock(const struct replica *r, const struct read *x);
 
 /* ---- for the shard ---- */
 

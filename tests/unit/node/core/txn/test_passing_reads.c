@@ -1,12 +1,14 @@
-/* test_passing_reads.c - reads that pass the locks of a slow round. The test is
- * the coordinator, and all its keys are in the slot of Y. */
+/* test_passing_reads.c - reads that pass the locks of a round. The test is the
+ * coordinator, and key() names keys in the slot of Y. */
 #include "tests/unit/node/core/txn/crossing.h"
 
+#include "node/core/request/read_queue.h"
 #include "node/core/txn/participant.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/op/absence.h"
 
 #define ROUND (ROUND_SLOW_LANE | 5)
+#define QUICK 5
 
 enum { SOON_MS = 30 }; /* a test ends before its locks are resolved */
 
@@ -161,20 +163,26 @@ CROSSING_TEST(no_read_passes_locks_from_before_a_leader_change)
 }
 
 /* Would break: a key that a read saw expired at the former leader returns. */
-CROSSING_TEST(a_grant_waits_for_the_entries_of_earlier_leaders)
+static void assert_grant_waits(uint64_t round)
 {
     struct replica *r = replica_of(Y);
     const uint64_t floor = r->lead_floor;
     struct buf name = {0};
     struct told *grant;
 
-    begin();
+    lock_key(round, 'a');
     layout_data_key_append(&name, 0, slice_str(key('b')));
-    grant = lock_name(ROUND, &name);
+    grant = lock_name(round, &name);
     r->lead_floor = r->applied + 1;
     assert_string_equal(soon(grant), "waits");
     r->lead_floor = floor;
-    finish(0, 'a');
+    text_of(commit(round, Y, 0, 1, multi("incr %s", key('a'))));
+}
+
+CROSSING_TEST(a_grant_waits_for_the_entries_of_earlier_leaders)
+{
+    assert_grant_waits(ROUND);
+    assert_grant_waits(QUICK);
 }
 
 /* A frontend may hold a read back after it has passed the locks. */
@@ -199,6 +207,135 @@ CROSSING_TEST(a_late_read_notices_that_its_key_was_named)
     assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_OK);
     assert_non_null(look.locked);
     finish(0, 'b');
+}
+
+/* ---- GETs that wait in the read queue ---- */
+
+enum { TTL_MS = 200 };
+
+/* Returns a key in the group of Y, but in another slot. */
+static const char *neighbor(void)
+{
+    static char name[2];
+
+    for (name[0] = 'a'; group_of(name) != group_of(Y);)
+        name[0]++;
+    return name;
+}
+
+/* Returns a GET of d that has passed the lock check, and now waits behind its
+ * connection's other reads for about twice TTL_MS. */
+static struct told *queued_get(void)
+{
+    const struct shard *s = leader_of(Y)->loops[0].shard;
+    struct told *x;
+
+    sim.c.o.step_ns = 25;
+    sim.c.o.look_steps = 80000;
+    for (unsigned i = 0; i < TTL_MS; i++)
+        call(1, "exists %s", neighbor());
+    x = get(1, 'd');
+    trial_run(&sim, SOON_MS);
+    assert_true(read_queue_waits(s).waiting > TTL_MS / 2);
+    return x;
+}
+
+static void advance_clock(unsigned ms)
+{
+    trial_run(&sim, ms);
+    text_of(call(2, "incr %s", neighbor()));
+}
+
+/* Would break: the GET finds the key expired, and the round brings it back; or
+ * the GET is refused, again and again if rounds follow each other. */
+CROSSING_TEST(a_queued_get_sees_no_expiry_after_a_quick_grant)
+{
+    struct told *x;
+
+    text_of(call(0, "set %s 1 px %d", key('d'), TTL_MS));
+    x = queued_get();
+    lock_key(QUICK, 'd');
+    advance_clock(TTL_MS);
+    assert_false(x->answered);
+    assert_string_equal(text_of(x), "1");
+    text_of(commit(QUICK, Y, 0, 1, multi("persist %s", key('d'))));
+    assert_string_equal(text_of(get(1, 'd')), "1");
+}
+
+/* Would break: the GET keeps the clock of its lock check, and finds a key that
+ * its connection's earlier read may have seen expired. */
+CROSSING_TEST(a_queued_get_sees_an_expiry_before_a_quick_grant)
+{
+    struct told *x;
+
+    text_of(call(0, "set %s 1 px %d", key('d'), TTL_MS));
+    lock_key(ROUND, 'a'); /* so that no sweep removes d */
+    x = queued_get();
+    advance_clock(TTL_MS - SOON_MS);
+    commit(ROUND, Y, 0, 1, multi("incr %s", key('a')));
+    assert_int_not_equal(lock(QUICK, key('d'))[0], LOCK_ABSENT);
+    assert_false(x->answered);
+    assert_string_equal(text_of(x), "!NOT_FOUND");
+    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", key('a'))));
+}
+
+CROSSING_TEST(each_slot_keeps_the_clock_of_its_first_grant)
+{
+    struct replica *r = replica_of(Y);
+    const struct read first = {.slot = slot_of(slice_str(Y))};
+    const struct read second = {.slot = slot_of(slice_str(neighbor()))};
+    uint64_t granted;
+
+    lock_key(QUICK, 'a');
+    granted = r->applied_clock_ms;
+    advance_clock(SOON_MS);
+    assert_true(participant_slot_clock(r, &second) > granted);
+    lock(QUICK, neighbor());
+    lock_key(QUICK, 'b');
+    assert_int_equal(participant_slot_clock(r, &first), granted);
+    assert_true(participant_slot_clock(r, &second) > granted);
+    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", key('a'))));
+    assert_int_equal(participant_slot_clock(r, &first), r->applied_clock_ms);
+}
+
+static bool allows_get(struct sim_node *n, uint64_t index)
+{
+    struct replica *r = trial_replica(n, group_of(Y));
+    uint8_t name[16];
+    struct read x = {.op = OP_GET, .key = name, .index = index,
+                     .key_size = LAYOUT_DATA_PREFIX_BYTES + 4,
+                     .slot = slot_of(slice_str(Y)),
+                     .partial = r->machine.locks.partial};
+
+    layout_data_key(name, 0, slice_str(key('a')));
+    return participant_allows_get(n->loops[0].shard, r, &x);
+}
+
+CROSSING_TEST(a_queued_get_is_refused_if_another_leader_may_have_granted)
+{
+    const struct replica *r = replica_of(Y);
+
+    lock_key(QUICK, 'a');
+    advance_clock(SOON_MS);
+    assert_true(allows_get(leader_of(Y), r->lead_floor));
+    assert_false(allows_get(leader_of(Y), r->lead_floor - 1));
+    assert_false(allows_get(trial_other(&sim, leader_of(Y)), r->applied));
+    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", key('a'))));
+}
+
+/* Would break: the locks are gone, but the store still has the old deadline. */
+CROSSING_TEST(a_queued_get_is_refused_until_a_slow_commit_is_stored)
+{
+    struct replica *r = replica_of(Y);
+    uint64_t round = ROUND;
+
+    do {
+        lock_key(++round, 'a');
+        commit(round, Y, 0, 1, multi("incr %s", key('a')));
+        sim.c.store_max = 20;
+        trial_wait(&sim, 400, is_released, r, "a release");
+    } while (!participant_is_releasing(r, 0));
+    assert_false(allows_get(leader_of(Y), r->applied));
 }
 
 /* Would break: the key is swept after the WATCH, which aborts the EXEC. */
