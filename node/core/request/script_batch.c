@@ -248,13 +248,13 @@ static bool outlasts_holds(const struct shard *s,
 
 /* Requeues a script that listed keys, and the scripts after it, if an entry
  * that may change keys was appended since it read the store. Returns false if
- * the batch has ended. */
+ * the batch has ended. If holds do not help, it goes to the coordinator. */
 static bool dismiss_overtaken(struct shard *s, const struct replica *r,
                               struct script_batch *batch, struct effects *fx)
 {
     struct script_request *x;
     unsigned i = 0;
-    bool in_vain;
+    bool in_vain, crosses;
 
     if (propose_last_change(r) <= batch->seen)
         return true;
@@ -264,12 +264,17 @@ static bool dismiss_overtaken(struct shard *s, const struct replica *r,
         return true;
     x = batch->members[i];
     in_vain = outlasts_holds(s, batch);
+    crosses = (in_vain || x->tries >= TRIES_FIRM) &&
+              x->held->operation.argument & EVAL_MAY_CROSS &&
+              s->map->level >= LEVEL_OF_KEY_RANGES;
     if (!in_vain)
         count_try(s, x);
     if (x->slow) /* block other writes for HOLD_FIRM_MS next time */
         x->tries = MAX_OF(x->tries, (unsigned)TRIES_FIRM);
+    if (crosses)
+        x->outdated = OUTDATED_MAX;
     dismiss(s, batch, i);
-    if (in_vain || x->tries >= TRIES_MAX)
+    if (!crosses && (in_vain || x->tries >= TRIES_MAX))
         script_request_reject(s, x, STATUS_BUSY, fx);
     if (!i)
         script_batch_end(s, batch);

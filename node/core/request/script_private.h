@@ -29,7 +29,7 @@ struct script_request {
     uint64_t produced;     /* script_queue.produced when it arrived */
     instant arrived;
     unsigned tries;        /* runs discarded because of a conflict */
-    unsigned outdated;     /* runs discarded because data expired */
+    unsigned outdated;     /* at OUTDATED_MAX, it goes to the coordinator */
     uint32_t releases;     /* locks.releases when it last hit a slot lock */
     unsigned lock_waits;   /* times that it waited for a slot lock */
     struct message_claim messages; /* if it had to wait for their window */

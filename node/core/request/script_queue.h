@@ -19,8 +19,8 @@
  * must also follow its view with only cuts and trims in between. If either
  * condition fails, the script runs again. For the next second, each batch then
  * HOLDS the group's open batch of writes, from before its view is taken until
- * its own entry has been submitted. A script that lists keys for longer than a
- * hold lasts is rejected instead.
+ * its own entry has been submitted. A script that lists keys and is overtaken
+ * despite that goes to the coordinator, or is rejected if it cannot.
  *
  * A script that meets a lock (txn/participant.h) waits for its release. Its
  * next batch holds back writes too, and with them the next PREPARE. That fails

@@ -317,6 +317,38 @@ def scripts_list_keys_atomically_beside_other_writes():
                        f"{{{tag}}}*"), [f"{{{tag}}}k".encode()])
 
 
+# Lists keys and writes, and takes longer than other writes are held back.
+LONG_LISTING = """
+local n, began = #redis.call('keys', ARGV[1] .. '*'), os.clock()
+while os.clock() - began < 1.1 do end
+return {n, redis.call('incr', KEYS[1])}
+"""
+
+
+@test(ci=True)
+def a_long_listing_script_runs_once_and_in_order_beside_writes():
+    """Breaks if it fails with TRYAGAIN, runs twice, or is overtaken by its
+    pipeline, in a database whose keys are spread or together."""
+    with Cluster(groups=1) as c:
+        def disturb(r, stopping):
+            while not stopping.wait(0.02):
+                r.ask("INCR", "other")
+        for database in 0, 1:
+            r, other = (Resp(c.nodes[i].redis_port) for i in (1, 2))
+            same([x.ask("SELECT", database) for x in (r, other)], ["OK"] * 2)
+            same(r.ask("SET", "{t}a", 1), "OK")
+            stopping = threading.Event()
+            writer = threading.Thread(target=disturb, args=(other, stopping))
+            writer.start()
+            try:
+                same(r.pipeline([("EVAL", LONG_LISTING, 1, "{t}n", "{t}"),
+                                 ("EVAL", ADD, 1, "{t}n"), ("INCR", "{t}n")]),
+                     [[1, 1], 2, 3])
+            finally:
+                stopping.set()
+                writer.join()
+
+
 # A script template that generates cases with math.random, whose sequence is
 # the same in Redis, and returns each result or error.
 CASES = """

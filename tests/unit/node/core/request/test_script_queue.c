@@ -133,6 +133,28 @@ SCRIPTING_TEST(a_slow_listing_script_is_refused)
     assert_int_equal(number_of(script(leader, 0, "k")), 0);
 }
 
+static enum status status_beside_writes(struct told *x)
+{
+    while (!x->answered) {
+        plain(leader, 1, OP_INCR);
+        trial_run(&t, 50);
+    }
+    return x->status;
+}
+
+/* Would break: a script that lists keys for over a second fails with TRYAGAIN;
+ * or the sender's next script runs before it. */
+SCRIPTING_TEST(a_slow_listing_script_goes_to_the_coordinator)
+{
+    const unsigned flags = EVAL_MAY_CROSS | EVAL_FIRST;
+    struct told *slow = script_as(leader, 0, "kssssssa", flags, NULL);
+    struct told *next = script_as(leader, 0, "rw", flags, NULL);
+
+    assert_int_equal(status_beside_writes(slow), STATUS_CROSS_GROUP);
+    assert_int_equal(status_beside_writes(next), STATUS_NOT_LEADER);
+    assert_int_equal(number_of(script(leader, 0, "k")), 0);
+}
+
 /* Would break: a script reads a key that expires before the script's writes are
  * committed, and recreates it without a TTL, so a rate limit never ends. */
 SCRIPTING_TEST(no_script_builds_on_what_expires_before_its_entry)

@@ -5,6 +5,7 @@
 #include "node/core/txn/participant.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
+#include "proto/call/eval.h"
 #include "proto/call/pieces.h"
 
 CROSSING_TEST(others_wait_for_the_commit_only_at_its_slots)
@@ -173,4 +174,45 @@ CROSSING_TEST(a_step_prepares_no_entry_behind_its_commit)
     sim.c.store_max = 20;
     done(Y, on_key(OP_INCR, Y));
     trial_wait(&sim, 2000, has_caught_up, r, "the follower");
+}
+
+/* Runs a script that lists keys for 200 ms in the coordinator's group, while
+ * that group logs decisions for the other two. It is sent as a retry. */
+static const struct told *list_beside_decisions(void)
+{
+    char name[8];
+    const struct slice words[] = {slice_str("ksa"), slice_str("1"),
+                                  slice_of(name, 3)};
+    struct operation o;
+    struct told *x;
+
+    snprintf(name, sizeof name, "{%s}", X);
+    buf_clear(&room);
+    assert_null(eval_encode(words, ARRAY_LEN(words), false, &room, &o));
+    o.argument |= EVAL_MAY_CROSS;
+    x = ask(leader_of(X), 1, o, 1);
+    while (!x->answered)
+        done(X, multi("incr %s; incr %s", Y, Z));
+    return x;
+}
+
+/* Would break: it ends with TRYAGAIN, because no hold stops a decision. The
+ * refusal must be logged, or an earlier copy of the script could still run. */
+CROSSING_TEST(a_listing_script_that_decisions_overtake_is_sent_on)
+{
+    const struct told *x = list_beside_decisions();
+
+    assert_string_equal(x->text, "!CROSS_GROUP");
+    assert_true(x->r.clock);
+}
+
+static int start_without_ranges(void **state UNUSED)
+{
+    crossing_begin_at(3, LEVEL_OF_KEY_RANGES - 1);
+    return 0;
+}
+
+TEST_WITH(below_its_level_it_is_refused, start_without_ranges, crossing_end)
+{
+    assert_string_equal(list_beside_decisions()->text, "!BUSY");
 }
