@@ -176,7 +176,7 @@ void redis_escalate(struct redis_cmd *cmd, uint32_t part)
     if (w)
         redis_write_end(w);
     cmd->crosses = cmd->client->rerouted = true;
-    cmd->retry.begun = node_now();
+    cmd->retry.begun = cmd->client->progress = node_now();
     if (!cmd->part_of)
         redis_mark_route(cmd, &cmd->op);
 }

@@ -5,6 +5,7 @@
 
 #include "tests/unit/test.h"
 
+#include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
@@ -460,6 +461,20 @@ TEST(a_script_follows_its_key_that_has_moved)
     redis_result(cmd, 0, execute(&(struct asked){cmd, 0, CMDS + 2, false}));
     assert_memory_equal(cmd->reply.data, "+OK", 3);
     buf_release(&cmd->gathered);
+    end();
+}
+
+/* Breaks if a command fails with CLUSTERDOWN because the one before it ran for
+ * five seconds in its group, and then went to the coordinator. */
+TEST(the_wait_behind_a_rerouted_command_does_not_count)
+{
+    const struct operation_reply behind = {.status = STATUS_NOT_LEADER};
+
+    begin(1);
+    w.cmds[1].retry.begun.ms = node_now().ms - 6000;
+    redis_escalate(&w.cmds[0], 0);
+    redis_result(&w.cmds[1], 0, &behind);
+    assert_int_equal(w.cmds[1].state, CMD_RETRYING);
     end();
 }
 
