@@ -280,7 +280,7 @@ TESTED_BY = {
     "client/cli/cluster/compact.c": "cmd_move",
     "client/engine/nearest.c": "engine",
     "client/cli/doctor/facts.c": "cmd_doctor",
-    "client/cli/doctor/findings.c": "checks",
+    "client/view/doctor/findings.c": "checks",
     "client/cli/dump/dump_scan.c": "cmd_dump",
     **{f"client/cli/dump/loader/{name}.c": "cmd_load"
        for name in ("load_checkpoint", "load_partial", "load_step", "loader")},

@@ -41,7 +41,7 @@ add_library(coat_cli STATIC
   cluster/node_operand.c cluster/recover_force.c cluster/recover_read.c
   demo/cluster.c demo/cmd_demo.c demo/directory.c demo/nodes.c demo/output.c
   demo/process.c
-  doctor/checks.c doctor/cmd_doctor.c doctor/facts.c doctor/findings.c
+  doctor/cmd_doctor.c doctor/facts.c
   dump/beside.c dump/cmd_dump.c dump/cmd_load.c dump/cmd_load_args.c
   dump/bitmap_rows.c
   dump/collection_rows_dump.c dump/collection_rows_load.c dump/hash_rows.c

@@ -117,36 +117,6 @@ void json_print_line(json_t *j, FILE *out)
 
 /* ---- texts ---- */
 
-void size_format(uint64_t bytes, char *text)
-{
-    static const char *const units[] = {"B", "KiB", "MiB", "GiB", "TiB",
-                                        "PiB"};
-    double v = (double)bytes;
-    unsigned u = 0;
-
-    while (v >= 1024 && u < ARRAY_LEN(units) - 1) {
-        v /= 1024;
-        u++;
-    }
-    snprintf(text, 16, u && v < 100 ? "%.1f %s" : "%.0f %s", v, units[u]);
-}
-
-void time_format(uint64_t ms, char *text)
-{
-    uint64_t s = ms / 1000;
-
-    if (s < 60)
-        snprintf(text, 32, "%" PRIu64 " s", s);
-    else if (s < 3600)
-        snprintf(text, 32, "%" PRIu64 " min %" PRIu64 " s", s / 60, s % 60);
-    else if (s < 86400)
-        snprintf(text, 32, "%" PRIu64 " h %" PRIu64 " min", s / 3600,
-                 s % 3600 / 60);
-    else
-        snprintf(text, 32, "%" PRIu64 " d %" PRIu64 " h", s / 86400,
-                 s % 86400 / 3600);
-}
-
 void duration_format(uint64_t ms, char *text)
 {
     static const struct {

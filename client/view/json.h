@@ -1,4 +1,4 @@
-/* json.h - numbers, bytes and IDs as JSON values. */
+/* json.h - numbers, bytes and IDs as JSON values or text. */
 #ifndef CLIENT_VIEW_JSON_H
 #define CLIENT_VIEW_JSON_H
 
@@ -16,5 +16,9 @@ json_t *json_base64(struct slice bytes);
 
 /* Formats an ID as 32 hexadecimal digits into text[33]. */
 void id_format(const uint8_t *id, char *text);
+/* "1.2 GiB", "17 B" into text[16]. */
+void size_format(uint64_t bytes, char *text);
+/* "3 d 4 h", "12 s" into text[32]: how long about. */
+void time_format(uint64_t ms, char *text);
 
 #endif

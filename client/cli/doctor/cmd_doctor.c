@@ -2,13 +2,13 @@
 #include <string.h>
 
 #include "client/cli/cli.h"
-#include "client/cli/doctor/checks.h"
-#include "client/cli/doctor/findings.h"
+#include "client/cli/doctor/facts.h"
 #include "client/cli/options.h"
 #include "client/cli/report.h"
+#include "client/view/doctor/findings.h"
 #include "proto/alarm.h"
 
-enum { KEY_IGNORE = 300, BACKUP_AGE_MS = 36 * 3600 * 1000 };
+enum { KEY_IGNORE = 300 };
 
 static const struct option_row rows[] = {
     {"backup-age", "TIME",
@@ -127,7 +127,7 @@ static void print_report(const json_t *report, FILE *out)
 
 int cmd_doctor(struct cli *cli, int argc, char **argv)
 {
-    struct doctor_policy policy = {BACKUP_AGE_MS, ""};
+    struct doctor_policy policy = {DOCTOR_BACKUP_AGE_MS, ""};
     struct doctor_facts f = {0};
     int code;
 

@@ -45,7 +45,7 @@ coat_unit_tests(
   cli/cluster/cmd_plan cli/cluster/cmd_recover cli/cluster/cmd_replica
   cli/cluster/cmd_settings cli/cluster/cmd_status cli/cluster/cmd_upgrade
   cli/cluster/recover_read
-  cli/doctor/checks cli/doctor/cmd_doctor cli/doctor/following
+  view/doctor/checks cli/doctor/cmd_doctor cli/doctor/following
   cli/dump/beside cli/dump/cmd_dump cli/dump/cmd_load cli/dump/jsonl
   cli/dump/rdb/rdb cli/dump/rdb/rdb_output
   cli/dump/keyspace_rows

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/doctor/checks.h"
+#include "client/view/doctor/checks.h"
 #include "proto/alarm.h"
 #include "proto/auth/login.h"
 #include "proto/base/rng.h"

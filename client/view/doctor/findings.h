@@ -2,8 +2,8 @@
  *
  * A command has a shell variable for a value that only the operator knows. It
  * is written "${NAME:?}", so that the command fails if it is pasted unset. */
-#ifndef CLIENT_CLI_DOCTOR_FINDINGS_H
-#define CLIENT_CLI_DOCTOR_FINDINGS_H
+#ifndef CLIENT_VIEW_DOCTOR_FINDINGS_H
+#define CLIENT_VIEW_DOCTOR_FINDINGS_H
 
 #include "client/view/json.h"
 #include "proto/base/macros.h"

@@ -1,5 +1,5 @@
 /* findings.c - see findings.h. */
-#include "client/cli/doctor/findings.h"
+#include "client/view/doctor/findings.h"
 
 #include <stdarg.h>
 #include <string.h>

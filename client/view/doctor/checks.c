@@ -1,12 +1,11 @@
 /* checks.c - see checks.h. */
-#include "client/cli/doctor/checks.h"
+#include "client/view/doctor/checks.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/doctor/findings.h"
-#include "client/cli/report.h"
+#include "client/view/doctor/findings.h"
 #include "client/view/history.h"
 #include "client/view/status.h"
 #include "proto/auth/denials.h"
@@ -81,7 +80,7 @@ static void list_gaps(const struct doctor_facts *f, struct findings *out)
     EACH_NODE(n, f) {
         const struct node_activity *a = reply_of(f, n);
         const uint32_t id = n->in_map->id;
-        if (!a)
+        if (!a || !is_up(n))
             findings_skip(out, "alarms,upgrade," MEASURED,
                           say("node %u does not answer", id));
         else if (a->status)
@@ -209,46 +208,50 @@ static void check_replicas(const struct doctor_facts *f, struct findings *out)
                                  ? " --zone \"${NEW_ZONE:?}\"" : ""));
 }
 
-/* Returns the bytes that `heir` can expect if `lost` fails. A replica stays in
- * its zone if it can; otherwise the nodes without one share it by weight. */
-static uint64_t inheritance(const struct cluster_map *map,
-                            const uint64_t *bytes, const struct map_node *lost,
-                            const struct map_node *heir)
+/* Raises each node's `most` to the bytes that it can expect if `lost` fails. A
+ * replica stays in its zone if it can; otherwise the nodes without one share it
+ * by weight. */
+static void inherit(const struct cluster_map *map, const uint64_t *bytes,
+                    const struct map_node *lost, uint64_t *most)
 {
-    const bool near = !strcmp(heir->zone, lost->zone);
-    uint64_t sum = 0;
+    const struct map_node *const nodes = map->nodes;
+    uint64_t sums[NODE_COUNT_MAX] = {0};
 
     EACH_GROUP(g, map) {
         uint64_t weights[2] = {0}; /* in other zones, and in that of `lost` */
-        if (!map_replica_on(g, lost->id) || map_replica_on(g, heir->id))
+        if (!map_replica_on(g, lost->id))
             continue;
-        for (const struct map_node *n = map->nodes;
-             n < map->nodes + map->n_nodes; n++)
+        for (const struct map_node *n = nodes; n < nodes + map->n_nodes; n++)
             if (n->state != NODE_LEAVING && !map_replica_on(g, n->id))
                 weights[!strcmp(n->zone, lost->zone)] += n->weight;
-        if (weights[near] && (near || !weights[true]))
-            sum += bytes[g - map->groups] * heir->weight / weights[near];
+        for (unsigned i = 0; i < map->n_nodes; i++) {
+            const bool near = !strcmp(nodes[i].zone, lost->zone);
+            if (weights[near] && (near || !weights[true]) &&
+                !map_replica_on(g, nodes[i].id))
+                sums[i] +=
+                    bytes[g - map->groups] * nodes[i].weight / weights[near];
+            most[i] = MAX_OF(most[i], sums[i]);
+        }
     }
-    return sum;
 }
 
 static void check_disks(const struct doctor_facts *f, struct findings *out)
 {
     const struct cluster_map *map = f->survey.map;
     uint64_t *bytes = xcalloc(map->n_groups, sizeof *bytes), largest = 0;
+    uint64_t most[NODE_COUNT_MAX] = {0};
 
     for (unsigned i = 0; i < map->n_groups; i++) {
         bytes[i] = survey_group(&f->survey, i).bytes;
         largest = MAX_OF(largest, bytes[i]);
     }
+    EACH_NODE(lost, f)
+        inherit(map, bytes, lost->in_map, most);
     EACH_ACTIVITY(n, a, f) {
-        uint64_t need = largest;
+        uint64_t need = MAX_OF(largest, most[n->in_map - map->nodes]);
         char has[16], needs[16];
         if (!a->disk_free_bytes || !STAYS(n))
             continue;
-        EACH_NODE(lost, f)
-            need = MAX_OF(need,
-                          inheritance(map, bytes, lost->in_map, n->in_map));
         need += largest; /* a copy needs twice its size */
         if (a->disk_free_bytes >= need)
             continue;
@@ -350,6 +353,8 @@ static void check_setting(const struct doctor_facts *f,
             count += value.size && slice_equal(setting_of(b, own->name), value);
         usual = count > most ? value : usual;
         most = MAX_OF(most, count);
+        if (2 * most >= f->survey.n_nodes)
+            break;
     }
     if (slice_equal(own->value, usual))
         return;

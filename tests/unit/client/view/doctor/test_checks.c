@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/cli/doctor/checks.h"
+#include "client/view/doctor/checks.h"
 #include "proto/auth/access.h"
 
 enum { NODES = 4, GROUPS = 4, HOUR_MS = 3600000 };
