@@ -223,6 +223,12 @@ static const struct field activity_fields[] = {
     NUMBER(22, struct activity, accepts_plain),
     TEXT(23, struct activity, waivers),
     TEXT(24, struct activity, unsafe_filesystem),
+    NUMBER(31, struct activity, read_queue.waiting),
+    NUMBER(32, struct activity, read_queue.longest_ms),
+    NUMBER(33, struct activity, write_queue.waiting),
+    NUMBER(34, struct activity, write_queue.longest_ms),
+    NUMBER(35, struct activity, script_queue.waiting),
+    NUMBER(36, struct activity, script_queue.longest_ms),
 }, keyspace_fields[] = {
     TEXT(1, struct keyspace_requests, name),
     NUMBER(2, struct keyspace_requests, requests),

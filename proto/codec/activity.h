@@ -40,6 +40,9 @@ struct activity {
     uint64_t wall_ms; /* 0: an earlier release, which lacks the next two */
     uint64_t transactions, accepts_plain;
     struct slice waivers, unsafe_filesystem; /* from feature level 10 */
+    struct activity_queue {
+        uint64_t waiting, longest_ms; /* now */
+    } read_queue, write_queue, script_queue; /* likewise */
     struct latency_buckets durations, syncs, reads, writes;
     struct keyspace_requests *keyspaces;
     struct slice *slow; /* encoded SlowRequests, newest first */

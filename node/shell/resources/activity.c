@@ -102,6 +102,11 @@ static void add_meter(const struct meter *m, struct activity *a)
     a->syncs = m->sync;
 }
 
+static struct activity_queue queue_of(struct queue_waits w)
+{
+    return (struct activity_queue){w.waiting, w.longest_ms};
+}
+
 static void add_keyspaces(const struct cluster_map *map,
                           const struct gathering *g, struct activity *a)
 {
@@ -189,6 +194,9 @@ static void finish(struct loop *l, struct loop_tour *t)
     for (struct reader r = reader_of(buf_slice(&slow)); n; n--)
         activity_add_slow(&a, reader_bytes(&r, reader_u32(&r)));
     add_meter(&g->meter, &a);
+    a.read_queue = queue_of(g->shards.waits[WAIT_FOR_TURN]);
+    a.write_queue = queue_of(g->shards.waits[WAIT_FOR_LOG]);
+    a.script_queue = queue_of(g->shards.waits[WAIT_FOR_SCRIPTS]);
     if (l->shard) {
         a.node = l->node->id;
         a.map_epoch = shard_map(l->shard)->epoch;

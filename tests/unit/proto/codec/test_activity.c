@@ -18,7 +18,8 @@ static void encode_example(struct buf *out)
         .node = 1, .map_epoch = 2, .uptime_us = 3, .cpu_us = 4,
         .resident_bytes = 5, .leaders = 6, .connections = 7, .requests = 8,
         .errors = 9, .slow_requests = 10, .waivers = slice_str("a,b"),
-        .unsafe_filesystem = slice_str("nfs"),
+        .unsafe_filesystem = slice_str("nfs"), .read_queue = {21, 22},
+        .write_queue = {23, 24}, .script_queue = {25, 26},
         .durations.buckets[LATENCY_BUCKETS_ENDS] = 11, .syncs.buckets[1] = 12};
     struct buf entry = {0};
 
@@ -42,6 +43,9 @@ TEST(the_bytes_are_those_of_client_proto)
     encode_example(&b);
     m = coat__wire__activity_reply__unpack(NULL, b.size, b.data);
     assert_non_null(m);
+    assert_true(m->reads_waiting == 21 && m->read_wait_ms == 22 &&
+                m->writes_waiting == 23 && m->write_wait_ms == 24 &&
+                m->scripts_waiting == 25 && m->script_wait_ms == 26);
     assert_true(m->node == 1 && m->map_epoch == 2 && m->uptime_us == 3 &&
                 m->cpu_us == 4 && m->resident_bytes == 5 && m->leaders == 6 &&
                 m->connections == 7 && m->requests == 8 && m->errors == 9 &&
