@@ -458,6 +458,18 @@ paths:
                         reachable: {type: boolean}
         default: {$ref: "#/components/responses/Error"}
 
+  /console/api/doctor:
+    get:
+      operationId: doctor
+      summary: Run the production checks; requires http-console and operate
+      responses:
+        "200":
+          description: Like `coatcheck -o json doctor`. May change.
+          content:
+            application/json:
+              schema: {type: object, required: [ok, findings, skipped]}
+        default: {$ref: "#/components/responses/Error"}
+
   /v1/openapi.yaml:
     get:
       operationId: openapi

@@ -12,6 +12,7 @@ const PATHS = {
   top: "M4 6h16M4 12h10M4 18h5",
   slow: `${CIRCLE}M12 7v5l4 2`,
   users: "M12 4a4 4 0 0 0 0 8 4 4 0 0 0 0-8M4 21c1-7 15-7 16 0",
+  doctor: "M9 3h6v6h6v6h-6v6H9v-6H3V9h6z",
   theme: `${CIRCLE}v18M12 9l4-4M12 14l7-7M12 19l8-8`,
   logout: "M10 4H4v16h6M10 12h11M17 8l4 4-4 4",
   ok: `${CIRCLE}M8 12l3 3 5-6`,

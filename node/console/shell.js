@@ -9,6 +9,7 @@ import { capital, clock, plural } from "./format.js";
 import { icon } from "./icons.js";
 import * as keys from "./keys/page.js";
 import { brand } from "./login.js";
+import * as doctor from "./pages/doctor.js";
 import * as groups from "./pages/groups.js";
 import * as nodes from "./pages/nodes.js";
 import * as overview from "./pages/overview.js";
@@ -37,6 +38,7 @@ const PAGES = [
   { id: "top", title: "Top", mount: top.mount },
   { id: "slow", title: "Slow log", mount: slow.mount },
   { id: "users", title: "Users", mount: users.mount },
+  { id: "doctor", title: "Doctor", mount: doctor.mount },
 ];
 
 /** @param {Feed} feed */
@@ -93,9 +95,9 @@ function account(user, logOut) {
  * @param {() => Promise<void>} logOut
  */
 export function showShell(session, signal, logOut) {
-  const mayOperate = !session.users ||
-    session.rights.some((right) => ["admin", "operate"].includes(right));
-  const feed = new Feed(session.user);
+  const isAdmin = !session.users || session.rights.includes("admin");
+  const mayOperate = isAdmin || session.rights.includes("operate");
+  const feed = new Feed(session.user, isAdmin);
   const nav = h("nav", { "aria-label": "Pages" });
   const heading = h("h1", { tabindex: -1 });
   const state = inline();

@@ -124,14 +124,21 @@ async function copy(button) {
 }
 
 /**
- * A command for the viewer to copy into a shell.
- * @param {string} purpose @param {(string | number)[]} words
+ * Text for the viewer to copy, already quoted.
+ * @param {string} purpose @param {string} line @param {string} [key]
  */
-export const shellCommand = (purpose, words) =>
-  h("div", { class: "shell-command", "data-key": purpose },
+export const shellLine = (purpose, line, key = purpose) =>
+  h("div", { class: "shell-command", "data-key": key },
     h("p", { class: "muted" }, purpose),
-    h("div", {}, h("code", {}, shellJoin(words)), h("button", {
+    h("div", {}, h("code", {}, line), h("button", {
       class: "small",
       "aria-label": `Copy: ${purpose}`,
       onclick: (event) => copy(event.currentTarget),
     }, "Copy")));
+
+/**
+ * A command for the viewer to copy into a shell.
+ * @param {string} purpose @param {(string | number)[]} words
+ */
+export const shellCommand = (purpose, words) =>
+  shellLine(purpose, shellJoin(words));

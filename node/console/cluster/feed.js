@@ -19,10 +19,11 @@ export class Feed extends EventTarget {
   /** Oldest first. @type {import("./changes.js").Change[]} */
   changes = [];
 
-  /** @param {string | null} user The viewer. */
-  constructor(user) {
+  /** @param {string | null} user The viewer. @param {boolean} isAdmin */
+  constructor(user, isAdmin) {
     super();
     this.user = user;
+    this.isAdmin = isAdmin;
   }
 
   /** @param {AbortSignal} signal */

@@ -8,11 +8,13 @@ import { capital } from "../format.js";
  * @typedef {[tone: Tone, text: string]} State
  * @typedef {{name: string, severity: string, detail: string,
  *   advice: string}} Alarm
+ * @typedef {{waiting: number, longest_ms: number}} Queue
  * @typedef {{node: number, address: string, zone: string, reachable: boolean,
  *   membership: string, error?: string, silent_ms?: string, state?: string,
  *   version?: string, uptime_ms?: string, boot_count?: string,
  *   ready?: boolean | null, unready?: string, resident_bytes?: string,
- *   not_leading?: string, not_leading_detail?: string,
+ *   not_leading?: string, not_leading_detail?: string, replaced_by?: string,
+ *   queues?: Record<string, Queue>,
  *   store_bytes?: string, peers_up?: number[], notes?: string[],
  *   alarms?: Alarm[] | null, connections?: number, disk_free_bytes?: string,
  *   certificate_expires_ms?: string, cpu_percent?: number,
@@ -22,6 +24,7 @@ import { capital } from "../format.js";
  * @typedef {{group: number, slots: number, leader: number, replicas: number,
  *   replicas_up: number, term: string, lag: string | null, bytes: string,
  *   keys_estimate: string, healthy: boolean, state: string,
+ *   wanted: number, preferred: number, preferred_for?: string,
  *   members: Member[]}} Group
  * @typedef {{move: number, from: number, to: number, slots: number,
  *   state: string, bytes_estimate: string, pass?: number,
@@ -31,9 +34,10 @@ import { capital } from "../format.js";
  * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
  *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],
  *   groups: Group[], moves: Move[], needs_upgrade?: true,
- *   archive: Archive | null, role?: string,
+ *   archive: Archive | null, role?: string, restoring?: true,
  *   standby: {lag_ms: string, time_ms: string} | null,
- *   plan: {lines: {when: string, text: string}[]} | null}} Cluster
+ *   plan: {lines: {when: string, text: string}[],
+ *     leaders?: string} | null}} Cluster
  */
 
 /** @template T @param {T[]} items @param {(item: T) => unknown} valueOf */
@@ -88,6 +92,26 @@ export function groupState(group) {
   if (group.replicas_up < group.replicas) return ["warn", "Degraded"];
   if (!group.healthy) return ["warn", "Catching up"];
   return group.state === "leaving" ? ["info", "Leaving"] : ["ok", "Healthy"];
+}
+
+/**
+ * Returns why a node is unfit to lead. One that no group prefers is still fit.
+ * @param {ClusterNode} node
+ */
+export const avoidsLeading = ({ not_leading, not_leading_detail }) =>
+  not_leading === "not_preferred" ? undefined : not_leading_detail;
+
+/** Says why a leader is on its node. @param {Cluster} c @param {Group} group */
+export function leaderReason(c, { leader, preferred, preferred_for, members }) {
+  const node = c.nodes.find((n) => n.node === preferred);
+  if (!leader || !node) return "–";
+  if (members.length === 1) return "Only replica";
+  if (leader === preferred)
+    return preferred_for === "clients" ? "Follows its clients"
+      : `Preferred${preferred_for ? ", to spread the load" : ""}`;
+  const why = isUp(node) ? avoidsLeading(node) : "it is unreachable";
+  return why ? `Stands in for node ${preferred}: ${why}`
+    : `Stands in until node ${preferred} can take over`;
 }
 
 /** @param {ClusterNode} node @returns {State} */

@@ -1,10 +1,14 @@
 // The groups and their replicas, unhealthy ones first.
 
-import { groupName, groupState, isOn } from "../cluster/model.js";
+import {
+  moveTarget, obstacle, primaryObstacle, servingGroups, transferTargets,
+} from "../cluster/actions.js";
+import { groupName, groupState, isOn, leaderReason } from "../cluster/model.js";
 import { h } from "../dom.js";
 import { bytes, count } from "../format.js";
 import {
-  badge, empty, inline, muted, segmented, select, shellCommand, spread, table,
+  badge, empty, inline, muted, prose, segmented, select, shellCommand, spread,
+  table,
 } from "../widgets.js";
 import { Choices, commandCard, live, nodeOptions } from "./parts.js";
 
@@ -36,12 +40,13 @@ function replica({ node, role, state, lag, install_bytes, install_of }) {
   return badge(role === "follower" && !behind ? "plain" : "warn", text);
 }
 
-/** @param {Group[]} groups */
-const groupTable = (groups) => table("Groups", groups, (g) => g.group, [
+/** @param {Cluster} cluster @param {Group[]} rows */
+const groupTable = (cluster, rows) => table("Groups", rows, (g) => g.group, [
   ["Group", (g) => h("strong", {}, groupName(g))],
   ["State", (g) => badge(...groupState(g))],
   ["Replicas", (g) => h("div", { class: "replicas" },
     g.members.toSorted((a, b) => a.node - b.node).map(replica)), "wide"],
+  ["Why this leader", (g) => leaderReason(cluster, g), "wide"],
   ["Slots", (g) => (g.group ? count(g.slots) : "–"), "num"],
   ["Keys", (g) => (g.group ? count(Number(g.keys_estimate)) : "–"), "num"],
   ["Size", (g) => bytes(Number(g.bytes)), "num"],
@@ -55,18 +60,18 @@ function groupCommands(feed, cluster, group) {
   /** @param {string} purpose @param {...(string | number)} words */
   const command = (purpose, ...words) =>
     shellCommand(purpose, [...feed.cli(), ...words, "--wait"]);
-  const followers = group.members.filter((m) => m.role === "follower");
-  const from = followers.at(-1)?.node;
-  const to = cluster.nodes.find((node) => node.reachable &&
-    node.membership === "serving" && !isOn(group, node.node))?.node;
-  return [
-    ...followers.map(({ node }) =>
+  const from = group.members.findLast((m) => m.role === "follower")?.node;
+  const to = feed.isAdmin && moveTarget(cluster, group);
+  const resizable = id > 0 && !primaryObstacle(cluster, feed.isAdmin);
+  return !obstacle(cluster, true) && [
+    ...transferTargets(cluster, group).map(({ node }) =>
       command(`Make node ${node} the leader`, "leader", "transfer", id, node)),
     from && to && command(`Move the replica on node ${from} to node ${to}`,
       "replica", "move", id, from, to),
-    id > 0 && (group.state === "leaving"
+    resizable && (group.state === "leaving"
       ? command("Cancel the removal", "group", "keep", id)
-      : command("Move its slots away and remove it", "group", "remove", id)),
+      : servingGroups(cluster).some((other) => other !== group) &&
+        command("Move its slots away and remove it", "group", "remove", id)),
   ];
 }
 
@@ -111,6 +116,7 @@ function view(feed, cluster, choices) {
     .filter((group) => !node || isOn(group, node))
     .filter((group) => !choices.get("show") || !group.healthy)
     .sort((a, b) => rank(a) - rank(b) || a.group - b.group);
+  const why = primaryObstacle(cluster, feed.isAdmin);
   return [
     groupMap(groups, choices),
     h("div", { class: "card stack tight" },
@@ -123,9 +129,13 @@ function view(feed, cluster, choices) {
           segmented("Show", { "": "All", unhealthy: "Unhealthy" },
             ...choices.bind("show")),
         ]),
-      shown.length ? groupTable(shown) : empty("No group matches the filters")),
+      shown.length ? groupTable(cluster, shown)
+        : empty("No group matches the filters"),
+      cluster.plan?.leaders && muted(`${cluster.plan.leaders}.`)),
     commandCard(chosen && groupCommands(feed, cluster, chosen),
-      shellCommand("Add a group", [...feed.cli(), "group", "add", "--wait"])),
+      why ? muted(prose(why))
+        : shellCommand("Add a group",
+          [...feed.cli(), "group", "add", "--wait"])),
   ];
 }
 

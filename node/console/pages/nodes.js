@@ -1,6 +1,11 @@
 // The nodes, by zone.
 
-import { isOn, isUp, ledBy, nodeState, sum } from "../cluster/model.js";
+import {
+  canDrain, canRebuild, canRemove, obstacle,
+} from "../cluster/actions.js";
+import {
+  avoidsLeading, isOn, isUp, ledBy, nodeState, sum,
+} from "../cluster/model.js";
 import { h } from "../dom.js";
 import {
   bytes, compact, count, date, duration, named, plural,
@@ -8,7 +13,7 @@ import {
 import {
   badge, facts, field, inline, muted, prose, shellCommand, spread,
 } from "../widgets.js";
-import { Choices, commandCard, live, operands } from "./parts.js";
+import { Choices, commandCard, live, noCommands, operands } from "./parts.js";
 
 /**
  * @typedef {import("../cluster/model.js").Cluster} Cluster
@@ -50,26 +55,35 @@ function problems(cluster, node) {
     ...alarms.map((alarm) => alarm.detail), ...(node.notes ?? [])];
 }
 
-/** @param {Feed} feed @param {ClusterNode} node */
-function commands(feed, { node, membership, reachable }) {
+/** @param {Feed} feed @param {Cluster} cluster @param {ClusterNode} row */
+function commands(feed, cluster, row) {
+  const { node, membership } = row;
   /** @param {string} purpose @param {string} verb @param {...string} more */
   const command = (purpose, verb, ...more) =>
     shellCommand(purpose, [...feed.cli(node), "node", verb, node, ...more]);
+  const removable = feed.isAdmin && canRemove(cluster, node);
+  if (obstacle(cluster, true) || membership === "lost") return [];
   if (membership === "leaving")
-    return command("Cancel the removal", "remove", "--cancel");
-  if (!reachable || membership === "foreign")
-    return command("Replace it, if its data is lost", "replace", "--wait");
+    return feed.isAdmin && !row.replaced_by
+      ? [command("Cancel the removal", "remove", "--cancel")] : [];
+  if (!isUp(row))
+    return feed.isAdmin && canRebuild(cluster, node)
+      ? [command(removable ? "Replace it, if its data is lost"
+        : "If its data is lost, start it with an empty directory, then run",
+      "replace", "--wait")] : [];
   return [
     membership === "drained" ? command("Let it lead again", "undrain")
-      : command("Drain it before a restart", "drain", "--wait"),
-    command("Remove it from the cluster", "remove", "--wait"),
-  ];
+      : canDrain(cluster, node) &&
+        command("Drain it before a restart", "drain", "--wait"),
+    removable && command("Remove it from the cluster", "remove", "--wait"),
+  ].filter(Boolean);
 }
 
 /** @param {Feed} feed @param {Cluster} cluster @param {ClusterNode} node */
 function nodeCard(feed, cluster, node) {
   const id = node.node;
   const name = `Node ${id}`;
+  const offered = commands(feed, cluster, node);
   const lines = [...new Set(problems(cluster, node))]
     .flatMap((text) => (text ? [h("p", {}, prose(text))] : []));
   return h("article",
@@ -81,14 +95,14 @@ function nodeCard(feed, cluster, node) {
         plural(sum(cluster.groups, (group) => isOn(group, id)), "replica"),
         `, leads ${ledBy(cluster, id).length}`),
       " · ", h("a", { href: `#/overview?node=${id}` }, "Charts"),
-      node.not_leading_detail && h("p", { class: "muted" },
-        `Not meant to lead: ${node.not_leading_detail}`)),
+      avoidsLeading(node) && h("p", { class: "muted" },
+        `Avoids leading: ${avoidsLeading(node)}`)),
     h("div", { class: "stack tight" },
       node.reachable && figures(node),
       lines.length > 0 &&
         h("div", { class: `notice ${node.reachable ? "warn" : "bad"}` }, lines),
-      h("details", {}, h("summary", {}, "Commands"),
-        h("div", { class: "stack tight" }, commands(feed, node)))));
+      offered.length > 0 && h("details", {}, h("summary", {}, "Commands"),
+        h("div", { class: "stack tight" }, offered))));
 }
 
 /** @param {Feed} feed @param {Cluster} cluster */
@@ -122,6 +136,9 @@ function addNode(feed, choices) {
 export function mount(root, context) {
   const { feed, params } = context;
   const choices = new Choices(params, () => render());
-  const render = live(root, context,
-    (cluster) => [zones(feed, cluster), addNode(feed, choices)]);
+  const render = live(root, context, (cluster) => {
+    const why = obstacle(cluster, feed.isAdmin);
+    return [zones(feed, cluster),
+      why ? noCommands(why) : addNode(feed, choices)];
+  });
 }

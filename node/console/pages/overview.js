@@ -6,9 +6,9 @@ import {
 } from "../cluster/model.js";
 import { h, patch } from "../dom.js";
 import {
-  bytes, capital, clock, compact, count, date, named, plural,
+  bytes, capital, clock, compact, count, date, duration, named, plural,
 } from "../format.js";
-import { badge, card, dot, inline, muted, prose } from "../widgets.js";
+import { badge, card, dot, inline, muted, prose, spread } from "../widgets.js";
 import { archiveCard, standbyCard } from "./archive.js";
 import { mountCharts } from "./charts.js";
 import { banner, live, moveProgress } from "./parts.js";
@@ -17,6 +17,12 @@ import { banner, live, moveProgress } from "./parts.js";
 
 const ROWS_MAX = 6;
 const DETAILS_MAX = 3;
+const LONG_WAIT_MS = 500; // the threshold of the `overloaded` alarm
+const QUEUES = {
+  reads: "Reads, for their turn",
+  writes: "Writes, for room in the log",
+  scripts: "Scripts, queued or running",
+};
 
 /** @param {Cluster} cluster */
 function figures(cluster) {
@@ -91,6 +97,23 @@ function nodeList(cluster, stale) {
 }
 
 /** @param {Cluster} cluster */
+function waitCard({ nodes }) {
+  const silent = nodes.filter((n) => !n.queues).map((n) => n.node);
+  const rows = Object.entries(QUEUES).map(([name, label]) => {
+    const busy = nodes.flatMap(({ node, queues }) =>
+      queues?.[name].waiting ? [{ node, ...queues[name] }] : []);
+    const oldest = Math.max(...busy.map((queue) => queue.longest_ms));
+    return h("li", {},
+      spread(label, badge(oldest >= LONG_WAIT_MS ? "warn" : "plain",
+        busy.length ? count(sum(busy, (queue) => queue.waiting)) : "None")),
+      busy.length > 0 && muted(`Up to ${duration(oldest)}, on `,
+        named("node", busy.map((queue) => queue.node))));
+  });
+  return card("Waiting requests", h("ul", { class: "rows" }, rows),
+    silent.length > 0 && muted(`Not reported by ${named("node", silent)}.`));
+}
+
+/** @param {Cluster} cluster */
 function planCard({ moves, plan }) {
   const lines = (plan?.lines ?? []).filter((line) => !("move" in line));
   return moves.length + lines.length > 0 && card("Running and planned",
@@ -127,6 +150,7 @@ export function mount(root, context) {
     body.hidden = !cluster || !isComplete(cluster);
     if (cluster && !body.hidden)
       patch(side, nodeList(cluster, Boolean(error)),
+        !error && waitCard(cluster),
         !error && cluster.role === "standby" && standbyCard(cluster),
         !error && cluster.archive && archiveCard(cluster.archive),
         changeList(changes), planCard(cluster));

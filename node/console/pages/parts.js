@@ -27,8 +27,8 @@ export function live(root, { feed, signal }, view) {
       patch(root, card("Finish the upgrade to see the cluster",
         h("p", {}, "This page needs feature level 6."),
         shellCommand("Check the cluster's health", [...feed.cli(), "status"]),
-        shellCommand("Once all nodes are upgraded, raise the level; this " +
-          "cannot be undone", [...feed.cli(), "upgrade"])));
+        feed.isAdmin && shellCommand("Once all nodes are upgraded, raise the " +
+          "level; this cannot be undone", [...feed.cli(), "upgrade"])));
     else if (cluster.cluster) patch(root, view(cluster));
     else patch(root, card("This node is not part of a cluster yet",
       cluster.nodes.flatMap((node) => [
@@ -101,6 +101,9 @@ export const commandCard = (...commands) =>
   card("Commands", h("div", { class: "columns" }, ...commands),
     location.protocol === "https:" && muted(prose(
       "Set `COATCHECK_CA` to the file of the cluster's authority first.")));
+
+/** Replaces a card of commands. @param {string} reason */
+export const noCommands = (reason) => card("Commands", muted(prose(reason)));
 
 /**
  * Prepends "--" if a name could be mistaken for an option.

@@ -1,6 +1,9 @@
 // The ring of slots, running moves, and the slot of a key.
 
 import { getJson } from "../api.js";
+import {
+  obstacle, primaryObstacle, servingGroups,
+} from "../cluster/actions.js";
 import { dataGroups, sum } from "../cluster/model.js";
 import { h } from "../dom.js";
 import { count, plural } from "../format.js";
@@ -10,7 +13,7 @@ import {
   shellCommand, spread,
 } from "../widgets.js";
 import {
-  Choices, commandCard, live, moveProgress, operands,
+  Choices, commandCard, live, moveProgress, noCommands, operands,
 } from "./parts.js";
 import { ring } from "./ring.js";
 
@@ -52,7 +55,8 @@ function ringCard(cluster, choices, group) {
 }
 
 /** @param {Feed} feed @param {Cluster} cluster @param {Slots} slots */
-function movesCard(feed, { moves }, slots) {
+function movesCard(feed, cluster, slots) {
+  const { moves } = cluster;
   const planned = sum(slots.planned, (step) => step.slots);
   return card("Moves",
     moves.length ? muted("Each running move is an arrow in the ring.")
@@ -60,6 +64,7 @@ function movesCard(feed, { moves }, slots) {
         "Slots move when you add, remove or rebalance groups."),
     moves.map((move) => moveProgress(move,
       ["copying", "waiting"].includes(move.state) &&
+      !obstacle(cluster, feed.isAdmin) &&
       shellCommand(`Cancel move ${move.move}`,
         [...feed.cli(), "move", "cancel", move.move]))),
     planned > 0 && muted(`Still to move: ${plural(planned, "slot")}.`));
@@ -78,8 +83,10 @@ function placement(cluster, slot, owner) {
 
 /** @param {Feed} feed @param {Cluster} cluster @param {Choices} choices */
 function commands(feed, cluster, choices) {
-  const ids = dataGroups(cluster).filter((group) => group.state !== "leaving")
-    .map(({ group }) => String(group));
+  const ids = servingGroups(cluster).map(({ group }) => String(group));
+  const why = primaryObstacle(cluster, feed.isAdmin);
+  if (why || ids.length < 2)
+    return noCommands(why || "Slots can move once there is another group.");
   const to = ids.find((id) => id === choices.get("to")) ?? ids[ids.length - 1];
   return commandCard(
     h("div", { class: "toolbar" },

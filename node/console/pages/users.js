@@ -1,6 +1,7 @@
 // Users and roles.
 
 import { ApiError } from "../api.js";
+import { primaryObstacle } from "../cluster/actions.js";
 import { h } from "../dom.js";
 import { bytes, count, plural } from "../format.js";
 import { fromField, hasField, toEscaped } from "../keys/bytes.js";
@@ -9,7 +10,9 @@ import {
   badge, card, empty, failure, field, inline, loading, muted, select,
   shellCommand, table,
 } from "../widgets.js";
-import { Choices, commandCard, live, noAccess, operands } from "./parts.js";
+import {
+  Choices, commandCard, live, noAccess, noCommands, operands,
+} from "./parts.js";
 
 /**
  * @typedef {{right: string, keyspace: string, prefix?: string,
@@ -100,6 +103,11 @@ function commands(feed, { users, roles }, choices) {
   const role = roles.find((r) => r.name === choices.get("role"))?.name ??
     "reader";
   const user = users.find((u) => u.name === name);
+  // The cluster keeps one enabled administrator.
+  const last = user?.admin && user.enabled &&
+    !users.some((u) => u !== user && u.admin && u.enabled);
+  const needed = last && roles.every((r) => (r.name === role) ===
+    (r.rights.includes("admin") && user.roles.includes(r.name)));
   /** @param {string} purpose @param {string} verb @param {...string} more */
   const command = (purpose, verb, ...more) => shellCommand(purpose,
     [...feed.cli(), "user", verb, ...operands(name, ...more)]);
@@ -110,31 +118,35 @@ function commands(feed, { users, roles }, choices) {
       select("Role", roles.map((r) => [r.name, r.name]), role,
         (value) => choices.set("role", value))),
     user ? [
-      user.roles.includes(role) ? command("Revoke the role", "revoke", role)
+      user.roles.includes(role)
+        ? !needed && command("Revoke the role", "revoke", role)
         : command("Grant the role", "grant", role),
       command("Set a new password", "password"),
-      user.enabled ? command("Disable the user", "disable")
+      user.enabled ? !last && command("Disable the user", "disable")
         : command("Enable the user", "enable"),
     ] : shellCommand("Add the user",
       [...feed.cli(), "user", "add", "--role", role, ...operands(name)]));
 }
 
-/** @param {Feed} feed @param {Access} access @param {Choices} choices */
-function view(feed, access, choices) {
+/**
+ * @param {Feed} feed @param {Access} access @param {Choices} choices
+ * @param {string} why Why the users cannot be changed, or "".
+ */
+function view(feed, access, choices, why) {
   const search = choices.get("search");
   const roles = card("Roles", filtered(access.roles, search, roleTable));
   if (!access.users.length)
     return [h("div", { class: "card" },
       empty("This cluster has no users",
         "Once it has one, every client must log in. This cannot be undone."),
-      shellCommand("Add the first administrator",
+      !why && shellCommand("Add the first administrator",
         [...feed.cli(), "user", "add", "root", "--role", "admin"])), roles];
   return [
     h("div", { class: "toolbar" }, field("Search",
       choices.input("search", { placeholder: "User or role" }))),
     card("Users", filtered(access.users, search, userTable)),
     roles,
-    commands(feed, access, choices),
+    why ? noCommands(why) : commands(feed, access, choices),
   ];
 }
 
@@ -147,12 +159,13 @@ export function mount(root, context) {
   const choices = new Choices(params, () => render());
   /** @type {import("../poll.js").Polled<Access>} */
   let access = {};
-  const render = live(root, context, () => {
+  const render = live(root, context, (cluster) => {
+    const why = primaryObstacle(cluster, feed.isAdmin);
     const { data, error } = access;
     if (error instanceof ApiError && error.status === 403)
       return noAccess(session, "users");
     return [error && !feed.error && failure(error),
-      data ? view(feed, data, choices) : !error && loading()];
+      data ? view(feed, data, choices, why) : !error && loading()];
   });
   poll(() => "/console/api/users", 5000, signal,
     (/** @type {typeof access} */ state) => {

@@ -46,6 +46,8 @@ static const struct route routes[] = {
      BODY_SMALL, authenticate_session},
     {"/console/api/cluster", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
      console_cluster},
+    {"/console/api/doctor", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
+     console_doctor},
     {"/console/api/keyspaces", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,
      console_keyspaces},
     {"/console/api/series", GET | HEAD, ROUTE_CONSOLE_API, BODY_SMALL,

@@ -1,7 +1,8 @@
 // logins.mjs - the login form, the page of users, and viewers with few rights.
 import { allow, call, fitsWidth, login, run, screenshot } from "./harness.mjs";
 import {
-  HOSTILE, PAGES, button, command, hasCount, link, logIn, paste, sees, visit,
+  HOSTILE, PAGES, button, command, hasCount, link, logIn, offersOnly, paste,
+  sees, visit,
 } from "./viewer.mjs";
 
 await run(async (admin, newPage) => {
@@ -16,6 +17,9 @@ await run(async (admin, newPage) => {
   await sees(admin, `default/${HOSTILE}*`);
   await sees(admin, "-@dangerous");
   await hasCount(admin.locator("main img"), 0);
+
+  await offersOnly(admin, "Users", `user=${login.user}&role=admin`,
+    ["user password"]);
 
   const ann = { user: "ann", password: `it's "Ann"` };
   await admin.getByLabel("New or existing user").fill(ann.user);
@@ -46,8 +50,20 @@ await run(async (admin, newPage) => {
   allow(/status of 403.*api\/users/);
   await page.reload();
   await logIn(page, ann);
+  await link(page, "Users").click();
   await sees(page, "the right to read all keys");
-  await visit(page, "Nodes");
+  await visit(page, "Doctor");
+  await sees(page.getByRole("region", { name: "Skipped" }), "logins, flush");
+  await hasCount(page.locator(".shell-command"), 0);
+  await call("cli", "user", "add", "cleaner", "--role=writer", "--no-password");
+  await visit(admin, "Doctor");
+  await sees(admin, "may empty a whole keyspace");
+  await page.reload();
+  await sees(page, "logins, flush");
+  await hasCount(page.getByText("may empty a whole keyspace"), 0);
+  await admin.goto("/console/#/users?user=ann");
+  await offersOnly(page, "Groups", "group=1", []);
+  await offersOnly(page, "Nodes", "", []);
   await paste(admin, "Disable the user");
   await button(page, "Log in").waitFor();
   await hasCount(page.getByRole("article"), 0);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { call, eventually, fitsWidth, run, screenshot } from "./harness.mjs";
-import { hasCount, open, paste, sees, visit } from "./viewer.mjs";
+import { hasCount, offersOnly, open, paste, sees, visit } from "./viewer.mjs";
 
 await run(async (page) => {
   // At this rate, the slot of these keys takes minutes to copy.
@@ -38,6 +38,11 @@ await run(async (page) => {
 
   await visit(page, "Groups");
   await hasCount(page.locator("tbody tr"), 65);
+  await offersOnly(page, "Groups", "group=1",
+    ["group add", "group remove", "leader transfer", "replica move"]);
+  await offersOnly(page, "Nodes", "",
+    ["node add", "node drain", "node remove"]);
+  await visit(page, "Groups");
   await call("kill", 4);
   await eventually(async () => {
     const states = await page.locator("td:nth-child(2)").allInnerTexts();

@@ -5,7 +5,7 @@ import { open, sees, visit } from "./viewer.mjs";
 await run(async (page) => {
   await open(page);
   await visit(page, "Nodes");
-  await sees(page, /Not meant to lead: it has slow disk syncs/);
+  await sees(page, /Avoids leading: it has slow disk syncs/);
   await screenshot(page, "slow-node");
   await page.setViewportSize({ width: 360, height: 700 });
   await fitsWidth(page);

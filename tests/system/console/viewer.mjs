@@ -13,6 +13,7 @@ export const PAGES = {
   Top: "section.card",
   "Slow log": "section.card",
   Users: "[aria-label=Roles] td",
+  Doctor: "[aria-label=Findings] li",
 };
 
 export const button = (scope, name) =>
@@ -58,3 +59,16 @@ export const command = (scope, purpose) => scope
 
 export const paste = async (scope, purpose) =>
   call("shell", await command(scope, purpose));
+
+/** Returns the commands that a page offers, such as "node drain". */
+async function offers(page, name, query = "") {
+  await visit(page, name);
+  if (query) await page.goto(`${page.url()}?${query}`);
+  await page.locator(PAGES[name]).first().waitFor();
+  const lines = await page.locator(".shell-command code").allTextContents();
+  return [...new Set(lines.map((line) =>
+    line.match(/ -e \S+(?: --user \S+)? (\w+(?: [a-z]+)?)/)[1]))].sort();
+}
+
+export const offersOnly = (page, name, query, expected) => eventually(
+  async () => assert.deepEqual(await offers(page, name, query), expected));

@@ -11,13 +11,13 @@ from harness import test
 from http_client import API, Http
 from monitoring.test_alarms import slow_syncs, wait_not_leading
 from paths import ROOT
-from resp import Resp
+from resp import Resp, encode
 from upgrades.test_releases import PASSWORD, USER, Released
 
 LOG_ALL = ("--slow-ms", "0", "--slow-keys")
 
 
-def browse(script, c):
+def browse(script, c, **calls):
     """Run a script against node 1, and let it control the cluster."""
     def cli(*arguments):
         done = c.cli(*map(str, arguments))
@@ -49,7 +49,7 @@ def browse(script, c):
         "pause": lambda number: c.nodes[number].pause(),
         "resume": lambda number: c.nodes[number].resume(),
         "address": lambda number: c.nodes[number].endpoint,
-        "settle": c.wait_homes})
+        "settle": c.wait_homes, **calls})
 
 
 @test
@@ -118,6 +118,43 @@ def console_says_why_a_node_leads_nothing():
     with console_cluster() as c, slow_syncs(c.nodes[3]) as strace:
         wait_not_leading(c.nodes[3], strace, "slow_disk")
         browse("slow_node.mjs", c)
+
+
+@test(full=True)
+def console_explains_a_cluster_of_one_group():
+    """Breaks if its findings differ from doctor's, if a stand-in leader is not
+    explained, or if it offers a command that the cluster must refuse."""
+    with console_cluster(groups=1) as c:
+        browse("one_group.mjs", c,
+               doctor=lambda: json.loads(c.cli("-o", "json", "doctor").text))
+
+
+@test(full=True)
+def console_says_that_leaders_follow_clients():
+    """Breaks if gathered leaders have no reason, or the idle nodes a fault."""
+    with console_cluster(groups=3) as c, contextlib.closing(
+            Resp(c.nodes[1].redis_port)) as r:
+        browse("gathered.mjs", c, load=lambda: len(
+            r.pipeline([("GET", f"key{i}") for i in range(30)])))
+
+
+@test(full=True)
+def console_shows_waiting_requests():
+    """Breaks if queued reads are missing, have the wrong cause, or remain."""
+    with console_cluster(nodes=1, groups=1) as c, \
+            contextlib.ExitStack() as herd:
+        def connect():
+            return herd.enter_context(contextlib.closing(
+                Resp(c.nodes[1].redis_port)))
+
+        def overload():
+            for _ in range(5):
+                connect().ask("RPUSH", "list", *range(20_000))
+            for _ in range(20):
+                connect().socket.sendall(
+                    encode(("LPOS", "list", "coat")) * 1000)
+
+        browse("overload.mjs", c, overload=overload, relieve=herd.close)
 
 
 @test(full=True)

@@ -42,6 +42,7 @@ REQUESTS = [
     ("POST", "/v1/txn", {"if": [{"key": "a", "version": "1"}],
                          "else": [{"op": "incr", "key": "n"}]}),
     ("GET", "/v1/status"), ("GET", "/v1/openapi.yaml"),
+    ("GET", "/console/api/doctor"),
 ]
 
 
@@ -116,7 +117,7 @@ def the_openapi_file_describes_the_server():
     spec = yaml.safe_load(text)
     paths = {path.replace("{name}", "{path}"): item
              for path, item in resolve(spec, spec)["paths"].items()}
-    routes = re.findall('{"(/(?:v1|redis).*?)", [A-Z]',
+    routes = re.findall('{"(/(?:v1|redis|console/api/doctor).*?)", [A-Z]',
                         (ROOT / "node/front/http/routes.c").read_text())
     expect({r.replace("*", "{path}").rstrip("/") for r in routes} == set(paths),
            routes)

@@ -5,6 +5,7 @@
 #include "client/view/node_load.h"
 #include "client/view/plan.h"
 #include "client/view/status.h"
+#include "node/core/control/balance.h"
 #include "proto/codec/relay.h"
 #include "proto/map/map_move.h"
 
@@ -26,6 +27,12 @@ static const char *membership_of(const struct survey_node *n)
                                                : "serving";
 }
 
+static json_t *queue_json(struct activity_queue q)
+{
+    return json_pack("{sI sI}", "waiting", (json_int_t)q.waiting, "longest_ms",
+                     (json_int_t)q.longest_ms);
+}
+
 static void extend_node(json_t *j, const struct sample *before,
                         const struct sample *now, unsigned i)
 {
@@ -36,6 +43,7 @@ static void extend_node(json_t *j, const struct sample *before,
 
     json_set_bytes(j, "zone", slice_str(n->in_map ? n->in_map->zone : ""));
     json_object_set_new(j, "membership", json_string(membership_of(n)));
+    set_if_known(j, "replaced_by", n->in_map ? n->in_map->heir : 0);
     if (!n->answered && now->nodes[i].heard_ms)
         set_if_known(j, "silent_ms", now->began_ms - now->nodes[i].heard_ms);
     if (!n->answered)
@@ -52,6 +60,11 @@ static void extend_node(json_t *j, const struct sample *before,
     set_if_known(j, "disk_free_bytes", a->activity.disk_free_bytes);
     set_if_known(j, "certificate_expires_ms",
                  a->activity.certificate_expires_ms);
+    if (n->status.level >= LEVEL_OF_WAIVERS)
+        json_object_set_new(j, "queues", json_pack(
+            "{so so so}", "reads", queue_json(a->activity.read_queue),
+            "writes", queue_json(a->activity.write_queue),
+            "scripts", queue_json(a->activity.script_queue)));
 }
 
 /* ---- groups ---- */
@@ -91,6 +104,7 @@ static void extend_group(json_t *j, const struct survey *s, unsigned index)
 {
     const struct map_group *g = &s->map->groups[index];
     const struct survey_group v = survey_group(s, index);
+    const struct map_replica *preferred = balance_preferred(g);
     json_t *members = json_array();
 
     for (const struct map_replica *m = g->replicas;
@@ -104,6 +118,12 @@ static void extend_group(json_t *j, const struct survey *s, unsigned index)
                                     : g->state == GROUP_LEAVING ? "leaving"
                                                                 : "serving"));
     json_object_set_new(j, "members", members);
+    json_object_set_new(j, "wanted", json_integer(balance_wanted(s->map, g)));
+    json_object_set_new(j, "preferred",
+                        json_integer(preferred ? preferred->node : 0));
+    if (preferred == g->replicas && g->leader_reason != LEADER_ON_REQUEST)
+        json_object_set_new(j, "preferred_for", json_string(
+            balance_follows(g) ? "clients" : "balance"));
 }
 
 /* ---- moves ---- */
@@ -144,6 +164,8 @@ json_t *cluster_json(const struct sample *before, const struct sample *now)
         json_array_append_new(moves, move_json(now, &s->map->moves[i]));
     if (s->map && s->map->level < LEVEL_OF_RELAY && s->n_nodes > 1)
         json_object_set_new(j, "needs_upgrade", json_true());
+    if (s->map && s->map->restoring)
+        json_object_set_new(j, "restoring", json_true());
     json_object_set_new(j, "self", json_integer(now->self));
     json_object_set_new(j, "time_ms", json_u64(now->wall_ms));
     json_object_set_new(j, "moves", moves);

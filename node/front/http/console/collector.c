@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "client/view/doctor/checks.h"
 #include "client/view/status.h"
 #include "client/view/top.h"
 #include "node/front/authorize.h"
@@ -118,6 +119,25 @@ static json_t *top_for(const struct sample *m, const struct holder *viewer)
     return j;
 }
 
+static json_t *doctor_json(const struct sampler *s, bool with_users)
+{
+    const struct sample *m = &s->now;
+    const struct doctor_policy policy = {DOCTOR_BACKUP_AGE_MS, ""};
+    struct doctor_facts f = {
+        .survey = m->survey, .activity = m->activity, .plan = m->plan,
+        .asked_ms = m->wall_ms, .now_ms = node_wall_ms(),
+        .users = with_users ? s->l->rights : NULL};
+
+    if (!m->survey.map)
+        return json_pack("{sb s[] s[]}", "ok", false, "findings", "skipped");
+    if (!with_users)
+        snprintf(f.users_error, sizeof f.users_error, "%s",
+                 lack_text(LACK_BACKUP));
+    if (!m->has_plan)
+        snprintf(f.plan_error, sizeof f.plan_error, "the plan is unavailable");
+    return doctor_examine(&f, &policy);
+}
+
 static struct blob *text_for(struct collector *c,
                              const struct collector_request *q)
 {
@@ -128,11 +148,17 @@ static struct blob *text_for(struct collector *c,
         return document_text(series_json(c, q));
     if (d == DOCUMENT_TOP) /* never cached: it differs between viewers */
         return document_text(top_for(&s->now, q->viewer->who));
+    if (d == DOCUMENT_DOCTOR &&
+        (!q->viewer->who ||
+         rights_lack_for(q->viewer->who, RIGHTS_NO_KEYSPACE,
+                         &(struct operation){.op = OP_ACCESS_READ})))
+        d = DOCUMENT_DOCTOR_NO_USERS;
     if (!c->texts[d])
         c->texts[d] = document_text(
             d == DOCUMENT_STATUS ? status_json(&s->now.survey, true)
             : d == DOCUMENT_SLOW ? slow_json(&s->now.activity)
-                                 : cluster_json(&s->before, &s->now));
+            : d == DOCUMENT_CLUSTER ? cluster_json(&s->before, &s->now)
+                                    : doctor_json(s, d == DOCUMENT_DOCTOR));
     return blob_ref(c->texts[d]);
 }
 

@@ -15,6 +15,8 @@ enum document {
     DOCUMENT_CLUSTER,
     DOCUMENT_SLOW,
     DOCUMENT_TOP,
+    DOCUMENT_DOCTOR,
+    DOCUMENT_DOCTOR_NO_USERS, /* for viewers who may not read the users */
     DOCUMENT_SERIES,
     DOCUMENT_MINUTES,
     DOCUMENTS
@@ -27,7 +29,8 @@ struct collector_request {
     enum document document;
     uint64_t after_ms; /* history documents contain only later points */
     uint64_t node;     /* whose history; 0 for the whole cluster */
-    const struct login_context *viewer; /* decides which keys are named */
+    const struct login_context *viewer; /* decides which keys and users are
+                                           named */
     /* Receives the borrowed document, or NULL if the node is stopping. May be
      * called synchronously. */
     void (*done)(struct collector_request *q, const struct blob *text);

@@ -82,6 +82,11 @@ void console_slow(struct exchange *x, const struct http_request *r UNUSED)
     serve_document(x, (struct collector_request){.document = DOCUMENT_SLOW});
 }
 
+void console_doctor(struct exchange *x, const struct http_request *r UNUSED)
+{
+    serve_document(x, (struct collector_request){.document = DOCUMENT_DOCTOR});
+}
+
 /* Returns false if the parameter is present, and is not a number. */
 static bool read_number(const struct http_request *r, const char *name,
                         uint64_t *n)

@@ -8,5 +8,6 @@
 
 exchange_handler console_status, console_cluster, console_slow, console_series;
 exchange_handler console_slots, console_users, console_keyspaces, console_top;
+exchange_handler console_doctor;
 
 #endif

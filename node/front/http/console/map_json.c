@@ -54,7 +54,8 @@ json_t *map_json_users(const struct cluster_map *map, const struct access *a)
 
 /* Lists a keyspace's readable and writable prefixes and exact keys, from the
  * output of rights_grants(). */
-static json_t *keyspace_json(const char *name, struct slice grants)
+static json_t *keyspace_json(const char *name, struct slice grants,
+                             bool read_only)
 {
     json_t *reads = json_array(), *writes = json_array();
 
@@ -65,6 +66,8 @@ static json_t *keyspace_json(const char *name, struct slice grants)
                        reader_bytes(&r, reader_u8(&r)));
         json_array_append_new(kind & USE_READ ? reads : writes, grant);
     }
+    if (read_only)
+        json_array_clear(writes);
     return json_pack("{ss so so}", "name", name, "read", reads, "write",
                      writes);
 }
@@ -80,8 +83,9 @@ json_t *map_json_keyspaces(const struct cluster_map *map,
         buf_clear(&grants);
         rights_grants(who, k->id, &grants);
         if (k->state == KEYSPACE_ACTIVE && grants.size)
-            json_array_append_new(list,
-                                  keyspace_json(k->name, buf_slice(&grants)));
+            json_array_append_new(
+                list, keyspace_json(k->name, buf_slice(&grants),
+                                    map->role.kind != CLUSTER_PRIMARY));
     }
     buf_release(&grants);
     return json_pack("{so}", "keyspaces", list);

@@ -8,7 +8,8 @@
 
 json_t *map_json_slots(const struct cluster_map *map);
 json_t *map_json_users(const struct cluster_map *map, const struct access *a);
-/* The keyspaces in which `who` may read or write some key. */
+/* The keyspaces in which `who` may read or write some key. Only a primary
+ * has writable keys. */
 json_t *map_json_keyspaces(const struct cluster_map *map,
                            const struct holder *who);
 
