@@ -14,6 +14,7 @@ import cluster
 import job_list
 from job_list import JOBS
 from jobs import send
+from resp import encode
 
 DEPTH, CLIENTS = 16, 8
 OPERATIONS = {"limit-shared": 2_000_000, "queue-script": 500_000,
@@ -46,13 +47,13 @@ def measure(o: Namespace, name: str, build: str) -> list[str]:
                            o.nodes) as c:
         c.start()
         node, nodes = c.nodes[1], common.processes(c)
-        send(node.redis_port,
-             (["script", "load", s] for s in job_list.SCRIPTS.values()))
+        send(node.redis_port, (encode(["script", "load", script])
+                               for script in job_list.SCRIPTS.values()))
         before = common.cpu_seconds(nodes)
-        done, took, p99, errors = map(float, subprocess.check_output(
-            [o.loader, *map(str, (node.redis_port, CLIENTS, 3600, rounds,
+        done, took, p99, errors, _ = map(float, subprocess.check_output(
+            [o.loader, *map(str, (node.redis_port, CLIENTS, 0, 3600, rounds,
                                   job.keys))],
-            input=job_list.script(job, False, False)).split())
+            input=job_list.script(job, False, False)).splitlines()[-1].split())
         cluster.expect(not errors, f"{name}: {errors} errors")
         done *= DEPTH
         log = sum(f.stat().st_size for f in Path(node.data, "wal").iterdir())
@@ -62,7 +63,7 @@ def measure(o: Namespace, name: str, build: str) -> list[str]:
                f"{sum(map(compacted_bytes, nodes)) / done:.1f}",
                str(max(map(peak_bytes, nodes)) >> 20), str(log >> 20)]
         c.kill_all_and_start()
-        send(node.redis_port, (["get", str(key)] for key in range(100)))
+        send(node.redis_port, (encode(["get", str(key)]) for key in range(100)))
         return [*row, f"{common.cpu_seconds([node.process]):.1f}"]
 
 
