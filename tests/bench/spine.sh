@@ -8,7 +8,7 @@
 #                             limits|listing|archive|images|replay|streams|
 #                             switchover|idle_archive|hit_ratio|instructions|
 #                             bystanders|rest|resume|latency|nodes|versus|
-#                             cloud|cuts|soak|order|ycsb|kvrocks|documents|
+#                             cloud|cuts|soak|order|ycsb|
 #                             overload|percentiles|peers|flushes|all]
 #                            [OPTION...]
 #
@@ -54,8 +54,6 @@
 #   soak       whether costs stay level for an hour; not part of all
 #   order      versus: standalone mode, ordered against unordered
 #   ycsb       half an hour on data 20 times the memory; not part of all
-#   kvrocks    one node beside Kvrocks, with small caches; not part of all
-#   documents  JSON beside hashes and Kvrocks; not part of all
 #
 # Builds a release into build-bench and runs the Python script of that name
 # next to this one; OPTIONs go there, --help shows them. With --build DIR it
@@ -73,7 +71,7 @@ figures | operations | data | failover | members | restart | jobs | \
     large | snapshot | scale | moves | backup | idle | secure | versus | all)
     what=$1 && shift
     ;;
-ycsb | kvrocks | documents) what=storage/$1 && shift ;;
+ycsb) what=storage/$1 && shift ;;
 order)
     what=versus && shift
     set -- --redis-mode standalone unordered --no-peer --no-leases \
