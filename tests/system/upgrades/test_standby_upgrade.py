@@ -52,7 +52,7 @@ def install(c, daemon):
 
 
 @contextlib.contextmanager
-def regions_of(daemon, cli, nodes):
+def regions_of(daemon, cli, nodes, prepare=lambda node: None):
     """Yields a primary and a loaded standby, with the daemons and agents of an
     earlier release."""
     with Cluster(nodes, 2, start=False) as east, \
@@ -61,6 +61,7 @@ def regions_of(daemon, cli, nodes):
         for c in east, west:
             for node in c.nodes.values():
                 node.daemon = daemon
+                prepare(node)
             c.start()
             c.agent = start_agent(c, path=east.folder + "/archive", cli=cli)
             stack.callback(lambda c=c: c.agent.kill())
@@ -110,7 +111,7 @@ def documents(rng, tag):
                ("BF.ADD", bloom, text(rng, 8))]
 
 
-def check_moment(agent, writers, moment):
+def check_moment(agent, writers, moment, other_keys=()):
     """The first timeline must restore the writers' state at `moment`."""
     with Cluster(1, 2, init=WAITING) as c, Cluster(1, 1) as reference:
         done = json.loads(ask(
@@ -119,7 +120,7 @@ def check_moment(agent, writers, moment):
         counts = {w: w.count_in(redis_at(c)) for w in writers}
         check_times(counts, int(done["time_ms"]) / 1000)
         expect(moment - int(done["time_ms"]) < 5000, f"too early: {done}")
-        ask(c, "del", "caught-up")
+        redis_at(c).ask("DEL", "caught-up", *other_keys)
         advance(reference, counts)
         check_contents(c, contents(reference))
 
