@@ -121,12 +121,13 @@ def a_restore_gets_the_groups_that_its_data_needs():
         ask(c, "backup", path + "2", "--base", path)
         with Cluster(1, 1, init=WAITING) as new:
             done(new, "restore", path + "2", words="restored into 1 group;")
+            ask(new, "value-limit", "32M")
+            ask(new, "backup", path + "3")
         with Cluster(1, 1, init=ON_DEMAND) as new:
             done(new, "restore", path + "2", words="restored into 6 groups")
             is_as(new, before)
-        ask(c, "value-limit", "32M")
-        ask(c, "backup", path + "3", "--base", path)
         with Cluster(1, 1, init=ON_DEMAND) as new:
+            ask(new, "auto-groups", "1M")
             done(new, "restore", path + "3", words="restored into 1 group;")
 
 
