@@ -30,7 +30,7 @@ TEST(settings_read_back)
         struct rows rows;
         size_t size;
         FILE *f = open_memstream(&text, &size);
-        keyspace_row_write(f, "carts.v2", &some[i], i * 1000);
+        keyspace_row_write(f, "carts.v2", &some[i], i * UINT64_C(1000));
         fclose(f);
         rows_of_text(&rows, text, size);
         assert_true(rows_next(&rows));
