@@ -475,6 +475,7 @@ TEST(the_wait_behind_a_rerouted_command_does_not_count)
     redis_escalate(&w.cmds[0], 0);
     redis_result(&w.cmds[1], 0, &behind);
     assert_int_equal(w.cmds[1].state, CMD_RETRYING);
+    redis_keys_release(&w.client.again);
     end();
 }
 
