@@ -8,11 +8,15 @@
 #undef _FILE_OFFSET_BITS
 /* NOLINTEND(clang-diagnostic-reserved-*) */
 
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <linux/futex.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/mman.h>
 #include <sys/syscall.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { WAIT_MS = 100 };
@@ -36,17 +40,30 @@ __attribute__((constructor)) static void attach(void)
     close(fd);
 }
 
+/* Sleeps until enough reads are in flight. It must not poll: a node runs fewer
+ * reads at once when each costs much CPU time. */
+static void await_depth(void)
+{
+    const struct timespec wait = {.tv_nsec = WAIT_MS * 1000000L};
+    unsigned peak;
+
+    while ((peak = counts->peak) < counts->wanted)
+        if (syscall(SYS_futex, &counts->peak, FUTEX_WAIT, peak, &wait) < 0 &&
+            errno == ETIMEDOUT)
+            return;
+    syscall(SYS_futex, &counts->peak, FUTEX_WAKE, INT_MAX);
+}
+
 __attribute__((visibility("default"))) ssize_t pread(int fd, void *to,
                                                      size_t size, off_t at)
 {
     if (counts && counts->wanted) {
-        unsigned n = ++counts->in_flight, peak = counts->peak, ms = 0;
+        unsigned n = ++counts->in_flight, peak = counts->peak;
         while (peak < n &&
                !atomic_compare_exchange_weak(&counts->peak, &peak, n))
             continue;
-        do
-            usleep(1000);
-        while (++ms < WAIT_MS && counts->peak < counts->wanted);
+        usleep(1000);
+        await_depth();
         counts->in_flight--;
     }
     return syscall(SYS_pread64, fd, to, size, at);
