@@ -588,7 +588,9 @@ void mover_facts(const struct shard *s, const struct replica *r,
     }
     if (out->pass && lacks_space(s, r))
         out->why = MOVE_FULL;
-    else if (g->unheard && instant_since(s->now, g->asked_at).ms > UNHEARD_MS)
+    /* A source that is deleting the moved keys replies only when it is done. */
+    else if (g->unheard && instant_since(s->now, g->asked_at).ms > UNHEARD_MS &&
+             g->source.phase != MOVE_GIVEN)
         out->why = MOVE_UNHEARD;
     else if (is_in_another(own, m->id) || is_in_another(&g->source, m->id))
         out->why = MOVE_EARLIER;

@@ -507,6 +507,27 @@ TEST(a_move_says_why_it_waits)
     end();
 }
 
+/* Would break: `plan` says that a healthy leader does not answer. */
+TEST(a_slow_cleanup_is_not_reported_as_silence)
+{
+    struct sim_node *n;
+    struct replica *source;
+    struct move_facts f;
+
+    start(1, 1);
+    n = trial_elect(&t, 1);
+    source = trial_replica(n, 1);
+    source->jobs->mover.look_at = instant_add(n->loops[0].shard->now, MS(6000));
+    moves_all(1, 2);
+    trial_run(&t, 5000);
+    assert_int_equal(source->machine.move.phase, MOVE_GIVEN);
+    n = trial_elect(&t, 2);
+    mover_facts(n->loops[0].shard, trial_replica(n, 2), &f);
+    assert_true(f.id == 1 && f.why == MOVE_NO_REASON);
+    moves_wait(1);
+    end();
+}
+
 /* Would break: a move cannot be cancelled before the handover, or leaves keys
  * behind. */
 TEST(a_move_can_be_cancelled)
