@@ -83,6 +83,27 @@ ANSWERING_TEST(a_wait_for_pinned_memory_ends)
     staged.door->kept = holder->kept = 0;
 }
 
+/* Breaks if others wait for memory for as long as a client is blocked. */
+ANSWERING_TEST(a_blocked_client_pins_its_memory)
+{
+    struct redis_client *writer = staged_client();
+
+    assert_begins("blpop b 0");
+    assert_asks("CALL:b");
+    staged_hears(client, "");
+    staged.door->kept += SIZE_MAX / 2;
+    client->kept += SIZE_MAX / 2;
+    assert_false(says_large(writer, "set a 1\r\n"));
+    redis_memory_tick(staged.door);
+    staged.now.ms += REDIS_GIVE_UP_MS;
+    staged_turn();
+    assert_false(writer->conn->paused);
+    assert_true(says_large(writer, "set a 1\r\n"));
+    assert_memory_equal(writer->conn->out.data, "-TRYAGAIN", 9);
+    staged.door->kept -= SIZE_MAX / 2;
+    client->kept -= SIZE_MAX / 2;
+}
+
 /* Breaks if transactions fail or deadlock, or if a small one waits. */
 ANSWERING_TEST(one_transaction_at_a_time_exceeds_the_budget)
 {
