@@ -93,6 +93,11 @@ TEST(a_check_sees_every_change_of_its_range)
     ref = take(2, 0, SNAPSHOT_READ);
     change(OP_EXPIRE, "m0", 100000);
     assert_int_equal(step(ref, SNAPSHOT_CHECK)->status, STATUS_NOT_MET);
+    ref = take(3, 0, SNAPSHOT_READ);
+    change(OP_SET, "l", 0);
+    assert_int_equal(step(ref, SNAPSHOT_CHECK)->status, STATUS_OK);
+    change(OP_SET, "m", 0); /* the range includes its first key */
+    assert_int_equal(step(ref, SNAPSHOT_CHECK)->status, STATUS_NOT_MET);
     end();
 }
 
