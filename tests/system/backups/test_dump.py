@@ -225,7 +225,8 @@ def must(c, *words, **how):
 
 def interrupt(c, path, keyspace, *words):
     """Fills `keyspace` with over 50,000 keys, and runs a dump that a file size
-    limit interrupts within that keyspace."""
+    limit interrupts within that keyspace. Its last cursor is at a hash, where
+    it has read the next keys ahead."""
     def limit():
         signal.signal(signal.SIGXFSZ, signal.SIG_IGN)
         resource.setrlimit(resource.RLIMIT_FSIZE, (size, size))
@@ -233,6 +234,7 @@ def interrupt(c, path, keyspace, *words):
     size = 51000 * len(row)
     large = json.dumps({"key": "large", "value": "v" * size})
     lines = [f'{{"key":"k{i:05}","value":"v"}}' for i in range(50001)]
+    lines[49999] = '{"key":"k49999","type":"hash","elements":[["f","v"]]}'
     must(c, "-k", keyspace, "load", "-",
          stdin="\n".join([*lines, large]).encode())
     done = subprocess.run([*c.prefix, program("coatcheck"), *PATIENT, "-e",
@@ -287,8 +289,30 @@ def a_dump_of_all_goes_on_only_where_it_was():
 
 @test
 def a_dump_of_one_goes_on_only_where_it_was():
-    """Breaks if a resumed dump mixes two keyspaces that had the same name."""
+    """Breaks if a resumed dump skips keys that were read ahead, or mixes two
+    keyspaces that had the same name."""
     goes_on_only_where_it_was("-k", "a", "dump")
+
+
+@test
+def a_dump_that_cannot_read_collections_resumes_before_them():
+    """Breaks if --resume skips keys that were listed but not written. Without a
+    snapshot, collections need a second session, and so more open files."""
+    with Cluster(1, 1) as c:
+        path, usual, stops = os.path.join(c.folder, "keys"), c.prefix, 0
+        must(c, "mset", "a", "1", "c", "3")
+        must(c, "run", "HSET", "b", "f", "2")
+        for limit in range(10, 24):
+            c.prefix = [*usual, "prlimit", f"--nofile={limit}"]
+            c.cli("dump", "--stale", path)
+            c.prefix = usual
+            if os.path.exists(path + ".part"):
+                stops += 1
+                must(c, "dump", path, "--resume")
+                expect([r["key"] for r in rows(path)] == ["a", "b", "c"],
+                       f"with {limit} files: {rows(path)}")
+        # At the first stop, it cannot even open the file for its cursor.
+        expect(stops > 1, f"only {stops} limits stop the dump at the hash")
 
 
 @test
