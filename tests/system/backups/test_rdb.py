@@ -489,6 +489,19 @@ def hash_templates_are_loaded_and_unknown_types_named():
 
 
 @test
+def an_incomplete_long_string_expires():
+    """Breaks if a load that stops within a long string leaves it without a
+    deadline. --resume would not repair it once the record has expired."""
+    with Cluster(1, 1) as c:
+        done(c, "keyspace", "create", "db1", "--bytes-max", "500K")
+        path = file_of(c, record("long", "v" * (17 << 20), FAR))
+        load(c, path, "-k", "db1", code=4, says="may be incomplete")
+        _, deadline = Resp(c.nodes[1].redis_port).pipeline(
+            [["SELECT", 1], ["PEXPIRETIME", "long"]])
+        expect(FAR <= deadline <= FAR + 3600000, f"its deadline is {deadline}")
+
+
+@test
 def a_load_obeys_deadlines_quotas_and_eviction():
     """Breaks if --past leaves a key, if a load cannot be resumed after a quota
     has stopped it, or if a key that is evicted between its parts stops the load
