@@ -113,3 +113,45 @@ FIXTURE_TEST(one_keyspace_can_be_restored_alone)
         rig_end(d);
     }
 }
+
+/* Writes a backup that states no value limit. Its keyspace "default" has a
+ * value of 17 MiB, and "other" is empty. */
+static void make_large_backup(const char *path)
+{
+    const size_t size = 17 << 20;
+    uint8_t *record = xcalloc(1, size);
+    const struct copy_item item = {.kind = COPY_RECORD,
+                                   .key = slice_of("d\0\0\0\0k", 6),
+                                   .value = slice_of(record, size)};
+    struct buf items = {0};
+    struct backup_dir d;
+
+    record[0] = 1;
+    put_u64(record + COPY_VALUE_VERSION_AT, 1);
+    copy_item_append(&item, &items);
+    assert_true(backup_dir_make(&d, path));
+    d.m.version = 1;
+    made_keyspaces(&d);
+    d.m.keyspaces = xrealloc(d.m.keyspaces, 2 * sizeof *d.m.keyspaces);
+    d.m.keyspaces[d.m.n_keyspaces++] =
+        (struct map_keyspace){.id = d.m.next_keyspace++, .name = "other"};
+    made_groups(&d, &items, 1, false);
+    assert_true(backup_dir_finish(&d));
+    backup_dir_close(&d);
+    buf_release(&items);
+    free(record);
+}
+
+/* Breaks if `restore --only` needs the memory for a value that it skips. */
+TEST_WITH(a_skipped_keyspace_needs_no_value_limit, scratch_setup,
+          scratch_teardown)
+{
+    const char *path = path_of(*state, "b");
+    struct daemon *d = rig_waiting("1");
+    struct restore_result result;
+
+    make_large_backup(path);
+    assert_int_equal(restore(d, path, "other", &result), 0);
+    SAYS(d, 0, "at most 16 MiB\n", "value-limit");
+    rig_end(d);
+}
