@@ -382,7 +382,7 @@ static unsigned nodes_with_tls(const struct doctor_facts *f)
 
 static bool has_users(const struct doctor_facts *f)
 {
-    return f->users && rights_access(f->users)->guarded;
+    return f->users && rights_is_guarded(f->users);
 }
 
 /* Appends the host of `address` to `list` as a shell word, unless it is

@@ -34,7 +34,10 @@ const steps = (feed, { commands, node_commands, settings }) => [
 /** @param {Feed} feed @param {Finding} finding */
 function item(feed, finding) {
   const { check, severity, reason, advice, nodes } = finding;
-  const fix = feed.isAdmin ? steps(feed, finding) : [];
+  // Users can be changed only in the primary cluster.
+  const elsewhere = feed.cluster?.role !== "primary" &&
+    ["logins", "flush"].includes(check);
+  const fix = feed.isAdmin && !elsewhere ? steps(feed, finding) : [];
   // Reasons contain changing numbers, which must not close the details.
   const key = `${check} ${nodes} ${reason.replace(/[\d.]+/g, "")}`;
   return h("li", { "data-key": key },
@@ -56,7 +59,8 @@ function view(feed, { ok, findings, skipped }) {
       ok ? `The checks passed${skipped.length ? ", except those skipped" : ""}.`
         : `${plural(failed.length, "finding")} to fix before production.`,
       h("p", {}, prose("These are the checks of `coatcheck doctor`, which " +
-        "also lists what it cannot see."))),
+        "also lists what it cannot see. Here, \"this machine\" is the node " +
+        "that serves this page."))),
     findings.length > 0 && card("Findings", h("ol", { class: "rows alarms" },
       findings.map((finding) => item(feed, finding)))),
     skipped.length > 0 && card("Skipped", skipped.map(({ checks, reason }) =>

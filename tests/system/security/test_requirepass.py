@@ -5,7 +5,7 @@ import subprocess
 
 from cluster import Cluster, expect, program, wait_until
 from harness import test
-from http_client import Http, basic
+from http_client import API, Http, basic
 from membership.test_bootstrap import Declared
 from redis_txn.test_scripts import fails, same
 from resp import Resp
@@ -141,6 +141,7 @@ def stored_users_coexist_with_requirepass():
     stored `default`, or if it is ignored without a warning."""
     with Declared(nodes=1, founders=1) as c:
         node = c.nodes[1]
+        node.extra += API
         restart(node, PASSWORD)
         use(c, PASSWORD)
         c.wait_members(1)
@@ -148,6 +149,10 @@ def stored_users_coexist_with_requirepass():
         same(r.ask("AUTH", PASSWORD), "OK")
         web = "ACL", "SETUSER", "web", "on", ">w", "~*", "+@read"
         fails(r.ask(*web), "admin")
+        with Http(node, auth=basic("default", PASSWORD)) as h:
+            same(h.request("GET", "/console/api/users").json()["users"], [])
+            said = str(h.request("GET", "/console/api/doctor").json())
+        expect("user add admin --role admin" in said, said)
         c.must("user", "add", "root", "--role", "admin", "--new-password-file",
                "-", stdin=b"r")
         same(r.pipeline([web, ("ACL", "USERS")]),

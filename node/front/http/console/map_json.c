@@ -43,7 +43,8 @@ json_t *map_json_users(const struct cluster_map *map, const struct access *a)
     json_t *users = json_array(), *roles = json_array();
 
     for (unsigned i = 0; i < a->n_users; i++)
-        json_array_append_new(users, user_json(a, map, &a->users[i]));
+        if (a->users[i].created != RIGHTS_NOT_STORED)
+            json_array_append_new(users, user_json(a, map, &a->users[i]));
     for (unsigned i = 0; i < ACCESS_BUILTIN_ROLES; i++)
         json_array_append_new(
             roles, role_json(a, map, &access_builtin_roles[i], true));
