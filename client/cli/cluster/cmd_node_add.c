@@ -237,16 +237,20 @@ static void print_layout(struct cli *cli, const struct survey *s, uint32_t node)
 {
     const struct cluster_map *map = s->map;
     unsigned groups = 0;
+    bool is_manual;
 
     for (unsigned i = 1; i < map->n_groups; i++) {
         if (survey_group(s, i).leader == node)
             return;
         groups += map->groups[i].state != GROUP_LEAVING;
     }
-    if (groups < map->n_nodes)
+    /* A single group with a raised value limit is never split unasked. */
+    is_manual =
+        !map->group_bytes || (groups == 1 && map->value_limit.peak_steps);
+    if (groups < map->n_nodes && map->role.kind == CLUSTER_PRIMARY)
         fprintf(cli->out, "it leads no data group, because %u nodes share only "
                 "%u; %s\n", map->n_nodes, groups,
-                !map->group_bytes ? "`coatcheck group add` adds more"
+                is_manual         ? "`coatcheck group add` adds more"
                 : map->on_demand  ? "more are added when the data or the load "
                                     "needs them, or with `coatcheck group add`"
                                   : "`coatcheck plan` shows when more are due");

@@ -82,6 +82,9 @@ def a_node_that_gets_no_group_is_told_why():
     with three_of(4, "--on-demand") as (c, spare):
         said = add(c, 4, spare[4], "--wait").text
         expect("4 nodes share only 1; more are added when" in said, said)
+        ask(c, "value-limit", "32M")
+        said = c.cli("node", "add", spare[4].endpoint, "--wait").text
+        expect("only 1; `coatcheck group add` adds more" in said, said)
 
 
 @test(ci=True)
