@@ -20,6 +20,7 @@ enum {
      * AGAIN_MS applies instead. */
     PAGE_AGAIN_MS = 1000,
     UNHEARD_MS = 3000,    /* time before the source's silence is reported */
+    CLEANUP_MS = 300000,  /* the same, while it deletes the moved keys */
     BUSY_MS = 20,
     CREDIT_MS = 50,
     BARRIER_MS = 20,      /* polling interval while a new leader catches up */
@@ -588,9 +589,9 @@ void mover_facts(const struct shard *s, const struct replica *r,
     }
     if (out->pass && lacks_space(s, r))
         out->why = MOVE_FULL;
-    /* A source that is deleting the moved keys replies only when it is done. */
-    else if (g->unheard && instant_since(s->now, g->asked_at).ms > UNHEARD_MS &&
-             g->source.phase != MOVE_GIVEN)
+    else if (g->unheard &&
+             instant_since(s->now, g->asked_at).ms >
+                 (g->source.phase == MOVE_GIVEN ? CLEANUP_MS : UNHEARD_MS))
         out->why = MOVE_UNHEARD;
     else if (is_in_another(own, m->id) || is_in_another(&g->source, m->id))
         out->why = MOVE_EARLIER;
