@@ -519,7 +519,7 @@ static const struct metric metrics[] = {
      "Start time of the cluster's last completed backup; 0 if there is none."},
     {"coatcheck_alarm", "gauge", alarms, "1 while the alarm is active."},
     {"coatcheck_not_leading", "gauge", not_leading,
-     "1 for the reason why the node is not meant to lead any group."},
+     "1 for the reason why the node leads no group."},
 
     {"coatcheck_connections", "gauge", connections, "Open connections."},
     {"coatcheck_connections_total", "counter", connections_opened,
