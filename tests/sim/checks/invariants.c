@@ -511,9 +511,10 @@ static void shard_empty(struct invariants *v, const struct sim_node *n,
         nothing(v, n, reads_count(&r->reads), "reads of a group");
         nothing(v, n, proposals_in_flight(&r->proposals), "batches");
         nothing(v, n, r->apply.n_settled, "settled writes");
-        if (r->mode != REPLICA_SERVING && !n->damaged)
-            cluster_fail(v->c, "node %u group %u: %s", n->id, r->group,
-                         r->reason);
+        /* The controller may have begun to move a replica just now. */
+        if (r->mode != REPLICA_SERVING && !n->damaged && !v->left[0])
+            snprintf(v->left, sizeof v->left, "node %u group %u: %.60s", n->id,
+                     r->group, r->reason);
     }
 }
 
