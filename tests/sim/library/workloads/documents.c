@@ -49,9 +49,12 @@ static void on_configured(struct program *p UNUSED, const struct coat_reply *r,
 static void on_content(struct program *p, const struct coat_reply *r,
                        uint64_t tag UNUSED)
 {
+    /* A removed group stays for this long, and the trial waits for it. */
+    const uint64_t keep_ms = apps.trial->c.o.regroups ? 60000 : 3600000;
+
     if (!r->status)
         program_submitted(coat_keyspace_set_stream(
-            p->client, "default", 3600000, NULL, THEN(p, on_configured, 0)));
+            p->client, "default", keep_ms, NULL, THEN(p, on_configured, 0)));
 }
 
 static void configure(struct program *p)
