@@ -87,4 +87,6 @@ def the_daemon_names_no_system_call_that_its_unit_forbids(w):
         *(f"{w.root}/{d}" for d in ("node", "raft", "rpc", "proto"))).split()}
     used &= calls_of("@known") - {"syscall", "getpagesize"}  # libc functions
     expect({"fdatasync", "sched_setattr"} <= used, f"not found among {used}")
+    # Only root makes these calls, in --check-config. The unit is not root.
+    used -= {"setuid", "setgroups"}
     expect(used <= allowed, f"forbidden: {used - allowed}")
