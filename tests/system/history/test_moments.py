@@ -138,9 +138,12 @@ def advance(c, counts):
         w.advance(r, count)
 
 
-def check_all_steps(c, writers):
-    """`c` must equal a cluster that executes each step once, without faults."""
+def check_all_steps(c, writers, stream=None):
+    """`c` must equal a cluster that executes each step once, without faults.
+    `stream` is the retention of its change stream."""
     with Cluster(1, 1) as reference:
+        if stream:
+            ask(reference, "keyspace", "alter", "default", "--stream", stream)
         advance(reference, {w: len(w.steps) for w in writers})
         check_contents(c, contents(reference))
 

@@ -69,7 +69,7 @@ def upgrade_from(old):
                 cursor = start_history(c, query)
             roll(c, "coatcheckd", writers)
         check_stream(c, query, cursor)
-        check_all_steps(c, writers)
+        check_all_steps(c, writers, stream="1h")
         with Agent(c) as agent:
             agent.check_restore()
         check_replicas(c)
