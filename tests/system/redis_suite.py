@@ -26,28 +26,38 @@ KEYRING = "/usr/share/keyrings/debian-archive-keyring.gpg"
 # Tests that look into the server's process, files or replication stream.
 TAGS = "-needs:debug -needs:repl -needs:save -needs:config-maxmemory" \
     " -needs:pfdebug"
-# Patches to units, where skipping by name or tag is not enough: (old text, new
-# text, replacement count).
-PARTS = {
+# Patches to units, where skipping by name or tag is not enough: (unit, old
+# text, new text, replacement count).
+PARTS = (
     # Use Valkey's name for this function, as our error messages do.
-    "functions": (b"redis.register_function", b"server.register_function", -1),
+    ("functions", b"redis.register_function", b"server.register_function", -1),
     # Enable the first half of these tests for an external server. Only the
     # second half needs servers of its own.
-    "pubsubshard": (b" external:skip", b"", 1),
+    ("pubsubshard", b" external:skip", b"", 1),
     # Let each client block before the next one sends, as later versions of
     # this test do. Commands of different connections run concurrently.
-    "type/list": (b"""\
+    ("type/list", b"""\
         $rd2 brpoplpush blist{t} target2{t} 0
 """, b"""\
         wait_for_blocked_clients_count 1
         $rd2 brpoplpush blist{t} target2{t} 0
         wait_for_blocked_clients_count 2
 """, 1),
+    # Wait for this very client to block. One that the previous test has closed
+    # counts as blocked until its pop is committed.
+    ("type/list", b"""\
+        wait_for_blocked_client
+        r client unblock $id""", b"""\
+        wait_for_condition 500 10 {
+            [string match "* flags=b *" [r client list id $id]]
+        } else {
+            fail "the client does not block"
+        }
+        r client unblock $id""", -1),
     # Scores are compared by value: Tcl prints 17 digits here.
-    "type/zset": (b"assert_equal [lindex $aux $i] [r z",
-                  b"apply {{a b} {assert {$a == $b}}} [lindex $aux $i] [r z",
-                  -1),
-}
+    ("type/zset", b"assert_equal [lindex $aux $i] [r z",
+     b"apply {{a b} {assert {$a == $b}}} [lindex $aux $i] [r z", -1),
+)
 
 Skip = collections.namedtuple("Skip", "unit name reason")
 Outcome = collections.namedtuple("Outcome", "passed skipped ignored faults")
@@ -145,11 +155,11 @@ def _outcome(done, listed):
 
 
 def _choose_parts(folder, unit):
-    if unit in PARTS:
+    for old, new, count in (part[1:] for part in PARTS if part[0] == unit):
         path = pathlib.Path(folder, "tests", "unit", unit + ".tcl")
         text = path.read_bytes()
-        expect(PARTS[unit][0] in text, f"{unit}.tcl has changed")
-        path.write_bytes(text.replace(*PARTS[unit]))
+        expect(old in text, f"{unit}.tcl has changed")
+        path.write_bytes(text.replace(old, new, count))
 
 
 def _remove_hash_tags(folder, unit):
