@@ -3,6 +3,7 @@
 
 #include "node/machine/apply_host.h"
 #include "node/machine/paged_string.h"
+#include "node/machine/pause.h"
 #include "node/machine/types/json/json_value.h"
 #include "proto/call/call_keys.h"
 #include "proto/slot.h"
@@ -386,6 +387,13 @@ static void list_new_value(struct source *from, struct made_change *c)
         c->type = LAYOUT_TYPE_BYTES;
 }
 
+/* Looking at a change costs about a quarter of a step. */
+static void pause_in_scan(unsigned i)
+{
+    if (i % 64 == 63)
+        pause_point(16);
+}
+
 bool machine_assemble_after(struct doing *d, struct overlay *overlay,
                             unsigned first)
 {
@@ -395,6 +403,7 @@ bool machine_assemble_after(struct doing *d, struct overlay *overlay,
     for (unsigned i = first; i < s->n_made; i++) {
         struct made_change *c = &s->made[i];
 
+        pause_in_scan(i);
         if (c->type == LAYOUT_TYPE_PAGED)
             list_new_value(&from, c);
         else if (c->type == LAYOUT_TYPE_JSON && c->kind == CHANGE_PUT &&
@@ -406,6 +415,7 @@ bool machine_assemble_after(struct doing *d, struct overlay *overlay,
     for (unsigned i = first; i < s->n_made; i++) {
         struct made_change *c = &s->made[i];
 
+        pause_in_scan(i);
         if (c->flags == WATCH_HAD_LARGE && s->assembly.old_values.size)
             list_old_value(&from, c);
         /* JSON.MSET may change the key again. */
