@@ -143,6 +143,8 @@ struct txn_round {
     enum txn_round_state state;
     struct round_id id;
     instant began;
+    instant waits_since;    /* the last LOCK, or the last reply to one */
+    uint64_t delayed_ms;    /* spent waiting for busy groups */
     bool slow;
     bool is_full;           /* had no room for more transactions */
     bool has_backlog;       /* ... and left some waiting */

@@ -27,6 +27,7 @@ enum {
     STALLS_MAX = 64,
     LATE_MS = 2000,          /* round age at which read-ahead grows */
     ROUND_MS = 20000,        /* time limit; doubled without scripts */
+    BUSY_LOCK_MS = 250,      /* what a busy group's reply counts toward it */
     RETRY_MS = 20,           /* delay for a postponed transaction */
     SLOW_PATIENCE_MS = 2000,
     ROUNDS_A_MS_BITS = 16,
@@ -96,7 +97,7 @@ static struct txn_round *round_new(struct shard *s, struct coordinator *c,
     round->id = (struct round_id){all->last_round, rng_next(&s->rng)};
     if (c->lane == TXN_LANE_SLOW)
         round->id.number |= ROUND_SLOW_LANE;
-    round->began = s->now;
+    round->began = round->waits_since = s->now;
     round->remote = remote_new(c->keyspace, rng_next(&s->rng),
                                txn_records_max(s->o.transaction_bytes_max));
     if (slow)
@@ -259,8 +260,9 @@ static void send_lock(struct shard *s, struct coordinator *c,
                       struct txn_participant *p, struct effects *fx)
 {
     struct buf *value = &s->coordinators->value;
-    const struct txn_round *round = c->round;
+    struct txn_round *round = c->round;
 
+    round->waits_since = s->now;
     p->asked_all = round->locks_all && !p->has_all;
     buf_clear(value);
     lock_request_begin(round->id,
@@ -312,6 +314,17 @@ static bool keep_records(struct txn_round *round, struct txn_participant *p,
     return valid;
 }
 
+/* The time limit is for a round's own work, not for that of other clients. */
+static void allow_for_load(const struct shard *s, struct txn_round *round,
+                           uint32_t group)
+{
+    const uint64_t ms = instant_since(s->now, round->waits_since).ms;
+
+    round->waits_since = s->now;
+    if (ms > BUSY_LOCK_MS && progress_in_group(s, group))
+        round->delayed_ms += ms - BUSY_LOCK_MS;
+}
+
 void gather_on_reply(struct shard *s, struct coordinator *c,
                      struct txn_participant *p, const struct reply *r)
 {
@@ -320,6 +333,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
     struct remote_group *g = remote_group(round->remote, p->number);
     struct reader holder = reader_of(r->value);
 
+    allow_for_load(s, round, p->group);
     if (r->status == STATUS_OK && round->peek.active) {
         peek_on_reply(round, p, r);
         return;
@@ -364,7 +378,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
 
 static bool is_overdue(const struct shard *s, const struct txn_round *round)
 {
-    uint64_t ms = instant_since(s->now, round->began).ms;
+    uint64_t ms = instant_since(s->now, round->began).ms - round->delayed_ms;
 
     return round->passes && ms >= ROUND_MS &&
            (ms / 2 >= ROUND_MS ||
