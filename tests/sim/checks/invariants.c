@@ -143,21 +143,24 @@ static void check_new_voters(struct invariants *v, const struct sim_node *n,
     }
 }
 
-/* A timer that is due is run with the next turn: it may be overdue only for the
- * few steps of one. Else it is never set anew, and the loop spins (L16). */
+/* A timer that is due runs in the next turn, after any number of messages. If
+ * it stays due for many turns, the loop spins (L16). */
 static void check_timer(struct invariants *v, const struct sim_node *n,
                         const struct replica *r)
 {
     enum { MANY = 1000 };
-    unsigned *overdue = &v->replica[n->place][r->group].overdue;
+    const struct shard *s = n->loops[r->group % n->n_loops].shard;
+    uint64_t *since = &v->replica[n->place][r->group].due_since;
     instant due = group_deadline(r->raft);
 
     if (r->rest.rests) /* an idle leader skips every other tick (quiesce.c) */
         due.ms = MAX_OF(due.ms, r->deadline.ms);
-    if (!instant_reached(cluster_clock(v->c, n), due) ||
-        n->loops[r->group % n->n_loops].shard->rejoin.waits)
-        *overdue = 0;
-    else if (++*overdue > MANY)
+    if (!instant_reached(cluster_clock(v->c, n), due) || s->rejoin.waits ||
+        *since > s->turns + 1) /* it has restarted */
+        *since = 0;
+    else if (!*since)
+        *since = s->turns + 1;
+    else if (s->turns > *since + MANY)
         cluster_fail(v->c, "node %u group %u: a timer that is always due",
                      n->id, r->group);
 }

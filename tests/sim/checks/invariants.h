@@ -43,7 +43,7 @@ struct invariants {
         unsigned boot;
         uint64_t id;      /* whose data it is; 0: nobody's */
         uint64_t applied;
-        unsigned overdue; /* steps since its timer was due */
+        uint64_t due_since; /* first turn with its timer due, or 0 */
     } replica[CLUSTER_NODES_MAX][CLUSTER_GROUPS_MAX];
     char left[96]; /* invariants_left_over() */
 };
