@@ -201,10 +201,10 @@ static void apply_on(struct shard *s, struct effects *fx)
         if (r->apply.state == APPLY_PAUSED && r->role == GROUP_LEADER)
             admission_sample(s, r);
         apply_turn(s, r, fx);
-        if (r->apply.state == APPLY_PAUSED && r->role == GROUP_LEADER) {
+        if (r->apply.state == APPLY_PAUSED && r->role == GROUP_LEADER)
             readpath_run(s, r, fx);
+        if (r->apply.state == APPLY_PAUSED)
             progress_report_log(s, r);
-        }
     }
 }
 

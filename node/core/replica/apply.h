@@ -51,6 +51,7 @@ struct applying {
     struct buf results;        /* partial results of `next` while it waits */
     struct blob *paused_entry; /* `next`, which a snapshot may drop meanwhile */
     instant paused_at;         /* the step's first pause, or INSTANT_NEVER */
+    instant advanced_at;       /* the last pause, or the end of the last step */
     uint64_t bytes;            /* log bytes in the step */
     uint64_t work_before;      /* applying_work() when the step began */
     uint64_t work_left_over;   /* below 1 ms, and not yet charged */

@@ -77,6 +77,13 @@ bool progress_in_group(const struct shard *s, uint32_t group)
     return is_fresh(s, last_of_group(s, group));
 }
 
+bool progress_at_former_leader(const struct shard *s, const struct replica *r)
+{
+    return r->role != GROUP_LEADER &&
+           (r->proposals.count || r->apply.n_settled) &&
+           is_fresh(s, r->apply.advanced_at);
+}
+
 bool progress_in_rounds(const struct shard *s, uint32_t keyspace)
 {
     return is_fresh(s, last_report(s, keyspace));
@@ -196,6 +203,11 @@ static instant oldest_batch(const struct replica *r, bool committed)
                : INSTANT_NEVER;
 }
 
+static bool answers_writes(const struct shard *s, const struct replica *r)
+{
+    return r->role == GROUP_LEADER || progress_at_former_leader(s, r);
+}
+
 void progress_report_entry(struct shard *s, instant began)
 {
     struct buf body = {0};
@@ -207,7 +219,7 @@ void progress_report_entry(struct shard *s, instant began)
     buf_u32(&body, ALL_KEYSPACES);
     for (unsigned i = 0; i < s->n_replicas; i++) {
         const struct replica *r = s->replicas[i];
-        if (r->raft && r->role == GROUP_LEADER &&
+        if (r->raft && answers_writes(s, r) &&
             r->apply.state != APPLY_STALLED &&
             instant_since(s->now, oldest_batch(r, false)).ms < STUCK_MS)
             buf_u32(&body, r->group);
@@ -218,7 +230,7 @@ void progress_report_entry(struct shard *s, instant began)
 
 void progress_report_log(struct shard *s, const struct replica *r)
 {
-    if (r->role == GROUP_LEADER)
+    if (answers_writes(s, r))
         progress_report_entry(
             s, instant_min(oldest_batch(r, true), r->apply.state == APPLY_PAUSED
                                                       ? r->apply.paused_at

@@ -12,8 +12,9 @@
  * Reports affect only how long a request waits, so they may be lost.
  *
  * PROGRESS: u32 keyspace, or UINT32_MAX for a backlog. From level 10, the
- * latter is followed by the u32 IDs of the working groups that the shard leads.
- * Below that level, it extends the retries of all requests. */
+ * latter is followed by the u32 IDs of the working groups that the shard leads,
+ * or led when it logged writes that still wait. Below that level, it extends
+ * the retries of all requests. */
 #ifndef NODE_CORE_TXN_PROGRESS_H
 #define NODE_CORE_TXN_PROGRESS_H
 
@@ -39,6 +40,8 @@ instant progress_of_owner(const struct shard *s, uint16_t slot);
 /* These return true while reports keep arriving. */
 bool progress_in_group(const struct shard *s, uint32_t group);
 bool progress_in_rounds(const struct shard *s, uint32_t keyspace);
+/* Returns true while a former leader works toward the entries it has logged. */
+bool progress_at_former_leader(const struct shard *s, const struct replica *r);
 
 /* Call when work that has waited since `began` advances. */
 void progress_report_entry(struct shard *s, instant began);

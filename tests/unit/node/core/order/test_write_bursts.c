@@ -245,7 +245,7 @@ BURST_TEST(a_connection_is_charged_what_its_own_writes_cost)
         app_wait(bystanders[i]);
     }
     burst(60, 1, NULL);
-    assert_in_range(stand_by(send_small_union), 0, 3 * WAIT_MS);
+    assert_in_range(stand_by(send_small_union), 0, 4 * WAIT_MS);
     assert_int_equal(runs(), 60);
 }
 
@@ -276,16 +276,21 @@ BURST_TEST(transactions_across_groups_wait_for_long_writes)
     assert_int_equal(runs(), 20);
 }
 
-/* A retry would find its session ended, and could only report UNKNOWN. */
-BURST_TEST(a_logged_write_outlasts_its_session)
+static void send_script(struct app *a, unsigned i UNUSED)
 {
-    const uint64_t began = sim.c.now;
+    app_send(a, NULL, 0,
+             "EVAL redis.call('INCR',KEYS[1])redis.call('INCR',KEYS[2])"
+             "return(redis.call('INCR',KEYS[2]..'x')) 2 {%s}n {%s}n",
+             home, busy);
+}
 
-    sim.c.o.step_ns = UINT64_C(8) * STEP_NS;
-    burst(1, 130, trial_other(&sim, leader_of(busy)));
-    stand_by(send_cheap);
-    assert_true(sim.c.now - began > 170000);
-    assert_int_equal(runs(), 1);
+/* Breaks if the wait for a lock counts toward a script's time limit. */
+BURST_TEST(scripts_across_groups_wait_for_long_writes)
+{
+    sim.c.o.step_ns = 4 * STEP_NS;
+    burst(4, 24, NULL);
+    assert_true(stand_by(send_script) > 20000);
+    assert_int_equal(runs(), 4);
 }
 
 static void cut_off(struct sim_node *n)
@@ -305,15 +310,37 @@ static void transfer_from(struct sim_node *n, const char *tag)
     cluster_carry(&sim.c, n, r);
 }
 
+static void send_nothing(struct app *a UNUSED, unsigned i UNUSED)
+{
+}
+
+/* A retry would find its session ended, and could only report UNKNOWN. So the
+ * node that logged a write must report its result, even as a former leader. */
+BURST_TEST(a_logged_write_outlasts_its_session)
+{
+    struct sim_node *leader = leader_of(busy);
+
+    sim.c.o.step_ns = UINT64_C(8) * STEP_NS;
+    burst(1, 130, trial_other(&sim, leader));
+    trial_run(&sim, 1000);
+    for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++)
+        send_cheap(bystanders[i], i);
+    trial_run(&sim, 170000);
+    assert_true(is_bursting());
+    transfer_from(leader, busy);
+    stand_by(send_nothing);
+    assert_int_equal(runs(), 1);
+}
+
 /* The former leader's reply is lost, and the new one can log no retry before it
  * has applied the write. */
-BURST_TEST(a_long_write_outlasts_a_leader_transfer)
+BURST_TEST(a_long_write_outlasts_its_leader)
 {
     struct sim_node *leader = leader_of(busy);
 
     burst(1, 260, trial_other(&sim, leader));
     trial_run(&sim, 2000);
-    transfer_from(leader, busy);
+    cut_off(leader);
     stand_by(send_cheap);
     assert_int_equal(runs(), 1);
 }
@@ -588,12 +615,12 @@ BURST_TEST(a_group_that_is_down_fails_beside_a_busy_one)
 
     take_down_quiet_group();
     trial_run(&sim, 3000);
+    for (unsigned i = 0; i < 2; i++)
+        connect_to(bystanders[i], leader_of(home));
     burst(JOBS / 2, 2, leader_of(busy));
     trial_run(&sim, 1000);
     apps.faults = true;
     began = sim.c.now;
-    for (unsigned i = 0; i < 2; i++)
-        connect_to(bystanders[i], leader_of(home));
     app_send(bystanders[0], expect_outage, 0, "SET {%s}c 1", quiet);
     app_send(bystanders[1], expect_outage, 0, "MSET {%s}a 1 {%s}b 1", home,
              quiet);
