@@ -169,7 +169,7 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
     case ITEM_BOUND:
         return lease_on_bound(s, p, body);
     case ITEM_PROGRESS:
-        return progress_on_report(s, body);
+        return progress_on_report(s, p, body);
     case ITEM_FITNESS:
         return on_fitness(s, p, body);
     case ITEM_PRESSURE:

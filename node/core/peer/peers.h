@@ -85,6 +85,7 @@ struct peer {
         uint64_t series;
         instant since, last;   /* first and last arrival in that series */
     } pulses;
+    instant former_progress;   /* its last report on a group that it had led */
     struct liveness liveness;  /* see detector.h */
     /* A promise that backs read leases; see lease.h. */
     struct support {

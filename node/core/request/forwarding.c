@@ -308,20 +308,21 @@ static bool went_to_former_leader(const struct shard *s,
     return leader != w->node && (leader || route_is(w->op, ROUTE_LONG_POLL));
 }
 
-/* After an orderly transfer, the former leader reports each outcome, which
- * takes long in a busy group. This must not depend on the request: a
- * connection's writes are released together. */
+/* After an orderly transfer, the former leader reports each outcome. This must
+ * not depend on the request: a connection's writes are released together. */
 static bool may_still_reply(const struct shard *s, uint32_t node,
                             uint32_t group)
 {
     const struct peer *p = peers_with(s, node, group);
-    const bool busy = progress_in_group(s, group);
-    const uint64_t silent_ms = busy ? s->o.election.ms : 2 * s->o.heartbeat.ms;
+    uint64_t silent_ms = 2 * s->o.heartbeat.ms;
 
     if (PLANTED(FORWARD_STAYS))
         return true;
-    if (detector_suspects(p) ||
-        (!busy && shard_leader_age(s, group).ms >= 2 * s->o.election.ms))
+    if (detector_suspects(p))
+        return false;
+    if (progress_of_former_leader(s, p))
+        return true;
+    if (shard_leader_age(s, group).ms >= 2 * s->o.election.ms)
         return false;
     if (node == s->o.node)
         return true;

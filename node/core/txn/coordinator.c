@@ -7,6 +7,7 @@
 #include "node/core/jobs/tenancy.h"
 #include "node/core/order/final_refusal.h"
 #include "node/core/request/propose.h"
+#include "node/core/txn/progress.h"
 #include "proto/slot.h"
 
 enum {
@@ -497,7 +498,8 @@ static void step_down(struct shard *s, struct coordinator *c,
     const struct replica *r = shard_find(s, c->group);
     bool moved = r && r->raft && r->role == GROUP_LEADER && r->term == c->term;
 
-    if (!c->lanes->ends.ms)
+    if (!c->lanes->ends.ms || (r && round && round->state == TXN_DECIDING &&
+                               progress_at_former_leader(s, r)))
         c->lanes->ends = instant_add(s->now, MS(LINGER_MS));
     if (round && round->state == TXN_DECIDING &&
         instant_reached(s->now, c->lanes->ends))

@@ -145,6 +145,7 @@ struct txn_round {
     instant began;
     instant waits_since;    /* the last LOCK, or the last reply to one */
     uint64_t delayed_ms;    /* spent waiting for busy groups */
+    unsigned busy_waits;    /* how often it has waited for one */
     bool slow;
     bool is_full;           /* had no room for more transactions */
     bool has_backlog;       /* ... and left some waiting */

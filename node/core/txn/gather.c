@@ -27,7 +27,9 @@ enum {
     STALLS_MAX = 64,
     LATE_MS = 2000,          /* round age at which read-ahead grows */
     ROUND_MS = 20000,        /* time limit; doubled without scripts */
-    BUSY_LOCK_MS = 250,      /* what a busy group's reply counts toward it */
+    /* So many waits for a busy group each count only so long toward it. */
+    BUSY_WAITS_MAX = 16,
+    BUSY_WAIT_MS = 250,
     RETRY_MS = 20,           /* delay for a postponed transaction */
     SLOW_PATIENCE_MS = 2000,
     ROUNDS_A_MS_BITS = 16,
@@ -321,8 +323,9 @@ static void allow_for_load(const struct shard *s, struct txn_round *round,
     const uint64_t ms = instant_since(s->now, round->waits_since).ms;
 
     round->waits_since = s->now;
-    if (ms > BUSY_LOCK_MS && progress_in_group(s, group))
-        round->delayed_ms += ms - BUSY_LOCK_MS;
+    if (ms > BUSY_WAIT_MS && progress_in_group(s, group) &&
+        round->busy_waits++ < BUSY_WAITS_MAX)
+        round->delayed_ms += ms - BUSY_WAIT_MS;
 }
 
 void gather_on_reply(struct shard *s, struct coordinator *c,

@@ -79,9 +79,16 @@ bool progress_in_group(const struct shard *s, uint32_t group)
 
 bool progress_at_former_leader(const struct shard *s, const struct replica *r)
 {
-    return r->role != GROUP_LEADER &&
-           (r->proposals.count || r->apply.n_settled) &&
-           is_fresh(s, r->apply.advanced_at);
+    const struct proposals *p = &r->proposals;
+
+    return r->role != GROUP_LEADER && is_fresh(s, r->apply.advanced_at) &&
+           (r->apply.n_settled ||
+            (p->count && p->flight[p->head].index <= r->committed));
+}
+
+bool progress_of_former_leader(const struct shard *s, const struct peer *p)
+{
+    return p && is_fresh(s, p->former_progress);
 }
 
 bool progress_in_rounds(const struct shard *s, uint32_t keyspace)
@@ -89,7 +96,7 @@ bool progress_in_rounds(const struct shard *s, uint32_t keyspace)
     return is_fresh(s, last_report(s, keyspace));
 }
 
-bool progress_on_report(struct shard *s, struct slice body)
+bool progress_on_report(struct shard *s, struct peer *p, struct slice body)
 {
     struct reader in = reader_of(body);
     uint32_t keyspace = reader_u32(&in);
@@ -98,9 +105,13 @@ bool progress_on_report(struct shard *s, struct slice body)
         return false;
     remember(s, keyspace);
     while (reader_left(&in) >= sizeof(uint32_t)) {
-        const int place = shard_place_of(s, reader_u32(&in));
-        if (place != NO_PLACE)
-            s->hints[place].progress = s->now;
+        const uint32_t group = reader_u32(&in);
+        const int place = shard_place_of(s, group);
+        if (place == NO_PLACE)
+            continue;
+        s->hints[place].progress = s->now;
+        if (p && p->node != shard_leader_node(s, group))
+            p->former_progress = s->now;
     }
     return true;
 }
@@ -171,7 +182,7 @@ static bool is_advancing(const struct shard *s, const struct coordinator *c)
 /* Peers learn of it only from feature level `level` on. */
 static void report(struct shard *s, struct slice body, unsigned level)
 {
-    (void)progress_on_report(s, body);
+    (void)progress_on_report(s, NULL, body);
     if (s->map->level < LEVEL_OF_GROUP_PROGRESS)
         body.size = sizeof(uint32_t);
     for (unsigned i = 0; s->map->level >= level && i < s->n_peers; i++)
@@ -203,9 +214,11 @@ static instant oldest_batch(const struct replica *r, bool committed)
                : INSTANT_NEVER;
 }
 
+/* A former leader without a successor is silent: its group may be down. */
 static bool answers_writes(const struct shard *s, const struct replica *r)
 {
-    return r->role == GROUP_LEADER || progress_at_former_leader(s, r);
+    return r->role == GROUP_LEADER ||
+           (r->leader && progress_at_former_leader(s, r));
 }
 
 void progress_report_entry(struct shard *s, instant began)

@@ -22,6 +22,7 @@
 #include "proto/base/time.h"
 #include "proto/levels.h"
 
+struct peer;
 struct replica;
 struct shard;
 
@@ -40,15 +41,19 @@ instant progress_of_owner(const struct shard *s, uint16_t slot);
 /* These return true while reports keep arriving. */
 bool progress_in_group(const struct shard *s, uint32_t group);
 bool progress_in_rounds(const struct shard *s, uint32_t keyspace);
-/* Returns true while a former leader works toward the entries it has logged. */
+/* Returns true while `r` is applying, and writes that it committed as leader
+ * still wait for their results. */
 bool progress_at_former_leader(const struct shard *s, const struct replica *r);
+/* Returns true while `p` reports that of one of its replicas. */
+bool progress_of_former_leader(const struct shard *s, const struct peer *p);
 
 /* Call when work that has waited since `began` advances. */
 void progress_report_entry(struct shard *s, instant began);
 /* Call whenever an entry of `r` pauses or has been applied. */
 void progress_report_log(struct shard *s, const struct replica *r);
 
-/* Handles ITEM_PROGRESS. Returns false if it is malformed. */
-bool progress_on_report(struct shard *s, struct slice body);
+/* Handles ITEM_PROGRESS from `p`, or from this shard if that is NULL. Returns
+ * false if it is malformed. */
+bool progress_on_report(struct shard *s, struct peer *p, struct slice body);
 
 #endif

@@ -146,13 +146,13 @@ static int rest(void **state UNUSED)
 
 #define BURST_TEST(f) TEST_WITH(f, rest, NULL)
 
-static void send_report(struct app *a, unsigned unions)
+static void send_report(struct app *a, const char *tag, unsigned unions)
 {
     app_send(a, NULL, 0, "MULTI");
-    app_send(a, NULL, 0, "INCR {%s}runs", busy);
+    app_send(a, NULL, 0, "INCR {%s}runs", tag);
     while (unions--)
-        app_send(a, NULL, 0, "ZUNIONSTORE {%s}top 2 {%s}all {%s}all", busy,
-                 busy, busy);
+        app_send(a, NULL, 0, "ZUNIONSTORE {%s}top 2 {%s}all {%s}all", tag, tag,
+                 tag);
     app_send(a, NULL, 0, "EXEC");
 }
 
@@ -162,7 +162,7 @@ static void burst(unsigned n, unsigned unions, struct sim_node *node)
     for (unsigned i = 0; i < n; i++)
         connect_to(jobs[i], node ? node : &sim.c.nodes[i % 3]);
     for (unsigned i = 0; i < n; i++)
-        send_report(jobs[i], unions);
+        send_report(jobs[i], busy, unions);
 }
 
 static bool is_bursting(void)
@@ -315,21 +315,29 @@ static void send_nothing(struct app *a UNUSED, unsigned i UNUSED)
 }
 
 /* A retry would find its session ended, and could only report UNKNOWN. So the
- * node that logged a write must report its result, even as a former leader. */
+ * node that logged a write must report its result, even as a former leader. It
+ * leads the coordinator's group, so the same holds for an MSET's decision. */
 BURST_TEST(a_logged_write_outlasts_its_session)
 {
-    struct sim_node *leader = leader_of(busy);
+    struct sim_node *leader = leader_of(home);
 
+    connect_to(jobs[0], trial_other(&sim, leader));
+    app_send(jobs[0], NULL, 0, "ZUNIONSTORE {%s}all 1 {%s}all", home, busy);
+    app_wait(jobs[0]);
     sim.c.o.step_ns = UINT64_C(8) * STEP_NS;
-    burst(1, 130, trial_other(&sim, leader));
+    send_report(jobs[0], home, 130);
     trial_run(&sim, 1000);
-    for (unsigned i = 0; i < ARRAY_LEN(bystanders); i++)
-        send_cheap(bystanders[i], i);
+    for (unsigned i = 0; i < 3; i++) {
+        app_send(bystanders[i], NULL, 0, "SET {%s}plain 1", home);
+        send_mset(bystanders[3 + i], 0);
+    }
     trial_run(&sim, 170000);
     assert_true(is_bursting());
-    transfer_from(leader, busy);
+    transfer_from(leader_of(home), home);
     stand_by(send_nothing);
-    assert_int_equal(runs(), 1);
+    app_send(jobs[0], keep_number, 0, "INCRBY {%s}runs 0", home);
+    app_wait(jobs[0]);
+    assert_int_equal(number, 1);
 }
 
 /* The former leader's reply is lost, and the new one can log no retry before it
