@@ -104,10 +104,12 @@ bool memory_is_tight(uint64_t limit, uint64_t resident, bool was_tight)
 
 uint64_t memory_for_commands(uint64_t limit, uint64_t resident)
 {
-    const uint64_t most =
-        limit - MAX_OF(limit / 8, MIN_OF(limit / 2, 320 * MIB));
+    /* With values of 16 MiB, a flush, a compaction, a read and two inputs need
+     * 160 MiB together, and cannot spill. */
+    const uint64_t others =
+        MAX_OF(MAX_OF(limit / 8, 192 * MIB), MIN_OF(limit / 2, 320 * MIB));
 
-    return most - MIN_OF(resident, most);
+    return limit - MIN_OF(resident + others, limit);
 }
 
 uint64_t memory_for_background(uint64_t spare)

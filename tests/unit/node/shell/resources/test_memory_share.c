@@ -141,7 +141,9 @@ TEST(background_work_gets_only_spare_memory)
 
 TEST(large_commands_leave_room_for_the_spill_file)
 {
-    assert_int_equal(memory_for_commands(256 * MIB, 100 * MIB), 28 * MIB);
+    assert_int_equal(memory_for_commands(128 * MIB, 0), 0);
+    assert_int_equal(memory_for_commands(256 * MIB, 40 * MIB), 24 * MIB);
+    assert_int_equal(memory_for_commands(512 * MIB, 100 * MIB), 156 * MIB);
     assert_int_equal(memory_for_commands(256 * MIB, 300 * MIB), 0);
     assert_int_equal(memory_for_commands(1024 * MIB, 0), 704 * MIB);
     assert_int_equal(memory_for_commands(8192 * MIB, 0), 7168 * MIB);
