@@ -1,6 +1,16 @@
 /* deposed.c - see deposed.h. */
 #include "client/agent/deposed.h"
 
+#include "proto/backup/restore.h"
+
+/* A forced promotion derives its versions from its clock, which may be ahead of
+ * ours. */
+uint64_t deposed_rival_version(uint64_t logged, uint64_t alive_ms)
+{
+    return logged || !alive_ms ? logged
+                               : restore_version(0, alive_ms, alive_ms);
+}
+
 struct deposed_step deposed_next(const struct standby_status *s,
                                  const struct archive_lineage *l, bool stalled)
 {

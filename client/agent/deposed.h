@@ -21,4 +21,8 @@ struct deposed_step {
 struct deposed_step deposed_next(const struct standby_status *s,
                                  const struct archive_lineage *l, bool stalled);
 
+/* Returns the rival's highest known version. `logged` is that of its last log
+ * file, or 0, and `alive_ms` the latest time that it has written. */
+uint64_t deposed_rival_version(uint64_t logged, uint64_t alive_ms);
+
 #endif

@@ -246,7 +246,8 @@ static void watch_successor(struct shipping *s)
         seen.generation = w->lineage.last.generation;
         memcpy(seen.cluster, w->lineage.last.cluster, ID_BYTES);
         seen.alive_ms = cuts_head(w)->state.log.time_ms;
-        seen.position.version = cuts_head(w)->state.log.version;
+        seen.position.version = deposed_rival_version(
+            cuts_head(w)->state.log.version, seen.alive_ms);
     }
     if (step.marker.generation)
         bucket_put_marker(w, archive_marker_name(&step.marker));

@@ -88,7 +88,7 @@ static bool observe(struct successor_watch *w, struct location *l,
     r->generation = rival.primary.generation;
     memcpy(r->cluster, rival.primary.cluster, ID_BYTES);
     r->alive_ms = MAX_OF(r->alive_ms, tail.last.time_ms);
-    r->position.version = log.version;
+    r->position.version = deposed_rival_version(log.version, r->alive_ms);
     r->interval_ms = w->settings.interval_ms;
     r->fence_ms = w->settings.fence_ms;
     return rv != STORAGE_FAILED;

@@ -1,6 +1,7 @@
 /* test_promotion.c - when a forced promotion starts, waits or is refused. */
 #include "client/agent/deposed.h"
 #include "client/agent/promotion.h"
+#include "proto/backup/restore.h"
 #include "tests/unit/proto/standby/statuses.h"
 
 static struct standby_status west;
@@ -238,4 +239,15 @@ FIXTURE_TEST(a_returning_cluster_yields_to_a_later_marker)
     l.last.cluster[0] = NORTH;
     assert_int_equal(deposed_next(&west, &l, false).request.kind,
                      STANDBY_RESUME);
+}
+
+/* Breaks if a cluster whose clock is behind returns with lower versions. */
+TEST(a_rival_without_a_log_file_has_the_versions_of_its_clock)
+{
+    const uint64_t promoted_ms = UINT64_C(1800000000000);
+
+    assert_true(deposed_rival_version(0, promoted_ms + 1) >
+                restore_version(7, promoted_ms, promoted_ms));
+    assert_int_equal(deposed_rival_version(7, promoted_ms), 7);
+    assert_int_equal(deposed_rival_version(0, 0), 0);
 }
