@@ -83,6 +83,7 @@ def a_rebalance_leaves_the_only_name_with_the_leaders():
         port = wait_until(lambda: ask(c, 1, *LOOK_UP, "mymaster"), 30, "a name")
         n = next(n for n, node in c.nodes.items()
                  if node.redis_port != int(port[1]))
+        expect(c.cli("pause").code == 0, "pause")  # else leaders spread again
         for group in 1, 2:
             done = c.cli("leader", "transfer", str(group), str(n))
             expect(done.code == 0, done.err)
