@@ -225,6 +225,8 @@ static void step(struct sentinel *s)
 
     if (!l->shard || s->stopped)
         return;
+    /* Clients may have been given a master that the new view takes back. */
+    sentinel_announce(s);
     in.map = shard_map(l->shard);
     in.n_peers = vitals_peers(l->shard, peers);
     in.leader = sole_leader(s, in.map);
@@ -290,10 +292,10 @@ bool redis_sentinel_on_message(struct sentinel *s, uint32_t node,
     sentinel_names_merge(&s->shared->asked, names);
     sentinel_assignments_merge(&s->shared->assignments, report.assignments);
     sentinel_unlock(s);
-    if (sentinel_watcher_receive(&s->watcher, node, &report, node_now())) {
+    if (sentinel_watcher_receive(&s->watcher, node, &report, node_now()))
         step(s);
+    if (!s->stopped)
         sentinel_announce(s);
-    }
     return true;
 }
 
