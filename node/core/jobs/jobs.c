@@ -101,6 +101,7 @@ void jobs_role(struct shard *s, struct replica *r)
     members_role(s, r);
     verify_role(s, r);
     mover_role(s, r);
+    slowdown_role(s);
     cut_driver_wake(s);
     role_driver_wake(s);
     spread_again(s);

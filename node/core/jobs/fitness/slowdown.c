@@ -39,17 +39,6 @@ static unsigned of_readers(const struct shard *s)
     return instant_reached(s->now, t->readers_until) ? 0 : t->readers;
 }
 
-void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
-{
-    struct slowdown *t = &s->jobs->slowdown;
-
-    if (pressure < t->readers &&
-        instant_since(t->readers_until, now).ms > READER_FRESH_MS / 2)
-        return; /* another reader is further behind */
-    t->readers = pressure;
-    t->readers_until = instant_add(now, MS(READER_FRESH_MS));
-}
-
 static unsigned group_pressure(struct shard *s, const struct replica *r)
 {
     const struct members *m = group_members(r->raft);
@@ -83,6 +72,20 @@ static void set_rate(struct group_slowdown *g, instant now, uint32_t rate)
     g->rate = rate;
 }
 
+static void set_rates(struct shard *s)
+{
+    struct slowdown *t = &s->jobs->slowdown;
+
+    t->active = false;
+    for (unsigned i = 0; i < s->n_replicas; i++) {
+        struct replica *r = s->replicas[i];
+        bool leads = r->group && r->raft && r->role == GROUP_LEADER;
+        uint32_t rate = leads ? slowdown_rate(group_pressure(s, r)) : 0;
+        set_rate(&r->jobs->slowdown, s->now, rate);
+        t->active |= rate != 0;
+    }
+}
+
 static void report(struct shard *s, unsigned pressure)
 {
     uint8_t body[4];
@@ -107,14 +110,26 @@ void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard)
     if (!log_pacing_review(s) && !pressure && !t->active && !of_readers(s) &&
         instant_reached(s->now, t->reported_until))
         return;
-    t->active = false;
-    for (unsigned i = 0; i < s->n_replicas; i++) {
-        struct replica *r = s->replicas[i];
-        bool leads = r->group && r->raft && r->role == GROUP_LEADER;
-        uint32_t rate = leads ? slowdown_rate(group_pressure(s, r)) : 0;
-        set_rate(&r->jobs->slowdown, s->now, rate);
-        t->active |= rate != 0;
-    }
+    set_rates(s);
+}
+
+void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
+{
+    struct slowdown *t = &s->jobs->slowdown;
+
+    if (pressure < t->readers &&
+        instant_since(t->readers_until, now).ms > READER_FRESH_MS / 2)
+        return; /* another reader is further behind */
+    t->readers = pressure;
+    t->readers_until = instant_add(now, MS(READER_FRESH_MS));
+    set_rates(s);
+}
+
+void slowdown_role(struct shard *s)
+{
+    /* A store can absorb a tick of unlimited writes, but a reader cannot. */
+    if (of_readers(s))
+        set_rates(s);
 }
 
 bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body)

@@ -51,6 +51,8 @@ uint32_t slowdown_rate(unsigned pressure);
 void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard);
 /* Slows all groups for a moment. A frontend on the same thread calls this. */
 void slowdown_for_reader(struct shard *s, unsigned pressure, instant now);
+/* Call when a replica has become leader, or has ceased to be. */
+void slowdown_role(struct shard *s);
 /* Handles ITEM_PRESSURE. Returns false if it is malformed. */
 bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body);
 

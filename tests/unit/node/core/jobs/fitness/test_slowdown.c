@@ -1,6 +1,7 @@
 /* test_slowdown.c - simulated clusters whose stores are under pressure. */
 #include "node/core/jobs/fitness/slowdown.h"
 
+#include "node/core/jobs/jobs.h"
 #include "node/store/rocks/pressure.h"
 #include "proto/slot.h"
 #include "tests/unit/node/core/slot_moves.h"
@@ -248,5 +249,39 @@ TEST(a_lagging_reader_slows_writes_for_a_moment)
     assert_in_range(write_rate(10), 900, 1500);
     trial_run(&t, 600);
     assert_true(write_rate(10) > 4000);
+    end();
+}
+
+static uint32_t limit_of(struct sim_node *n)
+{
+    return trial_replica(n, 1)->jobs->slowdown.rate;
+}
+
+static bool has_another_leader(struct trial *trial, void *arg UNUSED)
+{
+    const struct sim_node *n = trial_leader(trial, 1);
+
+    return n && n != leader;
+}
+
+/* Breaks if a limit starts only at the next tick. A burst can fill a reader's
+ * buffer by then, which disconnects it. */
+TEST(a_lagging_reader_limits_every_leader_at_once)
+{
+    struct replica *r;
+
+    start(1, FEATURE_LEVEL);
+    for (unsigned i = 0; i < t.c.o.nodes; i++) {
+        struct shard *s = t.c.nodes[i].loops[0].shard;
+        slowdown_for_reader(s, PRESSURE_MAX, s->now);
+    }
+    assert_int_equal(limit_of(leader), 1 << 20);
+    r = trial_replica(leader, 1);
+    assert_int_equal(group_transfer(r->raft, cluster_clock(&t.c, leader), 0,
+                                    &leader->loops[0].shard->raft_fx),
+                     STATUS_OK);
+    cluster_carry(&t.c, leader, r);
+    trial_wait(&t, 200, has_another_leader, NULL, "a transfer");
+    assert_int_equal(limit_of(trial_leader(&t, 1)), 1 << 20);
     end();
 }
