@@ -79,8 +79,8 @@ struct fitness_state *fitness_new(void)
 }
 
 /* These jobs do nothing here, as they need Raft and a cluster. See
- * test_members.c, test_leader_transfer.c, test_controller.c and
- * test_mover.c. */
+ * test_members.c, test_leader_transfer.c, test_controller.c, test_mover.c and
+ * test_slowdown.c. */
 struct controller *controller_new(void)
 {
     return NULL;
@@ -137,6 +137,10 @@ void members_map(struct shard *x UNUSED)
 }
 
 void members_role(struct shard *x UNUSED, struct replica *its UNUSED)
+{
+}
+
+void slowdown_role(struct shard *x UNUSED)
 {
 }
 
