@@ -72,7 +72,7 @@ static void set_rate(struct group_slowdown *g, instant now, uint32_t rate)
     g->rate = rate;
 }
 
-static void set_rates(struct shard *s)
+static void set_rates(struct shard *s, instant now)
 {
     struct slowdown *t = &s->jobs->slowdown;
 
@@ -81,7 +81,7 @@ static void set_rates(struct shard *s)
         struct replica *r = s->replicas[i];
         bool leads = r->group && r->raft && r->role == GROUP_LEADER;
         uint32_t rate = leads ? slowdown_rate(group_pressure(s, r)) : 0;
-        set_rate(&r->jobs->slowdown, s->now, rate);
+        set_rate(&r->jobs->slowdown, now, rate);
         t->active |= rate != 0;
     }
 }
@@ -110,7 +110,7 @@ void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard)
     if (!log_pacing_review(s) && !pressure && !t->active && !of_readers(s) &&
         instant_reached(s->now, t->reported_until))
         return;
-    set_rates(s);
+    set_rates(s, s->now);
 }
 
 void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
@@ -122,14 +122,14 @@ void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
         return; /* another reader is further behind */
     t->readers = pressure;
     t->readers_until = instant_add(now, MS(READER_FRESH_MS));
-    set_rates(s);
+    set_rates(s, now); /* s->now is as old as the shard's last event */
 }
 
 void slowdown_role(struct shard *s)
 {
     /* A store can absorb a tick of unlimited writes, but a reader cannot. */
     if (of_readers(s))
-        set_rates(s);
+        set_rates(s, s->now);
 }
 
 bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body)

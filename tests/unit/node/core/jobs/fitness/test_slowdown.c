@@ -285,3 +285,20 @@ TEST(a_lagging_reader_limits_every_leader_at_once)
     assert_int_equal(limit_of(trial_leader(&t, 1)), 1 << 20);
     end();
 }
+
+/* Breaks if a report uses the time of the shard's last event. Writes that were
+ * long paid for would count again, at the lower rate. */
+TEST(a_lagging_reader_revives_no_paid_debt)
+{
+    struct shard *s;
+
+    start(1, FEATURE_LEVEL);
+    s = leader->loops[0].shard;
+    slowdown_for_reader(s, 100, s->now); /* 32 MiB/s */
+    slowdown_charge(s, trial_replica(leader, 1), 1 << 20);
+    slowdown_for_reader(s, PRESSURE_MAX, instant_add(s->now, MS(50)));
+    trial_run(&t, 50);
+    assert_int_equal(limit_of(leader), 1 << 20);
+    assert_false(slowdown_blocks(s, 1, SLOWDOWN_NEW));
+    end();
+}
