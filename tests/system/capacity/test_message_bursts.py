@@ -1,6 +1,7 @@
 """test_message_bursts.py - producers outrun a subscriber that reads."""
 import concurrent.futures
 import contextlib
+import socket
 import time
 from collections.abc import Callable
 
@@ -104,3 +105,17 @@ def a_subscriber_that_does_not_read_is_disconnected():
         said = Resp(c.nodes[1].redis_port).pipeline(commits(MIB)["script"] * 64)
         expect(said == [None] * 64, f"{said}")
         expect(read_slowly(silent, b"news", 64, 1000) < 32, "it is connected")
+
+
+@test(full=True)
+def only_what_a_subscriber_has_not_read_counts_against_it():
+    """Breaks if the part of a large write that it has read still counts."""
+    with Cluster(1, 1) as c:
+        reader, r = subscriber(c.nodes[1], "news"), Resp(c.nodes[1].redis_port)
+        # A buffer that grows would let the first write finish.
+        reader.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, MIB // 8)
+        for _ in range(2):
+            r.ask("PUBLISH", "news", bytes(15 * MIB))
+        reader.file.read(8 * MIB)
+        r.ask("PUBLISH", "news", bytes(9 * MIB) + b"end")
+        expect(read_slowly(reader, b"end", 1, 1000) == 1, "it is disconnected")

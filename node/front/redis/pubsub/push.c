@@ -135,8 +135,13 @@ bool redis_push_has_room(const struct redis *d, size_t size)
 
 static bool is_too_slow(const struct redis_client *c, size_t size)
 {
-    return waiting(c) + size >
-           (redis_push_has_room(c->door, size) ? REDIS_PUSHED_MAX : PUSHED_FEW);
+    if (!redis_push_has_room(c->door, size))
+        return waiting(c) + size > PUSHED_FEW;
+    /* waiting() includes the sent part of a write in flight. The exact figure
+     * costs system calls. */
+    return waiting(c) + size > REDIS_PUSHED_MAX &&
+           conn_accepted(c->conn) - conn_sent(c->conn) + c->early + size >
+               REDIS_PUSHED_MAX;
 }
 
 void redis_push_bytes(struct redis_client *c, struct slice message)
