@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
+#include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/request/blocked_queues.h"
 #include "node/core/request/readpath.h"
@@ -605,6 +606,8 @@ static bool send_key_events(struct shard *s, const struct replica *r,
             continue;
         }
         b->reply_bytes += out->size;
+        slowdown_for_feed(s, recent_bytes_after(h, reply.version),
+                          r->watched->history_max);
         replies_send(s, w->from, OP_AWAIT, &reply, fx);
         wait_drop(b, w);
     }

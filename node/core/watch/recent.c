@@ -193,6 +193,15 @@ bool recent_find(const struct recent *h, uint64_t after,
     return true;
 }
 
+size_t recent_bytes_after(const struct recent *h, uint64_t after)
+{
+    size_t bytes = 0;
+
+    for (unsigned i = h->n; i && chunk_at(h, i - 1)->last > after; i--)
+        bytes += chunk_at(h, i - 1)->size;
+    return bytes;
+}
+
 /* The event's bytes are ours: no decoder for what comes from elsewhere. */
 static void read_event(const uint8_t *at, struct watch_event *e)
 {

@@ -66,6 +66,9 @@ void recent_reached(struct recent *h, uint64_t version);
 bool recent_find(const struct recent *h, uint64_t after,
                   struct recent_place *out);
 
+/* Returns the size of the chunks that hold changes above `after`. */
+size_t recent_bytes_after(const struct recent *h, uint64_t after);
+
 enum recent_read {
     RECENT_EVENT,
     RECENT_LARGE, /* its value was too large, or not listed (change.h) */

@@ -125,6 +125,16 @@ void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
     set_rates(s, now); /* s->now is as old as the shard's last event */
 }
 
+void slowdown_for_feed(struct shard *s, size_t unread, size_t max)
+{
+    /* The rate is lowest at 30% of the history, which leaves room for the
+     * writes in flight. */
+    const size_t step = max / 2 / PRESSURE_MAX + 1;
+
+    if (max && unread > max / 16)
+        slowdown_for_reader(s, (unsigned)(unread / step), s->now);
+}
+
 void slowdown_role(struct shard *s)
 {
     /* A store can absorb a tick of unlimited writes, but a reader cannot. */

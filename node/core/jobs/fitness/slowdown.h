@@ -5,8 +5,8 @@
  * highest pressure among the group's voters. Writes above that rate wait in
  * order/wait_slot.h. Heartbeats, applying and the meta group are never delayed,
  * and safety does not depend on any of this. A long snapshot counts like a
- * follower under pressure (log_pacing.h), as does a Redis client that reads a
- * burst of key events too slowly.
+ * follower under pressure (log_pacing.h), as does a Redis client or a node's
+ * feed that reads a burst of key events too slowly.
  *
  * PRESSURE: u32 pressure. From feature level 7, a node's first shard sends it
  * to all shards on every tick while it is not 0, and once when it ends. Other
@@ -51,6 +51,8 @@ uint32_t slowdown_rate(unsigned pressure);
 void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard);
 /* Slows all groups for a moment. A frontend on the same thread calls this. */
 void slowdown_for_reader(struct shard *s, unsigned pressure, instant now);
+/* The same for a feed that has `unread` bytes left in a history of `max`. */
+void slowdown_for_feed(struct shard *s, size_t unread, size_t max);
 /* Call when a replica has become leader, or has ceased to be. */
 void slowdown_role(struct shard *s);
 /* Handles ITEM_PRESSURE. Returns false if it is malformed. */

@@ -1,6 +1,7 @@
 /* test_blocked.c - blocked clients at a leader, in a simulated cluster. */
 #include "tests/unit/node/core/slot_moves.h"
 
+#include "node/core/jobs/jobs.h"
 #include "node/core/request/blocked.h"
 #include "node/core/shard_state.h"
 #include "node/core/watch/watches.h"
@@ -346,6 +347,37 @@ TEST(key_events_continue_at_the_next_leader)
     send_await(other, a, AWAIT_MS);
     assert_waits("w");
     assert_int_equal(waits[0].key_events, 3);
+    end();
+}
+
+/* Would break: writes outrun a feed, which then misses events, or delivers so
+ * many at once that its subscribers are disconnected. */
+TEST(writes_slow_down_for_a_feed_that_is_far_behind)
+{
+    static const uint8_t name[4096] = "{jobs}";
+    const struct operation set = {.op = OP_SET, .value = key,
+                                  .key = slice_of(name, sizeof name)};
+    struct sim_node *leader = begin();
+    const uint32_t *rate = &trial_replica(leader, group())->jobs->slowdown.rate;
+    struct await a = {.kind = AWAIT_KEY_EVENTS, .group = group(),
+                      .after = AWAIT_FROM_NOW};
+    uint32_t limits[3];
+
+    send_await(leader, a, AWAIT_MS);
+    assert_waits("w");
+    for (unsigned i = 0; i < 3; i++) {
+        for (unsigned n = 0; n < 200; n++) /* a reply holds 64 */
+            asking_send(leader, "", &set, NULL);
+        assert_int_equal(asking_wait()->status, STATUS_OK);
+        a.after = waits[0].version;
+        send_await(leader, a, AWAIT_MS);
+        assert_waits("w");
+        limits[i] = *rate;
+    }
+    assert_int_equal(limits[0], 0);
+    assert_in_range(limits[2], 1, limits[1] - 1);
+    trial_run(&t, 700); /* a feed that stops asking holds nobody back */
+    assert_int_equal(*rate, 0);
     end();
 }
 
