@@ -577,8 +577,8 @@ static bool may_stay_quiet(const struct wait *w, const struct recent *h)
 
 /* Replies with new key events. Returns false, with `q` still valid, if this
  * loop iteration's byte limit is reached. */
-static bool send_key_events(struct shard *s, const struct replica *r,
-                       struct queue *q, struct effects *fx)
+static bool send_key_events(struct shard *s, struct replica *r, struct queue *q,
+                            struct effects *fx)
 {
     static const uint8_t nothing[KEY_EVENTS_HEADER_BYTES] = {0};
     const instant progress = instant_add(s->now, MS(AWAIT_PROGRESS_MS));
@@ -606,7 +606,8 @@ static bool send_key_events(struct shard *s, const struct replica *r,
             continue;
         }
         b->reply_bytes += out->size;
-        slowdown_for_feed(s, recent_bytes_after(h, reply.version),
+        slowdown_for_feed(s, r, w->by_id.hash,
+                          recent_bytes_after(h, reply.version),
                           r->watched->history_max);
         replies_send(s, w->from, OP_AWAIT, &reply, fx);
         wait_drop(b, w);
@@ -698,7 +699,7 @@ void blocked_turn(struct shard *s, struct effects *fx)
         sweep(s, fx);
     b->next_check = INSTANT_NEVER;
     for (unsigned n = 0; (q = TAILQ_FIRST(&b->dirty)); n++) {
-        const struct replica *r = shard_find(s, q->group);
+        struct replica *r = shard_find(s, q->group);
         bool of_key = q->size;
         assert(r && r->role == GROUP_LEADER);
         if (n == TURN_QUEUES) {

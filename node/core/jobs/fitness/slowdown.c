@@ -39,10 +39,26 @@ static unsigned of_readers(const struct shard *s)
     return instant_reached(s->now, t->readers_until) ? 0 : t->readers;
 }
 
-static unsigned group_pressure(struct shard *s, const struct replica *r)
+static unsigned of_feeds(const struct group_slowdown *g, instant now)
+{
+    return instant_reached(now, g->feed.until) ? 0 : g->feed.pressure;
+}
+
+/* One reader gets the events of all groups, so they share the rate. */
+static unsigned of_events(const struct shard *s, const struct replica *r,
+                          instant now)
+{
+    unsigned worst = MAX_OF(of_readers(s), of_feeds(&r->jobs->slowdown, now));
+
+    for (unsigned n = s->map->n_groups - 1; worst && n > 1; n /= 2)
+        worst += HALVING;
+    return MIN_OF(worst, (unsigned)FOLLOWER_PRESSURE_MAX);
+}
+
+static unsigned of_stores(struct shard *s, const struct replica *r)
 {
     const struct members *m = group_members(r->raft);
-    unsigned worst = MAX_OF(r->jobs->pacing.pressure, of_readers(s));
+    unsigned worst = r->jobs->pacing.pressure;
 
     for (unsigned i = 0; i < m->n; i++) {
         const uint32_t node = shard_node_of(s, r->group, m->v[i].replica);
@@ -66,24 +82,26 @@ static void set_debt(struct group_slowdown *g, instant now, uint64_t us)
     g->paid_until_us = now.ms * 1000 + MIN_OF(us, (uint64_t)DEBT_MAX_US);
 }
 
-static void set_rate(struct group_slowdown *g, instant now, uint32_t rate)
+static void set_rate(struct shard *s, struct replica *r, instant now)
 {
+    struct group_slowdown *g = &r->jobs->slowdown;
+    uint32_t rate = 0;
+
+    if (r->group && r->raft && r->role == GROUP_LEADER) {
+        const unsigned stores = of_stores(s, r), events = of_events(s, r, now);
+        rate = slowdown_rate(MAX_OF(stores, events));
+        g->for_stores = stores >= events;
+    }
     set_debt(g, now, rate ? debt_us(g, now) * g->rate / rate : 0);
     g->rate = rate;
+    s->jobs->slowdown.active |= rate != 0;
 }
 
 static void set_rates(struct shard *s, instant now)
 {
-    struct slowdown *t = &s->jobs->slowdown;
-
-    t->active = false;
-    for (unsigned i = 0; i < s->n_replicas; i++) {
-        struct replica *r = s->replicas[i];
-        bool leads = r->group && r->raft && r->role == GROUP_LEADER;
-        uint32_t rate = leads ? slowdown_rate(group_pressure(s, r)) : 0;
-        set_rate(&r->jobs->slowdown, now, rate);
-        t->active |= rate != 0;
-    }
+    s->jobs->slowdown.active = false;
+    for (unsigned i = 0; i < s->n_replicas; i++)
+        set_rate(s, s->replicas[i], now);
 }
 
 static void report(struct shard *s, unsigned pressure)
@@ -125,14 +143,22 @@ void slowdown_for_reader(struct shard *s, unsigned pressure, instant now)
     set_rates(s, now); /* s->now is as old as the shard's last event */
 }
 
-void slowdown_for_feed(struct shard *s, size_t unread, size_t max)
+void slowdown_for_feed(struct shard *s, struct replica *r, uint64_t id,
+                       size_t unread, size_t max)
 {
-    /* The rate is lowest at 30% of the history, which leaves room for the
+    struct group_slowdown *g = &r->jobs->slowdown;
+    const unsigned before = of_feeds(g, s->now);
+    /* The rate is lowest by 60% of the history, which leaves room for the
      * writes in flight. */
-    const size_t step = max / 2 / PRESSURE_MAX + 1;
+    const unsigned pressure =
+        max && unread > max / 16 ? (unsigned)(unread * PRESSURE_MAX / max) : 0;
 
-    if (max && unread > max / 16)
-        slowdown_for_reader(s, (unsigned)(unread / step), s->now);
+    if (pressure <= before && (id != g->feed.id || !before))
+        return; /* no feed is behind, or another is further behind */
+    g->feed.id = id;
+    g->feed.pressure = pressure;
+    g->feed.until = instant_add(s->now, MS(READER_FRESH_MS));
+    set_rate(s, r, s->now);
 }
 
 void slowdown_role(struct shard *s)
@@ -150,6 +176,13 @@ bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body)
     p->pressure_until = instant_add(s->now, MS(REPORT_FRESH_MS));
     s->jobs->slowdown.reported_until = p->pressure_until;
     return true;
+}
+
+bool slowdown_counts(const struct replica *r, enum op op)
+{
+    /* mover.c limits slot moves. Key expiry never waits, so a reader of its
+     * events would gain nothing if it used up the clients' rate. */
+    return op != OP_IMPORT && (op != OP_SWEEP || r->jobs->slowdown.for_stores);
 }
 
 void slowdown_charge(struct shard *s, struct replica *r, size_t bytes)

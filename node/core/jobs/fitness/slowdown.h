@@ -19,6 +19,7 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/time.h"
+#include "proto/op/operation_table.h"
 
 struct peer;
 struct replica;
@@ -37,6 +38,12 @@ struct group_slowdown {
     uint32_t rate;          /* bytes per second; 0: no limit */
     /* When the writes accepted so far would finish if they ran at `rate`. */
     uint64_t paid_until_us;
+    bool for_stores;        /* a store sets the rate, not a reader or feed */
+    struct {
+        uint64_t id;
+        unsigned pressure;
+        instant until;
+    } feed;                 /* the one that is furthest behind */
 };
 
 /* How long a rate-limited write has waited. NEW: no request of its connection
@@ -51,13 +58,17 @@ uint32_t slowdown_rate(unsigned pressure);
 void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard);
 /* Slows all groups for a moment. A frontend on the same thread calls this. */
 void slowdown_for_reader(struct shard *s, unsigned pressure, instant now);
-/* The same for a feed that has `unread` bytes left in a history of `max`. */
-void slowdown_for_feed(struct shard *s, size_t unread, size_t max);
+/* Slows a group while feed `id` has much of its history of `max` bytes left to
+ * read. Call with each reply to a feed. */
+void slowdown_for_feed(struct shard *s, struct replica *r, uint64_t id,
+                       size_t unread, size_t max);
 /* Call when a replica has become leader, or has ceased to be. */
 void slowdown_role(struct shard *s);
 /* Handles ITEM_PRESSURE. Returns false if it is malformed. */
 bool slowdown_on_report(struct shard *s, struct peer *p, struct slice body);
 
+/* Returns true if a command with this `op` is to be charged. */
+bool slowdown_counts(const struct replica *r, enum op op);
 /* Charges `bytes` of accepted writes against the group's rate. */
 void slowdown_charge(struct shard *s, struct replica *r, size_t bytes);
 /* Returns true if a write to `group` must wait. Retry in SLOWDOWN_RETRY_MS. */

@@ -127,7 +127,7 @@ void redis_broadcast_steady_tick(struct redis *d);
 
 /* ---- push.c ---- */
 
-/* Pending output above which a subscriber is disconnected. */
+/* Unsent output above which a subscriber is disconnected. */
 enum { REDIS_PUSHED_MAX = 32 << 20 };
 
 /* Writes the header of a push message with `n` items. */

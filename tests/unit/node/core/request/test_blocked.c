@@ -375,8 +375,12 @@ TEST(writes_slow_down_for_a_feed_that_is_far_behind)
         limits[i] = *rate;
     }
     assert_int_equal(limits[0], 0);
-    assert_in_range(limits[2], 1, limits[1] - 1);
-    trial_run(&t, 700); /* a feed that stops asking holds nobody back */
+    assert_true(limits[2] && limits[2] < limits[1]);
+    for (unsigned i = 0; i < 4; i++) { /* it nearly catches up in 80 ms */
+        a.after = waits[0].version;
+        send_await(leader, a, AWAIT_MS);
+        trial_run(&t, 20);
+    }
     assert_int_equal(*rate, 0);
     end();
 }

@@ -302,3 +302,54 @@ TEST(a_lagging_reader_revives_no_paid_debt)
     assert_false(slowdown_blocks(s, 1, SLOWDOWN_NEW));
     end();
 }
+
+/* Breaks if a fast feed lifts a slow one's limit, or a dead feed keeps it. */
+TEST(the_feed_that_is_furthest_behind_sets_the_limit)
+{
+    struct replica *r;
+    struct shard *s;
+
+    start(1, FEATURE_LEVEL);
+    s = leader->loops[0].shard;
+    r = trial_replica(leader, 1);
+    slowdown_for_feed(s, r, 1, 100, 1000);
+    slowdown_for_feed(s, r, 2, 900, 1000);
+    slowdown_for_feed(s, r, 1, 0, 1000);
+    assert_int_equal(limit_of(leader), 1 << 20);
+    trial_run(&t, 700);
+    assert_int_equal(limit_of(leader), 0);
+    end();
+}
+
+/* Breaks if mass expiry uses up the rate that a lagging feed has set. */
+TEST(expiry_is_charged_only_for_stores)
+{
+    struct replica *r;
+
+    start(1, FEATURE_LEVEL);
+    r = trial_replica(leader, 1);
+    slowdown_for_feed(leader->loops[0].shard, r, 1, 900, 1000);
+    assert_true(slowdown_counts(r, OP_SET));
+    assert_false(slowdown_counts(r, OP_SWEEP));
+    press(leader, 100);
+    assert_false(slowdown_counts(r, OP_SWEEP));
+    press(leader, 700);
+    assert_true(slowdown_counts(r, OP_SWEEP));
+    end();
+}
+
+/* Breaks if more groups can send a lagging reader more events. */
+TEST(groups_share_the_rate_for_a_lagging_reader)
+{
+    struct cluster_options o = trial_three();
+    struct shard *s;
+
+    o.groups = 4;
+    trial_start(&t, &o);
+    trial_run(&t, 8000);
+    leader = trial_elect(&t, 1);
+    s = leader->loops[0].shard;
+    slowdown_for_reader(s, 100, s->now);
+    assert_int_equal(limit_of(leader), slowdown_rate(100) / 4);
+    trial_release(&t);
+}
