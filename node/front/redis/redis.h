@@ -162,6 +162,7 @@ struct redis_client {
     STAILQ_HEAD(, redis_held) held; /* reads there is no room for now */
     TAILQ_ENTRY(redis_client) in_holding; /* while `held` is not empty */
     struct room_taking taking;
+    bool slows_writes;      /* at its last key event, it read but lagged */
     struct room_ending silence;
     struct admission_client admission;
     struct redis_pipeline pipeline;

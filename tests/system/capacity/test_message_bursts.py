@@ -65,16 +65,16 @@ def every_commit(source: Node, target: Node, clients: int, size: int,
 def every_key_event(source: Node, target: Node) -> None:
     def sets(client: int) -> list[tuple]:
         return [("SET", f"key:{client}:{i % 50}:" + "k" * 4000, i)
-                for i in range(2000)]
+                for i in range(4000)]
     admin = Resp(source.redis_port)
     setting = "CONFIG", "SET", "notify-keyspace-events"
     expect(admin.ask(*setting, "E$") == "OK", "CONFIG SET")
     outrun("notifications", subscriber(target, "__keyevent@0__:set"), b"key:",
-           source, 8, sets, 16000, 8)
+           source, 8, sets, 32000, 16)
     expect(admin.ask(*setting, "") == "OK", "CONFIG SET")
     cache = Resp(target.redis_port, seconds=20)
     cache.pipeline([("HELLO", 3), ("CLIENT", "TRACKING", "ON", "BCAST")])
-    outrun("invalidations", cache, b"key:", source, 8, sets, 16000, 8)
+    outrun("invalidations", cache, b"key:", source, 8, sets, 32000, 16)
 
 
 @test(ci=True)
@@ -93,7 +93,7 @@ def commits_wait_for_a_subscriber_on_another_node():
 
 @test(full=True)
 def writes_slow_down_for_a_reader_of_key_events():
-    with Cluster(3, 2) as c:
+    with Cluster(3, 6) as c:
         every_key_event(c.nodes[1], c.nodes[2])
 
 
@@ -119,3 +119,19 @@ def only_what_a_subscriber_has_not_read_counts_against_it():
         reader.file.read(8 * MIB)
         r.ask("PUBLISH", "news", bytes(9 * MIB) + b"end")
         expect(read_slowly(reader, b"end", 1, 1000) == 1, "it is disconnected")
+
+
+@test(full=True)
+def a_reader_of_key_events_has_room_for_writes_in_flight():
+    """Breaks if writes that are too late to slow down disconnect it."""
+    with Cluster(1, 1) as c, concurrent.futures.ThreadPoolExecutor(1) as pool:
+        r = Resp(c.nodes[1].redis_port, seconds=60)
+        r.ask("CONFIG", "SET", "notify-keyspace-events", "E$")
+        reader = subscriber(c.nodes[1], "__keyevent@0__:set")
+        # With ten subscriptions, one write of 6 MB sends it 60 MB.
+        reader.pipeline([("PSUBSCRIBE", "__keyevent@0__:s" + "*" * n)
+                         for n in range(1, 10)])
+        seen = pool.submit(read_slowly, reader, b"key:", 15000, 16)
+        r.ask("MSET", *(x for i in range(1500)
+                        for x in (f"key:{i}:" + "k" * 4000, 1)))
+        expect(seen.result() == 15000, f"{seen.result()} of 15000")

@@ -127,7 +127,8 @@ void redis_broadcast_steady_tick(struct redis *d);
 
 /* ---- push.c ---- */
 
-/* Unsent output above which a subscriber is disconnected. */
+/* Unsent output above which a subscriber is disconnected. One for which writes
+ * slow down may have twice as much. */
 enum { REDIS_PUSHED_MAX = 32 << 20 };
 
 /* Writes the header of a push message with `n` items. */

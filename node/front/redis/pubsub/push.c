@@ -135,13 +135,15 @@ bool redis_push_has_room(const struct redis *d, size_t size)
 
 static bool is_too_slow(const struct redis_client *c, size_t size)
 {
+    /* Writes that were accepted before the slowdown still send their events. */
+    const size_t max = (size_t)REDIS_PUSHED_MAX * (c->slows_writes ? 2 : 1);
+
     if (!redis_push_has_room(c->door, size))
         return waiting(c) + size > PUSHED_FEW;
     /* waiting() includes the sent part of a write in flight. The exact figure
      * costs system calls. */
-    return waiting(c) + size > REDIS_PUSHED_MAX &&
-           conn_accepted(c->conn) - conn_sent(c->conn) + c->early + size >
-               REDIS_PUSHED_MAX;
+    return waiting(c) + size > max &&
+           conn_accepted(c->conn) - conn_sent(c->conn) + c->early + size > max;
 }
 
 void redis_push_bytes(struct redis_client *c, struct slice message)
@@ -208,7 +210,8 @@ static bool is_reading(struct redis_client *c)
 
 void redis_push_note_event(struct redis_client *c, size_t size)
 {
-    if (conn_pending(c->conn) > LAG_BYTES && is_reading(c))
+    c->slows_writes = conn_pending(c->conn) > LAG_BYTES && is_reading(c);
+    if (c->slows_writes)
         redis_publish_note_lag(c->door, conn_pending(c->conn), size);
 }
 
