@@ -393,5 +393,8 @@ FIXTURE_TEST(a_client_that_does_not_read_is_disconnected)
     track("client tracking on bcast");
     buf_grow(&client->conn->out, 32 << 20);
     changes("a", 2);
+    assert_false(client->conn->closed); /* it may still be reading */
+    staged.loop.ticks += 10;
+    changes("a", 3);
     assert_true(client->conn->closed);
 }
