@@ -44,12 +44,13 @@ def masters(c, n):
     return [None] * len(NAMES)
 
 
-def agree(c, sentinels, on):
-    """Waits until all `sentinels` agree, and name exactly the nodes in
-    `on`."""
+def agree(c, sentinels, on=None):
+    """Waits until all `sentinels` agree, and name exactly the nodes in `on`,
+    or any nodes."""
     def same():
         first, *rest = [masters(c, n) for n in sentinels]
-        return set(first) == set(on) and all(m == first for m in rest) and first
+        named = set(first) == set(on) if on else None not in first
+        return named and all(m == first for m in rest) and first
     return wait_until(same, 90, f"sentinels {sentinels} agree on nodes {on}")
 
 
@@ -58,6 +59,8 @@ def spread(c):
     def rebalanced():
         ask(c, 1, *REBALANCE)
         return set(masters(c, 1)) == set(c.nodes)
+    # A sentinel assigns names that are new to it, which can undo a rebalance.
+    agree(c, c.nodes)
     wait_until(rebalanced, 90, "names spread")
     return agree(c, c.nodes, on=c.nodes)
 
