@@ -380,7 +380,7 @@ static bool advance(const struct view *v)
     return check_readiness(v) || demote(v);
 }
 
-static bool unreachable(const struct view *v)
+static bool lost_contact(const struct view *v)
 {
     const bool seen = v->from ? v->run->saw_to : v->run->saw_from;
     const char *advice = "check the address, then run this command again";
@@ -435,14 +435,14 @@ static bool decide(const struct view *v)
     if (!v->from)
         return s->phase == ROLE_COMMITTED && is_promoted(v->to)
                    ? finish(v)
-                   : unreachable(v);
+                   : lost_contact(v);
     if (v->to && check_pair(v))
         return true;
     /* Do not stop writes again after a cancellation. */
     if (s->cancel || (has_role(v->from, CLUSTER_PRIMARY) &&
                       v->from->role.epoch != s->from_epoch))
         return cancel(v);
-    return v->to ? advance(v) : unreachable(v);
+    return v->to ? advance(v) : lost_contact(v);
 }
 
 struct role_step switchover_next(struct switchover *s,

@@ -33,8 +33,7 @@ static struct {
     atomic_ulong reached;
 } points[FAILPOINTS];
 
-__attribute__((noreturn)) static void refuse(const char *what,
-                                             const char *text)
+[[noreturn]] static void refuse(const char *what, const char *text)
 {
     fprintf(stderr,
             "coatcheckd: COAT_FAILPOINT: %s in '%s'; use NAME=crash|error|"

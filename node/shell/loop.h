@@ -111,7 +111,7 @@ duration node_cpu_since_last(void);
 
 /* Logs a fatal error, such as a failed sync, and exits without sending anything
  * more. Any thread. */
-_Noreturn void node_die(const char *what, const char *detail);
+[[noreturn]] void node_die(const char *what, const char *detail);
 
 /* Returns the loop that runs `group`. */
 struct loop *loop_of(struct node *n, uint32_t group);

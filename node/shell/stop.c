@@ -61,7 +61,7 @@ enum { LOOKS_FOR_LEAKS = 0 };
 enum { LOOKS_FOR_LEAKS = 0 };
 #endif
 
-static _Noreturn void end_process(void)
+[[noreturn]] static void end_process(void)
 {
     log_writer_flush(1000);
     fflush(NULL);

@@ -2,6 +2,7 @@
 #include "proto/base/bytes.h"
 
 #include <assert.h>
+#include <stdckdint.h>
 #include <stdlib.h>
 
 #include "proto/base/alloc_hook.h"
@@ -38,9 +39,8 @@ void *xmalloc(size_t size)
 void *xcalloc(size_t n, size_t size)
 {
     size_t bytes;
-    void *p = alloc_hook && !__builtin_mul_overflow(n, size, &bytes)
-                  ? alloc_hook(NULL, bytes)
-                  : NULL;
+    void *p = alloc_hook && !ckd_mul(&bytes, n, size) ? alloc_hook(NULL, bytes)
+                                                      : NULL;
 
     if (p)
         return memset(p, 0, n * size);

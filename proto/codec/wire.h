@@ -50,9 +50,8 @@ static inline bool wire_next(struct reader *r, struct wire_field *f)
     if (r->failed || r->at == r->end)
         return false;
     tag = wire_get_varint(r, WIRE_TAG_MAX);
-    f->number = (uint32_t)(tag >> 3);
-    f->type = (enum wire_type)(tag & 7);
-    f->varint = 0; /* else GCC 12 warns where all is inlined */
+    *f = (struct wire_field){.number = (uint32_t)(tag >> 3),
+                             .type = (enum wire_type)(tag & 7)};
     if (tag >> 32 || !f->number) {
         r->failed = true;
         return false;

@@ -42,7 +42,7 @@ enum {
     R_PREV_TERM = 32,
 };
 
-static const uint8_t magic[8] = "COATWAL\n";
+[[gnu::nonstring]] static const uint8_t magic[8] = "COATWAL\n";
 
 void wal_header_encode(uint8_t *at, const struct wal_header *h)
 {

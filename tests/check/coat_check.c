@@ -14,8 +14,7 @@
 
 #include "tests/check/text.h"
 
-PRINTF(1, 2)
-__attribute__((noreturn)) static void die(const char *format, ...)
+[[noreturn]] PRINTF(1, 2) static void die(const char *format, ...)
 {
     va_list args;
 

@@ -51,6 +51,7 @@ static void pump(struct wal *w, wal_instant now)
 /* Three segments with everything that records can say. */
 static void make_good(void)
 {
+    [[gnu::nonstring]]
     static const uint8_t id[WAL_LOG_ID_BYTES] = "a log for fuzzes";
     static uint8_t payload[5000];
     struct wal_entry e = {1, 1, slice_of(payload, sizeof payload)};

@@ -395,8 +395,8 @@ static void say_group(struct trial *t, uint32_t group)
     }
 }
 
-static _Noreturn void no_progress(struct trial *t, const size_t *asked,
-                                  unsigned probes)
+[[noreturn]] static void no_progress(struct trial *t, const size_t *asked,
+                                     unsigned probes)
 {
     const struct history *h = &t->clients.h;
     unsigned bad = 0;

@@ -5,6 +5,6 @@
 /* Called with one line of text; does not return. NULL: print it and abort. */
 typedef void sim_fail_fn(const char *text);
 void sim_on_fail(sim_fail_fn *fn);
-_Noreturn void sim_fail(const char *text);
+[[noreturn]] void sim_fail(const char *text);
 
 #endif

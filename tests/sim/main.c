@@ -162,7 +162,7 @@ static double now_seconds(void)
     return (double)t.tv_sec + (double)t.tv_nsec / 1e9;
 }
 
-static _Noreturn void bad_usage(const char *what)
+[[noreturn]] static void bad_usage(const char *what)
 {
     fprintf(stderr, "run: %s (see --help)\n", what);
     exit(2);

@@ -13,8 +13,8 @@
  * like either. */
 enum { CPU_SECONDS = 60, SECONDS = 600 };
 
-static _Noreturn void child(const char *path, const char *test,
-                            const char *plant)
+[[noreturn]] static void child(const char *path, const char *test,
+                               const char *plant)
 {
     int null = open("/dev/null", O_WRONLY);
 

@@ -125,8 +125,8 @@ static void choose_password(char variable[64])
 
 /* An upload needs no HEAD afterwards: S3 checks its Content-MD5, and rclone the
  * ETag of the reply. A backend's own Purge would delete old versions too. */
-static _Noreturn void execute(pid_t parent, int log, const char *timeout,
-                              const char *disabled, char **environment)
+[[noreturn]] static void execute(pid_t parent, int log, const char *timeout,
+                                 const char *disabled, char **environment)
 {
     const char *argv[] = {"rclone", "rcd", "--rc-addr=127.0.0.1:0",
                           "--rc-user=coatcheck", "--rc-serve",

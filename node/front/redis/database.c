@@ -16,6 +16,7 @@
  * request a minute, and always the one that succeeded. */
 #include "node/front/redis/redis.h"
 
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "node/front/audit.h"
@@ -58,7 +59,7 @@ bool redis_database_named(const struct loop *l, struct slice name,
         if (slice_equal(name, redis_keyspace(*database, text)))
             return true;
     k = l->shard ? map_keyspace_named(shard_map(l->shard), name) : NULL;
-    return k && !__builtin_add_overflow(k->id, *database, database);
+    return k && !ckd_add(database, k->id, *database);
 }
 
 static const struct map_keyspace *keyspace_of(const struct loop *l,

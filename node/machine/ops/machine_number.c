@@ -6,6 +6,7 @@
 
 #include <assert.h>
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "node/machine/types/float80.h"
@@ -77,7 +78,7 @@ void machine_incr(struct doing *d, const struct operation *o,
         r->status = STATUS_NOT_A_NUMBER;
         return;
     }
-    if (__builtin_add_overflow(number, (int64_t)o->argument, &number)) {
+    if (ckd_add(&number, number, (int64_t)o->argument)) {
         r->status = STATUS_OVERFLOW;
         return;
     }

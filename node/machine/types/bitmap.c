@@ -2,6 +2,8 @@
  * highest of its first byte. */
 #include "node/machine/calls/functions.h"
 
+#include <stdckdint.h>
+
 #include "node/machine/calls/args.h"
 #include "node/machine/types/string/string_value.h"
 #include "node/machine/types/type_string.h"
@@ -395,7 +397,7 @@ static bool parse_field(struct call *c, uint32_t i, struct field *f)
         call_error(c, "ERR Invalid bitfield type. Use something like i16 u8. "
                       "Note that u64 is not supported but i64 is.");
     else if (!integer_after(offset, in_fields, &f->at) || f->at < 0 ||
-             __builtin_mul_overflow(f->at, in_fields ? f->bits : 1, &f->at) ||
+             ckd_mul(&f->at, f->at, in_fields ? f->bits : 1) ||
              f->at / 8 >= (int64_t)string_bit_bytes_max(c))
         call_error(c, "ERR bit offset is not an integer or out of range");
     else if (f->action != GET)
@@ -470,8 +472,7 @@ static bool next_number(const struct field *f, int64_t old, int64_t *out)
 {
     int64_t most = (int64_t)((1ULL << (f->bits - f->is_signed)) - 1);
     int64_t least = f->is_signed ? -most - 1 : 0, sum;
-    bool beyond =
-        __builtin_add_overflow(f->action == SET ? 0 : old, f->operand, &sum);
+    bool beyond = ckd_add(&sum, f->action == SET ? 0 : old, f->operand);
     /* SET treats a negative operand of an unsigned field as a large number. */
     bool up = f->operand > 0 || (f->action == SET && !f->is_signed);
 

@@ -2,6 +2,7 @@
 #include "node/machine/types/float80.h"
 
 #include <assert.h>
+#include <stdckdint.h>
 
 #include "proto/call/calls.h"
 
@@ -56,7 +57,7 @@ static void multiply_add(struct natural *x, uint64_t by, uint64_t carry)
 static void subtract(struct natural *x, uint64_t less)
 {
     for (uint32_t i = 0; i < x->n; i++)
-        less = __builtin_sub_overflow(x->limbs[i], less, &x->limbs[i]);
+        less = ckd_sub(&x->limbs[i], x->limbs[i], less);
     trim(x);
 }
 

@@ -2,6 +2,7 @@
 #include "node/machine/types/stream_id.h"
 
 #include <inttypes.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "node/machine/calls/call.h"
@@ -11,9 +12,8 @@ static bool parse_number(const uint8_t *at, size_t size, uint64_t *out)
 {
     *out = 0;
     for (size_t i = 0; i < size; i++)
-        if (at[i] < '0' || at[i] > '9' ||
-            __builtin_mul_overflow(*out, 10, out) ||
-            __builtin_add_overflow(*out, at[i] - '0', out))
+        if (at[i] < '0' || at[i] > '9' || ckd_mul(out, *out, 10) ||
+            ckd_add(out, *out, at[i] - '0'))
             return false;
     return size;
 }

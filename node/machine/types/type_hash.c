@@ -1,6 +1,9 @@
 /* type_hash.c - the hash commands. HSCAN and HRANDFIELD are in type_members.c,
  * and field expiry is in type_hash_expiry.c. */
 #include "node/machine/calls/functions.h"
+
+#include <stdckdint.h>
+
 #include "node/machine/calls/piece.h"
 #include "node/machine/collection/bulk.h"
 #include "node/machine/types/float80.h"
@@ -81,7 +84,7 @@ void call_hincrby(struct call *c)
     if (collection_find(k, c->words[2], &e) &&
         !call_word_integer(e.value, &number)) {
         call_error(c, "ERR hash value is not an integer");
-    } else if (__builtin_add_overflow(number, by, &number)) {
+    } else if (ckd_add(&number, number, by)) {
         call_error(c, "ERR increment or decrement would overflow");
     } else {
         text[decimal_write(text, number)] = 0;

@@ -1,5 +1,6 @@
 /* type_members.c - commands that several types share: counts, membership tests,
  * scans and random elements. */
+#include <stdckdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -86,8 +87,7 @@ static bool parse_cursor(struct slice text, uint64_t *out)
 
     for (*out = 0; i < text.size; i++) {
         unsigned digit = text.data[i] - (unsigned)'0';
-        if (digit > 9 || __builtin_mul_overflow(*out, 10, out) ||
-            __builtin_add_overflow(*out, digit, out))
+        if (digit > 9 || ckd_mul(out, *out, 10) || ckd_add(out, *out, digit))
             return false;
     }
     *out = minus ? 0 - *out : *out;

@@ -5,6 +5,7 @@
 #include "node/machine/calls/functions.h"
 
 #include <math.h>
+#include <stdckdint.h>
 #include <stdio.h>
 #include <xxhash.h>
 
@@ -282,7 +283,7 @@ void call_string_incr(struct call *c)
         return;
     if (h.present && !call_word_integer(h.body, &n)) {
         call_error(c, ARGS_NOT_AN_INTEGER);
-    } else if (__builtin_add_overflow(n, by, &n)) {
+    } else if (ckd_add(&n, n, by)) {
         call_error(c, "ERR increment or decrement would overflow");
     } else {
         text[decimal_write(text, n)] = 0;

@@ -419,8 +419,8 @@ static void go(struct cluster *c, struct asker *x)
 
 /* ---- being answered ---- */
 
-static _Noreturn void bad(const struct asker *x, const struct reply *r,
-                          const char *what)
+[[noreturn]] static void bad(const struct asker *x, const struct reply *r,
+                             const char *what)
 {
     cluster_fail(x->of->c,
                  "%s: asker %u (op %d, sequence %" PRIu64 ", group %u, key "

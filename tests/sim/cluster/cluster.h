@@ -379,7 +379,7 @@ void cluster_release(struct cluster *c);
 /* Let everything due up to `until` happen, also in its peers. */
 void cluster_run(struct cluster *c, uint64_t until);
 /* Print seed, time and what is wrong, and fail the test. */
-_Noreturn void cluster_fail(struct cluster *c, const char *fmt, ...)
+[[noreturn]] void cluster_fail(struct cluster *c, const char *fmt, ...)
     PRINTF(2, 3);
 /* A line when verbose. */
 void cluster_say(struct cluster *c, const char *fmt, ...) PRINTF(2, 3);

@@ -5,7 +5,7 @@
 #include "node/shell/bootstrap/init_step.h"
 #include "node/shell/peer/links.h"
 
-static _Noreturn void refuse(const char *request)
+[[noreturn]] static void refuse(const char *request)
 {
     node_die(request, "this request is not simulated");
 }

@@ -63,8 +63,8 @@ struct consumers_row {
     uint64_t requests, meta_clock;
 };
 
-static _Noreturn void fail(const struct consumer *x, const struct feed *f,
-                           const char *what)
+[[noreturn]] static void fail(const struct consumer *x, const struct feed *f,
+                              const char *what)
 {
     cluster_fail(x->rows->c, "consumer %u, group %u, after %" PRIu64 ": %s",
                  x->number, f->place.group, f->place.version, what);

@@ -61,8 +61,8 @@ static struct truth *truth_of(struct watcher *w)
     return &row_of(w)->truth[w->group];
 }
 
-static _Noreturn void wrong(struct watcher *w, const char *what,
-                            uint64_t version)
+[[noreturn]] static void wrong(struct watcher *w, const char *what,
+                               uint64_t version)
 {
     const struct truth *t = truth_of(w);
 

@@ -114,7 +114,7 @@ unsigned rows_waiting(const struct rows *r)
     return n;
 }
 
-static _Noreturn void waited(const struct asker *x)
+[[noreturn]] static void waited(const struct asker *x)
 {
     rows_fail(x, "waited in vain for an answer to op %d%s, key %.*s: %u times, "
               "the last refusal was %s",

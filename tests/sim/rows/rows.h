@@ -171,7 +171,7 @@ void rows_redirect(struct rows *r, struct homes *homes, bool read_only);
 void rows_abandon(struct rows *r);
 unsigned rows_waiting(const struct rows *r);
 /* It was too long: fail with what the first of them waits for. */
-_Noreturn void rows_waited(const struct rows *r);
+[[noreturn]] void rows_waited(const struct rows *r);
 /* Fail if a request was asked more than `ms` ago, and is not answered. */
 void rows_none_waits(const struct rows *r, uint64_t ms);
 /* Replicas are equal: what has still to happen by itself? NULL: nothing. */
@@ -218,7 +218,7 @@ bool rows_stored_in(struct rows *r, uint32_t keyspace, struct slice key,
                     struct layout_value *out);
 /* A decimal number, empty is 0; fails on anything else. */
 int64_t rows_number(const struct rows *r, struct slice text);
-_Noreturn void rows_fail(const struct asker *x, const char *fmt, ...)
+[[noreturn]] void rows_fail(const struct asker *x, const char *fmt, ...)
     PRINTF(2, 3);
 
 /* ---- numbers that are given out one by one ----

@@ -142,6 +142,7 @@ static void journal_load(struct hammer *h)
     for (;;) {
         if (h->n_records == capacity) {
             capacity = capacity ? 2 * capacity : 4096;
+            /* NOLINTNEXTLINE(bugprone-suspicious-realloc-usage): it exits */
             h->records = realloc(h->records, capacity * sizeof h->records[0]);
             if (!h->records)
                 errx(1, "out of memory");

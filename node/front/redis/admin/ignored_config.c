@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 #include <stdatomic.h>
+#include <stdckdint.h>
 #include <stdio.h>
 
 #include "proto/call/calls.h"
@@ -155,7 +156,7 @@ static bool parse_number(struct slice text, int64_t *out)
             call_word_is(slice_of(text.data + text.size - n, n),
                          units[i].name) &&
             call_word_integer(slice_of(text.data, text.size - n), out))
-            return !__builtin_mul_overflow(*out, units[i].bytes, out);
+            return !ckd_mul(out, *out, units[i].bytes);
     }
     return false;
 }

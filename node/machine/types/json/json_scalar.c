@@ -1,5 +1,6 @@
 /* json_scalar.c - the JSON commands on booleans, numbers and strings. */
 #include <math.h>
+#include <stdckdint.h>
 
 #include "node/machine/types/json/json_call.h"
 #include "proto/base/decimal.h"
@@ -92,8 +93,7 @@ static struct slice calculate(struct json_call *j, struct slice old, bool adds)
 
     if (doc_is_integer(old) && doc_is_integer(j->value)) {
         if (!parse_integer(old, &x) || !parse_integer(j->value, &y) ||
-            (adds ? __builtin_add_overflow(x, y, &x)
-                  : __builtin_mul_overflow(x, y, &x)))
+            (adds ? ckd_add(&x, x, y) : ckd_mul(&x, x, y)))
             call_error(j->c, "ERR overflow of a signed 64-bit integer");
         size = decimal_write(text, x);
         answer_integer(j->c->out, x);

@@ -3,6 +3,8 @@
  * Floats use float80.h, so that all replicas store the same text. */
 #include "node/machine/calls/functions.h"
 
+#include <stdckdint.h>
+
 #include "node/machine/calls/args.h"
 #include "node/machine/types/float80.h"
 #include "node/machine/types/number.h"
@@ -127,13 +129,13 @@ static const char *add_integer(struct call *c, const struct increx *x,
 
     if (h->present && !call_word_integer(h->body, &was))
         return ARGS_NOT_AN_INTEGER;
-    overflows = __builtin_add_overflow(was, n[BY], &sum);
+    overflows = ckd_add(&sum, was, n[BY]);
     fits = !overflows && sum >= n[LBOUND] && sum <= n[UBOUND];
     if (!fits) {
         bool below = overflows ? n[BY] < 0 : sum < n[LBOUND];
         sum = x->at[SATURATE] ? n[below ? LBOUND : UBOUND] : was;
     }
-    if (__builtin_sub_overflow(sum, was, &applied))
+    if (ckd_sub(&applied, sum, was))
         return "ERR applied increment would overflow";
     if (fits || x->at[SATURATE]) {
         text[decimal_write(text, sum)] = 0;

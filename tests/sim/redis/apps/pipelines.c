@@ -227,7 +227,7 @@ static void add_edges(unsigned id)
         add_edge(id, OPS_MAX + o->next_sent);
 }
 
-static _Noreturn void report_cycle(unsigned first)
+[[noreturn]] static void report_cycle(unsigned first)
 {
     char text[200] = "";
     unsigned v = first;

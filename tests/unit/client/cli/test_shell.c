@@ -264,7 +264,7 @@ static uint64_t patience_of_load(const char *options)
              "exec 3<<E\nkey,value\nk,v\nE\n"
              "echo load /dev/fd/3 | '%s' -e %.40s %s shell 2>/dev/null",
              COATCHECK, t->f.endpoints, options);
-    f = popen(script, "r"); /* NOLINT(cert-env33-c) */
+    f = popen(script, "r"); /* NOLINT(bugprone-command-processor) */
     assert_non_null(f);
     while (!n->n_held)
         uv_run(&t->loop, UV_RUN_ONCE);

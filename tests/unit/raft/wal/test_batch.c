@@ -5,6 +5,7 @@
 
 #include "raft/wal/batch.h"
 
+[[gnu::nonstring]]
 static const uint8_t log_id[WAL_LOG_ID_BYTES] = "batches of a log";
 
 static struct wal_record vote(uint32_t group)

@@ -6,6 +6,7 @@
 #include "proto/base/crc.h"
 #include "raft/wal/format.h"
 
+[[gnu::nonstring]]
 static const uint8_t log_id[WAL_LOG_ID_BYTES] = "formats of a log";
 
 static struct wal_header a_header(void)
@@ -154,6 +155,7 @@ TEST(record_comes_back_as_written)
  * copy, and believing it would bring back the past. */
 TEST(record_is_good_in_its_own_place_only)
 {
+    [[gnu::nonstring]]
     static const uint8_t other[WAL_LOG_ID_BYTES] = "formats of a loG";
     uint8_t at[48];
     struct wal_record r = an_entry("hello"), got;

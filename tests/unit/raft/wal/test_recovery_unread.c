@@ -470,7 +470,7 @@ static void unreadable_blank_files_are_made_anew(void **state)
  * again for a later segment; or forget at the next start what was lost. */
 static void a_worn_segment_is_never_written_again(void **state)
 {
-    static const uint8_t mark[8] = "worn out";
+    [[gnu::nonstring]] static const uint8_t mark[8] = "worn out";
     const size_t end = options.segment_bytes - sizeof mark;
     struct wal_recovered *found;
     (void)state;

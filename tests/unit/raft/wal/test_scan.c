@@ -9,6 +9,7 @@
 #include "raft/wal/batch.h"
 #include "raft/wal/scan.h"
 
+[[gnu::nonstring]]
 static const uint8_t log_id[WAL_LOG_ID_BYTES] = "scanning of logs";
 static uint8_t segment[16 * WAL_BLOCK];
 
@@ -74,6 +75,7 @@ static void scanning_goes_on_behind_damage(void **state)
 /* None of these belongs here, though each checksum is right. */
 static void headers_of_elsewhere_are_not_believed(void **state)
 {
+    [[gnu::nonstring]]
     static const uint8_t other[WAL_LOG_ID_BYTES] = "scanning of logS";
     struct wal_scan s = begin();
     struct wal_header h;

@@ -152,7 +152,7 @@ static void a_clock_a_year_ahead_takes_no_key_early(void **state)
     t.c.nodes[0].wall_skew_ms = INT64_C(31536000000);
     deadline = true_ms() + 30000;
     set_until(trial_elect(&t, 1), "k", deadline);
-    for (unsigned round = 0; true_ms() + 5000 < deadline; round++) {
+    while (true_ms() + 5000 < deadline) {
         struct sim_node *n = trial_elect(&t, 1);
         assert_int_equal(get(trial_other(&t, n), "k"), STATUS_OK);
         trial_isolate(&t, n, true); /* the next one leads */
