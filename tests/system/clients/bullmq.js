@@ -4,6 +4,7 @@
 const assert = require('assert');
 const readline = require('readline');
 const { FlowProducer, Queue, QueueEvents, Worker } = require('bullmq');
+const Redis = require('ioredis');
 
 const connection = { url: process.env.URL };
 
@@ -11,7 +12,7 @@ async function main() {
   const queue = new Queue('mail', { connection });
   const events = new QueueEvents('mail', { connection, lastEventId: '0' });
   const flows = new FlowProducer({ connection });
-  const redis = await queue.client;
+  const redis = new Redis(connection.url);
   const order = [];
   const jobs = [
     await queue.add('late', { n: 1 }, { delay: 300 }),
@@ -50,7 +51,8 @@ async function main() {
   await worker.close();
   await queue.obliterate();
   assert.strictEqual((await queue.getJobCounts()).completed, 0);
-  await Promise.all([queue.close(), events.close(), flows.close()]);
+  await Promise.all(
+    [queue.close(), events.close(), flows.close(), redis.quit()]);
   console.log('bullmq: ok');
 }
 

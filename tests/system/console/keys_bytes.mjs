@@ -1,13 +1,8 @@
 // keys_bytes.mjs - the notations for bytes; needs no browser.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-
-// Import the source as a data URL: Node.js 18 would load a .js file as
-// CommonJS.
-const source = readFileSync(
-  new URL("../../../node/console/keys/bytes.js", import.meta.url), "base64");
-const { fromEscaped, fromHex, fromText, splitCommand, toEscaped, toHex } =
-  await import(`data:text/javascript;base64,${source}`);
+import {
+  fromEscaped, fromHex, fromText, splitCommand, toEscaped, toHex,
+} from "../../../node/console/keys/bytes.js";
 
 const tails = ["", " ", "\\", "n", "x41", "\x80", "\xbb\xbf", "\x9f\x98\x80"];
 for (let byte = 0; byte < 256; byte++)

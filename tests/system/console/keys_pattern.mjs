@@ -1,14 +1,6 @@
 // keys_pattern.mjs - search patterns; needs no browser.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
-
-// Node.js 18 would load a .js file as CommonJS, but not a data URL.
-function dataUrl(name) {
-  const file = new URL(`../../../node/console/keys/${name}`, import.meta.url);
-  const source = readFileSync(file, "utf8").replace(/\.\/\w+\.js/g, dataUrl);
-  return `data:text/javascript,${encodeURIComponent(source)}`;
-}
-const { matcher, toPattern } = await import(dataUrl("pattern.js"));
+import { matcher, toPattern } from "../../../node/console/keys/pattern.js";
 
 for (const [text, matching, other] of [
   ["a.c", "xa.cx", "abc"],
