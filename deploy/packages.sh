@@ -30,7 +30,7 @@ declare -A ELSEWHERE=(
 TEST_PACKAGES=(
     g++ make ca-certificates git strace
     procps curl jq psmisc iproute2 libfaketime openssl
-    redis-server redis-tools libhiredis-dev python3-redis nodejs tcl haproxy
+    redis-server redis-tools libhiredis-dev python3-redis tcl haproxy
     python3-django-redis python3-yaml python3-jsonschema tzdata
     prometheus-redis-exporter dpkg-dev zsh fish promtool nginx rclone ccache
 )
@@ -38,8 +38,8 @@ TEST_PACKAGES=(
 TEST_SERVICES=(haproxy nginx prometheus prometheus-redis-exporter redis-server)
 # For the parts that CI and `tests/run --full` add.
 FULL_TEST_PACKAGES=(
-    clang clang-format clang-tidy libclang-rt-dev shellcheck pyflakes3 mypy
-    valgrind debootstrap libcyaml-dev
+    clang-22 clang-format-22 clang-tidy-22 clang-tools-22 libclang-rt-22-dev
+    shellcheck pyflakes3 mypy valgrind debootstrap libcyaml-dev
     chromium fonts-inter python3-celery python3-rq ruby-sidekiq
     php-cli php-redis php-illuminate-queue php-illuminate-redis
     php-illuminate-events php-symfony-messenger php-symfony-redis-messenger

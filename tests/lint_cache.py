@@ -15,6 +15,7 @@ import shutil
 import subprocess
 import time
 
+CLANG_TIDY = "clang-tidy-22"
 FOLDER = pathlib.Path(os.environ.get("XDG_CACHE_HOME") or
                       os.path.expanduser("~/.cache"), "coatcheck", "lint")
 KEEP_SECONDS = 14 * 86400  # after the last use
@@ -35,7 +36,7 @@ def keys(commands: dict[str, dict], root: str,
          reported: set[str]) -> dict[str, str]:
     """Returns the key of each file whose headers can be listed. Only findings
     in the `reported` files count."""
-    tool = pathlib.Path(shutil.which("clang-tidy") or "clang-tidy").resolve()
+    tool = pathlib.Path(shutil.which(CLANG_TIDY) or CLANG_TIDY).resolve()
     scanner = tool.with_name("clang-scan-deps")
     if not scanner.exists():
         return {}

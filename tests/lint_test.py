@@ -95,7 +95,7 @@ def check_headers(cache):
 def main(cache):
     code, out = lint(cache)
     missed = [f for f in FOUND
-              if not re.search(f"^(note: )?{re.escape(f)}", out, flags=re.M)]
+              if not re.search(f"^{re.escape(f)}", out, flags=re.M)]
     if code != 1 or missed:
         print(f"not found: {missed}\n{out}")
         return 1
