@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.22...3.25)
+cmake_minimum_required(VERSION 4.4)
 project(coatcheck VERSION 0.5.0 LANGUAGES C)
 
 # Options. CMakePresets.json sets them; see docs/internals/contributing.md.
@@ -16,7 +16,16 @@ if(COAT_TESTS AND NOT (COAT_SERVER AND COAT_CLI AND PROJECT_IS_TOP_LEVEL))
     "COAT_TESTS needs COAT_SERVER and COAT_CLI, and no project around this one")
 endif()
 
-set(CMAKE_C_STANDARD 11)
+set(oldest_GNU 16)
+set(oldest_Clang 22) # for libFuzzer, and as a second opinion in tests
+if(CMAKE_C_COMPILER_VERSION VERSION_LESS "${oldest_${CMAKE_C_COMPILER_ID}}")
+  message(FATAL_ERROR "Coatcheck needs GCC ${oldest_GNU} or Clang "
+    "${oldest_Clang}, or later, but ${CMAKE_C_COMPILER} is "
+    "${CMAKE_C_COMPILER_VERSION}. Set CC and use a new build folder, or see "
+    "docs/reference/systems.md.")
+endif()
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_C_STANDARD_REQUIRED ON)
 set(CMAKE_C_EXTENSIONS ON)
 # As a part of another project we change none of its settings.
 if(PROJECT_IS_TOP_LEVEL)
@@ -38,13 +47,14 @@ add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes
   -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla
   -Wno-missing-field-initializers -Wno-format-truncation -fno-strict-aliasing
   -fno-omit-frame-pointer -fstack-protector-strong)
+# Without this, `= {0}` clears only the first member of a union.
+add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 # GCC clears a struct of some hundred bytes by `rep stos`, which takes longer to
-# begin than libc's memset takes in all. Not for Debug, whose commands the
-# linter reads: clang does not know the option.
+# begin than libc's memset takes in all.
 include(CheckCCompilerFlag)
 check_c_compiler_flag(-mstringop-strategy=libcall COAT_HAS_STRINGOP)
 if(COAT_HAS_STRINGOP)
-  add_compile_options($<$<NOT:$<CONFIG:Debug>>:-mstringop-strategy=libcall>)
+  add_compile_options(-mstringop-strategy=libcall)
 endif()
 # Replicas must compute the same bits on every processor (decision 0136).
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)

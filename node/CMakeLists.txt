@@ -181,6 +181,7 @@ install(TARGETS coatcheckd RUNTIME DESTINATION ${CMAKE_INSTALL_SBINDIR}
 # such an include.
 if(COAT_TESTS)
   get_target_property(shell coat_shell SOURCES)
+  get_target_property(shell_libraries coat_shell LINK_LIBRARIES)
   add_executable(coatcheckd_failpoints ${program})
   foreach(source ${shell})
     file(STRINGS ${source} included REGEX "^#include.*/failpoint.h")
@@ -192,5 +193,5 @@ if(COAT_TESTS)
     $<TARGET_PROPERTY:coat_shell,COMPILE_DEFINITIONS>
     $<TARGET_PROPERTY:coatcheckd,COMPILE_DEFINITIONS>)
   target_link_libraries(coatcheckd_failpoints PRIVATE coat_front
-    $<TARGET_PROPERTY:coat_shell,LINK_LIBRARIES> PkgConfig::YAML)
+    ${shell_libraries} PkgConfig::YAML)
 endif()

@@ -1,15 +1,16 @@
-# shellcheck shell=bash disable=SC2154,SC2034
+# shellcheck shell=bash disable=SC2153,SC2154,SC2034
 # apt.sh - queries and installs apt packages. Sourced by setup and install.
 
 # shellcheck source=/dev/null
 os_field() { (. /etc/os-release && echo "${!1-}") 2>/dev/null || true; }
 
-# The Debian suite with a usable libraft. Empty on any other system, whose
-# sources we never change.
-raft_suite=''
+# The Debian suites with a usable libraft and CMake. Empty on any other system,
+# whose sources we never change.
+raft_suite='' cmake_suite=''
 if [ "$(os_field ID)" = debian ]; then
     codename=$(os_field VERSION_CODENAME)
     raft_suite=${codename/bookworm/bookworm-backports}
+    [ "$codename" != trixie ] || cmake_suite=trixie-backports
 fi
 
 new_enough() { # PACKAGE VERSION
@@ -141,16 +142,16 @@ add_suite() { # KIND SUITE FROM
         "${sudo[@]}" tee "$file" >/dev/null
 }
 
-# Adds the backports. If they have no libraft, empties `raft_suite` and removes
-# our sources again: a suite that is gone fails every `apt-get update`.
-try_backports() {
-    if ! knows deb "$raft_suite" && knows deb "$codename"; then
-        add_suite deb "$raft_suite" "$codename"
+# Adds the backports. If they lack the package, removes our sources again and
+# fails: a suite that is gone fails every `apt-get update`.
+try_backports() { # SUITE PACKAGE
+    local name=${NAME[$2]}
+    if ! knows deb "$1" && knows deb "$codename"; then
+        add_suite deb "$1" "$codename"
     fi
-    apt_step "looking for libraft in $raft_suite" update 2>/dev/null || true
-    ! grep -q " $raft_suite/.* Packages" <(apt-cache madison libraft-dev) ||
-        return 0
-    say "libraft is not available from $raft_suite"
-    "${sudo[@]}" rm -f "/etc/apt/sources.list.d/coatcheck-$raft_suite"-*.list
-    raft_suite=''
+    apt_step "looking for $name in $1" update 2>/dev/null || true
+    ! grep -q " $1/.* Packages" <(apt-cache madison "$2") || return 0
+    say "$name is not available from $1"
+    "${sudo[@]}" rm -f "/etc/apt/sources.list.d/coatcheck-$1"-*.list
+    return 1
 }

@@ -6,13 +6,18 @@ declare -A problem
 
 # Prints what is wrong with a program, if anything.
 tool_problem() { # PACKAGE
-    local names version minimum=${MINIMUM[$1]}
+    local names program version minimum=${MINIMUM[$1]}
     IFS=, read -ra names <<<"${NAME[$1]}"
     [[ $1 != gcc || -z ${CC-} ]] || names=("${CC%% *}")
-    if ! command -v "${names[@]}" >/dev/null; then
+    if ! program=$(command -v "${names[@]}"); then
         echo "not found"
     elif [ "$minimum" != - ]; then
-        read -r _ _ version <<<"$("${names[0]}" --version)"
+        program=${program%%$'\n'*}
+        if [ "$1" = gcc ]; then
+            version=$("$program" -dumpversion)
+        else
+            read -r _ _ version <<<"$("$program" --version)"
+        fi
         printf '%s\n' "$minimum" "$version" | sort -CV ||
             echo "found $version, need $minimum or later"
     fi
@@ -39,6 +44,8 @@ find_missing() {
     missing=() cmake_error=''
     ! has_apt || apt=1
     for p in "${required[@]}"; do
+        # The compiler and CMake are often newer than those of apt.
+        [[ ${PART[$p]-} != tool || -n $(tool_problem "$p") ]] || continue
         { [ $apt = 1 ] && installed "$p"; } || doubtful+=("$p")
     done
     [ ${#doubtful[@]} -gt 0 ] || return 0

@@ -15,7 +15,7 @@ OF_THE_DAEMON = "raft rocksdb lua liblz4 yaml-0.1 jemalloc libsystemd"
 OF_THE_CLI = "smartcols libedit jansson"
 # A parent project, which checks that including Coatcheck leaves its settings
 # unchanged.
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(outer C)
 %s
 if(CMAKE_BUILD_TYPE OR DEFINED BUILD_TESTING OR TARGET coatcheck)

@@ -75,7 +75,8 @@ def libraft_with_a_changed_or_added_file_is_not_compiled():
     """Breaks if the hash misses a file that the build uses."""
     with with_old_libraft() as m:
         m.env["COAT_LIBRAFT_SOURCE"] = "a copy"
-        m.program("cc", 'echo compiled >>"$TOP/calls"')
+        m.program("cc", '[ "$1" != -dumpversion ] || { echo 16; exit; }\n'
+                  'echo compiled >>"$TOP/calls"')
         for file in (*SOURCES, "src/added.h"):
             m.write(f"a copy/{file}", "changed")
             has(m.setup(1), "a copy is not libraft 0.22.1")
@@ -89,7 +90,7 @@ def libraft_is_built_without_root_and_without_apt():
     with with_old_libraft() as m:
         m.env["COAT_LIBRAFT_SOURCE"] = "raft.tar.gz"
         m.program("id", "echo 1000")
-        m.program("cmake", 'echo cmake version 3.28; [ -z "$4" ] || ' + CMAKE)
+        m.program("cmake", 'echo cmake version 4.4; [ -z "$4" ] || ' + CMAKE)
         m.link(["ninja", "pkg-config"])
         m.setup(0)
         shutil.rmtree(m.top / "build-libraft")
@@ -116,11 +117,11 @@ def libraft_of_the_checkout_replaces_the_systems_in_cmake():
     library that it found before."""
     with with_old_libraft() as m:
         m.setup(0)
-        m.link(set(COMPILERS) - {"cc", "as"})
+        m.link(set(COMPILERS) - {"cc", "as", "ar"})
         m.env["PKG_CONFIG_PATH"] = str(add_module(m, "raft", "0.22.9").parent)
         m.write("a b/main.c", "#include <raft.h>\n"
                 "int main(void) { return private_raft(); }")
-        m.write("a b/CMakeLists.txt", """cmake_minimum_required(VERSION 3.22)
+        m.write("a b/CMakeLists.txt", """cmake_minimum_required(VERSION 4.4)
             project(main C)
             find_package(PkgConfig)
             include(../deploy/deps/find.cmake)

@@ -15,13 +15,15 @@ from tools import need
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 BASIC = """bash env dirname mktemp rm cat sed awk sort head tail tee find flock
     true uname grep mkdir tar""".split()
-COMPILERS = "cc as ld cmake ninja pkg-config protoc-c".split()
+COMPILERS = "cc as ld ar cmake ninja pkg-config protoc-c".split()
 # Mock programs. Their state is in $TOP: installed/PACKAGE, offers/PACKAGE (the
 # available version), lists (not empty once apt-get has run), and no-backports.
 APT = {
     "dpkg-query": '[ -e "$TOP/installed/$4" ] && echo installed 99',
     "apt-cache": """[ "$1" != madison ] || [ -e "$TOP/no-backports" ] ||
-            echo "$2 | 99 | file:/archive bookworm-backports/main all Packages"
+            for suite in bookworm trixie; do
+            echo "$2 | 99 | file:/archive $suite-backports/main all Packages"
+            done
         shift; for p; do v=99
         [ ! -e "$TOP/offers/$p" ] || read -r v <"$TOP/offers/$p"
         printf '%s:\\n  Candidate: %s\\n' "$p" "$v"; done""",
@@ -180,7 +182,7 @@ def setup_lists_all_that_is_too_old_before_it_installs():
     """Breaks if problems are reported one at a time, or also block the
     client."""
     offers = {"librocksdb-dev": "6.11.4-3", "libraft-dev": "1:0.11.3-1",
-              "libjs-chart.js": "(none)", "cmake": "3.22.1-1ubuntu1"}
+              "libjs-chart.js": "(none)"}
     with with_apt("ubuntu", "jammy", offers) as m:
         has(m.setup(3), "RocksDB: apt has 6.11.4-3, need 7.8", "libraft: apt",
             "no package libjs-chart.js", "Next step", "deploy/setup client")
@@ -226,6 +228,21 @@ def setup_adds_backports_only_to_debian():
     with with_apt("raspbian", "bookworm", offers) as m:
         m.setup(3)
         expect(not m.added_sources(), m.added_sources())
+
+
+@test
+def setup_takes_a_new_toolchain_from_the_path_or_the_backports():
+    """Breaks if an old compiler is accepted, or a new one needs a package."""
+    offers = {"gcc": "4:14.2.0-1", "cmake": "3.31.6-2"}
+    with with_apt("debian", "trixie", offers) as m:
+        m.program("cc", "echo 14")
+        has(m.setup(3), "cc: apt has 4:14.2.0-1, need 16 or later")
+        expect("install" not in m.calls(), m.calls())
+        m.program("cc", "echo 16.2.0")
+        m.setup(0)
+        has(m.added_sources(), "deb file:/archive trixie-backports main")
+        has(m.calls(), " cmake/trixie-backports ")
+        expect(" gcc " not in m.calls(), m.calls())
 
 
 @test
@@ -282,7 +299,7 @@ def a_lua_module_without_a_soname_is_linked():
         m.write("bit.c", "int luaopen_bit(void) { return 7; }")
         m.write("main.c", "int luaopen_bit(void);\n"
                 "int main(void) { return luaopen_bit(); }")
-        m.write("CMakeLists.txt", """cmake_minimum_required(VERSION 3.22)
+        m.write("CMakeLists.txt", """cmake_minimum_required(VERSION 4.4)
             project(main C)
             include(deploy/deps/find.cmake)
             coat_find_lua_bitop()

@@ -10,11 +10,9 @@ function(embed name path)
   get_filename_component(extension "${name}" LAST_EXT)
   file(SIZE "${path}" size)
   file(SHA1 "${path}" digest)
-  file(READ "${path}" bytes HEX)
-  string(REGEX REPLACE "(..)" "0x\\1," bytes "${bytes}")
   file(APPEND "${OUT}.new"
     "{\"${name}\", \"${type${extension}}\", \"\\\"${digest}\\\"\",\n"
-    " {(const uint8_t[]){${bytes}0}, ${size}}},\n")
+    " {(const uint8_t[]){\n#embed \"${path}\" suffix(,)\n0}, ${size}}},\n")
 endfunction()
 
 file(WRITE "${OUT}.new" "#include \"node/front/http/console/files.h\"\n"
