@@ -140,7 +140,7 @@ complaints_of_ctest() {
              said < 12 && NF &&
              !/\[ *(RUN|OK|PASSED|=+) *\]|^ +Start +[0-9]/) {
              said++; print }
-         /tests failed out of/ { wanted = 0 }'
+         /% tests passed/ { wanted = 0 }'
 }
 
 # Runs ctest in a build directory, counting each program as one test.
@@ -153,7 +153,7 @@ ctest_part() { # NAME DIRECTORY ARGUMENTS...
         --no-tests=ignore ${only:+-R "$only"} "$@" 2>&1 | tee "$out" |
         grep --line-buffered -vE '^(Internal|Test project| +Start )'
     code=${PIPESTATUS[0]}
-    total=$(sed -n 's/.*tests failed out of \([0-9]*\)$/\1/p' "$out")
+    total=$(sed -n 's/.*% tests passed.* out of \([0-9]*\)$/\1/p' "$out")
     bad=$(sed -n 's/.*, \([0-9]*\) tests failed out of.*/\1/p' "$out")
     total=${total:-0} bad=${bad:-0}
     # A part without tests is a failure, unless --only excluded them.
