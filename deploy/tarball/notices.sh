@@ -19,6 +19,17 @@ packages_of() { # FILE...
     done
 }
 
+# The compiler and its libraries need not come from a package.
+write_gcc_notice() { # FOLDER COMPILER
+    cat - /usr/share/doc/libgcc-s1/copyright >"$1/gcc.copyright" <<END
+libgcc and libstdc++ are parts of GCC, whose source is at https://gcc.gnu.org/.
+The compiler was $("$2" --version | sed -n 1p).
+Their license is the GNU GPL with the GCC Runtime Library Exception. Debian's
+notice for GCC, below, has the terms.
+
+END
+}
+
 # Fill FOLDER with the notices of the packages that own the FILEs, the license
 # texts that those refer to, and a list of the packages.
 write_notices() { # FOLDER FILE...

@@ -224,7 +224,7 @@ def the_tarball_has_its_checksum_notices_and_service():
             sources["libraft"] = "raft"
         expect({"glibc", "rocksdb", "raft", "lua5.1", "lua-cjson", "openssl",
                 "node-chart.js", "libedit"} <= set(sources.values()), sources)
-        for package in sources:
+        for package in (*sources, "gcc"):
             text = (notices / f"{package}.copyright").read_text("utf-8")
             for cited in re.findall(r"common-licenses/[\w.-]*\w", text):
                 expect((notices / cited).is_file(), f"{package} cites {cited}")
