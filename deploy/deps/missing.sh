@@ -15,6 +15,7 @@ tool_problem() { # PACKAGE
         program=${program%%$'\n'*}
         if [ "$1" = gcc ]; then
             version=$("$program" -dumpversion)
+            [[ $("$program" --version) != *clang* ]] || minimum=22
         else
             read -r _ _ version <<<"$("$program" --version)"
         fi

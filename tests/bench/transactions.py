@@ -156,7 +156,7 @@ def main():
     if o.baseline and not os.path.isfile(o.baseline):
         p.error(f"--baseline: {o.baseline} is not a file")
     if "bullmq" in o.only:
-        common.need({"node": "nodejs"})
+        common.need({"node": "nodejs"}, " (version 26 or later)")
         if not os.path.isdir(os.path.join(MODULES, "bullmq")):
             sys.exit("missing: BullMQ; to install it, run: deploy/setup test")
     common.begin(o)

@@ -75,7 +75,7 @@ def libraft_with_a_changed_or_added_file_is_not_compiled():
     """Breaks if the hash misses a file that the build uses."""
     with with_old_libraft() as m:
         m.env["COAT_LIBRAFT_SOURCE"] = "a copy"
-        m.program("cc", '[ "$1" != -dumpversion ] || { echo 16; exit; }\n'
+        m.program("cc", 'case $1 in -*version) echo 16; exit ;; esac\n'
                   'echo compiled >>"$TOP/calls"')
         for file in (*SOURCES, "src/added.h"):
             m.write(f"a copy/{file}", "changed")

@@ -238,6 +238,8 @@ def setup_takes_a_new_toolchain_from_the_path_or_the_backports():
         m.program("cc", "echo 14")
         has(m.setup(3), "cc: apt has 4:14.2.0-1, need 16 or later")
         expect("install" not in m.calls(), m.calls())
+        m.program("cc", '[ "$1" = --version ] && echo clang || echo 19.1.7')
+        m.setup(3)
         m.program("cc", "echo 16.2.0")
         m.setup(0)
         has(m.added_sources(), "deb file:/archive trixie-backports main")
