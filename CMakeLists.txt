@@ -56,6 +56,13 @@ check_c_compiler_flag(-mstringop-strategy=libcall COAT_HAS_STRINGOP)
 if(COAT_HAS_STRINGOP)
   add_compile_options(-mstringop-strategy=libcall)
 endif()
+# Unlike a distribution's GCC, that of the image gcc:16 needs flags for ASLR.
+include(CheckSourceCompiles)
+check_source_compiles(C "int main(void) { return !__PIE__; }" COAT_DEFAULT_PIE)
+if(PROJECT_IS_TOP_LEVEL AND NOT COAT_DEFAULT_PIE)
+  string(APPEND CMAKE_C_FLAGS " -fPIE") # before a target's -fPIC, which wins
+  string(APPEND CMAKE_EXE_LINKER_FLAGS " -pie")
+endif()
 # Replicas must compute the same bits on every processor (decision 0136).
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   add_compile_options(-ffp-contract=off -fsigned-char)

@@ -11,9 +11,10 @@ find_program(DPKG_SHLIBDEPS dpkg-shlibdeps REQUIRED)
 set(debian ${CMAKE_CURRENT_LIST_DIR})
 set(made ${PROJECT_BINARY_DIR}/debian)
 
+# Debug symbols are found by build ID, which not every GCC adds by default.
 foreach(program coatcheckd coatcheck coatcheck_shared)
   if(TARGET ${program})
-    target_link_options(${program} PRIVATE -Wl,-z,relro,-z,now)
+    target_link_options(${program} PRIVATE -Wl,-z,relro,-z,now,--build-id)
   endif()
 endforeach()
 
