@@ -70,10 +70,6 @@ set(CPACK_DEBIAN_CLI_PACKAGE_SUGGESTS rclone)
 coat_package(library libcoatcheck${PROJECT_VERSION_MAJOR} libs
   "client library of the Coatcheck key-value cluster\n${about}
 This package has the shared library for programs that use one.")
-# The trigger runs ldconfig. CPack generates scripts that do the same unless it
-# is given others, so name files that do not exist: CPack warns and omits them.
-set(CPACK_DEBIAN_LIBRARY_PACKAGE_CONTROL_EXTRA ${debian}/triggers
-  ${made}/none/postinst ${made}/none/postrm)
 
 coat_package(development libcoatcheck-dev libdevel
   "headers of the client library of Coatcheck\n${about}
