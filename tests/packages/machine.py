@@ -12,7 +12,7 @@ import subprocess
 from cluster import Skipped, expect, wait_until
 
 ENVIRONMENT = {
-    "PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LANG": "C.UTF-8",
+    "PATH": "/usr/sbin:/usr/bin:/sbin:/bin:/usr/local/bin", "LANG": "C.UTF-8",
     "DEBIAN_FRONTEND": "noninteractive",
     **{k: v for k, v in os.environ.items() if k.endswith("_proxy")}}
 CGROUPS = "/sys/fs/cgroup"
