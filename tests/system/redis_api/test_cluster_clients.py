@@ -3,7 +3,7 @@ from cluster import Cluster, expect, wait_until
 from harness import test
 from real_servers import VALKEY_9, RealRedis
 from redis_api.test_redis_scan import (act_like_cluster_clients, each_sees_all,
-                                       each_sees_a_share, stable_cluster)
+                                       each_sees_a_share)
 from redis_txn.test_functions import library
 from redis_txn.test_scripts import fails, same
 from resp import Error, Resp
@@ -128,7 +128,8 @@ def fill_database(nodes):
 @test
 def cluster_clients_count_each_key_of_another_database_once():
     """Breaks if every master reports a database that is in one group."""
-    with stable_cluster() as c:
+    # Not the shared cluster: INFO is exact only in groups that stayed small.
+    with Cluster(groups=3) as c:
         plain = [Resp(n.redis_port) for n in c.nodes.values()]
         masters = [Resp(n.cluster_port) for n in c.nodes.values()]
         keys = fill_database(plain + masters)
