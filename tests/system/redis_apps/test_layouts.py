@@ -23,12 +23,11 @@ LIBRARIES = {"redis-py": ("Python", "failover.py"),
              "redis-rb": ("Ruby", "failover_redis.rb")}
 FAIL_OVER = ("redis-py cluster", "redis-py cluster replicas",
              "redis-py Sentinel replicas", "ioredis cluster replicas",
-             "ioredis Sentinel replicas", "node-redis Sentinel replicas",
-             "phpredis cluster replicas", "redis-rb cluster replicas",
-             "redis-rb Sentinel replicas")
-# These wait for their node. node-redis reads the slot map only after MOVED.
-RECONNECT = (*(f"{library} alone" for library in LIBRARIES),
-             "node-redis cluster replicas")
+             "ioredis Sentinel replicas", "node-redis cluster replicas",
+             "node-redis Sentinel replicas", "phpredis cluster replicas",
+             "redis-rb cluster replicas", "redis-rb Sentinel replicas")
+# These wait for their node.
+RECONNECT = tuple(f"{library} alone" for library in LIBRARIES)
 
 
 def writer(c, name):

@@ -272,5 +272,6 @@ def sentinel_clients_follow_a_switch():
             survive_switches(east, west, [
                 make(Writer, "redis-py", "failover.py"),
                 make(Writer, "ioredis", "failover.js"),
+                make(Writer, "node-redis", "failover.js"),
                 make(Queue, "Celery", "failover.py"),
                 make(Queue, "Sidekiq", "failover.rb")])
