@@ -85,14 +85,15 @@ static void refuse_ourselves(struct links *l, uint32_t told_by)
     struct node *n = l->n;
     struct event e = {.type = EVENT_REFUSED, .now = node_now()};
 
+    /* Save first: `refused-data` acts only on a saved refusal. */
+    if (datadir_save_lineage(&n->dir) != STATUS_OK)
+        log_error("refusal_not_saved", "path=%s/lineage", n->dir.path);
     log_error("data_refused",
               "path=%s boot=%" PRIu64 " met_by_node=%u met_boot=%" PRIu64
               " why=\"it is an older copy, or another copy is running\" "
               "help=\"docs/how-to/troubleshoot.md, A refused directory\"",
               n->dir.path, n->dir.lineage.count, told_by,
               n->dir.lineage.met.count);
-    if (datadir_save_lineage(&n->dir) != STATUS_OK)
-        log_error("refusal_not_saved", "path=%s/lineage", n->dir.path);
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_post_event(main_loop(n), &n->loops[i], &e);
     for (unsigned i = 0; i < l->count; i++)
