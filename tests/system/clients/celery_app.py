@@ -2,10 +2,13 @@
 worker in a process of its own, tasks, a chord, a retry, remote control. Then a
 task for each line of input."""
 import os
+import signal
 import subprocess
 import sys
 
 from celery import Celery, chord
+from celery.signals import worker_ready
+from celery.worker import state
 
 app = Celery("celery_app", broker=os.environ.get("URL"),
              backend=os.environ.get("URL"))
@@ -33,6 +36,14 @@ def note(line):
     app.backend.client.rpush("done", line)
 
 
+@worker_ready.connect
+def stop_between_events(**_):
+    """Celery 5.2 raises an exception from its SIGTERM handler, which can hang
+    the worker with any server. Set a flag instead, as 5.3 does:
+    https://github.com/celery/celery/pull/7339"""
+    signal.signal(signal.SIGTERM, lambda *_: setattr(state, "should_stop", 0))
+
+
 def main():
     worker = subprocess.Popen(
         [sys.executable, "-m", "celery", "-q", "-A", "celery_app", "worker",
@@ -48,7 +59,7 @@ def main():
             result.get(timeout=120)
     finally:
         worker.terminate()
-        worker.wait()
+        worker.wait(120)
     print("celery: ok")
 
 
