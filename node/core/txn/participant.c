@@ -224,8 +224,9 @@ static bool passes_slow(const struct shard *s, const struct replica *r,
     if (!knows_keys(r, k) || x->swept || s->map->level < LEVEL_OF_KEY_LOCKS)
         return false;
     for (unsigned i = 0; i < all->n_pending; i++)
-        if (all->pending[i].began == k->began &&
-            all->pending[i].keyspace == k->keyspace)
+        if (all->pending[i].keyspace == k->keyspace &&
+            all->pending[i].lane == k->lane && /* lanes can begin together */
+            all->pending[i].began == k->began)
             p.named = &all->pending[i].named;
     o = read_operation(x);
     return !operation_reads_any(&o) && operation_keys(&o, key_passes, &p);

@@ -20,6 +20,16 @@ static const char *key(char letter)
     return keys[letter - 'a'];
 }
 
+/* Returns a key in the group of Y, but in another slot. */
+static const char *neighbor(void)
+{
+    static char name[2];
+
+    for (name[0] = 'a'; group_of(name) != group_of(Y);)
+        name[0]++;
+    return name;
+}
+
 static struct told *lock_name(uint64_t round, struct buf *name)
 {
     struct buf value = {0};
@@ -140,6 +150,37 @@ CROSSING_TEST(the_next_round_has_its_own_keys)
     text_of(commit(ROUND + 1, Y, 0, 1, multi("incr %s", key('b'))));
 }
 
+static struct told *send_lock(uint64_t round, const char *user_key)
+{
+    struct buf name = {0};
+
+    layout_data_key_append(&name, 0, slice_str(user_key));
+    return lock_name(round, &name);
+}
+
+/* Would break: a read is checked against the quick round's empty filter, and
+ * returns the old value of a key whose transaction is committed. */
+CROSSING_TEST(a_named_key_waits_if_both_lanes_lock_in_one_entry)
+{
+    const struct locks *l = &replica_of(Y)->machine.locks;
+    struct told *quick = send_lock(QUICK, neighbor());
+    struct told *slow = send_lock(ROUND, key('a'));
+    struct told *a, *length;
+
+    assert_int_not_equal(text_of(slow)[0], '!');
+    assert_int_not_equal(text_of(quick)[0], '!');
+    assert_int_equal(locks_held(l, 0, TXN_LANE_SLOW)->began,
+                     locks_held(l, 0, TXN_LANE_QUICK)->began);
+    a = get(1, 'a');
+    length = call(2, "strlen %s", key('a'));
+    assert_string_equal(soon(get(3, 'b')), "!NOT_FOUND");
+    assert_false(a->answered || length->answered);
+    finish(0, 'a');
+    assert_string_equal(text_of(a), "1");
+    assert_string_equal(text_of(length), "1");
+    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", neighbor())));
+}
+
 /* Would break: the new leader knows only the keys that were named to it. */
 CROSSING_TEST(no_read_passes_locks_from_before_a_leader_change)
 {
@@ -167,12 +208,10 @@ static void assert_grant_waits(uint64_t round)
 {
     struct replica *r = replica_of(Y);
     const uint64_t floor = r->lead_floor;
-    struct buf name = {0};
     struct told *grant;
 
     lock_key(round, 'a');
-    layout_data_key_append(&name, 0, slice_str(key('b')));
-    grant = lock_name(round, &name);
+    grant = send_lock(round, key('b'));
     r->lead_floor = r->applied + 1;
     assert_string_equal(soon(grant), "waits");
     r->lead_floor = floor;
@@ -212,16 +251,6 @@ CROSSING_TEST(a_late_read_notices_that_its_key_was_named)
 /* ---- GETs that wait in the read queue ---- */
 
 enum { TTL_MS = 200 };
-
-/* Returns a key in the group of Y, but in another slot. */
-static const char *neighbor(void)
-{
-    static char name[2];
-
-    for (name[0] = 'a'; group_of(name) != group_of(Y);)
-        name[0]++;
-    return name;
-}
 
 /* Returns a GET of d that has passed the lock check, and now waits behind its
  * connection's other reads for about twice TTL_MS. */
