@@ -160,13 +160,15 @@ static struct told *send_lock(uint64_t round, const char *user_key)
 
 /* Would break: a read is checked against the quick round's empty filter, and
  * returns the old value of a key whose transaction is committed. */
-CROSSING_TEST(a_named_key_waits_if_both_lanes_lock_in_one_entry)
+static void assert_waits_in_one_entry(bool quick_first)
 {
     const struct locks *l = &replica_of(Y)->machine.locks;
-    struct told *quick = send_lock(QUICK, neighbor());
+    struct told *quick = quick_first ? send_lock(QUICK, neighbor()) : NULL;
     struct told *slow = send_lock(ROUND, key('a'));
     struct told *a, *length;
 
+    if (!quick_first)
+        quick = send_lock(QUICK, neighbor());
     assert_int_not_equal(text_of(slow)[0], '!');
     assert_int_not_equal(text_of(quick)[0], '!');
     assert_int_equal(locks_held(l, 0, TXN_LANE_SLOW)->began,
@@ -179,6 +181,16 @@ CROSSING_TEST(a_named_key_waits_if_both_lanes_lock_in_one_entry)
     assert_string_equal(text_of(a), "1");
     assert_string_equal(text_of(length), "1");
     text_of(commit(QUICK, Y, 0, 1, multi("incr %s", neighbor())));
+}
+
+CROSSING_TEST(a_named_key_waits_if_a_quick_lock_comes_first_in_its_entry)
+{
+    assert_waits_in_one_entry(true);
+}
+
+CROSSING_TEST(a_named_key_waits_if_a_quick_lock_comes_last_in_its_entry)
+{
+    assert_waits_in_one_entry(false);
 }
 
 /* Would break: the new leader knows only the keys that were named to it. */
