@@ -118,7 +118,8 @@ static struct pending_lock *entry_of(struct replica *r, uint32_t keyspace,
     struct pending_lock *x = NULL;
 
     for (unsigned i = 0; i < p->n_pending; i++)
-        if (p->pending[i].seq <= r->done_seq && !p->pending[i].began)
+        if (p->pending[i].seq <= r->done_seq && !p->pending[i].began &&
+            !p->pending[i].grants.size)
             x = &p->pending[i];
         else if (p->pending[i].keyspace == keyspace &&
                  p->pending[i].lane == lane)
@@ -590,12 +591,9 @@ enum status participant_check_read(const struct shard *s, struct replica *r,
     if (quick && slow &&
         locks_slots(&r->machine.locks, x->keyspace, &r->participant.locked))
         out->locked = &r->participant.locked;
-    /* Refuse the read if the store may hold only part of a large transaction's
-     * writes. */
-    return x->partial != r->machine.locks.partial &&
-                   participant_is_releasing(r, x->keyspace)
-               ? STATUS_BUSY
-               : STATUS_OK;
+    /* Until a release is stored, the store may hold part of a transaction, or a
+     * key that seems expired although the transaction has kept it. */
+    return participant_is_releasing(r, x->keyspace) ? STATUS_BUSY : STATUS_OK;
 }
 
 void participant_grant(const struct shard *s, const struct read *x,

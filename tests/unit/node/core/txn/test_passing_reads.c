@@ -339,6 +339,26 @@ CROSSING_TEST(each_slot_keeps_the_clock_of_its_first_grant)
     assert_int_equal(participant_slot_clock(r, &first), r->applied_clock_ms);
 }
 
+/* Would break: the slow lane takes over the quick one's state, and its grants
+ * leak. A round whose locks were loaded from the store has no first index. */
+CROSSING_TEST(a_round_from_before_a_restart_keeps_the_clock_of_a_grant)
+{
+    struct replica *r = replica_of(Y);
+    const struct read x = {.slot = slot_of(slice_str(neighbor()))};
+    uint64_t granted;
+
+    lock(QUICK, neighbor());
+    locks_find(&r->machine.locks, 0, TXN_LANE_QUICK)->began = 0;
+    lock(QUICK, neighbor());
+    granted = participant_slot_clock(r, &x);
+    trial_run(&sim, SOON_MS);
+    lock_key(ROUND, 'a');
+    assert_true(r->applied_clock_ms > granted);
+    assert_int_equal(participant_slot_clock(r, &x), granted);
+    finish(0, 'a');
+    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", neighbor())));
+}
+
 static bool allows_get(struct sim_node *n, uint64_t index)
 {
     struct replica *r = trial_replica(n, group_of(Y));
@@ -377,6 +397,24 @@ CROSSING_TEST(a_queued_get_is_refused_until_a_slow_commit_is_stored)
         trial_wait(&sim, 400, is_released, r, "a release");
     } while (!participant_is_releasing(r, 0));
     assert_false(allows_get(leader_of(Y), r->applied));
+}
+
+/* Would break: a call finds a key expired, and the COMMIT brings it back. */
+CROSSING_TEST(a_queued_call_is_refused_until_a_commit_is_stored)
+{
+    const struct shard *s = leader_of(Y)->loops[0].shard;
+    struct replica *r = replica_of(Y);
+    struct read x = {.op = OP_LOOK, .partial = r->machine.locks.partial};
+    struct read_call look = {0};
+    uint64_t round = QUICK;
+
+    do {
+        lock_key(++round, 'a');
+        commit(round, Y, 0, 1, multi("incr %s", key('a')));
+        sim.c.store_max = 20;
+        trial_wait(&sim, 400, is_released, r, "a release");
+    } while (!participant_is_releasing(r, 0));
+    assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_BUSY);
 }
 
 /* Would break: the key is swept after the WATCH, which aborts the EXEC. */
