@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(coatcheck VERSION 0.5.0 LANGUAGES C)
+project(coatcheck VERSION 0.6.0 LANGUAGES C)
 
 # Options. CMakePresets.json sets them; see docs/internals/contributing.md.
 option(COAT_SERVER "Build the daemon" ${PROJECT_IS_TOP_LEVEL})

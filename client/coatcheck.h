@@ -107,10 +107,10 @@ struct coat_client;
 struct coat_session;
 
 #define COAT_VERSION_MAJOR 0
-#define COAT_VERSION_MINOR 5
+#define COAT_VERSION_MINOR 6
 #define COAT_VERSION_PATCH 0
 
-/* The version of the library that the program runs with, as "0.5.0". */
+/* The version of the library that the program runs with, as "0.6.0". */
 const char *coat_version(void);
 
 /* ---- statuses ---- */

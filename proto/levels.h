@@ -109,6 +109,17 @@ enum {
     LEVEL_OF_DISK_RETRIES = 10, /* a disk error does not quarantine a store */
     LEVEL_OF_LAG_REPORTS = 10, /* a leader reads its followers' apply lag */
     LEVEL_OF_WAIVERS = 10, /* it reports the settings that waive safety */
+
+    LEVEL_OF_SEALED_DIRECTORIES = 11, /* a directory states its level */
+
+    LEVEL_OF_DEFAULT_TTL_EVERYWHERE = 11, /* also for INCR, APPEND and SETBIT */
+    LEVEL_OF_SCRIPT_COPY_DB = 11, /* COPY may name the script's own database */
+    LEVEL_OF_SHORT_LUA_NUMBERS = 11, /* commands get the shortest exact text */
+    LEVEL_OF_TRIM_BY_SIZE = 11, /* MAXLEN ~ allows for the entries' sizes */
+
+    LEVEL_OF_REQUIRED_LOGINS = 11, /* the cluster remembers that it has them */
+
+    LEVEL_OF_SNAPSHOT_CLOCKS = 11, /* each group judges expiry by its clock */
 };
 
 #endif

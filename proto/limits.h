@@ -51,7 +51,8 @@ enum { PROTOCOL_VERSION = 1 };
  *   7  version 0.2: docs/reference/lower-levels.md lists what it adds
  *   8  version 0.3: likewise
  *   9  version 0.4: likewise
- *  10  version 0.5: likewise */
-enum { FEATURE_LEVEL = 10 };
+ *  10  version 0.5: likewise
+ *  11  version 0.6: likewise */
+enum { FEATURE_LEVEL = 11 };
 
 #endif

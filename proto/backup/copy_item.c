@@ -121,7 +121,7 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
  * gets UNRELEASED, so a new one is kept from older readers without a change
  * here, provided that it shows in a kind, format, type, flag or note. */
 
-enum { UNRELEASED = 10 };
+enum { UNRELEASED = 11 };
 _Static_assert((int)UNRELEASED == (int)FEATURE_LEVEL,
                "list the forms of the released level, and add its message");
 
@@ -179,7 +179,7 @@ static unsigned level_of_record(const struct copy_item *i)
         return i->value.size > COPY_PAGE_SLOT_BYTES + VALUE_BYTES_MAX ? SINCE_9
                                                                       : 0;
     case KEYSPACE:
-        return format <= 5 ? 0 : UNRELEASED;
+        return format <= 5 ? 0 : format == 6 ? SINCE_10 : UNRELEASED;
     case FENCE:
     case NEXT_TREE:
         return format <= 1 ? 0 : UNRELEASED;
@@ -228,12 +228,15 @@ unsigned copy_item_steps(const struct copy_item *i)
     return MIN_OF(steps, (unsigned)VALUE_LIMIT_STEPS_MAX);
 }
 
+#define NEEDS_LEVEL(n)                                                         \
+    "this data needs feature level " #n ": upgrade all nodes, then run "       \
+    "`coatcheck upgrade`"
+
 const char *copy_needs_upgrade(unsigned level)
 {
     if (level <= LEVEL_OF_DOCUMENTS)
         return COPY_NEEDS_UPGRADE;
-    return level == SINCE_9 ? "this data needs feature level 9: upgrade all "
-                              "nodes, then run `coatcheck upgrade`"
-                            : "this data needs feature level 10: upgrade all "
-                              "nodes, then run `coatcheck upgrade`";
+    return level == SINCE_9    ? NEEDS_LEVEL(9)
+           : level == SINCE_10 ? NEEDS_LEVEL(10)
+                               : NEEDS_LEVEL(11);
 }

@@ -80,6 +80,7 @@ enum operation_since {
     SINCE_8 = 8,
     SINCE_9 = 9,
     SINCE_10 = 10,
+    SINCE_11 = 11,
 };
 
 /* Sorted by number. Columns: name, number on the wire and in logs, feature

@@ -131,6 +131,9 @@ static const struct {
     [10] = {HELLO_KNOWS_LEVEL_10,
             "the peer's release is too old for this cluster, which uses "
             "feature level 10: upgrade it"},
+    [11] = {HELLO_KNOWS_LEVEL_11,
+            "the peer's release is too old for this cluster, which uses "
+            "feature level 11: upgrade it"},
 };
 static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
 

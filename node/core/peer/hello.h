@@ -40,13 +40,15 @@ enum {
     HELLO_KNOWS_LEVEL_8 = 1 << 8,
     HELLO_KNOWS_LEVEL_9 = 1 << 9,
     HELLO_KNOWS_LEVEL_10 = 1 << 10,
+    HELLO_KNOWS_LEVEL_11 = 1 << 11,
     HELLO_KNOWS_KEYS = HELLO_KNOWS_PARTS | HELLO_KNOWS_TOGETHER, /* all that
                                      clients can ask of keys today */
     HELLO_KNOWS = HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC |
                   HELLO_KNOWS_MOVES | HELLO_KNOWS_NAMES |
                   HELLO_KNOWS_CALLS | HELLO_KNOWS_LEVEL_6 |
                   HELLO_KNOWS_LEVEL_7 | HELLO_KNOWS_LEVEL_8 |
-                  HELLO_KNOWS_LEVEL_9 | HELLO_KNOWS_LEVEL_10, /* this one */
+                  HELLO_KNOWS_LEVEL_9 | HELLO_KNOWS_LEVEL_10 |
+                  HELLO_KNOWS_LEVEL_11, /* this one */
 };
 
 /* The top bits of `knows` are the node's shard_options.value_steps_max. */

@@ -37,7 +37,8 @@ static uint32_t known_to(const struct sim_node *n)
            : n->level == 7 ? HELLO_KNOWS_LEVEL_8 - 1
            : n->level == 8 ? HELLO_KNOWS_LEVEL_9 - 1
            : n->level == 9 ? HELLO_KNOWS_LEVEL_10 - 1
-                           : HELLO_KNOWS;
+           : n->level == 10 ? HELLO_KNOWS_LEVEL_11 - 1
+                            : HELLO_KNOWS;
 }
 
 static void tell_router(struct cluster *c, const struct lane *l, unsigned side)

@@ -21,7 +21,7 @@ TEST(it_may_be_repeated)
     free(r);
     EXPECT(0, "all features of this release are now enabled\n", "upgrade");
     EXPECT(0, "all features of this release are already enabled\n", "upgrade");
-    EXPECT(0, "{\n  \"level\": 10,\n  \"changed\": false\n}\n", "-o", "json",
+    EXPECT(0, "{\n  \"level\": 11,\n  \"changed\": false\n}\n", "-o", "json",
            "upgrade", "--force");
     nodes_stop(t);
 }
