@@ -205,6 +205,9 @@
     X(ABSENT_TWICE, "a key that is absent twice was absent between")           \
     X(BACKUP_WITH_LOCK, "a consistent backup takes a view with locks")         \
     X(SNAPSHOT_UNCHECKED, "a snapshot overlooks a change in its range")        \
+    X(SNAPSHOT_BY_ONE_CLOCK, "a view expires keys by another group's clock")   \
+    X(SNAPSHOT_AHEAD_OF_LOG, "a view expires keys before the log does")        \
+    X(SNAPSHOT_TIMES_DIFFER, "views keep the times of their pinning")          \
     X(SCRIPT_OVERTAKEN, "what follows a script to another group goes on")      \
     X(GRANT_BEFORE_COMMIT, "a round reads under its predecessor's locks")      \
     X(LOCK_OVERTAKES, "a round locks ahead of the requests that wait")         \
@@ -328,6 +331,7 @@
     /* the C library */                                                        \
     X(POP_NOT_AWAITED, "a pop that is being committed ends at its timeout")    \
     X(STRANDED_WATCH_STAYS, "a watch that finds no leader never ends")         \
+    X(REMOVED_GROUP_AWAITED, "a watch waits for a group that was removed")     \
     X(POSITION_OF_LAST_PAGE, "a scan's position follows its later pages")      \
     X(POSITION_AT_REPLY, "a page's position is that of its reply")             \
     X(POSITION_UNSWEPT, "a position precedes the expiry of a missing key")     \
