@@ -142,6 +142,7 @@ TEST(released_forms_have_their_levels)
                      9);
     assert_int_equal(level_of(COPY_GONE, 'd', "", 0), 0);
     assert_int_equal(level_of(COPY_RECORD, 'k', "\5", 1), 0);
+    assert_int_equal(level_of(COPY_RECORD, 'k', "\6", 1), 10);
     assert_int_equal(level_of(COPY_FLUSH, 'u', "", 0), 9);
 }
 
@@ -173,7 +174,7 @@ TEST(an_unlisted_form_needs_the_unreleased_level)
         level_of_tree(LAYOUT_TYPE_SET, 0, 1, 4),
         level_of_tree(LAYOUT_TYPE_JSON, 0, 1, 4),
         level_of(COPY_RECORD, 'd', "\4", 1),
-        level_of(COPY_RECORD, 'k', "\6", 1),
+        level_of(COPY_RECORD, 'k', "\7", 1),
         level_of(COPY_RECORD, 'f', "\2", 1),
         level_of(COPY_RECORD, 'q', "\1", 1),
         level_of(COPY_KIND_LAST + 1, 'd', "\1", 1),
