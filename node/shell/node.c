@@ -64,6 +64,14 @@ static void run_map(struct loop *to, struct post *p)
     free(m);
 }
 
+void node_seal(struct node *n, unsigned level)
+{
+    const enum status st = datadir_seal(&n->dir, level);
+
+    if (st != STATUS_OK)
+        node_die("directory_not_sealed", status_text(st));
+}
+
 void node_save_map(struct node *n, const struct cluster_map *map)
 {
     if (!n->dir.map || map->epoch <= n->dir.map->epoch)
@@ -72,6 +80,7 @@ void node_save_map(struct node *n, const struct cluster_map *map)
         removed_end(n);
         return;
     }
+    node_seal(n, map->level);
     /* The file is for cold starts; the truth is in the meta group. */
     n->map_unsaved = disk_is_stalled(n->disk) ||
                      datadir_save_map(&n->dir, map) != STATUS_OK;

@@ -213,6 +213,8 @@ void node_divide_files(struct node *n, unsigned stores);
 bool node_has_fewer_clients(const struct node *n, char *text, size_t size);
 /* ... in the log, when the files are divided for good. */
 void node_tell_limits(const struct node *n);
+/* datadir_seal(), on the main loop. The process ends if that fails. */
+void node_seal(struct node *n, unsigned level);
 /* Make a newer map durable and give it to all shards. Copies. */
 void node_save_map(struct node *n, const struct cluster_map *map);
 

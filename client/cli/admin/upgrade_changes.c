@@ -84,12 +84,15 @@ static const struct {
      "master names move to the group's leader; no connection is closed"},
     {LEVEL_OF_LOCK_QUEUES, NULL, "locks",
      "waiters are served in order, and a try without waiting passes none"},
-    {LEVEL_OF_BACKUP_FORMATS, NULL, "backups",
-     "only 0.5.0 and later can restore new ones; dumps stay readable"},
     {LEVEL_OF_KEY_RANGES, NULL, "scripts",
      "a SCAN page may be short or empty before the last one, as in Redis"},
     {LEVEL_OF_PAGED_SOURCES, has_large_values, "groups",
      "the value limit was raised, so only `coatcheck group add` adds a second"},
+    /* These hold for every upgrade. */
+    {FEATURE_LEVEL, NULL, "nodes",
+     "earlier releases no longer start on their data directories"},
+    {FEATURE_LEVEL, NULL, "backups",
+     "earlier releases cannot restore new ones; dumps stay readable"},
 };
 
 static void add(json_t *list, const char *subject, const char *change)

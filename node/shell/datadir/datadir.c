@@ -19,9 +19,11 @@
 
 #include "node/shell/failpoint.h"
 #include "proto/base/log.h"
+#include "proto/levels.h"
 
-/* A removed node's identity has a level that earlier programs refuse: they know
- * no such state. */
+/* The identity and the map have the directory's feature level as their format's
+ * level, once it is sealed. Before that, a removed node's identity has a level
+ * that earlier programs refuse: they know no such state. */
 enum { FILE_LEVEL = 1, REMOVED_LEVEL = 2, IDENTITY_BYTES = 48 };
 
 const char *init_state_name(enum init_state s)
@@ -31,8 +33,17 @@ const char *init_state_name(enum init_state s)
     return names[s];
 }
 
-enum status datadir_save_init(struct datadir *d, enum init_state init)
+/* Returns the seal of data at a feature level, or 0 if it has none. */
+static uint16_t seal_of(unsigned level)
 {
+    return level < LEVEL_OF_SEALED_DIRECTORIES ? 0 : (uint16_t)level;
+}
+
+static enum status save_identity(struct datadir *d, enum init_state init,
+                                 uint16_t seal)
+{
+    const uint16_t least =
+        init == INIT_STATE_REMOVED ? REMOVED_LEVEL : FILE_LEVEL;
     struct buf b = {0};
     enum status st;
 
@@ -41,26 +52,48 @@ enum status datadir_save_init(struct datadir *d, enum init_state init)
     buf_u64(&b, d->lineage.count);
     buf_u64(&b, init);
     buf_append(&b, d->cluster, ID_BYTES);
-    file_seal(&b, "COATID",
-              init == INIT_STATE_REMOVED ? REMOVED_LEVEL : FILE_LEVEL);
+    file_seal(&b, "COATID", MAX_OF(seal, least));
     st = FAILPOINT(IDENTITY_BEFORE)
              ? STATUS_IO_ERROR
              : file_keep(d->path, "identity", buf_slice(&b));
     FAILPOINT_PASS(IDENTITY_AFTER);
-    if (st == STATUS_OK)
+    if (st == STATUS_OK) {
         d->init = init;
+        d->seal = seal;
+    }
     buf_release(&b);
     return st;
+}
+
+enum status datadir_save_init(struct datadir *d, enum init_state init)
+{
+    const uint16_t seal = MAX_OF(d->seal, seal_of(d->map ? d->map->level : 0));
+
+    /* A blank directory holds nothing, and may join a cluster of any level. */
+    return save_identity(d, init, init == INIT_STATE_BLANK ? 0 : seal);
+}
+
+enum status datadir_seal(struct datadir *d, unsigned level)
+{
+    if (level > FEATURE_LEVEL)
+        return STATUS_WRONG_VERSION;
+    if (seal_of(level) <= d->seal || d->init == INIT_STATE_BLANK)
+        return STATUS_OK;
+    log_info("directory_sealing", "level=%u", level);
+    return save_identity(d, d->init, seal_of(level));
 }
 
 enum status datadir_save_map(struct datadir *d, const struct cluster_map *map)
 {
     struct buf b = {0};
-    enum status st;
+    enum status st = datadir_seal(d, map->level);
 
+    if (st != STATUS_OK)
+        return st;
     buf_grow(&b, FILE_HEADER_BYTES);
     map_encode(map, &b);
-    file_seal(&b, "COATMP", FILE_LEVEL);
+    /* This keeps the seal if the identity comes back from an old backup. */
+    file_seal(&b, "COATMP", MAX_OF(seal_of(map->level), (uint16_t)FILE_LEVEL));
     st = FAILPOINT(MAP_BEFORE) ? STATUS_IO_ERROR
                                : file_keep(d->path, "map", buf_slice(&b));
     FAILPOINT_PASS(MAP_AFTER);
@@ -92,7 +125,7 @@ enum status datadir_save_lineage(struct datadir *d)
 static enum status check_identity(const void *arg, const struct buf *b)
 {
     struct slice rest;
-    enum status st = file_unseal(b, "COATID", REMOVED_LEVEL, &rest);
+    enum status st = file_unseal(b, "COATID", FEATURE_LEVEL, &rest);
 
     (void)arg;
     if (st != STATUS_OK)
@@ -111,6 +144,7 @@ static enum status read_identity(struct datadir *d, uint64_t *count)
 
     if (st == STATUS_OK) {
         struct reader r = reader_of(buf_slice(&b));
+        d->seal = seal_of(file_level(&b));
         reader_bytes(&r, FILE_HEADER_BYTES);
         memcpy(d->directory, reader_bytes(&r, ID_BYTES).data, ID_BYTES);
         *count = reader_u64(&r);
@@ -158,10 +192,12 @@ static enum status check_map(const void *arg, const struct buf *b)
 {
     struct cluster_map *map = NULL;
     struct slice rest;
-    enum status st = file_unseal(b, "COATMP", FILE_LEVEL, &rest);
+    enum status st = file_unseal(b, "COATMP", FEATURE_LEVEL, &rest);
 
     if (st == STATUS_OK)
         st = map_decode(rest, &map);
+    if (st == STATUS_OK && map->level > FEATURE_LEVEL)
+        st = STATUS_WRONG_VERSION;
     if (st == STATUS_OK && arg && memcmp(map->cluster, arg, ID_BYTES))
         st = STATUS_CORRUPT;
     map_free(map);

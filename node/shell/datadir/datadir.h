@@ -1,7 +1,7 @@
 /* datadir.h - a node's data directory: who it is, and that it is ours alone.
  *
  *   lock       locked while a daemon runs (fcntl); holds its pid
- *   identity   directory id, boot counter, cluster id once accepted
+ *   identity   directory id, boot counter, cluster id once accepted, seal
  *   lineage    the random numbers of its boots (node/core/peer/lineage.h)
  *   map        the cluster map as this node knows it, for cold starts
  *   boots      the last boots of other nodes that were met
@@ -35,6 +35,7 @@ struct datadir {
     uint8_t directory[ID_BYTES];
     struct lineage lineage;       /* its present boot is of this start */
     enum init_state init;
+    uint16_t seal;                /* see datadir_seal(); 0: none */
     uint8_t cluster[ID_BYTES];    /* from ACCEPTED on */
     struct cluster_map *map;      /* from ACCEPTED on; owned. NULL though it is
                                      ACTIVE: lost (heal.c) */
@@ -68,10 +69,17 @@ void datadir_explain(const struct datadir *d, enum status st, const char *what,
 /* Unlock and free. */
 void datadir_close(struct datadir *d);
 
-/* Make the map durable. `map` is copied. */
+/* Durably keeps releases below the feature `level` from opening the directory.
+ * Call before it gets anything of that level. Does nothing below
+ * LEVEL_OF_SEALED_DIRECTORIES, at or below the present seal, or while the
+ * directory is blank. WRONG_VERSION: this release does not know `level`. */
+MUST_CHECK enum status datadir_seal(struct datadir *d, unsigned level);
+/* Seal the directory at the map's level, and make the map durable. `map` is
+ * copied. */
 MUST_CHECK enum status datadir_save_map(struct datadir *d,
                                         const struct cluster_map *map);
-/* Make the identity durable with this state. */
+/* Make the identity durable with this state, sealed at least at its map's level
+ * unless it is blank. */
 MUST_CHECK enum status datadir_save_init(struct datadir *d,
                                          enum init_state init);
 
@@ -105,6 +113,8 @@ MUST_CHECK enum status file_read(const char *dir, const char *name,
  * FILE_HEADER_BYTES of room at its begin. */
 enum { FILE_HEADER_BYTES = 12 };
 void file_seal(struct buf *b, const char *magic, uint16_t level);
+/* The level in the header of a whole file. */
+uint16_t file_level(const struct buf *b);
 /* Is it a whole file of ours? Gives what stands behind the header.
  * CORRUPT        it is not
  * WRONG_VERSION  it is, of a higher level than `level`: a newer program's */

@@ -27,6 +27,11 @@ void file_seal(struct buf *b, const char *magic, uint16_t level)
     put_u32(b->data + AT_CRC, crc_of(b));
 }
 
+uint16_t file_level(const struct buf *b)
+{
+    return get_u16(b->data + AT_LEVEL);
+}
+
 enum status file_unseal(const struct buf *b, const char *magic,
                         uint16_t level, struct slice *rest)
 {
@@ -34,7 +39,7 @@ enum status file_unseal(const struct buf *b, const char *magic,
     if (b->size < FILE_HEADER_BYTES || memcmp(b->data, magic, AT_LEVEL) ||
         get_u32(b->data + AT_CRC) != crc_of(b))
         return STATUS_CORRUPT;
-    if (get_u16(b->data + AT_LEVEL) > level)
+    if (file_level(b) > level)
         return STATUS_WRONG_VERSION;
     *rest = slice_of(b->data + FILE_HEADER_BYTES,
                      b->size - FILE_HEADER_BYTES);

@@ -1,6 +1,9 @@
 /* items.c - frames of items between shards: out, in, and how much may wait.
  *
- * A frame's id says which shard speaks to which: from << 16 | to.
+ * A frame's id says which shard speaks to which, and carries the seal of the
+ * sender's directory: seal << 32 | from << 16 | to. Entries, snapshots and
+ * moved keys of a new level can arrive before the map does, so the receiver
+ * takes the seal first. Releases without seals ignore those bits.
  *
  * What cannot leave yet is bounded: the shards are told when a node takes its
  * bulk channel's frames slowly (send_limit.h), so that they pass nothing
@@ -71,7 +74,7 @@ void lane_items(struct lane *lane, const struct frame_header *h,
 {
     struct node *n = lane->link->links->n;
     unsigned from = (uint32_t)h->id >> 16, to = h->id & 0xffff;
-    uint32_t node = lane->link->node;
+    uint32_t node = lane->link->node, seal = h->id >> 32;
     bool is_mail = h->type == MESSAGE_MAIL && h->kind == FRAME_ONEWAY;
 
     /* Mail has no flow control but TCP's: read no faster than loop 0. */
@@ -90,6 +93,13 @@ void lane_items(struct lane *lane, const struct frame_header *h,
                    "it sent a malformed message");
         return;
     }
+    if (seal > FEATURE_LEVEL) {
+        conn_close(lane->conn, STATUS_WRONG_VERSION,
+                   "the cluster uses a newer feature level: upgrade this node");
+        return;
+    }
+    if (seal > n->dir.seal)
+        node_seal(n, seal);
     if (to == n->main_index)
         step_items(main_loop(n), node, from, payload);
     else if (post_waiting(&n->loops[to]) > budget(BUDGET_MAILBOX) * 2)
@@ -145,8 +155,9 @@ static void send_items(struct node *n, uint32_t node, unsigned from,
     struct lane *lane = l ? &l->lanes[channel] : NULL;
     struct conn *c =
         lane && (!number || lane->number == number) ? lane->conn : NULL;
-    struct frame_header h = {.type = MESSAGE_ITEMS, .kind = FRAME_ONEWAY,
-                             .id = (uint64_t)from << 16 | to};
+    struct frame_header h = {
+        .type = MESSAGE_ITEMS, .kind = FRAME_ONEWAY,
+        .id = (uint64_t)n->dir.seal << 32 | (uint64_t)from << 16 | to};
     enum status st = STATUS_OK;
 
     while (c && items.size && st == STATUS_OK) {

@@ -189,20 +189,24 @@ def upgrade_is_refused(c, number):
     cluster.wait_until(names_it, 60, f"node {number} is named as too old")
 
 
-def old_daemon_stays_out(c, daemon):
-    """Checks that node 3 cannot rejoin with `daemon` after the upgrade, and
-    that the attempt does it no harm."""
-    def refusals():
-        return sum(c.nodes[n].said().count("peer_refused") for n in (1, 2))
-    node = c.nodes[3]
-    node.stop()
-    before = refusals()
+def refuses_directory(node, daemon):
+    """Checks that `daemon` exits because the stopped node's data is newer."""
     node.daemon = daemon
     node.start()
-    cluster.wait_until(lambda: refusals() > before, 30, "node 3 is refused")
-    node.kill()
+    wait_until(lambda: not node.running() or "node_ready" in node.said(), 30,
+               "the old daemon exits")
+    said = node.said()
+    expect(node.process.poll() == 1 and "newer version" in said and
+           not re.search("damaged|corrupt", said), f"{daemon}: {said[-500:]}")
     node.daemon = "coatcheckd"
-    node.start().wait_ready()
+
+
+def old_daemon_stays_out(c, daemon):
+    """Checks that node 3 cannot start with `daemon` after the upgrade, and that
+    the attempt does it no harm."""
+    c.nodes[3].stop()
+    refuses_directory(c.nodes[3], daemon)
+    c.nodes[3].start().wait_ready()
     c.wait_healthy()
 
 

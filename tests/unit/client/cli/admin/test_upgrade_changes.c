@@ -93,6 +93,10 @@ TEST(only_this_clusters_changes_are_listed)
     assert_false(lists(NULL, "group add"));
     map.value_limit.peak_steps = 1;
     assert_true(lists(NULL, "group add"));
+    map.level = FEATURE_LEVEL - 1;
+    assert_false(lists(NULL, "group add"));
+    assert_true(lists(NULL, "data directories"));
+    assert_true(lists(NULL, "cannot restore"));
     map.level = FEATURE_LEVEL;
     assert_false(lists(NULL, "subject"));
 }

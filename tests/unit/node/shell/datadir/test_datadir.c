@@ -266,11 +266,94 @@ FIXTURE_TEST(cut_or_longer_identity_is_refused)
 FIXTURE_TEST(files_of_a_newer_version_are_named)
 {
     make_accepted(*state);
-    set_level(path_of(*state, "map"), 2);
+    set_level(path_of(*state, "map"), FEATURE_LEVEL + 1);
     must_refuse(*state, STATUS_WRONG_VERSION, "newer version (map)");
     set_level(path_of(*state, "map"), 1);
-    set_level(path_of(*state, "identity"), 3);
+    set_level(path_of(*state, "identity"), FEATURE_LEVEL + 1);
     must_refuse(*state, STATUS_WRONG_VERSION, "newer version (identity)");
+}
+
+/* Checks the level in the headers of a file and of its copy. */
+static void must_have_level(const char *dir, const char *name, unsigned level)
+{
+    for (unsigned copy = 0; copy < 2; copy++) {
+        struct buf b;
+        file_get(path_of(copy ? path_of(dir, "copies") : dir, name), &b);
+        assert_int_equal(get_u16(b.data + AT_LEVEL), level);
+        buf_release(&b);
+    }
+}
+
+static void save_map_at(struct datadir *d, unsigned level)
+{
+    struct cluster_map *map = map_for(d, 7);
+
+    map->level = level;
+    memcpy(d->cluster, map->cluster, ID_BYTES);
+    assert_int_equal(datadir_save_map(d, map), STATUS_OK);
+    map_free(map);
+}
+
+/* Breaks if a release can open a directory above its level, or cannot open one
+ * at its level. */
+FIXTURE_TEST(a_directory_is_sealed_at_its_maps_level)
+{
+    struct datadir d;
+
+    must_open(&d, *state);
+    save_map_at(&d, 10);
+    assert_int_equal(datadir_save_init(&d, INIT_STATE_ACTIVE), STATUS_OK);
+    for (unsigned level = 10; level <= FEATURE_LEVEL; level++) {
+        save_map_at(&d, level);
+        must_have_level(*state, "identity", level == 10 ? 1 : level);
+        must_have_level(*state, "map", level == 10 ? 1 : level);
+    }
+    assert_int_equal(datadir_save_init(&d, INIT_STATE_REMOVED), STATUS_OK);
+    must_have_level(*state, "identity", FEATURE_LEVEL);
+    assert_int_equal(datadir_seal(&d, FEATURE_LEVEL + 1), STATUS_WRONG_VERSION);
+    datadir_close(&d);
+}
+
+/* Breaks if a restart or an older map removes a seal that came from a peer, or
+ * if an identity from an old backup does. */
+FIXTURE_TEST(a_seal_lasts)
+{
+    struct datadir d;
+    struct buf unsealed;
+
+    must_open(&d, *state);
+    save_map_at(&d, 10);
+    assert_int_equal(datadir_save_init(&d, INIT_STATE_ACTIVE), STATUS_OK);
+    file_get(path_of(*state, "identity"), &unsealed);
+    assert_int_equal(datadir_seal(&d, FEATURE_LEVEL), STATUS_OK);
+    save_map_at(&d, 10);
+    datadir_close(&d);
+    must_open(&d, *state);
+    must_have_level(*state, "identity", FEATURE_LEVEL);
+    save_map_at(&d, FEATURE_LEVEL);
+    datadir_close(&d);
+
+    file_put(path_of(*state, "identity"), buf_slice(&unsealed));
+    must_open(&d, *state);
+    must_have_level(*state, "identity", FEATURE_LEVEL);
+    datadir_close(&d);
+    buf_release(&unsealed);
+}
+
+/* Breaks if a node that left an unfinished cluster seals its next one. */
+FIXTURE_TEST(a_blank_directory_has_no_seal)
+{
+    struct datadir d;
+
+    must_open(&d, *state);
+    accept_cluster(&d, 1);
+    must_have_level(*state, "identity", FEATURE_LEVEL);
+    assert_int_equal(datadir_save_init(&d, INIT_STATE_BLANK), STATUS_OK);
+    must_have_level(*state, "identity", 1);
+    save_map_at(&d, 10);
+    assert_int_equal(datadir_save_init(&d, INIT_STATE_ACTIVE), STATUS_OK);
+    must_have_level(*state, "identity", 1);
+    datadir_close(&d);
 }
 
 /* Would break: a state that no program of ours writes would index beyond the

@@ -78,6 +78,59 @@ FIXTURE_TEST(frames_that_belong_elsewhere_end_the_connection)
     must_close(&p);
 }
 
+static int setup_at_level_10(void **state)
+{
+    peer_setup(state);
+    struct peer_test *f = *state;
+    f->map->level = 10;
+    ask_init_all(&f->client, f->map);
+    return 0;
+}
+
+static unsigned identity_level(const struct peer_test *f)
+{
+    struct buf b;
+
+    file_get(path_of(f->d->data, "identity"), &b);
+    const unsigned level = get_u16(b.data + 6);
+    buf_release(&b);
+    return level;
+}
+
+/* Returns the seal in the daemon's next frame of items. */
+static unsigned next_seal(struct ask *p)
+{
+    do
+        assert_true(ask_receive(p));
+    while (p->h.type != MESSAGE_ITEMS);
+    return p->h.id >> 32;
+}
+
+/* Breaks if data of a new level can reach a directory before its seal, because
+ * the map is late there or at the node that passes the data on. */
+TEST_WITH(a_seal_spreads_ahead_of_the_map, setup_at_level_10, peer_teardown)
+{
+    struct peer_test *f = *state;
+    struct ask p;
+
+    peer_must_accept(f, &p, &f->hello);
+    assert_int_equal(next_seal(&p), 0);
+    ask_send(&p, FRAME_ONEWAY, MESSAGE_ITEMS, (FEATURE_LEVEL + 1ULL) << 32,
+             slice_str(""));
+    must_close(&p);
+    assert_int_equal(identity_level(f), 1);
+
+    peer_must_accept(f, &p, &f->hello);
+    ask_send(&p, FRAME_ONEWAY, MESSAGE_ITEMS, (uint64_t)FEATURE_LEVEL << 32,
+             slice_str(""));
+    daemon_wait_said(f->d, "directory_sealing");
+    ask_close(&p);
+    peer_must_accept(f, &p, &f->hello);
+    assert_int_equal(next_seal(&p), FEATURE_LEVEL);
+    assert_int_equal(identity_level(f), FEATURE_LEVEL);
+    ask_close(&p);
+}
+
 /* Would break: a stranger makes us hold 16 MiB before he has said who he
  * is. */
 FIXTURE_TEST(before_the_hello_frames_are_small)
