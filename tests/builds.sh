@@ -58,7 +58,7 @@ build_releases() {
     for folder in tests/system/releases/[0-9]*; do
         build_release "${folder##*/}" || return
     done
-    for folder in 4 5 6; do
+    for folder in 4 5 6 7; do
         build_release "$folder" cli || return
     done
 }

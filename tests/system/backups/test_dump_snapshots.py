@@ -90,7 +90,7 @@ def a_dump_has_no_half_transaction():
             expect(len(turns) == 1 and WARNING not in said, f"{turns} {said}")
 
 
-@test(ci=True)
+@test(full=True)
 def release_6_is_dumped_beside_writers():
     """Breaks if a cluster without snapshots gives a torn value or no dump."""
     with Cluster(1, 2, start=False) as c:

@@ -12,7 +12,7 @@ from paths import SYSTEM_TESTS
 from upgrades.test_mixed_releases import release_path
 
 RELEASES = os.path.join(SYSTEM_TESTS, "releases")
-VERSIONS = {3: "0.1.0", 4: "0.2.0", 5: "0.3.0", 6: "0.4.0"}
+VERSIONS = {3: "0.1.0", 4: "0.2.0", 5: "0.3.0", 6: "0.4.0", 7: "0.5.0"}
 
 
 def released_abi(number):
@@ -70,6 +70,12 @@ def a_binary_of_release_5_runs_with_the_new_library():
 def a_binary_of_release_6_runs_with_the_new_library():
     """Breaks as for release 3, with the struct sizes of release 6."""
     binary_runs_with_the_new_library(6)
+
+
+@test(full=True, plain="the program has no options for TLS")
+def a_binary_of_release_7_runs_with_the_new_library():
+    """Breaks as for release 3, with the struct sizes of release 7."""
+    binary_runs_with_the_new_library(7)
 
 
 @test(full=True, plain="the program has no options for TLS")

@@ -24,8 +24,8 @@ from scrape import metric
 BUILD = os.path.join(SYSTEM_TESTS, "releases", "build")
 NO_HISTORY = 3  # BUILD's exit code if git lacks the release's commit
 MANY = 10**9  # never reached: the test interrupts the load
-FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH = (f"coatcheckd of release {n}"
-                                              for n in range(1, 7))
+FIRST, SECOND, THIRD, FOURTH, FIFTH, SIXTH, SEVENTH = (
+    f"coatcheckd of release {n}" for n in range(1, 8))
 LIBRARY = "#!lua name=a\nredis.register_function('f', function() return 7 end)"
 # A command of each family that level 6 adds, and its reply after the upgrade.
 CALLS = [
@@ -537,7 +537,7 @@ def level_9_through_each(c):
                        ["OK", "OK"], [b"kept"]], f"node {node.number}: {got}")
 
 
-@test(ci=True)
+@test(full=True)
 def a_cluster_of_the_sixth_release_is_upgraded_under_load():
     """Breaks if release 6 and this one cannot serve level 9 together, if a
     downgrade fails before `upgrade`, or if release 6 can rejoin after it."""
@@ -579,6 +579,52 @@ def delete_missing_library(c, number, reply):
     port = node.cluster_port if node.daemon == "coatcheckd" else node.redis_port
     got = Resp(port).ask("FUNCTION", "DELETE", "missing")
     expect(got == reply, f"FUNCTION DELETE: {got}")
+
+
+def level_10_through_each(c):
+    """Takes a snapshot of all groups through each node."""
+    for number in c.nodes:
+        done = c.cli("dump", "--prefix", "8:", "-", endpoint=number)
+        expect(done.code == 0 and "warning" not in done.err,
+               f"dump through {number}: {done.err}")
+
+
+@test(ci=True)
+def a_cluster_of_the_seventh_release_is_upgraded_under_load():
+    """Breaks if release 7 and this one cannot serve level 10 together, if a
+    downgrade fails before `upgrade`, or if release 7 starts after it."""
+    build_release(7)
+    with Cluster(groups=3, start=False) as c:
+        for node in c.nodes.values():
+            node.daemon = SEVENTH
+        c.start()
+        ask(c, "keyspace", "alter", "default", "--stream", "1h",
+            "--stream-with", "documents,previous")
+        hammer, count = Hammer(c, keys=MANY, concurrency=1), 0
+        # Node 2 goes back after all nodes have run this release.
+        for step, (number, daemon) in enumerate((
+                (1, "coatcheckd"), (2, "coatcheckd"), (3, "coatcheckd"),
+                (2, SEVENTH), (2, "coatcheckd"))):
+            change(c, number, daemon)
+            c.wait_homes()  # so that both releases lead groups
+            count = transfer_through_each(c, count)
+            level_7_through_each(c, step)
+            level_8_works(c)
+            level_9_through_each(c)
+            level_10_through_each(c)
+            if step == 1:
+                ask(c, "archive", "start")
+                check_mixed(c, "0.5.0", "copy")
+        done = json.loads(ask(c, "-o", "json", "upgrade"))
+        expect(done["changed"] and done["level"] > 10, f"upgrade: {done}")
+        c.wait_healthy()
+        hammer.interrupt()
+        old_daemon_stays_out(c, SEVENTH)
+        transfer_through_each(c, count)
+        level_9_through_each(c)
+        level_10_through_each(c)
+        expect(hammer.acknowledged(), "there was no load")
+        hammer.verify()
 
 
 def compose_mode():

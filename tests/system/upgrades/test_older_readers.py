@@ -55,16 +55,20 @@ def cluster_of(release, *init):
         if release:
             c.nodes[1].daemon = daemon_of(max(release, 5))
         c.start()
-        if release in (None, 6):
+        if release in (None, 6, 7):
             ask(c, "value-limit", "32M")
         yield c
 
 
 @contextlib.contextmanager
-def at_level_9():
-    with not_upgraded(6, daemon_of(6)) as c:
+def at_level_of(release):
+    with not_upgraded(release, daemon_of(release)) as c:
         ask(c, "value-limit", "32M")
         yield c
+
+
+def at_level_9():
+    return at_level_of(6)
 
 
 def fill(c):
@@ -140,17 +144,17 @@ def refuses(release, at, forms, words="", cli=None):
 
 @test(ci=True)
 def a_backup_is_restored_only_into_the_level_of_its_cluster():
-    """Breaks if a backup from before `upgrade` cannot go back to release 6's
+    """Breaks if a backup from before `upgrade` cannot go back to release 7's
     nodes, or if one from after it can."""
-    with at_level_9() as c, cluster_of(6, *WAITING) as old:
+    with at_level_of(7) as c, cluster_of(7, *WAITING) as old:
         all_done(redis_at(c), [DOCUMENT])
-        ask(c, "backup", f"{c.folder}/9")
-        ask(c, "upgrade")
-        ask(c, "backup", f"{c.folder}/10")
-        done = old.cli("restore", f"{c.folder}/10")
-        expect(done.code == 4 and "needs feature level 10" in done.err,
+        ask(c, "backup", f"{c.folder}/before")
+        level = json.loads(ask(c, "-o", "json", "upgrade"))["level"]
+        ask(c, "backup", f"{c.folder}/after")
+        done = old.cli("restore", f"{c.folder}/after")
+        expect(done.code == 4 and f"needs feature level {level}" in done.err,
                done.err)
-        ask(old, "restore", f"{c.folder}/9")
+        ask(old, "restore", f"{c.folder}/before")
         check_contents(old, contents(c))
 
 
@@ -197,6 +201,22 @@ def a_cluster_that_was_not_upgraded_goes_back_through_every_copy():
             # The marks of a base must not hide the values that follow them.
             ask(c, "backup", f"{c.folder}/next", "--base", at["full"])
             reads(6, {"next": f"{c.folder}/next"}, ["next"], contents(c))
+
+
+@test(full=True)
+def release_7_reads_every_copy_until_the_upgrade():
+    """Breaks if anything that this release writes at level 10 is closed to it;
+    or if it later accepts a backup, or is refused an archive or a dump."""
+    commands = [*LEVEL_8, *LEVEL_9.values()]
+    with at_level_of(7) as c:
+        fill(c)
+        ask(c, "keyspace", "alter", "default", "--stream", "1h",
+            "--stream-with", "documents,previous")
+        with copies(c, commands) as at:
+            reads(7, at, at, contents(c))
+    with cluster_of(None) as c, copies(c, commands) as at:
+        refuses(7, at, BACKUPS, "use a newer coatcheck")
+        reads(7, at, ARCHIVES + DUMPS, contents(c))
 
 
 @test(full=True)
@@ -270,14 +290,24 @@ def a_standby_of_release_5_stops_before_an_indexed_document():
         expect(redis_at(west).ask("EXISTS", "a", DOCUMENT[1]) == 0, "a part")
 
 
-@test(full=True)
-def the_agents_of_release_6_work_beside_level_10():
-    """Breaks if a mark stops its standby, or its agent as a spare."""
-    with followed_by(6) as (east, west):
+def agents_work(release):
+    with followed_by(release) as (east, west):
         fill(east)
         all_done(redis_at(east), [*LEVEL_8, *LEVEL_9.values()])
         expect_equal(east, west)
-        replace_agent(east, cli_of(6))
+        replace_agent(east, cli_of(release))
         all_done(redis_at(east), [("JSON.SET", DOCUMENT[1], "$.n", 1)])
         expect_equal(east, west)
         expect(len(east.agent.timelines()) == 1, east.agent.said())
+
+
+@test(full=True)
+def the_agents_of_release_6_work_beside_the_newest_level():
+    """Breaks if a mark stops its standby, or its agent as a spare."""
+    agents_work(6)
+
+
+@test(full=True)
+def the_agents_of_release_7_work_beside_the_newest_level():
+    """Breaks as for release 6."""
+    agents_work(7)

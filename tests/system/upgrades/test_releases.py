@@ -217,15 +217,24 @@ def stream_is_whole(c):
     expect(got == {f"order:{i}": str(i) for i in range(1, 41)}, events)
 
 
-def opens_with_its_stream(release):
+def both_streams_are_whole(c):
+    """Also checks the stream that keeps documents and previous values."""
+    stream_is_whole(c)
+    with open(os.path.join(c.release, "cursor-baskets")) as cursor:
+        said = ask(c, "-o", "json", "-k", "baskets", "watch", "--documents",
+                   "--previous", "--cursor", cursor.read().strip(), "-n", "1")
+    expect("paid" in said and "open" in said, said)
+
+
+def opens_with_its_stream(release, check_streams=stream_is_whole):
     with Released(release, ADMIN, groups=7) as c:
         c.check("at the first start")
-        stream_is_whole(c)
+        check_streams(c)
         ask(c, "upgrade")
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after upgrade, when all were killed")
-        stream_is_whole(c)
+        check_streams(c)
 
 
 @test(ci=True)
@@ -242,11 +251,18 @@ def data_of_release_5_opens_whole():
     opens_with_its_stream("5")
 
 
-@test
+@test(ci=True)
 def data_of_release_6_opens_whole():
     """Breaks as for release 5, also for large values, sparse bitmaps, indexed
     documents, flushes and exact keys."""
     opens_with_its_stream("6")
+
+
+@test
+def data_of_release_7_opens_whole():
+    """Breaks as for release 6, also for a stream of documents, and for a lock
+    and large transactions in the logs."""
+    opens_with_its_stream("7", both_streams_are_whole)
 
 
 def copy_is_whole(number, command, name, **how):
@@ -255,7 +271,7 @@ def copy_is_whole(number, command, name, **how):
     with Cluster(nodes=1, groups=2, start=False, **how) as c:
         clock = unpack(c, release, "copies.tar.xz")
         c.start()
-        if number == 6 and command == "load":  # a restore raises it
+        if number >= 6 and command == "load":  # a restore raises it
             ask(c, "value-limit", "32M")
         # The command compares deadlines with its own clock.
         c.prefix = ["env", *map("=".join, clock.items())]
@@ -329,23 +345,42 @@ def an_archive_of_release_5_is_restored_whole():
     copy_is_whole(5, "restore", "archive", init=("--for-restore",))
 
 
-@test(ci=True)
+@test(full=True)
 def a_backup_of_release_6_is_restored_whole():
     """Breaks if backups that users keep can no longer be restored."""
     copy_is_whole(6, "restore", "backup", init=("--for-restore",))
 
 
-@test(ci=True)
+@test(full=True)
 def a_dump_of_release_6_is_loaded_whole():
     """Breaks if dumps that users keep can no longer be loaded."""
     copy_is_whole(6, "load", "dump.jsonl")
 
 
-@test(ci=True)
+@test(full=True)
 def an_archive_of_release_6_is_restored_whole():
     """Breaks if archives that users keep can no longer be restored, with their
     users, scripts and settings."""
     copy_is_whole(6, "restore", "archive", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_backup_of_release_7_is_restored_whole():
+    """Breaks if backups that users keep can no longer be restored."""
+    copy_is_whole(7, "restore", "backup", init=("--for-restore",))
+
+
+@test(ci=True)
+def a_dump_of_release_7_is_loaded_whole():
+    """Breaks if dumps that users keep can no longer be loaded."""
+    copy_is_whole(7, "load", "dump.jsonl")
+
+
+@test(ci=True)
+def an_archive_of_release_7_is_restored_whole():
+    """Breaks if archives that users keep can no longer be restored, with their
+    users, scripts and settings."""
+    copy_is_whole(7, "restore", "archive", init=("--for-restore",))
 
 
 @test(full=True)

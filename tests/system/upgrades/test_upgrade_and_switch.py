@@ -1,5 +1,5 @@
 """test_upgrade_and_switch.py - applications stay connected while a primary and
-its standby go from release 6 to this one, and then exchange their roles:
+its standby go from release 7 to this one, and then exchange their roles:
 docs/how-to/upgrade.md and region-loss.md."""
 import collections
 import contextlib
@@ -22,7 +22,7 @@ from redis_api.test_redis import node_modules
 from resp import Resp
 from standby.regions import expect_equal, wait_caught_up
 from standby.test_applications import PLAIN, switch
-from upgrades.test_mixed_releases import (SIXTH, build_release, change,
+from upgrades.test_mixed_releases import (SEVENTH, build_release, change,
                                           release_path)
 from upgrades.test_older_readers import fill
 from upgrades.test_standby_upgrade import (check_moment, regions_of,
@@ -56,7 +56,7 @@ def cluster_clients(c, region):
 def raise_level(c):
     ask(c, "upgrade", "--dry-run")
     done = json.loads(ask(c, "-o", "json", "upgrade"))
-    expect(done["changed"] and done["level"] > 9, f"upgrade: {done}")
+    expect(done["changed"] and done["level"] > 10, f"upgrade: {done}")
 
 
 def upgrade(east, west, go_on):
@@ -82,7 +82,7 @@ def repeated(client):
 
 
 @test(full=True, plain=PLAIN)
-def redis_clients_outlast_an_upgrade_from_release_6_and_a_switch():
+def redis_clients_outlast_an_upgrade_from_release_7_and_a_switch():
     """Breaks if a cluster or Sentinel client stops writing, if a write is lost
     or a transaction repeated, or if the archive does not continue."""
     def go_on(when):
@@ -91,8 +91,8 @@ def redis_clients_outlast_an_upgrade_from_release_6_and_a_switch():
             client.wait_for_progress(when)
 
     node_modules()
-    build_release(6)
-    with regions_of(SIXTH, release_path(6, "cli"), 3,
+    build_release(7)
+    with regions_of(SEVENTH, release_path(7, "cli"), 3,
                     open_all_ports) as (east, west):
         following = sentinel_clients(east, west)
         staying = cluster_clients(east, "east")
@@ -146,7 +146,7 @@ def compile_pipeline(library, folder):
 
 
 @test(full=True, plain=PLAIN)
-def the_library_and_agents_of_release_6_outlast_an_upgrade_and_a_switch():
+def the_library_and_agents_of_release_7_outlast_an_upgrade_and_a_switch():
     """Breaks if that library loses, repeats or reorders an increment, or if
     those agents cannot archive, follow or change direction at the new level."""
     def counter(c):
@@ -160,10 +160,10 @@ def the_library_and_agents_of_release_6_outlast_an_upgrade_and_a_switch():
         goal = counter(c) + 50
         wait_until(advanced, 30, "the program writes")
 
-    build_release(6)
-    library = Library(release_path(6, "library"))
-    old_cli = release_path(6, "cli")
-    with regions_of(SIXTH, old_cli, 1) as (east, west):
+    build_release(7)
+    library = Library(release_path(7, "library"))
+    old_cli = release_path(7, "cli")
+    with regions_of(SEVENTH, old_cli, 1) as (east, west):
         log = pathlib.Path(east.folder, "pipeline.log")
         with running([compile_pipeline(library, east.folder),
                       f"{east.endpoints},{west.endpoints}", "n"], log,

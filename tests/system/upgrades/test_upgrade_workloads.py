@@ -12,7 +12,7 @@ from history.test_streams import cursor_now, set_stream
 from history.writers import writing
 from http_api.event_stream import EventStream
 from http_client import API
-from upgrades.test_mixed_releases import (FIFTH, FOURTH, SIXTH, THIRD,
+from upgrades.test_mixed_releases import (FIFTH, FOURTH, SEVENTH, SIXTH, THIRD,
                                           build_release, change)
 
 
@@ -103,3 +103,10 @@ def transactions_and_streams_survive_an_upgrade_from_the_sixth_release():
     """Breaks as for release 4."""
     build_release(6)
     upgrade_from(SIXTH)
+
+
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_seventh_release():
+    """Breaks as for release 4."""
+    build_release(7)
+    upgrade_from(SEVENTH)
