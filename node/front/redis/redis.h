@@ -508,8 +508,7 @@ const char *redis_refusal(struct redis_client *c,
 bool redis_login_first(struct redis_client *c, const struct redis_command *what,
                        const struct redis_args *a);
 /* In that command: was its login right? Else an error has been written. */
-bool redis_logged_in(struct redis_client *c, const char *without_users,
-                     struct buf *out);
+bool redis_logged_in(struct redis_client *c, struct buf *out);
 
 /* ---- acl_change.c ---- */
 

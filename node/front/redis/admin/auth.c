@@ -166,6 +166,7 @@ bool redis_login_first(struct redis_client *c, const struct redis_command *what,
                        const struct redis_args *a)
 {
     uint32_t at = secret_at(what, a);
+    struct slice user = slice_str(RIGHTS_DEFAULT_USER);
     struct redis_login *l = &c->login;
 
     if (!at && what->now != redis_reset && what->now != redis_acl)
@@ -177,15 +178,19 @@ bool redis_login_first(struct redis_client *c, const struct redis_command *what,
         conn_pause(c->conn);
         return false;
     }
-    if (!at || l->decided ||
-        (c->pass.who && !authorize_has_users(c->pass.guard)))
+    if (!at || l->decided)
         return true;
     /* For redis://:PASSWORD@host, redis-cli sends an empty name. */
-    l->status = logins_try(&c->pass,
-                           at > 1 && redis_arg(a, at - 1).size
-                               ? redis_arg(a, at - 1)
-                               : slice_str(RIGHTS_DEFAULT_USER),
-                           redis_arg(a, at), &l->why);
+    if (at > 1 && redis_arg(a, at - 1).size)
+        user = redis_arg(a, at - 1);
+    if (c->pass.who && !authorize_has_users(c->pass.guard)) {
+        /* As in Redis, `default` has any password, but it must be named. */
+        bool known = slice_equal(user, slice_str(RIGHTS_DEFAULT_USER));
+        *l = (struct redis_login){
+            at > 1, known ? STATUS_OK : STATUS_UNAUTHENTICATED, logins_wrong};
+        return true;
+    }
+    l->status = logins_try(&c->pass, user, redis_arg(a, at), &l->why);
     l->decided = l->status != STATUS_INCOMPLETE;
     if (!l->decided)
         conn_pause(c->conn);
@@ -194,8 +199,7 @@ bool redis_login_first(struct redis_client *c, const struct redis_command *what,
 
 /* ---- the commands ---- */
 
-bool redis_logged_in(struct redis_client *c, const char *without_users,
-                     struct buf *out)
+bool redis_logged_in(struct redis_client *c, struct buf *out)
 {
     const struct redis_login *l = &c->login;
     char text[200];
@@ -203,7 +207,9 @@ bool redis_logged_in(struct redis_client *c, const char *without_users,
     if (l->decided && l->status == STATUS_OK)
         return true;
     if (!l->decided)
-        snprintf(text, sizeof text, "%s", without_users);
+        snprintf(text, sizeof text, "ERR AUTH <password> called without any "
+                 "password configured for the default user. Are you sure your "
+                 "configuration is correct?");
     else if (l->status != STATUS_UNAUTHENTICATED)
         snprintf(text, sizeof text, "%s %s",
                  l->status == STATUS_BUSY ? "TRYAGAIN" : "LOADING", l->why);
@@ -221,8 +227,6 @@ void redis_auth(struct redis_client *c, const struct redis_args *a,
 {
     if (a->n > 3)
         redis_error(out, "ERR syntax error");
-    else if (redis_logged_in(c, "ERR AUTH <password> called without any "
-                                "password configured for the default user. Are "
-                                "you sure your configuration is correct?", out))
+    else if (redis_logged_in(c, out))
         resp_simple(out, "OK");
 }

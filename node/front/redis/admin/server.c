@@ -246,9 +246,7 @@ void redis_hello(struct redis_client *c, const struct redis_args *a,
     for (uint32_t i = 2; i < a->n; i++) {
         struct slice word = redis_arg(a, i);
         if (redis_is(word, "AUTH") && i + 2 < a->n) {
-            if (!redis_logged_in(c, "ERR HELLO AUTH is refused: this cluster "
-                                    "has no users; connect without a password",
-                                 out))
+            if (!redis_logged_in(c, out))
                 return;
             i += 2;
             continue;

@@ -30,8 +30,20 @@ TEST(hello_chooses_the_version)
     talk(fd, "hello 3 setname \"a b\"\r\n",
          "-ERR Client names cannot contain spaces, newlines or special "
          "characters.\r\n");
-    talk_send(fd, "hello 3 auth default x\r\n");
-    talk_expect(fd, "-ERR HELLO AUTH is refused: ");
+    talk_close(fd);
+}
+
+/* Breaks if a URL with a password cannot reach a cluster that needs none. */
+TEST(without_users_default_has_any_password)
+{
+    static const char wrong[] =
+        "-WRONGPASS invalid username-password pair or user is disabled.\r\n";
+    int fd = talk_open();
+
+    talk(fd, "auth default x\r\nauth '' x\r\n", "+OK\r\n+OK\r\n");
+    talk(fd, "auth anna x\r\n", wrong);
+    talk(fd, "hello 3 auth anna x\r\n", wrong);
+    talk(fd, "get nothing\r\nhello 3 auth default x\r\n", "$-1\r\n%7\r\n");
     talk_close(fd);
 }
 
