@@ -20,11 +20,12 @@
  * except for KILL and HELP.
  *
  * BLOCKING commands, such as BLPOP or XREAD with BLOCK, wait for up to 256 keys
- * until their own timeout, and then answer null. They wait through failovers,
- * and hold up no other request. See example_worker.c. A pop that is under way
- * is awaited even after the timeout: see TAKES in coatcheck.h. If the cluster
- * stays down for 4 minutes, or you cancel at that moment, it ends COAT_UNKNOWN;
- * BLMOVE then still loses no element.
+ * until their own timeout. They then answer null, or fail like any request if
+ * they cannot read the keys. They wait through failovers, and hold up no other
+ * request. See example_worker.c. A pop that is under way is awaited even after
+ * the timeout: see TAKES in coatcheck.h. If the cluster stays down for 4
+ * minutes, or you cancel at that moment, it ends COAT_UNKNOWN; BLMOVE then
+ * still loses no element.
  *
  * Commands that are NEWER than the library work, too. For these and for
  * blocking ones, the library first asks a node about the arguments. That needs

@@ -46,10 +46,11 @@ struct command {
     uint32_t resolved;  /* keys whose ID is not "$" */
     bool busy;          /* a request other than a wait is outstanding */
     bool due;           /* an attempt is needed */
-    /* Why no attempt has been executed yet; COAT_OK once one has. */
+    /* Why the last attempt was not executed; COAT_OK if it was. */
     enum coat_status failure;
     uint64_t since; /* orders the waiters of a key */
     instant began, ends, again;
+    instant empty_at; /* when an attempt last found nothing */
 
     size_t size; /* of this allocation */
     uint32_t n;
@@ -245,8 +246,7 @@ static bool has_failed(struct command *x, const struct coat_reply *reply)
         finish(x, reply);
         return true;
     }
-    if (x->failure)
-        x->failure = reply->status;
+    x->failure = reply->status;
     x->due = true;
     pause_for(x, PAUSE_MS);
     advance(x);
@@ -266,8 +266,9 @@ static void on_attempt(const struct coat_reply *reply, void *user)
         finish(x, reply);
         return;
     }
-    if (x->failure)
+    if (!x->since)
         x->since = reply->clock;
+    x->empty_at = engine_now(x->flow.client);
     x->failure = COAT_OK;
     for (struct wait *w = x->waits; w < x->waits + x->plan.n; w++)
         w->after = w->tried ? w->version : w->after;
@@ -338,6 +339,14 @@ static void read_last_entry(struct command *x)
 
 /* ---- progress ---- */
 
+/* Returns true if the last attempt decides the outcome of a timeout. */
+static bool may_time_out(const struct command *x)
+{
+    if (x->failure)
+        return x->again.ms; /* 0 before the first attempt */
+    return instant_since(x->ends, x->empty_at).ms <= AWAIT_FRESH_MS;
+}
+
 /* Takes the next step that is due. May end the command. */
 static void advance(struct command *x)
 {
@@ -348,13 +357,13 @@ static void advance(struct command *x)
         return;
     if (is_stopped(c)) {
         fail(x, COAT_CANCELLED, "");
-    } else if (instant_reached(now, x->ends) && (!x->failure || x->again.ms)) {
-        time_out(x); /* but not before the first attempt */
+    } else if (instant_reached(now, x->ends) && may_time_out(x)) {
+        time_out(x);
     } else if (!instant_reached(now, x->again)) {
         return;
     } else if (unresolved_id(x)) {
         read_last_entry(x);
-    } else if (x->due) {
+    } else if (x->due || instant_reached(now, x->ends)) {
         attempt(x);
     } else {
         send_waits(x);

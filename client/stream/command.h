@@ -6,7 +6,8 @@
  * an attempt takes an element, and its session makes it execute once. A wait
  * changes nothing, so it can be lost or repeated.
  *
- * Invariant: a command never ends while an attempt is outstanding. */
+ * Invariants: a command never ends while an attempt is outstanding. It answers
+ * null only after a recent attempt has found nothing (AWAIT_FRESH_MS). */
 #ifndef CLIENT_STREAM_COMMAND_H
 #define CLIENT_STREAM_COMMAND_H
 

@@ -87,6 +87,10 @@ enum {
      * gone, and how long a stopping node owes replies. */
     AWAIT_CLIENT_MS = 1000,
     AWAIT_CLAIM_MS = 1000,
+    /* A silent wait proves nothing, because its leader may be out of reach. A
+     * command therefore times out with null only if it has found its keys empty
+     * at most this long before. Workers that poll each second read no more. */
+    AWAIT_FRESH_MS = 1500,
     AWAIT_EVERY_CHANGE = 1,
     AWAIT_FILTERED = 2,
     AWAIT_PROGRESS_MS = 500,

@@ -7,6 +7,7 @@
 
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/reply/outage.h"
 #include "node/front/redis/role.h"
 #include "proto/base/path_count.h"
 #include "proto/base/planted.h"
@@ -333,14 +334,21 @@ static bool next_single_key(struct redis_block *b, uint32_t batch)
 
 /* ---- replies ---- */
 
+static bool is_overdue(const struct redis_block *b)
+{
+    return instant_reached(node_now(), b->ends);
+}
+
 /* Returns true if the command keeps blocking during an outage. Workers such as
- * Celery's exit on an error, but repeat a command that timed out. Cluster
- * clients and HTTP proxies need the error to switch nodes. */
+ * Celery's exit on CLUSTERDOWN, so they wait beyond their timeout unless they
+ * can get LOADING. Cluster clients and HTTP proxies need the error to switch
+ * nodes. */
 static bool waits_through_outage(const struct redis_block *b)
 {
     const struct redis_client *c = b->cmd->client;
 
     return c->port == REDIS_PORT_ORDINARY && !c->clustered && !c->over_http &&
+           !(is_overdue(b) && redis_outage_is_loading(c)) &&
            !reads_history(b) && !PLANTED(POP_FAILS_IN_OUTAGE);
 }
 
@@ -411,9 +419,9 @@ static bool gather(struct redis_cmd *cmd, uint32_t part,
 }
 
 /* Returns true if the last reply ends the blocking command: it has data or an
- * error. After a wakeup, WRONGTYPE instead keeps the command waiting, except
- * for XREADGROUP, list moves, and attempts that first searched the keys with
- * reads. */
+ * error. Once the keys were found empty, WRONGTYPE instead counts as no data,
+ * except for XREADGROUP, list moves, and attempts that first searched the keys
+ * with reads. */
 static bool has_found(const struct redis_block *b)
 {
     static const char wrong[] = "WRONGTYPE";
@@ -424,8 +432,9 @@ static bool has_found(const struct redis_block *b)
         return false;
     if (answer_read(&r, &x) != STATUS_OK)
         return true;
-    if (x.kind == ANSWER_ERROR && b->phase == PHASE_TAKING &&
-        !b->plan.moves && !b->plan.group && b->method == METHOD_CALL)
+    if (x.kind == ANSWER_ERROR &&
+        (b->phase == PHASE_TAKING || b->empty_at.ms) && !b->plan.moves &&
+        !b->plan.group && b->method == METHOD_CALL)
         return x.bytes.size < sizeof wrong ||
                memcmp(x.bytes.data, wrong, sizeof wrong - 1) != 0;
     return x.kind != ANSWER_NULL && x.kind != ANSWER_NO_ARRAY;
@@ -519,6 +528,10 @@ static void whole(struct redis_cmd *cmd, enum redis_more *more)
     *more = goes_on ? REDIS_MORE : REDIS_HELD;
     if (goes_on)
         return;
+    if (b->status != STATUS_OK)
+        b->empty_at = (instant){0};
+    else if (b->phase == PHASE_TRYING)
+        b->empty_at = node_now();
     /* If a retry on all keys at once (`takes_whole`) returns an error, one of
      * them has changed its type. From now on, try only the key that caused the
      * wakeup. */
@@ -556,6 +569,15 @@ void block_attempt_first(struct redis_block *b)
     redis_go_parts(cmd, b->n_parts, part_of, gather, joined);
 }
 
+static void issue_again(struct redis_block *b, bool hurried)
+{
+    b->cmd->retry.begun = node_now();
+    b->cmd->retry.hurried = hurried;
+    redis_stats_resume(b->cmd);
+    redis_hurry(block_frontend(b));
+    redis_issue(b->cmd);
+}
+
 /* Runs the blocked command again after a wakeup or poll of `batch`. If the
  * attempt is refused, it is not retried: the command returns to waiting, where
  * it notices a timeout or a disconnected client. */
@@ -572,11 +594,16 @@ void block_attempt_again(struct redis_block *b, uint32_t batch)
     else
         prepare_batch(b, batch);
     w->state = WAIT_TRIED;
-    b->cmd->retry.begun = node_now();
-    b->cmd->retry.hurried = true;
-    redis_stats_resume(b->cmd);
-    redis_hurry(block_frontend(b));
-    redis_issue(b->cmd);
+    issue_again(b, true);
+}
+
+/* Like a new command, the attempt is retried through an election. */
+void block_attempt_last(struct redis_block *b)
+{
+    b->cmd->client->polls = true;
+    b->calls = 0;
+    prepare_first(b);
+    issue_again(b, false);
 }
 
 void block_attempts_release(struct redis_block *b)

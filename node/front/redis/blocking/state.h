@@ -64,6 +64,8 @@ struct redis_block {
     bool is_queued;
     uv_timer_t *timer;          /* NULL until the command first waits */
     instant ends;
+    /* When an attempt on all keys last found nothing; 0 if one failed since. */
+    instant empty_at;
     enum phase phase;
     enum ending ending;
 
@@ -143,6 +145,8 @@ void block_waits_tried(struct redis_block *b, bool empty);
 
 void block_attempt_first(struct redis_block *b);
 void block_attempt_again(struct redis_block *b, uint32_t batch);
+/* Tries all keys once more, because the timeout has passed. */
+void block_attempt_last(struct redis_block *b);
 void block_attempts_release(struct redis_block *b);
 
 #endif

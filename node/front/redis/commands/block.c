@@ -142,13 +142,17 @@ static void resume(struct redis_block *b)
     struct redis_client *c = b->cmd->client;
     instant now = node_now();
     int woken = block_waits_ready(b, now);
+    const bool overdue = instant_reached(now, b->ends);
 
-    if (woken != BLOCK_NO_BATCH && has_gone(c))
+    if ((woken != BLOCK_NO_BATCH || overdue) && has_gone(c))
         redis_farewell(c, NULL);
-    if (!b->ending && instant_reached(now, b->ends))
+    if (!b->ending && overdue && b->empty_at.ms &&
+        instant_since(b->ends, b->empty_at).ms <= AWAIT_FRESH_MS)
         b->ending = ENDING_TIMEOUT;
     if (b->ending || c->ending || conn_closing(c->conn))
         end_empty(b);
+    else if (overdue)
+        block_attempt_last(b);
     else if (woken != BLOCK_NO_BATCH)
         block_attempt_again(b, (uint32_t)woken);
     else

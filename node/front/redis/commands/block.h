@@ -11,7 +11,10 @@
  *
  * Each attempt is an ordinary write, executed once under its session. A timeout
  * or a disconnect therefore takes effect only in WAITING. Refusals never end
- * the wait, however long a group has no leader.
+ * the wait before its timeout, however long a group has no leader.
+ *
+ * Invariant: a timeout replies null only after a recent attempt has found all
+ * keys empty (AWAIT_FRESH_MS). Otherwise the command returns to TRYING.
  *
  * A blocking command runs alone: it waits for its client's earlier commands,
  * and later ones wait for it. blocking/state.h explains how it handles

@@ -11,7 +11,7 @@ enum { TEXT_SIZE = 200 };
 
 /* Cluster clients need CLUSTERDOWN to try another node. Inside the reply of an
  * EXEC, LOADING would make a client repeat the executed transaction. */
-static bool gets_loading(const struct redis_client *c)
+bool redis_outage_is_loading(const struct redis_client *c)
 {
     return c->door->l->node->o.redis_loading && !c->over_http &&
            c->port == REDIS_PORT_ORDINARY && !redis_is_clustered(c) &&
@@ -20,7 +20,7 @@ static bool gets_loading(const struct redis_client *c)
 
 static const char *code_for(const struct redis_client *c)
 {
-    return gets_loading(c) ? "LOADING" : "CLUSTERDOWN";
+    return redis_outage_is_loading(c) ? "LOADING" : "CLUSTERDOWN";
 }
 
 bool redis_is_outage(enum status why)
@@ -55,7 +55,7 @@ void redis_outage_error(const struct redis_client *c,
         reason = "the cluster is back from an outage, and its agent has yet "
                  "to look for a promotion in the archive";
     } else if (redis_is_outage(why) && status_retry(why) == RETRY_SAFE &&
-               gets_loading(c)) {
+               redis_outage_is_loading(c)) {
         reason = why == STATUS_CANCELLED ? "this node is stopping"
                                          : status_text(why);
     } else {

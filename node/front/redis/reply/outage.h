@@ -9,6 +9,8 @@
 
 /* Returns true if `why` becomes CLUSTERDOWN, TRYAGAIN or UNKNOWN. */
 bool redis_is_outage(enum status why);
+/* Returns true if the client gets LOADING in an outage. */
+bool redis_outage_is_loading(const struct redis_client *c);
 /* Like redis_status_error(), for the client's command `what`. */
 void redis_outage_error(const struct redis_client *c,
                         const struct redis_command *what, struct buf *out,
