@@ -302,6 +302,7 @@ struct redis {
     instant stopping;       /* since when the node stops; 0: it does not */
     instant last_ran, stale_input_until; /* commands/abandoned.h */
     instant last_primary;   /* role.h; 0: never */
+    bool has_served;        /* role.h */
     bool was_primary;       /* ... or demoting, at the last tick */
     uv_timer_t retry;
     TAILQ_HEAD(, redis_client) holding;

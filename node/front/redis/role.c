@@ -1,6 +1,7 @@
 /* role.c - see role.h. */
 #include "node/front/redis/role.h"
 
+#include "node/core/vitals.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "proto/base/log.h"
 
@@ -24,6 +25,18 @@ static bool stays_read_only(enum cluster_role role)
 bool redis_is_primary(const struct loop *l)
 {
     return role_of(l) == CLUSTER_PRIMARY;
+}
+
+bool redis_role_is_loading(struct redis *d)
+{
+    const struct loop *l = d->l;
+
+    if (!d->has_served && l->shard && !l->rights_unknown) {
+        const struct cluster_map *map = shard_map(l->shard);
+        d->has_served = !map->restoring && !map->role.catching_up &&
+                        vitals_reaches_majority(l->shard);
+    }
+    return !d->has_served;
 }
 
 bool redis_role_is_master(const struct loop *l)
@@ -88,6 +101,7 @@ void redis_role_tick(struct redis *d)
 
     if (!d->l->shard)
         return;
+    (void)redis_role_is_loading(d); /* also if no client asks */
     if (role == CLUSTER_PRIMARY)
         d->last_primary = node_now();
     if (d->was_primary && stays_read_only(role))

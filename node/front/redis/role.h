@@ -14,6 +14,9 @@ extern const char redis_read_only[]; /* the error reply */
 
 /* Also true for a node without a cluster. */
 bool redis_is_primary(const struct loop *l);
+/* Returns true until the node can serve for the first time since its start.
+ * Later outages do not count: probes that PING would restart every node. */
+bool redis_role_is_loading(struct redis *d);
 /* Returns true if ROLE reports a master: the cluster is the primary, and this
  * node can serve. Sentinel clients look for another node otherwise. */
 bool redis_role_is_master(const struct loop *l);

@@ -150,8 +150,8 @@ static void total_memory(const struct redis_totals *t, struct buf *b)
 
 static void info_persistence(struct redis_client *c, struct buf *b)
 {
-    (void)c;
-    constants(b, "loading:0 async_loading:0 rdb_changes_since_last_save:0 "
+    line(b, "loading:%d", redis_role_is_loading(c->door));
+    constants(b, "async_loading:0 rdb_changes_since_last_save:0 "
                  "rdb_bgsave_in_progress:0");
     line(b, "rdb_last_save_time:%" PRIu64, node_wall_ms() / 1000);
     /* A node stops if it cannot write its log. */

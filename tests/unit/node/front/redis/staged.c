@@ -172,6 +172,7 @@ int staged_begin(void **state UNUSED)
     s->loop.shard = (struct shard *)&s->map; /* only the map is used */
     s->door = s->loop.frontends[FRONTEND_REDIS] = redis_frontend.make(&s->loop);
     s->door->clients = s->places;
+    s->door->has_served = true;
     return 0;
 }
 
