@@ -88,7 +88,7 @@ def every_node_accepts_what_clients_send_to_all():
                 if any(":all_" in str(tip) and "request" in str(tip)
                        for tip in entry[7])]
         expect(set(arguments) < set(sent), f"only {sent} go to all nodes")
-        for name in (*sent, "save", "bgsave"):
+        for name in sent:
             for got in at_once(masters, *name.split("|"),
                                *arguments.get(name, ())):
                 expect(not isinstance(got, Error) or

@@ -1,6 +1,4 @@
 """test_redis_durability.py - WAIT, SAVE and related commands."""
-import time
-
 from cluster import Cluster, expect
 from harness import shared_cluster, test
 from redis_txn.test_scripts import fails, same
@@ -9,20 +7,19 @@ from resp import Resp
 
 @test
 def wait_and_save_report_what_is_on_disk():
-    """Breaks if a durability command fails, blocks forever, or reports more
-    replicas than a majority has."""
+    """Breaks if a durability command blocks forever, or reports more replicas
+    than a majority has, or a file that does not exist."""
     r = Resp(shared_cluster().nodes[1].redis_port)
     same(r.pipeline([("SET", "durable", 1), ("WAIT", 1, 0), ("WAIT", 2, 0),
-                     ("WAITAOF", 1, 1, 0), ("SAVE",), ("BGSAVE", "schedule"),
-                     ("ROLE",), ("DEL", "durable")]),
-         ["OK", 1, 1, [1, 1], "OK", "Background saving started",
-          [b"master", 0, []], 1])
+                     ("WAITAOF", 1, 1, 0), ("ROLE",), ("DEL", "durable")]),
+         ["OK", 1, 1, [1, 1], [b"master", 0, []], 1])
     same(r.pipeline([("MULTI",), ("WAIT", 1, 0), ("EXEC",)])[2], [1])
-    before = int(time.time())
-    expect(before - 1 <= r.ask("LASTSAVE") <= time.time() + 1, "LASTSAVE")
+    for save in "SAVE", "BGSAVE", "BGSAVE SCHEDULE", "BGREWRITEAOF":
+        fails(r.ask(*save.split()), "coatcheck backup")
+    same(r.ask("LASTSAVE"), 0)
+    expect(b"rdb_last_save_time:0\r" in r.ask("INFO", "persistence"), "INFO")
     fails(r.ask("WAIT", "one", 0), "not an integer")
     fails(r.ask("WAITAOF", 1, 1, -1), "timeout is negative")
-    fails(r.ask("BGSAVE", "now"), "syntax error")
     r.close()
 
 

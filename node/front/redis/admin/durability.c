@@ -63,28 +63,19 @@ void redis_waitaof(struct redis_cmd *cmd, const struct redis_args *a)
     reply_copies(cmd, a, true);
 }
 
-void redis_save(struct redis_cmd *cmd, const struct redis_args *a)
+void redis_no_save(struct redis_client *c UNUSED,
+                   const struct redis_args *a UNUSED, struct buf *out)
 {
-    (void)a;
-    resp_simple(redis_begin(cmd), "OK");
-    redis_end(cmd);
-}
-
-void redis_bgsave(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    if (a->n > 2 || (a->n == 2 && !redis_arg_is(a, 1, "SCHEDULE"))) {
-        redis_fail(cmd, "ERR syntax error");
-        return;
-    }
-    resp_simple(redis_begin(cmd), "Background saving started");
-    redis_end(cmd);
+    redis_error(out, "ERR not executed: a node writes no RDB file, and every "
+                     "acknowledged write is already on disk; for a backup, run "
+                     "`coatcheck backup DIR`");
 }
 
 void redis_lastsave(struct redis_client *c, const struct redis_args *a,
                     struct buf *out)
 {
     (void)c, (void)a;
-    resp_integer(out, (int64_t)(node_wall_ms() / 1000));
+    resp_integer(out, 0);
 }
 
 /* Reports a master without replicas, or a replica. A standby does not know its

@@ -152,8 +152,7 @@ static void info_persistence(struct redis_client *c, struct buf *b)
 {
     line(b, "loading:%d", redis_role_is_loading(c->door));
     constants(b, "async_loading:0 rdb_changes_since_last_save:0 "
-                 "rdb_bgsave_in_progress:0");
-    line(b, "rdb_last_save_time:%" PRIu64, node_wall_ms() / 1000);
+                 "rdb_bgsave_in_progress:0 rdb_last_save_time:0");
     /* A node stops if it cannot write its log. */
     constants(b, "rdb_last_bgsave_status:ok rdb_last_bgsave_time_sec:-1 "
                  "rdb_current_bgsave_time_sec:-1 rdb_saves:0 aof_enabled:1 "

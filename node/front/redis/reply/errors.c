@@ -144,6 +144,7 @@ static void show(struct buf *text, struct slice s, size_t max)
 static const char *unsupported_note(struct slice name)
 {
     static const char *const notes[][2] = {
+        {"BGREWRITEAOF", "(a node has no AOF: use `coatcheck backup DIR`)"},
         {"FT.", "(search and secondary indexes are not supported)"},
         {"CF.", "(cuckoo filters are not supported)"},
         {"CMS.", "(count-min sketches are not supported)"},
