@@ -157,11 +157,11 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
                  struct buf *out)
 {
     (void)a;
+    redis_multi_end(c);
     c->protocol = 2;
     c->database = 0;
     c->clustered = c->read_map = c->readonly = c->muted = false;
     c->skips = 0;
-    redis_multi_end(c);
     redis_pubsub_forget(c);
     redis_tracking_off(c);
     redis_monitor_end(c);

@@ -80,6 +80,8 @@ void redis_multi_end(struct redis_client *c)
 
     if (!m)
         return;
+    if (m->selects && m->phase != REDIS_REPLYING)
+        c->database = m->database_before;
     c->door->queued -= m->counted;
     redis_memory_end_multi(c);
     redis_watches_release(&m->watches);
@@ -278,14 +280,17 @@ static void add_flush(struct redis_multi *m, const struct redis_command *what)
     m->buckets = UINT64_MAX;
 }
 
-static bool leaves_database(const struct redis_client *c,
-                            const struct redis_command *what,
-                            const struct redis_args *a)
+/* Returns the client's database after the command. */
+static unsigned database_after(const struct redis_client *c,
+                               const struct redis_command *what,
+                               const struct redis_args *a)
 {
     int64_t n;
 
     return what->now == redis_select && resp_to_integer(redis_arg(a, 1), &n) &&
-           n >= 0 && n < REDIS_DATABASES && n != c->database;
+                   n >= 0 && n < REDIS_DATABASES
+               ? (unsigned)n
+               : c->database;
 }
 
 static bool logs_in(const struct redis_command *what,
@@ -318,9 +323,10 @@ static const char *queue_refusal(const struct redis_client *c,
     if (what->flags & REDIS_FLUSHES && !redis_flush_is_atomic(c->door->l))
         return "ERR Command not allowed inside a transaction: it operates on "
                "all keys";
-    return leaves_database(c, what, a)
-               ? "ERR Command not allowed inside a transaction: a transaction "
-                 "cannot change its database"
+    return database_after(c, what, a) != c->database &&
+                   c->multi->n_calls + c->multi->n_keyless
+               ? "ERR Command not allowed inside a transaction: only its first "
+                 "command can change the database"
                : NULL;
 }
 
@@ -369,6 +375,11 @@ static bool add(struct redis_client *c, const struct redis_command *what,
         error = redis_function_queue(c, what);
     /* Queue nothing after an error, because EXEC will abort anyway. */
     if (!error && !c->multi->spoiled) {
+        if (database_after(c, what, a) != c->database) {
+            c->multi->selects = true;
+            c->multi->database_before = c->database;
+            c->database = database_after(c, what, a);
+        }
         reserve_calls(c);
         if (what->call)
             added = add_call(c, what, a, out);

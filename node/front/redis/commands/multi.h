@@ -57,6 +57,10 @@ struct redis_multi {
     bool scripts;         /* has scripts, so is sent as one OP_EVAL */
     bool changes_libraries; /* a queued FUNCTION command changes a library */
     bool logs_in;         /* AUTH or HELLO AUTH is queued */
+    /* A leading SELECT takes effect at once, because rights and routes depend
+     * on it. `database_before` returns unless the transaction is executed. */
+    bool selects;
+    unsigned database_before;
     uint32_t n_calls, n_keyless;
     /* PUBLISH commands for the leader to send; not in `n_calls` */
     uint32_t n_messages;

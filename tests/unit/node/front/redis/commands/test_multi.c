@@ -36,7 +36,8 @@ TEST(what_is_refused_spoils_all)
         {"get", "-ERR wrong number of arguments for 'get' command"},
         {"set \"\" v", "-ERR the key is empty"},
         {"save", NOT_INSIDE},
-        {"select 2", NOT_INSIDE ": a transaction cannot change its database"}};
+        {"select 2", NOT_INSIDE ": only its first command can change the "
+                                "database"}};
     int fd = talk_open();
 
     for (unsigned i = 0; i < ARRAY_LEN(refused); i++) {
@@ -47,6 +48,49 @@ TEST(what_is_refused_spoils_all)
     }
     talk(fd, "multi\r\nincr b\r\ndiscard\r\nmulti\r\nincr b\r\nreset\r\n"
              "get b\r\n", OK Q OK OK Q "+RESET\r\n$-1\r\n");
+    talk_close(fd);
+}
+
+/* Breaks if a replayed append-only file loses its transactions, or runs them or
+ * their neighbors in another database. */
+TEST(a_first_select_chooses_the_database)
+{
+    int fd = talk_open();
+
+    for (unsigned i = 0; i < 20; i++)
+        talk_send(fd, "append s a\r\nmulti\r\nselect 3\r\nappend s b\r\n"
+                      "eval \"redis.call('append', 's', 'c')\" 0\r\nexec\r\n"
+                      "del s\r\nmulti\r\nselect 0\r\ngetdel s\r\nexec\r\n");
+    for (unsigned i = 0; i < 20; i++)
+        talk_expect(fd, ":1\r\n" OK Q Q Q "*3\r\n" OK ":1\r\n$-1\r\n:1\r\n"
+                        OK Q Q "*2\r\n" OK "$1\r\na\r\n");
+    talk_close(fd);
+}
+
+/* Breaks if later writes go to a database that the client has not selected. */
+TEST(a_select_that_is_not_executed_has_no_effect)
+{
+    static const char *const endings[][2] = {
+        {"discard\r\n", OK},
+        {"get\r\nexec\r\n",
+         "-ERR wrong number of arguments for 'get' command\r\n" ABORT},
+        {"select 5\r\nselect 5\r\nexec\r\n",
+         NOT_INSIDE ": only its first command can change the database\r\n"
+         Q ABORT},
+        {"get here\r\nexec\r\n", Q "*-1\r\n"},
+        {"del here\r\nexec\r\n",
+         Q "-ERR not executed: a transaction that writes can watch only keys "
+           "of its own database\r\n"},
+        {"reset\r\nexists here\r\nselect 4\r\n", "+RESET\r\n:0\r\n" OK}};
+    int fd = talk_open();
+
+    talk(fd, "select 4\r\n", OK);
+    for (unsigned i = 0; i < ARRAY_LEN(endings); i++) {
+        talk(fd, "watch here\r\nset here 1\r\nmulti\r\nselect 3\r\n",
+             OK OK OK Q);
+        talk(fd, endings[i][0], endings[i][1]);
+        talk(fd, "del here\r\n", ":1\r\n");
+    }
     talk_close(fd);
 }
 
