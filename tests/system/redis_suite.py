@@ -54,6 +54,9 @@ PARTS = (
             fail "the client does not block"
         }
         r client unblock $id""", -1),
+    # This setting is fixed. The tests that depend on it are on the skip list.
+    *((unit, b"r config set stream-node-max-entries", b"list", -1)
+      for unit in ("type/stream", "type/stream-cgroups")),
     # Scores are compared by value: Tcl prints 17 digits here.
     ("type/zset", b"assert_equal [lindex $aux $i] [r z",
      b"apply {{a b} {assert {$a == $b}}} [lindex $aux $i] [r z", -1),

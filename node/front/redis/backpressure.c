@@ -1,6 +1,7 @@
 /* backpressure.c - see backpressure.h. */
 #include "node/front/redis/backpressure.h"
 
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "node/core/request/read_queue.h"
@@ -313,6 +314,33 @@ static void end_if_garbled(struct redis_client *c)
         conn_close(c->conn, STATUS_BAD_FRAME, c->farewell);
 }
 
+static _Atomic uint64_t idle_timeout;
+
+uint64_t redis_idle_timeout(void)
+{
+    return atomic_load(&idle_timeout);
+}
+
+void redis_set_idle_timeout(uint64_t seconds)
+{
+    atomic_store(&idle_timeout, seconds);
+}
+
+/* As in Redis, a client that waits for a reply or for messages is not idle. */
+static void end_if_idle(struct redis_client *c)
+{
+    const uint64_t bytes = conn_received(c->conn) + conn_sent(c->conn);
+
+    static_assert(+ROOM_LOOK_TICKS == REDIS_TICKS, "a look each second");
+    if (bytes != c->idle.bytes || c->count || c->stalled ||
+        conn_pending(c->conn) || c->subscriber.all || redis_is_monitor(c) ||
+        c->over_http || c->port == REDIS_PORT_SENTINEL)
+        c->idle.seconds = 0;
+    else if (c->idle.seconds++ >= redis_idle_timeout())
+        redis_pipeline_close(c);
+    c->idle.bytes = bytes;
+}
+
 /* Call after room_is_stuck(), which updates `taking`. */
 static bool has_stopped_reading(const struct redis_client *c)
 {
@@ -335,6 +363,8 @@ void redis_tick(struct loop *l)
         struct redis_client *c = d->clients[i];
         if (c->conn && c->garbled)
             end_if_garbled(c);
+        if (c->conn && redis_idle_timeout())
+            end_if_idle(c);
         if (!c->conn)
             continue;
         if (c->ending && c->count &&

@@ -51,4 +51,10 @@ void redis_room_init(struct redis_client *c);
 /* Cancels the delayed reads of a disconnected client. */
 void redis_forget_held(struct redis_client *c);
 
+/* The seconds after which this process closes idle connections; 0 is never. Any
+ * thread. */
+#define REDIS_IDLE_TIMEOUT "timeout"
+uint64_t redis_idle_timeout(void);
+void redis_set_idle_timeout(uint64_t seconds);
+
 #endif

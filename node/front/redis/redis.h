@@ -193,6 +193,10 @@ struct redis_client {
     instant stale_map_until; /* ... with an old slot map: admin/share.h */
     struct redis_redirects *redirects; /* pipeline/redirect.h; or NULL */
     unsigned heard;         /* loop->ticks when it last said something */
+    struct {                /* for CONFIG SET timeout: backpressure.c */
+        uint64_t bytes;     /* received and sent, at the last look */
+        uint64_t seconds;   /* looks since they changed */
+    } idle;
     const struct redis_command *last; /* NULL: nothing yet */
     unsigned retrying;
     struct redis_keys again; /* of writes to be asked again: how many */

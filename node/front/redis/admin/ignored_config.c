@@ -8,7 +8,10 @@
 
 #include "proto/call/calls.h"
 
-enum kind { NUMBER, YES_NO, TEXT };
+/* A FIXED setting would matter, so it accepts only its `truth`. */
+enum kind { NUMBER, YES_NO, TEXT, FIXED };
+
+enum { KEEPALIVE_SECONDS = 30 }; /* as in rpc/net/tcp.c */
 
 static const char unlisted[] = "?"; /* as `truth`: CONFIG GET omits it */
 
@@ -17,7 +20,7 @@ static struct setting {
     const char *name;
     enum kind kind;
     _Atomic int64_t value;
-    const char *truth; /* reported instead of `value`; TEXT needs it */
+    const char *truth; /* reported instead of `value`; a text needs it */
     const char *alias;
 } settings[] = {
     /* encodings */
@@ -32,8 +35,8 @@ static struct setting {
     {"zset-max-listpack-value", NUMBER, 64, NULL, "zset-max-ziplist-value"},
     {"list-max-listpack-size", NUMBER, -2, NULL, "list-max-ziplist-size"},
     {"list-compress-depth", NUMBER, 0},
-    {"stream-node-max-bytes", NUMBER, 4096},
-    {"stream-node-max-entries", NUMBER, 100},
+    {"stream-node-max-bytes", FIXED, 0, "4096"},
+    {"stream-node-max-entries", FIXED, 0, "100"},
     {"hll-sparse-max-bytes", NUMBER, 3000},
     /* memory and background work */
     {"hz", NUMBER, 0, "10"},
@@ -85,10 +88,9 @@ static struct setting {
     {"repl-timeout", NUMBER, 60},
     {"replica-lazy-flush", YES_NO, 1, NULL, "slave-lazy-flush"},
     /* sockets */
-    {"timeout", NUMBER, 0, "0"},
     {"tcp-keepalive", NUMBER, 0, "30"},
-    {"client-query-buffer-limit", NUMBER, 0, unlisted},
-    {"client-output-buffer-limit", TEXT, 0,
+    {"client-query-buffer-limit", FIXED, 0, "134217728"},
+    {"client-output-buffer-limit", FIXED, 0,
      "normal 0 0 0 slave 0 0 0 pubsub 33554432 0 0"},
     /* watchdogs and logs; no script causes a BUSY error */
     {"busy-reply-threshold", NUMBER, 0, "0", "lua-time-limit"},
@@ -96,13 +98,11 @@ static struct setting {
     {"shutdown-timeout", NUMBER, 0, unlisted},
     {"latency-monitor-threshold", NUMBER, 0, "0"},
     {"latency-tracking", YES_NO, 0, "yes"},
-    {"latency-tracking-info-percentiles", TEXT, 0, "50 99 99.9"},
-    {"commandlog-request-larger-than", NUMBER, 0, "-1"},
-    {"commandlog-reply-larger-than", NUMBER, 0, "-1"},
+    {"latency-tracking-info-percentiles", FIXED, 0, "50 99 99.9"},
+    {"commandlog-request-larger-than", FIXED, 0, "-1"},
+    {"commandlog-reply-larger-than", FIXED, 0, "-1"},
     {"commandlog-large-request-max-len", NUMBER, 128},
     {"commandlog-large-reply-max-len", NUMBER, 128},
-    {"acllog-max-len", NUMBER, 0, unlisted},
-    {"loglevel", TEXT, 0, unlisted},
     {"crash-log-enabled", YES_NO, 1},
     {"crash-memcheck-enabled", YES_NO, 1},
 };
@@ -171,11 +171,34 @@ static const char *parse(enum kind kind, struct slice text, int64_t *out)
     return NULL;
 }
 
+/* Returns true if `text` states `truth`, or the limits of one of its classes of
+ * clients. */
+static bool states(struct slice text, const char *truth)
+{
+    static const char *const classes[] = {
+        "normal 0 0 0", "slave 0 0 0", "pubsub 33554432 0 0"};
+    int64_t given, fixed;
+
+    for (unsigned i = 0; i < ARRAY_LEN(classes); i++)
+        if (call_word_is(text, classes[i]))
+            return strstr(truth, classes[i]);
+    return call_word_is(text, truth) ||
+           (parse_number(text, &given) &&
+            parse_number(slice_str(truth), &fixed) && given == fixed);
+}
+
 const char *redis_ignored_config_refusal(struct slice name, struct slice value)
 {
+    const struct setting *s = find(name);
     int64_t number;
+    const char *fault = parse(s->kind, value, &number);
 
-    return parse(find(name)->kind, value, &number);
+    if (s->kind == FIXED && !states(value, s->truth))
+        return "it is fixed at the value that CONFIG GET reports";
+    if (!fault && call_word_is(name, "tcp-keepalive") && number &&
+        number < KEEPALIVE_SECONDS)
+        return "a node probes after 30 seconds, and no sooner";
+    return fault;
 }
 
 void redis_ignored_config_set(struct slice name, struct slice value)

@@ -3,8 +3,8 @@
  * They tune Redis' own encodings, files, sockets and watchdogs. Programs set
  * them at startup, and that must not fail. If a value could mislead a program,
  * CONFIG GET reports what really holds, or nothing. Otherwise a node reports
- * the last value that was set, until it stops. Names ignore case. Any
- * thread. */
+ * the last value that was set, until it stops. A value that asks for behavior
+ * that a node lacks is refused. Names ignore case. Any thread. */
 #ifndef NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
 #define NODE_FRONT_REDIS_ADMIN_IGNORED_CONFIG_H
 

@@ -10,6 +10,7 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/ignored_config.h"
 #include "node/front/redis/admin/info.h"
+#include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/multi.h"
@@ -416,7 +417,8 @@ static void client_info(struct redis_client *c, const struct redis_args *a,
     buf_release(&line);
 }
 
-/* NO-EVICT, NO-TOUCH: accepted, without effect. */
+/* NO-EVICT has no effect: only clients that stop reading are disconnected, and
+ * it does not lift Redis' output limits either. */
 static void client_on_off(struct redis_client *c, const struct redis_args *a,
                           struct buf *out)
 {
@@ -425,6 +427,25 @@ static void client_on_off(struct redis_client *c, const struct redis_args *a,
         resp_simple(out, "OK");
     else
         redis_error(out, "ERR syntax error");
+}
+
+/* Leaders count every read as a use, which matters only for eviction. */
+static void client_no_touch(struct redis_client *c, const struct redis_args *a,
+                            struct buf *out)
+{
+    const struct shard *shard = c->door->l->shard;
+    const struct cluster_map *map = shard ? shard_map(shard) : NULL;
+    bool matters = false;
+
+    for (unsigned i = 0; map && i < map->n_keyspaces; i++)
+        matters |= map->keyspaces[i].evict == EVICT_UNUSED ||
+                   map->keyspaces[i].evict == EVICT_VOLATILE_LRU;
+    if (matters && redis_arg_is(a, 2, "ON"))
+        redis_error(out, "ERR not executed: a keyspace evicts unused keys, and "
+                         "every read counts as a use; connect without "
+                         "NO-TOUCH");
+    else
+        client_on_off(c, a, out);
 }
 
 static void client_reply(struct redis_client *c, const struct redis_args *a,
@@ -455,7 +476,7 @@ void redis_client_command(struct redis_client *c, const struct redis_args *a,
         {"unblock", NULL},
         {"reply", client_reply},
         {"no-evict", client_on_off},
-        {"no-touch", client_on_off},
+        {"no-touch", client_no_touch},
         {"capa", client_capa},
         {"tracking", redis_client_tracking},
         {"trackinginfo", redis_client_trackinginfo},
@@ -507,6 +528,8 @@ static void settings(const struct redis_client *c, setting_visit *visit,
         visit(arg, pairs[i][0], pairs[i][1]);
     snprintf(number, sizeof number, "%" PRIu64, redis_tracking_keys_max());
     visit(arg, REDIS_TRACKING_KEYS_MAX, number);
+    snprintf(number, sizeof number, "%" PRIu64, redis_idle_timeout());
+    visit(arg, REDIS_IDLE_TIMEOUT, number);
     redis_slowlog_settings(c->door->l->node, visit, arg);
     redis_ignored_config_list(visit, arg);
 }
@@ -561,7 +584,8 @@ static const char *refusal_of(const struct redis_client *c,
     struct wish w = {redis_arg(a, i), redis_arg(a, i + 1), false};
     int64_t value;
 
-    if (call_word_is(w.name, REDIS_TRACKING_KEYS_MAX))
+    if (call_word_is(w.name, REDIS_TRACKING_KEYS_MAX) ||
+        call_word_is(w.name, REDIS_IDLE_TIMEOUT))
         return resp_to_integer(w.value, &value) && value >= 0
                    ? NULL
                    : "argument must be a non-negative integer";
@@ -582,6 +606,8 @@ static const char *refusal_of(const struct redis_client *c,
     if (call_word_is(w.name, "requirepass"))
         return "set requirepass in the configuration of coatcheckd, or use "
                "ACL SETUSER";
+    if (call_word_is(w.name, "loglevel"))
+        return "set log-level in the configuration of coatcheckd";
     return "change settings in the configuration of coatcheckd";
 }
 
@@ -612,6 +638,9 @@ static void config_set(struct redis_client *c, const struct redis_args *a,
         else if (call_word_is(redis_arg(a, i), REDIS_TRACKING_KEYS_MAX) &&
                  resp_to_integer(redis_arg(a, i + 1), &value))
             redis_tracking_set_keys_max((uint64_t)value);
+        else if (call_word_is(redis_arg(a, i), REDIS_IDLE_TIMEOUT) &&
+                 resp_to_integer(redis_arg(a, i + 1), &value))
+            redis_set_idle_timeout((uint64_t)value);
         else
             redis_slowlog_set(c->door->l->node, redis_arg(a, i),
                               redis_arg(a, i + 1));
