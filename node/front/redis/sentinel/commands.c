@@ -376,9 +376,15 @@ static void info_sentinel(const struct redis_client *c, struct buf *out)
              out->size ? "\r\n" : "", count_masters(s, x.view));
     append(out, text);
     for (unsigned at = 0, i = 0; next_master(s, &at, &x); i++) {
-        snprintf(text, sizeof text, "master%u:name=%.*s,status=ok,"
-                 "address=%s:%u,slaves=%u,sentinels=%u\r\n", i,
-                 (int)x.name.size, (const char *)x.name.data,
+        char name[SENTINEL_NAME_BYTES_MAX + 1] = "";
+        /* Any client can add a name, so it must not add fields or lines. Some
+         * parsers also break lines at Unicode's separators. */
+        for (size_t k = 0; k < x.name.size; k++) {
+            const uint8_t b = x.name.data[k];
+            name[k] = (char)(b > '~' || b == ',' || b == '=' ? '_' : b);
+        }
+        snprintf(text, sizeof text, "master%u:name=%s,status=ok,"
+                 "address=%s:%u,slaves=%u,sentinels=%u\r\n", i, name,
                  x.master->redis.host, x.master->redis.port, count_replicas(&x),
                  count_others(x.view, SENTINEL_UNREACHABLE) + 1);
         append(out, text);
