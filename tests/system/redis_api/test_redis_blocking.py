@@ -1,9 +1,11 @@
 """test_redis_blocking.py - workers that wait for jobs, while leaders die and
 slots move."""
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
 from harness import test
+from http_client import API, Http
 from membership.test_moves import ask
 from resp import Resp
 
@@ -77,15 +79,15 @@ def blocked_workers_get_each_job_once_while_leaders_die_and_slots_move():
         jobs.are_done()
 
         patient = Resp(c.nodes[1].redis_port)
-        # Block for longer than the node's own request timeouts, which must not
-        # end the wait.
+        # The node's own request timeouts must not end the wait.
         patient.send("BZPOPMIN", "nothing", 11)
         wait_until(lambda: blocked(jobs.door) == WORKERS + 1, 60, "it waits")
         for number in (2, 3):
             c.nodes[number].kill()
-        expect(patient.read() is None, "its own time is over")
+        expect("CLUSTERDOWN" in jobs.door.ask("GET", "k"), "no majority")
         for number in (2, 3):
             c.nodes[number].start().wait_ready()
+        expect(patient.read() is None, "its own time is over")
         c.wait_healthy()
         jobs.push()
         jobs.are_done()
@@ -129,8 +131,7 @@ def a_polling_worker_sees_no_error_without_a_majority():
             c.nodes[number].pause()
         for r, key in zip(pollers, QUEUES):
             r.send("BRPOP", key, 1)
-        got = [r.read() for r in pollers]
-        expect(got == [None] * len(QUEUES), got)
+        wait_until(lambda: blocked(history) == len(QUEUES), 60, "they wait")
         for number in 2, 3:
             c.nodes[number].kill()
         wait_until(lambda: "CLUSTERDOWN" in patient.ask("GET", "k"), 60, "down")
@@ -139,9 +140,63 @@ def a_polling_worker_sees_no_error_without_a_majority():
         history.send(*"XREADGROUP GROUP g c BLOCK 1 STREAMS s 0".split())
         for got in clustered.read(), history.read():
             expect("CLUSTERDOWN" in str(got), got)
-        wait_until(lambda: blocked(history) == 1, 60, "it waits")
+        wait_until(lambda: blocked(history) == len(QUEUES) + 1, 60, "it waits")
         for number in 2, 3:
             c.nodes[number].start().wait_ready()
         c.wait_healthy()
+        got = [r.read() for r in pollers]
+        expect(got == [None] * len(QUEUES), got)
         Resp(c.nodes[2].redis_port).ask("RPUSH", QUEUES[3], "job")
         expect(patient.read() == [b"queue3", b"job"], "the job")
+
+
+# For each blocking command: its arguments, with a timeout of s seconds.
+BLOCKING = {
+    "blpop": "list {s}", "brpop": "list {s}", "blmpop": "{s} 1 list LEFT",
+    "blmove": "list other LEFT LEFT {s}", "brpoplpush": "list other {s}",
+    "bzpopmin": "zset {s}", "bzpopmax": "zset {s}", "bzmpop": "{s} 1 zset MIN",
+    "xread": "BLOCK {s}000 STREAMS stream 0",
+    "xreadgroup": "GROUP g ann COUNT 1 BLOCK {s}000 STREAMS stream >"}
+
+
+@test(ci=True)
+def no_blocking_command_returns_null_without_a_majority():
+    """Breaks if a command calls keys empty that it cannot read, whether the
+    outage began before it or during its wait, at any port."""
+    options = (*API, "--redis-outage-error=loading")
+    with Cluster(groups=2, options=options) as c, \
+            ThreadPoolExecutor(6 * len(BLOCKING)) as pool:
+        node = c.nodes[1]
+        r = Resp(node.redis_port)
+        expect({row[0].decode() for row in r.ask("COMMAND")
+                if "blocking" in row[2]} == set(BLOCKING), "all are tested")
+
+        def over_redis(*words):
+            return str(Resp(node.redis_port).ask(*words)).startswith("LOADING")
+
+        def over_http(*words):
+            got = Http(node).request("POST", "/redis", list(words))
+            return got.status == 503
+
+        def in_library(*words):
+            return c.cli("--timeout=2s", "run", *words).code > 1
+
+        def start(seconds, ways):
+            return {(name, way.__name__, seconds): pool.submit(
+                        way, name, *arguments.format(s=seconds).split())
+                    for name, arguments in BLOCKING.items() for way in ways}
+
+        r.ask("XGROUP", "CREATE", "stream", "g", 0, "MKSTREAM")
+        # Nothing shows when this one waits, and a pop in flight is awaited.
+        library = pool.submit(in_library, "xread",
+                              *BLOCKING["xread"].format(s=10).split())
+        started = start(10, (over_redis, over_http))
+        wait_until(lambda: blocked(r) == len(started), 30, "all wait")
+        started["library"] = library
+        for number in 2, 3:
+            c.nodes[number].kill()
+        wait_until(lambda: "LOADING" in r.ask("GET", "k"), 60, "no majority")
+        started |= start(1, (over_redis, over_http))
+        wrong = [case for case, failed in started.items()
+                 if not failed.result()]
+        expect(not wrong, f"no error: {wrong}")

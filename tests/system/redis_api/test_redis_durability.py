@@ -1,5 +1,5 @@
 """test_redis_durability.py - WAIT, SAVE and related commands."""
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
 from redis_txn.test_scripts import fails, same
 from resp import Resp
@@ -28,3 +28,27 @@ def wait_counts_no_replica_where_there_is_none():
     """Breaks if WAIT ignores the cluster's number of replicas."""
     with Cluster(nodes=1, groups=1) as c:
         same(Resp(c.nodes[1].redis_port).ask("WAIT", 1, 0), 0)
+
+
+@test
+def a_node_is_loading_until_it_has_served():
+    """Breaks if a health check starts an application too early, or restarts a
+    node during a later outage."""
+    def says(node):
+        r = Resp(node.redis_port, node.host)
+        ping, info = r.pipeline([("PING",), ("INFO", "persistence")])
+        r.close()
+        return ping.split()[0], b"\nloading:1" in info
+
+    with Cluster(nodes=2, groups=1, replicas=2) as c:
+        first, second = c.nodes.values()
+        wait_until(lambda: says(first) == ("PONG", False), 30, "it serves")
+        second.kill()
+        wait_until(lambda: c.cli("--timeout=1s", "get", "k").code > 1, 30,
+                   "it has no majority")
+        same(says(first), ("PONG", False))
+        first.kill()
+        first.start().wait_ready()
+        same(says(first), ("LOADING", True))
+        second.start().wait_ready()
+        wait_until(lambda: says(first) == ("PONG", False), 30, "it serves")

@@ -518,3 +518,16 @@ def sentinels_work_beside_release_4():
         expect(done.code == 0, done.err)
         wait_until(lambda: ask(c, 1, *REBALANCE) == 0, 30, "level 8")
         expect(agree(c, c.nodes, on=c.nodes) == named, "the same answers")
+
+
+@test
+def a_name_adds_no_field_to_info():
+    """Breaks if a client can forge what monitors read about a master."""
+    with Cluster(nodes=1, groups=1, sentinel=True) as c:
+        forged = "a,status=odown\u2028master9:name=b"
+        wait_until(lambda: ask(c, 1, *LOOK_UP, forged), 30, "it has a master")
+        lines = [line for line in ask(c, 1, "INFO").decode().splitlines()
+                 if line.startswith("master")]
+        expect(len(lines) == 2 and all(
+            (line.count(","), line.count("=")) == (4, 5) for line in lines),
+            lines)

@@ -1,7 +1,8 @@
 /* queues.c - workers take jobs from two lists with blocking commands.
  *
  * No job is taken twice, and one is lost only with the reply to its pop. A
- * worker waits through an outage, and without one it overlooks no job. */
+ * worker waits through an outage, and without one it overlooks no job. No pop
+ * returns null if a job was in its queue throughout. */
 #include "tests/sim/redis/app.h"
 
 enum { APPS = 5, PRODUCERS = 2, JOBS_MAX = 2000, WOKEN_MS = 1200 };
@@ -10,6 +11,7 @@ enum pop { FROM_FIRST, FROM_BOTH, MOVE_FIRST, POPS };
 static struct job {
     unsigned queue;
     uint64_t pushed_at; /* 0: not acknowledged */
+    uint64_t missed_at; /* a pop that began after the push returned null */
     bool refused, taken, moved;
 } jobs[JOBS_MAX];
 static unsigned n_jobs, lost_pops;
@@ -37,13 +39,24 @@ static void on_pushed(struct app *a UNUSED, const struct resp *r, unsigned id)
 
 static void check_timeout(const struct app *a, enum pop pop)
 {
-    for (unsigned id = 0; id < n_jobs && !apps.faults; id++) {
-        const struct job *j = &jobs[id];
-        if (j->pushed_at && !j->taken && !j->moved &&
-            (!j->queue || pop == FROM_BOTH) &&
+    for (unsigned id = 0; id < n_jobs; id++) {
+        struct job *j = &jobs[id];
+        if (!j->pushed_at || j->taken || j->moved ||
+            (j->queue && pop != FROM_BOTH))
+            continue;
+        if (!j->missed_at && j->pushed_at < waits_since[a->index])
+            j->missed_at = app_now();
+        if (!apps.faults &&
             MAX_OF(j->pushed_at, waits_since[a->index]) + WOKEN_MS < app_now())
             app_fail("connection %u overlooks job %u", a->connection, id);
     }
+}
+
+static void check_found(const struct app *a, const struct resp *r)
+{
+    if (job_of(r)->missed_at && job_of(r)->missed_at < waits_since[a->index])
+        app_fail("a pop returned null while job %u was queued",
+                 (unsigned)r->number);
 }
 
 static void on_popped(struct app *a, const struct resp *r, unsigned pop)
@@ -58,8 +71,10 @@ static void on_popped(struct app *a, const struct resp *r, unsigned pop)
     } else if (r->type == '_') {
         check_timeout(a, pop);
     } else if (pop == MOVE_FIRST) {
+        check_found(a, r);
         job_of(r)->moved = true;
     } else {
+        check_found(a, reply_item(r, 1));
         take(reply_item(r, 1));
     }
 }

@@ -1,4 +1,5 @@
 /* test_outage.c - which client gets which error during an outage. */
+#include "node/front/redis/blocking/state.h"
 #include "node/front/redis/reply/outage.h"
 #include "proto/call/takes.h"
 #include "tests/unit/node/front/redis/answering.h"
@@ -82,4 +83,49 @@ ANSWERING_TEST(a_pop_on_several_groups_stays_blocked)
     redis_on_retry(&staged.door->retry);
     staged_hears(client, "");
     assert_int_equal(TAILQ_FIRST(&client->cmds)->state, CMD_BLOCKED);
+}
+
+/* Lets `ms` pass, and runs the blocked command as its timer would. */
+static void wait_for(unsigned ms)
+{
+    staged.now.ms += ms;
+    block_schedule(client->block);
+    redis_block_turn(staged.door);
+}
+
+/* Breaks if a silent leader makes a queue look empty, or if a worker that polls
+ * each second pays for a second read. */
+ANSWERING_TEST(null_needs_a_recent_read)
+{
+    client->polls = true;
+    assert_begins("blpop b 1");
+    assert_asks("LOOK:b");
+    answer(0, false, 0);
+    wait_for(1000);
+    staged_hears(client, "*-1\r\n");
+    assert_begins("blpop b 2");
+    assert_asks("LOOK:b");
+    answer(1, false, 0);
+    wait_for(2000);
+    staged_hears(client, "");
+    assert_asks("LOOK:b");
+    answer(2, false, 0);
+    wait_for(0);
+    staged_hears(client, "*-1\r\n");
+}
+
+/* Breaks if a worker gets null, or the CLUSTERDOWN on which Celery exits. */
+ANSWERING_TEST(unread_keys_outlast_the_timeout_unless_loading_can_be_said)
+{
+    client->polls = true;
+    assert_begins("blpop b 1");
+    for (unsigned i = 0; i < 3; i++) {
+        assert_asks("LOOK:b");
+        staged.node.o.redis_loading = i == 2;
+        staged.now.ms += REDIS_GIVE_UP_MS;
+        staged_hears(client, "");
+        refuse(i, STATUS_UNAVAILABLE);
+        redis_block_turn(staged.door);
+    }
+    staged_hears(client, "-LOADING not executed: no leader can be reached\r\n");
 }
