@@ -62,7 +62,12 @@ static bool fail_syntax(const yaml_parser_t *p, struct slice text, char *error)
                 "has special characters");
 }
 
-static bool append_scalar(const struct reading *r, const struct config_key *k,
+static bool is_null(const char *text)
+{
+    return !strcmp(text, "~") || !strcasecmp(text, "null");
+}
+
+static bool append_scalar(const struct reading *r, struct config_key *k,
                           const yaml_node_t *node, struct buf *out)
 {
     if (node->type != YAML_SCALAR_NODE)
@@ -72,6 +77,10 @@ static bool append_scalar(const struct reading *r, const struct config_key *k,
     if (memchr(node->data.scalar.value, 0, node->data.scalar.length))
         return fail(r->error, node->start_mark.line, "%s has a NUL byte",
                     k->name);
+    k->quoted = node->data.scalar.style != YAML_PLAIN_SCALAR_STYLE;
+    if (!k->quoted && is_null((const char *)node->data.scalar.value))
+        return fail(r->error, node->start_mark.line,
+                    "%s is null: give it a value, or remove it", k->name);
     buf_append(out, node->data.scalar.value, node->data.scalar.length);
     return out->size <= CONFIG_VALUE_MAX ||
            fail(r->error, node->start_mark.line,

@@ -13,6 +13,7 @@ struct config_key {
     const char *name; /* matched without regard to case */
     bool takes_list;  /* a list's items are joined with commas */
     char *value;      /* freed by the caller; NULL if absent from the file */
+    bool quoted;      /* the value is in quotes */
     unsigned line;    /* the key's line in the file */
 };
 

@@ -10,6 +10,7 @@
 
 #include "node/config_file.h"
 #include "proto/auth/access.h"
+#include "proto/auth/password_mark.h"
 #include "proto/base/log.h"
 
 #define PREFIX "COATCHECKD_"
@@ -295,6 +296,30 @@ static bool read_file(const char *path)
     return false;
 }
 
+/* Refuses a word such as "null" or "off" for a password or a path. Quotes in
+ * the file show that it is meant. */
+static bool check_placeholder(unsigned i, const char *value)
+{
+    const struct argp_option *o = options;
+    bool password;
+
+    if (!value || !password_is_placeholder(value) ||
+        (source.from[i] == FROM_FILE && source.keys[i].quoted))
+        return true;
+    while (o->key != (int)(OPT_CHECK + 1 + i))
+        o++;
+    password = o->key == OPT_REQUIREPASS;
+    if (!password && (!o->arg || (strcmp(o->arg, "FILE") != 0 &&
+                                  strcmp(o->arg, "DIR") != 0 &&
+                                  strcmp(o->arg, "PATH") != 0)))
+        return true;
+    settings_report(o->name, password ? PASSWORD_PLACEHOLDER_FAULT
+                                      : "a word such as null, off or true is "
+                                        "not accepted as a path: give a full "
+                                        "one, or remove the setting");
+    return false;
+}
+
 const char *argp_program_version = "coatcheckd " COAT_VERSION;
 
 bool settings_read(int argc, char **argv, struct settings *s)
@@ -314,12 +339,14 @@ bool settings_read(int argc, char **argv, struct settings *s)
         return false;
     for (unsigned i = 0; i < COUNT; i++) {
         const char **value = value_of(s, i);
-        if (*value)
-            continue;
-        if ((*value = variable(table[i].variable)))
+        if (!*value && (*value = variable(table[i].variable)))
             source.from[i] = FROM_VARIABLE;
-        else if ((*value = source.keys[i].value))
+        else if (!*value && (*value = source.keys[i].value))
             source.from[i] = FROM_FILE;
+        if (!check_placeholder(i, *value))
+            return false;
+        s->config_has_password |= value == &s->requirepass &&
+                                  source.keys[i].value;
     }
     return true;
 }

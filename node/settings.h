@@ -95,6 +95,7 @@ struct settings {
     SETTINGS(X)
 #undef X
     const char *config; /* path of the YAML file */
+    bool config_has_password;
     bool check;         /* --check-config */
     bool past_clock;    /* --temporary-node-clock */
 };

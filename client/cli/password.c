@@ -119,7 +119,8 @@ bool password_new(const struct cli *cli, const char *user, const char *path,
         if (login_read_file(path, out, error) != STATUS_OK)
             return false;
         warn_of_mark(cli, path, out);
-        return true;
+        return !password_is_placeholder(out) ||
+               refuse(error, PASSWORD_PLACEHOLDER_FAULT);
     }
     if (!cli->in_is_terminal && !cli->err_is_terminal)
         return refuse(error, "cannot prompt for the new password without a "

@@ -26,6 +26,8 @@ const char *initial_admin_password(const char *path,
     n -= n && password[n - 1] == '\n';
     n -= n && password[n - 1] == '\r';
     password[n] = 0;
+    if (password_is_placeholder(password))
+        return PASSWORD_PLACEHOLDER_FAULT;
     return strchr(password, '\n')
                ? "the file must have only one line"
                : access_password_fault(slice_of(password, (size_t)n));

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "node/config.h"
+#include "node/settings.h"
 #include "tests/unit/node/read_config.h"
 
 /* A file in the test's directory with this content. */
@@ -598,6 +599,51 @@ FIXTURE_TEST(variables_rank_between_options_and_file)
     read_bad("coatcheckd: log-format", "text or json", "--log-format=x", NULL);
     assert_false(read_good("", "--log-format=text", NULL).log_json);
     environ = before;
+}
+
+static bool is_password_or_path(const char *name)
+{
+    static const char *const endings[] = {"data", "pass", "-file", "-socket",
+                                          "-key", "-cert", "-ca"};
+    const size_t n = strlen(name);
+
+    for (unsigned i = 0; i < ARRAY_LEN(endings); i++)
+        if (n >= strlen(endings[i]) &&
+            !strcmp(name + n - strlen(endings[i]), endings[i]))
+            return strcmp(name, "refused-data") != 0;
+    return false;
+}
+
+/* Would break: a template's missing value, or an attempt to switch a setting
+ * off, becomes an administrator's password or the name of a file. */
+FIXTURE_TEST(null_and_off_are_never_a_password_or_a_path)
+{
+    static const char *const names[] = {
+#define X(option, member, name, list) name,
+        SETTINGS(X)
+#undef X
+    };
+    static const char *const words[] = {"null", "~",     "NULL", "off",
+                                        "No",   "false", "None", "true"};
+    char text[100];
+
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+        for (unsigned k = 0; k < ARRAY_LEN(words); k++) {
+            const bool strict = is_password_or_path(names[i]);
+            snprintf(text, sizeof text, "%s: %s\n", names[i], words[k]);
+            if (k < 2 || strict)
+                read_bad(names[i], k < 3 ? "is null" : "not accepted as",
+                         "--config", file_with(*state, text), NULL);
+            snprintf(text, sizeof text, "--%s=%s", names[i], words[k]);
+            if (strict)
+                read_bad(names[i], "not accepted as", text, NULL);
+        }
+    read_bad("line 1", "join is null", "--config",
+             file_with(*state, "join: [a:1, null]\n"), NULL);
+    assert_string_equal(
+        read_good("", "--config",
+                  file_with(*state, "data: /x\nrequirepass: 'null'\n"), NULL)
+            .node.requirepass, "null");
 }
 
 /* Would break: data in a place nobody chose; a name cut to another one. */
