@@ -483,6 +483,7 @@ static bool take_password(const struct settings *f, struct node_options *o)
     if (fault)
         return bad("requirepass", fault);
     snprintf(o->requirepass, sizeof o->requirepass, "%s", text ? text : "");
+    o->secret_config = f->config_has_password ? f->config : NULL;
     return take_path("requirepass-file", f->requirepass_file,
                      o->requirepass_file);
 }

@@ -13,6 +13,8 @@
 #include "node/shell/post.h"
 #include "node/shell/resources/threads.h"
 #include "node/shell/security/credential_watch.h"
+#include "node/shell/security/users.h"
+#include "proto/auth/access_change.h"
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/base/crc.h"
@@ -30,6 +32,10 @@
 enum { STRANGER_GRACE_TICKS = 20 };
 /* How often the credentials of open connections are noted as being in use. */
 enum { CREDENTIAL_TICKS = 100 };
+
+const char authorize_default_stays[] =
+    "the user default cannot be removed, because a requirepass would then be "
+    "valid again: disable it instead";
 
 struct authorizer *authorize_new(struct loop *l)
 {
@@ -146,8 +152,8 @@ void login_context_become(struct login_context *p, const struct access_user *u,
     note_certificate(p);
 }
 
-void login_context_inherit(struct login_context *p,
-                           const struct login_context *from)
+static void take_login(struct login_context *p,
+                       const struct login_context *from)
 {
     p->arrival = from->arrival;
     memcpy(p->from, from->from, sizeof p->from);
@@ -159,9 +165,23 @@ void login_context_inherit(struct login_context *p,
     p->unchecked = from->unchecked;
     p->inherited = true;
     p->who = holder_of(p);
+}
+
+void login_context_inherit(struct login_context *p,
+                           const struct login_context *from)
+{
+    take_login(p, from);
     limiter_follow(p);
     set_stranger(p, !p->who);
     p->events->news(p, LOGIN_CHANGED);
+}
+
+void login_context_copy(struct login_context *p,
+                        const struct login_context *from)
+{
+    *p = (struct login_context){.guard = from->guard};
+    take_login(p, from);
+    TAILQ_INSERT_TAIL(&p->guard->all, p, in_all);
 }
 
 static void take_identity(struct login_context *p, struct stream *s)
@@ -236,25 +256,23 @@ void authorize_rights_changed(struct loop *l)
         const struct holder *before = p->who;
         enum login_change news = LOGIN_CHANGED;
         p->who = holder_of(p);
-        limiter_follow(p);
-        /* While this node has not loaded the user list, do not subject a
-         * logged-in connection to the limits for unauthenticated ones. */
-        if (p->who || !l->rights_unknown)
-            set_stranger(p, !p->who);
         if (before && before != p->who &&
-            (!p->who || !rights_keep_reads(before, p->who)))
-            news = LOGIN_READS_LESS;
-        p->lost_channels = before && p->who &&
-                           before->channel_rights & ~p->who->channel_rights &
-                               RIGHT_READ;
+            (!p->who || !rights_keep_all(before, p->who)))
+            news = LOGIN_NARROWED;
         if ((before && before->user && !p->who) ||
             (p->unchecked && authorize_has_users(g))) {
             news = LOGIN_ENDED;
             p->unchecked = false;
             p->created = 0; /* re-enabling the user must not revive the login */
         }
+        if (!p->events)
+            continue;
+        limiter_follow(p);
+        /* While this node has not loaded the user list, do not subject a
+         * logged-in connection to the limits for unauthenticated ones. */
+        if (p->who || !l->rights_unknown)
+            set_stranger(p, !p->who);
         p->events->news(p, news);
-        p->lost_channels = false;
     }
 }
 
@@ -353,6 +371,7 @@ enum status authorize_deny(struct login_context *p, enum lack lack,
            : !authorize_has_users(g)
                ? "a cluster without users serves only its own machines and "
                  "clients with the admin certificate"
+           : !rights_access(g->l->rights)->n_users ? USERS_NO_LOGIN
            : p->user[0]      ? "the user or its token no longer exists"
            : p->certified[0] ? "the certificate's user does not exist or is "
                                "disabled"
@@ -389,7 +408,7 @@ enum status authorize_allows_join(struct login_context *p,
     /* Report an unknown ticket as UNAVAILABLE, which makes the invited node
      * retry: the ticket may not have been replicated to this node yet. */
     *why = ticket->given ? "the invitation is unknown or has expired"
-           : a->guarded && !rights_is_guarded(p->guard->l->rights)
+           : a->guarded && !rights_has_users(p->guard->l->rights)
                ? "this cluster has a password: set requirepass on the new node"
                : "this cluster has users: add the node with "
                  "`coatcheck node add`, or give it a certificate";
@@ -532,6 +551,22 @@ static void send_as_user(struct login_context *p, const struct request *q,
     authorize_internal(p->guard->l, &named, now);
 }
 
+/* Returns why a change of users is refused even to an admin, or NULL. */
+static const char *access_fault(const struct login_context *p,
+                                struct slice value)
+{
+    struct access_change c;
+
+    /* The client that adds the first user must be able to log in afterwards. */
+    if (!authorize_has_users(p->guard) && !login_takes_secret(&p->arrival))
+        return logins_need_tls;
+    return access_change_decode(value, &c) == STATUS_OK &&
+                   c.kind == ACCESS_USER_REMOVE &&
+                   slice_equal(c.body, slice_str(RIGHTS_DEFAULT_USER))
+               ? authorize_default_stays
+               : NULL;
+}
+
 enum status authorize_request(struct login_context *p, const struct request *q,
                               instant now, const char **why)
 {
@@ -544,13 +579,9 @@ enum status authorize_request(struct login_context *p, const struct request *q,
     if (q->operation.op == OP_EVAL && !eval_is_for_store(&q->operation) &&
         (has_key_limits(p->who) || p->who->denied || p->who->has_channel_rules))
         return send_limited(p, q, now, why);
-    /* Refuse to add the first user over a connection on which passwords are not
-     * accepted (no TLS), because that client could not log in afterwards. */
-    if (q->operation.op == OP_ACCESS && !authorize_has_users(p->guard) &&
-        !login_takes_secret(&p->arrival)) {
-        *why = logins_need_tls;
+    if (q->operation.op == OP_ACCESS &&
+        (*why = access_fault(p, q->operation.value)))
         return STATUS_DENIED;
-    }
     if (operation_is(q->operation.op, KIND_ALONE))
         audit_request(login_context_name(p), p->from, q->from.id,
                       &q->operation);

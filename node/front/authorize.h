@@ -38,8 +38,10 @@ enum {
 };
 
 enum login_change {
-    LOGIN_CHANGED,    /* the rights or the login state may have changed */
-    LOGIN_READS_LESS, /* the connection has lost some read rights */
+    LOGIN_CHANGED, /* the rights or the login state may have changed */
+    /* The connection has lost a right of any kind. The frontend must have each
+     * request that waits or streams checked again, or end it. */
+    LOGIN_NARROWED,
     /* The frontend must close the connection: its user or token is gone, or it
      * logged in while there were no users and now there are some. */
     LOGIN_ENDED,
@@ -66,9 +68,8 @@ struct login_context {
     struct conn *conn;
     bool inherited; /* see login_context_inherit() */
     bool stranger;
-    bool lost_channels; /* during news(): no rule grants it channels now */
     struct authorizer *guard;
-    const struct login_context_events *events;
+    const struct login_context_events *events; /* NULL in a copy */
     struct arrival arrival;
     char from[LOGIN_FROM_SIZE];
     char certified[ACCESS_NAME_MAX + 1]; /* user named by the certificate */
@@ -128,6 +129,10 @@ enum login_transport {
 void login_context_begin(struct login_context *p, struct loop *l,
                          struct conn *c, enum login_transport way,
                          const struct login_context_events *events);
+/* Initializes `p` as a copy of the login `from`, without a connection, for
+ * later connections to inherit. It ends for good when the login does. */
+void login_context_copy(struct login_context *p,
+                        const struct login_context *from);
 void login_context_end(struct login_context *p);
 /* Logs `p` in as `u`, a user in loop.rights. `token` is the token that was
  * used, or NULL for a password. A NULL `u` restores the connection's initial
@@ -165,6 +170,9 @@ MUST_CHECK enum status authorize_allows_join(struct login_context *p,
 uint64_t authorize_keyspace(const struct loop *l, struct slice name);
 
 /* ---- requests; the loop must have a shard ---- */
+
+/* The reason for refusing to remove RIGHTS_DEFAULT_USER. */
+extern const char authorize_default_stays[];
 
 /* Submits `q` to the shard if `p` has the rights for it. The reply may be
  * delivered before this function returns. */

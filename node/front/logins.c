@@ -7,6 +7,7 @@
 #include "node/front/audit.h"
 #include "node/front/throttle.h"
 #include "node/shell/security/password_worker.h"
+#include "node/shell/security/users.h"
 #include "rpc/tls/secret.h"
 
 enum { WAYS = 4, MAC_BYTES = ACCESS_DIGEST_BYTES };
@@ -344,6 +345,9 @@ enum status logins_try(struct login_context *p, struct slice user,
         *why = "this node has not received the cluster's users yet";
         return STATUS_UNAVAILABLE;
     }
+    *why = USERS_NO_LOGIN;
+    if (!rights_access(g->l->rights)->n_users)
+        return refuse(g, p->from, user, "secret");
     *why = logins_need_tls;
     if (!login_takes_secret(&p->arrival))
         return refuse(g, p->from, user, "tls");

@@ -106,7 +106,7 @@ bool ignored_settings_check(enum ignorable which, const struct node_options *o,
     case IGNORED_REQUIREPASS:
         return o->requirepass[0] && f->has_default &&
                append(text, "the cluster has its own user default; remove the "
-                            "setting, or run `coatcheck user remove default`");
+                            "setting");
     case IGNORED_VALUE_MIB:
         return check_value_mib(o, f, text);
     /* Standalone mode selects the layout of a new cluster even without the
@@ -153,7 +153,7 @@ struct setting_facts ignored_settings_facts(const struct loop *l)
     return (struct setting_facts){
         .map = l->shard ? shard_map(l->shard) : NULL,
         .node = l->node->id,
-        .without_users = !l->rights_unknown && !rights_is_guarded(l->rights),
+        .without_users = !l->rights_unknown && !rights_has_users(l->rights),
         .has_default = u && u->created != RIGHTS_NOT_STORED,
         .settled = l->node->member_ticks >= SETTLE_TICKS};
 }

@@ -117,6 +117,7 @@ struct node_options {
     char initial_admin_password_file[CERTIFICATES_PATH_SIZE]; /* "": none */
     char requirepass[ACCESS_PASSWORD_MAX + 4];     /* "": none */
     char requirepass_file[CERTIFICATES_PATH_SIZE]; /* main.c reads it */
+    const char *secret_config; /* the settings file, if it has requirepass */
     bool auto_replace;            /* when blank, replace the member that has
                                      this node's name */
     char zone[ZONE_NAME_MAX + 1]; /* of a node that joins ... */
@@ -150,6 +151,8 @@ struct node {
 
     /* Loop 0's. */
     bool users_unsaved;    /* the users in memory are newer than the file */
+    bool logins_marked;    /* the file `logins` exists (users.h) */
+    bool logins_recorded;  /* this process has seen the cluster require them */
     uint64_t access_epoch; /* of the map */
     char requirepass_hash[ACCESS_HASH_MAX + 1]; /* constant once loops run */
     /* ignored_settings.c: a bit for each that it has logged; time served. */

@@ -38,6 +38,8 @@ enum status access_change_check_level(const struct access_change *c,
     struct access_role role;
     struct access_user u;
 
+    if (c->kind == ACCESS_LOGINS && level < LEVEL_OF_REQUIRED_LOGINS)
+        return STATUS_WRONG_VERSION;
     if (level >= ACCESS_EXTENDED_LEVEL)
         return STATUS_OK;
     if (c->kind == ACCESS_USER_PUT && !access_user_read(&r, &u) &&
@@ -57,7 +59,7 @@ const char *access_change_name(enum access_change_kind kind)
 {
     static const char *const names[ACCESS_CHANGE_LAST + 1] = {
         "", "user_put", "user_remove", "role_put", "role_remove", "ticket",
-        "users_replace", "users_restore"};
+        "users_replace", "users_restore", "logins"};
 
     return names[kind];
 }
@@ -66,6 +68,8 @@ struct slice access_change_about(const struct access_change *c)
 {
     struct reader r = reader_of(c->body);
 
+    if (c->kind == ACCESS_LOGINS)
+        return slice_str(reader_u8(&r) ? "required" : "optional");
     if (c->kind == ACCESS_USER_PUT || c->kind == ACCESS_ROLE_PUT)
         return reader_bytes(&r, reader_u8(&r));
     return c->kind == ACCESS_USER_REMOVE || c->kind == ACCESS_ROLE_REMOVE
@@ -231,6 +235,18 @@ static enum status replace(struct access *a, struct slice document,
     return st;
 }
 
+static enum status set_logins(struct access *a, struct slice body,
+                              const char **why)
+{
+    if (body.size != 1 || body.data[0] > 1)
+        return refuse(STATUS_INVALID, "it is malformed", why);
+    if (a->n_users && !body.data[0])
+        return refuse(STATUS_INVALID,
+                      "a cluster with users always requires a login", why);
+    a->guarded = body.data[0];
+    return STATUS_OK;
+}
+
 static enum status change(struct access *a, const struct access_change *c,
                           uint64_t epoch, const char **why)
 {
@@ -249,6 +265,8 @@ static enum status change(struct access *a, const struct access_change *c,
         return put_ticket(a, c->body, why);
     case ACCESS_REPLACE:
         return replace(a, c->body, why);
+    case ACCESS_LOGINS:
+        return set_logins(a, c->body, why);
     case ACCESS_RESTORED:
         break;
     }
@@ -311,7 +329,9 @@ enum status access_change_apply(struct slice before,
                     had_users ? "no enabled admin would be left"
                               : "the first user must be an enabled admin", why);
     if (st == STATUS_OK)
-        st = finish(&a, before, c->kind >= ACCESS_REPLACE, epoch, after, why);
+        st = finish(&a, before,
+                    c->kind == ACCESS_REPLACE || c->kind == ACCESS_RESTORED,
+                    epoch, after, why);
     access_release(&a);
     return st;
 }

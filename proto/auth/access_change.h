@@ -26,7 +26,10 @@ enum access_change_kind {
      * before it finishes. Body: u32 next_keyspace | u32 next_together (the
      * cluster map's ID counters) | a document */
     ACCESS_RESTORED,
-    ACCESS_CHANGE_LAST = ACCESS_RESTORED,
+    /* From LEVEL_OF_REQUIRED_LOGINS. Body: u8, 1 to require a login even
+     * without users, and 0 to end that. */
+    ACCESS_LOGINS,
+    ACCESS_CHANGE_LAST = ACCESS_LOGINS,
 };
 
 enum { ACCESS_CHANGE_HEAD_BYTES = 16, ACCESS_RESTORED_HEAD_BYTES = 8 };
@@ -51,7 +54,7 @@ MUST_CHECK enum status access_change_decode(struct slice bytes,
  * BUSY       the change was made for another epoch
  * NOT_FOUND  no such user or role
  * INVALID    the record is invalid, the role to remove is in use, or the
- *            result would have no enabled admin
+ *            result would have users, but no enabled admin or no logins
  * others     as access_decode() */
 MUST_CHECK enum status access_change_apply(struct slice before,
                                            const struct access_change *c,

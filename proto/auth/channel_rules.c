@@ -28,7 +28,7 @@ static bool has_match(const struct holder *h, struct slice name,
     struct reader r = reader_of(h->user->rules.bytes);
     struct slice pattern;
 
-    while (access_channel_next(&r, &pattern))
+    while (channel_rules_next(&r, &pattern))
         if (matches(pattern, name, is_pattern))
             return true;
     return false;

@@ -12,6 +12,19 @@
 
 struct eval;
 
+/* The only pattern of a user who is allowed no channel. It matches nothing, in
+ * every release. */
+#define CHANNEL_RULES_NONE "[]"
+
+/* Like access_channel_next(), but skips CHANNEL_RULES_NONE. */
+static inline bool channel_rules_next(struct reader *r, struct slice *pattern)
+{
+    while (access_channel_next(r, pattern))
+        if (!slice_equal(*pattern, slice_str(CHANNEL_RULES_NONE)))
+            return true;
+    return false;
+}
+
 /* Returns true if `h` may use the channel `name`. As in Redis, a pattern of
  * PSUBSCRIBE (`is_pattern`) must equal one of the user's. */
 bool channel_rules_allow(const struct holder *h, struct slice name,

@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+#include "proto/auth/channel_rules.h"
 #include "proto/auth/command_rules.h"
 #include "proto/call/eval.h"
 
@@ -49,7 +50,7 @@ struct rights {
     atomic_uint owners;
     unsigned level;
     struct buf bytes;
-    bool guarded; /* by `bytes` */
+    bool guarded, has_users; /* by `bytes` */
     struct access access;
     struct holder *holders;  /* parallel to access.users */
     /* built-in roles, other roles, then per-user and merged sets */
@@ -292,6 +293,7 @@ enum status rights_new_with_default(struct slice document, struct slice hash,
         return st;
     }
     t->guarded = a->guarded;
+    t->has_users = a->n_users;
     add_default(&t->access, hash);
     t->holders = xcalloc(a->n_users + 1, sizeof *t->holders);
     t->sets = xcalloc(ACCESS_BUILTIN_ROLES + a->n_roles + a->n_users +
@@ -336,8 +338,10 @@ static bool names_command(const struct access_user *u, const char *name)
 static unsigned channel_rights_of(const struct holder *h)
 {
     unsigned rights = h->user->own | h->rights;
+    struct reader r = reader_of(h->user->rules.bytes);
+    struct slice first;
 
-    if (!h->has_channel_rules && !access_user_has_all_channels(h->user))
+    if (!channel_rules_next(&r, &first))
         return 0;
     for (unsigned i = 0; i < h->n_sets; i++)
         rights |= (h->sets[i]->of[READS].n ? RIGHT_READ : 0) |
@@ -398,6 +402,16 @@ const struct access *rights_access(const struct rights *t)
 bool rights_is_guarded(const struct rights *t)
 {
     return t->guarded;
+}
+
+bool rights_has_users(const struct rights *t)
+{
+    return t->has_users;
+}
+
+void rights_require_login(struct rights *t)
+{
+    t->access.guarded = true;
 }
 
 struct slice rights_bytes(const struct rights *t)
@@ -504,37 +518,48 @@ struct slice rights_span(struct slice begin, struct slice end)
     return slice_of(begin.data, n);
 }
 
-static bool loses(const struct holder *before, const struct holder *now,
-                  const char *command)
-{
-    const struct command_row *row =
-        command_row_find(slice_str(command), slice_of("", 0));
-
-    return command_set_has(now->denied, row) &&
-           !(before->denied && command_set_has(before->denied, row));
-}
-
-bool rights_keep_reads(const struct holder *before, const struct holder *now)
+static bool keeps_keys(const struct holder *before, const struct holder *now,
+                       enum right right)
 {
     struct slice key;
 
-    /* A watch counts as these commands (denials.c). */
-    if (now->denied &&
-        (loses(before, now, "get") || loses(before, now, "scan")))
-        return false;
-    if (before->rights & RIGHT_READ || now->rights & RIGHT_READ)
-        return now->rights & RIGHT_READ;
     for (unsigned i = 0; i < before->n_sets; i++) {
-        const struct grants *g = &before->sets[i]->of[READS];
+        const struct grants *g = &before->sets[i]->of[right == RIGHT_WRITE];
         for (unsigned k = 0; k < g->n; k++)
-            if (!rights_cover(now, RIGHT_READ, g->v[k].keyspace,
-                              g->v[k].prefix))
+            if (!rights_cover(now, right, g->v[k].keyspace, g->v[k].prefix))
                 return false;
     }
-    for (struct reader r = {0}; next_exact(before, RIGHT_READ, &r, &key);)
-        if (!rights_cover_key(now, RIGHT_READ, RIGHTS_NO_KEYSPACE, key))
+    for (struct reader r = {0}; next_exact(before, right, &r, &key);)
+        if (!rights_cover_key(now, right, RIGHTS_NO_KEYSPACE, key))
             return false;
     return true;
+}
+
+static bool keeps_channels(const struct holder *before,
+                           const struct holder *now)
+{
+    struct slice pattern;
+
+    if (before->channel_rights & ~now->channel_rights)
+        return false;
+    if (!before->has_channel_rules)
+        return !now->has_channel_rules;
+    for (struct reader r = reader_of(before->user->rules.bytes);
+         channel_rules_next(&r, &pattern);)
+        if (!channel_rules_allow(now, pattern, true))
+            return false;
+    return true;
+}
+
+bool rights_keep_all(const struct holder *before, const struct holder *now)
+{
+    for (size_t i = 0; now->denied && i < ARRAY_LEN(now->denied->bits); i++)
+        if (now->denied->bits[i] &
+            ~(before->denied ? before->denied->bits[i] : 0))
+            return false;
+    return !(before->rights & ~now->rights) && keeps_channels(before, now) &&
+           keeps_keys(before, now, RIGHT_READ) &&
+           keeps_keys(before, now, RIGHT_WRITE);
 }
 
 /* ---- scripts ---- */

@@ -64,6 +64,10 @@ MUST_CHECK enum status rights_new_with_default(struct slice document,
                                                struct rights **out);
 /* Returns true if the document itself requires a login. */
 bool rights_is_guarded(const struct rights *t);
+/* Returns true if the document itself has users. */
+bool rights_has_users(const struct rights *t);
+/* Requires a login, whatever the document says. Call it before sharing `t`. */
+void rights_require_login(struct rights *t);
 /* Enables the rules that need the feature level `level`: exact keys, and
  * grants of channels. A new table has level 0. Call it before sharing `t`. */
 void rights_set_level(struct rights *t, unsigned level);
@@ -88,9 +92,9 @@ bool rights_cover_key(const struct holder *h, enum right right,
 /* Returns the longest prefix of `begin` shared by all keys in [begin, end). An
  * empty `end` means no upper bound. */
 struct slice rights_span(struct slice begin, struct slice end);
-/* Returns true if `now` may read every key that `before` may. The two can
- * belong to different tables. */
-bool rights_keep_reads(const struct holder *before, const struct holder *now);
+/* Returns true if `now` has every right, key, command and channel of `before`.
+ * The two can belong to different tables. */
+bool rights_keep_all(const struct holder *before, const struct holder *now);
 
 /* The result of a permission check: which right is missing. */
 enum lack {

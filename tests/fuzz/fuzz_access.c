@@ -31,7 +31,7 @@ static bool document(struct slice in)
     must(!in.size || slice_equal(in, buf_slice(&again)));
     for (unsigned i = 0; i < a->n_users; i++) {
         const struct holder *h = rights_holder(t, a->users[i].name);
-        must(h && rights_keep_reads(h, h));
+        must(h && rights_keep_all(h, h));
         admin |= !a->users[i].disabled && h->rights & RIGHT_ADMIN;
     }
     users = a->n_users;

@@ -5,6 +5,7 @@
 #include "client/cli/options.h"
 #include "client/cli/password.h"
 #include "client/cli/report.h"
+#include "proto/auth/command_rules.h"
 #include "proto/auth/login.h"
 #include "rpc/tls/secret.h"
 #include "rpc/types.h"
@@ -14,7 +15,7 @@ enum { KEY_REQUESTS = 310, KEY_BYTES, KEY_CONNECTIONS };
 
 enum verb {
     ADD, REMOVE, PASSWORD, ENABLE, DISABLE, GRANT, REVOKE, LIMIT, LIST, SHOW,
-    WHOAMI, TOKEN_CREATE, TOKEN_REVOKE, TOKEN_LIST, VERBS,
+    WHOAMI, ANONYMOUS, TOKEN_CREATE, TOKEN_REVOKE, TOKEN_LIST, VERBS,
 };
 
 static const struct {
@@ -34,6 +35,7 @@ static const struct {
     [LIST] = {"list", 0, 0, "nothing"},
     [SHOW] = {"show", 1, 1, "NAME"},
     [WHOAMI] = {"whoami", 0, 0, "nothing"},
+    [ANONYMOUS] = {"allow-anonymous", 0, 0, "nothing"},
     [TOKEN_CREATE] = {"create", 2, 2, "USER LABEL"},
     [TOKEN_REVOKE] = {"revoke", 2, 2, "USER LABEL"},
     [TOKEN_LIST] = {"list", 0, 1, "at most one USER"},
@@ -52,7 +54,7 @@ struct user_args {
     const char *roles[ACCESS_USER_ROLES_MAX]; /* for `token`: the label */
     unsigned n_roles;
     const char *new_file;
-    bool role_given, no_password, keep;
+    bool role_given, no_password, keep, lift_denials;
     uint64_t ttl, expires;
     struct limit_option requests, bytes, connections;
     char hash[ACCESS_HASH_MAX + 1]; /* new password's hash, or "" */
@@ -125,6 +127,7 @@ static void check_args(const struct user_args *a, struct argp_state *state)
     if ((a->role_given && a->verb != ADD) || (a->keep && a->verb != PASSWORD) ||
         ((a->new_file || a->no_password) && !sets) ||
         (limits && a->verb != ADD && a->verb != LIMIT) ||
+        (a->lift_denials && a->verb != REVOKE) ||
         (a->ttl && a->verb != TOKEN_CREATE))
         argp_error(state, "one of the options does not apply to %s",
                    verbs[a->verb].name);
@@ -146,6 +149,8 @@ static const struct option_row user_rows[] = {
      "a certificate"},
     {"keep", NULL, OPTION_FLAG(user_args, keep),
      "With password: keep the old passwords valid as well"},
+    {"lift-denials", NULL, OPTION_FLAG(user_args, lift_denials),
+     "With revoke: accept that the user gains commands that the roles deny"},
     {"requests", "N", OPTION_CASE(KEY_REQUESTS),
      "With add and limit: requests per second on each node, or none"},
     {"bytes", "SIZE", OPTION_CASE(KEY_BYTES),
@@ -298,6 +303,28 @@ static const char *edit(struct access_user *u, const struct user_args *a)
     }
 }
 
+/* Returns true if `before` loses a role that grants something, and `after` is
+ * allowed a command that such a role denies. */
+static bool lifts_denial(const struct access *all,
+                         const struct access_user *before,
+                         const struct access_user *after)
+{
+    struct command_set kept = command_rules_denied(after->commands), lost = {0};
+
+    for (unsigned i = 0; i < before->n_roles; i++) {
+        const struct access_role *r = access_role_find(all, before->roles[i]);
+        const struct command_set its = command_rules_denied(r->commands);
+        const bool stays = access_user_has_role(after, r->name);
+        for (size_t k = 0; k < ARRAY_LEN(its.bits); k++)
+            if (stays || r->rights || r->rules.n)
+                (stays ? &kept : &lost)->bits[k] |= its.bits[k];
+    }
+    for (size_t k = 0; k < ARRAY_LEN(lost.bits); k++)
+        if (lost.bits[k] & ~kept.bits[k])
+            return true;
+    return false;
+}
+
 static int plan(struct cli *cli, const struct users *all,
                 struct users_change *c, struct buf *body)
 {
@@ -330,8 +357,24 @@ static int plan(struct cli *cli, const struct users *all,
         return cli_error(cli, takes_away ? EXIT_NOT_FOUND : EXIT_REFUSED,
                          "%s: %s%s", c->what, takes_away ? "" : "refused: ",
                          fault);
+    if (a->verb == REVOKE && !a->lift_denials &&
+        lifts_denial(&all->access, before, &u))
+        return cli_error(cli, EXIT_REFUSED, "%s: refused: the user would gain "
+                         "commands that the role denies: first grant a role "
+                         "that denies them, or add --lift-denials", c->what);
     access_user_encode(&u, body);
     return 0;
+}
+
+static int plan_anonymous(struct cli *cli, const struct users *all,
+                          struct users_change *c, struct buf *body)
+{
+    buf_u8(body, 0);
+    return all->survey.map->level >= LEVEL_OF_REQUIRED_LOGINS
+               ? 0
+               : cli_error(cli, EXIT_REFUSED, "%s: refused: below feature "
+                           "level 11, it suffices to remove requirepass",
+                           c->what);
 }
 
 /* ---- execution ---- */
@@ -386,6 +429,14 @@ static int change(struct cli *cli, struct user_args *a)
                                    : users_done(cli, &c);
 }
 
+static int allow_anonymous(struct cli *cli)
+{
+    struct users_change c = {.what = "user allow-anonymous",
+                             .plan = plan_anonymous, .kind = ACCESS_LOGINS};
+
+    return users_change(cli, &c) ?: users_done(cli, &c);
+}
+
 static int print_identity(struct cli *cli, const struct ask *a)
 {
     struct auth_reply m = {.status = a->status};
@@ -434,7 +485,7 @@ int cmd_user(struct cli *cli, int argc, char **argv)
     static const struct argp argp = {
         user_options, take,
         "add|remove|password|enable|disable NAME\ngrant|revoke NAME ROLE...\n"
-        "limit|show NAME\nlist|whoami",
+        "limit|show NAME\nlist|whoami|allow-anonymous",
         "Manage the cluster's users. Once a user exists, every client must log "
         "in, so the first user must be an admin: coatcheck user add NAME "
         "--role admin\v"
@@ -442,7 +493,10 @@ int cmd_user(struct cli *cli, int argc, char **argv)
         "role --help`. The command returns after every reachable node has "
         "applied the change. Removing or disabling a user closes their "
         "connections. The last enabled admin cannot be removed or disabled. "
-        "Requests above a user's limits are delayed, and then refused.",
+        "Requests above a user's limits are delayed, and then refused.\n\n"
+        "A cluster without users requires a login once a node has had "
+        "requirepass. allow-anonymous ends that; then restart each node "
+        "without the setting.",
         cli_common, NULL, NULL};
     struct user_args a = {0};
 
@@ -450,6 +504,8 @@ int cmd_user(struct cli *cli, int argc, char **argv)
         return EXIT_USAGE;
     if (a.verb == WHOAMI)
         return whoami(cli);
+    if (a.verb == ANONYMOUS)
+        return allow_anonymous(cli);
     return a.verb == LIST || a.verb == SHOW ? user_list(cli, a.name)
                                             : change(cli, &a);
 }

@@ -109,6 +109,9 @@ static int plan(struct cli *cli, const struct users *u,
         warn_of_channel_rules(cli, &all);
     if (u->survey.map->level < LEVEL_OF_EXACT_KEYS)
         warn_of_grants(cli, &all);
+    if (all.guarded && !own->guarded && !all.n_users)
+        fprintf(cli->err, "coatcheck: restore: warning: the backup requires a "
+                "login and has no users: restart the nodes with requirepass\n");
     buf_u32(body, g->m->next_keyspace);
     buf_u32(body, g->m->next_together);
     access_encode(&all, body);

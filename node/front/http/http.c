@@ -141,7 +141,7 @@ static void check_output(struct exchange *x, void *arg UNUSED)
     bool streams = x->phase == PHASE_STREAMING || x->phase == PHASE_STALLED;
     /* Streams, and requests of a console session, must be aborted here when
      * their login ends. Other requests need no check: their in-process
-     * connection closes if the user is removed. */
+     * connection has a copy of the login, which ends too. */
     bool follows_login = streams || (has_handler(x) && x->session);
     bool unsent = conn_pending(x->conn);
     uint64_t sent = conn_sent(x->conn);

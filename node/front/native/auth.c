@@ -2,11 +2,13 @@
  *
  * Reading pauses during a login, so pipelined requests run as the new user. A
  * connection is dismissed if its login ends, or if it has watches and loses
- * read rights. It then starts no new request, receives its pending replies but
+ * any right. It then starts no new request, receives its pending replies but
  * no watch events, and is closed. The client library reconnects with the rights
- * that remain. */
+ * that remain. Its waits for keys and locks are woken when their polls expire,
+ * so that the library repeats the command itself, which is checked. */
 #include "node/front/logins.h"
 #include "node/front/native/native.h"
+#include "proto/op/await.h"
 #include "rpc/types.h"
 
 static struct client *client_of(struct login_context *p)
@@ -60,11 +62,14 @@ static void on_news(struct login_context *p, enum login_change news)
 {
     struct client *c = client_of(p);
 
+    if (news == LOGIN_NARROWED)
+        c->wakes_until =
+            instant_add(node_now(), MS(UINT64_C(3) * AWAIT_CLIENT_MS));
     if (news == LOGIN_CROWDED)
         conn_close(c->conn, STATUS_BUSY,
                    "too many connections have not logged in");
     else if (news == LOGIN_ENDED || news == LOGIN_OVER_LIMIT ||
-             (news == LOGIN_READS_LESS && c->watches))
+             (news == LOGIN_NARROWED && c->watches))
         native_dismiss(c);
     else
         limit(c);

@@ -532,6 +532,7 @@ static void on_close(struct conn *conn, enum status why, const char *detail)
     native_forget_held(c);
     native_forget_keys(c);
     c->under_way = c->waits = c->watches = c->asked = 0;
+    c->wakes_until = (instant){0};
     c->paused = c->ending = c->refused = c->dismissed = false;
     c->next_free = d->free_head;
     d->free_head = c->place + 1;

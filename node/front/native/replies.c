@@ -143,6 +143,11 @@ void native_reply(struct loop *l, const struct effect *e)
     if (e->reply.op == OP_AWAIT && c->waits)
         c->waits--;
     native_note_reply(c, e);
+    if (e->reply.op == OP_AWAIT && e->reply.reply.status == STATUS_TIMEOUT &&
+        !instant_reached(node_now(), c->wakes_until)) {
+        instead.reply.reply.status = STATUS_OK;
+        e = &instead;
+    }
     /* Clear expire_at in the reply to a read-only Redis command. There it
      * carries internal hit and miss counts (call/lookups.h), which clients must
      * not see. */

@@ -43,14 +43,15 @@ static enum status check_level(const struct machine *m,
                : STATUS_OK;
 }
 
-/* Only a primary changes users, but nodes must be able to join and to repair
- * the document in any role. A new standby may protect itself until it has
- * loaded the primary's users. */
+/* Only a primary changes users, but nodes must be able to join, to repair the
+ * document and to require logins in any role. A new standby may protect itself
+ * until it has loaded the primary's users. */
 static bool role_allows(const struct cluster_map *map,
                         enum access_change_kind kind)
 {
     return map->role.kind == CLUSTER_PRIMARY || map->restoring ||
-           kind == ACCESS_TICKET || kind == ACCESS_REPLACE;
+           kind == ACCESS_TICKET || kind == ACCESS_REPLACE ||
+           kind == ACCESS_LOGINS;
 }
 
 void machine_access(struct doing *d, const struct operation *o,

@@ -106,6 +106,9 @@ static void put_users(struct cluster_map *map, struct slice own_bytes,
     buf_clear(out);
     /* After its founding, a cluster may have yet to log its initial admin. */
     own.guarded |= own.epoch != map->access_epoch;
+    /* A primary with only `requirepass` has no login to replace ours with. */
+    same |= map->level >= LEVEL_OF_REQUIRED_LOGINS && own.n_users &&
+            !primary->n_users;
     if (!same && (primary->guarded || !own.guarded)) {
         skip_used_epochs(map, primary);
         primary->epoch = map->access_epoch = ++map->epoch;

@@ -4,29 +4,100 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "node/shell/frontends.h"
+#include "node/shell/libraries.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
 #include "node/shell/security/initial_admin.h"
 #include "node/shell/threads/main_loop.h"
+#include "proto/auth/access_change.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
 #include "rpc/tls/secret.h"
 
-enum { FILE_LEVEL = 1, SAVE_AGAIN_TICKS = 100 };
+enum { FILE_LEVEL = 1, SAVE_AGAIN_TICKS = 100, WARN_AGAIN_TICKS = 600 };
+enum { RECORD_AGAIN_TICKS = 3, RECORD_MS = 1000 };
 static const char name[] = "access"; /* file name and magic string */
+static const char mark[] = "logins";
 
-static bool is_unknown(const struct rights *t, uint64_t access_epoch)
+/* A marked node knew the users, and expects the newer document. */
+static bool is_unknown(const struct node *n, const struct rights *t,
+                       uint64_t access_epoch)
 {
-    return !rights_is_guarded(t) && rights_access(t)->epoch < access_epoch;
+    return !rights_is_guarded(t) && !n->logins_marked &&
+           rights_access(t)->epoch < access_epoch;
 }
 
 static enum status build(const struct node *n, struct slice document,
                          struct rights **out)
 {
-    return rights_new_with_default(document, slice_str(n->requirepass_hash),
-                                   out);
+    const enum status st =
+        rights_new_with_default(document, slice_str(n->requirepass_hash), out);
+
+    if (st == STATUS_OK && n->logins_marked)
+        rights_require_login(*out);
+    return st;
+}
+
+/* ---- remembering that logins are required ---- */
+
+static bool use_mark(const struct node *n, int (*use)(const char *path))
+{
+    char path[sizeof n->dir.path + sizeof mark];
+
+    snprintf(path, sizeof path, "%s/%s", n->dir.path, mark);
+    return !use(path);
+}
+
+static int find_file(const char *path)
+{
+    return access(path, F_OK);
+}
+
+static void mark_logins(struct node *n, const struct cluster_map *map)
+{
+    static const char text[] = "This node requires a login. It removes this "
+                               "file once the cluster has recorded that.\n";
+    const struct rights *t = n->loops[0].rights;
+
+    if (!n->o.requirepass[0] || map->level < LEVEL_OF_REQUIRED_LOGINS ||
+        n->logins_marked || n->logins_recorded || rights_is_guarded(t) ||
+        is_unknown(n, t, map->access_epoch))
+        return;
+    n->logins_marked = true;
+    if (file_replace(n->dir.path, mark, slice_str(text)) != STATUS_OK)
+        log_warn("mark_not_kept", "path=%s/%s", n->dir.path, mark);
+}
+
+/* Call when `t` has been saved. */
+static void unmark_logins(struct node *n, const struct rights *t)
+{
+    if (!rights_is_guarded(t) || n->users_unsaved)
+        return;
+    if (n->logins_marked)
+        use_mark(n, unlink);
+    n->logins_marked = false;
+    n->logins_recorded = true;
+}
+
+/* The reply is dropped, as it names no request for libraries. */
+static void record_logins(struct loop *l)
+{
+    const struct access_change c = {
+        ACCESS_LOGINS, rights_access(l->rights)->epoch, slice_str("\1")};
+    const instant now = node_now();
+    struct request q = {.from = {.conn = LIBRARIES_CONN},
+                        .operation = {.op = OP_ACCESS, .key = slice_str("-")},
+                        .deadline = instant_add(now, MS(RECORD_MS))};
+    struct buf value = {0};
+
+    access_change_encode(&c, &value);
+    q.operation.value = buf_slice(&value);
+    loop_step(
+        l, &(struct event){.type = EVENT_REQUEST, .now = now, .request = &q});
+    buf_release(&value);
 }
 
 /* ---- publishing to the loops ---- */
@@ -72,13 +143,14 @@ static void run_follow(struct loop *first, void *arg)
     struct rights *t;
 
     n->access_epoch = c->map->access_epoch;
-    if (is_unknown(first->rights, n->access_epoch) == first->rights_unknown &&
-        rights_level(first->rights) == c->map->level)
+    mark_logins(n, c->map);
+    if (rights_level(first->rights) == c->map->level &&
+        is_unknown(n, first->rights, n->access_epoch) == first->rights_unknown)
         return;
     if (build(n, rights_bytes(first->rights), &t) != STATUS_OK)
         node_die("users", "cannot copy the table");
     rights_set_level(t, c->map->level);
-    publish(n, t, is_unknown(t, n->access_epoch));
+    publish(n, t, is_unknown(n, t, n->access_epoch));
     rights_free(t);
 }
 
@@ -117,9 +189,10 @@ void users_save(struct node *n)
               a->n_users, a->n_roles);
     /* Publish before saving, so that a revocation does not wait for the
      * disk. */
-    publish(n, t, is_unknown(t, n->access_epoch));
+    publish(n, t, is_unknown(n, t, n->access_epoch));
     post_flush(&n->loops[0]);
     keep(n);
+    unmark_logins(n, t);
     rights_free(t);
 }
 
@@ -138,7 +211,7 @@ static enum status enter(struct node *n, const struct cluster_map *map)
                  "the cluster was formed without users, and is open");
     if (build(n, slice_of("", 0), &none) != STATUS_OK)
         node_die("users", "cannot create an empty table");
-    publish(n, none, is_unknown(none, map->access_epoch));
+    publish(n, none, is_unknown(n, none, map->access_epoch));
     rights_free(none);
     return STATUS_OK;
 }
@@ -160,8 +233,19 @@ enum status users_enter(struct node *n, const struct cluster_map *map)
 
 void users_tick(struct node *n)
 {
-    if (n->users_unsaved && n->loops[0].ticks % SAVE_AGAIN_TICKS == 0)
+    struct loop *l = &n->loops[0];
+    const struct access *a = rights_access(l->rights);
+
+    if (n->users_unsaved && l->ticks % SAVE_AGAIN_TICKS == 0)
         keep(n);
+    if (!l->shard || l->closing)
+        return;
+    if (a->guarded && !a->n_users && l->ticks % WARN_AGAIN_TICKS == 1)
+        log_error("no_login_possible", "why=\"%s\"", USERS_NO_LOGIN);
+    mark_logins(n, shard_map(l->shard));
+    unmark_logins(n, l->rights);
+    if (n->logins_marked && l->ticks % RECORD_AGAIN_TICKS == 0)
+        record_logins(l);
 }
 
 static enum status unseal(const struct node *n, const struct buf *bytes,
@@ -214,6 +298,7 @@ enum status users_open(struct node *n, char *error)
     if (n->o.requirepass[0] &&
         secret_hash(slice_str(n->o.requirepass), n->requirepass_hash))
         node_die("users", "there is not enough memory to hash requirepass");
+    n->logins_marked = use_mark(n, find_file);
     if (n->dir.init == INIT_STATE_ACTIVE)
         st = file_recall(n->dir.path, name, check, n, &bytes);
     if (st == STATUS_OK)
@@ -239,7 +324,7 @@ enum status users_open(struct node *n, char *error)
         rights_free(l->rights);
         l->rights = rights_ref(t);
         l->rights_unknown = n->dir.init == INIT_STATE_ACTIVE &&
-                            is_unknown(l->rights, n->access_epoch);
+                            is_unknown(n, l->rights, n->access_epoch);
     }
     rights_free(t);
     return STATUS_OK;

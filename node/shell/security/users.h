@@ -14,6 +14,11 @@
  * as its only user. The setting `requirepass` adds the user `default` to every
  * table of this node, but never to the document.
  *
+ * From LEVEL_OF_REQUIRED_LOGINS, a node with `requirepass` has the cluster
+ * record that a login is required, so that losing the setting opens nothing.
+ * Until then, its file `logins` says so. It asks only once per start, or no
+ * command could end the requirement.
+ *
  * Call users_save() and users_tick() on loop 0, the rest on the main loop. */
 #ifndef NODE_SHELL_SECURITY_USERS_H
 #define NODE_SHELL_SECURITY_USERS_H
@@ -21,6 +26,10 @@
 #include "proto/map/map.h"
 
 struct node;
+
+#define USERS_NO_LOGIN                                                         \
+    "the cluster requires a login and has no users: restart this node with "   \
+    "requirepass"
 
 /* Loads the `access` file. Call when the loops exist but do not run yet. A
  * damaged file is fetched again from the cluster. Fails with WRONG_VERSION or
@@ -35,7 +44,8 @@ MUST_CHECK enum status users_enter(struct node *n,
 void users_follow_map(struct node *n, const struct cluster_map *map);
 /* Enforces and saves the shard's new users and roles (EFFECT_ACCESS_SAVE). */
 void users_save(struct node *n);
-/* Retries a failed save. Call every 100 ms. */
+/* Retries a failed save, and has required logins recorded. Call every
+ * 100 ms. */
 void users_tick(struct node *n);
 
 #endif

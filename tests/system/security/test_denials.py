@@ -138,8 +138,8 @@ def denials_reach_open_connections_and_admins():
         done(c, "role", "grant", "safe", "--commands", "-set -@blocking")
         denied(queued.ask("EXEC"), "set")
         denied(queued.ask("FLUSHDB"), "flushdb")
-        root.ask("RPUSH", "l", "x")
         expect(is_error(blocked.read(), "NOPERM"), "BLPOP is denied")
+        root.ask("RPUSH", "l", "x")
         same(root.pipeline([["LLEN", "l"], ["GET", "k"]]), [1, None])
         expect(b"role:safe(-flushdb,-set,-@blocking)" in
                root.ask("ACL", "LIST")[0], "ACL LIST shows the role's rules")

@@ -110,6 +110,7 @@ static void discard(struct pooled *c)
     TAILQ_REMOVE(&c->pool->clients, c, link);
     c->pool->count--;
     c->pool = NULL;
+    login_context_end(&c->login);
     coat_client_close(c->client.library, on_closed, c);
 }
 
@@ -136,8 +137,7 @@ static bool waits_for_transaction(const struct pooled *c, instant now)
 }
 
 /* Suspends timeouts during long transactions, ends overdue waits, and closes
- * idle clients. An unused client is also closed after a disconnect, as its
- * login may be invalid. */
+ * idle clients, at once if their login has ended. */
 static void tick(void *state)
 {
     struct pool *pool = state;
@@ -147,16 +147,13 @@ static void tick(void *state)
 
     pool->ticked = now;
     for (struct pooled *c = TAILQ_FIRST(&pool->clients); c; c = next) {
-        struct coat_counters counters;
         next = TAILQ_NEXT(c, link);
         if (waits_for_transaction(c, now))
             embedded_client_postpone(c->client.library, passed);
-        coat_client_counters(c->client.library, &counters);
         kv_backlog_expire(&c->waiting, now,
                           "timed out waiting for earlier requests of this user "
                           "and host");
-        if (is_unused(c) &&
-            (++c->idle_ticks > IDLE_TICKS || counters.disconnects))
+        if (is_unused(c) && (++c->idle_ticks > IDLE_TICKS || !c->login.who))
             discard(c);
     }
     kv_backlog_expire(&pool->waiting, now,
@@ -230,7 +227,7 @@ static struct pooled *add(struct pool *pool, const struct login_context *login,
     c = xcalloc(1, sizeof *c);
     TAILQ_INIT(&c->waiting);
     c->pool = pool;
-    c->login = *login;
+    login_context_copy(&c->login, login);
     c->host_size = colon ? (size_t)(colon - address) + 1 : strlen(address);
     snprintf(c->login.from, sizeof c->login.from, "%.*s0", (int)c->host_size,
              address);

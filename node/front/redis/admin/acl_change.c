@@ -330,15 +330,19 @@ static void begin(struct acl_job *j)
 static void start(struct redis_cmd *cmd, const struct redis_args *a,
                   bool removes)
 {
-    char text[100];
+    char text[140];
     struct acl_job *j;
 
-    for (uint32_t i = 2; i < (removes ? a->n : 3); i++)
-        if (!access_name_fits(redis_arg(a, i))) {
-            snprintf(text, sizeof text, "ERR %s", access_name_rule);
+    for (uint32_t i = 2; i < (removes ? a->n : 3); i++) {
+        const bool stays = removes && slice_equal(redis_arg(a, i), slice_str(
+                                          RIGHTS_DEFAULT_USER));
+        if (stays || !access_name_fits(redis_arg(a, i))) {
+            snprintf(text, sizeof text, "ERR %s",
+                     stays ? authorize_default_stays : access_name_rule);
             redis_fail(cmd, text);
             return;
         }
+    }
     j = xcalloc(1, sizeof *j);
     *j = (struct acl_job){.cmd = cmd, .removes = removes, .at = 2};
     LIST_INSERT_HEAD(&cmd->client->door->acl_jobs, j, next);

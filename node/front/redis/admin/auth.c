@@ -11,7 +11,6 @@
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/commands/multi.h"
 #include "node/front/redis/sentinel/sentinel.h"
-#include "node/front/redis/tracking/tracking.h"
 
 enum { ANONYMOUS_ARGS_MAX = 10 };
 
@@ -35,14 +34,12 @@ static void on_login_change(struct login_context *p, enum login_change news)
     if (news == LOGIN_CROWDED)
         conn_close(c->conn, STATUS_BUSY,
                    "too many connections have not logged in");
-    /* Disconnect a subscriber that has lost its login or a channel. It sends no
-     * commands, and would never learn that its messages have stopped. */
-    else if (news == LOGIN_ENDED || !redis_may_keep_subscriptions(c))
+    else if (news == LOGIN_ENDED)
         redis_farewell(c, NULL);
     else if (news == LOGIN_OVER_LIMIT && !redis_multi_is_replying(c))
         redis_pipeline_close(c);
-    else if (c->tracker && news == LOGIN_READS_LESS)
-        redis_tracking_rights_changed(c);
+    else if (news == LOGIN_NARROWED || !p->who)
+        redis_recheck_client(c);
 }
 
 void redis_pass_begin(struct redis_client *c)

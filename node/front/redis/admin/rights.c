@@ -3,7 +3,9 @@
 
 #include "node/front/audit.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/block.h"
 #include "node/front/redis/sentinel/sentinel.h"
+#include "node/front/redis/tracking/tracking.h"
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/denials.h"
 #include "proto/base/glob.h"
@@ -234,25 +236,71 @@ static uint32_t denied_channel(const struct holder *h,
     return 0;
 }
 
-bool redis_may_keep_subscriptions(const struct redis_client *c)
+/* ---- commands that wait or stream ---- */
+
+/* Checks a command like a new one. `argument` is NULL if it takes none. */
+static bool is_refused(struct redis_client *c, const char *name,
+                       const struct slice *argument)
 {
+    const uint32_t at = (uint32_t)strlen(name);
+    struct resp_arg args[] = {{0, at}, {at, 0}};
+    struct resp_parser parser = {.args = args, .n_args = argument ? 2 : 1};
+    const struct redis_args a = {&parser, parser.n_args};
+    struct buf words = {0};
+    char text[240];
+    bool refused;
+
+    buf_append(&words, name, at);
+    if (argument)
+        buf_append(&words, argument->data, argument->size);
+    args[1].size = (uint32_t)words.size - at;
+    parser.base = words.data;
+    refused = redis_refusal(c, redis_command_of(&a), &a, text, sizeof text);
+    buf_release(&words);
+    return refused;
+}
+
+static bool loses_subscription(struct redis_client *c)
+{
+    static const char *const names[SPACES] = {[SPACE_CHANNELS] = "subscribe",
+                                              [SPACE_PATTERNS] = "psubscribe",
+                                              [SPACE_SHARDS] = "ssubscribe"};
     const struct holder *h = c->pass.who;
     const struct subscription *s;
 
-    if (!h)
-        return !c->subscriber.all || redis_sentinel_is_open(c);
-    if (redis_is_sentinel(c))
-        return true;
-    if (c->pass.lost_channels && !(h->rights & RIGHT_READ))
-        return !c->subscriber.all;
-    if (!h->has_channel_rules)
+    /* PSUBSCRIBE needs no right, but this user would never get a message. */
+    if (h && h->user && !redis_is_sentinel(c) &&
+        (h->has_channel_rules || access_user_has_all_channels(h->user)) &&
+        rights_level(c->door->l->rights) >= LEVEL_OF_CHANNEL_GRANTS &&
+        !(h->channel_rights & RIGHT_READ) &&
+        !LIST_EMPTY(&c->subscriber.to[SPACE_PATTERNS]))
         return true;
     for (unsigned space = 0; space < SPACES; space++)
-        LIST_FOREACH(s, &c->subscriber.to[space], in_subscriber)
-            if (!channel_rules_allow_subscription(h, channel_name(s->channel),
-                                                  space == SPACE_PATTERNS))
-                return false;
-    return true;
+        LIST_FOREACH(s, &c->subscriber.to[space], in_subscriber) {
+            const struct slice name = channel_name(s->channel);
+            if (is_refused(c, names[space], &name))
+                return true;
+        }
+    return false;
+}
+
+void redis_recheck_client(struct redis_client *c)
+{
+    const struct slice tracking = slice_str("tracking");
+
+    if (c->ending || conn_closing(c->conn) || rights_allow_all(c->pass.who))
+        return;
+    redis_block_recheck(c);
+    /* Disconnect a client that only listens. It sends no commands, and would
+     * never learn that its messages have stopped. */
+    if (redis_is_monitor(c) && is_refused(c, "monitor", NULL))
+        redis_farewell(c, "NOPERM this user has no permissions to run the "
+                          "'monitor' command");
+    else if (loses_subscription(c) ||
+             (c->tracker && c->pass.who && is_refused(c, "client", &tracking)))
+        redis_farewell(c, NULL);
+    else if (c->tracker)
+        redis_tracking_rights_changed(c);
 }
 
 /* ---- the whole check ---- */

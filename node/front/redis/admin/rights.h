@@ -25,9 +25,9 @@ const char *redis_deny(struct redis_client *c, const char *name, char *text,
 /* Checks the command rules again before an attempt of a command on keys, which
  * may have waited since they changed. The user must have denials. */
 MUST_CHECK enum status redis_recheck(struct redis_cmd *cmd);
-/* Returns false if the client has a subscription that its channel rules deny,
- * or has one and has lost its login or its grants of channels. */
-bool redis_may_keep_subscriptions(const struct redis_client *c);
+/* Checks the client's blocked command, subscriptions, MONITOR and tracking like
+ * new commands, and ends those that are refused. May disconnect the client. */
+void redis_recheck_client(struct redis_client *c);
 /* Audits the command if it is FLUSHDB or FLUSHALL. */
 void redis_audit_flush(const struct redis_client *c,
                        const struct redis_command *what, bool allowed);

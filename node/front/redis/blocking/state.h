@@ -19,7 +19,9 @@ enum {
 };
 
 enum phase { PHASE_ENDS, PHASE_TRYING, PHASE_WAITING, PHASE_TAKING };
-enum ending { ENDING_NONE, ENDING_TIMEOUT, ENDING_ERROR, ENDING_DROPPED };
+enum ending {
+    ENDING_NONE, ENDING_TIMEOUT, ENDING_ERROR, ENDING_DROPPED, ENDING_DENIED
+};
 
 /* How the current attempt proceeds. */
 enum method {

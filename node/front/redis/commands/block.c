@@ -57,6 +57,9 @@ static void end_empty(struct redis_block *b)
         redis_error(out, "UNBLOCKED client unblocked via CLIENT UNBLOCK");
     else if (b->ending == ENDING_DROPPED)
         redis_error(out, "NOGROUP the stream's keyspace was dropped");
+    else if (b->ending == ENDING_DENIED)
+        redis_status_error(out, cmd->client->pass.who ? STATUS_DENIED
+                                                      : STATUS_UNAUTHENTICATED);
     else
         redis_no_array(out, cmd->protocol);
     redis_end(cmd);
@@ -97,6 +100,24 @@ bool redis_block_end(struct redis_client *c, bool error)
     c->block->ending = error ? ENDING_ERROR : ENDING_TIMEOUT;
     block_schedule(c->block);
     return true;
+}
+
+void redis_block_recheck(struct redis_client *c)
+{
+    const struct redis_cmd *cmd = c->block ? c->block->cmd : NULL;
+    struct resp_parser kept = {0};
+    char text[240];
+
+    if (!cmd || c->block->ending || c->door->l->rights_unknown)
+        return;
+    kept.base = cmd->keep.data;
+    kept.args = (void *)cmd->keep.data; /* as redis_keep() lays them out */
+    kept.n_args = cmd->n_args;
+    if (!redis_refusal(c, cmd->what, &(struct redis_args){&kept, kept.n_args},
+                       text, sizeof text))
+        return;
+    c->block->ending = ENDING_DENIED;
+    redis_block_leave(c);
 }
 
 /* ---- waiting ---- */

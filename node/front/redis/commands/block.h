@@ -43,6 +43,8 @@ void redis_block_leave(struct redis_client *c);
 /* Unblocks the client with a timeout or an error. Returns false if it is not
  * blocked. */
 bool redis_block_end(struct redis_client *c, bool error);
+/* Ends the wait with an error if the client could not start the command now. */
+void redis_block_recheck(struct redis_client *c);
 
 /* Handles a leader's reply to the request to report data in a blocked command's
  * keys (OP_AWAIT). */

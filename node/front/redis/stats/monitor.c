@@ -12,7 +12,9 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/admin/rights.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "proto/auth/denials.h"
 #include "proto/base/log.h"
 
 enum {
@@ -148,13 +150,14 @@ void redis_monitor_end(struct redis_client *c)
         m->v[i] = m->v[--m->n];
 }
 
-/* Returns false if the monitor is closing. Disconnects a client that is no
- * longer an admin. */
+/* Returns false if the monitor is closing. It may have changed its user with
+ * AUTH, or lost a right while it was being registered. */
 static bool check_monitor(struct redis_client *c)
 {
-    if (!c->pass.who || !(c->pass.who->rights & RIGHT_ADMIN))
-        redis_farewell(c, "NOPERM this user has no permissions to run the "
-                          "'monitor' command");
+    if (!c->pass.who || !(c->pass.who->rights & RIGHT_ADMIN) ||
+        (c->pass.who->denied &&
+         denials_command(c->pass.who, slice_str("monitor"), slice_str(""))))
+        redis_recheck_client(c);
     return !c->ending && !conn_closing(c->conn);
 }
 

@@ -242,8 +242,8 @@ TEST(an_exact_key_grants_no_other)
     assert_false(eval_may_scan(&one.script, key));
     assert_int_equal(lack_for_watch(WATCH_KEY), LACK_NOTHING);
     assert_int_equal(lack_for_watch(WATCH_PREFIX), LACK_RANGE);
-    assert_true(rights_keep_reads(one.h, one.h));
-    assert_false(rights_keep_reads(one.h, user));
+    assert_true(rights_keep_all(one.h, one.h));
+    assert_false(rights_keep_all(one.h, user));
     /* The stored rule is for one keyspace, whose ID is never given. */
     stored = reader_of(one.h->user->rules.bytes);
     assert_true(reader_u32(&stored) > UINT32_MAX - 64);

@@ -49,9 +49,9 @@ TEST(any_list_can_deny)
         assert_int_equal(denials_in_script(&e, &name, 1, &user) != NULL, i < 2);
     }
     assert_null(rights_holder(t, slice_str("root"))->denied);
-    assert_true(rights_keep_reads(&before, h));
+    assert_true(rights_keep_all(&before, h));
     before.denied = NULL;
-    assert_false(rights_keep_reads(&before, h)); /* ends the user's watches */
+    assert_false(rights_keep_all(&before, h)); /* ends the user's watches */
     buf_release(&grants);
     rights_free(t);
 }

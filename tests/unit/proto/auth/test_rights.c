@@ -244,8 +244,8 @@ TEST(users_keep_their_roles_at_any_scale)
     buf_release(&document);
 }
 
-/* Breaks if a watch continues after its user has lost read access. */
-TEST(lost_read_access_is_detected)
+/* Breaks if a waiting request continues after its user has lost a key. */
+TEST(lost_access_is_detected)
 {
     unsigned kept = 0;
     struct drawn a, b;
@@ -259,14 +259,15 @@ TEST(lost_read_access_is_detected)
         for (unsigned r = 0; r < ROLES; r++)
             for (unsigned i = 0; i < a.n[r]; i++) {
                 const struct access_rule *rule = &a.rules[r][i];
-                all &= !(rule->rights & RIGHT_READ) ||
-                       naively(&b, RIGHT_READ,
-                               rule->all_keyspaces ? RIGHTS_NO_KEYSPACE
-                                                : rule->keyspace,
-                               rule->prefix, NULL);
+                for (enum right k = RIGHT_READ; k <= RIGHT_WRITE; k++)
+                    all &= !(rule->rights & k) ||
+                           naively(&b, k,
+                                   rule->all_keyspaces ? RIGHTS_NO_KEYSPACE
+                                                       : rule->keyspace,
+                                   rule->prefix, NULL);
             }
-        assert_int_equal(rights_keep_reads(a.holder, b.holder), all);
-        assert_false(rights_keep_reads(&rights_unrestricted, b.holder) &&
+        assert_int_equal(rights_keep_all(a.holder, b.holder), all);
+        assert_false(rights_keep_all(&rights_unrestricted, b.holder) &&
                      !(b.holder->rights & RIGHT_READ));
         kept += all;
         rights_free(a.table);

@@ -58,6 +58,25 @@ TEST(roles_are_granted_and_revoked)
     FAILS(1, "no such role", ADMIN("role", "remove", "r"));
 }
 
+/* Breaks if revoking a role gives a user a command that the role denied. */
+TEST(a_revoked_role_lifts_no_denial_unasked)
+{
+    MUST(ADMIN("role", "add", "mixed", "--read", "*/x", "--commands=-keys"));
+    MUST(ADMIN("role", "add", "denies", "--commands=-keys"));
+    MUST(ADMIN("user", "add", "mia", "--no-password", "--role", "mixed",
+               "--role", "reader"));
+    FAILS(4, "would gain", ADMIN("user", "revoke", "mia", "mixed"));
+    MUST(ADMIN("user", "grant", "mia", "denies"));
+    FAILS(4, "would gain", ADMIN("user", "revoke", "mia", "mixed", "denies"));
+    MUST(ADMIN("user", "revoke", "mia", "mixed"));
+    MUST(ADMIN("user", "revoke", "mia", "denies"));
+    MUST(ADMIN("user", "grant", "mia", "mixed"));
+    MUST(ADMIN("user", "revoke", "mia", "mixed", "--lift-denials"));
+    MUST(ADMIN("user", "remove", "mia"));
+    MUST(ADMIN("role", "remove", "mixed"));
+    MUST(ADMIN("role", "remove", "denies"));
+}
+
 /* Breaks if listings show secrets, ordinary users can manage themselves, or the
  * last admin can be removed. */
 TEST(users_and_tokens_are_listed)

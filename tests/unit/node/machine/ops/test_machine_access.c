@@ -108,6 +108,51 @@ TEST(limits_wait_for_their_level)
     rig_release(&r);
 }
 
+static enum status require_logins(uint8_t required)
+{
+    const struct access_change c = {ACCESS_LOGINS, r.m.map->access_epoch,
+                                    slice_of(&required, 1)};
+    struct buf value = {0};
+
+    access_change_encode(&c, &value);
+    return apply(&value)->status;
+}
+
+static bool is_guarded(void)
+{
+    struct access a;
+    bool guarded;
+
+    assert_int_equal(access_decode(buf_slice(&r.m.access), &a, NULL),
+                     STATUS_OK);
+    guarded = a.guarded;
+    access_release(&a);
+    return guarded;
+}
+
+/* Would break: replicas of two releases disagree; each node's request changes
+ * the users again; or a cluster with users is opened. */
+TEST(logins_are_required_until_a_change_ends_that)
+{
+    uint64_t epoch;
+
+    begin();
+    r.m.map->level = LEVEL_OF_REQUIRED_LOGINS - 1;
+    assert_int_equal(require_logins(1), STATUS_WRONG_VERSION);
+    r.m.map->level = LEVEL_OF_REQUIRED_LOGINS;
+    assert_int_equal(require_logins(2), STATUS_INVALID);
+    assert_int_equal(require_logins(1), STATUS_OK);
+    epoch = r.m.map->access_epoch;
+    assert_int_equal(require_logins(1), STATUS_OK);
+    assert_true(is_guarded() && r.m.map->access_epoch == epoch);
+    assert_int_equal(require_logins(0), STATUS_OK);
+    assert_false(is_guarded());
+    assert_int_equal(put("root", r.m.map->access_epoch)->status, STATUS_OK);
+    assert_int_equal(require_logins(0), STATUS_INVALID);
+    assert_true(is_guarded());
+    rig_release(&r);
+}
+
 static enum status restored(const char *role)
 {
     const struct access_change c = {.kind = ACCESS_RESTORED,

@@ -168,7 +168,9 @@ TEST(users_are_made_shown_and_removed)
     says(fd, "acl dryrun ghost get k\r\n", "-ERR User 'ghost' not found");
     says(fd, "acl setuser root off\r\n", "no enabled admin");
     says(fd, "acl setuser a/b on\r\n", "1 to 64");
-    talk(fd, "acl deluser ghost default\r\nacl getuser default\r\n",
+    says(fd, "acl deluser ghost default\r\n", "cannot be removed");
+    talk(fd, "acl setuser default off\r\nacl setuser brief\r\n", OK OK);
+    talk(fd, "acl deluser ghost brief\r\nacl getuser brief\r\n",
          ":1\r\n$-1\r\n");
     talk_expect_end(other);
     says(fd, "acl genpass 5\r\n", "$2\r\n");
