@@ -7,6 +7,7 @@
 #include "client/cli/admin/current_map.h"
 #include "client/cli/report.h"
 #include "client/view/users.h"
+#include "proto/auth/channel_rules.h"
 
 enum { CELLS = 6, NAME_SIZE = ACCESS_NAME_MAX + 1 };
 
@@ -115,8 +116,9 @@ static void channel_items(struct buf *cell, const struct access_rules *rules)
     struct slice pattern;
 
     while (access_channel_next(&r, &pattern)) {
-        word(cell, "channels ");
-        buf_append(cell, pattern.data, pattern.size);
+        const bool none = slice_equal(pattern, slice_str(CHANNEL_RULES_NONE));
+        word(cell, none ? "no channels" : "channels ");
+        buf_append(cell, pattern.data, none ? 0 : pattern.size);
     }
 }
 

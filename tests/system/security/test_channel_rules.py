@@ -90,7 +90,7 @@ def channel_rules_reach_open_connections():
     with guarded(nodes=1, options=API) as c, \
             Http(c.nodes[1], basic("feed", "sesame")) as h:
         root, switched = (redis_as(c.nodes[1], "root") for _ in range(2))
-        set_rules(root, "reset on >sesame ~* resetchannels +@all -@dangerous")
+        set_rules(root, "reset on >sesame ~* +@all -@dangerous")
         kept, cache, r, *lost = (redis_as(c.nodes[1], "feed") for _ in range(6))
         kept.ask("PSUBSCRIBE", "news:*")
         for client, prefix in zip(lost, ("", "P", "S")):

@@ -100,7 +100,7 @@ static void append_user(struct buf *line, const struct access *all,
     } else if (access_user_has_channel_rules(u)) {
         append(line, "resetchannels ");
         acl_channels_text(u, line);
-        append(line, " ");
+        append(line, line->data[line->size - 1] == ' ' ? "" : " ");
     }
     acl_commands_text(u, line);
 }

@@ -3,6 +3,7 @@
 
 #include <strings.h>
 
+#include "proto/auth/channel_rules.h"
 #include "proto/auth/command_rules.h"
 #include "proto/limits.h"
 
@@ -27,7 +28,6 @@ void acl_edit_init(struct acl_edit *e, struct slice name,
     buf_reserve(&e->rules, 1);
     buf_append(&e->rules, e->user.rules.bytes.data, e->user.rules.bytes.size);
     e->user.rules.bytes = buf_slice(&e->rules);
-    e->had_channels = access_user_has_channel_rules(&e->user);
     if (e->user.commands.size)
         buf_append(&e->commands, e->user.commands.data, e->user.commands.size);
     else if (e->user.own == OWN_ALL)
@@ -153,14 +153,14 @@ static const char *add_channels(struct acl_edit *e, struct slice pattern)
 
     if (is(pattern, "*")) {
         reset_rules(e, KEEP_KEYS);
-        e->had_channels = false;
         e->all_channels = true;
         return e->level < LEVEL_OF_CHANNEL_GRANTS ? NULL : append_rule(e, rule);
     }
     if (e->level < LEVEL_OF_CHANNEL_RULES || e->all_channels)
         return NULL;
-    /* The pattern replaces the &* of an earlier command. */
-    if (access_user_has_all_channels(&e->user))
+    /* The pattern replaces resetchannels, and the &* of an earlier command. */
+    r = reader_of(e->user.rules.bytes);
+    if (!channel_rules_next(&r, &had) || is(had, "*"))
         reset_rules(e, KEEP_KEYS);
     r = reader_of(e->user.rules.bytes);
     if (pattern.size > ACCESS_PREFIX_MAX)
@@ -172,6 +172,13 @@ static const char *add_channels(struct acl_edit *e, struct slice pattern)
         if (slice_equal(had, pattern))
             return NULL;
     return append_rule(e, rule);
+}
+
+/* Without any pattern, the user would have the channels of all its keys. */
+static const char *deny_channels(struct acl_edit *e)
+{
+    reset_rules(e, KEEP_KEYS);
+    return add_channels(e, slice_str(CHANNEL_RULES_NONE));
 }
 
 /* ---- commands ---- */
@@ -239,7 +246,10 @@ static const char *change_commands(struct acl_edit *e, struct slice word)
         return fault;
     if (rights)
         u->own = add ? u->own | rights : u->own & ~(rights | RIGHT_ADMIN);
-    if (rights == OWN_ALL || (coarse && !u->commands.size)) {
+    /* -@all must keep a list, or it would lift the denial of commands that need
+     * only a login. A coarse rule that follows it starts afresh. */
+    if ((add && rights == OWN_ALL) ||
+        (coarse && (!u->commands.size || (add && is(u->commands, "-@all"))))) {
         u->commands = slice_of("", 0);
         return NULL;
     }
@@ -253,6 +263,19 @@ static const char *change_commands(struct acl_edit *e, struct slice word)
 }
 
 /* ---- modifiers ---- */
+
+/* Leaves a new user, except that one with channel rules stays confined. */
+static const char *reset(struct acl_edit *e)
+{
+    struct access_user *u = &e->user;
+    const bool confined = access_user_has_channel_rules(u);
+
+    *u = (struct access_user){.name = u->name, .disabled = true,
+                              .limits = u->limits};
+    reset_rules(e, KEEP_NOTHING);
+    return change_commands(e, slice_str("-@all"))
+               ?: confined ? deny_channels(e) : NULL;
+}
 
 static const char *by_name(struct acl_edit *e, struct slice word)
 {
@@ -269,7 +292,7 @@ static const char *by_name(struct acl_edit *e, struct slice word)
     } else if (is(word, "allchannels")) {
         return add_channels(e, slice_str("*"));
     } else if (is(word, "resetchannels")) {
-        reset_rules(e, KEEP_KEYS);
+        return deny_channels(e);
     } else if (is(word, "allcommands")) {
         return change_commands(e, slice_str("+@all"));
     } else if (is(word, "nocommands")) {
@@ -277,10 +300,7 @@ static const char *by_name(struct acl_edit *e, struct slice word)
     } else if (is(word, "resetpass")) {
         u->n_secrets = 0;
     } else if (is(word, "reset")) {
-        *u = (struct access_user){.name = u->name, .disabled = true,
-                                  .limits = u->limits};
-        reset_rules(e, KEEP_NOTHING);
-        return change_commands(e, slice_str("-@all"));
+        return reset(e);
     } else if (is(word, "nopass")) {
         return "Every user needs a password or a token";
     } else {
@@ -355,10 +375,6 @@ const char *acl_edit_warning(const struct acl_edit *e, const struct access *all,
         return "below feature level 9, a channel also needs the rights on the "
                "key of the same name: run `coatcheck upgrade`, then repeat "
                "this rule";
-    if (is_among(word, "reset resetchannels") && e->had_channels &&
-        !access_user_has_channel_rules(u))
-        return "without channel patterns, the user may use every channel that "
-               "its key rights cover: add -@pubsub to deny them";
     if (strchr("~%", word.data[0]) && !is_among(word, "~* %RW~*") &&
         has_all_keys(u))
         return "the user still has all keys: begin with resetkeys";
@@ -403,7 +419,7 @@ void acl_channels_text(const struct access_user *u, struct buf *out)
     struct reader r = reader_of(u->rules.bytes);
     struct slice pattern;
 
-    for (unsigned n = 0; access_channel_next(&r, &pattern); n++) {
+    for (unsigned n = 0; channel_rules_next(&r, &pattern); n++) {
         append(out, n ? " &" : "&");
         buf_append(out, pattern.data, pattern.size);
     }

@@ -20,7 +20,6 @@ struct acl_edit {
     struct buf rules;
     struct buf commands; /* also has coarse rules that are not stored yet */
     unsigned level;        /* the cluster's; at first, FEATURE_LEVEL */
-    bool had_channels;     /* the user had patterns, and no &* has followed */
     bool all_channels;     /* this edit has &*, and no reset has followed */
 };
 
