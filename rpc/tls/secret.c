@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <sys/stat.h>
 
 enum { MAC_PART_MAX = 512, SALT_BYTES = 16, COST = 5 /* yescrypt "j9T" */ };
 
@@ -123,4 +124,19 @@ enum status secret_check(struct slice password, const char *hash)
     return st == STATUS_OK && !CRYPTO_memcmp(made, kept, sizeof made)
                ? STATUS_OK
                : STATUS_NOT_MET;
+}
+
+bool secret_file_is_public(const char *path)
+{
+    char *real = path ? realpath(path, NULL) : NULL, *slash;
+    struct stat st;
+    bool public =
+        real && !stat(real, &st) && S_ISREG(st.st_mode) && st.st_mode & S_IROTH;
+
+    while (public && (slash = strrchr(real, '/')) != real) {
+        *slash = 0;
+        public = !stat(real, &st) && st.st_mode & S_IXOTH;
+    }
+    free(real);
+    return public;
 }

@@ -25,6 +25,10 @@ void secret_mac(const uint8_t key[ACCESS_DIGEST_BYTES], struct slice first,
 /* Compares two digests of ACCESS_DIGEST_BYTES in constant time. */
 bool secret_same(const uint8_t *a, const uint8_t *b);
 
+/* Returns true if the modes of a regular file and of its directories let every
+ * user read it. `path` may be NULL. */
+bool secret_file_is_public(const char *path);
+
 /* The next two functions take about 25 ms and 16 MiB, so do not call them on an
  * event loop. `password` must pass access_password_fault(). */
 

@@ -7,6 +7,7 @@
 #include "client/cli/admin/activity.h"
 #include "client/cli/admin/meta_request.h"
 #include "client/view/status.h"
+#include "rpc/tls/secret.h"
 
 enum { TRY_MS = 2000, PAUSE_MS = 50 };
 
@@ -85,6 +86,7 @@ int doctor_facts_gather(struct cli *cli, struct doctor_facts *f)
     survey_nodes_promptly(cli, &f->survey);
     status_ignore_foreign(&f->survey);
     f->denied = cli->denied;
+    f->public_login = secret_file_is_public(cli->login.file);
     gather_activity(cli, f);
     gather_meta(cli, f);
     return 0;

@@ -25,7 +25,8 @@
 #define RENEW "coatcheck cert renew certs/"
 #define WORD "A-Za-z0-9._@-"
 #define WAIVERS "durability,waivers"
-#define MEASURED "disk_space,sync_time,clock,tls,settings,layout," WAIVERS
+#define MEASURED \
+    "disk_space,sync_time,clock,tls,settings,layout,secrets," WAIVERS
 #define STAYS(n) ((n)->in_map->state != NODE_LEAVING)
 #define EACH_GROUP(g, map)                                                     \
     for (const struct map_group *(g) = (map)->groups;                          \
@@ -34,6 +35,7 @@
 
 enum {
     LEVEL_OF_ACTIVITY = 8, /* it has the free space and the certificate */
+    LEVEL_OF_SECRETS = 11, /* its waivers name the files that all can read */
     REPLACE_AFTER_LONG_MS = 24 * 3600 * 1000,
     SYNCS_MIN = 100, SYNC_MEDIAN_MS = 10, SYNC_P99_MS = 100, CLOCK_MS = 1000,
     CROSS_GROUP_MIN = 1000, CROSS_GROUP_PERCENT = 10, BUSY_PERCENT = 80,
@@ -90,9 +92,13 @@ static void list_gaps(const struct doctor_facts *f, struct findings *out)
                           say("node %u runs an older release, which reports "
                               "only part of this", id));
         else if (n->status.level < LEVEL_OF_WAIVERS)
-            findings_skip(out, WAIVERS,
+            findings_skip(out, "secrets," WAIVERS,
                           say("node %u runs an older release, which does not "
                               "report settings such as unsafe-disk", id));
+        else if (n->status.level < LEVEL_OF_SECRETS)
+            findings_skip(out, "secrets",
+                          say("node %u runs an older release, which does not "
+                              "report the modes of its files", id));
     }
 }
 
@@ -382,7 +388,7 @@ static unsigned nodes_with_tls(const struct doctor_facts *f)
 
 static bool has_users(const struct doctor_facts *f)
 {
-    return f->users && rights_is_guarded(f->users);
+    return f->users && rights_has_users(f->users);
 }
 
 /* Appends the host of `address` to `list` as a shell word, unless it is
@@ -477,8 +483,10 @@ static void add_admin(const struct doctor_facts *f, const char *where,
                       struct findings *out)
 {
     finding(out, "warning", "logins", 0,
-            say("without logins, any client may read, write and flush, except "
-                "at nodes with requirepass"),
+            f->users && rights_is_guarded(f->users)
+            ? say("all clients share the user default, which may do anything")
+            : say("without logins, any client may read, write and flush, "
+                  "except at nodes with requirepass"),
             say("%sfirst give every client, including this command, admin's "
                 "login until it has its own: %s; then add that user: see "
                 "docs/how-to/users.md", where,
@@ -544,6 +552,31 @@ static void check_access(const struct doctor_facts *f, struct findings *out)
         if (a->accepts_plain)
             require_tls(f, n, "tls", say("tls-mode is allow, so plain "
                                          "connections still work"), out);
+}
+
+static void check_secrets(const struct doctor_facts *f, struct findings *out)
+{
+    static const char *const settings[] = {
+        "config", "requirepass-file", "initial-admin-password-file", "tls-key",
+        "http-key"};
+    static const char advice[] =
+        "make sure that its reader owns it or is in its group, and run `chmod "
+        "o-r` on it; then replace the secret if others may have seen it";
+    char names[1024];
+
+    EACH_ACTIVITY(n, a, f) {
+        snprintf(names, sizeof names, "%.*s", TEXT(a->waivers));
+        for (unsigned i = 0; i < ARRAY_LEN(settings); i++)
+            if (findings_list_has(names, settings[i]))
+                finding(out, "warning", "secrets", n->in_map->id,
+                        say("every user of the machine can read the secret in "
+                            "the file of --%s", settings[i]),
+                        say("%s", advice));
+    }
+    if (f->public_login)
+        finding(out, "warning", "secrets", 0,
+                say("every user of this machine can read this command's "
+                    "password file"), say("%s", advice));
 }
 
 /* ---- settings that waive safety ---- */
@@ -710,7 +743,7 @@ static void add_command(const struct survey_node *n, const char *detail,
 static void check_alarms(const struct doctor_facts *f, enum stage stage,
                          struct findings *out)
 {
-    char name[64], detail[1024];
+    char name[64], detail[1024], *retired;
 
     EACH_NODE(n, f)
         for (unsigned i = 0; i < n->status.health.n_alarms; i++) {
@@ -719,6 +752,9 @@ static void check_alarms(const struct doctor_facts *f, enum stage stage,
                 slice_equal(a->severity, slice_str("critical"));
             snprintf(name, sizeof name, "%.*s", TEXT(a->name));
             snprintf(detail, sizeof detail, "%.*s", TEXT(a->detail));
+            /* This advice of 0.5.0 would revive a retired requirepass. */
+            if ((retired = strstr(detail, ", or run `coatcheck user remove")))
+                *retired = 0;
             if (stage_of(name, critical) != stage || keeps_zone(n, detail, out))
                 continue;
             if (!strcmp(name, "insecure")) {
@@ -831,6 +867,7 @@ json_t *doctor_examine(const struct doctor_facts *f,
     EACH_NODE(n, f)
         for (unsigned i = 0; is_up(n) && i < n->status.n_settings; i++)
             check_setting(f, n, &n->status.settings[i], &out);
+    check_secrets(f, &out);
     check_access(f, &out);
     /* The fixes above end many of these alarms. */
     check_alarms(f, REST, &out);

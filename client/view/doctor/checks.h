@@ -10,7 +10,8 @@
 /* The names of the checks, besides those of the alarms. */
 #define DOCTOR_CHECKS                                                          \
     "availability,upgrade,replicas,spare_node,disk_space,zones,sync_time,"     \
-    "clock,tls,logins,flush,settings,backup,layout,durability,waivers"
+    "clock,tls,logins,flush,settings,backup,layout,durability,waivers,"        \
+    "secrets"
 
 enum { DOCTOR_BACKUP_AGE_MS = 36 * 3600 * 1000 }; /* the default */
 
@@ -20,6 +21,7 @@ struct doctor_facts {
     struct cluster_activity activity; /* of the nodes that have answered */
     uint64_t asked_ms, now_ms;        /* Unix time here, before and after */
     struct rights *users;             /* NULL: none, or see `users_error` */
+    bool public_login; /* every user can read this command's password file */
     struct plan_reply plan;
     char users_error[256], plan_error[256]; /* empty: none */
 };

@@ -11,6 +11,7 @@
 #include "node/shell/node.h"
 #include "node/shell/security/certificates.h"
 #include "proto/codec/top.h"
+#include "rpc/tls/secret.h"
 
 uint64_t activity_resident_bytes(void)
 {
@@ -151,14 +152,22 @@ static uint64_t cpu_us(void)
 }
 
 /* Names the settings in effect that waive safety, for `coatcheck doctor`. The
- * reply and the alarms already show those of TLS. */
+ * reply and the alarms already show those of TLS. A setting that names a file
+ * with a secret is listed if every user can read that. */
 static struct slice list_waivers(const struct node_options *o, char *to,
                                  size_t size)
 {
     const bool unordered =
         o->redis_listen.host[0] && o->redis_standalone && !o->redis_ordered;
 
-    snprintf(to, size, "%s%s%s%s%s%s%s%s%s",
+    snprintf(to, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
+             secret_file_is_public(o->secret_config) ? ",config" : "",
+             secret_file_is_public(o->requirepass_file)
+                 ? ",requirepass-file" : "",
+             secret_file_is_public(o->initial_admin_password_file)
+                 ? ",initial-admin-password-file" : "",
+             secret_file_is_public(o->security.key) ? ",tls-key" : "",
+             secret_file_is_public(o->security.http_key) ? ",http-key" : "",
              o->unsafe_disk ? ",unsafe-disk" : "",
              o->refused_data != REFUSED_DATA_STAYS ? ",refused-data" : "",
              o->skipped[0].index ? ",skip-entry" : "",

@@ -361,7 +361,22 @@ CASE(a_release_that_reports_no_waivers_is_neither_safe_nor_faulty)
     for (unsigned i = 0; i < NODES; i++)
         nodes[i].status.level = 9;
     finds("");
-    says("{\"checks\":\"durability,waivers\",\"reason\":\"node 4 runs an old");
+    says("secrets,durability,waivers\",\"reason\":\"node 4 runs an old");
+}
+
+CASE(secrets_that_every_user_can_read_are_reported)
+{
+    static const char *const names[] = {"config", "requirepass-file", "tls-key",
+                                        "initial-admin-password-file",
+                                        "http-key"};
+
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        loads[0].activity.waivers = slice_str(names[i]);
+        finds("warning secrets");
+        says(names[i]);
+    }
+    f.public_login = true;
+    finds("warning secrets, warning secrets");
 }
 
 CASE(applications_need_logins_and_must_not_flush)
@@ -474,6 +489,17 @@ CASE(alarms_get_commands_that_a_shell_takes_literally)
     says("\"nodes\":[2],\"commands\":[]");
     says("coatcheck token create web ");
     says("[\"coatcheck cert renew certs/ca.crt\"]");
+}
+
+/* Breaks if doctor passes on what a node of release 0.5.0 advises. */
+CASE(no_fix_revives_a_retired_password)
+{
+    raise_alarm(0, "setting_ignored", "warning",
+                "requirepass is ignored: the cluster has its own user default; "
+                "remove the setting, or run `coatcheck user remove default`");
+    finds("warning setting_ignored");
+    says("remove the setting");
+    omits("user remove");
 }
 
 /* Breaks if the fix undoes that of the check `zones`. */
