@@ -192,6 +192,12 @@ def creating_a_database_needs_a_right_in_it():
         add(c, "bob", "anywhere")
         anna, script = redis_as(c.nodes[1], "anna"), ("EVAL_RO", "return 1", 0)
         expect(anna.ask(*script) == 1, "she may run scripts")
+        for number, allowed in (3, True), (0, False):
+            got = anna.pipeline([("SELECT", 3 - number), ("MULTI",),
+                                 ("SELECT", number), ("SET", "k", 1),
+                                 ("EXEC",)])
+            expect(got[4] == ["OK", "OK"] if allowed else
+                   is_error(got[3], "NOPERM"), f"its own database: {got}")
         anna.ask("SELECT", 7)
         sha = anna.ask("SCRIPT", "LOAD", "return 1")
         expect(anna.ask("SCRIPT", "EXISTS", sha) == [1], "that is of no keys")
