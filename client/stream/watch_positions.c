@@ -6,6 +6,7 @@
 #include "client/stream/cursor.h"
 #include "client/stream/position.h"
 #include "client/stream/watch.h"
+#include "proto/base/planted.h"
 #include "proto/slot.h"
 
 enum {
@@ -13,8 +14,7 @@ enum {
     /* After this long, a watch starts even if its groups do not cover all
      * slots. */
     WHOLE_MS = 1000,
-    GONE_FAILURES = 40, /* about 30 s of retries for a missing group */
-    FOREIGN_FAILURES = 8,
+    FOREIGN_FAILURES = 8, /* retries for a group that is newer than the map */
 };
 
 /* Returns true if the watch covers one key or one hash tag, and so one slot. */
@@ -105,6 +105,7 @@ static void restart_strands(struct coat_watch *w)
 
 bool strand_has_group(struct strand *x)
 {
+    static const char gone[] = "a watched group no longer exists";
     struct coat_watch *w = x->watch;
     struct coat_client *c = w->flow.client;
 
@@ -132,14 +133,14 @@ bool strand_has_group(struct strand *x)
         return false;
     }
     map_fetch_want(c);
-    /* A group ID that this cluster has not assigned yet suggests a cursor from
-     * another cluster, as after a restore, so give up sooner. */
-    if (x->failures < (x->place.group >= c->routes.map->next_group
-                           ? FOREIGN_FAILURES
-                           : GONE_FAILURES))
+    /* IDs are never reused, so an assigned one is gone for good. For any other,
+     * our map is old, or the cursor is from before a restore. */
+    if (x->place.group >= c->routes.map->next_group
+            ? x->failures < FOREIGN_FAILURES
+            : PLANTED(REMOVED_GROUP_AWAITED))
         strand_later(x);
-    else
-        watch_fail(w, STATUS_COMPACTED, "a watched group no longer exists");
+    else if (!strand_checks_key(x, gone))
+        watch_fail(w, STATUS_COMPACTED, gone);
     return false;
 }
 

@@ -386,7 +386,6 @@ TEST(changes_lost_with_a_group_are_not_skipped)
     struct fixture *t = lag_in_one_group(&m);
     const unsigned gone = t->f.map->n_groups - 1;
     unsigned last[KEYS] = {0};
-    struct strand *x;
 
     move(t, "k0", gone);
     change(t, 0, last);
@@ -400,12 +399,6 @@ TEST(changes_lost_with_a_group_are_not_skipped)
     change(t, 0, last);
     run_until_held(t, &m);
     end_lag(t);
-    do {
-        uv_run(&t->loop, UV_RUN_ONCE);
-        assert_false(m.done);
-        x = m.watch->strands[m.watch->n_strands - 1];
-    } while (x->place.group != gone || x->failures < 3);
-    x->failures = 1000; /* skips the remaining attempts */
     run_until(&t->loop, &m.done);
     assert_int_equal(m.status, COAT_COMPACTED);
     assert_int_equal(m.told[0], 0);
