@@ -1,6 +1,8 @@
 /* restore.c - see restore.h. */
 #include "proto/backup/restore.h"
 
+#include "proto/op/round.h"
+
 void restore_request_encode(const struct restore_request *a, struct buf *out)
 {
     buf_u32(out, (uint32_t)a->what);
@@ -68,4 +70,10 @@ uint64_t restore_version(uint64_t version, uint64_t clock_ms, uint64_t now_ms)
      * if a clock was ahead during an earlier restore. */
     return MAX_OF(MAX_OF(line << PER_MS_BITS, least),
                   version + ((age + 1) << PER_MS_BITS));
+}
+
+uint64_t restore_clock(uint64_t clock_ms, uint64_t real_ms)
+{
+    return real_ms && clock_ms > real_ms + GROUP_SKEW_MAX_MS ? real_ms
+                                                             : clock_ms;
 }

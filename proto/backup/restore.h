@@ -32,6 +32,11 @@ enum { RESTORE_MOVE = 1 }; /* the slot move number that a restore uses */
  * million log entries per second. */
 uint64_t restore_version(uint64_t version, uint64_t clock_ms, uint64_t now_ms);
 
+/* Returns `clock_ms`, the latest of a backup's group clocks, or `real_ms` if
+ * that is not 0 and far behind. One group's wrong clock would otherwise expire
+ * the keys of all others. */
+uint64_t restore_clock(uint64_t clock_ms, uint64_t real_ms);
+
 enum restore_what {
     RESTORE_STATE = 1, /* query progress; returns a restore_state */
     RESTORE_BEGIN,

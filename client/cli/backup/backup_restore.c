@@ -466,6 +466,8 @@ static void prepare(struct restore_job *x)
         x->version = restore_version(x->version, x->clock, x->g->clock_ms);
     if (x->g->temporary) /* no key may expire there */
         x->clock = 0;
+    else if (!x->g->standby)
+        x->clock = restore_clock(x->clock, x->g->clock_ms);
     memcpy(s->id, m->id, ID_BYTES);
     if (p)
         put_u64(s->id, p->cut.id);

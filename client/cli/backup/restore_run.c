@@ -14,6 +14,7 @@
 #include "client/cli/backup/backup_restore.h"
 #include "client/cli/backup/backup_users.h"
 #include "client/cli/backup/restore_setup.h"
+#include "proto/backup/restore.h"
 #include "proto/base/crc.h"
 #include "proto/levels.h"
 #include "proto/op/keyspace.h"
@@ -92,19 +93,16 @@ static void warn_of_level(struct cli *cli, const struct cluster_map *map,
                     "below feature level 6\n", m->keyspaces[i].name);
 }
 
-/* Warns if a group's clock in the backup is far ahead of the cluster's, which
- * makes keys expire early. All restored groups start at the latest clock in the
- * backup, since any of them may get keys that had already expired by that
- * clock. */
+/* Warns if a group's clock in the backup is far ahead of the cluster's. The
+ * restored groups do not continue from such a clock. */
 static void warn_of_clocks(struct cli *cli, const struct backup_manifest *m,
                            uint64_t now_ms)
 {
     for (unsigned i = 0; now_ms && i < m->n_groups; i++)
         if (m->groups[i].clock > now_ms + GROUP_SKEW_MAX_MS)
             fprintf(cli->err, "coatcheck: restore: warning: the clock of group "
-                    "%u in the backup is %lu s ahead of this cluster; all "
-                    "restored keys that expire within that time are lost: "
-                    "prefer an earlier backup, or `dump` and `load`\n",
+                    "%u in the backup is %lu s ahead of this cluster; TTLs "
+                    "that were set by that clock last that much longer\n",
                     m->groups[i].group,
                     (unsigned long)((m->groups[i].clock - now_ms) / 1000));
 }
@@ -305,7 +303,9 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
     struct backup_manifest *m = &chain->dirs[0].m;
     struct backup_restore g = {.cli = cli, .chain = chain};
     const struct restore_origin origin = {
-        .cluster = m->cluster, .clock_ms = m->clock, .time_ms = m->created_ms};
+        .cluster = m->cluster,
+        .clock_ms = restore_clock(m->clock, m->created_ms),
+        .time_ms = m->created_ms};
     uint64_t number = number_of(m, o->only);
     struct survey s;
     int code = read_target(cli, &s);
@@ -390,8 +390,8 @@ static void print_choice(const struct archive_plan *p, uint64_t now_ms)
             p->sequence);
     if (now_ms && cut.clock > now_ms + GROUP_SKEW_MAX_MS)
         fprintf(p->cli->err, "coatcheck: restore: warning: a clock in the "
-                "archive is %" PRIu64 " s ahead of this cluster; all restored "
-                "keys that expire within that time are lost\n",
+                "archive is %" PRIu64 " s ahead of this cluster; TTLs that "
+                "were set by that clock last that much longer\n",
                 (cut.clock - now_ms) / 1000);
 }
 
@@ -415,9 +415,11 @@ static int restore_archive(struct archive_plan *p, struct restore_result *out)
     if (!code)
         code = prepare_catalog(
             p->cli, s.map, &p->catalog, p->options,
-            (struct restore_origin){.cluster = p->chain.dirs[0].m.cluster,
-                                    .clock_ms = p->cut.clock,
-                                    .time_ms = p->cut.time_ms});
+            (struct restore_origin){
+                .cluster = p->chain.dirs[0].m.cluster,
+                .clock_ms = restore_clock(p->cut.clock,
+                                          MIN_OF(p->cut.time_ms, g.clock_ms)),
+                .time_ms = p->cut.time_ms});
     survey_release(&s);
     if (!code)
         code = load(&g, &p->catalog, p->ticket, out);

@@ -9,7 +9,7 @@
 /* What a restore of one keyspace leaves out. All of it is borrowed. */
 struct restore_origin {
     const uint8_t *cluster;
-    uint64_t clock_ms; /* the latest of its groups */
+    uint64_t clock_ms; /* the latest of its groups, by restore_clock() */
     uint64_t time_ms;
     struct slice access;
 };

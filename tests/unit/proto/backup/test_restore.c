@@ -72,3 +72,14 @@ TEST(each_restore_begins_above_the_earlier_ones)
     /* Versions must still grow if the current time reads as 0. */
     assert_true(restore_version(first, taken + hour, 0) > first);
 }
+
+/* Would break: one group's wrong clock expires the keys of all others. */
+TEST(a_clock_far_ahead_is_not_restored)
+{
+    const uint64_t now = UINT64_C(1800000000000), hour = 3600000;
+
+    assert_int_equal(restore_clock(now - hour, now), now - hour);
+    assert_int_equal(restore_clock(now + 1000, now), now + 1000);
+    assert_int_equal(restore_clock(now + hour, now), now);
+    assert_int_equal(restore_clock(now + hour, 0), now + hour);
+}
