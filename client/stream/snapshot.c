@@ -198,11 +198,13 @@ static void end_round(struct snapshot *s)
         ownership ^= s->parts[i].ownership;
     if (!s->conflict && !s->tag.size && ownership != scan_ownership_all())
         delay(s, DELAY_MS, "a slot move is taking too long");
+    /* Only views can expire a key that is due by another group's time. */
     if (!s->conflict && s->step == SNAPSHOT_READ &&
-        (s->entries >= s->o.small_entries || s->bytes >= s->o.small_bytes)) {
+        (s->entries >= s->o.small_entries || s->bytes >= s->o.small_bytes ||
+         (!alone && s->first_end_ms <= s->clock_ms))) {
         s->o.small_entries = 0;
         begin_attempt(s);
-    } else if (s->conflict || (!alone && s->first_end_ms <= s->clock_ms)) {
+    } else if (s->conflict) {
         retry(s);
     } else if (!first || alone) {
         finish(s, STATUS_OK, "");
@@ -257,6 +259,21 @@ static void fail_by(struct snapshot *s, const struct coat_reply *reply)
         finish(s, STATUS_BAD_MESSAGE, "unreadable reply");
 }
 
+/* Other snapshots may take hours. Meanwhile, attempts pause no writer. */
+static void await_room(struct snapshot *s)
+{
+    const struct coat_client *c = s->flow.client;
+
+    delay(s, SNAPSHOT_ROOM_WAIT_MS, "too many others are open");
+    s->is_waiting = true;
+    s->conflicts = 0;
+    if (!s->o.timeout)
+        s->deadline =
+            instant_add(engine_active_now(c),
+                        MS(c->settings.timeout.ms + SNAPSHOT_ROOM_WAIT_MS +
+                           (DELAY_MS << DELAY_DOUBLINGS)));
+}
+
 static void on_step(const struct coat_reply *reply, void *user)
 {
     struct snapshot_part *p = user;
@@ -264,9 +281,11 @@ static void on_step(const struct coat_reply *reply, void *user)
     const uint32_t keyspace_id = (uint32_t)reply->number;
 
     p->asked = 0;
-    if (reply->status == COAT_NOT_MET && reply->deadline) {
-        delay(s, 1 + reply->deadline,
-              "too many are open, or they have paused writes too often");
+    if (reply->status == COAT_NOT_MET &&
+        reply->deadline == SNAPSHOT_ROOM_WAIT_MS) {
+        await_room(s);
+    } else if (reply->status == COAT_NOT_MET && reply->deadline) {
+        delay(s, 1 + reply->deadline, "others have paused writes too often");
     } else if (reply->status == COAT_NOT_MET && s->step < SNAPSHOT_HOLD) {
         delay(s, DELAY_MS, "groups or slots keep moving");
     } else if (reply->status == COAT_NOT_MET) {

@@ -20,7 +20,9 @@ struct snapshot_options {
     /* If the range has fewer entries and bytes, read it instead of pinning
      * views. 0: always pin. */
     uint64_t small_entries, small_bytes;
-    unsigned timeout; /* of taking it, and of each read; 0: the client's */
+    /* Of taking it, and of each read. 0: the client's, which does not count the
+     * wait for other snapshots to end. */
+    unsigned timeout;
     void (*on_taken)(void *user); /* may be NULL; may release the snapshot */
     void *user;
 };
@@ -40,7 +42,8 @@ struct snapshot {
     bool taken;         /* it can be read */
     enum status failed; /* else, unless OK, why it never can be */
     char detail[COAT_ERROR_MAX];
-    uint64_t clock_ms; /* its time, which decides what has expired */
+    uint64_t clock_ms; /* the latest time of its groups */
+    bool is_waiting;   /* it has waited for other snapshots to end */
     struct snapshot_part *parts;
     unsigned n;
     bool keep; /* leave the views behind, for a cursor */

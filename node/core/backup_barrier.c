@@ -57,6 +57,13 @@ static bool is_at_version(const struct replica *r, uint64_t version)
            machine_version(&r->machine, index) == version;
 }
 
+bool backup_barrier_is_at(const struct replica *r, uint64_t version)
+{
+    return (is_at_version(r, version) || PLANTED(HOLD_EXPIRED_UNSEEN)) &&
+           (!locks_overlap(&r->machine.locks, NULL) ||
+            PLANTED(BACKUP_WITH_LOCK));
+}
+
 static void end(struct shard *s, struct replica *r, uint64_t id)
 {
     if (r->hold.id != id)
@@ -84,8 +91,7 @@ void backup_barrier_confirm(struct shard *s, struct replica *r,
                             const struct request *q, uint64_t version,
                             struct effects *fx)
 {
-    if ((!is_at_version(r, version) && !PLANTED(HOLD_EXPIRED_UNSEEN)) ||
-        (locks_overlap(&r->machine.locks, NULL) && !PLANTED(BACKUP_WITH_LOCK)))
+    if (!backup_barrier_is_at(r, version))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_NOT_MET, fx);
     else if (PLANTED(HOLD_UNCONFIRMED))
         replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_OK, fx);

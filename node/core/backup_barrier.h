@@ -41,7 +41,9 @@ bool backup_barrier_serve(struct shard *s, struct replica *r,
 bool backup_barrier_join(struct shard *s, struct replica *r, uint64_t *wait_ms);
 /* Ends that pause. The coordinators stay paused unless `resume` is set. */
 void backup_barrier_leave(struct shard *s, struct replica *r, bool resume);
-/* Replies OK to `q` if the group is still at `version`, and has no locks. */
+/* Returns true if the group is still at `version`, and has no locks. */
+bool backup_barrier_is_at(const struct replica *r, uint64_t version);
+/* Replies OK to `q` if that holds, once this leader is confirmed. */
 void backup_barrier_confirm(struct shard *s, struct replica *r,
                             const struct request *q, uint64_t version,
                             struct effects *fx);

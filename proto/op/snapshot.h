@@ -11,6 +11,9 @@
  * The second round starts after the first has ended. If every group confirms,
  * and each slot has one owner, all states were current between the rounds.
  *
+ * The second round carries the latest time of the first. Each group's view
+ * expires keys by that time, or by its own if that is SNAPSHOT_SKEW_MS behind.
+ *
  * A view stays on the node that pinned it, whichever node leads later. Only the
  * same user can name it. Requests for a view that is gone end with COMPACTED.
  *
@@ -33,6 +36,8 @@ enum {
     SNAPSHOT_REF_BYTES = 44,
     SNAPSHOT_IDLE_MS = 60000, /* an unused view is released after this long */
     SNAPSHOT_SPARE_MS = 15000, /* or after this, if its user needs another */
+    SNAPSHOT_ROOM_WAIT_MS = 100, /* the wait that means "too many views" */
+    SNAPSHOT_SKEW_MS = 200, /* a group waits this long for another's time */
 };
 
 #define SNAPSHOT_LOST                                                          \
@@ -60,7 +65,7 @@ struct snapshot_ref {
     uint64_t id;      /* random; the same in all groups */
     uint64_t user;    /* set by the frontend */
     uint64_t version; /* from the first round */
-    uint64_t clock;   /* USE: deadlines up to this time have passed */
+    uint64_t clock;   /* the latest of the first round */
 };
 
 /* Makes `o` carry `ref`. It then borrows `room`. */

@@ -93,6 +93,11 @@ static int take(struct dump_snapshot *s, struct keys *k,
     session_begin(k->session);
     if (snapshot_take(c, o, &t) != STATUS_OK)
         return cli_fail(k->cli, "dump", COAT_CLOSED, "");
+    while (!t->taken && !t->failed && !t->is_waiting)
+        session_turn(k->session);
+    if (!t->taken && !t->failed)
+        fputs("coatcheck: dump: waiting for other dumps or snapshot scans to "
+              "end\n", k->cli->err);
     while (!t->taken && !t->failed)
         session_turn(k->session);
     if (t->taken) {

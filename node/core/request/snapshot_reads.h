@@ -3,7 +3,13 @@
  *
  * A view keeps the memtables of its time in memory, and views between two
  * flushes share them. So a replica limits both its views and the flush periods
- * that they belong to. One user gets half of each. Others are told to wait. */
+ * that they belong to. One user gets half of the views, and all periods but
+ * one. Others are told to wait.
+ *
+ * A view expires only keys that its group's log has expired unchanged. So if a
+ * key is due by the snapshot's time, the second round waits for an entry of
+ * that time. A CHECK then finds any renewal among the recent changes. A RELEASE
+ * rules one out, because that entry is the first after the view. */
 #ifndef NODE_CORE_REQUEST_SNAPSHOT_READS_H
 #define NODE_CORE_REQUEST_SNAPSHOT_READS_H
 

@@ -1,13 +1,17 @@
 """test_snapshots.py - scans that show one moment, across pages and nodes."""
+import json
 import struct
-from contextlib import closing
+import subprocess
+from contextlib import closing, suppress
 
 import wire
-from cluster import Cluster, expect
+from backups.test_backup import WAITING, folder, remove
+from cluster import Cluster, expect, program, wait_until
 from harness import test
 from http_api.test_http_keys import refused, same, scan
 from http_api.test_http_listing import write
 from http_client import API, Http, basic
+from native_api.test_expiry import set_clock, with_own_walls
 from resp import Resp
 from security.test_users import add, done, guarded
 from upgrades.test_mixed_releases import build_release
@@ -70,6 +74,97 @@ def a_snapshot_belongs_to_its_user():
         refused(anna.request("GET", "/v1/kv?snapshot=true"), 403, "DENIED")
         refused(anna.request("GET", f"/v1/kv?prefix=k&cursor={cursor}"),
                 400, "BAD_CURSOR")
+
+
+def dumped(c, *options):
+    rows = map(json.loads, done(c, "dump", *options, "-").text.splitlines())
+    return {row["key"] for row in rows if "key" in row}
+
+
+@test(ci=True)
+def a_wrong_clock_in_one_group_costs_no_other_keys():
+    """Breaks if a scan, dump or restore judges all keys by the latest clock."""
+    keys = KEYS[:60]
+    with Cluster(nodes=3, groups=3, start=False, options=API) as c:
+        with_own_walls(c)
+        c.start()
+        path = folder(c)
+        r = Resp(c.nodes[1].redis_port)
+
+        def clock(key):
+            return int(r.ask("EVAL", "return redis.call('time')", 1, key)[0])
+
+        def set_clocks(text, reached):
+            for node in c.nodes.values():
+                set_clock(node, text)
+            for node in c.nodes.values():
+                with closing(Resp(node.redis_port)) as x:
+                    wait_until(lambda: reached(int(x.ask("TIME")[0])), 30,
+                               "a node's clock")
+        # No key has a deadline meanwhile, so the other groups log nothing.
+        later = clock("wrong") + 3600
+        set_clocks("+2h", lambda now: now > later)
+        wait_until(lambda: clock("wrong") > later, 30, "the group's clock")
+        same(r.ask("SET", "wrong", 1), "OK")
+        set_clocks("+0", lambda now: now < later)
+        write(c, [("SET", key, "x", "EXAT", later) for key in keys])
+        live = {key for key in keys if r.ask("EXISTS", key)}
+        expect(0 < len(live) < len(keys), f"{len(live)} keys are left")
+
+        same(dumped(c, "--prefix", "k"), live)
+        same(dumped(c, "--all-keyspaces"), live | {"wrong"})
+        with Http(c.nodes[1]) as h:
+            same({e["key"] for e in scan(h, PAGE)[0]}, live)
+        same(done(c, "count", "--snapshot").text.strip(), str(len(live) + 1))
+        done(c, "backup", path)
+        same(dumped(c, "--backup", path), live | {"wrong"})
+    with Cluster(nodes=1, groups=1, init=WAITING) as c:
+        done(c, "restore", path)
+        same(dumped(c), live | {"wrong"})
+    remove(path)
+
+
+@test(ci=True)
+def a_dump_waits_for_other_snapshots_beyond_its_timeout():
+    """Breaks if a dump fails because all views are taken."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h:
+        write(c, [("SET", key, "x") for key in KEYS[:300]])
+        first = "snapshot=true&limit=1"
+        cursors = [scan(h, first)[1]["cursor"] for _ in range(64)]
+        with subprocess.Popen(
+                [*c.prefix, program("coatcheck"), "-e", c.endpoints,
+                 "--timeout", "3000", "dump", "-"], stdout=subprocess.PIPE,
+                stderr=subprocess.PIPE, text=True) as dump:
+            said = dump.stderr.readline()
+            expect("waiting for other" in said, said)
+            with suppress(subprocess.TimeoutExpired):
+                dump.wait(6)
+            # On a slow machine, the idle views have made room by now.
+            h.request("GET", "/v1/kv?snapshot=true&cursor=" + cursors[0])
+            rows, said = dump.communicate()
+        expect(dump.returncode == 0, said)
+        same(rows.count('"key"'), 300)
+
+
+@test(ci=True)
+def a_position_in_a_removed_group_is_compacted():
+    """Breaks if such a watch times out, so that its reader only retries."""
+    with Cluster(nodes=1, groups=3, options=API) as c, Http(c.nodes[1]) as h:
+        done(c, "keyspace", "create", "logged")
+        done(c, "keyspace", "alter", "logged", "--stream=1h")
+        positions = {
+            name: scan(h, f"keyspace={name}&position=true")[1]["position"]
+            for name in ("default", "logged")}
+        done(c, "group", "merge", "--linger=0", "--wait")
+        wait_until(lambda: sum(1 for g in json.loads(
+            done(c, "-o", "json", "group", "list").text) if g["group"]) == 1,
+            60, "the removal of the groups")
+        for name, cursor in positions.items():
+            refused(h.request("GET",
+                              f"/v1/watch?keyspace={name}&cursor={cursor}"),
+                    410, "COMPACTED")
+            got = c.cli("-k", name, "watch", "--cursor", cursor)
+            expect(got.code and "no longer exists" in got.err, got.err)
 
 
 def in_view(conn, op, key, value=b"", argument=0, step=1, version=0):

@@ -80,7 +80,9 @@ static void check_listing(const struct lister *l)
             app_fail("a snapshot has job %u %s", job, a ? "twice" : "nowhere");
         if (a + b < l->oldest[job])
             app_fail("a snapshot lacks an earlier move of job %u", job);
-        if (lease != l->seen[LEASES + 1][job] || (lease && lease != a + b))
+        if (lease && lease != a + b)
+            app_fail("a snapshot has half of a move of job %u", job);
+        if (lease != l->seen[LEASES + 1][job] && !clocks_have_jumped())
             app_fail("a snapshot has half of the keys that expire together");
     }
 }

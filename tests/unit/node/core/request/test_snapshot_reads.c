@@ -13,6 +13,7 @@ static void start(void)
 {
     struct cluster_options o = trial_three();
 
+    o.flush_bytes = 16384;
     trial_start(&t, &o);
     asking_begin(&t);
     leader = trial_elect(&t, 1);
@@ -53,6 +54,7 @@ static struct snapshot_ref take(uint64_t id, uint64_t user,
 
     assert_int_equal(step(ref, s)->status, STATUS_OK);
     ref.version = asking.reply.version;
+    ref.clock = asking.reply.clock;
     return ref;
 }
 
@@ -127,6 +129,128 @@ TEST(a_view_keeps_its_moment_until_it_is_idle)
     assert_int_equal(get(ref, "m0"), STATUS_COMPACTED);
     for (unsigned i = 0; i < t.c.o.nodes; i++)
         assert_null(t.c.nodes[i].loops[0].views);
+    end();
+}
+
+static const enum snapshot_step rounds[][2] = {
+    {SNAPSHOT_PIN, SNAPSHOT_CHECK},
+    {SNAPSHOT_PIN, SNAPSHOT_RELEASE},
+    {SNAPSHOT_HOLD, SNAPSHOT_RELEASE},
+};
+
+/* Would break: another group's wrong clock expires this group's keys. */
+TEST(a_view_ignores_a_time_that_is_far_ahead)
+{
+    start();
+    for (unsigned i = 0; i < ARRAY_LEN(rounds); i++) {
+        struct snapshot_ref ref;
+
+        change(OP_SET, "m0", 60000);
+        ref = take(1 + i, 0, rounds[i][0]);
+        ref.clock += UINT64_C(24) * 3600 * 1000;
+        assert_int_equal(step(ref, rounds[i][1])->status, STATUS_OK);
+        assert_int_equal(get(ref, "m0"), STATUS_OK);
+    }
+    end();
+}
+
+/* Would break: keys with one deadline in two groups are shown by half, or the
+ * snapshot's time expires a key early. */
+TEST(a_view_waits_for_a_time_that_is_near)
+{
+    start();
+    for (unsigned i = 0; i < ARRAY_LEN(rounds); i++) {
+        const uint64_t began = t.c.now;
+        struct snapshot_ref ref;
+
+        change(OP_SET, "m0", SNAPSHOT_SKEW_MS / 2);
+        ref = take(1 + i, 0, rounds[i][0]);
+        ref.clock += SNAPSHOT_SKEW_MS / 2 + 1;
+        assert_int_equal(step(ref, rounds[i][1])->status, STATUS_OK);
+        assert_true(t.c.now >= began + SNAPSHOT_SKEW_MS / 2);
+        assert_true(trial_replica(leader, 1)->applied_clock_ms >= ref.clock);
+        assert_int_equal(get(ref, "m0"), STATUS_NOT_FOUND);
+    }
+    end();
+}
+
+/* Renews "m0" in time, by an entry that commits well after its deadline. */
+static void renew_slowly(void)
+{
+    const struct operation persist = {OP_EXPIRE, .key = slice_str("m0"),
+                                      .flags = OPERATION_PERSIST};
+
+    for (unsigned i = 0; i < t.c.o.nodes; i++)
+        t.c.nodes[i].slow_disk_until = t.c.now + 400;
+    asking_send(leader, "", &persist, NULL);
+    trial_run(&t, 200);
+}
+
+/* Would break: a view lacks a key whose renewal is in flight. */
+TEST(a_view_keeps_a_key_that_is_being_renewed)
+{
+    start();
+    for (unsigned i = 0; i < ARRAY_LEN(rounds); i++) {
+        struct snapshot_ref ref;
+
+        change(OP_SET, "m0", 100);
+        renew_slowly();
+        ref = take(1 + i, 0, rounds[i][0]);
+        assert_int_equal(get(ref, "m0"), STATUS_OK);
+        step(ref, SNAPSHOT_DROP);
+        if (rounds[i][0] == SNAPSHOT_HOLD) /* no renewal passes it */
+            break;
+        change(OP_SET, "m0", 100);
+        ref = take(10 + i, 0, rounds[i][0]);
+        renew_slowly();
+        ref.clock += 200;
+        assert_int_equal(step(ref, rounds[i][1])->status, STATUS_NOT_MET);
+        trial_run(&t, 400);
+    }
+    end();
+}
+
+/* Would break: the view's node never learns the snapshot's time. */
+TEST(a_check_fails_at_another_leader)
+{
+    struct snapshot_ref ref;
+    struct sim_node *former;
+
+    start();
+    ref = take(1, 0, SNAPSHOT_PIN);
+    former = leader;
+    trial_isolate(&t, former, true);
+    trial_run(&t, 3000);
+    trial_isolate(&t, former, false);
+    leader = trial_elect(&t, 1);
+    assert_int_equal(step(ref, SNAPSHOT_CHECK)->status, STATUS_NOT_MET);
+    end();
+}
+
+static void await_flush(void)
+{
+    const struct replica *r = trial_replica(leader, 1);
+
+    for (const uint64_t before = r->flushed; r->flushed == before;)
+        change(OP_SET, "other", 0);
+}
+
+/* Would break: a third slow dump has to wait, one user's dumps stop all others,
+ * or views keep any number of memtables. */
+TEST(a_user_gets_all_periods_but_one)
+{
+    start();
+    for (unsigned i = 1; i <= SNAPSHOT_PERIODS_MAX; i++) {
+        if (i == SNAPSHOT_PERIODS_MAX)
+            assert_int_equal(
+                step((struct snapshot_ref){.user = 1}, SNAPSHOT_PIN)->expire_at,
+                SNAPSHOT_ROOM_WAIT_MS);
+        take(i, i < SNAPSHOT_PERIODS_MAX ? 1 : 2, SNAPSHOT_PIN);
+        await_flush();
+    }
+    assert_int_equal(
+        step((struct snapshot_ref){.user = 3}, SNAPSHOT_PIN)->expire_at,
+        SNAPSHOT_ROOM_WAIT_MS);
     end();
 }
 
