@@ -206,19 +206,14 @@ static void restart_all(struct backup_job *x, const char *why)
     count_restart(x, NULL, why);
 }
 
-static void fall_back(struct backup_create *t, const char *why)
-{
-    t->consistent = false;
-    t->fallback = why;
-}
-
 /* Schedules a retry after the groups could not be paused together. A refused
  * pause (HOLD) conflicted with a transaction, which usually ends in ms. A
  * refused RELEASE means that the pause was too long, so back off further. */
 static void barrier_failed(struct backup_job *x, enum backup_what refused)
 {
     static const char why[] =
-        "the groups could not all be paused at the same time";
+        "the groups could not all be paused at the same time, so no backup was "
+        "made; --no-consistent makes one that may hold half of a transaction";
     instant now = engine_now(x->client);
     uint64_t held_ms = MIN_OF(instant_since(now, x->held_at).ms,
                               (uint64_t)BACKUP_HOLD_MS);
@@ -233,8 +228,6 @@ static void barrier_failed(struct backup_job *x, enum backup_what refused)
         rest_ms += REST_FACTOR * held_ms;
     if (failing_ms < x->t->barrier_timeout.ms)
         x->not_before = instant_add(now, MS(rest_ms));
-    else if (x->t->may_fall_back)
-        fall_back(x->t, why);
     else
         fail(x, COAT_UNAVAILABLE, why, NULL);
 }
@@ -244,9 +237,6 @@ static void lost(struct source *s)
 {
     struct backup_job *x = s->of;
 
-    if (x->t->consistent && x->t->may_fall_back && x->all && x->n > 1 &&
-        ++x->t->lost_views > BACKUP_CREATE_RESTARTS)
-        fall_back(x->t, "a group lost its view, usually by a leader change");
     if (x->t->consistent || !x->all) {
         restart_all(x, "leaders keep changing");
         return;

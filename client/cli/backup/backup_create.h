@@ -8,23 +8,21 @@
  *
  * A consistent backup pins its views under a barrier
  * (node/core/backup_barrier.h). If it loses a view, all groups start again.
- * After BACKUP_CREATE_RESTARTS such restarts, it falls back to a backup that is
- * not consistent, if it may. Blocking. */
+ * It fails rather than give up consistency. Blocking. */
 #ifndef CLIENT_CLI_BACKUP_BACKUP_CREATE_H
 #define CLIENT_CLI_BACKUP_BACKUP_CREATE_H
 
 #include "client/cli/backup/backup_dir.h"
 #include "client/cli/cli.h"
 
-enum { BACKUP_CREATE_AGAIN = -1, BACKUP_CREATE_RESTARTS = 3 };
+enum { BACKUP_CREATE_AGAIN = -1 };
 
 struct backup_create {
     struct cli *cli;
     /* An open folder with the manifest's ID set; receives the groups. */
     struct backup_dir *dir;
     const struct backup_manifest *base; /* NULL for a full backup */
-    bool consistent;         /* one point in time; cleared on fallback */
-    bool may_fall_back;
+    bool consistent;         /* one point in time */
     /* How long to retry pausing all groups together, from the first failure. */
     duration barrier_timeout;
     uint64_t rate;           /* bytes per second; 0: no limit */
@@ -37,11 +35,9 @@ struct backup_create {
     /* Results. */
     uint64_t keys, bytes;    /* user keys, and total file size */
     unsigned again;          /* restarts of one group or of all */
-    unsigned lost_views;     /* while it could still fall back */
     /* Highest keyspace IDs seen in the records, without and with the bit
      * KEYSPACE_TOGETHER; 0 if none. */
     uint32_t last_keyspace, last_together;
-    const char *fallback;    /* static reason for the fallback, or NULL */
     /* A group could not prove that it was not rolled back since the base backup
      * (backup_proof.h), so its values were copied in full. */
     bool unproven;

@@ -27,12 +27,13 @@ static int fail(struct cli *cli, const char *path)
                                           : strerror(errno));
 }
 
-/* Deletes the unfinished backups. Unless `cluster` is NULL, also deletes that
- * cluster's backups beyond the newest `others`. The current backup, s->next, is
- * neither deleted nor counted. */
+/* Deletes the unfinished backups. Given the manifest of s->next, also deletes
+ * its cluster's backups beyond the newest `others`, except the only consistent
+ * one. s->next itself is neither deleted nor counted. */
 static int sweep(struct cli *cli, const struct backup_series *s,
-                 const uint8_t *cluster, uint64_t others)
+                 const struct backup_manifest *next, uint64_t others)
 {
+    bool has_consistent = next && next->flags & BACKUP_CONSISTENT;
     struct storage_error error;
     struct storage_list list;
     uint64_t seen = 0;
@@ -43,16 +44,18 @@ static int sweep(struct cli *cli, const struct backup_series *s,
     for (size_t n = list.count; n--;) {
         char *path = storage_path(s->parent, list.entries[n].name);
         struct backup_dir d;
-        bool obsolete;
+        bool obsolete = false;
         if (!is_member(&list.entries[n]) || !strcmp(path, s->next)) {
             free(path);
             continue;
         }
-        if (backup_dir_open(&d, path))
-            obsolete = cluster && !memcmp(d.m.cluster, cluster, ID_BYTES) &&
-                       ++seen > others;
-        else
+        if (!backup_dir_open(&d, path)) {
             obsolete = backup_dir_is_unfinished(&d);
+        } else if (next && !memcmp(d.m.cluster, next->cluster, ID_BYTES)) {
+            const bool consistent = d.m.flags & BACKUP_CONSISTENT;
+            obsolete = ++seen > others && (has_consistent || !consistent);
+            has_consistent |= consistent;
+        }
         if (obsolete && d.fd >= 0 && flock(d.fd, LOCK_EX | LOCK_NB))
             fprintf(cli->err, "coatcheck: backup: %s is in use, and was not "
                     "deleted\n", path);
@@ -75,7 +78,7 @@ int backup_series_open(struct cli *cli, struct backup_series *s,
     int length, fd;
 
     s->parent =
-        storage_open(parent, STORAGE_CREATE | STORAGE_COLON_PATHS, &error);
+        storage_open(parent, STORAGE_CREATE | STORAGE_TIME_NAMES, &error);
     if (!s->parent)
         return cli_error(cli, EXIT_REFUSED, "backup: %s", error.text);
     strftime(name, sizeof name, "%Y%m%dT%H%M%S", gmtime_r(&now, &utc));
@@ -98,7 +101,7 @@ int backup_series_prune(struct cli *cli, const struct backup_series *s,
 {
     struct backup_dir d;
     int code = backup_dir_open(&d, s->next)
-                   ? sweep(cli, s, d.m.cluster, keep - 1)
+                   ? sweep(cli, s, &d.m, keep - 1)
                    : cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
 
     backup_dir_close(&d);

@@ -18,8 +18,9 @@ struct backup_series {
 int backup_series_open(struct cli *cli, struct backup_series *s,
                        const char *parent, uint64_t now_ms);
 /* Call once s->next is complete. Keeps it and the newest `keep` - 1 others.
- * Backups of other clusters are never deleted, so those of a new, empty cluster
- * cannot displace them. */
+ * If none of these is consistent, the newest one that is stays too. Backups of
+ * other clusters are never deleted, so those of a new, empty cluster cannot
+ * displace them. */
 int backup_series_prune(struct cli *cli, const struct backup_series *s,
                         uint64_t keep);
 /* s->next failed verification: delete it, or it would displace a good one. */

@@ -40,14 +40,14 @@ static const struct option_row rows[] = {
      "Make an incremental backup of the values written since the backup in "
      "OLD; a restore needs both"},
     {"consistent", NULL, OPTION_FLAG(backup_args, consistent),
-     "Fail if the groups cannot be captured at one point in time (default: "
-     "warn, and continue as with --no-consistent)"},
+     "Fail if the groups cannot be captured at one point in time (the default)"},
     {"no-consistent", NULL, OPTION_FLAG(backup_args, no_consistent),
      "Capture each group at its own point in time. Writes do not pause, but "
      "the backup may contain half of a transaction across groups"},
     {"keep", "N", OPTION_NUMBER(backup_args, keep, parse_u64, 1, UINT64_MAX),
      "Write the backup to a subdirectory of DIR that is named by the time, "
-     "verify it, and delete all but the newest N such backups",
+     "verify it, and delete all but the newest N such backups and the newest "
+     "consistent one",
      .error = "--keep must be at least 1, not '%.50s'"},
     {"rate", "SIZE",
      OPTION_NUMBER(backup_args, rate, parse_size, 1024, UINT64_MAX),
@@ -387,10 +387,6 @@ static int write_to(struct new_backup *k, const struct backup_args *a,
                                              (unsigned)FEATURE_LEVEL));
     if (!code && !backup_dir_finish(&d))
         code = cli_error(cli, EXIT_REFUSED, "backup: %s", d.why);
-    if (!code && t->fallback)
-        fprintf(cli->err, "coatcheck: backup: warning: %s: the backup is "
-                "complete but not consistent, and may contain half of a "
-                "transaction across groups\n", t->fallback);
     if (!code && t->unproven)
         fputs("coatcheck: backup: some groups could not confirm that their "
               "data continues from the base backup (after a rollback, or if "
@@ -432,7 +428,6 @@ static int make(struct cli *cli, const struct backup_args *a,
     struct backup_chain bases = {0};
     struct new_backup k = {.take = {
         .cli = cli, .consistent = !a->no_consistent,
-        .may_fall_back = !a->consistent,
         .barrier_timeout = MS(MAX_OF(cli->timeout, (unsigned)BARRIER_MS_MIN)),
         .rate = a->rate, .on_views = keep_keyspaces},
         .for_archive = a->for_archive};

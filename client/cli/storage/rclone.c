@@ -255,8 +255,7 @@ enum storage_result rclone_server(struct rclone_server *out, unsigned idle_ms,
             break;
     *out = child.server;
     if (child.exit_code == NOT_INSTALLED) {
-        storage_fail(error, "there is no such directory, and a remote needs "
-                            "rclone, which is not installed");
+        storage_fail(error, "a remote needs rclone, which is not installed");
         result = STORAGE_MISSING;
     } else if (!out->port) {
         result =

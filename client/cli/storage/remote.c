@@ -585,8 +585,8 @@ static enum storage_result read_features(struct storage *s,
         /* A longer message is about a remote that this one wraps. */
         if (result != STORAGE_OK &&
             strstr(error->text, "didn't find section") == error->text) {
-            storage_fail(error, "there is no such directory, and `rclone "
-                         "listremotes` does not list this remote");
+            storage_fail(error, "`rclone listremotes` does not list this "
+                         "remote");
             return STORAGE_MISSING;
         }
     } while (result != STORAGE_OK && retry_next(&retry, s, STORAGE_FAILED));

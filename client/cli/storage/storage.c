@@ -60,21 +60,24 @@ bool storage_write_all(int fd, struct slice bytes)
 
 static bool looks_remote(const char *location)
 {
-    const char *c = location;
-
-    while (isalnum((unsigned char)*c) || (*c && strchr("_-.+@ ", *c)))
-        c++;
-    return *c == ':' && c != location && *location != '-';
+    return location[strcspn(location, ":/")] == ':';
 }
 
-/* Returns true if the first colon is that of a time, as in "daily-03:15". */
+/* Returns true if the first colon is that of a time, as in "daily-03:15" or
+ * "2027-01-31T03:15", but not "site03:15". */
 static bool has_time_of_day(const char *location)
 {
     static const char digits[] = "0123456789";
-    size_t colon = strcspn(location, ":");
+    const size_t colon = strcspn(location, ":");
 
     return colon >= 2 && strspn(location + colon - 2, digits) == 2 &&
-           strspn(location + colon + 1, digits) == 2;
+           strspn(location + colon + 1, digits) == 2 &&
+           (colon == 2 || strchr("T-_. ", location[colon - 3]));
+}
+
+bool storage_names_remote(const char *location)
+{
+    return looks_remote(location) && !has_time_of_day(location);
 }
 
 static bool first_folder_exists(const char *location)
@@ -110,13 +113,22 @@ struct storage *storage_open(const char *location, unsigned flags,
 
     *s = (struct storage){.location = xstrdup(location), .flags = flags,
                           .fd = -1};
-    if (looks_remote(location) && !first_folder_exists(location)) {
+    if (*location == ':') {
+        result = storage_fail(error, "cannot open %s: the name of the remote "
+                              "is missing before the colon", location);
+    } else if (storage_names_remote(location)) {
+        /* Whatever the current directory holds: a local copy must never pass
+         * for one that is off the machine. */
         result = describe(remote_open(s, error), s, "open", "", error);
-        /* Such a directory must not depend on rclone's configuration. */
-        if (result == STORAGE_FAILED && has_time_of_day(location))
-            result = STORAGE_MISSING;
+        if (result == STORAGE_MISSING) {
+            const struct storage_error cause = *error;
+            storage_fail(error, "%s; for a local directory, write ./%s",
+                         cause.text, location);
+        }
+    } else if (looks_remote(location) && !first_folder_exists(location)) {
+        result = describe(remote_open(s, error), s, "open", "", error);
         /* If this fails too, the message about the remote helps more. */
-        if (result == STORAGE_MISSING && flags & STORAGE_COLON_PATHS)
+        if (result != STORAGE_OK && flags & STORAGE_TIME_NAMES)
             result = directory_open(s, &(struct storage_error){0});
     } else {
         result = describe(directory_open(s, error), s,

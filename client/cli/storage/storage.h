@@ -32,13 +32,16 @@ enum storage_flag {
     /* For writers. Create a missing directory, for its owner only; its parent
      * must exist. Listings delete what killed writers left over a day ago. */
     STORAGE_CREATE = 1,
-    /* Treat NAME:PATH as a directory if rclone has no remote NAME, instead of
-     * failing. An existing directory is always accepted. */
-    STORAGE_COLON_PATHS = 2,
+    /* Accept a new directory whose colon is that of a time, "daily-03:15",
+     * unless rclone has such a remote. An existing one is always accepted. */
+    STORAGE_TIME_NAMES = 2,
     STORAGE_NO_RETRIES = 4, /* a call to a remote is tried only once */
 };
 
 struct storage;
+
+/* Returns true if a colon precedes the first slash, and is not in a time. */
+bool storage_names_remote(const char *location);
 
 /* Returns NULL on failure. A directory must exist, unless STORAGE_CREATE is
  * set. A path that does not exist on a remote looks empty. */

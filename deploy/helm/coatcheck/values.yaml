@@ -104,8 +104,8 @@ backup:
   schedule: "17 3 * * *"
   # The number of backups to keep.
   keep: 7
-  # Capture all groups at one point in time. "auto": warn and continue if that
-  # fails; true: fail the job instead; false: do not try.
+  # Capture all groups at one point in time. true and "auto": fail the job if
+  # that is impossible; false: do not try.
   consistent: auto
   # A backup that takes longer is stopped.
   deadlineSeconds: 21600

@@ -123,8 +123,8 @@ SCRATCH_TEST(all_begin_again_if_asked)
 }
 
 /* Takes a backup with the faults `f`, and returns the exit code. On success,
- * checks that it is complete, that its manifest says whether it is consistent,
- * and that each pause of writes was released. */
+ * checks that it is complete and consistent, and that each pause of writes was
+ * released. */
 static int take_with(struct faults f, struct backup_create *t, const char *path)
 {
     static struct backup_dir d;
@@ -136,8 +136,7 @@ static int take_with(struct faults f, struct backup_create *t, const char *path)
     code = take(t, &cli, &d, path);
     if (!code) {
         assert_int_equal(t->keys, RIG_KEYS);
-        assert_int_equal(d.m.flags, t->consistent ? BACKUP_CONSISTENT : 0);
-        assert_int_equal(t->consistent, !t->fallback);
+        assert_int_equal(d.m.flags, BACKUP_CONSISTENT);
         assert_int_equal(faults.sent[BACKUP_RELEASE], faults.sent[BACKUP_HOLD]);
     }
     backup_dir_close(&d);
@@ -155,41 +154,21 @@ SCRATCH_TEST(a_failed_try_releases_the_other_groups)
     assert_true(faults.sent[BACKUP_HOLD] >= 4);
 }
 
-SCRATCH_TEST(a_failed_barrier_falls_back_only_if_allowed)
+SCRATCH_TEST(a_failed_barrier_fails_the_backup)
 {
-    struct backup_create strict = {0}, usual = {.may_fall_back = true};
+    struct backup_create t = {0};
     const struct faults f = {.refused_holds = 1};
 
-    assert_int_equal(take_with(f, &usual, path_of(*state, "a")), 0);
-    assert_false(usual.consistent);
-    assert_int_equal(take_with(f, &strict, path_of(*state, "b")),
-                     EXIT_UNAVAILABLE);
+    assert_int_equal(take_with(f, &t, path_of(*state, "a")), EXIT_UNAVAILABLE);
 }
 
-/* Breaks if a few leader changes make a default backup inconsistent. */
+/* Breaks if leader changes make a backup inconsistent. */
 SCRATCH_TEST(a_lost_view_starts_all_groups_over)
 {
-    struct backup_create t = {.barrier_timeout = MS(30000),
-                              .may_fall_back = true};
-    const struct faults f = {.lost_views = 3};
-
-    assert_int_equal(take_with(f, &t, path_of(*state, "a")), 0);
-    assert_true(t.consistent);
-}
-
-SCRATCH_TEST(a_lost_view_falls_back_only_if_allowed)
-{
-    struct backup_create strict = {.barrier_timeout = MS(30000)};
-    struct backup_create usual = strict;
+    struct backup_create t = {.barrier_timeout = MS(30000)};
     const struct faults f = {.lost_views = 4};
 
-    usual.may_fall_back = true;
-    assert_int_equal(take_with(f, &usual, path_of(*state, "a")), 0);
-    assert_false(usual.consistent);
-    /* Group 1 must keep its store snapshot instead of pinning a new one. */
-    assert_int_equal(faults.sent[BACKUP_PIN], 0);
-    assert_int_equal(take_with(f, &strict, path_of(*state, "b")), 0);
-    assert_true(strict.consistent);
+    assert_int_equal(take_with(f, &t, path_of(*state, "a")), 0);
     assert_true(faults.sent[BACKUP_HOLD] >= 2);
 }
 

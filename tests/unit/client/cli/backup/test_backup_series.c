@@ -5,6 +5,8 @@
 #include "client/cli/backup/backup_series.h"
 #include "tests/unit/client/cli/backup_made.h"
 
+static unsigned flags; /* of the next backups */
+
 /* Takes a backup at time `ms` with a retention of two. A `cluster` of 0
  * simulates an interrupted backup. */
 static int take(const char *parent, unsigned ms, int cluster)
@@ -24,6 +26,7 @@ static int take(const char *parent, unsigned ms, int cluster)
     made_item(&items, "k", 1, "v");
     made_keyspaces(&d);
     made_groups(&d, &items, 1, false);
+    d.m.flags = flags;
     memset(d.m.cluster, cluster, ID_BYTES);
     assert_true(!cluster || backup_dir_finish(&d));
     backup_dir_close(&d);
@@ -57,6 +60,19 @@ FIXTURE_TEST(only_old_backups_of_this_cluster_are_deleted)
     file_put(path_of(*state, "19700101T000000.001Z/notes"), slice_str("x"));
     assert_int_equal(take(*state, 8, 1), EXIT_REFUSED);
     must_remain(*state, "1258");
+}
+
+/* Breaks if backups that may hold half a transaction displace all others. */
+FIXTURE_TEST(the_newest_consistent_backup_stays)
+{
+    static const char *const left[] = {"1", "12", "23", "234", "245", "56"};
+
+    for (unsigned ms = 1; ms <= 6; ms++) {
+        flags = ms <= 2 || ms == 6 ? BACKUP_CONSISTENT : 0;
+        assert_int_equal(take(*state, ms, 1), 0);
+        must_remain(*state, left[ms - 1]);
+    }
+    flags = 0;
 }
 
 /* Breaks if a scheduled backup deletes the files of a running restore. */

@@ -172,11 +172,29 @@ static void a_colon_does_not_always_name_a_remote(void **state UNUSED)
 {
     assert_null(storage_open("03:15", STORAGE_CREATE, &error));
     must_say(error.text, "rclone");
-    storage_close(must_open("03:15", STORAGE_CREATE | STORAGE_COLON_PATHS));
+    storage_close(must_open("03:15", STORAGE_CREATE | STORAGE_TIME_NAMES));
     storage_close(must_open("./disk:old", STORAGE_CREATE));
-    storage_close(must_open("disk:old/new", STORAGE_CREATE));
+    storage_close(must_open("./disk:old/new", STORAGE_CREATE));
     assert_true(file_exists("03:15"));
     assert_true(file_exists("disk:old/new"));
+}
+
+/* Breaks if a backup that was meant to leave the machine stays on it, also if
+ * an earlier release has already made that directory. */
+static void a_missing_remote_is_never_a_directory(void **state UNUSED)
+{
+    static const char *const names[] = {"vault:nightly", "site03:15", "vault:",
+                                        "tres\xc3\xb6r:a", ":nightly"};
+    const unsigned writes = STORAGE_CREATE | STORAGE_TIME_NAMES;
+
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        assert_null(storage_open(names[i], writes, &error));
+        must_say(error.text, "remote");
+        assert_int_equal(mkdir(names[i], 0700), 0);
+        assert_null(storage_open(names[i], writes, &error));
+        assert_null(storage_open(names[i], 0, &error));
+        assert_int_equal(rmdir(names[i]), 0);
+    }
 }
 
 /* Breaks if the machine's other users can use our remotes. */
@@ -276,7 +294,7 @@ static void a_dead_rclones_port_gets_no_request(void **state UNUSED)
 
 static void a_name_with_a_time_needs_no_working_remote(void **state UNUSED)
 {
-    unsigned flags = STORAGE_CREATE | STORAGE_COLON_PATHS;
+    unsigned flags = STORAGE_CREATE | STORAGE_TIME_NAMES;
 
     setenv("COATCHECK_STORAGE_TIMEOUT", "wrong", 1);
     assert_null(storage_open("s3:2027", flags, &error));
@@ -346,6 +364,7 @@ int main(int argc, char **argv)
         cmocka_unit_test(a_remote_keeps_the_contract),
         cmocka_unit_test(only_writers_delete_old_leftovers),
         cmocka_unit_test(a_colon_does_not_always_name_a_remote),
+        cmocka_unit_test(a_missing_remote_is_never_a_directory),
         cmocka_unit_test(rclone_needs_a_password_that_ps_does_not_show),
         cmocka_unit_test(all_calls_share_one_group_of_statistics),
         cmocka_unit_test(a_killed_rclone_is_replaced),
