@@ -77,13 +77,9 @@ bool parse_duration(const char *text, uint64_t *ms)
 
 bool parse_lifetime(const char *text, uint64_t *ms)
 {
-    if (!parse_duration(text, ms))
-        return false;
-    if (!text[strspn(text, "0123456789.")])
-        fprintf(stderr, "coatcheck: note: %s means %s milliseconds; write %ss "
-                        "for seconds, or %sms to omit this note\n",
-                text, text, text, text);
-    return true;
+    const char unit = text[strspn(text, "0123456789.")];
+
+    return unit && strchr("smhd", unit) && parse_duration(text, ms);
 }
 
 bool parse_moment(const char *text, uint64_t *ms)

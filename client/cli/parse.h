@@ -16,7 +16,7 @@ bool parse_double(const char *text, double *out);
  * millisecond, at most 10,000 days. */
 bool parse_duration(const char *text, uint64_t *ms);
 /* The same for a time after which something is lost. Redis and etcd count those
- * in seconds, so a number without a unit gets a note on standard error. */
+ * in seconds, so it refuses a number without a unit. */
 bool parse_lifetime(const char *text, uint64_t *ms);
 
 /* Milliseconds since 1970, as they are or as "2030-01-31T12:00:00Z" (also with

@@ -258,11 +258,10 @@ static void check(const struct archive_args *a, struct argp_state *state)
     a->cli->offline = a->verb->run == inspect;
 }
 
-/* Requires a unit, because a bare number would be milliseconds. */
 static void take_period(const char *option, const char *arg, uint64_t *ms,
                         struct argp_state *state)
 {
-    if (parse_u64(arg, ms) || !parse_lifetime(arg, ms) || *ms < PERIOD_MIN_MS)
+    if (!parse_lifetime(arg, ms) || *ms < PERIOD_MIN_MS)
         argp_error(state, "%s must be a time of at least 1s, such as 12h or "
                           "14d, not '%.50s'", option, arg);
 }
@@ -298,7 +297,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_FENCE:
         if (!strcmp(arg, "off"))
             a->fence_ms = ARCHIVE_FENCE_OFF;
-        else if (!parse_lifetime(arg, &a->fence_ms) ||
+        else if (!parse_duration(arg, &a->fence_ms) ||
                  a->fence_ms < ARCHIVE_FENCE_MIN_MS ||
                  a->fence_ms > ARCHIVE_FENCE_MAX_MS)
             argp_error(state, "--fence must be a time from 5s to 1h, or off, "

@@ -173,8 +173,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
         return 0;
     case KEY_TTL:
         if (!parse_lifetime(arg, &a->ttl))
-            argp_error(state, "--ttl must be a time such as 90d, not '%.50s'",
-                       arg);
+            argp_error(state, "--ttl must be a time with a unit, such as 90d, "
+                              "not '%.50s'", arg);
         return 0;
     case KEY_REQUESTS:
         return take_limit(&a->requests, state, arg, false);

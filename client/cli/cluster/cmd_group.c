@@ -114,8 +114,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_LINGER:
         if (strcmp(arg, "0") != 0 && (!parse_lifetime(arg, &p->a.linger_ms) ||
                                       p->a.linger_ms > GROUP_LINGER_MAX_MS))
-            argp_error(state, "--linger must be a time from 0 to 1d, such as "
-                       "90s, not '%.50s'", arg);
+            argp_error(state, "--linger must be a time from 0 to 1d, with a "
+                       "unit, such as 90s, not '%.50s'", arg);
         if (!strcmp(arg, "0"))
             p->a.linger_ms = 0;
         p->linger = true;

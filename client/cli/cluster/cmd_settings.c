@@ -72,9 +72,8 @@ static error_t take_after(int key, char *arg, struct argp_state *state)
             argp_error(state, "expected only one TIME");
         if (!parse_lifetime(arg, &c->value) ||
             c->value < REPLACE_AFTER_MIN_MS || c->value > REPLACE_AFTER_MAX_MS)
-            argp_error(state,
-                       "TIME must be 1s to 365d, such as 30m, not '%.50s'",
-                       arg);
+            argp_error(state, "TIME must be 1s to 365d, with a unit, such as "
+                              "30m, not '%.50s'", arg);
         return 0;
     default:
         return ARGP_ERR_UNKNOWN;

@@ -230,7 +230,7 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
     case ARGP_KEY_END:
         if (a->n == 2 && !parse_lifetime(a->words[1], &a->with.ttl))
             argp_error(state,
-                       "TIME must be a time such as 1500ms or 90s, not '%s'",
+                       "TIME must be a time with a unit, such as 90s, not '%s'",
                        a->words[1]);
         if (!a->with.ttl && !a->with.deadline)
             argp_error(state, "missing TIME or --deadline");
@@ -246,7 +246,7 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
 
 static const struct argp expire_argp = {
     expire_options, expire_take, "KEY [TIME]",
-    "Set KEY to expire after TIME (1500 or 1500ms, 90s, 30m, 12h, 7d).",
+    "Set KEY to expire after TIME (1500ms, 90s, 30m, 12h, 7d).",
     set_children, NULL, NULL};
 
 static error_t persist_take(int key, char *arg, struct argp_state *state)

@@ -37,8 +37,8 @@ static const struct argp_option options[] = {
      "caches, volatile-lru does so only with keys that have a TTL, ttl evicts "
      "those that expire soonest, oldest those written longest ago", 0},
     {"default-ttl", KEY_TTL, "TIME", 0,
-     "Time to live of keys that are set without one: 1500, 90s, 30m, 12h, 7d "
-     "(0: none)", 0},
+     "Time to live of keys that are set without one: 1500ms, 90s, 30m, 12h, "
+     "7d (0: none)", 0},
     {"stream", KEY_STREAM, "TIME", 0,
      "Keep changes on disk for this long, so that watches can resume after "
      "restarts: 30m, 24h, 7d (off: delete them)", 0},
@@ -88,8 +88,8 @@ static void take_stream(const char *arg, struct argp_state *state,
         return;
     if (!parse_lifetime(arg, &a->stream_ms) ||
         !keyspace_stream_is_valid(a->stream_ms))
-        argp_error(state, "--stream must be a time from 1s to 365d, or off, "
-                          "not '%s'", arg);
+        argp_error(state, "--stream must be a time from 1s to 365d, with a "
+                          "unit, or off, not '%s'", arg);
 }
 
 static void take_content(const char *arg, struct argp_state *state,
@@ -163,9 +163,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_TTL:
         k->set |= COAT_KEYSPACE_TTL;
         if (strcmp(arg, "0") != 0 && !parse_lifetime(arg, &k->default_ttl))
-            argp_error(state,
-                       "--default-ttl must be a time such as 30m, not '%s'",
-                       arg);
+            argp_error(state, "--default-ttl must be a time with a unit, such "
+                              "as 90s, not '%s'", arg);
         return 0;
     case KEY_TOGETHER:
         k->set |= COAT_KEYSPACE_TOGETHER;

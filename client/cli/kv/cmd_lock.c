@@ -36,7 +36,7 @@ static const struct option_row rows[] = {
     {"ttl", "TIME",
      OPTION_NUMBER(lock_args, ttl, parse_lifetime, 10, UINT64_MAX),
      "The lock expires after this time unless renewed (default: 30s)",
-     .error = "--ttl must be a time of at least 10ms, not '%s'"},
+     .error = "--ttl must be a time of at least 10ms, with a unit, not '%s'"},
     {"wait", "TIME", OPTION_CASE(KEY_WAIT),
      "Wait in line for up to this time (default: do not wait)"},
     {"owner", "TEXT", OPTION_TEXT(lock_args, owner),

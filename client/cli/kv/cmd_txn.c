@@ -175,7 +175,7 @@ static const char *add_set(struct building *b)
 
     if (w->n == 6 && word_is(w, 4, "ttl")) {
         if (!parse_lifetime(word_text(w, 5), &with.ttl))
-            return "a ttl must be a time such as 1500ms or 90s";
+            return "a ttl must be a time with a unit, such as 90s";
     } else if (w->n != 4) {
         return "expected set KEY VALUE [ttl TIME]";
     }
@@ -205,7 +205,7 @@ static const char *add_operation(struct building *b)
         coat_transaction_append(b->t, bytes_at(w, 2), bytes_at(w, 3), NULL);
     } else if (word_is(w, 1, "expire") && w->n == 4) {
         if (!parse_lifetime(word_text(w, 3), &with.ttl))
-            return "TIME must be a time such as 1500ms or 90s";
+            return "TIME must be a time with a unit, such as 90s";
         coat_transaction_expire(b->t, bytes_at(w, 2), &with);
     } else {
         return "expected get KEY, set KEY VALUE, del KEY, incr KEY [DELTA], "

@@ -79,8 +79,8 @@ static error_t take_previous(int key, char *arg UNUSED,
 static const struct option_row deadline_rows[] = {
     {"ttl", "TIME",
      OPTION_NUMBER(coat_write, ttl, parse_lifetime, 0, UINT64_MAX),
-     "The key expires after this time: 1500 or 1500ms, 90s, 30m, 12h, 7d",
-     .error = "--ttl must be a time such as 1500ms or 90s, not '%s'"},
+     "The key expires after this time: 1500ms, 90s, 30m, 12h, 7d",
+     .error = "--ttl must be a time with a unit, such as 90s, not '%s'"},
     {"deadline", "MOMENT",
      OPTION_NUMBER(coat_write, deadline, parse_moment, 0, UINT64_MAX),
      "The key expires at this time: milliseconds since 1970, or "

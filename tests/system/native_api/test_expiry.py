@@ -46,7 +46,7 @@ class Mortal:
     def __init__(self, c, key, seconds):
         self.cluster, self.key = c, key
         self.earliest = time.monotonic() + seconds - TICK
-        done = c.cli("set", key, "v", "--ttl", str(seconds * 1000))
+        done = c.cli("set", key, "v", "--ttl", f"{seconds}s")
         expect(done.code == 0, f"set: {done.err}")
         self.latest = time.monotonic() + seconds + TICK
 

@@ -76,9 +76,8 @@ TEST(nonsense_is_refused_with_a_reason)
     EXPECT(2, "", "get", "k", "--ttl", "1s");
 }
 
-/* Breaks if a user who means seconds loses data without a word, or if one who
- * has named the unit is bothered. */
-TEST(a_lifetime_without_a_unit_gets_a_note)
+/* Breaks if a user who means seconds loses data after milliseconds. */
+TEST(a_lifetime_without_a_unit_is_refused)
 {
     static const char *const ways[][4] = {
         {"set", "k", "v", "--ttl=3600"},
@@ -97,7 +96,8 @@ TEST(a_lifetime_without_a_unit_gets_a_note)
     e = t->f.endpoints;
     for (unsigned i = 0; i < sizeof ways / sizeof *ways; i++) {
         r = RUN("-e", e, ways[i][0], ways[i][1], ways[i][2], ways[i][3]);
-        assert_has(r->err, "3600 means 3600 milliseconds; write 3600s for");
+        assert_int_equal(r->code, 2);
+        assert_has(r->err, "with a unit");
         free(r);
     }
     r = RUN("-e", e, "set", "k", "v", "--ttl", "60ms");
