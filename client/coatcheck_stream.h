@@ -50,8 +50,8 @@
  *    goes to another group keeps the order of its changes.
  *  - Each group keeps its latest changes in memory (some MiB). A watch that
  *    asks for older ones, or is read too slowly, ends with COAT_COMPACTED: read
- *    everything with a scan, and watch again. coat_keyspace_set_stream() keeps
- *    changes on disk, across restarts.
+ *    again with a position, and watch from there (see below).
+ *    coat_keyspace_set_stream() keeps changes on disk, across restarts.
  *
  * Both can be resumed after the last entry or event delivered, also in another
  * process: keep the text that coat_scan_cursor() or coat_watch_cursor()

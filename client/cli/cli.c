@@ -192,7 +192,8 @@ static const char *advice(enum coat_status status)
                         "alter` to change its settings",
         [COAT_BAD_CURSOR] = "use the options that produced this cursor, or "
                             "start again without --cursor",
-        [COAT_COMPACTED] = "scan the keys again, then watch without --cursor",
+        [COAT_COMPACTED] = "read the keys again with `scan --position` or `get "
+                           "--position`, and give that to `watch --cursor`",
         [COAT_TOO_MANY] = "stop other watches, or give a KEY or --tag to watch "
                           "only one group",
         [COAT_FENCED] = "nothing was done: the lock has another holder; "

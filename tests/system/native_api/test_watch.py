@@ -245,5 +245,5 @@ def a_watch_that_does_not_read_is_cut_off_and_told_so():
         watch.process.send_signal(signal.SIGCONT)
         code = wait_until(lambda: watch.process.poll(), 60,
                           "it is told that it has missed changes")
-        expect(code == 4 and "resync" in watch.said(),
+        expect(code == 4 and "--position" in watch.said(),
                f"exit {code}: {watch.said()}")
