@@ -101,16 +101,35 @@ void report_release(struct report *r)
 
 /* ---- JSON ---- */
 
+/* Also escapes DEL and the C1 controls, which JSON allows and terminals obey.
+ * Jansson never splits a character between two calls. */
+static int json_write(const char *text, size_t size, void *out)
+{
+    const uint8_t *bytes = (const uint8_t *)text;
+    size_t start = 0;
+
+    for (size_t i = 0; i < size; i++) {
+        const bool c1 = bytes[i] == 0xc2 && i + 1 < size && bytes[i + 1] < 0xa0;
+        if (!c1 && bytes[i] != 0x7f)
+            continue;
+        fwrite(text + start, 1, i - start, out);
+        i += c1;
+        fprintf(out, "\\u%04X", bytes[i]);
+        start = i + 1;
+    }
+    return fwrite(text + start, 1, size - start, out) == size - start ? 0 : -1;
+}
+
 void json_print(json_t *j, FILE *out)
 {
-    json_dumpf(j, out, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
+    json_dump_callback(j, json_write, out, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
     fputc('\n', out);
     json_decref(j);
 }
 
 void json_print_line(json_t *j, FILE *out)
 {
-    json_dumpf(j, out, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    json_dump_callback(j, json_write, out, JSON_COMPACT | JSON_PRESERVE_ORDER);
     fputc('\n', out);
     json_decref(j);
 }

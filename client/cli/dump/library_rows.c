@@ -48,7 +48,7 @@ static void add_row(void *rows, struct slice name, struct slice code)
 
     json_set_bytes(j, "library", name);
     json_set_bytes(j, "code", code);
-    text = json_dumps(j, JSON_COMPACT);
+    text = json_dumps(j, JSON_COMPACT | JSON_ENSURE_ASCII);
     if (!text)
         abort(); /* out of memory */
     buf_append(rows, text, strlen(text));

@@ -208,7 +208,8 @@ static error_t get_take(int key, char *arg, struct argp_state *state)
 static const struct argp get_argp = {
     get_options, get_take, "KEY",
     "Print KEY's value, a string or a JSON document, unchanged. On a terminal, "
-    "JSON is indented and a newline is added, unless you use -o raw.",
+    "JSON is indented, control characters and binary bytes are escaped, and a "
+    "newline is added, unless you use -o raw.",
     cli_common, NULL, NULL};
 
 static void get_print(struct cli *cli, const char *key, bool document,

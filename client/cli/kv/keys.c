@@ -166,6 +166,24 @@ void json_set_expiry(json_t *object, const struct coat_reply *reply)
                         never ? json_null() : json_u64(reply->deadline));
 }
 
+/* Keeps line feeds and tabs, which hide nothing, and ends the line. */
+static void print_visibly(struct slice text, FILE *out)
+{
+    size_t start = 0;
+
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] != '\n' && text.data[i] != '\t')
+            continue;
+        text_escape_controls(slice_of(text.data + start, i - start), out);
+        fputc(text.data[i], out);
+        start = i + 1;
+    }
+    if (start < text.size)
+        text_escape_controls(slice_of(text.data + start, text.size - start),
+                             out);
+    fputc('\n', out);
+}
+
 /* Indents a JSON object or array. Jansson would alter its numbers. */
 static bool print_json(struct cli *cli, struct slice value)
 {
@@ -182,7 +200,7 @@ static bool print_json(struct cli *cli, struct slice value)
     ok = !parsed.error && doc_format(&budget, parsed.value, &style,
                                      8 * (size_t)VALUE_BYTES_MAX, &text);
     if (ok)
-        fprintf(cli->out, "%.*s\n", (int)text.size, (const char *)text.data);
+        print_visibly(buf_slice(&text), cli->out);
     buf_release(&room);
     buf_release(&text);
     return ok;
@@ -192,12 +210,10 @@ void keys_print_value(struct cli *cli, struct slice value)
 {
     bool person = cli->output == OUTPUT_TABLE && cli->out_is_terminal;
 
-    if (person && print_json(cli, value))
-        return;
-    if (value.size)
+    if (person && !print_json(cli, value))
+        print_visibly(value, cli->out);
+    else if (!person && value.size)
         fwrite(value.data, 1, value.size, cli->out);
-    if (person)
-        fputc('\n', cli->out);
 }
 
 void text_print(struct cli *cli, struct slice bytes)
