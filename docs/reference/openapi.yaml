@@ -228,7 +228,9 @@ paths:
         - $ref: "#/components/parameters/stale"
       responses:
         "200":
-          description: One Entry or Prefix per line, then ScanEnd or Error.
+          description: >-
+            One Entry or Prefix per line, then ScanEnd. After an Error line,
+            the connection closes and the body stays incomplete.
           content:
             application/x-ndjson:
               schema:

@@ -283,6 +283,16 @@ static const struct stream_ops tcp_ops = {
     .look = tcp_look,
 };
 
+void tcp_reset_on_close(struct stream *s, bool reset)
+{
+    const struct linger linger = {.l_onoff = reset};
+    uv_os_fd_t fd;
+
+    if (s->ops == &tcp_ops &&
+        !uv_fileno((uv_handle_t *)&tcp_of(s)->handle, &fd))
+        (void)setsockopt(fd, SOL_SOCKET, SO_LINGER, &linger, sizeof linger);
+}
+
 /* ---- dialled: writing without SIGPIPE, as others own the process ---- */
 
 static void on_sent(struct nosigpipe *q, int result)

@@ -29,6 +29,10 @@ struct stream *tcp_accept_more(uv_stream_t *server, bool always_reads);
  * False: nothing has happened yet. */
 MUST_CHECK bool tcp_peek(struct stream *s, uint8_t *to, size_t *size);
 
+/* Sets whether closing an accepted stream, or the end of this process, resets
+ * the connection. Does nothing to another kind of stream. */
+void tcp_reset_on_close(struct stream *s, bool reset);
+
 /* The stream of any connected socket; takes `fd`. `dialled`: it is written to
  * without SIGPIPE. NULL: descriptors ran out. */
 struct stream *tcp_adopt(uv_loop_t *loop, int fd, bool dialled);

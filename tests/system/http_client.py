@@ -23,6 +23,15 @@ def basic(user, secret):
 DEFAULT = basic(login.USER, login.PASSWORD)
 
 
+def read_failed(response):
+    """Returns the rest of a stream that must end without its last chunk."""
+    try:
+        body = response.read()
+    except http.client.IncompleteRead as cut:
+        return cut.partial
+    raise AssertionError(f"the response is complete: {body[-300:]!r}")
+
+
 class Response:
     """A complete response."""
 

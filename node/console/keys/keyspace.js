@@ -148,11 +148,15 @@ export class Keyspace {
     const query =
       { ...filter, cursor, limit, keys_only: 1, budget_ms: SCAN_BUDGET_MS };
     const response = await this.#read(this.url("/v1/kv", query));
-    const lines = (await response.text()).trimEnd().split("\n")
-      .map((line) => JSON.parse(line));
+    // A scan that fails is cut off, usually after a line with the reason.
+    let text = "";
+    await response.body?.pipeThrough(new TextDecoderStream())
+      .pipeTo(new WritableStream({ write: (part) => void (text += part) }))
+      .catch(() => this.signal.throwIfAborted());
+    const lines = text.split("\n").slice(0, -1).map((line) => JSON.parse(line));
     const last = lines.pop();
-    if (!last.done)
-      throw new Error(last.error?.message ?? "The scan was interrupted.");
+    if (!last?.done)
+      throw new Error(last?.error?.message ?? "The scan was interrupted.");
     const entries = lines.map((line) => line.type ? {
       key: fromField(line, "key"),
       type: line.type,

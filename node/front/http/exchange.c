@@ -8,6 +8,7 @@
 #include "node/front/http/json_text.h"
 #include "node/front/http/server.h"
 #include "node/front/limits/limiter.h"
+#include "rpc/net/tcp.h"
 
 #define BASIC "WWW-Authenticate: Basic realm=\"coatcheck\"\r\n"
 #define BEARER "WWW-Authenticate: Bearer realm=\"coatcheck\"\r\n"
@@ -292,6 +293,14 @@ void exchange_refuse_last(struct exchange *x, unsigned code, const char *why)
 
 /* ---- streamed responses ---- */
 
+/* In HTTP/1.0, a connection that ends in order completes the body. Only a reset
+ * shows that it was cut, or with TLS the missing close_notify. */
+static void set_unfinished(struct exchange *x, bool unfinished)
+{
+    if (x->old && !conn_closing(x->conn))
+        tcp_reset_on_close(conn_stream(x->conn), unfinished);
+}
+
 void exchange_begin(struct exchange *x, struct http_response r)
 {
     /* Close afterwards in two cases. HTTP/1.0 has no chunked encoding, and
@@ -299,6 +308,7 @@ void exchange_begin(struct exchange *x, struct http_response r)
      * still streaming. */
     x->last |= x->old || x->method == HTTP_HEAD;
     r.streamed = true;
+    set_unfinished(x, true);
     x->event_stream =
         x->source.accepts && r.type && !strcmp(r.type, EVENT_STREAM_TYPE);
     send_response(x, &r);
@@ -361,12 +371,23 @@ bool exchange_has_room(struct exchange *x)
 
 void exchange_end(struct exchange *x)
 {
+    set_unfinished(x, false);
     send_chunk(x, slice_str(""));
     finish(x);
 }
 
+void exchange_end_failed(struct exchange *x)
+{
+    if (x->event_stream)
+        exchange_end(x);
+    else
+        exchange_abort(x);
+}
+
 void exchange_abort(struct exchange *x)
 {
+    if (x->old && (x->phase == PHASE_STREAMING || x->phase == PHASE_STALLED))
+        conn_close(x->conn, STATUS_CLOSED, NULL);
     x->last = true;
     finish(x);
 }

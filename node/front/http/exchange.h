@@ -83,6 +83,9 @@ void exchange_pace(struct exchange *x);
 bool exchange_explain_end(struct exchange *x, enum status st,
                           const char *message);
 void exchange_end(struct exchange *x);
+/* Ends a stream that has failed, after its last output. Only for a client that
+ * asked for events is the response complete, because it must get them all. */
+void exchange_end_failed(struct exchange *x);
 /* End the exchange and the connection, leaving the response incomplete. */
 void exchange_abort(struct exchange *x);
 

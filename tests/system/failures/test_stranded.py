@@ -7,7 +7,7 @@ import time
 import certificates
 from cluster import Cluster, expect, program, wait_until
 from harness import test
-from http_client import API, Http
+from http_client import API, Http, read_failed
 from namespaces import NetCluster
 from native_api.test_commands import Client, running
 from native_api.test_watch import Watch
@@ -88,7 +88,7 @@ def watchers_leave_a_leader_that_is_cut_off():
         names, cursor = events(stream)
         expect(names[-1] == "failure" and "put" not in names, names)
         expect(all(map(is_closed, waiting)), "a Redis client got a reply")
-        expect(b"subscribe,news" in messages.read(), "the stream ends")
+        expect(b"subscribe,news" in read_failed(messages), "the stream ends")
         refused = http_open(c, cut, "POST", "/redis/subscribe/news")
         expect(refused.status >= 500, f"{refused.status} {refused.read()}")
         for command in NOTIFICATIONS, ("SUBSCRIBE", "news"):

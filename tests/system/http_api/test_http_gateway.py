@@ -7,7 +7,7 @@ import certificates
 from cluster import expect, wait_until
 from harness import test
 from http_api.test_http_redis import run, same, small
-from http_client import Http, basic
+from http_client import Http, basic, read_failed
 from security.test_users import add, done, log_in
 
 
@@ -37,7 +37,7 @@ def http_gateway_follows_changes_of_rights():
         done(c, "role", "revoke", *grant)
         wait_status(403)
         run(root, "SET", "a", "a secret")
-        events = watch.read()
+        events = read_failed(watch)
         expect(b"DENIED" in events and b"a secret" not in events, events)
         done(c, "role", "grant", *grant)
         wait_status(200)

@@ -1,15 +1,17 @@
 """test_http_keys.py - the REST API for keys, scans and watches."""
 import base64
 import contextlib
+import http.client
 import json
 import os
 import subprocess
 from urllib.parse import quote
 
+import certificates
 from cluster import Cluster, expect, wait_until
 from harness import test
 from http_api.event_stream import EventStream
-from http_client import API, Http, basic
+from http_client import API, Http, basic, read_failed
 from paths import SYSTEM_TESTS
 from resp import Resp
 from security.test_users import add, done, guarded
@@ -42,6 +44,18 @@ def scan(h, query):
     *entries, last = map(json.loads, r.body.splitlines())
     same(last.get("count"), len(entries))
     return entries, last
+
+
+def lines_of(response):
+    """Returns the lines of a scan, whose body must be complete unless the last
+    one is an error."""
+    try:
+        body, complete = response.read(), True
+    except http.client.IncompleteRead as cut:
+        body, complete = cut.partial, False
+    lines = [json.loads(line) for line in body.splitlines()]
+    same(complete, "error" not in lines[-1] or response.status != 200)
+    return lines
 
 
 def bytes_of(entry, name):
@@ -274,8 +288,34 @@ def slow_http_readers_delay_nobody_and_see_errors():
         with Http(c.nodes[1]) as leaving:
             leaving.open("GET", "/v1/kv?keyspace=s")
         done(c, "keyspace", "drop", "s")
-        last = json.loads(lines.read().splitlines()[-1])
+        last = lines_of(lines)[-1]
         expect(last["error"]["code"] == "NO_KEYSPACE" and last["cursor"], last)
+
+
+@test
+def a_failed_stream_is_no_complete_response():
+    """Breaks if a client that trusts HTTP takes half of the keys for all."""
+    with Cluster(nodes=1, groups=1, options=API) as c, Http(c.nodes[1]) as h, \
+            Http(c.nodes[1]) as watcher:
+        done(c, "keyspace", "create", "s")
+        for i in range(24):
+            ask(h, "PUT", f"{i}?keyspace=s", 204, b"x" * 1000000)
+        node, path = c.nodes[1], "/v1/kv?keyspace=s"
+        with certificates.connect(node.host, node.http_port, 60) as old:
+            old.sendall(f"GET {path} HTTP/1.0\r\nAuthorization: {h.auth}"
+                        "\r\n\r\n".encode())
+            same(old.recv(12)[-3:], b"200")
+            listing = h.open("GET", path)
+            watch = watcher.open("GET", "/v1/watch?keyspace=s")
+            done(c, "keyspace", "drop", "s")
+            same(lines_of(listing)[-1]["error"]["code"], "NO_KEYSPACE")
+            expect(b"event: failure" in read_failed(watch), "the reason")
+            with contextlib.suppress(OSError):
+                if hasattr(old, "suppress_ragged_eofs"):  # with TLS
+                    old.suppress_ragged_eofs = False
+                while old.recv(1 << 20):
+                    pass
+                expect(False, "HTTP/1.0 has ended in order")
 
 
 @test(full=True)
@@ -290,7 +330,7 @@ def unread_http_scans_of_large_values_are_shed():
         ask(h, "GET", "small", 404)
         shed = []
         for response in unread:
-            *entries, last = map(json.loads, response.read().splitlines())
+            *entries, last = lines_of(response)
             if "error" in last:
                 same(last["error"]["code"], "BUSY")
                 shed.append(([e["key"] for e in entries], last.get("cursor")))

@@ -7,7 +7,7 @@ from backups.test_backup import WAITING
 from cluster import Cluster, expect, wait_until
 from harness import test
 from http_api.test_http_redis import fails, post, same
-from http_client import API, Http, basic
+from http_client import API, Http, basic, read_failed
 from real_servers import VALKEY_9, RealRedis
 from resp import Resp
 from security.test_denials import OWN_USERS
@@ -102,7 +102,7 @@ def channel_rules_reach_open_connections():
         denied(r.ask("EXEC"))
         same(r.ask("GET", "k"), None)
         same([client.file.read() for client in lost], [b""] * 3)
-        same(events.read().strip(), b"")
+        same(read_failed(events).strip(), b"")
         switched.pipeline([["HELLO", 3], ["SUBSCRIBE", "payroll"],
                            ["AUTH", "feed", "sesame"]])
         same(root.ask("PUBLISH", "payroll", 1), 0)

@@ -1,8 +1,9 @@
 /* scan.c - an ordered scan as JSON lines.
  *
  * The response begins with the first entry, so an earlier error has its own
- * HTTP status. The last line reports the outcome. Lines are sent in one chunk
- * when the scan waits for a page, or when they reach PACE_BYTES. */
+ * HTTP status. The last line reports the outcome, and after an error the body
+ * stays incomplete. Lines are sent in one chunk when the scan waits for a page,
+ * or when they reach PACE_BYTES. */
 #include <stdlib.h>
 
 #include "node/front/http/kv/format.h"
@@ -157,7 +158,10 @@ static void finish(struct scan_stream *s, enum coat_status st,
                          "none");
     end_line(s);
     exchange_write(s->x, buf_slice(&s->lines));
-    exchange_end(s->x);
+    if (st)
+        exchange_end_failed(s->x);
+    else
+        exchange_end(s->x);
 out:
     free(cursor);
     release(s);

@@ -175,7 +175,7 @@ static void on_end(enum coat_status st, const char *detail, void *user)
         struct buf event = event_named("failure");
         kv_format_error(&event, st, detail);
         write_event(s, &event);
-        exchange_end(s->x);
+        exchange_end_failed(s->x);
     } else {
         kv_fail(s->x, st, detail);
     }

@@ -113,7 +113,10 @@ static void send_body(struct job *j)
         exchange_write(j->x, buf_slice(&j->body));
     buf_clear(&j->body);
     if (j->reply.done) {
-        exchange_end(j->x);
+        if (is_events(j)) /* a subscription ends only by an error */
+            exchange_end_failed(j->x);
+        else
+            exchange_end(j->x);
         finish(j);
     } else if (!exchange_has_room(j->x)) {
         j->stream->ops->read_stop(j->stream);
