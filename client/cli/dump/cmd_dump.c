@@ -37,6 +37,7 @@
 #include "client/cli/progress.h"
 #include "client/cli/report.h"
 #include "client/cli/rescue/rescue.h"
+#include "client/cli/storage/storage.h"
 #include "client/engine/engine.h"
 #include "client/session.h"
 #include "proto/op/keyspace.h"
@@ -136,6 +137,8 @@ static const struct argp argp = {
     "key expires. Hashes, lists and the other collections have a type and "
     "elements instead of a value. With --rdb, write a file for Redis or Valkey "
     "instead. FILE is replaced only when the dump is complete.\v"
+    "If a keyspace other than default has any of these keys, -k or "
+    "--all-keyspaces is required. "
     "A dump shows all keys at one moment, while clients keep writing. It does "
     "not with --stale, and warns if it cannot: on a standby, below feature "
     "level 10, or if --resume comes too late.",
@@ -561,6 +564,63 @@ static int one_dump(struct dump *d)
     return code ? code : space_dump(d, NULL);
 }
 
+/* Returns NOT_FOUND if the keyspace has none of the selected keys. */
+static enum coat_status space_probe(struct dump *d, const char *name)
+{
+    struct coat_scan_options o = range_scan(&d->args->range);
+    struct coat_scan *scan = NULL;
+    struct coat_entry first;
+    enum coat_status rv;
+
+    o.keyspace = name;
+    o.flags = COAT_KEYS_ONLY;
+    o.limit = 1;
+    rv = coat_scan_open(d->keys.session, &o, &scan);
+    if (!rv)
+        rv = coat_scan_next(scan, &first);
+    coat_scan_close(scan);
+    return rv == COAT_NO_KEYSPACE ? COAT_NOT_FOUND : rv;
+}
+
+/* Without -k, a user may take the file for all data. So this dumps "default"
+ * only if no other keyspace has any of the selected keys. */
+static int default_dump(struct dump *d)
+{
+    struct coat_client *c = session_client(d->keys.session);
+    /* Unlike a listing, a scan fails at once if no node can be reached. */
+    const enum coat_status first =
+        c->routes.map ? COAT_OK : space_probe(d, "default");
+    int code = c->routes.map ? spaces_list(d)
+                             : cli_fail(d->cli, "dump", first,
+                                        coat_session_detail(d->keys.session));
+
+    if (!code && !d->args->range.stale) {
+        struct cluster_map *map =
+            current_map(d->cli, c->routes.map, CURRENT_MAP_QUICK_MS);
+        if (!map)
+            current_map_warn(d->cli, "dump");
+        else if (map_fetch_offer(c, map))
+            code = spaces_list(d);
+    }
+    for (unsigned i = 0; !code && i < d->n_spaces; i++) {
+        const char *name = d->spaces[i].name;
+        const enum coat_status rv =
+            d->spaces[i].settings.id ? space_probe(d, name) : COAT_NOT_FOUND;
+        if (!rv)
+            code = cli_error(d->cli, EXIT_USAGE, "dump: the keyspace %s has "
+                             "keys too, so nothing was written: add "
+                             "--all-keyspaces, or choose one with -k default "
+                             "or -k %s", name, name);
+        else if (rv == COAT_DENIED)
+            fprintf(d->cli->err, "coatcheck: dump: warning: leaving out the "
+                    "keyspace %s, which this user may not read\n", name);
+        else if (rv != COAT_NOT_FOUND)
+            code = cli_fail(d->cli, "dump", rv,
+                            coat_session_detail(d->keys.session));
+    }
+    return code ? code : one_dump(d);
+}
+
 static int rdb_file_dump(struct dump *d, uint64_t now_ms)
 {
     struct rdb_dump r = {.keys = &d->keys, .options = &d->args->rdb,
@@ -657,9 +717,10 @@ static int dump_from(struct cli *cli, uint64_t now_ms, void *args)
     if (!code && !keys_open_lasting_pinned(&d.keys, cli))
         code = EXIT_USAGE;
     if (!code) {
-        code = a->rdb.server ? rdb_file_dump(&d, now_ms)
-               : a->all      ? spaces_dump(&d)
-                             : one_dump(&d);
+        code = a->rdb.server   ? rdb_file_dump(&d, now_ms)
+               : a->all        ? spaces_dump(&d)
+               : cli->keyspace ? one_dump(&d)
+                               : default_dump(&d);
         code = file_end(&d, code);
     }
     if (!code && d.snapshot.views)
@@ -691,6 +752,10 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
         cli->out_is_terminal)
         return cli_error(cli, EXIT_USAGE, "dump: an RDB file is binary: name a "
                          "file, or redirect the output");
+    if (a.path && storage_names_remote(a.path))
+        return cli_error(cli, EXIT_USAGE, "dump: cannot write to a remote: "
+                         "pipe `dump -` into `rclone rcat %s`, or write ./%s "
+                         "for a local file", a.path, a.path);
     suffix = a.rdb.server ? NULL : strrchr(a.path, '.');
     if (suffix && !strcmp(suffix, ".rdb"))
         fprintf(cli->err, "coatcheck: dump: warning: %s gets JSON lines, which "

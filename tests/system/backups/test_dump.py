@@ -68,6 +68,26 @@ def all_keyspaces_come_back_as_they_were():
 
 
 @test
+def a_dump_leaves_out_no_keyspace_unless_told():
+    """Breaks if a file that lacks databases passes for all data, or if a dump
+    that would lose nothing is refused."""
+    with Cluster(1, 2) as c:
+        path = os.path.join(c.folder, "keys")
+        must(c, "set", "setting", "1")
+        must(c, "keyspace", "create", "db15")
+        must(c, "dump", "-")
+        must(c, "-k", "db15", "run", "RPUSH", "queue", "mail")
+        for more in [], ["--stale"], ["--prefix", "q"]:
+            done = c.cli("dump", path, *more)
+            expect(done.code == 2 and "-k db15" in done.err, done.err)
+            expect(not os.path.exists(path), "nothing is written")
+        for more in ["--prefix", "s"], ["-k", "default"], ["--all-keyspaces"]:
+            expect('"setting"' in c.cli("dump", "-", *more).text, more)
+        done = c.cli("load", "-", stdin=b'{"keyspace":"a","default_ttl":9}')
+        expect(done.code == 2 and "default_ttl_ms" in done.err, done.err)
+
+
+@test
 def the_default_keyspace_is_no_exception():
     """Breaks if permanent keys expire after a load, or if a load changes a
     default TTL that is already set."""
@@ -117,7 +137,7 @@ def a_dump_of_one_keyspace_keeps_what_never_expires():
         do("keyspace", "alter", "default", "--default-ttl", "30m")
         wanted = {"stays": ("1", False), "goes": ("2", True)}
         for k in ("carts", "default"):
-            where = ["-k", k] if k != "default" else []
+            where = ["-k", k]
             do(*where, "mset", "stays", "1", "goes", "2")
             do(*where, "persist", "stays")
             do(*where, "dump", path)

@@ -116,7 +116,7 @@ def what_a_server_cannot_represent_is_named_before_anything_is_written():
         done(c, "load", "--dry-run", path, words="ReJSON-RL    1")
         dump(c, "redis", code=2, words="such as redis-8.2")
         dump(c, "redis-8.0", "--resume", code=2, words="does not work")
-        done(c, "dump", path, words="add --rdb")
+        done(c, "-k", "default", "dump", path, words="add --rdb")
 
 
 @test(ci=True)
