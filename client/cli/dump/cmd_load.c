@@ -536,7 +536,7 @@ static int row_take(struct load *l)
         (code = loader_check_type(l->out, l->collection.type, l->rows.line)))
         return code;
     code = l->out->failed ? EXIT_DONE : row_write(l, collection || document);
-    if (!code && !collection)
+    if (!code && !collection && !columns_origin(&l->columns, f))
         name_unused(l);
     return code;
 }
@@ -596,6 +596,55 @@ static int rows_write(struct load *l)
 
 /* ---- the whole ---- */
 
+/* Looks for a row that would be misread. Other errors stop the load where they
+ * are, so that it can be resumed. */
+static int rows_check(struct load *l, struct rows *r)
+{
+    const struct fields *f = &r->fields;
+    const char *origin = NULL;
+    bool good = true;
+    char why[400];
+
+    while (good && rows_next(r)) {
+        if (keyspace_row_is(f) || library_row_is(f))
+            continue;
+        origin = columns_origin(&l->columns, f);
+        good = origin || r->kind >= ROWS_ETCD
+                   ? columns_read(&l->columns, f, &l->record)
+                   : columns_check(&l->columns, f);
+    }
+    if (!good)
+        snprintf(why, sizeof why, "line %" PRIu64 ": %s", r->line,
+                 l->columns.why);
+    if (!good || (r->kind >= ROWS_ETCD && rows_failed(r, why, sizeof why)))
+        return cli_error(l->cli, EXIT_USAGE, "load: %s; nothing was written",
+                         why);
+    if (origin)
+        fprintf(l->cli->err, "coatcheck: load: decoding the base64 of an "
+                "export of %s\n", origin);
+    return EXIT_DONE;
+}
+
+/* Reads a regular file once more, or else the part that memory holds. */
+static int file_check(struct load *l, bool regular)
+{
+    const int fd = regular ? open(l->args->path, O_RDONLY | O_CLOEXEC) : -1;
+    struct rows first;
+    int code;
+
+    if (fd < 0) {
+        rows_preview(&l->rows, &first);
+        code = rows_check(l, &first);
+        rows_preview_release(&first);
+        return code;
+    }
+    rows_open(&first, fd, l->args->encoding);
+    first.unpacks = true;
+    code = rows_check(l, &first);
+    rows_close(&first);
+    return code;
+}
+
 static int file_open(struct load *l)
 {
     const struct load_args *a = l->args;
@@ -603,6 +652,7 @@ static int file_open(struct load *l)
     int fd = is_input ? dup(STDIN_FILENO)
                       : open(l->args->path, O_RDONLY | O_CLOEXEC);
     struct stat st;
+    int code;
 
     if (fd < 0 || fstat(fd, &st))
         return cli_error(l->cli, EXIT_USAGE, "load: cannot open %s: %s",
@@ -614,17 +664,20 @@ static int file_open(struct load *l)
         return cli_error(l->cli, EXIT_USAGE, "load: %s: %s", a->path,
                          l->rows.in.why);
     l->rows.in.is_rdb |= rdb_is_cut_short(a->path, &l->rows.in);
-    if (l->rows.in.is_rdb && a->documents)
-        return cli_error(l->cli, EXIT_USAGE,
-                         "load: --type does not apply to an RDB file");
+    if (l->rows.in.is_rdb && (a->documents || a->key || a->value || a->ignored))
+        return cli_error(l->cli, EXIT_USAGE, "load: --key, --value, --ignore "
+                         "or --type does not apply to an RDB file");
     if (l->rows.in.is_rdb)
         return EXIT_DONE;
     if (a->dry_run || a->one_database || a->skip_unsupported)
         return cli_error(l->cli, EXIT_USAGE,
                          "load: --dry-run, --database and --skip-unsupported "
                          "need an RDB file, and %s is not one", a->path);
-    if (is_input || a->step)
-        return EXIT_DONE;
+    l->rows.unpacks = !a->key && !a->value && !a->step;
+    code = l->rows.unpacks ? file_check(l, !is_input && S_ISREG(st.st_mode))
+                           : EXIT_DONE;
+    if (code || is_input || a->step)
+        return code;
     l->out->checkpoint.size = (uint64_t)st.st_size;
     l->out->resumable = st.st_size != 0;
     /* Other fields of the same rows are other keys. */
@@ -709,6 +762,8 @@ static int load_file(struct cli *cli, struct load_args a)
 
     l.columns.key = a.key;
     l.columns.value = a.value;
+    l.columns.ignored = a.ignored;
+    l.columns.documents = a.documents;
     l.columns.one_keyspace = cli->keyspace != NULL;
     out.input = &l.rows.in;
     snprintf(out.checkpoint.keyspace, sizeof out.checkpoint.keyspace, "%s",

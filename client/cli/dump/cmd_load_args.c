@@ -24,6 +24,9 @@ static const struct option_row rows[] = {
     {"type", "TYPE", OPTION_CASE(KEY_TYPE),
      "string (the default), or json to store each value as a JSON document",
      .group = 1},
+    {"ignore", "FIELD,...", OPTION_TEXT(load_args, ignored),
+     "Load rows without these fields, although they may change what a row "
+     "means, such as lease or flags", .group = 1},
     {"encoding", "NAME", OPTION_TEXT(load_args, encoding),
      "The file's encoding, if it is not Unicode: windows-1252, latin1, ...",
      .group = 1},
@@ -80,7 +83,9 @@ static const struct argp argp = {
     "{\"key\":\"k\",\"value\":\"v\"}, with key_base64 and value_base64 for "
     "binary data, and deadline_ms or ttl_ms if the key expires; a JSON array "
     "of such objects; or a table (CSV, TSV) whose first line has these names. "
-    "Use --key and --value for other field names. The file may be compressed "
+    "Use --key and --value for other field names. Also reads one JSON object "
+    "of keys and values, `consul kv export` and `etcdctl get -w json`. "
+    "The file may be compressed "
     "with gzip, and may be UTF-16. A row with a keyspace field goes to that "
     "keyspace; the output of dump --all-keyspaces recreates its keyspaces.\n\n"
     "FILE may also be an RDB file of Redis or Valkey. It is verified before "

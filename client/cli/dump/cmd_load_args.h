@@ -8,7 +8,7 @@ enum { LOAD_WINDOW_DEFAULT = 2048 };
 
 /* The strings point into `argv`, and are NULL for absent options. */
 struct load_args {
-    const char *path, *key, *value, *encoding;
+    const char *path, *key, *value, *encoding, *ignored;
     bool resume, past, keep_going;
     bool documents; /* --type json */
     /* Both are set by --window, but RDB files have their own default. */

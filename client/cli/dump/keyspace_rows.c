@@ -98,6 +98,20 @@ static const char *policy(const struct fields *f, struct coat_keyspace *k)
                                        : "evict needs keys_max or bytes_max";
 }
 
+static bool has_only_settings(const struct fields *f)
+{
+    static const char *const names[] = {
+        "keyspace", "keys_max",  "bytes_max",   "default_ttl_ms", "evict",
+        "together", "stream_ms", "stream_with", "multi_key"};
+    unsigned unknown = 0;
+
+    for (unsigned i = 0; i < f->n; i++)
+        unknown += f->v[i].kind != FIELD_NULL && f->v[i].value_size;
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++)
+        unknown -= find(f, names[i]) >= 0;
+    return !unknown;
+}
+
 const char *keyspace_row_read(const struct fields *f,
                               char name[KEYSPACE_NAME_MAX + 1],
                               struct coat_keyspace *k, uint64_t *stream_ms)
@@ -108,6 +122,10 @@ const char *keyspace_row_read(const struct fields *f,
 
     *k = (struct coat_keyspace){0};
     *stream_ms = 0;
+    if (!has_only_settings(f))
+        return "a row with \"keyspace\" and no \"key\" creates a keyspace, and "
+               "takes only keys_max, bytes_max, default_ttl_ms, evict, "
+               "stream_ms, stream_with, together and multi_key";
     if (keyspace_check(s))
         return "a keyspace name must be 1 to 64 characters from A-Z a-z 0-9 . "
                "_ -";

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "client/cli/parse.h"
 #include "proto/codec/codec.h"
@@ -173,21 +174,121 @@ static bool is_taken(const struct columns *c, const struct fields *f,
            (!c->value && fields_find(f, "value_base64") == (int)i);
 }
 
+/* ---- the fields of other programs ---- */
+
+/* Returns true if `word` is in a list with commas, in any case. */
+static bool is_listed(const char *list, struct slice word)
+{
+    for (size_t n; list && *list; list += n + (list[n] == ',')) {
+        n = strcspn(list, ",");
+        if (n == word.size && !strncasecmp(list, (const char *)word.data, n))
+            return true;
+    }
+    return false;
+}
+
+const char *columns_origin(const struct columns *c, const struct fields *f)
+{
+    static const char of_consul[] = "key,flags,value,namespace,partition,"
+                                    "session,lockindex,createindex,modifyindex";
+    const int value = fields_find(f, "value");
+
+    if (c->key || c->value || !f->json.size)
+        return NULL;
+    if (fields_find(f, "create_revision") >= 0 &&
+        fields_find(f, "mod_revision") >= 0)
+        return "etcd";
+    if (fields_find(f, "flags") < 0 || value < 0 ||
+        f->v[value].kind == FIELD_OTHER)
+        return NULL;
+    for (unsigned i = 0; i < f->n; i++)
+        if (!is_listed(of_consul, field_name(f, i)))
+            return NULL;
+    return "Consul";
+}
+
+/* Both leave an empty value out, or write null. */
+static bool export_read(struct columns *c, const struct fields *f,
+                        const char *name, struct buf *out)
+{
+    const int i = fields_find(f, name);
+
+    buf_clear(out);
+    return i < 0 || f->v[i].kind == FIELD_NULL ||
+           columns_base64(field_value(f, (unsigned)i), out) ||
+           fail(c, "the row has the fields of Consul or etcd, but \"%s\" is "
+                   "not base64: --value value loads it as it is", name);
+}
+
+/* Returns true if the row means something else without this field. */
+static bool has_meaning(const struct columns *c, const struct fields *f,
+                        unsigned i)
+{
+    static const struct {
+        const char *names, *harmless; /* values, besides an empty one */
+    } known[] = {
+        {"type,datatype,data_type,value_type,valuetype", "string,str,text"},
+        {"encoding,value_encoding,key_encoding,charset",
+         "utf-8,utf8,text,plain,raw,embstr,int"},
+        {"base64,binary,compressed,compression,encrypted,deleted,persist",
+         "false,0,no,none"},
+        {"flags,lease,session,exp,exptime", "0"},
+        {"db,database,namespace,partition", "0,default"},
+        {"field,member,score,elements,elements_base64", ""},
+        {"event", "put"},
+    };
+    const struct slice name = field_name(f, i), value = field_value(f, i);
+    const bool is_type = is_listed("type", name);
+
+    /* This may be an export of Consul that another tool has converted. */
+    if (is_listed("flags", name) && fields_find(f, "value") >= 0 &&
+        !columns_origin(c, f))
+        return true;
+    if (f->v[i].kind == FIELD_NULL || !value.size ||
+        (is_type && c->documents && is_listed("json,ReJSON-RL", value)))
+        return false;
+    /* In the row of a collection, these two are ours. */
+    if ((is_type || is_listed("elements,elements_base64", name)) &&
+        fields_find(f, "value") < 0 && fields_find(f, "value_base64") < 0 &&
+        (fields_find(f, "elements") >= 0 ||
+         fields_find(f, "elements_base64") >= 0))
+        return false;
+    for (unsigned k = 0; k < ARRAY_LEN(known); k++)
+        if (is_listed(known[k].names, name))
+            return !is_listed(known[k].harmless, value);
+    return false;
+}
+
+bool columns_check(struct columns *c, const struct fields *f)
+{
+    char name[40], value[24];
+
+    /* A user who names the columns knows them. */
+    for (unsigned i = 0; !c->key && !c->value && i < f->n; i++) {
+        const struct slice s = field_name(f, i);
+        if (is_taken(c, f, i) || is_listed(c->ignored, s) ||
+            !(is_time(s) || has_meaning(c, f, i)))
+            continue;
+        name_print(s, name, sizeof name);
+        name_print(field_value(f, i), value, sizeof value);
+        snprintf(c->why, sizeof c->why, "the field \"%s\" (%s) %s, or load the "
+                 "rows without it: --ignore %s%s%s", name, value,
+                 is_time(s) ? "is ambiguous: set an expiry with ttl_ms "
+                              "(milliseconds from now) or deadline_ms "
+                              "(milliseconds since 1970)"
+                            : "may change what the row means: convert the row "
+                              "as docs/reference/dump-load.md shows",
+                 c->ignored ? c->ignored : "", c->ignored ? "," : "", name);
+        return false;
+    }
+    return true;
+}
+
+/* ---- rows ---- */
+
 static bool times_read(struct columns *c, const struct fields *f,
                        struct record *out)
 {
-    char name[40];
-
-    /* Who names the columns knows them. */
-    for (unsigned i = 0; !c->key && !c->value && i < f->n; i++) {
-        struct slice s = field_name(f, i);
-        if (is_taken(c, f, i) || !is_time(s))
-            continue;
-        name_print(s, name, sizeof name);
-        return fail(c, "the field \"%s\" is ambiguous: set an expiry with "
-                       "ttl_ms (milliseconds from now) or deadline_ms "
-                       "(milliseconds since 1970)", name);
-    }
     if (!time_read(c, f, "deadline_ms", &out->deadline) ||
         !time_read(c, f, "ttl_ms", &out->ttl))
         return false;
@@ -202,13 +303,19 @@ static bool times_read(struct columns *c, const struct fields *f,
 bool columns_read(struct columns *c, const struct fields *f,
                   struct record *out)
 {
+    const char *origin = columns_origin(c, f);
+
     out->deadline = out->ttl = 0;
     out->persist = false;
-    if (!keyspace_read(c, f, out))
+    if (!columns_check(c, f) || !keyspace_read(c, f, out))
         return false;
     if (!bytes_read(c, f, c->key ? c->key : "key",
                     c->key ? NULL : "key_base64", &out->key))
         return false;
+    if (origin)
+        return (strcmp(origin, "etcd") != 0 ||
+                export_read(c, f, "key", &out->key)) &&
+               export_read(c, f, "value", &out->value) && times_read(c, f, out);
     if (c->key && !c->value) {
         buf_clear(&out->value);
         fields_write(f, &out->value);
@@ -223,7 +330,7 @@ bool columns_read_key(struct columns *c, const struct fields *f,
                       struct record *out)
 {
     buf_clear(&out->value);
-    return keyspace_read(c, f, out) &&
+    return columns_check(c, f) && keyspace_read(c, f, out) &&
            bytes_read(c, f, "key", "key_base64", &out->key) &&
            times_read(c, f, out);
 }

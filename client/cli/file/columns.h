@@ -5,9 +5,12 @@
  * Who names the key's field (`--key id`) gets the whole row as a JSON object,
  * or the field of `--value`.
  *
- * Nothing is ignored in silence: a field that looks like a time and is none of
- * ours is refused, as a key that never expires, or at once, is found out late;
- * of others the caller is told the name, once each.
+ * The rows of Consul and etcd are known by their other fields, and are decoded
+ * from base64.
+ *
+ * Nothing is ignored in silence: a field that would change what a row means is
+ * refused, as a wrong type or a key that never expires is found out late; of
+ * others the caller is told the name, once each.
  *
  * Pure, but for the present time, which is an argument. */
 #ifndef CLIENT_CLI_FILE_COLUMNS_H
@@ -20,10 +23,12 @@ enum { COLUMNS_UNUSED_MAX = 32 };
 
 struct columns {
     const char *key, *value; /* the user's names, or NULL */
+    const char *ignored;     /* names that are not refused, between commas */
+    bool documents;          /* values become JSON documents */
     bool one_keyspace;       /* the user has said which */
     char *unused[COLUMNS_UNUSED_MAX]; /* names that were told */
     unsigned n_unused;
-    char why[200];
+    char why[300];
 };
 
 struct record {
@@ -35,6 +40,13 @@ struct record {
 void record_release(struct record *r);
 
 void columns_release(struct columns *c);
+
+/* Returns "Consul" or "etcd" if the row is of their exports, or else NULL. */
+const char *columns_origin(const struct columns *c, const struct fields *f);
+
+/* Returns false, and sets c->why, if ignoring a field would change what the row
+ * of a key means. Both readers below include this check. */
+MUST_CHECK bool columns_check(struct columns *c, const struct fields *f);
 
 /* Read a row. False: c->why says what is wrong with it. */
 MUST_CHECK bool columns_read(struct columns *c, const struct fields *f,

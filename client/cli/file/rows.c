@@ -4,9 +4,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <zlib.h>
 
 #include "client/cli/file/json_parts.h"
+
+enum { PREVIEW_BYTES = 256 << 20 };
 
 void rows_open(struct rows *r, int fd, const char *encoding)
 {
@@ -14,10 +17,16 @@ void rows_open(struct rows *r, int fd, const char *encoding)
     text_in_open(&r->in, fd, encoding);
 }
 
+void rows_preview_release(struct rows *copy)
+{
+    fields_release(&copy->fields);
+    buf_release(&copy->member);
+}
+
 void rows_close(struct rows *r)
 {
     text_in_close(&r->in);
-    fields_release(&r->fields);
+    rows_preview_release(r);
     if (r->header) {
         csv_release(r->header);
         csv_release(r->row);
@@ -131,6 +140,8 @@ static bool next_of_array(struct rows *r, struct slice *object)
 {
     int c = next_byte(r, !r->closed);
 
+    if (r->kind == ROWS_ETCD && c == ']')
+        return false; /* the rest is known to be whole */
     if (r->kind == ROWS_ARRAY && !r->closed && c == ']') {
         r->closed = true;
         text_in_take(&r->in, 1);
@@ -164,6 +175,115 @@ static bool next_line(struct rows *r, struct slice *object)
         end = JSON_BAD;
     *object = slice_of(line.data, at);
     return end == JSON_WHOLE || fail_json(r, end, line, at);
+}
+
+/* ---- one object that holds the rows ---- */
+
+/* Returns the value of the first member that has one of these names, or an
+ * empty slice. `names` are in quotes, and any case matches. */
+static struct slice member_of(struct slice object, const char *names)
+{
+    struct slice name, value;
+    char text[24];
+
+    for (size_t at = 0; object.size && object.data[0] == '{' &&
+                        json_member(object, &at, &name, &value);) {
+        snprintf(text, sizeof text, "%.*s", (int)MIN_OF(name.size, sizeof text),
+                 (const char *)name.data);
+        if (strcasestr(names, text))
+            return value;
+    }
+    return slice_of(NULL, 0);
+}
+
+/* Returns true if the rest of the file is one object that is no row. */
+static bool is_holder(struct rows *r, struct slice *object)
+{
+    static const char of_rows[] = "\"key\" \"key_base64\" \"keyspace\" "
+                                  "\"value\" \"value_base64\" \"elements\"";
+    size_t size;
+
+    if (!r->unpacks || first_byte(r) != '{' || next_byte(r, false) < 0 ||
+        !next_object(r, object) || member_of(*object, of_rows).size ||
+        (member_of(*object, "\"library\"").size &&
+         member_of(*object, "\"code\" \"code_base64\"").size))
+        return false;
+    size = object->size;
+    do {
+        const struct slice text = text_in_text(&r->in);
+        if (json_blanks(text, size) < text.size)
+            return false;
+    } while (text_in_more(&r->in));
+    *object = slice_of(text_in_text(&r->in).data, size);
+    return !r->in.why[0];
+}
+
+static bool holder_begin(struct rows *r, struct slice object)
+{
+    const struct slice header = member_of(object, "\"header\"");
+    struct slice kvs;
+
+    r->kind = ROWS_ETCD;
+    if (!member_of(header, "\"revision\"").size) {
+        r->kind = ROWS_MEMBERS;
+        text_in_take(&r->in, 1);
+        return true;
+    }
+    kvs = member_of(object, "\"kvs\"");
+    if (slice_equal(member_of(object, "\"more\""), slice_str("true")))
+        return fail(r, "this export of etcd has \"more\", so it lacks keys: "
+                       "export again without --limit");
+    if (!kvs.size && !member_of(object, "\"count\"").size)
+        return false; /* no key has matched */
+    if (!kvs.size || kvs.data[0] != '[' ||
+        !memmem(kvs.data, kvs.size, "\"value\"", strlen("\"value\"")))
+        return fail(r, "this export of etcd has no values: export again "
+                       "without --keys-only and --count-only");
+    text_in_take(&r->in, (size_t)(kvs.data + 1 - object.data));
+    return true;
+}
+
+/* Takes the next member, and gives it as a row. A value that describes itself,
+ * {"type":"hash","value":...}, supplies the row's other fields. */
+static bool next_member(struct rows *r, struct slice *object)
+{
+    struct slice text, name, value;
+    size_t at = 0;
+    bool described;
+
+    if (next_byte(r, true) == '}')
+        return false;
+    r->line = r->in.line;
+    text = text_in_text(&r->in);
+    (void)json_skip(text, &at);
+    name = slice_of(text.data, at);
+    at = json_blanks(text, json_blanks(text, at) + 1);
+    value.data = text.data + at;
+    (void)json_skip(text, &at);
+    value.size = (size_t)(text.data + at - value.data);
+    if (value.data[0] == '[') {
+        const size_t first = json_blanks(value, 1);
+        const struct slice row =
+            slice_of(value.data + first, value.size - first);
+        if (member_of(row, "\"key\"").size &&
+            member_of(row, "\"value\"").size) {
+            keep_place(r, name);
+            return fail(r, "a member holds rows: load that array alone");
+        }
+    }
+    described = member_of(value, "\"type\"").size &&
+                member_of(value, "\"value\"").size;
+    buf_clear(&r->member);
+    buf_append(&r->member, "{\"key\":", strlen("{\"key\":"));
+    buf_append(&r->member, name.data, name.size);
+    buf_append(&r->member, ",\"value\":",
+               described ? 1 : strlen(",\"value\":"));
+    buf_append(&r->member, value.data + described, value.size - described);
+    if (!described)
+        buf_u8(&r->member, '}');
+    *object = buf_slice(&r->member);
+    text_in_take(&r->in, at);
+    return true;
 }
 
 /* ---- tables ---- */
@@ -269,7 +389,7 @@ static bool is_whole_line(struct slice line)
 
 static bool begin(struct rows *r)
 {
-    struct slice line;
+    struct slice line, object;
     int c = first_byte(r);
 
     if (c < 0)
@@ -278,6 +398,9 @@ static bool begin(struct rows *r)
         r->kind = ROWS_TABLE;
         return header_read(r);
     }
+    if (is_holder(r, &object))
+        return holder_begin(r, object);
+    r->why = NULL; /* reading the first row reports it again */
     (void)next_byte(r, false);
     r->kind = c == '[' ? ROWS_ARRAY : ROWS_LINES;
     if (c == '[')
@@ -285,6 +408,21 @@ static bool begin(struct rows *r)
     else if (text_in_line(&r->in, &line) && !is_whole_line(line))
         r->kind = ROWS_STREAM;
     return true;
+}
+
+void rows_preview(struct rows *r, struct rows *copy)
+{
+    const int c = first_byte(r);
+    struct slice object;
+
+    (void)is_holder(r, &object);
+    while (c == '[' && text_in_text(&r->in).size < PREVIEW_BYTES &&
+           text_in_more(&r->in))
+        continue;
+    *copy = (struct rows){.in = r->in, .unpacks = r->unpacks};
+    copy->in.ended = true;
+    if (c != '[' && c != '{') /* a table's last line may be incomplete */
+        copy->in.at = copy->in.text.size;
 }
 
 static bool next(struct rows *r, struct slice *object)
@@ -295,6 +433,11 @@ static bool next(struct rows *r, struct slice *object)
     switch (r->kind) {
     case ROWS_TABLE:
         return next_csv(r, r->row);
+    case ROWS_MEMBERS:
+        if (!next_member(r, object))
+            return false;
+        rows_sum(r, *object);
+        return true;
     case ROWS_LINES:
         if (!next_line(r, object))
             return false;

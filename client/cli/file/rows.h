@@ -1,6 +1,9 @@
 /* rows.h - the rows of a file: JSON lines, a JSON array, objects one behind the
  * other, or a table (CSV, TSV) whose first line names its fields. Which of
- * them it is shows at its beginning. */
+ * them it is shows at its beginning.
+ *
+ * With `unpacks`, a file that is one object, and no row, holds the rows: the
+ * `kvs` of `etcdctl get -w json`, or else a row for each member. */
 #ifndef CLIENT_CLI_FILE_ROWS_H
 #define CLIENT_CLI_FILE_ROWS_H
 
@@ -13,11 +16,15 @@ enum rows_kind {
     ROWS_ARRAY,
     ROWS_STREAM, /* objects over several lines */
     ROWS_TABLE,
+    ROWS_ETCD,    /* from here on, the file is in memory and known to be JSON */
+    ROWS_MEMBERS, /* of one object */
 };
 
 struct rows {
     struct text_in in;
     enum rows_kind kind;
+    bool unpacks;            /* set it before the first row */
+    struct buf member;       /* the last one, as a row */
     char separator;          /* of a table */
     struct csv_row *header, *row;
     bool closed;             /* the array */
@@ -32,6 +39,12 @@ struct rows {
 /* Takes `fd`; see text_in_open(). */
 void rows_open(struct rows *r, int fd, const char *encoding);
 void rows_close(struct rows *r);
+
+/* Before the first row of JSON that cannot be read twice: makes `copy` read the
+ * rows that have arrived. Waits for all of a file that is one object, and for
+ * 256 MiB of an array. Release `copy` before using `r` again. */
+void rows_preview(struct rows *r, struct rows *copy);
+void rows_preview_release(struct rows *copy);
 
 /* Read the next row into r->fields, valid until the next call. False: there is
  * none, or (rows_failed()) it cannot be read. */

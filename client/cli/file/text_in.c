@@ -288,6 +288,8 @@ bool text_in_more(struct text_in *t)
     size_t had = t->text.size - t->at;
     bool good = !t->why[0];
 
+    if (t->ended)
+        return false;
     if (t->at) {
         buf_consume(&t->text, t->at);
         t->at = 0;

@@ -121,6 +121,87 @@ TEST(tables_are_loaded_by_the_names_of_their_fields)
     nodes_stop(t);
 }
 
+static void must_refuse(const char *text, const char *why)
+{
+    for (unsigned piped = 0; piped < 2; piped++) {
+        struct run *r;
+        file_write(text);
+        r = piped ? load(text, NULL, NULL) : RUN("-e", e, "load", path);
+        assert_int_equal(r->code, 2);
+        assert_has(r->err, why);
+        assert_has(r->err, "nothing was written");
+        free(r);
+        EXPECT(0, "", "scan");
+    }
+    unlink(path);
+}
+
+#define ETCD "{\"header\":{\"cluster_id\":14841639068965178418,\"revision\":3}"
+#define KV "\"create_revision\":2,\"mod_revision\":2,\"version\":1"
+
+/* Breaks if settings arrive in base64, or must be converted by hand. */
+TEST(the_exports_of_other_stores_are_decoded)
+{
+    static const char *const files[] = {
+        "[\n\t{\"key\": \"a\", \"flags\": 0, \"value\": \"MjA=\"},\n"
+        "\t{\"key\": \"b\", \"flags\": 0, \"value\": \"\"}\n]\n",
+        "[{\"value\":\"MjA=\",\"flags\":null,\"key\":\"a\"},"
+        "{\"value\":\"\",\"flags\":\"0\",\"key\":\"b\"}]",
+        "[{\"LockIndex\":0,\"Key\":\"a\",\"Flags\":0,\"Value\":\"MjA=\"},"
+        "{\"LockIndex\":0,\"Key\":\"b\",\"Flags\":0,\"Value\":null}]",
+        ETCD ",\"kvs\":[{\"key\":\"YQ==\"," KV ",\"value\":\"MjA=\"},"
+             "{\"key\":\"Yg==\"," KV "}],\"count\":2}\n",
+        "\xef\xbb\xbf{\r\n  \"a\" : 20,\r\n  \"\\u0062\": \"\"\r\n}\r\n",
+        "{\"a\":{\"type\":\"string\",\"value\":\"20\"},\"b\":\"\"}"};
+    struct nodes *t = nodes_start(1);
+
+    e = t->f.endpoints;
+    for (unsigned i = 0; i < 2 * ARRAY_LEN(files); i++) {
+        struct run *r;
+        file_write(files[i / 2]);
+        r = i % 2 ? load(files[i / 2], NULL, NULL) : RUN("-e", e, "load", path);
+        assert_int_equal(r->code, 0);
+        free(r);
+        EXPECT(0, "a\t20\nb\t\n", "scan");
+        EXPECT(0, "2 deleted\n", "del", "a", "b");
+    }
+    must_refuse(ETCD ",\"kvs\":[{\"key\":\"YQ==\"," KV "}]}", "--keys-only");
+    must_refuse(ETCD ",\"count\":2}", "--count-only");
+    must_refuse(ETCD ",\"kvs\":[],\"more\":true}", "--limit");
+    must_refuse("{\"a\":1,\n\"b\":null}", "line 2");
+    must_refuse("{\"a\":1,\"rows\":[{\"key\":1,\"value\":2}]}", "\"rows\"");
+    must_refuse("{\"a\":{\"type\":\"hash\",\"value\":{}}}", "\"type\"");
+    must_refuse("[{\"key\":\"a\",\"flags\":0,\"value\":\"MjA=\"},"
+                "{\"key\":\"b\",\"flags\":0,\"value\":\"no!\"}]", "base64");
+    nodes_stop(t);
+}
+
+/* Breaks if a row loses its meaning, or a refusal leaves half of a file. */
+TEST(a_field_that_changes_a_row_is_refused_before_any_write)
+{
+    static const char *const fields[][2] = {
+        {"type", "\"hash\""}, {"encoding", "\"base64\""}, {"ttl", "60"},
+        {"flags", "42"}, {"lease", "7587"}, {"db", "3"}, {"field", "\"name\""},
+        {"compressed", "true"}, {"Session", "\"adf4\""}};
+    struct nodes *t = nodes_start(1);
+    char text[200], advice[40];
+
+    e = t->f.endpoints;
+    for (unsigned i = 0; i < ARRAY_LEN(fields); i++) {
+        struct run *r;
+        snprintf(text, sizeof text, "[{\"key\":\"a\",\"value\":1,\"db\":0},"
+                 "{\"key\":\"b\",\"value\":2,\"%s\":%s}]", fields[i][0],
+                 fields[i][1]);
+        snprintf(advice, sizeof advice, "--ignore %s;", fields[i][0]);
+        must_refuse(text, advice);
+        r = load(text, "--ignore", fields[i][0]);
+        assert_int_equal(r->code, 0);
+        free(r);
+        EXPECT(0, "2 deleted\n", "del", "a", "b");
+    }
+    nodes_stop(t);
+}
+
 /* Broken: keys would vanish, and load say that it wrote them. */
 TEST(a_deadline_that_is_over_removes_nothing)
 {
