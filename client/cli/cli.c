@@ -46,41 +46,58 @@ static const struct command commands[] = {
     {"archive", "back up the cluster continuously", cmd_archive},
     {"restore", "restore a cluster or one keyspace", cmd_restore, .bulk = true},
     {"user", "add, change, remove and list users", cmd_user,
-     .heading = "Users and security"},
-    {"role", "define what users may do", cmd_role},
-    {"token", "create and revoke tokens for programs", cmd_token},
+     .heading = "Users and security", .cluster_wide = true},
+    {"role", "define what users may do", cmd_role, .cluster_wide = true},
+    {"token", "create and revoke tokens for programs", cmd_token,
+     .cluster_wide = true},
     {"cert", "create, show and renew TLS certificates", cmd_cert},
     {"status", "show the state of all nodes and groups", cmd_status,
      .heading = "Inspect the cluster"},
     {"doctor", "check whether the cluster is ready for production", cmd_doctor},
     {"health", "check whether a node is alive, ready or serving", cmd_health},
-    {"top", "show the load of all nodes, every second", cmd_top},
-    {"slow", "list the slow requests of all nodes", cmd_slow},
+    {"top", "show the load of all nodes, every second", cmd_top,
+     .cluster_wide = true},
+    {"slow", "list the slow requests of all nodes", cmd_slow,
+     .cluster_wide = true},
     {"map", "show the cluster map: nodes, groups and slots", cmd_map},
     {"plan", "show running, waiting and planned changes", cmd_plan},
     {"cluster", "form a cluster from empty nodes (cluster init)", cmd_cluster,
-     .heading = "Change the cluster"},
-    {"node", "list, add, drain, remove and replace nodes", cmd_node},
-    {"group", "list, add, remove and configure groups", cmd_group},
-    {"replica", "move a group's replica to another node", cmd_replica},
-    {"leader", "transfer a group's leadership", cmd_leader},
-    {"move", "move slots to another group", cmd_move},
-    {"rebalance", "give each group its share of the slots", cmd_rebalance},
-    {"read-leases", "turn leader leases for reads on or off", cmd_read_leases},
-    {"upgrade", "enable the features of a new release", cmd_upgrade},
-    {"recover", "recover groups that lost their majority", cmd_recover},
+     .heading = "Change the cluster", .cluster_wide = true},
+    {"node", "list, add, drain, remove and replace nodes", cmd_node,
+     .cluster_wide = true},
+    {"group", "list, add, remove and configure groups", cmd_group,
+     .cluster_wide = true},
+    {"replica", "move a group's replica to another node", cmd_replica,
+     .cluster_wide = true},
+    {"leader", "transfer a group's leadership", cmd_leader,
+     .cluster_wide = true},
+    {"move", "move slots to another group", cmd_move, .cluster_wide = true},
+    {"rebalance", "give each group its share of the slots", cmd_rebalance,
+     .cluster_wide = true},
+    {"read-leases", "turn leader leases for reads on or off", cmd_read_leases,
+     .cluster_wide = true},
+    {"upgrade", "enable the features of a new release", cmd_upgrade,
+     .cluster_wide = true},
+    {"recover", "recover groups that lost their majority", cmd_recover,
+     .cluster_wide = true},
     {"standby", "show the role, switch to a standby or promote it",
      cmd_standby},
     {"pause", "pause automatic moves and replacements", cmd_pause,
-     .heading = "Control automatic changes"},
-    {"resume", "resume automatic moves and replacements", cmd_resume},
-    {"replace-after", "set when a silent node is replaced", cmd_replace_after},
-    {"copies", "set how many replicas are copied at once", cmd_copies},
-    {"auto-groups", "add groups as nodes and data grow", cmd_auto_groups},
+     .heading = "Control automatic changes", .cluster_wide = true},
+    {"resume", "resume automatic moves and replacements", cmd_resume,
+     .cluster_wide = true},
+    {"replace-after", "set when a silent node is replaced", cmd_replace_after,
+     .cluster_wide = true},
+    {"copies", "set how many replicas are copied at once", cmd_copies,
+     .cluster_wide = true},
+    {"auto-groups", "add groups as nodes and data grow", cmd_auto_groups,
+     .cluster_wide = true},
     {"follow-clients", "move leaders to their clients' node",
-     cmd_follow_clients},
-    {"value-limit", "allow values above 16 MiB", cmd_value_limit},
-    {"move-rate", "set how fast slots are copied", cmd_move_rate},
+     cmd_follow_clients, .cluster_wide = true},
+    {"value-limit", "allow values above 16 MiB", cmd_value_limit,
+     .cluster_wide = true},
+    {"move-rate", "set how fast slots are copied", cmd_move_rate,
+     .cluster_wide = true},
     {"bench", "measure throughput and latency", cmd_bench,
      .heading = "Tools"},
     {"demo", "run a cluster on this machine until Ctrl-C", cmd_demo},
@@ -442,6 +459,7 @@ static error_t take_common(struct cli *cli, int key, char *arg,
         if (!*arg)
             argp_error(state, "-k is empty (omit it to use 'default')");
         cli->keyspace = arg;
+        cli->keyspace_given = true;
         return 0;
     case KEY_PASSWORD:
         argp_error(state, "a password cannot be an argument, because `ps` "
@@ -496,6 +514,10 @@ static error_t take_login(struct cli *cli)
 
 static error_t take_behind(int key, char *arg, struct argp_state *state)
 {
+    if (key == ARGP_KEY_SUCCESS && behind_command->cluster_wide &&
+        behind_command->keyspace_given)
+        argp_error(state, "-k does not apply: this command is not limited to "
+                          "one keyspace");
     if (key == ARGP_KEY_SUCCESS && !behind_command->offline)
         return take_tls(behind_command) ? EINVAL : take_login(behind_command);
     return take_common(behind_command, key, arg, state);
@@ -628,6 +650,7 @@ int cli_main(struct cli *cli, int argc, char **argv)
     snprintf(name, sizeof name, "coatcheck %s", p.command->name);
     behind_command = cli;
     cli->bulk = p.command->bulk;
+    cli->cluster_wide = p.command->cluster_wide;
     if (!p.at) { /* no command: the shell */
         char *alone[] = {name, NULL};
         return p.command->run(cli, 1, alone);

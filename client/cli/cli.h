@@ -58,6 +58,8 @@ struct cli {
         unsigned level;
     } origin;
     const char *keyspace; /* NULL: default */
+    bool keyspace_given;  /* by -k, and not by the shell's `use` */
+    bool cluster_wide;    /* the command's */
     enum output output;
     unsigned timeout;     /* ms */
     bool timeout_given;   /* the user has said it */
@@ -83,6 +85,7 @@ struct command {
     int (*run)(struct cli *cli, int argc, char **argv);
     const char *heading; /* of the section of --help that starts here, if any */
     bool bulk;
+    bool cluster_wide; /* refuses -k, which would seem to limit its effect */
 };
 
 int cmd_set(struct cli *cli, int argc, char **argv);

@@ -122,14 +122,14 @@ static int json_write(const char *text, size_t size, void *out)
 
 void json_print(json_t *j, FILE *out)
 {
-    json_dump_callback(j, json_write, out, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
+    json_dump_callback(j, json_write, out, JSON_INDENT(2));
     fputc('\n', out);
     json_decref(j);
 }
 
 void json_print_line(json_t *j, FILE *out)
 {
-    json_dump_callback(j, json_write, out, JSON_COMPACT | JSON_PRESERVE_ORDER);
+    json_dump_callback(j, json_write, out, JSON_COMPACT);
     fputc('\n', out);
     json_decref(j);
 }

@@ -63,10 +63,7 @@ static void run_child(struct shell *sh)
         argv[n++] = arg("--timeout");
         argv[n++] = timeout;
     }
-    if (sh->keyspace[0]) {
-        argv[n++] = arg("-k");
-        argv[n++] = sh->keyspace;
-    }
+    cli.keyspace = sh->keyspace[0] ? sh->keyspace : NULL;
     for (unsigned i = 0; i < sh->words.n; i++)
         argv[n++] = word_text(&sh->words, i);
     argv[n] = NULL;

@@ -40,7 +40,8 @@ static const struct option_row rows[] = {
      "Make an incremental backup of the values written since the backup in "
      "OLD; a restore needs both"},
     {"consistent", NULL, OPTION_FLAG(backup_args, consistent),
-     "Fail if the groups cannot be captured at one point in time (the default)"},
+     "Fail if the groups cannot be captured at one point in time (the "
+     "default)"},
     {"no-consistent", NULL, OPTION_FLAG(backup_args, no_consistent),
      "Capture each group at its own point in time. Writes do not pause, but "
      "the backup may contain half of a transaction across groups"},

@@ -7,6 +7,7 @@
 
 #include "client/cli/cli.h"
 #include "client/cli/kv/bench.h"
+#include "client/cli/parse.h"
 #include "client/cli/report.h"
 #include "proto/limits.h"
 
@@ -137,7 +138,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
         p->threads = whole(arg, 1, 256, "threads", state);
         return 0;
     case KEY_SEED:
-        p->seed = strtoull(arg, NULL, 10);
+        if (!parse_u64(arg, &p->seed))
+            argp_error(state, "--seed must be a number, not '%s'", arg);
         return 0;
     case ARGP_KEY_ARG:
         argp_error(state, "unexpected argument '%s'", arg);

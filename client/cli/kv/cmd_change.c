@@ -228,6 +228,8 @@ static error_t expire_take(int key, char *arg, struct argp_state *state)
         state->child_inputs[0] = state->child_inputs[1] = &a->with;
         return 0;
     case ARGP_KEY_END:
+        if (a->n == 2 && a->with.ttl)
+            argp_error(state, "use TIME or --ttl, not both");
         if (a->n == 2 && !parse_lifetime(a->words[1], &a->with.ttl))
             argp_error(state,
                        "TIME must be a time with a unit, such as 90s, not '%s'",

@@ -413,7 +413,7 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
     case ARGP_KEY_END:
         if (!a->n && !range_given(&a->range))
             argp_error(state, "missing keys");
-        if (a->n && (range_given(&a->range) || a->dry_run))
+        if (a->n && (range_given(&a->range) || a->range.tag || a->dry_run))
             argp_error(state, "give keys or a range, not both");
         if (!a->n && a->with.flags)
             argp_error(state, "conditions apply only to single keys");

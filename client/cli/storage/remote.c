@@ -584,7 +584,8 @@ static enum storage_result read_features(struct storage *s,
                       json_pack("{ss}", "fs", s->remote), 0, &info, error);
         /* A longer message is about a remote that this one wraps. */
         if (result != STORAGE_OK &&
-            strstr(error->text, "didn't find section") == error->text) {
+            (strstr(error->text, "didn't find section") == error->text ||
+             strstr(error->text, "config name ") == error->text)) {
             storage_fail(error, "`rclone listremotes` does not list this "
                          "remote");
             return STORAGE_MISSING;

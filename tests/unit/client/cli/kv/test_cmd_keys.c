@@ -36,6 +36,56 @@ TEST(raw_is_exactly_the_value)
     nodes_stop(t);
 }
 
+/* Breaks if a stored value can erase or redraw what a terminal shows. */
+TEST(no_stored_control_character_reaches_a_terminal)
+{
+    static const char *const values[] = {"a\x1b[2K\r\x7f\xc2\x9b\a\tb\nc",
+                                         "a\x9b\x1b", "[\"\xc2\x9b\x7f\"]"};
+    static const char *const ways[][5] = {
+        {"get", "k"}, {"mget", "k"}, {"scan"}, {"dump", "-"},
+        {"txn", "then get k"}, {"get", "k", "-o", "json"},
+        {"set", "k", "v", "--previous"}, {"del", "k", "--previous"}};
+    struct nodes *t = nodes_prepare(1);
+
+    t->f.map->level = LEVEL_OF_SNAPSHOT_READS - 1; /* they take no snapshots */
+    fake_thread_start(&t->f);
+    e = t->f.endpoints;
+    for (unsigned v = 0; v < ARRAY_LEN(values); v++) {
+        for (unsigned i = 0; i < ARRAY_LEN(ways); i++) {
+            const char *const *w = ways[i];
+            struct run *r;
+            RUN_CODE(0, "-e", e, "set", "k", values[v]);
+            EXPECT(0, values[v], "get", "k");
+            r = run_cli_input(NULL, 0, true, (const char *const[]){
+                "-e", e, w[0], w[1], w[2], w[3], NULL});
+            assert_int_equal(r->code, 0);
+            assert_true(r->out[0]);
+            assert_null(strpbrk(r->out, "\x1b\x7f\x9b\a"));
+            if (!v && !i)
+                assert_string_equal(
+                    r->out, "a\\x1b[2K\\r\\x7f\\xc2\\x9b\\x07\tb\r\nc\r\n");
+            free(r);
+        }
+    }
+    nodes_stop(t);
+}
+
+/* Breaks if an option that seems to narrow a command is dropped in silence. */
+TEST(an_option_without_effect_is_refused)
+{
+    static const char *const ways[][5] = {
+        {"-k", "carts", "user", "add", "bob"}, {"value-limit", "-k", "carts"},
+        {"-k", "carts", "slow"}, {"del", "a", "--tag", "{b}"},
+        {"expire", "k", "5s", "--ttl", "9h"}, {"bench", "--seed", "x"},
+        {"dump", "vault:keys.jsonl"}};
+
+    e = closed_port();
+    for (unsigned i = 0; i < ARRAY_LEN(ways); i++) {
+        const char *const *w = ways[i];
+        RUN_CODE(2, "-e", e, w[0], w[1], w[2], w[3], w[4]);
+    }
+}
+
 /* Broken: the prompt would stand behind the value; or a pipe would get a byte
  * that is not in it. */
 TEST(only_a_terminal_gets_an_end_of_line)

@@ -114,7 +114,7 @@ static struct run *run_counter(unsigned ttl)
                                  "while :; do sleep 0.1; i=$((i + 1)); done";
     char time[16], timeout[16];
 
-    snprintf(time, sizeof time, "%u", ttl);
+    snprintf(time, sizeof time, "%ums", ttl);
     snprintf(timeout, sizeof timeout, "%u", 4 * ttl);
     return RUN("-e", e, "--timeout", timeout, "lock", "l", "--ttl", time, "sh",
                "-c", script);
@@ -185,7 +185,7 @@ static struct run *run_silent_job(unsigned ttl)
 {
     char time[16];
 
-    snprintf(time, sizeof time, "%u", ttl);
+    snprintf(time, sizeof time, "%ums", ttl);
     return run_job(time, "sh -c \"$JOB\"; echo done", ":");
 }
 
