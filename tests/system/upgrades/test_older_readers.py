@@ -213,7 +213,8 @@ def release_7_reads_every_copy_until_the_upgrade():
         ask(c, "keyspace", "alter", "default", "--stream", "1h",
             "--stream-with", "documents,previous")
         with copies(c, commands) as at:
-            reads(7, at, at, contents(c))
+            # An RDB file has no settings of keyspaces.
+            reads(7, at, (*BACKUPS, *ARCHIVES, "dump"), contents(c))
     with cluster_of(None) as c, copies(c, commands) as at:
         refuses(7, at, BACKUPS, "use a newer coatcheck")
         reads(7, at, ARCHIVES + DUMPS, contents(c))
