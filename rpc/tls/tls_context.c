@@ -84,6 +84,25 @@ static bool has_authority(const struct tls_pem *pem)
     return false;
 }
 
+/* An ignored CRL would let the certificates that it revokes in. `used` is the
+ * number of the file's CRLs that are in effect. */
+static bool ignores_no_crl(const char *path, int used, bool of_authorities,
+                           char *error)
+{
+    struct tls_blocks has;
+
+    if (!tls_pem_count(path, &has, error))
+        return false;
+    if (has.crls > used)
+        return tls_pem_fail(error, path, "a CRL in it would be ignored: CRLs "
+                            "belong in the file of authorities (tls-ca), and "
+                            "must begin on a new line");
+    return !of_authorities || !has.others ||
+           tls_pem_fail(error, path, "part of it is not a certificate or CRL "
+                        "in PEM format: remove it, or convert a binary CRL "
+                        "with `openssl crl -inform DER -in FILE`");
+}
+
 static bool trust(struct tls_context *c, const char *path, bool of_nodes,
                   char *error)
 {
@@ -102,6 +121,7 @@ static bool trust(struct tls_context *c, const char *path, bool of_nodes,
                 (!of_nodes ||
                  (c->trust.nodes && store_all(c->trust.nodes, &pem)))) ||
                fail_openssl(error);
+    good = good && ignores_no_crl(path, sk_X509_CRL_num(pem.crls), true, error);
     tls_pem_release(&pem);
     return good;
 }
@@ -195,6 +215,9 @@ static bool own(struct tls_context *c, const struct tls_files *f,
              : as == AS_SERVER ? check_server(c, cert, f->cert, error)
                                : check_client(cert, f->cert, error))
         good = install_certificate(c, &pem, key) || fail_openssl(error);
+    if (good && as != AS_CLIENT)
+        good = ignores_no_crl(f->cert, 0, false, error) &&
+               ignores_no_crl(f->key, 0, false, error);
     if (good && as != AS_CLIENT && !c->flaw[0]) {
         const struct tls_files own_files = {.cert = f->cert, .key = f->key};
         (void)tls_flaws_none(as == AS_NODE ? f : &own_files, c->ssl, c->flaw);

@@ -21,19 +21,14 @@ static const char *name_of(const X509_NAME *name, char *to)
 
 /* ---- file contents ---- */
 
-/* Returns true if the PEM file has no more certificates, CRLs and keys than the
+/* Returns true if the PEM file has no more certificates and keys than the
  * given counts, which are those in use. Otherwise explains in `flaw`. */
-static bool uses_all(const char *path, int certs, int crls, int keys,
-                     char *flaw)
+static bool uses_all(const char *path, int certs, int keys, char *flaw)
 {
     struct tls_blocks has;
 
     if (!tls_pem_count(path, &has, flaw))
         return false;
-    if (has.crls > crls)
-        return tls_pem_fail(flaw, path,
-                            "a CRL in it is ignored: CRLs belong in tls-ca or "
-                            "tls-peer-ca, and must begin on a new line");
     if (has.certs > certs)
         return tls_pem_fail(flaw, path,
                             "a certificate in it is ignored: it belongs in "
@@ -82,8 +77,7 @@ static bool check_authorities(const struct files *f, const char *path,
                                 "authority in the file: add its certificate",
                                 name_of(X509_CRL_get_issuer(crl), name));
     }
-    return uses_all(path, sk_X509_num(pem->certs), sk_X509_CRL_num(pem->crls),
-                    0, flaw);
+    return uses_all(path, sk_X509_num(pem->certs), 0, flaw);
 }
 
 /* ---- our own certificate ---- */
@@ -145,9 +139,8 @@ static bool check_own(const struct files *f, const char *key_path,
                             "it: use RSA, P-256, P-384, P-521 or Ed25519, and "
                             "a chain of less than 100 KiB");
     return is_one_chain(f, flaw) &&
-           uses_all(f->cert_path, sk_X509_num(f->cert.certs), 0, together,
-                    flaw) &&
-           (together || uses_all(key_path, 0, 0, 1, flaw));
+           uses_all(f->cert_path, sk_X509_num(f->cert.certs), together, flaw) &&
+           (together || uses_all(key_path, 0, 1, flaw));
 }
 
 bool tls_flaws_none(const struct tls_files *files, SSL_CTX *ours, char *flaw)

@@ -206,7 +206,8 @@ static int64_t authority_ends(const X509_STORE_CTX *check)
 /* Returns true if any CRL signed by `authority` revokes `cert`. OpenSSL's own
  * check uses one CRL per CA, requires it to be current and to cover the
  * certificate, and stops at the first trusted CA. Here CRLs are optional,
- * because an expired CRL must not take a cluster down. */
+ * because an expired CRL must not take a cluster down. If `authority` is NULL,
+ * its name suffices: all CRLs come from our own files. */
 static bool any_crl_names(X509_STORE_CTX *check, X509 *cert, X509 *authority)
 {
     STACK_OF(X509_CRL) *crls =
@@ -217,7 +218,8 @@ static bool any_crl_names(X509_STORE_CTX *check, X509 *cert, X509 *authority)
         X509_CRL *crl = sk_X509_CRL_value(crls, i);
         X509_REVOKED *row;
         named = X509_CRL_get0_by_cert(crl, &row, cert) == 1 &&
-                X509_CRL_verify(crl, X509_get0_pubkey(authority)) == 1;
+                (!authority ||
+                 X509_CRL_verify(crl, X509_get0_pubkey(authority)) == 1);
     }
     sk_X509_CRL_pop_free(crls, X509_CRL_free);
     return named;
@@ -246,9 +248,9 @@ static bool is_revoked_above(X509_STORE_CTX *check, X509 *top)
     bool revoked = false;
 
     for (unsigned i = 0; cert && !revoked && i < LEVELS_MAX; i++) {
-        X509 *issuer =
-            X509_self_signed(cert, 0) == 1 ? NULL : issuer_of(check, cert);
-        revoked = issuer && any_crl_names(check, cert, issuer);
+        const bool root = X509_self_signed(cert, 0) == 1;
+        X509 *issuer = root ? NULL : issuer_of(check, cert);
+        revoked = !root && any_crl_names(check, cert, issuer);
         X509_free(cert);
         cert = issuer;
     }

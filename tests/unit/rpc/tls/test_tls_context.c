@@ -193,3 +193,29 @@ FIXTURE_TEST(a_client_needs_less_but_all_of_that)
         tls_context_client(&(struct tls_files){old.cert, old.key}, error));
     names(error, old.cert, "expired on");
 }
+
+/* Breaks if a revoked certificate gets in because its CRL was not read. */
+FIXTURE_TEST(a_crl_that_would_be_ignored_is_refused)
+{
+    const struct pki thief = pki_user(&ca, "thief");
+    const char *crl = pki_crl(&ca, &thief, 5);
+    const char *cert = pki_both(node.cert, crl), *key = pki_both(node.key, crl);
+    const char *const trusted[] = {
+        pki_both(pki_both(ca.cert, pki_file(slice_str("# no newline"))), crl),
+        pki_both(ca.cert, pki_file(slice_str("\x30\x82\x01\x06 DER"))),
+    };
+    char error[TLS_ERROR_SIZE];
+
+    refused(cert, node.key, ca.cert, cert, "CRL");
+    refused(node.cert, key, ca.cert, key, "CRL");
+    for (unsigned i = 0; i < ARRAY_LEN(trusted); i++) {
+        const struct tls_files peers = {node.cert, node.key, ca.cert,
+                                        trusted[i]};
+        refused(node.cert, node.key, trusted[i], trusted[i], "CRL");
+        assert_null(tls_context_node(&peers, error));
+        names(error, trusted[i], "CRL");
+        assert_null(
+            tls_context_client(&(struct tls_files){.ca = trusted[i]}, error));
+        names(error, trusted[i], "CRL");
+    }
+}
