@@ -121,7 +121,6 @@ int main(int argc, char **argv)
     log_versions();
     log_info("threads", "count=%u cores=%u reason=%s", threads.loops,
              threads.cores, threads.reason);
-    settings_warn_of_unknown();
     systemd_starting(SYSTEMD_PATIENCE);
     node_clock_shift();
     if (c.past_clock)

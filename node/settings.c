@@ -2,6 +2,7 @@
 #include "node/settings.h"
 
 #include <argp.h>
+#include <fnmatch.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,7 +12,6 @@
 #include "node/config_file.h"
 #include "proto/auth/access.h"
 #include "proto/auth/password_mark.h"
-#include "proto/base/log.h"
 
 #define PREFIX "COATCHECKD_"
 
@@ -322,6 +322,40 @@ static bool check_placeholder(unsigned i, const char *value)
 
 const char *argp_program_version = "coatcheckd " COAT_VERSION;
 
+static bool assigns(const char *entry, const char *name)
+{
+    return !strncmp(entry, name, strlen(name)) && entry[strlen(name)] == '=';
+}
+
+/* Kubernetes describes each Service in variables that begin with its name,
+ * which may be coatcheckd or coatcheckd-redis. */
+static bool describes_service(const char *entry)
+{
+    return !fnmatch("*_SERVICE_HOST=*", entry, 0) ||
+           !fnmatch("*_SERVICE_PORT[_=]*", entry, 0) ||
+           !fnmatch("*_PORT=*://*", entry, 0) ||
+           !fnmatch("*_PORT_[0-9]*_*=*", entry, 0);
+}
+
+/* A mistyped variable could leave the node without its password. */
+static bool knows_all_variables(void)
+{
+    for (char **entry = environ; *entry; entry++) {
+        bool known = fnmatch(PREFIX "*=?*", *entry, 0) ||
+                     assigns(*entry, PREFIX "CONFIG") ||
+                     describes_service(*entry);
+        for (unsigned i = 0; i < COUNT; i++)
+            known |= assigns(*entry, table[i].variable);
+        if (known)
+            continue;
+        fprintf(stderr, "coatcheckd: %.*s: no such setting: correct or unset "
+                "this variable; `coatcheckd --help` lists the settings\n",
+                (int)strcspn(*entry, "=\n"), *entry);
+        return false;
+    }
+    return true;
+}
+
 bool settings_read(int argc, char **argv, struct settings *s)
 {
     static const struct argp argp = {
@@ -334,7 +368,7 @@ bool settings_read(int argc, char **argv, struct settings *s)
     *s = (struct settings){.config = variable(PREFIX "CONFIG")};
     argp_err_exit_status = 2;
     /* NOLINTNEXTLINE(concurrency-mt-unsafe): before any thread starts */
-    if (argp_parse(&argp, argc, argv, 0, NULL, s) ||
+    if (argp_parse(&argp, argc, argv, 0, NULL, s) || !knows_all_variables() ||
         (s->config && !read_file(s->config)))
         return false;
     for (unsigned i = 0; i < COUNT; i++) {
@@ -370,21 +404,4 @@ void settings_report(const char *name, const char *why)
             fprintf(stderr, "%s: line %u: ", source.path, source.keys[i].line);
     }
     fprintf(stderr, "%s: %s\n", name, why);
-}
-
-static bool assigns(const char *entry, const char *name)
-{
-    return !strncmp(entry, name, strlen(name)) && entry[strlen(name)] == '=';
-}
-
-void settings_warn_of_unknown(void)
-{
-    for (char **entry = environ; *entry; entry++) {
-        bool known = assigns(*entry, PREFIX "CONFIG");
-        for (unsigned i = 0; i < COUNT; i++)
-            known |= assigns(*entry, table[i].variable);
-        if (!known && !strncmp(*entry, PREFIX, strlen(PREFIX)))
-            log_warn("variable_ignored", "name=%.*s why=\"no such setting\"",
-                     (int)strcspn(*entry, "= \n"), *entry);
-    }
 }

@@ -110,8 +110,4 @@ void settings_release(void);
  * the file that set it. */
 void settings_report(const char *name, const char *why);
 
-/* Log a warning for each COATCHECKD_ variable that names no setting. This is
- * not an error, because Kubernetes sets such variables for a Service. */
-void settings_warn_of_unknown(void);
-
 #endif

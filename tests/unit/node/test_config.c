@@ -646,6 +646,38 @@ FIXTURE_TEST(null_and_off_are_never_a_password_or_a_path)
             .node.requirepass, "null");
 }
 
+/* Breaks if a mistyped password leaves the node open, or if a node cannot start
+ * beside a Kubernetes Service whose name begins with coatcheckd. */
+FIXTURE_TEST(an_unknown_variable_is_refused)
+{
+    static char typos[][40] = {"COATCHECKD_REQUIRE_PASS=sesame",
+                               "COATCHECKD_REDIS_PORT=6380",
+                               "COATCHECKD_requirepass=sesame"};
+    static char harmless[][60] = {
+        "COATCHECKD_REQUIRE_PASS=", "COATCHECK_PASSWORD=sesame",
+        "COATCHECKD_SERVICE_HOST=10.0.0.1", "COATCHECKD_SERVICE_PORT=7410",
+        "COATCHECKD_SERVICE_PORT_REDIS=7412",
+        "COATCHECKD_PORT=tcp://10.0.0.1:7410",
+        "COATCHECKD_PORT_7410_TCP=tcp://10.0.0.1:7410",
+        "COATCHECKD_PORT_7410_TCP_ADDR=10.0.0.1",
+        "COATCHECKD_REDIS_PORT=tcp://10.0.0.1:7412",
+        "COATCHECKD_REDIS_PORT_7412_TCP_PROTO=tcp",
+        "COATCHECKD_REDIS_SERVICE_HOST=10.0.0.1"};
+    static char *variables[2];
+    char **before = environ;
+
+    environ = variables;
+    for (unsigned i = 0; i < ARRAY_LEN(typos); i++) {
+        variables[0] = typos[i];
+        read_bad("COATCHECKD_", "no such setting", "--data=/x", NULL);
+    }
+    for (unsigned i = 0; i < ARRAY_LEN(harmless); i++) {
+        variables[0] = harmless[i];
+        read_good("", "--data=/x", NULL);
+    }
+    environ = before;
+}
+
 /* Would break: data in a place nobody chose; a name cut to another one. */
 FIXTURE_TEST(data_directory_has_to_be_given)
 {
