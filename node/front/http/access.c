@@ -140,12 +140,28 @@ bool access_claims_https(const struct http_request *r)
            http_is(http_cut(&value, ','), "https");
 }
 
-const char *access_denies_anonymous(const struct arrival *a)
+/* A proxy on this machine connects from loopback, but its clients do not. */
+static bool is_proxied(const struct http_request *r)
 {
-    return a->loopback || a->insecure
+    static const char prefix[] = "x-forwarded-";
+
+    for (unsigned i = 0; i < r->n_fields; i++) {
+        const struct slice name = r->fields[i].name;
+        if (http_is(slice_of(name.data, MIN_OF(name.size, strlen(prefix))),
+                    prefix) || http_is(name, "forwarded") ||
+            http_is(name, "x-real-ip") || http_is(name, "via"))
+            return true;
+    }
+    return false;
+}
+
+const char *access_denies_anonymous(const struct arrival *a,
+                                    const struct http_request *r)
+{
+    return (a->loopback && !is_proxied(r)) || a->insecure
                ? NULL
                : "a cluster without users serves the HTTP API to loopback "
-                 "only: add a user, or set insecure";
+                 "only, and not through a proxy: add a user, or set insecure";
 }
 
 void access_cookie_name(const struct http_request *r, bool encrypted,
@@ -165,12 +181,13 @@ void access_cookie_name(const struct http_request *r, bool encrypted,
 }
 
 const char *access_denies_metrics(const struct node_options *o,
-                                  const char *peer)
+                                  const char *peer,
+                                  const struct http_request *r)
 {
-    return o->metrics_open || address_is_loopback(peer)
+    return o->metrics_open || (address_is_loopback(peer) && !is_proxied(r))
                ? NULL
-               : "metrics are served to loopback only, unless the node is "
-                 "started with metrics-open";
+               : "metrics are served to loopback only, and not through a "
+                 "proxy, unless the node is started with metrics-open";
 }
 
 /* Splits "USER:SECRET". Without a colon, returns false and treats the whole

@@ -36,8 +36,10 @@ bool access_is_browser(const struct http_request *r);
 bool access_claims_https(const struct http_request *r);
 
 /* Returns the reason why a cluster without users denies the API to this
- * connection, or NULL if access is allowed. */
-const char *access_denies_anonymous(const struct arrival *a);
+ * request, or NULL if access is allowed. Here and for the metrics, a request
+ * with a proxy's headers does not count as local. */
+const char *access_denies_anonymous(const struct arrival *a,
+                                    const struct http_request *r);
 
 /* The name of the session cookie. It includes the port, because a browser
  * shares cookies among all nodes of one host. */
@@ -47,7 +49,8 @@ void access_cookie_name(const struct http_request *r, bool encrypted,
 /* Returns NULL if `peer` ("host:port") may read the metrics without a login,
  * and otherwise the reason as a static string. */
 const char *access_denies_metrics(const struct node_options *o,
-                                  const char *peer);
+                                  const char *peer,
+                                  const struct http_request *r);
 
 struct basic_login {
     struct slice user, secret; /* point into `bytes` or into the request */

@@ -157,11 +157,12 @@ static void by_cookie(struct exchange *x, const struct http_request *r)
 
 /* ---- requests ---- */
 
-static enum status without_users(struct exchange *x, const char **why)
+static enum status without_users(struct exchange *x,
+                                 const struct http_request *r, const char **why)
 {
     struct login_context *p = exchange_login(x);
 
-    *why = access_denies_anonymous(&p->arrival);
+    *why = access_denies_anonymous(&p->arrival, r);
     if (*why && !x->server->l->rights_unknown)
         return STATUS_DENIED;
     return authorize_allows(p, 0, "HTTP", why);
@@ -179,7 +180,7 @@ enum status authenticate(struct exchange *x, const struct http_request *r,
         return st;
     }
     if (!users_of(x)->guarded)
-        return without_users(x, why);
+        return without_users(x, r, why);
     if (http_field(r, "authorization", &value))
         return by_header(x, r, value, false, why);
     /* X-API-Key ranks last, because an API gateway may pass on its own key. */
@@ -298,7 +299,7 @@ void authenticate_session(struct exchange *x, const struct http_request *r)
     const char *why;
 
     if (!users_of(x)->guarded) {
-        enum status st = without_users(x, &why);
+        enum status st = without_users(x, r, &why);
         if (st == STATUS_OK)
             describe_session(x, NULL);
         else

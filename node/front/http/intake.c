@@ -252,7 +252,7 @@ static bool admit(struct exchange *x, const struct http_request *r)
     x->route = routes_match(r);
     http_outcome_begin(x);
     metrics_login = !x->route && authorize_has_users(l->guard) &&
-                    access_denies_metrics(&l->node->o, x->peer);
+                    access_denies_metrics(&l->node->o, x->peer, r);
     x->page = routes_find(&l->node->o, metrics_login ? NULL : x->peer, r,
                           x->route, &refusal);
     metrics_login &= x->page == PAGE_METRICS || x->page == PAGE_GROUPS;

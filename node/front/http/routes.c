@@ -181,7 +181,7 @@ static enum page find_metrics(const struct node_options *o, const char *peer,
                               const struct http_request *r,
                               struct http_response *refusal)
 {
-    const char *why = peer ? access_denies_metrics(o, peer) : NULL;
+    const char *why = peer ? access_denies_metrics(o, peer, r) : NULL;
     struct slice groups;
 
     if (why)

@@ -27,6 +27,10 @@ class Proxied(Http):
         return super().open(method, PREFIX + path, body, headers)
 
 
+def open_to_proxies():
+    return console_cluster(nodes=1, groups=1, options=("--insecure",))
+
+
 def check_conditions(h):
     value = b"coat " * 1000
     plain = ask(h, "PUT", "k", 204, value).headers["ETag"]
@@ -50,7 +54,7 @@ def check_stream(front, h):
 def proxies_pass_keys_conditions_and_events():
     """Breaks if a recipe alters a key or holds events back, or if the node
     refuses the ETag of a compressed value."""
-    with console_cluster(nodes=1, groups=1) as c, Http(c.nodes[1]) as direct:
+    with open_to_proxies() as c, Http(c.nodes[1]) as direct:
         for name in PROXIES:
             with proxy_of(name, c) as front, Proxied(front) as h:
                 check_conditions(h)
@@ -67,6 +71,19 @@ def proxies_pass_keys_conditions_and_events():
                 tag = h.request("GET", "/console/").headers["ETag"]
                 same(h.request("GET", "/console/", None, {
                     "If-None-Match": tag[:-1] + '-gzip"'}).status, 304)
+
+
+@test(plain=OWN_TLS)
+def a_cluster_without_users_refuses_a_local_proxy():
+    """Breaks if a proxy on a node's machine opens the cluster to everybody."""
+    with console_cluster(nodes=1, groups=1) as c, Http(c.nodes[1]) as direct:
+        ask(direct, "PUT", "k", 204, b"secret")
+        for name in PROXIES:
+            with proxy_of(name, c) as front, Proxied(front) as h:
+                for path in "/v1/kv/k", "/redis/get/k", "/console/api/session":
+                    got = h.request("GET", path)
+                    expect(got.status in (401, 403) and b"proxy" in got.body,
+                           f"{name}, {path}: {got.status} {got.body}")
 
 
 @test(plain="it has users of its own")
@@ -167,7 +184,7 @@ def console_works_under_a_path_prefix():
 @test(full=True, plain=OWN_TLS)
 def the_event_source_example_survives_a_502():
     """Breaks if the manual's example stops, or misses a change or a gap."""
-    with console_cluster(nodes=1, groups=1) as c, proxy_of("nginx", c) as front:
+    with open_to_proxies() as c, proxy_of("nginx", c) as front:
         node = c.nodes[1]
 
         def overflow():

@@ -17,6 +17,8 @@ static struct node_options o = {
     .http_names = "one.example,two.example",
 };
 static struct http_response refusal;
+static const struct arrival loopback = {.loopback = true},
+                            insecure = {.insecure = true};
 
 /* Returns the matched page, or the HTTP status of the refusal. `host` may be
  * followed by more header fields. */
@@ -201,9 +203,30 @@ TEST(a_keyspace_has_the_routes_of_redis)
 /* Would break: a cluster without users would be open to its network. */
 TEST(without_users_only_loopback_is_served)
 {
-    assert_null(access_denies_anonymous(&(struct arrival){.loopback = true}));
-    assert_null(access_denies_anonymous(&(struct arrival){.insecure = true}));
-    assert_non_null(access_denies_anonymous(&(struct arrival){0}));
+    static const struct http_request r;
+
+    assert_null(access_denies_anonymous(&loopback, &r));
+    assert_null(access_denies_anonymous(&insecure, &r));
+    assert_non_null(access_denies_anonymous(&(struct arrival){0}, &r));
     assert_non_null(
-        access_denies_anonymous(&(struct arrival){.encrypted = true}));
+        access_denies_anonymous(&(struct arrival){.encrypted = true}, &r));
+}
+
+/* Breaks if a proxy on the node's machine makes all of its clients local. */
+TEST(a_request_through_a_proxy_is_not_local)
+{
+    static const char *const names[] = {"Forwarded", "X-Forwarded-For", "Via",
+                                        "x-forwarded-prefix", "X-Real-IP"};
+    char text[64];
+
+    for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
+        const struct http_request r = {.fields = {{slice_str(names[i])}},
+                                       .n_fields = 1};
+        assert_non_null(access_denies_anonymous(&loopback, &r));
+        assert_null(access_denies_anonymous(&insecure, &r));
+        snprintf(text, sizeof text, "[::1]\r\n%s: 127.0.0.1", names[i]);
+        assert_int_equal(ask(NEAR, "GET /metrics", text), 403);
+        assert_int_equal(ask(NEAR, "GET /servingz", text),
+                         ask(NEAR, "GET /servingz", "[::1]"));
+    }
 }
