@@ -143,6 +143,27 @@ def remove_group(c, group, linger):
     c.groups -= 1
 
 
+@test(ci=True)
+def a_gap_disconnects_the_subscribers_of_notifications_only():
+    """Breaks if a subscriber stays connected although it has missed events, or
+    if the gap disconnects other subscribers, or the next one."""
+    with Cluster(1, 1, options=LOOPS) as c:
+        node = c.nodes[1]
+        writer = Resp(node.redis_port)
+        writer.ask("CONFIG", "SET", "notify-keyspace-events", "E$")
+        events = listener(node, "SUBSCRIBE", "__keyevent@0__:set")
+        news = listener(node, "SUBSCRIBE", "news")
+        # One write with more key names than a group reports.
+        pairs = [x for i in range(300) for x in (f"{i}" + "k" * 30000, 1)]
+        reply = writer.ask("MSET", *pairs)
+        expect(reply == "OK", reply)
+        events.file.read()  # times out unless the node disconnects it
+        events = listener(node, "SUBSCRIBE", "__keyevent@0__:set")
+        writer.pipeline([("SET", "k", 1), ("PUBLISH", "news", "hello")])
+        expect(events.read()[2] == b"k" and news.read()[2] == b"hello",
+               "both get what follows")
+
+
 @test(full=True)
 def no_client_of_a_paused_node_silently_misses_a_removed_group():
     """Breaks if a subscriber, cache, watch, WATCH or blocked client on a
@@ -182,11 +203,12 @@ def no_client_of_a_paused_node_silently_misses_a_removed_group():
                     break
 
         writer.ask("SET", "end", 1)
-        for r, node in (awake, c.nodes[1]), (late, paused):
-            heard = list(iter(lambda: r.read()[2], b"end"))
+        heard = list(iter(lambda: awake.read()[2], b"end"))
+        expect(len(heard) == len(KEYS), f"{len(heard)} events")
+        late.file.read()  # times out unless the node disconnects it
+        for node in c.nodes[1], paused:
             gaps = node.said().count("notifications_missing")
-            expect((len(heard) < len(KEYS)) == gaps == (node is paused),
-                   f"node {node.number}: {len(heard)} events, {gaps} gaps")
+            expect(gaps == (node is paused), f"node {node.number}: {gaps} gaps")
         wait_until(lambda: cache.holds(dict.fromkeys(KEYS, b"1")), 30,
                    "the cache is up to date")
         for i in range(8):

@@ -16,6 +16,17 @@ static bool gets_notifications(const struct redis_client *c)
     return false;
 }
 
+void redis_stranded_close(struct redis *d, bool of_keys)
+{
+    for (uint32_t i = 0; i < d->n_clients; i++) {
+        struct redis_client *c = d->clients[i];
+        if (c->conn && !redis_is_sentinel(c) && c->subscriber.all &&
+            (!of_keys || gets_notifications(c)))
+            redis_pipeline_close(c);
+    }
+    redis_hurry(d);
+}
+
 void redis_stranded_tick(struct redis *d)
 {
     const struct loop *l = d->l;
@@ -31,11 +42,6 @@ void redis_stranded_tick(struct redis *d)
     if (!lost_before && !l->index)
         log_warn("groups_out_of_reach", "groups=%u effect=\"%s\"", d->reach.n,
                  "subscribers that need them are disconnected");
-    for (uint32_t i = 0; i < d->n_clients; i++) {
-        struct redis_client *c = d->clients[i];
-        if (c->conn && !redis_is_sentinel(c) && c->subscriber.all &&
-            redis_strands_subscribers(d, gets_notifications(c)))
-            redis_pipeline_close(c);
-    }
-    redis_hurry(d);
+    if (redis_strands_subscribers(d, true))
+        redis_stranded_close(d, !d->reach.lost_all);
 }

@@ -20,6 +20,8 @@ static inline bool redis_strands_subscribers(const struct redis *d,
             notify_flags_are_on(redis_notify_setting(d->l)));
 }
 
+/* Disconnects this loop's subscribers, or only those of notifications. */
+void redis_stranded_close(struct redis *d, bool of_keys);
 void redis_stranded_tick(struct redis *d);
 
 #endif

@@ -4,13 +4,15 @@
  * An ordered feed (feed.h) runs while notifications are enabled and the loop
  * has subscribers. More events are requested from a group only after its last
  * reply has been delivered. A subscription is confirmed only after the feed has
- * started, so that the subscriber receives all later events. */
+ * started, so that the subscriber receives all later events. If the feed may
+ * have missed some, the subscribers are disconnected: their only sign of it. */
 #include "node/front/redis/pubsub/pubsub_private.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
 #include "node/front/redis/feed/requests.h"
+#include "node/front/redis/feed/stranded.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "proto/base/log.h"
 
@@ -57,6 +59,7 @@ static void report_missing(struct redis *d, uint32_t group, const char *why)
 {
     d->l->meter.notifications_missing++;
     log_warn("notifications_missing", "group=%u why=\"%s\"", group, why);
+    redis_stranded_close(d, true);
 }
 
 /* ---- new subscribers ---- */

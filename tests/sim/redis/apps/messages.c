@@ -1,8 +1,10 @@
 /* messages.c - PUBLISH, alone and in scripts, and keyspace notifications.
  *
  * A message arrives at most once, and in its publisher's order. Without faults,
- * none is lost. In a stable cluster, the messages of scripts arrive in commit
- * order, and the scripts see that there are subscribers. */
+ * none is lost, and no subscriber is disconnected. Even with faults, a
+ * connection that stays open misses no notification. In a stable cluster, the
+ * messages of scripts arrive in commit order, and the scripts see that there
+ * are subscribers. */
 #include <stdlib.h>
 
 #include "tests/sim/redis/app.h"
@@ -14,6 +16,7 @@ enum {
     SUBSCRIPTIONS_MAX = 64,
     DELIVERED_MS = 1500,
     COUNTED_MS = 2000,
+    NOTIFIED_MS = 80000, /* a wait at a silent leader has to time out */
     SLOW_LINK_MS = 30,
 };
 enum kind { PLAIN, NOTIFICATION, SCRIPT, SCRIPT_ACROSS, KINDS };
@@ -147,10 +150,27 @@ static void prepare(struct app *a)
         app_send(a, NULL, 0, "CONFIG SET notify-keyspace-events K$");
 }
 
+static bool open_subscribers_are_notified(struct trial *t UNUSED,
+                                          void *arg UNUSED)
+{
+    for (unsigned i = 0; i < n_subscriptions; i++)
+        for (unsigned id = 0; id < n_messages; id++) {
+            const struct published *m = &messages[id];
+            if (m->kind == NOTIFICATION && m->done_at &&
+                is_open(&subscriptions[i]) &&
+                m->sent_at > subscriptions[i].since && !(m->received >> i & 1))
+                return false;
+        }
+    return true;
+}
+
 static void check(struct app *a UNUSED)
 {
-    if (apps.faults)
+    if (apps.faults) {
+        trial_wait(apps.trial, NOTIFIED_MS, open_subscribers_are_notified, NULL,
+                   "the notifications of an open connection");
         return;
+    }
     trial_run(apps.trial, DELIVERED_MS);
     for (unsigned i = 0; i < n_subscriptions; i++) {
         const struct subscription *s = &subscriptions[i];
