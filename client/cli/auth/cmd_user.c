@@ -410,7 +410,8 @@ static int change(struct cli *cli, struct user_args *a)
 {
     char what[ACCESS_NAME_MAX + 32], token[SECRET_TOKEN_SIZE];
     struct users_change c = {.what = what, .plan = plan, .user = a,
-                             .kind = ACCESS_USER_PUT};
+                             .kind = ACCESS_USER_PUT,
+                             .only_admits = a->verb == TOKEN_CREATE};
     int code = 0;
 
     snprintf(what, sizeof what, "%s %s %s", a->tokens ? "token" : "user",

@@ -12,6 +12,7 @@
 #include "rpc/types.h"
 
 enum { TRY_MS = 2000, PAUSE_MS = 50, POLL_MS = 10, TICKET_MS = 600000 };
+enum { DOWN_MS = 5000 }; /* a node that is silent for so long is down */
 
 static uint64_t try_ms(const struct cli *cli)
 {
@@ -79,33 +80,36 @@ void users_release(struct users *u)
 
 /* Asks each node which version of the user list it has applied. The requests
  * are anonymous, because the change may affect our own login. Keeps the lagging
- * nodes in `asks`, and returns their count. */
+ * nodes in `asks`, and returns their count.
+ *
+ * A node that answers neither directly nor through another node is down or cut
+ * off. It serves at most stale reads, so it is only named. */
 static unsigned poll_nodes(struct cli *cli, const struct users_change *c,
-                           struct ask *asks, unsigned n, bool last)
+                           struct ask *asks, unsigned n)
 {
     unsigned behind = 0;
 
-    ask_all(asks, n, MS(try_ms(cli)));
+    ask_all(asks, n, MS(c->only_admits
+                            ? try_ms(cli)
+                            : MIN_OF(cli->timeout, (unsigned)DOWN_MS)));
     for (unsigned i = 0; i < n; i++) {
-        const char *at = asks[i].user;
         struct auth_reply m = {0};
         bool answers = !asks[i].status &&
                        !auth_reply_decode(buf_slice(&asks[i].reply), &m);
         ask_release(&asks[i], 1);
-        if (answers && m.epoch >= c->epoch)
-            continue;
-        if (answers && !last)
+        if (!answers)
+            fprintf(cli->err, "coatcheck: %s: the node at %s is unreachable "
+                    "(%s): it applies this change when it rejoins\n", c->what,
+                    (const char *)asks[i].user, asks[i].detail);
+        else if (m.epoch < c->epoch)
             asks[behind++] = asks[i];
-        else
-            fprintf(cli->err, "coatcheck: %s: the node at %s may not have "
-                    "applied this change yet (%s)\n", c->what, at,
-                    answers ? "it is still catching up" : asks[i].detail);
     }
     return behind;
 }
 
-static void wait_for_nodes(struct cli *cli, const struct survey *s,
-                           const struct users_change *c)
+/* Fails if a reachable node still enforces the old rights. */
+static int wait_for_nodes(struct cli *cli, const struct survey *s,
+                          const struct users_change *c)
 {
     struct ask *asks = xcalloc(s->n_nodes + 1, sizeof *asks);
     uint64_t end = meta_request_now() + cli->timeout;
@@ -116,9 +120,17 @@ static void wait_for_nodes(struct cli *cli, const struct survey *s,
         asks[i].anonymous = true;
         asks[i].user = s->nodes[i].text;
     }
-    while ((n = poll_nodes(cli, c, asks, n, meta_request_now() >= end)))
+    for (bool last = false; (n = poll_nodes(cli, c, asks, n)) && !last;) {
         meta_request_pause(POLL_MS);
+        last = meta_request_now() >= end;
+    }
+    for (unsigned i = 0; i < n; i++)
+        fprintf(cli->err, "coatcheck: %s: the change is stored, but the node "
+                "at %s still enforces the old rights: restore its link to the "
+                "other nodes, or stop it\n", c->what,
+                (const char *)asks[i].user);
     free(asks);
+    return n && !c->only_admits ? EXIT_UNKNOWN : 0;
 }
 
 /* ---- changing ---- */
@@ -195,8 +207,10 @@ static int try_once(struct cli *cli, struct users_change *c, unsigned turn,
         }
     }
     c->epoch = a->version;
-    if (!code && !a->status)
-        wait_for_nodes(cli, &u.survey, c);
+    if (!code && !a->status) {
+        buf_clear(lost);
+        code = wait_for_nodes(cli, &u.survey, c);
+    }
     buf_release(&value);
     users_release(&u);
     return code;
@@ -254,7 +268,8 @@ int users_ticket(struct cli *cli, const char *what, const struct survey *s,
                  struct join_ticket *out)
 {
     struct users_change c = {.what = what, .plan = plan_ticket,
-                             .kind = ACCESS_TICKET, .user = out};
+                             .kind = ACCESS_TICKET, .user = out,
+                             .only_admits = true};
 
     *out = (struct join_ticket){.given = s->map->access_epoch != 0};
     if (!out->given)

@@ -28,11 +28,12 @@ struct users_change {
     enum access_change_kind kind; /* `plan` may set it */
     void *user;
     bool names_keyspaces; /* `plan` needs an up-to-date map */
+    bool only_admits;     /* so a lagging node is no failure */
     uint64_t epoch; /* result: new version of the user list */
 };
 
-/* Makes the change, and waits until every reachable node has applied it. Prints
- * a warning for each other node. */
+/* Makes the change, and waits until every reachable node has applied it. Fails
+ * with EXIT_UNKNOWN if one has not by the timeout. Names the other nodes. */
 MUST_CHECK int users_change(struct cli *cli, struct users_change *c);
 /* Prints "ok" in the selected output format. */
 int users_done(struct cli *cli, const struct users_change *c);

@@ -123,7 +123,7 @@ int backup_users_restore(struct cli *cli, const struct backup_manifest *m)
 {
     struct saved_users g = {.m = m};
     struct users_change c = {.what = "restore", .plan = plan, .user = &g,
-                             .kind = ACCESS_RESTORED};
+                             .kind = ACCESS_RESTORED, .only_admits = true};
     const char *why;
     int code = access_decode(buf_slice(&m->access), &g.its, &why) == STATUS_OK
                    ? users_change(cli, &c)

@@ -223,7 +223,7 @@ def no_node_answers_for_another():
         c.nodes[3].kill()
         proxies[2].target, proxies[2].refuses = c.nodes[2].port, False
         done(c, "role", "add", "some", "--read", "default",
-             words="this change yet (node 2 answers at its address)")
+             words="is unreachable (node 2 answers at its address)")
 
 
 @test(full=True)

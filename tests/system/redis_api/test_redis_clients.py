@@ -64,18 +64,29 @@ def the_ordinary_port_reaches_the_clients_of_all_nodes():
         r.close()
 
 
+def misses_a_node(r, *words):
+    reply = r.ask("CLIENT", *words)
+    expect(str(reply).startswith("UNKNOWN node"), f"{words}: {reply}")
+
+
 @test(full=True)
 def the_clients_of_a_node_that_is_down_are_left_out():
-    """Breaks if CLIENT LIST waits for a node that is down, or if a client ID
-    is reused after a restart."""
+    """Breaks if CLIENT LIST waits for a node that is down, if CLIENT KILL
+    hides that it missed one, or if a client ID is reused after a restart."""
     with Cluster(groups=1, options=("--threads", "2")) as c:
-        first, _, third = workers(c)
+        first, second, third = workers(c)
         old = third.ask("CLIENT", "ID")
         with c.without(3, asleep=True):
             lists(first, [1, 2])
+            misses_a_node(first, "KILL", "TYPE", "pubsub")
         lists(first, [1, 2, 3])
         with c.without(3, asleep=False):
             lists(first, [1, 2])
-            expect(first.ask("CLIENT", "KILL", "ID", old) == 0, "it is gone")
+            for words in (("KILL", "ID", old), ("KILL", "127.0.0.1:1"),
+                          ("UNBLOCK", old)):
+                misses_a_node(first, *words)
+            other = second.ask("CLIENT", "ID")
+            wait_until(lambda: first.ask("CLIENT", "UNBLOCK", other) == 0, 60,
+                       "an ID of node 2 needs only that node")
         new = [Resp(c.nodes[3].redis_port) for _ in range(8)]
         expect(all(r.ask("CLIENT", "ID") != old for r in new), "a new ID")

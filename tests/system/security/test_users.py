@@ -1,6 +1,7 @@
 """test_users.py - users and rights on a cluster of several nodes."""
 import os
 import re
+import select
 import shutil
 import subprocess
 import time
@@ -154,6 +155,46 @@ def a_change_holds_on_every_node_when_it_returns():
         expect(is_error(r.ask("SET", "k", "v"), "NOPERM") and
                is_error(Resp(c.nodes[4].redis_port).ask("GET", "k"), "NOAUTH"),
                "alone it goes by what it knew")
+
+
+@test(ci=True)
+def an_acl_change_holds_on_every_node_when_it_returns():
+    """Breaks if ACL SETUSER waits only for its own node, skips one that is
+    slow, or fails because one is down."""
+    with guarded(nodes=4) as c:
+        add(c, "anna", "reader")
+        root = redis_as(c.nodes[1], "root")
+        each = [redis_as(n, "anna") for n in c.nodes.values()]
+        for rule in ("-get", "+get") * 5:
+            expect(root.ask("ACL", "SETUSER", "anna", rule) == "OK", rule)
+            expect(all(is_error(r.ask("GET", "k"), "NOPERM") == (rule == "-get")
+                       for r in reversed(each)), f"all nodes follow {rule}")
+        with c.without(4, asleep=True):
+            root.send("ACL", "SETUSER", "anna", "-get")
+            expect(not select.select([root.file], [], [], 0.5)[0],
+                   "it waits for a node that is not yet known to be down")
+        expect(root.read() == "OK", "the node has caught up")
+        c.nodes[4].kill()
+        expect(root.ask("ACL", "DELUSER", "anna", "bert") == 1, "it is down")
+
+
+@test(ci=True)
+def a_lockout_fails_while_a_reachable_node_has_the_old_rights():
+    """Breaks if `user disable` succeeds although the user can still log in at
+    a node, or if that node keeps a new token from being printed."""
+    with NetCluster(groups=1) as c:
+        add(c, "root", "admin")
+        c.prefix = [*c.prefix, "env", "COATCHECK_USER=root",
+                    "COATCHECK_PASSWORD=sesame"]
+        add(c, "anna", "reader")
+        c.isolate(3)
+        done(c, "user", "list", endpoint=1)  # the others have a leader
+        done(c, "user", "disable", "anna", "--timeout=8000", code=5, endpoint=1,
+             words="still enforces the old rights")
+        expect(done(c, "token", "create", "root", "t", "--timeout=8000",
+                    endpoint=1).text, "the token")
+        c.heal()
+        done(c, "user", "disable", "anna")
 
 
 @test(full=True)

@@ -4,14 +4,16 @@
  * result is sent to the meta group with the copy's epoch
  * (proto/auth/access_change.h). If the copy was outdated or the reply is lost,
  * the change is rebuilt and retried. The client gets its reply when the change
- * is in effect on this node. */
+ * is in effect on every node that this one can reach. */
 #include "node/front/redis/redis.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/core/vitals.h"
 #include "node/front/redis/admin/acl_rules.h"
 #include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/pubsub/pubsub_private.h"
 #include "node/shell/security/password_worker.h"
 #include "proto/auth/access_change.h"
 #include "proto/base/log.h"
@@ -30,6 +32,8 @@ struct acl_job {
     bool waits;            /* waits for version `epoch` of the user list */
     uint64_t epoch;        /* 0 means retry on the next tick */
     bool lost;             /* an attempt had an unknown outcome */
+    instant stored;        /* when all of the change was stored, or 0 */
+    uint64_t newest;       /* the version that all nodes must enforce */
 };
 
 struct acl_hashing {
@@ -117,6 +121,55 @@ static void refused(struct acl_job *j, enum status st)
         fail(j, st, NULL);
 }
 
+/* ---- waiting for the other nodes ---- */
+
+/* A node that is down or cut off does not count: it serves at most stale reads,
+ * and fetches the users when it returns. */
+static bool lacks_live_node(const struct loop *l,
+                            const struct broadcast_message *answer)
+{
+    struct peer_vitals peers[NODE_COUNT_MAX];
+    const unsigned n = l->shard ? vitals_peers(l->shard, peers) : 0;
+
+    for (unsigned i = 0; i < n; i++)
+        for (unsigned k = 0; peers[i].up && k < answer->n_silent; k++)
+            if (answer->silent[k] == peers[i].node)
+                return true;
+    return false;
+}
+
+static void on_enforced(struct redis *d,
+                        const struct broadcast_message *asked UNUSED,
+                        const struct broadcast_message *answer,
+                        struct slice ids)
+{
+    struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
+    struct acl_job *j = cmd ? cmd->data : NULL;
+
+    if (!j)
+        return;
+    if (!broadcast_message_count(answer, 0) && !lacks_live_node(d->l, answer))
+        succeed(j);
+    else if (instant_since(node_now(), j->stored).ms < REDIS_GIVE_UP_MS)
+        j->waits = true;
+    else
+        redis_fail(cmd, "UNKNOWN the change is stored, but a node may still "
+                        "enforce the old rights: see `coatcheck status`");
+}
+
+static void ask_nodes(struct acl_job *j)
+{
+    const struct shard *shard = j->cmd->client->door->l->shard;
+    uint8_t epoch[sizeof j->newest];
+
+    if (!j->stored.ms)
+        j->stored = node_now();
+    put_u64(epoch, MAX_OF(j->newest, rights_access(j->base)->epoch));
+    redis_broadcast_text(
+        j->cmd, BROADCAST_MESSAGE_RIGHTS, slice_of(epoch, sizeof epoch),
+        !shard || shard_map(shard)->level < LEVEL_OF_RIGHTS_QUERY, on_enforced);
+}
+
 /* ---- proposing the change ---- */
 
 static void propose(struct acl_job *j, enum access_change_kind kind,
@@ -167,10 +220,10 @@ static bool is_in_effect(const struct acl_job *j)
 static void resume(struct acl_job *j)
 {
     j->waits = false;
-    if (j->epoch && j->removes)
+    if (j->epoch && j->removes && !j->stored.ms)
         j->at++;
     if (j->epoch && (!j->removes || j->at == j->cmd->n_args))
-        succeed(j);
+        ask_nodes(j);
     else
         begin(j);
 }
@@ -193,6 +246,7 @@ void redis_acl_answered(struct redis *d, const struct effect *e)
     j->lost = false;
     j->waits = true;
     j->epoch = MAX_OF(r->version, UINT64_C(1));
+    j->newest = MAX_OF(j->newest, r->version);
     if (is_in_effect(j) || !r->version)
         resume(j);
 }

@@ -53,6 +53,16 @@ static bool may_match_elsewhere(const struct redis *d,
     return !ids.size;
 }
 
+bool redis_clients_may_be_at(const struct client_filter *f, uint32_t node)
+{
+    const struct slice ids = f->terms[CLIENT_ID][0].text;
+
+    for (size_t at = 0; at < ids.size; at += sizeof(uint64_t))
+        if (get_u64(ids.data + at) >> LOCAL_ID_BITS == node)
+            return true;
+    return !ids.size;
+}
+
 void redis_clients_ask(struct redis_cmd *cmd, struct client_filter *f,
                        redis_broadcast_done *heard)
 {

@@ -1,8 +1,8 @@
 /* clients.h - commands about other clients: CLIENT LIST, KILL and UNBLOCK.
  *
  * Each sends a filter to all event loops of this node, and to those of the
- * other nodes if the connection sees them (cluster.h). The clients of a node
- * that does not answer are left out (pubsub/slow_peers.h). */
+ * other nodes if the connection sees them (cluster.h). If a node is silent
+ * (pubsub/slow_peers.h), LIST leaves its clients out, and the others fail. */
 #ifndef NODE_FRONT_REDIS_ADMIN_CLIENTS_H
 #define NODE_FRONT_REDIS_ADMIN_CLIENTS_H
 
@@ -62,6 +62,8 @@ uint64_t redis_client_id(const struct redis_client *c);
 /* Returns true if `id` names a client of another node in the cluster. */
 bool redis_client_is_remote(const struct redis *d, uint64_t id);
 
+/* Returns false if the filter names only IDs of other nodes than `node`. */
+bool redis_clients_may_be_at(const struct client_filter *f, uint32_t node);
 /* Sends the filter to all event loops that may have matching clients, and
  * passes the combined reply to `heard`. The caller must not use `cmd`
  * afterwards. */

@@ -1,20 +1,46 @@
 /* kill.c - CLIENT KILL and CLIENT UNBLOCK; see clients.h. */
 #include "node/front/redis/admin/clients.h"
 
+#include <stdio.h>
+
 enum { OLD_FORM = 1 }; /* in cmd->flags: CLIENT KILL ADDRESS */
 
-static void on_ended(struct redis *d,
-                     const struct broadcast_message *asked UNUSED,
+/* Returns a node that has not replied and may have matching clients, or 0. */
+static uint32_t missed_node(const struct broadcast_message *asked,
+                            const struct broadcast_message *answer)
+{
+    struct reader r = reader_of(asked->body);
+    struct broadcast_message_row row;
+    struct client_filter f;
+
+    if (!broadcast_message_next(&r, &row) ||
+        !client_filter_decode(row.text, &f) ||
+        (f.terms[CLIENT_ADDR][0].given && broadcast_message_count(answer, 0)))
+        return 0;
+    for (unsigned i = 0; i < answer->n_silent; i++)
+        if (redis_clients_may_be_at(&f, answer->silent[i]))
+            return answer->silent[i];
+    return 0;
+}
+
+static void on_ended(struct redis *d, const struct broadcast_message *asked,
                      const struct broadcast_message *answer, struct slice ids)
 {
     struct redis_cmd *cmd = redis_cmd_of(d, get_u64(ids.data));
     uint32_t count = broadcast_message_count(answer, 0);
+    uint32_t missed = missed_node(asked, answer);
     struct buf *out;
+    char text[160];
 
     if (!cmd)
         return;
+    snprintf(text, sizeof text, "UNKNOWN node %u did not answer, so its "
+             "clients may remain (ended elsewhere: %u): if it still runs, "
+             "repeat the command there", missed, count);
     out = redis_begin(cmd);
-    if (cmd->flags != OLD_FORM)
+    if (missed)
+        redis_error(out, text);
+    else if (cmd->flags != OLD_FORM)
         resp_integer(out, count);
     else if (count)
         resp_simple(out, "OK");

@@ -75,8 +75,9 @@ struct broadcast_job {
     struct recipients *recipients; /* NULL: all nodes get the whole query */
     bool toured;
     instant asked;
-    unsigned n_awaited;
+    unsigned n_awaited, n_silent;
     uint32_t *awaited;          /* nodes whose replies are awaited */
+    uint32_t *silent; /* nodes that have not replied; allocated with those */
 };
 
 struct broadcasts {
@@ -165,6 +166,8 @@ static uint32_t count_of(struct redis *d, enum broadcast_message_kind kind,
     if (kind == BROADCAST_MESSAGE_SETTLED)
         return redis_notify_setting(d->l) != get_u32(row->text.data) ||
                (d->channels.of_keys && !redis_notify_is_ready(d));
+    if (kind == BROADCAST_MESSAGE_RIGHTS)
+        return rights_access(d->l->rights)->epoch < get_u64(row->text.data);
     ch = channels_find(&d->channels, row->space, row->name);
     return ch ? ch->count : 0;
 }
@@ -230,8 +233,10 @@ static bool answer_here(struct redis *d, struct delivery *delivery)
 static void run_done(struct loop *to, struct post *p)
 {
     struct broadcast_job *x = CONTAINER_OF(p, struct broadcast_job, post);
-    const struct broadcast_message answer = tally_of(&x->tally);
+    struct broadcast_message answer = tally_of(&x->tally);
 
+    answer.silent = x->silent;
+    answer.n_silent = x->n_silent;
     redis_of(to)->everywhere->asked_bytes -= cost_of(x->bytes.size);
     x->on_done(redis_of(to), &x->question, &answer, buf_slice(&x->ids));
     job_free(x);
@@ -481,12 +486,15 @@ static bool send_to_others(struct redis *d, struct broadcast_job *x)
     struct buf room = {0};
     bool all = true;
 
-    x->awaited = xcalloc(map->n_nodes, sizeof *x->awaited);
+    x->awaited = xcalloc(map->n_nodes, 2 * sizeof *x->awaited);
+    x->silent = x->awaited + map->n_nodes;
     for (unsigned i = 0; i < map->n_nodes; i++) {
         uint32_t node = map->nodes[i].id;
         struct slice query = buf_slice(&x->bytes);
         if (node == d->l->node->id)
             continue;
+        if (!x->recipients && !map->nodes[i].lost)
+            x->silent[x->n_silent++] = node;
         if (x->recipients)
             query = recipients_query(x->recipients, i, query, &room);
         if (!query.size && x->order.after.number)
@@ -630,6 +638,7 @@ static bool take_answer(struct redis *d, uint32_t node,
             : !tally_merge(&x->others, answer))
         return false;
     remove_node(x->awaited, &x->n_awaited, node);
+    remove_node(x->silent, &x->n_silent, node);
     finish_if_whole(d, x);
     return true;
 }

@@ -79,6 +79,8 @@ static bool row_fits(enum broadcast_message_kind kind,
         kind == BROADCAST_MESSAGE_KEY_COUNTS ||
         kind == BROADCAST_MESSAGE_READERS_LAG)
         return row->text.size == sizeof(uint32_t);
+    if (kind == BROADCAST_MESSAGE_RIGHTS)
+        return row->text.size == sizeof(uint64_t);
     if (kind == BROADCAST_MESSAGE_CHANNELS)
         return row->name.size <= PATTERN_BYTES_MAX;
     return row->name.size <= CHANNEL_BYTES_MAX && row->space != SPACE_PATTERNS;

@@ -43,6 +43,11 @@
  *   READERS_LAG  one row, whose text is u32 pressure: slow down writes for a
  *                moment (core/jobs/fitness/slowdown.h) -> COUNTS: 0
  *
+ * From feature level 11 on:
+ *
+ *   RIGHTS       one row, whose text is u64 epoch of the users
+ *                -> COUNTS: the number of loops that enforce older ones
+ *
  * A reply has the ID of its query. Pure; the decoder checks bounds. */
 #ifndef NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
 #define NODE_FRONT_REDIS_PUBSUB_BROADCAST_MESSAGE_H
@@ -68,7 +73,8 @@ enum broadcast_message_kind {
     BROADCAST_MESSAGE_MONITOR_WANTED = 12,
     BROADCAST_MESSAGE_MONITOR_LINES = 13,
     BROADCAST_MESSAGE_READERS_LAG = 14,
-    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_READERS_LAG,
+    BROADCAST_MESSAGE_RIGHTS = 15,
+    BROADCAST_MESSAGE_LAST = BROADCAST_MESSAGE_RIGHTS,
 };
 
 enum {
@@ -76,6 +82,7 @@ enum {
     BROADCAST_MESSAGE_ROW_BYTES = 12, /* header before name and text */
     BROADCAST_MESSAGE_DATABASES = 16,
     LEVEL_OF_KEYSPACE_MESSAGES = 7,
+    LEVEL_OF_RIGHTS_QUERY = 11,
     TALLY_BYTES_MAX = 8 << 20, /* limit for a NAMES reply */
 };
 
@@ -92,6 +99,9 @@ struct broadcast_message {
     uint32_t n;
     uint64_t id;
     struct slice body;
+    /* Of a combined reply, and never sent: the nodes that it lacks. */
+    const uint32_t *silent;
+    unsigned n_silent;
 };
 
 static inline bool broadcast_message_is_answer(enum broadcast_message_kind kind)
