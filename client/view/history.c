@@ -95,5 +95,6 @@ void history_linger_notes(const struct cluster_map *map, uint32_t group,
         json_array_append_new(
             notes,
             json_sprintf("group %u stays at least until its last changes are "
-                         "archived, or until `coatcheck archive stop`", group));
+                         "archived, or until `coatcheck archive stop --force`",
+                         group));
 }

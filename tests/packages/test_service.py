@@ -140,7 +140,7 @@ def the_archive_unit_writes_a_base(w):
     m.sh(f"{cli} archive start; systemctl enable --now coatcheck-archive;"
          "timeout 240 sh -c "
          "'until ls /var/lib/coatcheck-archive/*/*.ok; do sleep 1; done';"
-         f"systemctl stop coatcheck-archive; {cli} archive stop")
+         f"systemctl stop coatcheck-archive; {cli} archive stop --force")
 
 
 def still_the_same_processes(w):

@@ -1,6 +1,7 @@
 /* cmd_archive.c - the `archive` command: continuous backup. */
 #include <time.h>
 
+#include "client/cli/admin/meta_request.h"
 #include "client/cli/archive/agent/agent.h"
 #include "client/cli/archive/inspect.h"
 #include "client/cli/parse.h"
@@ -19,9 +20,11 @@ enum {
     KEY_TIMELINE,
     KEY_FENCE,
     KEY_STARTUP_WAIT,
+    KEY_FORCE,
 };
 enum { SPAN_MS = 60000, SPAN_MAX_MS = 12 * 3600000 };
 enum { PERIOD_MIN_MS = 1000 };
+enum { DRAIN_MIN_MS = 30000, DRAIN_INTERVAL_MS = 1000, DRAIN_POLL_MS = 100 };
 
 #define OPTION_BIT(key) (1U << ((key) - KEY_EVERY))
 
@@ -91,6 +94,61 @@ static enum status set_startup_wait(struct agent_calls *calls, uint64_t ms)
     return STATUS_DENIED;
 }
 
+/* Waits until the archive can restore all that was written before `s`. */
+static enum status await_agent(struct agent_calls *calls,
+                               struct archive_status s)
+{
+    const uint64_t needed = s.last + 2; /* see struct archive_status */
+    const uint64_t end =
+        meta_request_now() + MAX_OF(calls->timeout_ms, (unsigned)DRAIN_MIN_MS);
+
+    while (s.archived < needed || s.newest_ms < s.archived_ms) {
+        enum status rv;
+
+        if (!s.agent || meta_request_now() > end) {
+            snprintf(calls->why, sizeof calls->why, "archiving is still on, "
+                     "because the archive lacks the latest changes: %s, or "
+                     "discard them with `coatcheck archive stop --force`",
+                     s.agent ? "see the agent's log, and repeat this command "
+                               "with a longer --timeout"
+                             : "start `coatcheck archive run LOCATION` and "
+                               "repeat this command");
+            return s.agent ? STATUS_UNAVAILABLE : STATUS_DENIED;
+        }
+        meta_request_pause(DRAIN_POLL_MS);
+        rv = agent_call_status(calls, &s);
+        if (rv != STATUS_OK || !s.interval_ms)
+            return rv;
+    }
+    return STATUS_OK;
+}
+
+/* Lets the agent save the changes that a stop would discard. A long interval is
+ * shortened meanwhile. */
+static enum status drain(struct agent_calls *calls)
+{
+    struct archive_request pace = {.kind = ARCHIVE_START,
+                                   .interval_ms = DRAIN_INTERVAL_MS};
+    struct standby_status s;
+    enum status rv = agent_call_role(calls, &s);
+    struct agent_calls spare; /* keeps calls->why */
+
+    /* Without any agent so far, there is no archive that could lack them. */
+    if (rv != STATUS_OK || s.role.kind != CLUSTER_PRIMARY ||
+        !s.archive.interval_ms || !(s.archive.reported_ms || s.role.generation))
+        return rv;
+    if (!s.archive.agent || s.archive.interval_ms <= DRAIN_INTERVAL_MS)
+        return await_agent(calls, s.archive);
+    rv = agent_call(calls, &pace);
+    if (rv == STATUS_OK)
+        rv = await_agent(calls, s.archive);
+    spare = *calls;
+    pace.interval_ms = s.archive.interval_ms;
+    if (rv != STATUS_OK)
+        agent_call(&spare, &pace);
+    return rv;
+}
+
 static int change_setting(struct cli *cli, const struct archive_args *a,
                           enum archive_kind kind)
 {
@@ -105,6 +163,8 @@ static int change_setting(struct cli *cli, const struct archive_args *a,
         return code;
     if (a->given & OPTION_BIT(KEY_STARTUP_WAIT))
         rv = set_startup_wait(&calls, a->startup_wait_ms);
+    if (kind == ARCHIVE_STOP && !(a->given & OPTION_BIT(KEY_FORCE)))
+        rv = drain(&calls);
     if (rv == STATUS_OK)
         rv = agent_call(&calls, &request);
     if (rv == STATUS_OK && kind == ARCHIVE_START &&
@@ -172,7 +232,7 @@ static const struct verb verbs[] = {
     {"start", start, false,
      OPTION_BIT(KEY_EVERY) | OPTION_BIT(KEY_FENCE) |
          OPTION_BIT(KEY_STARTUP_WAIT)},
-    {"stop", stop, false, 0},
+    {"stop", stop, false, OPTION_BIT(KEY_FORCE)},
     {"run", run, true,
      OPTION_BIT(KEY_KEEP) | OPTION_BIT(KEY_BASE_EVERY) | OPTION_BIT(KEY_RATE) |
          OPTION_BIT(KEY_KEEP_NOW) | OPTION_BIT(KEY_NEW_ARCHIVE) |
@@ -195,6 +255,9 @@ static const struct argp_option options[] = {
      "start: After an outage, delay writes until an agent has looked for a "
      "promotion, at most this long; 1s to 1h, on (1m), off, or auto for on "
      "while there is a standby (default: as before, or auto)", 0},
+    {"force", KEY_FORCE, NULL, 0,
+     "stop: Do not wait for the agent; discard the changes that it has not "
+     "saved", 0},
     {"keep", KEY_KEEP, "TIME", 0,
      "run: Keep every restore point for at least this long (default: as "
      "before, or 14d for a new archive). A shorter time applies after a day, "
@@ -312,6 +375,7 @@ static error_t take(int key, char *arg, struct argp_state *state)
     case KEY_KEEP_NOW:
     case KEY_NEW_ARCHIVE:
     case KEY_EVEN_IF_ALIVE:
+    case KEY_FORCE:
         break;
     case KEY_BASE_EVERY:
         take_period("--base-every", arg, &a->base_every_ms, state);
@@ -353,7 +417,7 @@ static const struct argp argp = {
     "to any second. start makes the cluster record its changes. run is the "
     "agent that saves them to LOCATION, a directory or an rclone remote; it "
     "also takes full backups and deletes what has expired. stop ends the "
-    "recording, and discards changes that are not saved yet. list shows the "
+    "recording, once the agent has saved all earlier changes. list shows the "
     "times that can be restored. verify reads the whole archive, and names "
     "each missing or damaged file. salvage lists the keys whose changes a "
     "forced promotion left behind. These three need no cluster.\v"

@@ -251,7 +251,7 @@ static void reason(const struct plan *p, uint64_t clock_ms,
     if (p->why == PLAN_ARCHIVE)
         plan_reply_add(out, &at, "%s has no slots left, but its last changes "
                        "are not archived: it waits for `coatcheck archive "
-                       "run` or `coatcheck archive stop`", name);
+                       "run` or `coatcheck archive stop --force`", name);
     if (p->why == PLAN_SWITCH)
         plan_reply_add(out, &at, "the remaining slots move when this cluster "
                        "is a primary and no switch is under way");

@@ -111,7 +111,7 @@ def large_values_pass_every_path():
             agent.wait_restorable()
             write_all(c)
             agent.wait_shipped()
-        ask(c, "archive", "stop")
+        ask(c, "archive", "stop", "--force")
         old_library_gets_an_error(c)
 
         ask(c, "value-limit", "16M")

@@ -7,6 +7,6 @@ await run(async (page) => {
   await sees(page, "Restorable from");
   await fitsWidth(page);
   await screenshot(page, "archive");
-  await call("cli", "archive", "stop");
+  await call("cli", "archive", "stop", "--force");
   await hasCount(page.getByRole("heading", { name: "Archive" }), 0);
 });

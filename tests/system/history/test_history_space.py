@@ -65,7 +65,7 @@ def status_shows_the_archive_and_why_a_group_stays():
             for text in (ask(c, "group", "remove", "2", "--wait"),
                          ask(c, "status")):
                 expect("`coatcheck group remove 2 --linger 0`" in text and
-                       "`coatcheck archive stop`" in text, text)
+                       "`coatcheck archive stop --force`" in text, text)
             ask(c, "group", "remove", "2", "--linger", "0")
             agent.start()
             agent.wait(lambda: len(c.status()["groups"]) == 2, "the removal")

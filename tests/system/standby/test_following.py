@@ -195,7 +195,7 @@ def a_standby_names_what_stops_it_and_continues_after_a_repair():
             astray.wait_said("other_location")
             west.agent.start()
             wait_caught_up(east, west)
-        ask(east, "archive", "stop")
+        ask(east, "archive", "stop", "--force")
         ask(east, "archive", "start", "--every", "100ms")
         wait_state(west, "does not continue from cut")
         expect(west.get("later") == b"1", "it still serves reads")

@@ -95,7 +95,7 @@ def an_old_primary_with_a_gap_leaves_the_archive_alone():
     """Breaks if it starts a timeline, prunes or changes the retention."""
     with regions() as (east, west):
         east.agent.stop()
-        ask(east, "archive", "stop")
+        ask(east, "archive", "stop", "--force")
         ask(east, "archive", "start")
         promote(west)
         west.agent.wait_said("base_finished")

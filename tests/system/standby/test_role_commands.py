@@ -198,7 +198,7 @@ def a_promotion_without_an_agent_needs_an_option():
 @test(full=True)
 def a_stopped_standby_raises_an_alarm_and_is_not_switched_to():
     with regions() as (east, west):
-        ask(east, "archive", "stop")
+        ask(east, "archive", "stop", "--force")
         says(west, switch(east), 4, "archiving is off", writes(east))
         ask(east, "archive", "start", "--every", "100ms")
         wait_on(west, west.nodes[1], "standby_stopped", "forked")

@@ -83,7 +83,7 @@ def wait_verified(c):
     def applied():
         return int(c.replicas_seen().get((2, 1), {}).get("applied_index", 0))
 
-    ask(c, "archive", "stop")
+    ask(c, "archive", "stop", "--force")
     start = applied()
     wait_until(lambda: applied() > start + 5, 120, "the replicas compare")
     c.wait_healthy()
