@@ -244,8 +244,7 @@ static bool find_highest(struct archive_index *x, struct indexed_timeline *t)
     return ok;
 }
 
-/* Follows the log to the first file that may not have been uploaded yet. */
-static bool find_end(struct archive_index *x, struct indexed_timeline *t)
+bool archive_index_find_end(struct archive_index *x, struct indexed_timeline *t)
 {
     if (t->highest > ARCHIVE_UPLOADS_MAX)
         extend(t, t->highest - ARCHIVE_UPLOADS_MAX, 0);
@@ -312,8 +311,8 @@ static bool load_timeline(struct archive_index *x, struct indexed_timeline *t)
         t->oldest_ms = MIN_OF(t->oldest_ms, b->exact_ms);
         extend(t, b->exact, b->exact_ms);
     }
-    return load_head(x, t) && find_highest(x, t) && find_end(x, t) &&
-           find_activity(x, t);
+    return load_head(x, t) && find_highest(x, t) &&
+           archive_index_find_end(x, t) && find_activity(x, t);
 }
 
 /* A restore needs no label, so even a failure of the storage is ignored. */

@@ -60,6 +60,10 @@ struct archive_index {
 MUST_CHECK bool archive_index_load(struct archive_index *x,
                                    struct storage *storage);
 void archive_index_release(struct archive_index *x);
+/* Follows the log toward t->highest, up to the first file that may not have
+ * been uploaded yet. Fails only if the storage does. */
+MUST_CHECK bool archive_index_find_end(struct archive_index *x,
+                                       struct indexed_timeline *t);
 
 /* Returns true if `text` is the timeline's name or its generation number. */
 bool archive_timeline_matches(const struct indexed_timeline *t,

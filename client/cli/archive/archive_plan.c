@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "client/cli/admin/meta_request.h"
 #include "client/cli/archive/agent/calls.h"
 #include "client/cli/archive/archive_reader.h"
 #include "client/cli/archive/time_gap.h"
@@ -18,6 +19,8 @@ enum {
     TICKET_SOURCE_MASK = 0x3ffff000,
     TICKET_TEXT_MASK = 0xffe,
     STATUS_MS = 5000,
+    UPLOAD_WAIT_MS = 10000,
+    UPLOAD_POLL_MS = 200,
     USUAL_LAG_MS = 5000, /* on top of two intervals */
 };
 
@@ -178,22 +181,29 @@ static int refuse_moment(const struct archive_plan *p, unsigned found)
     return code;
 }
 
-/* Warns of archived changes that even the latest restore point lacks. */
-static void warn_of_later_changes(const struct archive_plan *p)
+/* Refuses `latest` if it would lack the files after a missing one. An agent
+ * uploads several at once, so that one may still arrive. */
+static int check_end(const struct archive_plan *p)
 {
-    const struct indexed_timeline *t = p->timeline;
-    const struct indexed_timeline *newest =
-        &p->index->timelines[p->index->n_timelines - 1];
+    struct indexed_timeline *t =
+        &p->index->timelines[p->timeline - p->index->timelines];
+    const uint64_t end =
+        meta_request_now() + MIN_OF(p->cli->timeout, (unsigned)UPLOAD_WAIT_MS);
 
+    while (t->highest > t->last && meta_request_now() < end) {
+        meta_request_pause(UPLOAD_POLL_MS);
+        if (!archive_index_find_end(p->index, t))
+            return report(p);
+    }
     if (t->highest > t->last)
-        fprintf(p->cli->err, "coatcheck: restore: warning: %s is missing or "
-                "not uploaded yet, so the files after it are not used\n",
-                archive_log_name(t->name.text, t->last + 1).text);
-    if (!p->options->timeline && archive_timeline_is_newer(newest, t))
-        fprintf(p->cli->err, "coatcheck: restore: warning: the newer timeline "
-                "%s has no complete base backup, so it is not used\n",
-                newest->name.text);
+        return cli_error(p->cli, EXIT_REFUSED, "restore: nothing was restored: "
+                         "%s is missing or not uploaded yet: repeat this "
+                         "command once it exists, or give up the later changes "
+                         "with --at '%s' --timeline %s",
+                         archive_log_name(t->name.text, t->last + 1).text,
+                         moment_format(t->newest_ms).text, t->name.text);
     warn_of_lag(p);
+    return 0;
 }
 
 /* Returns true if unreadable files may hide that `t` is the right choice. */
@@ -236,6 +246,13 @@ static int check_choice(const struct archive_plan *p)
                              "contain this moment, but some of its files "
                              "cannot be read: make them readable, or choose "
                              "another with --timeline", t->name.text);
+        else if (p->moment.ms == MOMENT_LATEST && !t->n_bases &&
+                 archive_timeline_is_newer(t, chosen))
+            code = cli_error(p->cli, EXIT_REFUSED, "restore: nothing was "
+                             "restored: the newer timeline %s has no complete "
+                             "base backup: wait until its agent logs "
+                             "base_finished, or give up its changes with "
+                             "--timeline %s", t->name.text, chosen->name.text);
     }
     if (code)
         print_windows(p);
@@ -278,10 +295,8 @@ int archive_plan_choose(struct archive_plan *p)
     }
     if (found != 1)
         return refuse_moment(p, found);
-    if (check_choice(p) || check_gap(p))
+    if (check_choice(p) || check_gap(p) || (latest && check_end(p)))
         return EXIT_REFUSED;
-    if (latest)
-        warn_of_later_changes(p);
     if (!archive_index_find(x, p->timeline, p->moment.ms, &p->sequence))
         return report(p);
     if (!p->options->timeline && p->sequence > p->timeline->kept)

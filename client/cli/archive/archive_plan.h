@@ -36,7 +36,8 @@ struct archive_plan {
 };
 void archive_plan_release(struct archive_plan *p);
 
-/* Chooses the last cut at or before the moment. Refuses one in a gap. */
+/* Chooses the last cut at or before the moment. Refuses one in a gap, and
+ * `latest` if the archive has later changes that cannot be reached. */
 MUST_CHECK int archive_plan_choose(struct archive_plan *p);
 
 /* Finds the cut and base of an earlier run. Fails if the options ask for

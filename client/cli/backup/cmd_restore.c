@@ -19,6 +19,9 @@ static const struct option_row rows[] = {
     {"skip-unlisted", NULL, OPTION_FLAG(rescue_options, source.skip_unlisted),
      "Restore a backup whose manifest lacks some keyspaces, and skip their "
      "keys"},
+    {"no-consistent", NULL, OPTION_FLAG(rescue_options, source.no_consistent),
+     "Accept an archive's base without its log; it may contain half of a "
+     "transaction across groups"},
     {"only", "KEYSPACE", OPTION_CASE(KEY_ONLY),
      "Restore only this keyspace, into a running cluster. The Redis databases "
      "are default and db1 to db15", .group = 1},

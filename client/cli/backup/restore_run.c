@@ -329,17 +329,15 @@ static int restore_chain(struct cli *cli, const struct restore_options *o,
 }
 
 /* A base is taken without a pause, and only the log makes it consistent. */
-static void warn_if_base(struct cli *cli, const char *location)
+static bool is_base(const char *location)
 {
     char *path = xstrdup(location);
     uint64_t first;
     uint32_t tag;
+    const bool base = archive_parse_base(basename(path), &first, &tag);
 
-    if (archive_parse_base(basename(path), &first, &tag))
-        fputs("coatcheck: restore: warning: this is an archive's base, and may "
-              "hold half a transaction; for a consistent state, name the "
-              "archive and use --at\n", cli->err);
     free(path);
+    return base;
 }
 
 static int restore_backup(struct cli *cli, const struct restore_options *o,
@@ -348,7 +346,11 @@ static int restore_backup(struct cli *cli, const struct restore_options *o,
     struct backup_chain chain;
     int code;
 
-    warn_if_base(cli, o->location);
+    if (!o->no_consistent && is_base(o->location))
+        return cli_error(cli, EXIT_REFUSED, "restore: nothing was restored: "
+                         "this is an archive's base, and may hold half a "
+                         "transaction: name the archive instead, or accept "
+                         "that with --no-consistent (for `dump`: --stale)");
     code = backup_chain_open(&chain, o->location)
                ? restore_chain(cli, o, &chain, out)
                : cli_error(cli, EXIT_REFUSED, "restore: %s", chain.why);

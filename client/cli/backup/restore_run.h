@@ -25,7 +25,7 @@ struct restore_options {
      * code. */
     int (*on_origin)(const struct restore_origin *origin, void *user);
     void *user;
-    bool skip_unlisted;
+    bool skip_unlisted, no_consistent;
     struct cli *live; /* a cluster that may be the archive's source, or NULL */
 };
 

@@ -761,6 +761,7 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
         fprintf(cli->err, "coatcheck: dump: warning: %s gets JSON lines, which "
                 "Redis cannot load; for an RDB file, add --rdb SERVER\n",
                 a.path);
+    a.backup.no_consistent = a.range.stale;
     return a.backup.location ? rescue_read(cli, &a.backup, dump_from, &a)
                              : dump_from(cli, 0, &a);
 }

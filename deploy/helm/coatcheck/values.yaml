@@ -154,6 +154,8 @@ restore:
   # For an archive: the options --at (required) and --timeline of `restore`.
   at: ""
   timeline: ""
+  # Options that a refused `restore` names, such as [--no-consistent].
+  overrides: []
   # Instead of all those: create a standby, which follows `archive`.
   standby: false
 

@@ -24,7 +24,7 @@ ACCEPTED = (
     "archive.keep=1d,archive.overrides={--keep-now,--new-archive}",
     "rclone.existingSecret=r,archive.enabled=true,archive.remote=vault:a,"
     "backup.enabled=true,backup.remote=vault:b,restore.remote=vault:old,"
-    "restore.at=2027-01-01 14:02:59",
+    "restore.at=2027-01-01 14:02:59,restore.overrides={--no-consistent}",
     "http.api=true,http.console=true,http.names={kv.example}",
     "replicas=1,auth.enabled=false,antiAffinity=none,zones.spread=none,"
     "networkPolicy.enabled=false,backup.enabled=true,ipv6=false,"

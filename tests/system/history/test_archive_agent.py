@@ -193,15 +193,20 @@ def lost_files_are_followed_by_a_new_base():
 
 
 @test(full=True)
-def a_missing_archive_and_a_lone_base_get_warnings():
+def a_missing_archive_and_a_lone_base_are_noticed():
     """Breaks if either passes for the real archive."""
     with archiving() as c, Agent(c) as agent, \
             Cluster(1, 1, init=["--for-restore"]) as target:
         agent.wait(lambda: "restorable from" in ask(c, "status"), "the report")
         agent.stop()
         expect("archive_replaced" not in agent.said(), agent.said())
-        done = target.cli("restore", agent.files("*/base-*/")[0])
-        expect(not done.code and "half a transaction" in done.err, done.err)
+        base = agent.files("*/base-*/")[0]
+        for words, choice in ((("restore", base), "--no-consistent"),
+                              (("dump", "--backup", base, "-"), "--stale")):
+            done = target.cli(*words)
+            expect(done.code == 4 and "half a transaction" in done.err and
+                   choice in done.err, done.err)
+            ask(target, *words, choice)
         os.rename(agent.path, agent.path + ".unmounted")
         agent.command.append("--new-archive")
         agent.start()

@@ -34,6 +34,9 @@ spec:
             - {{ print "--" $option "=" . | quote }}
             {{- end }}
             {{- end }}
+            {{- range .Values.restore.overrides }}
+            - {{ quote . }}
+            {{- end }}
           {{- include "coatcheck.container" . | nindent 10 }}
             - {name: storage, mountPath: /mnt, readOnly: true}
           resources: {{ toJson .Values.jobResources }}

@@ -1,4 +1,6 @@
 /* test_archive_plan.c - choosing and verifying what a restore needs. */
+#include <pthread.h>
+
 #include "client/cli/archive/archive_plan.h"
 #include "tests/unit/client/cli/archive/sample_archive.h"
 
@@ -51,8 +53,9 @@ FIXTURE_TEST(a_time_must_be_in_one_window)
     must_say(printed, "start or repair its agent");
     sample_timeline(2);
     sample_cuts(15, 19);
-    assert_int_equal(make_plan("latest", NULL, 0), 20);
-    must_say(printed, "newer timeline");
+    must_refuse("latest", 0, "newer timeline 000002-00000000 has no complete");
+    must_say(printed, "--timeline 000001-00000000");
+    assert_int_equal(make_plan("latest", "000001-00000000", 0), 20);
     sample_base(15);
     must_refuse("latest", 0, "--timeline");
     assert_int_equal(make_plan("latest", "000001-00000000", 0), 20);
@@ -62,6 +65,47 @@ FIXTURE_TEST(a_time_must_be_in_one_window)
     assert_int_equal(make_plan("1700000018", "1", plan.ticket), 0);
     assert_int_equal(make_plan("latest", "3", 0), 0);
     must_say(printed, "no timeline '3'");
+}
+
+/* Breaks if `latest` gives up archived changes without being told to. */
+FIXTURE_TEST(latest_does_not_stop_before_a_missing_file)
+{
+    two_bases();
+    sample_cut(21);
+    sample_cuts(23, 24);
+    must_refuse("latest", 0, "022 is missing or not uploaded yet");
+    must_say(printed, "--at '2023-11-14 22:13:41.000 UTC' --timeline 000001-");
+    assert_int_equal(make_plan("latest", "1", 0), 0);
+    assert_int_equal(make_plan("2023-11-14 22:13:41.000 UTC", "1", 0), 21);
+}
+
+static void *upload_late(void *cut)
+{
+    usleep(50000);
+    rename(path_of(sample.path, "late"), cut);
+    return NULL;
+}
+
+/* Breaks if a running agent's parallel uploads make a restore fail. */
+FIXTURE_TEST(latest_waits_for_a_file_that_is_being_uploaded)
+{
+    const struct restore_options options = {.at = "latest"};
+    struct cli cli = {.err = stderr, .timeout = 10000};
+    pthread_t agent;
+    char *path;
+
+    two_bases();
+    sample_cuts(21, 23);
+    path = xstrdup(sample_log_path(22));
+    assert_int_equal(rename(path, path_of(sample.path, "late")), 0);
+    assert_int_equal(sample_load()->last, 21);
+    plan = (struct archive_plan){&cli, &sample.index, &options};
+    plan.moment.ms = MOMENT_LATEST;
+    assert_int_equal(pthread_create(&agent, NULL, upload_late, path), 0);
+    assert_int_equal(archive_plan_choose(&plan), 0);
+    assert_int_equal(plan.sequence, 23);
+    pthread_join(agent, NULL);
+    free(path);
 }
 
 /* The clock jumps by 100 s after cut 20. */

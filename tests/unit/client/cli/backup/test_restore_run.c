@@ -22,7 +22,8 @@ static int restore(struct daemon *d, const char *location, const char *only,
                    struct restore_result *out)
 {
     const struct restore_options o = {
-        .location = location, .only = only, .temporary = only};
+        .location = location, .only = only, .temporary = only,
+        .no_consistent = true};
     char endpoint[32];
     struct cli cli = {.endpoints = endpoint, .timeout = 30000, .out = stdout,
                       .err = fmemopen(printed, sizeof printed - 1, "w")};
@@ -68,7 +69,8 @@ FIXTURE_TEST(an_interrupted_replay_resumes)
     failing_cut = 0;
     sample_cuts(61, 62);
     SAYS(d, 4, "another moment", "restore", sample.path, "--at", "1700000061");
-    SAYS(d, 4, "another backup", "restore", sample_base_path(1));
+    SAYS(d, 4, "another backup", "restore", sample_base_path(1),
+         "--no-consistent");
     assert_int_equal(restore(d, sample.path, NULL, &result), 0);
     assert_true(result.resumed);
     assert_int_equal(result.sequence, 60);
@@ -89,6 +91,7 @@ FIXTURE_TEST(a_refusal_leaves_the_cluster_unused)
     file_flip(sample_log_path(7), ARCHIVE_HEADER_BYTES + 1);
     SAYS(d, 2, "not a time", "restore", sample.path, "--at", "soon");
     SAYS(d, 4, "not an archive", "restore", sample_base_path(1), "--at=latest");
+    SAYS(d, 4, "half a transaction", "restore", sample_base_path(1));
     SAYS(d, 4, "007 is damaged", "restore", sample.path);
     SAYS(d, 0, "the state of 2023-11-14 22:13:26.000 UTC was restored",
          "restore", sample.path, "--at", "2023-11-14T23:13:26.9+01:00");
