@@ -42,8 +42,8 @@ static const struct option_row rows[] = {
     {"database", "N", OPTION_CASE(KEY_DATABASE),
      "RDB: load only this database; with -k, into that keyspace", .group = 3},
     {"skip-unsupported", NULL, OPTION_FLAG(load_args, skip_unsupported),
-     "RDB: leave out unknown types and keys that exceed a limit, and list them",
-     .group = 3},
+     "RDB: leave out unknown types and keys that exceed a limit, and list "
+     "them; accept the base of an append-only file", .group = 3},
     {0},
 };
 OPTIONS_FOR_ARGP(options, rows)

@@ -288,7 +288,8 @@ def a_wrong_file_is_named():
 
         base, incr, manifest = sorted(glob.glob(f"{real.folder}/append*/*"))
         for options in [], ["--dry-run"]:
-            load(c, base, *options, says=".incr.aof files")
+            load(c, base, *options, code=4, says=".incr.aof files")
+            load(c, base, *options, "--skip-unsupported", says=".incr.aof")
             for folder in os.path.dirname(base), real.folder:
                 load(c, folder, *options, code=2, says="run SAVE")
         load(c, incr, code=2, says="it is an append-only file")

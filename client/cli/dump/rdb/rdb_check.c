@@ -163,11 +163,16 @@ static int judge(const struct check *c, struct rdb_summary *out)
         if (keys && database < RDB_INPUT_DATABASES)
             out->databases |= 1u << database;
     }
+    if (in->file.is_aof_base && !in->args->skip_unsupported)
+        return cli_error(in->cli, EXIT_REFUSED,
+                         "load: %s is the base of an append-only file, and "
+                         "lacks the later writes in the .incr.aof files; "
+                         "nothing was written (run SAVE on the server and load "
+                         "its dump.rdb; --skip-unsupported loads only the "
+                         "base)", in->args->path);
     if (in->file.is_aof_base)
-        fprintf(in->cli->err, "coatcheck: load: warning: this is the base of "
-                "an append-only file, and lacks the later writes in the "
-                ".incr.aof files; for all data, run SAVE on the server and "
-                "load its dump.rdb\n");
+        fputs("coatcheck: load: warning: leaving out the writes in the "
+              ".incr.aof files\n", in->cli->err);
     if (out->steps && (in->args->dry_run || c->problems))
         fprintf(in->cli->err, "coatcheck: load: the largest value or element "
                 "needs `coatcheck value-limit %uM`\n",

@@ -44,3 +44,13 @@ TEST(what_cannot_be_loaded_is_named)
             "offset 15, key \"l\" in database 0: the file is truncated", NULL);
     DRY_RUN("REDISTRIBUTOR,value\n", 2, "", "is not one", NULL);
 }
+
+/* Breaks if a server's data arrives without its later writes. */
+TEST(the_base_of_an_append_only_file_must_be_chosen)
+{
+    static const char base[] = "REDIS0011\xfa\10aof-base\xc0\1\0\1a\1v" END;
+
+    DRY_RUN(base, 4, "", "lacks the later writes", NULL);
+    DRY_RUN(base, 0, "", "warning", "--skip-unsupported", NULL);
+    DRY_RUN("REDIS0011\xfa\10aof-base\xc0\0\0\1a\1v" END, 0, "", "", NULL);
+}
