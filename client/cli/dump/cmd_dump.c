@@ -44,6 +44,10 @@
 
 enum { SAVE_EVERY = 50000 };
 
+/* Ends the output of a failed dump, whose exit code a pipeline may hide. It
+ * lacks a value and a brace, so every reader of JSON fails, and gets no key. */
+#define UNFINISHED_ROW "{\"the dump failed, and is incomplete\"\n"
+
 struct dump_args {
     struct range_options range;
     const char *path;
@@ -679,6 +683,8 @@ static int file_end(struct dump *d, int code)
         code = code ? code : unwritten(d, EXIT_REFUSED);
         (void)unlink(d->file.part);
     }
+    if (code && !keeps && !d->args->rdb.server)
+        fputs(UNFINISHED_ROW, d->out);
     if (!code && !atomic_file_end(&d->file))
         return unwritten(d, EXIT_REFUSED);
     if (!code)
@@ -740,6 +746,7 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
 {
     struct dump_args a = {0};
     const char *suffix;
+    int code;
 
     if (cli_parse(cli, &argp, argc, argv, &a))
         return EXIT_USAGE;
@@ -762,6 +769,9 @@ int cmd_dump(struct cli *cli, int argc, char **argv)
                 "Redis cannot load; for an RDB file, add --rdb SERVER\n",
                 a.path);
     a.backup.no_consistent = a.range.stale;
-    return a.backup.location ? rescue_read(cli, &a.backup, dump_from, &a)
+    code = a.backup.location ? rescue_read(cli, &a.backup, dump_from, &a)
                              : dump_from(cli, 0, &a);
+    if (code && !a.rdb.server && !strcmp(a.path, "-") && !cli->out_is_terminal)
+        fputs(UNFINISHED_ROW, cli->out);
+    return code;
 }

@@ -133,11 +133,14 @@ def start_blocked(c, *words):
 
 @test(ci=True)
 def a_dump_fails_if_its_snapshot_is_lost():
-    """Breaks if it goes on at another moment."""
+    """Breaks if it goes on at another moment, or if its output loads as if it
+    were complete."""
     with Cluster(1, 2) as c, start_blocked(c) as child:
         c.kill_all_and_start()
-        _, said = child.communicate()
+        out, said = child.communicate()
         expect(child.returncode == 3 and b"snapshot is gone" in said, said)
+        c.wait_healthy()
+        done(c, "load", "-", stdin=out, code=2)
 
 
 @test(long=True)

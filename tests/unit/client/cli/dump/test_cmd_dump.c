@@ -289,6 +289,17 @@ TEST(a_dump_to_an_open_stream_is_added_to_it)
     nodes_stop(t);
 }
 
+/* Breaks if a pipeline takes the output of a failed dump for a whole one. */
+TEST(a_failed_dump_makes_its_reader_fail)
+{
+    struct nodes *t = start(1);
+
+    e = t->f.endpoints;
+    EXPECT_SCRIPT(2, "", "\"$0\" -e $1 dump --backup /no/such/backup - | "
+                         "\"$0\" -e $1 load -");
+    nodes_stop(t);
+}
+
 /* Breaks if a resumed dump forgets the level that its earlier rows need. */
 TEST(a_resumed_dump_begins_with_its_level)
 {
