@@ -144,8 +144,8 @@ static const struct argp argp = {
     "If a keyspace other than default has any of these keys, -k or "
     "--all-keyspaces is required. "
     "A dump shows all keys at one moment, while clients keep writing. It does "
-    "not with --stale, and warns if it cannot: on a standby, below feature "
-    "level 10, or if --resume comes too late.",
+    "not with --stale, and warns if it cannot: on a standby, or below feature "
+    "level 10. After a minute, --resume needs --stale.",
     children, NULL, NULL};
 
 /* Where keys come from. A name does not say that: it may be given again. */

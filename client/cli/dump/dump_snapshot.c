@@ -134,12 +134,18 @@ int dump_snapshot_open(struct dump_snapshot *s, struct keys *k,
     if (range->cursor && name && !(all && range->tag.size))
         s->views = resume(k, &o, *range, name);
     mixed = range->cursor && !s->views;
-    code = s->views ? EXIT_DONE : take(s, k, &o);
+    if (mixed && name)
+        code = cli_error(k->cli, EXIT_REFUSED, "dump: nothing was written: the "
+                         "snapshot of the earlier rows cannot be read any "
+                         "more: start again without --resume, or add --stale "
+                         "for a file that does not show one moment");
+    else
+        code = s->views ? EXIT_DONE : take(s, k, &o);
     if (s->views) {
         snapshot_write(s->views, &views);
         code = start_renewing(s, k->cli, &o, buf_slice(&views));
         if (mixed)
-            (void)warn(k, "the snapshot of the earlier rows is gone");
+            (void)warn(k, "the earlier rows are from no snapshot");
         else
             s->name = cursor_text(CURSOR_SNAPSHOT, 0, buf_slice(&views));
     }

@@ -23,8 +23,8 @@ struct dump_snapshot {
 };
 
 /* Takes a snapshot of `range`, in its keyspace or in `all`. If range->cursor is
- * set, it first tries the earlier snapshot `name`, which may be NULL. Warns if
- * the dump will not show one moment. Prints errors; returns an exit code. */
+ * set, it needs the earlier snapshot `name`, unless that is NULL. Warns if the
+ * dump will not show one moment. Prints errors; returns an exit code. */
 MUST_CHECK int dump_snapshot_open(struct dump_snapshot *s, struct keys *k,
                                   const struct coat_scan_options *range,
                                   bool all, const char *name);

@@ -102,7 +102,7 @@ def release_6_is_dumped_beside_writers():
 
 
 @test(ci=True)
-def a_resumed_dump_keeps_its_moment_or_warns():
+def a_resumed_dump_keeps_its_moment_or_is_refused():
     """Breaks if a file mixes two moments in silence."""
     with Cluster(1, 2) as c:
         path, words = f"{c.folder}/keys", ("-k", "a", "dump")
@@ -113,9 +113,10 @@ def a_resumed_dump_keeps_its_moment_or_warns():
             if lost:
                 c.kill_all_and_start()
                 c.wait_healthy()
-            said = done(c, *words, path, "--resume").err
+                done(c, *words, path, "--resume", code=4, words="--stale")
+            said = done(c, *words, path, "--resume", *["--stale"] * lost).err
             keys = [row["key"] for row in rows(path)]
-            expect(len(keys) == 50002 + 2 * lost and (WARNING in said) == lost,
+            expect(len(keys) == 50002 + 2 * lost and WARNING not in said,
                    f"{keys[-3:]} {said}")
 
 
