@@ -236,6 +236,13 @@ static int keep_keyspaces(struct backup_create *t, bool partly)
     if (!code && m->recovered != k->map->recovered)
         code = cli_error(cli, EXIT_REFUSED, "backup: groups were recovered "
                          "during the backup: run it again");
+    if (!code && t->consistent && !k->confirmed &&
+        current_map_is_supported(k->map))
+        code = cli_error(cli, EXIT_UNAVAILABLE, "backup: no backup was made: "
+                         "the meta group did not confirm the list of "
+                         "keyspaces: see `coatcheck status`, or add "
+                         "--no-consistent for a backup that has all keys, but "
+                         "may lack the latest keyspace changes");
     if (!code && partly && !has_all_listed(k->map, m))
         code = BACKUP_CREATE_AGAIN;
     if (!code) {

@@ -280,8 +280,9 @@ def a_backup_does_not_go_by_an_old_map():
 
 @test(full=True, plain="users cannot be read without the meta group")
 def a_backup_needs_no_leader_of_the_meta_group():
-    """Breaks if a backup fails while the meta group is down, or does not warn
-    that it may be incomplete. Assumes that the disk never stalls for 3 s."""
+    """Breaks if no backup can be made while the meta group is down, or if the
+    user need not choose one that may be incomplete. Assumes that the disk never
+    stalls for 3 s."""
     with Cluster(3, 1, replicas=1) as c:
         path = os.path.join(c.folder, "backup")
         ask(c, "keyspace", "create", "carts")
@@ -295,7 +296,10 @@ def a_backup_needs_no_leader_of_the_meta_group():
         home = c.homes()[1]
         for number in set(c.nodes) - {home}:
             c.nodes[number].kill()
-        done = c.cli("--timeout", "3000", "backup", path, endpoint=home)
+        words = "--timeout", "3000", "backup", path
+        done = c.cli(*words, endpoint=home)
+        expect(done.code == 3 and "--no-consistent" in done.err, done.err)
+        done = c.cli(*words, "--no-consistent", endpoint=home)
         expect(done.code == 0 and "did not confirm" in done.err, done.err)
         expect("is intact" in ask(c, "backup", "verify", path), "whole")
 
@@ -307,7 +311,7 @@ def an_old_map_is_noticed_without_the_meta_group():
     with one_behind(leaderless=True) as c:
         path = os.path.join(c.folder, "backup")
         done = c.cli("--timeout", "5000", "-o", "json", "backup", path,
-                     endpoint=3)
+                     "--no-consistent", endpoint=3)
         if done.code == 0:  # a node with the current map replied before node 3
             expect(json.loads(done.text)["keyspaces"] == 2, done.text)
         else:
