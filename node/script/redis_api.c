@@ -5,6 +5,7 @@
 #include "node/script/sha.h"
 #include "node/script/versions.h"
 #include "proto/base/log.h"
+#include "proto/call/score_text.h"
 
 enum {
     LOG_NOTICE = 2,
@@ -26,6 +27,7 @@ static int raise_error(lua_State *L, const char *error)
 static const char *collect_arguments(lua_State *L)
 {
     struct buf *words = &sandbox_of(L)->words;
+    const unsigned level = sandbox_of(L)->context->level;
     int n = lua_gettop(L);
     char text[ANSWER_DOUBLE_SIZE];
 
@@ -37,8 +39,11 @@ static const char *collect_arguments(lua_State *L)
         struct slice word;
         /* Format numbers here, because Lua would round them to 14 digits. */
         if (lua_type(L, i) == LUA_TNUMBER) {
+            const double d = lua_tonumber(L, i);
             lua_pushlstring(L, text,
-                            answer_double_text(lua_tonumber(L, i), text));
+                            level && level < LEVEL_OF_SHORT_LUA_NUMBERS
+                                ? answer_double_text(d, text)
+                                : score_text_of_argument(d, text));
             lua_replace(L, i);
         }
         if (!lua_isstring(L, i))

@@ -110,9 +110,15 @@ static char *put_fixed(char *to, uint64_t n, int decimals)
     return to + (end - at);
 }
 
-static char *put_decimal(char *to, struct decimal x)
+/* Returns true if the fraction is written without an exponent. */
+static bool is_plain(int decimals, int magnitude, bool as_valkey)
 {
-    enum { ZEROS_MAX = 7, PLAIN_MAGNITUDE_MIN = -6 };
+    return as_valkey ? decimals <= 6 || abs(magnitude) <= 3 : magnitude >= -6;
+}
+
+static char *put_decimal(char *to, struct decimal x, bool as_valkey)
+{
+    enum { ZEROS_MAX = 7 };
     int magnitude;
 
     for (; x.digits % 10 == 0; x.digits /= 10)
@@ -123,7 +129,7 @@ static char *put_decimal(char *to, struct decimal x)
         memset(to, '0', (size_t)x.exponent);
         return to + x.exponent;
     }
-    if (x.exponent < 0 && magnitude >= PLAIN_MAGNITUDE_MIN)
+    if (x.exponent < 0 && is_plain(-x.exponent, magnitude, as_valkey))
         return put_fixed(to, x.digits, -x.exponent);
     to = put_fixed(to, x.digits, magnitude - x.exponent);
     *to++ = 'e';
@@ -131,7 +137,7 @@ static char *put_decimal(char *to, struct decimal x)
     return put_fixed(to, (uint64_t)abs(magnitude), 0);
 }
 
-size_t score_text(double score, char text[ANSWER_DOUBLE_SIZE])
+static size_t text_of(double score, char *text, bool as_valkey)
 {
     double d = fabs(score);
     char *to = text;
@@ -143,9 +149,19 @@ size_t score_text(double score, char text[ANSWER_DOUBLE_SIZE])
     if (d <= 0x1p62 && d == (double)(int64_t)d)
         to = put_fixed(to, (uint64_t)d, 0);
     else if (d <= 0x1p62 && d > 0x1p-64)
-        to = put_decimal(to, shortest_fraction(d));
+        to = put_decimal(to, shortest_fraction(d), as_valkey);
     else
-        to = put_decimal(to, shortest_by_trial(d));
+        to = put_decimal(to, shortest_by_trial(d), as_valkey);
     *to = '\0';
     return (size_t)(to - text);
+}
+
+size_t score_text(double score, char text[ANSWER_DOUBLE_SIZE])
+{
+    return text_of(score, text, false);
+}
+
+size_t score_text_of_argument(double d, char text[ANSWER_DOUBLE_SIZE])
+{
+    return text_of(d == 0 ? 0 : d, text, true);
 }

@@ -14,5 +14,9 @@
 
 /* Returns the length; `text` ends with a NUL. */
 size_t score_text(double score, char text[ANSWER_DOUBLE_SIZE]);
+/* The same for a Lua number that is passed to a command. It is laid out as in
+ * Valkey: -0 is 0, and a fraction with over 6 decimals has an exponent, unless
+ * it lies between 0.001 and 10,000. */
+size_t score_text_of_argument(double d, char text[ANSWER_DOUBLE_SIZE]);
 
 #endif

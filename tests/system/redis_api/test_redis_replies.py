@@ -129,12 +129,10 @@ def a_script_that_would_create_a_long_key_writes_nothing():
 
 @test
 def scores_come_back_as_written():
-    """Breaks if a score is printed with 17 digits, or a Lua number with
-    fewer."""
+    """Breaks if a score is printed with 17 digits, or a Lua number is."""
     r = redis_at(shared_cluster())
     same(score_texts(r), [b"19.99"] * 4)
-    same(r.ask("EVAL", "return redis.call('echo', 19.99)", 0),
-         b"19.989999999999998")
+    same(r.ask("EVAL", "return redis.call('echo', 19.99)", 0), b"19.99")
 
 
 @test(full=True)

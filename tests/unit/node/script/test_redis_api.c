@@ -8,7 +8,11 @@
 LUA_RIG_TEST(arguments_are_strings_and_numbers)
 {
     SAYS("return {redis.call('echo', 2^53 - 1), redis.call('echo', 0.1)}",
-         "['9007199254740991' '0.10000000000000001']");
+         "['9007199254740991' '0.1']");
+    lua_rig_clear(t);
+    t->script_run.level = LEVEL_OF_SHORT_LUA_NUMBERS - 1;
+    lua_rig_script(t, "return redis.call('echo', 0.1)", "0");
+    assert_string_equal(lua_rig_run(t), "'0.10000000000000001'");
     fails("redis.call()", "at least one argument");
     SAYS("return redis.pcall('echo', {}).err",
          "'ERR Lua redis lib command arguments must be strings or integers'");

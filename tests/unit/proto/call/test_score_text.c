@@ -27,6 +27,26 @@ TEST(only_extremes_have_an_exponent)
     }
 }
 
+/* Breaks if a script stores another text than it does in Valkey 9.1. */
+TEST(arguments_are_laid_out_as_in_valkey)
+{
+    static const char *const texts[] = {
+        "0", "inf", "-inf", "nan", "-nan", "0.1", "-19.99", "100000000",
+        "1000000000000000000", "4611686018427387904", "4611686018427389000",
+        "-9223372036854776000", "5e+18", "1e+100", "0.000001", "1e-7",
+        "1.5e-6", "0.000123", "1.234e-4", "0.001234567891234", "1234.12345678",
+        "12345.123456", "1.23451234567e+4", "1.7000000001234567e+9", "5e-324"};
+    char text[ANSWER_DOUBLE_SIZE];
+
+    for (size_t i = 0; i < ARRAY_LEN(texts); i++) {
+        assert_int_equal(score_text_of_argument(strtod(texts[i], NULL), text),
+                         strlen(texts[i]));
+        assert_string_equal(text, texts[i]);
+    }
+    score_text_of_argument(-0.0, text);
+    assert_string_equal(text, "0");
+}
+
 /* Breaks if a score changes when it is formatted and parsed again. */
 TEST(every_magnitude_reads_back)
 {
