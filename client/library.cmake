@@ -16,7 +16,7 @@ set(from_proto
   base/headroom.c base/log.c base/status.c
   call/answer.c call/call_check.c call/call_keys.c call/call_level.c
   call/call_plan.c call/calls.c call/eval.c call/exec.c call/function.c
-  call/takes.c
+  call/copy_database.c call/takes.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c codec/codec_stream.c
   codec/envelope.c codec/join.c codec/map_codec.c codec/slot_ranges.c
   map/map.c map/map_move.c map/map_recover.c map/map_role.c

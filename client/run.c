@@ -5,6 +5,7 @@
 #include "client/engine/pieces.h"
 #include "client/stream/command.h"
 #include "proto/base/headroom.h"
+#include "proto/call/copy_database.h"
 #include "proto/call/function.h"
 #include "proto/value_limit.h"
 
@@ -55,6 +56,7 @@ static const char *encode(struct coat_client *c, const struct slice *words,
     uint32_t chance = (uint32_t)rng_next(&c->rng);
     struct call_words w = {call_kind_named(words[0]), words, n};
     bool reads = call_word_is(words[0], "EVAL_RO");
+    struct slice plain[COPY_PLAIN_WORDS];
     const char *why;
 
     if (reads || call_word_is(words[0], "EVAL"))
@@ -68,9 +70,11 @@ static const char *encode(struct coat_client *c, const struct slice *words,
         return encode_function(c, words, n, value, o);
     why = needs_plan(&w);
     *planned = why;
-    if (!why)
-        call_encode(&w, chance, value, o);
-    return why;
+    if (why)
+        return why;
+    copy_database_drop(&w, copy_database_of(c->settings.keyspace), plain);
+    call_encode(&w, chance, value, o);
+    return NULL;
 }
 
 static enum coat_status submit(struct coat_client *c, struct slice *words,

@@ -37,7 +37,7 @@ add_library(coat_proto STATIC
   archive/archive_file.c archive/archive_name.c archive/lineage.c
   base/crc.c base/decimal.c base/glob.c base/invariant.c
   call/answer.c call/call_check.c call/call_keys.c call/calls.c call/eval.c
-  call/call_plan.c call/takes.c
+  call/call_plan.c call/copy_database.c call/takes.c
   call/call_level.c call/exec.c call/function.c call/score_text.c
   codec/activity.c codec/top.c
   codec/codec.c codec/codec_fast.c codec/codec_operate.c

@@ -12,6 +12,7 @@
 #include "node/core/request/script_private.h"
 #include "node/core/txn/participant.h"
 #include "proto/base/path_count.h"
+#include "proto/call/copy_database.h"
 
 enum {
     TRIES_MAX = 8,
@@ -134,6 +135,8 @@ void script_batch_run(struct shard *s, struct replica *r,
     const struct script_request *first = batch->members[0];
     const struct group_keyspace *k =
         keyspaces_find(&r->machine.keyspaces, first->held->q.keyspace);
+    const struct map_keyspace *named =
+        map_keyspace_find(s->map, first->held->q.keyspace);
     struct script_run *h = &batch->script_run;
     uint64_t unused;
     int64_t offset;
@@ -155,6 +158,7 @@ void script_batch_run(struct shard *s, struct replica *r,
     }
     *h = (struct script_run){
         .keyspace = first->held->q.keyspace,
+        .database = copy_database_of(named ? named->name : ""),
         .default_ttl_ms = k ? k->default_ttl_ms : 0,
         .clock_ms = clock_stamp(&r->clock, s->now, offset),
         .applied_clock_ms = r->applied_clock_ms, .seed = rng_next(&s->rng),

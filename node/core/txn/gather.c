@@ -7,6 +7,7 @@
 
 #include "node/core/request/script_queue.h"
 #include "node/core/txn/progress.h"
+#include "proto/call/copy_database.h"
 
 enum {
     /* A round exceeds these two only up to `members_fit`. */
@@ -449,6 +450,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
     free(run->tasks);
     *run = (struct script_run){
         .keyspace = c->keyspace, .default_ttl_ms = k ? k->default_ttl_ms : 0,
+        .database = copy_database_of(k ? k->name : ""),
         .clock_ms =
             pass_time_choose(s, c, clock_stamp(&r->clock, s->now, offset)),
         .seed = round->id.random, .bytes_max = s->o.entry_bytes_max,

@@ -9,10 +9,12 @@
 #include "node/machine/calls/scratch_host.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/call_names.h"
+#include "proto/call/copy_database.h"
 #include "proto/call/exec.h"
 #include "proto/op/operation_limit.h"
 
 static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
+static_assert((int)COPY_DATABASES == REDIS_DATABASES, "and its senders");
 
 enum {
     ROOM_KEPT = 64 << 10,
@@ -128,19 +130,17 @@ bool redis_call_operation_of(struct redis_client *c,
                              const struct redis_args *a, struct operation *o)
 {
     struct redis *d = c->door;
-    bool keys = redis_call_operation(d, what->call, a, o), replace;
+    bool keys = redis_call_operation(d, what->call, a, o);
+    struct slice plain[COPY_PLAIN_WORDS];
     struct call_words w;
-    int64_t database = -1;
 
     if (what->call->number != CALL_COPY)
         return keys;
     w = redis_call_words(what->call, a, &d->words);
-    if (!args_copy(&w, &replace, &database) && database == c->database) {
-        const struct slice plain[] = {w.words[0], w.words[1], w.words[2],
-                                      slice_str("REPLACE")};
+    copy_database_drop(&w, c->database, plain);
+    if (w.words == plain) {
         buf_clear(&d->value);
-        call_encode(&(struct call_words){w.kind, plain, replace ? 4 : 3}, 0,
-                    &d->value, o);
+        call_encode(&w, 0, &d->value, o);
     }
     return keys;
 }

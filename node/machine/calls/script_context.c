@@ -13,6 +13,7 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/call_level.h"
 #include "proto/call/call_names.h"
+#include "proto/call/copy_database.h"
 #include "proto/call/key_event.h"
 
 /* ---- limits ---- */
@@ -215,6 +216,8 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
                          uint32_t chance, struct buf *answer)
 {
     const char *fault = fault_of(c, w);
+    const unsigned level = c->level ? c->level : FEATURE_LEVEL;
+    struct slice plain[COPY_PLAIN_WORDS];
     struct call_words run = *w;
     enum status st;
 
@@ -239,7 +242,9 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         return false;
     }
     c->tried_write |= !call_only_reads(w);
-    run.kind = call_at_level(w->kind, c->level ? c->level : FEATURE_LEVEL);
+    run.kind = call_at_level(w->kind, level);
+    if (level >= LEVEL_OF_SCRIPT_COPY_DB)
+        copy_database_drop(&run, c->database, plain);
     st = (c->run_call ? c->run_call : run_and_record)(c, &run, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);

@@ -113,6 +113,7 @@ struct script_context {
     const struct eval *step; /* the script that runs in a MULTI, or NULL */
     struct scratch_host *scratch;
     uint32_t keyspace;
+    unsigned database;       /* see struct script_run */
     uint64_t clock_ms;
     /* The current script's TIME; each further script gets one more. If 0, all
      * get `clock_ms`. */

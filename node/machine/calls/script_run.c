@@ -361,6 +361,7 @@ void script_run_run(struct script_run *r,
                                         .read_only = r->read_only,
                                         .level = r->level,
                                         .keyspace = r->keyspace,
+                                        .database = r->database,
                                         .time_us = r->time_us,
                                         .clock_ms = r->clock_ms};
     x.context.slots = r->has_locks || x.open.now ? NULL : r->slots;

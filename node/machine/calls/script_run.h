@@ -74,6 +74,7 @@ struct script_task {
 
 struct script_run {
     uint32_t keyspace;
+    unsigned database;             /* copy_database_of() the keyspace */
     uint32_t scope;                /* of its messages; set by the shell */
     uint64_t default_ttl_ms;
     uint8_t slots[SLOT_COUNT / 8]; /* bitmap of the group's slots */

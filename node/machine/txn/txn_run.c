@@ -583,6 +583,7 @@ void txn_run(struct script_run *r, const struct script_context_tools *tools)
         .tools = tools,
         .slow = r->slow,
         .keyspace = r->keyspace,
+        .database = r->database,
         .clock_ms = r->clock_ms,
         .run_call = predict_call,
         .lists_any = true,

@@ -169,8 +169,8 @@ static void copy_tree(struct call *c, const struct held *source)
         c->stop = STATUS_CROSS_GROUP;
 }
 
-/* COPY. This code does not know its database number and rejects any DB option,
- * so the caller must remove one that names the current database. */
+/* COPY. This code does not know its database number and rejects any DB option:
+ * see copy_database.h. */
 void call_key_copy(struct call *c)
 {
     const struct call_words w = call_words_of(c);

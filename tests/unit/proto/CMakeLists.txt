@@ -13,7 +13,7 @@ coat_unit_tests(
   call/answer call/call_check call/call_keys call/calls call/eval call/exec
   call/function call/takes
   codec/activity codec/top
-  call/call_level call/call_plan call/score_text
+  call/call_level call/call_plan call/copy_database call/score_text
   codec/codec codec/codec_fast codec/envelope codec/codec_operate
   codec/codec_plan codec/codec_stream codec/join codec/map_codec
   codec/slot_ranges
