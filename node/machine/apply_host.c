@@ -594,11 +594,14 @@ static enum status remove_page(struct call *c, uint64_t tree, uint32_t page)
  * XAUTOCLAIM are the exception: level 6 replicas fail a claim whose reply is
  * too large, so newer ones must fail it too instead of claiming fewer
  * entries. BF.MADD and BF.INSERT may have ended early at an older coordinator,
- * so its level decides for them. */
+ * so its level decides for them. From level 11 on, the level at which a script
+ * or coordinator ran the call always decides. */
 static bool allows(struct call *c, unsigned level)
 {
     const struct apply_host *h = c->on;
 
+    if (h->replays && level >= SINCE_11)
+        return h->ran_at_11;
     if (h->doing->commit &&
         (c->kind->number == CALL_BF_MADD || c->kind->number == CALL_BF_INSERT))
         return h->doing->commit->level_9;

@@ -53,6 +53,7 @@ struct apply_host {
     struct apply_host_sum sum;
     bool trial;              /* dry run that only finds missing records */
     bool replays;            /* a script or coordinator has run this call */
+    bool ran_at_11;          /* ... at feature level 11 or later */
     uint64_t command, call;  /* serial numbers, never reused */
     uint32_t pages;          /* pages touched by the current call */
     uint32_t prepaid;        /* upcoming pages already counted as work */

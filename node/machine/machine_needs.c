@@ -39,9 +39,12 @@ static uint32_t wanted(const struct operation *o)
 }
 
 /* A later plain set in this step may meet this deadline. */
-static void expect_deadline(struct machine_step *s, const struct operation *o)
+static void expect_deadline(struct machine_step *s, const struct operation *o,
+                            uint64_t default_ttl_ms)
 {
-    uint64_t deadline = machine_deadline(o, s->needs_clock_ms, UINT64_MAX);
+    uint64_t deadline = machine_deadline(
+        o, s->needs_clock_ms,
+        default_ttl_ms ? s->needs_clock_ms + default_ttl_ms : 0);
 
     if (deadline && deadline < s->needs_due)
         s->needs_due = deadline;
@@ -116,7 +119,6 @@ enum status machine_need(struct machine *m, struct machine_step *s,
                          uint32_t keyspace, const struct operation *o)
 {
     bool blind = machine_blind(o, s->needs_clock_ms);
-    struct operation meant;
 
     if (s->needs_late) {
         if (blind && plain_set_reads(m, s, o->key))
@@ -131,7 +133,7 @@ enum status machine_need(struct machine *m, struct machine_step *s,
     if (blind && (s->needs_all || machine_counted(m, keyspace)))
         machine_need_data(s, keyspace, o->key, header);
     if (o->op != OP_GET)
-        expect_deadline(s, machine_meant(m, keyspace, o, &meant));
+        expect_deadline(s, o, machine_default_ttl(m, keyspace));
     if (operation_has_target(o->op))
         need_target(m, s, keyspace, o);
     if (!blind)

@@ -375,7 +375,8 @@ unsigned call_level(const struct operation *o)
     if (o->op != OP_EXEC && o->op != OP_EVAL)
         return level_of_call(o);
     if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK) {
-        own = level_of_answer(list.answer);
+        own = list.flags & EXEC_LEVEL_11 ? SINCE_11
+                                         : level_of_answer(list.answer);
         inside = level_of_list(list.checks, list.calls);
     } else if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK) {
         own = e.has_channel_rules ? LEVEL_OF_CHANNEL_RULES

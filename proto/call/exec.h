@@ -54,7 +54,10 @@ enum exec_flag {
      * fails with NOT_MET unless that command is an EXEC that was just
      * executed. */
     EXEC_FOLLOWS = 1 << 0,
-    EXEC_FLAGS_ALL = EXEC_FOLLOWS,
+    /* The script ran at feature level 11 or later. The entry's level cannot
+     * tell, because it may have risen since. */
+    EXEC_LEVEL_11 = 1 << 1,
+    EXEC_FLAGS_ALL = EXEC_FOLLOWS | EXEC_LEVEL_11,
 };
 
 struct exec_check {

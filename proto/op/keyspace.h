@@ -61,8 +61,9 @@
  * KEYSPACE_CHOICES ids let it choose. Its group alone decides about its limits.
  *
  * The DEFAULT TTL is given to a SET that creates or replaces a key without a
- * deadline of its own or KEEP_TTL; also inside of transactions. Groups know it
- * from their own log and give it when they apply the SET.
+ * deadline of its own or KEEP_TTL; also inside of transactions. From level 11
+ * on, so it is to any write but COPY and RENAME that creates a key without one.
+ * Groups know it from their own log and give it when they apply the write.
  *
  * Pure. */
 #ifndef PROTO_OP_KEYSPACE_H

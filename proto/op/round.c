@@ -277,12 +277,14 @@ enum status prepare_decode(struct slice value, struct round_id *round,
 
 #define COMMIT_HAS_CUT (UINT64_C(1) << 63)
 #define COMMIT_LEVEL_9 (UINT64_C(1) << 62)
+#define COMMIT_LEVEL_11 (UINT64_C(1) << 61)
 
 void commit_encode(const struct commit *c, struct buf *out)
 {
     round_id_encode(c->round, out);
     buf_u64(out, c->clock_ms | (c->cut ? COMMIT_HAS_CUT : 0) |
-                     (c->level_9 ? COMMIT_LEVEL_9 : 0));
+                     (c->level_9 ? COMMIT_LEVEL_9 : 0) |
+                     (c->level_11 ? COMMIT_LEVEL_11 : 0));
     buf_u32(out, c->chunk);
     buf_u32(out, c->chunks);
     if (c->cut)
@@ -300,7 +302,8 @@ enum status commit_decode(struct slice value, struct commit *out)
     out->chunks = reader_u32(&r);
     out->cut = out->clock_ms & COMMIT_HAS_CUT ? reader_u64(&r) : 0;
     out->level_9 = out->clock_ms & COMMIT_LEVEL_9;
-    out->clock_ms &= ~(COMMIT_HAS_CUT | COMMIT_LEVEL_9);
+    out->level_11 = out->clock_ms & COMMIT_LEVEL_11;
+    out->clock_ms &= ~(COMMIT_HAS_CUT | COMMIT_LEVEL_9 | COMMIT_LEVEL_11);
     out->operations = rest_of(&r);
     return r.failed || !out->round.number ||
                    out->chunk >= MAX_OF(out->chunks, 1u) ||

@@ -23,7 +23,7 @@
  *                             highest that has
  *   COMMIT   round | u64 clock | u32 chunk | u32 chunks | [u64 cut] |
  *            operations. The clock's top bit is set if there is a cut,
- *            and the next one for `level_9`.
+ *            and the next two for `level_9` and `level_11`.
  *            Also in the participant's log. If the round holds the locks and
  *            this chunk is the next, executes its calls at `clock`. The last
  *            chunk releases the locks. With no chunks it is an abort. The
@@ -252,7 +252,8 @@ struct commit {
     /* The archive's last cut before the round, or 0. Only that of the first
      * chunk counts. */
     uint64_t cut;
-    bool level_9; /* the transactions ran at that feature level or later */
+    /* The transactions ran at that feature level or later. */
+    bool level_9, level_11;
 };
 
 void commit_encode(const struct commit *c, struct buf *out);

@@ -223,6 +223,17 @@ static inline bool call_allows(struct call *c, unsigned level)
     return !c->host->allows || c->host->allows(c, level);
 }
 
+/* Like call_allows(), but never stops the call: for a result that differs
+ * between levels. */
+static inline bool call_runs_at(struct call *c, unsigned level)
+{
+    const enum status stop = c->stop;
+    const bool allowed = call_allows(c, level);
+
+    c->stop = stop;
+    return allowed;
+}
+
 static inline bool call_may_page(struct call *c, unsigned level)
 {
     return c->host->may_page && c->host->may_page(c, level);

@@ -171,15 +171,26 @@ static bool keeps_ttl(const struct call *c)
     return false;
 }
 
-bool call_gets_default_ttl(const struct call *c, const struct held *to,
-                           bool made)
+static bool has_persist(const struct call *c)
 {
+    for (uint32_t i = 2; i < c->n; i++)
+        if (call_is(c, i, "PERSIST"))
+            return true;
+    return false;
+}
+
+bool call_gets_default_ttl(struct call *c, const struct held *to, bool made)
+{
+    const bool all = call_runs_at(c, LEVEL_OF_DEFAULT_TTL_EVERYWHERE);
+
     if (to->deadline)
         return false;
     switch (c->kind->number) {
     case CALL_SET:
     case CALL_MSETEX:
-        return !keeps_ttl(c);
+        return (all && made) || !keeps_ttl(c);
+    case CALL_INCREX:
+        return all && made && !has_persist(c);
     case CALL_SETNX:
     case CALL_GETSET:
     case CALL_MSET:
@@ -200,7 +211,7 @@ bool call_gets_default_ttl(const struct call *c, const struct held *to,
     case CALL_RESTORE_ASKING:
         return false;
     default:
-        return layout_public_type(to->type) &&
+        return (all || layout_public_type(to->type)) &&
                (made || c->kind->traits & CALL_STORES);
     }
 }

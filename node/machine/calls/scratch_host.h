@@ -164,10 +164,9 @@ MUST_CHECK enum status scratch_host_list(struct scratch_host *d,
 bool scratch_host_list_written(struct scratch_host *d, struct slice key,
                                scratch_host_key *visit, void *arg);
 
-/* Returns true if the keyspace's default TTL applies to this write. Strings
- * follow the rule of OP_SET; a collection gets it if the call created it
- * (`made`). Used by all hosts. */
-bool call_gets_default_ttl(const struct call *c, const struct held *to,
-                           bool made);
+/* Returns true if the keyspace's default TTL applies to this write: if the call
+ * has created the key (`made`) or replaces its value, and neither brings an
+ * expiry along nor asks for none. Used by all hosts. */
+bool call_gets_default_ttl(struct call *c, const struct held *to, bool made);
 
 #endif

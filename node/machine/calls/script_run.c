@@ -257,7 +257,8 @@ static bool encode_result(struct running *x, struct script_task *t)
     const struct script_context *c = &x->context;
     const struct exec e = {
         .n_checks = x->n_checks, .n_calls = c->n_calls,
-        .flags = x->r->done ? EXEC_FOLLOWS : 0,
+        .flags = (x->r->done ? EXEC_FOLLOWS : 0) |
+                 (!c->level || c->level >= SINCE_11 ? EXEC_LEVEL_11 : 0),
         .clock_ms = c->clock_ms, .checks = buf_slice(&x->checks),
         .calls = buf_slice(&c->calls), .answer = buf_slice(&x->answer)};
 

@@ -177,6 +177,11 @@ uint64_t collection_count(const struct collection *k)
     return k->paged ? k->paged->ordered->count : k->packed.page.n;
 }
 
+uint64_t collection_bytes(const struct collection *k)
+{
+    return k->paged ? k->paged->bytes : packed_head(&k->packed).bytes;
+}
+
 bool collection_exists(const struct collection *k)
 {
     return k->exists;

@@ -63,6 +63,8 @@ MUST_CHECK bool collection_roots(uint16_t flags, struct slice body,
 struct paged *collection_paged(const struct collection *k);
 
 uint64_t collection_count(const struct collection *k);
+/* Returns the bytes of all elements, as quotas count them. */
+uint64_t collection_bytes(const struct collection *k);
 /* Returns true if the collection existed when opened or was written since. */
 bool collection_exists(const struct collection *k);
 

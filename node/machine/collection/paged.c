@@ -615,18 +615,6 @@ void paged_insert(struct paged *p, uint32_t place, bool replace,
 
 /* ---- scans ---- */
 
-/* Like call_allows(), but never stops the call: a scan works at any level.
- * Replicas cache the reply to a MULTI, so it must be that of the level. */
-static bool scans_as_of(struct paged *p, unsigned level)
-{
-    struct call *c = p->pager.call;
-    enum status stop = c->stop;
-    bool allowed = call_allows(c, level);
-
-    c->stop = stop;
-    return allowed;
-}
-
 /* Returns how many of the elements fit in one scan reply; at least one. Below
  * feature level 7 all `n` are returned. */
 static uint32_t scan_length(struct paged *p, uint32_t from, uint32_t n)
@@ -636,7 +624,7 @@ static uint32_t scan_length(struct paged *p, uint32_t from, uint32_t n)
 
     if (p->type == LAYOUT_TYPE_ZSET)
         b.framing += ANSWER_DOUBLE_SIZE;
-    if (n > 1 && (p->long_members || scans_as_of(p, SINCE_7)) &&
+    if (n > 1 && (p->long_members || call_runs_at(p->pager.call, SINCE_7)) &&
         p->bytes + (uint64_t)n * b.framing > b.bytes)
         n = MAX_OF(fitting(&p->trees[0], from, n, b), 1);
     return n;
@@ -714,7 +702,7 @@ uint64_t paged_scan(struct paged *p, uint64_t cursor, uint64_t count,
                     collection_visit *visit, void *arg)
 {
     struct visitor v = {.p = p, .visit = visit, .arg = arg};
-    bool buckets = scans_as_of(p, LEVEL_OF_SHORT_CURSORS);
+    bool buckets = call_runs_at(p->pager.call, LEVEL_OF_SHORT_CURSORS);
     struct tree *t = &p->trees[0];
     struct tree_path path;
     uint32_t place, n, whole;

@@ -307,6 +307,8 @@ static enum status run(struct calling *x, const struct operation *o,
 
     pause_point(CALL_STEPS + o->value.size / 16);
     h->replays = replays;
+    h->ran_at_11 = h->doing->commit ? h->doing->commit->level_11
+                                    : x->exec.flags & EXEC_LEVEL_11;
     st = call_decode(o, &x->words, &w);
     if (st == STATUS_OK && !replays)
         w.kind = call_at_level(w.kind, s->entry.level);

@@ -85,13 +85,26 @@ bool machine_begin(struct doing *d, const struct operation *o,
     return check(d, o, c, r);
 }
 
+/* The key's deadline after a write that keeps it. A new key has the default. */
+static uint64_t kept_deadline(const struct doing *d, const struct current *c)
+{
+    uint64_t ttl;
+
+    if (c->present)
+        return c->v.expire_at_ms;
+    ttl = machine_default_ttl(d->m, d->keyspace);
+    return ttl && d->s->entry.level >= LEVEL_OF_DEFAULT_TTL_EVERYWHERE
+               ? d->s->clock_ms + ttl
+               : 0;
+}
+
 uint8_t *machine_store(struct doing *d, const struct operation *o,
                        const struct current *c, size_t size, struct result *r)
 {
     uint64_t old = c->present ? c->v.expire_at_ms : 0;
     bool fresh = (o->op == OP_SET || PLANTED(DEADLINE_LOST)) &&
                  !(o->flags & OPERATION_KEEP_TTL);
-    uint64_t kept = fresh ? 0 : old;
+    uint64_t kept = fresh ? 0 : kept_deadline(d, c);
     struct piece value;
     uint8_t *at;
 
@@ -244,6 +257,7 @@ static void run_as_call(struct doing *d, const struct operation *o,
 static void change_pages(struct doing *d, const struct operation *o,
                          struct current *c, struct result *r)
 {
+    const uint64_t kept = kept_deadline(d, c);
     struct machine_step *s = d->s;
 
     r->status = machine_conditions(o, c);
@@ -257,8 +271,8 @@ static void change_pages(struct doing *d, const struct operation *o,
         return;
     }
     name_key_events(&s->made[s->n_made - 1], o);
-    r->expire_at = machine_deadline(o, s->clock_ms, r->expire_at);
-    if (r->expire_at == c->v.expire_at_ms)
+    r->expire_at = machine_deadline(o, s->clock_ms, kept);
+    if (r->expire_at == kept)
         return;
     machine_calls_write(s, false);
     machine_current(d, o->key, c);

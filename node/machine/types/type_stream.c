@@ -80,11 +80,25 @@ static void check_trim(struct call *c, const struct trim *t)
                       "special ~ option");
 }
 
+enum { BATCH_ENTRIES = 100, BATCH_BYTES = 8 << 10 };
+
+/* Returns how many entries "~" removes at once. Redis' batches are limited in
+ * both ways too. Going by the average size needs no page. */
+static uint64_t batch_of(struct stream_state *s)
+{
+    const uint64_t average = collection_bytes(s->k) / s->length;
+
+    if (average <= BATCH_BYTES / BATCH_ENTRIES ||
+        !call_runs_at(s->call, LEVEL_OF_TRIM_BY_SIZE))
+        return BATCH_ENTRIES;
+    return MAX_OF(BATCH_BYTES / average, UINT64_C(1));
+}
+
 /* Trims the stream and returns the number of entries removed. With "~", they
- * are removed in multiples of 100 as in Redis, except with DELREF or ACKED. */
+ * are removed in whole batches, except with DELREF or ACKED. */
 static uint64_t trim(struct stream_state *s, const struct trim *t)
 {
-    enum { AT_ONCE = 100, LIMIT_USUAL = 100 * AT_ONCE };
+    enum { LIMIT_USUAL = 100 * BATCH_ENTRIES };
     uint64_t count = s->length, among = count, n = 0;
     uint64_t limit = t->limited ? (uint64_t)t->limit : LIMIT_USUAL;
 
@@ -95,7 +109,7 @@ static uint64_t trim(struct stream_state *s, const struct trim *t)
     if (t->approximate && limit)
         n = MIN_OF(n, limit);
     if (t->approximate && n < count && t->policy <= STREAM_KEEPREF)
-        n -= n % AT_ONCE;
+        n -= n % batch_of(s);
     if (n && t->policy == STREAM_DELREF)
         stream_drop_references(s, n);
     if (n && t->policy == STREAM_ACKED) {

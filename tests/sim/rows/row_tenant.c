@@ -42,6 +42,7 @@ struct tenant {
     uint64_t keys_most, bytes_most; /* its highest limits; 0: none */
     uint64_t fence;
     unsigned which;      /* key of the step */
+    bool asked_at_11;    /* all nodes knew of level 11 when it was sent */
     struct buf value;
     struct belonging of[CLUSTER_GROUPS_MAX][KEYS];
 };
@@ -236,6 +237,16 @@ static struct operation what(struct asker *x, struct tenant *k,
     }
 }
 
+/* Returns true if some node's map has level 11, or with `!has`, lacks it. */
+static bool some_map(const struct cluster *c, bool has)
+{
+    for (unsigned i = 0; i < c->o.nodes; i++)
+        if (c->nodes[i].map &&
+            (c->nodes[i].map->level >= LEVEL_OF_DEFAULT_TTL_EVERYWHERE) == has)
+            return true;
+    return false;
+}
+
 static void ask_data(struct asker *x, struct tenant *k, enum tenant_step step)
 {
     uint32_t group = rows_group(x);
@@ -243,6 +254,8 @@ static void ask_data(struct asker *x, struct tenant *k, enum tenant_step step)
 
     k->step = step;
     k->which = (unsigned)asker_below(x, KEYS);
+    k->asked_at_11 =
+        some_map(x->of->c, true) && !some_map(x->of->c, false);
     o = what(x, k, group);
     asker_ask_in(x, slice_str(k->name), step != STEP_LATE, group, &o);
 }
@@ -348,19 +361,33 @@ static void told_set(struct asker *x, const struct tenant *k,
                   r->expire_at);
 }
 
-static void told_append(struct asker *x, struct belonging *b,
-                        const struct reply *r)
+/* The deadline of a key that APPEND has created. During an upgrade, that of
+ * either level is right. */
+static uint64_t first_deadline(const struct asker *x, const struct tenant *k,
+                               const struct reply *r)
+{
+    const struct cluster *c = x->of->c;
+    bool may_be_11 = some_map(c, true) || !some_map(c, false);
+
+    return k->asked_at_11 || (may_be_11 && r->expire_at)
+               ? deadline_of(k, &x->o, r->clock)
+               : 0;
+}
+
+static void told_append(struct asker *x, const struct tenant *k,
+                        struct belonging *b, const struct reply *r)
 {
     bool there = alive(b, r->clock);
+    uint64_t deadline = there ? b->deadline : first_deadline(x, k, r);
     uint64_t size = (there ? b->size : 0) + x->o.value.size;
 
     expect(x, r, STATUS_OK);
     if (b->known && r->argument != size)
         rows_fail(x, "%" PRIu64 " bytes now, told %" PRIu64, size,
                   r->argument);
-    if (b->known && r->expire_at != (there ? b->deadline : 0))
+    if (b->known && r->expire_at != deadline)
         rows_fail(x, "appended to what is there until %" PRIu64 ", told %"
-                  PRIu64, there ? b->deadline : 0, r->expire_at);
+                  PRIu64, deadline, r->expire_at);
     now_has(b, r->argument, r->expire_at);
 }
 
@@ -426,7 +453,7 @@ static void told_data(struct asker *x, struct tenant *k,
         *b = (struct belonging){.known = true};
         break;
     case STEP_APPEND:
-        told_append(x, b, r);
+        told_append(x, k, b, r);
         break;
     case STEP_GET:
         told_get(x, b, r);

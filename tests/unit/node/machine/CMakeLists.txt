@@ -55,7 +55,7 @@ coat_unit_tests(
   transfer txn/deferred
   txn/large_operands
   txn/predict txn/remote txn/split txn/transact txn/txn_run
-  large_elements
+  large_elements level_11
   LIBS coat_caller coat_sim)
 target_link_options(unit_node_machine_large_elements PRIVATE
   -Wl,--wrap=memcpy -Wl,--wrap=memmove)

@@ -25,7 +25,8 @@ LUA_RIG_TEST(batched_scripts_check_only_new_keys)
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(exec_of(i).n_checks, i == 0 ? 2 : i - 1);
         assert_int_equal(exec_of(i).n_calls, 1);
-        assert_int_equal(exec_of(i).flags, i ? EXEC_FOLLOWS : 0);
+        assert_int_equal(exec_of(i).flags,
+                         EXEC_LEVEL_11 | (i ? EXEC_FOLLOWS : 0));
         assert_int_equal(exec_of(i).clock_ms, LUA_RIG_CLOCK_MS);
     }
 }
@@ -73,6 +74,46 @@ LUA_RIG_TEST(a_script_sees_the_default_time_to_live)
                       "return {c('ttl', 'b'), c('persist', 'a')}", "0");
     assert_string_equal(lua_rig_run(t), "[5 1]");
     assert_int_equal(exec_of(0).n_calls, 3);
+}
+
+/* Would break: replicas replay a script at another level than it ran at, or
+ * release 0.5.0 gets a flag that it does not know. */
+LUA_RIG_TEST(a_script_logs_the_level_at_which_it_ran)
+{
+    for (unsigned level = SINCE_10; level <= SINCE_11; level++) {
+        struct operation exec = {.op = OP_EXEC};
+
+        lua_rig_use(t, 0);
+        lua_rig_clear(t);
+        t->script_run.level = level;
+        t->script_run.default_ttl_ms = 5000;
+        lua_rig_script(t, "redis.call('incr', 'a') "
+                          "return redis.call('ttl', 'a')", "0");
+        assert_string_equal(lua_rig_run(t), level == SINCE_11 ? "5" : "-1");
+        assert_int_equal(exec_of(0).flags,
+                         level == SINCE_11 ? EXEC_LEVEL_11 : 0);
+        exec.value = buf_slice(&t->tasks[0].exec);
+        assert_int_equal(operation_level(&exec) == SINCE_11, level == SINCE_11);
+    }
+}
+
+static const char *copy_in(unsigned database, unsigned level)
+{
+    lua_rig_clear(t);
+    t->script_run.database = database;
+    t->script_run.level = level;
+    lua_rig_script(t, "redis.call('set', 'a', 1) return "
+                      "redis.pcall('copy', 'a', 'b', 'db', 3, 'replace')", "0");
+    return lua_rig_run(t);
+}
+
+LUA_RIG_TEST(copy_may_name_the_scripts_database)
+{
+    assert_has(copy_in(3, SINCE_10), "another database");
+    assert_has(copy_in(0, SINCE_11), "another database");
+    SAYS("return redis.call('exists', 'b')", "0");
+    assert_string_equal(copy_in(3, SINCE_11), "1");
+    SAYS("return redis.call('get', 'b')", "'1'");
 }
 
 static const char *without_b(const char *rest, bool logged)

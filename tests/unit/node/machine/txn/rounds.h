@@ -322,7 +322,9 @@ static inline void round_commit(void)
     round_stage();
     for (unsigned i = 0; i < w.run.n_writes; i++) {
         struct buf value = {0};
-        commit_encode(&(struct commit){w.id, NOW, 0, 1}, &value);
+        const bool level_11 = !w.run.level || w.run.level >= SINCE_11;
+        commit_encode(&(struct commit){w.id, NOW, 0, 1, .level_11 = level_11},
+                      &value);
         segments_join(buf_slice(&w.run.writes[i]), TAKES, &value);
         rig_do(&w.groups[remote_group(w.run.remote, i)->id], NOW,
                (struct operation){.op = OP_COMMIT, .key = slice_str(""),

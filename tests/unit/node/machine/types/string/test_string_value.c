@@ -329,10 +329,12 @@ RIG_TEST(the_largest_string_stays_within_the_limits)
     buf_release(&lines);
 }
 
-/* Would break: a new bitmap gets the default TTL of a new collection. */
+/* Would break: below level 11, a new bitmap gets the default TTL of a new
+ * collection. */
 ROUNDS_TEST(the_default_ttl_does_not_depend_on_the_form)
 {
     w.run.default_ttl_ms = 500;
+    w.run.level = SINCE_10;
     assert_string_equal(
         across("setbit a 1 1; setbit b 999999 1; pttl a; pttl b"),
         "[0 0 -1 -1]");
