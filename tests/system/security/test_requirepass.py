@@ -13,6 +13,7 @@ from membership.test_bootstrap import Declared
 from redis_txn.test_scripts import fails, same
 from resp import Resp
 from standby.regions import start_agent
+from upgrades.test_mixed_releases import SEVENTH, build_release, change
 
 PASSWORD = "open sesame"
 PLAIN = "it has a password of its own"
@@ -284,6 +285,28 @@ def copies_of_a_cluster_require_logins_too():
                 with start_agent(standby, path=agent.path) as follower:
                     follower.wait(lambda: not standby.cli(
                         "--timeout", "1000", "get", "key").code, "the key")
+
+
+@test(full=True, plain=PLAIN)
+def required_logins_are_recorded_only_from_level_11():
+    """Breaks if release 7 gets the change, or if the upgrade forgets it."""
+    build_release(7)
+    with Cluster(nodes=2, groups=1, replicas=2, start=False, options=API) as c:
+        first, second = c.nodes.values()
+        second.daemon = SEVENTH
+        for node in first, second:
+            set_password(node, PASSWORD)
+        use(c, PASSWORD)
+        c.start()
+        c.set("key", b"value")
+        expect("level 11" in c.cli("user", "allow-anonymous").err, "refused")
+        change(c, 2, "coatcheckd")
+        same([name for name in ("logins", "access")
+              if os.path.exists(f"{first.data}/{name}")], [])
+        same(c.cli("upgrade").code, 0)
+        wait_recorded(first, second)
+        restart(second, "")
+        expect_locked(second)
 
 
 @test(plain=PLAIN)
