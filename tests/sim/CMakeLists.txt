@@ -55,7 +55,7 @@ target_sources(coat_sim_redis PRIVATE
   library/workloads/positions.c library/workloads/waiters.c
   library/workloads/queues.c library/workloads/registers.c
   library/workloads/scans.c library/workloads/snapshots.c
-  library/workloads/streams.c
+  library/workloads/renewals.c library/workloads/streams.c
   library/workloads/timeouts.c library/workloads/watches.c)
 target_link_libraries(coat_sim_redis PUBLIC coat_front coat_client)
 target_link_options(coat_sim_redis PUBLIC
@@ -153,7 +153,7 @@ planted_tests(
   node/core/request/forward_term node/machine/history/leader_ids
   node/core/request/read_queue
   node/core/request/readpath node/core/request/replies
-  node/core/request/script_queue
+  node/core/request/script_queue node/core/request/snapshot_reads
   node/core/watch/stream_reads node/machine/history/event_log
   node/machine/move/move_storm
   node/machine/ops/machine_map node/machine/ops/machine_sweep

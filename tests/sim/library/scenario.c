@@ -1,6 +1,8 @@
 /* scenario.c - see scenario.h. */
 #include "tests/sim/library/scenario.h"
 
+#include "proto/map/map_group.h"
+#include "tests/sim/faults/steward.h"
 #include "tests/sim/library/program.h"
 #include "tests/sim/library/stale_reads.h"
 #include "tests/sim/redis/scenario.h"
@@ -12,6 +14,8 @@ enum {
     DISK_CHECKED_MS = 1500, /* a node has noticed that it has space again */
     SCENE_BEGINS_MS = 1000,
     CLIENT_FAULT_EVERY_MS = 700,
+    CLOCK_AHEAD_MS = 8000,
+    MERGED_MS = 60000,
 };
 
 /* A single fault, under which more is promised than in a storm. */
@@ -22,6 +26,8 @@ enum scene {
     SCENE_CUT_OFF,   /* one node reaches no other, but all programs reach it */
     SCENE_STRANDED,  /* the same, and some programs reach only that node */
     SCENES = SCENE_STRANDED,
+    SCENE_CLOCKS, /* disks hang briefly, and then one group's clock jumps */
+    SCENE_MERGE,  /* groups are removed while some programs are away */
 };
 
 #define X(name) extern const struct workload library_##name;
@@ -49,6 +55,8 @@ static bool has_faults(uint64_t seed)
 
 static enum scene scene_of(uint64_t seed)
 {
+    if (seed % 12 == 4)
+        return seed / 12 % 2 ? SCENE_MERGE : SCENE_CLOCKS;
     return seed % 6 == 5 ? (enum scene)(1 + seed / 6 % SCENES) : SCENE_NONE;
 }
 
@@ -67,6 +75,14 @@ struct course library_course(uint64_t seed)
     x.o.entry_bytes = x.o.view_bytes = 0; /* values have up to 12 kB */
     if (scene_of(seed))
         x.o.moves = x.o.slots = x.o.regroups = false;
+    if (scene_of(seed) > SCENES) {
+        x.o.level = FEATURE_LEVEL;
+        x.o.groups = MAX_OF(x.o.groups, 3u);
+    }
+    if (scene_of(seed) == SCENE_CLOCKS) /* so that groups have other voters */
+        x.o.nodes = 5;
+    if (scene_of(seed) == SCENE_MERGE)
+        x.o.moves = x.o.slots = x.o.regroups = true;
     return x;
 }
 
@@ -79,11 +95,13 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
 
     chosen |= 1u << below(rng, WORKLOAD_snapshots);
     chosen |= 1u << below(rng, WORKLOAD_snapshots);
-    if (scene == SCENE_STRANDED) /* it is long */
+    if (scene == SCENE_STRANDED || scene == SCENE_MERGE) /* they are long */
         return 1u << WORKLOAD_watches;
+    if (scene == SCENE_CLOCKS) /* transactions would level the clocks */
+        return 1u << WORKLOAD_renewals;
     /* It is not drawn, because its pauses would slow down most trials. */
     if (x->o.seed % 8 == 2 && x->o.level >= LEVEL_OF_SNAPSHOT_READS)
-        chosen |= 1u << WORKLOAD_snapshots;
+        chosen |= 1u << WORKLOAD_snapshots | 1u << WORKLOAD_renewals;
     if (scene)
         chosen |= 1u << (scene == SCENE_STALL ? WORKLOAD_queues
                                               : WORKLOAD_watches);
@@ -152,10 +170,8 @@ static void disturb_program(struct cluster *c, struct sim_loop *l UNUSED,
 
 /* ---- scenes ---- */
 
-static void stall_disks(struct trial *t)
+static void stall_disks(struct trial *t, unsigned ms)
 {
-    const unsigned ms = 6000 + app_draw(3000);
-
     for (unsigned i = 0; i < t->c.o.nodes; i++)
         t->c.nodes[i].slow_disk_until = t->c.now + ms;
     trial_run(t, ms + SCENE_BEGINS_MS);
@@ -186,6 +202,46 @@ static void expect_service(struct trial *t)
     trial_run(t, library.watch_lag_ms + SCENE_BEGINS_MS);
 }
 
+/* Renewals commit after their keys' deadlines. Then group 1, which `leader`
+ * leads, has a majority of clocks that are ahead. */
+static void disturb_time(struct trial *t, struct sim_node *leader)
+{
+    struct sim_node *second = t->c.nodes;
+
+    for (unsigned i = 0; i < 8; i++)
+        stall_disks(t, 300 + app_draw(400));
+    while (second == leader || !trial_replica(second, 1))
+        second++;
+    cluster_skew(leader, CLOCK_AHEAD_MS);
+    cluster_skew(second, CLOCK_AHEAD_MS);
+    trial_run(t, UINT64_C(3) * SCENE_BEGINS_MS);
+    cluster_skew(leader, 0);
+    cluster_skew(second, 0);
+    trial_run(t, SCENE_BEGINS_MS);
+}
+
+/* The watchers return with positions in groups that no longer exist. */
+static void merge_unseen(struct trial *t)
+{
+    const struct map_change merge = {
+        .kind = MAP_GROUP_MERGE, .value = 1, .replica = 1 + app_draw(500)};
+    const uint64_t left = t->c.now;
+
+    for (struct program *p = library.programs; p; p = p->next)
+        if (p->index)
+            cut_from_others(p, NULL, false);
+    for (; steward_map(&t->c)->n_groups > 2; trial_run(t, 100)) {
+        if (t->c.now > left + MERGED_MS)
+            app_fail("waited in vain for a merge");
+        if (map_groups_staying(steward_map(&t->c)) > 1)
+            steward_ask(&t->c, &merge);
+    }
+    for (struct program *p = library.programs; p; p = p->next)
+        reconnect(&t->c, NULL, p, false);
+    library.watch_lag_ms = (unsigned)(t->c.now - left) + ROUTED_MS;
+    trial_run(t, ROUTED_MS + SCENE_BEGINS_MS);
+}
+
 static void run_scene(struct trial *t, enum scene scene)
 {
     struct sim_node *leader = trial_leader(t, 1);
@@ -193,7 +249,11 @@ static void run_scene(struct trial *t, enum scene scene)
     apps.loading = true;
     trial_run(t, SCENE_BEGINS_MS + app_draw(SCENE_BEGINS_MS));
     if (scene == SCENE_STALL) {
-        stall_disks(t);
+        stall_disks(t, 6000 + app_draw(3000));
+    } else if (scene == SCENE_CLOCKS) {
+        disturb_time(t, leader);
+    } else if (scene == SCENE_MERGE) {
+        merge_unseen(t);
     } else if (scene == SCENE_PARTITION) {
         for (struct program *p = library.programs; p; p = p->next)
             cut_from_others(p, some_node(t), true);

@@ -9,7 +9,8 @@
 /* Each NAME has a file workloads/NAME.c, which defines library_NAME. */
 #define WORKLOAD_LIST(X)                                                       \
     X(timeouts) X(registers) X(counters) X(watches) X(scans) X(locks)          \
-    X(queues) X(streams) X(positions) X(documents) X(waiters) X(snapshots)
+    X(queues) X(streams) X(positions) X(documents) X(waiters) X(snapshots)    \
+    X(renewals)
 
 enum {
 #define X(name) WORKLOAD_##name,
