@@ -18,10 +18,12 @@ void forwards_release(struct forwards *f)
 
 uint64_t forwards_add(struct forwards *f, const struct forwarded *w)
 {
+    const bool is_full =
+        f->count >= f->max || (f->count && f->bytes + w->bytes > f->bytes_max);
     uint32_t at, generation;
 
-    if (f->count == f->max ||
-        (f->count && f->bytes + w->bytes > f->bytes_max))
+    /* The others may all be waiting for the locks that a COMMIT releases. */
+    if (is_full && (w->op != OP_COMMIT || f->by_op[OP_COMMIT]))
         return 0;
     if (f->free_head) {
         at = f->free_head - 1;

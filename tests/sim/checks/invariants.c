@@ -235,7 +235,7 @@ static void check_bounds(struct invariants *v, struct sim_loop *l)
         cluster_fail(v->c, "node %u: too many pending bytes", l->node->id);
     if (s->read_pool.out > s->o.reads_max)
         cluster_fail(v->c, "node %u: too many reads", l->node->id);
-    if (s->forwards.count > s->o.forwards_max)
+    if (s->forwards.count > s->o.forwards_max + 1) /* a COMMIT */
         cluster_fail(v->c, "node %u: too many forwards", l->node->id);
     if (wal_bytes(l->node->journal.wal) >
         (uint64_t)SEGMENTS_MANY * v->c->o.segment_bytes)

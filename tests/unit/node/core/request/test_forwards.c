@@ -192,3 +192,21 @@ TEST(what_waits_is_bounded_in_bytes)
     assert_false(forwards_add(&f, &(struct forwarded){.bytes = 1}));
     forwards_release(&f);
 }
+
+/* Would break: requests that wait for a lock fill the table, and keep out the
+ * COMMIT that would release it, until they time out. */
+TEST(one_commit_enters_a_full_table)
+{
+    const struct forwarded get = {.op = OP_GET}, commit = {.op = OP_COMMIT};
+    struct forwarded taken;
+    struct forwards f;
+    uint64_t id;
+
+    forwards_init(&f, 1, 1000, 7);
+    assert_true(forwards_add(&f, &get));
+    id = forwards_add(&f, &commit);
+    assert_false(forwards_add(&f, &get) || forwards_add(&f, &commit));
+    assert_true(forwards_take(&f, id, &taken));
+    assert_true(forwards_add(&f, &commit));
+    forwards_release(&f);
+}
