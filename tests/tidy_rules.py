@@ -262,6 +262,8 @@ UNTESTED |= {f"client/cli/archive/agent/{name}.c":
              for name in ("presence", "successor")}
 UNTESTED["node/core/watch/flush_views.c"] = \
     "see tests/unit/node/core/txn/test_flusher.c"
+UNTESTED["node/core/txn/lane_locks.c"] = \
+    "see tests/unit/node/core/txn/test_passing_reads.c"
 UNTESTED["node/shell/post.c"] = "see tests/unit/node/shell/test_loop.c"
 UNTESTED["proto/base/invariant.c"] = "it defines one variable"
 UNTESTED |= {name: "see tests/system/history/test_history_space.py"

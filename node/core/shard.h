@@ -125,6 +125,10 @@ void shard_replica_drop(struct shard *s, instant now, uint32_t group,
 
 void shard_step(struct shard *s, const struct event *e, struct effects *fx);
 
+/* Call just before reading the store for an EFFECT_READ that is no look. If the
+ * result is not OK, it is the answer. */
+MUST_CHECK enum status shard_get(struct shard *s, uint64_t token);
+
 /* What the EFFECT_READ of a look with this token asks, and the state of its
  * group as the store is now. The operation is good until EVENT_READ, slots
  * until the next step. UNAVAILABLE, NO_KEYSPACE: that is its answer. */

@@ -318,6 +318,11 @@
     X(PIPELINE_UNORDERED, "an ordered connection orders only each key")        \
     X(WRITES_UNCHAINED, "a later write can overtake a refused one")            \
     X(REREAD_SKIPPED, "a retried read does not repeat later ones")             \
+    X(GET_REPEATED, "a GET beside a large transaction is read again, later")   \
+    X(FILTER_OF_OTHER_LANE, "reads are checked against the wrong filter")      \
+    X(CALL_BEFORE_STORED, "a queued call runs before a COMMIT is stored")      \
+    X(LOADED_ROUND_FORGOTTEN, "a round from before a restart loses its state") \
+    X(READ_FOLLOWS_LATE, "a read follows its moved slot after later ones")     \
     X(EXEC_OVERTAKES_READ, "a MULTI of reads does not wait for earlier reads") \
     X(ABSENCE_UNWATCHED, "WATCH misses a key that came and went")              \
     X(SHARE_ONLY_LED, "a node lists only the groups that it leads")            \

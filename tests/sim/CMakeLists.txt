@@ -45,7 +45,7 @@ add_library(coat_sim_redis OBJECT
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
-  redis/apps/listings.c
+  redis/apps/listings.c redis/apps/readers.c
   redis/apps/messages.c redis/apps/pipelines.c redis/apps/queues.c
   redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
 target_sources(coat_sim_redis PRIVATE

@@ -44,7 +44,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
     r->stale = r->meta = r->backup = r->archive = r->absence = r->wide = false;
     r->confirmed = r->may_lease = false;
     r->in_lane = r->rereads = r->overtaken = r->swept = false;
-    r->after = r->index = r->due_ms = r->view = 0;
+    r->after = r->index = r->due_ms = r->view = r->term = 0;
     r->snapshot.step = 0;
     r->out_next = p->first_out;
     r->out_slot = &p->first_out;

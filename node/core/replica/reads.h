@@ -40,14 +40,15 @@ struct read {
     uint32_t keyspace;   /* of OP_SCAN, OP_WATCH */
     uint32_t key_size;
     uint16_t slot;       /* of OP_GET, OP_LOOK */
-    uint32_t given;      /* replica.given when the store was asked, */
+    uint64_t term;       /* replica.term when the store was asked, or 0; */
+    uint32_t given;      /* ... replica.given, */
     uint32_t era;        /* ... and replica.era */
     bool meta;           /* only what is known of the value */
     bool absence;        /* OPERATION_ABSENCE */
     bool stale;
     bool confirmed;      /* by its forwarder: it needs no round */
     bool may_lease;      /* of OP_BACKUP: see readpath_confirm() */
-    bool wide;           /* it has several keys; set only if it may wait */
+    bool wide;           /* it has several keys; set only in a lane */
     bool in_lane;
     bool rereads;        /* the store has to be asked once more */
     bool overtaken;      /* a later read of its key was answered */

@@ -20,6 +20,7 @@
 #include "node/core/replica/reads.h"
 #include "node/core/replica/snapshots.h"
 #include "node/core/shard.h"
+#include "node/core/txn/hashed_keys.h"
 #include "node/core/vitals.h"
 #include "node/machine/machine.h"
 #include "raft/group.h"
@@ -36,10 +37,11 @@ enum replica_mode {
 
 /* A replica's part in transactions across groups: txn/participant.h. */
 struct participant {
-    struct pending_lock *pending; /* PREPAREs that are not applied */
-    unsigned n_pending;
+    struct lane_locks *lanes; /* txn/lane_locks.h */
+    unsigned n_lanes;
+    uint64_t followed; /* the applied index that `lanes` are of */
     uint32_t releases; /* locks.releases, when reads were last looked at */
-    unsigned wide;     /* reads that wait and have several keys, at most */
+    struct hashed_keys waiters; /* the connections and slots of reads.locked */
     struct slot_set locked; /* room for participant_check_read()'s result */
 };
 

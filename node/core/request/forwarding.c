@@ -93,6 +93,13 @@ static bool is_cancellable(const struct routed *q)
            (routed_op(q) == OP_EVAL && q->operation->argument & EVAL_READ_ONLY);
 }
 
+static bool is_read_in_order(const struct routed *q)
+{
+    return (routed_op(q) == OP_GET || routed_op(q) == OP_LOOK) &&
+           read_mode_of(q->operation) != READ_STALE &&
+           !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF));
+}
+
 /* Returns true if `q` is a stale read for a replica on another local shard. */
 static bool stays_local(const struct shard *s, const struct routed *q)
 {
@@ -130,6 +137,7 @@ void forwarding_send(struct shard *s, const struct routed *q,
                           .slot = q->slot, .changes = s->owners.changes,
                           .deadline = q->deadline, .local = local,
                           .cancellable = is_cancellable(q), .for_view = viewer,
+                          .in_order = !viewer && is_read_in_order(q),
                           .bytes = (uint32_t)operation_bytes(q->operation)};
     struct forward f = {.keyspace = q->keyspace, .operation = *q->operation,
                         .session = *q->session, .entry_node = q->entry_node};
@@ -236,6 +244,11 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
     if (!forwards_take(&s->forwards, id, &w))
         return true; /* late */
     ended(s, &w);
+    if (slot_hints_is_overtaken(s, &w)) {
+        replies_refuse(s, w.from, w.op, slot_hints_group(s, w.slot),
+                       STATUS_MOVED, fx);
+        return true;
+    }
     if (w.node != p->node)
         r = (struct reply){.status = STATUS_UNKNOWN}; /* not whom we asked */
     if (r.status == STATUS_BUSY && w.forgotten && !r.clock)

@@ -20,6 +20,7 @@ struct forwarded {
     bool used;
     bool local; /* a stale read, sent to this node's own replica */
     bool cancellable; /* it changes nothing */
+    bool in_order;  /* a linearizable read of keys, for a frontend */
     bool for_view;  /* it went to a snapshot's view, not to the leader */
     bool forgotten; /* its client has left, and the leader was told */
     uint32_t generation;
@@ -42,7 +43,8 @@ void forwards_init(struct forwards *f, uint32_t max, size_t bytes_max,
 void forwards_release(struct forwards *f);
 
 /* Remember a request; its id, or 0 when `max` or `bytes_max` are waiting
- * already. One of any size is taken when none waits. */
+ * already. One of any size is taken when none waits, and so is a COMMIT when
+ * no other does. */
 uint64_t forwards_add(struct forwards *f, const struct forwarded *w);
 /* Take it out; false when the id is not (or no longer) known. */
 bool forwards_take(struct forwards *f, uint64_t id, struct forwarded *out);

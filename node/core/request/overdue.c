@@ -28,13 +28,11 @@ bool overdue_note_time(struct shard *s, struct replica *r, uint64_t index)
 }
 
 /* Returns true if `x` may find a key that has expired since the last applied
- * entry, and must then wait for a newer entry. A full log accepts none, so
- * reads then use the last entry's time. */
-static bool may_be_overdue(const struct shard *s, const struct replica *r,
-                           const struct read *x)
+ * entry, and must then wait for a newer entry. */
+static bool may_be_overdue(const struct replica *r, const struct read *x)
 {
     return x->due_ms > r->applied_clock_ms &&
-           x->due_ms >= r->machine.expiry.next_due && !s->log_full;
+           x->due_ms >= r->machine.expiry.next_due;
 }
 
 /* ---- the order of a connection's reads ---- */
@@ -99,12 +97,14 @@ bool overdue_before_read(struct shard *s, struct replica *r, struct read *x)
     bool may_sweep =
         x->absence && r->machine.expiry.next_due <= r->applied_clock_ms;
 
-    if (!may_be_overdue(s, r, x))
+    if (!may_be_overdue(r, x))
         x->due_ms = 0;
     if ((x->due_ms || may_sweep || !LIST_EMPTY(lane)) && !x->in_lane &&
         !x->stale && x->op != OP_SCAN)
         join_lane(lane, x);
-    x->rereads = r->reads.overdue.n && is_behind_reread(x);
+    /* It is marked already if it has waited for a lock since before an earlier
+     * read was parked. That one may now be behind it in the same list. */
+    x->rereads |= r->reads.overdue.n && is_behind_reread(x);
     if (x->rereads)
         park(s, r, x);
     return x->rereads;
@@ -140,6 +140,8 @@ bool overdue_after_read(struct shard *s, struct read *x, bool found,
         replies_on_read_ended(&a, x, STATUS_NOT_LEADER);
     else if (x->overtaken)
         replies_on_read_ended(&a, x, STATUS_BUSY);
+    else if (found && s->log_full)
+        replies_on_read_ended(&a, x, STATUS_DISK_FULL);
     else
         park(s, r, x);
     return true;
@@ -159,10 +161,11 @@ static bool reread_ready(struct shard *s, struct replica *r, struct effects *fx)
         bool waits;
         /* Do not wait for a future time if the clock has been set back. */
         x->due_ms = MIN_OF(x->due_ms, now_ms);
-        waits = may_be_overdue(s, r, x) ||
-                (x->swept && x->after > r->done_seq && !s->log_full);
+        waits = !s->log_full &&
+                (may_be_overdue(r, x) || (x->swept && x->after > r->done_seq));
+        x->rereads = waits || is_behind_reread(x);
         wants_entry |= waits;
-        if (waits || is_behind_reread(x))
+        if (x->rereads)
             read_list_add(&r->reads.overdue, x);
         else
             readpath_read(s, r, x, fx);

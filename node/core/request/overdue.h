@@ -5,7 +5,8 @@
  * applied clock, but not after `due_ms`, the time that the leader would have
  * stamped when the read's round began. Such a read drops its result, waits
  * until an entry of that time is applied, and reads again. Its `due_ms` does
- * not advance, so it waits once, however many keys expire meanwhile.
+ * not advance, so it waits once, however many keys expire meanwhile. If the log
+ * is too full for that entry, the read fails with DISK_FULL.
  *
  * A connection's reads of a key must not go backwards. So its later reads that
  * may share a key are read again too, in order. If one of them was answered

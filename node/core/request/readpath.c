@@ -8,7 +8,6 @@
 #include "node/core/history/archive_requests.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/users.h"
-#include "node/core/move/mover.h"
 #include "node/core/peer/detector.h"
 #include "node/core/peer/lease.h"
 #include "node/core/replica/prefetch.h"
@@ -17,17 +16,19 @@
 #include "node/core/request/page_position.h"
 #include "node/core/request/read_queue.h"
 #include "node/core/request/replies.h"
-#include "node/core/request/requests.h"
 #include "node/core/request/snapshot_reads.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/lane_locks.h"
 #include "node/core/txn/participant.h"
 #include "node/core/vitals.h"
 #include "node/core/watch/watches.h"
 #include "node/machine/calls/read_call.h"
 #include "node/machine/flat_record.h"
+#include "proto/base/invariant.h"
 #include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 #include "proto/call/lookups.h"
+#include "proto/call/pieces.h"
 #include "raft/group_lag.h"
 
 static void scan_store(struct read *x, struct effects *fx)
@@ -76,26 +77,6 @@ static void answer(struct shard *s, const struct read *x, struct reply *reply,
     replies_send(s, x->from, x->op, reply, fx);
 }
 
-/* Its slot has gone since it came: where that is, or will be, it is read.
- * False: nobody here knows. */
-static bool follow(struct shard *s, const struct replica *r, struct read *x,
-                   struct effects *fx)
-{
-    static const struct session none;
-    const struct operation o = read_operation(x);
-    const struct routed q = {.from = x->from, .keyspace = x->keyspace,
-                             .operation = &o, .session = &none,
-                             .deadline = x->deadline, .slot = x->slot,
-                             .group = x->group};
-
-    if (r->role != GROUP_LEADER ||
-        !(mover_new_owner(r, x->slot) || mover_freezes(r, x->slot, false)))
-        return false;
-    requests_again(s, &q, fx);
-    read_free(&s->read_pool, x);
-    return true;
-}
-
 /* Deadlines up to this one have passed. A stale read may reach a replica that
  * hears nothing: time goes on there, too. Any other read goes by the log, even
  * by one too full for a sweep: a later entry could bring the key back. */
@@ -123,6 +104,10 @@ static void read_store(struct read *x, struct effects *fx)
 void readpath_ask_store(const struct replica *r, struct read *x,
                         struct effects *fx)
 {
+    /* A second attempt queues behind its connection's later reads, and could
+     * see a newer value. Only a lane repeats those too (overdue.h). */
+    INVARIANT(!x->term || x->in_lane);
+    x->term = r->term;
     x->given = r->given;
     x->era = r->era;
     read_store(x, fx);
@@ -135,7 +120,6 @@ static void read_view(struct shard *s, struct replica *r, struct read *x,
     enum status st = snapshot_reads_use(s, x, &slots);
 
     x->era = r->era;
-    x->partial = r->machine.locks.partial;
     if (st != STATUS_OK)
         refuse(s, x, st, fx);
     else if (x->op != OP_SCAN)
@@ -183,12 +167,12 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
             scan_store(x, fx);
         return;
     }
-    if (!slots_own(r->slots, x->slot) && !PLANTED(READ_NOT_OWNED)) {
-        if (x->stale || !follow(s, r, x, fx))
-            refuse(s, x, STATUS_MOVED, fx);
-        return;
-    }
-    readpath_ask_store(r, x, fx);
+    /* If it followed its slot, it would arrive after its connection's later
+     * reads, which have waited for the move (wait_slot.h). */
+    if (!slots_own(r->slots, x->slot) && !PLANTED(READ_NOT_OWNED))
+        refuse(s, x, STATUS_MOVED, fx);
+    else
+        readpath_ask_store(r, x, fx);
 }
 
 /* Than when `x` was to be read: it may lack what that was confirmed for, or the
@@ -215,8 +199,8 @@ bool readpath_has_lost_link(struct shard *s, struct origin from)
     return !p || !p->up[CHANNEL_BULK] || from.conn != peers_origin(p);
 }
 
-/* The result of a GET or a LOOK is checked when it is read. A scan has no such
- * check, so it repeats those of readpath_read(). */
+/* A GET or a LOOK is checked when it is read. A scan has no such check, so it
+ * repeats those of readpath_read(). */
 bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
 {
     struct replica *r = shard_find(s, x->group);
@@ -234,17 +218,43 @@ bool readpath_resume(struct shard *s, struct read *x, struct effects *fx)
         readpath_read(s, r, x, fx);
         return true;
     }
-    /* Waiting for the lock here would let later reads of the key pass it. */
-    if (x->op == OP_GET && !participant_allows_get(s, r, x)) {
-        refuse(s, x, STATUS_BUSY, fx);
-        return false;
-    }
-    x->clock_ms = r->applied_clock_ms;
-    x->gone_ms = expired_up_to(s, r, x);
-    if (x->op == OP_GET && !x->stale && !x->view)
-        x->clock_ms = x->gone_ms = participant_slot_clock(r, x);
     read_store(x, fx);
     return true;
+}
+
+/* Returns OK unless later reads of the connection may have taken another route
+ * while `x` was waiting for the store. It could then see a newer value than
+ * they did, so its sender has to repeat them all. */
+static enum status check_route(const struct replica *r, const struct read *x)
+{
+    if (x->stale || x->view)
+        return STATUS_OK;
+    if (r->role != GROUP_LEADER || r->term != x->term)
+        return STATUS_NOT_LEADER;
+    return r->given == x->given ? STATUS_OK : STATUS_MOVED;
+}
+
+/* A GET that cannot run now is refused. If it waited here instead, later reads
+ * of its key would pass it. */
+enum status shard_get(struct shard *s, uint64_t token)
+{
+    struct read *x = (struct read *)(uintptr_t)token;
+    const struct replica *r = shard_find(s, x->group);
+    enum status st;
+
+    if (x->op != OP_GET || x->view)
+        return STATUS_OK;
+    if (!r || has_other_store(r, x))
+        return STATUS_UNAVAILABLE;
+    if ((st = check_route(r, x)) != STATUS_OK)
+        return st;
+    if (!participant_allows_get(s, r, x))
+        return STATUS_BUSY;
+    x->clock_ms = r->applied_clock_ms;
+    x->gone_ms = expired_up_to(s, r, x);
+    if (!x->stale)
+        x->clock_ms = x->gone_ms = lane_locks_clock(r, x->keyspace, x->slot);
+    return STATUS_OK;
 }
 
 /* A door may have held it back: clock and slots are those of the state that is
@@ -254,6 +264,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
     struct read *x = (struct read *)(uintptr_t)token;
     struct replica *r = shard_find(s, x->group);
     const struct move *move;
+    enum status st;
 
     if (!r || has_other_store(r, x) || r->mode != REPLICA_SERVING ||
         evades_hold(r, x))
@@ -272,6 +283,9 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .due_ms = x->due_ms,
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
+    if (x->op == OP_LOOK && !pieces_is_continuation(&out->operation) &&
+        (st = check_route(r, x)) != STATUS_OK)
+        return st;
     if (x->op == OP_LOOK &&
         (x->meta || read_call_reports_ttl(call_kind_of(&out->operation))))
         out->now_ms = shard_clock(s);
@@ -695,6 +709,14 @@ static void give_value(const struct read *x, const struct event *e,
         reply->value = v->type ? layout_type_byte(v->type) : v->bytes;
 }
 
+/* Returns true if a GET has failed without a fault of its store: shard_get()
+ * has refused it, its view is gone, or there is no memory for the value. */
+static bool is_refusal(enum status st)
+{
+    return st == STATUS_BUSY || st == STATUS_COMPACTED || st == STATUS_MOVED ||
+           st == STATUS_NOT_LEADER || st == STATUS_UNAVAILABLE;
+}
+
 void readpath_on_read(struct shard *s, const struct event *e,
                       struct effects *fx)
 {
@@ -714,16 +736,12 @@ void readpath_on_read(struct shard *s, const struct event *e,
         on_looked(s, x, e, fx);
         return;
     }
-    /* A door may have held it back until its client had room. */
-    if (reply.status != STATUS_CANCELLED && r &&
-        (has_other_store(r, x) || evades_hold(r, x))) {
+    if (reply.status != STATUS_CANCELLED && r && has_other_store(r, x)) {
         refuse(s, x, STATUS_UNAVAILABLE, fx);
         return;
     }
-    /* It may have found half of a large transaction, or an open slot. */
-    if (reply.status != STATUS_CANCELLED && r &&
-        x->partial != r->machine.locks.partial &&
-        (!x->stale || r->machine.open_slot.index)) {
+    if (PLANTED(GET_REPEATED) && reply.status == STATUS_OK && r &&
+        x->partial != r->machine.locks.partial && !x->stale) {
         readpath_read(s, r, x, fx);
         return;
     }
@@ -761,10 +779,8 @@ void readpath_on_read(struct shard *s, const struct event *e,
         reply.status == STATUS_WRONG_TYPE ||
         reply.status == STATUS_VALUE_TOO_LARGE)
         answer(s, x, &reply, fx);
-    else if (reply.status == STATUS_BUSY) /* no memory for the value */
-        replies_refuse(s, x->from, OP_GET, x->group, STATUS_BUSY, fx);
-    else if (reply.status == STATUS_COMPACTED)
-        replies_refuse(s, x->from, OP_GET, x->group, STATUS_COMPACTED, fx);
+    else if (is_refusal(reply.status))
+        replies_refuse(s, x->from, OP_GET, x->group, reply.status, fx);
     else
         store_failed(s, x, reply.status, fx);
     read_free(&s->read_pool, x);

@@ -6,6 +6,7 @@
 #include "node/core/order/wait_slot.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "proto/base/planted.h"
 #include "proto/map/map_move.h"
 
 enum { FORMER_ANY = UINT32_MAX };
@@ -186,6 +187,13 @@ bool slot_hints_overtakes(struct shard *s, const struct routed *q)
         out = s->map->groups[i].id != q->group &&
               has_write_in_flight(s, q->from.conn, s->map->groups[i].id);
     return out;
+}
+
+bool slot_hints_is_overtaken(const struct shard *s, const struct forwarded *w)
+{
+    return w->in_order && w->group && w->changes != s->owners.changes &&
+           slot_hints_group(s, w->slot) != w->group &&
+           !PLANTED(READ_FOLLOWS_LATE);
 }
 
 void slot_hints_heard(struct shard *s, const struct forwarded *w,

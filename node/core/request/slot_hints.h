@@ -6,7 +6,8 @@
  *
  * After a slot has moved, a request to the new group must not overtake one that
  * the same connection sent to a former group before the move. While such a
- * request is outstanding, later ones wait (wait_slot.h). */
+ * write is outstanding, later requests wait (wait_slot.h). Such a read is
+ * refused when it returns, so that its sender repeats it in order. */
 #ifndef NODE_CORE_REQUEST_SLOT_HINTS_H
 #define NODE_CORE_REQUEST_SLOT_HINTS_H
 
@@ -44,6 +45,10 @@ void slot_hints_map(struct shard *s, const struct cluster_map *before);
 /* Returns true if the connection has a write in flight at a former owner of the
  * slot. That write may still be executed there, or be retried. */
 bool slot_hints_overtakes(struct shard *s, const struct routed *q);
+
+/* Returns true if later reads may have gone straight to the slot's new owner,
+ * and arrived before the read `w`, which its former group has passed on. */
+bool slot_hints_is_overtaken(const struct shard *s, const struct forwarded *w);
 
 /* Handles the owner hint `group` (0 if none) in the reply to `w`. */
 void slot_hints_heard(struct shard *s, const struct forwarded *w,

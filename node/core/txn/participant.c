@@ -12,7 +12,7 @@
 #include "node/core/request/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/open_reads.h"
-#include "node/core/txn/hashed_keys.h"
+#include "node/core/txn/lane_locks.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
 #include "proto/base/invariant.h"
@@ -35,49 +35,11 @@ enum {
     FLOODED_MS = 4000, /* staged pages excuse a stalled store this long */
 };
 
-struct granted {
-    uint64_t changed, clock_ms;
-    struct slot_set slots;
-};
-
-/* What a leader knows about a lane's locks beyond the state machine. */
-struct pending_lock {
-    uint32_t keyspace;
-    enum txn_lane lane;
-    uint64_t seq; /* the write batch with the last proposed locks */
-    struct slot_set slots;
-    /* The keys that the round with this `began` (0: none) has named, if it is
-     * slow, and the waiters of its slots; see passes_slow(). */
-    uint64_t began;
-    struct hashed_keys named;
-    struct buf grants; /* of a quick round: a `struct granted` per PREPARE */
-};
-
-static void forget_round(struct pending_lock *x)
-{
-    hashed_keys_release(&x->named);
-    buf_release(&x->grants);
-    x->began = 0;
-}
-
 void participant_release(struct participant *p)
 {
-    for (unsigned i = 0; i < p->n_pending; i++)
-        forget_round(&p->pending[i]);
-    free(p->pending);
+    lane_locks_release(p);
+    hashed_keys_release(&p->waiters);
     *p = (struct participant){0};
-}
-
-static const struct slot_set *pending_of(const struct replica *r,
-                                         uint32_t keyspace, enum txn_lane lane)
-{
-    const struct participant *p = &r->participant;
-
-    for (unsigned i = 0; i < p->n_pending; i++)
-        if (p->pending[i].keyspace == keyspace && p->pending[i].lane == lane &&
-            p->pending[i].seq > r->done_seq)
-            return &p->pending[i].slots;
-    return NULL;
 }
 
 static const struct slot_set *held_of(const struct replica *r,
@@ -110,154 +72,40 @@ static bool is_committing(const struct replica *r, uint32_t keyspace,
     return k && (k->release_seq > r->done_seq || is_releasing(r, k));
 }
 
-/* Finds or adds the lane's entry. Adding one invalidates earlier pointers. */
-static struct pending_lock *entry_of(struct replica *r, uint32_t keyspace,
-                                     enum txn_lane lane)
-{
-    struct participant *p = &r->participant;
-    struct pending_lock *x = NULL;
-
-    for (unsigned i = 0; i < p->n_pending; i++)
-        if (p->pending[i].seq <= r->done_seq && !p->pending[i].began &&
-            !p->pending[i].grants.size)
-            x = &p->pending[i];
-        else if (p->pending[i].keyspace == keyspace &&
-                 p->pending[i].lane == lane)
-            return &p->pending[i];
-    if (!x) {
-        p->pending = xrealloc(p->pending, (p->n_pending + 1) * sizeof *x);
-        x = &p->pending[p->n_pending++];
-    }
-    *x = (struct pending_lock){.keyspace = keyspace, .lane = lane};
-    return x;
-}
-
 /* ---- the keys that a slow round may write ---- */
 
-/* Returns true if `k` is a slow round's, and began under this leader. Only a
- * later leader can then have served other LOCKs of that round. */
-static bool knows_keys(const struct replica *r, const struct lock *k)
-{
-    return k && k->lane == TXN_LANE_SLOW && r->role == GROUP_LEADER &&
-           k->began > r->lead_floor;
-}
-
-static struct pending_lock *round_of(struct replica *r, const struct lock *k)
-{
-    struct pending_lock *x = entry_of(r, k->keyspace, k->lane);
-
-    if (x->began != k->began) {
-        forget_round(x);
-        x->named.seed = k->round.random;
-        x->began = k->began;
-    }
-    return x;
-}
-
-/* Call before reading a LOCK's records. A round writes only the keys that it
- * has named or listed, and a flush begins with a listing. */
-static void name_keys(struct hashed_keys *named, struct slice items)
-{
-    struct reader in = reader_of(items);
-    struct lock_item item;
-    struct slice key;
-
-    while (lock_item_read(&in, &item))
-        if (lock_item_key(&item, &key))
-            hashed_keys_add(named, key);
-        else
-            named->all |= lock_name_is_list(item.name);
-}
-
-static void forget_keys(struct replica *r)
-{
-    for (unsigned i = 0; i < r->participant.n_pending; i++) {
-        struct pending_lock *x = &r->participant.pending[i];
-        const struct lock *k =
-            locks_held(&r->machine.locks, x->keyspace, x->lane);
-        if (!k || k->began != x->began)
-            forget_round(x);
-    }
-}
-
-/* A read, and the slow round's locks that it may pass. */
+/* The slow round's locks that a read may pass. */
 struct passing {
-    const struct read *x;
-    const struct slot_set *slots;
+    const struct lock *lock;
     const struct hashed_keys *named;
-    bool in_order; /* it must stay behind its connection's waiting reads */
 };
-
-/* Returns the filter's key for a connection whose read waits for a slot. */
-static struct slice waiter_of(const struct read *x, uint16_t slot,
-                              uint64_t room[2])
-{
-    room[0] = x->from.conn;
-    room[1] = (uint64_t)origin_sender(x->from) << 16 | slot;
-    return slice_of(room, 2 * sizeof *room);
-}
 
 static bool key_passes(void *arg, struct slice key)
 {
     const struct passing *p = arg;
-    const uint16_t slot = slot_in(p->x->keyspace, key);
-    uint64_t room[2];
 
-    return !slot_set_has(p->slots, slot) || PLANTED(NAMED_KEY_PASSES) ||
-           !(hashed_keys_has(p->named, key) ||
-             (p->in_order &&
-              hashed_keys_has(p->named, waiter_of(p->x, slot, room))));
+    return !slot_set_has(&p->lock->slots, slot_in(p->lock->keyspace, key)) ||
+           !hashed_keys_has(p->named, key) || PLANTED(NAMED_KEY_PASSES);
 }
 
 /* Returns true if the slow round holds locks that the GET or LOOK `x` may
  * ignore, because it has named none of its keys. A read that has tried to sweep
  * its key (overdue.h) may not, as sweeps skip locked slots. */
 static bool passes_slow(const struct shard *s, const struct replica *r,
-                        const struct read *x, bool in_order)
+                        const struct read *x)
 {
-    static const struct hashed_keys none;
-    const struct participant *all = &r->participant;
     const struct lock *k =
         locks_held(&r->machine.locks, x->keyspace, TXN_LANE_SLOW);
-    struct passing p = {x, k ? &k->slots : NULL, &none, in_order};
+    struct passing p = {k, k ? lane_locks_filter(r, k) : NULL};
     struct operation o;
 
-    if (!knows_keys(r, k) || x->swept || s->map->level < LEVEL_OF_KEY_LOCKS)
+    if (!p.named || x->swept || s->map->level < LEVEL_OF_KEY_LOCKS)
         return false;
-    for (unsigned i = 0; i < all->n_pending; i++)
-        if (all->pending[i].keyspace == k->keyspace &&
-            all->pending[i].lane == k->lane && /* lanes can begin together */
-            all->pending[i].began == k->began)
-            p.named = &all->pending[i].named;
     o = read_operation(x);
     return !operation_reads_any(&o) && operation_keys(&o, key_passes, &p);
 }
 
-/* Makes the connection's later reads of the slot wait like `x`. */
-static void note_waiter(struct replica *r, struct read *x)
-{
-    const struct lock *k =
-        locks_held(&r->machine.locks, x->keyspace, TXN_LANE_SLOW);
-    uint64_t room[2];
-
-    if (x->op == OP_SCAN || !knows_keys(r, k))
-        return;
-    hashed_keys_add(&round_of(r, k)->named, waiter_of(x, x->slot, room));
-    x->swept = false; /* it sweeps again after the release */
-}
-
 /* ---- LOCK ---- */
-
-static void note_pending(struct replica *r, uint32_t keyspace,
-                         enum txn_lane lane, const struct slot_set *slots)
-{
-    struct pending_lock *x = entry_of(r, keyspace, lane);
-
-    if (x->seq <= r->done_seq)
-        x->slots = (struct slot_set){0};
-    x->seq = r->proposals.open.seq;
-    slot_set_unite(&x->slots, slots->bits);
-}
 
 /* Sets `out` to the slots to lock beyond `held`. Returns false if none. */
 static bool slots_of(const struct shard *s, const struct replica *r,
@@ -308,7 +156,7 @@ static enum status prepare(struct shard *s, struct replica *r,
     buf_release(&value);
     if (!proposed)
         return STATUS_BUSY;
-    note_pending(r, keyspace, lane, &slots);
+    lane_locks_propose(r, keyspace, lane, &slots);
     *after = r->proposals.open.seq;
     return STATUS_OK;
 }
@@ -366,16 +214,6 @@ static enum txn_lane lane_of(const struct read *x)
     return round_lane(round_id_read(&in));
 }
 
-static void note_grant(struct replica *r, const struct lock *k)
-{
-    struct buf *all = &round_of(r, k)->grants;
-    const struct granted g = {k->changed, r->applied_clock_ms, k->slots};
-
-    if (!all->size ||
-        ((struct granted *)(all->data + all->size))[-1].changed != g.changed)
-        buf_append(all, &g, sizeof g);
-}
-
 /* Starts reading the records for lock requests whose locks are now stored. A
  * request that takes no locks (LOCK_PEEK) waits only until the previous
  * transaction round's writes are stored; before that it would find the wrong
@@ -402,10 +240,8 @@ static void read_locked(struct shard *s, struct replica *r, struct effects *fx)
         request = request_of(x);
         st = locks_admit(&r->machine.locks, x->keyspace, request.round);
         if (st == STATUS_OK && (k || request.mode == LOCK_PEEK)) {
-            if (request.mode != LOCK_PEEK && knows_keys(r, k))
-                name_keys(&round_of(r, k)->named, request.items);
-            if (request.mode != LOCK_PEEK && lane == TXN_LANE_QUICK)
-                note_grant(r, k);
+            if (request.mode != LOCK_PEEK)
+                lane_locks_grant(r, k, request.items);
             judge_absences(s, r, x, request.items);
             readpath_ask_store(r, x, fx);
             continue;
@@ -445,7 +281,7 @@ static bool waits_for_quick(const struct shard *s, const struct replica *r,
     if (round_lane(request->round) == TXN_LANE_QUICK)
         return false;
     held = held_of(r, keyspace, TXN_LANE_QUICK);
-    pending = pending_of(r, keyspace, TXN_LANE_QUICK);
+    pending = lane_locks_proposed(r, keyspace, TXN_LANE_QUICK);
     if (participant_is_releasing(r, keyspace) ||
         (held && !held_of(r, keyspace, TXN_LANE_SLOW) &&
          is_contended(s, r, keyspace)))
@@ -585,7 +421,7 @@ enum status participant_check_read(const struct shard *s, struct replica *r,
     if (x->stale || pieces_is_continuation(&out->operation) ||
         PLANTED(LOCKED_READ))
         return STATUS_OK;
-    if (slow && passes_slow(s, r, x, false))
+    if (slow && passes_slow(s, r, x))
         slow = NULL;
     out->locked = quick ? quick : slow;
     if (quick && slow &&
@@ -593,7 +429,13 @@ enum status participant_check_read(const struct shard *s, struct replica *r,
         out->locked = &r->participant.locked;
     /* Until a release is stored, the store may hold part of a transaction, or a
      * key that seems expired although the transaction has kept it. */
-    return participant_is_releasing(r, x->keyspace) ? STATUS_BUSY : STATUS_OK;
+    if (participant_is_releasing(r, x->keyspace) &&
+        !PLANTED(CALL_BEFORE_STORED))
+        return STATUS_BUSY;
+    /* So a call never has a later clock than a round that has read its slot. */
+    INVARIANT(lane_locks_clock(r, x->keyspace, x->slot) >= out->clock_ms ||
+              (out->locked && slot_set_has(out->locked, x->slot)));
+    return STATUS_OK;
 }
 
 void participant_grant(const struct shard *s, const struct read *x,
@@ -652,10 +494,8 @@ bool participant_commit(struct shard *s, struct replica *r,
 
 bool participant_is_locked(const struct replica *r)
 {
-    for (unsigned i = 0; i < r->participant.n_pending; i++)
-        if (r->participant.pending[i].seq > r->done_seq)
-            return true;
-    return locks_overlap(&r->machine.locks, NULL);
+    return lane_locks_any_proposed(r) ||
+           locks_overlap(&r->machine.locks, NULL);
 }
 
 struct locked_slots {
@@ -671,7 +511,7 @@ static struct locked_slots locked_of(const struct replica *r, uint32_t keyspace)
     for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
         if ((m.sets[m.n] = held_of(r, keyspace, lane)))
             m.n++;
-        if ((m.sets[m.n] = pending_of(r, keyspace, lane)))
+        if ((m.sets[m.n] = lane_locks_proposed(r, keyspace, lane)))
             m.n++;
     }
     return m;
@@ -743,28 +583,6 @@ static bool stops_backup(const struct replica *r, const struct read *x)
     return false;
 }
 
-/* Returns true if a multi-key read from the same connection is waiting. `x`
- * must wait too, or the earlier read could see a newer value than `x` did. */
-static bool follows_wide(const struct replica *r, const struct read *x)
-{
-    const struct read *y = r->participant.wide ? r->reads.locked.head : NULL;
-
-    while (y && !(y->wide && y->from.conn == x->from.conn &&
-                  origin_sender(y->from) == origin_sender(x->from)))
-        y = y->next;
-    return y;
-}
-
-static bool is_wide(const struct read *x)
-{
-    struct operation o;
-
-    if (x->op != OP_LOOK)
-        return false;
-    o = read_operation(x);
-    return call_kind_of(&o)->last != 1 || operation_reads_any(&o);
-}
-
 static bool meets_lane(const struct replica *r, uint32_t keyspace,
                        const struct operation *o, enum txn_lane lane)
 {
@@ -774,75 +592,125 @@ static bool meets_lane(const struct replica *r, uint32_t keyspace,
 }
 
 static bool stops_read(const struct shard *s, const struct replica *r,
-                       struct read *x)
+                       const struct read *x)
 {
     const struct operation o = read_operation(x);
 
     if (pieces_is_continuation(&o)) /* continues reading an earlier view */
         return false;
-    x->wide = is_wide(x);
     if (participant_is_releasing(r, x->keyspace) ||
-        meets_lane(r, x->keyspace, &o, TXN_LANE_QUICK) || follows_wide(r, x))
+        meets_lane(r, x->keyspace, &o, TXN_LANE_QUICK))
         return true;
     if (!meets_lane(r, x->keyspace, &o, TXN_LANE_SLOW))
         return false;
-    COUNT_PATH(read_passes_lock, passes_slow(s, r, x, true));
-    return !passes_slow(s, r, x, true);
+    COUNT_PATH(read_passes_lock, passes_slow(s, r, x));
+    return !passes_slow(s, r, x);
+}
+
+/* A GET or LOOK, and the filter of the reads that wait. */
+struct waiting {
+    const struct read *x;
+    struct hashed_keys *waiters;
+    uint64_t room[2];
+};
+
+/* Returns the filter's key for the reads of a slot by the connection of `w`.
+ * SLOT_COUNT stands for all slots. */
+static struct slice waiter_of(struct waiting *w, unsigned slot)
+{
+    w->room[0] = w->x->from.conn;
+    w->room[1] = (uint64_t)origin_sender(w->x->from) << 16 | slot;
+    return slice_of(w->room, sizeof w->room);
+}
+
+static bool add_waiter(void *arg, struct slice key)
+{
+    struct waiting *w = arg;
+
+    hashed_keys_add(w->waiters, waiter_of(w, slot_in(w->x->keyspace, key)));
+    return true;
+}
+
+static bool has_no_waiter(void *arg, struct slice key)
+{
+    struct waiting *w = arg;
+
+    return !hashed_keys_has(w->waiters,
+                            waiter_of(w, slot_in(w->x->keyspace, key)));
+}
+
+static void note_waiter(struct replica *r, struct read *x)
+{
+    struct waiting w = {x, &r->participant.waiters};
+    const struct operation o = read_operation(x);
+
+    if (operation_reads_any(&o))
+        hashed_keys_add(w.waiters, waiter_of(&w, SLOT_COUNT));
+    else
+        operation_keys(&o, add_waiter, &w);
+    x->swept = false; /* it sweeps again after the release */
+}
+
+/* Returns true if a read of the same connection and slot is waiting, for
+ * whatever reason. `x` must wait too, or that one could see a newer value. */
+static bool follows_waiter(struct replica *r, const struct read *x)
+{
+    struct waiting w = {x, &r->participant.waiters};
+    struct operation o;
+
+    if (!r->reads.locked.n || x->op == OP_SCAN)
+        return false;
+    o = read_operation(x);
+    return !pieces_is_continuation(&o) &&
+           (hashed_keys_has(w.waiters, waiter_of(&w, SLOT_COUNT)) ||
+            !operation_keys(&o, has_no_waiter, &w));
+}
+
+static bool must_wait(const struct shard *s, struct replica *r,
+                      const struct read *x)
+{
+    const struct locks *l = &r->machine.locks;
+
+    if (open_slot_any(open_reads_slot(r, x)) &&
+        (open_reads_stops(r, x) || follows_waiter(r, x)))
+        return true;
+    if (!l->n || x->stale || PLANTED(LOCKED_READ))
+        return false;
+    if (x->op == OP_SCAN)
+        return x->backup ? stops_backup(r, x) : stops_scan(r, x->keyspace, x);
+    return SORTED_FIND(l->v, l->n, keyspace, x->keyspace) &&
+           (follows_waiter(r, x) || stops_read(s, r, x));
 }
 
 bool participant_defers_read(const struct shard *s, struct replica *r,
                              struct read *x)
 {
-    const struct locks *l = &r->machine.locks;
-    const bool had_rounds = SORTED_FIND(l->v, l->n, keyspace, x->keyspace);
-
     x->partial = r->machine.locks.partial;
-    if (open_slot_any(open_reads_slot(r, x)) &&
-        (open_reads_stops(r, x) || follows_wide(r, x)))
-        x->wide = is_wide(x);
-    else if (!r->machine.locks.n || x->stale || PLANTED(LOCKED_READ) ||
-             !(x->backup          ? stops_backup(r, x)
-               : x->op == OP_SCAN ? stops_scan(r, x->keyspace, x)
-                                  : had_rounds && stops_read(s, r, x)))
+    if (!must_wait(s, r, x))
         return false;
-    note_waiter(r, x);
-    r->participant.wide += x->wide;
+    if (!r->reads.locked.n) /* the earlier ones have failed */
+        hashed_keys_release(&r->participant.waiters);
+    if (x->op != OP_SCAN)
+        note_waiter(r, x);
     read_list_add(&r->reads.locked, x);
     return true;
 }
 
 bool participant_allows_get(const struct shard *s, const struct replica *r,
-                            struct read *x)
+                            const struct read *x)
 {
     const struct locks *l = &r->machine.locks;
-    const struct slot_set *slow = held_of(r, x->keyspace, TXN_LANE_SLOW);
-    const bool new_leader = r->role != GROUP_LEADER || x->index < r->lead_floor;
+    const struct slot_set *slow;
 
-    if (x->partial != r->machine.locks.partial &&
-        (r->machine.open_slot.index || (!x->stale && stops_read(s, r, x))))
+    if (x->partial != l->partial && !PLANTED(GET_REPEATED) &&
+        (open_reads_stops(r, x) || (!x->stale && stops_read(s, r, x))))
         return false;
-    /* The clock may be later than a grant whose time is not known here. */
-    if (!x->stale && !x->view && x->clock_ms != r->applied_clock_ms &&
-        ((slow && slot_set_has(slow, x->slot) &&
-          !passes_slow(s, r, x, false)) ||
-         is_releasing(r, locks_find(l, x->keyspace, TXN_LANE_SLOW)) ||
-         (new_leader && (held_of(r, x->keyspace, TXN_LANE_QUICK) ||
-                         participant_is_releasing(r, x->keyspace)))))
-        return false;
-    x->partial = r->machine.locks.partial;
-    return true;
-}
-
-uint64_t participant_slot_clock(const struct replica *r, const struct read *x)
-{
-    for (unsigned i = 0; i < r->participant.n_pending; i++) {
-        const struct pending_lock *p = &r->participant.pending[i];
-        const struct granted *g = (const void *)p->grants.data;
-        for (size_t n = p->grants.size / sizeof *g; n; n--, g++)
-            if (p->keyspace == x->keyspace && slot_set_has(&g->slots, x->slot))
-                return g->clock_ms;
-    }
-    return r->applied_clock_ms;
+    if (x->stale || x->clock_ms == r->applied_clock_ms)
+        return true;
+    /* The clock may be later than a slow grant, whose time is not kept. */
+    slow = stored_of(r, x->keyspace, TXN_LANE_SLOW);
+    return !is_releasing(r, locks_find(l, x->keyspace, TXN_LANE_SLOW)) &&
+           (!slow || !slot_set_has(slow, x->slot) || passes_slow(s, r, x));
 }
 
 /* ---- resolving stale locks ---- */
@@ -874,16 +742,16 @@ static void watch_locks(struct shard *s, struct replica *r)
 
 void participant_applied(struct shard *s, struct replica *r, struct effects *fx)
 {
+    const bool has_new_filter = lane_locks_follow(r);
     struct read_list waiting;
     struct read *x;
 
     watch_locks(s, r);
     read_locked(s, r, fx);
-    if (r->participant.releases == r->machine.locks.releases)
+    if (r->participant.releases == r->machine.locks.releases && !has_new_filter)
         return;
     r->participant.releases = r->machine.locks.releases;
-    r->participant.wide = 0;
-    forget_keys(r);
+    hashed_keys_release(&r->participant.waiters);
     read_list_init(&waiting);
     read_list_move(&waiting, &r->reads.locked);
     while ((x = read_list_pop(&waiting)))
@@ -892,6 +760,7 @@ void participant_applied(struct shard *s, struct replica *r, struct effects *fx)
 
 void participant_role(struct shard *s, struct replica *r)
 {
+    lane_locks_follow(r);
     watch_locks(s, r);
 }
 
@@ -944,17 +813,10 @@ void participant_turn(struct shard *s, struct effects *fx)
 
 void participant_check(const struct shard *s)
 {
-    for (const struct replica *r = s->dirty; r; r = r->dirty_next) {
-        const struct participant *p = &r->participant;
-        unsigned wide = 0;
-        /* A lane has one set of proposed locks, so writes wait for them all. */
-        for (unsigned n = 0; n < p->n_pending; n++) {
-            const struct pending_lock *x = &p->pending[n];
-            INVARIANT(x->seq <= r->done_seq ||
-                      pending_of(r, x->keyspace, x->lane) == &x->slots);
-        }
+    for (struct replica *r = s->dirty; r; r = r->dirty_next) {
+        lane_locks_check(r);
+        /* No read waits without holding back its connection's later ones. */
         for (const struct read *x = r->reads.locked.head; x; x = x->next)
-            wide += x->wide;
-        INVARIANT(wide <= p->wide); /* reads that time out stay counted */
+            INVARIANT(x->op == OP_SCAN || follows_waiter(r, x));
     }
 }

@@ -10,7 +10,8 @@
  * wait too, on the replica. Both resume when the COMMIT is applied.
  *
  * A read passes a slow round's locks if no LOCK of that round has named its
- * keys or listed any. Only the leader under which the locks began knows that.
+ * keys or listed any. Only the leader under which the locks began knows that
+ * (lane_locks.h). No read passes a waiting one of its connection and slot.
  *
  * The next round's PREPARE may be proposed right after that COMMIT. If any
  * request is waiting for the locks, the LOCK yields instead: its PREPARE is
@@ -67,13 +68,10 @@ bool participant_blocks(const struct replica *r, const struct routed *q);
 /* Returns true, and queues `x`, if this confirmed read must wait for a lock. */
 bool participant_defers_read(const struct shard *s, struct replica *r,
                              struct read *x);
-/* Repeats that check for a GET that has waited since. Returns false if it might
- * find a part of a transaction now. */
+/* Repeats that check when a GET reaches the store. Returns false if it might
+ * find a part of a transaction now, or a key expired that one keeps. */
 bool participant_allows_get(const struct shard *s, const struct replica *r,
-                            struct read *x);
-/* Returns the group clock for such a GET. It stands still while a quick round
- * has the slot, because the round may extend a key that expires meanwhile. */
-uint64_t participant_slot_clock(const struct replica *r, const struct read *x);
+                            const struct read *x);
 
 /* ---- for the shard ---- */
 

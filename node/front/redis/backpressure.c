@@ -257,7 +257,10 @@ void redis_turn(struct loop *l)
         next = TAILQ_NEXT(c, in_holding);
         while ((x = ready(c))) {
             struct effect e = x->effect;
+            struct redis_cmd *cmd = redis_cmd_of(c->door, e.read.from.id);
             remove_held(c, x);
+            if (cmd && !c->block) /* it may be refused now, and needs its time */
+                redis_cmd_begins(cmd);
             loop_read(l, &e);
             if (read_queue_may_release(l->shard))
                 continue;

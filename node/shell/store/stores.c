@@ -334,6 +334,11 @@ void stores_read(struct loop *l, const struct effect *e)
         return;
     }
     done.read.token = e->read.token;
+    done.read.status = shard_get(l->shard, e->read.token);
+    if (done.read.status != STATUS_OK) {
+        loop_step_replies(l, &done);
+        return;
+    }
     if (e->read.view)
         done.read.status = scans_pinned(l, e->read.view) ? STATUS_INCOMPLETE
                                                          : STATUS_COMPACTED;

@@ -414,9 +414,12 @@ static void read_key(struct cluster *c, struct sim_loop *l,
     const struct mem_row *row = t ? mem_table_get(t, e->read.key) : NULL;
     struct reading r = {.token = e->read.token,
                         .status = t ? STATUS_NOT_FOUND : STATUS_COMPACTED};
+    const enum status allowed = shard_get(l->shard, r.token);
     uint64_t delay = store_delay(c);
 
-    if (damaged(c, replica)) {
+    if (allowed != STATUS_OK) {
+        r.status = allowed;
+    } else if (damaged(c, replica)) {
         r.status = STATUS_CORRUPT;
     } else if (replica->bad_sector) {
         r.status = STATUS_IO_ERROR;

@@ -58,7 +58,10 @@ static const struct rare_trial {
 static const struct rare_trial *rare_trial_of(uint64_t seed)
 {
     static const struct rare_trial listings = {APP_listings, FEATURE_LEVEL};
+    static const struct rare_trial readers = {APP_readers, FEATURE_LEVEL};
 
+    if (seed % 1000 < 900 && seed % 10 == 2)
+        return &readers;
     if (seed % 1000 / 10 == 90)
         return &listings;
     return seed % 1000 >= 910 && !has_flushes(seed)
@@ -73,6 +76,12 @@ static void make_rare(struct cluster_options *o)
         o->groups = MAX_OF(o->groups, 2u);
     if (rare_trial_of(o->seed)->workload == APP_triples && !o->entry_bytes)
         o->entry_bytes = 2400; /* so that its padding reaches the slow lane */
+    if (rare_trial_of(o->seed)->workload == APP_readers) {
+        o->entry_bytes = 2400;
+        o->step_ns = 1; /* reads take time, so they queue */
+        o->get_steps = 50000;
+        o->look_steps = 200000;
+    }
     o->view_bytes = 0; /* a command must fit within this limit */
 }
 

@@ -10,7 +10,8 @@
 #define APP_LIST(X)                                                            \
     X(pipelines)                                                               \
     X(registers) X(conflicts) X(scans) X(queues) X(messages) X(caches)         \
-        X(sentinels) X(generated) X(flushes) X(renames) X(triples) X(listings)
+        X(sentinels) X(generated) X(flushes) X(renames) X(triples)            \
+            X(listings) X(readers)
 
 enum {
 #define X(name) APP_##name,

@@ -121,12 +121,13 @@ static enum status finish_read(struct event e)
  * that the new leader holds back. */
 FIXTURE_TEST(a_former_leader_finishes_no_read)
 {
-    struct event read = {.type = EVENT_READ, .read.status = STATUS_NOT_FOUND};
+    struct event read = {.type = EVENT_READ};
     struct event scan = {.type = EVENT_SCANNED};
     struct read_call call;
 
     read.read.token = delayed_read(OP_GET);
-    assert_int_equal(finish_read(read), STATUS_UNAVAILABLE);
+    read.read.status = shard_get(loop_of(follower, 1)->shard, read.read.token);
+    assert_int_equal(finish_read(read), STATUS_NOT_LEADER);
     scan.scanned.token = delayed_read(OP_SCAN);
     assert_int_equal(finish_read(scan), STATUS_UNAVAILABLE);
     read.read.token = delayed_read(OP_LOOK);

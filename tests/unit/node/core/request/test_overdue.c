@@ -126,6 +126,30 @@ FIXTURE_TEST(no_read_finds_a_key_after_its_deadline)
     trial_judge(&t);
 }
 
+static void fill_log(void *arg UNUSED, struct sim_loop *l)
+{
+    l->shard->log_full = true;
+}
+
+/* Would break: a session stays valid for as long as the disk is full. */
+FIXTURE_TEST(a_full_log_serves_no_expired_key)
+{
+    const struct operation expired = get_of("k"), live = get_of("other");
+    const uint64_t deadline = set("k", TTL_MS);
+    auto stepped = t.c.judge.stepped;
+
+    set("other", 60000);
+    t.c.judge.stepped = fill_log;
+    run_past(deadline + TTL_MS);
+    assert_true(trial_replica(leader, 1)->applied_clock_ms < deadline);
+    assert_int_equal(ask_op(leader, "", expired, NULL)->status,
+                     STATUS_DISK_FULL);
+    assert_int_equal(ask_op(leader, "", live, NULL)->status, STATUS_OK);
+    t.c.judge.stepped = stepped;
+    trial_run(&t, 200);
+    assert_int_equal(by_get(leader), 0);
+}
+
 FIXTURE_TEST(no_read_finds_a_field_after_its_deadline)
 {
     call(leader, "HSET h stays 1");

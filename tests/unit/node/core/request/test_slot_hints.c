@@ -148,3 +148,21 @@ TEST(writes_to_former_owners_are_not_overtaken)
     assert_false(slot_hints_overtakes(s, &q));
     end();
 }
+
+/* Would break: a read reaches the new owner by way of the former one, after a
+ * later read of its connection, and returns a newer value than that did. */
+TEST(a_read_at_a_former_owner_is_overtaken)
+{
+    struct forwarded w = {.op = OP_GET, .group = 1, .in_order = true};
+    struct shard *s;
+
+    start();
+    s = t.c.nodes[0].loops[0].shard;
+    w.slot = slot_of_one(0);
+    w.changes = s->owners.changes;
+    slot_hints_set_owner(s, slot_of_one(1), 2);
+    assert_false(slot_hints_is_overtaken(s, &w));
+    slot_hints_set_owner(s, w.slot, 2);
+    assert_true(slot_hints_is_overtaken(s, &w));
+    end();
+}

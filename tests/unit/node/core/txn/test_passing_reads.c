@@ -3,6 +3,8 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/request/read_queue.h"
+#include "node/core/request/readpath.h"
+#include "node/core/txn/lane_locks.h"
 #include "node/core/txn/participant.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/op/absence.h"
@@ -117,6 +119,28 @@ CROSSING_TEST(a_read_stays_behind_its_connection)
     assert_string_equal(text_of(after_write), "2");
 }
 
+/* Would break: the second GET passes the first, which waits only because of the
+ * MGET, once that has timed out. */
+CROSSING_TEST(a_read_stays_behind_one_that_only_follows_another)
+{
+    struct told *both, *first, *second;
+
+    lock_key(QUICK, 'a');
+    both = call(1, "mget %s %s", key('a'), neighbor());
+    first = ask(leader_of(Y), 1, on_key(OP_GET, neighbor()), 0);
+    assert_string_equal(soon(first), "waits");
+    replica_of(Y)->reads.locked.head->deadline = (instant){1};
+    leader_of(Y)->loops[0].shard->earliest = (instant){1};
+    text_of(call(2, "incr %s", neighbor()));
+    trial_run(&sim, 100);
+    assert_string_equal(soon(both), "!TIMEOUT");
+    second = ask(leader_of(Y), 1, on_key(OP_GET, neighbor()), 0);
+    assert_string_equal(soon(second), "waits");
+    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", key('a'))));
+    assert_string_equal(text_of(first), "1");
+    assert_string_equal(text_of(second), "1");
+}
+
 CROSSING_TEST(a_read_of_computed_keys_waits)
 {
     begin();
@@ -193,21 +217,46 @@ CROSSING_TEST(a_named_key_waits_if_a_quick_lock_comes_last_in_its_entry)
     assert_waits_in_one_entry(false);
 }
 
-/* Would break: the new leader knows only the keys that were named to it. */
-CROSSING_TEST(no_read_passes_locks_from_before_a_leader_change)
+/* Would break: a missing filter counts as one without keys. */
+CROSSING_TEST(no_read_passes_a_round_whose_filter_is_lost)
+{
+    struct told *before, *after;
+
+    begin();
+    lane_locks_release(&replica_of(Y)->participant);
+    assert_null(lane_locks_filter(
+        replica_of(Y),
+        locks_held(&replica_of(Y)->machine.locks, 0, TXN_LANE_SLOW)));
+    lane_locks_follow(replica_of(Y));
+    before = get(1, 'a');
+    lock_key(ROUND, 'b');
+    after = get(2, 'a');
+    assert_string_equal(soon(before), "waits");
+    assert_string_equal(soon(after), "waits");
+    finish(0, 'a');
+}
+
+static void transfer(void)
 {
     struct sim_node *old = leader_of(Y);
     struct shard *s = old->loops[0].shard;
     struct replica *r = replica_of(Y);
-    struct told *a;
 
-    begin();
     assert_int_equal(group_transfer(r->raft, s->now, 0, &s->raft_fx),
                      STATUS_OK);
     cluster_carry(&sim.c, old, r);
     while (leader_of(Y) == old)
         trial_run(&sim, 1);
     trial_run(&sim, SOON_MS);
+}
+
+/* Would break: the new leader knows only the keys that were named to it. */
+CROSSING_TEST(no_read_passes_locks_from_before_a_leader_change)
+{
+    struct told *a;
+
+    begin();
+    transfer();
     lock_key(ROUND, 'b');
     a = get(1, 'a');
     assert_string_equal(soon(a), "waits");
@@ -323,20 +372,20 @@ CROSSING_TEST(a_queued_get_sees_an_expiry_before_a_quick_grant)
 CROSSING_TEST(each_slot_keeps_the_clock_of_its_first_grant)
 {
     struct replica *r = replica_of(Y);
-    const struct read first = {.slot = slot_of(slice_str(Y))};
-    const struct read second = {.slot = slot_of(slice_str(neighbor()))};
+    const unsigned first = slot_of(slice_str(Y));
+    const unsigned second = slot_of(slice_str(neighbor()));
     uint64_t granted;
 
     lock_key(QUICK, 'a');
     granted = r->applied_clock_ms;
     advance_clock(SOON_MS);
-    assert_true(participant_slot_clock(r, &second) > granted);
+    assert_true(lane_locks_clock(r, 0, second) > granted);
     lock(QUICK, neighbor());
     lock_key(QUICK, 'b');
-    assert_int_equal(participant_slot_clock(r, &first), granted);
-    assert_true(participant_slot_clock(r, &second) > granted);
+    assert_int_equal(lane_locks_clock(r, 0, first), granted);
+    assert_true(lane_locks_clock(r, 0, second) > granted);
     text_of(commit(QUICK, Y, 0, 1, multi("incr %s", key('a'))));
-    assert_int_equal(participant_slot_clock(r, &first), r->applied_clock_ms);
+    assert_int_equal(lane_locks_clock(r, 0, first), r->applied_clock_ms);
 }
 
 /* Would break: the slow lane takes over the quick one's state, and its grants
@@ -344,49 +393,113 @@ CROSSING_TEST(each_slot_keeps_the_clock_of_its_first_grant)
 CROSSING_TEST(a_round_from_before_a_restart_keeps_the_clock_of_a_grant)
 {
     struct replica *r = replica_of(Y);
-    const struct read x = {.slot = slot_of(slice_str(neighbor()))};
+    const unsigned x = slot_of(slice_str(neighbor()));
     uint64_t granted;
 
     lock(QUICK, neighbor());
     locks_find(&r->machine.locks, 0, TXN_LANE_QUICK)->began = 0;
     lock(QUICK, neighbor());
-    granted = participant_slot_clock(r, &x);
+    granted = lane_locks_clock(r, 0, x);
     trial_run(&sim, SOON_MS);
     lock_key(ROUND, 'a');
     assert_true(r->applied_clock_ms > granted);
-    assert_int_equal(participant_slot_clock(r, &x), granted);
+    assert_int_equal(lane_locks_clock(r, 0, x), granted);
     finish(0, 'a');
     text_of(commit(QUICK, Y, 0, 1, multi("incr %s", neighbor())));
 }
 
-static bool allows_get(struct sim_node *n, uint64_t index)
-{
-    struct replica *r = trial_replica(n, group_of(Y));
-    uint8_t name[16];
-    struct read x = {.op = OP_GET, .key = name, .index = index,
-                     .key_size = LAYOUT_DATA_PREFIX_BYTES + 4,
-                     .slot = slot_of(slice_str(Y)),
-                     .partial = r->machine.locks.partial};
+/* ---- reads that a frontend holds back ---- */
 
-    layout_data_key(name, 0, slice_str(key('a')));
-    return participant_allows_get(n->loops[0].shard, r, &x);
+/* Returns the token of a confirmed read that has passed the lock check. */
+static uint64_t hold(struct operation o)
+{
+    const struct request q = {.from = {.conn = ORIGIN_SELF}, .operation = o,
+                              .deadline = INSTANT_NEVER};
+    struct shard *s = leader_of(Y)->loops[0].shard;
+    struct effects fx = {0};
+    struct read *x = readpath_new(s, replica_of(Y), &q, 0, &fx);
+
+    x->slot = slot_of(slice_str(Y));
+    readpath_read(s, replica_of(Y), x, &fx);
+    assert_int_equal(fx.n, 1);
+    assert_int_equal(fx.v[0].type, EFFECT_READ);
+    effects_release(&fx);
+    return (uint64_t)(uintptr_t)x;
 }
 
-CROSSING_TEST(a_queued_get_is_refused_if_another_leader_may_have_granted)
+/* Lets a held read reach the store, and returns the verdict. It must end with
+ * that attempt: a second one would run after its connection's later reads. */
+static enum status release(struct sim_node *n, uint64_t token)
 {
-    const struct replica *r = replica_of(Y);
+    struct shard *s = n->loops[0].shard;
+    const bool is_get = ((struct read *)(uintptr_t)token)->op == OP_GET;
+    struct event e = {.type = EVENT_READ, .now = s->now, .read.token = token};
+    struct effects fx = {0};
+    struct read_call look;
+    const enum status st =
+        is_get ? shard_get(s, token) : shard_look(s, token, &look);
 
-    lock_key(QUICK, 'a');
+    e.read.status = st ? st : STATUS_NOT_FOUND;
+    shard_step(s, &e, &fx);
+    for (unsigned i = 0; i < fx.n; i++)
+        assert_int_not_equal(fx.v[i].type, EFFECT_READ);
+    effects_release(&fx);
+    return st;
+}
+
+/* Would break: a chunk of any large transaction has the GET read again. */
+CROSSING_TEST(a_held_get_is_read_once_or_refused)
+{
+    const uint64_t named = hold(on_key(OP_GET, key('a')));
+    const uint64_t other = hold(on_key(OP_GET, key('b')));
+    const uint64_t later = hold(on_key(OP_GET, key('a')));
+
+    begin();
+    text_of(commit(ROUND, Y, 0, 2, multi("incr %s", key('a'))));
+    assert_int_equal(release(leader_of(Y), named), STATUS_BUSY);
+    assert_int_equal(release(leader_of(Y), other), STATUS_OK);
+    finish(1, 'a');
+    assert_int_equal(release(leader_of(Y), later), STATUS_OK);
+}
+
+/* Would break: the former leader's store goes on, so the read sees a newer
+ * value than a later one that the new leader has answered. */
+CROSSING_TEST(a_held_read_is_refused_after_a_leader_change)
+{
+    struct sim_node *old = leader_of(Y);
+    uint64_t held[3];
+    char line[16];
+
+    snprintf(line, sizeof line, "strlen %s", Y);
+    held[0] = hold(on_key(OP_GET, key('a')));
+    held[1] = hold(typed_call(line, &room));
+    held[2] = hold(on_key(OP_GET, key('a')));
+    transfer();
+    assert_int_equal(release(old, held[0]), STATUS_NOT_LEADER);
+    assert_int_equal(release(old, held[1]), STATUS_NOT_LEADER);
+    while (leader_of(Y) != old)
+        transfer();
+    assert_int_equal(release(old, held[2]), STATUS_NOT_LEADER);
+}
+
+/* Would break: the GET keeps the clock of its lock check, and finds a key that
+ * its connection's earlier call has seen expired. */
+CROSSING_TEST(a_held_get_has_the_clock_of_the_store)
+{
+    const uint64_t token = hold(on_key(OP_GET, key('a')));
+    const struct read *x = (struct read *)(uintptr_t)token;
+
     advance_clock(SOON_MS);
-    assert_true(allows_get(leader_of(Y), r->lead_floor));
-    assert_false(allows_get(leader_of(Y), r->lead_floor - 1));
-    assert_false(allows_get(trial_other(&sim, leader_of(Y)), r->applied));
-    text_of(commit(QUICK, Y, 0, 1, multi("incr %s", key('a'))));
+    assert_true(x->gone_ms < replica_of(Y)->applied_clock_ms);
+    assert_int_equal(shard_get(leader_of(Y)->loops[0].shard, token), STATUS_OK);
+    assert_int_equal(x->gone_ms, replica_of(Y)->applied_clock_ms);
+    release(leader_of(Y), token);
 }
 
 /* Would break: the locks are gone, but the store still has the old deadline. */
 CROSSING_TEST(a_queued_get_is_refused_until_a_slow_commit_is_stored)
 {
+    const uint64_t token = hold(on_key(OP_GET, key('a')));
     struct replica *r = replica_of(Y);
     uint64_t round = ROUND;
 
@@ -396,7 +509,7 @@ CROSSING_TEST(a_queued_get_is_refused_until_a_slow_commit_is_stored)
         sim.c.store_max = 20;
         trial_wait(&sim, 400, is_released, r, "a release");
     } while (!participant_is_releasing(r, 0));
-    assert_false(allows_get(leader_of(Y), r->applied));
+    assert_int_equal(release(leader_of(Y), token), STATUS_BUSY);
 }
 
 /* Would break: a call finds a key expired, and the COMMIT brings it back. */
