@@ -118,8 +118,6 @@ enum {
     LEVEL_OF_TRIM_BY_SIZE = 11, /* MAXLEN ~ allows for the entries' sizes */
 
     LEVEL_OF_REQUIRED_LOGINS = 11, /* the cluster remembers that it has them */
-
-    LEVEL_OF_SNAPSHOT_CLOCKS = 11, /* each group judges expiry by its clock */
 };
 
 #endif

@@ -206,6 +206,8 @@ bool forwarding_on_forget(struct shard *s, struct peer *p, struct slice body)
 /* `w` has left the table, so later requests need no longer stay behind it. */
 static void ended(struct shard *s, const struct forwarded *w)
 {
+    if (w->in_order)
+        slot_hints_read_ended(s, w);
     if (!operation_is_write(w->op))
         return;
     if (!operation_is(w->op, KIND_UNORDERED))
@@ -244,11 +246,6 @@ bool forwarding_on_reply(struct shard *s, struct peer *p, struct slice body,
     if (!forwards_take(&s->forwards, id, &w))
         return true; /* late */
     ended(s, &w);
-    if (slot_hints_is_overtaken(s, &w)) {
-        replies_refuse(s, w.from, w.op, slot_hints_group(s, w.slot),
-                       STATUS_MOVED, fx);
-        return true;
-    }
     if (w.node != p->node)
         r = (struct reply){.status = STATUS_UNKNOWN}; /* not whom we asked */
     if (r.status == STATUS_BUSY && w.forgotten && !r.clock)

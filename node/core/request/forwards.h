@@ -21,6 +21,7 @@ struct forwarded {
     bool local; /* a stale read, sent to this node's own replica */
     bool cancellable; /* it changes nothing */
     bool in_order;  /* a linearizable read of keys, for a frontend */
+    bool detours;   /* ... whose slot has moved since: slot_hints.h */
     bool for_view;  /* it went to a snapshot's view, not to the leader */
     bool forgotten; /* its client has left, and the leader was told */
     uint32_t generation;

@@ -15,6 +15,7 @@ void slot_hints_release(struct slot_hints *o)
 {
     free(o->now);
     free(o->former);
+    hashed_keys_release(&o->detouring);
 }
 
 uint32_t slot_hints_group(const struct shard *s, uint16_t slot)
@@ -45,10 +46,25 @@ static void note_former(struct slot_hints *o, unsigned slot, uint32_t group,
                           : group;
 }
 
-/* Records a change of slot ownership, and which writes are in flight now. Only
- * those can reach a moved slot at its former owner. */
+static void note_detours(struct shard *s)
+{
+    for (uint32_t at = 0; s->forwards.count && at < s->forwards.n; at++) {
+        struct forwarded *w = &s->forwards.v[at];
+        if (!w->used || !w->in_order || !w->group || w->detours ||
+            slot_hints_group(s, w->slot) == w->group)
+            continue;
+        w->detours = true;
+        s->owners.detours++;
+        hashed_keys_add(&s->owners.detouring,
+                        slice_of(&w->from.conn, sizeof w->from.conn));
+    }
+}
+
+/* Records a change of slot ownership, and which requests are in flight now.
+ * Only those can reach a moved slot at its former owner. */
 static void changed(struct shard *s)
 {
+    note_detours(s);
     s->owners.changes++;
     s->owners.former_out = s->owners.writes_out;
     for (unsigned i = 0; i < s->n_replicas; i++) {
@@ -162,6 +178,17 @@ static bool has_write_in_flight(struct shard *s, uint64_t conn, uint32_t group)
             proposed_writes_last(s, conn, r) > r->done_seq);
 }
 
+static bool follows_detour(const struct slot_hints *o, const struct routed *q)
+{
+    const struct operation *read = q->operation;
+
+    return o->detours && (read->op == OP_GET || read->op == OP_LOOK) &&
+           read->key.size && !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF)) &&
+           hashed_keys_has(&o->detouring,
+                           slice_of(&q->from.conn, sizeof q->from.conn)) &&
+           !PLANTED(READ_FOLLOWS_LATE);
+}
+
 /* Checks only for writes that were sent before the slot moved. Later writes to
  * its former group are for other slots, and waiting for them could starve `q`
  * on a busy connection. */
@@ -171,6 +198,8 @@ bool slot_hints_overtakes(struct shard *s, const struct routed *q)
     uint32_t former = o->former && q->group ? o->former[q->slot] : 0;
     bool out = false;
 
+    if (follows_detour(o, q))
+        return true;
     /* A closed connection is not looked up, because another may have reused its
      * index. */
     if (!former || former == q->group ||
@@ -189,11 +218,12 @@ bool slot_hints_overtakes(struct shard *s, const struct routed *q)
     return out;
 }
 
-bool slot_hints_is_overtaken(const struct shard *s, const struct forwarded *w)
+void slot_hints_read_ended(struct shard *s, const struct forwarded *w)
 {
-    return w->in_order && w->group && w->changes != s->owners.changes &&
-           slot_hints_group(s, w->slot) != w->group &&
-           !PLANTED(READ_FOLLOWS_LATE);
+    if (!w->detours || --s->owners.detours)
+        return;
+    hashed_keys_release(&s->owners.detouring);
+    wait_slot_wake(s);
 }
 
 void slot_hints_heard(struct shard *s, const struct forwarded *w,

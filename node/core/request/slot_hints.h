@@ -6,13 +6,16 @@
  *
  * After a slot has moved, a request to the new group must not overtake one that
  * the same connection sent to a former group before the move. While such a
- * write is outstanding, later requests wait (wait_slot.h). Such a read is
- * refused when it returns, so that its sender repeats it in order. */
+ * write is outstanding, later requests wait (wait_slot.h). While such a read
+ * is, later reads wait, because it may follow its slot and see a newer value.
+ */
 #ifndef NODE_CORE_REQUEST_SLOT_HINTS_H
 #define NODE_CORE_REQUEST_SLOT_HINTS_H
 
 #include <stdbool.h>
 #include <stdint.h>
+
+#include "node/core/txn/hashed_keys.h"
 
 struct cluster_map;
 struct forwarded;
@@ -28,6 +31,8 @@ struct slot_hints {
     uint32_t changes;    /* count of ownership changes */
     unsigned writes_out; /* forwarded writes in flight */
     unsigned former_out; /* those sent before the last owner change */
+    unsigned detours;    /* forwarded reads whose slot has moved since */
+    struct hashed_keys detouring; /* their connections */
 };
 
 void slot_hints_release(struct slot_hints *o);
@@ -43,17 +48,16 @@ void slot_hints_moved(struct shard *s, const struct replica *r);
 void slot_hints_map(struct shard *s, const struct cluster_map *before);
 
 /* Returns true if the connection has a write in flight at a former owner of the
- * slot. That write may still be executed there, or be retried. */
+ * slot. That write may still be executed there, or be retried. For a read, a
+ * read at any former owner counts too. */
 bool slot_hints_overtakes(struct shard *s, const struct routed *q);
-
-/* Returns true if later reads may have gone straight to the slot's new owner,
- * and arrived before the read `w`, which its former group has passed on. */
-bool slot_hints_is_overtaken(const struct shard *s, const struct forwarded *w);
 
 /* Handles the owner hint `group` (0 if none) in the reply to `w`. */
 void slot_hints_heard(struct shard *s, const struct forwarded *w,
                       uint32_t group);
 /* Called when the forwarded write `w` is answered or abandoned. */
 void slot_hints_answered(struct shard *s, const struct forwarded *w);
+/* The same for a read that is `in_order`. */
+void slot_hints_read_ended(struct shard *s, const struct forwarded *w);
 
 #endif

@@ -2,8 +2,8 @@
  * (node/machine/standby/replay_state.h).
  *
  * They wait where they would wait for a lock (txn/participant.h), but stale
- * reads do too. A slot may open between this check and the read itself. A script
- * then waits, and the other reads get BUSY. */
+ * reads do too. A slot may open between this check and the read itself. A
+ * script then waits, and the other reads get BUSY. */
 #ifndef NODE_CORE_STANDBY_OPEN_READS_H
 #define NODE_CORE_STANDBY_OPEN_READS_H
 

@@ -18,6 +18,7 @@ struct lane_locks {
     enum txn_lane lane;
     uint64_t seq; /* the write batch with the last proposed locks */
     struct round_id round;    /* whose locks are stored; number 0: none */
+    uint64_t granted_ms;      /* the group clock at its first grant, or 0 */
     struct hashed_keys named; /* by a slow round */
     struct buf grants; /* of a quick one: a `struct granted` per PREPARE */
     struct slot_set proposed;
@@ -67,6 +68,7 @@ static void forget_round(struct lane_locks *x)
     hashed_keys_release(&x->named);
     buf_release(&x->grants);
     x->round = (struct round_id){0};
+    x->granted_ms = 0;
 }
 
 static struct lane_locks *begin_round(struct replica *r, const struct lock *k)
@@ -182,6 +184,8 @@ void lane_locks_grant(struct replica *r, const struct lock *k,
 
     if (!x)
         x = begin_round(r, k);
+    if (!x->granted_ms)
+        x->granted_ms = r->applied_clock_ms;
     if (k->lane == TXN_LANE_QUICK) {
         note_clock(&x->grants, k, r->applied_clock_ms);
         return;
@@ -219,6 +223,14 @@ uint64_t lane_locks_clock(const struct replica *r, uint32_t keyspace,
         if (slot_set_has(&g->slots, slot))
             return g->clock_ms;
     return r->applied_clock_ms;
+}
+
+bool lane_locks_may_renew(const struct replica *r, const struct lock *k)
+{
+    const struct lane_locks *x = find_round(r, k);
+
+    return x && x->granted_ms && x->granted_ms < r->applied_clock_ms &&
+           r->machine.expiry.next_due <= r->applied_clock_ms;
 }
 
 void lane_locks_check(const struct replica *r)

@@ -556,13 +556,15 @@ bool participant_blocks(const struct replica *r, const struct routed *q)
 }
 
 /* Returns true if the scan `x` must wait for locks. It need not if they were
- * taken after it began, unless their writes are partly applied. */
+ * taken after it began, unless their writes are partly applied, or it could
+ * leave out a key as expired that their round keeps. */
 static bool stops_scan(const struct replica *r, uint32_t keyspace,
                        const struct read *x)
 {
     for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
         const struct lock *k = locks_held(&r->machine.locks, keyspace, lane);
-        if (k && (k->began <= x->index || k->chunk))
+        if (k && (k->began <= x->index || k->chunk ||
+                  (!x->backup && lane_locks_may_renew(r, k))))
             return true;
     }
     return participant_is_releasing(r, keyspace);

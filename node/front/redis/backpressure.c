@@ -259,7 +259,7 @@ void redis_turn(struct loop *l)
             struct effect e = x->effect;
             struct redis_cmd *cmd = redis_cmd_of(c->door, e.read.from.id);
             remove_held(c, x);
-            if (cmd && !c->block) /* it may be refused now, and needs its time */
+            if (cmd && !c->block) /* a refusal now starts its time */
                 redis_cmd_begins(cmd);
             loop_read(l, &e);
             if (read_queue_may_release(l->shard))

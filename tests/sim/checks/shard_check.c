@@ -16,6 +16,7 @@
 static const char *check_forwards(const struct shard *s)
 {
     unsigned count = 0, scans = 0, awaits = 0, writes = 0, former = 0;
+    unsigned detours = 0;
     unsigned ordered = 0, chained = 0;
     size_t bytes = 0;
 
@@ -30,6 +31,7 @@ static const char *check_forwards(const struct shard *s)
         bytes += w->bytes;
         scans += w->op == OP_SCAN;
         awaits += w->op == OP_AWAIT;
+        detours += w->detours;
         if (!operation_is_write(w->op))
             continue;
         writes++;
@@ -47,6 +49,7 @@ static const char *check_forwards(const struct shard *s)
     SAME(awaits, s->forwards.by_op[OP_AWAIT]);
     SAME(writes, s->owners.writes_out);
     SAME(former, s->owners.former_out);
+    SAME(detours, s->owners.detours);
     return ordered == chained ? NULL : "s->chains";
 }
 

@@ -317,6 +317,8 @@ static bool leaders_are_preferred(struct trial *t, void *arg)
 {
     const struct cluster_map *map = arg ? arg : steward_map(&t->c);
 
+    if (!map) /* all nodes are busy */
+        return false;
     for (unsigned i = 1; i < map->n_groups; i++) {
         const struct sim_node *n = trial_leader(t, map->groups[i].id);
         if (!n || n->id != map->groups[i].replicas[0].node)

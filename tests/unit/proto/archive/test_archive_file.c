@@ -94,7 +94,8 @@ TEST(a_file_has_the_level_of_its_content)
     static const struct {
         uint8_t record[COPY_VALUE_HEADER_BYTES];
         unsigned level;
-    } cases[] = {{{1}, 7}, {{3, 6}, 8}, {{3, 128, 1, 1}, 9}, {{1, 0, 8}, 10}};
+    } cases[] = {{{1}, 7}, {{3, 6}, 8}, {{3, 128, 1, 1}, 9},
+                 {{1, 0, 8}, FEATURE_LEVEL}};
     const struct archive_log log = {0};
     const struct slice none = slice_str("");
     struct buf items = {0}, file = {0}, catalog = {0};

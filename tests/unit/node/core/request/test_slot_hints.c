@@ -151,18 +151,28 @@ TEST(writes_to_former_owners_are_not_overtaken)
 
 /* Would break: a read reaches the new owner by way of the former one, after a
  * later read of its connection, and returns a newer value than that did. */
-TEST(a_read_at_a_former_owner_is_overtaken)
+TEST(a_read_at_a_former_owner_is_not_overtaken)
 {
-    struct forwarded w = {.op = OP_GET, .group = 1, .in_order = true};
+    const struct operation o = {.op = OP_GET, .key = slice_str("k")};
+    struct routed q = {.from.conn = ASKING_CONN, .operation = &o, .group = 2};
+    struct forwarded w = {.from = q.from, .op = OP_GET, .group = 1,
+                          .in_order = true};
     struct shard *s;
+    uint64_t id;
 
     start();
     s = t.c.nodes[0].loops[0].shard;
-    w.slot = slot_of_one(0);
-    w.changes = s->owners.changes;
+    q.slot = w.slot = slot_of_one(0);
+    id = forwards_add(&s->forwards, &w);
     slot_hints_set_owner(s, slot_of_one(1), 2);
-    assert_false(slot_hints_is_overtaken(s, &w));
+    assert_false(slot_hints_overtakes(s, &q));
     slot_hints_set_owner(s, w.slot, 2);
-    assert_true(slot_hints_is_overtaken(s, &w));
+    assert_true(slot_hints_overtakes(s, &q));
+    q.from.conn++;
+    assert_false(slot_hints_overtakes(s, &q));
+    assert_true(forwards_take(&s->forwards, id, &w));
+    slot_hints_read_ended(s, &w);
+    q.from = w.from;
+    assert_false(slot_hints_overtakes(s, &q));
     end();
 }

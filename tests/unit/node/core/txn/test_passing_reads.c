@@ -496,6 +496,25 @@ CROSSING_TEST(a_held_get_has_the_clock_of_the_store)
     release(leader_of(Y), token);
 }
 
+/* Would break: a scan that was confirmed before the locks leaves out a key as
+ * expired, although the round makes it permanent. */
+CROSSING_TEST(a_late_scan_waits_for_a_round_that_may_keep_a_key)
+{
+    struct shard *s = leader_of(Y)->loops[0].shard;
+    struct replica *r = replica_of(Y);
+    struct read x = {.op = OP_SCAN};
+
+    text_of(call(0, "set %s 1 px %d", key('d'), TTL_MS));
+    lock_key(QUICK, 'd');
+    advance_clock(SOON_MS);
+    assert_false(participant_defers_read(s, r, &x));
+    advance_clock(TTL_MS);
+    assert_true(participant_defers_read(s, r, &x));
+    assert_ptr_equal(read_list_pop(&r->reads.locked), &x);
+    text_of(commit(QUICK, Y, 0, 1, multi("persist %s", key('d'))));
+    assert_false(participant_defers_read(s, r, &x));
+}
+
 /* Would break: the locks are gone, but the store still has the old deadline. */
 CROSSING_TEST(a_queued_get_is_refused_until_a_slow_commit_is_stored)
 {
