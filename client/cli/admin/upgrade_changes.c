@@ -43,6 +43,14 @@ static bool has_archive(const struct cluster_map *map)
     return map->archive_interval_ms;
 }
 
+static bool has_default_ttl(const struct cluster_map *map)
+{
+    for (unsigned i = 0; i < map->n_keyspaces; i++)
+        if (map->keyspaces[i].default_ttl_ms)
+            return true;
+    return false;
+}
+
 /* Each level that changes existing behavior adds its rows here. */
 static const struct {
     unsigned level;
@@ -88,6 +96,12 @@ static const struct {
      "a SCAN page may be short or empty before the last one, as in Redis"},
     {LEVEL_OF_PAGED_SOURCES, has_large_values, "groups",
      "the value limit was raised, so only `coatcheck group add` adds a second"},
+    {LEVEL_OF_DEFAULT_TTL_EVERYWHERE, has_default_ttl, "expiry",
+     "keys that INCR, APPEND or SETBIT create get the default TTL too"},
+    {LEVEL_OF_SHORT_LUA_NUMBERS, NULL, "scripts",
+     "commands get numbers in their shortest form instead of 17 digits"},
+    {LEVEL_OF_REQUIRED_LOGINS, has_several_nodes, "logins",
+     "if one node has requirepass, all nodes require a login"},
     /* These hold for every upgrade. */
     {FEATURE_LEVEL, NULL, "nodes",
      "earlier releases no longer start on their data directories"},

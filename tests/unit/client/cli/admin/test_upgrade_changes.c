@@ -97,6 +97,11 @@ TEST(only_this_clusters_changes_are_listed)
     assert_false(lists(NULL, "group add"));
     assert_true(lists(NULL, "data directories"));
     assert_true(lists(NULL, "cannot restore"));
+    assert_true(lists(NULL, "requirepass"));
+    assert_false(lists(NULL, "default TTL"));
+    map.keyspaces = &(struct map_keyspace){.default_ttl_ms = 1};
+    map.n_keyspaces = 1;
+    assert_true(lists(NULL, "default TTL"));
     map.level = FEATURE_LEVEL;
     assert_false(lists(NULL, "subject"));
 }
