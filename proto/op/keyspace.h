@@ -62,7 +62,7 @@
  *
  * The DEFAULT TTL is given to a SET that creates or replaces a key without a
  * deadline of its own or KEEP_TTL; also inside of transactions. From level 11
- * on, so it is to any write but COPY and RENAME that creates a key without one.
+ * on, so it is to any write that creates a key and does not decide its expiry.
  * Groups know it from their own log and give it when they apply the write.
  *
  * Pure. */

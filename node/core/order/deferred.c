@@ -59,13 +59,22 @@ bool deferred_is_orphan(struct shard *s, const struct deferred_request *x)
            peers_of_origin(s, x->q.from.conn)->liveness.silent;
 }
 
-void deferred_push(struct deferred_queue *queue, struct deferred_request *x)
+void deferred_insert(struct deferred_queue *queue,
+                     struct deferred_request *after, struct deferred_request *x)
 {
-    x->next = NULL;
-    *(queue->head ? &queue->last->next : &queue->head) = x;
-    queue->last = x;
+    struct deferred_request **at = after ? &after->next : &queue->head;
+
+    x->next = *at;
+    *at = x;
+    if (!x->next)
+        queue->last = x;
     queue->n++;
     queue->bytes += x->bytes;
+}
+
+void deferred_push(struct deferred_queue *queue, struct deferred_request *x)
+{
+    deferred_insert(queue, queue->head ? queue->last : NULL, x);
 }
 
 struct deferred_request *deferred_pop(struct deferred_queue *queue)

@@ -44,6 +44,10 @@ bool deferred_is_disconnected(struct shard *s,
  * client receives. */
 bool deferred_is_orphan(struct shard *s, const struct deferred_request *x);
 
+/* `after` is in the queue, or NULL to make `x` the first. */
+void deferred_insert(struct deferred_queue *queue,
+                     struct deferred_request *after,
+                     struct deferred_request *x);
 void deferred_push(struct deferred_queue *queue, struct deferred_request *x);
 /* Returns NULL if the queue is empty. */
 struct deferred_request *deferred_pop(struct deferred_queue *queue);

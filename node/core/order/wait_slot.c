@@ -68,11 +68,13 @@ struct held {
     struct lane *lane;
     bool pipelined; /* earlier requests of its connection were waiting */
     bool has_turn;  /* it has been first in its line */
+    bool follows;   /* see wait_slot_follow() */
     instant since;
 };
 
 struct wait_slot {
     struct deferred_queue queue, spent;
+    struct deferred_request *last_follower; /* they are at the queue's head */
     struct hash_table lanes;
     instant next, next_review;
     struct line *lines;
@@ -423,6 +425,28 @@ bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx)
     return true;
 }
 
+bool wait_slot_follow(struct shard *s, const struct routed *q)
+{
+    struct wait_slot *w = s->waiting;
+    const struct replica *r = shard_find(s, q->group);
+    const struct lane *l = lane_find(w, q->from);
+    struct held *h;
+
+    if (!needs_slot_owner(q) || r->role != GROUP_LEADER ||
+        !mover_freezes(r, q->slot, false) || mover_new_owner(r, q->slot) ||
+        (l && l->queue.n) || !has_room(w, false, false))
+        return false;
+    h = deferred_new_in(sizeof *h, q);
+    h->lane = lane_join(w, q->from);
+    h->follows = true;
+    h->request.until =
+        instant_min(q->deadline, instant_add(s->now, MS(WAITING_MS)));
+    deferred_insert(&w->queue, w->last_follower, &h->request);
+    w->last_follower = &h->request;
+    shard_wake_by(&w->next, h->request.until);
+    return true;
+}
+
 bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace)
 {
     const struct deferred_request *x = s->waiting->queue.head;
@@ -503,6 +527,8 @@ static void settle(struct shard *s, struct deferred_request *x,
         wait_in_line(s, held_of(x));
     } else if (state == LANE_WAITS) {
         deferred_push(&s->waiting->queue, x);
+        if (held_of(x)->follows)
+            s->waiting->last_follower = x;
         /* A request past its deadline needs no timer: it waits only for
          * earlier requests of its connection, and is decided with them. */
         if (!instant_reached(s->now, x->until))
@@ -601,6 +627,7 @@ void wait_slot_turn(struct shard *s, struct effects *fx)
     if (!instant_reached(s->now, w->next))
         return;
     w->next = INSTANT_NEVER;
+    w->last_follower = NULL;
     for (struct deferred_request *x = w->queue.head; x; x = x->next)
         held_of(x)->lane->state = LANE_FREE;
     for (unsigned left = w->queue.n; left; left--) {

@@ -43,6 +43,11 @@ void wait_slot_free(struct wait_slot *w);
  * request must wait; it has then been queued or refused. */
 bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx);
 
+/* Queues a read whose slot was frozen after the leader had accepted it, ahead
+ * of the requests that have arrived since. Returns false if those may have gone
+ * on already; the read must then be refused. */
+bool wait_slot_follow(struct shard *s, const struct routed *q);
+
 /* Returns true if a request for this group and keyspace is waiting. */
 bool wait_slot_has(const struct shard *s, uint32_t group, uint32_t keyspace);
 

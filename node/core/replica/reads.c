@@ -41,6 +41,7 @@ struct read *read_new(struct read_pool *p, size_t key_size)
         r = xmalloc(sizeof *r);
     }
     r->next = NULL;
+    r->serial = ++p->serial;
     r->stale = r->meta = r->backup = r->archive = r->absence = r->wide = false;
     r->confirmed = r->may_lease = false;
     r->in_lane = r->rereads = r->overtaken = r->swept = false;

@@ -29,6 +29,7 @@ struct read {
     struct read *next;
     struct read *out_next, **out_slot; /* the pool's list of all that are out */
     LIST_ENTRY(read) lane;             /* while `in_lane` */
+    uint64_t serial;                   /* grows in the order of arrival */
     struct origin from;
     enum op op;          /* GET, LOOK, LOCK, SCAN, WATCH, AWAIT; else a round */
     bool backup;         /* OP_SCAN: it is an OP_BACKUP */
@@ -80,6 +81,7 @@ struct read_list {
 struct read_pool {
     struct read *free, *first_out;
     unsigned out, max, kept;
+    uint64_t serial;
     size_t key_bytes, key_bytes_max; /* of keys that are not inlined */
     /* Reads whose order request/overdue.h tracks, by a hash of connection and
      * group; the newest first. */

@@ -47,6 +47,7 @@ static struct read_lane *lane_of(struct shard *s, const struct read *x)
 static void join_lane(struct read_lane *lane, struct read *x)
 {
     const struct operation o = read_operation(x);
+    struct read *later = NULL;
 
     /* Skip the expiry check for a later piece of a long reply, which is read as
      * of the first piece's time. */
@@ -56,7 +57,14 @@ static void join_lane(struct read_lane *lane, struct read *x)
     }
     x->wide = x->op == OP_LOOK && call_kind_of(&o)->last != 1;
     x->in_lane = true;
-    LIST_INSERT_HEAD(lane, x, lane);
+    /* Later reads may have joined while it waited for a lock. */
+    for (struct read *y = LIST_FIRST(lane); y && y->serial > x->serial;
+         y = LIST_NEXT(y, lane))
+        later = y;
+    if (later)
+        LIST_INSERT_AFTER(later, x, lane);
+    else
+        LIST_INSERT_HEAD(lane, x, lane);
 }
 
 static bool must_keep_order(const struct read *a, const struct read *b)

@@ -8,6 +8,7 @@
 #include "node/core/history/archive_requests.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/jobs/users.h"
+#include "node/core/order/wait_slot.h"
 #include "node/core/peer/detector.h"
 #include "node/core/peer/lease.h"
 #include "node/core/replica/prefetch.h"
@@ -16,6 +17,7 @@
 #include "node/core/request/page_position.h"
 #include "node/core/request/read_queue.h"
 #include "node/core/request/replies.h"
+#include "node/core/request/requests.h"
 #include "node/core/request/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/lane_locks.h"
@@ -75,6 +77,22 @@ static void answer(struct shard *s, const struct read *x, struct reply *reply,
                     peers_origin_is_local(s, x->from.conn) &&
                     is_behind(s, shard_find(s, x->group));
     replies_send(s, x->from, x->op, reply, fx);
+}
+
+/* Its slot is leaving: it is read where that arrives, if it keeps its order. */
+static void follow(struct shard *s, struct read *x, struct effects *fx)
+{
+    static const struct session none;
+    const struct operation o = read_operation(x);
+    const struct routed q = {.from = x->from, .keyspace = x->keyspace,
+                             .operation = &o, .session = &none,
+                             .deadline = x->deadline, .slot = x->slot,
+                             .group = x->group};
+
+    if (!x->stale && wait_slot_follow(s, &q))
+        read_free(&s->read_pool, x);
+    else
+        refuse(s, x, STATUS_MOVED, fx);
 }
 
 /* Deadlines up to this one have passed. A stale read may reach a replica that
@@ -167,10 +185,8 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
             scan_store(x, fx);
         return;
     }
-    /* If it followed its slot, it would arrive after its connection's later
-     * reads, which have waited for the move (wait_slot.h). */
     if (!slots_own(r->slots, x->slot) && !PLANTED(READ_NOT_OWNED))
-        refuse(s, x, STATUS_MOVED, fx);
+        follow(s, x, fx);
     else
         readpath_ask_store(r, x, fx);
 }

@@ -33,7 +33,7 @@ struct read *readpath_new(struct shard *s, const struct replica *r,
                           const struct request *q, uint32_t keyspace,
                           struct effects *fx);
 /* Executes a confirmed or stale read, and takes ownership of `x`. The read
- * waits if its slot is locked, and is refused if that has moved. */
+ * waits if its slot is locked, and follows it or is refused if that moves. */
 void readpath_read(struct shard *s, struct replica *r, struct read *x,
                    struct effects *fx);
 /* Continues a read that has waited in read_queue.h, and takes ownership of `x`.

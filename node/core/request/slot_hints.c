@@ -15,7 +15,6 @@ void slot_hints_release(struct slot_hints *o)
 {
     free(o->now);
     free(o->former);
-    hashed_keys_release(&o->detouring);
 }
 
 uint32_t slot_hints_group(const struct shard *s, uint16_t slot)
@@ -54,9 +53,7 @@ static void note_detours(struct shard *s)
             slot_hints_group(s, w->slot) == w->group)
             continue;
         w->detours = true;
-        s->owners.detours++;
-        hashed_keys_add(&s->owners.detouring,
-                        slice_of(&w->from.conn, sizeof w->from.conn));
+        s->owners.detours[w->from.conn % SLOT_HINTS_BUCKETS]++;
     }
 }
 
@@ -182,10 +179,9 @@ static bool follows_detour(const struct slot_hints *o, const struct routed *q)
 {
     const struct operation *read = q->operation;
 
-    return o->detours && (read->op == OP_GET || read->op == OP_LOOK) &&
-           read->key.size && !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF)) &&
-           hashed_keys_has(&o->detouring,
-                           slice_of(&q->from.conn, sizeof q->from.conn)) &&
+    return o->former && o->detours[q->from.conn % SLOT_HINTS_BUCKETS] &&
+           (read->op == OP_GET || read->op == OP_LOOK) && read->key.size &&
+           !(q->from.conn & (ORIGIN_PEER | ORIGIN_SELF)) &&
            !PLANTED(READ_FOLLOWS_LATE);
 }
 
@@ -220,10 +216,8 @@ bool slot_hints_overtakes(struct shard *s, const struct routed *q)
 
 void slot_hints_read_ended(struct shard *s, const struct forwarded *w)
 {
-    if (!w->detours || --s->owners.detours)
-        return;
-    hashed_keys_release(&s->owners.detouring);
-    wait_slot_wake(s);
+    if (w->detours && !--s->owners.detours[w->from.conn % SLOT_HINTS_BUCKETS])
+        wait_slot_wake(s);
 }
 
 void slot_hints_heard(struct shard *s, const struct forwarded *w,

@@ -15,13 +15,13 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "node/core/txn/hashed_keys.h"
-
 struct cluster_map;
 struct forwarded;
 struct replica;
 struct routed;
 struct shard;
+
+enum { SLOT_HINTS_BUCKETS = 251 };
 
 struct slot_hints {
     uint32_t *now;       /* owner per slot; NULL if equal to the map */
@@ -31,8 +31,8 @@ struct slot_hints {
     uint32_t changes;    /* count of ownership changes */
     unsigned writes_out; /* forwarded writes in flight */
     unsigned former_out; /* those sent before the last owner change */
-    unsigned detours;    /* forwarded reads whose slot has moved since */
-    struct hashed_keys detouring; /* their connections */
+    /* Forwarded reads whose slot has moved since, by a hash of connections. */
+    uint32_t detours[SLOT_HINTS_BUCKETS];
 };
 
 void slot_hints_release(struct slot_hints *o);

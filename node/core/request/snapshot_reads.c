@@ -299,6 +299,8 @@ static bool admit(struct shard *s, struct replica *r, const struct routed *q,
         v->hold = r->hold.until;
         queue_hold(s, r, q, fx);
         return true;
+    } else if (refusal.expire_at == SNAPSHOT_ROOM_WAIT_MS) {
+        refusal.expire_at++; /* it does not lack room */
     }
     replies_send(s, q->from, OP_SCAN, &refusal, fx);
     return true;
@@ -510,7 +512,7 @@ static void give_view(struct shard *s, struct replica *r, struct read *x,
         refuse(s, x, STATUS_NOT_MET, fx);
         return;
     }
-    if (!v->token && is_ahead_of_log(r, x->due_ms) &&
+    if (!v->token && is_ahead_of_log(r, x->due_ms) && !s->log_full &&
         overdue_after_read(s, x, true, fx))
         return;
     if (!v->token)

@@ -49,7 +49,9 @@ static const char *check_forwards(const struct shard *s)
     SAME(awaits, s->forwards.by_op[OP_AWAIT]);
     SAME(writes, s->owners.writes_out);
     SAME(former, s->owners.former_out);
-    SAME(detours, s->owners.detours);
+    for (unsigned i = 0; s->owners.former && i < SLOT_HINTS_BUCKETS; i++)
+        detours -= s->owners.detours[i];
+    SAME(0, detours);
     return ordered == chained ? NULL : "s->chains";
 }
 

@@ -316,8 +316,9 @@ TEST(slots_that_the_store_has_not_taken_are_not_read)
     read_list_add(&r->reads.ready, confirmed(l->shard, r, key));
     readpath_run(l->shard, r, &l->fx);
     trial_run(&t, 1);
+    assert_false(asking.answered);
     t.c.stall = 0;
-    assert_int_equal(asking_wait()->status, STATUS_MOVED);
+    assert_int_equal(asking_wait()->status, STATUS_OK);
     end();
 }
 

@@ -174,6 +174,23 @@ TEST(a_view_waits_for_a_time_that_is_near)
     end();
 }
 
+static void fill_log(void *arg UNUSED, struct sim_loop *l)
+{
+    l->shard->log_full = true;
+}
+
+/* Would break: a full disk cannot be dumped once any key is due. */
+TEST(a_full_log_gives_a_view_of_its_own_time)
+{
+    start();
+    change(OP_SET, "m0", 200);
+    t.c.judge.stepped = fill_log;
+    trial_run(&t, 400);
+    assert_int_equal(get(take(1, 0, SNAPSHOT_PIN), "m0"), STATUS_OK);
+    t.c.judge.stepped = NULL;
+    end();
+}
+
 /* Renews "m0" in time, by an entry that commits well after its deadline. */
 static void renew_slowly(void)
 {
