@@ -100,8 +100,9 @@ static const struct {
      "keys that INCR, APPEND or SETBIT create get the default TTL too"},
     {LEVEL_OF_SHORT_LUA_NUMBERS, NULL, "scripts",
      "commands get numbers in their shortest form instead of 17 digits"},
-    {LEVEL_OF_REQUIRED_LOGINS, has_several_nodes, "logins",
-     "if one node has requirepass, all nodes require a login"},
+    {LEVEL_OF_REQUIRED_LOGINS, NULL, "logins",
+     "if one node has requirepass, all require a login until `coatcheck user "
+     "allow-anonymous`"},
     /* These hold for every upgrade. */
     {FEATURE_LEVEL, NULL, "nodes",
      "earlier releases no longer start on their data directories"},

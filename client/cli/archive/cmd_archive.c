@@ -1,4 +1,5 @@
 /* cmd_archive.c - the `archive` command: continuous backup. */
+#include <inttypes.h>
 #include <time.h>
 
 #include "client/cli/admin/meta_request.h"
@@ -125,7 +126,7 @@ static enum status await_agent(struct agent_calls *calls,
 
 /* Lets the agent save the changes that a stop would discard. A long interval is
  * shortened meanwhile. */
-static enum status drain(struct agent_calls *calls)
+static enum status drain(struct cli *cli, struct agent_calls *calls)
 {
     struct archive_request pace = {.kind = ARCHIVE_START,
                                    .interval_ms = DRAIN_INTERVAL_MS};
@@ -139,6 +140,9 @@ static enum status drain(struct agent_calls *calls)
         return rv;
     if (!s.archive.agent || s.archive.interval_ms <= DRAIN_INTERVAL_MS)
         return await_agent(calls, s.archive);
+    fprintf(cli->err, "coatcheck: archive stop: saving the last changes; if "
+            "archiving stays on, restore its interval with `coatcheck archive "
+            "start --every %" PRIu64 "ms`\n", s.archive.interval_ms);
     rv = agent_call(calls, &pace);
     if (rv == STATUS_OK)
         rv = await_agent(calls, s.archive);
@@ -164,7 +168,7 @@ static int change_setting(struct cli *cli, const struct archive_args *a,
     if (a->given & OPTION_BIT(KEY_STARTUP_WAIT))
         rv = set_startup_wait(&calls, a->startup_wait_ms);
     if (kind == ARCHIVE_STOP && !(a->given & OPTION_BIT(KEY_FORCE)))
-        rv = drain(&calls);
+        rv = drain(cli, &calls);
     if (rv == STATUS_OK)
         rv = agent_call(&calls, &request);
     if (rv == STATUS_OK && kind == ARCHIVE_START &&

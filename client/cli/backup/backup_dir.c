@@ -115,7 +115,7 @@ static bool open_folder(struct backup_dir *d, const char *path, unsigned flags)
     struct storage_error error;
 
     *d = (struct backup_dir){.path = xstrdup(path), .fd = -1};
-    d->storage = storage_open(path, flags | STORAGE_TIME_NAMES, &error);
+    d->storage = storage_open(path, flags, &error);
     if (!d->storage)
         return fail(d, "%s", error.text);
     d->fd = storage_directory_fd(d->storage);

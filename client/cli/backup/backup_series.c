@@ -77,8 +77,7 @@ int backup_series_open(struct cli *cli, struct backup_series *s,
     struct tm utc;
     int length, fd;
 
-    s->parent =
-        storage_open(parent, STORAGE_CREATE | STORAGE_TIME_NAMES, &error);
+    s->parent = storage_open(parent, STORAGE_CREATE, &error);
     if (!s->parent)
         return cli_error(cli, EXIT_REFUSED, "backup: %s", error.text);
     strftime(name, sizeof name, "%Y%m%dT%H%M%S", gmtime_r(&now, &utc));

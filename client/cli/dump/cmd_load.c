@@ -621,7 +621,8 @@ static int rows_check(struct load *l, struct rows *r)
                          why);
     if (origin)
         fprintf(l->cli->err, "coatcheck: load: decoding the base64 of an "
-                "export of %s\n", origin);
+                "export of %s; if it is none, load it with --key key --value "
+                "value\n", origin);
     return EXIT_DONE;
 }
 

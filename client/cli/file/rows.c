@@ -243,8 +243,27 @@ static bool holder_begin(struct rows *r, struct slice object)
     return true;
 }
 
-/* Takes the next member, and gives it as a row. A value that describes itself,
- * {"type":"hash","value":...}, supplies the row's other fields. */
+/* Returns true for {"type":"hash","value":...}, as exports of Redis have it. An
+ * object with any other member, or another type, is the user's own. */
+static bool describes_itself(struct slice object)
+{
+    static const char types[] = "\"string\"\"hash\"\"list\"\"set\"\"zset\"";
+    static const char names[] = "\"type\"\"value\"\"ttl\"\"expireat\"";
+    const struct slice type = member_of(object, "\"type\"");
+    struct slice name, value;
+
+    if (!member_of(object, "\"value\"").size || type.size < 3 ||
+        type.data[0] != '"' ||
+        !memmem(types, sizeof types, type.data, type.size))
+        return false;
+    for (size_t at = 0; json_member(object, &at, &name, &value);)
+        if (name.size < 3 || !memmem(names, sizeof names, name.data, name.size))
+            return false;
+    return true;
+}
+
+/* Takes the next member, and gives it as a row. A value that describes itself
+ * supplies the row's other fields. */
 static bool next_member(struct rows *r, struct slice *object)
 {
     struct slice text, name, value;
@@ -271,8 +290,7 @@ static bool next_member(struct rows *r, struct slice *object)
             return fail(r, "a member holds rows: load that array alone");
         }
     }
-    described = member_of(value, "\"type\"").size &&
-                member_of(value, "\"value\"").size;
+    described = describes_itself(value);
     buf_clear(&r->member);
     buf_append(&r->member, "{\"key\":", strlen("{\"key\":"));
     buf_append(&r->member, name.data, name.size);

@@ -190,8 +190,8 @@ static error_t take(int key, char *arg, struct argp_state *state)
 
 static const struct argp argp = {
     options, take, "create|alter|drop NAME\nlist",
-    "A keyspace is a separate namespace of keys; -k NAME selects one for any "
-    "command. create adds a keyspace, alter changes its settings, drop "
+    "A keyspace is a separate namespace of keys; -k NAME selects one for a "
+    "command on keys. create adds a keyspace, alter changes its settings, drop "
     "removes it with all its data, and list shows all keyspaces.\v"
     "--evict needs --keys-max or --bytes-max, and may remove locks, queues and "
     "sessions too. Keys are spread over all groups; with --together "

@@ -4,6 +4,7 @@
 #include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <fnmatch.h>
 #include <limits.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -58,35 +59,22 @@ bool storage_write_all(int fd, struct slice bytes)
 
 /* ---- locations ---- */
 
-static bool looks_remote(const char *location)
+/* Returns true if the colon at `colon` is that of "2027-01-31T03:15". A time
+ * alone could also be the end of a remote's name, as in "nas-01:07". */
+static bool has_date_and_time(const char *location, size_t colon)
 {
-    return location[strcspn(location, ":/")] == ':';
-}
+    enum { BEFORE = sizeof "2027-01-31T03" - 1 };
+    static const char pattern[] = "[0-9][0-9][0-9][0-9]-[0-9][0-9]-[0-9][0-9]"
+                                  "[T_. -][0-9][0-9]:[0-9][0-9]*";
 
-/* Returns true if the first colon is that of a time, as in "daily-03:15" or
- * "2027-01-31T03:15", but not "site03:15". */
-static bool has_time_of_day(const char *location)
-{
-    static const char digits[] = "0123456789";
-    const size_t colon = strcspn(location, ":");
-
-    return colon >= 2 && strspn(location + colon - 2, digits) == 2 &&
-           strspn(location + colon + 1, digits) == 2 &&
-           (colon == 2 || strchr("T-_. ", location[colon - 3]));
+    return colon >= BEFORE && !fnmatch(pattern, location + colon - BEFORE, 0);
 }
 
 bool storage_names_remote(const char *location)
 {
-    return looks_remote(location) && !has_time_of_day(location);
-}
+    const size_t colon = strcspn(location, ":/");
 
-static bool first_folder_exists(const char *location)
-{
-    char first[PATH_MAX];
-
-    snprintf(first, sizeof first, "%.*s", (int)strcspn(location, "/"),
-             location);
-    return !access(first, F_OK);
+    return location[colon] == ':' && !has_date_and_time(location, colon);
 }
 
 /* Prefixes the cause in `error` with the action and path. Returns `result`. */
@@ -125,11 +113,6 @@ struct storage *storage_open(const char *location, unsigned flags,
             storage_fail(error, "%s; for a local directory, write ./%s",
                          cause.text, location);
         }
-    } else if (looks_remote(location) && !first_folder_exists(location)) {
-        result = describe(remote_open(s, error), s, "open", "", error);
-        /* If this fails too, the message about the remote helps more. */
-        if (result != STORAGE_OK && flags & STORAGE_TIME_NAMES)
-            result = directory_open(s, &(struct storage_error){0});
     } else {
         result = describe(directory_open(s, error), s,
                           flags & STORAGE_CREATE ? "make" : "open", "", error);

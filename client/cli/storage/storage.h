@@ -32,10 +32,7 @@ enum storage_flag {
     /* For writers. Create a missing directory, for its owner only; its parent
      * must exist. Listings delete what killed writers left over a day ago. */
     STORAGE_CREATE = 1,
-    /* Accept a new directory whose colon is that of a time, "daily-03:15",
-     * unless rclone has such a remote. An existing one is always accepted. */
-    STORAGE_TIME_NAMES = 2,
-    STORAGE_NO_RETRIES = 4, /* a call to a remote is tried only once */
+    STORAGE_NO_RETRIES = 2, /* a call to a remote is tried only once */
 };
 
 struct storage;

@@ -96,7 +96,7 @@ void redis_ping(struct redis_client *c, const struct redis_args *a,
         redis_arity_error(out, "ping");
     } else if (!redis_is_sentinel(c) && redis_role_is_loading(c->door)) {
         redis_error(out, "LOADING this node has not served since it started: "
-                         "`coatcheck health` gives the reason");
+                         "`coatcheck health --serving` gives the reason");
     } else if (c->subscriber.all && c->protocol == 2) { /* as a message is */
         resp_array(out, 2);
         resp_bulk_text(out, "pong");

@@ -162,6 +162,21 @@ SCRATCH_TEST(a_failed_barrier_fails_the_backup)
     assert_int_equal(take_with(f, &t, path_of(*state, "a")), EXIT_UNAVAILABLE);
 }
 
+/* Breaks if a leader change makes a backup without consistency start over. */
+SCRATCH_TEST(without_consistency_only_the_lost_view_is_taken_again)
+{
+    struct backup_create t = {0};
+    struct backup_dir d;
+    struct cli cli;
+
+    faults = (struct faults){.lost_views = 1};
+    assert_int_equal(take(&t, &cli, &d, path_of(*state, "a")), 0);
+    assert_int_equal(t.keys, RIG_KEYS);
+    assert_int_equal(faults.lost_views, 0);
+    assert_int_equal(faults.sent[BACKUP_PIN], 1);
+    backup_dir_close(&d);
+}
+
 /* Breaks if leader changes make a backup inconsistent. */
 SCRATCH_TEST(a_lost_view_starts_all_groups_over)
 {

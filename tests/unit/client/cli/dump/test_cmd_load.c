@@ -165,6 +165,12 @@ TEST(the_exports_of_other_stores_are_decoded)
         EXPECT(0, "a\t20\nb\t\n", "scan");
         EXPECT(0, "2 deleted\n", "del", "a", "b");
     }
+    /* These objects are the user's own, and are stored whole. */
+    free(load("{\"a\":{\"type\":\"text\",\"value\":1},"
+              "\"b\":{\"type\":\"set\",\"value\":1,\"n\":2}}", NULL, NULL));
+    EXPECT(0, "a\t{\"type\":\"text\",\"value\":1}\n"
+              "b\t{\"type\":\"set\",\"value\":1,\"n\":2}\n", "scan");
+    EXPECT(0, "2 deleted\n", "del", "a", "b");
     must_refuse(ETCD ",\"kvs\":[{\"key\":\"YQ==\"," KV "}]}", "--keys-only");
     must_refuse(ETCD ",\"count\":2}", "--count-only");
     must_refuse(ETCD ",\"kvs\":[],\"more\":true}", "--limit");

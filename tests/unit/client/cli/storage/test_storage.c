@@ -166,16 +166,13 @@ static void only_writers_delete_old_leftovers(void **state UNUSED)
     storage_close(writer);
 }
 
-/* Breaks if `backup 03:15` stops working, or if a mistyped remote becomes the
- * directory of an archive. */
+/* Breaks if `backup $(date -Iminutes)` stops working. */
 static void a_colon_does_not_always_name_a_remote(void **state UNUSED)
 {
-    assert_null(storage_open("03:15", STORAGE_CREATE, &error));
-    must_say(error.text, "rclone");
-    storage_close(must_open("03:15", STORAGE_CREATE | STORAGE_TIME_NAMES));
+    storage_close(must_open("db-2027-01-31_03:15", STORAGE_CREATE));
     storage_close(must_open("./disk:old", STORAGE_CREATE));
     storage_close(must_open("./disk:old/new", STORAGE_CREATE));
-    assert_true(file_exists("03:15"));
+    assert_true(file_exists("db-2027-01-31_03:15"));
     assert_true(file_exists("disk:old/new"));
 }
 
@@ -183,9 +180,9 @@ static void a_colon_does_not_always_name_a_remote(void **state UNUSED)
  * an earlier release has already made that directory. */
 static void a_missing_remote_is_never_a_directory(void **state UNUSED)
 {
-    static const char *const names[] = {"vault:nightly", "site03:15", "vault:",
+    static const char *const names[] = {"vault:nightly", "nas-01:07", "vault:",
                                         "tres\xc3\xb6r:a", ":nightly"};
-    const unsigned writes = STORAGE_CREATE | STORAGE_TIME_NAMES;
+    const unsigned writes = STORAGE_CREATE;
 
     for (unsigned i = 0; i < ARRAY_LEN(names); i++) {
         assert_null(storage_open(names[i], writes, &error));
@@ -294,7 +291,7 @@ static void a_dead_rclones_port_gets_no_request(void **state UNUSED)
 
 static void a_name_with_a_time_needs_no_working_remote(void **state UNUSED)
 {
-    unsigned flags = STORAGE_CREATE | STORAGE_TIME_NAMES;
+    unsigned flags = STORAGE_CREATE;
 
     setenv("COATCHECK_STORAGE_TIMEOUT", "wrong", 1);
     assert_null(storage_open("s3:2027", flags, &error));
