@@ -163,10 +163,6 @@ void storage_warn(const struct storage *s, const char *command, FILE *err)
         fprintf(err, "coatcheck: %s: warning: %s is not encrypted, and will "
                 "hold all data and password hashes: use an rclone remote of "
                 "type crypt\n", command, s->location);
-    else if (!storage_is_remote(s) && looks_remote(s->location))
-        fprintf(err, "coatcheck: %s: warning: %s is a local directory, not an "
-                "rclone remote; write ./%s if that is intended\n", command,
-                s->location, s->location);
 }
 
 /* ---- files ---- */

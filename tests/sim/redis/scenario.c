@@ -80,7 +80,7 @@ static void make_rare(struct cluster_options *o)
         o->entry_bytes = 2400;
         o->step_ns = 1; /* reads take time, so they queue */
         o->get_steps = 50000;
-        o->look_steps = 200000;
+        o->look_steps = 200000u << o->seed / 10 % 4;
     }
     o->view_bytes = 0; /* a command must fit within this limit */
 }

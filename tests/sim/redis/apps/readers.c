@@ -8,6 +8,7 @@
 
 enum { COUNTERS = 2, MOVER = 2, KEEPER = 3, APPS = 8 /* the rest read */ };
 enum { SESSIONS_MAX = 4096, TTL_MS = 60, DEPTH = 150, SPREAD = 6 };
+enum { STORE_MS = 16 };
 
 static struct {
     unsigned connection, missed; /* the newest session that it has missed */
@@ -119,5 +120,11 @@ static void step(struct app *a)
         read_many(a);
 }
 
+/* A slow store keeps reads waiting, and a commit unstored, for longer. */
+static void prepare(struct app *a UNUSED)
+{
+    apps.trial->c.store_max = 1 + app_draw(STORE_MS);
+}
+
 const struct app_workload readers_workload = {
-    .apps = APPS, .pause_ms = 15, .step = step};
+    .apps = APPS, .pause_ms = 15, .prepare = prepare, .step = step};
