@@ -52,8 +52,7 @@ bool storage_is_remote(const struct storage *s);
 int storage_directory_fd(const struct storage *s);
 /* Returns the location of `name`. The caller frees it. */
 char *storage_path(const struct storage *s, const char *name);
-/* For commands that write: prints a warning if `s` is an unencrypted remote, or
- * a directory whose name looks like a remote. */
+/* For commands that write: warns if `s` is an unencrypted remote. */
 void storage_warn(const struct storage *s, const char *command, FILE *err);
 
 /* Creates or replaces a file durably. Readers never see a part of it, even if

@@ -225,6 +225,20 @@ uint64_t lane_locks_clock(const struct replica *r, uint32_t keyspace,
     return r->applied_clock_ms;
 }
 
+bool lane_locks_are_within(const struct replica *r, uint32_t keyspace,
+                           const struct slot_set *slots)
+{
+    const struct lane_locks *x = find(r, keyspace, TXN_LANE_QUICK);
+    struct granted last; /* has the slots of the earlier ones too */
+
+    if (!x || !x->grants.size || x->granted_ms == r->applied_clock_ms)
+        return true;
+    memcpy(&last, x->grants.data + x->grants.size - sizeof last, sizeof last);
+    if (slots)
+        slot_set_subtract(&last.slots, slots->bits);
+    return !slot_set_count(&last.slots);
+}
+
 bool lane_locks_may_renew(const struct replica *r, const struct lock *k)
 {
     const struct lane_locks *x = find_round(r, k);

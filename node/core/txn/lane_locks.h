@@ -46,6 +46,11 @@ const struct hashed_keys *lane_locks_filter(const struct replica *r,
  * the applied one. The round may extend a key that expires after that time. */
 uint64_t lane_locks_clock(const struct replica *r, uint32_t keyspace,
                           unsigned slot);
+/* Returns true if `slots` (NULL: none) has all that the quick round has read,
+ * or the clock has not moved since. For assertions. */
+bool lane_locks_are_within(const struct replica *r, uint32_t keyspace,
+                           const struct slot_set *slots);
+
 /* Returns true if the round that holds `k` may have read a key that has expired
  * since then, and so may bring it back. */
 bool lane_locks_may_renew(const struct replica *r, const struct lock *k);

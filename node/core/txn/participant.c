@@ -432,9 +432,8 @@ enum status participant_check_read(const struct shard *s, struct replica *r,
     if (participant_is_releasing(r, x->keyspace) &&
         !PLANTED(CALL_BEFORE_STORED))
         return STATUS_BUSY;
-    /* So a call never has a later clock than a round that has read its slot. */
-    INVARIANT(lane_locks_clock(r, x->keyspace, x->slot) >= out->clock_ms ||
-              (out->locked && slot_set_has(out->locked, x->slot)));
+    /* So a call never reads a slot at a later clock than its round has. */
+    INVARIANT(lane_locks_are_within(r, x->keyspace, out->locked));
     return STATUS_OK;
 }
 
