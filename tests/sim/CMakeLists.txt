@@ -151,7 +151,7 @@ planted_tests(
   node/core/peer/lease node/core/peer/failover
   node/core/placement node/core/replica/snapshots node/core/request/blocked
   node/core/request/forward_term node/machine/history/leader_ids
-  node/core/request/read_queue
+  node/core/request/read_queue node/core/request/slot_hints
   node/core/request/readpath node/core/request/replies
   node/core/request/script_queue node/core/request/snapshot_reads
   node/core/watch/stream_reads node/machine/history/event_log

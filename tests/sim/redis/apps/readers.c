@@ -6,7 +6,7 @@
  * has missed it, no later one may find it. */
 #include "tests/sim/redis/app.h"
 
-enum { COUNTERS = 2, MOVER = 2, KEEPER = 3, APPS = 8 /* the rest read */ };
+enum { COUNTERS = 2, MOVER = 2, KEEPER = 3, BYSTANDER = 4, APPS = 9 };
 enum { SESSIONS_MAX = 4096, TTL_MS = 60, DEPTH = 150, SPREAD = 6 };
 enum { STORE_MS = 16 };
 
@@ -108,6 +108,13 @@ static void keep_session(struct app *a)
     app_send(a, NULL, 0, "EXEC");
 }
 
+/* No lock stops these, so they reach the store in every phase of a round. */
+static void read_unlocked(struct app *a)
+{
+    for (unsigned n = 1 + app_draw(DEPTH); n; n--)
+        app_send(a, NULL, 0, "STRLEN unused%u", app_draw(SPREAD));
+}
+
 static void step(struct app *a)
 {
     if (a->index < COUNTERS)
@@ -116,6 +123,8 @@ static void step(struct app *a)
         write_across(a);
     else if (a->index == KEEPER)
         keep_session(a);
+    else if (a->index == BYSTANDER)
+        read_unlocked(a);
     else
         read_many(a);
 }
