@@ -30,8 +30,8 @@ static const char *const usual[] = {
     [STATUS_TOO_LARGE] = "split it into several requests",
     [STATUS_QUOTA] = "delete keys, or raise the keyspace's limit",
     [STATUS_BAD_CURSOR] = "use the options that produced this cursor",
-    [STATUS_COMPACTED] = "read the keys again with a position, and use that as "
-                         "the cursor of a new watch",
+    [STATUS_COMPACTED] = ("read the keys again with a position, and use that "
+                          "as the cursor of a new watch"),
     [STATUS_FENCED] = "the lock now has another holder",
     [STATUS_READONLY] = "only the primary accepts writes and watches",
 };

@@ -330,7 +330,7 @@ static int find_absent_successor(struct cli *cli, struct archive_index *x,
         return cli_error(cli, EXIT_REFUSED, "archive salvage: the list is "
                          "incomplete: the last promoted cluster has no "
                          "timeline here; if it uses another archive, compare a "
-                         "`coatcheck dump` of both clusters");
+                         "`coatcheck dump --all-keyspaces` of both clusters");
     for (unsigned i = x->n_timelines; i--;) {
         struct indexed_timeline *t = &x->timelines[i];
         const uint64_t kept = lineage_walk_back(&walk, t->name.text, &t->file);
@@ -388,7 +388,7 @@ static int check_heartbeat(struct cli *cli, struct archive_index *x,
                      "incomplete: timeline %s ends at %s, but its primary "
                      "could take writes until %s; start its nodes and agent; "
                      "if some nodes are lost, run `coatcheck recover` there, "
-                     "and save its data with `coatcheck dump`",
+                     "and save its data with `coatcheck dump --all-keyspaces`",
                      t->name.text, moment_format(t->newest_ms).text,
                      moment_format(alive_ms).text);
 }

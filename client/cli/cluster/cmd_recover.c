@@ -421,8 +421,8 @@ static int check(struct cli *cli, const struct recover_input *q,
         if (all[i].state == RECOVER_GONE && !all[i].group)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: no "
                              "surviving node has the meta group's data: save "
-                             "the keys with `coatcheck dump`, or restore a "
-                             "backup, into a new cluster");
+                             "the keys with `coatcheck dump --all-keyspaces`, "
+                             "or restore a backup, into a new cluster");
         if (all[i].not_yet)
             return cli_error(cli, EXIT_REFUSED, "recover: refused: %s cannot "
                              "be recovered yet: %s", name, all[i].not_yet);

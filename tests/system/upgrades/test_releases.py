@@ -179,7 +179,7 @@ def data_of_release_2_opens_whole():
         expect(done.code and "needs feature level 6" in done.err, done.err)
         said = read_last_entry(c)
         expect(all("upgrade" in s for s in said), f"before upgrade: {said}")
-        done = c.cli("dump", "--match", "stream", "-")
+        done = c.cli("-k", "default", "dump", "--match", "stream", "-")
         expect(done.code == 0 and '"type":"stream"' in done.text, done.err)
         expect(advertised(c) == {n.redis_port for n in c.nodes.values()},
                "before the upgrade the map has no cluster ports")

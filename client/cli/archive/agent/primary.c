@@ -195,7 +195,8 @@ static bool choose_timeline(struct agent *a, struct location_tail *tail,
         rv = resume(a, tail);
     if (rv == STATUS_COMPACTED && a->deposed)
         return waits(a, "salvage_incomplete", "this deposed cluster's timeline "
-                     "cannot continue; copy its data with `coatcheck dump`");
+                     "cannot continue; copy its data with `coatcheck dump "
+                     "--all-keyspaces`");
     contested = rv == STATUS_COMPACTED && !agent_may_fork(a, tail);
     marker_watch_mute(a->watch, contested);
     if (contested)
