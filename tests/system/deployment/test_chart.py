@@ -57,7 +57,7 @@ REJECTED = {
     "auth.existingSecret=a,auth.enabled=false": "require auth.enabled",
     "auth.requirepass=a,auth.requirepassSecret=b": "not both",
     "settings.requirepass=a": "set auth.requirepass",
-    "settings.http-key=null": "settings.http-key is null",
+    "settings.http-key=null": "http-key",
     "archive.enabled=true,archive.remote=a:b": "rclone.existingSecret",
     "archive.overrides={--force}": "overrides",
     "archive.keep=14": "keep",

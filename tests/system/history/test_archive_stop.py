@@ -13,7 +13,7 @@ def refused(c, words, *arguments):
 
 
 def interval_ms(c):
-    return (c.status()["archive"] or {}).get("interval_ms")
+    return int((c.status()["archive"] or {}).get("interval_ms", 0))
 
 
 @test(ci=True)

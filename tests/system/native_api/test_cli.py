@@ -249,9 +249,10 @@ def roles_do_not_go_by_an_old_map():
                     missed=[["keyspace", "drop", "carts"], create,
                             ["role", "grant", *grant, "--read", "young"]]) as c:
         listed = rights(3)
-        # It waits so long for node 3 to go by it.
+        # It waits so long for node 3 to go by it, and says that it does not.
         done = c.cli("--timeout", "8000", "role", "revoke", *grant, endpoint=3)
-        expect(done.code == 0, f"revoke: {done.code} {done.err}")
+        expect(done.code == 5 and "the change is stored" in done.err,
+               f"revoke: {done.code} {done.err}")
         expect("carts" not in rights(1), "the right is gone")
         expect("read young/" in listed and "write carts/" in listed, listed)
 

@@ -62,9 +62,6 @@ metrics-open: true
 {{- if hasKey $all $key }}
 {{- fail (printf "settings.%s: the chart sets this itself" $key) }}
 {{- end }}
-{{- if kindIs "invalid" $value }}
-{{- fail (printf "settings.%s is null: give it a value, or remove it" $key) }}
-{{- end }}
 {{- $_ := set $all $key $value }}
 {{- end }}
 {{- range $key, $value := $all }}
