@@ -260,7 +260,7 @@ enum status shard_get(struct shard *s, uint64_t token)
 
     if (x->op != OP_GET || x->view)
         return STATUS_OK;
-    if (!r || has_other_store(r, x))
+    if (!r || !r->raft || has_other_store(r, x))
         return STATUS_UNAVAILABLE;
     if ((st = check_route(r, x)) != STATUS_OK)
         return st;
