@@ -147,13 +147,15 @@ static struct group_limit lowest_limit(const struct shard *s, uint32_t group)
     return limit;
 }
 
-/* Counts this check. Returns true if the group records for no archive. */
+/* Counts this check. Returns true if the group records for no archive. A
+ * standby's groups record nothing, so its map would be older than this log. */
 static bool records_in_vain(const struct shard *s, struct replica *r)
 {
     const struct images *images = &r->machine.images;
     struct group_trimmer *g = &r->jobs->trimmer;
 
-    if (!images->on || s->map->archive_interval_ms || g->cut != images->cut)
+    if (!images->on || s->map->archive_interval_ms || g->cut != images->cut ||
+        s->map->role.kind == CLUSTER_STANDBY)
         *g = (struct group_trimmer){.cut = images->cut};
     return ++g->off_checks >= OFF_CHECKS;
 }
