@@ -15,9 +15,9 @@ set(client_sources
   answer.c batch.c client.c election.c environment.c keyspace.c lock.c operate.c
   loop.c options.c run.c session.c status.c transact.c wait.c
   engine/across.c stream/acquire.c
-  engine/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
-  engine/failover.c engine/fallback.c engine/handshake.c
-  engine/leave.c engine/link.c engine/login.c engine/map_fetch.c engine/order.c
+  engine/login/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
+  engine/failover.c engine/fallback.c engine/login/handshake.c
+  engine/leave.c engine/link.c engine/login/login.c engine/map_fetch.c engine/order.c
   engine/nearest.c engine/outcome/reporter.c
   engine/primary/choice.c engine/primary/primary.c engine/primary/probe.c
   engine/pieces.c engine/request.c engine/retry.c engine/routes.c

@@ -10,9 +10,9 @@ pkg_check_modules(NODE_JSON REQUIRED IMPORTED_TARGET GLOBAL jansson)
 add_library(coat_shell STATIC
   shell/background.c shell/frontends.c shell/failpoint.c
   shell/log/log_json.c shell/log/log_limit.c shell/log/log_writer.c
-  shell/loop.c shell/node.c shell/scripts.c shell/start.c
-  shell/inline_scripts.c shell/libraries.c shell/query/script_query.c
-  shell/ignored_settings.c shell/shared_settings.c
+  shell/loop.c shell/node.c shell/scripts/scripts.c shell/start.c
+  shell/scripts/inline_scripts.c shell/scripts/libraries.c shell/query/script_query.c
+  shell/settings/ignored_settings.c shell/settings/shared_settings.c
   shell/start_init.c shell/stop.c shell/systemd.c shell/turns.c
   shell/loop_tour.c shell/post.c shell/threads/main_loop.c
   shell/cold/fetch_job.c shell/cold/prefetch.c shell/cold/read_pool.c
@@ -30,11 +30,11 @@ add_library(coat_shell STATIC
   shell/peer/routing.c shell/peer/tunnel.c
   shell/resources/idle.c
   shell/resources/activity.c shell/resources/keyspace_meter.c
-  shell/resources/spill_file.c
-  shell/resources/cgroup.c shell/resources/memory_limit.c
+  shell/resources/memory/spill_file.c
+  shell/resources/memory/cgroup.c shell/resources/memory/memory_limit.c
   shell/resources/overload.c shell/resources/threads.c
   shell/resources/slow_log.c shell/resources/top_meter.c
-  shell/resources/memory_share.c shell/resources/meter.c
+  shell/resources/memory/memory_share.c shell/resources/meter.c
   shell/resources/openfiles.c shell/resources/usage.c shell/resources/vitals.c
   shell/security/cert_reload.c shell/security/certificates.c
   shell/security/credential_watch.c shell/security/initial_admin.c
@@ -46,12 +46,12 @@ add_library(coat_shell STATIC
   shell/store/backups.c shell/store/expiry_scan.c shell/store/fetched.c
   shell/history/image_reader.c shell/history/footprint_meter.c
   shell/resources/slot_meter.c
-  shell/store/inline_reads.c shell/store/move_reader.c
-  shell/store/pinned_views.c shell/store/read_calls.c shell/store/readahead.c
-  shell/store/counts.c
-  shell/store/reopen.c shell/store/scans.c shell/store/stores.c
-  shell/store/page_fill.c shell/store/string_pages.c
-  shell/store/verify.c shell/store/view_job.c shell/store/worker_reads.c
+  shell/store/read/inline_reads.c shell/store/move_reader.c
+  shell/store/pinned_views.c shell/store/read/read_calls.c shell/store/readahead.c
+  shell/store/read/counts.c
+  shell/store/reopen.c shell/store/read/scans.c shell/store/stores.c
+  shell/store/read/page_fill.c shell/store/read/string_pages.c
+  shell/store/verify.c shell/store/view_job.c shell/store/read/worker_reads.c
   shell/wal/disk.c shell/wal/disk_probe.c
   shell/wal/group_commit.c shell/wal/log_trim.c
   shell/wal/logread.c shell/wal/walfiles.c shell/wal/walopen.c)
@@ -168,7 +168,7 @@ target_link_libraries(coatcheckd PRIVATE coat_front PkgConfig::YAML)
 if(COAT_JEMALLOC)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
   target_link_libraries(coatcheckd PRIVATE PkgConfig::JEMALLOC)
-  set_source_files_properties(shell/resources/spill_file.c PROPERTIES
+  set_source_files_properties(shell/resources/memory/spill_file.c PROPERTIES
     COMPILE_DEFINITIONS COAT_JEMALLOC
     INCLUDE_DIRECTORIES "${JEMALLOC_INCLUDE_DIRS}")
 endif()

@@ -13,7 +13,7 @@
 #include "node/settings.h"
 #include "node/shell/failpoint.h"
 #include "node/shell/peer/join.h"
-#include "node/shell/resources/memory_share.h"
+#include "node/shell/resources/memory/memory_share.h"
 
 static bool bad(const char *what, const char *why)
 {

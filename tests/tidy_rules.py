@@ -125,7 +125,7 @@ MUST_NOT_SEE = {
     "node/core/replica/": [
         *_JOBS, "node/core/watch/", "node/core/peer/inbox.h",
         "node/core/order/parked.h", "node/core/request/large_write.h",
-        "node/core/request/propose.h", "node/core/request/readpath.h",
+        "node/core/request/propose.h", "node/core/request/read/readpath.h",
         "node/core/request/replies.h", "node/core/request/requests.h",
     ],
 }
@@ -238,7 +238,7 @@ UNTESTED["client/stream/command.c"] = \
     "see tests/system/native_api/test_commands.py"
 UNTESTED |= {name: "see tests/sim/library/workloads/positions.c"
              for name in ("client/stream/position.c",
-                          "node/core/request/page_position.c")}
+                          "node/core/request/read/page_position.c")}
 UNTESTED["proto/base/headroom.c"] = \
     "see tests/system/native_api/test_library.py"
 UNTESTED["rpc/net/descriptors.c"] = \
@@ -264,6 +264,8 @@ UNTESTED["node/core/watch/flush_views.c"] = \
     "see tests/unit/node/core/txn/test_flusher.c"
 UNTESTED["node/core/txn/lane_locks.c"] = \
     "see tests/unit/node/core/txn/test_passing_reads.c"
+UNTESTED["node/machine/calls/script/script_flush.c"] = \
+    "see tests/unit/node/machine/txn/test_txn_run.c"
 UNTESTED["node/shell/post.c"] = "see tests/unit/node/shell/test_loop.c"
 UNTESTED["proto/base/invariant.c"] = "it defines one variable"
 UNTESTED |= {name: "see tests/system/history/test_history_space.py"
@@ -286,7 +288,7 @@ TESTED_BY = {
     "client/cli/dump/dump_scan.c": "cmd_dump",
     **{f"client/cli/dump/loader/{name}.c": "cmd_load"
        for name in ("load_checkpoint", "load_partial", "load_step", "loader")},
-    "node/machine/calls/script_flush.c": "flush",
+    "client/cli/cluster/recover/recover_force.c": "cmd_recover",
     "node/machine/ops/machine_flush.c": "flusher",
     "node/core/history/footprint.c": "trimmer",
     "node/core/history/history_vitals.c": "trimmer",
@@ -309,10 +311,10 @@ TESTED_BY = {
     "proto/standby/replay_torn.c": "replay_page",
     "proto/standby/replay.c": "replay_split",
     "node/core/request/blocked_queues.c": "blocked",
-    "node/core/request/forwarding.c": "requests",
+    "node/core/request/forward/forwarding.c": "requests",
     "node/core/request/routes.c": "requests",
     "node/core/turn.c": "shard",
-    "node/core/request/script_batch.c": "script_queue",
+    "node/core/request/script/script_batch.c": "script_queue",
     "node/front/http/redis/commands.c": "request",
     "node/front/http/authenticate.c": "http",
     "node/front/http/exchange.c": "http",
@@ -344,7 +346,7 @@ TESTED_BY = {
     "node/shell/frontends.c": "doors",
     "node/shell/peer/locate.c": "links",
     "node/shell/peer/routing.c": "links",
-    "node/shell/store/counts.c": "scans",
-    "node/shell/store/view_job.c": "scans",
-    "node/shell/store/worker_reads.c": "stores",
+    "node/shell/store/read/counts.c": "scans",
+    "node/shell/store/view_job.c": "stores",
+    "node/shell/store/read/worker_reads.c": "stores",
 }

@@ -34,11 +34,11 @@ add_library(coat_cli STATIC
   cluster/compact.c
   cluster/cmd_map.c cluster/cmd_move.c cluster/cmd_node.c cluster/cmd_node_add.c
   cluster/cmd_node_change.c cluster/cmd_node_list.c cluster/cmd_node_wait.c
-  cluster/cmd_plan.c cluster/cmd_recover.c cluster/cmd_replica.c
+  cluster/cmd_plan.c cluster/recover/cmd_recover.c cluster/cmd_replica.c
   cluster/cmd_settings.c cluster/cmd_status.c cluster/cmd_upgrade.c
   admin/upgrade_changes.c
   cluster/cmd_slow.c cluster/cmd_top.c
-  cluster/node_operand.c cluster/recover_force.c cluster/recover_read.c
+  cluster/node_operand.c cluster/recover/recover_force.c cluster/recover/recover_read.c
   demo/cluster.c demo/cmd_demo.c demo/directory.c demo/nodes.c demo/output.c
   demo/process.c
   doctor/cmd_doctor.c doctor/facts.c

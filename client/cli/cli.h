@@ -11,7 +11,7 @@
 #include <stdio.h>
 
 #include "client/coatcheck.h"
-#include "client/engine/login.h"
+#include "client/engine/login/login.h"
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
 #include "rpc/net/address.h"

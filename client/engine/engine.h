@@ -26,9 +26,9 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#include "client/engine/cert_reload.h"
 #include "client/engine/failover.h"
-#include "client/engine/login.h"
+#include "client/engine/login/cert_reload.h"
+#include "client/engine/login/login.h"
 #include "client/engine/nearest.h"
 #include "client/engine/primary/primary.h"
 #include "client/engine/request.h"

@@ -1,7 +1,7 @@
 /* backup_barrier.c - see backup_barrier.h. */
 #include "node/core/backup_barrier.h"
 
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"

@@ -42,7 +42,6 @@
 #ifndef NODE_CORE_EVENT_H
 #define NODE_CORE_EVENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/machine/fetched.h"
@@ -508,7 +507,7 @@ struct effect {
             size_t bytes_max;
         } digest;
         struct {
-            /* node/machine/calls/script_run.h; the shell's until its event */
+            /* script_run.h; the shell's until its event */
             struct script_run *script_run;
         } evaluate;
         struct {

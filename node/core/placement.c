@@ -1,7 +1,7 @@
 /* placement.c - see placement.h. */
 #include "node/core/placement.h"
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "node/core/shard.h"
 #include "proto/base/planted.h"
 

@@ -11,7 +11,7 @@
 #include "node/core/move/mover.h"
 #include "node/core/order/parked.h"
 #include "node/core/request/large_write.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/request/unlogged.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/watch/remember.h"

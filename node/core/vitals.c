@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "node/core/control/succession.h"
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/fitness/slowness.h"
@@ -12,8 +12,8 @@
 #include "node/core/jobs/verify.h"
 #include "node/core/order/wait_slot.h"
 #include "node/core/peer/reach.h"
-#include "node/core/request/read_queue.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/read/read_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "proto/base/sorted.h"

@@ -4,7 +4,7 @@
 #include "node/front/authorize.h"
 #include "rpc/net/memory.h"
 
-#include "node/shell/libraries.h"
+#include "node/shell/scripts/libraries.h"
 
 _Static_assert((int)FRONTENDS <= (int)LIBRARIES_CONN, "that number is taken");
 

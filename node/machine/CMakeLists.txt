@@ -1,14 +1,14 @@
 # The state machine turns log entries into writes, without a clock or I/O.
 add_library(coat_machine STATIC
-  apply_host.c command.c digest.c machine.c machine_needs.c operations.c
-  overlay.c page_prefetch.c paged_string.c pause.c read_hint.c scan_run.c view.c
+  host/apply_host.c command.c digest.c machine.c machine_needs.c operations.c
+  host/overlay.c host/page_prefetch.c paged_string.c pause.c read_hint.c scan_run.c view.c
   ../store/layout.c ../store/write_set.c
-  spill.c calls/merge_sort.c
+  host/spill.c calls/merge_sort.c
   calls/args.c calls/call.c calls/dispatch.c calls/piece.c calls/read_call.c
-  calls/scratch_host.c calls/scratch_rows.c calls/script_context.c
-  calls/script_run.c calls/script_scan.c calls/script_store.c
-  calls/library_set.c calls/library_store.c calls/scratch_trees.c
-  calls/script_flush.c
+  calls/scratch_host.c calls/scratch_rows.c calls/script/script_context.c
+  calls/script/script_run.c calls/script/script_scan.c calls/script/script_store.c
+  calls/script/library_set.c calls/script/library_store.c calls/scratch_trees.c
+  calls/script/script_flush.c
   collection/collection.c collection/packed.c collection/page.c
   collection/bulk.c collection/deadline_index.c collection/field_deadlines.c
   collection/paged.c collection/pager.c collection/tree.c

@@ -6,8 +6,8 @@
 #ifndef NODE_SCRIPT_INTERPRETER_H
 #define NODE_SCRIPT_INTERPRETER_H
 
-#include "node/machine/calls/library_set.h"
-#include "node/machine/calls/script_context.h"
+#include "node/machine/calls/script/library_set.h"
+#include "node/machine/calls/script/script_context.h"
 
 /* Stack size that an interpreter's thread needs, unless its
  * script_context_tools check the stack depth. */

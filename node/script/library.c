@@ -4,7 +4,7 @@
  * some constants. So it registers the same functions wherever it runs. */
 #include "node/script/sandbox.h"
 
-#include "node/machine/calls/library_set.h"
+#include "node/machine/calls/script/library_set.h"
 
 /* Raises an error that library_open() prefixes with "Error registering
  * functions". */

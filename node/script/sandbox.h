@@ -13,7 +13,7 @@
 #include <lauxlib.h>
 #include <lua.h>
 
-#include "node/machine/calls/script_context.h"
+#include "node/machine/calls/script/script_context.h"
 
 struct sandbox {
     lua_State *L;        /* NULL while the sandbox is closed */

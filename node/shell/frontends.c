@@ -3,9 +3,9 @@
 
 #include "node/core/shard.h"
 #include "node/shell/frontend.h"
-#include "node/shell/libraries.h"
 #include "node/shell/node.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/libraries.h"
+#include "node/shell/scripts/scripts.h"
 #include "node/shell/stop.h"
 
 /* Returns NULL if `conn` is not a client of any frontend. */

@@ -24,7 +24,7 @@
 #include "node/shell/node.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "node/shell/security/users.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/threads/main_loop.h"

@@ -2,9 +2,9 @@
 pkg_check_modules(LZ4 REQUIRED IMPORTED_TARGET liblz4)
 
 add_library(coat_store STATIC
-  key_estimate.c layout.c store.c store_env.c store_files.c store_iter.c
-  store_kept.c store_key_estimate.c store_preload.c store_read.c store_scrub.c
-  key_filter.c key_tally.c slot_sizes.c store_view.c store_write.c write_set.c
+  keys/key_estimate.c layout.c store.c store_env.c store_files.c store_iter.c
+  store_kept.c keys/store_key_estimate.c store_preload.c store_read.c store_scrub.c
+  keys/key_filter.c keys/key_tally.c slot_sizes.c store_view.c store_write.c write_set.c
   memory/page_cache.c memory/row_cache.c memory/table.c memory/table_iter.c
   memory/table_memory.c memory/table_node.c memory/table_ranges.c
   memory/table_read.c

@@ -8,7 +8,7 @@
  * The rules below apply to every requester: a row must be leaving before it is
  * removed, ids are never reused, and a group always keeps a replica. Policy,
  * such as node health and free space, is left to the planner
- * (node/core/control/planner.h). Pure. */
+ * (node/core/control/plan/planner.h). Pure. */
 #ifndef PROTO_MAP_MAP_CHANGE_H
 #define PROTO_MAP_MAP_CHANGE_H
 

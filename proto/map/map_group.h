@@ -12,7 +12,7 @@
  * GROUP_COUNT_MAX.
  *
  * While `placing` is set, the controller moves slots to or from a group until
- * it has its share (node/core/control/planner_groups.h). Pure. */
+ * it has its share (node/core/control/plan/planner_groups.h). Pure. */
 #ifndef PROTO_MAP_MAP_GROUP_H
 #define PROTO_MAP_MAP_GROUP_H
 

@@ -54,7 +54,7 @@ struct dealer {
     unsigned replicas[NODE_COUNT_MAX], leads[NODE_COUNT_MAX];
 };
 
-/* The planner's measure (node/core/control/balance.h). */
+/* The planner's measure (node/core/control/plan/balance.h). */
 static bool has_less(const struct cluster_map *m, const unsigned *counts,
                      unsigned a, unsigned b)
 {

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "tests/unit/proto/map_sample.h"
 
 #define NOW UINT64_C(1000000000)

@@ -150,10 +150,10 @@ planted_tests(
   node/core/order/wait_slot node/core/peer/hello node/core/peer/quiesce
   node/core/peer/lease node/core/peer/failover
   node/core/placement node/core/replica/snapshots node/core/request/blocked
-  node/core/request/forward_term node/machine/history/leader_ids
-  node/core/request/read_queue node/core/request/slot_hints
-  node/core/request/readpath node/core/request/replies
-  node/core/request/script_queue node/core/request/snapshot_reads
+  node/core/request/forward/forward_term node/machine/history/leader_ids
+  node/core/request/read/read_queue node/core/request/forward/slot_hints
+  node/core/request/read/readpath node/core/request/replies
+  node/core/request/script/script_queue node/core/request/read/snapshot_reads
   node/core/watch/stream_reads node/machine/history/event_log
   node/machine/move/move_storm
   node/machine/ops/machine_map node/machine/ops/machine_sweep

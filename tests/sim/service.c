@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/peer/lease.h"
 #include "node/core/peer/route/router.h"
 #include "proto/op/round.h"

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "client/engine/login.h"
+#include "client/engine/login/login.h"
 #include "proto/codec/codec.h"
 #include "proto/codec/relay.h"
 #include "rpc/dialer.h"

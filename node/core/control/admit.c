@@ -6,7 +6,7 @@
 
 #include "node/core/control/auto_groups.h"
 #include "node/core/control/controller.h"
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/control/safety_check.h"
 #include "node/core/control/space.h"
 #include "node/core/request/propose.h"

@@ -15,7 +15,7 @@
 #ifndef NODE_CORE_CONTROL_AUTO_GROUPS_H
 #define NODE_CORE_CONTROL_AUTO_GROUPS_H
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/codec/plan_reply.h"
 
 /* Returns a MAP_GROUP_ADD or a reason to wait. Sets `*fills` if new groups are

@@ -6,7 +6,7 @@
 #include "node/core/control/admit.h"
 #include "node/core/control/leaders/leader_chain.h"
 #include "node/core/control/leaders/leader_holds.h"
-#include "node/core/control/plan_text.h"
+#include "node/core/control/plan/plan_text.h"
 #include "node/core/control/reports.h"
 #include "node/core/control/stalls.h"
 #include "node/core/jobs/fitness/fitness.h"

@@ -10,7 +10,7 @@
 #ifndef NODE_CORE_CONTROL_CONTROLLER_H
 #define NODE_CORE_CONTROL_CONTROLLER_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/event.h"
 
 struct controller;

@@ -4,7 +4,7 @@
 #ifndef NODE_CORE_CONTROL_DRY_RUN_H
 #define NODE_CORE_CONTROL_DRY_RUN_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "proto/codec/plan_reply.h"
 
 /* Appends to `out` the effects of `change` on replicas and leaders. `map` is

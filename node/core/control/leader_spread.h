@@ -12,7 +12,7 @@
 #ifndef NODE_CORE_CONTROL_LEADER_SPREAD_H
 #define NODE_CORE_CONTROL_LEADER_SPREAD_H
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 
 /* Returns the replica that should become the preferred leader of `*group`, or
  * NULL if no step helps or no node has several loops. Considers only healthy

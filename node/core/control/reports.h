@@ -32,7 +32,7 @@
 #ifndef NODE_CORE_CONTROL_REPORTS_H
 #define NODE_CORE_CONTROL_REPORTS_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "proto/base/bytes.h"
 
 struct shard;

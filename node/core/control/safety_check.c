@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/base/sorted.h"
 #include "proto/map/map_group.h"
 

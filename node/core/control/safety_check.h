@@ -14,7 +14,7 @@
 #ifndef NODE_CORE_CONTROL_SAFETY_CHECK_H
 #define NODE_CORE_CONTROL_SAFETY_CHECK_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 
 struct safety_check {
     enum status status; /* OK, DENIED, or BUSY if a retry may succeed */

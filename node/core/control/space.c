@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/base/sorted.h"
 
 static unsigned place_of(const struct cluster_map *map, uint32_t group)

@@ -7,7 +7,7 @@
 #ifndef NODE_CORE_CONTROL_SPACE_H
 #define NODE_CORE_CONTROL_SPACE_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "proto/map/slot_balance.h"
 
 struct space_shortage {

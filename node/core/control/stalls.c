@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/base/sorted.h"
 #include "proto/levels.h"
 #include "proto/map/map_move.h"

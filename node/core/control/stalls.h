@@ -8,7 +8,7 @@
 #ifndef NODE_CORE_CONTROL_STALLS_H
 #define NODE_CORE_CONTROL_STALLS_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "proto/base/time.h"
 
 enum { STALL_MS = 60000 };

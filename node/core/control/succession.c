@@ -1,7 +1,7 @@
 /* succession.c - see succession.h. */
 #include "node/core/control/succession.h"
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 
 /* Returns the last node in the chain of replacements for `n`, or 0 if there is
  * none. That node may have been removed from the map. */

@@ -4,7 +4,7 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/request/propose.h"
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "node/core/shard_state.h"
 
 enum { CONFIRM_MS = 10000, IDLE_MS = 10000 };

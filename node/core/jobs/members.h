@@ -13,7 +13,7 @@
 #ifndef NODE_CORE_JOBS_MEMBERS_H
 #define NODE_CORE_JOBS_MEMBERS_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/event.h"
 #include "node/core/jobs/members_next.h"
 

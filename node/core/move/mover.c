@@ -1,7 +1,7 @@
 /* mover.c - the target group's side of a slot move. See mover.h. */
 #include "node/core/move/mover.h"
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/recover.h"
 #include "node/core/move/move_message.h"

@@ -20,8 +20,8 @@
 #define NODE_CORE_REPLICA_APPLY_H
 
 #include "node/core/event.h"
+#include "node/machine/host/spill.h"
 #include "node/machine/machine.h"
-#include "node/machine/spill.h"
 
 struct replica;
 struct shard;

@@ -8,7 +8,7 @@
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/jobs/reaper.h"
 #include "node/core/request/blocked_queues.h"
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"

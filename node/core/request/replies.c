@@ -7,7 +7,7 @@
 #include "node/core/order/final_refusal.h"
 #include "node/core/order/wait_script.h"
 #include "node/core/request/large_write.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"

@@ -6,9 +6,9 @@
 #include <xxhash.h>
 
 #include "node/core/request/propose.h"
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "node/core/request/replies.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/ops/no_change.h"
 #include "proto/base/path_count.h"

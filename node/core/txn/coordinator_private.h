@@ -26,7 +26,7 @@
 #include "node/core/shard_state.h"
 #include "node/core/txn/coordinator.h"
 #include "node/core/txn/staging.h"
-#include "node/machine/spill.h"
+#include "node/machine/host/spill.h"
 #include "node/machine/txn/remote.h"
 #include "node/machine/txn/txn_run.h"
 

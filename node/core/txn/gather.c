@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/txn/progress.h"
 #include "proto/call/copy_database.h"
 

@@ -10,7 +10,7 @@
  * (machine/state/locks.h), also after a change of coordinators. */
 #include "node/core/txn/coordinator_private.h"
 
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/txn/progress.h"
 
 enum txn_lane lanes_choose(const struct shard *s, const struct txn *x)

@@ -12,7 +12,7 @@
 #include "node/front/doors.h"
 #include "node/front/http/exposition.h"
 #include "node/front/http/metrics/history.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "node/store/rocks/pressure.h"
 
 struct frontend_row {

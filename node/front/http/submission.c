@@ -6,7 +6,7 @@
 #include "node/core/txn/progress.h"
 #include "node/front/http/server.h"
 #include "node/shell/post.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "proto/identity.h"
 
 enum {

@@ -8,7 +8,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/request/read_queue.h"
+#include "node/core/request/read/read_queue.h"
 
 enum { READING_MAX = 16 /* concurrent reads on worker threads, per client */ };
 

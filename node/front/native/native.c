@@ -9,7 +9,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/request/read_queue.h"
+#include "node/core/request/read/read_queue.h"
 #include "node/front/audit.h"
 #include "node/front/limits/limiter.h"
 #include "node/front/native/planner.h"
@@ -18,7 +18,7 @@
 #include "node/shell/bootstrap/bootstrap.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "node/shell/resources/threads.h"
 #include "proto/backup/backup.h"
 #include "proto/base/log.h"

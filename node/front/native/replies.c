@@ -4,7 +4,7 @@
 #include "node/front/native/relay.h"
 #include "node/front/native/translate.h"
 #include "node/front/traffic.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "proto/base/log.h"
 #include "proto/codec/top.h"
 #include "rpc/types.h"

@@ -13,7 +13,7 @@
 #include "node/shell/loop_tour.h"
 #include "node/shell/peer/join.h"
 #include "node/shell/resources/activity.h"
-#include "node/shell/shared_settings.h"
+#include "node/shell/settings/shared_settings.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/disk.h"
 #include "node/shell/wal/log_trim.h"

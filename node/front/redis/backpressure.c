@@ -4,8 +4,8 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "node/core/request/read_queue.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/core/request/read/read_queue.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "proto/call/calls.h"
 #include "rpc/conn_backlog.h"
 

@@ -20,7 +20,7 @@
 #include "node/front/redis/role.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "node/shell/post.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "proto/base/log.h"
 #include "proto/call/eval.h"
 #include "proto/call/takes.h"

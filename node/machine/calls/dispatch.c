@@ -1,7 +1,7 @@
 /* dispatch.c - finds and runs the function of a call; see call.h. */
 #include "node/machine/calls/functions.h"
 
-#include "node/machine/spill.h"
+#include "node/machine/host/spill.h"
 
 static call_function *const functions[CALL_NEXT] = {
 #define CALL(name, number, text, function, ...) [number] = call_##function,

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "node/machine/history/image_row.h"
+#include "node/machine/host/overlay.h"
 #include "node/machine/machine_state.h"
-#include "node/machine/overlay.h"
 #include "node/machine/state/tree_owner.h"
 #include "proto/backup/page_bits.h"
 #include "proto/call/eval.h"

@@ -1,7 +1,7 @@
 /* machine_assemble.c - see machine_assemble.h. */
 #include "node/machine/ops/machine_assemble.h"
 
-#include "node/machine/apply_host.h"
+#include "node/machine/host/apply_host.h"
 #include "node/machine/paged_string.h"
 #include "node/machine/pause.h"
 #include "node/machine/types/json/json_value.h"

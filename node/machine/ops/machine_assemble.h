@@ -15,8 +15,8 @@
 #ifndef NODE_MACHINE_OPS_MACHINE_ASSEMBLE_H
 #define NODE_MACHINE_OPS_MACHINE_ASSEMBLE_H
 
+#include "node/machine/host/overlay.h"
 #include "node/machine/machine_state.h"
-#include "node/machine/overlay.h"
 #include "proto/call/calls.h"
 
 /* Once an entry has so many agreed bytes, its remaining calls get BUSY. Only a

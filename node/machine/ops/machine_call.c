@@ -8,9 +8,9 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "node/machine/apply_host.h"
+#include "node/machine/host/apply_host.h"
 #include "node/machine/ops/machine_assemble.h"
-#include "node/machine/page_prefetch.h"
+#include "node/machine/host/page_prefetch.h"
 #include "proto/call/call_check.h"
 #include "proto/call/call_level.h"
 #include "proto/call/call_flags.h"

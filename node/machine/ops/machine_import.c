@@ -14,10 +14,10 @@
 
 #include <assert.h>
 
+#include "node/machine/host/overlay.h"
 #include "node/machine/move/copy_page.h"
 #include "node/machine/move/move_cleanup.h"
 #include "node/machine/ops/machine_flush.h"
-#include "node/machine/overlay.h"
 #include "node/machine/standby/replay_page.h"
 #include "node/machine/state/reclaim.h"
 #include "node/machine/state/tree_owner.h"

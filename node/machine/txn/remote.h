@@ -17,7 +17,7 @@
 #ifndef NODE_MACHINE_TXN_REMOTE_H
 #define NODE_MACHINE_TXN_REMOTE_H
 
-#include "node/machine/calls/script_context.h"
+#include "node/machine/calls/script/script_context.h"
 #include "proto/op/round.h"
 
 struct remote;

@@ -19,8 +19,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/machine/apply_host.h"
 #include "node/machine/calls/assign.h"
+#include "node/machine/host/apply_host.h"
 #include "node/machine/txn/transfer.h"
 #include "proto/base/path_count.h"
 #include "proto/base/planted.h"

@@ -14,7 +14,7 @@
 #ifndef NODE_MACHINE_TXN_TRANSFER_H
 #define NODE_MACHINE_TXN_TRANSFER_H
 
-#include "node/machine/calls/script_run.h"
+#include "node/machine/calls/script/script_run.h"
 
 struct transfer {
     struct transfer *next; /* the one that the pass made before it */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "node/machine/calls/head_calls.h"
-#include "node/machine/spill.h"
+#include "node/machine/host/spill.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_names.h"

@@ -15,7 +15,7 @@
 #ifndef NODE_MACHINE_TXN_TXN_RUN_H
 #define NODE_MACHINE_TXN_TXN_RUN_H
 
-#include "node/machine/calls/script_run.h"
+#include "node/machine/calls/script/script_run.h"
 
 /* The limit on replies and writes in the entry that commits a transaction
  * round. Beyond it the run is `large`, and that entry holds only a single

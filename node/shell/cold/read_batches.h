@@ -16,7 +16,7 @@
 #define NODE_SHELL_COLD_READ_BATCHES_H
 
 #include "node/shell/cold/prefetch.h"
-#include "node/shell/store/inline_reads.h"
+#include "node/shell/store/read/inline_reads.h"
 
 enum { READ_BATCHES_MAX = 32, READ_BATCH_KEYS_MAX = 2048 };
 

@@ -11,7 +11,7 @@
 #include <sys/resource.h>
 #include <time.h>
 
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "proto/base/log.h"
 
 enum { IDLE_SECONDS = 10, STACK_BYTES = 2 << 20 };

@@ -2,8 +2,8 @@
 #include "node/shell/cold/script_prefetch.h"
 
 #include "node/shell/cold/read_batches.h"
-#include "node/shell/inline_scripts.h"
-#include "node/shell/store/read_calls.h"
+#include "node/shell/scripts/inline_scripts.h"
+#include "node/shell/store/read/read_calls.h"
 
 enum { ATTEMPTS_MAX = 8, TRIALS_MAX = 1024 };
 

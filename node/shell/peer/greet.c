@@ -13,7 +13,7 @@
 #include "node/core/vitals.h"
 #include "node/shell/datadir/removed.h"
 #include "node/shell/failpoint.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "node/shell/threads/main_loop.h"
 #include "node/shell/wal/disk.h"
 #include "proto/base/log.h"

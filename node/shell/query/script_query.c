@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/machine/calls/script_context.h"
+#include "node/machine/calls/script/script_context.h"
 #include "node/shell/frontend.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"

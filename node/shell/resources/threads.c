@@ -7,8 +7,8 @@
 
 #include "node/shell/cold/read_pool.h"
 #include "node/shell/node.h"
-#include "node/shell/resources/cgroup.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/cgroup.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "node/shell/resources/openfiles.h"
 
 enum {

@@ -7,7 +7,7 @@
 #ifndef NODE_SHELL_RESOURCES_THREADS_H
 #define NODE_SHELL_RESOURCES_THREADS_H
 
-#include "node/shell/resources/memory_share.h"
+#include "node/shell/resources/memory/memory_share.h"
 #include "rpc/listener.h"
 
 struct node_options;

@@ -9,7 +9,7 @@
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/lanes.h"
 #include "node/shell/peer/links.h"
-#include "node/shell/resources/memory_limit.h"
+#include "node/shell/resources/memory/memory_limit.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/wal/log_trim.h"
 #include "node/store/store.h"

@@ -6,12 +6,12 @@
 #define NODE_SHELL_RESOURCES_VITALS_H
 
 #include "node/core/vitals.h"
-#include "node/shell/ignored_settings.h"
 #include "node/shell/log/log_writer.h"
 #include "node/shell/resources/meter.h"
 #include "node/shell/resources/overload.h"
 #include "node/shell/security/certificates.h"
 #include "node/shell/security/credential_watch.h"
+#include "node/shell/settings/ignored_settings.h"
 #include "proto/codec/message.h"
 
 enum node_condition {

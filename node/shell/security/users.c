@@ -7,9 +7,9 @@
 #include <unistd.h>
 
 #include "node/shell/frontends.h"
-#include "node/shell/libraries.h"
 #include "node/shell/node.h"
 #include "node/shell/post.h"
+#include "node/shell/scripts/libraries.h"
 #include "node/shell/security/initial_admin.h"
 #include "node/shell/threads/main_loop.h"
 #include "proto/auth/access_change.h"

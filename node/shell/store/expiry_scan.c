@@ -16,7 +16,7 @@
 #include "node/machine/state/expiry.h"
 #include "node/shell/cold/prefetch.h"
 #include "node/shell/loop.h"
-#include "node/shell/store/inline_reads.h"
+#include "node/shell/store/read/inline_reads.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/memory/row_cache.h"

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/machine/spill.h"
+#include "node/machine/host/spill.h"
 #include "node/shell/cold/prefetch.h"
 #include "node/store/rocks/large_values.h"
 #include "proto/base/memory.h"

@@ -10,7 +10,7 @@
 #define NODE_SHELL_STORE_FETCHED_H
 
 #include "node/core/event.h"
-#include "node/shell/store/inline_reads.h"
+#include "node/shell/store/read/inline_reads.h"
 #include "node/store/store.h"
 
 enum { FETCHED_PIN_MIN = 16 * 1024 }; /* a block ends behind such a record */

@@ -3,8 +3,8 @@
 
 #include <inttypes.h>
 
-#include "node/core/control/balance.h"
 #include "node/core/control/controller.h"
+#include "node/core/control/plan/balance.h"
 
 void lists_init(struct lists *l, struct cluster *c)
 {

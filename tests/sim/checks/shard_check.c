@@ -2,8 +2,8 @@
 #include "tests/sim/checks/shard_check.h"
 
 #include "node/core/request/blocked_queues.h"
-#include "node/core/request/read_queue.h"
-#include "node/core/request/script_private.h"
+#include "node/core/request/read/read_queue.h"
+#include "node/core/request/script/script_private.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/states.h"
 

@@ -1,7 +1,7 @@
 /* cluster_loop.c - a shard's turns, and letters between a node's shards. */
 #include <stdlib.h>
 
-#include "node/core/request/read_queue.h"
+#include "node/core/request/read/read_queue.h"
 #include "proto/slot.h"
 
 #include "tests/sim/cluster/cluster.h"

@@ -29,7 +29,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "node/machine/calls/script_run.h"
+#include "node/machine/calls/script/script_run.h"
 #include "tests/sim/cluster/cluster.h"
 
 enum { SLOW_MS = 200, DELAY_MS = 10 };

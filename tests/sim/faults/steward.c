@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "tests/sim/net/addresses.h"
 
 enum { EVERY_MS = 100, AGAIN_MS = 1000, PATIENCE_MS = 2000 };

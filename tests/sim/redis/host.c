@@ -12,7 +12,7 @@
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
 #include "node/shell/resources/vitals.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/scripts.h"
 #include "node/shell/stop.h"
 #include "node/shell/store/stores.h"
 #include "node/store/store.h"

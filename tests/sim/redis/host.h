@@ -10,7 +10,7 @@
 #define TESTS_SIM_REDIS_HOST_H
 
 #include "node/core/shard.h"
-#include "node/machine/calls/script_run.h"
+#include "node/machine/calls/script/script_run.h"
 
 struct host; /* one event loop */
 struct sim_loop;

@@ -1,4 +1,4 @@
-/* host_scripts.c - node/shell/scripts.h without threads. Lua and the function
+/* host_scripts.c - the shell's scripts.h without threads. Lua and the function
  * libraries are real. Only the steps of its commands make a script take time,
  * as they do when an entry is applied. */
 #include "tests/sim/redis/host_private.h"
@@ -12,8 +12,8 @@
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
 #include "node/script/subscribers.h"
-#include "node/shell/libraries.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/libraries.h"
+#include "node/shell/scripts/scripts.h"
 #include "proto/call/function.h"
 
 struct scripts {

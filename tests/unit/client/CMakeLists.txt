@@ -42,9 +42,9 @@ coat_unit_tests(
   cli/admin/slot_locks cli/admin/wait_options cli/admin/waiting
   cli/cluster/cmd_cluster cli/cluster/cmd_group cli/cluster/cmd_health
   cli/cluster/cmd_map cli/cluster/cmd_move cli/cluster/cmd_node
-  cli/cluster/cmd_plan cli/cluster/cmd_recover cli/cluster/cmd_replica
+  cli/cluster/cmd_plan cli/cluster/recover/cmd_recover cli/cluster/cmd_replica
   cli/cluster/cmd_settings cli/cluster/cmd_status cli/cluster/cmd_upgrade
-  cli/cluster/recover_read
+  cli/cluster/recover/recover_read
   view/doctor/checks cli/doctor/cmd_doctor cli/doctor/following
   cli/dump/beside cli/dump/cmd_dump cli/dump/cmd_load cli/dump/jsonl
   cli/dump/rdb/rdb cli/dump/rdb/rdb_output
@@ -88,7 +88,7 @@ coat_unit_tests(
   cli/auth/cert cli/auth/cmd_cert
   WITH ${root}/tests/unit/node/shell/scratch.c
   LIBS coat_program_test)
-coat_unit_tests(engine/login run LIBS coat_daemon_test coat_client)
+coat_unit_tests(engine/login/login run LIBS coat_daemon_test coat_client)
 coat_unit_tests(cli/auth/users cli/kv/cmd_run LIBS coat_daemon_test)
 coat_unit_tests(cli/backup/cmd_restore LIBS coat_program_test coat_daemon_test)
 coat_unit_tests(cli/dump/collection_rows LIBS coat_cli coat_caller)

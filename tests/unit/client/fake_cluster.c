@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "client/engine/login.h"
+#include "client/engine/login/login.h"
 #include "proto/codec/relay.h"
 #include "proto/auth/login.h"
 #include "proto/op/keyspace.h"

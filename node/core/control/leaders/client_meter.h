@@ -9,7 +9,7 @@
 #ifndef NODE_CORE_CONTROL_LEADERS_CLIENT_METER_H
 #define NODE_CORE_CONTROL_LEADERS_CLIENT_METER_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "proto/op/operation.h"
 
 enum { CLIENT_INTERVALS = 10 };

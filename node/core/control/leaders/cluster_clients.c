@@ -1,7 +1,7 @@
 /* cluster_clients.c - see cluster_clients.h. */
 #include "node/core/control/leaders/cluster_clients.h"
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"

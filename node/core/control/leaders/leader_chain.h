@@ -12,7 +12,7 @@
 #ifndef NODE_CORE_CONTROL_LEADERS_LEADER_CHAIN_H
 #define NODE_CORE_CONTROL_LEADERS_LEADER_CHAIN_H
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 
 enum {
     LOAD_LIGHT = 500, /* a node with fewer requests a second is never busy */

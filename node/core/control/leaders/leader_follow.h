@@ -13,7 +13,7 @@
 #ifndef NODE_CORE_CONTROL_LEADERS_LEADER_FOLLOW_H
 #define NODE_CORE_CONTROL_LEADERS_LEADER_FOLLOW_H
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/codec/plan_reply.h"
 
 /* Returns a chain that sets or clears the marks of some groups, or

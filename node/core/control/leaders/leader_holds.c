@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/base/sorted.h"
 
 /* A hold doubles if the last one ended less than so many of its lengths ago. */

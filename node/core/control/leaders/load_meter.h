@@ -6,7 +6,7 @@
 #ifndef NODE_CORE_CONTROL_LEADERS_LOAD_METER_H
 #define NODE_CORE_CONTROL_LEADERS_LOAD_METER_H
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 
 enum {
     LOAD_SAMPLES = 11,

@@ -5,7 +5,7 @@
 #include "client/view/node_load.h"
 #include "client/view/plan.h"
 #include "client/view/status.h"
-#include "node/core/control/balance.h"
+#include "node/core/control/plan/balance.h"
 #include "proto/codec/relay.h"
 #include "proto/map/map_move.h"
 

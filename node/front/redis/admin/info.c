@@ -20,9 +20,9 @@
 #include "node/script/interpreter.h"
 #include "node/script/sources.h"
 #include "node/shell/resources/activity.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/scripts.h"
 #include "node/shell/store/stores.h"
-#include "node/store/key_estimate.h"
+#include "node/store/keys/key_estimate.h"
 #include "node/store/store.h"
 
 static void line(struct buf *b, const char *fmt, ...) PRINTF(2, 3);

@@ -7,7 +7,7 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/keys.h"
-#include "node/machine/calls/script_context.h"
+#include "node/machine/calls/script/script_context.h"
 #include "proto/limits.h"
 
 enum {

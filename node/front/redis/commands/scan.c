@@ -6,7 +6,7 @@
  * one to another meanwhile all of it is done once more (key_walk.h). What the
  * node holds for a command is bounded: a page per group and, for KEYS, the keys
  * themselves up to KEYS_BYTES_MAX. DBSIZE usually needs one page per group
- * (node/shell/store/counts.h). */
+ * (node/shell/store/read/counts.h). */
 #include "node/front/redis/redis.h"
 
 #include <stdlib.h>

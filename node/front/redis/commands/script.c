@@ -8,7 +8,7 @@
 #include "node/front/redis/reply/outage.h"
 #include "node/front/redis/retry_private.h"
 #include "node/script/sources.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/scripts.h"
 #include "proto/call/call_names.h"
 #include "proto/call/function.h"
 

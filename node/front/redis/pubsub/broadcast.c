@@ -38,7 +38,7 @@
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/scripts.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
 

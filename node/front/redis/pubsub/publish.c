@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "node/core/budget.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/commands/multi.h"
 #include "proto/base/log.h"

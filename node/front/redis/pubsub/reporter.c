@@ -12,7 +12,7 @@
 #include "node/front/redis/pubsub/interest.h"
 #include "node/shell/peer/links.h"
 #include "node/shell/post.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/scripts.h"
 
 enum { REPORT_TICKS = 10, ROWS_BYTES_MAX = 4 << 20 };
 

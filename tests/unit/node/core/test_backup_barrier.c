@@ -1,7 +1,7 @@
 /* test_backup_barrier.c - groups pause writes for a backup, and then resume. */
 #include "tests/unit/node/core/asking.h"
 
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "node/core/shard_state.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/copy_item.h"

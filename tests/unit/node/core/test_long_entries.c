@@ -2,7 +2,7 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/txn/progress.h"
-#include "node/machine/spill.h"
+#include "node/machine/host/spill.h"
 #include "proto/op/scan.h"
 
 enum { WRITER, READER, OTHER };

@@ -20,7 +20,7 @@ coat_unit_tests(
   state/sessions state/sessions_import state/tree_owner
   LIBS coat_sim)
 coat_unit_tests(
-  calls/merge_sort spill
+  calls/merge_sort host/spill
   calls/args calls/call calls/dispatch calls/scratch_host
   collection/collection collection/packed collection/page collection/paged
   collection/bulk collection/pager collection/tree
@@ -46,7 +46,7 @@ coat_unit_tests(
   state/due_filter state/sessions_index state/written
   LIBS coat_machine)
 coat_unit_tests(
-  apply_host overlay page_prefetch removal types/string/string_value
+  host/apply_host host/overlay host/page_prefetch removal types/string/string_value
   calls/piece calls/read_call collection/long_member
   ops/machine_sweep_fields types/dump/restore types/stream/stream_delete
   flat_record ops/machine_assemble history/images history/images_record

@@ -2,7 +2,7 @@
  * yet atomically. */
 #include "tests/unit/node/machine/calling.h"
 
-#include "node/machine/apply_host.h"
+#include "node/machine/host/apply_host.h"
 
 #define says(line, text) assert_string_equal(rig_says(r, line), text)
 

@@ -8,6 +8,6 @@ foreach(what interpreter sandbox builtins patterns values redis_api json msgpack
 endforeach()
 foreach(what script_context script_store script_run script_scan
     library_set library_store)
-  coat_unit_test(unit_node_machine_calls_${what}
-    SOURCES ../machine/calls/test_${what}.c LIBS coat_lua_rig)
+  coat_unit_test(unit_node_machine_calls_script_${what}
+    SOURCES ../machine/calls/script/test_${what}.c LIBS coat_lua_rig)
 endforeach()

@@ -3,7 +3,7 @@
 #ifndef TESTS_UNIT_NODE_SCRIPT_LUA_RIG_H
 #define TESTS_UNIT_NODE_SCRIPT_LUA_RIG_H
 
-#include "node/machine/calls/script_run.h"
+#include "node/machine/calls/script/script_run.h"
 #include "node/script/interpreter.h"
 
 enum { LUA_RIG_TASKS = 8, LUA_RIG_CLOCK_MS = 1000000 };

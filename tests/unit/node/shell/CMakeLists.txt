@@ -21,7 +21,7 @@ coat_unit_tests(
   resources/activity resources/vitals
   security/users
   snapshot/checkpoints
-  store/backups store/expiry_scan store/move_reader store/read_calls store/scans
+  store/backups store/expiry_scan store/move_reader store/read/read_calls store/read/scans
   store/stores_failing
   LIBS coat_daemon_test)
 coat_unit_tests(
@@ -29,7 +29,7 @@ coat_unit_tests(
   cold/read_pool cold/read_batches
   datadir/datadir datadir/files
   peer/send_limit peer/tunnel
-  resources/cgroup resources/memory_limit resources/memory_share
+  resources/memory/cgroup resources/memory/memory_limit resources/memory/memory_share
   resources/openfiles resources/threads resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
   store/pinned_views
@@ -41,8 +41,8 @@ coat_unit_tests(
   datadir/redis_mode
   datadir/orphan_stores datadir/salvage_files datadir/replica_id
   snapshot/installs
-  store/page_fill store/string_pages
-  store/fetched store/inline_reads store/readahead store/reopen store/stores
+  store/read/page_fill store/read/string_pages
+  store/fetched store/read/inline_reads store/readahead store/reopen store/stores
   store/verify
   wal/log_trim wal/logread wal/walfiles wal/walopen
   WITH bare.c scratch.c
@@ -53,15 +53,15 @@ coat_unit_tests(
   LIBS coat_shell coat_tls_test)
 coat_unit_tests(resources/meter security/password_worker LIBS coat_shell)
 coat_unit_tests(resources/keyspace_meter resources/slow_log LIBS coat_shell)
-coat_unit_tests(ignored_settings shared_settings security/credential_watch
+coat_unit_tests(settings/ignored_settings settings/shared_settings security/credential_watch
   LIBS coat_shell)
 coat_unit_tests(resources/overload LIBS coat_shell)
 coat_unit_tests(resources/idle resources/top_meter LIBS coat_shell)
-coat_unit_tests(inline_scripts LIBS coat_shell coat_lua_rig)
+coat_unit_tests(scripts/inline_scripts LIBS coat_shell coat_lua_rig)
 coat_unit_tests(wal/disk WITH bare.c LIBS coat_daemon_test)
 coat_unit_tests(failpoint WITH ${root}/node/shell/failpoint.c LIBS coat_base)
 coat_unit_tests(
-  libraries scripts
+  scripts/libraries scripts/scripts
   WITH ${root}/tests/unit/node/front/redis/talk.c
   LIBS coat_daemon_test)
 if(COAT_SYSTEMD)
@@ -71,8 +71,8 @@ target_compile_definitions(unit_node_shell_failpoint PRIVATE COAT_FAILPOINTS)
 
 if(COAT_JEMALLOC)
   pkg_check_modules(JEMALLOC REQUIRED IMPORTED_TARGET jemalloc)
-  coat_unit_tests(resources/spill_file WITH scratch.c
+  coat_unit_tests(resources/memory/spill_file WITH scratch.c
     LIBS coat_shell PkgConfig::JEMALLOC)
 endif()
-target_link_options(unit_node_shell_resources_memory_limit PRIVATE
+target_link_options(unit_node_shell_resources_memory_memory_limit PRIVATE
   -Wl,--wrap=cgroup_memory_limit)

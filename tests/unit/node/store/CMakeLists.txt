@@ -1,8 +1,8 @@
 # Tests of node/store; each gets the temporary store of fixture.c.
 coat_unit_tests(
-  key_estimate layout store store_crash store_env store_files store_iter
-  slot_sizes store_kept store_key_estimate store_model store_owner store_pages
-  key_filter key_tally store_partitions rocks/pressure rocks/store_load
+  keys/key_estimate layout store store_crash store_env store_files store_iter
+  slot_sizes store_kept keys/store_key_estimate store_model store_owner store_pages
+  keys/key_filter keys/key_tally store_partitions rocks/pressure rocks/store_load
   store_preload store_read store_scrub store_view store_write write_set
   memory/page_cache memory/row_cache memory/table memory/table_iter
   memory/table_memory memory/table_node memory/table_ranges memory/table_read

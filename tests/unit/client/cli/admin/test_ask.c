@@ -2,7 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "client/cli/admin/ask.h"
-#include "client/engine/login.h"
+#include "client/engine/login/login.h"
 #include "proto/codec/relay.h"
 #include "tests/unit/client/cli/run_cli.h"
 

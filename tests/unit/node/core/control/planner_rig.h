@@ -4,7 +4,7 @@
 
 #include <string.h>
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "tests/unit/node/core/core_test.h"
 #include "tests/unit/proto/map_sample.h"
 

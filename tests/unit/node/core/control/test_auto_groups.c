@@ -1,7 +1,7 @@
 /* test_auto_groups.c - when the planner adds groups, and how many. */
 #include "node/core/control/auto_groups.h"
 #include "node/core/control/demand_meter.h"
-#include "node/core/control/plan_text.h"
+#include "node/core/control/plan/plan_text.h"
 #include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "tests/unit/node/core/control/planner_rig.h"

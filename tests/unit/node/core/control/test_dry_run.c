@@ -2,7 +2,7 @@
 #include "tests/unit/node/core/core_test.h"
 
 #include "node/core/control/dry_run.h"
-#include "node/core/control/plan_text.h"
+#include "node/core/control/plan/plan_text.h"
 #include "tests/unit/proto/map_sample.h"
 
 #define NOW UINT64_C(1000000000)

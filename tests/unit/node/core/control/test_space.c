@@ -1,7 +1,7 @@
 /* test_space.c - a change that moves slots needs disk space at the target. */
 #include "node/core/control/space.h"
 
-#include "node/core/control/plan_text.h"
+#include "node/core/control/plan/plan_text.h"
 #include "proto/slot.h"
 #include "tests/unit/node/core/control/planner_rig.h"
 #include "tests/unit/proto/map_scatter.h"

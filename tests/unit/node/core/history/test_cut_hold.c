@@ -1,6 +1,6 @@
 /* test_cut_hold.c - a leader hides what follows a cut until the release. The
  * tests act as the driver. */
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "node/machine/calls/read_call.h"
 #include "tests/unit/node/core/scripting.h"
 

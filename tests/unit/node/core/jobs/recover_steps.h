@@ -1,4 +1,4 @@
-/* recover_steps.h - the steps of client/cli/cluster/recover_force.c, for a
+/* recover_steps.h - the steps of the command line's recover_force.c, for a
  * simulated cluster. */
 #ifndef TESTS_UNIT_NODE_CORE_JOBS_RECOVER_STEPS_H
 #define TESTS_UNIT_NODE_CORE_JOBS_RECOVER_STEPS_H

@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/jobs/jobs.h"
 #include "node/core/move/move_message.h"
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/readpath.h"
 #include "proto/slot.h"
 
 static struct trial t;

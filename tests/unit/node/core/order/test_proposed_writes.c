@@ -2,8 +2,8 @@
  * connection. */
 #include "tests/unit/node/core/core_test.h"
 
+#include "node/core/request/forward/slot_hints.h"
 #include "node/core/request/requests.h"
-#include "node/core/request/slot_hints.h"
 #include "tests/sim/trial.h"
 
 static struct trial t;

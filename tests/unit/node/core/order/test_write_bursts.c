@@ -10,7 +10,7 @@
 
 #include "node/core/order/message_window.h"
 #include "node/core/order/wait_slot.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 #include "proto/op/round.h"

@@ -4,7 +4,7 @@
 
 #include "node/core/jobs/recover.h"
 #include "node/core/peer/lease.h"
-#include "node/core/request/script_queue.h"
+#include "node/core/request/script/script_queue.h"
 #include "proto/call/eval.h"
 #include "tests/sim/trial.h"
 

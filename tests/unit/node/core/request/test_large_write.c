@@ -2,9 +2,9 @@
 #include "tests/unit/node/core/slot_moves.h"
 
 #include "node/core/budget.h"
+#include "node/core/request/forward/slot_hints.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/requests.h"
-#include "node/core/request/slot_hints.h"
 #include "proto/slot.h"
 
 enum { PART = 200, SIZE = 9000, SMALL_PART = SIZE / 137, SYNC_MS = 40 };

@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 
-#include "node/core/control/planner.h"
+#include "node/core/control/plan/planner.h"
 #include "node/core/jobs/jobs.h"
 #include "proto/call/eval.h"
 #include "tests/unit/node/core/slot_moves.h"

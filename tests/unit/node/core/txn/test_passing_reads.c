@@ -2,8 +2,8 @@
  * coordinator, and key() names keys in the slot of Y. */
 #include "tests/unit/node/core/txn/crossing.h"
 
-#include "node/core/request/read_queue.h"
-#include "node/core/request/readpath.h"
+#include "node/core/request/read/read_queue.h"
+#include "node/core/request/read/readpath.h"
 #include "node/core/txn/lane_locks.h"
 #include "node/core/txn/participant.h"
 #include "node/machine/calls/read_call.h"

@@ -10,7 +10,7 @@
 
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
-#include "node/shell/scripts.h"
+#include "node/shell/scripts/scripts.h"
 #include "tests/unit/node/front/redis/client_check.h"
 
 struct staged staged;

@@ -1,7 +1,7 @@
 /* test_threads.c - the default number of event loops. */
 #include "node/shell/resources/threads.h"
 
-#include "node/shell/resources/cgroup.h"
+#include "node/shell/resources/memory/cgroup.h"
 #include "node/shell/resources/openfiles.h"
 #include "proto/limits.h"
 #include "tests/unit/node/shell/scratch.h"

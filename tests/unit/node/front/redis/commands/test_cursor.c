@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "node/front/redis/commands/cursor.h"
-#include "node/machine/calls/script_context.h"
+#include "node/machine/calls/script/script_context.h"
 
 static bool finds(struct redis_cursors *t, uint64_t cursor, const char *key)
 {

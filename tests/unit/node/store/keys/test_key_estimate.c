@@ -1,0 +1,272 @@
+/* test_key_estimate.c - estimating the number of keys across writes and
+ * deletes. */
+#include "tests/unit/test.h"
+
+#include "node/store/keys/key_estimate.h"
+#include "node/store/layout.h"
+
+enum { FIRST = 7, SECOND = 8 };
+
+/* Returns user key `i` of a keyspace, in a static buffer. */
+static struct slice key_of(uint32_t keyspace, unsigned i)
+{
+    static uint8_t at[16];
+    uint8_t number[4];
+
+    put_be32(number, i);
+    return slice_of(at, layout_data_key(at, keyspace, slice_of(number, 4)));
+}
+
+static void put(struct key_estimate *t, struct slice key, uint64_t deadline)
+{
+    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
+
+    layout_value_header(header,
+                        &(struct layout_value){.expire_at_ms = deadline});
+    key_estimate_put(t, key, slice_of(header, sizeof header));
+}
+
+static struct key_counts counts_in(const struct key_estimate *t,
+                                   uint32_t keyspace)
+{
+    struct key_counts sum = {0};
+
+    key_estimate_add_counts(t, keyspace, 1000, &sum);
+    return sum;
+}
+
+static void put_some(struct key_estimate *t, uint32_t keyspace, unsigned from,
+                     unsigned to)
+{
+    for (unsigned i = from; i < to; i++)
+        put(t, key_of(keyspace, i), 0);
+}
+
+static void purge(struct key_estimate *t, uint32_t keyspace)
+{
+    struct buf end = {0};
+
+    layout_keyspace_end(&end, keyspace);
+    key_estimate_delete_range(t, slice_of(key_of(keyspace, 0).data, 5),
+                              buf_slice(&end));
+    buf_release(&end);
+}
+
+static void assert_about(uint64_t got, uint64_t want)
+{
+    if (got < want - want / 7 || got > want + want / 7)
+        fail_msg("%llu instead of about %llu", (unsigned long long)got,
+                 (unsigned long long)want);
+}
+
+/* Breaks if overwrites count as new keys. */
+TEST(few_keys_are_counted_exactly)
+{
+    struct key_estimate t;
+
+    key_estimate_init(&t, 1, false);
+    for (int round = 0; round < 5; round++)
+        put_some(&t, FIRST, 0, KEY_ESTIMATE_MAX);
+    put(&t, slice_str("x not a key"), 0);
+    key_estimate_delete(&t, slice_str("g"));
+    assert_int_equal(key_estimate_keys(&t), KEY_ESTIMATE_MAX);
+    for (unsigned i = 0; i < 2500; i += 2)
+        key_estimate_delete(&t, key_of(FIRST, i));
+    assert_int_equal(key_estimate_keys(&t), KEY_ESTIMATE_MAX / 2);
+    put_some(&t, SECOND, 0, 10);
+    assert_int_equal(counts_in(&t, FIRST).keys, KEY_ESTIMATE_MAX / 2);
+    assert_int_equal(counts_in(&t, SECOND).keys, 10);
+    purge(&t, FIRST);
+    assert_int_equal(key_estimate_keys(&t), 10);
+    assert_false(key_estimate_wants_walk(&t));
+    key_estimate_release(&t);
+}
+
+TEST(many_keys_are_counted_about_right)
+{
+    struct key_estimate t;
+
+    key_estimate_init(&t, 1, false);
+    put_some(&t, FIRST, 0, 300000);
+    put_some(&t, SECOND, 0, 100000);
+    put_some(&t, FIRST, 0, 300000);
+    assert_true(t.n <= KEY_ESTIMATE_MAX);
+    assert_about(key_estimate_keys(&t), 400000);
+    assert_about(counts_in(&t, FIRST).keys, 300000);
+    purge(&t, SECOND);
+    assert_about(key_estimate_keys(&t), 300000);
+    /* When too little of the sample remains, the estimate requests a full
+     * scan. */
+    for (unsigned i = 0; i < 299990; i++)
+        key_estimate_delete(&t, key_of(FIRST, i));
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_release(&t);
+}
+
+/* Merges a scan of an earlier state with the changes made since. */
+TEST(a_walk_completes_a_partial_estimate)
+{
+    struct key_estimate t, walked;
+
+    key_estimate_init(&t, 1, true);
+    key_estimate_init(&walked, 1, false);
+    put_some(&walked, FIRST, 0, 1000);
+    put_some(&t, FIRST, 900, 1100);
+    for (unsigned i = 0; i < 50; i++)
+        key_estimate_delete(&t, key_of(FIRST, i));
+    key_estimate_delete(&t, key_of(FIRST, 5000));
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_merge(&t, &walked);
+    assert_false(key_estimate_wants_walk(&t));
+    assert_int_equal(key_estimate_keys(&t), 1050);
+    /* A range delete removes keys with unknown hashes, so the estimate is
+     * partial again. */
+    key_estimate_delete_range(&t, key_of(FIRST, 1), slice_str("e"));
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_delete_range(&t, slice_str("d"), slice_str("e"));
+    key_estimate_merge(&t, &walked); /* the scan may include deleted keys */
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_release(&t);
+    key_estimate_release(&walked);
+}
+
+TEST(an_estimate_reads_back)
+{
+    struct key_estimate t, again;
+    struct buf b = {0};
+
+    key_estimate_init(&t, 5, false);
+    put_some(&t, FIRST, 0, 9000);
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_true(key_estimate_keys(&again) == key_estimate_keys(&t));
+    assert_false(key_estimate_wants_walk(&again));
+    assert_false(again.changed);
+    key_estimate_release(&again);
+    /* A damaged, newer or partial estimate requires a new scan. */
+    key_estimate_decode(&again, slice_of(b.data, b.size - 1), 1);
+    assert_true(key_estimate_wants_walk(&again));
+    key_estimate_decode(&again, slice_of(b.data, 3), 1);
+    assert_true(key_estimate_wants_walk(&again));
+    b.data[0]++;
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_true(key_estimate_wants_walk(&again));
+    buf_clear(&b);
+    t.partial = true;
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_true(key_estimate_wants_walk(&again));
+    buf_release(&b);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
+}
+
+/* Breaks if INFO reports wrong `expires` or `avg_ttl`, before or after a
+ * restart. */
+TEST(deadlines_follow_the_last_write)
+{
+    struct key_estimate t, again;
+    struct buf b = {0};
+
+    key_estimate_init(&t, 1, false);
+    for (unsigned i = 0; i < 4; i++)
+        put(&t, key_of(FIRST, i), 1500);
+    put(&t, key_of(FIRST, 0), 0);
+    put(&t, key_of(FIRST, 1), 3000);
+    put(&t, key_of(FIRST, 2), 900);
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_int_equal(counts_in(&again, FIRST).keys, 4);
+    assert_int_equal(counts_in(&again, FIRST).expiring, 3);
+    assert_int_equal((int)counts_in(&again, FIRST).ttl_ms, 2500);
+    buf_release(&b);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
+}
+
+/* Breaks if INFO reports wrong `keys_with_volatile_items`, before or after a
+ * restart. */
+TEST(hashes_with_field_deadlines_are_counted)
+{
+    const struct layout_value v = {.type = LAYOUT_TYPE_HASH,
+                                   .flags = LAYOUT_FIELD_DEADLINES};
+    uint8_t header[LAYOUT_VALUE_HEADER_BYTES];
+    struct key_estimate t, again;
+    struct buf b = {0};
+
+    layout_value_header(header, &v);
+    key_estimate_init(&t, 1, false);
+    for (unsigned i = 0; i < 3; i++)
+        key_estimate_put(&t, key_of(FIRST, i), slice_of(header, sizeof header));
+    put(&t, key_of(FIRST, 0), 0);
+    key_estimate_encode(&t, &b);
+    key_estimate_decode(&again, buf_slice(&b), 1);
+    assert_int_equal(counts_in(&again, FIRST).with_field_deadlines, 2);
+    buf_release(&b);
+    key_estimate_release(&t);
+    key_estimate_release(&again);
+}
+
+/* Would break: after an upgrade, INFO reports too few keys, or never counts
+ * those with deadlines. */
+TEST(format_1_counts_until_a_walk_adds_deadlines)
+{
+    enum { HEADER = 18, KEY = 26, OLD_KEY = 12 };
+    struct key_estimate t, walked;
+    struct buf b = {0}, old = {0};
+
+    key_estimate_init(&walked, 5, false);
+    for (unsigned i = 0; i < 10; i++)
+        put(&walked, key_of(FIRST, i), 1500);
+    key_estimate_encode(&walked, &b);
+    buf_append(&old, b.data, HEADER);
+    old.data[0] = 1;
+    for (size_t at = HEADER; at < b.size; at += KEY)
+        buf_append(&old, b.data + at, OLD_KEY);
+    key_estimate_decode(&t, buf_slice(&old), 1);
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_begin_walk(&t);
+    put(&t, key_of(FIRST, 0), 0);
+    key_estimate_delete(&t, key_of(FIRST, 1));
+    assert_int_equal(counts_in(&t, FIRST).keys, 9);
+    assert_int_equal(counts_in(&t, FIRST).expiring, 0);
+    key_estimate_merge(&t, &walked);
+    assert_false(key_estimate_wants_walk(&t));
+    assert_int_equal(counts_in(&t, FIRST).keys, 9);
+    assert_int_equal(counts_in(&t, FIRST).expiring, 8);
+    buf_release(&b);
+    buf_release(&old);
+    key_estimate_release(&t);
+    key_estimate_release(&walked);
+}
+
+/* Breaks if RANDOMKEY finds no key after an upgrade or a restart. */
+TEST(format_2_gets_its_names_from_a_walk)
+{
+    struct key_estimate t, walked;
+    struct buf b = {0}, name = {0};
+
+    key_estimate_init(&walked, 5, false);
+    put(&walked, key_of(FIRST, 77), 1500);
+    key_estimate_encode(&walked, &b);
+    b.data[0] = 2;
+    key_estimate_decode(&t, slice_of(b.data, b.size - 6), 1);
+    assert_true(key_estimate_wants_walk(&t));
+    key_estimate_begin_walk(&t);
+    assert_int_equal(key_estimate_draw(&t, FIRST, 0, 9, &name).keys, 1);
+    assert_int_equal(name.size, 0);
+    key_estimate_merge(&t, &walked);
+    buf_clear(&b);
+    key_estimate_encode(&t, &b);
+    key_estimate_release(&t);
+    key_estimate_decode(&t, buf_slice(&b), 1);
+    assert_int_equal(key_estimate_draw(&t, FIRST, 0, 9, &name).gap, 1);
+    assert_int_equal(name.size, 4);
+    assert_int_equal(get_be32(name.data), 77);
+    assert_int_equal(key_estimate_draw(&t, SECOND, 0, 9, &name).keys, 0);
+    assert_int_equal(key_estimate_draw(&t, FIRST, 1500, 9, &name).keys, 0);
+    buf_release(&b);
+    buf_release(&name);
+    key_estimate_release(&t);
+    key_estimate_release(&walked);
+}
