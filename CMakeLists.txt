@@ -46,7 +46,20 @@ set(CMAKE_C_FLAGS_RELEASE "-O2 -g")
 add_compile_options(-Wall -Wextra -Wshadow -Wstrict-prototypes
   -Wmissing-prototypes -Wpointer-arith -Wwrite-strings -Wvla
   -Wno-missing-field-initializers -Wno-format-truncation -fno-strict-aliasing
-  -fno-omit-frame-pointer -fstack-protector-strong)
+  -fno-omit-frame-pointer)
+# The parts of -fhardened, which Clang lacks and which conflicts with -fPIC.
+# Local variables are not cleared: that would hide mistakes from valgrind.
+add_compile_options(-fstack-protector-strong -fstack-clash-protection)
+add_link_options(LINKER:-z,relro,-z,now)
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
+  add_compile_options(-fcf-protection=branch)
+elseif(CMAKE_SYSTEM_PROCESSOR STREQUAL aarch64)
+  add_compile_options(-mbranch-protection=standard)
+endif()
+if(NOT COAT_SANITIZE) # which checks the same calls itself
+  add_compile_options(
+    "$<$<NOT:$<CONFIG:Debug>>:-U_FORTIFY_SOURCE;-D_FORTIFY_SOURCE=3>")
+endif()
 # Without this, `= {0}` clears only the first member of a union.
 add_compile_options($<$<C_COMPILER_ID:GNU>:-fzero-init-padding-bits=unions>)
 # GCC clears a struct of some hundred bytes by `rep stos`, which takes longer to

@@ -10,14 +10,13 @@
 /* The conditions and times of `with` (NULL: none) into `o`. INVALID: flags that
  * do not belong to that operation, or both a ttl and a deadline; `*why` becomes
  * a static text. */
-MUST_CHECK enum status operation_with(struct operation *o,
-                                      const struct coat_write *with,
-                                      const char **why);
+enum status operation_with(struct operation *o, const struct coat_write *with,
+                           const char **why);
 
 /* Returns OK if the client can take another request of this size. Otherwise it
  * may set the client's `why`. */
-MUST_CHECK enum status operate_admit(struct coat_client *c, size_t bytes,
-                                     const struct coat_call *how);
+enum status operate_admit(struct coat_client *c, size_t bytes,
+                          const struct coat_call *how);
 
 /* Submit it, as coat_set() does. GET counts as a read, all else as a write. */
 enum coat_status operate_submit(struct coat_client *c,

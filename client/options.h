@@ -31,7 +31,7 @@ struct settings {
 
 /* STATUS_INVALID: `error` (COAT_ERROR_MAX bytes) says which option is wrong.
  * Options of a shorter struct, from an older header, count as zero. */
-MUST_CHECK enum status settings_from(const struct coat_options *options,
-                                     struct settings *out, char *error);
+enum status settings_from(const struct coat_options *options,
+                          struct settings *out, char *error);
 
 #endif

@@ -2,8 +2,6 @@
 #ifndef CLIENT_SESSION_H
 #define CLIENT_SESSION_H
 
-#include <stdbool.h>
-
 #include "client/coatcheck.h"
 #include "proto/base/macros.h"
 

@@ -3,8 +3,6 @@
 #ifndef NODE_CONFIG_FILE_H
 #define NODE_CONFIG_FILE_H
 
-#include <stdbool.h>
-
 #include "proto/base/macros.h"
 
 enum { CONFIG_VALUE_MAX = 4000, CONFIG_ERROR_SIZE = 256 };

@@ -3,8 +3,6 @@
 #ifndef NODE_SETTINGS_H
 #define NODE_SETTINGS_H
 
-#include <stdbool.h>
-
 #include "proto/base/macros.h"
 
 #define LISTEN_DEFAULT "127.0.0.1:7410"

@@ -35,24 +35,14 @@ enum {
 /* The protocol's version in every frame. */
 enum { PROTOCOL_VERSION = 1 };
 
-/* What this program knows of a cluster's features. Commands and fields that
+/* The highest feature level that this program knows. Commands and fields that
  * came with a level are used when the cluster map says so (cluster_map.level),
- * which is when all its nodes know them.
- *   1  the first release
- *   2  nodes, replicas and their settings change in a running cluster
- *   3  slots move from group to group
- *   4  nodes have names, which their certificates prove; users and roles
- *   5  values have types: calls (calls.h), scripts, messages
- *   6  transactions across groups (round.h); atomic and evicting keyspaces,
- *      and limits for any keyspace; the calls after CALL_MEMORY, such as those
- *      of consumer groups and field expiry; new options (call_level.h);
- *      functions (function.h); client tracking; backup marks (backup.h);
- *      replies that tell what a script was denied; the cluster port
- *   7  version 0.2: docs/reference/lower-levels.md lists what it adds
- *   8  version 0.3: likewise
- *   9  version 0.4: likewise
- *  10  version 0.5: likewise
- *  11  version 0.6: likewise */
+ * which is when all its nodes know them. See levels.h. */
 enum { FEATURE_LEVEL = 11 };
+
+/* The lowest level at which a cluster serves, and that a peer must know: that
+ * of the last release. Data of lower levels is still read (old_levels.h), and
+ * such a cluster raises its own level (node/core/control/raise.h). */
+enum { SERVING_LEVEL_MIN = 10 };
 
 #endif

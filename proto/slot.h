@@ -11,7 +11,6 @@
 #ifndef PROTO_SLOT_H
 #define PROTO_SLOT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

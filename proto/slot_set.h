@@ -2,7 +2,6 @@
 #ifndef PROTO_SLOT_SET_H
 #define PROTO_SLOT_SET_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -37,8 +36,7 @@ bool slot_set_run(const struct slot_set *s, unsigned slot, unsigned *first,
  * are shorter, otherwise the bitmap. Equal sets have equal encodings. */
 void slot_set_encode(const struct slot_set *s, struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status slot_set_decode(struct slice bytes,
-                                       struct slot_set *out);
+enum status slot_set_decode(struct slice bytes, struct slot_set *out);
 
 /* Combine `s` with a bitmap of the same layout. Without `restrict`, the
  * compiler would go byte by byte. */

@@ -22,7 +22,6 @@
 #ifndef RAFT_GROUP_H
 #define RAFT_GROUP_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -243,9 +242,9 @@ void group_free(struct group *g);
  *
  * STATUS_CORRUPT  the parts contradict each other; nothing was done: the
  *                 replica is to be quarantined */
-MUST_CHECK enum status group_start(struct group *g, instant now,
-                                   const struct group_restore *r,
-                                   struct group_effects *fx);
+enum status group_start(struct group *g, instant now,
+                        const struct group_restore *r,
+                        struct group_effects *fx);
 
 /* ---- events ---- */
 
@@ -276,10 +275,10 @@ void group_timeout(struct group *g, instant now, struct group_effects *fx);
  * STATUS_BUSY         too much in flight, or leadership is being handed over;
  *                     nothing was appended
  * STATUS_QUARANTINED  FAILED */
-MUST_CHECK enum status group_submit(struct group *g, instant now,
-                                    struct blob *const payloads[], unsigned n,
-                                    uint64_t *first_index, uint64_t *term,
-                                    struct group_effects *fx);
+enum status group_submit(struct group *g, instant now,
+                         struct blob *const payloads[], unsigned n,
+                         uint64_t *first_index, uint64_t *term,
+                         struct group_effects *fx);
 /* Would a submit of `bytes` be taken now? Same answers. */
 enum status group_can_submit(const struct group *g, size_t bytes);
 
@@ -331,7 +330,7 @@ unsigned group_snapshot_urgency(const struct group *g);
  * STATUS_OK
  * STATUS_NOT_FOUND  not wanted any more (an END came): drop the checkpoint
  * STATUS_INVALID    older than what was wanted, or not in our log: drop it */
-MUST_CHECK enum status
+enum status
 group_snapshot_ready(struct group *g, instant now, uint64_t to, uint64_t index,
                      uint64_t term, const struct members *members,
                      uint64_t members_index, struct group_effects *fx);
@@ -373,8 +372,8 @@ void group_log_read_done(struct group *g, instant now, uint64_t token,
  * STATUS_NOT_LEADER, STATUS_QUARANTINED
  * STATUS_BUSY     one is under way already
  * STATUS_INVALID  not another voter, or there is none */
-MUST_CHECK enum status group_transfer(struct group *g, instant now, uint64_t to,
-                                      struct group_effects *fx);
+enum status group_transfer(struct group *g, instant now, uint64_t to,
+                           struct group_effects *fx);
 
 /* Propose a new member list, one step from the latest (members_step). It is
  * used at once and final with GROUP_MEMBERS{committed}.
@@ -385,9 +384,8 @@ MUST_CHECK enum status group_transfer(struct group *g, instant now, uint64_t to,
  *                 a voter is not reachable or not caught up (L11, L17)
  * STATUS_EXISTS   that is the list already
  * STATUS_INVALID  not one legal step */
-MUST_CHECK enum status group_change(struct group *g, instant now,
-                                    const struct members *to,
-                                    struct group_effects *fx);
+enum status group_change(struct group *g, instant now, const struct members *to,
+                         struct group_effects *fx);
 
 /* As leader: `replica` answered within the last election timeout, and has all
  * but at most `lag` entries. */

@@ -11,7 +11,6 @@
 #ifndef RAFT_GROUP_LAG_H
 #define RAFT_GROUP_LAG_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct group;

@@ -3,7 +3,6 @@
 #ifndef RAFT_GROUP_RETAIN_H
 #define RAFT_GROUP_RETAIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

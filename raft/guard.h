@@ -15,7 +15,6 @@
 #ifndef RAFT_GUARD_H
 #define RAFT_GUARD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"

@@ -8,7 +8,6 @@
 #ifndef RAFT_HEAP_H
 #define RAFT_HEAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* Does libraft allocate through us? */

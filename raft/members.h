@@ -9,7 +9,6 @@
 #ifndef RAFT_MEMBERS_H
 #define RAFT_MEMBERS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -62,8 +61,7 @@ bool members_equal(const struct members *a, const struct members *b);
  * STATUS_EXISTS   they are equal: nothing to do
  * STATUS_INVALID  more than one difference, another order, a SPARE (L16), no
  *                 voter left, or online from several voters to one (L2) */
-MUST_CHECK enum status members_step(const struct members *from,
-                                    const struct members *to);
+enum status members_step(const struct members *from, const struct members *to);
 
 /* Append libraft's encoding of `m`: what a CHANGE entry's payload must be.
  * Addresses in it are the decimal replica ids. `m` is not empty. */
@@ -73,6 +71,6 @@ void members_encode(const struct members *m, struct buf *out);
  * written is accepted.
  *
  * STATUS_CORRUPT  anything else; `*out` is unspecified */
-MUST_CHECK enum status members_decode(struct slice bytes, struct members *out);
+enum status members_decode(struct slice bytes, struct members *out);
 
 #endif

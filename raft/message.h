@@ -14,7 +14,6 @@
 #ifndef RAFT_MESSAGE_H
 #define RAFT_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -120,7 +119,7 @@ MUST_CHECK bool message_peek(struct slice bytes, struct message_header *out);
  * message_check does. On success gives a message that the caller frees.
  *
  * STATUS_BAD_MESSAGE  malformed; `*out` is NULL */
-MUST_CHECK enum status message_decode(struct slice bytes, struct message **out);
+enum status message_decode(struct slice bytes, struct message **out);
 
 /* Do the fields make sense by themselves (hazards L8, L9)? Ids and terms are
  * not zero and believable; from is not to; entries' terms neither decrease nor
@@ -128,6 +127,6 @@ MUST_CHECK enum status message_decode(struct slice bytes, struct message **out);
  * not; types are known; a CHANGE's payload is a member list.
  *
  * STATUS_BAD_MESSAGE  no: drop it; it must not reach libraft */
-MUST_CHECK enum status message_check(const struct message *m);
+enum status message_check(const struct message *m);
 
 #endif

@@ -10,7 +10,6 @@
 #ifndef RAFT_TAIL_H
 #define RAFT_TAIL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -40,8 +40,8 @@ void calls_release(struct calls *c);
 /* Remember `user` (not NULL, borrowed until it is ended) until `deadline`;
  * INSTANT_NEVER is legal. `*id` is its id.
  * STATUS_BUSY  count_max are outstanding; nothing was kept. */
-MUST_CHECK enum status calls_add(struct calls *c, instant deadline, void *user,
-                                 uint64_t *id);
+enum status calls_add(struct calls *c, instant deadline, void *user,
+                      uint64_t *id);
 
 /* End the call `id`: gives its user pointer, or NULL if there is none such (any
  * more). `id` may come from a peer. */

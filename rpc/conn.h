@@ -172,10 +172,9 @@ void conn_set_user(struct conn *c, void *user);
  * STATUS_CLOSED   it is being closed; nothing was kept.
  * STATUS_INVALID  the payload is too large for a frame; nothing was kept.
  * STATUS_NO_MEMORY  in the client library: as BUSY, if anything waits. */
-MUST_CHECK enum status conn_send(struct conn *c,
-                                 const struct frame_header *header,
-                                 const struct slice *parts, unsigned n,
-                                 enum conn_priority priority);
+enum status conn_send(struct conn *c, const struct frame_header *header,
+                      const struct slice *parts, unsigned n,
+                      enum conn_priority priority);
 
 /* The same without a copy: encode the payload straight behind the header.
  * Append to the buffer that comes back, only append, then call conn_end or
@@ -188,7 +187,7 @@ MUST_CHECK struct buf *conn_begin(struct conn *c,
                                   enum conn_priority priority);
 /* Fill in length and checksum.
  * STATUS_INVALID  the payload is too large for a frame; nothing was kept. */
-MUST_CHECK enum status conn_end(struct conn *c);
+enum status conn_end(struct conn *c);
 /* Forget the frame that was begun. */
 void conn_undo(struct conn *c);
 

@@ -11,7 +11,6 @@
 #ifndef RPC_DIAL_QUEUE_H
 #define RPC_DIAL_QUEUE_H
 
-#include <stdbool.h>
 #include <sys/queue.h>
 
 #include "proto/base/time.h"

@@ -10,7 +10,7 @@ if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)
     list(APPEND test_link_options -fuse-ld=gold)
   endif()
 endif()
-set(test_compile_options "$<$<CONFIG:Release>:-O0;-g0>")
+set(test_compile_options "$<$<CONFIG:Release>:-O0;-g0;-U_FORTIFY_SOURCE>")
 
 # coat_test_program(NAME SOURCES...): there are some 800 of these, so in a
 # release build their own code is not optimized and they have no debug

@@ -63,8 +63,7 @@ void replay_split_file(struct replay_split *s, uint32_t generation,
                        const struct archive_log *log);
 /* Adds the file's next part. Its own items are its last part. Fails with
  * CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status replay_split_part(struct replay_split *s,
-                                         struct slice items);
+enum status replay_split_part(struct replay_split *s, struct slice items);
 /* Call after a file's last part. Emits a page, possibly without records, for
  * each target that has not reached the end of that file. */
 void replay_split_flush(struct replay_split *s);

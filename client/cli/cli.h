@@ -7,7 +7,6 @@
 #define CLIENT_CLI_CLI_H
 
 #include <argp.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "client/coatcheck.h"

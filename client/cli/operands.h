@@ -7,7 +7,6 @@
 #define CLIENT_CLI_OPERANDS_H
 
 #include <argp.h>
-#include <stdbool.h>
 
 /* "-5", "-.5", "-5 apples"; not "-", "-x", "--5". */
 bool operand_is_negative(const char *arg);

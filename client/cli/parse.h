@@ -4,7 +4,6 @@
 #ifndef CLIENT_CLI_PARSE_H
 #define CLIENT_CLI_PARSE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 bool parse_u64(const char *text, uint64_t *out);

@@ -5,7 +5,6 @@
 #define CLIENT_CLI_REPORT_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 

@@ -7,7 +7,6 @@
 #ifndef CLIENT_CLI_WORDS_H
 #define CLIENT_CLI_WORDS_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/bytes.h"

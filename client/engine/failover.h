@@ -13,7 +13,6 @@
 #ifndef CLIENT_ENGINE_FAILOVER_H
 #define CLIENT_ENGINE_FAILOVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct coat_client;

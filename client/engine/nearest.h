@@ -10,8 +10,6 @@
 #ifndef CLIENT_ENGINE_NEAREST_H
 #define CLIENT_ENGINE_NEAREST_H
 
-#include <stdbool.h>
-
 #include "proto/base/time.h"
 
 struct coat_client;

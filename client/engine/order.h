@@ -29,7 +29,6 @@
 #ifndef CLIENT_ENGINE_ORDER_H
 #define CLIENT_ENGINE_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ORDER_WINDOW = 32 };

@@ -4,8 +4,6 @@
 #ifndef CLIENT_ENGINE_RETRY_H
 #define CLIENT_ENGINE_RETRY_H
 
-#include <stdbool.h>
-
 #include "proto/base/rng.h"
 #include "proto/base/status.h"
 #include "proto/base/time.h"

@@ -30,8 +30,8 @@ char *cursor_text(enum cursor_kind kind, uint32_t identity,
 
 /* Take a text apart: the body is appended to `out`.
  * BAD_CURSOR  malformed, of another kind or identity */
-MUST_CHECK enum status cursor_parse(const char *text, enum cursor_kind kind,
-                                    uint32_t identity, struct buf *out);
+enum status cursor_parse(const char *text, enum cursor_kind kind,
+                         uint32_t identity, struct buf *out);
 
 /* An identity is the crc over its parts, each with its size before it. */
 uint32_t cursor_identity(uint32_t so_far, struct slice part);
@@ -66,7 +66,6 @@ struct cursor_row cursor_row_at(const struct buf *rows, size_t index);
  * reads: the short one if `packed` is set. */
 char *cursor_write(uint32_t identity, const struct buf *rows, bool packed);
 /* Appends the rows of a cursor in any format. BAD_CURSOR as cursor_parse(). */
-MUST_CHECK enum status cursor_read(const char *text, uint32_t identity,
-                                   struct buf *rows);
+enum status cursor_read(const char *text, uint32_t identity, struct buf *rows);
 
 #endif

@@ -28,7 +28,7 @@ struct flow {
 };
 
 /* OK, or CLOSED. */
-MUST_CHECK enum status flow_open(struct flow *s, struct coat_client *c);
+enum status flow_open(struct flow *s, struct coat_client *c);
 void flow_close(struct flow *s);
 /* The same when its owner lives on: `client` is NULL then. */
 void flow_detach(struct flow *s);
@@ -47,16 +47,14 @@ uint64_t flows_next_tick(const struct coat_client *c);
  * `timeout` in ms; 0: the client's (a watch has none). `turn`: whom to try
  * first when the leader is not known. OK; BUSY; CLOSED. `*id` names it for
  * flow_forget(). */
-MUST_CHECK enum status flow_submit(struct coat_client *c,
-                                   enum request_op op, uint32_t group,
-                                   uint16_t slot, enum consistency consistency,
-                                   struct slice payload, unsigned timeout,
-                                   unsigned turn, coat_on_reply *on_reply,
-                                   void *user, uint64_t *id);
+enum status flow_submit(struct coat_client *c, enum request_op op,
+                        uint32_t group, uint16_t slot,
+                        enum consistency consistency, struct slice payload,
+                        unsigned timeout, unsigned turn,
+                        coat_on_reply *on_reply, void *user, uint64_t *id);
 /* The same for a long poll on one key. */
-MUST_CHECK enum status flow_await(struct coat_client *c, const struct await *a,
-                                  coat_on_reply *on_reply, void *user,
-                                  uint64_t *id);
+enum status flow_await(struct coat_client *c, const struct await *a,
+                       coat_on_reply *on_reply, void *user, uint64_t *id);
 /* Returns true if a request was not executed, and may succeed soon. */
 bool flow_may_retry(const struct coat_client *c, enum coat_status status);
 /* Its reply is not wanted any more; 0 and ended ones are legal. */

@@ -17,8 +17,7 @@ bool listing_infer_tag(struct coat_scan *s);
 /* Adds the delimiter and type, if there are any, to a cursor's identity. */
 uint32_t listing_identity(const struct coat_scan *s, uint32_t identity);
 /* Sets the scan's position. STATUS_BAD_CURSOR */
-MUST_CHECK enum status listing_parse_cursor(struct coat_scan *s,
-                                            const char *cursor);
+enum status listing_parse_cursor(struct coat_scan *s, const char *cursor);
 
 /* Like scan_page_record(), but drops unwanted types, and replaces a key with
  * its common prefix. */

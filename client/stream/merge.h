@@ -5,7 +5,6 @@
 #ifndef CLIENT_STREAM_MERGE_H
 #define CLIENT_STREAM_MERGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

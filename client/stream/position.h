@@ -21,10 +21,9 @@ bool position_is_unsupported(const struct coat_client *c, enum coat_status st);
 /* ---- one key ---- */
 
 /* Requests the page of a valid key, as flow_submit() does. */
-MUST_CHECK enum status position_submit(struct coat_client *c,
-                                       const char *keyspace, struct slice key,
-                                       unsigned timeout, coat_on_reply *on_page,
-                                       void *user, uint64_t *id);
+enum status position_submit(struct coat_client *c, const char *keyspace,
+                            struct slice key, unsigned timeout,
+                            coat_on_reply *on_page, void *user, uint64_t *id);
 /* Converts that page to the reply of a get, which borrows from it. The group of
  * `*row` is 0 if there is no position. */
 struct coat_reply position_decode(const struct coat_client *c,

@@ -106,14 +106,14 @@ enum { SCAN_TO_DELETE = 1 << 8 };
 
 /* A scan that hands nothing out by itself while on_entry and on_end are NULL.
  * `flags` (scan_flag) are added. INVALID, BAD_CURSOR, CLOSED... */
-MUST_CHECK enum status scan_new(struct coat_client *c,
-                                const struct coat_scan_options *options,
-                                unsigned flags, struct coat_scan **out);
+enum status scan_new(struct coat_client *c,
+                     const struct coat_scan_options *options, unsigned flags,
+                     struct coat_scan **out);
 /* The same in a snapshot that was taken with `everything`, and outlives the
  * scan. Any keyspace can be scanned. A cursor must be that of a plain scan. */
-MUST_CHECK enum status scan_new_in(struct snapshot *snapshot,
-                                   const struct coat_scan_options *options,
-                                   unsigned flags, struct coat_scan **out);
+enum status scan_new_in(struct snapshot *snapshot,
+                        const struct coat_scan_options *options, unsigned flags,
+                        struct coat_scan **out);
 /* Appends the bounds of the range that the options select. */
 void scan_bounds_of(const struct coat_scan_options *o, struct buf *from,
                     struct buf *to);

@@ -10,14 +10,13 @@
 
 /* Starts to take the snapshot, or opens the cursor's. Needs the map. When it is
  * taken or has failed, the scan gets a tick. As snapshot_resume(). */
-MUST_CHECK enum status scan_snapshot_open(struct coat_scan *s);
+enum status scan_snapshot_open(struct coat_scan *s);
 void scan_snapshot_close(struct coat_scan *s);
 
 /* Returns the cursor for `position`. The views then outlive the scan. */
 char *scan_snapshot_cursor(const struct coat_scan *s, struct slice position,
                            bool is_bound);
 /* Sets the scan's position and views. BAD_CURSOR */
-MUST_CHECK enum status scan_snapshot_parse(struct coat_scan *s,
-                                           const char *cursor);
+enum status scan_snapshot_parse(struct coat_scan *s, const char *cursor);
 
 #endif

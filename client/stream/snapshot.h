@@ -62,14 +62,13 @@ struct snapshot {
 
 /* Starts taking a snapshot. Later, from the loop, either `taken` or `failed` is
  * set, and on_taken() is called. Copies `o`. OK or CLOSED. */
-MUST_CHECK enum status snapshot_take(struct coat_client *c,
-                                     const struct snapshot_options *o,
-                                     struct snapshot **out);
+enum status snapshot_take(struct coat_client *c,
+                          const struct snapshot_options *o,
+                          struct snapshot **out);
 /* Opens the views that snapshot_write() has named. BAD_CURSOR, CLOSED. */
-MUST_CHECK enum status snapshot_resume(struct coat_client *c,
-                                       const struct snapshot_options *o,
-                                       struct slice views,
-                                       struct snapshot **out);
+enum status snapshot_resume(struct coat_client *c,
+                            const struct snapshot_options *o,
+                            struct slice views, struct snapshot **out);
 void snapshot_write(const struct snapshot *s, struct buf *out);
 /* Frees it, and releases its views unless `keep` is set. Its scans and reads
  * must have ended. May follow the client's close. NULL is legal. */
@@ -81,10 +80,8 @@ struct snapshot_part *snapshot_part_of(struct snapshot *s, const char *keyspace,
 /* Sends one OP_SCAN, OP_GET or OP_LOOK to the view of `p`, as flow_submit()
  * does. For whole scans, see scan_new_in(); for long replies of Redis commands,
  * pieces_submit_in(). */
-MUST_CHECK enum status snapshot_submit(struct snapshot_part *p,
-                                       const char *keyspace,
-                                       const struct operation *o,
-                                       coat_on_reply *on_reply, void *user,
-                                       uint64_t *id);
+enum status snapshot_submit(struct snapshot_part *p, const char *keyspace,
+                            const struct operation *o, coat_on_reply *on_reply,
+                            void *user, uint64_t *id);
 
 #endif

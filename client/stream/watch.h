@@ -113,9 +113,9 @@ struct coat_watch {
     char detail[COAT_ERROR_MAX];
 };
 
-MUST_CHECK enum status watch_new(struct coat_client *c,
-                                 const struct coat_watch_options *options,
-                                 struct coat_watch **out);
+enum status watch_new(struct coat_client *c,
+                      const struct coat_watch_options *options,
+                      struct coat_watch **out);
 /* Not from inside its own callbacks: coat_watch_stop() is for these. */
 void watch_free(struct coat_watch *w);
 /* The next event; false: none is here. Borrowed until the next pull. */

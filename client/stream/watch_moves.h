@@ -37,7 +37,6 @@
 #ifndef CLIENT_STREAM_WATCH_MOVES_H
 #define CLIENT_STREAM_WATCH_MOVES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/op/watch.h"
@@ -84,10 +83,9 @@ bool watch_moves_hold(struct place *const *places, unsigned n, struct place *at,
  * COMPACTED: the watch has missed changes, because it began in one group before
  * the slots moved and in the other group afterwards, or because its position
  * there was created too late or was already released. */
-MUST_CHECK enum status watch_moves_mark(struct place *const *places, unsigned n,
-                                        bool one, struct place *at,
-                                        const struct watch_mark *m,
-                                        struct place *opened);
+enum status watch_moves_mark(struct place *const *places, unsigned n, bool one,
+                             struct place *at, const struct watch_mark *m,
+                             struct place *opened);
 
 /* Returns true if the changes after `at` may be requested: its group still
  * exists, and it is not waiting for another group's earlier changes. */

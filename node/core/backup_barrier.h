@@ -22,7 +22,6 @@
 #ifndef NODE_CORE_BACKUP_BARRIER_H
 #define NODE_CORE_BACKUP_BARRIER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct effects;

@@ -9,7 +9,6 @@
 #ifndef NODE_CORE_BACKUP_PACE_H
 #define NODE_CORE_BACKUP_PACE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

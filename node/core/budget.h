@@ -10,7 +10,6 @@
 #ifndef NODE_CORE_BUDGET_H
 #define NODE_CORE_BUDGET_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

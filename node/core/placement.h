@@ -21,7 +21,6 @@
 #ifndef NODE_CORE_PLACEMENT_H
 #define NODE_CORE_PLACEMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/map/map.h"

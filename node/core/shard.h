@@ -127,13 +127,12 @@ void shard_step(struct shard *s, const struct event *e, struct effects *fx);
 
 /* Call just before reading the store for an EFFECT_READ that is no look. If the
  * result is not OK, it is the answer. */
-MUST_CHECK enum status shard_get(struct shard *s, uint64_t token);
+enum status shard_get(struct shard *s, uint64_t token);
 
 /* What the EFFECT_READ of a look with this token asks, and the state of its
  * group as the store is now. The operation is good until EVENT_READ, slots
  * until the next step. UNAVAILABLE, NO_KEYSPACE: that is its answer. */
-MUST_CHECK enum status shard_look(struct shard *s, uint64_t token,
-                                  struct read_call *out);
+enum status shard_look(struct shard *s, uint64_t token, struct read_call *out);
 
 /* Is the EFFECT_CHECKPOINT with this token still of use, if only to learn that
  * the store is sound? One that is not may be answered CANCELLED. */

@@ -4,7 +4,6 @@
 #ifndef NODE_CORE_SHARD_LOOKUP_H
 #define NODE_CORE_SHARD_LOOKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/replica/term_table.h"

@@ -5,7 +5,6 @@
 #ifndef NODE_CORE_VITALS_H
 #define NODE_CORE_VITALS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/history/history_vitals.h"

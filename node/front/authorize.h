@@ -155,17 +155,17 @@ struct slice login_context_name(const struct login_context *p);
 
 /* Checks that `p` is authenticated and, unless `right` is 0, has that
  * cluster-wide right. */
-MUST_CHECK enum status authorize_allows(struct login_context *p, unsigned right,
-                                        const char *what, const char **why);
+enum status authorize_allows(struct login_context *p, unsigned right,
+                             const char *what, const char **why);
 /* Denies a request because of the missing right `lack`, or because `p` is not
  * authenticated. Returns the status for the reply. */
-MUST_CHECK enum status authorize_deny(struct login_context *p, enum lack lack,
-                                      const char *what, const char **why);
+enum status authorize_deny(struct login_context *p, enum lack lack,
+                           const char *what, const char **why);
 /* Checks a node's request to join, which needs a valid ticket or admin
  * rights. */
-MUST_CHECK enum status authorize_allows_join(struct login_context *p,
-                                             const struct join_ticket *ticket,
-                                             const char **why);
+enum status authorize_allows_join(struct login_context *p,
+                                  const struct join_ticket *ticket,
+                                  const char **why);
 /* Returns the ID of the named keyspace, or RIGHTS_NO_KEYSPACE. */
 uint64_t authorize_keyspace(const struct loop *l, struct slice name);
 
@@ -176,15 +176,13 @@ extern const char authorize_default_stays[];
 
 /* Submits `q` to the shard if `p` has the rights for it. The reply may be
  * delivered before this function returns. */
-MUST_CHECK enum status authorize_request(struct login_context *p,
-                                         const struct request *q, instant now,
-                                         const char **why);
+enum status authorize_request(struct login_context *p, const struct request *q,
+                              instant now, const char **why);
 /* Checks the rights for a watch. `*scope` identifies the keyspace that was
  * checked, because the same name may denote a different keyspace on the loop or
  * node that serves the watch. */
-MUST_CHECK enum status authorize_watch(struct login_context *p,
-                                       const struct request *q, uint64_t *scope,
-                                       const char **why);
+enum status authorize_watch(struct login_context *p, const struct request *q,
+                            uint64_t *scope, const char **why);
 /* Starts an authorized watch on `to`, the loop of its group. Copies `q`. */
 void authorize_begin_watch(struct loop *l, const struct request *q,
                            uint64_t scope, struct loop *to);

@@ -5,7 +5,6 @@
 #ifndef NODE_FRONT_BACKPRESSURE_H
 #define NODE_FRONT_BACKPRESSURE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

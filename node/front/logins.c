@@ -144,13 +144,13 @@ static void finish_attempt(struct logins *d, struct attempt *a, enum status st)
         throttle_undo_failure(&d->throttle, a->pair);
     if (st == STATUS_UNAUTHENTICATED) {
         throttle_add_failure(&d->throttle, a->address, node_now());
-        refuse(d->guard, a->from, name, "secret");
+        (void)refuse(d->guard, a->from, name, "secret");
     }
     while ((p = TAILQ_FIRST(&a->waiting))) {
         logins_cancel(p);
         d->guard->l->meter.logins[METER_BUSY] += st == STATUS_BUSY;
         if (st == STATUS_OK)
-            accept_login(p, user_of(d->guard, name), NULL);
+            (void)accept_login(p, user_of(d->guard, name), NULL);
         p->events->decided(p, st, st == STATUS_BUSY ? too_many
                                   : st              ? logins_wrong
                                                     : "");

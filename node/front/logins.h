@@ -33,8 +33,8 @@ enum {
  * UNAUTHENTICATED  wrong credentials, a disabled user or an insecure connection
  * BUSY             too many logins are pending
  * UNAVAILABLE      this node has not received the users yet */
-MUST_CHECK enum status logins_try(struct login_context *p, struct slice user,
-                                  struct slice secret, const char **why);
+enum status logins_try(struct login_context *p, struct slice user,
+                       struct slice secret, const char **why);
 /* The values of `*why` for wrong credentials and for a connection without
  * TLS. */
 extern const char logins_wrong[], logins_need_tls[];

@@ -9,7 +9,6 @@
 #ifndef NODE_FRONT_THROTTLE_H
 #define NODE_FRONT_THROTTLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

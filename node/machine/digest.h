@@ -15,7 +15,6 @@
 #ifndef NODE_MACHINE_DIGEST_H
 #define NODE_MACHINE_DIGEST_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

@@ -2,7 +2,6 @@
 #ifndef NODE_MACHINE_FETCHED_H
 #define NODE_MACHINE_FETCHED_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "proto/base/blob.h"

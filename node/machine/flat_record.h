@@ -28,8 +28,8 @@ static inline bool record_flattens(struct slice record, size_t most)
  * its first `want` bytes, at least the header. `record` must be whole, and
  * `source` must read from the state that it came from. Fails like
  * paged_string_read(), and then sets `*out` to NULL. */
-MUST_CHECK enum status flat_record_new(struct slice record, size_t want,
-                                       paged_string_source *source, void *arg,
-                                       struct blob **out);
+enum status flat_record_new(struct slice record, size_t want,
+                            paged_string_source *source, void *arg,
+                            struct blob **out);
 
 #endif

@@ -279,8 +279,8 @@ void machine_create(struct machine *m, const struct cluster_map *map,
 /* Load the state from its records as read from the store; `map` is empty but
  * in the meta group.
  * STATUS_CORRUPT, STATUS_WRONG_VERSION */
-MUST_CHECK enum status machine_load(struct machine *m, struct slice slots,
-                                    struct slice map);
+enum status machine_load(struct machine *m, struct slice slots,
+                         struct slice map);
 /* The highest version that a record can have in the state whose slot table and
  * applied index these are. `slots` is one that machine_load_slots() likes. */
 uint64_t machine_version_at(struct slice slots, uint64_t index);
@@ -291,24 +291,22 @@ static inline uint64_t machine_version(const struct machine *m, uint64_t index)
 }
 /* Only which slots are the group's, for whoever needs no more of the state.
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: `slots` is as it was. */
-MUST_CHECK enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
-                                          struct slice record);
+enum status machine_load_slots(uint8_t slots[SLOT_TABLE_BYTES],
+                               struct slice record);
 /* Returns machine_version() of a store, whose slots record must be valid. */
 uint64_t machine_stored_version(const struct group_record *record,
                                 struct slice slots);
 /* The rest: the records of kinds 'a', 'e', 'h', 'k', 'l', 'n', 'p', 'r', 'v'
  * and '~K' as puts, in the order of their keys; NULL: there are none. */
-MUST_CHECK enum status machine_load_kept(struct machine *m,
-                                         const struct write_set *kept);
+enum status machine_load_kept(struct machine *m, const struct write_set *kept);
 
 /* Name the keys that `entry` (a COMMAND's payload, at log index `index`) has to
  * know; entries in their order, none left out since the state was loaded. The
  * same again is harmless. Notes what it may write. One with entry_joins() has
  * to be the first of its step.
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: the replica has to stop. */
-MUST_CHECK enum status machine_needs(struct machine *m,
-                                     struct machine_step *s, uint64_t index,
-                                     struct slice entry);
+enum status machine_needs(struct machine *m, struct machine_step *s,
+                          uint64_t index, struct slice entry);
 
 /* The store keys that `entry` is likely to have to know, as far as it says so
  * by itself; at any time, of any bytes. `each` borrows them. */
@@ -318,9 +316,8 @@ void machine_foresee(struct slice entry, machine_foreseen *each, void *arg);
 /* What was named has been fetched. `*whole` false: something was cut off; then
  * only a step of ONE entry may go on.
  * STATUS_CORRUPT, STATUS_WRONG_VERSION: damage in the store. */
-MUST_CHECK enum status machine_fetched(struct machine_step *s,
-                                       const struct fetched *records,
-                                       bool *whole);
+enum status machine_fetched(struct machine_step *s,
+                            const struct fetched *records, bool *whole);
 
 /* Apply `entry`, at log index `index`: append its writes to the step's set and
  * its results (one per command) to `results`, which may be NULL, and gives the
@@ -331,10 +328,10 @@ MUST_CHECK enum status machine_fetched(struct machine_step *s,
  * again with the same entry. If machine_is_paused(), let other work run
  * instead of fetching. To give the step up, call pause_cancel() while the entry
  * and the machine still exist, and load the state again. */
-MUST_CHECK enum status machine_apply(struct machine *m, struct machine_step *s,
-                                     uint64_t index, struct slice entry,
-                                     struct result *results, unsigned n_results,
-                                     uint64_t *clock_ms);
+enum status machine_apply(struct machine *m, struct machine_step *s,
+                          uint64_t index, struct slice entry,
+                          struct result *results, unsigned n_results,
+                          uint64_t *clock_ms);
 
 static inline bool machine_is_paused(const struct machine_step *s)
 {
@@ -348,8 +345,8 @@ bool machine_try(struct machine *m, struct machine_step *s, struct slice entry);
 unsigned machine_missing(struct machine_step *s, const struct slice **keys,
                          const uint32_t **wants);
 /* STATUS_CORRUPT, STATUS_WRONG_VERSION: damage in the store. */
-MUST_CHECK enum status machine_found(struct machine_step *s,
-                                     const struct fetched *records);
+enum status machine_found(struct machine_step *s,
+                          const struct fetched *records);
 /* No more entries are applied: the step's set gets what it still lacks.
  * Returns false after a pause; call it again. */
 bool machine_step_end(struct machine_step *s);

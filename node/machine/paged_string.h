@@ -69,8 +69,7 @@ static inline bool paged_string_has(const struct paged_string *s, uint32_t page)
 }
 
 /* Parses a record's whole body. Returns OK or CORRUPT. */
-MUST_CHECK enum status paged_string_parse(struct slice body,
-                                          struct paged_string *out);
+enum status paged_string_parse(struct slice body, struct paged_string *out);
 /* Write the body to `at`, which has PAGED_STRING_BODY_MAX bytes of room. */
 struct slice paged_string_body(const struct paged_string *s, uint8_t *at);
 
@@ -80,10 +79,9 @@ typedef enum status paged_string_source(void *arg, uint64_t tree, uint32_t page,
 
 /* Reads the directory that covers a page of a sparse string. It is empty if all
  * its pages are holes. Errors are those of paged_string_read(). */
-MUST_CHECK enum status paged_string_directory(const struct paged_string *s,
-                                              uint32_t page,
-                                              paged_string_source *source,
-                                              void *arg, struct slice *out);
+enum status paged_string_directory(const struct paged_string *s, uint32_t page,
+                                   paged_string_source *source, void *arg,
+                                   struct slice *out);
 
 struct string_page {
     uint32_t number;    /* in the tree; undefined for a hole */
@@ -91,18 +89,16 @@ struct string_page {
 };
 
 /* Reads a page of the string. Errors are those of paged_string_read(). */
-MUST_CHECK enum status paged_string_page(const struct paged_string *s,
-                                         uint32_t page,
-                                         paged_string_source *source, void *arg,
-                                         struct string_page *out);
+enum status paged_string_page(const struct paged_string *s, uint32_t page,
+                              paged_string_source *source, void *arg,
+                              struct string_page *out);
 
 /* Copies `size` bytes from offset `at` to `out`, with zeroes past the string's
  * end. Pages are read in ascending order. Returns any error of `source`; after
  * INCOMPLETE, the other pages are still requested. Returns CORRUPT if a page is
  * NOT_FOUND or has an invalid size. */
-MUST_CHECK enum status paged_string_read(const struct paged_string *s,
-                                         size_t at, size_t size, uint8_t *out,
-                                         paged_string_source *source,
-                                         void *arg);
+enum status paged_string_read(const struct paged_string *s, size_t at,
+                              size_t size, uint8_t *out,
+                              paged_string_source *source, void *arg);
 
 #endif

@@ -10,7 +10,6 @@
 #ifndef NODE_MACHINE_PAUSE_H
 #define NODE_MACHINE_PAUSE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

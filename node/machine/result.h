@@ -6,7 +6,6 @@
 #ifndef NODE_MACHINE_RESULT_H
 #define NODE_MACHINE_RESULT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -65,13 +65,13 @@ struct scan_run {
 /* `keyspace` and `group` are known by id; `request` (scan.h) is borrowed until
  * the end, the page will be appended to `out`.
  * As scan_decode(). On anything but OK nothing needs to be released. */
-MUST_CHECK enum status scan_run_begin(struct scan_run *r, uint32_t group,
-                                      uint32_t keyspace, struct slice request,
-                                      struct buf *out);
+enum status scan_run_begin(struct scan_run *r, uint32_t group,
+                           uint32_t keyspace, struct slice request,
+                           struct buf *out);
 /* CORRUPT, WRONG_VERSION; MOVED: the request's key is not this group's. */
-MUST_CHECK enum status scan_run_state(struct scan_run *r,
-                                      const struct group_record *record,
-                                      struct slice slots);
+enum status scan_run_state(struct scan_run *r,
+                           const struct group_record *record,
+                           struct slice slots);
 /* A key of the walk; false: enough. */
 bool scan_run_take(struct scan_run *r, struct slice key, struct slice value);
 /* The same with the beginning of a value of `size` bytes. Its header is enough
@@ -115,6 +115,6 @@ uint64_t scan_run_ownership(const uint8_t slots[SLOT_TABLE_BYTES]);
 
 /* Complete the page; frees what the run holds, always call it after a begin
  * that was OK. CORRUPT: a record was damaged; `out` is as before then. */
-MUST_CHECK enum status scan_run_end(struct scan_run *r);
+enum status scan_run_end(struct scan_run *r);
 
 #endif

@@ -22,7 +22,6 @@
 #ifndef NODE_MACHINE_VIEW_H
 #define NODE_MACHINE_VIEW_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/machine/fetched.h"

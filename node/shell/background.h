@@ -7,7 +7,6 @@
 #ifndef NODE_SHELL_BACKGROUND_H
 #define NODE_SHELL_BACKGROUND_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "node/shell/snapshot/rate_limit.h"

@@ -16,8 +16,6 @@
 #ifndef NODE_SHELL_FAILPOINT_H
 #define NODE_SHELL_FAILPOINT_H
 
-#include <stdbool.h>
-
 /* NAME, and whether the code there can take an error. */
 #define FAILPOINT_LIST(X)                                                      \
     /* the log's bytes: disk.c */                                              \

@@ -3,8 +3,6 @@
 #ifndef NODE_SHELL_FRONTENDS_H
 #define NODE_SHELL_FRONTENDS_H
 
-#include <stdbool.h>
-
 #include "node/shell/frontend.h"
 
 void frontends_make(struct loop *l);

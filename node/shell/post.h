@@ -13,7 +13,6 @@
 #ifndef NODE_SHELL_POST_H
 #define NODE_SHELL_POST_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "rpc/net/mailbox.h"

@@ -3,7 +3,6 @@
 #ifndef NODE_SHELL_START_H
 #define NODE_SHELL_START_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"
@@ -17,19 +16,17 @@ struct node;
 /* Checks, without side effects, that this node can hold its replicas in `map`.
  * Returns DENIED if the open file limit is too low; error[DATADIR_ERROR_SIZE]
  * then names the limit needed. */
-MUST_CHECK enum status start_possible(const struct node *n,
-                                      const struct cluster_map *map,
-                                      char *error);
+enum status start_possible(const struct node *n, const struct cluster_map *map,
+                           char *error);
 /* Opens the log, stores and shards of an ACTIVE node, and sets each loop's
  * `prepared`. On failure, writes a message to error[DATADIR_ERROR_SIZE]. */
-MUST_CHECK enum status start_replicas(struct node *n, char *error);
+enum status start_replicas(struct node *n, char *error);
 /* Hands the shards from start_replicas() to the running loops. */
 void start_begin(struct node *n);
 /* Creates the stores and log for this node's replicas in `map` (step
  * CREATE). */
-MUST_CHECK enum status start_create(struct node *n,
-                                    const struct cluster_map *map,
-                                    char *error);
+enum status start_create(struct node *n, const struct cluster_map *map,
+                         char *error);
 
 /* Adds a new group's initial records to `set`. The group owns its slots in
  * `map`, and all its replicas are voters. */
@@ -39,9 +36,8 @@ void start_first_records(const struct cluster_map *map,
                          const struct map_group *g, struct write_set *set);
 
 /* Creates an empty log for a joining node, which gets its replicas later. */
-MUST_CHECK enum status start_create_log(struct node *n,
-                                        const struct cluster_map *map,
-                                        char *error);
+enum status start_create_log(struct node *n, const struct cluster_map *map,
+                             char *error);
 
 /* Starts the only replica of a newly created group. Takes `store`. Call on the
  * group's loop. */

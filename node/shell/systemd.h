@@ -12,7 +12,6 @@
 #ifndef NODE_SHELL_SYSTEMD_H
 #define NODE_SHELL_SYSTEMD_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/macros.h"

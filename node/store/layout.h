@@ -144,14 +144,12 @@ void layout_data_key_append(struct buf *out, uint32_t keyspace,
 
 /* Take a data key apart; `user_key` borrows from `key`.
  * STATUS_CORRUPT  it is no data key, or its user key is empty or too long. */
-MUST_CHECK enum status layout_data_key_parse(struct slice key,
-                                             uint32_t *keyspace,
-                                             struct slice *user_key);
+enum status layout_data_key_parse(struct slice key, uint32_t *keyspace,
+                                  struct slice *user_key);
 
 /* The same for a key of data or of a fence; `kind` says which. */
-MUST_CHECK enum status layout_user_key_parse(struct slice key, uint8_t *kind,
-                                             uint32_t *keyspace,
-                                             struct slice *user_key);
+enum status layout_user_key_parse(struct slice key, uint8_t *kind,
+                                  uint32_t *keyspace, struct slice *user_key);
 
 /* Append the smallest key that is above every key that begins with `prefix`:
  * the exclusive end of a scan. `prefix` is not empty and not only 0xff. */
@@ -176,8 +174,8 @@ struct layout_deadline {
 void layout_deadline_key_append(struct buf *out,
                                 const struct layout_deadline *d);
 /* Take such a key apart; d->user_key borrows from `key`. STATUS_CORRUPT */
-MUST_CHECK enum status layout_deadline_key_parse(struct slice key,
-                                                 struct layout_deadline *d);
+enum status layout_deadline_key_parse(struct slice key,
+                                      struct layout_deadline *d);
 
 /* Append the key of a fence: shaped like the data key of the same user key. */
 void layout_fence_key_append(struct buf *out, uint32_t keyspace,
@@ -285,8 +283,7 @@ static inline void layout_value_header(uint8_t *at,
  *
  * STATUS_CORRUPT        shorter than a header
  * STATUS_WRONG_VERSION  a format this program does not know */
-MUST_CHECK enum status layout_value_parse(struct slice value,
-                                          struct layout_value *out);
+enum status layout_value_parse(struct slice value, struct layout_value *out);
 
 /* ---- hashes with LAYOUT_FIELD_DEADLINES (feature level 6) ----
  *
@@ -351,12 +348,11 @@ enum { LAYOUT_PACKED_HEAD_BYTES = 4, LAYOUT_TREE_HEAD_BYTES = 28 };
 enum { LAYOUT_HEADS_BYTES = LAYOUT_EXPIRY_BYTES + LAYOUT_TREE_HEAD_BYTES };
 
 /* Of a value that is no flat string. STATUS_CORRUPT: too short. */
-MUST_CHECK enum status layout_collection_parse(uint16_t flags,
-                                               struct slice body,
-                                               struct layout_collection *out);
+enum status layout_collection_parse(uint16_t flags, struct slice body,
+                                    struct layout_collection *out);
 /* Can a data record that begins so be read, a collection's head too? As
  * layout_value_parse(). */
-MUST_CHECK enum status layout_value_check(struct slice record);
+enum status layout_value_check(struct slice record);
 /* The public type as one static byte. */
 struct slice layout_type_byte(enum layout_type type);
 /* What quotas count of the value in a data record of `size` bytes that begins
@@ -378,8 +374,7 @@ struct layout_fence {
 /* Write LAYOUT_FENCE_BYTES to `at`. */
 void layout_fence_write(uint8_t *at, const struct layout_fence *f);
 /* STATUS_CORRUPT, STATUS_WRONG_VERSION */
-MUST_CHECK enum status layout_fence_parse(struct slice value,
-                                          struct layout_fence *out);
+enum status layout_fence_parse(struct slice value, struct layout_fence *out);
 
 /* ---- the group record ---- */
 
@@ -410,7 +405,6 @@ void group_record_encode(const struct group_record *r, struct buf *out);
  *
  * STATUS_CORRUPT        too short, too long, or the CRC does not match
  * STATUS_WRONG_VERSION  a format this program does not know */
-MUST_CHECK enum status group_record_decode(struct slice bytes,
-                                           struct group_record *out);
+enum status group_record_decode(struct slice bytes, struct group_record *out);
 
 #endif

@@ -13,8 +13,7 @@
 
 /* Lists the largest slots that have at least 1 MiB and 1/32 of `file_bytes`,
  * the size of the store's files. WAITS for the disk. Fails as an iterator. */
-MUST_CHECK enum status slot_sizes_measure(struct store_view *view,
-                                          uint64_t file_bytes,
-                                          struct large_slots *out);
+enum status slot_sizes_measure(struct store_view *view, uint64_t file_bytes,
+                               struct large_slots *out);
 
 #endif

@@ -32,7 +32,6 @@
 #ifndef NODE_STORE_STORE_H
 #define NODE_STORE_STORE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/store/layout.h"
@@ -77,10 +76,9 @@ struct store_options {
  * STATUS_DENIED     its files may not be read or written
  * STATUS_DISK_FULL  less than 256 KiB are free
  * STATUS_CORRUPT, STATUS_IO_ERROR */
-MUST_CHECK enum status store_open(struct store_env *env,
-                                  const struct store_options *options,
-                                  struct store **out, char *error,
-                                  size_t error_size);
+enum status store_open(struct store_env *env,
+                       const struct store_options *options, struct store **out,
+                       char *error, size_t error_size);
 
 /* Give back the owner's reference WITHOUT flushing: what is not flushed is
  * lost, as in a crash. For stores about to be destroyed, or failed ones. MAY
@@ -94,13 +92,12 @@ struct store *store_ref(struct store *s);
 void store_unref(struct store *s);
 
 /* Is there a store in `dir`? OK, NOT_FOUND; anything else: nobody knows. */
-MUST_CHECK enum status store_present(const char *dir);
+enum status store_present(const char *dir);
 
 /* Delete a closed store's directory and sync its parent. Deletes only what
  * RocksDB made; MAY WAIT. A directory that is not there is OK.
  * STATUS_BUSY (still open), STATUS_IO_ERROR (also: something else is inside) */
-MUST_CHECK enum status store_destroy(const char *dir, char *error,
-                                     size_t error_size);
+enum status store_destroy(const char *dir, char *error, size_t error_size);
 
 uint64_t store_tag(const struct store *s);
 const char *store_dir(const struct store *s); /* lives as long as the store */
@@ -115,7 +112,7 @@ const char *store_dir(const struct store *s); /* lives as long as the store */
  *                   try the same set again (some 10 ms) later
  * STATUS_DISK_FULL, STATUS_IO_ERROR, STATUS_CORRUPT  the same, and the reason
  *                   is that the last flush failed so */
-MUST_CHECK enum status store_apply(struct store *s, const struct write_set *w);
+enum status store_apply(struct store *s, const struct write_set *w);
 
 /* ---- read ---- */
 
@@ -149,30 +146,27 @@ void store_value_release(struct store_value *v);
  * STATUS_INCOMPLETE  what the tier may look at does not decide it: read again
  *                    with STORE_ANY on a worker
  * STATUS_CORRUPT, STATUS_IO_ERROR */
-MUST_CHECK enum status store_get(struct store *s, const struct store_view *view,
-                                 struct slice key, enum store_tier tier,
-                                 struct store_value *out);
+enum status store_get(struct store *s, const struct store_view *view,
+                      struct slice key, enum store_tier tier,
+                      struct store_value *out);
 
 /* The same for who wants only the value's first bytes: at least `want` of them
  * are there, or all, as of each value up to LARGE_VALUES_BYTES
  * (large_values.h); out->size is that of the whole. Of a large value that reads
  * little, however much there is. */
-MUST_CHECK enum status store_get_some(struct store *s,
-                                      const struct store_view *view,
-                                      struct slice key, size_t want,
-                                      enum store_tier tier,
-                                      struct store_value *out);
+enum status store_get_some(struct store *s, const struct store_view *view,
+                           struct slice key, size_t want, enum store_tier tier,
+                           struct store_value *out);
 
 /* Read `n` keys at once; with STORE_ANY cheaper than n gets from tables.
  * values[i] and statuses[i] are set for every i as by store_get_some; release
  * each value. Gives OK when all are OK or NOT_FOUND; else INCOMPLETE when
  * nothing worse happened; else the first error. n may be 0. */
-MUST_CHECK enum status store_multi_get_some(struct store *s,
-                                            const struct store_view *view,
-                                            const struct slice *keys, size_t n,
-                                            size_t want, enum store_tier tier,
-                                            struct store_value *values,
-                                            enum status *statuses);
+enum status store_multi_get_some(struct store *s, const struct store_view *view,
+                                 const struct slice *keys, size_t n,
+                                 size_t want, enum store_tier tier,
+                                 struct store_value *values,
+                                 enum status *statuses);
 
 /* For the owner: the page of this key if its cache has it, else NULL; borrowed
  * until his next call. Quicker than store_get(). */
@@ -218,10 +212,8 @@ void store_keep(struct store *s, const struct store_view *view,
 /* Read the group record as of the last store_apply (`view` NULL; owner only)
  * or of a view. `bytes` is cleared and filled; out->members borrows from it.
  * The record of an empty store is NOT_FOUND. MAY WAIT (one block). */
-MUST_CHECK enum status store_group_record(struct store *s,
-                                          const struct store_view *view,
-                                          struct buf *bytes,
-                                          struct group_record *out);
+enum status store_group_record(struct store *s, const struct store_view *view,
+                               struct buf *bytes, struct group_record *out);
 
 /* ---- flush ---- */
 
@@ -246,7 +238,7 @@ bool store_flush_owed(struct store *s);
  * STALLED  a flush is running, or tables are too many: ask again later
  * DISK_FULL, IO_ERROR, CORRUPT: tables are too many because compaction failed
  */
-MUST_CHECK enum status store_flush_begin(struct store *s);
+enum status store_flush_begin(struct store *s);
 
 /* Is a flush running, or waiting for its thread? Cheap: poll from a timer
  * (10-100 ms). When it turns false read store_flushed_record. Owner only. */
@@ -254,18 +246,18 @@ bool store_flush_busy(struct store *s);
 
 /* How the last flush that has ended did: OK, DISK_FULL, IO_ERROR, CORRUPT. Any
  * thread. */
-MUST_CHECK enum status store_flush_status(const struct store *s);
+enum status store_flush_status(const struct store *s);
 
 /* The group record as it stands in the tables on disk: what survives a crash.
  * Nothing else decides what is flushed. NOT_FOUND when nothing is. MAY WAIT
  * (one block, after a flush normally in the page cache). Any thread. */
-MUST_CHECK enum status store_flushed_record(struct store *s, struct buf *bytes,
-                                            struct group_record *out);
+enum status store_flushed_record(struct store *s, struct buf *bytes,
+                                 struct group_record *out);
 
 /* Flush what is applied and WAIT until it is on disk. Any thread: before
  * store_close at shutdown, and by checkpoints. DISK_FULL, IO_ERROR, CORRUPT:
  * it failed, and may be tried again. */
-MUST_CHECK enum status store_flush_wait(struct store *s);
+enum status store_flush_wait(struct store *s);
 
 /* Keys were deleted, and for a while no more: begin to give their space back,
  * in the background; that of keys deleted before store_open, once space is

@@ -12,7 +12,6 @@
 #ifndef NODE_STORE_STORE_ENV_H
 #define NODE_STORE_STORE_ENV_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"

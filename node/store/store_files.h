@@ -20,18 +20,17 @@ bool store_cannot_compact(struct store *s);
  *
  * STATUS_EXISTS     `dir` exists
  * STATUS_DISK_FULL, STATUS_IO_ERROR */
-MUST_CHECK enum status store_checkpoint(struct store *s, const char *dir,
-                                        char *error, size_t error_size);
+enum status store_checkpoint(struct store *s, const char *dir, char *error,
+                             size_t error_size);
 
 /* Read the group record of a closed store or checkpoint without changing it.
  * `bytes` is cleared and filled; out->members borrows from it.
  *
  * STATUS_NOT_FOUND  no store, or one without a group record
  * STATUS_CORRUPT, STATUS_WRONG_VERSION, STATUS_IO_ERROR */
-MUST_CHECK enum status store_read_record(struct store_env *env,
-                                         const char *dir, struct buf *bytes,
-                                         struct group_record *out, char *error,
-                                         size_t error_size);
+enum status store_read_record(struct store_env *env, const char *dir,
+                              struct buf *bytes, struct group_record *out,
+                              char *error, size_t error_size);
 
 /* One file of a checkpoint. */
 struct store_file {
@@ -43,9 +42,8 @@ struct store_file {
  * name; logs and locks are left out. Gives `*files` (free it) and their count.
  * STATUS_NOT_FOUND, STATUS_CORRUPT (a name of 64 bytes or more, or a
  * directory inside), STATUS_IO_ERROR */
-MUST_CHECK enum status store_file_list(const char *dir,
-                                       struct store_file **files,
-                                       size_t *count);
+enum status store_file_list(const char *dir, struct store_file **files,
+                            size_t *count);
 
 /* What tells a table file from every other one, whoever made it, in 16 bytes: a
  * hash of its end. There RocksDB puts, for just that purpose, the ids of the
@@ -56,7 +54,7 @@ MUST_CHECK enum status store_file_list(const char *dir,
  *                   change, and have no identity
  * STATUS_IO_ERROR */
 enum { STORE_IDENTITY_BYTES = 16 };
-MUST_CHECK enum status store_file_identity(const char *path, uint8_t *out);
+enum status store_file_identity(const char *path, uint8_t *out);
 
 /* Is this the name of a file that store_file_list could list? For names that
  * come from a peer: no slash, no dots-only, only what RocksDB makes. */

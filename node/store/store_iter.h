@@ -12,8 +12,6 @@
 #ifndef NODE_STORE_STORE_ITER_H
 #define NODE_STORE_STORE_ITER_H
 
-#include <stdbool.h>
-
 #include "node/store/store_view.h"
 
 struct store_iter;
@@ -65,6 +63,6 @@ struct slice store_iter_value(const struct store_iter *it);
 size_t store_iter_size(const struct store_iter *it);
 
 /* OK (a bound was reached), INCOMPLETE, STALLED, CORRUPT or IO_ERROR. */
-MUST_CHECK enum status store_iter_status(const struct store_iter *it);
+enum status store_iter_status(const struct store_iter *it);
 
 #endif

@@ -13,6 +13,6 @@
 
 /* Append all of them to `out` as puts, in the order of their keys. MAY WAIT.
  * CORRUPT, IO_ERROR */
-MUST_CHECK enum status store_kept(struct store *s, struct write_set *out);
+enum status store_kept(struct store *s, struct write_set *out);
 
 #endif

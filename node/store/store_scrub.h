@@ -30,6 +30,6 @@ void store_scrub_free(struct store_scrub *s);
  * STATUS_CORRUPT     a checksum is wrong, or a file is missing
  * others             no result: a disk error, or a lack of resources or
  *                    permissions */
-MUST_CHECK enum status store_scrub_step(struct store_scrub *s, size_t bytes);
+enum status store_scrub_step(struct store_scrub *s, size_t bytes);
 
 #endif

@@ -92,8 +92,8 @@ struct archive_request {
 };
 void archive_request_encode(const struct archive_request *a, struct buf *out);
 /* Fails with BAD_MESSAGE, or with INVALID if a field is out of range. */
-MUST_CHECK enum status archive_request_decode(struct slice bytes,
-                                              struct archive_request *out);
+enum status archive_request_decode(struct slice bytes,
+                                   struct archive_request *out);
 
 /* ---- status ---- */
 
@@ -135,8 +135,8 @@ struct archive_status {
 void archive_status_encode(const struct archive_status *s, struct buf *out);
 void archive_status_read(struct reader *in, struct archive_status *out);
 /* Ignores bytes after the known fields. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status archive_status_decode(struct slice bytes,
-                                             struct archive_status *out);
+enum status archive_status_decode(struct slice bytes,
+                                  struct archive_status *out);
 /* Describes the blocker, such as "group 3 has no leader"; empty if none. */
 void archive_blocker_text(const struct archive_status *s, char *text,
                           size_t size);
@@ -172,8 +172,7 @@ struct archive_cut {
 void archive_cut_encode(const struct archive_cut *c, struct buf *out);
 /* Decodes the next cut of a reply, borrowing from it. Fails with
  * BAD_MESSAGE. */
-MUST_CHECK enum status archive_cut_decode(struct reader *in,
-                                          struct archive_cut *out);
+enum status archive_cut_decode(struct reader *in, struct archive_cut *out);
 
 static inline unsigned archive_cut_group_count(const struct archive_cut *c)
 {
@@ -196,8 +195,8 @@ void archive_catalog_encode(const struct cluster_map *map, struct slice access,
                             struct buf *out);
 /* `out` has no groups; free it with backup_manifest_release(). Fails like
  * backup_manifest_decode(). */
-MUST_CHECK enum status archive_catalog_decode(struct slice bytes,
-                                              struct backup_manifest *out);
+enum status archive_catalog_decode(struct slice bytes,
+                                   struct backup_manifest *out);
 
 /* What a standby inherits from the primary's map. */
 struct archive_settings {

@@ -113,16 +113,14 @@ struct archive_label {
     uint64_t pending_ms, due_ms;
 };
 void archive_label_encode(const struct archive_label *l, struct buf *out);
-MUST_CHECK enum status archive_label_decode(struct slice file,
-                                            struct archive_label *out);
+enum status archive_label_decode(struct slice file, struct archive_label *out);
 
 /* A cut, as `timeline` and `head` name it. */
 struct archive_point {
     uint64_t sequence, id, time_ms;
 };
 void archive_point_encode(const struct archive_point *p, struct buf *out);
-MUST_CHECK enum status archive_point_decode(struct slice file,
-                                            struct archive_point *out);
+enum status archive_point_decode(struct slice file, struct archive_point *out);
 
 /* The file `timeline`. archive_point_decode() reads only its `start`. */
 struct archive_timeline {
@@ -134,8 +132,8 @@ struct archive_timeline {
     uint8_t lineage[ID_BYTES]; /* the label's cluster, in case that is lost */
 };
 void archive_timeline_encode(const struct archive_timeline *t, struct buf *out);
-MUST_CHECK enum status archive_timeline_decode(struct slice file,
-                                               struct archive_timeline *out);
+enum status archive_timeline_decode(struct slice file,
+                                    struct archive_timeline *out);
 
 /* ---- the record of a base ---- */
 
@@ -152,9 +150,8 @@ struct archive_base {
 void archive_base_encode(const struct archive_base *b, struct slice catalog,
                          struct buf *out);
 /* Replaces the contents of `catalog`, which may be NULL. */
-MUST_CHECK enum status archive_base_decode(struct slice file,
-                                           struct archive_base *out,
-                                           struct buf *catalog);
+enum status archive_base_decode(struct slice file, struct archive_base *out,
+                                struct buf *catalog);
 
 /* ---- log files ---- */
 
@@ -182,21 +179,18 @@ struct archive_log {
 void archive_log_encode(const struct archive_log *l, struct slice catalog,
                         struct slice items, struct buf *out);
 /* Needs only the file's first ARCHIVE_HEADER_BYTES. */
-MUST_CHECK enum status archive_log_decode_header(struct slice file,
-                                                 struct archive_log *out);
+enum status archive_log_decode_header(struct slice file,
+                                      struct archive_log *out);
 /* Checks the whole file, and that each item decodes. Replaces the contents of
  * `catalog`, which may be NULL, and of `items`. */
-MUST_CHECK enum status archive_log_decode(struct slice file,
-                                          struct archive_log *out,
-                                          struct buf *catalog,
-                                          struct buf *items);
+enum status archive_log_decode(struct slice file, struct archive_log *out,
+                               struct buf *catalog, struct buf *items);
 
 void archive_part_encode(const struct archive_log *l, uint64_t part,
                          struct slice items, struct buf *out);
 /* Like archive_log_decode(). Also checks that it is this part of `l`. */
-MUST_CHECK enum status archive_part_decode(struct slice file,
-                                           const struct archive_log *l,
-                                           uint64_t part, struct buf *items);
+enum status archive_part_decode(struct slice file, const struct archive_log *l,
+                                uint64_t part, struct buf *items);
 
 /* Returns the ID of the cut of a log file or part, or 0 if it is neither. Needs
  * only the file's first ARCHIVE_HEADER_BYTES. */

@@ -31,8 +31,7 @@ struct archive_seal {
 };
 void archive_seal_encode(const struct archive_seal *s, struct buf *out);
 /* Fails with CORRUPT. */
-MUST_CHECK enum status archive_seal_decode(struct slice bytes,
-                                           struct archive_seal *out);
+enum status archive_seal_decode(struct slice bytes, struct archive_seal *out);
 
 /* The last state of a record between cut `cut` and the group's next one.
  *
@@ -47,8 +46,7 @@ struct archive_image {
 };
 void archive_image_append(const struct archive_image *i, struct buf *out);
 /* Decodes the next row, borrowing from the input. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status archive_image_read(struct reader *in,
-                                          struct archive_image *out);
+enum status archive_image_read(struct reader *in, struct archive_image *out);
 /* Compares by slot, cut and `since`, but flushes come first. To merge the pages
  * of several groups, keep each group's order among equal rows. */
 int archive_image_compare(const struct archive_image *a,
@@ -69,7 +67,6 @@ struct archive_page {
 void archive_page_begin(uint64_t id, struct buf *out);
 void archive_page_end(struct slice next, struct buf *out);
 /* Borrows from `bytes`. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status archive_page_decode(struct slice bytes,
-                                           struct archive_page *out);
+enum status archive_page_decode(struct slice bytes, struct archive_page *out);
 
 #endif

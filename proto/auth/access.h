@@ -23,7 +23,6 @@
 #ifndef PROTO_AUTH_ACCESS_H
 #define PROTO_AUTH_ACCESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -157,8 +156,8 @@ struct access {
  * BAD_MESSAGE    truncated, or has trailing bytes
  * INVALID        invalid name, rule or secret, or unknown role
  * TOO_LARGE      exceeds a limit */
-MUST_CHECK enum status access_decode(struct slice bytes, struct access *out,
-                                     const char **why);
+enum status access_decode(struct slice bytes, struct access *out,
+                          const char **why);
 void access_encode(const struct access *a, struct buf *out);
 void access_release(struct access *a);
 /* Returns the epoch of a valid encoded document. */

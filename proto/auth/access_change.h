@@ -43,8 +43,7 @@ struct access_change {
 void access_change_encode(const struct access_change *c, struct buf *out);
 /* Does not validate the body. Fails with BAD_MESSAGE, or with WRONG_VERSION for
  * an unknown kind. */
-MUST_CHECK enum status access_change_decode(struct slice bytes,
-                                            struct access_change *out);
+enum status access_change_decode(struct slice bytes, struct access_change *out);
 
 /* Applies `c` to the document `before`, and writes the result with `epoch` to
  * `after` (cleared first). `after` stays empty if nothing changes; replacing
@@ -56,15 +55,14 @@ MUST_CHECK enum status access_change_decode(struct slice bytes,
  * INVALID    the record is invalid, the role to remove is in use, or the
  *            result would have users, but no enabled admin or no logins
  * others     as access_decode() */
-MUST_CHECK enum status access_change_apply(struct slice before,
-                                           const struct access_change *c,
-                                           uint64_t epoch, struct buf *after,
-                                           const char **why);
+enum status access_change_apply(struct slice before,
+                                const struct access_change *c, uint64_t epoch,
+                                struct buf *after, const char **why);
 
 /* Returns OK if a cluster at the feature level `level` can apply `c`. Otherwise
  * returns the status with which a release of that level refuses it. */
-MUST_CHECK enum status access_change_check_level(const struct access_change *c,
-                                                 unsigned level);
+enum status access_change_check_level(const struct access_change *c,
+                                      unsigned level);
 
 /* Returns a static name such as "user_put". */
 const char *access_change_name(enum access_change_kind kind);

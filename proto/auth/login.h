@@ -6,7 +6,6 @@
 #ifndef PROTO_AUTH_LOGIN_H
 #define PROTO_AUTH_LOGIN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -30,10 +29,8 @@ struct auth_reply {
 void auth_request_encode(const struct auth_request *m, struct buf *out);
 void auth_reply_encode(const struct auth_reply *m, struct buf *out);
 /* Both decoders fail with BAD_MESSAGE. */
-MUST_CHECK enum status auth_request_decode(struct slice bytes,
-                                           struct auth_request *m);
-MUST_CHECK enum status auth_reply_decode(struct slice bytes,
-                                         struct auth_reply *m);
+enum status auth_request_decode(struct slice bytes, struct auth_request *m);
+enum status auth_reply_decode(struct slice bytes, struct auth_reply *m);
 
 /* ---- access before login ---- */
 

@@ -5,7 +5,6 @@
 #ifndef PROTO_AUTH_PASSWORD_MARK_H
 #define PROTO_AUTH_PASSWORD_MARK_H
 
-#include <stdbool.h>
 #include <string.h>
 #include <strings.h>
 

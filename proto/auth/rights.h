@@ -54,14 +54,13 @@ extern const struct holder rights_unrestricted;
 
 /* Builds a table from a copy of `document`. Fails like access_decode(), and
  * then sets `*out` to NULL. */
-MUST_CHECK enum status rights_new(struct slice document, struct rights **out);
+enum status rights_new(struct slice document, struct rights **out);
 /* Like rights_new(), but unless `hash` is empty, a login is required, and the
  * table has an admin `default` with that password hash, which it borrows. A
  * user of that name in the document takes precedence. rights_bytes() returns
  * the document unchanged. */
-MUST_CHECK enum status rights_new_with_default(struct slice document,
-                                               struct slice hash,
-                                               struct rights **out);
+enum status rights_new_with_default(struct slice document, struct slice hash,
+                                    struct rights **out);
 /* Returns true if the document itself requires a login. */
 bool rights_is_guarded(const struct rights *t);
 /* Returns true if the document itself has users. */

@@ -18,7 +18,6 @@
 #ifndef PROTO_BACKUP_BACKUP_H
 #define PROTO_BACKUP_BACKUP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -70,8 +69,8 @@ struct backup_request {
 };
 void backup_request_encode(const struct backup_request *a, struct buf *out);
 /* Fails with BAD_MESSAGE, or with INVALID if a field is out of range. */
-MUST_CHECK enum status backup_request_decode(struct slice bytes,
-                                             struct backup_request *out);
+enum status backup_request_decode(struct slice bytes,
+                                  struct backup_request *out);
 
 struct backup_view {
     uint64_t id;
@@ -81,14 +80,13 @@ struct backup_view {
     struct slot_set slots; /* slots that the group owns in this view */
 };
 void backup_view_encode(const struct backup_view *v, struct buf *out);
-MUST_CHECK enum status backup_view_decode(struct slice bytes,
-                                          struct backup_view *out);
+enum status backup_view_decode(struct slice bytes, struct backup_view *out);
 
 enum backup_page_flag { BACKUP_PAGE_END = 1 /* this is the last page */ };
 /* Writes a page header of BACKUP_PAGE_HEAD_BYTES to `at`. */
 void backup_page_head(unsigned flags, uint8_t *at);
 /* `items` points into `bytes`. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status backup_page_decode(struct slice bytes, unsigned *flags,
-                                          struct slice *items);
+enum status backup_page_decode(struct slice bytes, unsigned *flags,
+                               struct slice *items);
 
 #endif

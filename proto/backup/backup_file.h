@@ -40,7 +40,6 @@
 #ifndef PROTO_BACKUP_BACKUP_FILE_H
 #define PROTO_BACKUP_BACKUP_FILE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -72,12 +71,10 @@ struct backup_chunk {
  * c->size and c->crc. */
 void backup_chunk_head(struct backup_chunk *c, struct slice items, uint8_t *at);
 /* Decodes a chunk header without verifying the checksum. Fails with CORRUPT. */
-MUST_CHECK enum status backup_chunk_decode(struct slice head,
-                                           struct backup_chunk *out);
+enum status backup_chunk_decode(struct slice head, struct backup_chunk *out);
 /* Verifies that `items` match the header's size and checksum, and that each
  * item decodes. */
-MUST_CHECK enum status backup_chunk_check(struct slice head,
-                                          struct slice items);
+enum status backup_chunk_check(struct slice head, struct slice items);
 
 /* ---- the manifest ---- */
 
@@ -130,9 +127,9 @@ unsigned backup_manifest_level(struct slice bytes);
 /* Fails with CORRUPT, or with WRONG_VERSION for a newer format, which is stored
  * in `*format`. On an error there is nothing to release. On success, every slot
  * belongs to exactly one group. */
-MUST_CHECK enum status backup_manifest_decode(struct slice bytes,
-                                              struct backup_manifest *out,
-                                              uint32_t *format);
+enum status backup_manifest_decode(struct slice bytes,
+                                   struct backup_manifest *out,
+                                   uint32_t *format);
 static inline bool backup_has_base(const struct backup_manifest *m)
 {
     static const uint8_t none[ID_BYTES];

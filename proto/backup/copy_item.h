@@ -18,7 +18,6 @@
 #ifndef PROTO_BACKUP_COPY_ITEM_H
 #define PROTO_BACKUP_COPY_ITEM_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -70,7 +69,7 @@ struct copy_item {
 void copy_item_append(const struct copy_item *i, struct buf *out);
 /* Decodes one item, which points into the input. Fails with CORRUPT, or with
  * WRONG_VERSION for an unknown kind. */
-MUST_CHECK enum status copy_item_read(struct reader *r, struct copy_item *out);
+enum status copy_item_read(struct reader *r, struct copy_item *out);
 
 /* Sets `at` to the position after an item: its big-endian mark, then its
  * key. */
@@ -84,9 +83,8 @@ enum copy_owner {
 };
 /* Sets `*owner`, and for COPY_OF_SLOT also `*slot` and `*keyspace`. Fails with
  * CORRUPT if the item is malformed. */
-MUST_CHECK enum status copy_item_owner(const struct copy_item *i,
-                                       enum copy_owner *owner, uint16_t *slot,
-                                       uint32_t *keyspace);
+enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
+                            uint16_t *slot, uint32_t *keyspace);
 /* Returns true for the record of a user key (not of its fencing token). */
 bool copy_item_is_data(const struct copy_item *i);
 /* Returns true for the record of a tree or of a tree page. */

@@ -15,7 +15,6 @@
 #ifndef PROTO_BACKUP_RESTORE_H
 #define PROTO_BACKUP_RESTORE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -68,8 +67,8 @@ struct restore_request {
 };
 void restore_request_encode(const struct restore_request *a, struct buf *out);
 /* `out` points into `bytes`. Fails with BAD_MESSAGE or INVALID. */
-MUST_CHECK enum status restore_request_decode(struct slice bytes,
-                                              struct restore_request *out);
+enum status restore_request_decode(struct slice bytes,
+                                   struct restore_request *out);
 
 enum restore_phase {
     RESTORE_NOTHING, /* BEGIN comes next */
@@ -82,7 +81,6 @@ struct restore_state {
     struct slice at; /* position while COPYING; borrowed */
 };
 void restore_state_encode(const struct restore_state *s, struct buf *out);
-MUST_CHECK enum status restore_state_decode(struct slice bytes,
-                                            struct restore_state *out);
+enum status restore_state_decode(struct slice bytes, struct restore_state *out);
 
 #endif

@@ -74,8 +74,8 @@ void restore_split_backup(struct restore_split *s, const struct copy_item *item,
                           struct restore_position position);
 /* Adds a part of a log file (archive_file.h). The file's own items are its last
  * part. Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status restore_split_log(struct restore_split *s, uint64_t cut,
-                                         uint32_t part, struct slice items);
+enum status restore_split_log(struct restore_split *s, uint64_t cut,
+                              uint32_t part, struct slice items);
 /* Emits each target's last page. */
 void restore_split_end(struct restore_split *s);
 

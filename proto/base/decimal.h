@@ -10,8 +10,6 @@
 #ifndef PROTO_BASE_DECIMAL_H
 #define PROTO_BASE_DECIMAL_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 #include "proto/base/macros.h"
 

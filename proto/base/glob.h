@@ -12,8 +12,6 @@
 #ifndef PROTO_BASE_GLOB_H
 #define PROTO_BASE_GLOB_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 
 bool glob_match(struct slice pattern, struct slice key);

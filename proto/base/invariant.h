@@ -4,7 +4,6 @@
 #define PROTO_BASE_INVARIANT_H
 
 #include <assert.h>
-#include <stdbool.h>
 
 /* True at first only in a sanitized build. Set it before any thread starts. */
 extern bool invariants_enabled;

@@ -69,7 +69,7 @@ enum retry { RETRY_NO, RETRY_SAFE, RETRY_UNSAFE };
     X(UNAUTHENTICATED, 45, RETRY_NO, "not logged in")                          \
     X(READONLY, 46, RETRY_SAFE, "this cluster is read-only")
 
-enum status {
+enum [[nodiscard]] status {
 #define X(name, wire, retry, text) STATUS_##name = wire,
     STATUS_LIST(X)
 #undef X

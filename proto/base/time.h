@@ -5,7 +5,6 @@
 #ifndef PROTO_BASE_TIME_H
 #define PROTO_BASE_TIME_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 typedef struct {

@@ -99,17 +99,16 @@ struct answer_item {
 };
 
 /* Reads the next item, but not its children. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status answer_read(struct reader *r, struct answer_item *out);
+enum status answer_read(struct reader *r, struct answer_item *out);
 /* Like answer_read(), but does not check `n` against the remaining input,
  * because the children may be in later pieces (pieces.h). */
-MUST_CHECK enum status answer_read_in_piece(struct reader *r,
-                                            struct answer_item *out);
+enum status answer_read_in_piece(struct reader *r, struct answer_item *out);
 /* Skips the next item and its children. Fails with BAD_MESSAGE if the item is
  * malformed or nested deeper than ANSWER_DEPTH_MAX. */
-MUST_CHECK enum status answer_skip(struct reader *r);
+enum status answer_skip(struct reader *r);
 /* Skips the children of the item that was just read. */
-MUST_CHECK enum status answer_skip_children(struct reader *r,
-                                            const struct answer_item *item);
+enum status answer_skip_children(struct reader *r,
+                                 const struct answer_item *item);
 /* Returns true if `bytes` is exactly one complete answer. */
 bool answer_is_whole(struct slice bytes);
 

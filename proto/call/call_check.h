@@ -11,7 +11,7 @@
  * The command must be known, its arguments complete and of valid arity, all
  * keys valid, and o->key the first key. Fails with WRONG_VERSION, BAD_MESSAGE,
  * INVALID, KEY_EMPTY, KEY_TOO_LARGE or TOO_LARGE. */
-MUST_CHECK enum status call_check(const struct operation *o, const char **why);
+enum status call_check(const struct operation *o, const char **why);
 
 /* Returns true if a Redis command may be slow even on little data. Such a
  * command should run off the event loop if possible. */
@@ -28,8 +28,7 @@ bool call_drains(unsigned number);
 
 /* Like call_check(), but also accepts the internal commands that transactions
  * across groups use. */
-MUST_CHECK enum status call_check_logged(const struct operation *o,
-                                         const char **why);
+enum status call_check_logged(const struct operation *o, const char **why);
 
 /* Returns the feature level that a Redis command, transaction or script needs.
  * The commands of a script are checked when it runs. */

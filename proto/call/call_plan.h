@@ -45,7 +45,7 @@ struct operation call_plan_request(const struct slice *words, uint32_t n,
 void call_plan_encode(const struct call_plan *p, struct buf *out);
 /* Decodes the plan of a command with `n_words` arguments, including its name.
  * Fails with BAD_MESSAGE, also if an index is out of range. */
-MUST_CHECK enum status call_plan_decode(struct slice value, uint32_t n_words,
-                                        struct call_plan *out);
+enum status call_plan_decode(struct slice value, uint32_t n_words,
+                             struct call_plan *out);
 
 #endif

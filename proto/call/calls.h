@@ -168,8 +168,8 @@ void call_encode(const struct call_words *w, uint32_t seed, struct buf *value,
  * stored in `room` (cleared first). Fails with WRONG_VERSION for an unknown
  * command, and with BAD_MESSAGE for truncation, wrong arity or a write in a
  * read-only operation. */
-MUST_CHECK enum status call_decode(const struct operation *o, struct buf *room,
-                                   struct call_words *out);
+enum status call_decode(const struct operation *o, struct buf *room,
+                        struct call_words *out);
 
 static inline const struct call_kind *call_kind_of(const struct operation *o)
 {

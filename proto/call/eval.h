@@ -174,7 +174,7 @@ struct operation eval_of_multi(struct slice key, struct slice value);
 /* Decodes an EVAL; slices point into `o`. The commands of a MULTI are checked
  * only for framing. Fails with BAD_MESSAGE, or with TOO_LARGE for too many
  * arguments, watched keys or commands. */
-MUST_CHECK enum status eval_decode(const struct operation *o, struct eval *out);
+enum status eval_decode(const struct operation *o, struct eval *out);
 
 /* Returns true if `o` is an EVAL other than a MULTI of plain commands. */
 bool eval_has_script(const struct operation *o);

@@ -76,14 +76,13 @@ struct exec {
 
 void exec_check_encode(const struct exec_check *c, struct buf *out);
 /* The key points into the input. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status exec_check_decode(struct reader *r,
-                                         struct exec_check *out);
+enum status exec_check_decode(struct reader *r, struct exec_check *out);
 
 /* Append the operation's value. */
 void exec_encode(const struct exec *e, struct buf *out);
 /* Decodes an EXEC; slices point into `value`. Only the framing of calls is
  * checked. Fails with BAD_MESSAGE, or TOO_LARGE above TRANSACTION_ITEMS_MAX. */
-MUST_CHECK enum status exec_decode(struct slice value, struct exec *out);
+enum status exec_decode(struct slice value, struct exec *out);
 
 /* Encodes the arguments of a PUBLISH within a transaction: u8 1 if sharded,
  * then the channel and the text, each as u32 size | bytes. */

@@ -6,7 +6,6 @@
 #ifndef PROTO_CALL_LOOKUPS_H
 #define PROTO_CALL_LOOKUPS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/levels.h"

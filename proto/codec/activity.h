@@ -58,13 +58,12 @@ struct activity_request {
 
 void slow_request_encode(const struct slow_request *m, struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status slow_request_decode(struct slice bytes,
-                                           struct slow_request *m);
+enum status slow_request_decode(struct slice bytes, struct slow_request *m);
 
 void activity_request_encode(struct activity_request m, struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status activity_request_decode(struct slice bytes,
-                                               struct activity_request *m);
+enum status activity_request_decode(struct slice bytes,
+                                    struct activity_request *m);
 
 /* Append to the lists of `m`. The bytes are borrowed. */
 void activity_add_keyspace(struct activity *m, struct keyspace_requests k);
@@ -73,6 +72,6 @@ void activity_release(struct activity *m);
 
 void activity_encode(const struct activity *m, struct buf *out);
 /* Fails with BAD_MESSAGE. The caller releases `m` even on failure. */
-MUST_CHECK enum status activity_decode(struct slice bytes, struct activity *m);
+enum status activity_decode(struct slice bytes, struct activity *m);
 
 #endif

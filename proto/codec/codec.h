@@ -31,9 +31,9 @@
 /* Is this key, value, keyspace name acceptable? For every door. A keyspace
  * name is 1..KEYSPACE_NAME_MAX of A-Z a-z 0-9 . _ -; an empty one stands for
  * "default" in requests and passes here. */
-MUST_CHECK enum status key_check(struct slice key);
-MUST_CHECK enum status value_check(struct slice value);
-MUST_CHECK enum status keyspace_check(struct slice name);
+enum status key_check(struct slice key);
+enum status value_check(struct slice value);
+enum status keyspace_check(struct slice name);
 
 void get_request_encode(const struct get_request *m, struct buf *out);
 void set_request_encode(const struct set_request *m, struct buf *out);
@@ -42,18 +42,12 @@ void get_reply_encode(const struct get_reply *m, struct buf *out);
 void write_reply_encode(const struct write_reply *m, struct buf *out);
 void error_reply_encode(const struct error_reply *m, struct buf *out);
 
-MUST_CHECK enum status get_request_decode(struct slice bytes,
-                                          struct get_request *m);
-MUST_CHECK enum status set_request_decode(struct slice bytes,
-                                          struct set_request *m);
-MUST_CHECK enum status delete_request_decode(struct slice bytes,
-                                             struct delete_request *m);
-MUST_CHECK enum status get_reply_decode(struct slice bytes,
-                                        struct get_reply *m);
-MUST_CHECK enum status write_reply_decode(struct slice bytes,
-                                          struct write_reply *m);
-MUST_CHECK enum status error_reply_decode(struct slice bytes,
-                                          struct error_reply *m);
+enum status get_request_decode(struct slice bytes, struct get_request *m);
+enum status set_request_decode(struct slice bytes, struct set_request *m);
+enum status delete_request_decode(struct slice bytes, struct delete_request *m);
+enum status get_reply_decode(struct slice bytes, struct get_reply *m);
+enum status write_reply_decode(struct slice bytes, struct write_reply *m);
+enum status error_reply_decode(struct slice bytes, struct error_reply *m);
 
 /* `*why` (may be NULL) is set: NULL, or what exactly is wrong; static text. */
 void operate_request_encode(const struct operate_request *m, struct buf *out);
@@ -63,54 +57,44 @@ struct slice operate_request_after(uint64_t after, bool only_attempt,
                                    uint8_t *room);
 enum { OPERATE_AFTER_BYTES = 13 };
 void operate_reply_encode(const struct operate_reply *m, struct buf *out);
-MUST_CHECK enum status operate_request_decode(struct slice bytes,
-                                              struct operate_request *m,
-                                              const char **why);
+enum status operate_request_decode(struct slice bytes,
+                                   struct operate_request *m, const char **why);
 /* Decodes a request of our own, without validating its operation. */
-MUST_CHECK enum status operate_request_parse(struct slice bytes,
-                                             struct operate_request *m);
-MUST_CHECK enum status operate_reply_decode(struct slice bytes,
-                                            struct operate_reply *m);
+enum status operate_request_parse(struct slice bytes,
+                                  struct operate_request *m);
+enum status operate_reply_decode(struct slice bytes, struct operate_reply *m);
 
 /* ScanRequest and WatchRequest, which are built alike; the body is checked by
  * scan_decode() and watch_decode(). */
 void stream_request_encode(const struct stream_request *m, struct buf *out);
 void scan_reply_encode(const struct scan_reply *m, struct buf *out);
-MUST_CHECK enum status stream_request_decode(struct slice bytes,
-                                             struct stream_request *m);
-MUST_CHECK enum status scan_reply_decode(struct slice bytes,
-                                         struct scan_reply *m);
+enum status stream_request_decode(struct slice bytes, struct stream_request *m);
+enum status scan_reply_decode(struct slice bytes, struct scan_reply *m);
 
 void map_request_encode(const struct map_request *m, struct buf *out);
 void map_reply_encode(const struct map_reply *m, struct buf *out);
 void init_request_encode(const struct init_request *m, struct buf *out);
 void init_reply_encode(const struct init_reply *m, struct buf *out);
 
-MUST_CHECK enum status map_request_decode(struct slice bytes,
-                                          struct map_request *m);
+enum status map_request_decode(struct slice bytes, struct map_request *m);
 /* `leaders` is allocated in the arena. The map inside is checked by
  * map_decode(), not here; so in init messages. */
-MUST_CHECK enum status map_reply_decode(struct slice bytes,
-                                        struct arena *arena,
-                                        struct map_reply *m);
-MUST_CHECK enum status init_request_decode(struct slice bytes,
-                                           struct init_request *m);
-MUST_CHECK enum status init_reply_decode(struct slice bytes,
-                                         struct init_reply *m);
+enum status map_reply_decode(struct slice bytes, struct arena *arena,
+                             struct map_reply *m);
+enum status init_request_decode(struct slice bytes, struct init_request *m);
+enum status init_reply_decode(struct slice bytes, struct init_reply *m);
 
 /* One that asks for nothing special is empty. INVALID: it names more groups
  * than a cluster can have. */
 enum { ARENA_STATUS_REQUEST_MAX = 128 * 1024 };
 void status_request_encode(const struct status_request *m, struct buf *out);
-MUST_CHECK enum status status_request_decode(struct slice bytes,
-                                             struct arena *arena,
-                                             struct status_request *m);
+enum status status_request_decode(struct slice bytes, struct arena *arena,
+                                  struct status_request *m);
 
 /* A decoded status lives in the arena; give it ARENA_STATUS_MAX. */
 enum { ARENA_STATUS_MAX = 4 * 1024 * 1024 };
 void status_reply_encode(const struct status_reply *m, struct buf *out);
-MUST_CHECK enum status status_reply_decode(struct slice bytes,
-                                           struct arena *arena,
-                                           struct status_reply *m);
+enum status status_reply_decode(struct slice bytes, struct arena *arena,
+                                struct status_reply *m);
 
 #endif

@@ -59,11 +59,9 @@ void join_request_encode(const struct join_request *m, struct buf *out);
 void join_reply_encode(const struct join_reply *m, struct buf *out);
 
 /* These fail with BAD_MESSAGE, or INVALID for a bad zone name or weight. */
-MUST_CHECK enum status invite_decode(struct slice bytes, struct invite *m);
-MUST_CHECK enum status join_request_decode(struct slice bytes,
-                                           struct join_request *m);
-MUST_CHECK enum status join_reply_decode(struct slice bytes,
-                                         struct join_reply *m);
+enum status invite_decode(struct slice bytes, struct invite *m);
+enum status join_request_decode(struct slice bytes, struct join_request *m);
+enum status join_reply_decode(struct slice bytes, struct join_reply *m);
 
 /* Returns true if `name` has 0 to 32 characters of A-Z a-z 0-9 . _ - */
 bool zone_name_fits(struct slice name);
@@ -82,9 +80,8 @@ const struct map_node *join_former_self(const struct cluster_map *map,
  * WRONG_VERSION  the cluster's level is too low, or the node's release is too
  *                old for the cluster's data (`outgrown`)
  * EXISTS         another node has the address, name or directory */
-MUST_CHECK enum status join_check(const struct cluster_map *map,
-                                  const struct join_request *q, bool outgrown,
-                                  char *why);
+enum status join_check(const struct cluster_map *map,
+                       const struct join_request *q, bool outgrown, char *why);
 
 /* Returns the node's map entry if it was already admitted, otherwise NULL. */
 const struct map_node *join_known(const struct cluster_map *map,

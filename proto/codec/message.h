@@ -7,7 +7,6 @@
 #ifndef PROTO_CODEC_MESSAGE_H
 #define PROTO_CODEC_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

@@ -5,7 +5,6 @@
 #ifndef PROTO_CODEC_PLAN_REPLY_H
 #define PROTO_CODEC_PLAN_REPLY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -58,7 +57,6 @@ void plan_reply_add(struct plan_reply *m, const struct plan_line *about,
 /* Encodes a PlanReply message (client.proto). */
 void plan_reply_encode(const struct plan_reply *m, struct buf *out);
 /* Fails with BAD_MESSAGE, leaving `out` empty. */
-MUST_CHECK enum status plan_reply_decode(struct slice bytes,
-                                         struct plan_reply *out);
+enum status plan_reply_decode(struct slice bytes, struct plan_reply *out);
 
 #endif

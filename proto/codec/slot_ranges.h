@@ -6,7 +6,6 @@
 #ifndef PROTO_CODEC_SLOT_RANGES_H
 #define PROTO_CODEC_SLOT_RANGES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

@@ -53,7 +53,7 @@ void top_hide(struct top_report *t, const struct holder *viewer);
 void top_encode(const struct top_report *t, struct buf *out);
 /* Adds the rows to `t`, except those of an unknown kind. Fails with
  * BAD_MESSAGE, and then adds none. */
-MUST_CHECK enum status top_decode(struct slice bytes, struct top_report *t);
+enum status top_decode(struct slice bytes, struct top_report *t);
 /* Appends an encoded ActivityReply, with top_hide() applied to its report. */
 void top_copy_reply(struct slice reply, const struct holder *viewer,
                     struct buf *out);

@@ -41,7 +41,7 @@ struct claim {
 
 void claim_encode(const struct claim *c, struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status claim_decode(struct slice bytes, struct claim *out);
+enum status claim_decode(struct slice bytes, struct claim *out);
 
 struct claims_summary {
     unsigned disputed; /* slots that two groups claim */

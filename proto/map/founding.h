@@ -30,8 +30,8 @@ struct founding_status {
 
 void founding_status_encode(const struct founding_status *m, struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status founding_status_decode(struct slice bytes,
-                                              struct founding_status *m);
+enum status founding_status_decode(struct slice bytes,
+                                   struct founding_status *m);
 
 /* The status reported by one of the nodes that are to form the cluster. */
 struct founder {
@@ -51,7 +51,7 @@ struct founder {
 
 /* Fills `f` from a StatusReply. On failure `f` is cleared, and the status is
  * BAD_MESSAGE, or UNAVAILABLE if the node is stopping. */
-MUST_CHECK enum status founder_read(struct founder *f, struct slice reply);
+enum status founder_read(struct founder *f, struct slice reply);
 /* Clears all fields except the address. */
 void founder_clear(struct founder *f);
 
@@ -88,9 +88,9 @@ unsigned founding_groups(unsigned nodes, uint64_t threads);
  * and the numbers of groups and replicas (0: the default). The default number
  * of groups also turns automatic groups on, and so does `on_demand`. That is
  * the default if all founders are in standalone mode. */
-MUST_CHECK enum status founding_map(const struct founder *v, unsigned n,
-                                    struct map_plan plan,
-                                    struct cluster_map **out, const char **why);
+enum status founding_map(const struct founder *v, unsigned n,
+                         struct map_plan plan, struct cluster_map **out,
+                         const char **why);
 
 /* Describe the cluster that a daemon is configured to form. The text does not
  * depend on the order or spelling of the list. All founders have answered. */
@@ -104,7 +104,6 @@ bool founding_agreed(const struct founder *v, unsigned n, const char *plan,
 /* Advances `*state` by one step of forming a cluster. The node must be
  * uninitialized or hold the step's map. A step that is already done changes
  * nothing. A premature step fails with NOT_INITIALISED or INVALID. */
-MUST_CHECK enum status founding_advance(enum init_state *state,
-                                        enum init_step step);
+enum status founding_advance(enum init_state *state, enum init_step step);
 
 #endif

@@ -16,7 +16,6 @@
 #ifndef PROTO_MAP_MAP_H
 #define PROTO_MAP_MAP_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -247,8 +246,7 @@ void map_free(struct cluster_map *map);
 void map_names_forget(struct cluster_map *map);
 
 /* OK, or INVALID with `*why` (may be NULL) a static text that says what. */
-MUST_CHECK enum status map_check(const struct cluster_map *map,
-                                 const char **why);
+enum status map_check(const struct cluster_map *map, const char **why);
 
 /* Append as a ClusterMap message; equal maps give equal bytes. */
 void map_encode(const struct cluster_map *map, struct buf *out);
@@ -258,7 +256,7 @@ void map_encode(const struct cluster_map *map, struct buf *out);
 void map_encode_for_clients(const struct cluster_map *map, struct buf *out);
 /* Gives a checked map in `*out`, or BAD_MESSAGE (not that message, or beyond
  * the limits of limits.h) or INVALID (map_check says no); then *out is NULL. */
-MUST_CHECK enum status map_decode(struct slice bytes, struct cluster_map **out);
+enum status map_decode(struct slice bytes, struct cluster_map **out);
 
 /* Lookups; NULL when there is none. Borrow from the map. By id: O(log n). */
 const struct map_node *map_node_find(const struct cluster_map *map,
@@ -312,8 +310,8 @@ struct map_plan {
  *
  * INVALID  the plan breaks a limit or two nodes share an id, a directory or an
  *          address; `*why` (may be NULL) says what, static text. */
-MUST_CHECK enum status map_initial(const struct map_plan *plan,
-                                   struct cluster_map **out, const char **why);
+enum status map_initial(const struct map_plan *plan, struct cluster_map **out,
+                        const char **why);
 
 /* Count all replicas as ACTIVE; the epoch grows by one. Does nothing (the
  * epoch neither) if they all are. */
@@ -326,12 +324,11 @@ void map_activate(struct cluster_map *map);
  * NOT_FOUND   no such node
  * WRONG_NODE  its directory id is another
  * INVALID     an address is empty or another node's */
-MUST_CHECK enum status map_node_update(struct cluster_map *map,
-                                       const struct map_node *node);
+enum status map_node_update(struct cluster_map *map,
+                            const struct map_node *node);
 /* The same for addresses at which the node has been reached. From
  * LEVEL_OF_TAKEOVER on, other nodes that have one of them are vacated. */
-MUST_CHECK enum status map_node_move(struct cluster_map *map,
-                                     const struct map_node *node);
+enum status map_node_move(struct cluster_map *map, const struct map_node *node);
 /* Another node with the client or peer address of `node`, or NULL. */
 const struct map_node *map_address_holder(const struct cluster_map *map,
                                           const struct map_node *node);
@@ -347,7 +344,6 @@ void map_node_fit_level(const struct cluster_map *map, struct map_node *node);
 /* One MapNode message, the payload of a command that updates a node.
  * BAD_MESSAGE as above. */
 void map_node_encode(const struct map_node *node, struct buf *out);
-MUST_CHECK enum status map_node_decode(struct slice bytes,
-                                       struct map_node *node);
+enum status map_node_decode(struct slice bytes, struct map_node *node);
 
 #endif

@@ -173,13 +173,12 @@ struct map_change {
  *
  * On failure the map is unchanged, and `*why` is static text. `*id` receives
  * the id of the node, new replica, move or group. Both pointers may be NULL. */
-MUST_CHECK enum status map_change_apply(struct cluster_map *map,
-                                        const struct map_change *c,
-                                        uint64_t *id, const char **why);
+enum status map_change_apply(struct cluster_map *map,
+                             const struct map_change *c, uint64_t *id,
+                             const char **why);
 
 void map_change_encode(const struct map_change *c, struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status map_change_decode(struct slice bytes,
-                                         struct map_change *out);
+enum status map_change_decode(struct slice bytes, struct map_change *out);
 
 #endif

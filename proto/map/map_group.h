@@ -38,10 +38,9 @@
  * PLACED  no more slots need to move for `group`, as of time `value` on the
  *         meta group's clock
  * REMOVE  removes `group`. BUSY if it owns slots or is part of a move */
-MUST_CHECK enum status map_group_change(struct cluster_map *map,
-                                        const struct map_change *c,
-                                        uint64_t *id, bool *same,
-                                        const char **why);
+enum status map_group_change(struct cluster_map *map,
+                             const struct map_change *c, uint64_t *id,
+                             bool *same, const char **why);
 
 /* Counts the data groups that are not being removed. */
 unsigned map_groups_staying(const struct cluster_map *map);

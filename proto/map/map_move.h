@@ -18,10 +18,8 @@ const struct map_move *map_move_of(const struct cluster_map *map,
 
 /* The MAP_MOVE_* part of map_change_apply(). Sets `*id` to the move's id, and
  * `*same` if nothing changed. */
-MUST_CHECK enum status map_move_change(struct cluster_map *map,
-                                       const struct map_change *c,
-                                       uint64_t *id, bool *same,
-                                       const char **why);
+enum status map_move_change(struct cluster_map *map, const struct map_change *c,
+                            uint64_t *id, bool *same, const char **why);
 
 /* Cancels the moves from group `from` to group `to` (0: any group), except
  * those whose target already owns the slots. */

@@ -33,10 +33,9 @@
 
 /* The part of map_change_apply() for MAP_NODE_LOST to MAP_RECOVER_LAST. Sets
  * `*same` if nothing changed. */
-MUST_CHECK enum status map_recover_change(struct cluster_map *map,
-                                          const struct map_change *c,
-                                          uint64_t *id, bool *same,
-                                          const char **why);
+enum status map_recover_change(struct cluster_map *map,
+                               const struct map_change *c, uint64_t *id,
+                               bool *same, const char **why);
 
 /* Returns true while the slot ownership of any data group is unresolved. */
 bool map_is_recovering(const struct cluster_map *map);

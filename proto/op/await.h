@@ -131,8 +131,7 @@ void await_append_key(struct buf *value, struct slice key);
 /* Returns the next key of `more_keys`, or an empty slice at the end. */
 struct slice await_next_key(struct reader *more_keys);
 /* The keys point into `o`. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status await_decode(const struct operation *o,
-                                    struct await *out);
+enum status await_decode(const struct operation *o, struct await *out);
 
 /* ---- key events ---- */
 
@@ -154,8 +153,7 @@ struct key_event_row {
 void key_events_header(uint8_t *at, const struct key_events *d);
 void key_events_append(struct buf *out, const struct key_event_row *row);
 /* Decodes the header and validates all rows. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status key_events_decode(struct slice value,
-                                         struct key_events *out);
+enum status key_events_decode(struct slice value, struct key_events *out);
 /* Reads the next row, whose key is borrowed. Returns false at the end. */
 bool key_events_next(struct key_events *d, struct key_event_row *out);
 

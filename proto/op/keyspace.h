@@ -120,8 +120,8 @@ struct keyspace_change {
 void keyspace_change_encode(const struct keyspace_change *c, struct buf *out);
 /* BAD_MESSAGE; INVALID: a client may not ask for it (`client`), or a field
  * beyond its bounds. */
-MUST_CHECK enum status keyspace_change_decode(struct slice bytes, bool client,
-                                              struct keyspace_change *out);
+enum status keyspace_change_decode(struct slice bytes, bool client,
+                                   struct keyspace_change *out);
 
 /* The name of the policy in `set`, such as "none" or "volatile-lru". */
 const char *keyspace_evict_name(uint32_t set);
@@ -144,10 +144,8 @@ bool keyspace_change_fits_level(const struct cluster_map *map,
 
 /* Change `map`, its epoch by one if anything changed. Statuses as above;
  * `*id` is the keyspace's. */
-MUST_CHECK enum status keyspace_apply(struct cluster_map *map,
-                                      struct slice name,
-                                      const struct keyspace_change *c,
-                                      uint32_t *id);
+enum status keyspace_apply(struct cluster_map *map, struct slice name,
+                           const struct keyspace_change *c, uint32_t *id);
 
 /* A group has left `map`: what only it had not purged yet is dropped now. */
 void keyspace_group_gone(struct cluster_map *map);
@@ -156,8 +154,7 @@ void keyspace_group_gone(struct cluster_map *map);
  * was already. EXISTS: another one has its name; TOO_LARGE. The epoch is the
  * caller's to change. It is atomic only if the map's level allows it.
  * WRONG_VERSION: a setting needs a higher level. */
-MUST_CHECK enum status keyspace_restore(struct cluster_map *map,
-                                        const struct map_keyspace *k,
-                                        bool *same);
+enum status keyspace_restore(struct cluster_map *map,
+                             const struct map_keyspace *k, bool *same);
 
 #endif

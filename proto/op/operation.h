@@ -104,7 +104,6 @@
 #ifndef PROTO_OP_OPERATION_H
 #define PROTO_OP_OPERATION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/blob.h"
@@ -145,18 +144,16 @@ uint8_t *operation_write(const struct operation *o, uint8_t *at);
 bool operation_lies_in(const struct operation *o, const struct blob *memory);
 /* Read one operation off `r`; slices borrow. Only layout and bounds:
  * BAD_MESSAGE. For bytes of a client call operation_check() next. */
-MUST_CHECK enum status operation_decode(struct reader *r,
-                                        struct operation *out);
+enum status operation_decode(struct reader *r, struct operation *out);
 /* Is it one that a client may ask for, with a legal combination of flags, key
  * and value within the limits (a transaction's inside too)? OK, KEY_EMPTY,
  * KEY_TOO_LARGE, VALUE_TOO_LARGE, TOO_LARGE, BAD_MESSAGE, INVALID.
  * `*why` (may be NULL) a static text or NULL. */
-MUST_CHECK enum status operation_check(const struct operation *o,
-                                       const char **why);
+enum status operation_check(const struct operation *o, const char **why);
 /* The same of a command that stands in a log. That may be a larger transaction
  * than a client's: leaders have written default ttls into them behind the check
  * of their size. What passes operation_check() always passes this. */
-MUST_CHECK enum status operation_check_logged(const struct operation *o);
+enum status operation_check_logged(const struct operation *o);
 /* Does it need a program that not all of feature level 1 are (SINCE_1_LATER)?
  * Replicas of the first release would stop at it. Of what passes
  * operation_check(). */
@@ -201,10 +198,8 @@ struct transaction {
 void transaction_begin(struct buf *out, unsigned compares, unsigned n_then,
                        unsigned n_else);
 void transaction_compare_encode(struct buf *out, const struct compare *c);
-MUST_CHECK enum status transaction_decode(struct slice value,
-                                          struct transaction *out);
-MUST_CHECK enum status transaction_compare(struct reader *r,
-                                           struct compare *out);
+enum status transaction_decode(struct slice value, struct transaction *out);
+enum status transaction_compare(struct reader *r, struct compare *out);
 
 /* A key that an operation may write; false: enough. */
 typedef bool operation_key(void *arg, struct slice key);
@@ -245,8 +240,8 @@ static inline unsigned operation_reply_type(const struct operation_reply *m)
 size_t operation_reply_bytes(const struct operation_reply *m);
 void operation_reply_encode(const struct operation_reply *m, struct buf *out);
 uint8_t *operation_reply_write(const struct operation_reply *m, uint8_t *at);
-MUST_CHECK enum status operation_reply_decode(struct slice bytes,
-                                              struct operation_reply *m);
+enum status operation_reply_decode(struct slice bytes,
+                                   struct operation_reply *m);
 
 /* ---- exactly once ---- */
 
@@ -296,6 +291,6 @@ enum { LEAVE_ID_BYTES = 16, LEAVE_IDS_MAX = 256 };
 void session_encode(const struct session *s, struct buf *out);
 /* Empty bytes are no session: all zero.
  * BAD_MESSAGE (another size), INVALID (sequence 0, acknowledged beyond it) */
-MUST_CHECK enum status session_decode(struct slice bytes, struct session *out);
+enum status session_decode(struct slice bytes, struct session *out);
 
 #endif

@@ -8,7 +8,6 @@
 #ifndef PROTO_OP_OPERATION_TABLE_H
 #define PROTO_OP_OPERATION_TABLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/status.h"

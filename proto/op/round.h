@@ -194,8 +194,7 @@ void lock_request_begin(struct round_id round, enum lock_mode mode,
                         struct buf *out);
 void lock_item_encode(const struct lock_item *item, struct buf *out);
 /* Also validates all items. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status lock_request_decode(struct slice value,
-                                           struct lock_request *out);
+enum status lock_request_decode(struct slice value, struct lock_request *out);
 /* Returns false at the end, or on malformed input (`r->failed`). */
 bool lock_item_read(struct reader *r, struct lock_item *out);
 
@@ -240,9 +239,8 @@ struct lock_grant lock_grant_of(const struct operation_reply *r);
 void prepare_encode(struct round_id round, const struct slot_set *slots,
                     struct buf *out);
 /* Fails with BAD_MESSAGE. */
-MUST_CHECK enum status prepare_decode(struct slice value,
-                                      struct round_id *round,
-                                      struct slot_set *slots);
+enum status prepare_decode(struct slice value, struct round_id *round,
+                           struct slot_set *slots);
 
 struct commit {
     struct round_id round;
@@ -258,10 +256,9 @@ struct commit {
 
 void commit_encode(const struct commit *c, struct buf *out);
 /* Does not validate the operations. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status commit_decode(struct slice value, struct commit *out);
+enum status commit_decode(struct slice value, struct commit *out);
 /* Validates a COMMIT and its operations before they enter a log. */
-MUST_CHECK enum status commit_check(const struct operation *o,
-                                    const char **why);
+enum status commit_check(const struct operation *o, const char **why);
 
 struct decision {
     struct slice key, header, segments;

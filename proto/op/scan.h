@@ -58,7 +58,6 @@
 #ifndef PROTO_OP_SCAN_H
 #define PROTO_OP_SCAN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -120,7 +119,7 @@ void scan_encode(const struct scan *s, struct buf *out);
 /* Slices borrow from `bytes`.
  * BAD_MESSAGE; INVALID: flags or sizes out of range, or a pattern with a set
  * that is not closed; KEY_EMPTY: no group. */
-MUST_CHECK enum status scan_decode(struct slice bytes, struct scan *out);
+enum status scan_decode(struct slice bytes, struct scan *out);
 
 /* Returns true for a get with a position: a scan of only its routing key. */
 bool scan_is_get(const struct scan *s);
@@ -179,8 +178,7 @@ struct scan_page {
 
 /* Look at a whole page: its records are checked by scan_page_record().
  * BAD_MESSAGE */
-MUST_CHECK enum status scan_page_decode(struct slice bytes,
-                                        struct scan_page *out);
+enum status scan_page_decode(struct slice bytes, struct scan_page *out);
 /* The next record (borrowed from the page). False at the end, or with
  * p->rows.failed when it is malformed. */
 bool scan_page_record(struct scan_page *p, struct scan_record *out);

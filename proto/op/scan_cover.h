@@ -9,7 +9,6 @@
 #ifndef PROTO_OP_SCAN_COVER_H
 #define PROTO_OP_SCAN_COVER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 /* The slot ownership that one group reported; zero before its first page. */

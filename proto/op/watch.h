@@ -92,7 +92,6 @@
 #ifndef PROTO_OP_WATCH_H
 #define PROTO_OP_WATCH_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -162,8 +161,7 @@ struct watch_request {
 
 void watch_encode(const struct watch_request *m, struct buf *out);
 /* BAD_MESSAGE; INVALID; KEY_EMPTY, KEY_TOO_LARGE. Fills the default in. */
-MUST_CHECK enum status watch_decode(struct slice bytes,
-                                    struct watch_request *out);
+enum status watch_decode(struct slice bytes, struct watch_request *out);
 
 /* ---- parts ---- */
 
@@ -225,8 +223,8 @@ struct watch_mark {
 
 void watch_mark_encode(const struct watch_mark *m, struct buf *value);
 /* BAD_MESSAGE */
-MUST_CHECK enum status watch_mark_decode(const struct watch_event *e,
-                                         struct watch_mark *out);
+enum status watch_mark_decode(const struct watch_event *e,
+                              struct watch_mark *out);
 
 /* Of a group's slots (a bit each). The XOR over all groups is watch_owned_all()
  * whenever each slot has one owner. */
@@ -249,8 +247,7 @@ struct watch_part {
     struct watch_anchor anchor;
 };
 /* BAD_MESSAGE */
-MUST_CHECK enum status watch_part_decode(struct slice bytes,
-                                         struct watch_part *out);
+enum status watch_part_decode(struct slice bytes, struct watch_part *out);
 /* The next event; false at the end, or with rows.failed. */
 bool watch_part_event(struct watch_part *p, struct watch_event *out);
 

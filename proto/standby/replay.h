@@ -43,8 +43,8 @@ struct replay_position replay_position_read(struct reader *in);
 /* Appends the request for a group's position. */
 void replay_query_encode(uint32_t group, struct buf *out);
 /* Decodes the value of its reply. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status replay_position_decode(struct slice bytes,
-                                              struct replay_position *out);
+enum status replay_position_decode(struct slice bytes,
+                                   struct replay_position *out);
 
 /* What a page covers. It is the key of the page's first item, a COPY_HERE. */
 struct replay_span {
@@ -54,8 +54,7 @@ struct replay_span {
 };
 void replay_span_encode(const struct replay_span *s, struct buf *out);
 /* Fails with CORRUPT. */
-MUST_CHECK enum status replay_span_decode(struct slice bytes,
-                                          struct replay_span *out);
+enum status replay_span_decode(struct slice bytes, struct replay_span *out);
 
 /* Appends the request for a page. `version` is the primary's highest. */
 void replay_request_encode(uint32_t group, uint64_t version,

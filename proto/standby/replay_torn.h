@@ -30,8 +30,7 @@ struct replay_torn {
 };
 void replay_torn_encode(const struct replay_torn *t, struct buf *out);
 /* Borrows from `bytes`. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status replay_torn_decode(struct slice bytes,
-                                          struct replay_torn *out);
+enum status replay_torn_decode(struct slice bytes, struct replay_torn *out);
 
 /* How far a group got in the archive. The repair does not change this. */
 struct replay_reach {

@@ -181,8 +181,8 @@ struct standby_request {
 /* Appends the whole value of the OP_ARCHIVE. */
 void standby_request_encode(const struct standby_request *r, struct buf *out);
 /* Fails with BAD_MESSAGE, or with INVALID if a field is out of range. */
-MUST_CHECK enum status standby_request_decode(struct slice value,
-                                              struct standby_request *out);
+enum status standby_request_decode(struct slice value,
+                                   struct standby_request *out);
 
 /* ---- status ---- */
 
@@ -231,8 +231,7 @@ struct standby_state {
 void standby_state_encode(const struct standby_state *s, uint32_t level,
                           struct buf *out);
 /* Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status standby_state_decode(struct slice bytes,
-                                            struct standby_state *out);
+enum status standby_state_decode(struct slice bytes, struct standby_state *out);
 
 struct standby_status {
     uint8_t cluster[ID_BYTES];
@@ -262,8 +261,8 @@ static inline bool standby_is_prepared(const struct standby_status *s)
 
 void standby_status_encode(const struct standby_status *s, struct buf *out);
 /* Ignores bytes after the known fields. Fails with BAD_MESSAGE. */
-MUST_CHECK enum status standby_status_decode(struct slice bytes,
-                                             struct standby_status *out);
+enum status standby_status_decode(struct slice bytes,
+                                  struct standby_status *out);
 
 /* Returns why a cluster with this status refuses `r`, as static text such as
  * "slots are moving", or NULL if it does not. */

@@ -6,7 +6,6 @@
 #ifndef RAFT_WAL_INDEX_H
 #define RAFT_WAL_INDEX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct wal_slot {

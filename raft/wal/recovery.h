@@ -90,8 +90,8 @@ void wal_recovery_free(struct wal_recovery *r);
  * STATUS_EXISTS         this id was given already
  * STATUS_INVALID        an id that none of ours has
  * After an error the caller reports it and gives up: nothing was changed. */
-MUST_CHECK enum status wal_recovery_segment(struct wal_recovery *r,
-                                            uint64_t id, struct slice bytes);
+enum status wal_recovery_segment(struct wal_recovery *r, uint64_t id,
+                                 struct slice bytes);
 
 /* The disk could not read these bytes of segment `id`, which was given before:
  * what `bytes` holds there means nothing. Any number of times, in any order; a

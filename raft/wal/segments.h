@@ -5,7 +5,6 @@
 #ifndef RAFT_WAL_SEGMENTS_H
 #define RAFT_WAL_SEGMENTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct wal_segment {

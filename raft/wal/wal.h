@@ -21,7 +21,6 @@
 #ifndef RAFT_WAL_WAL_H
 #define RAFT_WAL_WAL_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -283,9 +282,8 @@ struct wal_span {
  *
  * STATUS_NOT_FOUND   unknown group, released, or beyond the last entry
  * STATUS_INCOMPLETE  not durable yet: the caller has it in memory */
-MUST_CHECK enum status wal_find(const struct wal *w, uint32_t group,
-                                uint64_t index, uint32_t bytes_max,
-                                struct wal_span *out);
+enum status wal_find(const struct wal *w, uint32_t group, uint64_t index,
+                     uint32_t bytes_max, struct wal_span *out);
 
 /* Check and hand out the entries of `s` from `bytes` (s->bytes long). Fills
  * out[s->count]; payloads are borrowed from `bytes`. Pure, on any thread.
@@ -293,9 +291,8 @@ MUST_CHECK enum status wal_find(const struct wal *w, uint32_t group,
  * STATUS_CORRUPT  a checksum or a field is wrong: damaged, or the segment was
  *                 recycled because the entries were released meanwhile (then
  *                 wal_find() no longer finds them). Nothing in `out` counts. */
-MUST_CHECK enum status wal_span_decode(const struct wal_span *s,
-                                       struct slice bytes,
-                                       struct wal_entry *out);
+enum status wal_span_decode(const struct wal_span *s, struct slice bytes,
+                            struct wal_entry *out);
 
 /* ------------------------------------------------------------------------
  * Scrubbing. */
@@ -319,9 +316,9 @@ typedef const uint8_t *wal_scrub_read(void *arg, uint32_t at, uint32_t size);
  * against its entries. Pure but for `read`, on any thread.
  *
  * STATUS_CORRUPT  damaged; *bad_offset is where the first bad batch begins */
-MUST_CHECK enum status wal_scrub_segment(const struct wal_options *o,
-                                         const struct wal_segment_info *s,
-                                         wal_scrub_read *read, void *arg,
-                                         uint32_t *bad_offset);
+enum status wal_scrub_segment(const struct wal_options *o,
+                              const struct wal_segment_info *s,
+                              wal_scrub_read *read, void *arg,
+                              uint32_t *bad_offset);
 
 #endif

@@ -4,7 +4,6 @@
 #ifndef RPC_NET_ADDRESS_H
 #define RPC_NET_ADDRESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -24,25 +23,22 @@ struct address {
  *
  * STATUS_INVALID  `error[ADDRESS_ERROR_SIZE]` says what is wrong, with the
  *                 text in quotes; `*out` is untouched. */
-MUST_CHECK enum status address_parse(struct slice text, uint16_t port_default,
-                                     struct address *out, char *error);
+enum status address_parse(struct slice text, uint16_t port_default,
+                          struct address *out, char *error);
 
 /* Read a list separated by commas, spaces around them allowed, into out[max];
  * `*n` is how many. Doubles are errors: they are typing mistakes.
  *
  * STATUS_INVALID  as above; also for an empty list or more than `max`. */
-MUST_CHECK enum status address_parse_list(struct slice text,
-                                          uint16_t port_default,
-                                          struct address *out, unsigned max,
-                                          unsigned *n, char *error);
+enum status address_parse_list(struct slice text, uint16_t port_default,
+                               struct address *out, unsigned max, unsigned *n,
+                               char *error);
 
 /* Where a client begins: such a list, with 7410 as the usual port; or
  * "unix:/PATH" alone, a socket in the file system (pipe.h). Nothing that comes
  * from the network is read with this. */
-MUST_CHECK enum status address_parse_endpoints(struct slice text,
-                                               struct address *out,
-                                               unsigned max, unsigned *n,
-                                               char *error);
+enum status address_parse_endpoints(struct slice text, struct address *out,
+                                    unsigned max, unsigned *n, char *error);
 
 /* Is it such a socket? Then `host` is its path. */
 static inline bool address_is_path(const struct address *a)

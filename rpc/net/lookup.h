@@ -15,7 +15,6 @@
 #define RPC_NET_LOOKUP_H
 
 #include <netinet/in.h>
-#include <stdbool.h>
 #include <uv.h>
 
 #include "proto/base/macros.h"

@@ -48,15 +48,15 @@ struct mailbox *mailbox_new_waiting(unsigned count_max);
 /* Any thread. Gives the letter away; on error it stays the caller's.
  * STATUS_BUSY    count_max letters wait.
  * STATUS_CLOSED  mailbox_close was called. */
-MUST_CHECK enum status mailbox_post(struct mailbox *m, struct letter *letter);
+enum status mailbox_post(struct mailbox *m, struct letter *letter);
 
 /* The same for a chain, with one lock and one wake-up: all or none. `*l` is
  * empty afterwards. */
-MUST_CHECK enum status mailbox_post_all(struct mailbox *m, struct letters *l);
+enum status mailbox_post_all(struct mailbox *m, struct letters *l);
 
 /* For the thread of a waiting mailbox: wait for letters and take all.
  * STATUS_CLOSED  closed, and none is left; `*l` is empty. */
-MUST_CHECK enum status mailbox_wait(struct mailbox *m, struct letters *l);
+enum status mailbox_wait(struct mailbox *m, struct letters *l);
 
 /* Take what is there, maybe nothing, without waiting. Receiver's thread only;
  * for the rest when closing. */

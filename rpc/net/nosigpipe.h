@@ -11,7 +11,6 @@
 #ifndef RPC_NET_NOSIGPIPE_H
 #define RPC_NET_NOSIGPIPE_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "proto/base/bytes.h"

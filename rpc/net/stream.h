@@ -9,7 +9,6 @@
 #ifndef RPC_NET_STREAM_H
 #define RPC_NET_STREAM_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -69,19 +68,19 @@ struct stream_identity {
 
 struct stream_ops {
     /* Begin, or stop, asking for bytes. Both may be repeated. */
-    MUST_CHECK enum status (*read_start)(struct stream *s);
+    enum status (*read_start)(struct stream *s);
     void (*read_stop)(struct stream *s);
     /* Hand over as much as is taken without waiting; `*taken` says how much,
      * maybe nothing. Not while a write is under way.
      * STATUS_CONNECTION  broken; close it. */
-    MUST_CHECK enum status (*try_write)(struct stream *s, struct slice bytes,
-                                        size_t *taken);
+    enum status (*try_write)(struct stream *s, struct slice bytes,
+                             size_t *taken);
     /* Write all. Borrows `bytes` until on_wrote; one write at a time.
      * STATUS_CONNECTION  broken; there will be no on_wrote. */
-    MUST_CHECK enum status (*write)(struct stream *s, struct slice bytes);
+    enum status (*write)(struct stream *s, struct slice bytes);
     /* Send the end of our output, once, after a write under way. on_shut.
      * STATUS_CONNECTION  broken; there will be no on_shut. */
-    MUST_CHECK enum status (*shutdown)(struct stream *s);
+    enum status (*shutdown)(struct stream *s);
     /* Drop everything; on_closed comes from the loop, after on_wrote of a
      * write under way. Once. */
     void (*close)(struct stream *s);

@@ -6,8 +6,6 @@
 #ifndef RPC_TEXT_HTTP_H
 #define RPC_TEXT_HTTP_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 
 enum {

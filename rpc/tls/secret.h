@@ -33,10 +33,9 @@ bool secret_file_is_public(const char *path);
  * event loop. `password` must pass access_password_fault(). */
 
 /* Hashes a password with a new salt. Fails with NO_MEMORY. */
-MUST_CHECK enum status secret_hash(struct slice password,
-                                   char hash[ACCESS_HASH_MAX + 1]);
+enum status secret_hash(struct slice password, char hash[ACCESS_HASH_MAX + 1]);
 /* Returns OK if the password matches, else NOT_MET or NO_MEMORY. An empty
  * `hash` never matches, but takes the same time. */
-MUST_CHECK enum status secret_check(struct slice password, const char *hash);
+enum status secret_check(struct slice password, const char *hash);
 
 #endif

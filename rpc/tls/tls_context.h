@@ -8,7 +8,6 @@
 #ifndef RPC_TLS_TLS_CONTEXT_H
 #define RPC_TLS_TLS_CONTEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"

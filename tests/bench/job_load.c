@@ -18,7 +18,6 @@
  *   R  one of KEYS    K  the same, but a tenth of them get half of the draws
  *   U  unique         T  now, in ms    W  a second ago    S  now, in seconds */
 #include <limits.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -2,7 +2,6 @@
 #ifndef TESTS_BENCH_PEER_LOAD_H
 #define TESTS_BENCH_PEER_LOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

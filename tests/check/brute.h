@@ -3,8 +3,6 @@
 #ifndef TESTS_CHECK_BRUTE_H
 #define TESTS_CHECK_BRUTE_H
 
-#include <stdbool.h>
-
 #include "tests/check/history.h"
 
 enum { BRUTE_OPERATIONS_MAX = 10 };

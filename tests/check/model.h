@@ -5,8 +5,6 @@
 #ifndef TESTS_CHECK_MODEL_H
 #define TESTS_CHECK_MODEL_H
 
-#include <stdbool.h>
-
 #include "tests/check/history.h"
 
 /* May `op` take effect when the key holds `state`, given what its caller was

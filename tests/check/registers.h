@@ -13,8 +13,6 @@
 #ifndef TESTS_CHECK_REGISTERS_H
 #define TESTS_CHECK_REGISTERS_H
 
-#include <stdbool.h>
-
 #include "tests/check/history.h"
 
 /* Is this key of the kind that check_registers() decides? */

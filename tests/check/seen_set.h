@@ -9,8 +9,6 @@
 #ifndef TESTS_CHECK_SEEN_SET_H
 #define TESTS_CHECK_SEEN_SET_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 
 struct seen_set {

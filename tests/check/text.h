@@ -21,9 +21,8 @@ enum { CHECK_LINE_MAX = 400, CHECK_ERROR_MAX = 200 };
 /* Add what `line` says (without its end) to the history.
  *
  * STATUS_INVALID  it is no such line; `error` says why, nothing was added. */
-MUST_CHECK enum status check_text_parse(const char *line,
-                                        struct check_history *h,
-                                        char error[CHECK_ERROR_MAX]);
+enum status check_text_parse(const char *line, struct check_history *h,
+                             char error[CHECK_ERROR_MAX]);
 
 /* The line for `op`, without its end. */
 void check_text_write(const struct check_operation *op,

@@ -3,8 +3,6 @@
 #ifndef TESTS_FUZZ_SHAM_H
 #define TESTS_FUZZ_SHAM_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 #include "rpc/net/stream.h"
 

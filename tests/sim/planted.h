@@ -2,8 +2,6 @@
 #ifndef TESTS_SIM_PLANTED_H
 #define TESTS_SIM_PLANTED_H
 
-#include <stdbool.h>
-
 /* Switch the bug of this name on; false when there is none of that name, or
  * this build has none. "" switches off. */
 bool planted_set(const char *name);

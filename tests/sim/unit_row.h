@@ -3,8 +3,6 @@
 #ifndef TESTS_SIM_UNIT_ROW_H
 #define TESTS_SIM_UNIT_ROW_H
 
-#include <stdbool.h>
-
 enum unit_row {
     UNIT_ROW_FOUND,     /* fails with the bug, passes without */
     UNIT_ROW_NOT_FOUND, /* passes with it; or there is no such test */

@@ -16,8 +16,8 @@ MUST_CHECK int plan_ask(struct cli *cli, const char *what,
 
 /* Makes one attempt of at most `ms` to fetch the plan, from the leader if
  * `turn` is 0 and otherwise from the nodes in rotation. Prints nothing. */
-MUST_CHECK enum status plan_of(const struct survey *s, unsigned turn,
-                               uint64_t ms, struct plan_reply *out);
+enum status plan_of(const struct survey *s, unsigned turn, uint64_t ms,
+                    struct plan_reply *out);
 
 /* Queries the nodes for the progress of running replica copies and the size of
  * planned ones, and stores both in `m`. */

@@ -4,7 +4,6 @@
 #define CLIENT_CLI_ADMIN_WAIT_OPTIONS_H
 
 #include <argp.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 struct wait_options {

@@ -149,7 +149,7 @@ static enum status drain(struct cli *cli, struct agent_calls *calls)
     spare = *calls;
     pace.interval_ms = s.archive.interval_ms;
     if (rv != STATUS_OK)
-        agent_call(&spare, &pace);
+        (void)agent_call(&spare, &pace);
     return rv;
 }
 

@@ -11,7 +11,6 @@
 #ifndef CLIENT_CLI_ARCHIVE_MOMENT_H
 #define CLIENT_CLI_ARCHIVE_MOMENT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"

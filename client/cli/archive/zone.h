@@ -2,8 +2,6 @@
 #ifndef CLIENT_CLI_ARCHIVE_ZONE_H
 #define CLIENT_CLI_ARCHIVE_ZONE_H
 
-#include <stdbool.h>
-
 struct zone_abbreviation {
     const char *name;
     int minutes;         /* east of UTC */

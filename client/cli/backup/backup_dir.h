@@ -6,8 +6,6 @@
 #ifndef CLIENT_CLI_BACKUP_BACKUP_DIR_H
 #define CLIENT_CLI_BACKUP_BACKUP_DIR_H
 
-#include <stdbool.h>
-
 #include "client/cli/backup/backup_chunks.h"
 #include "proto/backup/backup_file.h"
 #include "proto/backup/copy_item.h"

@@ -12,7 +12,6 @@
 #ifndef CLIENT_CLI_FILE_ATOMIC_FILE_H
 #define CLIENT_CLI_FILE_ATOMIC_FILE_H
 
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/bytes.h"

@@ -9,8 +9,6 @@
 #ifndef CLIENT_CLI_FILE_CSV_H
 #define CLIENT_CLI_FILE_CSV_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 
 enum { CSV_FIELDS_MAX = 4096 };

@@ -11,7 +11,6 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <uv.h>
 
 #include "client/cli/kv/histogram.h"

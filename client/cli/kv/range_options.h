@@ -4,7 +4,6 @@
 #define CLIENT_CLI_KV_RANGE_OPTIONS_H
 
 #include <argp.h>
-#include <stdbool.h>
 
 #include "client/coatcheck.h"
 

@@ -9,7 +9,6 @@
 #define CLIENT_CLI_STORAGE_STORAGE_H
 
 #include <pthread.h>
-#include <stdbool.h>
 #include <stdio.h>
 
 #include "proto/base/bytes.h"

@@ -24,17 +24,15 @@ struct login {
 /* Reads the credentials from `options` and their password_file. `options` may
  * be NULL or come from an older header. On STATUS_INVALID, sets
  * error[COAT_ERROR_MAX]. */
-MUST_CHECK enum status login_from(const struct coat_options *options,
-                                  struct login *out, char *error);
+enum status login_from(const struct coat_options *options, struct login *out,
+                       char *error);
 /* Reads a password from the first line of a file, without the line ending.
  * Fails like login_from(). */
-MUST_CHECK enum status login_read_file(const char *path,
-                                       char secret[ACCESS_PASSWORD_MAX + 1],
-                                       char *error);
+enum status login_read_file(const char *path,
+                            char secret[ACCESS_PASSWORD_MAX + 1], char *error);
 /* Reads l->secret likewise, and sets l->file unless `path` is a pipe or a file
  * descriptor. */
-MUST_CHECK enum status login_use_file(struct login *l, const char *path,
-                                      char *error);
+enum status login_use_file(struct login *l, const char *path, char *error);
 /* Returns true if l->file holds a valid secret at present. */
 bool login_has_file(const struct login *l);
 
@@ -45,8 +43,8 @@ void login_send_previous(const struct login *l, struct conn *c);
 /* Decodes the reply to a login. Returns OK (also from a release without
  * logins), UNAUTHENTICATED, or another status that is worth a retry. `*detail`
  * borrows from `payload`. */
-MUST_CHECK enum status login_answer(const struct frame_header *h,
-                                    struct slice payload, struct slice *detail);
+enum status login_answer(const struct frame_header *h, struct slice payload,
+                         struct slice *detail);
 /* Returns true if the reply is from a node without users, such as an
  * uninitialized one. That node has not checked the password, so others may
  * accept it. */

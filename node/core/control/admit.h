@@ -7,7 +7,6 @@
 #ifndef NODE_CORE_CONTROL_ADMIT_H
 #define NODE_CORE_CONTROL_ADMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -33,8 +32,7 @@ void admit_proposed(struct shard *s, struct replica *r, struct slice change,
 
 /* Returns OK if every node has the memory for values of `bytes`. Otherwise
  * returns DENIED, with the reason in controller_text(). */
-MUST_CHECK enum status admit_value_limit(struct shard *s,
-                                         const struct cluster_map *map,
-                                         uint64_t bytes);
+enum status admit_value_limit(struct shard *s, const struct cluster_map *map,
+                              uint64_t bytes);
 
 #endif

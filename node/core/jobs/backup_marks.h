@@ -7,8 +7,6 @@
 #ifndef NODE_CORE_JOBS_BACKUP_MARKS_H
 #define NODE_CORE_JOBS_BACKUP_MARKS_H
 
-#include <stdbool.h>
-
 struct effects;
 struct replica;
 struct routed;

@@ -26,7 +26,6 @@
 #ifndef NODE_CORE_JOBS_MEMBERS_NEXT_H
 #define NODE_CORE_JOBS_MEMBERS_NEXT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "raft/members.h"

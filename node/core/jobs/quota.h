@@ -25,7 +25,6 @@
 #ifndef NODE_CORE_JOBS_QUOTA_H
 #define NODE_CORE_JOBS_QUOTA_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

@@ -2,7 +2,6 @@
 #ifndef NODE_CORE_JOBS_REAPER_H
 #define NODE_CORE_JOBS_REAPER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

@@ -45,7 +45,7 @@ bool users_on_data(struct shard *s, struct slice body, struct effects *fx);
 /* Returns OK if the meta group's leader `r` may propose this change of users or
  * roles. Returns WRONG_VERSION if not all nodes support it, and BUSY while the
  * user list is being repaired after a recovery. */
-MUST_CHECK enum status users_admit(const struct replica *r, struct slice value);
+enum status users_admit(const struct replica *r, struct slice value);
 /* Returns the reply to a read of the users and roles, which is BUSY while they
  * are being repaired. Its bytes stay valid until it is sent, whatever is
  * applied meanwhile. */

@@ -21,7 +21,6 @@
 #ifndef NODE_CORE_JOBS_VERIFY_H
 #define NODE_CORE_JOBS_VERIFY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

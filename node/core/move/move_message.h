@@ -12,7 +12,6 @@
 #ifndef NODE_CORE_MOVE_MOVE_MESSAGE_H
 #define NODE_CORE_MOVE_MOVE_MESSAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

@@ -7,8 +7,6 @@
 #ifndef NODE_CORE_MOVE_RESTORE_H
 #define NODE_CORE_MOVE_RESTORE_H
 
-#include <stdbool.h>
-
 struct effects;
 struct replica;
 struct request;

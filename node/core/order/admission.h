@@ -17,7 +17,6 @@
 #ifndef NODE_CORE_ORDER_ADMISSION_H
 #define NODE_CORE_ORDER_ADMISSION_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { ADMISSION_MS = 500 };

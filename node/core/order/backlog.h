@@ -35,9 +35,9 @@ struct backlog {
 
 /* Checks a request from a client or peer. On OK, the caller routes it and then
  * calls backlog_end(). Otherwise it refuses `q` with the returned status. */
-MUST_CHECK enum status backlog_begin(struct shard *s, const struct routed *q);
+enum status backlog_begin(struct shard *s, const struct routed *q);
 /* The same for a request that leaves a queue. */
-MUST_CHECK enum status backlog_resume(struct shard *s, const struct routed *q);
+enum status backlog_resume(struct shard *s, const struct routed *q);
 void backlog_end(struct shard *s);
 /* Called when `to` gets a reply. Remembers a refusal of the current write. */
 void backlog_answered(struct shard *s, struct origin to, enum status status);

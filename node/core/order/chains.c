@@ -2,7 +2,6 @@
 #include "node/core/order/chains.h"
 
 #include <assert.h>
-#include <stdbool.h>
 #include <stdlib.h>
 
 #include "proto/base/bytes.h"

@@ -13,7 +13,7 @@ void parked_free(struct parked *k);
 /* Parks a copy of `q`, whose keyspace is not in our map, until parked_next()
  * returns it. Returns BUSY if the queue is full; the caller then refuses
  * `q`. */
-MUST_CHECK enum status parked_take(struct shard *s, const struct request *q);
+enum status parked_take(struct shard *s, const struct request *q);
 
 /* Returns the next request that is done waiting. Call it until it returns NULL.
  * `*why` is OK if our map now has the keyspace or the keyspace certainly does

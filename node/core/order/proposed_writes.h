@@ -12,7 +12,6 @@
 #ifndef NODE_CORE_ORDER_PROPOSED_WRITES_H
 #define NODE_CORE_ORDER_PROPOSED_WRITES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/event.h"

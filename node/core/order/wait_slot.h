@@ -25,8 +25,6 @@
 #ifndef NODE_CORE_ORDER_WAIT_SLOT_H
 #define NODE_CORE_ORDER_WAIT_SLOT_H
 
-#include <stdbool.h>
-
 #include "node/core/vitals.h"
 #include "proto/base/time.h"
 

@@ -85,7 +85,7 @@ struct hello {
 
 void hello_encode(const struct hello *h, struct buf *out);
 /* BAD_MESSAGE, WRONG_VERSION */
-MUST_CHECK enum status hello_decode(struct slice bytes, struct hello *out);
+enum status hello_decode(struct slice bytes, struct hello *out);
 
 /* Is `h` from a member of the cluster, and meant for node `self`? A copy of a
  * member passes too: see trust_check(). `*why` is static text.
@@ -96,9 +96,8 @@ MUST_CHECK enum status hello_decode(struct slice bytes, struct hello *out);
  *                  or it was given up as lost
  * WRONG_VERSION    it does not know what the cluster's data needs
  * WRONG_NODE       wrong address, unknown node, or another data directory */
-MUST_CHECK enum status hello_check(const struct hello *h,
-                                   const struct cluster_map *map,
-                                   uint32_t self, const char **why);
+enum status hello_check(const struct hello *h, const struct cluster_map *map,
+                        uint32_t self, const char **why);
 /* Does the cluster's data need something that is not in `knows`? NULL, or what;
  * static text. */
 const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map);

@@ -31,7 +31,6 @@
 #ifndef NODE_CORE_PEER_LINEAGE_H
 #define NODE_CORE_PEER_LINEAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

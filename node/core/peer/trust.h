@@ -47,8 +47,8 @@ struct trust {
  *
  * WRONG_NODE  one of the two directories is a copy
  * BUSY        that cannot be decided yet */
-MUST_CHECK enum status trust_check(const struct trust *t, const struct hello *h,
-                                   const char **why);
+enum status trust_check(const struct trust *t, const struct hello *h,
+                        const char **why);
 /* Returns true if `h` credibly reports this node as removed or lost. */
 bool trust_removal(const struct trust *t, const struct hello *h);
 /* Returns true if `h` claims that this node's data directory is outdated or

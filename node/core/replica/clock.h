@@ -10,7 +10,6 @@
 #ifndef NODE_CORE_REPLICA_CLOCK_H
 #define NODE_CORE_REPLICA_CLOCK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

@@ -2,7 +2,6 @@
 #ifndef NODE_CORE_REQUEST_LARGE_WRITE_H
 #define NODE_CORE_REQUEST_LARGE_WRITE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/event.h"

@@ -5,8 +5,6 @@
 #ifndef NODE_CORE_REQUEST_PROPOSE_H
 #define NODE_CORE_REQUEST_PROPOSE_H
 
-#include <stdbool.h>
-
 #include "node/core/receivers.h"
 #include "proto/op/operation.h"
 

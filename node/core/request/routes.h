@@ -68,6 +68,6 @@ static inline bool route_is(enum op op, enum route_trait trait)
 }
 
 /* Finds the group and slot of a valid request. */
-MUST_CHECK enum status route_locate(const struct shard *s, struct routed *q);
+enum status route_locate(const struct shard *s, struct routed *q);
 
 #endif

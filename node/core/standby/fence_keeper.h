@@ -6,8 +6,6 @@
 #ifndef NODE_CORE_STANDBY_FENCE_KEEPER_H
 #define NODE_CORE_STANDBY_FENCE_KEEPER_H
 
-#include <stdbool.h>
-
 struct effects;
 struct replica;
 struct routed;

@@ -12,8 +12,6 @@
 #ifndef NODE_CORE_TXN_FLUSHER_H
 #define NODE_CORE_TXN_FLUSHER_H
 
-#include <stdbool.h>
-
 struct effects;
 struct event;
 struct replica;

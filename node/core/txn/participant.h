@@ -44,9 +44,8 @@ route_serve participant_lock, participant_commit;
 /* Sets `out->locked` to the locked slots, for a read-only Redis command or a
  * coordinator's fetch. They are valid until the next call or change of `r`. If
  * the result is not OK, reply with it. */
-MUST_CHECK enum status participant_check_read(const struct shard *s,
-                                              struct replica *r, struct read *x,
-                                              struct read_call *out);
+enum status participant_check_read(const struct shard *s, struct replica *r,
+                                   struct read *x, struct read_call *out);
 
 /* Adds the group's clock and remaining quota to the reply to the lock request
  * `x`, after its records have been read. */

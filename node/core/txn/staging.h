@@ -27,8 +27,8 @@ struct staging {
 
 /* Returns OK once all pages are staged, INCOMPLETE until then, or the status
  * with which the round must fail. */
-MUST_CHECK enum status staging_advance(struct shard *s, struct coordinator *c,
-                                       struct effects *fx);
+enum status staging_advance(struct shard *s, struct coordinator *c,
+                            struct effects *fx);
 /* Handles the reply to a request of `c`'s round, and ignores other tickets. */
 void staging_on_reply(struct shard *s, struct coordinator *c, uint64_t ticket,
                       const struct reply *r);

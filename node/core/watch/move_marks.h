@@ -30,9 +30,8 @@ struct watch_event move_marks_view(const struct watch_event *e);
  * wants the slot's owner and that is another group. Returns WRONG_VERSION if
  * the client computed the wrong slot, or does not support keyspaces whose keys
  * share one slot. */
-MUST_CHECK enum status move_marks_refuse(const struct replica *r,
-                                         uint32_t keyspace,
-                                         const struct watch_request *m);
+enum status move_marks_refuse(const struct replica *r, uint32_t keyspace,
+                              const struct watch_request *m);
 
 /* The slot of all keys of this watch, or WATCH_ANY_SLOT. */
 uint32_t move_marks_slot(uint32_t keyspace, const struct watch_request *m);

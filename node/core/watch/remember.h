@@ -6,7 +6,6 @@
 #ifndef NODE_CORE_WATCH_REMEMBER_H
 #define NODE_CORE_WATCH_REMEMBER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/machine/machine.h"

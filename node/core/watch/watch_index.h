@@ -9,7 +9,6 @@
 #ifndef NODE_CORE_WATCH_WATCH_INDEX_H
 #define NODE_CORE_WATCH_WATCH_INDEX_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

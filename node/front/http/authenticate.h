@@ -11,9 +11,8 @@
 /* Logs x->pass in with the request's credentials. Returns the statuses of
  * logins_try(), or DENIED. After INCOMPLETE, the connection resumes when the
  * password has been checked, and the caller must then call again. */
-MUST_CHECK enum status authenticate(struct exchange *x,
-                                    const struct http_request *r,
-                                    const char **why);
+enum status authenticate(struct exchange *x, const struct http_request *r,
+                         const char **why);
 /* Returns true if the request's login is still valid, or if it needs none. */
 bool authenticate_is_valid(const struct exchange *x);
 /* The handler of /console/api/session. */

@@ -2,7 +2,6 @@
 #ifndef NODE_FRONT_HTTP_PROCESS_H
 #define NODE_FRONT_HTTP_PROCESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

@@ -207,13 +207,12 @@ struct watch_door *watch_door_new(void);
 void watch_door_free(struct watch_door *d);
 /* Starts a client's watch, unless it returns an error. If `relay` is set and
  * another node leads the group, the watch is relayed to that node. */
-MUST_CHECK enum status watch_ask(struct client *c, struct origin from,
-                                 instant deadline, struct slice payload,
-                                 bool relay, const char **why);
+enum status watch_ask(struct client *c, struct origin from, instant deadline,
+                      struct slice payload, bool relay, const char **why);
 /* Starts a watch that another node has authorized and relayed. */
-MUST_CHECK enum status watch_ask_relayed(struct loop *l, struct origin from,
-                                         instant deadline, uint64_t scope,
-                                         struct slice payload);
+enum status watch_ask_relayed(struct loop *l, struct origin from,
+                              instant deadline, uint64_t scope,
+                              struct slice payload);
 /* Notifies the watch's loop that it may send the next batch of events. */
 void watch_tell_taken(struct loop *l, const struct taken *t);
 /* Cancels one watch, or all watches of the connection if `whole` is set. */
@@ -240,8 +239,8 @@ void admin_error(struct loop *l, uint64_t conn, uint64_t id, enum status why,
 void status_ask(struct client *c, uint64_t id, struct slice payload);
 /* Handles a STATUS request that another node has authorized. A reply follows
  * only if this returns OK. */
-MUST_CHECK enum status status_ask_relayed(struct loop *l, uint64_t conn,
-                                          uint64_t id, struct slice payload);
+enum status status_ask_relayed(struct loop *l, uint64_t conn, uint64_t id,
+                               struct slice payload);
 
 /* ---- activity.c ---- */
 

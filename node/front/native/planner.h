@@ -7,7 +7,7 @@
 
 /* Appends the encoded plan to `out`. Fails with INVALID or BAD_MESSAGE, and
  * sets `*why` to a static text. */
-MUST_CHECK enum status planner_answer(const struct operation *request,
-                                      struct buf *out, const char **why);
+enum status planner_answer(const struct operation *request, struct buf *out,
+                           const char **why);
 
 #endif

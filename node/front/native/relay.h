@@ -50,15 +50,12 @@ struct relay_message {
 void relay_init(struct native *d);
 /* Relays a request that the caller has authorized and counted in `c->asked`. If
  * this returns OK, exactly one reply follows. */
-MUST_CHECK enum status relay_submit(struct client *c, uint64_t id,
-                                    instant deadline,
-                                    const struct relay_request *q,
-                                    const char **why);
+enum status relay_submit(struct client *c, uint64_t id, instant deadline,
+                         const struct relay_request *q, const char **why);
 /* Relays a watch that the caller has counted in `c->watches`. `scope` is from
  * authorize_watch(). */
-MUST_CHECK enum status relay_watch(struct client *c, uint64_t id,
-                                   uint32_t group, uint64_t scope,
-                                   struct slice payload, const char **why);
+enum status relay_watch(struct client *c, uint64_t id, uint32_t group,
+                        uint64_t scope, struct slice payload, const char **why);
 /* End the client's watch `id`, if it is relayed. */
 void relay_cancel(struct client *c, uint64_t id);
 /* Abandons all relayed requests of a client that has disconnected. */

@@ -66,8 +66,7 @@ const char *redis_cmd_too_large(const struct redis_cmd *cmd);
 
 /* Runs a command, or a transaction without watched keys, locally against an
  * empty database, and appends the reply to `answer`. */
-MUST_CHECK enum status redis_call_on_empty(const struct operation *o,
-                                           struct buf *answer);
+enum status redis_call_on_empty(const struct operation *o, struct buf *answer);
 
 /* Like call_keys(), for any command with a valid arity. */
 bool redis_each_key(const struct redis_command *what,

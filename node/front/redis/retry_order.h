@@ -14,7 +14,6 @@
 #ifndef NODE_FRONT_REDIS_RETRY_ORDER_H
 #define NODE_FRONT_REDIS_RETRY_ORDER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum redis_verdict {

@@ -169,16 +169,15 @@ typedef void call_function(struct call *c);
  *   OK       success; the writes are kept
  *   NOT_MET  the reply is an error; the host must roll back
  *   other    the call stopped without a reply; the host must roll back */
-MUST_CHECK enum status call_run(const struct call_host *host, void *on,
-                                const struct call_words *w, uint32_t chance,
-                                uint64_t clock_ms, struct buf *out);
+enum status call_run(const struct call_host *host, void *on,
+                     const struct call_words *w, uint32_t chance,
+                     uint64_t clock_ms, struct buf *out);
 /* Like call_run(), but a read-only call produces only `piece` of its reply,
  * unless `piece` is NULL. */
-MUST_CHECK enum status call_run_piece(const struct call_host *host, void *on,
-                                      const struct call_words *w,
-                                      uint32_t chance, uint64_t clock_ms,
-                                      struct call_piece *piece,
-                                      struct buf *out);
+enum status call_run_piece(const struct call_host *host, void *on,
+                           const struct call_words *w, uint32_t chance,
+                           uint64_t clock_ms, struct call_piece *piece,
+                           struct buf *out);
 
 /* ---- for command functions: call.c ---- */
 

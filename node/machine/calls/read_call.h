@@ -84,9 +84,8 @@ void read_call_context_trim(struct read_call_context *k);
  *   EXPIRED      a key or field may expire between `clock_ms` and `due_ms`
  *   TOO_LARGE    the reply or the data to read exceeds a limit
  *   CORRUPT, WRONG_VERSION, or an error from `read` */
-MUST_CHECK enum status read_call_run(struct read_call_context *k,
-                                     const struct read_call *l,
-                                     enum read_call_where where,
-                                     scratch_host_read *read, void *arg);
+enum status read_call_run(struct read_call_context *k,
+                          const struct read_call *l, enum read_call_where where,
+                          scratch_host_read *read, void *arg);
 
 #endif

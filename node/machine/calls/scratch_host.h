@@ -72,10 +72,9 @@ void scratch_host_reset(struct scratch_host *d,
 /* Executes a call like call_run(), and rolls it back unless it returns OK.
  * Written keys get the version SCRATCH_HOST_VERSION. */
 #define SCRATCH_HOST_VERSION UINT64_MAX
-MUST_CHECK enum status scratch_host_run(struct scratch_host *d,
-                                        const struct call_words *w,
-                                        uint32_t chance, uint64_t clock_ms,
-                                        struct buf *out);
+enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
+                             uint32_t chance, uint64_t clock_ms,
+                             struct buf *out);
 /* Returns true if the last successful call wrote anything. */
 bool scratch_host_wrote(const struct scratch_host *d);
 /* Returns the cost of the last command: the pages that it touched, plus one for
@@ -106,22 +105,21 @@ struct scratch_host_found {
     size_t size;
     bool written;        /* a call has written or removed the record */
 };
-MUST_CHECK enum status scratch_host_find(struct scratch_host *d,
-                                         struct slice key, uint32_t want,
-                                         struct scratch_host_found *out);
+enum status scratch_host_find(struct scratch_host *d, struct slice key,
+                              uint32_t want, struct scratch_host_found *out);
 
 /* Like scratch_host_find(), for a page. Unless `reads` is set, it finds only
  * pages that calls have written. */
-MUST_CHECK enum status scratch_host_page(struct scratch_host *d, uint64_t tree,
-                                         uint32_t page, bool reads,
-                                         struct scratch_host_found *out);
+enum status scratch_host_page(struct scratch_host *d, uint64_t tree,
+                              uint32_t page, bool reads,
+                              struct scratch_host_found *out);
 /* Returns the stored tree that has the other pages of `tree`: itself, or the
  * one that it is a clone of. Returns 0 if calls have written all its pages. */
 uint64_t scratch_host_base(const struct scratch_host *d, uint64_t tree);
 
 /* Writes a record, as a separate call. Returns OK or TOO_LARGE. */
-MUST_CHECK enum status scratch_host_put(struct scratch_host *d,
-                                        struct slice key, struct slice record);
+enum status scratch_host_put(struct scratch_host *d, struct slice key,
+                             struct slice record);
 
 /* Marks the start of the next script's calls. */
 void scratch_host_begin_script(struct scratch_host *d);
@@ -156,9 +154,8 @@ void scratch_host_each_written(const struct scratch_host *d,
  * stops the call. */
 typedef bool scratch_host_key(void *arg, struct slice key,
                               const struct layout_value *v);
-MUST_CHECK enum status scratch_host_list(struct scratch_host *d,
-                                         struct slice prefix,
-                                         scratch_host_key *visit, void *arg);
+enum status scratch_host_list(struct scratch_host *d, struct slice prefix,
+                              scratch_host_key *visit, void *arg);
 /* Returns true if a call has written or removed this user key, and then visits
  * it as scratch_host_list() would. */
 bool scratch_host_list_written(struct scratch_host *d, struct slice key,

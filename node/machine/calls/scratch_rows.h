@@ -71,8 +71,8 @@ static inline bool scratch_rows_is_unread(const struct row *row)
 }
 
 /* Ensures that at least `want` bytes of the row's record are loaded. */
-MUST_CHECK enum status scratch_rows_load(struct scratch_host *d,
-                                         struct row *row, uint32_t want);
+enum status scratch_rows_load(struct scratch_host *d, struct row *row,
+                              uint32_t want);
 
 /* Allocates a temporary tree ID. These count down from UINT64_MAX, so they
  * never collide with those of stored trees. */

@@ -37,8 +37,8 @@ MUST_CHECK bool removal_defer(struct call *c, struct collection *k,
 
 /* Removes the next batch of the elements that the command `w` has deferred.
  * Reports errors like call_run(). `r` advances only on OK. */
-MUST_CHECK enum status removal_step(const struct call_host *host, void *on,
-                                    const struct call_words *w,
-                                    uint64_t clock_ms, struct removal *r);
+enum status removal_step(const struct call_host *host, void *on,
+                         const struct call_words *w, uint64_t clock_ms,
+                         struct removal *r);
 
 #endif

@@ -72,8 +72,8 @@ struct cut_log {
 
 void cut_log_release(struct cut_log *log);
 /* Loads one row, in key order. Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status cut_log_load(struct cut_log *log, struct slice key,
-                                    struct slice value);
+enum status cut_log_load(struct cut_log *log, struct slice key,
+                         struct slice value);
 
 /* Returns a listed cut as it is stored, or NULL. */
 const struct archive_cut *cut_log_find(const struct cut_log *log,
@@ -94,9 +94,9 @@ void cut_log_groups(const struct machine *m, struct buf *out);
 void cut_log_status(const struct machine *m, uint64_t now_ms,
                     struct archive_status *out);
 /* Appends the reply to ARCHIVE_CUTS, or fails as that does. */
-MUST_CHECK enum status cut_log_page(const struct machine *m,
-                                    const struct archive_request *request,
-                                    struct buf *out);
+enum status cut_log_page(const struct machine *m,
+                         const struct archive_request *request,
+                         struct buf *out);
 
 /* Forgets all cuts and the agent's progress, but not its lease. The next cut
  * follows the sequence number `last`. Only for use within OP_CUT_LOG. */

@@ -54,8 +54,8 @@ void event_logs_release(struct event_logs *all);
 
 /* Loads a state record. Records must come in key order. Returns CORRUPT or
  * WRONG_VERSION if it is unreadable. */
-MUST_CHECK enum status event_logs_load(struct event_logs *all, struct slice key,
-                                       struct slice value);
+enum status event_logs_load(struct event_logs *all, struct slice key,
+                            struct slice value);
 
 /* Returns true if every change of `keyspace` above `version` is stored. */
 bool event_logs_cover(const struct event_logs *all, uint32_t keyspace,

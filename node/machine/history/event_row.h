@@ -63,9 +63,8 @@ struct event_query event_query_decode(struct slice bytes);
  *
  * COMPACTED  the view does not have all events above `after`.
  * CORRUPT    a record is unreadable. */
-MUST_CHECK enum status event_rows_read(const struct copy_source *from,
-                                       const struct event_query *q,
-                                       struct buf *events,
-                                       struct buf *progress);
+enum status event_rows_read(const struct copy_source *from,
+                            const struct event_query *q, struct buf *events,
+                            struct buf *progress);
 
 #endif

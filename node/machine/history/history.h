@@ -10,8 +10,8 @@
 void history_clear(struct machine *m);
 
 /* Loads a HISTORY_KEPT record. Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status history_load(struct machine *m, struct slice key,
-                                    struct slice value);
+enum status history_load(struct machine *m, struct slice key,
+                         struct slice value);
 
 /* Adds an entry's rows after its last command, before the group gains slots.
  * They count toward no limit. */

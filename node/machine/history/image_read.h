@@ -13,8 +13,7 @@ struct archive_request;
  * Fails as proto/archive/images.h says, or with CORRUPT or WRONG_VERSION for
  * unreadable rows; `out` must then be discarded. An agent that is too old gets
  * DENIED here. Passes ARCHIVE_TORN on to torn_read(). */
-MUST_CHECK enum status image_read(const struct copy_source *view,
-                                  const struct archive_request *request,
-                                  struct buf *out);
+enum status image_read(const struct copy_source *view,
+                       const struct archive_request *request, struct buf *out);
 
 #endif

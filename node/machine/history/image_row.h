@@ -76,7 +76,7 @@ static inline bool image_is_change(const struct image_key *k)
 }
 
 /* Fails with CORRUPT if `key` is not the key of an image. */
-MUST_CHECK enum status image_key_parse(struct slice key, struct image_key *out);
+enum status image_key_parse(struct slice key, struct image_key *out);
 
 /* Converts an image to a COPY_RECORD, COPY_GONE, COPY_FLUSH or COPY_SAME item.
  * The last applies only to a record of the same version. The item borrows from
@@ -88,7 +88,6 @@ struct copy_item image_item(const struct image_key *k, struct slice value,
 struct slice image_state_key(void);
 void image_state_encode(const struct images *state, struct buf *out);
 /* Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status image_state_decode(struct slice value,
-                                          struct images *out);
+enum status image_state_decode(struct slice value, struct images *out);
 
 #endif

@@ -51,8 +51,8 @@ struct operation images_cut_operation(uint8_t value[IMAGES_CUT_BYTES],
 
 /* The rest is for the state machine's operations. */
 
-MUST_CHECK enum status images_cut_known(const struct machine *m,
-                                        const struct operation *o);
+enum status images_cut_known(const struct machine *m,
+                             const struct operation *o);
 void images_cut(struct doing *d, const struct operation *o, struct result *r);
 
 /* Deletes the images and seals of cuts below `below`. If that includes the

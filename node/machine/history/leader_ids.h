@@ -26,8 +26,8 @@ struct leader_ids;
 void leader_ids_free(struct leader_ids *ids);
 
 /* Loads one row; call it in key order. Returns CORRUPT if it is malformed. */
-MUST_CHECK enum status leader_ids_load(struct leader_ids **ids,
-                                       struct slice key, struct slice value);
+enum status leader_ids_load(struct leader_ids **ids, struct slice key,
+                            struct slice value);
 
 /* Call once before each log entry is applied. `first` is its lowest version,
  * and `commands` its payload, or empty if it executes nothing. Writes nothing

@@ -26,8 +26,7 @@ struct result;
 struct operation trim_operation(uint8_t value[TRIM_BYTES], struct trim t);
 
 /* See operations.h. */
-MUST_CHECK enum status trim_known(const struct machine *m,
-                                  const struct operation *o);
+enum status trim_known(const struct machine *m, const struct operation *o);
 void trim_apply(struct doing *d, const struct operation *o, struct result *r);
 
 #endif

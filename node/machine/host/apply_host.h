@@ -92,15 +92,13 @@ void apply_host_discard_dead(struct apply_host *h,
  * returns OK it is rolled back, but still counts toward the work limit, except
  * when it only lacked a record (INCOMPLETE). If the command has deferred a
  * large removal (removal.h), runs one step of that instead. */
-MUST_CHECK enum status apply_host_run(struct apply_host *h,
-                                      const struct call_words *w,
-                                      uint32_t chance, uint64_t clock_ms,
-                                      struct buf *out);
+enum status apply_host_run(struct apply_host *h, const struct call_words *w,
+                           uint32_t chance, uint64_t clock_ms, struct buf *out);
 /* Gets a key's version and deadline, or 0 for both if it is absent by the group
  * clock. Sets `*stored` if a record exists, even an expired one. Returns OK, or
  * a status that would stop a call. */
-MUST_CHECK enum status apply_host_header(struct apply_host *h, struct slice key,
-                                         uint64_t *version, uint64_t *deadline,
-                                         bool *stored);
+enum status apply_host_header(struct apply_host *h, struct slice key,
+                              uint64_t *version, uint64_t *deadline,
+                              bool *stored);
 
 #endif

@@ -112,8 +112,8 @@ struct overlay_row *overlay_page_row(struct overlay *d, uint32_t keyspace,
                                      uint64_t tree, uint32_t page);
 /* Gets at least `want` bytes of a string's record, or all of any other, valid
  * until the row is written. Returns INCOMPLETE if it must be fetched. */
-MUST_CHECK enum status overlay_read(struct overlay *d, struct overlay_row *row,
-                                    uint32_t want, struct overlay_record *out);
+enum status overlay_read(struct overlay *d, struct overlay_row *row,
+                         uint32_t want, struct overlay_record *out);
 /* Resizes the record to `size` bytes, preserving the first `kept`, and returns
  * it for writing. Returns NULL if fewer than `kept` bytes are loaded. Slices
  * borrowed from the row may be overwritten, but are not freed. */
@@ -145,7 +145,6 @@ unsigned overlay_missing(struct overlay *d, const struct slice **keys,
                          const uint32_t **wants);
 /* Copies the fetched records into the overlay. Returns CORRUPT or WRONG_VERSION
  * if one is unreadable. */
-MUST_CHECK enum status overlay_fill(struct overlay *d,
-                                    const struct fetched *records);
+enum status overlay_fill(struct overlay *d, const struct fetched *records);
 
 #endif

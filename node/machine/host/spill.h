@@ -12,7 +12,6 @@
 #ifndef NODE_MACHINE_HOST_SPILL_H
 #define NODE_MACHINE_HOST_SPILL_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 enum { SPILL_CHECK_BYTES = 2 << 20 }; /* allocated between two measurements */

@@ -15,7 +15,6 @@
 #ifndef NODE_MACHINE_MOVE_COPY_PAGE_H
 #define NODE_MACHINE_MOVE_COPY_PAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/backup/copy_item.h"
@@ -45,8 +44,7 @@ struct copy_request {
 };
 void copy_request_encode(const struct copy_request *a, struct buf *out);
 /* Borrows from `bytes`. Returns OK or BAD_MESSAGE. */
-MUST_CHECK enum status copy_request_decode(struct slice bytes,
-                                           struct copy_request *out);
+enum status copy_request_decode(struct slice bytes, struct copy_request *out);
 
 enum copy_flag {
     COPY_END = 1,      /* last page of this copy pass over the slots */
@@ -94,7 +92,7 @@ bool copy_next(struct copy_reader *r, struct copy_item *out);
 
 /* Validates a page and all its items, because an invalid page would stop the
  * target's replicas. Returns OK, CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status copy_check(struct slice page, struct copy_head *out);
+enum status copy_check(struct slice page, struct copy_head *out);
 
 /* Returns true if a valid page has data that needs feature level 5. */
 bool copy_has_types(struct slice page);

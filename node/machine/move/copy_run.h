@@ -64,8 +64,7 @@ struct copy_source {
 /* Appends the requested page to `out`, or nothing on failure. Returns NOT_MET
  * if the view is before or past this move and pass, and CORRUPT or
  * WRONG_VERSION for unreadable records. */
-MUST_CHECK enum status copy_run(const struct copy_source *from,
-                                const struct copy_request *ask,
-                                struct buf *out);
+enum status copy_run(const struct copy_source *from,
+                     const struct copy_request *ask, struct buf *out);
 
 #endif

@@ -68,7 +68,6 @@
 #ifndef NODE_MACHINE_MOVE_MOVE_H
 #define NODE_MACHINE_MOVE_MOVE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"
@@ -135,7 +134,7 @@ static inline bool move_has(const uint8_t slots[MOVE_SLOT_BYTES], uint16_t slot)
 void move_encode(const struct move *m, struct buf *out);
 /* Decodes a move's state. `out` may hold an earlier state, and is unchanged on
  * failure. Returns OK, CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status move_decode(struct slice bytes, struct move *out);
+enum status move_decode(struct slice bytes, struct move *out);
 
 /* Returns true if this group must discard records of slots that it does not
  * own. Source and target may both have some, from different moves, so each
@@ -191,9 +190,8 @@ void move_step_encode(const struct move_step *s, struct buf *out);
 /* Decodes a step of a move. `out->slots` borrows from `bytes`. On success, the
  * caller must free() `*held`, to which out->held points. Returns OK, CORRUPT,
  * or WRONG_VERSION for an unknown step. */
-MUST_CHECK enum status move_step_decode(struct slice bytes,
-                                        struct move_step *out,
-                                        struct move_held **held);
+enum status move_step_decode(struct slice bytes, struct move_step *out,
+                             struct move_held **held);
 /* Returns a step's name for logs, such as "FREEZE". */
 const char *move_step_name(enum move_step_kind kind);
 

@@ -26,9 +26,9 @@ enum { MOVE_CLEANUP_BYTES = 32 * 1024 };
  * OP_DISCARD. Sets `next` to the key at which to continue, or empties it at the
  * end. Move 0 runs reclaim_run() instead. Returns NOT_MET if this view has no
  * leftovers of the move, or CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status move_cleanup_run(const struct copy_source *in,
-                                        uint64_t move, struct slice from,
-                                        struct buf *out, struct buf *next);
+enum status move_cleanup_run(const struct copy_source *in, uint64_t move,
+                             struct slice from, struct buf *out,
+                             struct buf *next);
 
 /* Reads the next key of an OP_DISCARD. Returns false at the end or on an error
  * (r->failed). */

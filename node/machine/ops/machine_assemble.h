@@ -37,8 +37,8 @@ size_t current_length(const struct current *c);
  *   BUSY        the entry has assembled too much
  *   CORRUPT     the record or a page is invalid
  *   VALUE_TOO_LARGE  no value may have so many bytes */
-MUST_CHECK enum status machine_assemble(struct doing *d, struct slice key,
-                                        size_t want, struct current *c);
+enum status machine_assemble(struct doing *d, struct slice key, size_t want,
+                             struct current *c);
 /* Frees the values assembled for a transaction that must wait and run again. */
 void machine_assemble_rollback(struct assembly *a);
 

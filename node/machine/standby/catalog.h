@@ -16,7 +16,7 @@ struct doing;
  * CORRUPT, WRONG_VERSION, TOO_LARGE  nothing has changed
  * BUSY  as many keyspaces as possible are being dropped, and nothing else has
  *       changed; try again once they are purged */
-MUST_CHECK enum status catalog_apply(struct doing *d, struct slice bytes,
-                                     struct archive_settings *settings);
+enum status catalog_apply(struct doing *d, struct slice bytes,
+                          struct archive_settings *settings);
 
 #endif

@@ -63,8 +63,7 @@ struct operation gate_operation(uint8_t value[GATE_COMMAND_BYTES],
 
 /* ---- for the state machine ---- */
 
-MUST_CHECK enum status gate_known(const struct machine *m,
-                                  const struct operation *o);
+enum status gate_known(const struct machine *m, const struct operation *o);
 void gate_apply(struct doing *d, const struct operation *o, struct result *r);
 
 /* Makes the versions of later commands exceed `version`. */
@@ -73,6 +72,6 @@ void gate_raise_versions(struct doing *d, uint64_t version);
 /* Appends the group's record to `set`. */
 void gate_store(const struct gate *g, struct write_set *set);
 /* Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status gate_load(struct gate *g, struct slice record);
+enum status gate_load(struct gate *g, struct slice record);
 
 #endif

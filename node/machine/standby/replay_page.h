@@ -28,13 +28,13 @@ static inline struct copy_head replay_page_head(uint64_t version)
 }
 
 /* Checks a page that has passed copy_check(). Fails with CORRUPT. */
-MUST_CHECK enum status replay_page_check(struct slice page);
+enum status replay_page_check(struct slice page);
 
 /* Names what the item needs besides a key's old record. */
 void replay_page_need(struct machine_step *s, const struct copy_item *i);
 
 /* Returns OK, or NOT_MET if nothing was applied. */
-MUST_CHECK enum status replay_page_apply(struct doing *d, struct slice page);
+enum status replay_page_apply(struct doing *d, struct slice page);
 
 /* Forgets the position, and refuses pages up to the group's current role epoch.
  * Call when the group becomes a standby. */

@@ -38,8 +38,7 @@ struct slice replay_state_key(void);
 void replay_state_store(const struct replay_state *state,
                         struct write_set *set);
 /* Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status replay_state_load(struct replay_state *state,
-                                         struct slice record);
+enum status replay_state_load(struct replay_state *state, struct slice record);
 
 enum { OPEN_FLUSH = 0x8000 };
 

@@ -15,7 +15,7 @@ struct doing;
 struct machine;
 
 /* Fails with CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status role_log_load(struct machine *m, struct slice value);
+enum status role_log_load(struct machine *m, struct slice value);
 
 /* Never NULL. */
 const struct standby_state *role_log_state(const struct machine *m);
@@ -31,8 +31,7 @@ bool role_log_awaits_cut(const struct machine *m);
  * changed. */
 bool role_log_is_recovered(const struct machine *m);
 
-MUST_CHECK enum status role_log_apply(struct doing *d,
-                                      const struct standby_request *r);
+enum status role_log_apply(struct doing *d, const struct standby_request *r);
 /* Called when a cut that was begun in the current role is committed. */
 void role_log_on_cut(struct doing *d, const struct archive_cut *cut);
 

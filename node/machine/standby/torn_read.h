@@ -10,7 +10,7 @@
 
 /* Appends the reply for the batch that starts at `at`. Fails with INVALID if
  * that is no cursor, or with CORRUPT or WRONG_VERSION for unreadable rows. */
-MUST_CHECK enum status torn_read(const struct copy_source *view,
-                                 struct slice at, struct buf *out);
+enum status torn_read(const struct copy_source *view, struct slice at,
+                      struct buf *out);
 
 #endif

@@ -105,8 +105,8 @@ void eviction_query_end(const struct eviction_query *a, struct buf *out);
  * and adds to the command at the end of `out`. Returns NOT_MET if the view has
  * other keyspace settings, or CORRUPT or WRONG_VERSION; `out` and `next` are
  * then undefined. */
-MUST_CHECK enum status eviction_scan(const struct copy_source *in,
-                                     const struct eviction_query *a,
-                                     struct buf *out, struct buf *next);
+enum status eviction_scan(const struct copy_source *in,
+                          const struct eviction_query *a, struct buf *out,
+                          struct buf *next);
 
 #endif

@@ -54,7 +54,6 @@
 #ifndef NODE_MACHINE_STATE_EXPIRY_H
 #define NODE_MACHINE_STATE_EXPIRY_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/machine/state/due_filter.h"

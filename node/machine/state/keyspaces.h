@@ -28,7 +28,6 @@
 #ifndef NODE_MACHINE_STATE_KEYSPACES_H
 #define NODE_MACHINE_STATE_KEYSPACES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/store/write_set.h"
@@ -118,8 +117,8 @@ bool keyspaces_are_purged(const struct keyspaces *k, uint32_t first,
                           uint32_t last);
 
 /* A record of the store. CORRUPT, WRONG_VERSION */
-MUST_CHECK enum status keyspaces_load(struct keyspaces *k, struct slice key,
-                                      struct slice value);
+enum status keyspaces_load(struct keyspaces *k, struct slice key,
+                           struct slice value);
 /* The caller has changed a stored field. */
 void keyspaces_changed(struct keyspaces *k, struct group_keyspace *g);
 /* Append the records of those that changed. */
@@ -147,8 +146,8 @@ void keyspaces_purged_all(struct keyspaces *k, uint32_t first, uint32_t last);
 
 /* May it hold `keys` and `bytes` more? What does not grow always may.
  * OK, QUOTA, BUSY: not yet. */
-MUST_CHECK enum status keyspaces_room(struct group_keyspace *g, int64_t keys,
-                                      int64_t bytes);
+enum status keyspaces_room(struct group_keyspace *g, int64_t keys,
+                           int64_t bytes);
 /* Are stream consumers refused too, if there is no room? */
 static inline bool keyspaces_is_overdrawn(const struct group_keyspace *g)
 {
@@ -167,10 +166,9 @@ void keyspaces_moved(struct keyspaces *k, struct group_keyspace *g,
  * most | u64 default ttl | u8 evict | u64 stream (trailing fields from `flags`
  * on may be missing: 0). PURGE's: u32 keyspace. */
 void keyspace_limits_encode(const struct keyspace_limits *l, struct buf *out);
-MUST_CHECK enum status keyspace_limits_decode(struct slice value,
-                                              struct keyspace_limits *out);
+enum status keyspace_limits_decode(struct slice value,
+                                   struct keyspace_limits *out);
 void keyspace_purge_encode(uint32_t keyspace, struct buf *out);
-MUST_CHECK enum status keyspace_purge_decode(struct slice value,
-                                             uint32_t *keyspace);
+enum status keyspace_purge_decode(struct slice value, uint32_t *keyspace);
 
 #endif

@@ -85,8 +85,8 @@ bool locks_overlap(const struct locks *l, const struct slot_set *slots);
 
 /* Returns OK if the transaction round may lock slots, NOT_MET if another of its
  * lane holds locks, or STALE_REQUEST if it is committing or has finished. */
-MUST_CHECK enum status locks_admit(const struct locks *l, uint32_t keyspace,
-                                   struct round_id round);
+enum status locks_admit(const struct locks *l, uint32_t keyspace,
+                        struct round_id round);
 
 /* The next functions apply the entry at `index` and write the record to
  * `set`. */
@@ -110,7 +110,6 @@ void locks_drop(struct locks *l, uint32_t first, uint32_t last,
                 struct write_set *set);
 
 /* Loads a stored lock record. Returns OK, CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status locks_load(struct locks *l, struct slice key,
-                                  struct slice value);
+enum status locks_load(struct locks *l, struct slice key, struct slice value);
 
 #endif

@@ -31,7 +31,6 @@
 #ifndef NODE_MACHINE_STATE_PARTS_H
 #define NODE_MACHINE_STATE_PARTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/store/layout.h"
@@ -95,9 +94,8 @@ bool parts_have_room(const struct parts *p, uint32_t total);
 /* Applies a part from the entry at `index`. Copies it, and appends a record
  * that shares the copy to `set`. Sets `*have` to the bytes received so far.
  * Returns OK or BUSY. */
-MUST_CHECK enum status parts_add(struct parts *p, const struct part *x,
-                                 uint64_t index, uint64_t clock_ms,
-                                 struct write_set *set, uint32_t *have);
+enum status parts_add(struct parts *p, const struct part *x, uint64_t index,
+                      uint64_t clock_ms, struct write_set *set, uint32_t *have);
 
 /* Builds the operation that `join` carries, with its reassembled value. Borrows
  * from `join` and, until parts_take(), from the value. Returns false unless all
@@ -121,7 +119,6 @@ void parts_drop_idle(struct parts *p, uint64_t clock_ms,
 
 /* Loads a stored record; call it in key order. Returns OK, CORRUPT or
  * WRONG_VERSION. */
-MUST_CHECK enum status parts_load(struct parts *p, struct slice key,
-                                  struct slice value);
+enum status parts_load(struct parts *p, struct slice key, struct slice value);
 
 #endif

@@ -58,14 +58,12 @@ bool reclaim_check(struct slice lines);
  * key is a cursor, and selects which records are scanned. Sets `next` to the
  * next cursor, or empties it at the end. On CORRUPT or WRONG_VERSION, nothing
  * is appended. */
-MUST_CHECK enum status reclaim_run(const struct copy_source *in,
-                                   struct slice from, struct buf *out,
-                                   struct buf *next);
+enum status reclaim_run(const struct copy_source *in, struct slice from,
+                        struct buf *out, struct buf *next);
 /* Like reclaim_run(), but finds the trees in `slots` that no key refers to,
  * whichever group owns the slots. */
-MUST_CHECK enum status reclaim_slots(const struct copy_source *in,
-                                     const uint8_t slots[MOVE_SLOT_BYTES],
-                                     struct slice from, struct buf *out,
-                                     struct buf *next);
+enum status reclaim_slots(const struct copy_source *in,
+                          const uint8_t slots[MOVE_SLOT_BYTES],
+                          struct slice from, struct buf *out, struct buf *next);
 
 #endif

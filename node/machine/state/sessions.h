@@ -37,7 +37,6 @@
 #ifndef NODE_MACHINE_STATE_SESSIONS_H
 #define NODE_MACHINE_STATE_SESSIONS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/store/write_set.h"
@@ -91,8 +90,8 @@ void sessions_clear(struct sessions *s);
 /* One record of the store; they come in the order of their keys. What it
  * remembers is read too: replies as operation.h has them, of outcomes that are
  * remembered. STATUS_CORRUPT, STATUS_WRONG_VERSION */
-MUST_CHECK enum status sessions_load(struct sessions *s, struct slice key,
-                                     struct slice value);
+enum status sessions_load(struct sessions *s, struct slice key,
+                          struct slice value);
 
 /* May this write be executed at `clock`, in an entry marked with `level`?
  *
@@ -103,9 +102,8 @@ MUST_CHECK enum status sessions_load(struct sessions *s, struct slice key,
  * INVALID        not_after is more than SESSION_AHEAD_MAX_MS ahead
  * STALE_REQUEST  its client said that it has the reply
  * BUSY           the table is full */
-MUST_CHECK enum status sessions_look(struct sessions *s,
-                                     const struct session *q, uint64_t clock,
-                                     unsigned level, struct slice *reply);
+enum status sessions_look(struct sessions *s, const struct session *q,
+                          uint64_t clock, unsigned level, struct slice *reply);
 
 /* Returns true if the condition `q->after` holds. Changes no state. */
 bool sessions_is_in_order(struct sessions *s, const struct session *q);

@@ -25,33 +25,31 @@ struct tree_owner {
 void tree_owner_release(struct tree_owner *o);
 
 /* Parses and copies an owner record. Returns OK, CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status tree_owner_parse(struct tree_owner *o, struct slice key,
-                                        struct slice value);
+enum status tree_owner_parse(struct tree_owner *o, struct slice key,
+                             struct slice value);
 
 /* Returns OK and the key's version if the tree is live, NOT_FOUND if it is
  * dead, or CORRUPT or WRONG_VERSION. Does not move the iterator. */
-MUST_CHECK enum status tree_owner_lives(const struct tree_owner *o,
-                                        const struct copy_source *in,
-                                        uint64_t *version);
+enum status tree_owner_lives(const struct tree_owner *o,
+                             const struct copy_source *in, uint64_t *version);
 
 void tree_owner_encode_staged(struct round_id round, struct slice key,
                               struct buf *out);
 /* Sets `*out` if the tree is staged, and its round may still commit. Returns
  * OK, CORRUPT or WRONG_VERSION. Moves the iterator. */
-MUST_CHECK enum status tree_owner_is_staging(const struct tree_owner *o,
-                                             const struct copy_source *in,
-                                             bool *out);
+enum status tree_owner_is_staging(const struct tree_owner *o,
+                                  const struct copy_source *in, bool *out);
 
 /* Gets the ID of the tree to which a key's record refers, or 0. Returns OK,
  * CORRUPT or WRONG_VERSION. */
-MUST_CHECK enum status tree_named_by(struct slice record, uint64_t *tree);
+enum status tree_named_by(struct slice record, uint64_t *tree);
 
 /* Returns the counter part of a tree ID, without the group. */
 uint64_t tree_number(uint64_t tree);
 /* Parses the record of the last tree number that the group assigned: u8 format
  * | 7 x 0 | u64 number. Returns OK, CORRUPT or WRONG_VERSION. */
 enum { TREE_LAST_FORMAT = 1, TREE_LAST_BYTES = 16 };
-MUST_CHECK enum status tree_last_parse(struct slice value, uint64_t *out);
+enum status tree_last_parse(struct slice value, uint64_t *out);
 
 /* Returns true and sets `*page` if the iterator is at a page of this tree. */
 bool tree_page_here(const struct copy_source *in, uint32_t keyspace,

@@ -11,7 +11,6 @@
 #ifndef NODE_MACHINE_STATE_WRITTEN_H
 #define NODE_MACHINE_STATE_WRITTEN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

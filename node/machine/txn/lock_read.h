@@ -10,10 +10,8 @@
  * them to `out`. `l->locked` holds the slots that it has locked. Returns
  * INCOMPLETE if the read must move from the event loop to a worker, and passes
  * on errors from `read`. */
-MUST_CHECK enum status lock_read_run(const struct read_call *l,
-                                     enum read_call_where where,
-                                     scratch_host_read *read,
-                                     scratch_host_walk *walk, void *arg,
-                                     struct buf *out);
+enum status lock_read_run(const struct read_call *l, enum read_call_where where,
+                          scratch_host_read *read, scratch_host_walk *walk,
+                          void *arg, struct buf *out);
 
 #endif

@@ -75,9 +75,8 @@ void remote_predicted(struct remote *t);
  * `name` is that of a struct lock_item. INCOMPLETE means that the record must
  * be fetched; `*size` is then 0 unless it is known to exist. UNAVAILABLE means
  * that this transaction round cannot get it. */
-MUST_CHECK enum status remote_read(struct remote *t, struct slice name,
-                                   uint32_t want, struct slice *record,
-                                   size_t *size);
+enum status remote_read(struct remote *t, struct slice name, uint32_t want,
+                        struct slice *record, size_t *size);
 
 /* Gets the record that was read ahead, without a lock, for a key not yet
  * fetched. Returns false if there is none. */
@@ -92,22 +91,20 @@ bool remote_lacks(struct remote *t, struct slice key);
  * like remote_read(), or with TOO_LARGE beyond `keys_max` keys (0: no
  * limit). It may omit user keys that do not match `pattern`, unless that is
  * empty. */
-MUST_CHECK enum status remote_walk(struct remote *t, struct slice prefix,
-                                   struct slice pattern, uint32_t keys_max,
-                                   scratch_host_record *visit, void *arg);
+enum status remote_walk(struct remote *t, struct slice prefix,
+                        struct slice pattern, uint32_t keys_max,
+                        scratch_host_record *visit, void *arg);
 
 /* Like remote_walk(), but only guarantees the keys of `range`, whose end it
  * sets before it visits any. */
-MUST_CHECK enum status remote_walk_range(struct remote *t, struct slice prefix,
-                                         struct slice pattern,
-                                         struct key_range *range,
-                                         uint32_t keys_max,
-                                         scratch_host_record *visit, void *arg);
+enum status remote_walk_range(struct remote *t, struct slice prefix,
+                              struct slice pattern, struct key_range *range,
+                              uint32_t keys_max, scratch_host_record *visit,
+                              void *arg);
 
 /* Counts the stored keys that have not expired at `*clock_ms`. Later calls get
  * the time of the first. Fails like remote_read(). */
-MUST_CHECK enum status remote_count(struct remote *t, uint64_t *clock_ms,
-                                    uint64_t *keys);
+enum status remote_count(struct remote *t, uint64_t *clock_ms, uint64_t *keys);
 
 /* Gets the participant from which a user key was fetched, or returns false. */
 bool remote_group_of(struct remote *t, struct slice key, unsigned *number);

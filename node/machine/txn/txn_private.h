@@ -72,7 +72,7 @@ enum status split_call(struct script_context *c, const struct call_words *w,
 void split_record(struct pass *x, const struct operation *o, uint64_t work);
 
 /* Records the key's whole value for its participant, without key events. */
-MUST_CHECK enum status split_assign(struct pass *x, struct slice key);
+enum status split_assign(struct pass *x, struct slice key);
 
 /* Replaces the writes recorded for the current task with a flush. */
 void split_flush(struct pass *x);

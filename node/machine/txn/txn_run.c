@@ -536,7 +536,7 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     x->bytes += TXN_RUN_OUTCOME_BYTES + answer->size;
     r->large |= x->bytes > TXN_RUN_DECISION_BYTES;
     if (r->large && r->quick_lane && !x->place)
-        outgrow(x);
+        (void)outgrow(x);
     if (c->stop == STATUS_INCOMPLETE ||
         (x->place && (r->large || x->bytes > r->bytes_max))) {
         r->next = x->place || !c->stop ? STATUS_OK : STATUS_INCOMPLETE;

@@ -16,8 +16,7 @@ struct node;
  * EXISTS         it is uninitialized, but a running cluster has contacted it
  * DENIED         it cannot hold its replicas, or the cluster would be open
  * others         from founding_advance() or the disk */
-MUST_CHECK enum status init_step_run(struct node *n, enum init_step step,
-                                     const struct cluster_map *map,
-                                     char *error);
+enum status init_step_run(struct node *n, enum init_step step,
+                          const struct cluster_map *map, char *error);
 
 #endif

@@ -43,10 +43,9 @@ struct read_batches {
  *
  * STATUS_INCOMPLETE  a miss; the run may continue.
  * STATUS_BUSY        too many misses; the run must stop. */
-MUST_CHECK enum status read_batches_get(struct read_batches *r,
-                                        const struct store_view *view,
-                                        struct slice key, size_t want,
-                                        struct store_value *out);
+enum status read_batches_get(struct read_batches *r,
+                             const struct store_view *view, struct slice key,
+                             size_t want, struct store_value *out);
 
 /* Ends an attempt and prefetches its misses, blocking on the disk. Returns
  * false if there were none. */

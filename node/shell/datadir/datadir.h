@@ -19,7 +19,6 @@
 #ifndef NODE_SHELL_DATADIR_DATADIR_H
 #define NODE_SHELL_DATADIR_DATADIR_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/peer/lineage.h"
@@ -57,11 +56,10 @@ struct datadir {
  *
  * Should the identity be lost, `address`, under which other nodes
  * reach this one, says which of the map's nodes it is; NULL: nobody knows. */
-MUST_CHECK enum status datadir_open_at(struct datadir *d, const char *path,
-                                       bool unsafe_disk, const char *address,
-                                       char *error);
+enum status datadir_open_at(struct datadir *d, const char *path,
+                            bool unsafe_disk, const char *address, char *error);
 /* Lock alone one that could not be opened; datadir_close() whatever it gives.*/
-MUST_CHECK enum status datadir_lock(struct datadir *d, char *error);
+enum status datadir_lock(struct datadir *d, char *error);
 /* Why the file `what` of it cannot be used, and what is safe to do: one line in
  * error[DATADIR_ERROR_SIZE]. `st` is file_recall()'s, not NOT_FOUND. */
 void datadir_explain(const struct datadir *d, enum status st, const char *what,
@@ -73,31 +71,28 @@ void datadir_close(struct datadir *d);
  * Call before it gets anything of that level. Does nothing below
  * LEVEL_OF_SEALED_DIRECTORIES, at or below the present seal, or while the
  * directory is blank. WRONG_VERSION: this release does not know `level`. */
-MUST_CHECK enum status datadir_seal(struct datadir *d, unsigned level);
+enum status datadir_seal(struct datadir *d, unsigned level);
 /* Seal the directory at the map's level, and make the map durable. `map` is
  * copied. */
-MUST_CHECK enum status datadir_save_map(struct datadir *d,
-                                        const struct cluster_map *map);
+enum status datadir_save_map(struct datadir *d, const struct cluster_map *map);
 /* Make the identity durable with this state, sealed at least at its map's level
  * unless it is blank. */
-MUST_CHECK enum status datadir_save_init(struct datadir *d,
-                                         enum init_state init);
+enum status datadir_save_init(struct datadir *d, enum init_state init);
 
 /* Somebody has decided that this directory, which others have refused, shall be
  * the node's again, what it has forgotten notwithstanding. Counts as a boot. */
-MUST_CHECK enum status datadir_decide(struct datadir *d, char *error);
+enum status datadir_decide(struct datadir *d, char *error);
 /* It lives on: begin a new boot of the lineage, so that a copy made before can
  * be told from it. */
-MUST_CHECK enum status datadir_mark(struct datadir *d);
+enum status datadir_mark(struct datadir *d);
 /* Make the lineage durable. */
-MUST_CHECK enum status datadir_save_lineage(struct datadir *d);
+enum status datadir_save_lineage(struct datadir *d);
 
 const char *init_state_name(enum init_state s);
 
 /* Write `bytes` as the file dir/name, atomically and durably.
  * UNKNOWN: it was renamed, but the directory could not be synced. */
-MUST_CHECK enum status file_replace(const char *dir, const char *name,
-                                    struct slice bytes);
+enum status file_replace(const char *dir, const char *name, struct slice bytes);
 /* Is this errno a want of open files or of memory? That passes, and says
  * nothing about a file. */
 bool file_shortage(int cause);
@@ -106,8 +101,7 @@ bool file_is_unread(enum status st);
 /* As status_text(), of what reading a file gave. */
 const char *file_status_text(enum status st);
 /* Read a whole file into `out`. NOT_FOUND, DENIED, IO_ERROR; BUSY: shortage. */
-MUST_CHECK enum status file_read(const char *dir, const char *name,
-                                 struct buf *out);
+enum status file_read(const char *dir, const char *name, struct buf *out);
 /* The beginning of such files, of all versions: six letters of `magic` | u16
  * level | u32 crc of all that stands before and behind it. Seal `b`, which has
  * FILE_HEADER_BYTES of room at its begin. */
@@ -118,12 +112,11 @@ uint16_t file_level(const struct buf *b);
 /* Is it a whole file of ours? Gives what stands behind the header.
  * CORRUPT        it is not
  * WRONG_VERSION  it is, of a higher level than `level`: a newer program's */
-MUST_CHECK enum status file_unseal(const struct buf *b, const char *magic,
-                                   uint16_t level, struct slice *rest);
+enum status file_unseal(const struct buf *b, const char *magic, uint16_t level,
+                        struct slice *rest);
 /* The same for a small file that a node cannot do without: it is kept twice, as
  * DIR/NAME and as DIR/copies/NAME. */
-MUST_CHECK enum status file_keep(const char *dir, const char *name,
-                                 struct slice bytes);
+enum status file_keep(const char *dir, const char *name, struct slice bytes);
 /* Read it into `out`: the copy if it is missing, damaged or unreadable. The
  * other of the two is then made again. `check` says whether that is the whole
  * file: OK, CORRUPT, WRONG_VERSION.
@@ -131,12 +124,12 @@ MUST_CHECK enum status file_keep(const char *dir, const char *name,
  * DENIED, WRONG_VERSION  as it is: the copy counts for nothing then
  * BUSY                   likewise: a shortage
  * CORRUPT, IO_ERROR      neither is good */
-MUST_CHECK enum status
+enum status
 file_recall(const char *dir, const char *name,
             enum status (*check)(const void *arg, const struct buf *bytes),
             const void *arg, struct buf *out);
 /* mkdir -p of the last component only, and sync of its parent. */
-MUST_CHECK enum status dir_make(const char *path);
-MUST_CHECK enum status dir_sync(const char *path);
+enum status dir_make(const char *path);
+enum status dir_sync(const char *path);
 
 #endif

@@ -2,8 +2,6 @@
 #ifndef NODE_SHELL_DATADIR_DOUBT_H
 #define NODE_SHELL_DATADIR_DOUBT_H
 
-#include <stdbool.h>
-
 #include "proto/base/macros.h"
 
 struct node;

@@ -8,8 +8,8 @@
  * directory is standalone. Releases before 0.5.0 recorded no mode, so theirs is
  * the default of the Compose file that created the cluster.
  * On failure, one line in error[DATADIR_ERROR_SIZE]. */
-MUST_CHECK enum status redis_mode_recall(const struct datadir *d,
-                                         bool *standalone, char *error);
+enum status redis_mode_recall(const struct datadir *d, bool *standalone,
+                              char *error);
 /* Records the mode if it has changed. A failure is only logged. */
 void redis_mode_record(const struct datadir *d, bool standalone);
 

@@ -7,8 +7,6 @@
 #ifndef NODE_SHELL_DATADIR_REMOVED_H
 #define NODE_SHELL_DATADIR_REMOVED_H
 
-#include <stdbool.h>
-
 struct cluster_map;
 struct node;
 

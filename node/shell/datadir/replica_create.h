@@ -7,7 +7,6 @@
 #ifndef NODE_SHELL_DATADIR_REPLICA_CREATE_H
 #define NODE_SHELL_DATADIR_REPLICA_CREATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct node;

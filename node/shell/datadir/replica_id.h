@@ -29,40 +29,38 @@ struct node;
  * the file is missing or damaged. Damage is logged.
  *
  * BUSY, DENIED, IO_ERROR  the file cannot be read, but may be intact */
-MUST_CHECK enum status replica_id_read(const struct node *n, uint32_t group,
-                                       struct placed *out);
+enum status replica_id_read(const struct node *n, uint32_t group,
+                            struct placed *out);
 
 /* Writes the file durably, creating the directory if needed. */
-MUST_CHECK enum status replica_id_write(const struct node *n, uint32_t group,
-                                        uint64_t replica, uint64_t epoch);
+enum status replica_id_write(const struct node *n, uint32_t group,
+                             uint64_t replica, uint64_t epoch);
 /* Durably assigns existing data to a recovery's survivor. Preserves `damage`,
  * and clears `differs`: the data is now the group's. */
-MUST_CHECK enum status replica_id_rename(const struct node *n, uint32_t group,
-                                         uint64_t replica, uint64_t epoch);
+enum status replica_id_rename(const struct node *n, uint32_t group,
+                              uint64_t replica, uint64_t epoch);
 
 /* Records that the replica's data differs from the group's, so that it stays
  * quarantined after a restart. Returns NOT_FOUND if the owner is unknown. */
-MUST_CHECK enum status replica_id_set_aside(const struct node *n,
-                                            uint32_t group);
+enum status replica_id_set_aside(const struct node *n, uint32_t group);
 
 /* Records how a bad block in the replica's store was found; 0 clears the
  * record. Returns NOT_FOUND if `replica` does not own the data. */
-MUST_CHECK enum status replica_id_note_damage(const struct node *n,
-                                              uint32_t group, uint64_t replica,
-                                              unsigned found);
+enum status replica_id_note_damage(const struct node *n, uint32_t group,
+                                   uint64_t replica, unsigned found);
 
 /* Calls `each` for every group that has a directory. Returns IO_ERROR if the
  * directories cannot be listed. */
 typedef void replica_id_each(void *arg, uint32_t group);
-MUST_CHECK enum status replica_id_list(const struct node *n,
-                                       replica_id_each *each, void *arg);
+enum status replica_id_list(const struct node *n, replica_id_each *each,
+                            void *arg);
 
 /* Removes the group's stores, which must be closed, and then the ID file. If
  * there are foreign files, they and the directory remain.
  *
  * BUSY      a store still has readers; retry later
  * IO_ERROR  logged; the ID file remains, so the next start retries */
-MUST_CHECK enum status replica_id_remove(const struct node *n, uint32_t group);
+enum status replica_id_remove(const struct node *n, uint32_t group);
 
 /* Renames the group's directory to groups/N.damaged, where startup does not
  * look for replicas.
@@ -70,12 +68,12 @@ MUST_CHECK enum status replica_id_remove(const struct node *n, uint32_t group);
  * NOT_FOUND  there is no store
  * EXISTS     an earlier groups/N.damaged exists, and is kept
  * IO_ERROR   the reason is logged */
-MUST_CHECK enum status replica_id_keep(const struct node *n, uint32_t group);
+enum status replica_id_keep(const struct node *n, uint32_t group);
 /* Removes groups/N.damaged. Logs failures. */
 void replica_id_remove_kept(const struct node *n, uint32_t group);
 uint64_t replica_id_kept_bytes(const struct node *n, uint32_t group);
 /* Like replica_id_list(), for the groups/N.damaged directories. */
-MUST_CHECK enum status replica_id_list_kept(const struct node *n,
-                                            replica_id_each *each, void *arg);
+enum status replica_id_list_kept(const struct node *n, replica_id_each *each,
+                                 void *arg);
 
 #endif

@@ -18,7 +18,6 @@
 #ifndef NODE_SHELL_DATADIR_REPLICAS_H
 #define NODE_SHELL_DATADIR_REPLICAS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct loop;

@@ -22,10 +22,9 @@ bool salvage_files_exist(const struct node *n, uint32_t group);
  * result. A failure to write only matters if the node restarts.
  *
  * BUSY, DENIED, IO_ERROR  the earlier file cannot be read, but may be intact */
-MUST_CHECK enum status salvage_files_save(const struct node *n,
-                                          const struct wal_recovered *log,
-                                          uint64_t replica,
-                                          struct wal_salvage *s);
+enum status salvage_files_save(const struct node *n,
+                               const struct wal_recovered *log,
+                               uint64_t replica, struct wal_salvage *s);
 
 /* Links all segments into groups/N/salvage, and keeps them from being recycled.
  * Call on the main loop, before a recovery discards the group's entries. */

@@ -9,8 +9,6 @@
 #ifndef NODE_SHELL_LOG_LOG_LIMIT_H
 #define NODE_SHELL_LOG_LOG_LIMIT_H
 
-#include <stdbool.h>
-
 #include "proto/base/time.h"
 
 enum {

@@ -7,7 +7,6 @@
 #ifndef NODE_SHELL_LOG_LOG_WRITER_H
 #define NODE_SHELL_LOG_LOG_WRITER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/log.h"

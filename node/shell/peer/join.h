@@ -30,9 +30,8 @@ void join_start(struct node *n);
  *
  * BUSY     another invitation is in progress
  * INVALID  the members' addresses cannot be parsed */
-MUST_CHECK enum status join_invited(struct node *n, const struct invite *i,
-                                    instant until, join_done *done, void *arg,
-                                    char *error);
+enum status join_invited(struct node *n, const struct invite *i, instant until,
+                         join_done *done, void *arg, char *error);
 
 void join_tick(struct node *n);
 /* Records that `who` is a member of a running cluster. An uninitialized node
@@ -49,8 +48,7 @@ const char *join_error(const struct node *n);
 /* Saves `map`, which lists this data directory, makes the node a member of that
  * cluster and starts it. On failure, writes a message to
  * error[DATADIR_ERROR_SIZE]. */
-MUST_CHECK enum status join_take_map(struct node *n,
-                                     const struct cluster_map *map,
-                                     char *error);
+enum status join_take_map(struct node *n, const struct cluster_map *map,
+                          char *error);
 
 #endif

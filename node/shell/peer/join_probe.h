@@ -26,8 +26,7 @@ typedef void join_probe_done(struct node *n, void *arg, enum status st,
  *
  * BUSY     JOIN_PROBES_MAX probes are in progress
  * INVALID  an address cannot be parsed */
-MUST_CHECK enum status join_probe_begin(struct node *n,
-                                        const struct map_node *who,
-                                        join_probe_done *done, void *arg);
+enum status join_probe_begin(struct node *n, const struct map_node *who,
+                             join_probe_done *done, void *arg);
 
 #endif

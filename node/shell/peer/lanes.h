@@ -127,7 +127,7 @@ void links_accept(struct links *l, struct stream *stream, uint32_t via);
 /* ---- greet.c ---- */
 
 /* What was met in earlier lives; see links_load(). */
-MUST_CHECK enum status greet_load(struct links *l, char *error);
+enum status greet_load(struct links *l, char *error);
 /* Our cluster map; NULL: we belong to no cluster yet. */
 const struct cluster_map *greet_map(const struct links *l);
 void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
@@ -137,8 +137,8 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
 struct trust greet_trust(struct links *l, uint32_t sender);
 /* May it talk to us? What this taught us is durable before anybody acts on it:
  * it may be that we are refused. `*why` is static text. */
-MUST_CHECK enum status greet_check(struct links *l, const struct hello *h,
-                                   const char **why);
+enum status greet_check(struct links *l, const struct hello *h,
+                        const char **why);
 /* Once in an hour that brought writes, begin a new boot and tell it: a copy may
  * be made of a running node (lineage.h). */
 void greet_tick(struct links *l);

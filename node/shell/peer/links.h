@@ -3,7 +3,6 @@
 #ifndef NODE_SHELL_PEER_LINKS_H
 #define NODE_SHELL_PEER_LINKS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/core/event.h"
@@ -17,7 +16,7 @@ struct links *links_new(struct node *n);
  * of its data directory. Fails, with a message in error[DATADIR_ERROR_SIZE], if
  * the file may be intact but cannot be read: without it, such a copy would be
  * admitted. */
-MUST_CHECK enum status links_load(struct node *n, char *error);
+enum status links_load(struct node *n, char *error);
 /* Call when the cluster map or this node's membership has changed. */
 void links_follow_map(struct node *n);
 MUST_CHECK bool links_listen(struct node *n, char *error);

@@ -9,7 +9,6 @@
 #ifndef NODE_SHELL_PEER_SEND_LIMIT_H
 #define NODE_SHELL_PEER_SEND_LIMIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -9,7 +9,6 @@
 #ifndef NODE_SHELL_RESOURCES_OPENFILES_H
 #define NODE_SHELL_RESOURCES_OPENFILES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -3,7 +3,6 @@
 #ifndef NODE_SHELL_RESOURCES_SLOT_METER_H
 #define NODE_SHELL_RESOURCES_SLOT_METER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct loop;

@@ -5,7 +5,6 @@
 #ifndef NODE_SHELL_RESOURCES_USAGE_H
 #define NODE_SHELL_RESOURCES_USAGE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <uv.h>
 

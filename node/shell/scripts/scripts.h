@@ -9,8 +9,6 @@
 #ifndef NODE_SHELL_SCRIPTS_SCRIPTS_H
 #define NODE_SHELL_SCRIPTS_SCRIPTS_H
 
-#include <stdbool.h>
-
 struct effect;
 struct libraries;
 struct loop;

@@ -8,7 +8,6 @@
 #ifndef NODE_SHELL_SECURITY_CERT_RELOAD_H
 #define NODE_SHELL_SECURITY_CERT_RELOAD_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

@@ -8,8 +8,6 @@
 #ifndef NODE_SHELL_SECURITY_CERTIFICATES_H
 #define NODE_SHELL_SECURITY_CERTIFICATES_H
 
-#include <stdbool.h>
-
 #include "proto/limits.h"
 #include "rpc/tls/tls.h"
 

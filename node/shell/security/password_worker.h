@@ -36,8 +36,7 @@ void hashing_init(struct hashing *h, struct slice password,
                   const struct access_user *u);
 /* Queues `h` and borrows it until its callback runs. Any loop. Returns BUSY,
  * without a callback, if the queue is full. */
-MUST_CHECK enum status password_worker_submit(struct loop *l,
-                                              struct hashing *h);
+enum status password_worker_submit(struct loop *l, struct hashing *h);
 /* Stops the thread, waiting only for the current request. Queued requests get
  * no callback. Call after the loops have stopped. */
 void password_worker_stop(struct password_worker *s);

@@ -10,8 +10,6 @@
 #ifndef NODE_SHELL_SECURITY_PLAINTEXT_CHECK_H
 #define NODE_SHELL_SECURITY_PLAINTEXT_CHECK_H
 
-#include <stdbool.h>
-
 #include "proto/base/macros.h"
 
 struct node_options;

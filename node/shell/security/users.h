@@ -34,12 +34,11 @@ struct node;
 /* Loads the `access` file. Call when the loops exist but do not run yet. A
  * damaged file is fetched again from the cluster. Fails with WRONG_VERSION or
  * DENIED, and a message in error[DATADIR_ERROR_SIZE]. */
-MUST_CHECK enum status users_open(struct node *n, char *error);
+enum status users_open(struct node *n, char *error);
 /* Call just before the node becomes a member. A founder makes its initial admin
  * durable, which may fail with IO_ERROR. A joining node drops that admin in
  * favor of the cluster's users. */
-MUST_CHECK enum status users_enter(struct node *n,
-                                   const struct cluster_map *map);
+enum status users_enter(struct node *n, const struct cluster_map *map);
 /* Updates loop.rights_unknown. Call before the loops receive `map`. */
 void users_follow_map(struct node *n, const struct cluster_map *map);
 /* Enforces and saves the shard's new users and roles (EFFECT_ACCESS_SAVE). */

@@ -11,8 +11,6 @@
 #ifndef NODE_SHELL_SNAPSHOT_ADAPTIVE_RATE_H
 #define NODE_SHELL_SNAPSHOT_ADAPTIVE_RATE_H
 
-#include <stdbool.h>
-
 struct adaptive_rate {
     double usual_ms; /* 99th percentile of latency without transfers */
     double share;    /* fraction of the maximum rate; at most 1 */

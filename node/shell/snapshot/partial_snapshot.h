@@ -11,7 +11,6 @@
 #ifndef NODE_SHELL_SNAPSHOT_PARTIAL_SNAPSHOT_H
 #define NODE_SHELL_SNAPSHOT_PARTIAL_SNAPSHOT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 
 #include "node/core/event.h"
@@ -24,7 +23,7 @@ void partial_snapshot_path(const char *dir, unsigned file, char *out,
                            size_t size);
 /* Syncs a complete file and renames it to `name`. Fails with STATUS_DISK_FULL
  * or STATUS_IO_ERROR. */
-MUST_CHECK enum status partial_snapshot_seal(const char *dir, unsigned file,
+enum status partial_snapshot_seal(const char *dir, unsigned file,
                                   const char *name);
 /* Hard-links reusable files from earlier installs in the directory `group` into
  * `into`, sets here[k] for each such files[k], and returns their number.

@@ -7,7 +7,6 @@
 #define NODE_SHELL_SNAPSHOT_RATE_LIMIT_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

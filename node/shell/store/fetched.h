@@ -41,9 +41,8 @@ void fetched_batch(const struct fetched_records *f, unsigned first,
                    struct prefetch *batch);
 /* Read all of them: a worker in `view`, or (NULL) the loop that has `near`. As
  * store_get(); anything but OK: nothing is held, and it may be tried again. */
-MUST_CHECK enum status fetched_read(struct fetched_records *f,
-                                    struct store *store,
-                                    const struct store_view *view,
-                                    struct inline_reads *near);
+enum status fetched_read(struct fetched_records *f, struct store *store,
+                         const struct store_view *view,
+                         struct inline_reads *near);
 
 #endif

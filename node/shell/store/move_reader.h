@@ -27,7 +27,7 @@ struct copy_walk {
 struct copy_source copy_walk_begin(struct copy_walk *w);
 /* Frees the iterator. Returns a read error if there was one, in which case the
  * output must be discarded. Otherwise returns the caller's status `ran`. */
-MUST_CHECK enum status copy_walk_end(struct copy_walk *w, enum status ran);
+enum status copy_walk_end(struct copy_walk *w, enum status ran);
 
 /* Starts reading a batch of records on a worker (EFFECT_COPY). EVENT_COPIED
  * reports the result. */

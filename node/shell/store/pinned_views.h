@@ -13,7 +13,6 @@
 #ifndef NODE_SHELL_STORE_PINNED_VIEWS_H
 #define NODE_SHELL_STORE_PINNED_VIEWS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

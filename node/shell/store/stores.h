@@ -22,17 +22,16 @@ struct write_set;
 struct stores *stores_new(struct loop *l);
 /* Opens the store named in groups/N/CURRENT. Returns NOT_FOUND if that file
  * does not exist. */
-MUST_CHECK enum status stores_open(struct loop *l, uint32_t group,
-                                   uint8_t *install_id, char *error);
+enum status stores_open(struct loop *l, uint32_t group, uint8_t *install_id,
+                        char *error);
 /* Like stores_open(), but gives the store to the caller. Any thread. */
-MUST_CHECK enum status stores_open_apart(struct node *n, uint32_t group,
-                                         bool no_compaction,
-                                         uint8_t *install_id,
-                                         struct store **out, char *error);
+enum status stores_open_apart(struct node *n, uint32_t group,
+                              bool no_compaction, uint8_t *install_id,
+                              struct store **out, char *error);
 /* Creates a group's first store with the records in `set`, then flushes and
  * closes it. */
-MUST_CHECK enum status stores_create(struct node *n, uint32_t group,
-                                     const struct write_set *set, char *error);
+enum status stores_create(struct node *n, uint32_t group,
+                          const struct write_set *set, char *error);
 struct store *stores_find(const struct loop *l, uint32_t group);
 /* Returns the state for reading stores directly on the loop. */
 struct inline_reads *stores_inline_reads(const struct loop *l);
@@ -88,16 +87,14 @@ void stores_group_path(const struct node *n, uint32_t group, char *path,
 /* Read and write a group's CURRENT file, which names its store and install
  * ID. */
 enum { STORES_PATH_SIZE = 4600 };
-MUST_CHECK enum status stores_current(const struct node *n, uint32_t group,
-                                      char path[STORES_PATH_SIZE],
-                                      uint8_t *install_id);
+enum status stores_current(const struct node *n, uint32_t group,
+                           char path[STORES_PATH_SIZE], uint8_t *install_id);
 /* Rewrites a damaged CURRENT to name the store that an intact log continues.
  * That may undo an install, but only one that was never acknowledged. Returns
  * true if it wrote the file. */
 bool stores_rebuild_current(const struct node *n, uint32_t group,
                             const uint8_t *install_id);
-MUST_CHECK enum status stores_write_current(const struct node *n,
-                                            uint32_t group, const char *name,
-                                            const uint8_t *install_id);
+enum status stores_write_current(const struct node *n, uint32_t group,
+                                 const char *name, const uint8_t *install_id);
 
 #endif

@@ -22,7 +22,7 @@ void verify_carry_out(struct loop *l, const struct effect *e);
 /* Adds the view's records to `d`, starting at key `from`. May block on the
  * disk. Fails with CORRUPT or IO_ERROR, or with STALLED if resources are
  * short. */
-MUST_CHECK enum status verify_walk(struct store_view *view, struct slice from,
-                                   struct digest *d);
+enum status verify_walk(struct store_view *view, struct slice from,
+                        struct digest *d);
 
 #endif

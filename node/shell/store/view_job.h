@@ -5,7 +5,6 @@
 #ifndef NODE_SHELL_STORE_VIEW_JOB_H
 #define NODE_SHELL_STORE_VIEW_JOB_H
 
-#include <stdbool.h>
 #include <uv.h>
 
 #include "node/shell/cold/read_pool.h"

@@ -5,7 +5,6 @@
 #ifndef NODE_SHELL_WAL_DISK_H
 #define NODE_SHELL_WAL_DISK_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/macros.h"
@@ -30,10 +29,10 @@ bool disk_defers(struct node *n);
  * STATUS_IO_ERROR   a write failed and the log is dead (wal_dead()), or a
  *                   required segment could not be created
  * STATUS_DISK_FULL  there is no space for a required segment */
-MUST_CHECK enum status disk_settle(struct node *n, bool files);
+enum status disk_settle(struct node *n, bool files);
 /* Like disk_settle(), for shutdown. With nothing to write, it does not wait for
  * segment files, which busy workers may not even have started. */
-MUST_CHECK enum status disk_settle_last(struct node *n);
+enum status disk_settle_last(struct node *n);
 /* How urgently to fill the file of `segment`, which has `left` bytes to go. Any
  * thread may call disk_pace(). */
 enum disk_pace {

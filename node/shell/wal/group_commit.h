@@ -13,7 +13,6 @@
 #ifndef NODE_SHELL_WAL_GROUP_COMMIT_H
 #define NODE_SHELL_WAL_GROUP_COMMIT_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

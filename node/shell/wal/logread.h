@@ -3,7 +3,6 @@
 #ifndef NODE_SHELL_WAL_LOGREAD_H
 #define NODE_SHELL_WAL_LOGREAD_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -37,8 +36,8 @@ void log_copy_release(struct log_copy *c);
  * CORRUPT   a segment is missing or too short
  * IO_ERROR  the disk failed
  * STALLED   the machine is short of file descriptors or memory; retry later */
-MUST_CHECK enum status logread_bytes(const char *dir,
-                                     const struct wal_span *span, uint8_t *to);
+enum status logread_bytes(const char *dir, const struct wal_span *span,
+                          uint8_t *to);
 /* Reads a span (consecutive log entries) on a worker, then calls `done` on the
  * main loop, which borrows `entries`. They are NULL if they are unreadable or
  * no longer there (see logread_still()). `st` is then as for logread_bytes(),

@@ -3,7 +3,6 @@
 #ifndef NODE_SHELL_WAL_WALFILES_H
 #define NODE_SHELL_WAL_WALFILES_H
 
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -16,8 +15,8 @@ struct wal_recovered;
 /* Recover the log in DATA/wal into n->journal; calls `take` before its entries
  * leave memory, and fails if that does. */
 typedef enum status walfiles_take(void *arg, const struct wal_recovered *found);
-MUST_CHECK enum status walfiles_open(struct node *n, walfiles_take *take,
-                                     void *arg, char *error);
+enum status walfiles_open(struct node *n, walfiles_take *take, void *arg,
+                          char *error);
 /* Returns true if the operator has created wal/SKIP_UNREADABLE, to give up the
  * entries that the disk cannot read. */
 bool walfiles_skips_unreadable(const struct node *n);
@@ -32,13 +31,10 @@ struct segment_size {
  * piece's size. Errors go to error[DATADIR_ERROR_SIZE], if not NULL, instead of
  * the log, so that a caller that retries can avoid repeating them. */
 typedef uint32_t walfiles_pace(void *arg, uint32_t left);
-MUST_CHECK enum status walfiles_create(const char *dir, uint64_t segment,
-                                       uint64_t recycle_from,
-                                       struct segment_size size,
-                                       walfiles_pace *pace, void *arg,
-                                       char *error);
-MUST_CHECK enum status walfiles_remove(const char *dir, uint64_t segment,
-                                       char *error);
+enum status walfiles_create(const char *dir, uint64_t segment,
+                            uint64_t recycle_from, struct segment_size size,
+                            walfiles_pace *pace, void *arg, char *error);
+enum status walfiles_remove(const char *dir, uint64_t segment, char *error);
 /* Opens a segment for reading, and optionally writing. Returns -1 on
  * failure. */
 int walfiles_descriptor(const char *dir, uint64_t segment, bool write);

@@ -21,7 +21,6 @@
 #ifndef NODE_STORE_KEYS_KEY_ESTIMATE_H
 #define NODE_STORE_KEYS_KEY_ESTIMATE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

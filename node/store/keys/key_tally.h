@@ -29,10 +29,9 @@ struct store_view;
  * STATUS_INCOMPLETE  not known yet: call again with a new view.
  * STATUS_TOO_LARGE   keys change faster than they can be looked up: walk them.
  * STATUS_CORRUPT, STATUS_IO_ERROR, STATUS_STALLED */
-MUST_CHECK enum status key_tally_count(struct store_view *view,
-                                       uint32_t keyspace,
-                                       const uint8_t slots[SLOT_COUNT / 8],
-                                       uint64_t *keys);
+enum status key_tally_count(struct store_view *view, uint32_t keyspace,
+                            const uint8_t slots[SLOT_COUNT / 8],
+                            uint64_t *keys);
 
 /* ---- private to node/store ---- */
 

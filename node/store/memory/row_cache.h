@@ -18,7 +18,6 @@
 #define NODE_STORE_MEMORY_ROW_CACHE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

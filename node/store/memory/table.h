@@ -28,7 +28,6 @@
 #ifndef NODE_STORE_MEMORY_TABLE_H
 #define NODE_STORE_MEMORY_TABLE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/blob.h"

@@ -12,7 +12,6 @@
 #define NODE_STORE_MEMORY_TABLE_NODE_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "node/store/memory/table.h"

@@ -5,8 +5,6 @@
 #ifndef NODE_STORE_MEMORY_TABLE_RANGES_H
 #define NODE_STORE_MEMORY_TABLE_RANGES_H
 
-#include <stdbool.h>
-
 #include "proto/base/bytes.h"
 
 struct table_range {

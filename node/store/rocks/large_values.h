@@ -23,8 +23,6 @@
 #ifndef NODE_STORE_ROCKS_LARGE_VALUES_H
 #define NODE_STORE_ROCKS_LARGE_VALUES_H
 
-#include <stdbool.h>
-
 #include "node/store/layout.h"
 #include "node/store/write_set.h"
 #include "proto/base/bytes.h"

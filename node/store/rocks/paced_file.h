@@ -13,7 +13,6 @@
 #ifndef NODE_STORE_ROCKS_PACED_FILE_H
 #define NODE_STORE_ROCKS_PACED_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 

@@ -15,8 +15,6 @@
 #ifndef NODE_STORE_ROCKS_PATIENT_H
 #define NODE_STORE_ROCKS_PATIENT_H
 
-#include <stdbool.h>
-
 /* Make the calling thread patient. False: it is as it was. */
 bool patient_begin(void);
 

@@ -6,7 +6,6 @@
 #ifndef NODE_STORE_ROCKS_PRESSURE_H
 #define NODE_STORE_ROCKS_PRESSURE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum { PRESSURE_MAX = 1000 };

@@ -4,7 +4,6 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <rocksdb/c.h>
-#include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
 

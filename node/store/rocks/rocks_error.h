@@ -8,7 +8,6 @@
 #define NODE_STORE_ROCKS_ROCKS_ERROR_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -6,7 +6,6 @@
 #define NODE_STORE_ROCKS_SST_BOUNDS_H
 
 #include <stdatomic.h>
-#include <stdbool.h>
 
 #include "node/store/store.h"
 

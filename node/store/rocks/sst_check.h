@@ -25,8 +25,7 @@ void sst_check_free(struct sst_check *c);
  *                       RocksDB can tell which (store_scrub.h)
  * STATUS_IO_ERROR       the disk failed
  * STATUS_BUSY           the kernel is short of memory */
-MUST_CHECK enum status sst_check_piece(struct sst_check *c, uint32_t file,
-                                       int fd, uint64_t offset,
-                                       struct slice piece);
+enum status sst_check_piece(struct sst_check *c, uint32_t file, int fd,
+                            uint64_t offset, struct slice piece);
 
 #endif

@@ -57,6 +57,6 @@ bool sst_writer_send(struct sst_writer *f, size_t bytes);
 /* Syncs the files, unless an error occurred or the store is closing (CLOSED).
  * Frees everything but the files. The caller must ingest or remove each file
  * whose `path` is not empty. */
-MUST_CHECK enum status sst_writer_end(struct sst_writer *f);
+enum status sst_writer_end(struct sst_writer *f);
 
 #endif

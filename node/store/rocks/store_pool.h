@@ -6,7 +6,6 @@
 #define NODE_STORE_ROCKS_STORE_POOL_H
 
 #include <pthread.h>
-#include <stdbool.h>
 
 struct store;
 struct store_env;

@@ -6,8 +6,6 @@
 #ifndef TESTS_SIM_LIBRARY_NETWORK_H
 #define TESTS_SIM_LIBRARY_NETWORK_H
 
-#include <stdbool.h>
-
 struct program;
 struct sim_node;
 

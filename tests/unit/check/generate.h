@@ -2,8 +2,6 @@
 #ifndef TESTS_UNIT_CHECK_GENERATE_H
 #define TESTS_UNIT_CHECK_GENERATE_H
 
-#include <stdbool.h>
-
 #include "proto/base/rng.h"
 #include "tests/check/history.h"
 

@@ -10,7 +10,6 @@
 #ifndef TESTS_UNIT_RAFT_CLUSTER_H
 #define TESTS_UNIT_RAFT_CLUSTER_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/rng.h"

@@ -4,7 +4,6 @@
 #define TESTS_UNIT_RAFT_RAW_RAFT_H
 
 #include <raft.h>
-#include <stdbool.h>
 
 struct raw {
     struct raft r;

@@ -1,5 +1,4 @@
 /* test_heap.c - libraft allocates through us, and never gets NULL. */
-#include <stdbool.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <sys/wait.h>

@@ -145,7 +145,7 @@ static void free_lease(struct agent *a)
                                             .agent = a->id};
 
     a->shared->lease_end_ms = 0;
-    agent_call(&a->calls, &request);
+    (void)agent_call(&a->calls, &request);
 }
 
 void agent_resign(struct agent *a)
@@ -178,7 +178,7 @@ void agent_offer_lease(struct agent *a)
     agent_vacate_lease(a);
     if (agent_call_status(&a->calls, &a->status) == STATUS_OK &&
         a->status.reported_ms == reported_ms)
-        agent_report(a, (struct archive_point){0});
+        (void)agent_report(a, (struct archive_point){0});
 }
 
 bool agent_owns_archive(struct agent *a)
@@ -213,9 +213,9 @@ void agent_send_notice(struct agent *a)
     if (map && map->level >= LEVEL_OF_AGENT_ALARMS) {
         gethostname(n.host, sizeof n.host - 1);
         notice_encode(&n, &bytes);
-        agent_call(&a->calls, &(struct archive_request){
-                                  .kind = ARCHIVE_STATUS,
-                                  .at = buf_slice(&bytes)});
+        (void)agent_call(&a->calls, &(struct archive_request){
+                                        .kind = ARCHIVE_STATUS,
+                                        .at = buf_slice(&bytes)});
         buf_release(&bytes);
     } else { /* nothing else would tell it of an upgrade */
         map_fetch_want(session_client(a->calls.session));

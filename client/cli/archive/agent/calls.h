@@ -22,11 +22,10 @@ void agent_calls_close(struct agent_calls *c);
 const struct cluster_map *agent_calls_map(const struct agent_calls *c);
 
 /* Like flow_submit(). */
-MUST_CHECK enum status agent_submit(struct agent_calls *c,
-                                    const struct archive_request *request,
-                                    unsigned timeout_ms,
-                                    coat_on_reply *on_reply, void *user,
-                                    uint64_t *id);
+enum status agent_submit(struct agent_calls *c,
+                         const struct archive_request *request,
+                         unsigned timeout_ms, coat_on_reply *on_reply,
+                         void *user, uint64_t *id);
 /* Describes a failed request. */
 void agent_describe(const struct coat_reply *reply, char *text, size_t size);
 
@@ -34,15 +33,14 @@ void agent_describe(const struct coat_reply *reply, char *text, size_t size);
 
 enum status agent_call(struct agent_calls *c,
                        const struct archive_request *request);
-MUST_CHECK enum status agent_call_status(struct agent_calls *c,
-                                         struct archive_status *out);
+enum status agent_call_status(struct agent_calls *c,
+                              struct archive_status *out);
 enum status agent_call_standby(struct agent_calls *c,
                                const struct standby_request *request);
-MUST_CHECK enum status agent_call_role(struct agent_calls *c,
-                                       struct standby_status *out);
+enum status agent_call_role(struct agent_calls *c, struct standby_status *out);
 /* Fetches a cut with its catalog, which is valid until the next call. Fails
  * with COMPACTED if the cluster does not list the cut. */
-MUST_CHECK enum status agent_call_cut(struct agent_calls *c, uint64_t sequence,
-                                      struct archive_cut *out);
+enum status agent_call_cut(struct agent_calls *c, uint64_t sequence,
+                           struct archive_cut *out);
 
 #endif

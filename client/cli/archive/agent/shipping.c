@@ -440,7 +440,7 @@ static void finish(struct shipping *s)
         s->head_at = s->head_idle_at = agent_now();
         upload_head(s, s->head_at);
         end_upload(&s->head);
-        agent_report(a, shipper_durable(s->shipper));
+        (void)agent_report(a, shipper_durable(s->shipper));
     }
     if (a->shared->timeline_exists)
         a->own_end_id = a->overtaken ? 0 : shipper_durable(s->shipper).id;

@@ -159,7 +159,7 @@ static bool take_step(struct successor_watch *w, struct location *l,
     if (!find_parent(w, l, s->cluster, &step.request.position))
         return false;
     if (step.request.kind && (w->can_write || s->state.draining))
-        agent_call_standby(calls, &step.request);
+        (void)agent_call_standby(calls, &step.request);
     return true;
 }
 
@@ -188,6 +188,6 @@ const char *successor_watch_poll(struct successor_watch *w, struct location *l,
     }
     r.can_write = w->can_write;
     if (s->level >= LEVEL_OF_ROLE_RECOVERY)
-        agent_call_standby(calls, &r);
+        (void)agent_call_standby(calls, &r);
     return ok && take_step(w, l, calls, s, stalled) ? NULL : l->error.text;
 }

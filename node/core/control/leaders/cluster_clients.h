@@ -14,7 +14,6 @@
 #ifndef NODE_CORE_CONTROL_LEADERS_CLUSTER_CLIENTS_H
 #define NODE_CORE_CONTROL_LEADERS_CLUSTER_CLIENTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

@@ -247,10 +247,9 @@ struct plan_shortage {
 /* Returns OK if the other nodes can take over the replicas of `node`, judged by
  * their number and known free space. Otherwise returns DENIED and fills
  * `out`. */
-MUST_CHECK enum status planner_can_spare(const struct cluster_map *map,
-                                         const struct facts *facts,
-                                         uint32_t node,
-                                         struct plan_shortage *out);
+enum status planner_can_spare(const struct cluster_map *map,
+                              const struct facts *facts, uint32_t node,
+                              struct plan_shortage *out);
 
 /* Simulates the planner from `map`, assuming that every step succeeds. Stores
  * at most `max` steps in `out` and returns their number. If `end` is not NULL,

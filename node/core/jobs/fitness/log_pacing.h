@@ -10,8 +10,6 @@
 #ifndef NODE_CORE_JOBS_FITNESS_LOG_PACING_H
 #define NODE_CORE_JOBS_FITNESS_LOG_PACING_H
 
-#include <stdbool.h>
-
 #include "proto/base/time.h"
 
 struct replica;

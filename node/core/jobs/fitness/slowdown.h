@@ -14,7 +14,6 @@
 #ifndef NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
 #define NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/bytes.h"

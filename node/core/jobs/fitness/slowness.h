@@ -13,7 +13,6 @@
 #ifndef NODE_CORE_JOBS_FITNESS_SLOWNESS_H
 #define NODE_CORE_JOBS_FITNESS_SLOWNESS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 #include "proto/base/time.h"

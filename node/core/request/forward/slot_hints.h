@@ -12,7 +12,6 @@
 #ifndef NODE_CORE_REQUEST_FORWARD_SLOT_HINTS_H
 #define NODE_CORE_REQUEST_FORWARD_SLOT_HINTS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 struct cluster_map;

@@ -44,8 +44,8 @@ void snapshot_reads_describe(const struct shard *s, const struct read *x,
                              uint64_t first_end_ms, struct reply *reply);
 /* Sets the view and the time of a USE, and gives the view's slots. COMPACTED if
  * it is gone; INVALID if it lacks the key's slot. */
-MUST_CHECK enum status snapshot_reads_use(struct shard *s, struct read *x,
-                                          const uint8_t **slots);
+enum status snapshot_reads_use(struct shard *s, struct read *x,
+                               const uint8_t **slots);
 
 /* Releases the views that are idle, too old, or of a store that is gone. */
 void snapshot_reads_turn(struct shard *s, struct effects *fx);

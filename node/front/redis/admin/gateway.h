@@ -50,11 +50,11 @@ enum redis_gateway_plan redis_gateway_plan(struct loop *l,
 /* Opens an in-process Redis connection with the rights of `login`. `keyspace`
  * may be any keyspace, not only a numbered database; if empty, it is the
  * default one. Fails with NO_KEYSPACE or NOT_INITIALISED. */
-MUST_CHECK enum status redis_gateway_connect(struct loop *l,
-                                             const struct login_context *login,
-                                             struct slice keyspace,
-                                             struct redis_gateway_options o,
-                                             struct stream **out);
+enum status redis_gateway_connect(struct loop *l,
+                                  const struct login_context *login,
+                                  struct slice keyspace,
+                                  struct redis_gateway_options o,
+                                  struct stream **out);
 
 /* Returns a static error if the command is not allowed over HTTP, else NULL. */
 const char *redis_gateway_refusal(const struct redis_client *c,

@@ -24,7 +24,7 @@ const char *redis_deny(struct redis_client *c, const char *name, char *text,
                        size_t size);
 /* Checks the command rules again before an attempt of a command on keys, which
  * may have waited since they changed. The user must have denials. */
-MUST_CHECK enum status redis_recheck(struct redis_cmd *cmd);
+enum status redis_recheck(struct redis_cmd *cmd);
 /* Checks the client's blocked command, subscriptions, MONITOR and tracking like
  * new commands, and ends those that are refused. May disconnect the client. */
 void redis_recheck_client(struct redis_client *c);

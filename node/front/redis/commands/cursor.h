@@ -83,7 +83,7 @@ bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key);
 bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
                         unsigned database, unsigned i, struct buf *next);
 
-/* Gives scripts access to the table (node/machine/calls/script/script_context.h). */
+/* Gives scripts access to the table (script_context.h). */
 void redis_cursors_lend(struct redis_cursors *t, unsigned database,
                         struct script_cursors *out);
 

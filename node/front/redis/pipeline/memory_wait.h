@@ -8,7 +8,6 @@
 #ifndef NODE_FRONT_REDIS_PIPELINE_MEMORY_WAIT_H
 #define NODE_FRONT_REDIS_PIPELINE_MEMORY_WAIT_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <sys/queue.h>
 

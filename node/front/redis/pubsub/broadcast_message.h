@@ -127,8 +127,8 @@ void broadcast_message_set_id(struct buf *out, uint64_t id);
 
 /* Validates the header and all rows, or returns BAD_MESSAGE. `out` borrows from
  * `bytes`. */
-MUST_CHECK enum status broadcast_message_decode(struct slice bytes,
-                                                struct broadcast_message *out);
+enum status broadcast_message_decode(struct slice bytes,
+                                     struct broadcast_message *out);
 /* Reads the next row of a body. Returns false at the end. */
 bool broadcast_message_next(struct reader *r,
                             struct broadcast_message_row *out);

@@ -12,7 +12,6 @@
 #ifndef NODE_FRONT_REDIS_PUBSUB_DELIVERIES_H
 #define NODE_FRONT_REDIS_PUBSUB_DELIVERIES_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/queue.h>

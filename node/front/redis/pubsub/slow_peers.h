@@ -12,7 +12,6 @@
 #ifndef NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
 #define NODE_FRONT_REDIS_PUBSUB_SLOW_PEERS_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

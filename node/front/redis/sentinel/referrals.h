@@ -14,8 +14,6 @@
 #ifndef NODE_FRONT_REDIS_SENTINEL_REFERRALS_H
 #define NODE_FRONT_REDIS_SENTINEL_REFERRALS_H
 
-#include <stdbool.h>
-
 #include "proto/base/time.h"
 
 enum {

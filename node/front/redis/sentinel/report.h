@@ -39,8 +39,8 @@ struct sentinel_report {
 void sentinel_report_encode(const struct sentinel_report *r, struct buf *out);
 /* Returns BAD_MESSAGE if `bytes` is malformed. `*names` is validated, and
  * borrows from `bytes`. */
-MUST_CHECK enum status sentinel_report_decode(struct slice bytes,
-                                              struct sentinel_report *out,
-                                              struct slice *names);
+enum status sentinel_report_decode(struct slice bytes,
+                                   struct sentinel_report *out,
+                                   struct slice *names);
 
 #endif

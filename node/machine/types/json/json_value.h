@@ -62,7 +62,7 @@ struct json_stored {
 
 /* Sets `d->size`. If that is at most `most`, also sets `*text`, which the
  * caller must release. Fails with CORRUPT, or as `read_page` does. */
-MUST_CHECK enum status json_value_text(struct json_stored *d, size_t most,
-                                       struct blob **text);
+enum status json_value_text(struct json_stored *d, size_t most,
+                            struct blob **text);
 
 #endif

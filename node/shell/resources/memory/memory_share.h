@@ -6,7 +6,6 @@
 #ifndef NODE_SHELL_RESOURCES_MEMORY_MEMORY_SHARE_H
 #define NODE_SHELL_RESOURCES_MEMORY_MEMORY_SHARE_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
 enum {

@@ -7,7 +7,6 @@
 #ifndef NODE_SHELL_RESOURCES_MEMORY_SPILL_FILE_H
 #define NODE_SHELL_RESOURCES_MEMORY_SPILL_FILE_H
 
-#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 

@@ -65,8 +65,8 @@ void inline_reads_follow(struct inline_reads *n, uint64_t device_reads,
 
 /* Like store_get_some() without a view. Returns STATUS_INCOMPLETE if a worker
  * must do the read. */
-MUST_CHECK enum status inline_reads_get(struct inline_reads *n, struct store *s,
-                                        struct slice key, size_t want,
-                                        struct store_value *out);
+enum status inline_reads_get(struct inline_reads *n, struct store *s,
+                             struct slice key, size_t want,
+                             struct store_value *out);
 
 #endif

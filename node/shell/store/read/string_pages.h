@@ -30,7 +30,7 @@ paged_string_source string_pages_read;
  *
  * On the event loop, returns STATUS_INCOMPLETE if a worker must do the read.
  * May also return STATUS_CORRUPT or an error of the store. */
-MUST_CHECK enum status string_pages_flatten(struct string_pages *p,
-                                            struct store_value *value);
+enum status string_pages_flatten(struct string_pages *p,
+                                 struct store_value *value);
 
 #endif

@@ -3,8 +3,6 @@
 #ifndef TESTS_UNIT_NODE_SHELL_SCRATCH_H
 #define TESTS_UNIT_NODE_SHELL_SCRATCH_H
 
-#include <stdbool.h>
-
 #include "tests/unit/test.h"
 
 #include "proto/base/bytes.h"
