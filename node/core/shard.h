@@ -61,6 +61,7 @@ struct shard_options {
                                  4 MiB */
     unsigned verify_level;    /* ... in clusters from this level on; 0: 2,
                                  always but in tests */
+    bool no_controller;       /* nobody changes member lists; only in tests */
     bool read_leases;         /* whatever the map says; only in tests */
     peek_ask *peek;           /* into the stores' memory; may be NULL */
     peek_expect *peek_expect; /* may be NULL */

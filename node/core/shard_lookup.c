@@ -129,9 +129,15 @@ void shard_unquiesce(struct shard *s)
     s->stirred = s->now;
 }
 
+bool shard_level_serves(const struct shard *s)
+{
+    return s->map->level >= SERVING_LEVEL_MIN;
+}
+
 bool replica_takes_part(const struct shard *s, const struct replica *r)
 {
-    return r->raft && !r->sealed && !s->rejoin.waits;
+    return r->raft && !r->sealed && !s->rejoin.waits &&
+           (!r->group || shard_level_serves(s));
 }
 
 struct replica_term replica_confirming_term(const struct shard *s,

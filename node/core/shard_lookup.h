@@ -37,6 +37,8 @@ uint32_t shard_node_of(const struct shard *s, uint32_t group,
  * shard.h also covers groups without a local replica. */
 uint32_t replica_leader_node(const struct shard *s, const struct replica *r);
 
+/* Returns false while the cluster has to raise its level (control/raise.h). */
+bool shard_level_serves(const struct shard *s);
 /* Returns true if `r` may currently vote, acknowledge and confirm reads. */
 bool replica_takes_part(const struct shard *s, const struct replica *r);
 /* Returns the term for which `r` would confirm a read now, if any. */

@@ -295,6 +295,7 @@ static instant send_wake_at(const struct shard *s)
     X(VERIFY, verify_turn(s, fx), s->jobs->verify.next, ANY)                   \
     X(MOVER, mover_turn(s, fx), s->jobs->mover.next, ANY)                      \
     X(USERS, users_turn(s, fx), s->jobs->users.next, ANY)                      \
+    X(RAISE, raise_turn(s, fx), raise_wake_at(s), AFTER(USERS))                \
     X(MAP, map_sync_turn(s), s->jobs->map_sync.next, ANY)                      \
     X(ROLE, role_driver_turn(s, fx), s->jobs->role.next, ANY)                  \
     X(CUTS, cut_driver_turn(s, fx), s->jobs->cuts.next, ANY)                   \
@@ -340,20 +341,36 @@ enum step {
 STEPS(X)
 #undef X
 
+/* These steps rest until the cluster has raised its level. */
+static uint64_t resting(const struct shard *s)
+{
+    return shard_level_serves(s)
+               ? 0
+               : JOBS | AFTER(TENANCY) | AFTER(ADDRESSES) | AFTER(COORDINATOR) |
+                     AFTER(PARTICIPANT);
+}
+
 void turn_run(struct shard *s, uint64_t wall_ms, struct effects *fx)
 {
+    const uint64_t rest = resting(s);
+
     /* A turn never interrupts the routing of a request. */
     INVARIANT(!s->backlog.routing);
-#define X(name, call, timer, follows) call;
+#define X(name, call, timer, follows)                                          \
+    if (!(rest & AFTER(name)))                                                 \
+        call;
     STEPS(X)
 #undef X
 }
 
 instant shard_wake_at(const struct shard *s)
 {
+    const uint64_t rest = resting(s);
     instant t = INSTANT_NEVER;
 
-#define X(name, call, timer, follows) t = instant_min(t, timer);
+#define X(name, call, timer, follows)                                          \
+    if (!(rest & AFTER(name)))                                                 \
+        t = instant_min(t, timer);
     STEPS(X)
 #undef X
     return t;

@@ -356,6 +356,9 @@ void vitals_add(const struct shard *s, struct shard_vitals *sum)
     sum->counts.evicted += s->counts.evicted;
     sum->counts.rounds += s->counts.rounds;
     sum->counts.transactions += s->counts.transactions;
+    if (!s->o.shard && !shard_level_serves(s))
+        sum->raise_waits =
+            s->jobs->raise.waits_for ? s->jobs->raise.waits_for : "its peers";
     vitals_add_waits(s, sum->waits);
     coordinator_add_vitals(s, &sum->coordinator);
     for (unsigned i = 0; i < s->map->n_groups; i++) {

@@ -160,6 +160,7 @@ struct shard_vitals {
      * behind it. */
     struct troubled unready;
     const char *unready_why; /* static reason for unready.group */
+    const char *raise_waits; /* static; see control/raise.h. NULL: it serves */
     struct leading_vitals leading;
     struct history_vitals history;
 };

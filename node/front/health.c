@@ -100,6 +100,10 @@ static void check_ready(const struct vitals *v, struct health *h)
         set_text(h->unready, "%s", why[v->condition]);
     else if (is_hung(v))
         set_text(h->unready, "its disk hangs");
+    else if (v->shards.raise_waits)
+        set_text(h->unready,
+                 "the cluster has feature level %u, and to raise that it waits "
+                 "for %s", v->map_level, v->shards.raise_waits);
     else
         report_groups(h->unready, v->shards.unready, v->shards.unready_why);
 }
@@ -108,7 +112,8 @@ static void check_ready(const struct vitals *v, struct health *h)
  * replicas does not matter, because it forwards what it cannot answer. */
 static void check_serving(const struct vitals *v, struct health *h)
 {
-    if (v->condition != CONDITION_SERVING || is_hung(v))
+    if (v->condition != CONDITION_SERVING || is_hung(v) ||
+        v->shards.raise_waits)
         memcpy(h->not_serving, h->unready, sizeof h->not_serving);
     else if (v->cut_off)
         set_text(h->not_serving,

@@ -185,6 +185,8 @@
     X(BORN_WITH_OWN_CLOCK, "a new group believes its first node's clock")      \
     X(HOLD_EXPIRED_UNSEEN, "a group that went on says that it held still")     \
     X(HOLD_UNCONFIRMED, "who may lead no more says that his group held still") \
+    X(RAISE_WIDENS_RIGHTS, "the level is raised although users gain rights")   \
+    X(SERVES_BEFORE_RAISE, "stale reads are served at an old level")           \
     X(LEVEL_BY_CONSTANT, "a replica stores the level that its program knows")  \
     /* transactions across groups */                                           \
     X(LOCKED_READ, "a read does not wait for a locked slot")                   \

@@ -160,7 +160,7 @@ planted_tests(
   node/machine/history/replay
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view)
-planted_tests(node/core/control/resizing)
+planted_tests(node/core/control/raise node/core/control/resizing)
 add_executable(planted_write_bursts EXCLUDE_FROM_ALL unit_with_plant.c
   ${root}/tests/unit/node/core/order/test_write_bursts.c)
 target_link_libraries(planted_write_bursts PRIVATE test_runner ${all_planted})
@@ -214,7 +214,7 @@ if(NOT COAT_SANITIZE)
     coat_test(sim_sample_${name} sim sim_run --seeds 2 ${ARGN})
   endfunction()
   sim_sample(storms --seed 1)
-  sim_sample(moves --seed 3 --moves --level-1) # with an upgrade
+  sim_sample(moves --seed 3 --moves)
   sim_sample(slots --seed 5 --slots)
   sim_sample(groups --seed 7 --regroup)
   sim_sample(types --seed 9 --types)

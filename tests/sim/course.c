@@ -123,8 +123,12 @@ static void draw_moves(struct course *x, uint64_t seed, bool always)
     rng_init(&rng, seed * 0xd1342543de82ef95u + 235657);
     x->o.moves = (!rng_below(&rng, 2) || always) && x->o.nodes > 1 &&
                  !x->o.victims && !x->o.segment_bytes;
-    /* Of those that start at level 1, the ones with moves are upgraded. */
-    x->o.level = rng_below(&rng, 8) ? FEATURE_LEVEL : 1;
+    x->o.level = FEATURE_LEVEL;
+    /* With moves, an older cluster raises its level, and is then upgraded. */
+    if (!rng_below(&rng, 8)) {
+        x->o.level = SERVING_LEVEL_MIN - (x->o.moves && seed % 2);
+        x->o.no_controller = !x->o.moves;
+    }
     if (!x->o.moves)
         return;
     x->o.outside = (unsigned)rng_below(&rng, 3);
@@ -271,6 +275,7 @@ static struct course draw(uint64_t seed, enum wanders what)
     draw_groups(&x, seed, what);
     if (o->across)
         o->level = FEATURE_LEVEL;
+    o->no_controller &= o->level < FEATURE_LEVEL;
     return x;
 }
 
@@ -284,6 +289,7 @@ static struct course draw_streams(uint64_t seed)
     struct course x = draw(seed, seed % 4 ? WANDER_TYPES : WANDER_ACROSS);
 
     x.o.level = FEATURE_LEVEL;
+    x.o.no_controller = false;
     x.askers[ROW_consumers] = ASKERS_OF_ROW_MAX;
     x.askers[ROW_backups] = 0;
     return x;
@@ -476,14 +482,14 @@ static void progress(struct trial *t)
 }
 
 /* Returns true if a damaged replica has yet to be rebuilt. A node that has lost
- * its identity needs an operator, and so does all damage at level 1. */
+ * its identity needs an operator, and so does damage without a controller. */
 static bool awaits_repair(struct trial *t)
 {
     bool waits = false;
 
     for (unsigned i = 0; i < t->c.o.victims; i++) {
         struct sim_node *n = &t->c.nodes[i];
-        if (cluster_is_out(n) || n->map->level < LEVEL_OF_MEMBERS)
+        if (cluster_is_out(n) || t->c.o.no_controller)
             return false;
         for (unsigned k = 0; k < n->n_replicas; k++)
             waits |= !invariants_counts(n, n->replicas[k].group);
@@ -511,7 +517,7 @@ static const char *waits_for(struct trial *t)
 
 static void converge(struct trial *t)
 {
-    bool moves = t->c.o.moves || (t->c.o.victims && t->c.o.level != 1);
+    bool moves = t->c.o.moves || (t->c.o.victims && !t->c.o.no_controller);
     uint64_t end = t->c.now + (moves ? MOVED_MS : CONVERGED_MS);
     const char *what;
 

@@ -50,7 +50,7 @@ static const char usage[] =
     "                   meets each level and workload that it should\n"
     "  --paths          with --redis or --across: fail unless requests take\n"
     "                   each path of paths.h; --coverage does so too\n"
-    "  --level-1        start at feature level 1 in all seeds, not one of 8\n"
+    "  --no-controller  in all seeds without moves, not one of 8\n"
     "  --verify MS      replicas compare all they have, so often\n"
     "  --users MS       users change, about so often\n"
     "  --retain         logs are kept for absent members, within tight limits\n"
@@ -73,7 +73,7 @@ enum {
     OPT_HASHES, OPT_LARGE, OPT_TALLY, OPT_PAUSE, OPT_SKIP, OPT_NODES,
     OPT_GROUPS, OPT_JOBS, OPT_ROUNDS, OPT_CLIENTS, OPT_WRITERS,
     OPT_OPERATIONS, OPT_WITHOUT, OPT_LOSS, OPT_PLANT, OPT_VERIFY, OPT_USERS,
-    OPT_COVERAGE, OPT_PATHS, OPT_LEVEL_1,
+    OPT_COVERAGE, OPT_PATHS, OPT_NO_CONTROLLER,
     OPT_MOVES, OPT_SLOTS, OPT_REGROUP, OPT_TYPES, OPT_RETAIN,
     OPT_STREAMS, OPT_ARCHIVE, OPT_STANDBY, OPT_READS_STALL,
     OPT_WRITES_FAIL, OPT_ACROSS, OPT_EVICT, OPT_ADDRESSES, OPT_SERVICE,
@@ -118,7 +118,7 @@ static const struct option options[] = {
     {"service", required_argument, NULL, OPT_SERVICE},
     {"coverage", no_argument, NULL, OPT_COVERAGE},
     {"paths", no_argument, NULL, OPT_PATHS},
-    {"level-1", no_argument, NULL, OPT_LEVEL_1},
+    {"no-controller", no_argument, NULL, OPT_NO_CONTROLLER},
     {"verify", required_argument, NULL, OPT_VERIFY},
     {"users", required_argument, NULL, OPT_USERS},
     {"retain", no_argument, NULL, OPT_RETAIN},
@@ -242,7 +242,7 @@ static void take(struct run *r, int option)
     case OPT_SERVICE: r->service = optarg; break;
     case OPT_COVERAGE: r->must_cover = true; break;
     case OPT_PATHS: r->must_take_paths = true; break;
-    case OPT_LEVEL_1: s->level_1 = true; break;
+    case OPT_NO_CONTROLLER: s->no_controller = true; break;
     case OPT_VERIFY: s->verify_ms = number(optarg); break;
     case OPT_USERS: s->users_ms = number(optarg); break;
     case OPT_RETAIN: s->retain = true; break;
@@ -281,10 +281,10 @@ static void check_options(const struct run *r)
         bad_usage("--paths needs --redis or --across");
     if (r->must_take_paths && !COUNTS_PATHS)
         bad_usage("only sim_run without sanitizers counts paths");
-    if (s->level_1 &&
+    if (s->no_controller &&
         (r->service || r->redis || r->must_cover ||
          (r->wanders > WANDER_TYPES && r->wanders != WANDER_ADDRESSES)))
-        bad_usage("this kind of trial cannot start at level 1");
+        bad_usage("this kind of trial needs the controller");
     if (s->nodes > CLUSTER_NODES_MAX || s->groups > CLUSTER_FIRST_GROUPS_MAX)
         bad_usage("at most 32 nodes and 8 groups");
     if (r->service && !service_find(r->service, 0))
@@ -294,7 +294,7 @@ static void check_options(const struct run *r)
     if (r->redis && (r->service || r->large || r->wanders || s->users_ms))
         bad_usage("--redis cannot be combined with another kind of trial");
     if (r->library && (r->redis || r->service || r->large || r->wanders ||
-                       r->must_cover || s->level_1 || s->users_ms))
+                       r->must_cover || s->no_controller || s->users_ms))
         bad_usage("--library cannot be combined with another kind of trial");
     if (r->jobs < 1 || r->jobs > ATTEMPTS_MAX)
         bad_usage("--jobs wants 1 to 64");

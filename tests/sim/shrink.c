@@ -63,8 +63,8 @@ void smaller_apply(const struct smaller *s, struct course *x)
             x->askers[i] = 0;
     if (s->operations)
         x->operations_max = s->operations;
-    if (s->level_1)
-        x->o.level = 1;
+    if (s->no_controller)
+        x->o.no_controller = !x->o.moves;
     if (s->losses)
         x->losses = s->losses;
     x->o.verify_ms = s->verify_ms;
@@ -109,8 +109,8 @@ void smaller_command(const struct smaller *s, uint64_t seed, char *out,
         at = put_number(out, size, at, "verify", s->verify_ms);
     if (s->users_ms)
         at = put_number(out, size, at, "users", s->users_ms);
-    if (s->level_1)
-        at = put(out, size, at, " --level-1");
+    if (s->no_controller)
+        at = put(out, size, at, " --no-controller");
     if (s->retain)
         at = put(out, size, at, " --retain");
     if (s->reads_stall)

@@ -12,7 +12,7 @@ struct smaller {
     bool retain;         /* ... nor this */
     bool reads_stall;    /* ... nor this */
     bool writes_fail;    /* ... nor this */
-    bool level_1;        /* ... nor this */
+    bool no_controller;  /* ... nor this */
     uint8_t *skip;       /* by number of the fault */
     unsigned n_skip;
     unsigned nodes, groups, rounds, clients; /* 0: as the seed says */

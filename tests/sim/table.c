@@ -8,8 +8,8 @@
  * So the seeds in FILE only save time: a change of what nodes send changes what
  * happens in every seed, and the search then takes longer.
  *
- * FILE has a line NAME SEED per bug; NAME SEED level-1 if all trials must start
- * at that feature level; NAME SEED LOSS if it takes one kind of
+ * FILE has a line NAME SEED per bug; NAME SEED no-controller if trials must
+ * edit member lists directly; NAME SEED LOSS if it takes one kind of
  * losses in all seeds (faults.h); NAME SEED moves if nodes and replicas have to
  * come and go in all of them, NAME SEED slots if slots do, too, NAME SEED
  * regroup if groups do as well, NAME SEED types if it takes collections, NAME
@@ -43,7 +43,7 @@ struct row {
     char program[ROW_NAME_MAX], test[ROW_NAME_MAX]; /* of a unit test; or "" */
     uint64_t first, found;                          /* seeds */
     uint64_t losses;                                /* course.losses */
-    bool level_1;
+    bool no_controller;
     enum wanders wanders;
     const struct service_row *service;
     bool redis, library;
@@ -127,7 +127,7 @@ static bool read_row(const char *line, struct row *r)
     if (n < 2)
         return sscanf(line, "%63s %63s %63s", r->name, r->program, r->test) ==
                3;
-    r->level_1 = !strcmp(loss, "level-1");
+    r->no_controller = !strcmp(loss, "no-controller");
     r->losses = loss_of(loss);
     r->wanders = !strcmp(loss, "moves")     ? WANDER_NODES
                  : !strcmp(loss, "slots")   ? WANDER_SLOTS
@@ -143,7 +143,7 @@ static bool read_row(const char *line, struct row *r)
     r->redis = !strcmp(loss, "redis");
     r->library = !strcmp(loss, "library");
     return n == 2 || r->losses || r->wanders || r->service || r->redis ||
-           r->library || r->level_1;
+           r->library || r->no_controller;
 }
 
 static unsigned read_rows(const struct asked *a, struct row *rows)
@@ -188,8 +188,8 @@ static void start(struct flight *f, struct row *r)
 
     if (r->losses)
         x.losses = r->losses;
-    if (r->level_1)
-        x.o.level = 1;
+    if (r->no_controller)
+        x.o.no_controller = !x.o.moves;
     if (!planted_set(checking ? "" : r->name)) {
         fprintf(stderr, "sim_table: no bug %s in this build\n", r->name);
         exit(2);

@@ -281,10 +281,6 @@ static enum status admit(struct shard *s, const struct replica *r,
     if (map_change_decode(value, &c) != STATUS_OK)
         return refuse(s, STATUS_INVALID, "node %u runs a release that does not "
                       "support this change: upgrade it", s->o.node);
-    if (map->level < map_change_level(c.kind))
-        return refuse(s, STATUS_DENIED,
-                      "nodes of an earlier release may still take part: "
-                      "upgrade all nodes, then run `coatcheck upgrade`");
     if (is_internal_change(&c))
         return refuse(s, STATUS_DENIED,
                       "only the cluster itself can make this change");

@@ -575,7 +575,7 @@ void controller_turn(struct shard *s, struct effects *fx)
     uint64_t clock_ms;
     bool now = leads(s, r, &clock_ms);
 
-    if (s->map->level < 2)
+    if (s->o.no_controller || !shard_level_serves(s))
         return;
     if (!s->o.shard && s->map->level >= LEVEL_OF_LOAD_REPORTS)
         leader_holds_observe(&s->jobs->controller->holds,
@@ -583,7 +583,7 @@ void controller_turn(struct shard *s, struct effects *fx)
     send_reports(s);
     if (now)
         controller_set_value_limit(s, r, fx);
-    if (now && r->machine.map->level >= 2 && !s->stopping)
+    if (now && !s->stopping)
         plan(s, r, clock_ms, fx);
 }
 

@@ -10,6 +10,7 @@
 #include "node/core/control/demand_meter.h"
 #include "node/core/control/leaders/client_meter.h"
 #include "node/core/control/leaders/load_meter.h"
+#include "node/core/control/raise.h"
 #include "node/core/history/archive_requests.h"
 #include "node/core/history/cut_driver.h"
 #include "node/core/history/cut_hold.h"
@@ -42,6 +43,7 @@ struct jobs {
     struct leaving leaving;
     struct members_jobs members;
     struct controller *controller;
+    struct raise raise;
     struct demand_meter demand;
     struct verify_jobs verify;
     struct mover mover;

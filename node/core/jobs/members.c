@@ -130,7 +130,7 @@ void members_turn(struct shard *s, struct effects *fx)
     if (!instant_reached(s->now, s->jobs->members.next))
         return;
     s->jobs->members.next = INSTANT_NEVER;
-    if (s->map->level < LEVEL_OF_MEMBERS || s->stopping)
+    if (s->o.no_controller || s->stopping)
         return;
     for (unsigned i = 0; i < s->n_replicas; i++)
         more |= advance(s, s->replicas[i], fx);
@@ -141,8 +141,7 @@ void members_turn(struct shard *s, struct effects *fx)
 
 void members_map(struct shard *s)
 {
-    if (s->map->level >= LEVEL_OF_MEMBERS)
-        shard_wake_by(&s->jobs->members.next, s->now);
+    shard_wake_by(&s->jobs->members.next, s->now);
 }
 
 void members_role(struct shard *s, struct replica *r)

@@ -128,10 +128,7 @@ bool users_on_data(struct shard *s, struct slice body, struct effects *fx)
 
 /* ---- the meta group's leader ---- */
 
-/* Returns true if the meta group's map was installed from outside, as by a
- * recovery, since its document of users and roles last changed. Nodes may then
- * have a different document. */
-static bool needs_repair(const struct replica *r)
+bool users_need_repair(const struct replica *r)
 {
     const struct cluster_map *map = r->machine.map;
     uint64_t epoch = epoch_of(&r->machine.access);
@@ -185,7 +182,7 @@ enum status users_admit(const struct replica *r, struct slice value)
         (c.kind == ACCESS_LOGINS &&
          access_change_check_level(&c, r->machine.map->level) != STATUS_OK))
         return STATUS_WRONG_VERSION;
-    return needs_repair(r) ? STATUS_BUSY : STATUS_OK;
+    return users_need_repair(r) ? STATUS_BUSY : STATUS_OK;
 }
 
 struct reply users_read(struct shard *s, const struct replica *r)
@@ -198,7 +195,7 @@ struct reply users_read(struct shard *s, const struct replica *r)
         buf_clear(document);
         buf_append(document, own->data, own->size);
     }
-    if (needs_repair(r) || epoch_of(document) != epoch_of(own))
+    if (users_need_repair(r) || epoch_of(document) != epoch_of(own))
         return (struct reply){.status = STATUS_BUSY};
     /* The reply borrows `document`, so leave that unchanged for this loop
      * iteration and the next. */
@@ -221,10 +218,10 @@ void users_turn(struct shard *s, struct effects *fx)
     if (r && r->machine.map && r->machine.access.size)
         offer(s, buf_slice(&r->machine.access), fx);
     if (epoch_of(&u->document) < s->map->access_epoch)
-        fetch(s, u, r && r->machine.map && needs_repair(r));
+        fetch(s, u, r && r->machine.map && users_need_repair(r));
     else
         u->next = INSTANT_NEVER;
-    if (r && r->machine.map && needs_repair(r) && mover_leads(r) &&
+    if (r && r->machine.map && users_need_repair(r) && mover_leads(r) &&
         !r->sealed && !recover_waits(s, r) &&
         instant_reached(s->now, u->repair_at))
         repair(s, r, fx);

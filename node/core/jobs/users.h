@@ -37,6 +37,10 @@ struct users_job {
 };
 
 /* Call once per loop iteration. */
+/* Returns true if the meta group's map was installed from outside, as by a
+ * recovery, since its document of users and roles last changed. Nodes may then
+ * have a different document. */
+bool users_need_repair(const struct replica *r);
 void users_turn(struct shard *s, struct effects *fx);
 /* These return false if the message is malformed. */
 bool users_on_ask(struct shard *s, struct peer *p, struct slice body);

@@ -15,8 +15,8 @@ static void switch_map(struct leases *x, struct cluster *c)
                                       .value = x->wanted};
     const struct cluster_map *map = steward_map(c);
 
-    if (x->storm && map && map->level >= LEVEL_OF_READ_LEASES &&
-        map->read_leases != x->wanted && !rng_below(&x->rng, 3))
+    if (x->storm && map && map->read_leases != x->wanted &&
+        !c->o.no_controller && !rng_below(&x->rng, 3))
         steward_ask(c, &change);
 }
 

@@ -317,8 +317,7 @@ static void chain(struct write *w, const struct sim_loop *l, struct session *s)
 
     s->chained = true;
     s->after = older ? older->id.sequence : 0;
-    w->must_fail = older && !older->delivered && l->shard &&
-                   shard_map(l->shard)->level >= LEVEL_OF_CHAINED_WRITES;
+    w->must_fail = older && !older->delivered && l->shard;
 }
 
 static void send(struct write *w, struct sim_node *n)

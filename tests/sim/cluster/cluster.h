@@ -267,9 +267,10 @@ struct cluster_options {
     unsigned election_ms;    /* 0: the default */
     bool uneven;             /* each start has caches of another size */
     unsigned level;          /* of the cluster's features; 0: all we know */
+    bool no_controller;      /* so that a test can edit member lists */
     bool restoring;          /* it waits for a backup */
-    uint64_t verify_ms;      /* replicas compare all they have so often, at any
-                                level; 0: never */
+    uint64_t verify_ms;      /* replicas compare all they have so often;
+                                0: never */
     uint64_t users_ms;       /* users change about so often; 0: never */
     bool reads_stall;        /* while writes of stores stall, so do reads */
     bool writes_fail;        /* ... some fail, until a store is opened anew */

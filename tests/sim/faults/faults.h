@@ -40,7 +40,7 @@
     X(slow_store, 4)   /* stores answer late, refuse, cannot checkpoint */     \
     X(slow_mail, 3)    /* letters between a node's shards take long */         \
     X(transfer, 6)     /* leadership is handed over */                         \
-    X(change, 4)       /* a voter becomes a standby, or back (level 1) */      \
+    X(change, 4)       /* a voter becomes a standby, or back */                \
     X(flush, 4)        /* a node's stores are flushed */                       \
     X(flip, 3)         /* a bit of the log flips (victims only) */             \
     X(misdirect, 2)    /* a write went elsewhere (victims only) */             \

@@ -241,7 +241,7 @@ void fault_old_release(struct happening *h)
         return;
     if (n->up)
         start_crash(h->c, n);
-    n->level = 1 + (unsigned)draw(h, 1);
+    n->level = SERVING_LEVEL_MIN - (unsigned)draw(h, 1);
     cluster_say(h->c, "node %u runs a release of level %u", n->id, n->level);
     rise_later(h, n);
     cluster_later(h->c, NULL, 2000 + draw(h, 6000), upgraded, n);

@@ -295,7 +295,8 @@ static struct member *any_change(struct changing *k, struct members *to,
  * name no level get this fault too. */
 static bool may_change(const struct cluster *c)
 {
-    return !c->o.victims && !c->o.moves && c->o.level < LEVEL_OF_MEMBERS;
+    return !c->o.victims && !c->o.moves &&
+           (c->o.no_controller || !c->o.level);
 }
 
 static void change(struct changing *k, struct sim_node *n)

@@ -3,7 +3,6 @@
 #include "tests/sim/faults/faults_impl.h"
 
 #include "proto/map/map_move.h"
-#include "proto/levels.h"
 #include "tests/sim/faults/steward.h"
 
 /* Selects all slots of `group`, or those in a random range. */
@@ -76,7 +75,7 @@ void fault_group(struct happening *h)
     if (change.kind == MAP_GROUP_LEAVE)
         change.value = 1 + draw(h, LINGER_MS);
     if (change.kind == MAP_GROUP_LEAVE && change.value % 4 == 0 &&
-        map->level >= LEVEL_OF_ON_DEMAND && !h->c->o.grows) {
+        !h->c->o.grows) {
         change.kind = MAP_GROUP_MERGE;
         change.replica = change.value;
         change.value = 1 + change.group % 2;

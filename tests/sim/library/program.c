@@ -165,15 +165,6 @@ int uv_run(uv_loop_t *loop UNUSED, uv_run_mode mode)
 
 /* ---- replies ---- */
 
-/* Writes without ids can overtake each other, and are not repeated. Below level
- * 9, a loaded node may also refuse one write and execute the next. */
-static bool may_be_overtaken(const struct program *p, const char *detail)
-{
-    return p->at_most_once ||
-           (apps.trial->c.o.level < LEVEL_OF_CHAINED_WRITES &&
-            strstr(detail, "a later write to the same key"));
-}
-
 bool program_outcome(struct program *p, uint64_t began, enum coat_status status,
                      const char *detail)
 {
@@ -187,7 +178,8 @@ bool program_outcome(struct program *p, uint64_t began, enum coat_status status,
         return true;
     cluster_say(&apps.trial->c, "program %u: %s: %s", p->number,
                 coat_status_name(status), detail);
-    if (began >= library.calm_from && !may_be_overtaken(p, detail))
+    /* Writes without ids can overtake each other, and are not repeated. */
+    if (began >= library.calm_from && !p->at_most_once)
         app_fail("program %u gets an error without a fault: %s: %s", p->number,
                  coat_status_name(status), detail);
     if (coat_status_retry(status) == COAT_RETRY_NO)

@@ -70,8 +70,6 @@ struct course library_course(uint64_t seed)
     struct course x = redis_course(seed);
 
     x.library = true;
-    /* The workloads use transactions across groups. */
-    x.o.level = MAX_OF(x.o.level, (unsigned)LEVEL_OF_CHAINED_WRITES - 1);
     x.o.entry_bytes = x.o.view_bytes = 0; /* values have up to 12 kB */
     if (scene_of(seed))
         x.o.moves = x.o.slots = x.o.regroups = false;
@@ -89,7 +87,6 @@ struct course library_course(uint64_t seed)
 /* Returns a bit for each workload. */
 static unsigned draw_workloads(struct rng *rng, const struct course *x)
 {
-    const unsigned blocking = 1u << WORKLOAD_queues | 1u << WORKLOAD_streams;
     const enum scene scene = scene_of(x->o.seed);
     unsigned chosen = 1u << x->o.seed % WORKLOAD_snapshots;
 
@@ -100,18 +97,11 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
     if (scene == SCENE_CLOCKS) /* transactions would level the clocks */
         return 1u << WORKLOAD_renewals;
     /* It is not drawn, because its pauses would slow down most trials. */
-    if (x->o.seed % 8 == 2 && x->o.level >= LEVEL_OF_SNAPSHOT_READS)
+    if (x->o.seed % 8 == 2)
         chosen |= 1u << WORKLOAD_snapshots | 1u << WORKLOAD_renewals;
     if (scene)
         chosen |= 1u << (scene == SCENE_STALL ? WORKLOAD_queues
                                               : WORKLOAD_watches);
-    if (x->o.level < LEVEL_OF_DOCUMENT_VALUES)
-        chosen &= ~(1u << WORKLOAD_documents);
-    if (x->o.level < SINCE_9)
-        chosen = (chosen & ~blocking) | 1u << WORKLOAD_registers;
-    if (x->o.level < SINCE_10)
-        chosen = (chosen & ~(1u << WORKLOAD_positions)) |
-                 1u << WORKLOAD_registers;
     return chosen;
 }
 

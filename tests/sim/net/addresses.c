@@ -336,11 +336,6 @@ const char *addresses_waits(struct cluster *c)
         addresses_advertised(c, n, &row);
         if (!map_node_is_outdated(n->map, known, &row))
             continue;
-        /* Below LEVEL_OF_TAKEOVER, a lost node keeps its address in the map. */
-        known = map_address_holder(n->map, &row);
-        if (known && n->map->level < LEVEL_OF_TAKEOVER && c->o.victims &&
-            cluster_is_out(cluster_node(c, known->id)))
-            continue;
         return "the current addresses in the map";
     }
     return NULL;

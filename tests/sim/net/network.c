@@ -27,18 +27,8 @@ static void redial(struct cluster *c, struct sim_loop *none, void *arg,
 /* What its program says that it knows. */
 static uint32_t known_to(const struct sim_node *n)
 {
-    return n->level == 1   ? HELLO_KNOWS_KEYS
-           : n->level == 2 ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC
-           : n->level == 3
-               ? HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC | HELLO_KNOWS_MOVES
-           : n->level == 4 ? HELLO_KNOWS_CALLS - 1
-           : n->level == 5 ? HELLO_KNOWS_LEVEL_6 - 1
-           : n->level == 6 ? HELLO_KNOWS_LEVEL_7 - 1
-           : n->level == 7 ? HELLO_KNOWS_LEVEL_8 - 1
-           : n->level == 8 ? HELLO_KNOWS_LEVEL_9 - 1
-           : n->level == 9 ? HELLO_KNOWS_LEVEL_10 - 1
-           : n->level == 10 ? HELLO_KNOWS_LEVEL_11 - 1
-                            : HELLO_KNOWS;
+    /* Level N has bit N of `knows`. */
+    return n->level ? (2u << n->level) - 1 : HELLO_KNOWS;
 }
 
 static void tell_router(struct cluster *c, const struct lane *l, unsigned side)

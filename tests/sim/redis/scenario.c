@@ -48,9 +48,9 @@ static const struct rare_trial {
     unsigned workload, level;
 } rare_trials[] = {
     {APP_renames, FEATURE_LEVEL},
-    {APP_renames, LEVEL_OF_CALLS - 1},
+    {APP_renames, SERVING_LEVEL_MIN},
     {APP_renames, FEATURE_LEVEL},
-    {APP_renames, LEVEL_OF_ATOMIC_FLUSH - 1},
+    {APP_renames, SERVING_LEVEL_MIN},
     {APP_triples, FEATURE_LEVEL},
 };
 
@@ -123,7 +123,7 @@ struct course redis_course(uint64_t seed)
     } else if (has_flushes(seed) && seed % 4 != 1) {
         o->moves = o->slots = o->regroups = false;
     } else if (seed % 3 == 1 && !has_flushes(seed) && !below(&rng, 3)) {
-        o->level = LEVEL_OF_CHAINED_WRITES - 1;
+        o->level = SERVING_LEVEL_MIN;
         o->view_bytes = VIEW_BYTES;
         o->entry_bytes = 0;
         o->moves = o->slots = o->regroups; /* with these, the level rises */
@@ -297,7 +297,7 @@ static void run_faults(struct trial *t, const struct course *x)
 
     if (x->storm_ms < LONG_STORM_MS) {
         faults_plan(&t->faults, x->storm_ms, x->every_ms);
-        if (!app_draw(3) || x->o.level < LEVEL_OF_CHAINED_WRITES)
+        if (!app_draw(3))
             lose_replies(30 + app_draw(150));
     } else {
         if (t->c.o.nodes >= 3 && app_draw(t->c.o.nodes) < 2)

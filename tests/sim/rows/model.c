@@ -125,7 +125,7 @@ static unsigned bit_offset(const struct model_step *s, unsigned name)
                                    (1u << 31) + 50000, UINT32_MAX - 15};
     const unsigned i = MODEL_NAMES - 1 - name;
 
-    return s->sparse && i % 8 == 0 && i / 8 < ARRAY_LEN(far)
+    return i % 8 == 0 && i / 8 < ARRAY_LEN(far)
                ? far[i / 8]
                : name * STRIDE_BITS;
 }

@@ -38,7 +38,6 @@ struct model_step {
     uint8_t type;
     unsigned first, n; /* `n` names from `first`, wrapping around */
     unsigned salt;     /* varies the values; for lists, odd means left */
-    bool sparse;       /* a bitmap's last fields lie beyond 16 MiB */
 };
 
 /* A builder for the arguments of a command. */

@@ -45,7 +45,6 @@ struct collections {
     struct collector of[ASKERS_OF_ROW_MAX];
     struct arg_list words;       /* scratch space, like the two buffers below */
     struct buf value, expected;
-    bool begun, sparse; /* see struct model_step; fixed by the first request */
 };
 
 static void init(struct rows *r UNUSED, void *row UNUSED)
@@ -101,8 +100,7 @@ static struct model_step any_step(struct asker *x, const struct model *m,
         .first = (unsigned)asker_below(x, MODEL_NAMES),
         .n = 1 + (unsigned)asker_below(x, asker_below(x, 3) ? MODEL_STEP_MAX
                                                             : 2),
-        .salt = (unsigned)asker_below(x, 100000),
-        .sparse = ((const struct collections *)x->row)->sparse};
+        .salt = (unsigned)asker_below(x, 100000)};
 
     if (!m->present || !m->type || !asker_below(x, 20))
         s.type = (uint8_t)(LAYOUT_TYPE_HASH + asker_below(x, 4));
@@ -223,20 +221,6 @@ static void ask_pair(struct asker *x, uint32_t group)
     ask_calls(x, group, o.key, &calls, 2 + k->drops);
 }
 
-static bool allows_sparse(const struct cluster *c)
-{
-    bool known = false;
-
-    for (unsigned i = 0; i < c->o.nodes; i++) {
-        const struct cluster_map *map = c->nodes[i].map;
-
-        if (map && map->level < LEVEL_OF_SPARSE_STRINGS)
-            return false;
-        known |= map != NULL;
-    }
-    return known;
-}
-
 static void next(struct asker *x)
 {
     struct collections *s = x->row;
@@ -247,10 +231,6 @@ static void next(struct asker *x)
     const struct model *m;
 
     buf_clear(&s->value);
-    if (!stored_calls_allowed(x->of))
-        return;
-    s->sparse = s->begun ? s->sparse : allows_sparse(x->of->c);
-    s->begun = true;
     if (x->number == COUNTED && !k->keyspace) {
         create(x, s);
         return;
@@ -411,7 +391,7 @@ static void check_stored(struct rows *r, struct collections *s,
                          uint32_t keyspace, struct slice key, struct model m)
 {
     struct model_step step = {
-        .verb = MODEL_COUNT, .type = m.type, .sparse = s->sparse};
+        .verb = MODEL_COUNT, .type = m.type};
     struct layout_collection head = {0};
     struct stored_calls on;
     struct layout_value v;

@@ -23,14 +23,6 @@ static void init(struct rows *r UNUSED, void *row UNUSED)
 {
 }
 
-static bool all_know_scripts(const struct cluster *c)
-{
-    for (unsigned i = 0; i < c->o.nodes; i++)
-        if (c->nodes[i].map && c->nodes[i].map->level < LEVEL_OF_CALLS)
-            return false;
-    return true;
-}
-
 static void next(struct asker *x)
 {
     static const char *const sources[2][8] = {
@@ -47,7 +39,7 @@ static void next(struct asker *x)
     struct operation o = {.op = OP_INCR, .key = key, .argument = 1};
 
     buf_clear(&s->value);
-    if ((lists || (all_know_scripts(x->of->c) && asker_below(x, 4))) &&
+    if ((lists || asker_below(x, 4)) &&
         eval_encode(words, ARRAY_LEN(words), false, &s->value, &o))
         rows_fail(x, "its script is refused");
     s->of[x->number].adds = o.op == OP_INCR || strpbrk(source, "wa");

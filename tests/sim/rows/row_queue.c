@@ -89,8 +89,6 @@ static void next(struct asker *x)
      * while the pusher pauses. */
     unsigned n = 1 + (unsigned)asker_below(x, x->number ? 8 : BATCH_MAX);
 
-    if (!stored_calls_allowed(x->of))
-        return;
     if (!x->number && s->fates.size > s->popped + AHEAD_MAX) {
         x->rest = 1 + asker_below(x, 5000);
         s->of[0].n = 0;
@@ -313,8 +311,6 @@ static void blocking_next(struct asker *x)
     unsigned n = 1 + (unsigned)asker_below(x, BLOCKING_BATCH_MAX);
     struct sleeper *z = x->number ? &s->sleepers[x->number - 1] : NULL;
 
-    if (!stored_calls_allowed(x->of))
-        return;
     if (!z) {
         if (s->fates.size == s->popped)
             s->filled_at = x->of->c->now;

@@ -115,8 +115,6 @@ static void next(struct asker *x)
 {
     struct stream_row *s = x->row;
 
-    if (!stored_calls_allowed(x->of))
-        return;
     if (!x->number)
         produce(x);
     else if (s->created)

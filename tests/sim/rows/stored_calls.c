@@ -1,16 +1,6 @@
 /* stored_calls.c - see stored_calls.h. */
 #include "tests/sim/rows/stored_calls.h"
 
-bool stored_calls_allowed(const struct rows *r)
-{
-    for (unsigned i = 0; i < r->c->o.nodes; i++) {
-        const struct sim_node *n = &r->c->nodes[i];
-        if (n->map && !cluster_is_out(n) && n->map->level < LEVEL_OF_CALLS)
-            return false;
-    }
-    return true;
-}
-
 static enum status read_record(void *arg, struct slice key,
                                uint32_t want UNUSED, struct slice *record,
                                size_t *size)

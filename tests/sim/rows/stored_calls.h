@@ -6,10 +6,6 @@
 #include "node/machine/calls/scratch_host.h"
 #include "tests/sim/rows/rows.h"
 
-/* Returns true if every member's map has a feature level that allows Redis
- * commands on collections. */
-bool stored_calls_allowed(const struct rows *r);
-
 struct stored_calls {
     struct rows *of;
     const struct mem_table *t;

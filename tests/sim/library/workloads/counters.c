@@ -46,8 +46,7 @@ static void check_condition(const struct coat_reply *r, uint64_t number)
     const int failed =
         first_failure(number) < CONDITIONS ? first_failure(number) : -1;
 
-    if (named != failed &&
-        (named >= 0 || apps.trial->c.o.level >= LEVEL_OF_FAILED_CONDITIONS))
+    if (named != failed)
         app_fail("a transaction names condition %d, not %d", named, failed);
 }
 

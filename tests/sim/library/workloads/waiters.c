@@ -27,8 +27,7 @@ static bool may_be_taken; /* a cancellation has timed out */
 
 static void on_acquired(struct waiter_state *w, uint64_t token)
 {
-    const bool fair =
-        apps.stable && apps.trial->c.o.level >= LEVEL_OF_LOCK_QUEUES;
+    const bool fair = apps.stable;
 
     cluster_say(&apps.trial->c, "program %u has its turn", w->program->number);
     if (token <= last_token && !clocks_have_jumped())

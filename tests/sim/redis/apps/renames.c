@@ -2,11 +2,10 @@
  * its own, and empties that with FLUSHDB.
  *
  * After each write it reads all names. Only the expected one may have the
- * value, which must be whole and keep its deadline. The value's size and the
- * trial's level decide which path a command takes (tests/sim/paths.h). Only
- * database 0 has more than one slot. Now and then, scripts change the deadlines
- * of many other keys before they read them. */
-#include "proto/levels.h"
+ * value, which must be whole and keep its deadline. The value's size decides
+ * which path a command takes (tests/sim/paths.h). Only database 0 has more than
+ * one slot. Now and then, scripts change the deadlines of many other keys
+ * before they read them. */
 #include "tests/sim/redis/app.h"
 
 enum { APPS = 3, DATABASES = 16, NAMES = 3, ABSENT = NAMES };
@@ -21,11 +20,6 @@ static struct owner {
     bool flushing, failed;
 } owners[APPS] = {{0}, {1}, {2}};
 static unsigned values;
-
-static bool has_level(unsigned level)
-{
-    return apps.trial->c.o.level >= level;
-}
 
 /* The first two names share a slot. Each connection has its own, because an
  * earlier one's writes may still be executed. */
@@ -113,7 +107,7 @@ static void create(struct app *a, struct owner *o, bool is_last)
 
     o->name = app_draw(2);
     o->value = values += ELEMENTS_MAX;
-    o->elements = kinds[has_level(LEVEL_OF_CALLS) ? app_draw(4) : 0];
+    o->elements = kinds[app_draw(4)];
     app_send(a, on_deleted, 0, "DEL " KEY, KEY_OF(a, o->name));
     for (unsigned i = 0; i < MAX_OF(o->elements, 1u); i++)
         app_send(a, on_written, false, "%s " KEY " %0*u",
@@ -125,10 +119,9 @@ static void create(struct app *a, struct owner *o, bool is_last)
 
 static void rename_value(struct app *a, struct owner *o, bool is_last)
 {
-    const unsigned names = has_level(LEVEL_OF_ROUNDS) ? NAMES : 2;
     const unsigned from = o->name;
 
-    o->name = (from + 1 + app_draw(names - 1)) % names;
+    o->name = (from + 1 + app_draw(NAMES - 1)) % NAMES;
     app_send(a, on_written, is_last, "RENAME " KEY " " KEY, KEY_OF(a, from),
              KEY_OF(a, o->name));
 }
@@ -205,15 +198,14 @@ static void step(struct app *a)
         app_close(a);
     else if (o->name == ABSENT)
         create(a, o, true);
-    else if (has_level(LEVEL_OF_NAME_READS) && !app_draw(24))
+    else if (!app_draw(24))
         run_stage(a, STORE);
     else if (action >= RENAME)
         rename_value(a, o, true);
     else if (action == FILL)
         fill(a, o);
     else
-        flush(a, o,
-              action == FLUSH_AND_RENAME && has_level(LEVEL_OF_ATOMIC_FLUSH));
+        flush(a, o, action == FLUSH_AND_RENAME);
 }
 
 /* A FLUSHDB that has failed may still be executed, so its database is left. */

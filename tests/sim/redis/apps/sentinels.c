@@ -108,7 +108,7 @@ static void check_replica(struct app *a)
     app_wait(a);
     if (!named && c->o.nodes > 1)
         app_fail("a healthy cluster has no replica");
-    if (!named || steward_map(c)->level < LEVEL_OF_REFERRALS)
+    if (!named)
         return;
     trial_run(apps.trial, SENTINEL_REFERRAL_MS / 2);
     if (!app_connect(a, cluster_node(c, named), PORT_ORDINARY))
@@ -124,7 +124,7 @@ static uint32_t final_master(uint32_t master)
     const struct cluster_map *map = steward_map(&apps.trial->c);
     uint32_t group = map->groups[1].id;
 
-    if (map->n_groups > 2 || map->level < LEVEL_OF_NAMING_LEADERS)
+    if (map->n_groups > 2)
         return master;
     trial_run(apps.trial, RETURNED_MS);
     return trial_elect(apps.trial, group)->id;
