@@ -116,9 +116,9 @@ add_library(coat_front STATIC
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/flush.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
-  front/redis/commands/multi.c front/redis/commands/object.c
+  front/redis/commands/multi.c
   front/redis/commands/random_key.c front/redis/admin/share.c
-  front/redis/commands/rename.c front/redis/commands/scan.c
+  front/redis/commands/scan.c
   front/redis/commands/scan_page.c front/redis/commands/script.c
   front/redis/commands/function.c
   front/redis/commands/string.c front/redis/commands/watch.c

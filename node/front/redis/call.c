@@ -23,11 +23,6 @@ enum {
     NOTHING_BYTES = 64 << 20, /* memory limit of redis_call_on_empty() */
 };
 
-bool redis_has_calls(const struct loop *l)
-{
-    return l->shard && shard_map(l->shard)->level >= LEVEL_OF_CALLS;
-}
-
 /* ---- arguments and keys ---- */
 
 struct call_words redis_call_words(const struct call_kind *kind,
@@ -114,15 +109,7 @@ bool redis_call_operation(struct redis *d, const struct call_kind *kind,
     call_encode(&w, (uint32_t)rng_next(&d->rng), &d->value, o);
     if (kind->first == 1 && !(o->argument & CALL_NEW_OPTION))
         return true;
-    if (call_keys(&w, is_none, NULL))
-        return false;
-    /* Below this feature level, an empty or overlong key name is an error.
-     * Clear the flag that demands a newer level, so that the client gets the
-     * error about the name from operation_check(). */
-    if (d->l->shard && shard_map(d->l->shard)->level < LEVEL_OF_ABSENT_NAMES &&
-        call_has_absent_name(&w))
-        o->argument &= ~(uint64_t)CALL_NEW_OPTION;
-    return true;
+    return !call_keys(&w, is_none, NULL);
 }
 
 bool redis_call_operation_of(struct redis_client *c,

@@ -20,10 +20,6 @@ redis_answer redis_answer_call;
  * forever. */
 bool redis_call_shorten(struct redis_cmd *cmd);
 
-/* Returns true if the cluster's feature level supports calls: Redis commands
- * that are sent to their group unparsed. */
-bool redis_has_calls(const struct loop *l);
-
 /* Returns `a` as the arguments of a call. The array is stored in `room`. */
 struct call_words redis_call_words(const struct call_kind *kind,
                                    const struct redis_args *a,

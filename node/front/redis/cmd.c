@@ -11,7 +11,6 @@
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/rights.h"
 #include "node/front/redis/backpressure.h"
-#include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
 #include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/multi.h"
@@ -374,8 +373,6 @@ static enum status check(const struct loop *l, const struct operation *o)
         return STATUS_NOT_INITIALISED;
     if (post_behind(l->node) || !memory_limit_admits(o->value.size))
         return STATUS_BUSY;
-    if (operation_kind(o->op)->since == SINCE_5 && !redis_has_calls(l))
-        return STATUS_WRONG_VERSION;
     return o->op == OP_SCAN ? STATUS_OK : operation_check(o, NULL);
 }
 

@@ -220,7 +220,7 @@ static bool plan_of(struct redis *d, const struct redis_command *what,
 {
     const struct call_words w = redis_call_words(what->call, a, &d->words);
 
-    return redis_has_calls(d->l) && block_args_parse(&w, plan);
+    return d->l->shard && block_args_parse(&w, plan);
 }
 
 bool redis_would_block(struct redis *d, const struct redis_command *what,

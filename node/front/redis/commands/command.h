@@ -47,9 +47,6 @@ enum redis_flag {
     REDIS_NO_MULTI = 1u << 12, /* refused inside of a transaction */
     REDIS_BLOCKING = 1u << 13,
     REDIS_SCRIPT = 1u << 14, /* argument 2 is the number of keys */
-    /* Sent to the group unparsed if the feature level allows; `start` is only
-     * the fallback for lower levels. */
-    REDIS_AS_CALL = 1u << 15,
     REDIS_PUBSUB = 1u << 16,
     REDIS_PUBLISHES = 1u << 17,
     REDIS_SUBSCRIBES = 1u << 18,
@@ -152,11 +149,9 @@ void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
 /* ---- commands: string.c, key.c, server.c ... ---- */
 
 redis_start redis_get, redis_set, redis_getdel, redis_getex, redis_mget,
-    redis_mset, redis_incr, redis_incrbyfloat, redis_append, redis_strlen,
-    redis_getrange, redis_setrange;
-redis_start redis_rename, redis_renamenx, redis_copy, redis_msetnx;
+    redis_mset, redis_incr, redis_append, redis_strlen, redis_setrange,
+    redis_setbit;
 redis_start redis_info, redis_watch;
-redis_start redis_getbit, redis_setbit, redis_bitcount, redis_object;
 redis_start redis_del, redis_exists, redis_type, redis_expire, redis_ttl;
 redis_start redis_keys, redis_scan, redis_dbsize, redis_randomkey,
     redis_flushdb, redis_flushall;

@@ -13,39 +13,15 @@ bool redis_is_fcall(const struct redis_command *what)
            !strncmp(what->name, "fcall", strlen("fcall"));
 }
 
-/* Replies to LIST and FLUSH locally if the feature level has no libraries, as
- * earlier releases do. Returns false if the library store must handle the
- * command. */
-static bool answer_without_store(struct redis_cmd *cmd,
-                                 const struct redis_args *a)
-{
-    const struct loop *l = cmd->client->door->l;
-
-    if (!l->shard || shard_map(l->shard)->level >= LEVEL_OF_FUNCTIONS)
-        return false;
-    if (redis_arg_is(a, 1, "LIST"))
-        resp_array(redis_begin(cmd), 0);
-    else if (redis_arg_is(a, 1, "FLUSH"))
-        resp_simple(redis_begin(cmd), "OK");
-    else
-        return false;
-    redis_end(cmd);
-    return true;
-}
-
 void redis_function_store(struct redis_cmd *cmd, const struct redis_args *a)
 {
     struct redis *d = cmd->client->door;
-    struct call_words w;
+    const struct call_words w = redis_call_words(NULL, a, &d->words);
     const char *error;
 
-    if (answer_without_store(cmd, a))
-        return;
-    w = redis_call_words(NULL, a, &d->words);
     buf_clear(&d->value);
     error = function_encode(w.words + 1, w.n - 1, &d->value, &cmd->op);
-    if (redis_is_clustered(cmd->client) && d->l->shard &&
-        shard_map(d->l->shard)->level >= LEVEL_OF_REPEATED_FUNCTIONS)
+    if (redis_is_clustered(cmd->client))
         cmd->op.argument |= EVAL_REPEATED;
     cmd->database = 0;
     if (!redis_fails(cmd, error ? error

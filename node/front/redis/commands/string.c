@@ -1,16 +1,9 @@
 /* string.c - GET, SET and the other commands about a key's bytes. */
 #include "node/front/redis/redis.h"
 
-#include <errno.h>
-#include <math.h>
-#include <stdlib.h>
-
 #include "node/front/redis/call.h"
 #include "node/machine/calls/args.h"
 #include "node/store/layout.h"
-#include "proto/op/sparse_string.h"
-
-enum { FLOAT_TEXT_MAX = 5 * 1024 }; /* as in Redis, with the NUL */
 
 /* ---- answers that several commands have ---- */
 
@@ -159,7 +152,7 @@ void redis_getdel(struct redis_cmd *cmd, const struct redis_args *a)
 }
 
 /* Its `state` is an error, which Redis tells only if the key holds no other
- * type; with `flags` only if the key is there. */
+ * type, and only if the key is there. */
 static bool answer_wrong_words(struct redis_cmd *cmd,
                                const struct operation_reply *r, struct buf *out)
 {
@@ -167,7 +160,7 @@ static bool answer_wrong_words(struct redis_cmd *cmd,
         return false;
     if (operation_reply_type(r) != LAYOUT_TYPE_BYTES)
         redis_status_error(out, STATUS_WRONG_TYPE);
-    else if (r->status == STATUS_NOT_FOUND && cmd->flags)
+    else if (r->status == STATUS_NOT_FOUND)
         resp_null(out, cmd->protocol);
     else
         redis_error(out, cmd->data);
@@ -189,7 +182,6 @@ void redis_getex(struct redis_cmd *cmd, const struct redis_args *a)
     struct args_error room;
     const char *error = args_getex(&w, &cmd->op, &room);
 
-    cmd->flags = true;
     if (error == room.text)
         fail_if_string(cmd, a, error);
     else if (!redis_fails(cmd, error))
@@ -223,85 +215,6 @@ void redis_incr(struct redis_cmd *cmd, const struct redis_args *a)
     redis_go(cmd, answer_number);
 }
 
-static bool answer_float(struct redis_cmd *cmd,
-                         const struct operation_reply *r, struct buf *out)
-{
-    (void)cmd;
-    if (r->status == STATUS_NOT_A_NUMBER) {
-        redis_error(out, ARGS_NOT_A_FLOAT);
-        return true;
-    }
-    if (r->status == STATUS_OVERFLOW) {
-        redis_error(out, ARGS_NOT_FINITE);
-        return true;
-    }
-    if (r->status != STATUS_OK)
-        return false;
-    resp_bulk(out, r->value);
-    return true;
-}
-
-/* Infinity may be written as a word; what is too large or too small for a long
- * double is no number to Redis, and what only a double cannot hold is infinite
- * to us. */
-static bool to_float(struct slice s, double *v)
-{
-    char text[FLOAT_TEXT_MAX], *end;
-    long double number;
-
-    if (!s.size || s.size >= sizeof text || s.data[0] <= ' ')
-        return false;
-    memcpy(text, s.data, s.size);
-    text[s.size] = 0;
-    errno = 0;
-    number = strtold(text, &end);
-    *v = (double)number;
-    return end == text + s.size && !isnan(number) &&
-           !(errno == ERANGE && (isinf(number) || number == 0));
-}
-
-/* Infinity is to be added: refused, but first a value that is no number. */
-static bool answer_infinite(struct redis_cmd *cmd,
-                            const struct operation_reply *r, struct buf *out)
-{
-    double v;
-
-    (void)cmd;
-    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
-        return false;
-    if (r->status == STATUS_OK && !to_float(r->value, &v))
-        redis_error(out, ARGS_NOT_A_FLOAT);
-    else
-        redis_error(out, ARGS_NOT_FINITE);
-    return true;
-}
-
-void redis_incrbyfloat(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    const struct shard *s = cmd->client->door->l->shard;
-    double by;
-    uint64_t bits;
-
-    /* The native operation would round the increment to a double. */
-    if (s && shard_map(s)->level >= LEVEL_OF_DECIMAL_FLOATS) {
-        redis_call(cmd, a);
-        return;
-    }
-    if (!to_float(redis_arg(a, 2), &by)) {
-        fail_if_string(cmd, a, ARGS_NOT_A_FLOAT);
-        return;
-    }
-    if (by && by * 0.5 == by) {
-        cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
-        redis_go(cmd, answer_infinite);
-        return;
-    }
-    memcpy(&bits, &by, sizeof bits);
-    cmd->op = (struct operation){.op = OP_INCR_FLOAT, .key = redis_arg(a, 1),
-                                 .argument = bits};
-    redis_go(cmd, answer_float);
-}
-
 /* ---- parts of a value ---- */
 
 void redis_append(struct redis_cmd *cmd, const struct redis_args *a)
@@ -318,34 +231,9 @@ void redis_strlen(struct redis_cmd *cmd, const struct redis_args *a)
     redis_go(cmd, answer_size);
 }
 
-static bool answer_range(struct redis_cmd *cmd,
-                         const struct operation_reply *r, struct buf *out)
-{
-    const struct args_range range = {cmd->sum, (int64_t)cmd->number, false};
-
-    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
-        return false;
-    resp_bulk(out, args_range_of(&range, r->value, r->value.size));
-    return true;
-}
-
-void redis_getrange(struct redis_cmd *cmd, const struct redis_args *a)
-{
-    const struct call_words w = redis_words(cmd, a);
-    struct args_range range;
-
-    if (redis_fails(cmd, args_range(&w, &range)))
-        return;
-    cmd->sum = range.from;
-    cmd->number = (uint64_t)range.to;
-    cmd->op = (struct operation){.op = OP_GET, .key = redis_arg(a, 1)};
-    redis_go(cmd, answer_range);
-}
-
 void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
 {
     const struct call_words w = redis_words(cmd, a);
-    const struct shard *s = cmd->client->door->l->shard;
     struct slice value = redis_arg(a, 3);
     int64_t at;
 
@@ -354,10 +242,7 @@ void redis_setrange(struct redis_cmd *cmd, const struct redis_args *a)
     if (!value.size) { /* changes nothing, makes nothing */
         redis_strlen(cmd, a);
     } else if (at > VALUE_BYTES_MAX - (int64_t)value.size) {
-        if (s && shard_map(s)->level >= LEVEL_OF_SPARSE_STRINGS)
-            redis_call(cmd, a); /* the string may be that long already */
-        else
-            fail_if_string(cmd, a, ARGS_TOO_LONG);
+        redis_call(cmd, a); /* the string may be that long already */
     } else {
         cmd->op = (struct operation){.op = OP_SET_RANGE, .key = redis_arg(a, 1),
                                      .value = value, .argument = (uint64_t)at};

@@ -253,17 +253,16 @@ static bool refused(struct redis_client *c, const struct redis_command *what)
     return true;
 }
 
-/* Returns true if the command must be sent to its group unparsed (call.h)
- * instead of using its own handler. That includes a command whose key is empty
- * or too long; only multi-key and blocking handlers cope with those. */
+/* Returns true if the command must be sent to its group unparsed (call.h),
+ * because its key is empty or too long. Only multi-key and blocking handlers
+ * cope with those. */
 static bool runs_as_call(const struct redis_command *what,
                          const struct redis_args *a)
 {
     uint32_t first = (uint8_t)what->first;
 
-    return what->flags & REDIS_AS_CALL ||
-           (what->call && first < a->n && !name_is_key(redis_arg(a, first)) &&
-            (what->last > 0 || a->n == 2) && !(what->flags & REDIS_BLOCKING));
+    return what->call && first < a->n && !name_is_key(redis_arg(a, first)) &&
+           (what->last > 0 || a->n == 2) && !(what->flags & REDIS_BLOCKING);
 }
 
 /* Replies to a command from the results of its batch. It has already been
@@ -353,7 +352,7 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
     c->alone = plan.alone;
     if (!(what->flags & REDIS_WRITE) && what->start != redis_get)
         redis_count_read(cmd); /* redis_go() counts a GET if necessary */
-    if (runs_as_call(what, a) && redis_has_calls(c->door->l))
+    if (runs_as_call(what, a))
         redis_call(cmd, a);
     else
         what->start(cmd, a);

@@ -17,9 +17,7 @@ static const char too_long[] = "ERR not executed: a channel name is limited to "
 
 static enum status lacks_messages(const struct loop *l)
 {
-    return !l->shard            ? STATUS_NOT_INITIALISED
-           : redis_has_calls(l) ? STATUS_OK
-                                : STATUS_WRONG_VERSION;
+    return l->shard ? STATUS_OK : STATUS_NOT_INITIALISED;
 }
 
 bool redis_fail_without_messages(struct redis_cmd *cmd)

@@ -222,7 +222,7 @@ static bool leaves_out(const struct tracker *t, const struct redis_cmd *cmd)
     if (cmd->crosses || !(t->options & (TRACKER_NOLOOP | TRACKER_BCAST)))
         return false;
     return op == OP_SET || op == OP_DELETE || op == OP_INCR ||
-           op == OP_INCR_FLOAT || op == OP_CALL || op == OP_EXEC ||
+           op == OP_CALL || op == OP_EXEC ||
            (op == OP_EVAL && t->options & TRACKER_NOLOOP);
 }
 
