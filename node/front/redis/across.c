@@ -8,11 +8,6 @@
 #include "proto/op/round.h"
 #include "proto/rdb/rdb_value.h"
 
-bool redis_has_rounds(const struct loop *l)
-{
-    return l->shard && shard_map(l->shard)->level >= LEVEL_OF_ROUNDS;
-}
-
 /* ---- routing a new command ---- */
 
 void redis_spread_add(const struct redis_client *c, struct redis_spread *s,
@@ -23,7 +18,7 @@ void redis_spread_add(const struct redis_client *c, struct redis_spread *s,
     uint64_t move = 0;
     uint16_t slot;
 
-    if (s->several || !key.size || !redis_has_rounds(l) ||
+    if (s->several || !key.size || !l->shard ||
         !redis_is_spread(l, c->database))
         return;
     map = shard_map(l->shard);
@@ -99,8 +94,7 @@ static bool is_large_restore(const struct redis_client *c,
     return payload.size > 2 * (size_t)CALL_RESTORE_STEP_ITEMS &&
            rdb_type_of(payload.data[0]) != RDB_STRING &&
            rdb_payload_type(payload) != RDB_JSON &&
-           c->ends - c->taken <= VALUE_BYTES_MAX + room &&
-           redis_has_rounds(c->door->l);
+           c->ends - c->taken <= VALUE_BYTES_MAX + room;
 }
 
 bool redis_crosses(const struct redis_client *c,
@@ -110,15 +104,17 @@ bool redis_crosses(const struct redis_client *c,
     bool script = what->flags & REDIS_SCRIPT;
     struct redis_spread s = {0};
 
+    if (!c->door->l->shard)
+        return false;
     /* Redis dumps a large filter in chunks of exactly 16 MiB. */
     if (c->ends - c->taken > VALUE_BYTES_MAX &&
         what->call == call_kind(CALL_BF_LOADCHUNK))
-        return redis_has_rounds(c->door->l);
+        return true;
     if (call_is_restore(what->call))
         return is_large_restore(c, a);
     if (!(script || what->call) || (what->last == 1 && !redis_keys_move(what)))
         return false;
-    if (redis_reads_per_key(what) || !redis_has_rounds(c->door->l))
+    if (redis_reads_per_key(what))
         return false;
     if (what->flags & REDIS_PER_KEY &&
         (a->n == 1u + (unsigned)what->step ||
@@ -134,14 +130,12 @@ bool redis_crosses(const struct redis_client *c,
 
 void redis_mark_route(const struct redis_cmd *cmd, struct operation *o)
 {
-    if (o->op == OP_EVAL && !eval_is_for_store(o) &&
-        redis_has_rounds(cmd->client->door->l))
+    if (o->op == OP_EVAL && !eval_is_for_store(o))
         o->argument |= EVAL_MAY_CROSS;
     if (cmd->crosses && round_supports(o))
         o->flags = OPERATION_ANY_GROUP;
     if (o->op == OP_EVAL && o->flags & OPERATION_ANY_GROUP &&
-        !cmd->client->over_http &&
-        shard_map(cmd->client->door->l->shard)->level >= SINCE_7)
+        !cmd->client->over_http)
         o->argument |= EVAL_LONG_REPLY;
     if (o->op == OP_EVAL && !eval_is_for_store(o) && redis_may_flush_all(cmd)) {
         o->argument |= EVAL_MAY_FLUSH_ALL;
@@ -157,8 +151,7 @@ bool redis_may_escalate(struct redis_cmd *cmd, uint32_t part, enum status why)
 
     if ((why != STATUS_CROSS_GROUP && why != STATUS_TOO_LARGE) ||
         cmd->crosses || redis_is_keyed(cmd) ||
-        (cmd->batching == CMD_BATCH && redis_batch_is_pinned(cmd->client)) ||
-        !redis_has_rounds(cmd->client->door->l))
+        (cmd->batching == CMD_BATCH && redis_batch_is_pinned(cmd->client)))
         return false;
     redis_part_operation(cmd, part, &o);
     if (!round_supports(&o) || o.flags & OPERATION_IF_VERSION)

@@ -15,9 +15,6 @@
 
 #include "node/front/redis/redis.h"
 
-/* Returns true if the feature level supports transactions across groups. */
-bool redis_has_rounds(const struct loop *l);
-
 /* Records whether a set of keys spans several groups, or a slot move is about
  * to separate them. Zeroed, the set is empty. */
 struct redis_spread {

@@ -20,7 +20,6 @@
 #include <stdio.h>
 
 #include "node/front/audit.h"
-#include "node/front/redis/across.h"
 #include "node/front/redis/admin/cluster.h"
 #include "proto/base/log.h"
 #include "proto/map/map_group.h"
@@ -104,7 +103,7 @@ bool redis_has_quota(const struct loop *l, unsigned database)
 
 bool redis_is_atomic(const struct loop *l, unsigned database)
 {
-    return redis_has_rounds(l) &&
+    return l->shard &&
            (!redis_is_spread(l, database) || keyspace_of(l, database)->atomic);
 }
 

@@ -47,12 +47,6 @@ bool redis_multi_count(struct redis_client *c)
            m->counted <= REDIS_SMALL_BYTES || redis_batch_covers(c);
 }
 
-unsigned redis_multi_items_max(const struct redis_client *c)
-{
-    return redis_has_rounds(c->door->l) ? TRANSACTION_ITEMS_MAX
-                                        : EXEC_ITEMS_MAX;
-}
-
 size_t redis_multi_bytes(const struct redis_multi *m)
 {
     return bytes_of(m) - m->keyless.size + EXEC_HEAD_BYTES;
@@ -335,18 +329,14 @@ static const char *queue_refusal(const struct redis_client *c,
 static const char *limit_error(struct redis_client *c, char *text, size_t size)
 {
     const struct redis_multi *m = c->multi;
-    const struct loop *l = c->door->l;
-    unsigned items = redis_multi_items_max(c);
-    size_t bytes = redis_multi_group_bytes(c);
+    const size_t bytes = MAX_OF(m->has_large ? redis_multi_group_bytes(c) : 0,
+                                c->door->l->node->transaction_bytes_max);
 
-    if (redis_has_rounds(l))
-        bytes = MAX_OF(m->has_large ? bytes : 0,
-                       l->node->transaction_bytes_max);
-    if (m->n_calls + m->n_keyless > items ||
+    if (m->n_calls + m->n_keyless > TRANSACTION_ITEMS_MAX ||
         bytes_of(m) + EXEC_HEAD_BYTES > bytes) {
         snprintf(text, size,
-                 "ERR a transaction has at most %u commands and %zu MiB", items,
-                 bytes >> 20);
+                 "ERR a transaction has at most %d commands and %zu MiB",
+                 TRANSACTION_ITEMS_MAX, bytes >> 20);
         return text;
     }
     (void)redis_multi_count(c); /* the next command waits: memory_wait.h */
@@ -391,7 +381,7 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             add_keyless(c->multi, a);
         c->multi->logs_in |= logs_in(what, a);
         redis_script_queued(c->door, what, a);
-        if (what->flags & REDIS_PUBLISHES && redis_has_rounds(c->door->l))
+        if (what->flags & REDIS_PUBLISHES)
             error = add_message(c, what, a);
         redis_call_made(c->door);
         if (added && !error)

@@ -142,8 +142,6 @@ void redis_multi_add_messages(struct redis_multi *m);
 size_t redis_multi_bytes(const struct redis_multi *m);
 /* Returns the size up to which the operation can go to a single group. */
 size_t redis_multi_group_bytes(const struct redis_client *c);
-/* Returns the limit on a transaction's commands, and on its watched keys. */
-unsigned redis_multi_items_max(const struct redis_client *c);
 
 /* ---- exec.c ---- */
 

@@ -11,10 +11,7 @@
 #include "proto/call/call_names.h"
 #include "proto/call/exec.h"
 
-enum {
-    KEYS_BYTES_MAX = 4 << 20, /* the limit below feature level 6 */
-    TEXT_SIZE = 80,
-};
+enum { TEXT_SIZE = 80 };
 
 static struct slice key_of(const struct redis_watches *w, uint32_t i)
 {
@@ -76,7 +73,7 @@ void redis_watched_read(struct redis_cmd *cmd, uint32_t i, struct operation *o)
     cmd->database = w->v[i].database;
     *o = (struct operation){.op = OP_GET, .flags = OPERATION_META,
                             .key = key_of(w, i)};
-    if (redis_has_rounds(cmd->client->door->l) && !PLANTED(ABSENCE_UNWATCHED))
+    if (!PLANTED(ABSENCE_UNWATCHED))
         o->flags |= OPERATION_ABSENCE;
 }
 
@@ -97,9 +94,7 @@ bool redis_watched_is(const struct redis_watched *w,
 static const char *add(struct redis_client *c, struct slice key,
                        char text[TEXT_SIZE])
 {
-    const struct loop *l = c->door->l;
-    size_t bytes = redis_has_rounds(l) ? l->node->transaction_bytes_max / 4
-                                       : KEYS_BYTES_MAX;
+    const size_t bytes = c->door->l->node->transaction_bytes_max / 4;
     struct redis_watches *w = &c->multi->watches;
     uint64_t hash = redis_key_hash(c->door->seed + c->database, key);
     uint32_t place = redis_keys_get(&w->places, hash);
@@ -107,10 +102,10 @@ static const char *add(struct redis_client *c, struct slice key,
     if (place && w->v[place - 1].database == c->database &&
         slice_equal(key_of(w, place - 1), key))
         return NULL;
-    if (w->n == redis_multi_items_max(c) || w->keys.size + key.size > bytes) {
+    if (w->n == TRANSACTION_ITEMS_MAX || w->keys.size + key.size > bytes) {
         snprintf(text, TEXT_SIZE,
-                 "ERR at most %u keys, of %zu MiB in total, can be watched",
-                 redis_multi_items_max(c), bytes >> 20);
+                 "ERR at most %d keys, of %zu MiB in total, can be watched",
+                 TRANSACTION_ITEMS_MAX, bytes >> 20);
         return text;
     }
     if (w->n == w->cap) {

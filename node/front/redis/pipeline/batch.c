@@ -157,7 +157,7 @@ static bool may_batch(const struct redis_client *c)
      * own. */
     if (c->tracker && !c->pipeline.ordered && redis_tracking_is_noloop(c))
         return false;
-    return redis_has_rounds(d->l) && c->pass.who && !c->pass.stranger &&
+    return d->l->shard && c->pass.who && !c->pass.stranger &&
            !redis_is_sentinel(c) && !(c->subscriber.all && c->protocol == 2) &&
            !c->pipeline.unsettled.size && !redis_refuses(d) &&
            !redis_order_is_broken(c) && c->usual <= REDIS_LARGE_BYTES &&

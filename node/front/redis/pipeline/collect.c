@@ -80,10 +80,7 @@ static enum role role_of(const struct scan *s)
                    ? ROLE_END
                    : ROLE_DATA;
     if (what->flags & REDIS_SCRIPT)
-        return shard_map(d->l->shard)->level >= SINCE_7 &&
-                       redis_eval_has_source(d, what, &s->a)
-                   ? ROLE_DATA
-                   : ROLE_END;
+        return redis_eval_has_source(d, what, &s->a) ? ROLE_DATA : ROLE_END;
     if (what->flags & REDIS_PUBLISHES)
         return ROLE_MESSAGE;
     if (what->now == redis_multi)

@@ -121,7 +121,7 @@ bool redis_tracking_first(struct redis_client *c, const struct redis_args *a)
 {
     struct tracking_request q = {0};
     bool runs = a->n < 3 || !redis_arg_is(a, 1, "TRACKING") || parse(a, &q) ||
-                !(q.options & TRACKER_ON) || !redis_has_rounds(c->door->l) ||
+                !(q.options & TRACKER_ON) || !c->door->l->shard ||
                 prepare(c, &q);
 
     buf_release(&q.prefixes);
@@ -225,7 +225,7 @@ void redis_client_tracking(struct redis_client *c, const struct redis_args *a,
     bool on = !error && q.options & TRACKER_ON;
     char text[256];
 
-    if (on && redis_has_rounds(l)) {
+    if (on && l->shard) {
         error = turn_on(c->tracker, &q, text, sizeof text);
         c->tracker->found = (struct client_address){0};
     } else if (!on && !error) {
@@ -233,9 +233,8 @@ void redis_client_tracking(struct redis_client *c, const struct redis_args *a,
     }
     if (error)
         redis_error(out, error);
-    else if (on && !redis_has_rounds(l))
-        redis_status_error(out, l->shard ? STATUS_WRONG_VERSION
-                                         : STATUS_NOT_INITIALISED);
+    else if (on && !l->shard)
+        redis_status_error(out, STATUS_NOT_INITIALISED);
     else
         resp_simple(out, "OK");
     buf_release(&q.prefixes);

@@ -2,9 +2,6 @@
 #include "tests/unit/node/front/redis/answering.h"
 
 #include "proto/call/exec.h"
-#include "proto/op/scan.h"
-
-#define CROSSSLOT "-CROSSSLOT Keys in request don't hash to the same slot\r\n"
 
 ANSWERING_TEST(commands_of_two_routes_wait_for_each_other)
 {
@@ -90,54 +87,6 @@ ANSWERING_TEST(only_what_can_be_divided_goes_on_if_too_large)
     assert_int_equal(client->count, 0);
 }
 
-ANSWERING_TEST(before_the_upgrade_all_is_as_it_was)
-{
-    staged.map.level = 5;
-    keyspace.atomic = false;
-    assert_begins("smove a b m");
-    decide(0, STATUS_CROSS_GROUP);
-    assert_begins("watch a");
-    assert_false(asked[1].operation.flags & OPERATION_ABSENCE);
-    decide(1, STATUS_NOT_FOUND);
-    assert_true(says("multi") && says("incr b") && says("exec"));
-    decide(2, STATUS_CROSS_GROUP);
-    staged_hears(client, CROSSSLOT OK OK Q CROSSSLOT);
-    assert_begins("mset a 1 b 2");
-    assert_asks("CALL:a GET:a EXEC:b SET:a SET:b");
-}
-
-#define NO_FLUSH                                                               \
-    "-ERR Command not allowed inside a transaction: it operates on all keys\r\n"
-
-/* Breaks if a flush needs a coordinator that release 0.3.0 does not have. */
-ANSWERING_TEST(before_the_upgrade_a_flush_deletes_pages_of_keys)
-{
-    static struct map_group groups[] = {{.id = 0}, {.id = 1}};
-    struct buf page = {0};
-    struct scan_writer w;
-
-    staged.map.level = LEVEL_OF_ATOMIC_FLUSH - 1;
-    staged.map.groups = groups;
-    staged.map.n_groups = ARRAY_LEN(groups);
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
-        staged.map.owner[slot] = 1;
-    assert_true(says("multi") && says("flushdb") && says("flushall") &&
-                says("discard"));
-    staged_hears(client, OK NO_FLUSH NO_FLUSH OK);
-    assert_begins("flushdb");
-    assert_asks("SCAN:");
-    scan_writer_begin(&w, &page, false);
-    scan_writer_add(&w, &(struct scan_record){.key = slice_str("b")});
-    scan_writer_end(&w, &(struct scan_page){.counted = 1,
-                                            .ownership = scan_ownership_all()});
-    reply(0, (struct operation_reply){.has_value = true,
-                                      .value = buf_slice(&page)});
-    buf_release(&page);
-    assert_asks("TRANSACT:b");
-    decide(1, STATUS_OK);
-    staged_hears(client, OK);
-}
-
 /* Queues commands until one fails with `error`. Returns the number accepted. */
 static unsigned queue_until(const char *error)
 {
@@ -159,10 +108,6 @@ ANSWERING_TEST(a_transaction_has_bounds)
 {
     assert_true(queue_until("-ERR a transaction has at most 1048576 commands "
                             "and 1 MiB\r\n") > EXEC_ITEMS_MAX);
-    staged.map.level = 5;
-    assert_int_equal(queue_until("-ERR a transaction has at most 16384 "
-                                 "commands and 16 MiB\r\n"),
-                     EXEC_ITEMS_MAX);
 }
 
 /* Refuse the last request every two seconds, at most 20 times. Returns how
