@@ -18,7 +18,6 @@ enum path_trials {
     X(flush_by_range, IN_BOTH)                                                 \
     X(flush_by_pages, IN_BOTH)                                                 \
     X(flush_with_view, IN_ACROSS) /* by range, and listed for a watch */       \
-    X(flush_by_scan, IN_REDIS)    /* by the frontend, below level 9 */         \
     /* RENAME */                                                               \
     X(rename_in_place, IN_BOTH)      /* a tree changes its owner */            \
     X(rename_across_slots, IN_BOTH)  /* the coordinator assigns the value */   \

@@ -8,23 +8,23 @@
 #include "node/core/budget.h"
 #include "node/front/redis/keys.h"
 #include "node/machine/calls/script/script_context.h"
-#include "proto/limits.h"
 
 enum {
-    GROUP_SHIFT = 43,
-    ALL_SHIFT = 42,
+    PLACE_SHIFT = 42,
     AFTER_SHIFT = 41,
     TRY_SHIFT = 40,
     TRIES = 1 << (AFTER_SHIFT - TRY_SHIFT),
-    BEGINNING = 1,      /* the hash of a group's beginning */
-    NEAR_LOOKS = 1000,  /* at places of other groups */
+    BEGINNING = 1,      /* the hash of the empty place */
+    NEAR_LOOKS = 1000,  /* at places of other databases */
 };
 #define HASH_MASK ((UINT64_C(1) << TRY_SHIFT) - 1)
 /* The same on all nodes of all releases. */
 #define HASH_SEED UINT64_C(0x636f6174636865)
 
-_Static_assert(GROUP_COUNT_MAX <= 1 << (53 - GROUP_SHIFT),
-               "a cursor fits a double");
+/* The table keeps the progress of a script's search under the cursor plus one
+ * of these. No client can name such a number. */
+#define NEAR_BIT   (UINT64_C(1) << 61)
+#define SEARCH_BIT (UINT64_C(1) << 62)
 
 struct position {
     TAILQ_ENTRY(position) in_list;
@@ -77,25 +77,9 @@ static uint64_t hash_of(unsigned database, struct slice key)
     return hash > BEGINNING ? hash : BEGINNING + 1;
 }
 
-/* Of a group, or of all. */
-static uint64_t scope_of(uint64_t cursor)
+bool redis_cursor_has_place(uint64_t cursor)
 {
-    return cursor >> ALL_SHIFT;
-}
-
-bool redis_cursor_of_all(uint64_t cursor)
-{
-    return scope_of(cursor) == 1 && cursor & HASH_MASK;
-}
-
-uint32_t redis_cursor_group(uint64_t cursor)
-{
-    uint64_t group = (cursor >> GROUP_SHIFT) + 1;
-
-    return cursor & HASH_MASK && !(scope_of(cursor) & 1) &&
-                   group <= GROUP_COUNT_MAX
-               ? (uint32_t)group
-               : 0;
+    return cursor >> PLACE_SHIFT & 1 && cursor & HASH_MASK;
 }
 
 bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key)
@@ -107,7 +91,7 @@ bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key)
 
 static struct position **bucket_of(struct redis_cursors *t, uint64_t number)
 {
-    return &t->buckets[(number ^ number >> GROUP_SHIFT) % CURSORS_MAX];
+    return &t->buckets[number % CURSORS_MAX];
 }
 
 static struct position *find(struct redis_cursors *t, uint64_t number)
@@ -185,12 +169,10 @@ static bool is(const struct position *p, unsigned database, struct slice key)
            slice_equal(slice_of(p->key, p->size), key);
 }
 
-uint64_t redis_cursors_put(struct redis_cursors *t, uint32_t group,
-                           unsigned database, struct slice next)
+uint64_t redis_cursors_put(struct redis_cursors *t, unsigned database,
+                           struct slice next)
 {
-    uint64_t number = (group ? (uint64_t)((group - 1) % GROUP_COUNT_MAX)
-                                   << GROUP_SHIFT
-                             : UINT64_C(1) << ALL_SHIFT) |
+    uint64_t number = UINT64_C(1) << PLACE_SHIFT |
                       (uint64_t)is_after_key(next) << AFTER_SHIFT |
                       hash_of(database, next);
     struct position *p;
@@ -230,8 +212,8 @@ bool redis_cursors_find(struct redis_cursors *t, uint64_t cursor,
     return found;
 }
 
-bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
-                        unsigned database, unsigned i, struct buf *next)
+bool redis_cursors_near(struct redis_cursors *t, unsigned database, unsigned i,
+                        struct buf *next)
 {
     struct position *p;
     unsigned left = NEAR_LOOKS;
@@ -242,8 +224,7 @@ bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
             p = NULL;
             break;
         }
-        if (p->database == database &&
-            scope_of(p->number) == scope_of(cursor) && !i--)
+        if (p->database == database && p->number < NEAR_BIT && !i--)
             break;
     }
     if (p)
@@ -253,11 +234,6 @@ bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
 }
 
 /* ---- for scripts ---- */
-
-/* The table keeps the progress of a search under the cursor plus one of these.
- * No client can name such a number. */
-#define NEAR_BIT   (UINT64_C(1) << 61)
-#define SEARCH_BIT (UINT64_C(1) << 62)
 
 static void replace(const struct script_cursors *s, uint64_t number,
                     struct slice place)
@@ -274,7 +250,7 @@ static void replace(const struct script_cursors *s, uint64_t number,
 
 static uint64_t script_put(const struct script_cursors *s, struct slice place)
 {
-    return redis_cursors_put(s->table, CURSORS_ALL, s->database, place);
+    return redis_cursors_put(s->table, s->database, place);
 }
 
 static enum script_place script_find(const struct script_cursors *s,
@@ -285,7 +261,7 @@ static enum script_place script_find(const struct script_cursors *s,
     if (redis_cursors_find(s->table, cursor | SEARCH_BIT, s->database, place))
         return SCRIPT_PLACE_SEARCH;
     if (!redis_cursors_find(s->table, cursor | NEAR_BIT, s->database, place)) {
-        (void)redis_cursors_near(s->table, cursor, s->database, 0, place);
+        (void)redis_cursors_near(s->table, s->database, 0, place);
         replace(s, cursor | NEAR_BIT, buf_slice(place));
     }
     return SCRIPT_PLACE_NEAR;

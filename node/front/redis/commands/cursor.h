@@ -16,9 +16,8 @@
  * A scan of a node's share adds tag << 43 (share.h), which the functions below
  * do not take.
  *
- * Until all nodes know of slots that move (feature level 3) groups are scanned
- * one after the other, and a place is in one of them, (group - 1) << 43 instead
- * of the first part. Such cursors go on in this way.
+ * A number without bit 42 names no place, and starts the scan from the first
+ * key. Clusters below feature level 3 returned such cursors.
  *
  * From a number back to its key. A node remembers the places it gave numbers
  * for, up to CURSORS_MAX and BUDGET_REDIS_CURSORS; those whose scan has gone on
@@ -52,7 +51,6 @@
 enum {
     CURSORS_MAX = 1 << 16,
     CURSOR_TAG_SHIFT = 43,
-    CURSORS_ALL = 0, /* as a group: all of them */
 };
 
 struct redis_cursors;
@@ -62,26 +60,23 @@ struct redis_cursors *redis_cursors_new(void);
 /* NULL is legal. */
 void redis_cursors_free(struct redis_cursors *t);
 
-/* The number of a place: the key to go on with in all groups, or in one (1 to
- * 1,024), where empty is its beginning. Remembers it (copies). Never 0. */
-uint64_t redis_cursors_put(struct redis_cursors *t, uint32_t group,
-                           unsigned database, struct slice next);
+/* The number of a place, which is the key to go on with. Remembers it (copies).
+ * Never 0. */
+uint64_t redis_cursors_put(struct redis_cursors *t, unsigned database,
+                           struct slice next);
 /* The place of a number: as often as one likes. The key is appended to `next`.
  * False: not remembered. */
 bool redis_cursors_find(struct redis_cursors *t, uint64_t cursor,
                         unsigned database, struct buf *next);
 
-/* Is it a place in all groups? */
-bool redis_cursor_of_all(uint64_t cursor);
-/* Else in this one; 0: no cursor of ours has this number. */
-uint32_t redis_cursor_group(uint64_t cursor);
+/* Does it name a place? It may have a tag. */
+bool redis_cursor_has_place(uint64_t cursor);
 /* Is `key` where this cursor goes on? */
 bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key);
-/* The `i`-th place that is remembered of the cursor's group, or of all, the
- * latest being 0; appended to `next`. False: there are no more, or it would
- * take long. */
-bool redis_cursors_near(struct redis_cursors *t, uint64_t cursor,
-                        unsigned database, unsigned i, struct buf *next);
+/* The `i`-th place that is remembered of the database, the latest being 0;
+ * appended to `next`. False: there are no more, or it would take long. */
+bool redis_cursors_near(struct redis_cursors *t, unsigned database, unsigned i,
+                        struct buf *next);
 
 /* Gives scripts access to the table (script_context.h). */
 void redis_cursors_lend(struct redis_cursors *t, unsigned database,

@@ -4,6 +4,7 @@
 #include <assert.h>
 
 #include "node/front/redis/admin/rights.h"
+#include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
@@ -30,11 +31,6 @@ struct flushing {
     struct operation_reply reply; /* with `emptied` */
     uint8_t value[];              /* of `reply` */
 };
-
-bool redis_flush_is_atomic(const struct loop *l)
-{
-    return l->shard && shard_map(l->shard)->level >= LEVEL_OF_ATOMIC_FLUSH;
-}
 
 bool redis_flush_fits(const struct redis_args *a)
 {
@@ -198,9 +194,24 @@ static void start(struct redis_cmd *cmd, bool all,
     redis_go_parts(cmd, cmd->n_parts, part_of, gather, joined);
 }
 
-void redis_flush_start(struct redis_cmd *cmd)
+static void flush(struct redis_cmd *cmd, const struct redis_args *a, bool all)
 {
-    start(cmd, cmd->what->start == redis_flushall, NULL);
+    if (!redis_flush_fits(a)) {
+        redis_fail(cmd, "ERR syntax error");
+    } else if (redis_walk_map(cmd)) {
+        redis_audit_flush(cmd->client, cmd->what, true);
+        start(cmd, all, NULL);
+    }
+}
+
+void redis_flushdb(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    flush(cmd, a, false);
+}
+
+void redis_flushall(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    flush(cmd, a, true);
 }
 
 /* ---- scripts and MULTI ---- */
@@ -209,9 +220,8 @@ bool redis_may_flush_all(const struct redis_cmd *cmd)
 {
     const struct holder *h = cmd->client->pass.who;
 
-    return redis_flush_is_atomic(cmd->client->door->l) && h && !cmd->part_of &&
-           cmd->database < REDIS_DATABASES && cmd->batching != CMD_BATCH &&
-           !redis_is_keyed(cmd) &&
+    return h && !cmd->part_of && cmd->database < REDIS_DATABASES &&
+           cmd->batching != CMD_BATCH && !redis_is_keyed(cmd) &&
            rights_cover(h, RIGHT_READ, RIGHTS_NO_KEYSPACE, slice_str("")) &&
            rights_cover(h, RIGHT_WRITE, RIGHTS_NO_KEYSPACE, slice_str(""));
 }

@@ -1,5 +1,5 @@
 /* flush.h - FLUSHDB and FLUSHALL as transactions across groups
- * (proto/op/flushdb.h). Below their feature level, scan.c deletes page by page.
+ * (proto/op/flushdb.h).
  *
  * A transaction has one database. So FLUSHALL first locks all databases, and
  * then sends a transaction to each. Inside a MULTI or script it empties that
@@ -9,15 +9,11 @@
 
 #include "node/front/redis/redis.h"
 
-bool redis_flush_is_atomic(const struct loop *l);
-
 /* Returns true if the arguments of FLUSHDB or FLUSHALL are valid. */
 bool redis_flush_fits(const struct redis_args *a);
 /* Returns the step of a MULTI for FLUSHDB or FLUSHALL. */
 struct operation redis_flush_step(const struct redis_command *what);
 
-/* Runs FLUSHDB or FLUSHALL, and replies. */
-void redis_flush_start(struct redis_cmd *cmd);
 /* Returns true if the parts of `cmd` are flushes. They create no database. */
 bool redis_is_flushing(const struct redis_cmd *cmd);
 /* Returns true if they only lock or unlock, and so need no session. */

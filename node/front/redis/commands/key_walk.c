@@ -15,9 +15,7 @@ static void parts_free(struct key_walk *w)
     for (uint32_t i = 0; i < w->n; i++) {
         struct key_walk_part *p = &w->v[i];
         buf_release(&p->next);
-        buf_release(&p->begun);
         buf_release(&p->ask);
-        buf_release(&p->first);
         buf_release(&p->page);
     }
     free(w->v);
@@ -48,20 +46,9 @@ const struct cluster_map *redis_walk_map(struct redis_cmd *cmd)
     return NULL;
 }
 
-struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n)
-{
-    struct key_walk *w = xcalloc(1, sizeof *w);
-
-    w->v = xcalloc(n + 1, sizeof *w->v); /* + 1 avoids an empty allocation */
-    w->n = n;
-    cmd->data = w;
-    cmd->release = walk_release;
-    return w;
-}
-
 bool redis_walk_is_listing(const struct redis_cmd *cmd)
 {
-    return cmd->release == walk_release && cmd->what->flags & REDIS_READONLY;
+    return cmd->release == walk_release;
 }
 
 /* Counts are added up, so only its master may count a group. */
@@ -70,43 +57,38 @@ static bool is_count(const struct redis_cmd *cmd)
     return cmd->what->start == redis_dbsize;
 }
 
-/* Creates a part for each database and group that the walk must read. */
+/* Creates a part for each group that the walk must read. */
 static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
                       const struct cluster_map *map)
 {
     const struct redis_client *c = cmd->client;
     const struct loop *l = c->door->l;
+    const bool together = redis_home(l, cmd->database);
 
-    w->v = xcalloc((size_t)map->n_groups * w->databases, sizeof *w->v);
+    w->v = xcalloc(map->n_groups, sizeof *w->v);
     w->n = 0;
     w->ownership = 0;
     w->elsewhere = false;
-    for (unsigned d = 0; d < w->databases; d++) {
-        unsigned database = w->databases > 1 ? d : cmd->database;
-        bool together = redis_home(l, database);
-        for (unsigned i = 0; i < map->n_groups; i++) {
-            const struct map_group *g = &map->groups[i];
-            if (!redis_has(c, database, g, w->visible) ||
-                (w->visible && is_count(cmd) &&
-                 redis_master_of(l, g) != l->node->id))
-                continue;
-            w->ownership ^= redis_share_ownership(c->door, g->id);
-            w->v[w->n].group = together ? 0 : g->id;
-            w->v[w->n++].database = database;
-        }
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        if (!redis_has(c, cmd->database, g, w->visible) ||
+            (w->visible && is_count(cmd) &&
+             redis_master_of(l, g) != l->node->id))
+            continue;
+        w->ownership ^= redis_share_ownership(c->door, g->id);
+        w->v[w->n++].group = together ? 0 : g->id;
     }
 }
 
 struct key_walk *redis_walk_all(struct redis_cmd *cmd,
-                                const struct cluster_map *map,
-                                unsigned databases, bool visible)
+                                const struct cluster_map *map, bool visible)
 {
-    struct key_walk *w = redis_walk_new(cmd, 0);
+    struct key_walk *w = xcalloc(1, sizeof *w);
 
-    w->databases = databases;
+    cmd->data = w;
+    cmd->release = walk_release;
     w->visible = visible && redis_lists_share(cmd->client) &&
                  !redis_share_is_everything(cmd->client);
-    free(w->v);
     add_parts(cmd, w, map);
     return w;
 }
@@ -124,18 +106,10 @@ void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
         .pattern = buf_slice(&w->pattern),
     };
 
-    cmd->database = p->database;
-    if (p->deleting) {
-        o->op = OP_TRANSACT;
-        o->key = buf_slice(&p->first);
-    } else {
-        o->op = OP_SCAN;
-        if (w->flags & SCAN_REVERSE)
-            s.begin = slice_of("", 0);
-        redis_walk_bound(w, &s);
-        buf_clear(&p->ask);
-        scan_encode(&s, &p->ask);
-    }
+    redis_walk_bound(w, &s);
+    buf_clear(&p->ask);
+    scan_encode(&s, &p->ask);
+    o->op = OP_SCAN;
     o->value = buf_slice(&p->ask);
 }
 
@@ -144,7 +118,6 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
 {
     struct key_walk *w = cmd->data;
     struct key_walk_part *p = &w->v[part];
-    unsigned cover = w->databases > 1 ? p->database : 0;
 
     if (r->status == STATUS_INVALID && p->group) {
         *page = (struct scan_page){0};
@@ -156,8 +129,8 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
         return false;
     if (!p->group || !page->index) /* index 0 means no such database */
         return true;
-    w->there |= 1u << cover;
-    scan_cover_page(&w->covers[cover], &p->owner, page->ownership);
+    w->there = true;
+    scan_cover_page(&w->cover, &p->owner, page->ownership);
     return true;
 }
 
@@ -166,46 +139,31 @@ void redis_walk_advance(struct redis_cmd *cmd, uint32_t part,
 {
     struct key_walk_part *p = &((struct key_walk *)cmd->data)->v[part];
 
-    p->more = page->flags & SCAN_PAGE_MORE;
     buf_clear(&p->next);
     buf_append(&p->next, page->next.data, page->next.size);
-    cmd->repeat = p->more;
+    cmd->repeat = page->flags & SCAN_PAGE_MORE;
 }
 
-/* Returns true if the pages cover the share, or else all slots of every
- * existing database. */
+/* Returns true if the pages cover the share, or else all slots. */
 static bool is_whole(const struct key_walk *w)
 {
     if (w->visible && w->there)
-        return !w->covers[0].moved && w->covers[0].sum == w->ownership;
-    for (unsigned i = 0; i < REDIS_DATABASES; i++)
-        if (w->there >> i & 1 && !scan_cover_whole(&w->covers[i]))
-            return false;
-    return !w->unknown;
-}
-
-bool redis_walk_must_restart(struct redis_cmd *cmd)
-{
-    struct key_walk *w = cmd->data;
-
-    if (is_whole(w))
-        return false;
-    if (++w->restarts > RESTARTS_MAX) {
-        cmd->failed = STATUS_BUSY;
-        return false;
-    }
-    memset(w->covers, 0, sizeof w->covers);
-    w->there = 0;
-    w->unknown = false;
-    return true;
+        return !w->cover.moved && w->cover.sum == w->ownership;
+    return !w->unknown && (!w->there || scan_cover_whole(&w->cover));
 }
 
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
     struct key_walk *w = cmd->data;
 
-    if (!redis_walk_must_restart(cmd))
+    if (is_whole(w))
         return;
+    if (++w->restarts > RESTARTS_MAX) {
+        cmd->failed = STATUS_BUSY;
+        return;
+    }
+    w->cover = (struct scan_cover){0};
+    w->there = w->unknown = false;
     w->visible &= is_count(cmd);
     parts_free(w);
     add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
@@ -269,7 +227,7 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
     else
         buf_clear(&w->within);
     if (pattern.size > SCAN_PATTERN_BYTES_MAX || glob_check(pattern))
-        w->stage = 1;
+        w->filters = true;
     else if (!slice_equal(pattern, slice_str("*")))
         buf_append(&w->pattern, pattern.data, pattern.size);
 }

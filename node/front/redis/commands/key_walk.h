@@ -1,6 +1,5 @@
-/* key_walk.h - reads the keys of several groups page by page. Private to scan.c
- * and scan_page.c (SCAN). A page is one part of a command, which is sent again
- * with the next position.
+/* key_walk.h - reads the keys of several groups page by page. A page is one
+ * part of a command, which is sent again with the next position.
  *
  * While slots move, a walk may find a key in two groups or in none. All pages
  * of a walk must therefore agree on the owners of the slots
@@ -19,14 +18,9 @@
 /* The state of the walk in one group. */
 struct key_walk_part {
     uint32_t group;     /* 0 means the current owner of all the keys */
-    unsigned database;
-    bool deleting;
-    bool more;
     struct scan_owner owner;
     struct buf next;    /* key to resume from; empty at the start */
-    struct buf begun;   /* FLUSHDB: start of the previous page */
-    struct buf ask;     /* the encoded scan or transaction */
-    struct buf first;   /* routing key of the transaction */
+    struct buf ask;     /* the encoded scan */
     struct buf page;    /* the last page received */
 };
 
@@ -36,23 +30,20 @@ struct key_walk {
     struct buf pattern;
     struct buf within, beyond; /* prefix that bounds the walk, and its end */
     uint32_t n;
-    unsigned databases; /* 1 for the command's database, else all */
     bool visible;          /* covers only groups visible to the client */
     uint64_t ownership; /* if so, their slots according to the map */
     bool elsewhere;     /* the prefix is in none of those groups */
-    struct scan_cover covers[REDIS_DATABASES];
-    uint32_t there;     /* bit mask of databases that returned a page */
+    bool filters;       /* the groups cannot match the pattern */
+    struct scan_cover cover;
+    bool there;         /* a page has shown that the database exists */
     bool unknown;       /* a group was unknown: just added or removed */
     unsigned restarts;   /* restarts caused by slot moves */
-    uint32_t group;     /* RANDOMKEY: chosen group's index in `v` or the map */
-    uint32_t steps;     /* RANDOMKEY: keys left to skip */
-    unsigned tries;     /* RANDOMKEY: groups left to try */
-    /* For RANDOMKEY, the current stage. For other commands, nonzero if this
-     * node must filter the keys by the pattern, because the groups cannot. */
+    /* Used by RANDOMKEY only. */
+    uint32_t group;     /* the chosen group's index in `v` */
+    uint32_t steps;     /* keys left to skip */
     uint8_t stage;
-    struct buf low, high; /* bounds of the key range being searched */
     /* Used by SCAN only. */
-    uint32_t only;      /* the only group scanned, or 0 for all groups */
+    struct buf low, high; /* bounds of the key range being searched */
     unsigned tag;       /* of the share (share.h), or 0 for all keys */
     uint64_t cursor;    /* the cursor to return */
     uint64_t sought;    /* client's cursor, until its key is found; else 0 */
@@ -64,17 +55,12 @@ struct key_walk {
 
 /* Returns the cluster map. Without one, fails the command and returns NULL. */
 const struct cluster_map *redis_walk_map(struct redis_cmd *cmd);
-/* Allocates the command's state for a walk over keys, with `n` zeroed per-group
- * positions. */
-struct key_walk *redis_walk_new(struct redis_cmd *cmd, uint32_t n);
-/* Returns true if `cmd` is a walk that only reads. For retry.c. */
+/* Returns true if `cmd` is a walk. For retry.c. */
 bool redis_walk_is_listing(const struct redis_cmd *cmd);
 /* Creates a walk with one part per group that holds keys of the command's
- * database, or of all `databases`. With `visible`, includes only the groups
- * visible to the client. */
+ * database. With `visible`, includes only the groups visible to the client. */
 struct key_walk *redis_walk_all(struct redis_cmd *cmd,
-                                const struct cluster_map *map,
-                                unsigned databases, bool visible);
+                                const struct cluster_map *map, bool visible);
 /* A redis_part_of callback that requests the page starting at `v[i].next`. */
 void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o);
 /* Decodes the page in `r`; an unknown group yields an empty page. Returns false
@@ -84,24 +70,17 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
 /* Arranges to request the page after `page`, if its group has more keys. */
 void redis_walk_advance(struct redis_cmd *cmd, uint32_t part,
                         const struct scan_page *page);
-/* Returns true, and resets the coverage, if the walk must restart because its
- * pages do not cover each slot exactly once. After too many restarts, fails the
- * command instead. */
-bool redis_walk_must_restart(struct redis_cmd *cmd);
 /* A redis_whole callback that restarts the walk unless its pages cover each
- * slot exactly once. */
+ * slot exactly once. After too many restarts, it fails the command. */
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more);
 /* Sets the pattern that keys must match. Normally the groups filter by it. If
- * it is too long or they would refuse it, `stage` is set and this node filters
- * instead. A user who may not read all keys walks only the pattern's prefix. So
- * does a pattern whose prefix has a hash tag, and only in that tag's group. */
+ * it is too long or they would refuse it, `filters` is set and this node must.
+ * A user who may not read all keys walks only the pattern's prefix. So does a
+ * pattern whose prefix has a hash tag, and only in that tag's group. */
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
 /* Restricts the scan `s` to the walk's prefix, if it has one. */
 void redis_walk_bound(const struct key_walk *w, struct scan *s);
 /* A redis_joined callback that replies with the `cmd->sum` gathered keys. */
 void redis_keys_joined(struct redis_cmd *cmd, struct buf *out);
-/* random_key.c: leave a random key, if there is any, in cmd->gathered. */
-void redis_draw_key(struct redis_cmd *cmd, const struct cluster_map *map,
-                    redis_joined *joined);
 
 #endif

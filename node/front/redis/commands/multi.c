@@ -314,9 +314,6 @@ static const char *queue_refusal(const struct redis_client *c,
     if (c->multi->logs_in && uses_data(what))
         return "ERR Command not allowed inside a transaction: a command on "
                "keys or channels cannot follow a login";
-    if (what->flags & REDIS_FLUSHES && !redis_flush_is_atomic(c->door->l))
-        return "ERR Command not allowed inside a transaction: it operates on "
-               "all keys";
     return database_after(c, what, a) != c->database &&
                    c->multi->n_calls + c->multi->n_keyless
                ? "ERR Command not allowed inside a transaction: only its first "

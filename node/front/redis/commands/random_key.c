@@ -1,4 +1,4 @@
-/* random_key.c - RANDOMKEY from feature level 7 on (decision 0124).
+/* random_key.c - RANDOMKEY (decision 0124).
  *
  * Each store keeps a sample of its keys. Every group reports its approximate
  * key count and a starting key from that sample. A group is chosen in
@@ -134,11 +134,22 @@ static void whole(struct redis_cmd *cmd, enum redis_more *more)
     redis_walk_whole(cmd, more);
 }
 
-void redis_draw_key(struct redis_cmd *cmd, const struct cluster_map *map,
-                    redis_joined *joined)
+static void joined(struct redis_cmd *cmd, struct buf *out)
 {
-    const struct key_walk *w = redis_walk_all(cmd, map, 1, false);
+    if (cmd->gathered.size)
+        resp_bulk(out, buf_slice(&cmd->gathered));
+    else
+        resp_null(out, cmd->protocol);
+}
 
+void redis_randomkey(struct redis_cmd *cmd, const struct redis_args *a UNUSED)
+{
+    const struct cluster_map *map = redis_walk_map(cmd);
+    const struct key_walk *w;
+
+    if (!map)
+        return;
+    w = redis_walk_all(cmd, map, false);
     cmd->whole = whole;
     redis_go_parts(cmd, w->n, ask, gather, joined);
 }

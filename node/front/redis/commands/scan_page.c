@@ -11,7 +11,6 @@
 #include "node/front/redis/commands/cursor.h"
 #include "node/front/redis/commands/key_walk.h"
 #include "proto/base/glob.h"
-#include "proto/levels.h"
 
 enum {
     SCAN_COUNT = 10, /* default COUNT for one group */
@@ -49,8 +48,8 @@ static void search_next(struct redis_cmd *cmd, struct key_walk *w)
     struct buf near = {0};
 
     w->guessing = w->guess < GUESSES &&
-                  redis_cursors_near(cursors_of(cmd), w->sought, cmd->database,
-                                     w->guess, &near);
+                  redis_cursors_near(cursors_of(cmd), cmd->database, w->guess,
+                                     &near);
     w->guess = w->guessing ? w->guess + 1 : GUESSES;
     seek_to(w, buf_slice(&near));
     buf_release(&near);
@@ -191,38 +190,13 @@ static void take_keys(struct redis_cmd *cmd, const struct key_walk_part *p,
     while (scan_page_record(&page, &k)) {
         if (end.size && slice_compare(k.key, end) >= 0)
             break;
-        if (w->stage && !glob_match(redis_kept_arg(cmd, cmd->flags), k.key))
+        if (w->filters && !glob_match(redis_kept_arg(cmd, cmd->flags), k.key))
             continue;
         if (w->type && !scan_type_is(k.type, redis_kept_arg(cmd, w->type)))
             continue;
         cmd->sum++;
         resp_bulk(&cmd->gathered, k.key);
     }
-}
-
-/* Returns the first group from index `place` on that is visible to the client,
- * or 0. */
-static uint32_t next_group(const struct redis_cmd *cmd,
-                           const struct cluster_map *map, uint32_t place)
-{
-    while (place < map->n_groups &&
-           !redis_has(cmd->client, cmd->database, &map->groups[place], true))
-        place++;
-    return place < map->n_groups ? map->groups[place].id : 0;
-}
-
-static uint64_t next_cursor(struct redis_cmd *cmd, const struct key_walk *w,
-                            struct slice end)
-{
-    const struct cluster_map *map = shard_map(cmd->client->door->l->shard);
-    const struct map_group *g = map_group_find(map, w->only);
-    uint32_t group = w->only;
-
-    if (w->only && !end.size)
-        group = g ? next_group(cmd, map, (uint32_t)(g - map->groups) + 1) : 0;
-    return end.size || group ? redis_cursors_put(cursors_of(cmd), group,
-                                                 cmd->database, end)
-                             : 0;
 }
 
 static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
@@ -236,8 +210,7 @@ static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
         *more = REDIS_MORE;
         return;
     }
-    if (!w->only)
-        redis_walk_whole(cmd, more);
+    redis_walk_whole(cmd, more);
     if (*more != REDIS_DONE) {
         if (!w->tag) /* else earlier pages covered only the share */
             buf_append(&place, w->low.data, w->low.size);
@@ -249,9 +222,9 @@ static void page_whole(struct redis_cmd *cmd, enum redis_more *more)
     end = end_of_page(w);
     for (uint32_t i = 0; i < w->n; i++)
         take_keys(cmd, &w->v[i], end);
-    w->cursor = next_cursor(cmd, w, end);
-    if (w->cursor)
-        w->cursor |= (uint64_t)w->tag << CURSOR_TAG_SHIFT;
+    if (end.size)
+        w->cursor = redis_cursors_put(cursors_of(cmd), cmd->database, end) |
+                    (uint64_t)w->tag << CURSOR_TAG_SHIFT;
 }
 
 static void page_joined(struct redis_cmd *cmd, struct buf *out)
@@ -265,61 +238,22 @@ static void page_joined(struct redis_cmd *cmd, struct buf *out)
     redis_keys_joined(cmd, out);
 }
 
-/* Returns the cursor's group, or NULL. Group IDs grow without bound, so a
- * cursor stores the ID modulo GROUP_COUNT_MAX (proto/map/map_group.h). */
-static const struct map_group *group_of(const struct cluster_map *map,
-                                        uint64_t cursor)
-{
-    uint32_t number = redis_cursor_group(cursor);
-
-    for (unsigned i = 1; number && i < map->n_groups; i++)
-        if ((map->groups[i].id - 1) % GROUP_COUNT_MAX + 1 == number)
-            return &map->groups[i];
-    return NULL;
-}
-
 /* Removes the cursor's tag, and returns the tag to continue with. If the shares
  * have changed, the scan starts again over all keys. */
-static unsigned take_tag(const struct redis_client *c, int64_t *cursor)
+static unsigned take_tag(const struct redis_client *c, uint64_t *cursor)
 {
-    uint64_t tag = (uint64_t)*cursor >> CURSOR_TAG_SHIFT;
-    uint64_t position = (uint64_t)*cursor - (tag << CURSOR_TAG_SHIFT);
+    const unsigned tag = (unsigned)(*cursor >> CURSOR_TAG_SHIFT);
     bool current;
 
-    if (!*cursor)
+    if (!redis_cursor_has_place(*cursor)) {
+        *cursor = 0;
         return redis_share_scan_tag(c);
-    if (!tag || tag >= SHARE_TAGS || !redis_cursor_of_all(position))
+    }
+    if (!tag)
         return 0;
-    current = redis_share_is_current(c->door, (unsigned)tag);
-    *cursor = current ? (int64_t)position : 0;
-    return current ? (unsigned)tag : 0;
-}
-
-/* Creates the walk over the cursor's groups. Returns NULL for a bad cursor. */
-static struct key_walk *begin(struct redis_cmd *cmd,
-                              const struct cluster_map *map, uint64_t cursor,
-                              unsigned tag)
-{
-    const struct map_group *g = NULL;
-    struct key_walk *w;
-
-    if (cursor && !redis_cursor_of_all(cursor)) {
-        g = group_of(map, cursor);
-        if (!g)
-            return NULL;
-    }
-    if (redis_cursor_of_all(cursor) ||
-        (!cursor && map->level >= LEVEL_OF_SCAN_CURSORS)) {
-        w = redis_walk_all(cmd, map, 1, tag != 0);
-        w->tag = tag;
-        return w;
-    }
-    w = redis_walk_new(cmd, 1);
-    w->only = g ? g->id : next_group(cmd, map, 0);
-    w->v[0].group = w->only;
-    w->v[0].database = cmd->database;
-    w->n = w->only != 0;
-    return w;
+    current = redis_share_is_current(c->door, tag);
+    *cursor = current ? *cursor - ((uint64_t)tag << CURSOR_TAG_SHIFT) : 0;
+    return current ? tag : 0;
 }
 
 /* Parses MATCH, COUNT and TYPE, and sets `cmd->flags` to the pattern's index.
@@ -371,21 +305,27 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
     const struct cluster_map *map = redis_walk_map(cmd);
     const char *error;
     bool nothing = false;
-    int64_t cursor;
+    int64_t number;
+    uint64_t cursor;
     unsigned tag;
     struct key_walk *w;
 
     if (!map)
         return;
-    if (!resp_to_integer(redis_arg(a, 1), &cursor)) {
+    if (!resp_to_integer(redis_arg(a, 1), &number)) {
         redis_fail(cmd, "ERR invalid cursor");
         return;
     }
+    cursor = (uint64_t)number;
+    if (cursor >> CURSOR_TAG_SHIFT >= SHARE_TAGS) {
+        redis_fail(cmd, "ERR invalid cursor: it was not returned by a SCAN of "
+                        "this cluster");
+        return;
+    }
     tag = take_tag(cmd->client, &cursor);
-    w = begin(cmd, map, (uint64_t)cursor, tag);
-    error = w ? scan_options(cmd, w, a, &nothing)
-              : "ERR invalid cursor: it was not returned by a SCAN of this "
-                "cluster";
+    w = redis_walk_all(cmd, map, tag != 0);
+    w->tag = tag;
+    error = scan_options(cmd, w, a, &nothing);
     if (error) {
         redis_fail(cmd, error);
         return;
@@ -397,7 +337,7 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
         redis_end(cmd);
         return;
     }
-    find_place(cmd, w, (uint64_t)cursor);
+    find_place(cmd, w, cursor);
     if (cmd->flags)
         redis_walk_pattern(cmd, redis_arg(a, cmd->flags));
     w->keys_max = page_keys(w->keys_max, w->n);

@@ -21,24 +21,19 @@ static bool finds(struct redis_cursors *t, uint64_t cursor, const char *key)
 TEST(a_number_stands_for_its_place)
 {
     struct redis_cursors *t = redis_cursors_new();
-    uint64_t a = redis_cursors_put(t, 1, 0, slice_str("key"));
-    uint64_t b = redis_cursors_put(t, 2, 0, slice_str(""));
+    uint64_t a = redis_cursors_put(t, 0, slice_str("key"));
+    uint64_t b = redis_cursors_put(t, 0, slice_str(""));
     struct buf next = {0};
 
     assert_true(a && b && a != b);
-    assert_int_equal(redis_cursor_group(a), 1);
-    assert_int_equal(redis_cursor_group(b), 2);
+    assert_true(redis_cursor_has_place(a) && redis_cursor_has_place(b));
     assert_true(finds(t, a, "key"));
     assert_true(finds(t, a, "key"));
     assert_true(finds(t, b, ""));
     assert_false(finds(t, a + 1, ""));
     assert_false(redis_cursors_find(t, a, 1, &next)); /* another database */
-    /* Ids of groups grow for ever. */
-    assert_int_equal(
-        redis_cursor_group(redis_cursors_put(t, 3073, 0, slice_str("key"))),
-        1);
-    assert_int_equal(redis_cursor_group(0), 0);
-    assert_int_equal(redis_cursor_group(UINT64_MAX), 0);
+    assert_false(redis_cursor_has_place(0));
+    assert_false(redis_cursor_has_place(UINT64_C(2) << 43 | 12345));
     redis_cursors_free(t);
 }
 
@@ -46,11 +41,11 @@ TEST(a_number_stands_for_its_place)
 TEST(a_number_follows_from_its_place)
 {
     struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
-    uint64_t a = redis_cursors_put(t, 1024, 3, slice_str("key"));
-    uint64_t behind = redis_cursors_put(t, 7, 0, slice_of("key\0", 4));
+    uint64_t a = redis_cursors_put(t, 3, slice_str("key"));
+    uint64_t behind = redis_cursors_put(t, 0, slice_of("key\0", 4));
 
-    assert_true(a == redis_cursors_put(t, 1024, 3, slice_str("key")));
-    assert_true(a == redis_cursors_put(other, 1024, 3, slice_str("key")));
+    assert_true(a == redis_cursors_put(t, 3, slice_str("key")));
+    assert_true(a == redis_cursors_put(other, 3, slice_str("key")));
     assert_true(a < UINT64_C(1) << 53); /* some languages have doubles only */
     assert_true(redis_cursor_is(a, 3, slice_str("key")));
     assert_false(redis_cursor_is(a, 3, slice_str("kez")));
@@ -65,9 +60,9 @@ TEST(a_number_follows_from_its_place)
 TEST(the_places_at_and_after_a_key_differ_on_all_nodes)
 {
     struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
-    uint64_t at = redis_cursors_put(t, CURSORS_ALL, 0, slice_str("key"));
+    uint64_t at = redis_cursors_put(t, 0, slice_str("key"));
 
-    redis_cursors_put(other, CURSORS_ALL, 0, slice_of("key\0", 4));
+    redis_cursors_put(other, 0, slice_of("key\0", 4));
     assert_false(finds(other, at, "key"));
     redis_cursors_free(t);
     redis_cursors_free(other);
@@ -77,13 +72,13 @@ TEST(the_places_at_and_after_a_key_differ_on_all_nodes)
 TEST(a_running_scan_holds_one_place)
 {
     struct redis_cursors *t = redis_cursors_new();
-    uint64_t mine = redis_cursors_put(t, 1, 0, slice_str("mine")), other = 0;
+    uint64_t mine = redis_cursors_put(t, 0, slice_str("mine")), other = 0;
     char key[20] = "";
 
     for (unsigned i = 0; i < 3 * CURSORS_MAX; i++) {
         assert_true(!i || finds(t, other, key));
         snprintf(key, sizeof key, "%u", i);
-        other = redis_cursors_put(t, 1, 0, slice_str(key));
+        other = redis_cursors_put(t, 0, slice_str(key));
     }
     assert_true(finds(t, mine, "mine"));
     assert_true(finds(t, other, key));
@@ -96,20 +91,20 @@ TEST(what_is_remembered_is_bounded)
 {
     enum { LONG = 60000, FIT = (16 << 20) / LONG };
     struct redis_cursors *t = redis_cursors_new();
-    uint64_t first = redis_cursors_put(t, 1, 0, slice_str("first")), last = 0;
+    uint64_t first = redis_cursors_put(t, 0, slice_str("first")), last = 0;
     uint8_t *key = xcalloc(1, LONG);
     struct buf next = {0};
     char text[20];
 
     for (unsigned i = 0; i < CURSORS_MAX; i++) {
         snprintf(text, sizeof text, "%u", i);
-        last = redis_cursors_put(t, 1, 0, slice_str(text));
+        last = redis_cursors_put(t, 0, slice_str(text));
     }
     assert_false(finds(t, first, ""));
     assert_true(finds(t, last, text));
     for (unsigned i = 1; i <= FIT + 1; i++) {
         memcpy(key, &i, sizeof i);
-        last = redis_cursors_put(t, 1, 0, slice_of(key, LONG));
+        last = redis_cursors_put(t, 0, slice_of(key, LONG));
         if (i == 1)
             first = last;
     }
@@ -121,20 +116,19 @@ TEST(what_is_remembered_is_bounded)
     free(key);
 }
 
-/* Broken: a scan that changes nodes with each page would walk the whole group
+/* Broken: a scan that changes nodes with each page would walk all keys
  * for each. */
-TEST(the_latest_places_of_a_group_are_near)
+TEST(the_latest_places_of_a_database_are_near)
 {
     struct redis_cursors *t = redis_cursors_new();
-    uint64_t a = redis_cursors_put(t, 1, 0, slice_str("a"));
     struct buf next = {0};
 
-    redis_cursors_put(t, 2, 0, slice_str("b"));
-    redis_cursors_put(t, 1, 1, slice_str("c"));
-    redis_cursors_put(t, 1, 0, slice_str("d"));
-    assert_true(redis_cursors_near(t, a, 0, 0, &next));
-    assert_true(redis_cursors_near(t, a, 0, 1, &next));
-    assert_false(redis_cursors_near(t, a, 0, 2, &next));
+    redis_cursors_put(t, 0, slice_str("a"));
+    redis_cursors_put(t, 1, slice_str("c"));
+    redis_cursors_put(t, 0, slice_str("d"));
+    assert_true(redis_cursors_near(t, 0, 0, &next));
+    assert_true(redis_cursors_near(t, 0, 1, &next));
+    assert_false(redis_cursors_near(t, 0, 2, &next));
     assert_true(slice_equal(buf_slice(&next), slice_str("da")));
     buf_release(&next);
     redis_cursors_free(t);
@@ -154,7 +148,7 @@ static void script_finds(const struct script_cursors *s, uint64_t cursor,
 TEST(a_search_moves_only_when_its_script_says_so)
 {
     struct redis_cursors *t = redis_cursors_new(), *other = redis_cursors_new();
-    uint64_t unknown = redis_cursors_put(other, CURSORS_ALL, 0, slice_str("x"));
+    uint64_t unknown = redis_cursors_put(other, 0, slice_str("x"));
     struct script_cursors s;
 
     redis_cursors_lend(t, 0, &s);

@@ -100,15 +100,14 @@ TEST(a_cursor_outlives_its_node)
         twice += seen[k] > 1;
     }
     assert_int_equal(twice, 0);
-    /* Any number is a valid cursor, as in Redis. At worst, the scan of its
-     * group restarts. */
+    /* A cursor without a place, as of feature level 1, restarts the scan. */
     memset(seen, 0, MANY * sizeof *seen);
     snprintf(cursor, sizeof cursor, "%u", 12345);
     do
         scan_once(fd, cursor, "count 500", seen, &others);
     while (strcmp(cursor, "0"));
     for (unsigned k = 0; k < MANY; k++)
-        assert_int_equal(seen[k], 1); /* cursor 12345 is in the first group */
+        assert_int_equal(seen[k], 1);
     free(seen);
     talk_close(fd);
 }
