@@ -30,7 +30,7 @@ add_library(coat_proto STATIC
   archive/archive.c
   auth/access.c auth/access_change.c auth/login.c auth/rights.c
   auth/rights_required.c auth/command_rules.c auth/command_table.c
-  auth/denials.c auth/channel_rules.c
+  auth/denials.c auth/channel_rules.c auth/old_rules.c
   backup/backup.c backup/backup_file.c backup/copy_item.c backup/restore.c
   backup/page_bits.c backup/restore_split.c
   archive/images.c archive/notice.c standby/replay.c standby/replay_torn.c

@@ -518,7 +518,7 @@ static enum status send_limited(struct login_context *p,
                   &grants);
     if (p->who->denied)
         denials_encode(rights_access(p->guard->l->rights), p->who, &grants);
-    channel_rules_encode(p->who, shard_map(p->guard->l->shard)->level, &grants);
+    channel_rules_encode(p->who, &grants);
     eval_encode_limited(&q->operation, buf_slice(&grants), &value,
                         &limited.operation);
     if (p->who->denied || p->who->has_channel_rules || p->who->channel_rights)

@@ -154,6 +154,8 @@ struct node {
     bool logins_marked;    /* the file `logins` exists (users.h) */
     bool logins_recorded;  /* this process has seen the cluster require them */
     uint64_t access_epoch; /* of the map */
+    unsigned access_level; /* the feature level of the same map */
+    bool users_modern;     /* the document cannot have old rules; see users.h */
     char requirepass_hash[ACCESS_HASH_MAX + 1]; /* constant once loops run */
     /* ignored_settings.c: a bit for each that it has logged; time served. */
     unsigned ignored_settings, member_ticks;

@@ -34,6 +34,17 @@ static bool has_match(const struct holder *h, struct slice name,
     return false;
 }
 
+bool channel_rules_only_restrict(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct slice pattern;
+
+    while (access_channel_next(&r, &pattern))
+        if (slice_equal(pattern, slice_str(CHANNEL_RULES_RESTRICT)))
+            return true;
+    return false;
+}
+
 bool channel_rules_allow(const struct holder *h, struct slice name,
                          bool is_pattern)
 {
@@ -87,8 +98,7 @@ bool channel_rules_allow_operation(const struct holder *h,
 
 /* ---- scripts ---- */
 
-void channel_rules_encode(const struct holder *h, unsigned level,
-                          struct buf *grants)
+void channel_rules_encode(const struct holder *h, struct buf *grants)
 {
     const uint8_t kind = EVAL_GRANT_CHANNEL |
                          (h->channel_rights & RIGHT_READ ? USE_READ : 0) |
@@ -98,12 +108,6 @@ void channel_rules_encode(const struct holder *h, unsigned level,
 
     if (!h->has_channel_rules && !h->channel_rights)
         return;
-    if (level < LEVEL_OF_CHANNEL_RULES) {
-        eval_add_grant(grants, EVAL_GRANT_RULE, slice_str("-publish"));
-        eval_add_grant(grants, EVAL_GRANT_RULE, slice_str("-spublish"));
-        eval_add_grant(grants, EVAL_GRANT_END, h->user->name);
-        return;
-    }
     r = reader_of(h->user->rules.bytes);
     while (access_channel_next(&r, &pattern))
         eval_add_grant(grants, kind, pattern);

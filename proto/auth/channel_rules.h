@@ -2,9 +2,8 @@
  *
  * A user with patterns is ALLOWED only the channels that match them, even as an
  * admin. A user without patterns is allowed all. An allowed channel also needs
- * the rights on the key of the same name, unless a pattern GRANTS it, which it
- * does from LEVEL_OF_CHANNEL_GRANTS. No pattern grants a channel that reports
- * on keys. Pure. */
+ * the rights on the key of the same name, unless a pattern GRANTS it. No
+ * pattern grants a channel that reports on keys. Pure. */
 #ifndef PROTO_AUTH_CHANNEL_RULES_H
 #define PROTO_AUTH_CHANNEL_RULES_H
 
@@ -15,6 +14,9 @@ struct eval;
 /* The only pattern of a user who is allowed no channel. It matches nothing, in
  * every release. */
 #define CHANNEL_RULES_NONE "[]"
+/* Among a user's patterns, this one means that none of them grants anything
+ * (old_rules.h). It too matches nothing. */
+#define CHANNEL_RULES_RESTRICT "[]patterns-only-restrict"
 
 /* Like access_channel_next(), but skips CHANNEL_RULES_NONE. */
 static inline bool channel_rules_next(struct reader *r, struct slice *pattern)
@@ -24,6 +26,9 @@ static inline bool channel_rules_next(struct reader *r, struct slice *pattern)
             return true;
     return false;
 }
+
+/* Returns true if `u` has the pattern CHANNEL_RULES_RESTRICT. */
+bool channel_rules_only_restrict(const struct access_user *u);
 
 /* Returns true if `h` may use the channel `name`. As in Redis, a pattern of
  * PSUBSCRIBE (`is_pattern`) must equal one of the user's. */
@@ -41,11 +46,8 @@ bool channel_rules_allow_operation(const struct holder *h,
 bool channel_rules_grant(const struct holder *h, enum right right,
                          struct slice name, bool is_pattern);
 
-/* Appends the patterns to a script's grants (eval.h). Below
- * LEVEL_OF_CHANNEL_RULES, where they can come from a backup or a primary, it
- * denies all publishing instead. */
-void channel_rules_encode(const struct holder *h, unsigned level,
-                          struct buf *grants);
+/* Appends the patterns to a script's grants (eval.h). */
+void channel_rules_encode(const struct holder *h, struct buf *grants);
 bool channel_rules_allow_script(const struct eval *e, struct slice channel);
 /* Like channel_rules_grant(); `use` is USE_READ or USE_WRITE. */
 bool channel_rules_grant_script(const struct eval *e, unsigned use,

@@ -48,8 +48,8 @@ struct merged_sets {
 
 struct rights {
     atomic_uint owners;
-    unsigned level;
     struct buf bytes;
+    struct buf source;       /* see rights_set_source() */
     bool guarded, has_users; /* by `bytes` */
     struct access access;
     struct holder *holders;  /* parallel to access.users */
@@ -228,6 +228,47 @@ static const struct command_set *denied_to(struct rights *t,
     return memcmp(all, &none, sizeof none) != 0 ? all : NULL;
 }
 
+static unsigned exact_rights_of(const struct access_user *u)
+{
+    struct reader r = reader_of(u->rules.bytes);
+    struct access_rule rule;
+    unsigned rights = 0;
+
+    while (access_rule_next(&r, &rule))
+        rights |= rule.exact ? rule.rights : 0;
+    return rights & u->own;
+}
+
+static bool names_command(const struct access_user *u, const char *name)
+{
+    const struct slice rule = command_rules_last(
+        u->commands, command_row_find(slice_str(name), slice_of("", 0)));
+
+    return rule.size && rule.data[0] == '+';
+}
+
+/* A pattern names only the channels. As in Redis, the right to subscribe or
+ * publish comes from the user's commands, or else from its roles. */
+static unsigned channel_rights_of(const struct holder *h)
+{
+    unsigned rights = h->user->own | h->rights;
+    struct reader r = reader_of(h->user->rules.bytes);
+    struct slice first;
+
+    if (!channel_rules_next(&r, &first) || channel_rules_only_restrict(h->user))
+        return 0;
+    for (unsigned i = 0; i < h->n_sets; i++)
+        rights |= (h->sets[i]->of[READS].n ? RIGHT_READ : 0) |
+                  (h->sets[i]->of[WRITES].n ? RIGHT_WRITE : 0);
+    if (names_command(h->user, "subscribe") ||
+        names_command(h->user, "psubscribe") ||
+        names_command(h->user, "ssubscribe"))
+        rights |= RIGHT_READ;
+    if (names_command(h->user, "publish") || names_command(h->user, "spublish"))
+        rights |= RIGHT_WRITE;
+    return rights & RIGHTS_OF_KEYS;
+}
+
 static void holder_make(struct rights *t, struct merged_sets *merged,
                         struct holder *h, const struct access_user *u)
 {
@@ -252,6 +293,8 @@ static void holder_make(struct rights *t, struct merged_sets *merged,
         h->rights |= RIGHT_READ;
     if (rights_cover(h, RIGHT_WRITE, RIGHTS_NO_KEYSPACE, all))
         h->rights |= RIGHT_WRITE;
+    h->exact_rights = exact_rights_of(u);
+    h->channel_rights = channel_rights_of(h);
 }
 
 static void add_default(struct access *a, struct slice hash)
@@ -314,64 +357,6 @@ enum status rights_new_with_default(struct slice document, struct slice hash,
     return STATUS_OK;
 }
 
-static unsigned exact_rights_of(const struct access_user *u)
-{
-    struct reader r = reader_of(u->rules.bytes);
-    struct access_rule rule;
-    unsigned rights = 0;
-
-    while (access_rule_next(&r, &rule))
-        rights |= rule.exact ? rule.rights : 0;
-    return rights & u->own;
-}
-
-static bool names_command(const struct access_user *u, const char *name)
-{
-    const struct slice rule = command_rules_last(
-        u->commands, command_row_find(slice_str(name), slice_of("", 0)));
-
-    return rule.size && rule.data[0] == '+';
-}
-
-/* A pattern names only the channels. As in Redis, the right to subscribe or
- * publish comes from the user's commands, or else from its roles. */
-static unsigned channel_rights_of(const struct holder *h)
-{
-    unsigned rights = h->user->own | h->rights;
-    struct reader r = reader_of(h->user->rules.bytes);
-    struct slice first;
-
-    if (!channel_rules_next(&r, &first))
-        return 0;
-    for (unsigned i = 0; i < h->n_sets; i++)
-        rights |= (h->sets[i]->of[READS].n ? RIGHT_READ : 0) |
-                  (h->sets[i]->of[WRITES].n ? RIGHT_WRITE : 0);
-    if (names_command(h->user, "subscribe") ||
-        names_command(h->user, "psubscribe") ||
-        names_command(h->user, "ssubscribe"))
-        rights |= RIGHT_READ;
-    if (names_command(h->user, "publish") || names_command(h->user, "spublish"))
-        rights |= RIGHT_WRITE;
-    return rights & RIGHTS_OF_KEYS;
-}
-
-void rights_set_level(struct rights *t, unsigned level)
-{
-    t->level = level;
-    for (unsigned i = 0; i < t->access.n_users; i++) {
-        struct holder *h = &t->holders[i];
-        h->exact_rights =
-            level >= LEVEL_OF_EXACT_KEYS ? exact_rights_of(h->user) : 0;
-        h->channel_rights =
-            level >= LEVEL_OF_CHANNEL_GRANTS ? channel_rights_of(h) : 0;
-    }
-}
-
-unsigned rights_level(const struct rights *t)
-{
-    return t->level;
-}
-
 struct rights *rights_ref(struct rights *t)
 {
     atomic_fetch_add(&t->owners, 1);
@@ -391,6 +376,7 @@ void rights_free(struct rights *t)
     free(t->holders);
     access_release(&t->access);
     buf_release(&t->bytes);
+    buf_release(&t->source);
     free(t);
 }
 
@@ -414,9 +400,14 @@ void rights_require_login(struct rights *t)
     t->access.guarded = true;
 }
 
+void rights_set_source(struct rights *t, struct slice document)
+{
+    buf_append(&t->source, document.data, document.size);
+}
+
 struct slice rights_bytes(const struct rights *t)
 {
-    return buf_slice(&t->bytes);
+    return buf_slice(t->source.size ? &t->source : &t->bytes);
 }
 
 const struct holder *rights_holder(const struct rights *t, struct slice name)

@@ -67,10 +67,9 @@ bool rights_is_guarded(const struct rights *t);
 bool rights_has_users(const struct rights *t);
 /* Requires a login, whatever the document says. Call it before sharing `t`. */
 void rights_require_login(struct rights *t);
-/* Enables the rules that need the feature level `level`: exact keys, and
- * grants of channels. A new table has level 0. Call it before sharing `t`. */
-void rights_set_level(struct rights *t, unsigned level);
-unsigned rights_level(const struct rights *t);
+/* Has rights_bytes() return a copy of `document`, from which the table's own
+ * was derived (old_rules.h). Call it at most once, before sharing `t`. */
+void rights_set_source(struct rights *t, struct slice document);
 /* Adds a reference. rights_free() drops a reference, and accepts NULL. */
 struct rights *rights_ref(struct rights *t);
 void rights_free(struct rights *t);

@@ -190,8 +190,6 @@ json_t *upgrade_changes(const struct cluster_map *map, struct rights *rights)
     const struct access *a = rights ? rights_access(rights) : NULL;
     json_t *list = json_array();
 
-    if (rights)
-        rights_set_level(rights, FEATURE_LEVEL);
     for (unsigned i = 0; a && i < a->n_users; i++) {
         const struct holder *h = rights_holder(rights, a->users[i].name);
 

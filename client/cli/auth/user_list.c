@@ -117,6 +117,11 @@ static void channel_items(struct buf *cell, const struct access_rules *rules)
 
     while (access_channel_next(&r, &pattern)) {
         const bool none = slice_equal(pattern, slice_str(CHANNEL_RULES_NONE));
+
+        if (slice_equal(pattern, slice_str(CHANNEL_RULES_RESTRICT))) {
+            word(cell, "channel patterns only restrict");
+            continue;
+        }
         word(cell, none ? "no channels" : "channels ");
         buf_append(cell, pattern.data, none ? 0 : pattern.size);
     }

@@ -13,6 +13,7 @@
 #include "node/shell/security/initial_admin.h"
 #include "node/shell/threads/main_loop.h"
 #include "proto/auth/access_change.h"
+#include "proto/auth/old_rules.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
 #include "rpc/tls/secret.h"
@@ -33,12 +34,39 @@ static bool is_unknown(const struct node *n, const struct rights *t,
 static enum status build(const struct node *n, struct slice document,
                          struct rights **out)
 {
+    struct buf kept = {0};
+    const bool is_old = !n->users_modern && old_rules_keep(document, 0, &kept);
     const enum status st =
-        rights_new_with_default(document, slice_str(n->requirepass_hash), out);
+        rights_new_with_default(is_old ? buf_slice(&kept) : document,
+                                slice_str(n->requirepass_hash), out);
 
+    if (st == STATUS_OK && is_old)
+        rights_set_source(*out, document);
     if (st == STATUS_OK && n->logins_marked)
         rights_require_login(*out);
+    buf_release(&kept);
     return st;
+}
+
+static struct rights *rebuild(const struct node *n, const struct rights *from)
+{
+    struct rights *t;
+
+    if (build(n, rights_bytes(from), &t) != STATUS_OK)
+        node_die("users", "cannot copy the table");
+    return t;
+}
+
+/* Updates n->users_modern for the node's newest document, and returns true if
+ * that changed it. The cluster rewrites its users before it raises its level,
+ * so the document that a modern map names is modern, like all later ones. */
+static bool note_document(struct node *n, struct slice document)
+{
+    const bool before = n->users_modern;
+
+    n->users_modern = !old_rules_hold_at(n->access_level) &&
+                      (before || access_epoch(document) >= n->access_epoch);
+    return n->users_modern != before;
 }
 
 /* ---- remembering that logins are required ---- */
@@ -143,13 +171,12 @@ static void run_follow(struct loop *first, void *arg)
     struct rights *t;
 
     n->access_epoch = c->map->access_epoch;
+    n->access_level = c->map->level;
     mark_logins(n, c->map);
-    if (rights_level(first->rights) == c->map->level &&
+    if (!note_document(n, rights_bytes(first->rights)) &&
         is_unknown(n, first->rights, n->access_epoch) == first->rights_unknown)
         return;
-    if (build(n, rights_bytes(first->rights), &t) != STATUS_OK)
-        node_die("users", "cannot copy the table");
-    rights_set_level(t, c->map->level);
+    t = rebuild(n, first->rights);
     publish(n, t, is_unknown(n, t, n->access_epoch));
     rights_free(t);
 }
@@ -181,9 +208,9 @@ void users_save(struct node *n)
     const struct access *a;
     struct rights *t;
 
+    note_document(n, shard_access(n->loops[0].shard));
     if (build(n, shard_access(n->loops[0].shard), &t) != STATUS_OK)
         node_die("users", "the shard has taken what cannot be read");
-    rights_set_level(t, shard_map(n->loops[0].shard)->level);
     a = rights_access(t);
     log_audit("audit_users", "epoch=%" PRIu64 " users=%u roles=%u", a->epoch,
               a->n_users, a->n_roles);
@@ -317,8 +344,13 @@ enum status users_open(struct node *n, char *error)
     if (!t && build(n, slice_of("", 0), &t) != STATUS_OK)
         node_die("users", "cannot create an empty table");
     n->access_epoch = n->dir.map ? n->dir.map->access_epoch : 0;
-    if (n->dir.map)
-        rights_set_level(t, n->dir.map->level);
+    n->access_level = n->dir.map ? n->dir.map->level : 0;
+    if (note_document(n, rights_bytes(t))) {
+        struct rights *narrow = t;
+
+        t = rebuild(n, narrow);
+        rights_free(narrow);
+    }
     for (unsigned i = 0; i < n->n_loops; i++) {
         struct loop *l = &n->loops[i];
         rights_free(l->rights);

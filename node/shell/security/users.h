@@ -10,6 +10,11 @@
  * document (loop.rights_unknown). So a node that has just joined, or has lost
  * the file, is never open by accident.
  *
+ * A document does not say at which feature level it was in force. After each
+ * start, the table therefore grants only what old rules did (old_rules.h),
+ * until the node has a map without such rules and the document that it names.
+ * The file and the shard always have the cluster's own document.
+ *
  * Until it is a member, a node with initial-admin-password-file has that admin
  * as its only user. The setting `requirepass` adds the user `default` to every
  * table of this node, but never to the document.

@@ -4,7 +4,7 @@ coat_unit_tests(
   archive/archive_file archive/lineage
   archive/archive archive/notice
   auth/access auth/login auth/rights auth/rights_required
-  auth/command_rules auth/denials auth/channel_rules
+  auth/command_rules auth/denials auth/channel_rules auth/old_rules
   backup/backup backup/backup_file backup/copy_item backup/restore
   backup/page_bits backup/restore_split
   base/crc base/decimal base/glob

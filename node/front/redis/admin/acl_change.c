@@ -195,10 +195,6 @@ static void propose(struct acl_job *j, enum access_change_kind kind,
         fail(j, st, why);
     } else if (!c->door->l->shard) {
         fail(j, STATUS_NOT_INITIALISED, NULL);
-    } else if (access_change_check_level(
-                   &change, shard_map(c->door->l->shard)->level) != STATUS_OK) {
-        fail(j, STATUS_INVALID, "command rules need feature level 7: upgrade "
-                                "all nodes, then run `coatcheck upgrade`");
     } else {
         buf_clear(&value);
         access_change_encode(&change, &value);
@@ -363,7 +359,6 @@ static void apply_arguments(struct acl_job *j)
 static void begin(struct acl_job *j)
 {
     struct slice name = redis_kept_arg(j->cmd, j->removes ? j->at : 2);
-    const struct shard *shard = j->cmd->client->door->l->shard;
 
     acl_edit_release(&j->edit);
     rights_free(j->base);
@@ -374,8 +369,6 @@ static void begin(struct acl_job *j)
     }
     acl_edit_init(&j->edit, name,
                   access_user_find(rights_access(j->base), name));
-    if (shard)
-        j->edit.level = shard_map(shard)->level;
     j->at = 3;
     j->n_made = 0;
     apply_arguments(j);

@@ -5,7 +5,6 @@
 
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/command_rules.h"
-#include "proto/limits.h"
 
 enum { OWN_ALL = RIGHTS_OF_KEYS | RIGHT_ADMIN };
 
@@ -21,8 +20,7 @@ static void append(struct buf *out, const char *text)
 void acl_edit_init(struct acl_edit *e, struct slice name,
                    const struct access_user *before)
 {
-    *e = (struct acl_edit){.user = {.name = name, .disabled = true},
-                           .level = FEATURE_LEVEL};
+    *e = (struct acl_edit){.user = {.name = name, .disabled = true}};
     if (before)
         e->user = *before;
     buf_reserve(&e->rules, 1);
@@ -99,9 +97,6 @@ static const char *add_pattern(struct acl_edit *e, unsigned rights,
     }
     if (!n)
         return "A key cannot be empty";
-    if (e->level < LEVEL_OF_EXACT_KEYS)
-        return "Exact keys need feature level 9: upgrade all nodes, then run "
-               "`coatcheck upgrade`";
     return add_rule(e, rights, slice_of(prefix, n), true);
 }
 
@@ -154,9 +149,9 @@ static const char *add_channels(struct acl_edit *e, struct slice pattern)
     if (is(pattern, "*")) {
         reset_rules(e, KEEP_KEYS);
         e->all_channels = true;
-        return e->level < LEVEL_OF_CHANNEL_GRANTS ? NULL : append_rule(e, rule);
+        return append_rule(e, rule);
     }
-    if (e->level < LEVEL_OF_CHANNEL_RULES || e->all_channels)
+    if (e->all_channels)
         return NULL;
     /* The pattern replaces resetchannels, and the &* of an earlier command. */
     r = reader_of(e->user.rules.bytes);
@@ -364,17 +359,12 @@ const char *acl_edit_warning(const struct acl_edit *e, const struct access *all,
 {
     const struct access_user *u = &e->user;
 
-    if (word.data[0] == '&' && e->level < LEVEL_OF_CHANNEL_RULES &&
-        !is(word, "&*"))
-        return "channel patterns are ignored below feature level 8: run "
-               "`coatcheck upgrade`, then set them again";
     if (word.data[0] == '&' && e->all_channels && !is(word, "&*"))
         return "the user still has all channels: omit allchannels and &*";
-    if ((word.data[0] == '&' || is(word, "allchannels")) &&
-        e->level < LEVEL_OF_CHANNEL_GRANTS && !has_all_keys(u))
-        return "below feature level 9, a channel also needs the rights on the "
-               "key of the same name: run `coatcheck upgrade`, then repeat "
-               "this rule";
+    if (word.data[0] == '&' && channel_rules_only_restrict(u) &&
+        !is(word, "&" CHANNEL_RULES_RESTRICT))
+        return "the user's patterns only restrict, so a channel also needs the "
+               "rights on the key of the same name: begin with resetchannels";
     if (strchr("~%", word.data[0]) && !is_among(word, "~* %RW~*") &&
         has_all_keys(u))
         return "the user still has all keys: begin with resetkeys";

@@ -5,10 +5,10 @@
  * ignored. Redis has no syntax for roles, so they are shown as "role:NAME".
  * Revoking rights is refused while a role would still grant some.
  *
- * COARSE rules, such as +@read and -@all, only set the user's rights, and work
- * at any feature level. Once there is another rule, all are also stored as a
- * list (command_rules.h). A COMPLETE list begins with +@all or -@all, and means
- * what it does in Redis. Any other list amends the user's rights. Pure. */
+ * COARSE rules, such as +@read and -@all, only set the user's rights. Once
+ * there is another rule, all are also stored as a list (command_rules.h). A
+ * COMPLETE list begins with +@all or -@all, and means what it does in Redis.
+ * Any other list amends the user's rights. Pure. */
 #ifndef NODE_FRONT_REDIS_ADMIN_ACL_RULES_H
 #define NODE_FRONT_REDIS_ADMIN_ACL_RULES_H
 
@@ -19,8 +19,7 @@ struct acl_edit {
     struct access_user user; /* borrows from the original and the buffers */
     struct buf rules;
     struct buf commands; /* also has coarse rules that are not stored yet */
-    unsigned level;        /* the cluster's; at first, FEATURE_LEVEL */
-    bool all_channels;     /* this edit has &*, and no reset has followed */
+    bool all_channels;   /* this edit has &*, and no reset has followed */
 };
 
 /* If `before` is NULL, starts a new user: disabled and without rights, as in

@@ -271,7 +271,7 @@ static bool loses_subscription(struct redis_client *c)
     /* PSUBSCRIBE needs no right, but this user would never get a message. */
     if (h && h->user && !redis_is_sentinel(c) &&
         (h->has_channel_rules || access_user_has_all_channels(h->user)) &&
-        rights_level(c->door->l->rights) >= LEVEL_OF_CHANNEL_GRANTS &&
+        !channel_rules_only_restrict(h->user) &&
         !(h->channel_rights & RIGHT_READ) &&
         !LIST_EMPTY(&c->subscriber.to[SPACE_PATTERNS]))
         return true;

@@ -35,17 +35,13 @@ static int tear_down(void **state UNUSED)
     return 0;
 }
 
-/* Breaks if a pattern counts as a right on keys, or needs a new format. */
-TEST(patterns_only_restrict_below_level_9)
+/* Breaks if a pattern allows other channels, or needs a new format. */
+TEST(patterns_deny_other_channels)
 {
-    rights_set_level(table, 8);
-    assert_false(
-        channel_rules_grant(user, RIGHT_READ, slice_str("news:a"), false));
     assert_true(channel_rules_allow(user, slice_str("news:a"), false));
     assert_false(channel_rules_allow(user, slice_str("news"), false));
     assert_true(channel_rules_allow(user, slice_str("news:*"), true));
     assert_false(channel_rules_allow(user, slice_str("news:a*"), true));
-    assert_int_equal(rights_lack_for_scripts(user), LACK_READ);
     assert_int_equal(rights_bytes(table).data[0], ACCESS_FORMAT);
 }
 
@@ -77,7 +73,7 @@ TEST(messages_of_transactions_are_checked)
     buf_release(&calls);
 }
 
-static bool script_may_publish(unsigned level, const char *channel)
+static bool script_may_publish(const char *channel)
 {
     const struct slice script[] = {slice_str("return"), slice_str("0")};
     const struct slice words[] = {slice_str("publish"), slice_str(channel)};
@@ -87,11 +83,10 @@ static bool script_may_publish(unsigned level, const char *channel)
     struct eval e;
     bool may;
 
-    channel_rules_encode(user, level, &grants);
+    channel_rules_encode(user, &grants);
     assert_null(eval_encode(script, 2, false, &plain, &o));
     eval_encode_limited(&o, buf_slice(&grants), &value, &limited);
     limited.argument |= EVAL_RULES;
-    assert_int_equal(operation_level(&limited), level);
     assert_false(eval_decode(&limited, &e));
     assert_false(eval_may(&e, USE_READ, slice_str("news:*")));
     may = channel_rules_allow_script(&e, words[1]) &&
@@ -102,15 +97,14 @@ static bool script_may_publish(unsigned level, const char *channel)
     return may;
 }
 
-/* Breaks if a level 7 leader gets patterns, or lets the script publish. */
-TEST(scripts_carry_patterns_from_level_8)
+/* Breaks if a script can publish anywhere. */
+TEST(scripts_carry_patterns)
 {
-    assert_true(script_may_publish(8, "news:a"));
-    assert_false(script_may_publish(8, "payroll"));
-    assert_false(script_may_publish(7, "payroll"));
+    assert_true(script_may_publish("news:a"));
+    assert_false(script_may_publish("payroll"));
 }
 
-/* A user with one rule at level 9, and a script that it has sent. */
+/* A user with one rule, and a script that it has sent. */
 static struct {
     struct rights *table;
     const struct holder *h;
@@ -138,11 +132,10 @@ static void become(struct access_user u, struct access_rule rule)
     assert_false(sample_put_user(&document, sample_user("root", "admin")));
     assert_false(sample_put_user(&document, u));
     assert_false(rights_new(buf_slice(&document), &one.table));
-    rights_set_level(one.table, 9);
     one.h = rights_holder(one.table, u.name);
     buf_clear(&bytes);
     rights_grants(one.h, 0, &bytes);
-    channel_rules_encode(one.h, 9, &bytes);
+    channel_rules_encode(one.h, &bytes);
     assert_null(eval_encode(script, 2, false, &plain, &o));
     eval_encode_limited(&o, buf_slice(&bytes), &one.value, &limited);
     limited.argument |= EVAL_RULES;
@@ -224,7 +217,7 @@ static enum lack lack_for_watch(enum watch_kind kind)
     return lack;
 }
 
-/* Breaks if an exact key counts as a prefix, here or in release 0.3.0. */
+/* Breaks if an exact key counts as a prefix. */
 TEST(an_exact_key_grants_no_other)
 {
     const struct slice key = slice_str("config"), other = slice_str("config2");
@@ -248,8 +241,6 @@ TEST(an_exact_key_grants_no_other)
     stored = reader_of(one.h->user->rules.bytes);
     assert_true(reader_u32(&stored) > UINT32_MAX - 64);
     assert_int_equal(reader_u16(&stored), RIGHT_READ);
-    rights_set_level(one.table, 8);
-    assert_false(rights_cover_key(one.h, RIGHT_READ, 5, key));
     rule = (struct access_rule){RIGHTS_OF_KEYS, true, 0, slice_str(""), true};
     become((struct access_user){.own = RIGHTS_OF_KEYS | RIGHT_ADMIN}, rule);
     assert_int_equal(one.h->rights, 0);

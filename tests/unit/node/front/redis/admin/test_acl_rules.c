@@ -4,6 +4,7 @@
 
 #include "node/front/redis/admin/acl_rules.h"
 #include "node/front/redis/admin/rights.h"
+#include "proto/auth/channel_rules.h"
 #include "proto/auth/command_rules.h"
 
 /* Applies space-separated rules. Returns the first error, or NULL. */
@@ -74,20 +75,23 @@ TEST(channels_and_keys_are_reset_separately)
     becomes("&a ~k* reset", "|-@all", false);
 }
 
-/* Breaks if a rule that grants more is stored before the upgrade, or if a
- * pattern cannot narrow the &* of an earlier command, as it could in 0.3.0. */
-TEST(exact_keys_and_all_channels_wait_for_level_9)
+#define MARKER "&" CHANNEL_RULES_RESTRICT
+
+/* Breaks if replaying ACL LIST drops the marker, or if nothing removes it. */
+TEST(patterns_that_only_restrict_stay_so)
+{
+    becomes("resetchannels &a " MARKER, "&a " MARKER "|-@all", false);
+    becomes(MARKER " &a", MARKER " &a|-@all", false);
+    becomes("&a " MARKER " resetchannels &a", "&a|-@all", false);
+    becomes("&a " MARKER " allchannels", "&*|-@all", false);
+}
+
+/* Breaks if a pattern cannot narrow the &* of an earlier command. */
+TEST(a_later_pattern_replaces_all_channels)
 {
     struct acl_edit first, e;
 
     acl_edit_init(&first, slice_str("u"), NULL);
-    first.level = 8;
-    assert_non_null(strstr(words(&first, "~key"), "level 9"));
-    assert_null(words(&first, "&*"));
-    assert_int_equal(first.user.rules.n, 0);
-    assert_non_null(
-        acl_edit_warning(&first, &(struct access){0}, slice_str("&*")));
-    first.level = 9;
     assert_null(words(&first, "&*"));
     assert_true(access_user_has_all_channels(&first.user));
     acl_edit_init(&e, first.user.name, &first.user);
