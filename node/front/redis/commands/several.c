@@ -3,22 +3,18 @@
  * In a keyspace that is not atomic (proto/map/map.h) each key is a part of its
  * own. In an atomic one, a write is one call, and so is a read within a group.
  *
- * A read across groups takes no locks. It reads all keys, and then all their
- * versions again. If none has changed, all values held at one moment between
- * the two. Group clocks differ slightly, so a try also fails if it found a key
- * whose deadline has passed in a group where it missed one. After two failures
- * the coordinator runs it. */
+ * A read across groups takes no locks (read_check.h). After two failures the
+ * coordinator runs it. */
 #include "node/front/redis/redis.h"
 
 #include <stdlib.h>
 
 #include "node/front/redis/across.h"
 #include "node/front/redis/call.h"
+#include "node/front/redis/commands/read_check.h"
 #include "node/front/redis/reread.h"
 #include "proto/base/path_count.h"
 #include "proto/call/call_names.h"
-#include "proto/op/absence.h"
-#include "proto/op/round.h"
 
 /* ---- writes ---- */
 
@@ -161,8 +157,7 @@ struct collecting {
     /* This step has failed, for example because a key changed or the reply was
      * too large. */
     bool changed;
-    /* Latest group clock, in ms, at which a key was found absent. */
-    uint64_t missed_at;
+    struct read_check check;
     struct buf value;      /* backing storage for `call` */
     struct operation call;
     struct key_state seen[];
@@ -239,9 +234,9 @@ static bool read_gather(struct redis_cmd *cmd, uint32_t part,
                mget_gather(cmd, part, &absent);
     }
     if (x && x->step == STEP_CHECK) {
-        x->changed |= !key_state_holds(x->seen[part], r);
-        if (r->status == STATUS_NOT_FOUND)
-            x->missed_at = MAX_OF(x->missed_at, r->clock);
+        x->changed |= found &&
+                      !read_check_holds(&x->check, cmd->client->door->l->shard,
+                                        x->seen[part], r);
         return found;
     }
     /* Remember the key's version for the second read. A key of another type
@@ -295,29 +290,13 @@ static void begin_call(struct redis_cmd *cmd, bool crosses)
     x->step = STEP_CALL;
 }
 
-/* Returns true if the read must be repeated because group clocks differ: a key
- * was found, although its expiry time had passed in a group where another key
- * was absent. The two may have been set to expire together. A clock that is far
- * ahead is ignored, or every read of a missing key would fail. */
-static bool straddles_deadline(const struct redis_cmd *cmd)
-{
-    const struct collecting *x = cmd->data;
-
-    for (const struct key_state *k = x->seen; k < x->seen + cmd->n_parts; k++)
-        if (k->version && k->deadline && k->deadline <= x->missed_at)
-            return x->missed_at <=
-                   shard_clock(cmd->client->door->l->shard) + GROUP_SKEW_MAX_MS;
-    return false;
-}
-
 static void read_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
     struct collecting *x = cmd->data;
 
-    if (x->step == STEP_CHECK)
-        x->changed |= straddles_deadline(cmd);
     if (x->step == STEP_READ) {
         x->step = STEP_CHECK;
+        x->check = (struct read_check){0};
     } else if (!x->changed) {
         return;
     } else {

@@ -1,18 +1,18 @@
 /* reads.c - runs a batch of reads without locks or log entries.
  *
  * The batch reads the versions of all keys, runs the calls, and reads the
- * versions again. If none has changed, all results were valid at one moment,
- * which satisfies any order. A GET returns its value with the first version,
- * and skips the second step. commands/several.c does the same for MGET. */
+ * versions again (commands/read_check.h). Results of one moment satisfy any
+ * order. A GET returns its value with the first version, and skips the second
+ * step. */
 #include "node/front/redis/pipeline/batch.h"
 
 #include <stdlib.h>
 
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/commands/read_check.h"
 #include "proto/call/answer.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/calls.h"
-#include "proto/op/absence.h"
 
 enum { KEYS_MAX = 4 * BATCH_COMMANDS_MAX };
 
@@ -35,8 +35,7 @@ struct reading {
     struct buf keys, looks;
     uint32_t n_keys, n_looks;
     struct read_key adding;
-    uint64_t missed_at;      /* latest group clock in a NOT_FOUND reply */
-    uint64_t first_deadline; /* earliest deadline of the keys found */
+    struct read_check check;
 };
 
 static struct read_key *key_at(const struct reading *x, uint32_t i)
@@ -99,14 +98,7 @@ static enum status take_part(struct redis_cmd *cmd, uint32_t i,
         k->seen = key_state_of(r);
         return k->is_get ? keep_answer(cmd, k->call, r) : STATUS_OK;
     }
-    /* Group clocks differ, but keys with one deadline must appear to expire
-     * together. Fail if a key was found although its deadline has passed in a
-     * group where another key was absent. */
-    if (r->status == STATUS_NOT_FOUND)
-        x->missed_at = MAX_OF(x->missed_at, r->clock);
-    else if (r->expire_at)
-        x->first_deadline = MIN_OF(x->first_deadline, r->expire_at);
-    return key_state_holds(k->seen, r) && x->missed_at < x->first_deadline
+    return read_check_holds(&x->check, cmd->client->door->l->shard, k->seen, r)
                ? STATUS_OK
                : STATUS_NOT_MET;
 }
@@ -166,7 +158,6 @@ void batch_read(struct redis_cmd *cmd)
     struct reading *x = xcalloc(1, sizeof *x);
     struct read_look look = {0};
 
-    x->first_deadline = UINT64_MAX;
     cmd->data = x;
     cmd->release = release;
     cmd->whole = next_step;

@@ -1,6 +1,8 @@
 /* test_several.c - MSET, DEL, MGET and EXISTS of keys in several groups. */
 #include "tests/unit/node/front/redis/answering.h"
 
+#include "proto/op/round.h"
+
 static void absent(unsigned number, uint64_t token, uint64_t removed)
 {
     reply(number, (struct operation_reply){.status = STATUS_NOT_FOUND,
@@ -72,6 +74,24 @@ ANSWERING_TEST(keys_with_one_deadline_expire_together)
     for (unsigned i = 4; i < 8; i++)
         decide(i, STATUS_NOT_FOUND);
     staged_hears(client, ":0\r\n");
+}
+
+/* Breaks if a wrong clock fails every read of a missing key, or hides that the
+ * other groups disagree about a deadline. */
+ANSWERING_TEST(only_a_clock_that_is_far_ahead_is_ignored)
+{
+    const struct operation_reply ahead = {
+        .status = STATUS_NOT_FOUND, .clock = CLOCK + GROUP_SKEW_MAX_MS + 1};
+
+    assert_begins("exists a b c");
+    for (unsigned i = 0; i < 12; i += 3) {
+        staged_hears(client, "");
+        reply(i, ahead);
+        reply(i + 1, (struct operation_reply){.version = 1, .clock = CLOCK - 1,
+                                              .expire_at = CLOCK + i / 6});
+        decide(i + 2, STATUS_NOT_FOUND);
+    }
+    staged_hears(client, ":1\r\n");
 }
 
 ANSWERING_TEST(within_a_group_it_is_one_call)
