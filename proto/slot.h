@@ -1,4 +1,4 @@
-/* slot.h - from a key to its slot, and from slots to groups.
+/* slot.h - from a key to its slot.
  *
  * A key's slot is CRC16 mod 16384 of its hash tag or, without one, of the whole
  * key. The hash tag is what stands between the first '{' and the first '}'
@@ -29,19 +29,5 @@ uint16_t slot_in(uint32_t keyspace, struct slice key);
 bool slot_is_decided(uint32_t keyspace, struct slice prefix);
 /* That of the key alone, as Redis Cluster has it: its slot in "default". */
 uint16_t slot_of(struct slice key);
-
-/* A group on the hash ring. */
-struct ring_member {
-    uint32_t group;  /* above 0 */
-    uint32_t weight; /* 1..1000; 100 is usual. The share grows with it */
-};
-
-/* Fill `owner[SLOT_COUNT]` with each slot's group by consistent hashing: every
- * member has points on a ring of 64-bit hashes, a slot belongs to the next
- * point clockwise of its own hash. Equal input gives equal output on every
- * machine; adding a member moves slots only to it. Needs n > 0.
- * Source: Karger et al. 1997; virtual nodes as in Dynamo, section 4.2. */
-void ring_assign(const struct ring_member *members, unsigned n,
-                 uint32_t *owner);
 
 #endif

@@ -9,6 +9,8 @@
 #include "proto/codec/codec.h"
 #include "proto/codec/join.h"
 
+#define IS_TOO_OLD " runs a release before 0.5.0: restart it with this release"
+
 /* ---- the survey ---- */
 
 void founder_clear(struct founder *f)
@@ -156,6 +158,8 @@ static bool check_answers(struct decision *d)
         const struct founder *twin = find(d, &f->row);
         if (!f->answered)
             return stop(d, FOUNDING_BLOCKED, "%s does not answer", f->address);
+        if (f->level < SERVING_LEVEL_MIN)
+            return stop(d, FOUNDING_BLOCKED, "%s" IS_TOO_OLD, f->address);
         if (is_midway(f) && !f->map)
             return stop(d, FOUNDING_BLOCKED, "%s did not report which cluster "
                         "map it has accepted", f->address);
@@ -211,8 +215,7 @@ static bool roll_back(struct decision *d, enum init_state state,
                       enum init_step step)
 {
     for (const struct founder *f = d->v; f < d->end; f++)
-        if (f->state == state && f->level >= LEVEL_OF_BOOTSTRAP &&
-            !cluster_is_active(d, f) &&
+        if (f->state == state && !cluster_is_active(d, f) &&
             (lost_a_founder(d, f->map) || lost_a_race(d, f)))
             assign(d, f, step);
     return d->action.verdict == FOUNDING_STEP;
@@ -398,15 +401,9 @@ enum status founding_map(const struct founder *v, unsigned n,
         plan.level = MIN_OF(plan.level, v[i].level);
         has_admin |= v[i].has_admin;
     }
-    for (unsigned i = 0; plan.level == 1 && i < n; i++) {
-        /* Clear the zone and the weight, which a node of the first release
-         * would drop from the map. */
-        rows[i].zone[0] = 0;
-        rows[i].weight = 0;
-    }
     *out = NULL;
-    if (has_admin && plan.level < LEVEL_OF_BOOTSTRAP)
-        *why = "initial-admin-password-file requires this release on all nodes";
+    if (plan.level < SERVING_LEVEL_MIN)
+        *why = "a founder" IS_TOO_OLD;
     else
         st = map_initial(&plan, out, why);
     if (st == STATUS_OK && threads_of(v, n) > n)

@@ -12,7 +12,6 @@
 #ifndef PROTO_MAP_FOUNDING_H
 #define PROTO_MAP_FOUNDING_H
 
-#include "proto/levels.h"
 #include "proto/map/map.h"
 
 enum {
@@ -43,8 +42,7 @@ struct founder {
     uint64_t uptime_ms;
     enum init_state state;         /* BLANK to ACTIVE */
     uint8_t cluster[ID_BYTES];     /* set unless the state is BLANK */
-    struct cluster_map *map;       /* owned; set if ACCEPTED or CREATED, except
-                                      by releases below LEVEL_OF_BOOTSTRAP */
+    struct cluster_map *map;       /* owned; set if ACCEPTED or CREATED */
     bool has_admin, ready, standalone;
     char plan[FOUNDING_PLAN_SIZE];
 };

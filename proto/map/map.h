@@ -296,11 +296,11 @@ struct map_plan {
     unsigned n_nodes;             /* 1..NODE_COUNT_MAX */
     unsigned data_groups;         /* 1..GROUP_COUNT_MAX */
     unsigned replicas;            /* 0: 3; never more than there are nodes */
-    unsigned level;               /* that all nodes know; 0: FEATURE_LEVEL */
-    bool restoring;               /* it gets a backup first. Level 3 or later */
-    bool standby;                 /* implies `restoring`. Level 7 or later */
-    bool auto_groups;             /* ignored below level 8 */
-    bool on_demand;               /* level 9 or later */
+    unsigned level;               /* that all nodes know, at least
+                                     SERVING_LEVEL_MIN; 0: FEATURE_LEVEL */
+    bool restoring;               /* it gets a backup first */
+    bool standby;                 /* implies `restoring` */
+    bool auto_groups, on_demand;
 };
 
 /* The initial map of a cluster: epoch 1, the keyspace "default", group 0 with

@@ -14,11 +14,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/levels.h"
 #include "proto/map/map.h"
 #include "proto/map/map_change.h"
 #include "proto/map/map_zones.h"
-#include "proto/slot.h"
 
 enum { REPLICAS_DEFAULT = 3 };
 
@@ -105,7 +103,7 @@ static void deal(struct dealer *d, uint32_t id, unsigned wanted, unsigned start,
         if (!d->uniform && has_less(m, d->leads, chosen[k], chosen[leader]))
             leader = k;
     }
-    d->leads[chosen[leader]] += id || m->level < LEVEL_OF_LOAD_REPORTS;
+    d->leads[chosen[leader]] += id != 0;
     for (unsigned k = 0; k < replicas; k++) {
         const struct map_node *node =
             &m->nodes[chosen[(leader + k) % replicas]];
@@ -138,27 +136,10 @@ static int compare_nodes(const void *x, const void *y)
     return a->id < b->id ? -1 : a->id > b->id;
 }
 
-/* Below LEVEL_OF_ARCS, founders of all releases must get the same map. */
-static void scatter_slots(struct cluster_map *m)
-{
-    unsigned n = m->n_groups - 1;
-    struct ring_member *members = xcalloc(n, sizeof *members);
-
-    for (unsigned i = 0; i < n; i++)
-        members[i] = (struct ring_member){m->groups[i + 1].id,
-                                          m->groups[i + 1].weight};
-    ring_assign(members, n, m->owner);
-    free(members);
-}
-
 static void fill_slots(struct cluster_map *m)
 {
     const unsigned n = m->n_groups - 1;
 
-    if (m->level < LEVEL_OF_ARCS) {
-        scatter_slots(m);
-        return;
-    }
     for (unsigned g = 1, s = 0; g <= n; g++)
         while (s < g * SLOT_COUNT / n)
             m->owner[s++] = g;
@@ -174,10 +155,6 @@ static const char *plan_check(const struct map_plan *p)
         return "the number of replicas is out of range (1 to 7)";
     if (p->replicas > p->n_nodes)
         return "there are fewer nodes than replicas requested";
-    if (p->standby && p->level && p->level < LEVEL_OF_STANDBY)
-        return "a standby needs feature level 7 on all nodes";
-    if (p->on_demand && p->level && p->level < LEVEL_OF_ON_DEMAND)
-        return "groups on demand need feature level 9 on all nodes";
     return NULL;
 }
 
@@ -208,21 +185,17 @@ static struct cluster_map *build(const struct map_plan *p)
     if (p->standby)
         m->role = (struct map_role){.kind = CLUSTER_STANDBY, .epoch = m->epoch};
     m->level = p->level ? p->level : FEATURE_LEVEL;
-    m->keyspaces[0].atomic = m->level >= LEVEL_OF_ATOMIC_KEYSPACES;
-    for (unsigned i = 0; i < n; i++)
-        map_node_fit_level(m, &m->nodes[i]);
+    assert(m->level >= SERVING_LEVEL_MIN);
+    m->keyspaces[0].atomic = true;
     m->replace_after_ms = REPLACE_AFTER_MS;
     m->copies = COPIES_USUAL;
-    if (p->auto_groups && m->level >= LEVEL_OF_AUTO_GROUPS)
+    if (p->auto_groups)
         m->group_bytes = GROUP_BYTES_USUAL;
     m->on_demand = p->on_demand;
     m->move_rate = MOVE_RATE_USUAL;
     m->n_groups = p->data_groups + 1;
     m->groups = xcalloc(m->n_groups, sizeof *m->groups);
     deal_all(m, replicas);
-    /* The first release's programs know no difference. */
-    for (unsigned g = 0; m->level < 2 && g < m->n_groups; g++)
-        m->groups[g].wanted = m->groups[g].n_replicas;
     m->next_group = p->data_groups + 1;
     fill_slots(m);
     return m;

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "proto/levels.h"
 
 /* ---- preconditions ---- */
 
@@ -65,9 +64,9 @@ static void check_left(const struct recover_input *q, const struct map_node *n,
             "as lost too", n->id, n->client_address);
         return;
     }
-    if (s->level < LEVEL_OF_LOG_STATUS)
-        add(why, "node %" PRIu32 " (%s) runs an earlier release: restart it "
-            "with this release first", n->id, n->client_address);
+    if (s->level < SERVING_LEVEL_MIN)
+        add(why, "node %" PRIu32 " (%s) runs a release before 0.5.0: restart "
+            "it with this release first", n->id, n->client_address);
     if (!slice_equal(s->state, slice_str("serving")))
         add(why, "node %" PRIu32 " (%s) is not serving, but %.*s", n->id,
             n->client_address, (int)s->state.size,
@@ -210,18 +209,6 @@ static bool may_have_data(const struct recover_input *q,
              : row->state == REPLICA_ACTIVE;
 }
 
-/* Returns true if the node's release also quarantines a store for a disk error
- * that may have passed, and has called this one damaged. */
-static bool may_be_misjudged(const struct recover_input *q,
-                             const struct map_replica *row,
-                             const struct replica_status *r)
-{
-    return r && slice_equal(r->role, slice_str("quarantined")) &&
-           r->inspection == INSPECTION_DAMAGED &&
-           status_of(q, map_node_find(q->map, row->node))->level <
-               LEVEL_OF_DISK_RETRIES;
-}
-
 static bool has_failed(const struct replica_status *r)
 {
     return r && slice_equal(r->role, slice_str("failed"));
@@ -252,7 +239,7 @@ static void find_awaited(const struct recover_input *q,
     for (unsigned i = 0; i < g->n_replicas; i++) {
         const struct map_replica *row = &g->replicas[i];
         const struct replica_status *r = replica_of(q, g, row);
-        if (may_be_misjudged(q, row, r) || (all && needs_restart(q, g, row)))
+        if (all && needs_restart(q, g, row))
             out->not_yet = "a damaged replica may have its data: restart that "
                            "node with this release";
         else if (has_failed(r))
@@ -306,8 +293,7 @@ static enum inspection store_of(const struct recover_input *q,
                : found_in(q, r->replica, INSPECTION_NONE);
 }
 
-/* Ranks a store; higher is worse. An uninspected store has no penalty, because
- * older releases cannot inspect. */
+/* Ranks a store; higher is worse. An uninspected store has no penalty. */
 static unsigned risk_of(enum inspection store)
 {
     return store == INSPECTION_DAMAGED ? 2 : store == INSPECTION_FAILED;

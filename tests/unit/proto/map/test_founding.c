@@ -215,6 +215,7 @@ TEST(standalone_founders_start_with_one_group)
         {{.restoring = true, .replicas = 1}, 3, 12, true, true},
     };
     struct world *w = world_new(1, 3);
+    struct founding_action action;
     struct cluster_map *m;
     const char *why;
 
@@ -232,9 +233,12 @@ TEST(standalone_founders_start_with_one_group)
         assert_int_equal(m->group_bytes != 0, cases[i].automatic);
         map_free(m);
     }
-    w->nodes[1].level = LEVEL_OF_ON_DEMAND - 1;
+    w->nodes[1].level = SERVING_LEVEL_MIN - 1;
     assert_int_equal(founding_map(w->nodes, 3, cases[3].plan, &m, &why),
                      STATUS_INVALID);
-    assert_non_null(strstr(why, "level 9"));
+    assert_non_null(strstr(why, "before 0.5.0"));
+    action = founding_next(w->nodes, 3, false);
+    assert_int_equal(action.verdict, FOUNDING_BLOCKED);
+    assert_non_null(strstr(action.why, "before 0.5.0"));
     world_free(w);
 }

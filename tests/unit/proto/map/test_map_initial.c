@@ -133,20 +133,13 @@ TEST(impossible_plans_are_refused_with_a_reason)
     assert_string_equal(refusal(&p), "two nodes have the same address");
 }
 
-/* Breaks if the table is large, or if founders of two releases disagree. */
-TEST(groups_get_arcs_from_level_8)
+/* Breaks if the table is large. */
+TEST(groups_get_arcs)
 {
-    const struct map_node node = sample_node(1);
-    const struct map_plan plan = {.cluster = {1}, .nodes = &node, .n_nodes = 1,
-                                  .data_groups = 6, .level = LEVEL_OF_ARCS - 1};
-    struct cluster_map *m = sample_map(1, 6, 0), *old;
+    struct cluster_map *m = sample_map(1, 6, 0);
 
     assert_int_equal(map_ranges(m), 6);
     for (uint32_t g = 1; g <= 6; g++)
         assert_in_range(map_slots_of(m, g), 2730, 2731);
-    assert_int_equal(map_initial(&plan, &old, NULL), STATUS_OK);
-    map_scatter(m);
-    assert_memory_equal(m->owner, old->owner, sizeof m->owner);
-    map_free(old);
     map_free(m);
 }

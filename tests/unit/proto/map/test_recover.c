@@ -235,9 +235,9 @@ TEST(all_others_have_to_answer)
     c.told[0].status.state = slice_str("stopping");
     assert_refused("is not serving, but stopping");
     c.told[0].status.state = slice_str("serving");
-    c.told[0].status.level = 2;
-    assert_refused("runs an earlier release");
-    c.told[0].status.level = 3;
+    c.told[0].status.level = SERVING_LEVEL_MIN - 1;
+    assert_refused("runs a release before 0.5.0");
+    c.told[0].status.level = SERVING_LEVEL_MIN;
     c.told[0].status.map_epoch = 7;
     assert_refused("has a newer cluster map");
     c.told[0].status.map_epoch = 1;
@@ -284,8 +284,7 @@ TEST(random_reports_are_tolerated)
     }
 }
 
-/* Breaks if a store is given up that a disk error has stopped, or that release
- * 0.4.0 has quarantined for one. */
+/* Breaks if a store is given up that a disk error has stopped. */
 TEST(a_store_that_may_be_sound_is_reopened_or_awaited)
 {
     unsigned n;
@@ -299,8 +298,6 @@ TEST(a_store_that_may_be_sound_is_reopened_or_awaited)
     assert_int_equal(look(1).awaited, 0);
     free(recover_closed(&c.q, &n));
     assert_int_equal(n, 1);
-    c.told[1].status.level = 9;
-    assert_int_equal(look(1).awaited, 2);
     end();
 }
 

@@ -69,17 +69,14 @@ TEST(a_status_survives_encoding)
     buf_release(&again);
 }
 
-/* Would break: a node of an earlier release takes a standby for a primary. */
-TEST(a_new_standby_needs_level_7)
+/* Would break: a client takes a standby for a primary. */
+TEST(a_new_standby_has_its_role)
 {
     struct cluster_map *sample = sample_map(3, 2, 3), *map, *decoded;
     struct map_plan plan = {.cluster = {1}, .nodes = sample->nodes,
-                            .n_nodes = 3, .data_groups = 2, .level = 6,
-                            .standby = true};
+                            .n_nodes = 3, .data_groups = 2, .standby = true};
     struct buf b = {0};
 
-    assert_int_equal(map_initial(&plan, &map, NULL), STATUS_INVALID);
-    plan.level = LEVEL_OF_STANDBY;
     assert_int_equal(map_initial(&plan, &map, NULL), STATUS_OK);
     map_encode_for_clients(map, &b);
     assert_int_equal(map_decode(buf_slice(&b), &decoded), STATUS_OK);
