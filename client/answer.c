@@ -7,7 +7,6 @@
 
 #include "client/coatcheck.h"
 #include "proto/base/headroom.h"
-#include "proto/call/call_level.h"
 
 static enum coat_answer_kind kind_of(enum answer_kind kind)
 {
@@ -31,15 +30,6 @@ static enum coat_answer_kind kind_of(enum answer_kind kind)
     };
 
     return kinds[kind];
-}
-
-static bool read_item(struct reader *r, struct answer_item *item)
-{
-    if (answer_read(r, item) != STATUS_OK)
-        return false;
-    if (item->kind == ANSWER_ERROR)
-        item->bytes = call_error_explained(item->bytes);
-    return true;
 }
 
 /* Copies the item's string, if any, to `text`. Returns the next free byte. */
@@ -71,7 +61,7 @@ struct coat_answer *coat_answer_of(struct coat_bytes value)
 
     if (!answer_is_whole(bytes))
         return NULL;
-    for (; read_item(&r, &item); n++)
+    for (; answer_read(&r, &item) == STATUS_OK; n++)
         text_bytes += item.bytes.size + 1;
     if (!headroom_for(n * sizeof *all + text_bytes)) {
         errno = ENOMEM;
@@ -79,7 +69,7 @@ struct coat_answer *coat_answer_of(struct coat_bytes value)
     }
     all = xmalloc(n * sizeof *all + text_bytes);
     text = (uint8_t *)(all + n);
-    for (r = reader_of(bytes); read_item(&r, &item);) {
+    for (r = reader_of(bytes); answer_read(&r, &item) == STATUS_OK;) {
         struct coat_answer *a;
         while (depth && next[depth] == end[depth])
             depth--;

@@ -177,7 +177,8 @@ void library_push_globals(lua_State *L)
 {
     static const char *const shared[] = {
         "log", "LOG_DEBUG", "LOG_VERBOSE", "LOG_NOTICE", "LOG_WARNING",
-        "SERVER_NAME", "VALKEY_VERSION", "VALKEY_VERSION_NUM"};
+        "SERVER_NAME", "VALKEY_VERSION", "VALKEY_VERSION_NUM",
+        "REDIS_VERSION", "REDIS_VERSION_NUM"};
 
     lua_newtable(L);
     lua_newtable(L);

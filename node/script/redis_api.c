@@ -247,6 +247,7 @@ void redis_api_open(lua_State *L)
         {"REPL_NONE", 0},           {"REPL_AOF", 1},
         {"REPL_SLAVE", 2},          {"REPL_REPLICA", 2},
         {"REPL_ALL", REPL_ALL},     {"VALKEY_VERSION_NUM", VALKEY_VERSION_NUM},
+        {"REDIS_VERSION_NUM", REDIS_VERSION_NUM},
     };
 
     luaL_register(L, "redis", functions);
@@ -254,6 +255,8 @@ void redis_api_open(lua_State *L)
         lua_pushinteger(L, constants[i].number);
         lua_setfield(L, -2, constants[i].name);
     }
+    lua_pushliteral(L, REDIS_VERSION);
+    lua_setfield(L, -2, "REDIS_VERSION");
     lua_pushliteral(L, VALKEY_VERSION);
     lua_setfield(L, -2, "VALKEY_VERSION");
     lua_pushliteral(L, "valkey");

@@ -4,7 +4,6 @@
 #include <lualib.h>
 #include <stdlib.h>
 
-#include "node/script/versions.h"
 
 /* Declared here, because only Debian's package of lua-bitop has a header. */
 int luaopen_bit(lua_State *L);
@@ -145,30 +144,8 @@ uint8_t *sandbox_text(lua_State *L, size_t size)
     return buf_grow(text, size);
 }
 
-/* Sets the version in the table `redis` of the globals with this reference. */
-static void show_version(lua_State *L, int globals, struct redis_version v)
-{
-    int top = lua_gettop(L);
-
-    lua_rawgeti(L, LUA_REGISTRYINDEX, globals);
-    lua_getfield(L, -1, "redis");
-    sandbox_real(L, lua_gettop(L));
-    lua_pushstring(L, v.text);
-    lua_setfield(L, -2, "REDIS_VERSION");
-    lua_pushinteger(L, v.number);
-    lua_setfield(L, -2, "REDIS_VERSION_NUM");
-    lua_settop(L, top);
-}
-
 void sandbox_enter(struct sandbox *s, struct script_context *c)
 {
-    struct redis_version v = redis_version_at(c->level);
-
-    if (s->version != v.number) {
-        show_version(s->L, s->globals, v);
-        show_version(s->L, s->library.globals, v);
-        s->version = v.number;
-    }
     s->limit = s->used + script_context_memory_max(c);
     s->collect_at = s->used + script_context_memory_max(c) / 2;
     s->grace = 0;

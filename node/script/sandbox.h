@@ -23,7 +23,6 @@ struct sandbox {
     size_t used, limit;  /* memory of the Lua state, in bytes */
     size_t grace;        /* bytes allowed above `limit` during a cjson call */
     size_t collect_at;
-    int version;         /* the present redis.REDIS_VERSION_NUM; 0: not set */
     bool tainted;        /* the state is unfit for reuse and must be closed */
     /* Registry references: the real globals, their proxy, and a table that maps
      * each proxy to its real table. */

@@ -88,17 +88,11 @@ static void push_verbatim(lua_State *L, struct slice text, bool resp3)
     wrap(L, "verbatim_string");
 }
 
-/* Pushes a score as text. A script may store the text, so the format depends on
- * the feature level, on which all possible leaders agree. */
 static void push_score(lua_State *L, double score)
 {
-    unsigned level = sandbox_of(L)->context->level;
     char text[ANSWER_DOUBLE_SIZE];
 
-    lua_pushlstring(L, text,
-                    level && level < LEVEL_OF_SHORT_SCORES
-                        ? answer_double_text(score, text)
-                        : score_text(score, text));
+    lua_pushlstring(L, text, score_text(score, text));
 }
 
 void values_push(lua_State *L, struct reader *r)

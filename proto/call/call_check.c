@@ -3,12 +3,8 @@
 
 #include "proto/call/answer.h"
 #include "proto/call/call_flags.h"
-#include "proto/call/call_level.h"
 #include "proto/call/call_names.h"
-#include "proto/call/eval.h"
 #include "proto/call/exec.h"
-#include "proto/call/function.h"
-#include "proto/op/flushdb.h"
 #include "proto/op/round.h"
 
 /* ---- keys ---- */
@@ -287,101 +283,4 @@ enum status call_check(const struct operation *o, const char **why)
         return STATUS_INVALID;
     }
     return o->op == OP_EXEC ? check_exec(o, why) : check_call(o, false, why);
-}
-
-static bool has_absent_name(const struct operation *o)
-{
-    struct buf room = {0};
-    struct call_words w;
-    bool has =
-        call_decode(o, &room, &w) == STATUS_OK && call_has_absent_name(&w);
-
-    buf_release(&room);
-    return has;
-}
-
-static unsigned level_of_arguments(const struct operation *o)
-{
-    unsigned level = call_addition_level(o); /* not below any of the others */
-
-    if (level)
-        return level;
-    if (o->argument & CALL_NEW_OPTION && has_absent_name(o))
-        return LEVEL_OF_ABSENT_NAMES;
-    if (call_adds_long_member(o))
-        return LEVEL_OF_LONG_MEMBERS;
-    return o->argument & CALL_NEW_OPTION ? LEVEL_OF_NEW_OPTIONS
-                                         : LEVEL_OF_CALLS;
-}
-
-static unsigned level_of_call(const struct operation *o)
-{
-    const struct call_kind *kind = call_kind_of(o);
-    unsigned level;
-
-    if (!kind)
-        return LEVEL_OF_CALLS;
-    level = level_of_arguments(o);
-    return MAX_OF(level, call_kind_level(kind));
-}
-
-static unsigned level_of_list(struct slice checks, struct slice calls)
-{
-    struct reader r = reader_of(checks);
-    unsigned level = LEVEL_OF_CALLS;
-    struct exec_check check;
-    struct operation inside;
-
-    while (exec_check_decode(&r, &check) == STATUS_OK)
-        if (exec_check_has_token(&check))
-            level = LEVEL_OF_ROUNDS;
-    r = reader_of(calls);
-    while (operation_decode(&r, &inside) == STATUS_OK)
-        if (flushdb_is_step(&inside))
-            level = MAX_OF(level, (unsigned)LEVEL_OF_ATOMIC_FLUSH);
-        else if (inside.op != OP_EVAL)
-            level = MAX_OF(level, level_of_call(&inside));
-    return level;
-}
-
-/* Returns the level that replicas need to accept the reply in an EXEC. */
-static unsigned level_of_answer(struct slice answer)
-{
-    struct reader r = reader_of(answer);
-    struct answer_item item;
-
-    while (answer_read(&r, &item) == STATUS_OK)
-        if (item.kind == ANSWER_DECIMAL || item.resp3.size)
-            return SINCE_8;
-    return LEVEL_OF_CALLS;
-}
-
-static unsigned level_of_eval_flags(const struct operation *o)
-{
-    if (o->argument & (EVAL_BATCH | EVAL_SILENT | EVAL_RULES))
-        return SINCE_7;
-    if (eval_is_of_libraries(o) || function_is_called(o))
-        return LEVEL_OF_FUNCTIONS;
-    return o->argument & (EVAL_MAY_CROSS | EVAL_TRACKED) ? LEVEL_OF_ROUNDS
-                                                         : LEVEL_OF_CALLS;
-}
-
-unsigned call_level(const struct operation *o)
-{
-    unsigned own = LEVEL_OF_CALLS, inside = LEVEL_OF_CALLS;
-    struct exec list;
-    struct eval e;
-
-    if (o->op != OP_EXEC && o->op != OP_EVAL)
-        return level_of_call(o);
-    if (o->op == OP_EXEC && exec_decode(o->value, &list) == STATUS_OK) {
-        own = list.flags & EXEC_LEVEL_11 ? SINCE_11
-                                         : level_of_answer(list.answer);
-        inside = level_of_list(list.checks, list.calls);
-    } else if (o->op == OP_EVAL && eval_decode(o, &e) == STATUS_OK) {
-        own = e.has_channel_rules ? LEVEL_OF_CHANNEL_RULES
-                                  : level_of_eval_flags(o);
-        inside = level_of_list(e.checks, e.steps);
-    }
-    return MAX_OF(own, inside);
 }

@@ -30,8 +30,4 @@ bool call_drains(unsigned number);
  * across groups use. */
 enum status call_check_logged(const struct operation *o, const char **why);
 
-/* Returns the feature level that a Redis command, transaction or script needs.
- * The commands of a script are checked when it runs. */
-unsigned call_level(const struct operation *o);
-
 #endif

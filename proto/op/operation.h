@@ -154,13 +154,9 @@ enum status operation_check(const struct operation *o, const char **why);
  * than a client's: leaders have written default ttls into them behind the check
  * of their size. What passes operation_check() always passes this. */
 enum status operation_check_logged(const struct operation *o);
-/* Does it need a program that not all of feature level 1 are (SINCE_1_LATER)?
- * Replicas of the first release would stop at it. Of what passes
- * operation_check(). */
-bool operation_is_new(const struct operation *o);
 
-/* The feature level that it needs, if that is 5 or more. Of what passes
- * operation_check(). */
+/* The feature level that it needs if that is above SERVING_LEVEL_MIN, or else
+ * 0. Of what passes operation_check(). */
 unsigned operation_level(const struct operation *o);
 
 /* The most bytes that its value may have, under the highest value limit. */

@@ -18,7 +18,6 @@
 #include "proto/op/keyspace.h"
 #include "proto/op/operation_limit.h"
 #include "proto/op/round.h"
-#include "proto/op/scan.h"
 #include "proto/op/snapshot.h"
 #include "proto/standby/standby.h"
 
@@ -460,46 +459,12 @@ enum status operation_check(const struct operation *o, const char **why)
     return st;
 }
 
-static bool transaction_is_new(struct slice value)
-{
-    struct transaction t;
-    struct operation o;
-    struct compare c;
-
-    if (transaction_decode(value, &t))
-        return false;
-    for (unsigned i = 0; i < t.n_compares; i++)
-        if (transaction_compare(&t.compares, &c) ||
-            c.what > COMPARE_VALUE || c.relation > RELATION_GREATER)
-            return true;
-    for (unsigned i = 0; i < t.n_then + t.n_else; i++)
-        if (operation_decode(&t.operations, &o) || operation_is_new(&o))
-            return true;
-    return false;
-}
-
-bool operation_is_new(const struct operation *o)
-{
-    return operation_kind(o->op)->since == SINCE_1_LATER ||
-           ((o->op == OP_INCR || o->op == OP_INCR_FLOAT) &&
-            o->flags & OPERATION_EXPIRE_NX) ||
-           (o->op == OP_TRANSACT && transaction_is_new(o->value));
-}
-
 unsigned operation_level(const struct operation *o)
 {
-    unsigned level = operation_kind(o->op)->since;
+    struct exec e;
 
-    if (await_is_ticketed(o) ||
-        (o->op == OP_AWAIT && o->value.size && o->value.data[0] == AWAIT_LOCK))
-        return LEVEL_OF_LOCK_QUEUES;
-    if (o->flags & (OPERATION_ANY_GROUP | OPERATION_ABSENCE))
-        level = MAX_OF(level, (unsigned)LEVEL_OF_ROUNDS);
-    if (o->op == OP_SCAN && o->value.size && o->value.data[0] & SCAN_POSITION)
-        level = LEVEL_OF_POSITIONS;
-    if (o->flags & OPERATION_SNAPSHOT)
-        level = MAX_OF(level, (unsigned)LEVEL_OF_SNAPSHOT_READS);
-    return operation_has_calls(o->op) || o->op == OP_EVAL
-               ? MAX_OF(level, call_level(o))
-               : level;
+    return o->op == OP_EXEC && exec_decode(o->value, &e) == STATUS_OK &&
+                   e.flags & EXEC_LEVEL_11
+               ? SINCE_11
+               : 0;
 }

@@ -162,8 +162,7 @@ void gather_begin(struct shard *s, struct coordinator *c, struct replica *r,
         /* Collect the keys now, unless the request is large. The worker thread
          * then finds them while running it. */
         if (bytes <= TXN_QUICK_BYTES)
-            keys += txn_want_declared(c->round->remote, &x->request.operation,
-                                      s->map->level);
+            keys += txn_want_declared(c->round->remote, &x->request.operation);
         if (x->slow || c->lane == TXN_LANE_SLOW || is_full(c, keys))
             break;
     }
@@ -587,7 +586,6 @@ static void continue_gathering(struct shard *s, struct coordinator *c)
         txn_round_dismiss(round, 1);
     if (round->passes >= PASSES_OF_CHAIN + remote_counts(round->remote)->stalls)
         remote_read_ahead(round->remote, s->map->n_groups - 1,
-                          s->map->level >= SINCE_7,
                           instant_since(s->now, round->began).ms >= LATE_MS);
     if (round->passes >= PASSES_OF_CHAIN)
         peek_end(c);

@@ -162,7 +162,7 @@ enum status read_call_run(struct read_call_context *k,
     const struct scratch_host_setup setup = {
         .read = read_record, .share = share_page, .owns = owns, .seen = seen,
         .arg = &x, .keyspace = l->keyspace, .seed = k->seed, .piece = l->piece,
-        .level = l->level, .limit = l->limit,
+        .limit = l->limit,
         .bytes_max = loop ? LOOP_BYTES : worker_bytes,
         .pages_max = loop ? LOOP_PAGES : WORKER_PAGES};
     enum status st;

@@ -22,7 +22,6 @@ struct read_call {
     struct operation operation;
     uint32_t keyspace;
     struct value_limit limit;
-    unsigned level;        /* as in struct scratch_host_setup */
     uint64_t clock_ms;     /* deadlines up to this time have expired */
     uint64_t due_ms;       /* keys that expire by this time are not served */
     uint64_t now_ms;       /* reference time for reported TTLs */

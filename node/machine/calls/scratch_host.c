@@ -19,8 +19,7 @@ static bool loads_only_head(struct call *c, bool unread)
 {
     struct scratch_host *d = c->on;
 
-    if (!call_needs_only_heads(c->kind) ||
-        (d->setup.level && d->setup.level < LEVEL_OF_NAME_READS))
+    if (!call_needs_only_heads(c->kind))
         return false;
     return !unread || !d->speculates || call_deletes(c->kind) ||
            d->speculated++ >= HEAD_CALLS_SPECULATED;

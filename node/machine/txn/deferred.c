@@ -3,7 +3,6 @@
 
 #include "node/machine/calls/assign.h"
 #include "proto/base/path_count.h"
-#include "proto/levels.h"
 
 enum {
     RECORD_BYTES = 8192,      /* more than a call asks for */
@@ -132,8 +131,7 @@ bool deferred_prepare(struct pass *x, const struct call_words *w,
     struct deferred *d = &x->deferred;
     struct layout_value v;
 
-    if ((op != OP_EXEC && op != OP_EVAL) ||
-        (x->r->level && x->r->level < LEVEL_OF_BULK_BUILD))
+    if (op != OP_EXEC && op != OP_EVAL)
         return false;
     if (stores(w->kind) && !is_replayed) {
         check_time(x, w);

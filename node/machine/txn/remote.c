@@ -505,31 +505,27 @@ enum status remote_count(struct remote *t, uint64_t *clock_ms, uint64_t *keys)
     return need_list(t, list, 0, UINT32_MAX);
 }
 
-/* Returns true if reading `bytes` ahead fits the budget. Locked read-ahead (no
- * `hints`) has a lower limit, because it could exhaust t->memory. */
-static bool may_read_ahead(const struct remote *t, size_t bytes, bool hints,
-                           bool late)
+/* Returns true if reading `bytes` ahead fits the budget. */
+static bool may_read_ahead(const struct remote *t, size_t bytes, bool late)
 {
     const size_t most = t->memory.bytes_max;
-    const uint64_t used = t->reread + (hints ? t->memory.bytes : 0);
+    const uint64_t used = t->reread + t->memory.bytes;
     const uint64_t budget =
         (uint64_t)AHEAD_PER_PASS * t->counts.pass + AHEAD_PER_BYTE * used;
 
     if (t->hints_full || bytes / 2 >= most)
         return false;
-    return late ? bytes <= LATE_FACTOR * budget
-                : bytes <= budget && (hints || bytes <= most / 4);
+    return bytes <= (late ? LATE_FACTOR * budget : budget);
 }
 
-void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
+void remote_read_ahead(struct remote *t, unsigned groups, bool late)
 {
     const struct remote_row *a = t->missed[0], *b = t->missed[1];
     struct remote_row *list;
     size_t n = 0, bytes = (size_t)AHEAD_BYTES << t->reads_ahead;
     struct slice prefix;
 
-    if (!a || t->missed_in != t->counts.pass ||
-        !may_read_ahead(t, bytes, hints, late))
+    if (!a || t->missed_in != t->counts.pass || !may_read_ahead(t, bytes, late))
         return;
     while (n < MIN_OF(a->name.size, b->name.size) &&
            a->name.data[n] == b->name.data[n])
@@ -539,20 +535,17 @@ void remote_read_ahead(struct remote *t, unsigned groups, bool hints, bool late)
     while (n > LAYOUT_DATA_PREFIX_BYTES && a->name.data[n - 1] >= '0' &&
            a->name.data[n - 1] <= '9')
         n--;
-    if (n == LAYOUT_DATA_PREFIX_BYTES && !hints)
-        return;
     prefix = slice_of(a->name.data, n);
     if (!slot_is_decided(t->keyspace, user_part(prefix)))
         bytes /= groups;
     t->reads_ahead++;
     list = row_new(
         t, &t->memory,
-        list_name(t, (struct lock_list){.kind = hints ? LOCK_HINTS : LOCK_LIST,
-                                        .prefix = prefix}));
+        list_name(t, (struct lock_list){.kind = LOCK_HINTS, .prefix = prefix}));
     if (list)
         list->list.left = (uint32_t)bytes;
     remote_want_row(t, list, USUAL_BYTES);
-    if (hints && a->have > USUAL_BYTES) /* expect more large records */
+    if (a->have > USUAL_BYTES) /* expect more large records */
         remote_want_row(t, list, MIN_OF(2 * a->have, (uint32_t)GUESS_BYTES));
 }
 

@@ -117,10 +117,8 @@ void remote_want(struct remote *t, struct slice key, bool only_head);
 /* Queues keys that share a prefix with the first keys missed in the last two
  * runs of the transactions. The amount grows with the runs and bytes used so
  * far, and is divided among `groups`. A `late` transaction round reads further,
- * to finish within its time limit. With `hints` (feature level 7), the keys are
- * read without locks. */
-void remote_read_ahead(struct remote *t, unsigned groups, bool hints,
-                       bool late);
+ * to finish within its time limit. The keys are read without locks. */
+void remote_read_ahead(struct remote *t, unsigned groups, bool late);
 
 /* Returns true if running the transactions as of `time_ms` could show them a
  * key or field that had already expired when it was locked. */

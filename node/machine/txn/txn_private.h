@@ -85,14 +85,12 @@ void split_rollback(struct pass *x);
 /* Not after a flush, which would delete the pages that go ahead of it. */
 static inline bool pass_moves_pages(const struct pass *x)
 {
-    return (!x->r->level || x->r->level >= LEVEL_OF_PAGE_TRANSFER) &&
-           !x->context.flushed && !PLANTED(SPLIT_NOT_REPLAYED);
+    return !x->context.flushed && !PLANTED(SPLIT_NOT_REPLAYED);
 }
 
 /* Records a changed key's whole value for its participant. Returns NOT_MET if
- * that must be done without pages: it is no collection, the level is too low,
- * or only its elements fit into the writes. Otherwise returns a status like a
- * call's. */
+ * that must be done without pages: it is no collection, or only its elements
+ * fit into the writes. Otherwise returns a status like a call's. */
 enum status split_pages(struct pass *x,
                         const struct scratch_host_change *change);
 

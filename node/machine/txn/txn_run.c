@@ -78,22 +78,12 @@ static enum status read_record(void *arg, struct slice key, uint32_t want,
     return *size || layout_is_page_key(key) ? st : STATUS_NOT_FOUND;
 }
 
-/* The most keys that DBSIZE and RANDOMKEY cover in a script below
- * LEVEL_OF_KEY_RANGES, where all other clients wait while they are fetched. */
-enum { COUNTED_KEYS_MAX = 50000 };
-static const char too_many_keys[] =
-    "ERR DBSIZE and RANDOMKEY in a script cover at most 50000 keys, because "
-    "they lock the database. Call them outside the script: nothing was written";
-
 static enum status walk(void *arg, struct slice lower, struct slice upper,
                         scratch_host_record *visit, void *visit_arg)
 {
     struct pass *x = arg;
-    bool filters = !x->r->level || x->r->level >= LEVEL_OF_KEY_PATTERNS;
-    uint32_t keys_max = x->context.counts_all ? COUNTED_KEYS_MAX
-                        : x->r->quick_lane    ? QUICK_COST / KEY_COST
-                                              : 0;
-    struct slice pattern = filters ? x->context.pattern : slice_str("");
+    const uint32_t keys_max = x->r->quick_lane ? QUICK_COST / KEY_COST : 0;
+    const struct slice pattern = x->context.pattern;
     enum status st;
 
     (void)upper;
@@ -105,10 +95,8 @@ static enum status walk(void *arg, struct slice lower, struct slice upper,
     else
         st = remote_walk(x->r->remote, lower, pattern, keys_max, visit,
                          visit_arg);
-    if (st == STATUS_TOO_LARGE && !x->context.counts_all)
-        return outgrow(x);
     if (st == STATUS_TOO_LARGE)
-        script_context_stop(&x->context, STATUS_INVALID, too_many_keys);
+        return outgrow(x);
     if (st != STATUS_INCOMPLETE)
         return st;
     guess(x);
@@ -277,9 +265,7 @@ static size_t long_answer_max(const struct script_run *r, const struct eval *e)
     bool wanted = e->kind == EVAL_SCRIPT && e->flags & EVAL_LONG_REPLY &&
                   !(e->flags & EVAL_TRACKED);
 
-    return wanted && r->slow && (!r->level || r->level >= SINCE_7)
-               ? r->writes_max
-               : 0;
+    return wanted && r->slow ? r->writes_max : 0;
 }
 
 size_t txn_piece_end(struct slice answer, size_t offset)
@@ -339,7 +325,6 @@ static enum status decode(const struct operation *o, struct eval *out)
 struct declaring {
     struct remote *remote;
     struct eval task; /* has the sender's rights */
-    bool uses_heads;  /* the feature level allows it */
     unsigned keys, script_keys;
     const struct operation *step; /* NULL for watched keys */
 };
@@ -356,15 +341,14 @@ static bool want_key(void *arg, struct slice key)
         only_head = d->script_keys++ >= HEAD_CALLS_SPECULATED;
     if (name_is_key(key) && (eval_may(&d->task, USE_READ, key) ||
                              eval_may(&d->task, USE_WRITE, key)))
-        remote_want(d->remote, key, only_head && d->uses_heads);
+        remote_want(d->remote, key, only_head);
     d->keys++;
     return true;
 }
 
-unsigned txn_want_declared(struct remote *t, const struct operation *o,
-                           unsigned level)
+unsigned txn_want_declared(struct remote *t, const struct operation *o)
 {
-    struct declaring d = {t, .uses_heads = level >= LEVEL_OF_NAME_READS};
+    struct declaring d = {.remote = t};
     struct exec_check check;
     struct operation step;
     struct reader r;

@@ -23,9 +23,9 @@
 enum { TXN_RUN_DECISION_BYTES = VALUE_BYTES_MAX };
 /* The maximum overhead of a reply in that entry. */
 enum { TXN_RUN_OUTCOME_BYTES = 128 };
-/* From level 10, the limit on what a slow round reads, and on the values that
- * it stores. It does not follow the node's memory, because a group's own limits
- * do not: what does not fit spills (spill.h). */
+/* The limit on what a slow round reads, and on the values that it stores. It
+ * does not follow the node's memory, because a group's own limits do not: what
+ * does not fit spills (spill.h). */
 enum { TXN_RUN_DATA_BYTES = 512 << 20 };
 
 void txn_run(struct script_run *r, const struct script_context_tools *tools);
@@ -38,10 +38,8 @@ bool txn_segment_adds(struct slice operations);
  * reply. */
 size_t txn_piece_end(struct slice answer, size_t offset);
 
-/* Queues the keys that a task declares for fetching, and returns their number.
- * `level` is the cluster's feature level. */
-unsigned txn_want_declared(struct remote *t, const struct operation *o,
-                           unsigned level);
+/* Queues a task's declared keys for fetching, and returns their number. */
+unsigned txn_want_declared(struct remote *t, const struct operation *o);
 
 /* Returns a transaction round's memory limit for fetched records. */
 static inline size_t txn_records_max(size_t writes_max)

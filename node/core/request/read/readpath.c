@@ -292,8 +292,6 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
     *out = (struct read_call){
         .operation = read_operation(x),
         .keyspace = x->keyspace,
-        /* Up to level 8, no level changes the reply to a read. */
-        .level = MAX_OF(s->map->level, (unsigned)SINCE_8),
         .limit = s->map->value_limit,
         .clock_ms = expired_up_to(s, r, x),
         .due_ms = x->due_ms,

@@ -1,7 +1,6 @@
 /* answer.c - see answer.h. */
 #include "node/front/redis/reply/answer.h"
 
-#include "proto/call/call_level.h"
 #include "proto/call/score_text.h"
 #include "rpc/text/resp.h"
 
@@ -81,7 +80,7 @@ static void write_item(struct buf *out, unsigned protocol,
         line(out, '+', item->bytes);
         break;
     case ANSWER_ERROR:
-        resp_error(out, call_error_explained(item->bytes));
+        resp_error(out, item->bytes);
         break;
     case ANSWER_BIG:
         line_or_bulk(out, protocol, '(', item->bytes);

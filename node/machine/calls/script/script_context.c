@@ -12,9 +12,9 @@
 #include "proto/call/call_check.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/call_level.h"
-#include "proto/call/call_names.h"
 #include "proto/call/copy_database.h"
 #include "proto/call/key_event.h"
+#include "proto/levels.h"
 
 /* ---- limits ---- */
 
@@ -123,10 +123,9 @@ static const char *fault_of(const struct script_context *c,
                             const struct call_words *w)
 {
     struct key_check x = {c->eval, w, NULL};
-    bool strict = c->level && c->level < LEVEL_OF_ABSENT_NAMES;
 
-    if ((strict ? call_names : call_keys)(w, check_key, &x) &&
-        call_reads_any(w) && !eval_may(c->eval, USE_READ, slice_str("")))
+    if (call_keys(w, check_key, &x) && call_reads_any(w) &&
+        !eval_may(c->eval, USE_READ, slice_str("")))
         return script_context_no_right;
     return x.fault;
 }
@@ -231,12 +230,6 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
         return fail(answer, fault);
     if (c->eval->flags & EVAL_TRACKED && call_only_reads(w))
         call_keys(w, note_read, &(struct reading){w, &c->reads});
-    if (c->level && call_words_level(w) > c->level) {
-        script_context_stop(c, STATUS_INVALID,
-                            "ERR Script used a command or option that requires "
-                            "all nodes to be upgraded: nothing was written");
-        return false;
-    }
     if (c->read_only && w->kind->traits & CALL_WRITES) {
         script_context_stop(c, STATUS_READONLY, NULL);
         return false;
@@ -248,10 +241,6 @@ bool script_context_call(struct script_context *c, const struct call_words *w,
     st = (c->run_call ? c->run_call : run_and_record)(c, &run, chance, answer);
     if (st == STATUS_TOO_LARGE)
         script_context_too_large(c);
-    else if (st == STATUS_WRONG_VERSION && c->eval->kind != EVAL_MULTI)
-        script_context_stop(c, STATUS_INVALID,
-                            "ERR Script would store data that requires "
-                            "`coatcheck upgrade`: nothing was written");
     else if (st != STATUS_OK && st != STATUS_NOT_MET)
         script_context_stop(c, st, NULL);
     return c->stop == STATUS_OK;
@@ -365,7 +354,7 @@ static bool may_query(const struct script_context *c, const struct slice *words,
     return true;
 }
 
-static const char not_allowed[] =
+const char script_context_not_allowed[] =
     "ERR This Redis command is not allowed from script";
 
 static void query(struct script_context *c, const struct slice *words,
@@ -392,7 +381,7 @@ static void query(struct script_context *c, const struct slice *words,
                !(resets && call_word_is(words[0], "CLUSTER"))) {
         c->tools->query(c->tools->arg, c, words, n, answer);
     } else {
-        fail(answer, not_allowed);
+        fail(answer, script_context_not_allowed);
     }
 }
 
@@ -402,7 +391,7 @@ static void help_only(struct script_context *c, const struct slice *words,
     if (n == 2 && call_word_is(words[1], "HELP"))
         query(c, words, n, answer);
     else
-        fail(answer, not_allowed);
+        fail(answer, script_context_not_allowed);
 }
 
 /* How scripts handle the Redis commands that are not calls. Unlike Valkey, we
@@ -429,12 +418,6 @@ static const struct other *other_named(struct slice name)
     return bsearch(&name, others, ARRAY_LEN(others), sizeof *others, by_name);
 }
 
-static bool is_refused(const struct script_context *c, other_function *run)
-{
-    return !run || (run == script_flush && c->level &&
-                    c->level < LEVEL_OF_ATOMIC_FLUSH);
-}
-
 /* ---- commands ---- */
 
 /* Appends an error and returns true if the sender's rules deny the command. */
@@ -452,37 +435,10 @@ static bool deny(struct script_context *c, const struct slice *words,
                                      text, sizeof text));
 }
 
-/* Scripts that were written for several servers try a command of Redis 8 with
- * pcall(), and fall back if it fails. Until the cluster is upgraded, they get
- * the errors of release 0.2.0, whichever release runs them. */
-static bool is_below_level_8(const struct script_context *c)
-{
-    return c->level && c->level < SINCE_8;
-}
-
-static const struct call_kind *kind_named(const struct script_context *c,
-                                          struct slice name)
-{
-    const struct call_kind *k = call_kind_named(name);
-
-    return k && is_below_level_8(c) && call_kind_level(k) >= SINCE_8 ? NULL : k;
-}
-
-static bool fail_as_level_7(const struct call_words *w, struct buf *answer)
-{
-    const char *type = call_restores_module(w);
-    char error[80] = "ERR syntax error";
-
-    if (type)
-        snprintf(error, sizeof error, "ERR the value cannot be restored: it is "
-                 "module data (%s)", type);
-    return fail(answer, error);
-}
-
 bool script_context_command(struct script_context *c, const struct slice *words,
                             uint32_t n, bool read_only, struct buf *answer)
 {
-    const struct call_words w = {kind_named(c, words[0]), words, n};
+    const struct call_words w = {call_kind_named(words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
 
     if (c->stop != STATUS_OK)
@@ -495,15 +451,13 @@ bool script_context_command(struct script_context *c, const struct slice *words,
                             "from script");
     if (c->eval->flags & EVAL_RULES && deny(c, words, n, answer))
         return true;
-    if (other && is_refused(c, other->run))
-        return fail(answer, not_allowed);
+    if (other && !other->run)
+        return fail(answer, script_context_not_allowed);
     if (read_only &&
         (other ? other->run == publish || other->run == script_flush
                : w.kind->traits & CALL_WRITES))
         return fail(answer, "ERR Write commands are not allowed from read-only "
                             "scripts.");
-    if (!other && is_below_level_8(c) && call_words_level(&w) >= SINCE_8)
-        return fail_as_level_7(&w, answer);
     if (!other)
         return script_context_call(c, &w, (uint32_t)rng_next(&c->rng), answer);
     other->run(c, words, n, answer);
@@ -518,7 +472,7 @@ static bool may_run(const struct script_context *c, other_function *run,
     if (run == script_scan_dbsize || run == script_scan_randomkey)
         return eval_may(c->eval, USE_READ, slice_str(""));
     if (run == script_flush)
-        return !is_refused(c, run) && script_flush_is_allowed(c);
+        return script_flush_is_allowed(c);
     if (run == publish)
         return n > 1 && may_publish(c, words[1]);
     /* Allow only HELP of administrative commands, because a script does not
@@ -532,7 +486,7 @@ enum script_context_access script_context_allows(const struct script_context *c,
                                                  const struct slice *words,
                                                  uint32_t n)
 {
-    const struct call_words w = {kind_named(c, words[0]), words, n};
+    const struct call_words w = {call_kind_named(words[0]), words, n};
     const struct other *other = w.kind ? NULL : other_named(words[0]);
     struct slice user;
     bool may;

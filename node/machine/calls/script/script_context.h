@@ -62,7 +62,7 @@ struct script_context_tools {
     uint32_t (*draw)(void *arg, uint32_t keyspace, uint32_t chance,
                      struct buf *name);
     void *arg;
-    struct script_cursors cursors; /* zeroed if there is no table */
+    struct script_cursors cursors; /* without a table, SCAN is refused */
     /* Returns the time since the script run began. Called very often. */
     uint64_t (*spent_ms)(void *arg);
     /* Returns true if SCRIPT KILL has arrived; polled only for long-running
@@ -156,7 +156,6 @@ struct script_context {
     bool tried_write;        /* a write was attempted during this run */
     /* Some records were missing, so the script will run again. */
     bool guessed;
-    bool counts_all;          /* DBSIZE or RANDOMKEY is walking all slots */
     unsigned flushed;         /* the highest enum flushdb_kind that ran */
     bool lists;               /* the script has listed keys */
     struct slice pattern;     /* of the walk; empty if its prefix is enough */
@@ -217,6 +216,7 @@ void script_context_too_large(struct script_context *c);
 
 /* The error for keys that the script's sender may not use. */
 extern const char script_context_no_right[];
+extern const char script_context_not_allowed[];
 /* The error after a SCRIPT KILL. */
 extern const char script_context_killed[];
 /* The error at the time limit. */

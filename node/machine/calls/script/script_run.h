@@ -85,8 +85,7 @@ struct script_run {
     uint64_t time_us;              /* see struct script_context */
     uint64_t applied_clock_ms;     /* group clock of the state being read */
     uint64_t seed;
-    unsigned level;                /* the cluster's feature level, if it lacks
-                                      some calls; else 0 */
+    unsigned level;                /* the cluster's; 0: the latest */
     struct value_limit limit;
     /* Size limit of an entry with several commands. */
     size_t bytes_max;

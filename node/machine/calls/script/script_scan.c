@@ -8,7 +8,6 @@
 
 #include "node/machine/calls/args.h"
 #include "proto/base/glob.h"
-#include "proto/levels.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
 
@@ -26,19 +25,17 @@ enum {
     DRAW_KEYS_MIN = 16,
     PLACE_SHIFT = 42, /* this bit marks the cursors of plain SCAN */
 };
-#define ALL SIZE_MAX
 
 struct listing {
     struct script_context *context;
     struct slice pattern;
     const struct slice *type; /* NULL: any */
     uint64_t cursor;
-    uint32_t from, to; /* inclusive range of key hashes */
     bool searches;     /* `keys` holds just the key of `cursor` */
-    size_t count;      /* keys per page, or ALL */
+    size_t count;      /* keys per page */
     int64_t steps;
     struct buf keys;          /* keys found, each as u32 size | bytes */
-    size_t n, cut_at;
+    size_t n;
     bool samples;             /* RANDOMKEY: `keys` holds just the chosen key */
     uint64_t seed, lowest;    /* the key with the lowest hash is sampled */
 };
@@ -48,22 +45,13 @@ struct script_scan {
     uint64_t cursor;   /* of the next page */
     struct buf keys;   /* read ahead */
     size_t next, n;
-    /* In the order of hashes: `keys` has those from `cursor` to `to`. */
-    uint64_t *order; /* see order_by_hash() */
-    uint32_t to;
-    /* In the order of names: the next range starts at `place`. */
-    struct slice *sorted;
-    struct buf place;
+    struct slice *sorted; /* `keys`, by name */
+    struct buf place;     /* where the next range starts */
     enum script_place kind;
     uint32_t range_keys;
     bool ended;
     uint64_t sought; /* an unknown cursor that was not found, or 0 */
 };
-
-static bool has_ranges(const struct script_context *c)
-{
-    return !c->level || c->level >= LEVEL_OF_KEY_RANGES;
-}
 
 /* ---- arguments ---- */
 
@@ -99,9 +87,8 @@ static const char *parse_options(struct listing *x, const struct slice *words,
 
 static struct listing listing_of(struct script_context *c)
 {
-    return (struct listing){.context = c, .pattern = slice_str("*"),
-                            .to = UINT32_MAX, .count = ALL,
-                            .steps = STEPS};
+    return (struct listing){
+        .context = c, .pattern = slice_str("*"), .steps = STEPS};
 }
 
 bool script_scan_is_allowed(const struct script_context *c,
@@ -123,60 +110,11 @@ bool script_scan_is_allowed(const struct script_context *c,
 
 /* ---- pages ---- */
 
-/* Returns the hash by which SCAN orders keys. It must never change, because
- * cursors outlive leaders and releases. */
-static uint32_t hash_of(struct slice key)
-{
-    return (uint32_t)XXH3_64bits(key.data, key.size);
-}
-
-static int hash_compare(const void *x, const void *y)
-{
-    uint64_t a = *(const uint64_t *)x, b = *(const uint64_t *)y;
-
-    return (a > b) - (a < b);
-}
-
-/* Returns a sorted array with each key's hash << 32 | its offset in `keys`. */
-static uint64_t *order_by_hash(const struct listing *x)
-{
-    uint64_t *order = xmalloc((x->n + 1) * sizeof *order);
-    struct reader r = reader_of(buf_slice(&x->keys));
-
-    for (size_t i = 0; i < x->n; i++) {
-        order[i] = x->keys.size - reader_left(&r);
-        order[i] |= (uint64_t)hash_of(eval_word(&r)) << 32;
-    }
-    qsort(order, x->n, sizeof *order, hash_compare);
-    return order;
-}
-
 static void add(struct listing *x, struct slice key)
 {
     buf_u32(&x->keys, (uint32_t)key.size);
     buf_append(&x->keys, key.data, key.size);
     x->n++;
-}
-
-/* Keeps only the `count` keys with the lowest hashes, plus any that tie with
- * the last. */
-static void cut(struct listing *x)
-{
-    uint64_t *order = order_by_hash(x);
-    struct buf had = x->keys;
-
-    x->to = (uint32_t)(order[x->count - 1] >> 32);
-    free(order);
-    x->keys = (struct buf){0};
-    x->n = 0;
-    for (struct reader r = reader_of(buf_slice(&had)); reader_left(&r);) {
-        struct slice key = eval_word(&r);
-        if (hash_of(key) <= x->to)
-            add(x, key);
-    }
-    buf_release(&had);
-    x->cut_at = 2 * x->n;
-    x->steps = 0; /* sorting may be slow: check the time next */
 }
 
 static int name_compare(const void *x, const void *y)
@@ -240,10 +178,7 @@ static bool matches(struct listing *x, struct slice key)
 
 static bool is_wanted(struct listing *x, struct slice key, uint8_t type)
 {
-    uint32_t hash = hash_of(key);
-
-    return hash >= x->from && hash <= x->to &&
-           (!x->type || scan_type_is(type, *x->type)) && matches(x, key);
+    return (!x->type || scan_type_is(type, *x->type)) && matches(x, key);
 }
 
 /* Picks a random key by keeping the one with the lowest seeded hash. The order
@@ -297,11 +232,6 @@ static bool visit(void *arg, struct slice key, const struct layout_value *v)
         c->range->found++;
         if (x->keys.size > PAGE_BYTES_MAX)
             halve_range(x, c->range);
-    } else if (x->count != ALL && x->keys.size > PAGE_BYTES_MAX) {
-        x->count = MIN_OF(x->count, x->n / 2);
-        cut(x);
-    } else if (x->n > x->count && x->n >= x->cut_at) {
-        cut(x);
     }
     if (x->keys.size > VALUE_BYTES_MAX)
         script_context_too_large(c);
@@ -356,15 +286,11 @@ static void walk(struct listing *x, struct key_range *range)
         c->pattern = all || x->searches ? slice_str("") : x->pattern;
         c->range = range;
         c->lists = true;
-        c->counts_all = x->samples && !range &&
-                        !slot_is_decided(c->keyspace, buf_slice(&prefix));
         script_context_stop(
             c, scratch_host_list(c->scratch, buf_slice(&prefix), visit, x),
             NULL);
         c->range = NULL;
     }
-    if (x->n > x->count)
-        cut(x);
     buf_release(&prefix);
 }
 
@@ -396,7 +322,6 @@ void script_scan_end(struct script_context *c)
     buf_release(&s->filter);
     buf_release(&s->keys);
     buf_release(&s->place);
-    free(s->order);
     free(s->sorted);
     free(s);
     c->scan = NULL;
@@ -476,16 +401,15 @@ static void read_range(struct script_scan *s, struct listing x)
 }
 
 /* Collects a page in the order of names, and returns the next cursor. */
-static uint64_t page_by_name(struct listing *x)
+static uint64_t next_page(struct listing *x)
 {
     const struct script_cursors *t = &x->context->tools->cursors;
     const bool begins = !continues(x);
     struct script_scan *s = x->context->scan;
-    const size_t count = x->count;
     unsigned ranges = 0;
 
-    x->count = ALL;
-    /* Other cursors start again: they cover only a cluster client's share. */
+    /* Other cursors start again. They cover only a cluster client's share, or
+     * they are the hashes that scripts got before release 0.5.0. */
     if (begins && x->cursor >> PLACE_SHIFT == 1)
         s->kind = t->find(t, x->cursor, &s->place);
     if (s->kind != SCRIPT_PLACE_KNOWN)
@@ -493,8 +417,8 @@ static uint64_t page_by_name(struct listing *x)
     if (s->kind != SCRIPT_PLACE_KNOWN)
         return x->cursor;
     if (!s->sorted)
-        s->range_keys = (uint32_t)count;
-    while (x->n < count && x->keys.size <= PAGE_BYTES_MAX) {
+        s->range_keys = (uint32_t)x->count;
+    while (x->n < x->count && x->keys.size <= PAGE_BYTES_MAX) {
         if (s->next < s->n)
             take(x, s->sorted[s->next++]);
         else if (!s->ended && ranges++ < RANGES_PER_PAGE)
@@ -505,58 +429,6 @@ static uint64_t page_by_name(struct listing *x)
     if (s->next < s->n)
         return t->put(t, s->sorted[s->next]);
     return s->ended ? 0 : t->put(t, buf_slice(&s->place));
-}
-
-/* ---- SCAN below LEVEL_OF_KEY_RANGES ---- */
-
-static void read_ahead(struct script_scan *s, struct listing x)
-{
-    x.count = PAGE_BYTES_MAX; /* only the bytes limit it */
-    walk(&x, NULL);
-    buf_release(&s->keys);
-    free(s->order);
-    s->keys = x.keys;
-    s->order = order_by_hash(&x);
-    s->next = 0;
-    s->n = x.n;
-    s->to = x.to;
-}
-
-static void take_page(struct script_scan *s, struct listing *x)
-{
-    const size_t count = x->count;
-    uint32_t last = 0;
-
-    x->count = ALL;
-    while (s->next < s->n &&
-           (x->n < count || s->order[s->next] >> 32 == last)) {
-        struct reader r = reader_of(buf_slice(&s->keys));
-        struct slice key;
-
-        (void)reader_bytes(&r, (uint32_t)s->order[s->next]);
-        key = eval_word(&r);
-        last = (uint32_t)(s->order[s->next++] >> 32);
-        take(x, key);
-    }
-    x->to = s->next < s->n ? last : s->to;
-}
-
-/* Collects a page in the order of hashes, and returns the next cursor. After
- * the highest hash, that wraps to 0, which ends the scan. */
-static uint32_t page_by_hash(struct listing *x)
-{
-    const bool begins = !continues(x);
-    struct script_scan *s = x->context->scan;
-
-    x->from = (uint32_t)x->cursor;
-    if (begins) {
-        walk(x, NULL);
-    } else {
-        if (s->next == s->n)
-            read_ahead(s, *x);
-        take_page(s, x);
-    }
-    return x->to + 1;
 }
 
 /* ---- replies ---- */
@@ -588,17 +460,13 @@ void script_scan_scan(struct script_context *c, const struct slice *words,
 {
     struct listing x = listing_of(c);
     const char *error = parse_options(&x, words, n);
-    /* A scan that began in the order of hashes ends in that order. */
-    const bool by_name = has_ranges(c) &&
-                         (c->tools->cursors.table || c->tools->on_loop) &&
-                         (!x.cursor || x.cursor > UINT32_MAX);
     uint64_t next;
     char cursor[24];
 
-    if (!error && !by_name && x.cursor > UINT32_MAX)
-        error = "ERR invalid cursor";
+    if (!error && !c->tools->cursors.table && !c->tools->on_loop)
+        error = script_context_not_allowed;
     if (!error)
-        error = check(&x, by_name);
+        error = check(&x, true);
     if (error) {
         answer_text(answer, ANSWER_ERROR, slice_str(error));
         return;
@@ -607,7 +475,7 @@ void script_scan_scan(struct script_context *c, const struct slice *words,
         script_context_stop(c, STATUS_INCOMPLETE, NULL);
         return;
     }
-    next = by_name ? page_by_name(&x) : page_by_hash(&x);
+    next = next_page(&x);
     c->scan->cursor = next;
     snprintf(cursor, sizeof cursor, "%" PRIu64, next);
     answer_begin(answer, ANSWER_ARRAY, 2);
@@ -665,11 +533,9 @@ static void count_or_draw(struct script_context *c, bool draws,
 
     x.samples = true;
     x.seed = rng_next(&c->rng);
-    error = check(&x, has_ranges(c));
-    if (!error && has_ranges(c))
+    error = check(&x, true);
+    if (!error)
         count_or_draw_ranges(&x, draws);
-    else if (!error)
-        walk(&x, NULL);
     if (error)
         answer_text(answer, ANSWER_ERROR, slice_str(error));
     else if (!draws)

@@ -10,10 +10,6 @@
  * searches one range, and returns no keys and the same cursor until it is
  * found.
  *
- * Below LEVEL_OF_KEY_RANGES, SCAN orders keys by a 32-bit hash, and a cursor is
- * the lowest hash of its page. Finding a page visits all keys with the prefix,
- * so a script that continues its own scan reads megabytes of keys ahead.
- *
  * No check can prove that no other keys have appeared: see `lists` in
  * script_run.h. Pure. */
 #ifndef NODE_MACHINE_CALLS_SCRIPT_SCRIPT_SCAN_H
@@ -29,7 +25,6 @@ void script_scan_keys(struct script_context *c, const struct slice *words,
                       uint32_t n, struct buf *answer);
 void script_scan_scan(struct script_context *c, const struct slice *words,
                       uint32_t n, struct buf *answer);
-/* Below LEVEL_OF_KEY_RANGES, these two visit all keys, like KEYS *. */
 void script_scan_dbsize(struct script_context *c, const struct slice *words,
                         uint32_t n, struct buf *answer);
 void script_scan_randomkey(struct script_context *c, const struct slice *words,

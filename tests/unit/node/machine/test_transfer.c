@@ -133,8 +133,6 @@ ROUNDS_TEST(the_size_of_a_transaction_is_no_limit)
     w.run.slow = true;
     both("rename a b; copy b c");
     assert_in_range(w.passes, 1, 3);
-    w.run.level = LEVEL_OF_PAGE_TRANSFER - 1;
-    assert_string_equal(across("rename b a"), "!TOO_LARGE");
 }
 
 /* Would break: the limit falls, since a sorted set's pages have each member

@@ -86,11 +86,37 @@ static bool killed(void *arg)
     return ((const struct lua_rig *)arg)->killed;
 }
 
+static constexpr uint64_t first_cursor = UINT64_C(1) << 42;
+
+static uint64_t put_place(const struct script_cursors *s, struct slice place)
+{
+    struct buf *places = s->table;
+    const uint64_t cursor = first_cursor + places->size;
+
+    buf_u32(places, (uint32_t)place.size);
+    buf_append(places, place.data, place.size);
+    return cursor;
+}
+
+static enum script_place find_place(const struct script_cursors *s,
+                                    uint64_t cursor, struct buf *place)
+{
+    struct reader r = reader_of(buf_slice(s->table));
+    struct slice key;
+
+    (void)reader_bytes(&r, (uint32_t)(cursor - first_cursor));
+    key = reader_bytes(&r, reader_u32(&r));
+    buf_append(place, key.data, key.size);
+    return SCRIPT_PLACE_KNOWN;
+}
+
 struct lua_rig *lua_rig_new(void)
 {
     struct lua_rig *t = xcalloc(1, sizeof *t);
 
     t->lua = interpreter_new();
+    t->cursors = (struct script_cursors){
+        .table = &t->places, .put = put_place, .find = find_place};
     lua_rig_use(t, 0);
     return t;
 }
@@ -113,6 +139,7 @@ void lua_rig_free(struct lua_rig *t)
     interpreter_free(t->lua);
     scratch_host_free(t->records);
     buf_release(&t->text);
+    buf_release(&t->places);
     free(t);
 }
 

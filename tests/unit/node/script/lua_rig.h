@@ -16,7 +16,8 @@ struct lua_rig {
     bool killed;
     unsigned walks;   /* key scans so far */
     unsigned visited; /* keys that they have passed */
-    struct script_cursors cursors;
+    struct script_cursors cursors; /* by default, offsets into `places` */
+    struct buf places;
     uint32_t (*draw)(void *arg, uint32_t keyspace, uint32_t chance,
                      struct buf *name);
     enum status walk_ends;        /* status returned at the end of a key scan */

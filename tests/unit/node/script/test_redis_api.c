@@ -41,17 +41,10 @@ LUA_RIG_TEST(helpers_answer_as_in_redis)
     fails("redis.acl_check_cmd('nothing')", "Invalid command passed");
 }
 
-/* Would break: a script's result depends on the release of its leader. */
-LUA_RIG_TEST(the_version_follows_the_feature_level)
+LUA_RIG_TEST(scripts_see_the_version_of_redis)
 {
-    static const char script[] =
-        "return {redis.REDIS_VERSION, server.REDIS_VERSION_NUM}";
-
-    lua_rig_clear(t);
-    t->script_run.level = SINCE_8;
-    lua_rig_script(t, script, "0");
-    assert_string_equal(lua_rig_run(t), "['7.0.15' 458767]");
-    SAYS(script, "['7.2.4' 459268]");
+    SAYS("return {redis.REDIS_VERSION, server.REDIS_VERSION_NUM}",
+         "['7.2.4' 459268]");
 }
 
 static char logged[512];

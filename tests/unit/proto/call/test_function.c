@@ -13,7 +13,6 @@ TEST(a_request_cannot_pass_for_another_kind)
     struct eval e;
 
     assert_null(function_encode(words, 1, &value, &o));
-    assert_int_equal(operation_level(&o), LEVEL_OF_FUNCTIONS);
     assert_int_equal(eval_decode(&o, &e), STATUS_OK);
     assert_int_equal(function_subcommand_of(&e), FUNCTION_FLUSH);
     o.argument = EVAL_LIBRARIES_READ;
@@ -26,8 +25,7 @@ TEST(a_request_cannot_pass_for_another_kind)
     buf_release(&value);
 }
 
-/* Would break: an FCALL, or a script whose reads are tracked, is given too low
- * a feature level, and so reaches a node that is too old to run it. */
+/* Would break: an FCALL in a MULTI runs without its libraries. */
 TEST(a_call_is_found_inside_a_transaction)
 {
     const struct slice words[] = {slice_str("f"), slice_str("0")};
@@ -35,18 +33,13 @@ TEST(a_call_is_found_inside_a_transaction)
     struct operation o;
 
     assert_null(eval_encode(words, 2, false, &value, &o));
-    assert_int_equal(operation_level(&o), LEVEL_OF_CALLS);
     operation_encode(&o, &steps);
-    o.argument |= EVAL_TRACKED;
-    assert_int_equal(operation_level(&o), 6);
     assert_null(function_encode_call(words, 2, false, &value, &o));
-    assert_int_equal(operation_level(&o), LEVEL_OF_FUNCTIONS);
     operation_encode(&o, &steps);
     eval_encode_multi(&(struct exec){.n_calls = 2, .calls = buf_slice(&steps)},
                       &all);
     o = eval_of_multi(slice_str("k"), buf_slice(&all));
     assert_true(function_is_called(&o));
-    assert_int_equal(operation_level(&o), LEVEL_OF_FUNCTIONS);
     buf_release(&value);
     buf_release(&steps);
     buf_release(&all);

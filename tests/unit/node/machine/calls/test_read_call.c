@@ -109,22 +109,17 @@ RIG_TEST(a_ttl_is_relative_to_the_current_time)
     assert_string_equal(sees(r, l, READ_CALL_ON_LOOP, "PTTL k"), "1");
 }
 
-/* Returns the cursor of an SSCAN that matches nothing. A read and a logged
- * MULTI must agree on it. */
+/* Returns the cursor of a logged SSCAN that matches nothing. */
 static uint64_t next_cursor(struct rig *r, unsigned level, uint64_t cursor,
                             unsigned count)
 {
-    const char *read;
     char line[64];
 
     snprintf(line, sizeof line, "SSCAN s %llu COUNT %u MATCH -",
              (unsigned long long)cursor, count);
-    read = sees(r, (struct read_call){.level = level}, READ_CALL_ON_WORKER,
-                line);
     r->level = level;
     rig_exec(r, (struct exec){0}, line);
-    assert_non_null(strstr(rig_ends(r), read));
-    return strtoull(read + 2, NULL, 10);
+    return strtoull(strchr(rig_ends(r), '\'') + 1, NULL, 10);
 }
 
 /* Would break: replicas of two releases cache different replies, or a scan that
@@ -145,6 +140,10 @@ RIG_TEST(cursors_are_short_from_level_9_on)
     assert_in_range(new, 1, INT32_MAX);
     assert_int_equal(next_cursor(r, SINCE_9, old, 10),
                      next_cursor(r, SINCE_9, 0, 20));
-    /* A node that has yet to learn of the upgrade starts over. */
+    assert_int_equal(strtoull(sees(r, (struct read_call){0},
+                                   READ_CALL_ON_WORKER,
+                                   "SSCAN s 0 COUNT 10 MATCH -") + 2, NULL, 10),
+                     new);
+    /* An entry of a lower level starts over. */
     assert_int_equal(next_cursor(r, SINCE_8, new, 10), old);
 }

@@ -62,9 +62,6 @@ ROUNDS_TEST(a_deleted_result_is_not_sent)
         assert_in_range(sent(), 1, LITTLE);
         assert_int_equal(rig_rows(rig_of("b"), LAYOUT_PAGE), 0);
     }
-    w.run.level = LEVEL_OF_BULK_BUILD - 1;
-    both(lines[0]);
-    assert_true(sent() > (size_t)MEMBERS * 20);
 }
 
 /* Would break: a placeholder stays, or a participant's command reads it. */

@@ -38,9 +38,8 @@ static unsigned locked_slots(void)
 }
 
 /* Starts a script that follows a chain of keys, in which each value names the
- * next key. After 32 runs, makes the coordinator read ahead, without locks if
- * `hints` is set. */
-static void begin_chain(bool hints)
+ * next key. After 32 runs, makes the coordinator read ahead. */
+static void begin_chain(void)
 {
     char key[16], next[16];
 
@@ -53,7 +52,7 @@ static void begin_chain(bool hints)
     round_begin();
     while (w.passes < 32)
         assert_false(round_pass());
-    remote_read_ahead(w.run.remote, GROUPS, hints, false);
+    remote_read_ahead(w.run.remote, GROUPS, false);
     fetch_wanted_rows();
 }
 
@@ -61,7 +60,7 @@ static void begin_chain(bool hints)
  * link, locks all slots, or uses a value that was read without a lock. */
 ROUNDS_TEST(a_chain_is_read_ahead_without_locks)
 {
-    begin_chain(true);
+    begin_chain();
     assert_int_equal(locked_slots(), 32);
     set("job:150", "job:end");
     while (!round_pass())
@@ -71,25 +70,16 @@ ROUNDS_TEST(a_chain_is_read_ahead_without_locks)
     assert_in_range(locked_slots(), 150, 202);
 }
 
-ROUNDS_TEST(below_level_7_that_takes_all_locks)
-{
-    begin_chain(false);
-    assert_int_equal(locked_slots(), SLOT_COUNT);
-    assert_false(round_pass());
-    assert_true(round_pass());
-    assert_string_equal(said(0), "'job:200'");
-}
-
 /* Would break: each rerun of a script doubles the number of keys that are read
  * ahead, even if the script never uses them. */
 ROUNDS_TEST(reading_ahead_grows_only_with_the_work)
 {
     struct remote_wanted x;
 
-    begin_chain(true);
-    remote_read_ahead(w.run.remote, GROUPS, true, false);
+    begin_chain();
+    remote_read_ahead(w.run.remote, GROUPS, false);
     assert_false(remote_next(w.run.remote, &x));
-    remote_read_ahead(w.run.remote, GROUPS, true, true);
+    remote_read_ahead(w.run.remote, GROUPS, true);
     assert_true(remote_next(w.run.remote, &x));
 }
 
@@ -184,9 +174,6 @@ ROUNDS_TEST(a_list_fetches_only_matches)
     assert_int_equal(keys_fetched("*:1"), 5);
     assert_int_equal(keys_fetched("*:2"), 5);
     assert_int_equal(keys_fetched("*:3"), 6);
-    w.run.level = LEVEL_OF_KEY_PATTERNS - 1;
-    assert_int_equal(keys_matching("*:x"), 3);
-    assert_true(remote_group_of(w.run.remote, slice_str("a:y"), &group));
 }
 
 ROUNDS_TEST(a_pattern_spans_replies_and_costly_keys)

@@ -200,7 +200,7 @@ static void return_20_mib(void *arg UNUSED, struct script_context *c UNUSED,
         answer_bytes(answer, slice_of(element, sizeof element));
 }
 
-static bool sets_answer_aside(unsigned level, unsigned flags, size_t most)
+static bool sets_answer_aside(unsigned flags, size_t most)
 {
     const struct script_context_tools tools = {
         .spent_ms = spent_ms, .killed = not_killed, .run = return_20_mib};
@@ -212,7 +212,7 @@ static bool sets_answer_aside(unsigned level, unsigned flags, size_t most)
     round_begin();
     script_run_release(&w.run);
     w.tasks[0] = (struct script_task){.operation = &w.asked[0]};
-    w.run = (struct script_run){.slow = true, .level = level, .n = 1,
+    w.run = (struct script_run){.slow = true, .n = 1,
                                 .tasks = w.tasks, .remote = w.run.remote,
                                 .writes_max = most};
     txn_run(&w.run, &tools);
@@ -224,33 +224,11 @@ static bool sets_answer_aside(unsigned level, unsigned flags, size_t most)
 
 /* Would break: a script with a 20 MiB reply is executed although its sender has
  * no way to fetch that reply. */
-ROUNDS_TEST(long_answers_need_level_7_and_a_flag)
+ROUNDS_TEST(long_answers_need_a_flag_and_room)
 {
-    assert_true(sets_answer_aside(7, EVAL_LONG_REPLY, 21 << 20));
-    assert_false(sets_answer_aside(7, EVAL_LONG_REPLY, 20 << 20));
-    assert_false(sets_answer_aside(6, EVAL_LONG_REPLY, 21 << 20));
-    assert_false(sets_answer_aside(7, 0, 21 << 20));
-}
-
-static void run_xdelex(void *arg UNUSED, struct script_context *c,
-                       const struct eval *script UNUSED, struct buf *answer)
-{
-    const struct slice words[] = {slice_str("xdelex"), slice_str("s"),
-                                  slice_str("ids"), slice_str("1"),
-                                  slice_str("1-1")};
-
-    script_context_command(c, words, ARRAY_LEN(words), false, answer);
-}
-
-/* Would break: a script across groups commits a command that the replicas of an
- * earlier release cannot apply. */
-ROUNDS_TEST(a_script_cannot_use_commands_above_the_level)
-{
-    w.run.level = LEVEL_OF_ROUNDS;
-    w.script = run_xdelex;
-    add_script("any", "");
-    round_run();
-    assert_non_null(strstr(said(0), "all nodes to be upgraded"));
+    assert_true(sets_answer_aside(EVAL_LONG_REPLY, 21 << 20));
+    assert_false(sets_answer_aside(EVAL_LONG_REPLY, 20 << 20));
+    assert_false(sets_answer_aside(0, 21 << 20));
 }
 
 enum { ENTRIES = 200, ENTRY_BYTES = 1500 };
@@ -269,7 +247,7 @@ static void store_entries(void)
 
 /* Runs a MULTI with one command for each entry, in a round that has no room for
  * their values. Returns false if it needs them. */
-static bool runs_on_heads(const char *command, const char *rest, unsigned level)
+static bool runs_on_heads(const char *command, const char *rest)
 {
     char lines[ENTRIES * 32];
     size_t at = 0;
@@ -278,12 +256,11 @@ static bool runs_on_heads(const char *command, const char *rest, unsigned level)
         at += (size_t)snprintf(lines + at, sizeof lines - at, "%s%s e%u %s",
                                i ? ";" : "", command, i, rest);
     w.n = 0;
-    w.run.level = level;
     add_line(lines);
     round_begin();
     remote_free(w.run.remote);
     w.run.remote = remote_new(0, 1, ENTRIES * ENTRY_BYTES / 4);
-    assert_int_equal(txn_want_declared(w.run.remote, w.asked, level), ENTRIES);
+    assert_int_equal(txn_want_declared(w.run.remote, w.asked), ENTRIES);
     if (round_pass()) {
         round_commit();
         return true;
@@ -297,16 +274,13 @@ static bool runs_on_heads(const char *command, const char *rest, unsigned level)
  * round's limit. */
 ROUNDS_TEST(values_that_no_command_uses_stay_in_their_groups)
 {
-    const unsigned level = LEVEL_OF_NAME_READS;
-
     store_entries();
-    assert_false(runs_on_heads("exists", "", level - 1));
-    assert_false(runs_on_heads("dump", "", level));
-    assert_true(runs_on_heads("type", "", level));
-    assert_true(runs_on_heads("pexpire", "50", level));
+    assert_false(runs_on_heads("dump", ""));
+    assert_true(runs_on_heads("type", ""));
+    assert_true(runs_on_heads("pexpire", "50"));
     assert_string_equal(rig_says(rig_of("e198"), "pttl e198"), "50");
     assert_string_equal(rig_says(rig_of("e198"), "hstrlen e198 f"), "1500");
-    assert_true(runs_on_heads("del", "", level));
+    assert_true(runs_on_heads("del", ""));
     for (unsigned g = 0; g < GROUPS; g++)
         assert_int_equal(rig_rows(&w.groups[g], LAYOUT_DATA), 0);
 }

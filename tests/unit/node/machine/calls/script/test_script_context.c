@@ -3,32 +3,6 @@
 
 #include "proto/slot.h"
 
-/* Would break: a script that falls back on older commands under release 0.2.0
- * fails during an upgrade. */
-LUA_RIG_TEST(level_7_knows_no_commands_of_level_8)
-{
-    lua_rig_clear(t);
-    t->script_run.level = 7;
-    lua_rig_script(t, "return {redis.pcall('delex'), "
-                      "redis.pcall('set', 'k', 1, 'ifne', 2), "
-                      "redis.call('incr', 'k')}", "0");
-    assert_non_null(strstr(lua_rig_run(t),
-                           "[-ERR Unknown Redis command called from script "
-                           "-ERR syntax error 1]"));
-}
-
-/* Would break: a script logs a flush that replicas of 0.3.0 cannot apply. */
-LUA_RIG_TEST(level_8_allows_no_flush)
-{
-    lua_rig_clear(t);
-    t->script_run.level = 8;
-    lua_rig_script(t, "return {redis.pcall('flushdb'), "
-                      "redis.pcall('flushall'), redis.call('incr', 'k')}", "0");
-    assert_has(lua_rig_run(t),
-               "[-ERR This Redis command is not allowed from script "
-               "-ERR This Redis command is not allowed from script 1]");
-}
-
 static const char *limited(const char *source)
 {
     static const char grants[] = "\1\1r\1\1b\2\1b\2\1w";
@@ -70,36 +44,6 @@ LUA_RIG_TEST(blocking_commands_do_not_wait)
          "r('bzpopmin', 'z', 0), r('bzpopmax', 'z', 0)}",
          "[['l' 'a'] ['l' 'd'] 'c' 'b' ['z' 'x' '1'] ['z' 'y' '2']]");
     SAYS("return redis.call('exists', 'l', 'z', 'm')", "1");
-}
-
-/* Would break: a script logs a command that replicas at feature level 5 cannot
- * apply. */
-LUA_RIG_TEST(new_calls_and_options_wait_for_their_level)
-{
-    static const char *const sources[] = {
-        "redis.call('set', 'k', 1) redis.pcall('pfadd', 'h')",
-        "redis.call('set', 'k', 1) redis.pcall('set', 'k', 2, 'ifeq', 1)"};
-
-    for (size_t i = 0; i < ARRAY_LEN(sources); i++) {
-        lua_rig_clear(t);
-        t->script_run.level = LEVEL_OF_CALLS;
-        lua_rig_script(t, sources[i], "0");
-        assert_non_null(strstr(lua_rig_run(t), "all nodes to be upgraded"));
-        SAYS("return redis.call('exists', 'k', 'h')", "0");
-    }
-}
-
-/* Would break: below feature level 7, where ZADD refuses long members, a script
- * pops such a member from a set and then loses it. */
-LUA_RIG_TEST(a_long_member_below_its_level_writes_nothing)
-{
-    SAYS("return redis.call('sadd', 's', string.rep('j', 5000))", "1");
-    lua_rig_clear(t);
-    t->script_run.level = 6;
-    lua_rig_script(t, "redis.pcall('zadd', 'z', 1, redis.call('spop', 's'))",
-                   "0");
-    assert_non_null(strstr(lua_rig_run(t), "coatcheck upgrade"));
-    SAYS("return redis.call('scard', 's')", "1");
 }
 
 /* Would break: a script lists keys that its user may not read. */

@@ -3,7 +3,6 @@
 
 #include <stdio.h>
 
-#include "proto/levels.h"
 #include "proto/slot.h"
 
 #define KEYS                                                                   \
@@ -88,7 +87,6 @@ LUA_RIG_TEST(where_keys_are_spread_a_pattern_needs_a_tag)
     fails("redis.call('keys', '*')", "a hash tag");
     fails("redis.call('keys', 'x{a*}')", "a hash tag");
     fails("redis.call('keys', '{}{a}*')", "a hash tag");
-    fails("redis.call('scan', 0)", "a hash tag");
     lua_rig_clear(t);
     t->script_run.slots[slot / 8] ^= (uint8_t)(1u << slot % 8);
     lua_rig_script(t, "redis.pcall('keys', '{b}*')", "1 a");
@@ -111,7 +109,7 @@ LUA_RIG_TEST(scan_returns_keys_once_despite_deletes)
 }
 
 /* Would break: deleting by prefix takes quadratic time. */
-LUA_RIG_TEST(a_whole_scan_walks_the_keys_twice)
+LUA_RIG_TEST(a_whole_scan_needs_few_walks)
 {
     together();
     SAYS("for i = 1, 6500 do redis.call('set', 'k' .. i, 1) end", "null");
@@ -119,7 +117,7 @@ LUA_RIG_TEST(a_whole_scan_walks_the_keys_twice)
          "local page = redis.call('scan', at, 'match', 'k*') at = page[1] "
          "n = n + redis.call('del', unpack(page[2])) until at == '0' return n",
          "6500");
-    assert_int_equal(t->walks, 2);
+    assert_int_equal(t->walks, 3);
 }
 
 /* Would break: keys that were read ahead are listed although they are gone, or
@@ -136,19 +134,6 @@ LUA_RIG_TEST(later_pages_see_the_writes_of_the_script)
          "c('set', rest[3], 2) "
          "return {#rest, #page(at, 'z*')[2], #page(at, 'k*')[2]}",
          "[500 0 498]");
-}
-
-/* Would break: a cursor means something else after an upgrade. */
-LUA_RIG_TEST(a_cursor_is_good_in_another_script)
-{
-    together();
-    SAYS("for i = 1, 1496 do redis.call('set', 'k' .. i, 1) end "
-         "local page = redis.call('scan', 0, 'count', 1200) "
-         "return {page[1], #page[2]}",
-         "['3423509602' 1200]");
-    SAYS("local page = redis.call('scan', '3423509602') "
-         "return {page[1], #page[2]}",
-         "['0' 300]");
 }
 
 LUA_RIG_TEST(scan_takes_the_arguments_of_redis)
@@ -186,9 +171,6 @@ LUA_RIG_TEST(time_and_memory_are_bounded)
         SAYS("local n = redis.call('incr', 'c') for i = 1, 60 do "
              "redis.call('set', ('b'):rep(60000) .. n .. i, 1) end", "null");
     fails("redis.pcall('keys', 'b*')", "too much at once");
-    SAYS("local at, n = 0, 0 repeat "
-         "local page = redis.call('scan', at, 'match', 'b*') "
-         "at = page[1] n = n + #page[2] until at == '0' return n", "302");
 }
 
 /* ---- ranges of keys ---- */
@@ -304,20 +286,11 @@ LUA_RIG_TEST(an_unknown_cursor_is_searched_in_steps)
     assert_string_equal(table.search, "");
 }
 
-/* Would break: a scan fails or skips keys during an upgrade. */
-LUA_RIG_TEST(lower_levels_and_their_cursors_keep_the_order_of_hashes)
+/* Would break: a scan that began in the order of hashes fails or skips keys. */
+LUA_RIG_TEST(a_cursor_of_an_old_release_starts_again)
 {
-    static const char rest[] = "return #redis.call('scan', 2^32 - 1)[2]";
-
-    lua_rig_use(t, KEYSPACE_TOGETHER);
-    store_keys(0);
-    SAYS("for i = 1, 1100 do redis.call('set', 'k' .. i, 1) end", "null");
-    SAYS(rest, "0");
-    lua_rig_clear(t);
-    t->script_run.level = LEVEL_OF_KEY_RANGES - 1;
-    lua_rig_script(t, "return redis.call('scan', 0)[1] + 0 < 2^32", "0");
-    lua_rig_script(t, "return redis.pcall('scan', 2^42 + 5)", "0");
-    assert_string_equal(lua_rig_run(t), "1 -ERR invalid cursor");
+    store_keys(1100);
+    SAYS(PAGE("3423509602", ""), "[1000 1000 'k00000']");
 }
 
 /* Would break: a group lists a database while it lacks some of its keys. */
