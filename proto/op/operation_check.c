@@ -400,9 +400,8 @@ static enum status check_transact(const struct operation *o, const char **why)
 #endif
 
 const struct operation_kind operation_kinds[UINT8_MAX + 1] = {
-#define X(name, number, since, traits, flags, rules)                           \
-    [number] = {#name, flags, traits, since,                                   \
-                IS_OMITTED(OP_##name) ? NULL : (rules)},
+#define X(name, number, traits, flags, rules)                                  \
+    [number] = {#name, flags, traits, IS_OMITTED(OP_##name) ? NULL : (rules)},
     OPERATION_TABLE(X)
 #undef X
 };

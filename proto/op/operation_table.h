@@ -4,7 +4,7 @@
  *
  * A new operation needs a row here, with a number that was never used, and a
  * row in operations.c. Validation, routing, fuzzers and tests read these
- * tables. */
+ * tables. operation_level() must name the level that it needs. */
 #ifndef PROTO_OP_OPERATION_TABLE_H
 #define PROTO_OP_OPERATION_TABLE_H
 
@@ -66,13 +66,8 @@ enum operation_trait {
     KIND_UNORDERED = 1 << 9,
 };
 
-/* The feature level that introduced an operation. */
+/* Feature levels (limits.h). */
 enum operation_since {
-    SINCE_1 = 0,       /* supported by every release */
-    SINCE_1_LATER = 1, /* used only if no peer runs the first release */
-    SINCE_2 = 2,       /* SINCE_N requires feature level N (limits.h) */
-    SINCE_3 = 3,
-    SINCE_4 = 4,
     SINCE_5 = 5,
     SINCE_6 = 6,
     SINCE_7 = 7,
@@ -82,143 +77,138 @@ enum operation_since {
     SINCE_11 = 11,
 };
 
-/* Sorted by number. Columns: name, number on the wire and in logs, feature
- * level, traits, accepted flags, and an extra validator (operation_check.c) or
- * NULL. */
+/* Sorted by number. Columns: name, number on the wire and in logs, traits,
+ * accepted flags, and an extra validator (operation_check.c) or NULL. */
 #define OPERATION_TABLE(X)                                                     \
-    X(GET, 1, SINCE_1, KIND_CLIENT | KIND_READ,                                \
+    X(GET, 1, KIND_CLIENT | KIND_READ,                                         \
       OPERATION_META | OPERATION_STALE | OPERATION_ABSENCE, NULL)              \
-    X(SET, 2, SINCE_1, KIND_CLIENT | KIND_VALUE | KIND_ADDS | KIND_PARTS,      \
+    X(SET, 2, KIND_CLIENT | KIND_VALUE | KIND_ADDS | KIND_PARTS,               \
       TAKES_IF | TAKES_TIMES | OPERATION_PREVIOUS, NULL)                       \
-    X(DELETE, 3, SINCE_1, KIND_CLIENT,                                         \
+    X(DELETE, 3, KIND_CLIENT,                                                  \
       TAKES_IF | OPERATION_PREVIOUS | OPERATION_ANY_GROUP, check_delete)       \
     /* updates a node's addresses */                                           \
-    X(NODE_UPDATE, 4, SINCE_1, KIND_META, 0, NULL)                             \
-    X(INCR, 5, SINCE_1, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,               \
+    X(NODE_UPDATE, 4, KIND_META, 0, NULL)                                      \
+    X(INCR, 5, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,                        \
       TAKES_IF | TAKES_TIMES | OPERATION_EXPIRE_NX, check_incr)                \
-    X(INCR_FLOAT, 6, SINCE_1, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,         \
+    X(INCR_FLOAT, 6, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,                  \
       TAKES_IF | TAKES_TIMES | OPERATION_EXPIRE_NX, check_incr_float)          \
-    X(APPEND, 7, SINCE_1, KIND_CLIENT | KIND_VALUE | KIND_ADDS | KIND_PARTS,   \
+    X(APPEND, 7, KIND_CLIENT | KIND_VALUE | KIND_ADDS | KIND_PARTS,            \
       TAKES_IF | TAKES_TIMES | OPERATION_PREVIOUS, NULL)                       \
-    X(SET_RANGE, 8, SINCE_1,                                                   \
+    X(SET_RANGE, 8,                                                            \
       KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ADDS | KIND_PARTS,       \
       TAKES_IF | TAKES_TIMES | OPERATION_PREVIOUS, check_set_range)            \
-    X(EXPIRE, 9, SINCE_1, KIND_CLIENT,                                         \
-      TAKES_IF | TAKES_EXPIRE | OPERATION_PREVIOUS, check_expire)              \
-    X(TRANSACT, 10, SINCE_1,                                                   \
+    X(EXPIRE, 9, KIND_CLIENT, TAKES_IF | TAKES_EXPIRE | OPERATION_PREVIOUS,    \
+      check_expire)                                                            \
+    X(TRANSACT, 10,                                                            \
       KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_ADDS | KIND_PARTS,          \
       OPERATION_IF_FENCE | OPERATION_ANY_GROUP, check_transact)                \
     /* from the leader: removes expired keys */                                \
-    X(SWEEP, 11, SINCE_1, 0, 0, NULL)                                          \
+    X(SWEEP, 11, 0, 0, NULL)                                                   \
     /* creates, alters or drops a keyspace: keyspace.h */                      \
-    X(KEYSPACE, 12, SINCE_1,                                                   \
-      KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META, 0, check_keyspace)    \
+    X(KEYSPACE, 12, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META, 0,      \
+      check_keyspace)                                                          \
     /* deletes a dropped keyspace's data in one group */                       \
-    X(PURGE, 13, SINCE_1, 0, 0, NULL)                                          \
+    X(PURGE, 13, 0, 0, NULL)                                                   \
     /* SCAN and WATCH have their own messages: scan.h, watch.h */              \
-    X(SCAN, 14, SINCE_1, KIND_READ, OPERATION_STALE, NULL)                     \
-    X(WATCH, 15, SINCE_1, KIND_READ, 0, NULL)                                  \
+    X(SCAN, 14, KIND_READ, OPERATION_STALE, NULL)                              \
+    X(WATCH, 15, KIND_READ, 0, NULL)                                           \
     /* from the leader: for `argument` ms, changes include the previous value, \
      * for watches */                                                          \
-    X(REMEMBER, 16, SINCE_1, 0, 0, NULL)                                       \
+    X(REMEMBER, 16, 0, 0, NULL)                                                \
     /* ends client sessions and frees their cached replies */                  \
-    X(LEAVE, 17, SINCE_1,                                                      \
-      KIND_CLIENT | KIND_VALUE | KIND_ALONE, 0, check_leave)                   \
-    X(COPY, 18, SINCE_1_LATER,                                                 \
-      KIND_CLIENT | KIND_VALUE | KIND_TARGET | KIND_ADDS, OPERATION_IF_ABSENT, \
-      check_copy)                                                              \
-    X(RENAME, 19, SINCE_1_LATER, /* counts as adding: it rewrites the value */ \
-      KIND_CLIENT | KIND_VALUE | KIND_TARGET | KIND_ADDS, OPERATION_IF_ABSENT, \
-      NULL)                                                                    \
-    X(SET_BIT, 20, SINCE_1_LATER, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,     \
+    X(LEAVE, 17, KIND_CLIENT | KIND_VALUE | KIND_ALONE, 0, check_leave)        \
+    X(COPY, 18, KIND_CLIENT | KIND_VALUE | KIND_TARGET | KIND_ADDS,            \
+      OPERATION_IF_ABSENT, check_copy)                                         \
+    /* counts as adding: it rewrites the value */                              \
+    X(RENAME, 19, KIND_CLIENT | KIND_VALUE | KIND_TARGET | KIND_ADDS,          \
+      OPERATION_IF_ABSENT, NULL)                                               \
+    X(SET_BIT, 20, KIND_CLIENT | KIND_ARGUMENT | KIND_ADDS,                    \
       TAKES_IF | TAKES_TIMES, check_set_bit)                                   \
     /* PART carries a piece of a large command; JOIN runs it: parts.h */       \
-    X(PART, 21, SINCE_1_LATER, KIND_ADDS | KIND_UNORDERED, 0, NULL)            \
-    X(JOIN, 22, SINCE_1_LATER, KIND_ADDS, 0, NULL)                             \
+    X(PART, 21, KIND_ADDS | KIND_UNORDERED, 0, NULL)                           \
+    X(JOIN, 22, KIND_ADDS, 0, NULL)                                            \
     /* one change of the cluster map: map_change.h */                          \
-    X(MAP, 23, SINCE_2, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META, 0,  \
+    X(MAP, 23, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META, 0,           \
       check_map)                                                               \
     /* from the leader: the group's members follow the map as of epoch         \
      * `argument` */                                                           \
-    X(MEMBERS, 24, SINCE_2, 0, 0, NULL)                                        \
+    X(MEMBERS, 24, 0, 0, NULL)                                                 \
     /* returns the controller's plan, or previews a map change; never in a     \
      * log */                                                                  \
-    X(PLAN, 25, SINCE_2,                                                       \
-      KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE | KIND_META, 0,        \
-      check_map)                                                               \
+    X(PLAN, 25, KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE | KIND_META, \
+      0, check_map)                                                            \
     /* from the leader: replicas compare about `argument` bytes of records as  \
      * of this entry, from store key `value` on */                             \
-    X(VERIFY, 26, SINCE_2, 0, 0, NULL)                                         \
+    X(VERIFY, 26, 0, 0, NULL)                                                  \
     /* from the leader, for a slot move: MOVE is a step, IMPORT adds copied    \
      * records, DISCARD deletes keys left behind */                            \
-    X(MOVE, 27, SINCE_3, 0, 0, NULL)                                           \
-    X(IMPORT, 28, SINCE_3, KIND_ADDS, 0, NULL)                                 \
-    X(DISCARD, 29, SINCE_3, 0, 0, NULL)                                        \
+    X(MOVE, 27, 0, 0, NULL)                                                    \
+    X(IMPORT, 28, KIND_ADDS, 0, NULL)                                          \
+    X(DISCARD, 29, 0, 0, NULL)                                                 \
     /* from the leader: resumes from one replica after the loss of a majority: \
      * node/core/jobs/recover.h */                                             \
-    X(RECOVER, 30, SINCE_3, 0, 0, NULL)                                        \
+    X(RECOVER, 30, 0, 0, NULL)                                                 \
     /* reads a view of a group in pages: backup.h; never in a log */           \
-    X(BACKUP, 31, SINCE_3,                                                     \
-      KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE, 0, check_backup)      \
+    X(BACKUP, 31, KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE, 0,        \
+      check_backup)                                                            \
     /* loads a group's slots from a backup: restore.h. The leader logs it as   \
      * MOVEs and IMPORTs. May be repeated */                                   \
-    X(RESTORE, 32, SINCE_3,                                                    \
+    X(RESTORE, 32,                                                             \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE | KIND_ADDS, 0,        \
       check_restore)                                                           \
     /* changes users and roles: access_change.h. The reply's version is their  \
      * new epoch */                                                            \
-    X(ACCESS, 33, SINCE_4, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META,  \
-      0, check_access)                                                         \
+    X(ACCESS, 33, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_META, 0,        \
+      check_access)                                                            \
     /* returns the users and roles (access.h); never in a log */               \
-    X(ACCESS_READ, 34, SINCE_4,                                                \
-      KIND_CLIENT | KIND_READ | KIND_ALONE | KIND_META, 0, NULL)               \
+    X(ACCESS_READ, 34, KIND_CLIENT | KIND_READ | KIND_ALONE | KIND_META, 0,    \
+      NULL)                                                                    \
     /* Redis commands; CALL may write, LOOK only reads: calls.h */             \
-    X(CALL, 35, SINCE_5,                                                       \
+    X(CALL, 35,                                                                \
       KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE | KIND_PARTS,      \
       OPERATION_IF_ABSENT | OPERATION_IF_PRESENT | OPERATION_IF_VERSION |      \
           OPERATION_TTL | OPERATION_PERSIST | OPERATION_ANY_GROUP,             \
       call_check)                                                              \
-    X(LOOK, 36, SINCE_5,                                                       \
+    X(LOOK, 36,                                                                \
       KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,       \
       OPERATION_STALE | OPERATION_PIECES | OPERATION_IF_VERSION |              \
           OPERATION_META | OPERATION_ANY_GROUP,                                \
       call_check)                                                              \
     /* several Redis commands, executed atomically: exec.h */                  \
-    X(EXEC, 37, SINCE_5, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_PARTS,   \
+    X(EXEC, 37, KIND_CLIENT | KIND_VALUE | KIND_ALONE | KIND_PARTS,            \
       OPERATION_ANY_GROUP, call_check)                                         \
     /* from the leader: frees the pages of deleted trees */                    \
-    X(RECLAIM, 38, SINCE_5, 0, 0, NULL)                                        \
+    X(RECLAIM, 38, 0, 0, NULL)                                                 \
     /* long poll on a leader: await.h; never in a log */                       \
-    X(AWAIT, 39, SINCE_5, KIND_READ, 0, NULL)                                  \
+    X(AWAIT, 39, KIND_READ, 0, NULL)                                           \
     /* a script, which the leader runs: eval.h; never in a log */              \
-    X(EVAL, 40, SINCE_5,                                                       \
-      KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,                   \
+    X(EVAL, 40, KIND_CLIENT | KIND_VALUE | KIND_ARGUMENT | KIND_ALONE,         \
       OPERATION_ANY_GROUP, check_eval)                                         \
     /* transactions across groups: round.h */                                  \
-    X(LOCK, 41, SINCE_6, KIND_READ | KIND_UNORDERED, 0, check_lock)            \
-    X(PREPARE, 42, SINCE_6, 0, 0, NULL)                                        \
-    X(COMMIT, 43, SINCE_6, KIND_UNORDERED, 0, commit_check)                    \
-    X(RESOLVE, 44, SINCE_6, KIND_READ | KIND_UNORDERED, 0, check_resolve)      \
-    X(OUTCOME, 45, SINCE_6, 0, 0, NULL)                                        \
-    X(DECIDE, 46, SINCE_6, 0, 0, NULL)                                         \
+    X(LOCK, 41, KIND_READ | KIND_UNORDERED, 0, check_lock)                     \
+    X(PREPARE, 42, 0, 0, NULL)                                                 \
+    X(COMMIT, 43, KIND_UNORDERED, 0, commit_check)                             \
+    X(RESOLVE, 44, KIND_READ | KIND_UNORDERED, 0, check_resolve)               \
+    X(OUTCOME, 45, 0, 0, NULL)                                                 \
+    X(DECIDE, 46, 0, 0, NULL)                                                  \
     /* from the leader: evicts keys: node/machine/state/eviction.h */          \
-    X(EVICT, 47, SINCE_6, 0, 0, NULL)                                          \
+    X(EVICT, 47, 0, 0, NULL)                                                   \
     /* a piece of a script's long reply: round.h; never in a log */            \
-    X(DOWNLOAD, 48, SINCE_7, KIND_READ | KIND_UNORDERED, 0, NULL)              \
+    X(DOWNLOAD, 48, KIND_READ | KIND_UNORDERED, 0, NULL)                       \
     /* from the leader: a cut for the archive: history/images.h */             \
-    X(CUT, 49, SINCE_7, 0, 0, NULL)                                            \
+    X(CUT, 49, 0, 0, NULL)                                                     \
     /* a request of an archive's agent: archive.h; never in a log */           \
-    X(ARCHIVE, 50, SINCE_7,                                                    \
-      KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE, 0, check_archive)     \
+    X(ARCHIVE, 50, KIND_CLIENT | KIND_READ | KIND_VALUE | KIND_ALONE, 0,       \
+      check_archive)                                                           \
     /* from the meta group's leader: history/cut_log.h */                      \
-    X(CUT_LOG, 51, SINCE_7, 0, 0, NULL)                                        \
+    X(CUT_LOG, 51, 0, 0, NULL)                                                 \
     /* from the leader: deletes stored changes: history/trim.h */              \
-    X(TRIM, 52, SINCE_7, 0, 0, NULL)                                           \
+    X(TRIM, 52, 0, 0, NULL)                                                    \
     /* sets whether a data group is read-only: standby/gate.h */               \
-    X(GATE, 53, SINCE_7, KIND_UNORDERED, 0, NULL)
+    X(GATE, 53, KIND_UNORDERED, 0, NULL)
 
 enum op {
-#define X(name, number, since, traits, flags, rules) OP_##name = (number),
+#define X(name, number, traits, flags, rules) OP_##name = (number),
     OPERATION_TABLE(X)
 #undef X
     OP_NEXT, /* the next unused number */
@@ -230,7 +220,6 @@ struct operation_kind {
     const char *name;  /* such as "SET" */
     uint32_t flags;    /* accepted flags */
     uint16_t traits;   /* enum operation_trait */
-    uint8_t since;     /* enum operation_since */
     /* Extra validation for operation_check(), or NULL. */
     enum status (*rules)(const struct operation *o, const char **why);
 };

@@ -49,27 +49,17 @@ static void constants(struct buf *b, const char *fields)
     }
 }
 
-struct redis_version redis_info_version(const struct redis_client *c)
-{
-    const struct loop *l = c->door->l;
-
-    return redis_version_at(l->shard ? shard_map(l->shard)->level : 0);
-}
-
 void redis_info_server(struct redis_client *c, struct buf *b)
 {
     static const char *const ports[REDIS_PORTS] = {"ordinary", "cluster",
                                                    "sentinel"};
     const struct node *n = c->door->l->node;
     uint64_t up = (node_now().ms - n->started_ms) / 1000;
-    struct redis_version version = redis_info_version(c);
     struct utsname os = {0};
 
     uname(&os);
-    line(b, "redis_version:%s", version.text);
-    line(b, "server_name:%s", version.is_valkey ? "valkey" : "coatcheck");
-    if (version.is_valkey)
-        line(b, "valkey_version:%s", VALKEY_VERSION);
+    constants(b, "redis_version:" REDIS_VERSION " server_name:valkey "
+                 "valkey_version:" VALKEY_VERSION);
     constants(b, "redis_git_sha1:00000000 redis_git_dirty:0 redis_build_id:0");
     line(b, "redis_mode:%s", redis_mode(c));
     line(b, "server_mode:%s", redis_mode(c));

@@ -10,9 +10,6 @@
  * of it. Otherwise, or if `asker` is 0, the group's leader counts it. */
 void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally);
 
-/* Returns the version that INFO and HELLO report. */
-struct redis_version redis_info_version(const struct redis_client *c);
-
 /* Append the lines of the section "Server". */
 void redis_info_server(struct redis_client *c, struct buf *b);
 

@@ -215,7 +215,7 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, "server");
     resp_bulk_text(out, "redis");
     resp_bulk_text(out, "version");
-    resp_bulk_text(out, redis_info_version(c).text);
+    resp_bulk_text(out, REDIS_VERSION);
     resp_bulk_text(out, "proto");
     resp_integer(out, c->protocol);
     resp_bulk_text(out, "id");
