@@ -54,8 +54,6 @@ static enum status admit(struct shard *s, struct peer *p,
     if (q->operation->value.size > OPERATION_PAGE_BYTES_MAX &&
         !(route->traits & ROUTE_WHOLE))
         return STATUS_UNAVAILABLE;
-    if (operation_kind(op)->since > MAX_OF(p->level, 1u))
-        return STATUS_WRONG_VERSION;
     if (!link_takes(p, q) ||
         (route->is_crowded && route->is_crowded(s, q->operation)))
         return STATUS_BUSY;

@@ -302,7 +302,7 @@ ROUNDS_TEST(a_record_may_be_elsewhere_malformed_or_large)
 
     assert_int_equal(filled(9999, (struct lock_record){LOCK_ELSEWHERE}, &whole),
                      STATUS_UNAVAILABLE);
-    filled(9999, record, &whole);
+    (void)filled(9999, record, &whole);
     assert_false(whole);
     layout_value_header(bytes, &(struct layout_value){.version = 9});
     assert_int_equal(filled(9999, record, &whole), STATUS_OK);
