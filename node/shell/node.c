@@ -411,12 +411,11 @@ int node_run(const struct node_options *o)
     struct node *n = xcalloc(1, sizeof *n);
     uv_timer_t tick;
     char error[DATADIR_ERROR_SIZE];
-    bool inherited = plaintext_check_is_inherited(o->data);
 
     n->o = *o;
     if (open_directory(n, error) != STATUS_OK)
         goto refuse;
-    n->exposed = plaintext_check_start(o, inherited);
+    n->exposed = plaintext_check_start(o);
     if (removed_earlier(n)) {
         datadir_close(&n->dir);
         free(n);

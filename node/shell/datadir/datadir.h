@@ -5,8 +5,6 @@
  *   lineage    the random numbers of its boots (node/core/peer/lineage.h)
  *   map        the cluster map as this node knows it, for cold starts
  *   boots      the last boots of other nodes that were met
- *   guarded    it serves no public address without TLS unasked
- *              (plaintext_check.h)
  *   access     users and roles, for cold starts (users.h)
  *   copies/    a second copy of each of these, from which a damaged one heals
  *   wal/       segments of the write-ahead log

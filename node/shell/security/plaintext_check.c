@@ -7,13 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <unistd.h>
 
 #include "node/shell/node.h"
 #include "proto/base/log.h"
 #include "rpc/net/lookup.h"
-
-static const char mark[] = "guarded";
 
 struct port {
     const char *setting;
@@ -115,28 +112,11 @@ static void warn_of_loopback_names(const struct node_options *o)
     }
 }
 
-static bool has(const char *data, const char *name)
-{
-    char path[4200];
-
-    snprintf(path, sizeof path, "%s/%s", data, name);
-    return !access(path, F_OK);
-}
-
-bool plaintext_check_is_inherited(const char *data)
-{
-    /* Any of these files shows that the directory is not new. `identity` alone
-     * is not enough, as it may be lost and restored later (datadir.h). */
-    return !has(data, mark) &&
-           (has(data, "identity") || has(data, "copies/identity") ||
-            has(data, "map"));
-}
-
 bool plaintext_check(const struct node_options *o, char *error)
 {
     struct port p;
 
-    if (o->security.insecure || plaintext_check_is_inherited(o->data))
+    if (o->security.insecure)
         return true;
     p = exposed_port(o);
     if (!p.setting)
@@ -150,29 +130,14 @@ bool plaintext_check(const struct node_options *o, char *error)
     return false;
 }
 
-bool plaintext_check_start(const struct node_options *o, bool inherited)
+bool plaintext_check_start(const struct node_options *o)
 {
-    static const char text[] =
-        "This node serves no address beyond loopback without TLS, unless its "
-        "settings say insecure.\n";
     struct port p = exposed_port(o);
 
-    if ((!inherited || requires_tls(&o->security)) && !has(o->data, mark) &&
-        file_replace(o->data, mark, slice_str(text)) != STATUS_OK)
-        log_warn("mark_not_kept", "path=%s/%s", o->data, mark);
     warn_of_loopback_names(o);
-    if (!p.setting)
-        return false;
-    if (o->security.insecure)
+    if (p.setting)
         log_warn("insecure", "setting=%s host=%s why=\"anyone who can reach it "
                  "can read and change all data, without TLS\"", p.setting,
                  p.address->host);
-    else
-        log_error("insecure",
-                  "setting=%s host=%s why=\"ANYONE WHO CAN REACH IT CAN READ "
-                  "AND CHANGE ALL DATA, without TLS. This node starts only "
-                  "because an earlier release created its data directory\" "
-                  "help=\"docs/how-to/tls.md, Changing over; or set insecure\"",
-                  p.setting, p.address->host);
-    return true;
+    return p.setting;
 }

@@ -399,9 +399,9 @@ def root_checks_the_files_as_the_user_who_runs_the_node():
 
 @test
 def a_public_address_needs_tls_or_insecure():
-    """Breaks if a new node is exposed to the network by accident, or if an
-    upgrade keeps an old one from starting. The address is reserved for
-    documentation, so binding fails and nothing listens beyond loopback."""
+    """Breaks if a new node is exposed to the network by accident. The
+    address is reserved for documentation, so binding fails and nothing listens
+    beyond loopback."""
     with Cluster(nodes=1, groups=1, secure=False, start=False) as c:
         node, public = c.nodes[1], ["--redis-listen", "192.0.2.1:6379"]
         as_far_as_binding = "not an address of this machine: 192.0.2.1"
@@ -415,13 +415,6 @@ def a_public_address_needs_tls_or_insecure():
                     "other machines")
         node.extra = public + ["--insecure"]
         refused(node, 1, as_far_as_binding)
-        # Make the data look like an earlier release's, which lacks this file.
-        os.remove(os.path.join(node.data, "guarded"))
-        node.extra = public
-        for _ in range(2):
-            refused(node, 1, as_far_as_binding)
-            says(node.said(),
-                 "only because an earlier release created its data")
         fresh = Node(c.folder, 2, c.base_port, secure=True)
         fresh.move(node.port)
         fresh.extra = public

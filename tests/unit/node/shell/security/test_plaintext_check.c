@@ -21,11 +21,8 @@ static void begin(const char *data, const char *host)
  * beyond loopback. */
 static bool start(void)
 {
-    bool inherited = plaintext_check_is_inherited(o.data);
-
     assert_true(plaintext_check(&o, error));
-    file_put(path_of(o.data, "identity"), slice_str("x"));
-    return plaintext_check_start(&o, inherited);
+    return plaintext_check_start(&o);
 }
 
 #define FIXTURE_TEST(f) TEST_WITH(f, scratch_setup, scratch_teardown)
@@ -76,21 +73,4 @@ FIXTURE_TEST(tls_protects_only_when_it_is_required)
     o.security.plain_too = true;
     assert_false(plaintext_check(&o, error));
     must_say(error, "tls-mode allow");
-}
-
-/* A node that served plaintext on a public address before its upgrade may keep
- * doing so, until it has once run with TLS required. */
-FIXTURE_TEST(an_earlier_release_s_node_starts_until_it_had_tls)
-{
-    begin(*state, "0.0.0.0");
-    file_put(path_of(*state, "identity"), slice_str("x"));
-    assert_true(start());
-    assert_true(start());
-    o.security.cert[0] = 'c';
-    o.security.plain_too = true;
-    assert_true(start());
-    o.security.plain_too = false;
-    assert_false(start());
-    o.security.cert[0] = 0;
-    assert_false(plaintext_check(&o, error));
 }
