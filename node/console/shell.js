@@ -3,7 +3,7 @@
 import { ApiError } from "./api.js";
 import { Feed } from "./cluster/feed.js";
 import { healthOf } from "./cluster/health.js";
-import { hasMajority, isComplete, isUp } from "./cluster/model.js";
+import { hasMajority, isUp } from "./cluster/model.js";
 import { h, patch } from "./dom.js";
 import { capital, clock, plural } from "./format.js";
 import { icon } from "./icons.js";
@@ -59,8 +59,7 @@ function summary({ cluster, error }) {
 function outage(feed) {
   const { cluster, error } = feed;
   if (!error) return null;
-  if (!cluster || !isComplete(cluster) ||
-    (error instanceof ApiError && error.status))
+  if (!cluster?.cluster || (error instanceof ApiError && error.status))
     return failure(error);
   const { self } = cluster;
   const stopped = cluster.groups.filter((g) => !hasMajority(g, self)).length;

@@ -11,8 +11,7 @@ enum { USER_DISABLED = 1, USER_LIMITED = 2 };
 enum { HAS_COMMANDS = 0x80 }; /* in the byte of rights */
 
 #define ID_EXACT_KEY (ACCESS_CHANNELS - 1)
-/* The pattern "*", to which release 0.3.0 would confine PSUBSCRIBE. */
-#define ID_ALL_CHANNELS (ACCESS_CHANNELS - 2)
+#define ID_ALL_CHANNELS (ACCESS_CHANNELS - 2) /* the pattern "*" */
 
 #define TEXT(literal) {(const uint8_t *)(literal), sizeof(literal) - 1}
 

@@ -32,8 +32,7 @@
 enum {
     ACCESS_FORMAT = 1,
     /* The format of a document with an extended record: one that uses a field
-     * of ACCESS_EXTENDED_LEVEL. Other documents stay readable by earlier
-     * releases. */
+     * of ACCESS_EXTENDED_LEVEL. */
     ACCESS_FORMAT_EXTENDED = 2,
     ACCESS_EXTENDED_LEVEL = 7,
     ACCESS_BYTES_MAX = 1 << 20,
@@ -73,12 +72,9 @@ struct access_rule {
     bool exact;
 };
 
-/* Some rules are stored under IDs that no keyspace gets. Earlier releases take
- * those for dropped keyspaces, so they can still read backups and archives, and
- * grant nothing by such a rule.
- *
- * A user's channel pattern (channel_rules.h) is the prefix of a READ rule with
- * this ID. access.c has the others. */
+/* Some rules are stored under IDs that no keyspace gets. A user's channel
+ * pattern (channel_rules.h) is the prefix of a READ rule with this ID. access.c
+ * has the others. */
 #define ACCESS_CHANNELS UINT32_MAX
 
 /* A sequence of rules as encoded by access_rule_encode(). */

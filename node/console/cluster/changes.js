@@ -2,7 +2,7 @@
 // /console/api/cluster. Pure.
 
 import { capital, named, plural } from "../format.js";
-import { alarmsOf, groupName, isComplete, isUp } from "./model.js";
+import { alarmsOf, groupName, isUp } from "./model.js";
 
 /**
  * @typedef {import("./model.js").Cluster} Cluster
@@ -103,9 +103,8 @@ function pastChanges(cluster) {
  * @returns {Change[]} Oldest first.
  */
 export function changesBetween(before, now) {
-  if (!isComplete(now)) return [];
-  if (before?.cluster !== now.cluster || !isComplete(before))
-    return pastChanges(now);
+  if (!now.cluster) return [];
+  if (before?.cluster !== now.cluster) return pastChanges(now);
   const time = Number(now.time_ms);
   return [roleChanges, nodeChanges, groupChanges, alarmChanges]
     .flatMap((find) => [...find(before, now)])

@@ -32,8 +32,6 @@ function impact(cluster, failed) {
 export function healthOf(cluster) {
   if (!cluster.cluster)
     return ["warn", "No cluster", "This node is not part of a cluster yet."];
-  if (cluster.needs_upgrade)
-    return ["warn", "Upgrade pending", "The other nodes cannot be shown yet."];
   const { nodes, groups } = cluster;
   const down = nodes.filter((n) => !isUp(n)).map((n) => n.node);
   const subject = nodes.length > 1 ? `All ${nodes.length} nodes` : "The node";

@@ -33,7 +33,7 @@ import { capital } from "../format.js";
  *   newest_ms?: string}} Archive
  * @typedef {{cluster: string | null, epoch: string, healthy: boolean,
  *   notes: string[], self: number, time_ms: string, nodes: ClusterNode[],
- *   groups: Group[], moves: Move[], needs_upgrade?: true,
+ *   groups: Group[], moves: Move[],
  *   archive: Archive | null, role?: string, restoring?: true,
  *   standby: {lag_ms: string, time_ms: string} | null,
  *   plan: {lines: {when: string, text: string}[],
@@ -43,13 +43,6 @@ import { capital } from "../format.js";
 /** @template T @param {T[]} items @param {(item: T) => unknown} valueOf */
 export const sum = (items, valueOf) =>
   items.reduce((total, item) => total + Number(valueOf(item) ?? 0), 0);
-
-/**
- * Returns true if the document describes a whole cluster.
- * @param {Cluster} cluster
- */
-export const isComplete = (cluster) =>
-  Boolean(cluster.cluster) && !cluster.needs_upgrade;
 
 /**
  * Returns true if the node itself responds. "foreign" means that a different

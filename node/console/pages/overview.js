@@ -2,7 +2,7 @@
 
 import { healthOf } from "../cluster/health.js";
 import {
-  alarmsOf, dataGroups, isComplete, isUp, ledBy, nodeState, sum,
+  alarmsOf, dataGroups, isUp, ledBy, nodeState, sum,
 } from "../cluster/model.js";
 import { h, patch } from "../dom.js";
 import {
@@ -147,7 +147,7 @@ export function mount(root, context) {
   mountCharts(charts, context);
   feed.watch(signal, () => {
     const { cluster, error, changes } = feed;
-    body.hidden = !cluster || !isComplete(cluster);
+    body.hidden = !cluster?.cluster;
     if (cluster && !body.hidden)
       patch(side, nodeList(cluster, Boolean(error)),
         !error && waitCard(cluster),

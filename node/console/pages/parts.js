@@ -23,12 +23,6 @@ export function live(root, { feed, signal }, view) {
   function render() {
     const { cluster, error } = feed;
     if (!cluster) patch(root, !error && loading());
-    else if (cluster.needs_upgrade)
-      patch(root, card("Finish the upgrade to see the cluster",
-        h("p", {}, "This page needs feature level 6."),
-        shellCommand("Check the cluster's health", [...feed.cli(), "status"]),
-        feed.isAdmin && shellCommand("Once all nodes are upgraded, raise the " +
-          "level; this cannot be undone", [...feed.cli(), "upgrade"])));
     else if (cluster.cluster) patch(root, view(cluster));
     else patch(root, card("This node is not part of a cluster yet",
       cluster.nodes.flatMap((node) => [

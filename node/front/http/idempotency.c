@@ -163,10 +163,6 @@ void claim_start(struct claim *c, struct exchange *x, struct slice key,
     if (!shard) {
         refuse(c, 503, status_name(STATUS_NOT_INITIALISED),
                status_text(STATUS_NOT_INITIALISED));
-    } else if (shard_map(shard)->level < LEVEL_OF_KEYED) {
-        refuse(c, 501, status_name(STATUS_WRONG_VERSION),
-               "Idempotency-Key needs feature level 7: upgrade all nodes, then "
-               "run `coatcheck upgrade`");
     } else {
         secret_random(c->session.client + KEYED_NAME_AT, KEYED_NAME_BYTES);
         c->clock_offset = shard_clock(shard) - node_now().ms;

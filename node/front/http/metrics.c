@@ -85,7 +85,7 @@ NUMBER(users_epoch, v->access_epoch)
 
 SOURCE(last_backup)
 {
-    if (s->v->map_level >= LEVEL_OF_BACKUP_TIME)
+    if (s->v->map_level) /* the node has a map */
         expose(x, NULL, s->v->last_backup_ms / 1000);
 }
 

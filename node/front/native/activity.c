@@ -153,20 +153,14 @@ static void on_gathered(struct loop *l, struct origin to,
 
     l->statuses--;
     activity_encode(a, &out);
-    if (!to.tag) { /* not `filtered` */
-        struct buf all = out;
-        out = (struct buf){0};
-        top_copy_reply(buf_slice(&all), NULL, &out);
-        buf_release(&all);
-    }
     native_send(l, to.conn, to.id, MESSAGE_ACTIVITY_REPLY, buf_slice(&out));
     buf_release(&out);
 }
 
 void native_on_activity(struct loop *l, uint64_t conn, uint64_t id,
-                        struct slice payload, bool filtered)
+                        struct slice payload)
 {
-    const struct origin to = {.conn = conn, .id = id, .tag = filtered};
+    const struct origin to = {.conn = conn, .id = id};
     struct activity_request q;
 
     if (activity_request_decode(payload, &q) != STATUS_OK) {

@@ -62,7 +62,7 @@ static void propose(struct loop *l, const struct join_post *x)
     struct request q = {.from = {x->conn, x->id, MESSAGE_JOIN}};
     struct buf bytes = {0};
 
-    if (former && x->q.replace && map->level >= LEVEL_OF_BOOTSTRAP) {
+    if (former && x->q.replace) {
         change.node = former->id;
         change.value = 1;
         if (!change.row.zone[0])

@@ -133,19 +133,12 @@ static enum status send_plan(struct client *c, const struct request *q,
 static enum status submit(struct client *c, const struct frame_header *h,
                           struct request *q, const char **why)
 {
-    const bool plans = call_plan_is_request(&q->operation);
-    const bool waits = q->operation.op == OP_AWAIT;
     const instant now = node_now();
 
-    if ((plans || waits) && shard_map(c->native->l->shard)->level < SINCE_9) {
-        *why = "this needs feature level 9: upgrade all nodes, then run "
-               "`coatcheck upgrade`";
-        return STATUS_WRONG_VERSION;
-    }
-    if (plans)
+    if (call_plan_is_request(&q->operation))
         return send_plan(c, q, why);
     q->deadline = deadline_of(h, now);
-    if (waits)
+    if (q->operation.op == OP_AWAIT)
         q->deadline =
             instant_min(q->deadline, instant_add(now, MS(AWAIT_CLIENT_MS)));
     q->memory = conn_memory(c->conn, q->operation.value);
@@ -312,7 +305,7 @@ static void on_asked(struct client *c, const struct frame_header *h,
         status_ask(c, h->id, payload);
         break;
     case MESSAGE_ACTIVITY:
-        native_on_activity(l, conn, h->id, payload, true);
+        native_on_activity(l, conn, h->id, payload);
         break;
     case MESSAGE_INIT:
         admin_init(l, conn, h->id, payload);

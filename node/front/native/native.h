@@ -251,10 +251,10 @@ void native_note_reply(struct client *c, const struct effect *e);
 /* Frees the keys that were saved for the slow log, when the client
  * disconnects. */
 void native_forget_keys(struct client *c);
-/* Handles an ACTIVITY request. The caller has checked the rights. Key names are
- * sent only if `filtered`: if the client's node hides the unreadable ones. */
+/* Handles an ACTIVITY request. The caller has checked the rights. The client's
+ * node hides the keys that the client may not read. */
 void native_on_activity(struct loop *l, uint64_t conn, uint64_t id,
-                        struct slice payload, bool filtered);
+                        struct slice payload);
 
 /* ---- traffic.c ---- */
 

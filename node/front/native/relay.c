@@ -233,14 +233,8 @@ static enum status begin(struct relayed request, instant deadline,
                          uint64_t scope, struct slice payload, const char **why)
 {
     struct native *d = request.client->native;
-    struct relayed *x;
+    struct relayed *x = xmalloc(sizeof *x);
 
-    if (shard_map(d->l->shard)->level < LEVEL_OF_RELAY) {
-        *why = "relaying needs feature level 6: upgrade all nodes, then run "
-               "`coatcheck upgrade`";
-        return STATUS_UNAVAILABLE;
-    }
-    x = xmalloc(sizeof *x);
     *x = request;
     if (post_behind(d->l->node) ||
         calls_add(&d->relayed, deadline, x, &x->call) != STATUS_OK) {

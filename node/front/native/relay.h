@@ -28,8 +28,8 @@ enum relay_kind {
     RELAY_REPLY,
 };
 
-/* The `number` of a relayed ACTIVITY if the entry node hides the keys that its
- * client may not read. Release 3 sends 0, and passes replies on unchanged. */
+/* The `number` of a relayed ACTIVITY: the entry node hides the keys that its
+ * client may not read. Without it, a node of 0.5.0 sends no keys. */
 enum { RELAY_HIDES_KEYS = 1 };
 
 /* Wire: u8 kind | u8 loop | u16 type | u64 ticket | u64 number | payload. */

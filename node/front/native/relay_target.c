@@ -176,8 +176,7 @@ static enum status serve(struct loop *l, struct origin from,
     case MESSAGE_STATUS:
         return status_ask_relayed(l, from.conn, from.id, m->payload);
     case MESSAGE_ACTIVITY:
-        native_on_activity(l, from.conn, from.id, m->payload,
-                           m->number == RELAY_HIDES_KEYS);
+        native_on_activity(l, from.conn, from.id, m->payload);
         return STATUS_OK;
     case MESSAGE_INIT:
         admin_init(l, from.conn, from.id, m->payload);

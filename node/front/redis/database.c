@@ -245,11 +245,7 @@ void redis_database_created(struct redis *d, uint64_t database,
         audit_reply(slice_str(b->user), b->from, database, OP_KEYSPACE, r);
     b->asked = false;
     b->at = node_now();
-    b->refused = STATUS_OK;
-    if (r->status == STATUS_WRONG_VERSION || r->status == STATUS_INVALID)
-        b->refused = STATUS_WRONG_VERSION; /* the cluster has an older node */
-    if (r->status == STATUS_READONLY)
-        b->refused = r->status;
+    b->refused = r->status == STATUS_READONLY ? r->status : STATUS_OK;
     if (r->status == STATUS_OK || r->status == STATUS_EXISTS)
         redis_retry_soon(d);
     else if (r->status != b->told) /* log a repeated failure only once */

@@ -50,7 +50,7 @@ bool redis_has_quota(const struct loop *l, unsigned database);
 bool redis_has(const struct redis_client *c, unsigned database,
                const struct map_group *g, bool visible);
 /* Returns OK if the database exists. Otherwise starts to create it and returns
- * UNAVAILABLE, or WRONG_VERSION if the cluster must be upgraded first. */
+ * UNAVAILABLE, or READONLY if the cluster is no primary. */
 enum status redis_database_ready(struct redis_client *c, unsigned database);
 /* Like redis_database_ready(), but returns DENIED if the user's rights for the
  * write `o` do not allow creating the database. */

@@ -78,8 +78,7 @@ bool redis_write_begin(struct redis_cmd *cmd, uint32_t part, uint32_t group,
     struct shard *shard = c->door->l->shard;
     const struct cluster_map *map = shard_map(shard);
     struct redis_write *w = redis_write_place(cmd, part);
-    const bool chained = map->level >= LEVEL_OF_CHAINED_WRITES &&
-                         !redis_is_keyed(cmd) && !PLANTED(WRITES_UNCHAINED);
+    const bool chained = !redis_is_keyed(cmd) && !PLANTED(WRITES_UNCHAINED);
     /* The parts of a FLUSHALL run in parallel, and have no order. */
     const bool alone = c->alone || redis_is_flushing(cmd);
 

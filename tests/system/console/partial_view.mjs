@@ -1,9 +1,7 @@
 // partial_view.mjs - states in which the nodes' answers would mislead.
 import assert from "node:assert/strict";
-import { call, run, screenshot } from "./harness.mjs";
-import {
-  button, command, hasCount, open, paste, sees, visit,
-} from "./viewer.mjs";
+import { call, run } from "./harness.mjs";
+import { button, command, open, sees, visit } from "./viewer.mjs";
 
 await run(async (page) => {
   await open(page);
@@ -36,10 +34,4 @@ await run(async (page) => {
   }
   await visit(page, "Overview");
   await sees(page, "100% of slots are unavailable through node 1.");
-
-  json.needs_upgrade = true;
-  await sees(page, "Upgrade pending");
-  await hasCount(page.getByText(/unavailable|Disrupted/), 0);
-  await screenshot(page, "upgrade-pending");
-  await paste(page, "raise the level");
 });

@@ -60,11 +60,10 @@ static void extend_node(json_t *j, const struct sample *before,
     set_if_known(j, "disk_free_bytes", a->activity.disk_free_bytes);
     set_if_known(j, "certificate_expires_ms",
                  a->activity.certificate_expires_ms);
-    if (n->status.level >= LEVEL_OF_WAIVERS)
-        json_object_set_new(j, "queues", json_pack(
-            "{so so so}", "reads", queue_json(a->activity.read_queue),
-            "writes", queue_json(a->activity.write_queue),
-            "scripts", queue_json(a->activity.script_queue)));
+    json_object_set_new(j, "queues", json_pack(
+        "{so so so}", "reads", queue_json(a->activity.read_queue),
+        "writes", queue_json(a->activity.write_queue),
+        "scripts", queue_json(a->activity.script_queue)));
 }
 
 /* ---- groups ---- */
@@ -162,8 +161,6 @@ json_t *cluster_json(const struct sample *before, const struct sample *now)
         extend_group(json_array_get(groups, i), s, i);
     for (unsigned i = 0; s->map && i < s->map->n_moves; i++)
         json_array_append_new(moves, move_json(now, &s->map->moves[i]));
-    if (s->map && s->map->level < LEVEL_OF_RELAY && s->n_nodes > 1)
-        json_object_set_new(j, "needs_upgrade", json_true());
     if (s->map && s->map->restoring)
         json_object_set_new(j, "restoring", json_true());
     json_object_set_new(j, "self", json_integer(now->self));

@@ -105,11 +105,7 @@ void kv_fail(struct exchange *x, enum coat_status st, const char *detail)
 void kv_fail_document(struct exchange *x, enum coat_status st,
                       const char *detail)
 {
-    if (st == COAT_WRONG_VERSION)
-        exchange_error(x, 501, coat_status_name(st),
-                       "JSON documents need feature level 8: run `coatcheck "
-                       "upgrade`", false);
-    else if (st == COAT_WRONG_TYPE)
+    if (st == COAT_WRONG_TYPE)
         exchange_fail(x, STATUS_WRONG_TYPE, detail);
     else if (st == COAT_TOO_LARGE)
         kv_fail(x, st, "the request takes too much work, or its response "

@@ -103,8 +103,6 @@ static void on_position(const struct coat_reply *reply, const char *position,
     struct key_request *k = user;
 
     k->position = position;
-    /* kv_fail_document() would name the level of documents. */
-    k->document &= reply->status != COAT_WRONG_VERSION;
     on_reply(reply, k);
 }
 

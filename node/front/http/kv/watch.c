@@ -191,17 +191,6 @@ static bool has_advanced(const struct watch_stream *s)
     return advanced;
 }
 
-static const char *why_not_ready(const struct watch_stream *s)
-{
-    const struct shard *shard = exchange_loop(s->x)->shard;
-    const struct cluster_map *map = shard ? shard_map(shard) : NULL;
-
-    return map && map->level < LEVEL_OF_RELAY
-               ? "watching groups that other nodes lead requires feature "
-                 "level 6: run `coatcheck upgrade`"
-               : "not every group could be watched in time";
-}
-
 /* Times out a watch that is not ready, or reports progress. A resumed watch may
  * take longer to catch up, as long as it follows all groups. */
 static void on_timer(uv_timer_t *timer)
@@ -211,7 +200,7 @@ static void on_timer(uv_timer_t *timer)
 
     if (!s->begun && (!s->resumed || in_doubt)) {
         coat_watch_stop(s->watch);
-        on_end(COAT_UNAVAILABLE, why_not_ready(s), s);
+        on_end(COAT_UNAVAILABLE, "not every group could be watched in time", s);
     } else if (!s->begun ||
                (!in_doubt && exchange_has_room(s->x) &&
                 (++s->quiet >= HEARTBEAT_PERIODS || has_advanced(s)))) {

@@ -183,7 +183,7 @@ bool redis_sees_all_nodes(const struct redis_client *c)
 
     return c->port == REDIS_PORT_ORDINARY &&
            (l->node->o.redis_cluster_advertise[0] || redis_is_standalone(c)) &&
-           l->shard && shard_map(l->shard)->level >= LEVEL_OF_CLUSTER_PORT;
+           l->shard;
 }
 
 /* Returns true if `c` has shown more of a cluster client than READONLY. */

@@ -5,10 +5,10 @@
  * everything. The port decides (listen.h): CLUSTER SLOTS sends cluster clients
  * to the cluster port, which reports the share.
  *
- * A node that does not advertise a cluster port, because it has none or the
- * feature level is too low, has both kinds on its ordinary port. It then takes
- * a connection for a cluster client's if it has sent CLUSTER SLOTS, SHARDS or
- * NODES, READONLY or READWRITE, or if its name begins with "cluster".
+ * A node that does not advertise a cluster port has both kinds on its ordinary
+ * port. It then takes a connection for a cluster client's if it has sent
+ * CLUSTER SLOTS, SHARDS or NODES, READONLY or READWRITE, or if its name begins
+ * with "cluster".
  *
  * With `redis-mode: standalone`, the ordinary port has no cluster clients. */
 #ifndef NODE_FRONT_REDIS_ADMIN_CLUSTER_H

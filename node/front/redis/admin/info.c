@@ -265,11 +265,7 @@ enum { MODULE_VERSION = 80000 };
 
 static unsigned module_count(const struct redis_client *c)
 {
-    const struct loop *l = c->door->l;
-
-    if (!l->shard || shard_map(l->shard)->level < LEVEL_OF_DOCUMENTS)
-        return 0;
-    return redis_is_sentinel(c) ? 0 : ARRAY_LEN(modules);
+    return !c->door->l->shard || redis_is_sentinel(c) ? 0 : ARRAY_LEN(modules);
 }
 
 static void info_modules(struct redis_client *c, struct buf *b)
@@ -370,8 +366,6 @@ void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
         buf_u64(&row, keys[n].expiring);
         buf_u64(&row, mean_ttl_ms(&keys[n]));
     }
-    /* Append the counts of keys with expiring fields last, so that earlier
-     * releases, which lack them, can still read the rest. */
     for (unsigned n = 0; n < REDIS_DATABASES; n++)
         buf_u64(&row, keys[n].with_field_deadlines);
     tally_name(tally, buf_slice(&row));

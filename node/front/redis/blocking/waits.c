@@ -42,7 +42,7 @@ void block_waits_init(struct redis_block *b, uint64_t since)
     const struct cluster_map *map = shard_map(d->l->shard);
     uint32_t *groups = NULL, keys_max = 1;
 
-    if (block_is_wide(b) && map->level >= SINCE_7) {
+    if (block_is_wide(b)) {
         keys_max = b->plan.group ? AWAIT_KEYS_MAX : BATCH_KEYS;
         groups = xcalloc(b->plan.n, sizeof *groups);
         for (uint32_t i = 0; i < b->plan.n; i++)

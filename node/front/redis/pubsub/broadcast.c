@@ -516,7 +516,7 @@ static void send_messages(struct redis *d, struct broadcast_job *x)
     struct own_marks *m = &d->everywhere->marks[loop];
     bool unknown[NODE_COUNT_MAX];
 
-    if (map->level >= LEVEL_OF_CHANNEL_FILTERS && map->n_nodes > 1) {
+    if (map->n_nodes > 1) {
         interest_publish(redis_reporter_interest(d), map, x->asked, unknown);
         x->recipients =
             recipients_new(&x->question, map,

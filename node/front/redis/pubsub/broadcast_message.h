@@ -1,18 +1,20 @@
 /* broadcast_message.h - the queries that one Redis frontend broadcasts to all
  * others, and their replies.
  *
- * Between nodes, each is a MAIL frame (feature level 5). Little-endian:
+ * Between nodes, each is a MAIL frame. Little-endian:
  *
  *   u8 kind | u8 cut | u16 0 | u32 n | u64 id | n rows, or n times u32
  *   row:  u8 space | u8 database | u16 silent | u32 name size |
  *         u32 text size | name | text
  *
- * From feature level 7 on, database 255 means a named keyspace. Its u32 ID then
- * precedes the name.
+ * Database 255 means a named keyspace. Its u32 ID then precedes the name.
  *
  *   PUBLISH   deliver each row's text to the subscribers of its channel
  *             -> COUNTS: the number of receivers, for each row. Those of a
- *             silent row (feature level 6) are only counted
+ *             silent row are only counted. It may begin with a silent row whose
+ *             text is the two marks of a struct holdback_item. That row is not
+ *             a message. If it is the only row, the ID is 0 and there is no
+ *             reply
  *   LISTENERS -> COUNTS: the number of subscribers of each row's channel
  *   CHANNELS  one row -> NAMES: a row for each channel of its space that
  *             matches its name; `cut` if there are too many
@@ -21,7 +23,7 @@
  *   KILL      one empty row: end the slow scripts -> COUNTS: how many
  *   FORGET    one empty row: forget the sources of scripts -> COUNTS: 0
  *
- * From feature level 6 on, each with one row:
+ * Each of these has one row:
  *
  *   CLIENT_LIST  its text is a filter (admin/client_list.c) -> NAMES: the line
  *                of each client that matches; `cut` if there are too many
@@ -31,17 +33,8 @@
  *                with a deadline, and their mean time to live in ms
  *   MONITOR_WANTED  empty: report commands (stats/monitor.c) -> COUNTS: 0
  *   MONITOR_LINES   its text is lines of MONITOR, in RESP -> COUNTS: 0
- *
- * From feature level 8 on:
- *
- *   PUBLISH      may begin with a silent row whose text is the two marks of a
- *                struct holdback_item. That row is not a message. If it is
- *                the only row, the ID is 0 and there is no reply
- *
- * From feature level 10 on:
- *
- *   READERS_LAG  one row, whose text is u32 pressure: slow down writes for a
- *                moment (core/jobs/fitness/slowdown.h) -> COUNTS: 0
+ *   READERS_LAG  its text is u32 pressure: slow down writes for a moment
+ *                (core/jobs/fitness/slowdown.h) -> COUNTS: 0
  *
  * From feature level 11 on:
  *
@@ -81,7 +74,6 @@ enum {
     BROADCAST_MESSAGE_HEADER_BYTES = 16,
     BROADCAST_MESSAGE_ROW_BYTES = 12, /* header before name and text */
     BROADCAST_MESSAGE_DATABASES = 16,
-    LEVEL_OF_KEYSPACE_MESSAGES = 7,
     LEVEL_OF_RIGHTS_QUERY = 11,
     TALLY_BYTES_MAX = 8 << 20, /* limit for a NAMES reply */
 };

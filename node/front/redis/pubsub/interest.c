@@ -155,7 +155,7 @@ static void on_request(struct interest *x, uint32_t node, uint64_t token,
 
     for (unsigned i = 0; i < x->o.n_loops; i++)
         if (!x->loops[i].exists)
-            return; /* it may have subscribers from before the upgrade */
+            return; /* its subscribers are not known yet */
     if (!extend(&x->granted, node, instant_add(now, MS(INTEREST_GRANT_MS))))
         return;
     for (unsigned i = 0; i < x->o.n_loops; i++)

@@ -1,5 +1,5 @@
 /* interest.h - decides which nodes a message may skip, and when SUBSCRIBE may
- * return (feature level 8; docs/decisions/0064).
+ * return (docs/decisions/0064).
  *
  * Each node has a copy of the others' subscriptions, made from their reports
  * (node/script/subscribers.h). A publisher trusts its copy of a node only under

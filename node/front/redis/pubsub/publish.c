@@ -139,17 +139,12 @@ void redis_publish_end(struct redis *d, const struct effect *e)
 }
 
 /* Returns an error if the message cannot be accepted, else NULL. */
-static const char *fault_of(const struct redis *d,
-                            const struct broadcast_message_row *row)
+static const char *fault_of(const struct broadcast_message_row *row)
 {
     if (row->name.size > CHANNEL_BYTES_MAX ||
         row->text.size > VALUE_BYTES_MAX)
         return "ERR not executed: a channel name is limited to 65551 bytes, "
                "and a message to 16 MiB";
-    if (row->database >= REDIS_DATABASES && d->l->shard &&
-        shard_map(d->l->shard)->level < LEVEL_OF_KEYSPACE_MESSAGES)
-        return "ERR publishing outside databases 0 to 15 needs feature level "
-               "7: upgrade all nodes, then run `coatcheck upgrade`";
     return NULL;
 }
 
@@ -160,7 +155,7 @@ void redis_publish(struct redis *d, unsigned database, bool sharded,
         sharded ? SPACE_SHARDS : SPACE_CHANNELS, database, channel, message};
     const struct receipt x = {
         NOBODY, message_claim_of(channel, broadcast_message_row_size(&row))};
-    const char *fault = fault_of(d, &row);
+    const char *fault = fault_of(&row);
 
     if (!takes_commits(d->publishing))
         fault = "too many messages are waiting to be sent";
@@ -187,7 +182,7 @@ static void start(struct redis_cmd *cmd, const struct redis_args *a,
         space, cmd->database, redis_arg(a, 1),
         silent ? slice_str("") : redis_arg(a, 2), silent};
     struct redis *d = cmd->client->door;
-    const char *fault = fault_of(d, &row);
+    const char *fault = fault_of(&row);
 
     if (redis_fail_without_messages(cmd))
         return;
@@ -262,9 +257,7 @@ static void report_lag(struct redis *d)
     broadcast_message_begin(&question, BROADCAST_MESSAGE_READERS_LAG);
     broadcast_message_add(&question, &(struct broadcast_message_row){
                                          .text = slice_of(pressure, 4)});
-    redis_broadcast_ask(d, &question, &ids,
-                        shard_map(d->l->shard)->level < LEVEL_OF_READERS_LAG,
-                        on_lag_reported);
+    redis_broadcast_ask(d, &question, &ids, false, on_lag_reported);
 }
 
 void redis_publish_turn(struct redis *d)

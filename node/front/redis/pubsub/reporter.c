@@ -139,18 +139,11 @@ static void run_report(struct loop *to, struct post *p)
 
 /* ---- barriers ---- */
 
-static bool is_enabled(const struct redis *d)
-{
-    return d->l->shard &&
-           shard_map(d->l->shard)->level >= LEVEL_OF_CHANNEL_FILTERS;
-}
-
 bool redis_reporter_hold(struct redis_client *c)
 {
     const struct redis_cmd *cmd;
 
-    if (!c->door->l->shard ||
-        (!is_enabled(c->door) && redis_broadcast_is_connected(c->door)))
+    if (!c->door->l->shard)
         return true;
     cmd = redis_cmd_new(c, &barrier);
     if (!cmd) {
@@ -246,10 +239,9 @@ void redis_reporter_turn(struct redis *d)
     if (!r->rows.size && !r->barriers.size && !r->is_due &&
         (r->snapshot_pause || !atomic_load(&r->snapshot_wanted)))
         return;
-    if (d->l->shard && !redis_broadcast_is_connected(d))
-        return;
-    if (is_enabled(d)) {
-        send_report(d);
+    if (d->l->shard) {
+        if (redis_broadcast_is_connected(d))
+            send_report(d);
         return;
     }
     r->is_due = false;

@@ -283,7 +283,6 @@ static void get_id(struct redis_client *c, const struct redis_args *a UNUSED,
 
 static const char *rebalance_refusal(struct redis_client *c)
 {
-    const struct shard *shard = c->door->l->shard;
     const char *why;
 
     if (authorize_allows(&c->pass, RIGHT_OPERATE, "sentinel|rebalance", &why) !=
@@ -291,10 +290,6 @@ static const char *rebalance_refusal(struct redis_client *c)
         return c->pass.who ? "NOPERM this user has no permissions to run the "
                              "'sentinel|rebalance' command"
                            : "NOAUTH Authentication required.";
-    _Static_assert(LEVEL_OF_MASTER_NAMES == 8, "the error names it");
-    if (shard && shard_map(shard)->level < LEVEL_OF_MASTER_NAMES)
-        return "ERR not executed: this needs feature level 8; until `coatcheck "
-               "upgrade`, names return to their nodes automatically";
     return NULL;
 }
 

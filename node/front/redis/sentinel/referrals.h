@@ -6,7 +6,7 @@
  * once, to a new connection from there. A client that gets the wrong role asks
  * the sentinels again.
  *
- * From LEVEL_OF_REFERRALS on, the message is a MAIL frame:
+ * The message is a MAIL frame:
  *
  *   u8 SENTINEL_REFERRAL_KIND | u32 sentinel_view_hash_host()
  *

@@ -1,22 +1,20 @@
 /* report.h - what a sentinel tells the others, twice a second and when it
  * changes.
  *
- * It is a MAIL frame for the Redis frontend, from LEVEL_OF_SENTINEL on:
+ * It is a MAIL frame for the Redis frontend:
  *
  *   u8 SENTINEL_REPORT_KIND | u8 state | u8 size | address | u64 names digest |
  *   u16 n | n x {u32 node, u8 state} | names (names.h)
  *
  * The names are left out if the receiver has the same digest.
  *
- * From LEVEL_OF_MASTER_NAMES on, there may be assignments (assignments.h). The
- * top bit of the sender's state is then set, and `u16 n | n x assignment`
- * precedes the names. Every report has them, so a sentinel never learns the
- * nodes' states without them. Pure. */
+ * If there are assignments (assignments.h), the top bit of the sender's state
+ * is set, and `u16 n | n x assignment` precedes the names. Every report has
+ * them, so a sentinel never learns the nodes' states without them. Pure. */
 #ifndef NODE_FRONT_REDIS_SENTINEL_REPORT_H
 #define NODE_FRONT_REDIS_SENTINEL_REPORT_H
 
 #include "node/front/redis/sentinel/view.h"
-#include "proto/levels.h"
 
 enum {
     SENTINEL_REPORT_KIND = 128, /* distinct from all broadcast kinds */

@@ -160,7 +160,6 @@ static void send_reports(struct sentinel *s)
                                      .names_digest = names->digest};
     struct buf bytes = {0}, assignments = {0};
 
-    /* There are none until some node has seen LEVEL_OF_MASTER_NAMES. */
     sentinel_assignments_encode(&s->shared->assignments, &assignments);
     report.assignments = buf_slice(&assignments);
     sentinel_watcher_report(&s->watcher, &report);
@@ -251,7 +250,7 @@ static void step(struct sentinel *s)
      * clients exist, which will then find another node. A stopping node
      * disconnects its clients more gently (stopping.c). */
     s->shared->evictions += evict && s->shared->asked.n && !l->node->stopping;
-    if (in.map->level >= LEVEL_OF_SENTINEL && redis_has_sentinel_port(l))
+    if (redis_has_sentinel_port(l))
         send_reports(s);
     sentinel_unlock(s);
 }
@@ -422,7 +421,7 @@ static void run_refer(struct loop *main, struct post *p)
             continue;
         if (node == main->node->id)
             sentinel_referrals_add(&s->shared->referrals, x->host, node_now());
-        else if (shard_map(main->shard)->level >= LEVEL_OF_REFERRALS)
+        else
             links_send_urgent(main->node, node, FRONTEND_REDIS,
                               slice_of(bytes, sizeof bytes));
     }

@@ -59,14 +59,6 @@ static void update_peers(struct sentinel_watcher *w,
         if (p->connected && !in->peers[i].up)
             p->heard = (instant){0};
         p->connected = in->peers[i].up;
-        if (!p->connected || in->map->level >= LEVEL_OF_SENTINEL)
-            continue;
-        /* At this feature level nodes send no Sentinel reports, so derive one
-         * from the connection and the map. After an upgrade, it lasts until the
-         * first real one. */
-        p->heard = in->now;
-        p->report.state = is_drained(in->map, p->node) ? SENTINEL_AVOIDED
-                                                       : SENTINEL_ESTABLISHED;
     }
 }
 
@@ -161,11 +153,7 @@ static enum sentinel_state next_state(const struct sentinel_watcher *w,
 {
     if (!in->serving || !w->quorum_since.ms)
         return SENTINEL_DOWN;
-    if (is_drained(in->map, in->self))
-        return SENTINEL_AVOIDED;
-    if (in->map->level < LEVEL_OF_SENTINEL)
-        return SENTINEL_ESTABLISHED;
-    if (in->slow)
+    if (is_drained(in->map, in->self) || in->slow)
         return SENTINEL_AVOIDED;
     if (w->state < SENTINEL_RETURNING || is_spare(in))
         return SENTINEL_RETURNING;
@@ -181,9 +169,7 @@ static enum sentinel_state next_state(const struct sentinel_watcher *w,
 
 static const struct map_group *only_group(const struct cluster_map *map)
 {
-    return map->n_groups == 2 && map->level >= LEVEL_OF_NAMING_LEADERS
-               ? &map->groups[1]
-               : NULL;
+    return map->n_groups == 2 ? &map->groups[1] : NULL;
 }
 
 static void rank_node(const struct sentinel_input *in, const struct map_node *m,
@@ -193,8 +179,6 @@ static void rank_node(const struct sentinel_input *in, const struct map_node *m,
     const struct map_replica *r = g ? map_replica_on(g, m->id) : NULL;
     uint32_t heaviest = 1;
 
-    if (in->map->level < LEVEL_OF_NAMING_LEADERS)
-        return;
     for (unsigned i = 0; i < in->map->n_nodes; i++)
         heaviest = MAX_OF(heaviest, in->map->nodes[i].weight);
     node->handicap = 1000 - 1000 * m->weight / heaviest;
@@ -234,7 +218,7 @@ static void update_view(struct sentinel_watcher *w,
     v->n = 0;
     v->leader = in->leader;
     /* The first reports after an outage may have been queued for long. */
-    v->confirmed = w->informed && in->map->level >= LEVEL_OF_MASTER_NAMES &&
+    v->confirmed = w->informed &&
                    has_passed(w, w->quorum_since, SENTINEL_REPORT_MS) &&
                    has_quorum(w, in, confirms);
     for (unsigned i = 0; w->informed && i < in->map->n_nodes; i++) {

@@ -12,20 +12,17 @@
  * A node is reachable if this node hears it, or hears a node that does. One
  * broken link therefore moves no name.
  *
- * From LEVEL_OF_MASTER_NAMES on, the view is CONFIRMED while a quorum's reports
- * are fresh. In a partition that ends before the first report expires, so a
- * minority records no move that it could spread afterwards.
+ * The view is CONFIRMED while a quorum's reports are fresh. In a partition that
+ * ends before the first report expires, so a minority records no move that it
+ * could spread afterwards.
  *
- * From LEVEL_OF_NAMING_LEADERS on, light nodes get fewer names, and a node that
- * leads all groups has a high RANK. With one group, its preferred leader ranks
- * higher and its other replicas lower, so that all names go to the same node. A
- * change of leader moves no name, because the leader may yet follow the
- * clients. If it has not done so within the hold, it ATTRACTS the names. A
- * leader that has followed clients attracts none: they may be readers of a
- * replica, which would swap places with it forever.
- *
- * Below LEVEL_OF_SENTINEL there are no reports and no hold: the state of
- * another node follows from its connection and the map.
+ * Light nodes get fewer names, and a node that leads all groups has a high
+ * RANK. With one group, its preferred leader ranks higher and its other
+ * replicas lower, so that all names go to the same node. A change of leader
+ * moves no name, because the leader may yet follow the clients. If it has not
+ * done so within the hold, it ATTRACTS the names. A leader that has followed
+ * clients attracts none: they may be readers of a replica, which would swap
+ * places with it forever.
  *
  * Pure: `now` is always an argument. Bounded by the nodes of the map. */
 #ifndef NODE_FRONT_REDIS_SENTINEL_WATCHER_H

@@ -326,8 +326,7 @@ void redis_tracking_turn(struct redis *d)
     /* The feed's own flushes do not arrive if this or loop 0 lags. */
     if (is_stale(x, now) && instant_since(now, x->flushed).ms >= FEED_FLUSH_MS)
         flush_all(x, now);
-    if (!x->filtered && x->unmatched == TRACKING_UNMATCHED_MAX &&
-        shard_map(d->l->shard)->level >= LEVEL_OF_FEED_FILTERS) {
+    if (!x->filtered && x->unmatched == TRACKING_UNMATCHED_MAX) {
         x->filtered = true;
         shared_feed_demand(d);
     }

@@ -194,15 +194,15 @@ TEST(versions_are_mixed_by_a_node_or_by_the_map)
     char text[HEALTH_TEXT_SIZE];
 
     be_well();
-    v.peers[1].level = 1;
+    v.peers[1].level = SERVING_LEVEL_MIN;
     snprintf(text, sizeof text,
-             "node 3 supports feature level 1, but this node supports %d",
-             FEATURE_LEVEL);
+             "node 3 supports feature level %d, but this node supports %d",
+             SERVING_LEVEL_MIN, FEATURE_LEVEL);
     must_raise(ALARM_MIXED_VERSIONS, text);
-    v.map_level = 2;
+    v.map_level = SERVING_LEVEL_MIN;
     snprintf(text, sizeof text,
-             "the cluster uses feature level 2, but this node supports %d",
-             FEATURE_LEVEL);
+             "the cluster uses feature level %d, but this node supports %d",
+             SERVING_LEVEL_MIN, FEATURE_LEVEL);
     must_raise(ALARM_MIXED_VERSIONS, text);
 }
 

@@ -161,8 +161,9 @@ int staged_begin(void **state UNUSED)
     assert_int_equal(uv_loop_init(&s->uv), 0);
     s->now.ms = 1000000;
     s->groups[1].id = 1;
-    s->map = (struct cluster_map){.epoch = 1, .level = 5, .n_groups = 2,
-                                  .groups = s->groups, .next_keyspace = 1};
+    s->map = (struct cluster_map){.epoch = 1, .level = SERVING_LEVEL_MIN,
+                                  .n_groups = 2, .groups = s->groups,
+                                  .next_keyspace = 1};
     s->node.loops = &s->loop;
     s->node.n_loops = 1;
     s->node.scripts = scripts_new();

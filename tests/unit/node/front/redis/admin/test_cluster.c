@@ -158,7 +158,7 @@ FIXTURE_TEST(each_node_is_advertised_at_its_cluster_port)
 
 /* Once a separate cluster port is advertised, the port decides whether a client
  * sees the keys of all groups. Breaks if a tool that sends READONLY misses
- * keys, or a cluster client sees duplicate keys before the upgrade. */
+ * keys, or a cluster client sees duplicate keys. */
 FIXTURE_TEST(the_port_decides_once_it_is_advertised)
 {
     struct redis_client *tool = staged_client(), *library = staged_client();
@@ -167,13 +167,10 @@ FIXTURE_TEST(the_port_decides_once_it_is_advertised)
     library->port = REDIS_PORT_CLUSTER;
     assert_true(redis_sees_group(tool, elsewhere));
     assert_true(staged_says(tool, "readonly\r\n"));
-    for (unsigned i = 0; i < 4; i++) {
-        bool listens = i & 1, upgraded = i & 2;
+    for (unsigned listens = 0; listens < 2; listens++) {
         staged.node.o.redis_cluster_advertise[0] = listens ? 'n' : 0;
-        staged.map.level = upgraded ? 6 : 5;
-        assert_int_equal(redis_sees_group(tool, elsewhere),
-                         listens && upgraded);
-        assert_int_equal(redis_sees_all_nodes(tool), listens && upgraded);
+        assert_int_equal(redis_sees_group(tool, elsewhere), listens);
+        assert_int_equal(redis_sees_all_nodes(tool), listens);
         assert_false(redis_sees_group(library, elsewhere));
         assert_false(redis_sees_all_nodes(library));
     }
@@ -199,7 +196,7 @@ FIXTURE_TEST(standalone_mode_hides_the_cluster)
 }
 
 /* Breaks if READONLY or a client's name hides keys when there is no cluster
- * port, or nodes at feature level 5 receive unknown queries. */
+ * port. */
 FIXTURE_TEST(a_standalone_client_sees_everything)
 {
     struct redis_client *c = staged_client();
@@ -207,11 +204,8 @@ FIXTURE_TEST(a_standalone_client_sees_everything)
     staged.node.o.redis_standalone = true;
     assert_true(staged_says(c, "readonly\r\n"));
     assert_true(staged_says(c, "client setname cluster\r\n"));
-    for (unsigned level = 5; level <= 6; level++) {
-        staged.map.level = level;
-        assert_true(redis_sees_group(c, &staged.groups[1]));
-        assert_int_equal(redis_sees_all_nodes(c), level == 6);
-    }
+    assert_true(redis_sees_group(c, &staged.groups[1]));
+    assert_true(redis_sees_all_nodes(c));
     assert_true(staged_says(c, "client setname \"\"\r\n")); /* frees the name */
 }
 

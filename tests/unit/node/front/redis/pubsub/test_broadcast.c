@@ -9,13 +9,13 @@
 #include "proto/op/handover.h"
 #include "tests/unit/node/front/redis/listening.h"
 
-static void connect_as(struct peer_test *f, struct ask *bulk, uint32_t knows)
+static void connect_as(struct peer_test *f, struct ask *bulk)
 {
     struct hello h = f->hello;
 
     redis_daemon = f->d;
     h.channel = CHANNEL_BULK;
-    h.knows = knows;
+    h.knows = HELLO_KNOWS;
     peer_must_accept(f, bulk, &h);
 }
 
@@ -55,7 +55,7 @@ static void a_message_of_another_node_is_given_and_counted(void **state)
     struct ask p;
     int fd;
 
-    connect_as(*state, &p, HELLO_KNOWS);
+    connect_as(*state, &p);
     fd = talk_open();
     talk_send(fd, "subscribe c\r\n");
     hears(fd, "subscribe c :1");
@@ -103,7 +103,7 @@ static void a_message_waits_for_that_of_an_earlier_commit(void **state)
     struct ask p;
     int fd;
 
-    connect_as(f, &p, HELLO_KNOWS);
+    connect_as(f, &p);
     fd = talk_open();
     talk_send(fd, "subscribe c\r\n");
     hears(fd, "subscribe c :1");
@@ -131,7 +131,7 @@ static void a_silent_node_is_not_waited_for_until_it_answers(void **state)
     struct ask p;
     int fd;
 
-    connect_as(f, &p, HELLO_KNOWS);
+    connect_as(f, &p);
     fd = talk_open();
     talk(fd, "publish x 1\r\n", ":0\r\n");
     daemon_wait_said(f->d, "messages_not_answered");
@@ -149,45 +149,12 @@ static void a_malformed_broadcast_ends_the_connection(void **state)
 {
     for (uint64_t door = 0; door <= FRONTENDS_MAX; door++) {
         struct ask p;
-        connect_as(*state, &p, HELLO_KNOWS);
+        connect_as(*state, &p);
         ask_send(&p, FRAME_ONEWAY, MESSAGE_MAIL, door, slice_str("what?"));
         while (ask_receive(&p))
             continue;
         ask_close(&p);
     }
-}
-
-static int setup_before_messages(void **state)
-{
-    struct peer_test *f;
-
-    peer_setup(state);
-    f = *state;
-    f->map->level = 4;
-    ask_init_all(&f->client, f->map);
-    return 0;
-}
-
-/* Breaks if a node of an earlier release is sent a broadcast, and closes the
- * connection that its groups need. */
-static void nothing_is_sent_before_all_nodes_know_it(void **state)
-{
-    static const char *const lines[] = {
-        "publish c x\r\n", "subscribe c\r\n", "pubsub numpat\r\n",
-        "blpop q 0\r\n", "config set notify-keyspace-events KA\r\n"};
-    char reply[200];
-    struct ask p;
-    int fd;
-
-    connect_as(*state, &p, HELLO_KNOWS & ~HELLO_KNOWS_CALLS);
-    fd = talk_open();
-    for (unsigned i = 0; i < ARRAY_LEN(lines); i++) {
-        talk_send(fd, lines[i]);
-        talk_read_reply(fd, reply, sizeof reply);
-        assert_non_null(strstr(reply, "have been upgraded"));
-    }
-    talk_close(fd);
-    ask_close(&p);
 }
 
 int main(void)
@@ -198,11 +165,6 @@ int main(void)
         cmocka_unit_test(a_message_waits_for_that_of_an_earlier_commit),
         cmocka_unit_test(a_malformed_broadcast_ends_the_connection),
     };
-    const struct CMUnitTest earlier[] = {
-        cmocka_unit_test(nothing_is_sent_before_all_nodes_know_it),
-    };
 
-    return cmocka_run_group_tests(tests, peer_setup_active, peer_teardown) +
-           cmocka_run_group_tests(earlier, setup_before_messages,
-                                  peer_teardown);
+    return cmocka_run_group_tests(tests, peer_setup_active, peer_teardown);
 }

@@ -27,6 +27,9 @@ static const char *padded(const char *before, int n, const char *behind)
 static struct redis_client *says(struct redis_client *c, const char *line)
 {
     assert_true(staged_says(c, line));
+    /* Confirms a subscription, and lets no delivery advance. */
+    for (unsigned i = 0; i < 2; i++)
+        redis_reporter_turn(staged.door);
     buf_clear(&c->conn->out);
     return c;
 }
@@ -66,7 +69,6 @@ static void add_peer(void)
     staged.node.started_ms = staged.now.ms;
     staged.map.nodes = nodes;
     staged.map.n_nodes = 2;
-    staged.map.level = LEVEL_OF_CHANNEL_FILTERS;
 }
 
 /* Breaks if SUBSCRIBE returns, or a later command runs, while a publisher may

@@ -80,7 +80,7 @@ static void send_reports(unsigned i)
         if (k == i || !runs(k) || members[i].cut[k] || members[k].cut[i])
             continue;
         members[k].contact[i] = now;
-        if (map.level >= LEVEL_OF_SENTINEL && !members[i].no_port)
+        if (!members[i].no_port)
             sentinel_watcher_receive(&members[k].w, i + 1, &r, now);
         sentinel_assignments_merge(&members[k].assigned, buf_slice(&assigned));
     }
@@ -119,7 +119,7 @@ static int release(void **state UNUSED)
         assert_string_equal(members[2].named, third);                          \
     } while (0)
 
-static void start(unsigned level)
+static void start(void)
 {
     release(NULL);
     for (unsigned i = 0; i < NODES; i++) {
@@ -128,7 +128,7 @@ static void start(unsigned level)
         meta.replicas[i].node = i + 1;
     }
     meta.n_replicas = NODES;
-    map = (struct cluster_map){.level = level, .nodes = rows, .n_nodes = NODES,
+    map = (struct cluster_map){.nodes = rows, .n_nodes = NODES,
                                .groups = &meta, .n_groups = 1};
     leader = 0;
     now = (instant){1000000};
@@ -138,9 +138,9 @@ static void start(unsigned level)
 
 /* Breaks if a crash loop moves clients back and forth, or the restarted
  * sentinel disagrees with the others. */
-TEST(a_name_returns_only_after_the_hold)
+TEST(a_restarted_node_waits_out_the_hold)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     for (unsigned i = 0; i < 3; i++) {
         members[0].dead = true;
         run(2 * TICK_MS);
@@ -148,9 +148,11 @@ TEST(a_name_returns_only_after_the_hold)
         restart(0);
         run(SENTINEL_HOLD_MS - 1000);
         assert_named("2", "12", "12");
+        assert_int_equal(members[0].w.state, SENTINEL_RETURNING);
     }
     run(2000);
-    assert_named("21", "121", "121");
+    assert_int_equal(members[0].w.state, SENTINEL_NEW);
+    assert_named("2", "12", "12");
 }
 
 /* Breaks if a failover sends clients to a node that can lead no group. */
@@ -158,7 +160,7 @@ TEST(a_name_moves_to_a_node_with_data)
 {
     static struct map_group groups[2];
 
-    start(FEATURE_LEVEL);
+    start();
     groups[0] = meta;
     groups[1] = (struct map_group){.id = 1, .n_replicas = 2,
                                    .replicas = {{.node = 1}, {.node = 3}}};
@@ -175,7 +177,7 @@ TEST(a_name_moves_to_a_node_with_data)
  * moved. */
 TEST(a_paused_node_knows_that_it_was_away)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     members[0].paused = true;
     run(1000);
     members[0].paused = false;
@@ -194,7 +196,7 @@ TEST(a_paused_node_knows_that_it_was_away)
  * as master. */
 TEST(a_cut_off_sentinel_names_nobody)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     members[2].cut[0] = true;
     run(400);
     members[2].cut[1] = true;
@@ -216,7 +218,7 @@ TEST(a_cut_off_sentinel_names_nobody)
  * masters. */
 TEST(one_broken_link_moves_no_name)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     members[0].cut[1] = true;
     run(20000);
     assert_named("1", "1", "1");
@@ -230,7 +232,7 @@ TEST(one_broken_link_moves_no_name)
 TEST(an_unfit_node_gives_up_its_names)
 {
     for (unsigned fault = 0; fault < 3; fault++) {
-        start(LEVEL_OF_SENTINEL);
+        start();
         members[0].hung = fault == 0;
         members[0].slow = fault == 1;
         rows[0].state = fault == 2 ? NODE_DRAINING : NODE_SERVING;
@@ -243,7 +245,7 @@ TEST(an_unfit_node_gives_up_its_names)
 /* Breaks if a stall of shared storage needlessly disconnects every client. */
 TEST(clients_stay_while_no_node_serves)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     members[0].hung = members[1].hung = members[2].hung = true;
     run(10000);
     members[2].hung = false;
@@ -259,7 +261,7 @@ TEST(clients_stay_while_no_node_serves)
  * a restarted node becomes eligible. */
 TEST(a_rolling_restart_leaves_names_settled)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     for (unsigned i = NODES; i-- > 0;) {
         members[i].dead = true;
         run(5000);
@@ -267,34 +269,18 @@ TEST(a_rolling_restart_leaves_names_settled)
         run(5000);
     }
     run(2 * SENTINEL_HOLD_MS);
-    assert_named("21", "121", "121");
+    assert_named("2", "12", "12");
 }
 
 /* Breaks if the first node to get a Sentinel port considers itself
  * partitioned. */
 TEST(nodes_without_the_port_count_as_reached)
 {
-    start(LEVEL_OF_SENTINEL);
+    start();
     release(NULL);
     members[0].no_port = members[1].no_port = true;
     run(10000);
     assert_string_equal(members[2].named, "3");
-}
-
-/* Breaks if a mixed-version cluster has no failover, or `upgrade` moves
- * clients. */
-TEST(below_level_7_connections_decide)
-{
-    start(LEVEL_OF_SENTINEL - 1);
-    members[0].dead = true;
-    run(TICK_MS);
-    assert_named("1", "12", "12");
-    restart(0);
-    run(1000);
-    assert_named("1", "121", "121");
-    map.level = LEVEL_OF_SENTINEL;
-    run(10000);
-    assert_named("1", "121", "121");
 }
 
 /* Breaks if a name leaves a healthy node: clients would repeat writes. */
@@ -303,7 +289,7 @@ TEST(a_name_stays_after_any_fault)
     struct member *m = &members[0];
 
     for (unsigned fault = 0; fault < 5; fault++) {
-        start(LEVEL_OF_MASTER_NAMES);
+        start();
         m->dead = fault == 0;
         m->paused = fault == 1;
         m->hung = fault == 2;
@@ -324,7 +310,7 @@ TEST(a_name_stays_after_any_fault)
  * moves. */
 TEST(a_view_is_unconfirmed_before_reports_expire)
 {
-    start(LEVEL_OF_MASTER_NAMES);
+    start();
     members[2].cut[0] = members[2].cut[1] = true;
     run(SENTINEL_SILENT_MS - SENTINEL_REPORT_MS - TICK_MS);
     assert_non_null(master_at(2));
@@ -335,7 +321,7 @@ TEST(a_view_is_unconfirmed_before_reports_expire)
 /* Breaks if a stall of the whole cluster moves names or sends clients away. */
 TEST(a_common_pause_changes_nothing)
 {
-    start(LEVEL_OF_MASTER_NAMES);
+    start();
     now = instant_add(now, MS(3000));
     for (unsigned i = 0; i < 50; i++) {
         run(TICK_MS);
@@ -345,9 +331,9 @@ TEST(a_common_pause_changes_nothing)
 }
 
 /* The name and the only group begin at node 1. Node 3 has the second row. */
-static void start_with_one_group(unsigned level)
+static void start_with_one_group(void)
 {
-    start(level);
+    start();
     with_data[0] = meta;
     with_data[1] = (struct map_group){
         .id = 1, .n_replicas = 3,
@@ -361,7 +347,7 @@ static void start_with_one_group(unsigned level)
  * followed them cuts their connections first. */
 TEST(a_name_goes_to_a_leader_that_stays_away)
 {
-    start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+    start_with_one_group();
     for (leader = 3; leader; leader--)
         run(SENTINEL_HOLD_MS - 1000);
     leader = 2;
@@ -374,7 +360,7 @@ TEST(a_name_goes_to_a_leader_that_stays_away)
 /* Breaks if the name and the readers of its replica chase each other. */
 TEST(a_leader_that_has_followed_clients_attracts_no_name)
 {
-    start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+    start_with_one_group();
     with_data[1].leader_reason = LEADER_FOR_CLIENTS;
     with_data[1].replicas[1].node = 1;
     leader = with_data[1].replicas[0].node = 3;
@@ -395,7 +381,7 @@ TEST(names_fail_over_to_the_leader_or_to_one_replica)
     } cases[] = {{0, 100, "13"}, {2, 100, "12"}, {0, 1, "12"}, {3, 1, "13"}};
 
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
-        start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+        start_with_one_group();
         rows[2].weight = cases[i].third_weight;
         leader = cases[i].leader;
         members[0].dead = true;
@@ -407,7 +393,7 @@ TEST(names_fail_over_to_the_leader_or_to_one_replica)
 /* Breaks if a new name goes to a leader that is about to hand over. */
 TEST(a_new_name_goes_to_the_preferred_leader)
 {
-    start_with_one_group(LEVEL_OF_NAMING_LEADERS);
+    start_with_one_group();
     with_data[1].replicas[0].state = REPLICA_ACTIVE;
     leader = 2;
     run(TICK_MS);
@@ -415,14 +401,12 @@ TEST(a_new_name_goes_to_the_preferred_leader)
         sentinel_view_choose(&members[2].w.view, slice_str("app0"))->id, 1);
 }
 
-/* Breaks if names move by themselves before the upgrade, or if a rebalance
- * takes them from the leader. */
-TEST(below_its_level_only_a_rebalance_looks_at_the_leader)
+/* Breaks if a rebalance takes a name from the leader. */
+TEST(a_rebalance_looks_at_the_leader)
 {
-    start_with_one_group(LEVEL_OF_NAMING_LEADERS - 1);
+    start_with_one_group();
     leader = 3;
-    run(2 * SENTINEL_HOLD_MS);
-    assert_named("1", "1", "1");
+    run(1000);
     assert_true(sentinel_assignments_rebalance(
         &members[0].assigned, &members[0].w.view, slice_str("app9")));
     run(1000);

@@ -318,7 +318,6 @@ FIXTURE_TEST(a_flush_follows_the_values_under_way)
  * after the last client turns tracking off. */
 static void apply_filter(void)
 {
-    staged.map.level = LEVEL_OF_FEED_FILTERS;
     for (unsigned i = 0; i <= TRACKING_UNMATCHED_MAX; i++)
         changes("z", 2);
     assert_true(staged.door->tracking->shared.feed.filtered);
