@@ -3,6 +3,9 @@
 
 #include <stdlib.h>
 
+#include "proto/auth/channel_rules.h"
+#include "proto/auth/old_rules.h"
+
 enum { SERVES_ALREADY = -1 };
 
 int backup_users_save(struct cli *cli, struct backup_manifest *m)
@@ -52,37 +55,29 @@ struct saved_users {
     struct access its;
 };
 
-static void warn_of_channel_rules(struct cli *cli, const struct access *a)
+/* A backup of the first format does not say whether its patterns were grants:
+ * 0.3.0 and 0.4.0 write it alike. Taking them away could stop applications, so
+ * the operator decides. An archive's catalog, which has no groups, has that
+ * format at every level. */
+static void warn_of_grants(struct cli *cli, const struct backup_manifest *m)
 {
-    for (unsigned i = 0; i < a->n_users; i++)
-        if (access_user_has_channel_rules(&a->users[i])) {
-            fprintf(cli->err, "coatcheck: restore: warning: the users' channel "
-                    "rules need feature level 8, and nodes before 0.3.0 ignore "
-                    "them: run `coatcheck upgrade`\n");
-            return;
-        }
-}
+    struct buf kept = {0};
+    struct access a = {0};
 
-static bool needs_level_9(const struct access_user *u)
-{
-    struct reader r = reader_of(u->rules.bytes);
-    struct access_rule rule;
-
-    while (access_rule_next(&r, &rule))
-        if (rule.exact)
-            return true;
-    return access_user_has_all_channels(u);
-}
-
-static void warn_of_grants(struct cli *cli, const struct access *a)
-{
-    for (unsigned i = 0; i < a->n_users; i++)
-        if (needs_level_9(&a->users[i])) {
-            fprintf(cli->err, "coatcheck: restore: warning: the users' exact "
-                    "keys and channel rules grant nothing below feature level "
-                    "9: run `coatcheck upgrade`\n");
-            return;
-        }
+    if (m->n_groups && old_rules_keep(buf_slice(&m->access), m->level, &kept) &&
+        access_decode(buf_slice(&kept), &a, NULL) == STATUS_OK)
+        for (const struct access_user *u = a.users; u < a.users + a.n_users;
+             u++)
+            if (channel_rules_only_restrict(u))
+                fprintf(cli->err, "coatcheck: restore: warning: the channel "
+                        "patterns of user %.*s grant their channels, which "
+                        "they did not before 0.4.0: to have them only "
+                        "restrict, run ACL SETUSER %.*s &%s\n",
+                        (int)u->name.size, (const char *)u->name.data,
+                        (int)u->name.size, (const char *)u->name.data,
+                        CHANNEL_RULES_RESTRICT);
+    access_release(&a);
+    buf_release(&kept);
 }
 
 static int plan(struct cli *cli, const struct users *u,
@@ -105,10 +100,6 @@ static int plan(struct cli *cli, const struct users *u,
     for (unsigned i = 0; i < all.n_users; i++)
         if (!access_user_find(own, all.users[i].name))
             all.users[i].created = u->survey.map->epoch;
-    if (u->survey.map->level < LEVEL_OF_CHANNEL_RULES)
-        warn_of_channel_rules(cli, &all);
-    if (u->survey.map->level < LEVEL_OF_EXACT_KEYS)
-        warn_of_grants(cli, &all);
     if (all.guarded && !own->guarded && !all.n_users)
         fprintf(cli->err, "coatcheck: restore: warning: the backup requires a "
                 "login and has no users: restart the nodes with requirepass\n");
@@ -130,6 +121,8 @@ int backup_users_restore(struct cli *cli, const struct backup_manifest *m)
                    : cli_error(cli, EXIT_REFUSED, "restore: its users cannot "
                                "be read: %s", why);
 
+    if (!code)
+        warn_of_grants(cli, m);
     access_release(&g.its);
     return code == SERVES_ALREADY ? 0 : code;
 }
