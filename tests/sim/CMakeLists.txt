@@ -83,7 +83,7 @@ if(NOT COAT_SANITIZE)
   target_link_libraries(sim_run PRIVATE coat_paths)
 endif()
 
-# The same sources again, in two more builds of the pure libraries.
+# The same sources again, for another build of the pure libraries.
 set(again_sources)
 foreach(target coat_raft coat_wal coat_machine coat_core coat_sim)
   get_target_property(sources ${target} SOURCES)
@@ -192,19 +192,11 @@ target_link_libraries(planted_turns PRIVATE PkgConfig::LIBUV)
 
 # One with a libraft that has its assertions and sanitizers (raft/README.md).
 if(COAT_RAFT_ASSERTED)
-  add_library(coat_sim_asserted STATIC EXCLUDE_FROM_ALL ${again_sources})
-  target_compile_options(coat_sim_asserted PUBLIC -O1
-    -fsanitize=address,undefined -fno-sanitize-recover=all)
-  target_link_options(coat_sim_asserted PUBLIC -fsanitize=address,undefined)
-  target_include_directories(coat_sim_asserted BEFORE PUBLIC
-    ${COAT_RAFT_ASSERTED}/include)
-  target_link_libraries(coat_sim_asserted PUBLIC coat_checker coat_agent m
-    ${COAT_RAFT_ASSERTED}/lib/libraft.a)
   add_executable(sim_run_asserted EXCLUDE_FROM_ALL ${run_sources})
-  # These come first, because the frontend brings the ordinary libraries along.
+  # These come first, because coat_sim brings the ordinary libraries along.
   target_link_libraries(sim_run_asserted PRIVATE -Wl,--whole-archive
-    coat_sim_asserted -Wl,--no-whole-archive
-    ${COAT_RAFT_ASSERTED}/lib/libraft.a coat_sim_redis)
+    coat_raft_asserted -Wl,--no-whole-archive
+    ${COAT_RAFT_ASSERTED}/lib/libraft.a coat_sim coat_sim_redis)
 endif()
 
 # Under sanitizers these would take many minutes and show nothing more.
