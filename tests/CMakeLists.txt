@@ -10,6 +10,8 @@ if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES -fuse-ld)
     list(APPEND test_link_options -fuse-ld=gold)
   endif()
 endif()
+# Line numbers are enough for the simulator and the tools of the system tests.
+add_compile_options($<$<CONFIG:Release>:-g1>)
 set(test_compile_options "$<$<CONFIG:Release>:-O0;-g0;-U_FORTIFY_SOURCE>")
 
 # coat_test_program(NAME SOURCES...): there are some 800 of these, so in a
@@ -39,17 +41,30 @@ file(STRINGS slow_units.txt slow_units REGEX "^[^#]")
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS
   costs.txt slow_units.txt)
 
+# What the CTest tests of the default run need, and what the unit tests and
+# corpora of every tier need.
+add_custom_target(default_test_programs)
+add_custom_target(unit_test_programs)
+add_dependencies(default_test_programs coat_status_header coatcheck_shared
+  coatcheck_static)
+add_dependencies(unit_test_programs coat_status_header)
+
 # coat_test(NAME LABEL COMMAND...): a ctest. The longest start first, and each
 # takes as many slots as its CPU time needs.
-function(coat_test name labels)
+function(coat_test name labels program)
+  if(TARGET ${program} AND labels MATCHES "unit|fuzz")
+    add_dependencies(unit_test_programs ${program})
+  endif()
   if(name IN_LIST slow_units)
     list(APPEND labels ci)
+  elseif(TARGET ${program})
+    add_dependencies(default_test_programs ${program})
   endif()
   if(NOT DEFINED slots_${name})
     set(slots_${name} 2)
     set(elapsed_${name} 1)
   endif()
-  add_test(NAME ${name} COMMAND ${ARGN})
+  add_test(NAME ${name} COMMAND ${program} ${ARGN})
   set_tests_properties(${name} PROPERTIES TIMEOUT 600 LABELS "${labels}"
     PROCESSORS ${slots_${name}} COST ${elapsed_${name}})
 endfunction()

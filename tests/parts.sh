@@ -109,6 +109,14 @@ share_build() {
     fi
 }
 
+# CMake takes several seconds, so a run calls it once for each folder.
+declare -A configured
+configure() { # DIRECTORY ARGUMENTS-OF-CMAKE...
+    [ "${configured[$1]-}" != "$*" ] || return 0
+    flock "$1/.lock" cmake -S . -B "$1" -G Ninja -DCOAT_TESTS=ON "${@:2}" &&
+        configured[$1]=$*
+}
+
 # Configures and builds, counted as one test. Empty TARGETS uses targets_of.
 build() { # DIRECTORY TARGETS ARGUMENTS-OF-CMAKE...
     local dir=$1 targets=$2 log=$1/test-run.log start=$SECONDS
@@ -118,8 +126,7 @@ build() { # DIRECTORY TARGETS ARGUMENTS-OF-CMAKE...
     mkdir -p "$dir"
     echo "==== build $dir $targets"
     # shellcheck disable=SC2086 # a list of words
-    if flock "$dir/.lock" cmake -S . -B "$dir" -G Ninja -DCOAT_TESTS=ON "$@" \
-        >"$log" 2>&1 &&
+    if configure "$dir" "$@" >"$log" 2>&1 &&
         NINJA_STATUS='[%f/%t] ' flock "$dir/.lock" ninja -j "$jobs" -C "$dir" \
             ${targets:-$(targets_of "$dir")} 2>&1 |
         tee -a "$log" | tenths_of_ninja; then

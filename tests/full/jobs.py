@@ -106,7 +106,8 @@ def ctest_jobs(folder: str, sanitized: bool) -> Iterator[Job]:
         labels = set(test["LABELS"])
         if sanitized:
             if labels & {"unit", "fuzz"}:
-                yield Job(f"asan/{name}", "asan", "build_asan", command, SHORT)
+                yield Job(f"asan/{name}", "asan",
+                          "build_asan unit_test_programs", command, SHORT)
         elif "full" in labels and name.startswith("sim_"):
             yield Job(f"release/{name}", "sim", "build_test sim_run", command,
                       Cost(240, 120), background=True)
