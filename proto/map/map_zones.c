@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-#include "proto/levels.h"
 
 static unsigned occurrences(const char *const *zones, unsigned n,
                             const char *zone)
@@ -29,7 +28,7 @@ unsigned map_meta_voters(const struct cluster_map *map)
         if (there < 2)
             voters[n++] = map->nodes[i].zone;
     }
-    if (n < 5 && zones >= 3 && map->level >= LEVEL_OF_META_ZONES)
+    if (n < 5 && zones >= 3)
         return 3;
     return nodes >= 5 ? 5 : 3;
 }

@@ -7,8 +7,8 @@
 #include "proto/map/map.h"
 
 /* Returns the meta group's target number of voters: 5 if at least five nodes
- * stay, otherwise 3. From feature level 6 it is also 3 if three voters can
- * survive the loss of any zone and five cannot. */
+ * stay, otherwise 3. It is also 3 if three voters can survive the loss of any
+ * zone and five cannot. */
 unsigned map_meta_voters(const struct cluster_map *map);
 
 /* A zone whose loss would leave the group without a majority; borrowed from

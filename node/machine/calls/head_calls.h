@@ -2,7 +2,7 @@
  *
  * The HEAD is a record's first LAYOUT_HEADS_BYTES: its type, version and
  * deadlines, and a collection's size and tree. For these calls, hosts may omit
- * the rest, and from LEVEL_OF_NAME_READS on no limit counts it. Pure. */
+ * the rest, and no limit counts it. Pure. */
 #ifndef NODE_MACHINE_CALLS_HEAD_CALLS_H
 #define NODE_MACHINE_CALLS_HEAD_CALLS_H
 

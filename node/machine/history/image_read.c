@@ -17,7 +17,6 @@
 #include "proto/archive/images.h"
 #include "proto/backup/page_bits.h"
 #include "proto/base/planted.h"
-#include "proto/levels.h"
 
 enum { EXHAUSTED = UINT16_MAX };
 
@@ -184,8 +183,6 @@ static void append_changes(struct merge *m, struct archive_image *image,
     page_bits_encode(NULL, buf_slice(&m->bits), &m->scratch);
     if (m->scratch.size == COPY_PAGE_SLOT_BYTES)
         return;
-    if (m->request->sequence < SINCE_9)
-        m->status = STATUS_DENIED;
     image->item = (struct copy_item){
         COPY_BITS, 0,
         slice_of(prefix + IMAGE_PREFIX_BYTES, LAYOUT_PAGE_KEY_BYTES),
@@ -242,8 +239,6 @@ static struct slice append_passes(struct merge *m, struct buf *out)
         m->start.slot = IMAGE_SLOT_FLUSH;
         m->end = EXHAUSTED;
         find_runs(m);
-        if (m->runs.size && m->request->sequence < LEVEL_OF_ATOMIC_FLUSH)
-            m->status = STATUS_DENIED;
         next = append_rows(m, out);
         if (next.size)
             return next;
@@ -265,6 +260,8 @@ static enum status read_page(const struct copy_source *view,
         .limit = request->bytes ? request->bytes : ARCHIVE_PAGE_BYTES};
     struct archive_seal seal;
 
+    if (request->sequence < SERVING_LEVEL_MIN)
+        return STATUS_DENIED;
     if (request->from > request->to)
         return STATUS_INVALID;
     if (m.at.size == IMAGE_PREFIX_BYTES + SESSION_KEY_BYTES + 2 &&

@@ -75,8 +75,6 @@ TEST(the_meta_group_shrinks_only_if_it_helps)
     assert_int_equal(map_meta_voters(three), 5);
     three->nodes[3].state = NODE_LEAVING;
     assert_int_equal(map_meta_voters(three), 3);
-    three->level = 5;
-    assert_int_equal(map_meta_voters(three), 5);
     map_free(two);
     map_free(three);
 }

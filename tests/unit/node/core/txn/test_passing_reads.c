@@ -493,7 +493,7 @@ CROSSING_TEST(a_held_get_has_the_clock_of_the_store)
     assert_true(x->gone_ms < replica_of(Y)->applied_clock_ms);
     assert_int_equal(shard_get(leader_of(Y)->loops[0].shard, token), STATUS_OK);
     assert_int_equal(x->gone_ms, replica_of(Y)->applied_clock_ms);
-    release(leader_of(Y), token);
+    (void)release(leader_of(Y), token);
 }
 
 /* Would break: a scan that was confirmed before the locks leaves out a key as

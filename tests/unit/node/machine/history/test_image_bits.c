@@ -142,9 +142,9 @@ TEST(an_item_costs_its_bits)
     say("bf.add k new", 0);
     end_entry();
     take_cut();
-    assert_int_equal(ship(1, 2, SINCE_8), STATUS_DENIED);
+    assert_int_equal(ship(1, 2, SERVING_LEVEL_MIN - 1), STATUS_DENIED);
     buf_clear(&items);
-    assert_int_equal(ship(1, 2, SINCE_9), STATUS_OK);
+    assert_int_equal(ship(1, 2, FEATURE_LEVEL), STATUS_OK);
     assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_9);
     assert_in_range(items.size, 1, 2000); /* the short block is in a leaf */
     check_restore(&stores[1]);
@@ -159,7 +159,7 @@ TEST(many_items_cost_no_more_than_their_pages)
         end_entry();
     }
     take_cut();
-    assert_int_equal(ship(1, 2, SINCE_9), STATUS_OK);
+    assert_int_equal(ship(1, 2, FEATURE_LEVEL), STATUS_OK);
     assert_in_range(items.size, 1, FILTER_BYTES + 1000);
     check_restore(&stores[1]);
     finish();
@@ -171,14 +171,14 @@ TEST(level_8_archives_whole_pages)
     say("bf.add k new", 0);
     end_entry();
     take_cut();
-    assert_int_equal(ship(1, 2, SINCE_8), STATUS_OK);
+    assert_int_equal(ship(1, 2, FEATURE_LEVEL), STATUS_OK);
     assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_8);
     check_restore(&stores[1]);
     finish();
 }
 
-/* Breaks if the upgrade stops an agent of 0.3.0. */
-TEST(an_older_agent_gets_whole_pages_at_level_9)
+/* Breaks if a cut that was logged for an agent of 0.3.0 is not replayed. */
+TEST(a_marked_cut_of_level_9_keeps_whole_pages)
 {
     uint8_t value[IMAGES_CUT_BYTES + 1] = {0};
     struct operation marked;
@@ -192,7 +192,8 @@ TEST(an_older_agent_gets_whole_pages_at_level_9)
     say("bf.add k new", 0);
     end_entry();
     take_cut();
-    assert_int_equal(ship(1, 3, SINCE_8), STATUS_OK);
+    assert_int_equal(ship(1, 3, FEATURE_LEVEL), STATUS_OK);
+    assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_8);
     check_restore(&stores[1]);
     finish();
 }
@@ -257,8 +258,8 @@ TEST(any_later_base_replays_to_the_same_pages)
             if (i % 8 == 0)
                 take_cut();
         }
-        assert_int_equal(ship(1, 3, SINCE_9), STATUS_OK);
-        assert_int_equal(ship(3, CUTS, SINCE_9), STATUS_OK);
+        assert_int_equal(ship(1, 3, FEATURE_LEVEL), STATUS_OK);
+        assert_int_equal(ship(3, CUTS, FEATURE_LEVEL), STATUS_OK);
         for (unsigned base = 1; base <= CUTS; base++)
             check_restore(&stores[base]);
         finish();

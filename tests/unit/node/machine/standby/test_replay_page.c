@@ -329,20 +329,6 @@ FIXTURE_TEST(reads_wait_for_the_end_of_a_file_with_a_flush)
     must_be_equal();
 }
 
-FIXTURE_TEST(an_older_agent_gets_no_images_with_a_flush)
-{
-    const struct archive_request request = {.kind = ARCHIVE_IMAGES, .from = cut,
-                                            .to = cut + 1};
-    struct table_walk walk = {.t = &primary->r.store};
-    const struct copy_source store = table_source(&walk);
-    struct buf reply = {0};
-
-    flush();
-    archive(WHOLE);
-    assert_int_equal(image_read(&store, &request, &reply), STATUS_DENIED);
-    buf_release(&reply);
-}
-
 /* Records can have higher versions than their cut, which here has none. */
 FIXTURE_TEST(versions_rise_slowly_over_many_switches)
 {
