@@ -835,7 +835,7 @@ void readpath_on_scanned(struct shard *s, const struct event *e,
         break;
     case STATUS_DENIED: /* see image_read() */
         reply.status = STATUS_WRONG_VERSION;
-        reply.detail = "this agent is older than release 0.5.0: upgrade it";
+        reply.detail = "this agent is older than 0.5.0: upgrade it";
         replies_send(s, x->from, OP_SCAN, &reply, fx);
         break;
     default: /* what was asked for cannot be, or not here */

@@ -433,7 +433,7 @@ FIXTURE_TEST(a_retry_is_not_applied_again_after_a_switch)
 FIXTURE_TEST(replies_expire_as_fast_as_they_arrive)
 {
     for (uint32_t client = 1; client <= 600; client++) {
-        increment(client, 1);
+        (void)increment(client, 1);
         if (client % 200)
             continue;
         follow(WHOLE);
@@ -507,7 +507,7 @@ FIXTURE_TEST(the_primarys_reply_replaces_a_standbys)
         if (i % 4 == 0)
             run(standby);
         if (i % 2)
-            attempt("c", i);
+            (void)attempt("c", i);
     }
     archive(WHOLE);
     add_encoded(standby, OP_IMPORT, 0, &pages[0]);
