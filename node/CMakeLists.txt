@@ -47,7 +47,7 @@ add_library(coat_shell STATIC
   shell/history/image_reader.c shell/history/footprint_meter.c
   shell/resources/slot_meter.c
   shell/store/read/inline_reads.c shell/store/move_reader.c
-  shell/store/pinned_views.c shell/store/read/read_calls.c shell/store/readahead.c
+  shell/store/read/read_calls.c shell/store/readahead.c
   shell/store/read/counts.c
   shell/store/reopen.c shell/store/read/scans.c shell/store/stores.c
   shell/store/read/page_fill.c shell/store/read/string_pages.c

@@ -609,7 +609,6 @@ static void on_tick(uv_timer_t *t)
     }
     checkpoints_tick(l);
     installs_tick(l);
-    backups_tick(l);
     footprint_meter_tick(l);
 }
 

@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "node/core/event.h"
+#include "node/core/pinned_views.h"
 #include "node/shell/frontend.h"
 #include "node/shell/resources/keyspace_meter.h"
 #include "node/shell/resources/meter.h"
@@ -71,8 +72,8 @@ struct loop {
     struct authorizer *guard;          /* checks requests against `rights` */
     struct checkpoints *checkpoints;
     struct installs *installs;
-    struct backups *backups;      /* store views held for running backups */
-    struct pinned_view *pinned;   /* those that the shard holds (scans.h) */
+    struct backups *backups;
+    struct pinned_views pinned;   /* of `stores`, which expires them */
     struct conn_set *conns;       /* client connections */
     struct memory_hub *in_process; /* connections between frontends */
     struct top_meter top;

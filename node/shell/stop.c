@@ -33,7 +33,6 @@
 #include "node/shell/scripts/scripts.h"
 #include "node/shell/security/credential_watch.h"
 #include "node/shell/security/password_worker.h"
-#include "node/shell/store/read/scans.h"
 #include "node/shell/store/stores.h"
 #include "node/shell/threads/main_loop.h"
 #include "node/shell/wal/disk.h"
@@ -202,7 +201,6 @@ static bool free_loop(struct loop *l)
         return false;
     if (!l->index && !finish_work(main_loop(l->node))) /* it may call loop 0 */
         return false;
-    scans_unpin_all(l);
     if (shard)
         stores_close(l);
     shard_free(shard);

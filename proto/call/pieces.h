@@ -9,7 +9,7 @@
  * request gets its own view and cursors.
  *
  * The leader pins a view of its store for the reader
- * (node/shell/store/pinned_views.h). Errors:
+ * (node/core/pinned_views.h). Errors:
  *   BUSY       first request: the leader has too many views
  *   NOT_FOUND  later request: the view is gone or the leader has changed, so
  *              the client must start over

@@ -18,19 +18,7 @@
 #include "proto/backup/backup.h"
 #include "proto/base/log.h"
 
-struct kept_view {
-    struct kept_view *next;
-    struct store_view *view;
-    uint64_t id;
-    uint32_t group;
-    unsigned jobs;  /* worker jobs that are reading the view */
-    bool dropped;   /* hidden from find(); freed when `jobs` reaches 0 */
-    instant until;
-    instant asked_at; /* when its latest job was requested */
-};
-
 struct backups {
-    struct kept_view *first;
     uint64_t last_id;
     struct background paced; /* the pages that yield to clients */
     struct rate_limit pace;  /* counts microseconds instead of bytes */
@@ -39,8 +27,8 @@ struct backups {
 
 struct backup_job {
     struct view_job job;
-    struct kept_view *kept;
-    uint64_t token, keys;
+    uint32_t group;
+    uint64_t id, token, keys;
     struct backup_request ask; /* the shard owns `ask.at` until the reply */
     struct buf page;
     size_t begin;          /* offset of the reply in `page` */
@@ -57,9 +45,12 @@ struct backups *backups_new(struct loop *l)
     return b;
 }
 
-static void touch(struct kept_view *k)
+/* Returns the group's view with this ID, or NULL. */
+static struct pinned_view *find(const struct loop *l, uint32_t group,
+                                uint64_t id)
 {
-    k->until = instant_add(node_now(), MS(BACKUP_IDLE_MS));
+    return pinned_views_find(&l->pinned,
+                             (struct pin_key){PIN_BACKUP, id, group});
 }
 
 /* ---- on a worker ---- */
@@ -68,7 +59,7 @@ static void touch(struct kept_view *k)
 static enum status describe(struct backup_job *j)
 {
     struct store *store = store_view_store(j->job.view);
-    struct backup_view v = {.id = j->kept->id, .keys = j->keys};
+    struct backup_view v = {.id = j->id, .keys = j->keys};
     struct store_value slots = {0};
     struct group_record record;
     struct buf bytes = {0};
@@ -141,8 +132,6 @@ static void paced_work(struct background_job *task)
 
 /* ---- replies ---- */
 
-static void release_unused(struct loop *l);
-
 static void answer(struct loop *l, uint64_t token, enum status status,
                    struct slice page)
 {
@@ -157,14 +146,14 @@ static void answer(struct loop *l, uint64_t token, enum status status,
 static void done(void *job)
 {
     struct backup_job *j = job;
+    struct pinned_view *k = find(j->job.l, j->group, j->id);
 
-    j->kept->jobs--;
-    touch(j->kept);
+    if (k)
+        pinned_view_answered(k, false, node_now());
     answer(j->job.l, j->token, j->job.status,
            j->job.status == STATUS_OK ? slice_of(j->page.data + j->begin,
                                              j->page.size - j->begin)
                                   : slice_of("", 0));
-    release_unused(j->job.l);
     buf_release(&j->page);
 }
 
@@ -189,7 +178,7 @@ static void start_paced(struct backups *b, struct backup_job *j)
 }
 
 static void begin(struct loop *l, const struct effect *e,
-                  struct kept_view *k, const struct backup_request *ask)
+                  struct pinned_view *k, const struct backup_request *ask)
 {
     struct backup_job *j = xcalloc(1, sizeof *j);
     struct store_stats stats;
@@ -197,7 +186,8 @@ static void begin(struct loop *l, const struct effect *e,
     j->job = (struct view_job){.l = l, .view = store_view_ref(k->view),
                                .background = ask->what == BACKUP_PAGE,
                                .work = work, .done = done};
-    j->kept = k;
+    j->group = k->group;
+    j->id = k->key.id;
     j->token = e->scan.token;
     j->ask = *ask;
     if (!ask->bytes)
@@ -206,8 +196,7 @@ static void begin(struct loop *l, const struct effect *e,
         store_stats(store_view_store(k->view), &stats);
         j->keys = stats.keys_estimate;
     }
-    k->jobs++;
-    touch(k);
+    pinned_view_asked(k, node_now());
     if (ask->what == BACKUP_PAGE && backup_pace_applies(l->shard, k->asked_at))
         start_paced(l->backups, j);
     else
@@ -215,95 +204,49 @@ static void begin(struct loop *l, const struct effect *e,
     k->asked_at = node_now();
 }
 
-/* ---- the list of views ---- */
-
-static struct kept_view *find(struct backups *b, uint32_t group, uint64_t id)
+/* Takes a new view, or returns NULL if the group has no room. IDs are unique
+ * even across restarts, so an old request cannot match a new view. */
+static struct pinned_view *keep(struct loop *l, uint32_t group,
+                                struct store *store)
 {
-    struct kept_view *k = b->first;
+    const uint64_t id = MAX_OF(l->backups->last_id + 1, node_wall_ms() << 16);
+    struct pinned_view *k = pinned_views_add(
+        &l->pinned, (struct pin_key){PIN_BACKUP, id, group}, group, node_now());
 
-    while (k && (k->id != id || k->group != group || k->dropped))
-        k = k->next;
-    return k;
-}
-
-/* Takes a new view, or returns NULL if the group has BACKUPS_MAX. IDs are
- * unique even across restarts, so an old request cannot match a new view. */
-static struct kept_view *keep(struct backups *b, uint32_t group,
-                              struct store *store)
-{
-    struct kept_view *k;
-    unsigned n = 0;
-
-    for (k = b->first; k; k = k->next)
-        n += k->group == group;
-    if (n >= BACKUPS_MAX)
+    if (!k)
         return NULL;
-    k = xcalloc(1, sizeof *k);
-    b->last_id = MAX_OF(b->last_id + 1, node_wall_ms() << 16);
-    k->id = b->last_id;
-    k->group = group;
+    l->backups->last_id = id;
     k->view = store_view_take(store);
-    k->next = b->first;
-    b->first = k;
-    log_info("backup_view", "group=%u view=%lu", group, (unsigned long)k->id);
+    log_info("backup_view", "group=%u view=%lu", group, (unsigned long)id);
     return k;
-}
-
-/* Releases the views without jobs that were dropped, have expired, or belong to
- * a replaced store. */
-static void release_unused(struct loop *l)
-{
-    struct kept_view **at = &l->backups->first;
-    instant now = node_now();
-
-    while (*at) {
-        struct kept_view *k = *at;
-        bool gone = k->dropped ||
-                    stores_find(l, k->group) != store_view_store(k->view);
-        if (k->jobs || (!gone && !instant_reached(now, k->until))) {
-            at = &k->next;
-            continue;
-        }
-        *at = k->next;
-        log_info("backup_view_ends", "group=%u view=%lu", k->group,
-                 (unsigned long)k->id);
-        store_view_unref(k->view);
-        free(k);
-    }
 }
 
 void backups_serve(struct loop *l, const struct effect *e)
 {
     struct store *store = stores_find(l, e->group);
     struct backup_request ask;
-    struct kept_view *k;
-    enum status missing = STATUS_NOT_FOUND;
+    struct pinned_view *k;
+    enum status st = STATUS_NOT_FOUND;
 
     if (backup_request_decode(e->scan.request, &ask) != STATUS_OK || !store) {
         answer(l, e->scan.token, STATUS_UNAVAILABLE, slice_of("", 0));
         return;
     }
     if (ask.what == BACKUP_PIN || ask.what == BACKUP_HOLD) {
-        k = keep(l->backups, e->group, store);
-        missing = STATUS_BUSY;
+        k = keep(l, e->group, store);
+        st = STATUS_BUSY;
     } else {
-        k = find(l->backups, e->group, ask.view);
+        k = find(l, e->group, ask.view);
     }
     if (k && ask.what != BACKUP_KEEP && ask.what != BACKUP_DROP) {
         begin(l, e, k, &ask);
         return;
     }
+    if (k || ask.what == BACKUP_DROP)
+        st = STATUS_OK;
     if (k && ask.what == BACKUP_KEEP)
-        touch(k);
+        k->since = node_now();
     else if (k)
-        k->dropped = true;
-    answer(l, e->scan.token,
-           k || ask.what == BACKUP_DROP ? STATUS_OK : missing,
-           slice_of("", 0));
-    release_unused(l);
-}
-
-void backups_tick(struct loop *l)
-{
-    release_unused(l);
+        pinned_views_remove(&l->pinned, PIN_BACKUP, ask.view);
+    answer(l, e->scan.token, st, slice_of("", 0));
 }

@@ -57,11 +57,20 @@ struct stores {
     struct slot_meter meter;
 };
 
+static void release_view(const struct pinned_view *m)
+{
+    if (m->key.kind == PIN_BACKUP)
+        log_info("backup_view_ends", "group=%u view=%" PRIu64, m->group,
+                 m->key.id);
+    store_view_unref(m->view);
+}
+
 struct stores *stores_new(struct loop *l)
 {
     struct stores *s = xcalloc(1, sizeof *s);
 
     s->l = l;
+    l->pinned = (struct pinned_views){.release = release_view};
     read_calls_init(&s->looks);
     worker_reads_init(&s->workers, l);
     return s;
@@ -585,13 +594,18 @@ static void reclaim(struct loop *l, struct slot *x)
         want_flush(l, x->group, true);
 }
 
+static bool store_is_gone(void *l, const struct pinned_view *m)
+{
+    return stores_find(l, m->group) != store_view_store(m->view);
+}
+
 void stores_tick(struct loop *l)
 {
     enum { SECOND_TICKS = 10, PRELOAD_TICKS = 5, TIDY_TICKS = 5 };
     struct stores *s = l->stores;
 
     inline_reads_follow(&s->near, read_pool_device_reads(), node_now_us().us);
-    read_calls_tick(l, &s->looks);
+    pinned_views_expire(&l->pinned, node_now(), store_is_gone, l);
     for (unsigned i = 0; l->ticks % SECOND_TICKS == 0 && i < s->n_slots; i++)
         reclaim(l, &s->v[i]);
     for (unsigned i = 0; i < s->n_slots; i++) {
@@ -654,6 +668,7 @@ void stores_close(struct loop *l)
 {
     struct stores *s = l->stores;
 
+    pinned_views_clear(&l->pinned);
     read_calls_release(&s->looks);
     page_fill_release(&s->fill);
     stores_flush_all(l);

@@ -33,6 +33,7 @@
 #define TESTS_SIM_CLUSTER_CLUSTER_H
 
 #include "node/core/peer/hello.h"
+#include "node/core/pinned_views.h"
 #include "node/core/placement.h"
 #include "node/core/replica/journal.h"
 #include "node/core/shard_state.h"
@@ -157,7 +158,7 @@ struct sim_loop {
     uint64_t wake_at;        /* of the earliest wake task */
     struct blob **pins;      /* rows that replies borrow from */
     unsigned n_pins, cap_pins;
-    struct pinned_table *views; /* of EFFECT_VIEW_PIN */
+    struct pinned_views views;  /* of EFFECT_VIEW_PIN */
     uint64_t letter_due[CLUSTER_LOOPS_MAX]; /* of the last one to each */
 };
 

@@ -79,64 +79,56 @@ static void walk(struct cluster *c, struct scan_run *run,
     }
 }
 
-struct pinned_table {
-    struct pinned_table *next;
-    uint64_t id;
-    struct mem_table table;
-};
-
-static struct pinned_table **find_pinned(struct cluster *c, struct sim_loop *l,
-                                         const struct effect *e)
+/* Here a view is a copy of the table. Returns NULL if it is not pinned. */
+static struct mem_table *pinned_table(const struct sim_loop *l, uint64_t id)
 {
-    struct pinned_table **at = &l->views;
+    const struct pinned_view *m = pinned_views_find(
+        &l->views, (struct pin_key){.kind = PIN_SHARD, .id = id});
 
-    while (*at && (*at)->id != e->scan.view)
-        at = &(*at)->next;
-    if (!*at != (e->type == EFFECT_VIEW_PIN))
-        cluster_fail(c, "node %u: a view of group %u is %s", l->node->id,
-                     e->group, *at ? "pinned twice" : "not pinned");
-    return at;
+    return m ? (void *)m->view : NULL;
 }
 
-static void unpin(struct pinned_table **at)
+static struct mem_table *find_pinned(struct cluster *c, struct sim_loop *l,
+                                     const struct effect *e)
 {
-    struct pinned_table *p = *at;
+    struct mem_table *t = pinned_table(l, e->scan.view);
 
-    *at = p->next;
-    mem_table_release(&p->table);
-    free(p);
+    if (!t != (e->type == EFFECT_VIEW_PIN))
+        cluster_fail(c, "node %u: a view of group %u is %s", l->node->id,
+                     e->group, t ? "pinned twice" : "not pinned");
+    return t;
+}
+
+static void release_table(const struct pinned_view *m)
+{
+    mem_table_release((void *)m->view);
+    free(m->view);
 }
 
 void stream_pin(struct cluster *c, struct sim_loop *l, const struct effect *e)
 {
-    struct pinned_table **at = find_pinned(c, l, e);
+    const struct pin_key key = {.kind = PIN_SHARD, .id = e->scan.view};
+    struct mem_table *t;
 
-    if (*at) {
-        unpin(at);
+    if (find_pinned(c, l, e)) {
+        pinned_views_remove(&l->views, key.kind, key.id);
         return;
     }
-    *at = xcalloc(1, sizeof **at);
-    (*at)->id = e->scan.view;
-    mem_table_copy(&(*at)->table,
-                   &cluster_replica(l->node, e->group)->open->live);
+    t = xcalloc(1, sizeof *t);
+    mem_table_copy(t, &cluster_replica(l->node, e->group)->open->live);
+    l->views.release = release_table;
+    pinned_views_add(&l->views, key, e->group, (instant){0})->view = (void *)t;
 }
 
 struct mem_table *stream_table(struct sim_loop *l, struct sim_replica *r,
                                const struct effect *read)
 {
-    struct pinned_table *p = l->views;
-
-    if (!read->read.view)
-        return &r->open->live;
-    while (p && p->id != read->read.view)
-        p = p->next;
-    return p ? &p->table : NULL;
+    return read->read.view ? pinned_table(l, read->read.view) : &r->open->live;
 }
 
 void stream_unpin_all(struct sim_loop *l)
 {
-    while (l->views)
-        unpin(&l->views);
+    pinned_views_clear(&l->views);
 }
 
 /* Counts as the daemon does: all records, less those that the index of
@@ -201,7 +193,7 @@ void stream_scan(struct cluster *c, struct sim_loop *l, const struct effect *e)
     if (!r)
         cluster_fail(c, "node %u has no group %u", l->node->id, e->group);
     t = e->type == EFFECT_SCAN ? &r->open->live
-                               : &(*find_pinned(c, l, e))->table;
+                               : find_pinned(c, l, e);
     s->token = e->scan.token;
     s->status = scan_run_begin(&run, e->group, e->scan.keyspace,
                                e->scan.request, &s->page);

@@ -255,38 +255,50 @@ static uint64_t reader_hash(const struct read_calls *k, uint32_t group,
     return XXH3_64bits_withSeed(parts, sizeof parts, k->context.seed);
 }
 
-/* Returns the pinned view of the request's cursor, or NULL if it is gone. A
- * cursor is the view's number << 32 | the first element of a piece. */
-static struct pinned_view *pinned_view_of(struct read_calls *k, uint32_t group,
-                                          const struct read_call *look)
+/* Returns the key of the view that the request's cursor names. A cursor is the
+ * view's number << 32 | the first element of a piece. */
+static struct pin_key key_of(const struct read_calls *k, uint32_t group,
+                             const struct read_call *look)
 {
-    return pinned_views_find(&k->views, reader_hash(k, group, look),
-                             (uint32_t)(look->operation.if_version >> 32));
+    return (struct pin_key){PIN_REPLY, reader_hash(k, group, look),
+                            (uint32_t)(look->operation.if_version >> 32)};
+}
+
+/* Pins the view of a long reply, and sets its `number`. Returns false if there
+ * is no room. The reader's other views are kept: if its first request was
+ * duplicated, we cannot know which reply it received. */
+static bool pin(struct call_job *j, uint32_t *number, instant now)
+{
+    struct pinned_views *views = &j->job.l->pinned;
+    struct pin_key key = key_of(j->calls, j->group, &j->look);
+    struct pinned_view *m;
+
+    do
+        *number = key.number = (uint32_t)rng_next(&j->calls->rng);
+    while (pinned_views_find(views, key));
+    m = pinned_views_add(views, key, j->group, now);
+    if (m) {
+        m->view = store_view_ref(j->job.view);
+        m->clock_ms = j->look.clock_ms;
+    }
+    return m != NULL;
 }
 
 /* After producing one piece of a long reply, pins or renews the view for the
  * next piece, and sets the cursors in `e`. */
 static void piece_done(struct call_job *j, struct event *e)
 {
-    struct read_calls *k = j->calls;
     uint32_t number = (uint32_t)(j->look.operation.if_version >> 32);
     uint64_t next = j->job.status == STATUS_OK ? j->piece.next : 0;
 
     e->read.asked = j->look.operation.if_version;
     if (pieces_is_continuation(&j->look.operation)) {
-        struct pinned_view *m = pinned_view_of(k, j->group, &j->look);
+        struct pinned_view *m = pinned_views_find(
+            &j->job.l->pinned, key_of(j->calls, j->group, &j->look));
         if (m && m->making)
             pinned_view_answered(m, !next, e->now);
-    } else if (next) {
-        struct pinned_view m = {.view = store_view_ref(j->job.view),
-                                .group = j->group,
-            .reader = reader_hash(k, j->group, &j->look),
-            .clock_ms = j->look.clock_ms};
-        do
-            number = m.number = (uint32_t)rng_next(&k->rng);
-        while (pinned_views_find(&k->views, m.reader, number));
-        if (!pinned_views_add(&k->views, m, e->now))
-            e->read.status = STATUS_BUSY;
+    } else if (next && !pin(j, &number, e->now)) {
+        e->read.status = STATUS_BUSY;
     }
     /* The position must fit in the cursor's low 32 bits. A read of several
      * streams can exceed that. */
@@ -367,12 +379,13 @@ static void call_on_worker(struct loop *l, struct read_calls *k,
 static void continue_reply(struct loop *l, struct read_calls *k,
                            struct read_call *look, const struct effect *e)
 {
+    const struct pin_key key = key_of(k, e->group, look);
     struct event done = {.type = EVENT_READ};
     struct pinned_view *m;
 
     if (!look->operation.if_version) {
-        pinned_views_remove_reader(&k->views, reader_hash(k, e->group, look));
-    } else if ((m = pinned_view_of(k, e->group, look))) {
+        pinned_views_remove(&l->pinned, key.kind, key.id);
+    } else if ((m = pinned_views_find(&l->pinned, key))) {
         pinned_view_asked(m, node_now());
         look->clock_ms = m->clock_ms;
         call_on_worker(l, k, store_view_ref(m->view), look, e);
@@ -441,22 +454,11 @@ void read_calls_run(struct loop *l, struct read_calls *k,
     read_call_context_trim(&k->context);
 }
 
-void read_calls_tick(struct loop *l, struct read_calls *k)
-{
-    struct pinned_views *b = &k->views;
-
-    pinned_views_expire(b, node_now());
-    for (struct pinned_view *m = b->v; m < b->v + PINNED_VIEWS_MAX; m++)
-        if (m->view && stores_find(l, m->group) != store_view_store(m->view))
-            pinned_views_remove(b, m);
-}
-
 void read_calls_init(struct read_calls *k)
 {
     uint64_t seeds[2] = {uv_hrtime() ^ (uintptr_t)k, node_wall_ms()};
 
-    *k = (struct read_calls){.context.share = store_reader_share,
-                             .views.release = store_view_unref};
+    *k = (struct read_calls){.context.share = store_reader_share};
     if (getrandom(seeds, sizeof seeds, 0) != sizeof seeds)
         seeds[1] ^= seeds[0];
     k->context.seed = seeds[0];
@@ -465,8 +467,6 @@ void read_calls_init(struct read_calls *k)
 
 void read_calls_release(struct read_calls *k)
 {
-    for (unsigned i = 0; i < PINNED_VIEWS_MAX; i++)
-        pinned_views_remove(&k->views, &k->views.v[i]);
     read_call_context_release(&k->context);
     page_prefetch_release(&k->prefetch);
 }

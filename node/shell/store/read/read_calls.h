@@ -10,7 +10,6 @@
 
 #include "node/machine/calls/read_call.h"
 #include "node/machine/host/page_prefetch.h"
-#include "node/shell/store/pinned_views.h"
 #include "node/shell/store/read/inline_reads.h"
 #include "node/shell/store/read/page_fill.h"
 #include "proto/base/rng.h"
@@ -50,7 +49,6 @@ void store_reader_release(struct store_reader *r);
 struct read_calls {
     struct read_call_context context;
     struct page_prefetch prefetch;
-    struct pinned_views views;
     struct rng rng;
     atomic_size_t produced;  /* total reply bytes that workers have produced */
     atomic_size_t delivered; /* total reply bytes that the loop has received */
@@ -67,7 +65,5 @@ unsigned read_calls_expect(struct loop *l, struct read_calls *k,
 void read_calls_run(struct loop *l, struct read_calls *k,
                     struct inline_reads *near, struct store *store,
                     const struct effect *e);
-/* Releases expired views and those of replaced stores. Call periodically. */
-void read_calls_tick(struct loop *l, struct read_calls *k);
 
 #endif

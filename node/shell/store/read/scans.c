@@ -298,55 +298,23 @@ static void scan_done(void *job)
     buf_release(&j->page);
 }
 
-struct pinned_view {
-    struct pinned_view *next;
-    uint64_t id;
-    struct store_view *view; /* NULL if no store was open */
-};
-
-/* Returns the link to the view, or the end of the list. */
-static struct pinned_view **find_pinned(struct loop *l, uint64_t id)
-{
-    struct pinned_view **at = &l->pinned;
-
-    while (*at && (*at)->id != id)
-        at = &(*at)->next;
-    return at;
-}
-
-static void unpin(struct pinned_view **at)
-{
-    struct pinned_view *p = *at;
-
-    *at = p->next;
-    store_view_unref(p->view);
-    free(p);
-}
-
-void scans_unpin_all(struct loop *l)
-{
-    while (l->pinned)
-        unpin(&l->pinned);
-}
-
 void scans_pin(struct loop *l, const struct effect *e)
 {
-    struct pinned_view **at = find_pinned(l, e->scan.view);
+    const struct pin_key key = {.kind = PIN_SHARD, .id = e->scan.view};
 
-    if (e->type == EFFECT_VIEW_PIN) {
-        *at = xmalloc(sizeof **at);
-        **at = (struct pinned_view){.id = e->scan.view,
-                                    .view = view_job_view(l, e->group)};
-    } else {
-        unpin(at);
-    }
+    if (e->type == EFFECT_VIEW_PIN)
+        pinned_views_add(&l->pinned, key, e->group, node_now())->view =
+            view_job_view(l, e->group);
+    else
+        pinned_views_remove(&l->pinned, key.kind, key.id);
 }
 
 struct store_view *scans_pinned(struct loop *l, uint64_t id)
 {
-    const struct pinned_view *p = *find_pinned(l, id);
+    const struct pinned_view *m = pinned_views_find(
+        &l->pinned, (struct pin_key){.kind = PIN_SHARD, .id = id});
 
-    return p ? p->view : NULL;
+    return m ? m->view : NULL;
 }
 
 /* Returns a reference to the view that `e` scans, or NULL. */

@@ -14,7 +14,5 @@ void scans_begin(struct loop *l, const struct effect *e);
 void scans_pin(struct loop *l, const struct effect *e);
 /* Borrows the view of an EFFECT_VIEW_PIN. Returns NULL if it is gone. */
 struct store_view *scans_pinned(struct loop *l, uint64_t id);
-/* Releases the views that are still pinned at shutdown. */
-void scans_unpin_all(struct loop *l);
 
 #endif

@@ -32,7 +32,6 @@ coat_unit_tests(
   resources/memory/cgroup resources/memory/memory_limit resources/memory/memory_share
   resources/openfiles resources/threads resources/usage
   snapshot/adaptive_rate snapshot/partial_snapshot snapshot/rate_limit
-  store/pinned_views
   threads/main_loop
   wal/disk_probe wal/group_commit
   WITH scratch.c

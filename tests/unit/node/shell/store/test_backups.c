@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "node/core/backup_pace.h"
-#include "node/shell/store/backups.h"
+#include "node/core/pinned_views.h"
 #include "proto/backup/backup.h"
 #include "proto/backup/copy_item.h"
 #include "rpc/types.h"
@@ -163,9 +163,9 @@ FIXTURE_TEST(pages_are_small_while_clients_are_active)
 /* Breaks if the views of crashed backups fill the disk. */
 FIXTURE_TEST(views_are_few_and_end)
 {
-    struct backup_view v[BACKUPS_MAX];
+    struct backup_view v[PINNED_BACKUPS_MAX];
 
-    for (unsigned i = 0; i < BACKUPS_MAX; i++) {
+    for (unsigned i = 0; i < PINNED_BACKUPS_MAX; i++) {
         v[i] = pin(*state);
         assert_true(!i || v[i].id > v[i - 1].id);
     }
@@ -173,7 +173,7 @@ FIXTURE_TEST(views_are_few_and_end)
     assert_int_equal(about(*state, BACKUP_KEEP, v[0].id), STATUS_OK);
     assert_int_equal(about(*state, BACKUP_KEEP, v[0].id + 1000),
                      STATUS_NOT_FOUND);
-    for (unsigned i = 0; i < BACKUPS_MAX; i++)
+    for (unsigned i = 0; i < PINNED_BACKUPS_MAX; i++)
         assert_int_equal(about(*state, BACKUP_DROP, v[i].id), STATUS_OK);
     assert_int_equal(about(*state, BACKUP_KEEP, v[0].id), STATUS_NOT_FOUND);
     v[0] = pin(*state);
@@ -188,7 +188,7 @@ FIXTURE_TEST(a_view_that_is_dropped_while_it_is_read_ends)
     static const enum backup_what both[] = {BACKUP_PAGE, BACKUP_DROP};
     struct ask *a = *state;
 
-    for (unsigned i = 0; i <= BACKUPS_MAX; i++) {
+    for (unsigned i = 0; i <= PINNED_BACKUPS_MAX; i++) {
         struct backup_request b = {.group = 1, .view = pin(a).id};
         struct buf frames = {0};
         /* Send both requests in one write, so that the drop arrives during the
