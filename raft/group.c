@@ -223,7 +223,7 @@ void group_expect_more(const struct group *g)
     memory_prefetch(g->r.leader_state.progress, g->n_peers * 2ul * MEMORY_LINE);
     for (unsigned i = 0; i < g->n_peers; i++) {
         memory_prefetch_line(&g->peers[i]);
-        MEMORY_PREFETCH_MEMBERS(&g->peers[i], catching_up, knows_forgot);
+        MEMORY_PREFETCH_MEMBERS(&g->peers[i], catching_up, forgot);
     }
 }
 

@@ -49,8 +49,6 @@ struct group_retention {
     duration time; /* for which a member may make no progress */
     uint64_t bytes_max;
     uint64_t snapshot_bytes_max; /* replaces hold_bytes_max unless it is 0 */
-    bool announce; /* all members can decode append.retain */
-    bool absence;  /* without that field: a member may be behind */
 };
 
 struct group_options {

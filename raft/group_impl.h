@@ -69,7 +69,6 @@ struct peer {
     unsigned contradictions;
     instant contradicted_at;
     uint64_t forgot;   /* it had acknowledged so much and has lost it; or 0 */
-    bool knows_forgot; /* it can be told */
     struct log_need need;
     unsigned lag;         /* as it reported last, in group_lag.c's units */
     instant lag_valid_at; /* earlier reports are not believed */

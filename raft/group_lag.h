@@ -6,8 +6,7 @@
  * A follower is READY if its lag exceeds the leader's own by little, so a load
  * that keeps all replicas busy does not prevent a transfer.
  *
- * The report takes spare bits of `features`. Releases below feature level 10
- * ignore them and send 0, so their replicas always seem ready. */
+ * The report takes spare bits of `features`. */
 #ifndef RAFT_GROUP_LAG_H
 #define RAFT_GROUP_LAG_H
 

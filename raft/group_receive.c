@@ -208,8 +208,6 @@ static void receive_append_result(struct group *g, const struct message *m,
         group_lag_heard(g, p, m->append_result.features);
         p->heard = true;
         p->heard_at = g->now;
-        p->knows_forgot =
-            m->append_result.features & MESSAGE_KNOWS_FORGOT;
         if (p->probed && m->append_result.rejected == p->probed) {
             p->probed = 0;
             if (guard_probes(&g->r, m->from))

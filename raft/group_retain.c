@@ -186,13 +186,9 @@ uint64_t group_review_needs(struct group *g)
 
 void group_told_need(struct group *g, const struct message *m)
 {
-    uint64_t index = m->append.retain;
-
     if (m->term < g->term)
         return;
-    if (!index && g->o.retention.absence)
-        index = g->need.index ? g->need.index : g->tail.first;
-    advance(g, &g->need, index);
+    advance(g, &g->need, m->append.retain);
     g->urgency = m->append.urgency;
 }
 

@@ -82,12 +82,10 @@ static struct message *append_message(const struct group *g, uint64_t to,
     m->append.prev_index = prev;
     m->append.prev_term = prev ? group_term_at(g, prev) : 0;
     m->append.commit = g->r.commit_index;
-    if (g->o.retention.announce) {
-        m->append.retain = g->need.index;
-        m->append.urgency = g->urgency;
-    }
+    m->append.retain = g->need.index;
+    m->append.urgency = g->urgency;
     for (unsigned i = 0; i < g->n_peers; i++)
-        if (g->peers[i].replica == to && g->peers[i].knows_forgot)
+        if (g->peers[i].replica == to)
             m->append.forgot = g->peers[i].forgot;
     return m;
 }

@@ -39,7 +39,8 @@ enum {
     MESSAGE_BYTES_FEW = 32 * 1024,
     MESSAGE_HEADER_BYTES = 32,
     MESSAGE_URGENCY_MAX = 100,
-    /* Among append_result.features; libraft does not see it. */
+    /* Among append_result.features; libraft does not see it. 0.5.0 sends
+     * `append.forgot` only to who has set it. */
     MESSAGE_KNOWS_FORGOT = 0x8000,
 /* No term or index beyond this is believed (and none can overflow). */
 #define MESSAGE_NUMBER_MAX (UINT64_C(1) << 62)
@@ -56,9 +57,9 @@ struct message {
             uint64_t prev_index, prev_term; /* the entry before entries[0] */
             uint64_t commit;
             /* Not 0: you had acknowledged everything up to here and have lost
-             * it. Only for who understands it (MESSAGE_KNOWS_FORGOT). */
+             * it. */
             uint64_t forgot;
-            /* Not 0: a member needs the log from here on. Feature level 7. */
+            /* Not 0: a member needs the log from here on. */
             uint64_t retain;
             uint8_t urgency; /* with `retain`: group_snapshot_urgency() */
             /* Not on the wire. More than a few bytes are on their way, and it

@@ -35,7 +35,7 @@ enum frame_kind {
     X(WATCH, 0x000a, REQUEST) /* WatchRequest; its reply is an ERROR */        \
     X(WATCH_PART, 0x000b, PART) /* proto/op/watch.h */                         \
     X(WATCH_CANCEL, 0x000c, ONEWAY) /* empty; the watch with this id ends */   \
-    X(REPORT, 0x000d, ONEWAY) /* proto/codec/report.h; feature level 7 */      \
+    X(REPORT, 0x000d, ONEWAY) /* proto/codec/report.h */                       \
     X(MAP, 0x0010, REQUEST) /* MapRequest */                                   \
     X(MAP_REPLY, 0x0011, REPLY) /* MapReply */                                 \
     X(STATUS, 0x0012, REQUEST) /* StatusRequest */                             \
@@ -48,9 +48,9 @@ enum frame_kind {
     X(INVITE_REPLY, 0x0019, REPLY) /* JoinReply */                             \
     X(AUTH, 0x0020, REQUEST) /* AuthRequest */                                 \
     X(AUTH_REPLY, 0x0021, REPLY) /* AuthReply */                               \
-    X(ACTIVITY, 0x0022, REQUEST) /* ActivityRequest; feature level 6 */        \
+    X(ACTIVITY, 0x0022, REQUEST) /* ActivityRequest */                         \
     X(ACTIVITY_REPLY, 0x0023, REPLY) /* ActivityReply */                       \
-    X(RELAY, 0x0024, REQUEST) /* proto/codec/relay.h; feature level 6 */       \
+    X(RELAY, 0x0024, REQUEST) /* proto/codec/relay.h */                        \
     X(LOCATE, 0x0030, REQUEST) /* node/core/peer/discovery_message.h */        \
     X(LOCATE_REPLY, 0x0031, REPLY) /* the same, or empty */                    \
     X(ERROR, 0x00ff, REPLY) /* ErrorReply, for any request; with        \
@@ -59,9 +59,9 @@ enum frame_kind {
     X(HELLO_REPLY, 0x0101, REPLY)                                              \
     X(ITEMS, 0x0110, ONEWAY) /* all else (node/core/peer/peer_item.h) */       \
     X(MAIL, 0x0111, ONEWAY) /* from a door to those of its kind, which  \
-                                      the id names; feature level 5 */         \
+                                      the id names */                          \
     X(DISCOVERY, 0x0112, ONEWAY) /* node/core/peer/discovery_message.h */      \
-    X(ROUTED, 0x0113, ONEWAY) /* node/core/peer/route/router.h; level 7 */
+    X(ROUTED, 0x0113, ONEWAY) /* node/core/peer/route/router.h */
 
 enum frame_type {
 #define X(name, number, kind) MESSAGE_##name = number,

@@ -134,8 +134,7 @@ struct snapshot_ask {
 };
 enum {
     SNAPSHOT_MANIFEST = 0x7fffffff,
-    SNAPSHOT_WITH_IDENTITIES = 1, /* as the manifest's offset: with what earlier
-                                     releases do not know */
+    SNAPSHOT_WITH_IDENTITIES = 1, /* the manifest's offset; 0.5.0 tests it */
 };
 
 /* What of the flushed entries stays in a log that has to become shorter. Who
@@ -200,10 +199,6 @@ struct event {
             unsigned shard;  /* of PEER_FULL and this node's own id: which */
             bool full;       /* of PEER_FULL, of the bulk channel */
             uint8_t value_steps_max; /* of PEER_UP: see shard_options */
-            bool knows_parts; /* of PEER_UP: a release that takes large
-                                 commands in parts (parts.h) */
-            bool older;      /* of PEER_UP: it does not know all that clients
-                                can ask of keys */
             unsigned level;  /* of PEER_UP: hello_level() */
             instant since;   /* of PEER_TRIED: when the attempt began */
         } peer;

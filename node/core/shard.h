@@ -59,8 +59,7 @@ struct shard_options {
     duration verify_every;    /* replicas compare all that they have, by */
     size_t verify_bytes;      /* ... pieces of about so many bytes. 0: a day,
                                  4 MiB */
-    unsigned verify_level;    /* ... in clusters from this level on; 0: 2,
-                                 always but in tests */
+    bool no_verify;           /* ... or never; only in tests */
     bool no_controller;       /* nobody changes member lists; only in tests */
     bool read_leases;         /* whatever the map says; only in tests */
     peek_ask *peek;           /* into the stores' memory; may be NULL */

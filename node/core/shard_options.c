@@ -3,7 +3,6 @@
 #include "node/core/shard.h"
 #include "node/machine/pause.h"
 #include "node/machine/view.h"
-#include "proto/levels.h"
 
 enum {
     LOG_TRAILING = 4096,        /* flushed entries kept for slow followers */
@@ -54,6 +53,4 @@ void shard_options_complete(struct shard_options *o)
         o->verify_every = MS(VERIFY_EVERY_MS);
     if (!o->verify_bytes)
         o->verify_bytes = VERIFY_PIECE_BYTES;
-    if (!o->verify_level)
-        o->verify_level = LEVEL_OF_VERIFY;
 }

@@ -2,7 +2,6 @@
 #ifndef NODE_CORE_SHARD_STATE_H
 #define NODE_CORE_SHARD_STATE_H
 
-#include "node/core/order/backlog.h"
 #include "node/core/order/chains.h"
 #include "node/core/order/script_order.h"
 #include "node/core/peer/fanout.h"
@@ -67,7 +66,6 @@ struct shard {
     struct peer *peers;        /* shards of nodes seen up, and siblings; */
     unsigned n_peers;          /* sorted by node, then by shard */
     struct peer *queued_peers; /* those with items or read rounds to send */
-    bool older_peers;          /* peers_older() */
     struct fanout fanout;
     struct proposed_writes *conns; /* by the low half of the door's
                                              number */
@@ -125,7 +123,6 @@ struct shard {
     struct flusher flusher;
     struct script_order script_order;
     struct slot_hints owners;      /* of slots */
-    struct backlog backlog;
     struct rejoin rejoin;
     struct detector detector;
     bool address_confirmed; /* and not in the map yet */

@@ -33,7 +33,6 @@
 #include "node/core/txn/progress.h"
 #include "node/core/watch/remember.h"
 #include "node/core/watch/watches.h"
-#include "proto/base/invariant.h"
 
 enum {
     APPLY_TURN_BYTES = 1 << 20, /* about 2 ms of applying */
@@ -164,7 +163,6 @@ static void sweep(struct shard *s, struct effects *fx)
     s->next_sweep = instant_add(s->now, MS(SWEEP_EVERY_MS));
     if (instant_reached(s->now, s->earliest))
         requests_sweep(s, fx);
-    backlog_expire(&s->backlog, s->now);
     chores(s, fx);
     if (s->stopping && !s->stopped)
         hand_over(s, fx);
@@ -354,8 +352,6 @@ void turn_run(struct shard *s, uint64_t wall_ms, struct effects *fx)
 {
     const uint64_t rest = resting(s);
 
-    /* A turn never interrupts the routing of a request. */
-    INVARIANT(!s->backlog.routing);
 #define X(name, call, timer, follows)                                          \
     if (!(rest & AFTER(name)))                                                 \
         call;

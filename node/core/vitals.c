@@ -397,8 +397,7 @@ unsigned vitals_peers(const struct shard *s, struct peer_vitals *out)
             continue;
         for (unsigned k = 0; k < n; k++)
             if (out[k].node == p->node)
-                out[k] = (struct peer_vitals){p->node, true,
-                                              MAX_OF(p->level, 1u)};
+                out[k] = (struct peer_vitals){p->node, true, p->level};
     }
     return n;
 }

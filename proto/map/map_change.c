@@ -370,7 +370,7 @@ static enum status set_level(struct cluster_map *map, uint64_t level,
     if (map->level < 2 && !o->same)
         want_three(map);
     /* Leaders stay spread until the owner asks. A step to exactly level 9 has
-     * to do what it did in that release: see admit_proposed(). */
+     * to do what it did in that release. */
     if (map->level < LEVEL_OF_FOLLOWING && level > LEVEL_OF_FOLLOWING)
         map->ignores_clients = true;
     map->level = (uint32_t)level;

@@ -22,7 +22,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!slice_equal(buf_slice(&b), buf_slice(&c)))
         abort();
     buf_release(&c);
-    if (hello_check(&h, NULL, 1, &why) != STATUS_NOT_INITIALISED)
+    if (hello_check(&h, NULL, 1, &why) !=
+        (hello_level(h.knows) ? STATUS_NOT_INITIALISED : STATUS_WRONG_VERSION))
         abort();
     buf_release(&b);
     return 0;

@@ -98,8 +98,8 @@ static void cuts(struct slice body)
     if (!cut_message_decode(body, &m))
         return;
     cut_message_encode(&m, bytes);
-    /* The last fields are optional, and the last byte is read as a boolean. */
-    if (memcmp(bytes, body.data, MIN_OF(body.size, sizeof bytes - 1)) != 0)
+    /* The last byte is read as a boolean. */
+    if (memcmp(bytes, body.data, sizeof bytes - 1) != 0)
         abort();
 }
 

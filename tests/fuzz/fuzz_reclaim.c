@@ -41,8 +41,7 @@ static void items(struct slice bytes)
     in.status = copy_check(buf_slice(&page), &head);
     while (copy_next(&in, &i))
         if (copy_item_is_tree(&i) &&
-            (!copy_has_types(buf_slice(&page)) ||
-             copy_item_owner(&i, &owner, &slot, &keyspace) != STATUS_OK ||
+            (copy_item_owner(&i, &owner, &slot, &keyspace) != STATUS_OK ||
              slot >= SLOT_COUNT) &&
             i.kind != COPY_GONE)
             abort();

@@ -72,8 +72,7 @@ void smaller_apply(const struct smaller *s, struct course *x)
     if (s->retain) { /* a storm reaches each limit, so snapshots still occur */
         x->o.retention = (struct group_retention){
             .time = MS(1000u << x->o.seed % 5),
-            .bytes_max = 20000u << x->o.seed % 7,
-            .announce = x->o.seed % 4 != 0};
+            .bytes_max = 20000u << x->o.seed % 7};
         x->o.retained_entries = x->o.seed % 3 ? 0 : 500;
     }
     x->o.reads_stall = s->reads_stall;

@@ -296,7 +296,7 @@ void trial_verify(struct trial *t, bool on)
     for (unsigned i = 0; i < t->c.o.nodes && t->c.o.verify_ms; i++) {
         struct sim_node *n = &t->c.nodes[i];
         for (unsigned k = 0; k < n->n_loops && n->up; k++) {
-            n->loops[k].shard->o.verify_level = on ? 1 : UINT_MAX;
+            n->loops[k].shard->o.no_verify = !on;
             verify_map(n->loops[k].shard);
         }
     }

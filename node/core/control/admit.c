@@ -9,12 +9,9 @@
 #include "node/core/control/plan/planner.h"
 #include "node/core/control/safety_check.h"
 #include "node/core/control/space.h"
-#include "node/core/request/propose.h"
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
-#include "proto/base/log.h"
-#include "proto/levels.h"
 #include "proto/map/map_group.h"
 
 static PRINTF(3, 4) enum status refuse(struct shard *s, enum status why,
@@ -334,23 +331,4 @@ bool admit_refuses(struct shard *s, const struct replica *r,
     reply.value = controller_text_slice(s);
     replies_send(s, q->from, routed_op(q), &reply, fx);
     return true;
-}
-
-void admit_proposed(struct shard *s, struct replica *r, struct slice change,
-                    struct effects *fx)
-{
-    const struct map_change off = {.kind = MAP_FOLLOW_CLIENTS};
-    struct operation o = {.op = OP_MAP, .key = slice_str("-")};
-    struct buf value = {0};
-    struct map_change c;
-
-    if (r->machine.map->level >= LEVEL_OF_FOLLOWING ||
-        map_change_decode(change, &c) != STATUS_OK || c.kind != MAP_LEVEL ||
-        c.value != LEVEL_OF_FOLLOWING)
-        return;
-    map_change_encode(&off, &value);
-    o.value = buf_slice(&value);
-    if (!propose_own(s, r, &o, RECEIVER_NONE, fx))
-        log_warn("following_enabled", "level=%d", LEVEL_OF_FOLLOWING);
-    buf_release(&value);
 }

@@ -24,12 +24,6 @@ struct shard;
 bool admit_refuses(struct shard *s, const struct replica *r,
                    const struct routed *q, struct effects *fx);
 
-/* Call after proposing an admitted `change`. The command line of 0.4 upgrades
- * to feature level 9, which would make leaders follow their clients unasked.
- * This then proposes to turn that off, as nodes of 0.4 understand it too. */
-void admit_proposed(struct shard *s, struct replica *r, struct slice change,
-                    struct effects *fx);
-
 /* Returns OK if every node has the memory for values of `bytes`. Otherwise
  * returns DENIED, with the reason in controller_text(). */
 enum status admit_value_limit(struct shard *s, const struct cluster_map *map,

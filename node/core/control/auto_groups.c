@@ -9,7 +9,6 @@
 #include "node/core/control/leaders/leader_follow.h"
 #include "node/core/control/space.h"
 #include "proto/base/sorted.h"
-#include "proto/levels.h"
 #include "proto/map/founding.h"
 #include "proto/map/map_recover.h"
 
@@ -180,8 +179,7 @@ static struct need need_of(const struct balance *p)
  * groups, a reply or a moved element cannot exceed the default value limit. */
 static bool needs_one_group(const struct cluster_map *map, uint64_t groups)
 {
-    return groups == 1 && map->value_limit.peak_steps &&
-           map->level >= LEVEL_OF_PAGED_SOURCES;
+    return groups == 1 && map->value_limit.peak_steps;
 }
 
 bool auto_groups_would_split(const struct cluster_map *map,
@@ -346,9 +344,7 @@ void auto_groups_describe(const struct balance *p, struct plan_reply *out)
                  "values above 16 MiB; run `coatcheck group add`", why);
     } else if (!p->map->group_bytes) {
         snprintf(out->advice, sizeof out->advice,
-                 "%s: to add them, run %s`coatcheck auto-groups on`", why,
-                 p->map->level < LEVEL_OF_AUTO_GROUPS
-                     ? "`coatcheck upgrade` and " : "");
+                 "%s: to add them, run `coatcheck auto-groups on`", why);
     } else if (next.why == PLAN_JOINING) {
         at.in_ms = next.at_ms - p->clock_ms;
         plan_reply_add(out, &at, "%s: they are added in %" PRIu64 " s, unless "

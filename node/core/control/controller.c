@@ -258,7 +258,7 @@ static void send_report_to(struct shard *s, uint32_t node, uint32_t group,
 {
     struct peer *p = node ? peers_with(s, node, group) : NULL;
 
-    if (p && p->level >= 2)
+    if (p)
         peers_tell(p, ITEM_FACTS, body);
 }
 
@@ -564,7 +564,6 @@ void controller_set_value_limit(struct shard *s, struct replica *r,
         return;
     p.change.epoch = map->epoch;
     if (!map->value_limit.peak_steps && !s->jobs->controller->proposed &&
-        map->level >= map_change_level(MAP_VALUE_LIMIT) &&
         admit_value_limit(s, map, p.change.value) == STATUS_OK)
         propose(s, r, &p, fx);
 }
@@ -577,7 +576,7 @@ void controller_turn(struct shard *s, struct effects *fx)
 
     if (s->o.no_controller || !shard_level_serves(s))
         return;
-    if (!s->o.shard && s->map->level >= LEVEL_OF_LOAD_REPORTS)
+    if (!s->o.shard)
         leader_holds_observe(&s->jobs->controller->holds,
                              now ? r->machine.map : s->map, s->now.ms);
     send_reports(s);

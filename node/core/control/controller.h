@@ -4,9 +4,7 @@
  * calls planner_next() twice a second, and proposes the resulting map change.
  * Each change names the epoch that it was planned for, so the next leader can
  * simply continue and a stale leader does no harm. Each group's own leader then
- * adjusts the Raft membership to match the map.
- *
- * The controller does nothing while the cluster's feature level is 1. */
+ * adjusts the Raft membership to match the map. */
 #ifndef NODE_CORE_CONTROL_CONTROLLER_H
 #define NODE_CORE_CONTROL_CONTROLLER_H
 

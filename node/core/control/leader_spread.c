@@ -48,7 +48,7 @@ static void add_group(struct spread *s, const struct map_group *g, bool held)
     const struct map_replica *leader = balance_preferred(g);
     struct transfer t = {.group = g->id};
 
-    if (!leader || !balance_counts_leader(s->map, g))
+    if (!leader || !g->id)
         return;
     t.from = position_of(s, g->id, leader);
     s->loop_leads[t.from.loop]++;

@@ -7,7 +7,6 @@
 #include "node/core/jobs/members.h"
 #include "node/core/move/mover.h"
 #include "node/core/shard_state.h"
-#include "proto/levels.h"
 
 enum {
     HEARD_MS = 2000,    /* peers silent for longer are not reported as heard */
@@ -309,14 +308,11 @@ static void collect_group(struct shard *s, const struct replica *r,
 
     members_facts(s, r, f);
     mover_facts(s, r, &f->move);
-    if (r->group && s->map->level >= LEVEL_OF_LOAD_REPORTS)
+    if (r->group) {
         f->load = load_meter_read(&r->jobs->load, r->term, s->now.ms);
-    if (r->group && s->map->level >= LEVEL_OF_FOLLOWING) {
         f->clients = client_meter_read(&r->jobs->clients, r->term, s->now.ms);
         f->clients.known = s->now.ms >= r->jobs->load.pinned_until_ms;
     }
-    if (s->map->level < LEVEL_OF_SLOT_SIZES)
-        return;
     f->large = r->jobs->large;
     f->unmeasured = f->bytes > measured + MAX_OF(measured / OVERDUE_PART,
                                                  (uint64_t)OVERDUE_BYTES);
@@ -327,9 +323,8 @@ static void collect_group(struct shard *s, const struct replica *r,
 
 void node_report_collect(struct shard *s, struct node_report *out)
 {
-    *out = (struct node_report){.free_bytes = s->free_bytes};
-    if (s->map->level >= LEVEL_OF_FOLLOWING)
-        out->cpu_percent = s->jobs->cpu.percent;
+    *out = (struct node_report){.free_bytes = s->free_bytes,
+                                .cpu_percent = s->jobs->cpu.percent};
     collect_nodes(s, out);
     out->broken = xcalloc(s->n_replicas, sizeof *out->broken);
     out->groups = xcalloc(s->n_replicas, sizeof *out->groups);

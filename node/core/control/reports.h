@@ -18,17 +18,14 @@
  *     for each replica: u64 replica | u8 flags
  *     for a move into the group: u64 id | u32 pass | u64 bytes copied |
  *       u8 why it waits
- *     for a known load, from level 8: u32 lowest rate | u32 highest rate
- *     for large slots, from level 9: u8 n | n x {u16 slot | u32 MiB}
- *     for progress, from level 9: u32 of the move | u32 of new replicas
- *     for clients, from level 9: u32 node | u32 at that node | u32 all |
+ *     for a known load: u32 lowest rate | u32 highest rate
+ *     for large slots: u8 n | n x {u16 slot | u32 MiB}
+ *     for progress: u32 of the move | u32 of new replicas
+ *     for clients: u32 node | u32 at that node | u32 all |
  *       u32 costly | u16 gathered | u16 spread
- *     for the demand, from level 9: u16 groups | u16 seconds |
+ *     for the demand: u16 groups | u16 seconds |
  *       3 x u8 percent (CPU, several slots, hottest slot)
- *   from level 9, unless it is 0: u8 CPU percent of the shard's event loop
- *
- * It is sent only to nodes that support feature level 2. The earliest such
- * releases ignore "why members wait" and unknown flags. Moves need level 3. */
+ *   unless it is 0: u8 CPU percent of the shard's event loop */
 #ifndef NODE_CORE_CONTROL_REPORTS_H
 #define NODE_CORE_CONTROL_REPORTS_H
 

@@ -6,7 +6,6 @@
 
 #include "node/core/control/plan/balance.h"
 #include "proto/base/sorted.h"
-#include "proto/levels.h"
 #include "proto/map/map_move.h"
 
 struct step {
@@ -49,15 +48,13 @@ static const struct group_facts *facts_of(const struct facts *facts,
 static bool note_running(struct observation *o, const struct cluster_map *map,
                          const struct facts *facts)
 {
-    const bool reported = map->level >= LEVEL_OF_SLOT_SIZES;
     bool any = map->n_moves;
 
     for (unsigned i = 0; i < map->n_moves; i++) {
         const struct map_move *m = &map->moves[i];
         const struct group_facts *to = facts_of(facts, m->to);
 
-        if (map_move_of(map, m->from) == m &&
-            (reported || (to->move.why && to->move.why != MOVE_EARLIER)))
+        if (map_move_of(map, m->from) == m)
             note(o, "move", m->id,
                  (uint64_t)to->move_progress << 32 |
                      facts_of(facts, m->from)->move_progress);
@@ -68,9 +65,8 @@ static bool note_running(struct observation *o, const struct cluster_map *map,
         if (balance_is_settled(g))
             continue;
         any = true;
-        if (reported)
-            note(o, "the change of replicas in group", g->id,
-                 g->changed << 32 | facts_of(facts, g->id)->copy_progress);
+        note(o, "the change of replicas in group", g->id,
+             g->changed << 32 | facts_of(facts, g->id)->copy_progress);
     }
     return any;
 }

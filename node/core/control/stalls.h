@@ -3,8 +3,7 @@
  * A step is a running slot move, or a group's change of replicas. If none runs
  * although work is left, the wait for the next one counts as a step. Each has a
  * signature that changes with any progress, so a slow step is not stalled.
- * Below feature level 9, leaders report no progress, and a running step counts
- * only if it is a move with a reason to wait. Pure. */
+ * Pure. */
 #ifndef NODE_CORE_CONTROL_STALLS_H
 #define NODE_CORE_CONTROL_STALLS_H
 

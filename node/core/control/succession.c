@@ -80,9 +80,8 @@ const char *succession_pending(const struct cluster_map *map,
         if (replaces(map, node, map_node_find(map, g->replicas[i].node)))
             return holds ? "still has a replica on the replaced node"
                          : "has not moved here from the replaced node yet";
-    /* Wait for a replica that the group must place here, except below feature
-     * level 2, where replicas are never added. */
-    if (!holds && self && self->state == NODE_SERVING && map->level >= 2 &&
+    /* Wait for a replica that the group must place here. */
+    if (!holds && self && self->state == NODE_SERVING &&
         needs_every_node(map, g))
         return "has too few replicas, and none here yet";
     return NULL;

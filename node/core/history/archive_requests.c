@@ -9,7 +9,6 @@
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/fence_keeper.h"
-#include "proto/levels.h"
 
 enum { REPLY_BYTES_MAX = 4 * ARCHIVE_PAGE_BYTES }; /* per loop iteration */
 
@@ -47,16 +46,6 @@ static bool is_write(struct slice value)
            request.kind != ARCHIVE_STANDBY;
 }
 
-/* Replicas of an earlier release would stop at such a request. */
-static bool is_too_new(const struct replica *r, struct slice value)
-{
-    struct standby_request standby;
-
-    return standby_request_decode(value, &standby) == STATUS_OK &&
-           standby.kind >= STANDBY_OBSERVE &&
-           (!r->machine.map || r->machine.map->level < LEVEL_OF_ROLE_RECOVERY);
-}
-
 bool archive_requests_write(struct shard *s, struct replica *r,
                             const struct routed *q, struct effects *fx)
 {
@@ -64,11 +53,7 @@ bool archive_requests_write(struct shard *s, struct replica *r,
     const struct operation o = {.op = OP_CUT_LOG, .argument = CUT_LOG_REQUEST,
                                 .value = q->operation->value};
     struct routed write = *q;
-    struct archive_request request;
 
-    if (archive_request_decode(o.value, &request) == STATUS_OK &&
-        request.kind == ARCHIVE_IMAGES)
-        r->jobs->cut.agent_level = (unsigned)request.sequence;
     if (r->group)
         return fence_keeper_renew(s, r, q, fx);
     if (!is_write(o.value))
@@ -78,8 +63,6 @@ bool archive_requests_write(struct shard *s, struct replica *r,
     write.asked = OP_ARCHIVE;
     if (s->stopping)
         replies_refuse(s, q->from, OP_ARCHIVE, 0, STATUS_NOT_LEADER, fx);
-    else if (is_too_new(r, o.value))
-        replies_refuse(s, q->from, OP_ARCHIVE, 0, STATUS_WRONG_VERSION, fx);
     else
         propose_write(s, r, &write, fx);
     return true;
@@ -99,7 +82,6 @@ static enum status read_value(struct shard *s, const struct replica *r,
     if (!role_driver_status(s, &status))
         return STATUS_NOT_LEADER;
     if (request.kind == ARCHIVE_STATUS && request.at.size &&
-        status.level >= LEVEL_OF_AGENT_ALARMS &&
         !notice_board_post(&s->jobs->agent_notices, request.at, s->now))
         return STATUS_INVALID;
     if (request.kind == ARCHIVE_STANDBY)

@@ -9,7 +9,6 @@
 #include "node/core/shard_state.h"
 #include "node/machine/standby/role_log.h"
 #include "proto/base/invariant.h"
-#include "proto/levels.h"
 
 enum {
     POLL_MS = 100,
@@ -282,7 +281,6 @@ static bool skips_commit(struct cut_driver *d, const struct cluster_map *map)
     const uint64_t idle_ms = archive_idle_interval(interval_ms);
 
     d->idle = !d->changed && d->map_epoch == map->epoch &&
-              map->level >= LEVEL_OF_IDLE_CUTS &&
               map->role.kind == CLUSTER_PRIMARY && idle_ms >= 2 * interval_ms;
     /* Attempts start a little late, hence the allowance. */
     return d->idle && instant_since(d->began, d->listed_at).ms + interval_ms <=

@@ -50,7 +50,7 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
                                  uint32_t node, const struct cut_message *m,
                                  struct effects *fx)
 {
-    uint8_t value[IMAGES_CUT_BYTES + 1] = {0};
+    uint8_t value[IMAGES_CUT_BYTES];
     struct operation o =
         images_cut_operation(value, m->number, m->id, m->archived);
     struct cut_hold *h = &r->jobs->cut;
@@ -60,8 +60,6 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
         return BLOCKER_RECOVERING;
     if (!s->map->archive_interval_ms || m->number <= h->number)
         return BLOCKER_REFUSED;
-    /* An agent of 0.3.0 must get only images that it knows (images.h). */
-    o.value.size += s->map->level >= SINCE_9 && h->agent_level < SINCE_9;
     index = propose_own_now(s, r, &o, RECEIVER_CUT_HOLD,
                             request_id(r->group, m->id), fx);
     if (!index)
@@ -69,7 +67,7 @@ static enum archive_blocker hold(struct shard *s, struct replica *r,
     if (h->id)
         send_failure(s, h->driver, r->group, h->id, BLOCKER_UNCONFIRMED);
     *h = (struct cut_hold){.id = m->id, .number = m->number, .term = r->term,
-                           .driver = node, .agent_level = h->agent_level};
+                           .driver = node};
     apply_hold(s, r, index, MS(MIN_OF(m->hold_ms, CUT_HOLD_MAX_MS)), fx);
     send_success(s, r, CUT_HELD);
     return BLOCKER_NONE;

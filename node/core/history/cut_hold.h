@@ -23,7 +23,6 @@ struct cut_hold {
     uint64_t term;
     uint32_t driver; /* its node */
     bool applied, term_confirmed;
-    unsigned agent_level; /* in the last request for images; 0 below 9 */
 };
 
 /* Handles a request from the driver on `node`. */

@@ -29,8 +29,8 @@ bool cut_message_decode(struct slice bytes, struct cut_message *out)
     out->id = reader_u64(&in);
     out->number = reader_u64(&in);
     out->archived = reader_u64(&in);
-    out->closed_epoch = reader_left(&in) ? reader_u64(&in) : 0;
-    out->idle = reader_left(&in) && reader_u8(&in);
+    out->closed_epoch = reader_u64(&in);
+    out->idle = reader_u8(&in);
     return !in.failed && out->type >= CUT_HOLD && out->type <= CUT_FAILED &&
            (out->type == CUT_FAILED) == (out->blocker != BLOCKER_NONE) &&
            (out->type != CUT_HOLD || out->number > out->archived) &&

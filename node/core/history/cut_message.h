@@ -4,7 +4,7 @@
  * clients wait. None is resent: a lost message voids the cut.
  *
  *   ITEM_CUT  u8 type | u8 blocker | u16 hold ms | u32 group | u64 id |
- *             u64 number | u64 archived [| u64 closed epoch | u8 idle] */
+ *             u64 number | u64 archived | u64 closed epoch | u8 idle */
 #ifndef NODE_CORE_HISTORY_CUT_MESSAGE_H
 #define NODE_CORE_HISTORY_CUT_MESSAGE_H
 
@@ -33,7 +33,7 @@ struct cut_message {
     uint64_t id;
     uint64_t number;   /* HOLD: the cut's. FAILED: the group's highest */
     uint64_t archived; /* HOLD: the number of the last archived cut, or 0 */
-    /* In HELD and CONFIRMED; 0.2.0 neither sends nor reads these. */
+    /* In HELD and CONFIRMED: */
     uint64_t closed_epoch; /* of the group's gate, if that is closed */
     bool idle;             /* the group has recorded no change for a while */
 };

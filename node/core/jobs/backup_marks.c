@@ -35,12 +35,6 @@ bool backup_marks_serve(struct shard *s, struct replica *r,
     if (backup_request_decode(q->operation->value, &ask) != STATUS_OK ||
         (ask.what != BACKUP_MARK && ask.what != BACKUP_FIND_MARK))
         return false;
-    if (s->map->level < LEVEL_OF_BACKUP_MARKS) {
-        replies_refuse(s, q->from, OP_BACKUP, r->group, STATUS_INVALID, fx);
-        /* An earlier release would copy the marks into backups as if they were
-         * data. */
-        return true;
-    }
     write.slot = (uint16_t)ask.view;
     make_key(write.slot, ask.at, &key);
     o.op = ask.what == BACKUP_MARK ? OP_SET : OP_EXPIRE;

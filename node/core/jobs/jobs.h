@@ -91,7 +91,6 @@ struct group_jobs {
     uint64_t measured_bytes; /* the store's size when `large` was measured */
     struct group_log_pacing pacing;
     instant patient_until; /* see PATIENCE_MS in leader_transfer.c */
-    instant lag_report_at; /* earliest next one of fitness_on_append() */
     instant recover_again; /* earliest retry of OP_RECOVER */
     struct buf restore;    /* the reply to a restore request */
 };

@@ -83,15 +83,9 @@ void map_sync_on_link(struct shard *s, const struct event *e)
 
 void map_sync_on_ask(struct shard *s, struct peer *p)
 {
-    struct buf *out;
-    size_t begun;
+    struct buf *out = peers_out(p, CHANNEL_BULK);
+    const size_t begun = item_begin(out, ITEM_MAP_DATA);
 
-    /* Up to release 0.2.0, every shard asks every shard. One reply serves the
-     * whole node. */
-    if (s->o.shard || p->shard)
-        return;
-    out = peers_out(p, CHANNEL_BULK);
-    begun = item_begin(out, ITEM_MAP_DATA);
     map_encode(s->map, out);
     item_end(out, begun);
 }

@@ -7,9 +7,7 @@
  *
  * A later leader may have an older map. So before changing the membership, a
  * leader logs the map epoch that it follows (OP_MEMBERS). A leader with an
- * older map changes nothing until it has that epoch.
- *
- * This needs feature level 2, as earlier releases do not know OP_MEMBERS. */
+ * older map changes nothing until it has that epoch. */
 #ifndef NODE_CORE_JOBS_MEMBERS_H
 #define NODE_CORE_JOBS_MEMBERS_H
 

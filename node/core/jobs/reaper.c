@@ -132,9 +132,7 @@ static bool cleanup_is_due(struct shard *s, struct replica *r,
                                 .value = SWEEP_CLEANED};
 
     if (x->removed && expiry_is_cleaned(x)) {
-        if (s->map->level < LEVEL_OF_CLEANUP)
-            x->removed = 0;
-        else if (propose_own(s, r, &o, RECEIVER_KEY_SWEEP, fx))
+        if (propose_own(s, r, &o, RECEIVER_KEY_SWEEP, fx))
             x->in_flight++;
         return false;
     }
@@ -178,8 +176,7 @@ static bool may_walk(struct shard *s, const struct replica *r,
                      uint64_t *clock_ms)
 {
     return r->machine.gate.mode == GATE_STANDBY
-               ? s->map->level >= LEVEL_OF_ATOMIC_FLUSH &&
-                     timekeeper_stamp(s, r, clock_ms)
+               ? timekeeper_stamp(s, r, clock_ms)
                : may_sweep(s, r, clock_ms);
 }
 

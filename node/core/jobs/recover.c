@@ -93,8 +93,7 @@ static void add_slots(const struct cluster_map *map, uint32_t group,
         if (map->owner[s] == group)
             bits[s / 8] |= (uint8_t)(1u << (s % 8));
     buf_u64(out, g ? g->floor : 0);
-    if (map->level >= SINCE_5)
-        buf_u64(out, TREES_BEYOND);
+    buf_u64(out, TREES_BEYOND);
 }
 
 /* Returns the last log index that counts as evidence of slot ownership. Entries

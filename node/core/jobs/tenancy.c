@@ -472,22 +472,6 @@ enum status tenancy_tell(struct shard *s, struct replica *r,
                : STATUS_OK;
 }
 
-enum status tenancy_change(const struct shard *s, const struct operation *o)
-{
-    struct keyspace_change c;
-
-    if (o->op != OP_KEYSPACE ||
-        keyspace_change_decode(o->value, false, &c) != STATUS_OK)
-        return STATUS_OK; /* or the door has not looked */
-    /* Nodes of earlier releases pass on what restore_refuses(). */
-    if (s->map->restoring && c.action != KEYSPACE_PURGED)
-        return STATUS_UNAVAILABLE;
-    return (c.set & KEYSPACE_SET_TOGETHER && peers_older(s)) ||
-                   !keyspace_change_fits_level(s->map, &c)
-               ? STATUS_WRONG_VERSION
-               : STATUS_OK;
-}
-
 enum status tenancy_admit(struct shard *s, struct replica *r,
                           uint32_t keyspace, struct effects *fx)
 {

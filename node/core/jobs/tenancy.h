@@ -33,11 +33,6 @@ enum status tenancy_admit(struct shard *s, struct replica *r,
 void tenancy_room(const struct shard *s, const struct replica *r,
                   uint32_t keyspace, uint64_t *keys, uint64_t *bytes);
 
-/* Checks a request to the meta group. For a keyspace change, returns
- * WRONG_VERSION if a connected node or the feature level does not support it,
- * and UNAVAILABLE while the cluster waits for a restore. */
-enum status tenancy_change(const struct shard *s, const struct operation *o);
-
 /* ---- logging settings ---- */
 
 /* Proposes the settings of `k` and the group's share of its limits, if the

@@ -62,7 +62,7 @@ static struct peer *pick_peer(struct shard *s, unsigned turn)
         uint32_t node = at ? map->nodes[at - 1].id : shard_leader_node(s, 0);
         struct peer *p =
             node && node != s->o.node ? peers_with(s, node, 0) : NULL;
-        if (p && p->up[CHANNEL_CONTROL] && p->level >= LEVEL_OF_ACCESS)
+        if (p && p->up[CHANNEL_CONTROL])
             return p;
     }
     return NULL;

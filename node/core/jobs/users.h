@@ -36,11 +36,11 @@ struct users_job {
     instant repair_at;
 };
 
-/* Call once per loop iteration. */
 /* Returns true if the meta group's map was installed from outside, as by a
  * recovery, since its document of users and roles last changed. Nodes may then
  * have a different document. */
 bool users_need_repair(const struct replica *r);
+/* Call once per loop iteration. */
 void users_turn(struct shard *s, struct effects *fx);
 /* These return false if the message is malformed. */
 bool users_on_ask(struct shard *s, struct peer *p, struct slice body);

@@ -41,7 +41,7 @@ static instant in(const struct shard *s, uint64_t ms)
 
 static bool wanted(const struct shard *s)
 {
-    return s->map->level >= s->o.verify_level && !s->stopping;
+    return !s->o.no_verify && !s->stopping;
 }
 
 static uint64_t soon(const struct shard *s)
@@ -158,7 +158,7 @@ static void send_digest(struct shard *s, const struct replica *r, uint32_t node,
     struct peer *p = node ? peers_with(s, node, r->group) : NULL;
     struct buf body = {0};
 
-    if (!p || p->level < 2)
+    if (!p)
         return;
     encode(a, r->group, &body);
     peers_tell(p, type, buf_slice(&body));
@@ -291,7 +291,7 @@ static void report_minority(struct shard *s, struct replica *r,
 
 /* Tells the followers that digests differ and no majority agrees, so that the
  * next leader does not take a day to find that. The message is an ITEM_DIFFERS
- * for replica 0, which earlier releases ignore. */
+ * for replica 0. */
 static void announce_dispute(struct shard *s, struct replica *r)
 {
     const struct members *list = group_members(r->raft);

@@ -15,9 +15,7 @@
  * A PASS covers all of a group's records. One starts a day after the last. One
  * also starts soon after a node connects, as its disk may have changed, and on
  * a new leader that has seen a damaged checkpoint or a recent dispute. Every
- * replica follows the pass in the log, so the next leader can continue it.
- *
- * This needs feature level 2, as earlier releases do not know OP_VERIFY. */
+ * replica follows the pass in the log, so the next leader can continue it. */
 #ifndef NODE_CORE_JOBS_VERIFY_H
 #define NODE_CORE_JOBS_VERIFY_H
 

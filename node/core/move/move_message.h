@@ -3,7 +3,7 @@
  * The target asks and the source replies. The target also reports progress to
  * the meta group. Replies may be lost: the sender then asks again.
  *
- * The peer message MOVE, sent only between nodes that support feature level 3:
+ * The peer message MOVE:
  *
  *   u32 to group | u32 from group | u8 about | u8 answers | u16 0 |
  *   u32 status | body

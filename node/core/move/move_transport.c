@@ -63,7 +63,7 @@ void mover_send(struct shard *s, struct move_way to,
         return;
     }
     p = peers_find(s, to.node, to.shard);
-    if (!p || p->level < 3 || !p->up[by])
+    if (!p || !p->up[by])
         return;
     if (by == CHANNEL_BULK && peers_crowded(p)) {
         /* The connection is congested. Send BUSY instead of a page of keys, and

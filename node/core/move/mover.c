@@ -424,8 +424,7 @@ static bool on_page(struct shard *s, struct replica *r,
         pause_for(s, g, BUSY_MS);
         return true;
     }
-    /* Reject a page that is malformed or too large for the log. Earlier
-     * releases can send such large pages. */
+    /* Reject a page that is malformed or too large for the log. */
     if (m->body.size > COPY_PAGE_BYTES_MAX +
                            value_limit_room(s->map->value_limit.peak_steps) ||
         copy_check(m->body, &head) != STATUS_OK)
@@ -595,7 +594,7 @@ void mover_facts(const struct shard *s, const struct replica *r,
         out->why = MOVE_UNHEARD;
     else if (is_in_another(own, m->id) || is_in_another(&g->source, m->id))
         out->why = MOVE_EARLIER;
-    else if (g->skewed && s->map->level >= SINCE_7)
+    else if (g->skewed)
         out->why = MOVE_SKEWED;
 }
 

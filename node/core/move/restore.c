@@ -102,29 +102,6 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
     else if (s->map->level < copy_items_level(ask->items))
         answer(s, q, STATUS_WRONG_VERSION,
                copy_needs_upgrade(copy_items_level(ask->items)), fx);
-    else if (s->map->level < SINCE_5 && copy_has_types(buf_slice(&value)))
-        answer(s, q, STATUS_WRONG_VERSION,
-               "the backup contains Redis data types: upgrade all nodes first",
-               fx);
-    else if (s->map->level < SINCE_6 &&
-             copy_has_flag(buf_slice(&value), LAYOUT_FIELD_DEADLINES))
-        answer(s, q, STATUS_WRONG_VERSION,
-               "the backup contains hash fields that expire: upgrade all nodes "
-               "first", fx);
-    else if (s->map->level < SINCE_7 &&
-             copy_has_flag(buf_slice(&value), LAYOUT_LONG_MEMBERS))
-        answer(s, q, STATUS_WRONG_VERSION,
-               "the backup contains a sorted set with members above 4 KiB: "
-               "upgrade all nodes, then run `coatcheck upgrade`", fx);
-    else if (s->map->level < SINCE_7 &&
-             copy_has_paged_string(buf_slice(&value)))
-        answer(s, q, STATUS_WRONG_VERSION,
-               "the backup contains a string that is stored in pages: "
-               "upgrade all nodes, then run `coatcheck upgrade`", fx);
-    else if (s->map->level < SINCE_7 && ask->flags & RESTORE_REPLAY)
-        answer(s, q, STATUS_WRONG_VERSION,
-               "an archive needs feature level 7: upgrade all nodes, then run "
-               "`coatcheck upgrade`", fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);

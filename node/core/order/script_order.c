@@ -8,12 +8,9 @@ struct other {
     bool followed; /* an effect has named this mark */
 };
 
-uint64_t script_order_time(const struct shard *s, uint64_t clock_ms,
-                           uint64_t earliest_us)
+uint64_t script_order_time(uint64_t clock_ms, uint64_t earliest_us)
 {
-    return s->map->level >= LEVEL_OF_SCRIPT_CONTEXT
-               ? MAX_OF(clock_ms * 1000, earliest_us)
-               : 0;
+    return MAX_OF(clock_ms * 1000, earliest_us);
 }
 
 void script_order_time_used(struct replica *r, instant now, uint64_t next_us)
@@ -85,8 +82,7 @@ void script_order_publish(struct shard *s, uint32_t group, uint32_t keyspace,
 
     if (!messages.size)
         return;
-    if (s->map->level >= LEVEL_OF_SCRIPT_CONTEXT)
-        advance(s, group, fx);
+    advance(s, group, fx);
     e = effects_add(fx, EFFECT_PUBLISH, group);
     e->publish.keyspace = keyspace;
     e->publish.messages = messages;

@@ -4,9 +4,7 @@
  *
  * Invariant: an entry's timestamp is not before the millisecond of any TIME
  * that its scripts have read. A new leader or slot owner can therefore continue
- * with the next millisecond, and no microseconds are logged.
- *
- * Below feature level 8, all times and marks here are 0. */
+ * with the next millisecond, and no microseconds are logged. */
 #ifndef NODE_CORE_ORDER_SCRIPT_ORDER_H
 #define NODE_CORE_ORDER_SCRIPT_ORDER_H
 
@@ -24,8 +22,7 @@ struct script_order {
 };
 
 /* Returns the TIME of the first script of a run at `clock_ms`. */
-uint64_t script_order_time(const struct shard *s, uint64_t clock_ms,
-                           uint64_t earliest_us);
+uint64_t script_order_time(uint64_t clock_ms, uint64_t earliest_us);
 /* Records that scripts on the keys of `r` have read times below `next_us`. */
 void script_order_time_used(struct replica *r, instant now, uint64_t next_us);
 

@@ -7,7 +7,6 @@
 #include "node/core/jobs/fitness/slowdown.h"
 #include "node/core/move/mover.h"
 #include "node/core/order/admission.h"
-#include "node/core/order/backlog.h"
 #include "node/core/order/deferred.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
@@ -496,7 +495,6 @@ static void release(struct shard *s, struct deferred_request *x,
 {
     struct lane *l = held_of(x)->lane;
     const struct routed *q = &x->q;
-    enum status st = backlog_resume(s, q);
 
     if (why == STATUS_OK && held_of(x)->has_turn) {
         struct line *line = line_find(s->waiting, l->group);
@@ -508,11 +506,10 @@ static void release(struct shard *s, struct deferred_request *x,
     l->used = s->now;
     lane_leave(s->waiting, l);
     deferred_push(&s->waiting->spent, x);
-    if (st == STATUS_OK && why == STATUS_OK)
+    if (why == STATUS_OK)
         requests_go(s, q, fx);
     else
-        replies_refuse(s, q->from, routed_op(q), q->group, st ? st : why, fx);
-    backlog_end(s);
+        replies_refuse(s, q->from, routed_op(q), q->group, why, fx);
 }
 
 /* Carries out a decision on a request that is in no queue. */

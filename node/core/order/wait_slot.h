@@ -14,8 +14,7 @@
  *
  * Order is preserved: no write or linearizable read of a key passes a waiting
  * request of its connection, whatever its slot. If a request times out here, so
- * do those that wait after it (large_write.c may restart its own). All requests
- * that a node of an earlier release forwards count as one connection. The queue
+ * do those that wait after it (large_write.c may restart its own). The queue
  * is bounded in count, bytes and time; beyond a bound, the reply is BUSY.
  *
  * A connection whose first request waits for admission leaves that queue for

@@ -95,9 +95,7 @@ void detector_watch(struct shard *s, struct peer *p)
 {
     struct liveness *l = &p->liveness;
 
-    /* Do not probe a peer until it has announced support for node
-     * heartbeats. */
-    if (!p->pulses.understood)
+    if (!p->pulses.gossiped)
         return;
     if (instant_reached(s->now, l->watched_until))
         shard_wake_by(&s->detector.due, s->now);

@@ -38,8 +38,7 @@ struct check {
 struct remote {
     uint32_t id;
     bool lost, connected;
-    /* The addresses from the member's HELLO; empty if it runs an old
-     * release. */
+    /* The addresses from the member's HELLO. */
     char advertised[DISCOVERY_PORTS][ADDRESS_MAX + 1];
     /* The map's peer address, then the hints from newest to oldest. */
     struct candidate candidates[DISCOVERY_CANDIDATES];
@@ -54,7 +53,7 @@ struct discovery {
     const struct discovery_io *io;
     void *arg;
     uint8_t cluster[ID_BYTES];
-    uint32_t next_node, level;
+    uint32_t next_node;
     struct remote *members; /* including this node, which is never connected */
     unsigned n_members;
     struct seed *seeds;
@@ -120,12 +119,12 @@ static bool has_peer(const struct discovery *d)
     return false;
 }
 
-/* The next connected peer that speaks this protocol, or NULL. */
+/* The next connected peer, or NULL. */
 static const struct remote *next_peer(const struct discovery *d, unsigned *at)
 {
     for (unsigned i = 0; i < d->n_members; i++) {
         const struct remote *m = &d->members[++*at % d->n_members];
-        if (m->connected && m->advertised[DISCOVERY_PEER][0])
+        if (m->connected)
             return m;
     }
     return NULL;
@@ -233,7 +232,6 @@ void discovery_follow_map(struct discovery *d, const struct cluster_map *map,
 
     memcpy(d->cluster, map->cluster, ID_BYTES);
     d->next_node = map->next_node;
-    d->level = map->level;
     for (unsigned i = d->n_members; i-- > 0;)
         if (!map_node_find(map, d->members[i].id))
             d->members[i] = d->members[--d->n_members];
@@ -412,11 +410,7 @@ static void seed_probed(struct discovery *d, struct seed *s,
 /* ---- confirming ---- */
 
 /* Confirms this node's addresses, unless a connected node also advertises one:
- * the two would keep taking it from each other.
- *
- * Below LEVEL_OF_TAKEOVER, a node that is down keeps its address in the map. If
- * we need that address, we report the problem but still confirm. That releases
- * our old address, which a third node may need. */
+ * the two would keep taking it from each other. */
 static void confirm(struct discovery *d)
 {
     d->problem[0] = 0;
@@ -424,17 +418,13 @@ static void confirm(struct discovery *d)
         const struct remote *m = &d->members[i];
         for (unsigned port = 0; port < DISCOVERY_PORTS; port++) {
             const char *ours = d->self.address[port];
-            if (m->id == d->self.node || !holds_ours(d, m, port) ||
-                (m->connected ? strcmp(m->advertised[port], ours) != 0
-                              : d->level >= LEVEL_OF_TAKEOVER))
+            if (!m->connected || !holds_ours(d, m, port) ||
+                strcmp(m->advertised[port], ours) != 0)
                 continue;
-            snprintf(d->problem, sizeof d->problem, "%s: node %u %s %s",
-                     settings[port], m->id,
-                     m->connected ? "also advertises"
-                                  : "is down, and below feature level 6 keeps",
+            snprintf(d->problem, sizeof d->problem,
+                     "%s: node %u also advertises %s", settings[port], m->id,
                      ours);
-            if (m->connected)
-                return;
+            return;
         }
     }
     d->confirmed = true;
@@ -464,10 +454,7 @@ static void end_check(struct discovery *d, struct remote *m, unsigned port,
         snprintf(reply.text, sizeof reply.text, "%s: %.230s", settings[port],
                  failure);
     m->check.ports = 0;
-    if (m->id == d->self.node)
-        on_checked(d, &reply);
-    else
-        send_to(d, m->id, &reply);
+    send_to(d, m->id, &reply);
 }
 
 static bool is_running(const struct check *c)
@@ -532,17 +519,12 @@ static void ask_for_check(struct discovery *d, instant now)
     struct remote *self = member_of(d, d->self.node);
     const struct remote *peer = next_peer(d, &self->asked);
 
-    if (peer) {
+    if (peer)
         send_to(d, peer->id, &request);
-    } else if (has_peer(d)) {
-        for (unsigned port = 0; port < DISCOVERY_PORTS; port++)
-            copy_text(self->advertised[port], d->self.address[port]);
-        begin_check(d, self, &request);
-    } else if (is_only_member(d)) {
+    else if (is_only_member(d))
         confirm(d);
-    } else {
+    else
         return;
-    }
     d->checked_at = now;
 }
 

@@ -9,9 +9,8 @@
  *
  * CONFIRMING. While the map lacks this node's client or peer address, the node
  * asks one peer after another to probe it there. The shard publishes its
- * addresses only after this very process has answered. A node whose connected
- * peers are all too old to probe does so itself. The only node of a cluster
- * needs no confirmation.
+ * addresses only after this very process has answered. The only node of a
+ * cluster needs no confirmation.
  *
  * Pure, and nothing is durable. */
 #ifndef NODE_CORE_PEER_DISCOVERY_H

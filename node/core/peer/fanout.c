@@ -2,13 +2,12 @@
 #include "node/core/peer/fanout.h"
 
 #include "node/core/shard_state.h"
-#include "proto/levels.h"
 
 enum { COLLECT_BYTES_MAX = 64 << 10 };
 
 bool fanout_merges(const struct shard *s)
 {
-    return s->o.shards > 1 && s->map->level >= LEVEL_OF_NODE_REPORTS;
+    return s->o.shards > 1;
 }
 
 instant fanout_next(const struct shard *s, duration every)
@@ -68,8 +67,7 @@ static void collect(struct shard *s, unsigned shard, enum item_type type,
 void fanout_to(struct shard *s, struct peer *p, enum item_type type,
                struct slice body)
 {
-    if (p->shards == 1 || p->node == s->o.node ||
-        s->map->level < LEVEL_OF_NODE_REPORTS)
+    if (p->shards == 1 || p->node == s->o.node)
         peers_tell(p, type, body);
     else if (!p->shard)
         send_one(s, p, type, body);

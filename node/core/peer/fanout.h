@@ -7,7 +7,6 @@
  * shard falls silent, as it would without the relay.
  *
  * A shard's broadcasts stay in order, but its other items may overtake them.
- * Below LEVEL_OF_NODE_REPORTS, every shard sends to every other.
  *
  *   FANOUT  u32 node | any number of {u8 shard | u8 type | u32 size | body}
  *

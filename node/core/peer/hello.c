@@ -77,7 +77,7 @@ enum status hello_decode(struct slice bytes, struct hello *out)
     if (out->level != HELLO_LEVEL)
         return STATUS_WRONG_VERSION;
     if (!reader_left(&r))
-        out->lineage.count = boot_count; /* an earlier release */
+        out->lineage.count = boot_count; /* it will be refused */
     else if (!lineage_decode(&r, &out->lineage))
         return STATUS_BAD_MESSAGE;
     else
@@ -99,62 +99,23 @@ enum status hello_decode(struct slice bytes, struct hello *out)
     return STATUS_OK;
 }
 
-/* What came with each feature level, and why who does not know it stays out. */
-static const struct {
-    uint32_t knows;
-    const char *outgrown;
-} levels[] = {
-    [2] = {HELLO_KNOWS_ELASTIC,
-           "the peer's release is too old for this cluster, which uses "
-           "membership changes: upgrade it"},
-    [3] = {HELLO_KNOWS_MOVES,
-           "the peer's release is too old for this cluster, which uses slot "
-           "moves: upgrade it"},
-    [4] = {HELLO_KNOWS_NAMES,
-           "the peer's release is too old for this cluster, which uses node "
-           "names: upgrade it"},
-    [5] = {HELLO_KNOWS_CALLS,
-           "the peer's release is too old for this cluster, which uses data "
-           "types: upgrade it"},
-    [6] = {HELLO_KNOWS_LEVEL_6,
-           "the peer's release is too old for this cluster, which uses feature "
-           "level 6: upgrade it"},
-    [7] = {HELLO_KNOWS_LEVEL_7,
-           "the peer's release is too old for this cluster, which uses feature "
-           "level 7: upgrade it"},
-    [8] = {HELLO_KNOWS_LEVEL_8,
-           "the peer's release is too old for this cluster, which uses feature "
-           "level 8: upgrade it"},
-    [9] = {HELLO_KNOWS_LEVEL_9,
-           "the peer's release is too old for this cluster, which uses feature "
-           "level 9: upgrade it"},
-    [10] = {HELLO_KNOWS_LEVEL_10,
-            "the peer's release is too old for this cluster, which uses "
-            "feature level 10: upgrade it"},
-    [11] = {HELLO_KNOWS_LEVEL_11,
-            "the peer's release is too old for this cluster, which uses "
-            "feature level 11: upgrade it"},
-};
-static_assert(ARRAY_LEN(levels) == FEATURE_LEVEL + 1, "a level has its bit");
-
 unsigned hello_level(uint32_t knows)
 {
-    unsigned level = 1;
-
-    while (level < FEATURE_LEVEL && knows & levels[level + 1].knows)
-        level++;
-    return level;
+    for (unsigned level = FEATURE_LEVEL; level >= SERVING_LEVEL_MIN; level--)
+        if (knows >> level & 1)
+            return level;
+    return 0;
 }
 
 const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map)
 {
-    unsigned level = hello_level(knows);
-
-    if (map->next_together && !(knows & HELLO_KNOWS_TOGETHER))
-        return "the peer's release is too old for this cluster, which has "
-               "keyspaces kept in one group: upgrade it";
-    return level < MIN_OF(map->level, (unsigned)FEATURE_LEVEL)
-               ? levels[level + 1].outgrown
+    static_assert(FEATURE_LEVEL == 11 && SERVING_LEVEL_MIN == 10,
+                  "the messages name a level and a release");
+    if (!hello_level(knows))
+        return HELLO_TOO_OLD;
+    return hello_level(knows) < MIN_OF(map->level, (unsigned)FEATURE_LEVEL)
+               ? "the peer's release is too old for this cluster, which uses "
+                 "feature level 11: upgrade it"
                : NULL;
 }
 
@@ -163,7 +124,11 @@ enum status hello_check(const struct hello *h, const struct cluster_map *map,
 {
     const struct map_node *node;
 
-    *why = "";
+    /* First, so that no other refusal hides the way forward. */
+    if (!hello_level(h->knows)) {
+        *why = HELLO_TOO_OLD;
+        return STATUS_WRONG_VERSION;
+    }
     if (!map) {
         *why = "this node does not belong to a cluster yet";
         return STATUS_NOT_INITIALISED;

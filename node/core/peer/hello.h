@@ -12,10 +12,11 @@
  * u16 shards | u16 detail size | detail | lineage | boot known | u32 knows |
  * u8 size | client address | u8 size | peer address |
  * u8 n | n x {u32 node, boot}.
- * What stands behind the detail is missing in earlier releases' from some point
- * on, and they do not look behind what they know. Who does not know what the
- * cluster's data needs is not let in: it would apply entries otherwise than the
- * others. */
+ *
+ * A peer below SERVING_LEVEL_MIN is refused. Its HELLO may end at any field
+ * behind the detail, and is still decoded, so that the refusal can say why. Who
+ * does not know the cluster's level is not let in either: it would apply
+ * entries otherwise than the others. */
 #ifndef NODE_CORE_PEER_HELLO_H
 #define NODE_CORE_PEER_HELLO_H
 
@@ -25,37 +26,21 @@
 
 enum { HELLO_LEVEL = 1, HELLO_SHARDS_MAX = 64, HELLO_SIGHTINGS_MAX = 32 };
 
-/* What a release knows that not all do: bits of `knows`. */
-enum {
-    HELLO_KNOWS_PARTS = 1 << 0, /* large commands in parts (parts.h) */
-    HELLO_KNOWS_TOGETHER = 1 << 1, /* keyspaces whose keys live together
-                                      (proto/slot.h) */
-    HELLO_KNOWS_ELASTIC = 1 << 2, /* nodes and replicas come and go: feature
-                                     level 2 (proto/limits.h) */
-    HELLO_KNOWS_MOVES = 1 << 3, /* slots move between groups: level 3 */
-    HELLO_KNOWS_NAMES = 1 << 4, /* level 4 */
-    HELLO_KNOWS_CALLS = 1 << 5, /* level 5 */
-    HELLO_KNOWS_LEVEL_6 = 1 << 6,
-    HELLO_KNOWS_LEVEL_7 = 1 << 7,
-    HELLO_KNOWS_LEVEL_8 = 1 << 8,
-    HELLO_KNOWS_LEVEL_9 = 1 << 9,
-    HELLO_KNOWS_LEVEL_10 = 1 << 10,
-    HELLO_KNOWS_LEVEL_11 = 1 << 11,
-    HELLO_KNOWS_KEYS = HELLO_KNOWS_PARTS | HELLO_KNOWS_TOGETHER, /* all that
-                                     clients can ask of keys today */
-    HELLO_KNOWS = HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC |
-                  HELLO_KNOWS_MOVES | HELLO_KNOWS_NAMES |
-                  HELLO_KNOWS_CALLS | HELLO_KNOWS_LEVEL_6 |
-                  HELLO_KNOWS_LEVEL_7 | HELLO_KNOWS_LEVEL_8 |
-                  HELLO_KNOWS_LEVEL_9 | HELLO_KNOWS_LEVEL_10 |
-                  HELLO_KNOWS_LEVEL_11, /* this one */
-};
+/* Bit N of `knows` says that a release knows feature level N. Bits 0 and 1
+ * stand for level 1. Peers test all of them. */
+enum { HELLO_KNOWS = (2 << FEATURE_LEVEL) - 1 };
 
 /* The top bits of `knows` are the node's shard_options.value_steps_max. */
 enum { HELLO_VALUE_STEPS_SHIFT = 29 };
 
-/* The feature level (proto/limits.h) of a program that knows this; 1... */
+/* The feature level (proto/limits.h) of a program that knows this, up to
+ * FEATURE_LEVEL; 0 if it is below SERVING_LEVEL_MIN. */
 unsigned hello_level(uint32_t knows);
+
+/* Why a node of such a low level is refused. */
+#define HELLO_TOO_OLD                                                          \
+    "the peer's release is older than 0.5.0: stop all nodes and start them "   \
+    "with this release, or upgrade to 0.5.0 first"
 
 struct hello {
     uint16_t level;
@@ -73,9 +58,9 @@ struct hello {
     struct lineage lineage;   /* of the speaker's directory */
     struct boot known;        /* what it remembers of who hears it */
     uint32_t knows;
-    /* As advertised; empty from a release without discovery.h. */
+    /* As advertised. */
     char client_address[ADDRESS_MAX + 1], peer_address[ADDRESS_MAX + 1];
-    /* The last boots that the sender saw of third nodes; from level 7. */
+    /* The last boots that the sender saw of third nodes. */
     unsigned n_sightings;
     struct sighting {
         uint32_t node;
@@ -94,12 +79,12 @@ enum status hello_decode(struct slice bytes, struct hello *out);
  * WRONG_CLUSTER    it belongs to another one
  * NOT_FOUND        it was removed: its id was given, and is not in the map;
  *                  or it was given up as lost
- * WRONG_VERSION    it does not know what the cluster's data needs
+ * WRONG_VERSION    see hello_is_outgrown()
  * WRONG_NODE       wrong address, unknown node, or another data directory */
 enum status hello_check(const struct hello *h, const struct cluster_map *map,
                         uint32_t self, const char **why);
-/* Does the cluster's data need something that is not in `knows`? NULL, or what;
- * static text. */
+/* Returns why a release that `knows` this is too old for any cluster or for
+ * that of `map`, as static text, or NULL. */
 const char *hello_is_outgrown(uint32_t knows, const struct cluster_map *map);
 
 #endif

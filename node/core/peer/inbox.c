@@ -36,6 +36,7 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
     if (in.failed || reader_left(&in) != (size_t)n * 12)
         return false;
     p->heard = s->now;
+    p->pulses.gossiped = true;
     spread_node(s);
     startup_wait_on_gossip(s, p, wall_ms, in);
     timekeeper_on_clock(s, p, wall_ms, fitness_max_delay(s, p->node));
@@ -49,7 +50,6 @@ static bool on_gossip(struct shard *s, struct peer *p, struct slice body)
             group == GOSSIP_DISK_FULL || group == GOSSIP_DISK_SHORT;
         if (group == GOSSIP_HISTORY)
             p->history_limit = term;
-        p->pulses.understood |= group == GOSSIP_PULSES;
         shard_hint(s, group, p->node, term);
         quiesce_on_leads(s, p, group);
     }
@@ -77,7 +77,6 @@ static bool on_relayed(struct shard *s, struct peer *p, enum item_type type,
 
     rejoin_before(s, &frame);
     detector_heard(s, p);
-    p->pulses.understood = true;
     if (type == ITEM_GOSSIP)
         return on_gossip(s, p, body);
     if (type == ITEM_USE)
@@ -112,8 +111,6 @@ static bool on_raft(struct shard *s, struct peer *p, struct slice body,
     replica_carry(s, r, fx);
     quiesce_received(s, r, p, m);
     vitals_received(r, m);
-    if (m->type == MESSAGE_APPEND)
-        fitness_on_append(s, r, p);
     message_free(m);
     return true;
 }

@@ -17,7 +17,7 @@ static bool enabled(const struct shard *s)
 size_t lease_pulse(const struct shard *s, const struct peer *p,
                    uint8_t out[LEASE_PULSE_BYTES])
 {
-    if (!enabled(s) || p->level < LEVEL_OF_READ_LEASES)
+    if (!enabled(s))
         return 0;
     put_u64(out, s->now.ms);
     put_u64(out + 8, p->granted.number);

@@ -217,11 +217,6 @@ void manifest_encode(struct buf *out, uint64_t index, uint64_t term,
         buf_append(out, files[i].name, size);
         buf_u64(out, files[i].size);
     }
-}
-
-void manifest_identities_encode(struct buf *out,
-                                const struct snapshot_file *files, unsigned n)
-{
     for (unsigned i = 0; i < n; i++)
         buf_append(out, files[i].identity, SNAPSHOT_IDENTITY_BYTES);
 }
@@ -261,7 +256,7 @@ bool manifest_decode(struct slice bytes, uint64_t *index, uint64_t *term,
         files[i] = (struct snapshot_file){.size = reader_u64(&r)};
         memcpy(files[i].name, name.data, name.size);
     }
-    for (unsigned i = 0; i < *n && !r.failed && (i || reader_left(&r)); i++) {
+    for (unsigned i = 0; i < *n; i++) {
         struct slice id = reader_bytes(&r, SNAPSHOT_IDENTITY_BYTES);
         if (!r.failed)
             memcpy(files[i].identity, id.data, id.size);

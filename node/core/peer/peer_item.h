@@ -32,23 +32,22 @@ enum item_type {
     ITEM_USE, /* what groups hold of keyspaces with limits: quota.h */
     ITEM_FACTS, /* for who plans the cluster: control/reports.h */
     ITEM_DIGEST,  /* what a replica has, to its leader: jobs/verify.h; */
-    ITEM_DIFFERS, /* ... it has what the others have not. Level 2, both */
+    ITEM_DIFFERS, /* ... it has what the others have not */
     ITEM_MOVE,    /* between the two groups of a move: move/move_message.h */
-    ITEM_PULSE,   /* u64 series: quiesce.h. Only to who has said
-                     GOSSIP_PULSES */
-    ITEM_ACCESS_ASK,  /* users and roles: jobs/users.h. Level 4, both */
+    ITEM_PULSE,   /* u64 series: quiesce.h */
+    ITEM_ACCESS_ASK,  /* users and roles: jobs/users.h */
     ITEM_ACCESS_DATA,
-    ITEM_BIND,  /* leader leases: lease.h. Level 6, both */
+    ITEM_BIND,  /* leader leases: lease.h */
     ITEM_BOUND,
-    ITEM_PROGRESS, /* txn/progress.h. Level 7 */
-    ITEM_FITNESS,  /* fitness.h. Level 7 */
-    ITEM_PRESSURE, /* slowdown.h. Level 7 */
-    ITEM_CUT,      /* history/cut_message.h. Level 7 */
-    ITEM_FANOUT,   /* fanout.h. Level 8 */
-    ITEM_SERVED_ASK, /* standby/startup_wait.h. Level 9, both */
+    ITEM_PROGRESS, /* txn/progress.h */
+    ITEM_FITNESS,  /* fitness.h */
+    ITEM_PRESSURE, /* slowdown.h */
+    ITEM_CUT,      /* history/cut_message.h */
+    ITEM_FANOUT,   /* fanout.h */
+    ITEM_SERVED_ASK, /* standby/startup_wait.h */
     ITEM_SERVED,
-    ITEM_SLOT_MAP_READ, /* empty: leaders/cluster_clients.h. Level 10 */
-    ITEM_FORGET, /* u32 sender, as in FORWARD: its client has left. Level 10 */
+    ITEM_SLOT_MAP_READ, /* empty: leaders/cluster_clients.h */
+    ITEM_FORGET, /* u32 sender, as in FORWARD: its client has left */
 };
 
 enum { ITEM_HEADER_BYTES = 8 };
@@ -63,16 +62,16 @@ void item_end(struct buf *out, size_t begun);
 bool item_next(struct reader *r, enum item_type *type, struct slice *body);
 
 /* READ_ROUND: u64 round | u32 n | n x {u32 group, u64 term, u64 replica}. Asks
- * these replicas: are you still in that term? The last field is missing between
- * nodes one of which is of a release without it. READ_ACK: u64 round | u32 n |
+ * these replicas: are you still in that term? READ_ACK: u64 round | u32 n |
  * n x u8 yes, same order. */
+constexpr size_t READ_ROUND_ROW_BYTES = 20;
 
 /* FORWARD: u64 id | u32 remaining ms | u32 seen | u32 keyspace | u32 size of
  * the session, or 0 | session | operation (both as in
- * proto/op/operation.h) | to programs of level 6: u32 sender, a hash of the
- * client's connection | optionally u32 group, u64 replica, u64 term: the
- * forwarder's replica (request/forward_term.h) | optionally, from level 9: u32
- * entry node (control/leaders/client_meter.h).
+ * proto/op/operation.h) | u32 sender, a hash of the client's connection |
+ * optionally u32 group, u64 replica, u64 term: the forwarder's replica
+ * (request/forward_term.h) | optionally u32 entry node
+ * (control/leaders/client_meter.h).
  * FORWARD_REPLY: u64 id | u32 hint group | u32 hint node | u32 refused |
  * operation reply.
  *
@@ -82,8 +81,8 @@ bool item_next(struct reader *r, enum item_type *type, struct slice *body);
  * earlier one of the same group was refused is known, and is refused too: else
  * it would overtake the earlier one.
  *
- * A chained session (level 9) ends with u64 after | u8 only_attempt, and is
- * exempt from that rule. */
+ * A chained session ends with u64 after | u8 only_attempt, and is exempt
+ * from that rule. */
 struct forward {
     uint64_t id;
     uint32_t remaining_ms;
@@ -102,28 +101,25 @@ void forward_reply_encode(struct buf *out, uint64_t id, uint32_t refused,
 bool forward_reply_decode(struct slice body, uint64_t *id, uint32_t *refused,
                           struct reply *out);
 
-/* PULSE: u64 series | with leases, to programs of level 6: u64 send time ms |
+/* PULSE: u64 series | with leases: u64 send time ms |
  * u64 number of the support that the sender grants, or 0 | u64 send time of the
  * last pulse that this support covers.
  * BIND: u32 group | u64 the follower's replica | u64 term | u64 support number.
  * BOUND: the same bytes, if the follower agrees; a refusal is not sent. */
 
 /* GOSSIP: u64 map epoch | u64 wall clock ms | u32 n | n x {u32 group, u64
- * term}: the groups that the sender leads. A row with group GOSSIP_DISK_FULL,
- * which earlier releases pass over, says that it refuses sets for want of
- * space; one with GOSSIP_DISK_SHORT that it has too little for background
- * copies; one with GOSSIP_PULSES that it understands ITEM_PULSE. One with
- * GOSSIP_HISTORY has its limit (history/trimmer.h) in place of the term. For
- * standby/startup_wait.h, GOSSIP_STALLED says that its log makes no progress,
- * GOSSIP_WAITS that a group it leads needs a renewal, and GOSSIP_STARTED (below
- * level 9) that no group waits.
- * Within a FANOUT, GOSSIP_PULSES is implied. */
+ * term}: the groups that the sender leads. A row with group GOSSIP_DISK_FULL
+ * says that it refuses sets for want of space; one with GOSSIP_DISK_SHORT that
+ * it has too little for background copies. One with GOSSIP_HISTORY has its
+ * limit (history/trimmer.h) in place of the term. For standby/startup_wait.h,
+ * GOSSIP_STALLED says that its log makes no progress, and GOSSIP_WAITS that a
+ * group it leads needs a renewal. 0.5.0 sends ITEM_PULSE only after a FANOUT or
+ * a row with GOSSIP_PULSES. */
 enum {
     GOSSIP_DISK_FULL = 0x7fffffff,
     GOSSIP_PULSES = 0x7ffffffe,
     GOSSIP_DISK_SHORT = 0x7ffffffd,
     GOSSIP_HISTORY = 0x7ffffffc,
-    GOSSIP_STARTED = 0x7ffffffb,
     GOSSIP_STALLED = 0x7ffffffa,
     GOSSIP_WAITS = 0x7ffffff9,
 };
@@ -148,13 +144,11 @@ void snapshot_chunk_encode(struct buf *out, const struct snapshot_chunk *c);
 bool snapshot_chunk_decode(struct slice body, struct snapshot_chunk *out);
 
 /* The manifest's bytes: u64 index | u64 term | u64 members index | u32 members
- * size | members | u32 n | n x {u8 name size, name, u64 size}; and, to who asks
- * for them, n x 16 bytes: the files' identities. */
+ * size | members | u32 n | n x {u8 name size, name, u64 size} | n x 16 bytes:
+ * the files' identities. */
 void manifest_encode(struct buf *out, uint64_t index, uint64_t term,
                      uint64_t members_index, struct slice members,
                      const struct snapshot_file *files, unsigned n);
-void manifest_identities_encode(struct buf *out,
-                                const struct snapshot_file *files, unsigned n);
 /* `files` has room for `max`; false when malformed or more. */
 bool manifest_decode(struct slice bytes, uint64_t *index, uint64_t *term,
                      uint64_t *members_index, struct slice *members,

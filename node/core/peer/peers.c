@@ -115,7 +115,7 @@ void peers_expect(struct shard *s, uint32_t node, unsigned shards)
                 (s->n_peers++ - at) * sizeof *s->peers);
         s->peers[at] = (struct peer){
             .node = node, .shard = k, .up = {self, self}, .owner = s,
-            .knows_parts = self, .level = self ? FEATURE_LEVEL : 0};
+            .level = self ? FEATURE_LEVEL : 0};
         /* An answer to an earlier process's round confirms nothing of ours. */
         s->peers[at].rounds.id = rng_next(&s->rng) >> 1;
     }
@@ -329,18 +329,6 @@ void peers_gossip(struct shard *s)
 
 /* ---- how they are ---- */
 
-bool peers_older(const struct shard *s)
-{
-    return s->older_peers;
-}
-
-static void find_older(struct shard *s)
-{
-    s->older_peers = false;
-    for (unsigned i = 0; i < s->n_peers; i++)
-        s->older_peers |= s->peers[i].up[CHANNEL_CONTROL] && s->peers[i].older;
-}
-
 void peers_on_full(struct shard *s, const struct event *e)
 {
     bool sibling = e->peer.node == s->o.node;
@@ -371,11 +359,8 @@ void peers_on_up(struct shard *s, const struct event *e)
             continue;
         p->up[e->peer.channel] = p->shard < shards;
         p->number[e->peer.channel] = e->peer.number;
-        p->knows_parts = e->peer.knows_parts;
         p->value_steps_max = e->peer.value_steps_max;
-        p->older = e->peer.older;
         p->level = e->peer.level;
-        p->rounds.unnamed = p->level < 2;
         p->bulk_number += e->peer.channel == CHANNEL_BULK;
         if (e->peer.channel == CHANNEL_BULK) {
             p->full = false;
@@ -386,7 +371,6 @@ void peers_on_up(struct shard *s, const struct event *e)
         }
         empty(&p->out[e->peer.channel]);
     }
-    find_older(s);
     s->gossip_now = true;
 }
 
@@ -402,5 +386,4 @@ void peers_on_down(struct shard *s, const struct event *e)
         if (e->peer.channel == CHANNEL_CONTROL)
             rounds_reset(&p->rounds);
     }
-    find_older(s);
 }

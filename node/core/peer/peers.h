@@ -52,8 +52,6 @@ struct peer {
     unsigned pressure;         /* store pressure; see jobs/fitness/slowdown.h */
     instant pressure_until;
     uint8_t value_steps_max;   /* see shard_options */
-    bool knows_parts;          /* supports large commands sent in parts */
-    bool older;                /* its release lacks some key operations */
     /* Highest feature level it supports; 0 if unknown. */
     unsigned level;
     bool dirty;
@@ -79,7 +77,7 @@ struct peer {
     struct told_clock told;    /* its wall clock */
     /* The peer's node-level heartbeats (quiesce.h). A time of 0 means never. */
     struct {
-        bool understood;       /* the peer announced support for them */
+        bool gossiped;         /* the peer has, since it connected */
         instant shares;        /* time of its last Raft message */
         /* ID of the peer's unbroken series of heartbeats */
         uint64_t series;
@@ -149,8 +147,6 @@ void peers_flush(struct shard *s, struct effects *fx);
 void peers_on_up(struct shard *s, const struct event *e);
 void peers_on_down(struct shard *s, const struct event *e);
 void peers_on_full(struct shard *s, const struct event *e);
-/* Returns true if a connected peer's release lacks some key operations. */
-bool peers_older(const struct shard *s);
 /* Returns true if the channel to `p` has no room for more forwarded requests or
  * their values. */
 bool peers_crowded(const struct peer *p);

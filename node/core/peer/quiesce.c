@@ -8,7 +8,7 @@
 
 static bool wants_pulse(const struct shard *s, const struct peer *p)
 {
-    return p->pulses.understood && p->pulses.shares.ms &&
+    return p->pulses.gossiped && p->pulses.shares.ms &&
            instant_since(s->now, p->pulses.shares).ms < QUIESCE_TRUST_MS;
 }
 
@@ -103,7 +103,7 @@ void quiesce_on_link(struct shard *s, uint32_t node)
         if (p->node != node)
             continue;
         series_ends(s, p);
-        p->pulses.understood = false;
+        p->pulses.gossiped = false;
     }
 }
 

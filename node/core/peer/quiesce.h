@@ -14,9 +14,7 @@
  * failure is detected just as quickly.
  *
  * Safety does not depend on this. A wrong pulse delays an election by at most
- * 15 s, and reads are confirmed by rounds (rounds.h) or leases (lease.h).
- * Earlier releases neither receive nor send pulses, so their groups never
- * quiesce. */
+ * 15 s, and reads are confirmed by rounds (rounds.h) or leases (lease.h). */
 #ifndef NODE_CORE_PEER_QUIESCE_H
 #define NODE_CORE_PEER_QUIESCE_H
 

@@ -3,8 +3,6 @@
 
 #include <string.h>
 
-#include "proto/levels.h"
-
 static const char refused[] = "this node's data directory is refused: it is an "
                               "older copy, or another copy is running";
 static const char suspended[] = "this node's data directory may be an older "
@@ -38,7 +36,7 @@ static bool has_rival(const struct trust *t, const struct hello *h)
 {
     const struct lineage *other = boots_lineage(t->boots, h->node);
 
-    return is_connected(t, h->node) && other && other->n && h->lineage.n &&
+    return is_connected(t, h->node) && other &&
            !boots_same_process(t->boots, h->node, &h->lineage);
 }
 
@@ -142,12 +140,13 @@ enum status trust_check(const struct trust *t, const struct hello *h,
     return STATUS_BUSY;
 }
 
-/* Returns true if the sender may be a member, even one newer than our map. */
+/* Returns true if the sender may be a member, even one newer than our map. A
+ * release that is too old is never believed. */
 static bool may_be_member(const struct trust *t, const struct hello *h)
 {
     const struct map_node *row;
 
-    if (h->to != t->self || !t->map ||
+    if (h->to != t->self || !t->map || !hello_level(h->knows) ||
         memcmp(h->cluster, t->map->cluster, ID_BYTES) != 0)
         return false;
     if (h->node >= t->map->next_node)
@@ -182,13 +181,10 @@ bool trust_map(const struct trust *t, const struct hello *h)
     return !lineage_lacks(t->own, &h->known) || (t->settled && !t->majority);
 }
 
-void trust_report(const struct cluster_map *map, const struct boots *boots,
-                  struct hello *h)
+void trust_report(const struct boots *boots, struct hello *h)
 {
     h->known = boots_last(boots, h->to);
     h->n_sightings = 0;
-    if (!map || map->level < LEVEL_OF_SIGHTINGS)
-        return;
     for (unsigned i = 0; i < boots->n; i++) {
         const struct met *m = &boots->v[i];
         if (m->node != h->to && h->n_sightings < HELLO_SIGHTINGS_MAX)

@@ -60,7 +60,6 @@ bool trust_is_disputed(const struct trust *t, const struct hello *h);
 bool trust_map(const struct trust *t, const struct hello *h);
 /* Fills in the last start that this node has seen of each peer, for a HELLO to
  * `h->to`. */
-void trust_report(const struct cluster_map *map, const struct boots *boots,
-                  struct hello *h);
+void trust_report(const struct boots *boots, struct hello *h);
 
 #endif

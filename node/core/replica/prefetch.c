@@ -75,11 +75,11 @@ void prefetch_messages(const struct shard *s, struct slice items)
     prefetch_rafts(v, n);
 }
 
-void prefetch_read_round(const struct shard *s, struct reader items,
-                         size_t each)
+void prefetch_read_round(const struct shard *s, struct reader items)
 {
     /* More groups fit in the cache here, as each needs few cache lines. */
     const struct replica *v[4 * GROUPS_MAX];
+    const size_t each = READ_ROUND_ROW_BYTES;
     unsigned n = 0;
 
     while (n < ARRAY_LEN(v) && reader_left(&items) >= each) {

@@ -22,10 +22,8 @@ void prefetch_raft(const struct shard *s, uint32_t group);
  * bytes need not be valid. */
 void prefetch_messages(const struct shard *s, struct slice items);
 
-/* Prefetches the groups of a ReadIndex round. Each item has `each` bytes and
- * starts with a group ID. */
-void prefetch_read_round(const struct shard *s, struct reader items,
-                         size_t each);
+/* Prefetches the groups in the rows of a READ_ROUND. */
+void prefetch_read_round(const struct shard *s, struct reader items);
 
 /* Call before adding a write to the open batch. */
 void prefetch_proposal(const struct replica *r);

@@ -102,7 +102,6 @@ struct replica {
     struct buf members;        /* as that CHANGE set them, encoded */
     uint64_t flushed;          /* the store's durable record's index */
     uint64_t store_bytes;      /* as of the last flush; 0: unknown */
-    instant absence_until;     /* retention.c */
     uint64_t unflushed_bytes;  /* of log, applied since the last flush began */
     duration unflushed_work;   /* of those entries: raft/group_work.h */
     bool flushing;

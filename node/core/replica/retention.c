@@ -2,7 +2,6 @@
 #include "node/core/replica/retention.h"
 
 #include "node/core/shard_state.h"
-#include "proto/levels.h"
 #include "raft/group_retain.h"
 
 enum {
@@ -19,8 +18,6 @@ enum {
     ENTRY_MEMORY_BYTES = 128,
     REWRITE_ENTRIES_MAX = 8192,
     REWRITE_BYTES_MAX = 8 << 20,
-    /* Time that a reconnected member is assumed to need to catch up. */
-    CATCH_UP_MS = 30000,
     /* The assumed cost of a snapshot: a fixed part, and its rate. */
     SNAPSHOT_MS = 2000,
     SNAPSHOT_BYTES_PER_MS = 32 << 10,
@@ -37,7 +34,6 @@ struct group_retention retention_limits(const struct cluster_map *map,
         .time = MS(map->replace_after_ms),
         .bytes_max = MIN_OF(worthwhile, free_bytes / 3),
         .snapshot_bytes_max = MAX_OF(snapshot, (uint64_t)SNAPSHOT_BYTES_MIN),
-        .announce = map->level >= LEVEL_OF_RETENTION,
     };
 }
 
@@ -60,35 +56,14 @@ enum log_keep retention_keep(uint64_t excess_bytes, uint64_t free_bytes)
     return excess_bytes > free_bytes / 3 ? KEEP_SNAPSHOTS : KEEP_TRAILING;
 }
 
-/* Returns true if a node of the group is disconnected. Followers rely on this
- * if their leader cannot announce which members are behind. */
-static bool has_disconnected_member(const struct shard *s,
-                                    const struct replica *r)
-{
-    const struct map_group *g = map_group_find(s->map, r->group);
-
-    for (unsigned i = 0; g && i < g->n_replicas; i++) {
-        const uint32_t node = g->replicas[i].node;
-        const struct peer *p = peers_with(s, node, r->group);
-        if (node != s->o.node && !(p && p->up[CHANNEL_CONTROL]))
-            return true;
-    }
-    return false;
-}
-
 struct group_retention retention_of(const struct shard *s,
                                     const struct replica *r)
 {
-    struct group_retention limits = {0};
-
     if (s->o.retention)
-        limits = *s->o.retention;
-    else if (s->o.retained_entries_max)
-        limits = retention_limits(s->map, r->store_bytes, s->free_bytes);
-    limits.absence = limits.time.ms && !limits.announce &&
-                     (!instant_reached(s->now, r->absence_until) ||
-                      has_disconnected_member(s, r));
-    return limits;
+        return *s->o.retention;
+    return s->o.retained_entries_max
+               ? retention_limits(s->map, r->store_bytes, s->free_bytes)
+               : (struct group_retention){0};
 }
 
 bool retention_is_large(const struct shard *s, const struct replica *r)
@@ -115,7 +90,7 @@ uint64_t retention_release_replicated(const struct shard *s, struct replica *r,
     const struct group_retention limits = retention_of(s, r);
     uint64_t index;
 
-    if (r->mode != REPLICA_SERVING || !limits.time.ms || limits.absence)
+    if (r->mode != REPLICA_SERVING || !limits.time.ms)
         return 0;
     /* The last flushed entry stays, because a snapshot's log begins there. */
     index = MIN_OF(group_first_needed(r->raft), group_spare(r->raft));
@@ -133,8 +108,6 @@ void retention_tick(struct shard *s, struct replica *r, struct effects *fx)
 
     if (!r->raft || r->mode != REPLICA_SERVING || !limits.time.ms)
         return;
-    if (limits.absence && has_disconnected_member(s, r))
-        r->absence_until = instant_add(s->now, MS(CATCH_UP_MS));
     first = group_first(r->raft);
     group_retain(r->raft, s->now, &limits, &s->raft_fx);
     if (s->raft_fx.n)

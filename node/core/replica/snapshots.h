@@ -54,8 +54,7 @@ struct snapshot_send {
     uint64_t token;          /* of the CHECKPOINT effect; names its directory */
     uint64_t wanted;         /* at least this index */
     uint64_t index;
-    struct buf manifest;     /* with identities, ... */
-    size_t plain_bytes;      /* ... which are behind these */
+    struct buf manifest;
     unsigned n_files;
     uint32_t pieces;         /* number of those served */
     bool unread;             /* it was not to be read through */

@@ -253,9 +253,6 @@ void snapshots_on_checkpoint(struct shard *s, const struct event *e,
                         e->checkpoint.term, e->checkpoint.members_index,
                         e->checkpoint.members, e->checkpoint.files,
                         e->checkpoint.n_files);
-        send->plain_bytes = send->manifest.size;
-        manifest_identities_encode(&send->manifest, e->checkpoint.files,
-                                   e->checkpoint.n_files);
         st = group_snapshot_ready(r->raft, s->now, send->to, send->index,
                                   e->checkpoint.term, &members,
                                   e->checkpoint.members_index, &s->raft_fx);
@@ -308,10 +305,7 @@ bool snapshots_on_ask(struct shard *s, struct peer *p, struct slice body,
     r->send.asked_at = s->now;
     if (ask.file == SNAPSHOT_MANIFEST) {
         r->send.listed = true;
-        reply.bytes = slice_of(r->send.manifest.data,
-                               ask.offset == SNAPSHOT_WITH_IDENTITIES
-                                   ? r->send.manifest.size
-                                   : r->send.plain_bytes);
+        reply.bytes = buf_slice(&r->send.manifest);
         snapshot_chunk_encode(peers_out(p, CHANNEL_BULK), &reply);
         return true;
     }

@@ -29,10 +29,6 @@
  * the write. They wait here and follow the JOIN, or are rejected if the large
  * write was. Other requests do not wait.
  *
- * Parts are sent only to replicas that are known to support them. While a
- * replica of the group runs an earlier release, or has not been in contact
- * since this process started, large writes are sent whole.
- *
  * Parts take space in the store, so a nearly full disk rejects them. A write
  * that only removes data is then sent whole, too.
  *
@@ -153,23 +149,8 @@ static bool may_go_in_parts(const struct shard *s, const struct routed *q)
 
     return (operation_is(o->op, KIND_PARTS) || any_group(o)) && q->group &&
            o->value.size > 2 * s->o.part_bytes &&
-           o->if_value.size <= s->o.part_bytes;
-}
-
-static bool all_know_parts(struct shard *s, uint32_t group)
-{
-    const struct map_group *g = map_group_find(s->map, group);
-
-    if (s->map->value_limit.peak_steps) /* no earlier release can take part */
-        return g != NULL;
-    for (unsigned i = 0; g && i < g->n_replicas; i++) {
-        uint32_t node = g->replicas[i].node;
-        const struct peer *p =
-            node == s->o.node ? NULL : peers_with(s, node, group);
-        if (node != s->o.node && (!p || !p->knows_parts))
-            return false;
-    }
-    return g != NULL;
+           o->if_value.size <= s->o.part_bytes &&
+           map_group_find(s->map, q->group);
 }
 
 /* Returns true if the group's leader is reachable. If not, a large write is
@@ -288,8 +269,7 @@ bool large_write_intercept(struct shard *s, const struct routed *q,
     struct large_write *x = l->n ? predecessor_of(s, q) : NULL;
 
     if (x ? is_unordered(o)
-          : !may_go_in_parts(s, q) || !all_know_parts(s, q->group) ||
-                !has_leader(s, q->group))
+          : !may_go_in_parts(s, q) || !has_leader(s, q->group))
         return false;
     if (!reserve(s, q))
         replies_refuse(s, q->from, o->op, q->group, STATUS_BUSY, fx);
@@ -636,8 +616,7 @@ static void end(struct shard *s, struct large_write **at, struct effects *fx)
          * group. */
         if (b->operation.op != OP_SCAN)
             b->q.group = slot_hints_group(s, b->q.slot);
-        if (whole && may_go_in_parts(s, &b->q) &&
-            all_know_parts(s, b->q.group)) {
+        if (whole && may_go_in_parts(s, &b->q)) {
             begin(s, b, x->behind); /* the others now wait for `b` */
             break;
         }

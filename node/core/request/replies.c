@@ -68,8 +68,7 @@ void replies_send(struct shard *s, struct origin to, enum op op,
             .status = write ? STATUS_UNKNOWN : STATUS_BUSY};
         if (!p || !p->up[CHANNEL_BULK] || to.conn != peers_origin(p))
             return;
-        backlog_answered(s, to, r->status);
-        if (!write && s->map->level >= SINCE_7)
+        if (!write)
             instead.argument = r->value.size;
         if (!link_takes(p, op, r->value.size))
             r = &instead;
@@ -78,7 +77,6 @@ void replies_send(struct shard *s, struct origin to, enum op op,
     }
     if (operation_is(op, KIND_PARTS) && large_write_restarts(s, to, r))
         return;
-    backlog_answered(s, to, r->status);
     wait_script_answered(s, to, r->status);
     e = effects_add(fx, EFFECT_REPLY, r->hint_group);
     e->reply.to = to;

@@ -15,8 +15,8 @@ struct waiter;
 
 /* Sends `r` as the reply to `op`. Its value is borrowed until the effects have
  * run. A reply to a disconnected shard is dropped. If the link has no room for
- * the value, BUSY (for a read) or UNKNOWN (for a write) is sent instead. From
- * level 7 on, the `argument` of that BUSY is the size of the value. */
+ * the value, BUSY (for a read) or UNKNOWN (for a write) is sent instead. The
+ * `argument` of that BUSY is the size of the value. */
 void replies_send(struct shard *s, struct origin to, enum op op,
                   const struct reply *r, struct effects *fx);
 /* Like replies_send(), for a request that `group` has executed. Sends UNKNOWN

@@ -47,8 +47,7 @@ bool rounds_send(struct rounds *r, instant now, duration lost,
     for (unsigned i = 0; i < r->n_asked; i++) {
         buf_u32(out, r->asked[i].group);
         buf_u64(out, r->asked[i].term);
-        if (!r->unnamed)
-            buf_u64(out, r->asked[i].replica);
+        buf_u64(out, r->asked[i].replica);
     }
     item_end(out, begun);
     r->in_flight = true;

@@ -30,8 +30,6 @@ struct round_entry {
 /* Rounds to one peer. */
 struct rounds {
     uint64_t id;          /* of the last round sent */
-    bool unnamed;         /* to a release that is not told which replica is
-                             asked: its groups keep their replicas */
     bool in_flight;
     instant sent;
     duration patience;    /* learnt from its answers */

@@ -87,9 +87,6 @@ static enum status locate_watch(const struct shard *s, struct routed *q)
     struct watch_request request;
     enum status st = watch_decode(q->operation->value, &request);
 
-    if (st == STATUS_OK && request.flags & (WATCH_DOCUMENTS | WATCH_ENDS) &&
-        s->map->level < SINCE_10)
-        return STATUS_WRONG_VERSION;
     return st == STATUS_OK ? to_group(s, q, request.group) : st;
 }
 
@@ -135,8 +132,6 @@ static enum status locate_scan(const struct shard *s, struct routed *q)
 
     if (st != STATUS_OK)
         return st;
-    if (scan.documents && s->map->level < LEVEL_OF_DOCUMENT_VALUES)
-        return STATUS_WRONG_VERSION;
     return scan.group ? to_group(s, q, scan.group) : to_key(s, q, scan.key);
 }
 

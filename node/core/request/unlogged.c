@@ -11,6 +11,7 @@
 #include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/machine/ops/no_change.h"
+#include "proto/base/hash_table.h"
 #include "proto/base/path_count.h"
 
 enum { WRITES_KEPT = 2048, WRITES_MAX = 8192, VALUE_KEPT_BYTES = 512 };

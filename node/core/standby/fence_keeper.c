@@ -9,7 +9,6 @@
 #include "node/core/shard_state.h"
 #include "node/machine/standby/write_fence.h"
 #include "proto/archive/archive.h"
-#include "proto/levels.h"
 
 bool fence_keeper_has_slots(const struct replica *r)
 {
@@ -79,8 +78,7 @@ bool fence_keeper_renew(struct shard *s, struct replica *r,
         value, WRITE_FENCE_EXTEND,
         request.from ? request.from + s->map->archive_fence_ms : 0);
     if (request.to == s->map->role.epoch + 1 &&
-        s->map->role.kind == CLUSTER_PRIMARY &&
-        s->map->level >= LEVEL_OF_ROLE_RECOVERY)
+        s->map->role.kind == CLUSTER_PRIMARY)
         o = gate_operation(value, close);
     startup_wait_on_renewal(s, r, request.from);
     write.operation = &o;

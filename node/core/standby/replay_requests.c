@@ -110,7 +110,7 @@ void replay_requests_serve(struct shard *s, struct replica *r,
     if (!mover_leads(r) || s->map->restoring)
         replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_UNAVAILABLE,
                        fx);
-    else if (r->machine.gate.mode != GATE_STANDBY) /* which needs level 7 */
+    else if (r->machine.gate.mode != GATE_STANDBY)
         fail(s, q, STATUS_NOT_MET, "the cluster is not a standby", fx);
     else if (request->what == RESTORE_POSITION)
         send_position(s, r, q, fx);

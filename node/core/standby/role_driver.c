@@ -11,7 +11,6 @@
 #include "node/machine/standby/role_log.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
-#include "proto/levels.h"
 
 enum { POLL_MS = 100, RETRY_MS = 500 };
 
@@ -112,7 +111,6 @@ void role_driver_on_closed_group(struct shard *s, struct replica *r,
         .generation = map->role.generation + 2}; /* as is usual: lineage.h */
 
     if (map->role.kind == CLUSTER_PRIMARY &&
-        map->level >= LEVEL_OF_ROLE_RECOVERY &&
         epoch >= role_driver_closing_epoch(map))
         propose_request(s, r, &depose, fx);
 }

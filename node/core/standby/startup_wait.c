@@ -4,7 +4,6 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
-#include "proto/levels.h"
 #include "proto/standby/standby.h"
 
 enum {
@@ -180,7 +179,7 @@ static void ask_peers(struct shard *s, uint32_t group,
         const uint32_t node = s->map->nodes[i].id;
         struct peer *p = only && only != node ? NULL
                                               : peers_with(s, node, group);
-        if (p && p->level >= LEVEL_OF_SERVING_PEERS)
+        if (p)
             peers_tell(p, ITEM_SERVED_ASK, slice_of(body, sizeof body));
     }
 }
@@ -192,8 +191,6 @@ static void review_waiting(struct shard *s, uint32_t group,
 
     if (instant_since(s->now, w->since).ms >= (wait_ms ? wait_ms : CATCH_UP_MS))
         end_wait(s, group, "timeout");
-    else if (!instant_reached(s->now, s->jobs->startup.started_until))
-        end_wait(s, group, "older_peer");
     else if (wait_ms && instant_reached(s->now, w->ask_at)) {
         w->ask_at = instant_add(s->now, MS(REVIEW_MS));
         ask_peers(s, group, w);
@@ -315,10 +312,7 @@ unsigned startup_wait_gossip(const struct shard *s, struct buf *body)
     if (!map_startup_wait(s->map))
         return 0;
     n = add_row(body, GOSSIP_STALLED, stalled_ms(s));
-    n += add_row(body, GOSSIP_WAITS, g->wants_renewal);
-    return n + add_row(body, GOSSIP_STARTED,
-                       s->map->level < LEVEL_OF_SERVING_PEERS && g->checked &&
-                           !g->waiting);
+    return n + add_row(body, GOSSIP_WAITS, g->wants_renewal);
 }
 
 void startup_wait_on_gossip(struct shard *s, struct peer *p, uint64_t wall_ms,
@@ -339,9 +333,6 @@ void startup_wait_on_gossip(struct shard *s, struct peer *p, uint64_t wall_ms,
             worked = backdate(worked, value);
         if (row == GOSSIP_WAITS)
             all->waits_until = valid_until;
-        /* It cannot be asked, and a rolling upgrade must not wait. */
-        if (row == GOSSIP_STARTED && p->level < LEVEL_OF_SERVING_PEERS)
-            all->started_until = valid_until;
     }
     p->worked.ms = MAX_OF(p->worked.ms, worked.ms);
     all->stale |= all->groups.down_blocks;

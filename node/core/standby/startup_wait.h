@@ -50,8 +50,7 @@ struct startup_wait {
     bool stale;        /* the next turn needs one */
     int64_t offset;    /* of the wall clock, in the last turn */
     instant persisted; /* the last completed log write */
-    /* GOSSIP_STARTED and GOSSIP_WAITS count until these times. */
-    instant started_until, waits_until;
+    instant waits_until; /* a GOSSIP_WAITS counts until then */
     struct wait_summary {
         bool waiting, checked;            /* some group is in that state */
         bool down_blocks, waiting_blocks; /* and the wait applies to it */

@@ -64,8 +64,7 @@ void txn_participant_commit(struct shard *s, struct txn_participant *p,
 bool txn_participant_may_overlap(const struct shard *s,
                                  const struct txn_participant *p)
 {
-    return s->map->level >= LEVEL_OF_SHORT_ROUNDS &&
-           p->state == PARTICIPANT_SENDING && p->ticket &&
+    return p->state == PARTICIPANT_SENDING && p->ticket &&
            p->commit.chunks == 1 && !p->is_struggling && !p->aborted.number &&
            instant_since(s->now, p->progress).ms < p->patience.ms;
 }
@@ -206,7 +205,7 @@ static void on_looked_up(struct shard *s, struct txn_participant *p,
     }
     txn_participant_commit(s, p, &c);
     /* A stored decision has no microseconds. */
-    p->time_us = script_order_time(s, c.clock_ms + 1, 0);
+    p->time_us = script_order_time(c.clock_ms + 1, 0);
     buf_append(&p->found, item.bytes.data, item.bytes.size);
 }
 

@@ -432,7 +432,7 @@ void coordinator_purged(struct shard *s, uint32_t group)
 {
     const struct replica *r = shard_find(s, group);
 
-    if (!r || r->role != GROUP_LEADER || s->map->level < LEVEL_OF_ROUNDS)
+    if (!r || r->role != GROUP_LEADER)
         return;
     for (unsigned i = 0; i < s->map->n_keyspaces; i++) {
         uint32_t id = s->map->keyspaces[i].id;
@@ -440,8 +440,7 @@ void coordinator_purged(struct shard *s, uint32_t group)
             !slots_own(r->slots, round_slot(id)))
             continue;
         clean_all(s, coordinator_of(s, r, id, TXN_LANE_QUICK));
-        if (s->map->level >= LEVEL_OF_SLOW_LANE)
-            clean_all(s, coordinator_of(s, r, id, TXN_LANE_SLOW));
+        clean_all(s, coordinator_of(s, r, id, TXN_LANE_SLOW));
     }
 }
 

@@ -2,8 +2,8 @@
  * of the group that owns its round_slot() (proto/op/round.h).
  *
  * Transactions wait in arrival order and run in ROUNDS of up to 511. Each of
- * two LANES has a coordinator that runs one round at a time. From level 9 on, a
- * large or long transaction runs alone in the slow lane (lanes.c).
+ * two LANES has a coordinator that runs one round at a time. A large or long
+ * transaction runs alone in the slow lane (lanes.c).
  *
  *   GATHERING <-> RUNNING   lock and fetch; run a pass (machine/txn/txn_run.h)
  *      |
@@ -21,10 +21,10 @@
  * the same. Its successor needs no recovery: a participant that still has locks
  * names their round, and the stored decision says whether to commit or abort.
  *
- * From level 7 on, the next round's LOCK may follow a COMMIT of one chunk at
- * once. Otherwise, or if that COMMIT fails or is overdue, a participant is used
- * only when it has answered. Until then, transactions that need it are
- * postponed, for a second at most unless it makes progress (progress.h).
+ * The next round's LOCK may follow a COMMIT of one chunk at once. Otherwise, or
+ * if that COMMIT fails or is overdue, a participant is used only when it has
+ * answered. Until then, transactions that need it are postponed, for a second
+ * at most unless it makes progress (progress.h).
  *
  * Transactions of one sender run in order. If one is refused, or its outcome is
  * unknown, those that wait behind it are refused. The queues of a shard are

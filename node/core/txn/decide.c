@@ -132,7 +132,7 @@ static struct commit commit_of(const struct txn_round *round, unsigned number)
     struct slice operations;
     uint16_t place;
 
-    c.level_9 = !round->run.level || round->run.level >= SINCE_9;
+    c.level_9 = true;
     c.level_11 = !round->run.level || round->run.level >= SINCE_11;
     while (round->run.large && segment_read(&r, &place, &operations))
         c.chunks++;
@@ -298,8 +298,7 @@ static void decide(struct shard *s, struct coordinator *c, struct effects *fx)
         decided(s, c, round->n, fx);
         return;
     }
-    if (s->map->level >= SINCE_7)
-        mark_writers(round, flags);
+    mark_writers(round, flags);
     operation_reply_encode(&(struct operation_reply){0}, &nothing);
     for (; i < round->n; i++) {
         const struct session *session = &round->members[i]->request.session;

@@ -84,8 +84,7 @@ static void make_slow(struct shard *s, struct txn_round *round)
 {
     s->coordinators->slow = round;
     round->slow = true;
-    if (s->map->level >= LEVEL_OF_PAGED_SOURCES)
-        remote_enlarge(round->remote, TXN_RUN_DATA_BYTES);
+    remote_enlarge(round->remote, TXN_RUN_DATA_BYTES);
 }
 
 static struct txn_round *round_new(struct shard *s, struct coordinator *c,
@@ -460,8 +459,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         .remote = round->remote, .writes_max = s->o.transaction_bytes_max,
         .n = round->n, .tasks = xcalloc(round->n, sizeof(struct script_task))};
     run->time_us = round->time_us;
-    run->quick_lane = c->lane == TXN_LANE_QUICK && !round->slow &&
-                      s->map->level >= LEVEL_OF_SLOW_LANE;
+    run->quick_lane = c->lane == TXN_LANE_QUICK && !round->slow;
     run->quota_keys = k && !k->evict ? k->keys_max : 0;
     run->quota_bytes = k && !k->evict ? k->bytes_max : 0;
     for (unsigned i = 0; i < round->n; i++)

@@ -15,9 +15,7 @@
 
 enum txn_lane lanes_choose(const struct shard *s, const struct txn *x)
 {
-    return s->map->level >= LEVEL_OF_SLOW_LANE &&
-                   (x->slow || x->outgrown ||
-                    x->request.bytes > s->o.entry_bytes_max)
+    return x->slow || x->outgrown || x->request.bytes > s->o.entry_bytes_max
                ? TXN_LANE_SLOW
                : TXN_LANE_QUICK;
 }

@@ -63,7 +63,7 @@ bool optimistic_is_possible(const struct shard *s, const struct coordinator *c)
          x = TAILQ_NEXT(x, in_queue))
         if (x->request.session.after)
             return false;
-    return s->map->level >= LEVEL_OF_UNLOGGED && !c->round->slow;
+    return !c->round->slow;
 }
 
 /* Returns true if the last pass is final, provided that no key has changed. */

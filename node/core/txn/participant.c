@@ -91,15 +91,14 @@ static bool key_passes(void *arg, struct slice key)
 /* Returns true if the slow round holds locks that the GET or LOOK `x` may
  * ignore, because it has named none of its keys. A read that has tried to sweep
  * its key (overdue.h) may not, as sweeps skip locked slots. */
-static bool passes_slow(const struct shard *s, const struct replica *r,
-                        const struct read *x)
+static bool passes_slow(const struct replica *r, const struct read *x)
 {
     const struct lock *k =
         locks_held(&r->machine.locks, x->keyspace, TXN_LANE_SLOW);
     struct passing p = {k, k ? lane_locks_filter(r, k) : NULL};
     struct operation o;
 
-    if (!p.named || x->swept || s->map->level < LEVEL_OF_KEY_LOCKS)
+    if (!p.named || x->swept)
         return false;
     o = read_operation(x);
     return !operation_reads_any(&o) && operation_keys(&o, key_passes, &p);
@@ -295,12 +294,12 @@ static bool waits_for_quick(const struct shard *s, const struct replica *r,
 /* Returns OK if `round` may take locks. Unlike locks_admit(), it ignores a
  * holder that is committing. If that commit fails, the state machine refuses
  * the new locks. */
-static enum status admit(const struct shard *s, const struct replica *r,
-                         uint32_t keyspace, struct round_id round)
+static enum status admit(const struct replica *r, uint32_t keyspace,
+                         struct round_id round)
 {
     enum status st = locks_admit(&r->machine.locks, keyspace, round);
 
-    return st == STATUS_NOT_MET && s->map->level >= LEVEL_OF_SHORT_ROUNDS &&
+    return st == STATUS_NOT_MET &&
                    is_committing(r, keyspace, round_lane(round))
                ? STATUS_OK
                : st;
@@ -321,7 +320,7 @@ bool participant_lock(struct shard *s, struct replica *r,
     if (st == STATUS_OK)
         st = tenancy_admit(s, r, q->keyspace, fx);
     if (st == STATUS_OK)
-        st = admit(s, r, q->keyspace, request.round);
+        st = admit(r, q->keyspace, request.round);
     if (st == STATUS_OK && request.mode != LOCK_PEEK) {
         yields = (is_committing(r, q->keyspace, lane) ||
                   !held_of(r, q->keyspace, lane)) &&
@@ -408,8 +407,8 @@ static const struct slot_set *stored_of(const struct replica *r,
     return k && (k->began <= r->applied || k->chunk) ? &k->slots : NULL;
 }
 
-enum status participant_check_read(const struct shard *s, struct replica *r,
-                                   struct read *x, struct read_call *out)
+enum status participant_check_read(struct replica *r, struct read *x,
+                                   struct read_call *out)
 {
     const struct slot_set *quick = stored_of(r, x->keyspace, TXN_LANE_QUICK);
     const struct slot_set *slow = stored_of(r, x->keyspace, TXN_LANE_SLOW);
@@ -421,7 +420,7 @@ enum status participant_check_read(const struct shard *s, struct replica *r,
     if (x->stale || pieces_is_continuation(&out->operation) ||
         PLANTED(LOCKED_READ))
         return STATUS_OK;
-    if (slow && passes_slow(s, r, x))
+    if (slow && passes_slow(r, x))
         slow = NULL;
     out->locked = quick ? quick : slow;
     if (quick && slow &&
@@ -592,8 +591,7 @@ static bool meets_lane(const struct replica *r, uint32_t keyspace,
     return m.sets[0] && may_conflict(o, &m);
 }
 
-static bool stops_read(const struct shard *s, const struct replica *r,
-                       const struct read *x)
+static bool stops_read(const struct replica *r, const struct read *x)
 {
     const struct operation o = read_operation(x);
 
@@ -604,8 +602,8 @@ static bool stops_read(const struct shard *s, const struct replica *r,
         return true;
     if (!meets_lane(r, x->keyspace, &o, TXN_LANE_SLOW))
         return false;
-    COUNT_PATH(read_passes_lock, passes_slow(s, r, x));
-    return !passes_slow(s, r, x);
+    COUNT_PATH(read_passes_lock, passes_slow(r, x));
+    return !passes_slow(r, x);
 }
 
 /* A GET or LOOK, and the filter of the reads that wait. */
@@ -667,8 +665,7 @@ static bool follows_waiter(struct replica *r, const struct read *x)
             !operation_keys(&o, has_no_waiter, &w));
 }
 
-static bool must_wait(const struct shard *s, struct replica *r,
-                      const struct read *x)
+static bool must_wait(struct replica *r, const struct read *x)
 {
     const struct locks *l = &r->machine.locks;
 
@@ -680,14 +677,13 @@ static bool must_wait(const struct shard *s, struct replica *r,
     if (x->op == OP_SCAN)
         return x->backup ? stops_backup(r, x) : stops_scan(r, x->keyspace, x);
     return SORTED_FIND(l->v, l->n, keyspace, x->keyspace) &&
-           (follows_waiter(r, x) || stops_read(s, r, x));
+           (follows_waiter(r, x) || stops_read(r, x));
 }
 
-bool participant_defers_read(const struct shard *s, struct replica *r,
-                             struct read *x)
+bool participant_defers_read(struct replica *r, struct read *x)
 {
     x->partial = r->machine.locks.partial;
-    if (!must_wait(s, r, x))
+    if (!must_wait(r, x))
         return false;
     if (!r->reads.locked.n) /* the earlier ones have failed */
         hashed_keys_release(&r->participant.waiters);
@@ -697,21 +693,20 @@ bool participant_defers_read(const struct shard *s, struct replica *r,
     return true;
 }
 
-bool participant_allows_get(const struct shard *s, const struct replica *r,
-                            const struct read *x)
+bool participant_allows_get(const struct replica *r, const struct read *x)
 {
     const struct locks *l = &r->machine.locks;
     const struct slot_set *slow;
 
     if (x->partial != l->partial && !PLANTED(GET_REPEATED) &&
-        (open_reads_stops(r, x) || (!x->stale && stops_read(s, r, x))))
+        (open_reads_stops(r, x) || (!x->stale && stops_read(r, x))))
         return false;
     if (x->stale || x->clock_ms == r->applied_clock_ms)
         return true;
     /* The clock may be later than a slow grant, whose time is not kept. */
     slow = stored_of(r, x->keyspace, TXN_LANE_SLOW);
     return !is_releasing(r, locks_find(l, x->keyspace, TXN_LANE_SLOW)) &&
-           (!slow || !slot_set_has(slow, x->slot) || passes_slow(s, r, x));
+           (!slow || !slot_set_has(slow, x->slot) || passes_slow(r, x));
 }
 
 /* ---- resolving stale locks ---- */

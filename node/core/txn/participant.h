@@ -44,8 +44,8 @@ route_serve participant_lock, participant_commit;
 /* Sets `out->locked` to the locked slots, for a read-only Redis command or a
  * coordinator's fetch. They are valid until the next call or change of `r`. If
  * the result is not OK, reply with it. */
-enum status participant_check_read(const struct shard *s, struct replica *r,
-                                   struct read *x, struct read_call *out);
+enum status participant_check_read(struct replica *r, struct read *x,
+                                   struct read_call *out);
 
 /* Adds the group's clock and remaining quota to the reply to the lock request
  * `x`, after its records have been read. */
@@ -65,12 +65,10 @@ bool participant_is_releasing(const struct replica *r, uint32_t keyspace);
 bool participant_blocks(const struct replica *r, const struct routed *q);
 
 /* Returns true, and queues `x`, if this confirmed read must wait for a lock. */
-bool participant_defers_read(const struct shard *s, struct replica *r,
-                             struct read *x);
+bool participant_defers_read(struct replica *r, struct read *x);
 /* Repeats that check when a GET reaches the store. Returns false if it might
  * find a part of a transaction now, or a key expired that one keeps. */
-bool participant_allows_get(const struct shard *s, const struct replica *r,
-                            const struct read *x);
+bool participant_allows_get(const struct replica *r, const struct read *x);
 
 /* ---- for the shard ---- */
 

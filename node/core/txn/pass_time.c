@@ -148,6 +148,6 @@ uint64_t pass_time_choose(struct shard *s, struct coordinator *c,
     if (latest >= round->time_ms && keeps_time(round))
         return round->time_ms;
     round->time_ms = latest;
-    round->time_us = script_order_time(s, latest, earliest_time_us(c));
+    round->time_us = script_order_time(latest, earliest_time_us(c));
     return round->time_ms;
 }

@@ -28,8 +28,7 @@ void peek_begin(const struct shard *s, struct coordinator *c)
 
     if (optimistic_is_possible(s, c) && remote_peek(round->remote))
         round->peek.active = round->peek.optimistic = true;
-    if (s->map->level < LEVEL_OF_SHORT_ROUNDS || round->slow ||
-        !has_script(round))
+    if (round->slow || !has_script(round))
         return;
     round->peek.lock_at = MAX_OF(MAX_OF(c->depths[0], c->depths[1]), 1u);
     c->depths[1] = c->depths[0];

@@ -62,8 +62,6 @@ instant progress_of_owner(const struct shard *s, uint16_t slot)
 instant progress_reported_for(const struct shard *s, struct slice keyspace,
                               uint16_t slot)
 {
-    if (s->map->level < LEVEL_OF_GROUP_PROGRESS)
-        return progress_reported(s, keyspace);
     return reported_since(s, keyspace, progress_of_owner(s, slot));
 }
 
@@ -179,13 +177,10 @@ static bool is_advancing(const struct shard *s, const struct coordinator *c)
            (round->state == TXN_RUNNING || is_recent(s, c->progress));
 }
 
-/* Peers learn of it only from feature level `level` on. */
-static void report(struct shard *s, struct slice body, unsigned level)
+static void report(struct shard *s, struct slice body)
 {
     (void)progress_on_report(s, NULL, body);
-    if (s->map->level < LEVEL_OF_GROUP_PROGRESS)
-        body.size = sizeof(uint32_t);
-    for (unsigned i = 0; s->map->level >= level && i < s->n_peers; i++)
+    for (unsigned i = 0; i < s->n_peers; i++)
         peers_tell(&s->peers[i], ITEM_PROGRESS, body);
 }
 
@@ -199,7 +194,7 @@ void progress_report(struct shard *s, struct coordinator *c)
     shard_wake_by(&s->coordinators->next, c->next_report);
     put_u32(body, c->keyspace);
     if (due && is_advancing(s, c))
-        report(s, slice_of(body, sizeof body), LEVEL_OF_PROGRESS);
+        report(s, slice_of(body, sizeof body));
 }
 
 /* Returns when the oldest batch in flight began, if it is `committed` or not,
@@ -237,7 +232,7 @@ void progress_report_entry(struct shard *s, instant began)
             instant_since(s->now, oldest_batch(r, false)).ms < STUCK_MS)
             buf_u32(&body, r->group);
     }
-    report(s, buf_slice(&body), LEVEL_OF_LONG_ENTRIES);
+    report(s, buf_slice(&body));
     buf_release(&body);
 }
 

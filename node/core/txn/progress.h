@@ -11,16 +11,14 @@
  *
  * Reports affect only how long a request waits, so they may be lost.
  *
- * PROGRESS: u32 keyspace, or UINT32_MAX for a backlog. From level 10, the
- * latter is followed by the u32 IDs of the working groups that the shard leads,
- * or led when it logged writes that still wait. Below that level, it extends
- * the retries of all requests. */
+ * PROGRESS: u32 keyspace, or UINT32_MAX for a backlog. The latter is followed
+ * by the u32 IDs of the working groups that the shard leads, or led when it
+ * logged writes that still wait. */
 #ifndef NODE_CORE_TXN_PROGRESS_H
 #define NODE_CORE_TXN_PROGRESS_H
 
 #include "proto/base/bytes.h"
 #include "proto/base/time.h"
-#include "proto/levels.h"
 
 struct peer;
 struct replica;

@@ -23,8 +23,8 @@ static void want_id(struct shard *s, struct replica *r, struct effects *fx)
     struct operation o = {.op = OP_SWEEP, .argument = r->applied};
     struct buf value = {0};
 
-    if (s->map->level < SINCE_7 || r->machine.leader_ids ||
-        !proposals_open_empty(&r->proposals) || r->proposals.count)
+    if (r->machine.leader_ids || !proposals_open_empty(&r->proposals) ||
+        r->proposals.count)
         return;
     sweep_begin(&value);
     o.value = buf_slice(&value);
@@ -60,7 +60,7 @@ void anchors_stamp(struct shard *s, struct watch *w)
 
     if (w->anchored)
         watch_part_anchor(&w->sending, (struct watch_anchor){head, id});
-    else if (w->greeted && w->follows && s->map->level >= SINCE_7)
+    else if (w->greeted && w->follows)
         watch_part_owned(&w->sending, 0, WATCH_OFFERS_ANCHORS);
     s->watches->bytes += w->sending.cap - before;
 }

@@ -143,8 +143,7 @@ static bool propose(struct shard *s, struct replica *r, unsigned content,
     uint8_t value[9] = {[8] = (uint8_t)content};
 
     put_u64(value, r->watched->wanted_buckets);
-    if (s->map && s->map->level >= SINCE_7)
-        o.value = slice_of(value, content == CONTENT_PREVIOUS ? 8 : 9);
+    o.value = slice_of(value, content == CONTENT_PREVIOUS ? 8 : 9);
     return propose_own(s, r, &o, RECEIVER_REMEMBER, fx);
 }
 

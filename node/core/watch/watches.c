@@ -288,7 +288,7 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (st == STATUS_OK && (s->watches->count >= WATCHES_MAX ||
                             s->watches->bytes >= WATCH_SHARD_BYTES))
         st = STATUS_TOO_MANY;
-    if (m.after == WATCH_AFTER_OLDEST && s->map->level >= SINCE_8)
+    if (m.after == WATCH_AFTER_OLDEST)
         m.after = oldest_position(r, keyspace);
     if (st == STATUS_OK && !has_position(r, keyspace, &m))
         st = STATUS_COMPACTED;

@@ -13,6 +13,7 @@
 #include "node/shell/peer/join.h"
 #include "node/shell/peer/join_probe.h"
 #include "node/shell/post.h"
+#include "proto/base/log.h"
 #include "proto/map/founding.h"
 #include "proto/map/map_change.h"
 #include "rpc/types.h"
@@ -158,6 +159,13 @@ void join_on_request(struct client *c, uint64_t id, struct slice payload)
     if (!map) {
         refuse(l, conn, id, STATUS_NOT_INITIALISED,
                "the node that was contacted does not belong to a cluster");
+        return;
+    }
+    if (!hello_level(q.knows)) {
+        log_warn("peer_refused", "address=%s status=%s why=\"%s\"",
+                 q.row.peer_address, status_name(STATUS_WRONG_VERSION),
+                 HELLO_TOO_OLD);
+        refuse(l, conn, id, STATUS_WRONG_VERSION, HELLO_TOO_OLD);
         return;
     }
     st = join_check(map, &q, hello_is_outgrown(q.knows, map), why);

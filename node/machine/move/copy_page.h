@@ -94,12 +94,6 @@ bool copy_next(struct copy_reader *r, struct copy_item *out);
  * target's replicas. Returns OK, CORRUPT or WRONG_VERSION. */
 enum status copy_check(struct slice page, struct copy_head *out);
 
-/* Returns true if a valid page has data that needs feature level 5. */
-bool copy_has_types(struct slice page);
-/* Returns true if a valid page has a collection with this enum layout_flag. */
-bool copy_has_flag(struct slice page, unsigned flag);
-bool copy_has_paged_string(struct slice page);
-
 /* Returns the hash of a cursor, as stored in copy_head.after. */
 uint64_t copy_cursor_hash(struct slice at);
 

@@ -211,8 +211,7 @@ static bool still_lives(struct links *l, const struct hello *h)
     struct link *link = link_of(l, h->node);
     struct lane *lane = first_lane(link);
 
-    if (!lane || !link->knows_marks || !h->lineage.n ||
-        boots_same_process(&l->boots, h->node, &h->lineage) ||
+    if (!lane || boots_same_process(&l->boots, h->node, &h->lineage) ||
         h->lineage.decisions != last.decisions ||
         !lineage_knows(&h->lineage, &last) || !is_member(l, h)) {
         if (link && !lane)
@@ -268,7 +267,7 @@ void greet_say(struct links *l, struct conn *c, uint16_t type, uint64_t id,
     memcpy(hello.directory, n->dir.directory, ID_BYTES);
     memcpy(hello.client_address, n->o.client_advertise, ADDRESS_MAX + 1);
     memcpy(hello.peer_address, n->o.peer_advertise, ADDRESS_MAX + 1);
-    trust_report(n->dir.map, &l->boots, &hello);
+    trust_report(&l->boots, &hello);
     hello_encode(&hello, &out);
     part = buf_slice(&out);
     if (conn_send(c, &h, &part, 1, CONN_CONTROL) != STATUS_OK)
@@ -318,7 +317,7 @@ static void mark(struct links *l, struct lane *asked)
     for (unsigned i = 0; i < l->count; i++) {
         struct lane *lane =
             asked && asked->link == l->v[i] ? asked : first_lane(l->v[i]);
-        if (lane && l->v[i]->knows_marks)
+        if (lane)
             greet_say(l, lane->conn, MESSAGE_HELLO, 1, l->v[i]->node,
                       lane->channel, STATUS_OK, "");
     }

@@ -47,7 +47,8 @@ bool heal_wants(struct links *l, const struct hello *h)
     const struct cluster_map *map = greet_map(l);
     const struct trust t = greet_trust(l, h->node);
 
-    if (!h->node || memcmp(h->cluster, l->n->dir.cluster, ID_BYTES))
+    if (!h->node || !hello_level(h->knows) ||
+        memcmp(h->cluster, l->n->dir.cluster, ID_BYTES))
         return false;
     if (has_lost_map(l->n))
         return true;

@@ -235,8 +235,7 @@ static void on_reply(void *arg, enum status st, const char *detail,
                      : "the password in requirepass was rejected: it must be "
                        "the same on all nodes");
     if (m.status == STATUS_BAD_MESSAGE)
-        snprintf(text, sizeof text, "the member's release is too old to accept "
-                                    "joining nodes: upgrade the cluster");
+        snprintf(text, sizeof text, "%s", HELLO_TOO_OLD);
     if (m.status == STATUS_OK && map_decode(m.map, &map) == STATUS_OK &&
         map_node_of_directory(map, n->dir.directory))
         joined(n, map);

@@ -56,8 +56,6 @@ struct link {
     struct links *links;
     uint32_t node;
     const char *refused;    /* why, when it came last; NULL: it was not */
-    bool knows_marks;       /* it takes a HELLO at any time */
-    bool knows_parts;       /* HELLO_KNOWS_PARTS */
     uint32_t knows;         /* as its hello said */
     instant asked_at;       /* does it live? INSTANT_NEVER: nobody doubts it */
     bool leaving;           /* it is being removed by plan */

@@ -88,10 +88,8 @@ void lane_event(struct lane *lane, enum event_type type)
     e.peer.shards = lane->shards;
     e.peer.number = lane->number;
     e.peer.full = lane->crowding.full;
-    e.peer.knows_parts = lane->link->knows_parts;
     e.peer.value_steps_max =
         (uint8_t)(lane->link->knows >> HELLO_VALUE_STEPS_SHIFT);
-    e.peer.older = ~lane->link->knows & HELLO_KNOWS_KEYS;
     e.peer.level = hello_level(lane->link->knows);
     for (unsigned i = 0; i < n->n_loops; i++)
         loop_post_event(main_loop(n), &n->loops[i], &e);
@@ -316,8 +314,6 @@ static void on_dialed_frame(struct dialer *d, const struct frame_header *h,
         return;
     }
     lane->dialed_at = INSTANT_NEVER;
-    lane->link->knows_marks = hello.lineage.n;
-    lane->link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     lane->link->knows = hello.knows;
     if (lane_up(lane, c, &hello, true, via))
         stop_dialing(lane, via ? &lane->dialer : &lane->tunnel_dialer,
@@ -433,8 +429,6 @@ static void answer_hello(struct accepted *a, const struct frame_header *h,
         return;
     }
     link->refused = NULL;
-    link->knows_marks = hello.lineage.n;
-    link->knows_parts = hello.knows & HELLO_KNOWS_PARTS;
     link->knows = hello.knows;
     conn_limit(a->conn, LARGE_FRAME_PAYLOAD_MAX);
     if (lane_up(&link->lanes[hello.channel], a->conn, &hello, false, a->via))

@@ -45,7 +45,7 @@ static struct mail_state current(const struct link *link)
 {
     const struct lane *lane = &link->lanes[CHANNEL_BULK];
 
-    if (!lane->conn || !(link->knows & HELLO_KNOWS_CALLS))
+    if (!lane->conn)
         return (struct mail_state){0};
     return (struct mail_state){
         lane->number, conn_pending(lane->conn), lane->map_epoch,

@@ -340,11 +340,9 @@ void top_meter_report(struct top_meter *m, const struct cluster_map *map,
             struct top_row r = {.kind = kind,
                                 .requests = (uint64_t)(rate * c.requests),
                                 .bytes_in = (uint64_t)(rate * c.bytes_in),
-                                .bytes_out = (uint64_t)(rate * c.bytes_out)};
-            if (map->level >= LEVEL_OF_PACING) {
-                r.delayed = (uint64_t)(rate * c.delayed);
-                r.delay_ms = (uint64_t)(rate * c.delay_ms);
-            }
+                                .bytes_out = (uint64_t)(rate * c.bytes_out),
+                                .delayed = (uint64_t)(rate * c.delayed),
+                                .delay_ms = (uint64_t)(rate * c.delay_ms)};
             if ((r.requests || r.bytes_out || r.delayed) &&
                 describe(t, map, i, &r))
                 top_add(&report, &r);

@@ -77,9 +77,6 @@ static bool check_value_mib(const struct node_options *o,
 
     if (!f->map || !wanted.steps || f->map->value_limit.peak_steps)
         return false;
-    if (f->map->level < map_change_level(MAP_VALUE_LIMIT))
-        return append(text, "the cluster's feature level is too low; run "
-                            "`coatcheck upgrade`");
     return f->settled &&
            append(text, "the limit is still 16 MiB; `coatcheck value-limit "
                         "%zuM` raises it, or names the node that lacks memory",

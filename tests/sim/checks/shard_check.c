@@ -101,7 +101,6 @@ static const char *check_replicas(const struct shard *s)
 static const char *check_peers(const struct shard *s)
 {
     unsigned queued = 0;
-    bool older = false;
 
     for (unsigned i = 0; i < s->n_peers; i++) {
         const struct peer *p = &s->peers[i];
@@ -109,11 +108,9 @@ static const char *check_peers(const struct shard *s)
         if (p->dirty && !p->queued)
             return "p->queued";
         queued += p->queued;
-        older |= p->up[CHANNEL_CONTROL] && p->older;
     }
     for (const struct peer *p = s->queued_peers; p; p = p->next_queued)
         queued--;
-    SAME(older, s->older_peers);
     return queued ? "s->queued_peers" : NULL;
 }
 

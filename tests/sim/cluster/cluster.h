@@ -253,8 +253,7 @@ struct cluster_options {
     size_t view_bytes;       /* shard_options.view_bytes_max */
     struct skipped_entry skipped; /* given up; index 0: that comes later */
     uint32_t segment_bytes;  /* of a file of the log; 0: SEGMENT_BYTES */
-    size_t part_bytes;       /* shard_options.part_bytes; 0: nobody knows of
-                                parts */
+    size_t part_bytes;       /* shard_options.part_bytes; 0: the default */
     bool moves;              /* nodes and replicas come and go (steward.h) */
     bool slots;              /* ... and so do slots, between the groups */
     bool regroups;           /* ... which come and go themselves */

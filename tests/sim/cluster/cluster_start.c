@@ -418,8 +418,8 @@ static void make_shard(struct cluster *c, struct sim_loop *l)
     l->cluster = c;
     o.verify_every = MS(c->o.verify_ms);
     o.verify_bytes = 1000;
+    o.no_verify = !c->o.verify_ms;
     o.no_controller = c->o.no_controller;
-    o.verify_level = c->o.verify_ms ? 1 : UINT_MAX;
     if (c->o.uneven) {
         o.tail_bytes_max = 1000u << cluster_draw(c, STREAM_START, 12);
         o.recent_bytes_max = 20000u << cluster_draw(c, STREAM_START, 8);

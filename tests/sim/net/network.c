@@ -55,7 +55,6 @@ static void tell(struct cluster *c, struct lane *l, unsigned side,
     e.peer.shards = l->loops[1 - side];
     e.peer.number = l->epoch;
     e.peer.value_steps_max = 1; /* as in cluster_start.c */
-    e.peer.knows_parts = c->o.part_bytes;
     e.peer.level = hello_level(known_to(at(c, l, 1 - side)));
     if (l->channel == CHANNEL_CONTROL)
         addresses_link(c, n, at(c, l, 1 - side), e.peer.node, l->told_up[side]);
@@ -171,7 +170,7 @@ bool network_greet(struct cluster *c, const struct sim_node *from,
 
     memcpy(h.cluster, from->map->cluster, ID_BYTES);
     memcpy(h.directory, from->directory, ID_BYTES);
-    trust_report(from->map, &from->boots, &h);
+    trust_report(&from->boots, &h);
     hello_encode(&h, &bytes);
     ok = hello_decode(buf_slice(&bytes), &h) == STATUS_OK &&
          trust_check(&trust, &h, &why) == STATUS_OK;

@@ -57,7 +57,7 @@ TEST(a_follower_that_goes_on_rejecting_has_forgotten)
     assert_non_null(m);
     assert_int_equal(m->append.prev_index, KEPT);
     assert_int_equal(m->n_entries, LAST - KEPT);
-    assert_int_equal(m->append.forgot, 0); /* an earlier release */
+    assert_int_equal(m->append.forgot, LAST);
     one_clear(&x);
     one_accept(&x, 3, LAST);
     e = one_find(&x, GROUP_FORGOT, 0);

@@ -3,8 +3,8 @@
 
 #include "one.h"
 
-static const struct group_retention usual = {
-    .time = {60000}, .bytes_max = 100000, .announce = true};
+static const struct group_retention usual = {.time = {60000},
+                                             .bytes_max = 100000};
 
 /* Advances the clock by `ms`, applies log retention, and returns the index of
  * the first entry left. */
@@ -115,28 +115,24 @@ TEST(bytes_memory_and_the_disk_each_end_retention)
     assert_int_equal(b.held, 0);
 }
 
-/* Checks that AppendEntries carries the index to retain only if `announce` is
- * set. A node of an earlier release would drop such a message. */
-TEST(followers_are_told_only_if_all_can_decode_it)
+TEST(followers_are_told_what_to_retain)
 {
-    for (int announce = 0; announce < 2; announce++) {
-        struct one x = {0};
-        struct message *decoded;
-        struct buf wire = {0};
-        lead(&x);
-        x.options.retention.announce = announce;
-        assert_int_equal(first_after(&x, 1), 20);
-        assert_int_equal(one_submit(&x, 5), STATUS_OK);
-        message_encode(one_sent(&x, MESSAGE_APPEND, 0), &wire);
-        assert_int_equal(wire.data[6], announce ? 2 : 0);
-        assert_int_equal(message_decode(buf_slice(&wire), &decoded), STATUS_OK);
-        assert_int_equal(decoded->append.retain, announce ? 20 : 0);
-        decoded->append.urgency = MESSAGE_URGENCY_MAX + 1;
-        assert_int_equal(message_check(decoded), STATUS_BAD_MESSAGE);
-        message_free(decoded);
-        buf_release(&wire);
-        one_release(&x);
-    }
+    struct one x = {0};
+    struct message *decoded;
+    struct buf wire = {0};
+
+    lead(&x);
+    assert_int_equal(first_after(&x, 1), 20);
+    assert_int_equal(one_submit(&x, 5), STATUS_OK);
+    message_encode(one_sent(&x, MESSAGE_APPEND, 0), &wire);
+    assert_int_equal(wire.data[6], 2);
+    assert_int_equal(message_decode(buf_slice(&wire), &decoded), STATUS_OK);
+    assert_int_equal(decoded->append.retain, 20);
+    decoded->append.urgency = MESSAGE_URGENCY_MAX + 1;
+    assert_int_equal(message_check(decoded), STATUS_BAD_MESSAGE);
+    message_free(decoded);
+    buf_release(&wire);
+    one_release(&x);
 }
 
 /* Checks that a follower retains its log only for a limited time: a leader that

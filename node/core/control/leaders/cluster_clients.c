@@ -5,7 +5,6 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
-#include "proto/levels.h"
 
 enum {
     /* A cluster client is forwarded too while its slot map is outdated. It is
@@ -43,9 +42,7 @@ static void announce_read(struct shard *s)
         return;
     cluster_clients_on_read(s);
     for (unsigned i = 0; i < s->n_peers; i++)
-        if (s->map->level >= LEVEL_OF_SLOT_MAP_READS ||
-            s->peers[i].node == s->o.node)
-            peers_tell(&s->peers[i], ITEM_SLOT_MAP_READ, slice_str(""));
+        peers_tell(&s->peers[i], ITEM_SLOT_MAP_READ, slice_str(""));
 }
 
 static bool is_followed(const struct shard *s)

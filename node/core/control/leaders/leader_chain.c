@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "proto/base/sorted.h"
-#include "proto/levels.h"
 #include "proto/map/map_move.h"
 
 /* Bounds the time of one search for loops or load. */
@@ -278,7 +277,7 @@ static struct plan plan_of(const struct graph *s, const struct edge *e)
     p.replica = e->transfer.replica;
     p.change = (struct map_change){.kind = MAP_REPLICA_FIRST, .group = p.group,
                                    .replica = p.replica,
-                                   .value = balance_leader_reason(s->p->map),
+                                   .value = LEADER_FOR_BALANCE,
                                    .epoch = s->p->map->epoch};
     return p;
 }
@@ -312,8 +311,6 @@ struct plan leader_chain_for_counts(const struct balance *p, bool any)
     struct graph s = {.p = p};
     struct plan best = {0};
 
-    if (p->map->level < LEVEL_OF_LOAD_REPORTS)
-        return best;
     add_hosts(&s);
     for (unsigned at = 0; at < p->map->n_nodes && !best.verdict; at++) {
         if (!balance_leads_too_many(p, at))
@@ -378,8 +375,6 @@ struct plan leader_chain_for_load(const struct balance *p)
     struct plan best = {0};
     double mean, busiest;
 
-    if (p->map->level < LEVEL_OF_LOAD_REPORTS)
-        return best;
     add_hosts(&s);
     mean = add_loads(&s);
     busiest = 1.25 * mean;

@@ -8,7 +8,7 @@
  * event loop (leader_spread.h). Balancing by counts thus has nothing to undo,
  * even after the load has ended or the meta group has a new leader.
  *
- * Pure. Both searches return PLAN_DONE below LEVEL_OF_LOAD_REPORTS. */
+ * Pure. */
 #ifndef NODE_CORE_CONTROL_LEADERS_LEADER_CHAIN_H
 #define NODE_CORE_CONTROL_LEADERS_LEADER_CHAIN_H
 

@@ -5,7 +5,6 @@
 
 #include "node/core/control/leaders/client_meter.h"
 #include "proto/base/sorted.h"
-#include "proto/levels.h"
 #include "proto/map/map_move.h"
 
 enum {
@@ -118,7 +117,7 @@ static bool totals_init(struct totals *s, const struct balance *p)
         if (attracts(&s->nodes[i]) &&
             100 * s->nodes[i].requests >= SHARE_TO_FOLLOW * s->all)
             s->main_node = map->nodes[i].id;
-    return map->level >= LEVEL_OF_FOLLOWING && !map->ignores_clients;
+    return !map->ignores_clients;
 }
 
 /* Serving most requests costs a node less than forwarding them, however busy it

@@ -6,7 +6,6 @@
 #include "proto/base/planted.h"
 #include "node/core/control/leaders/client_meter.h"
 #include "proto/base/sorted.h"
-#include "proto/levels.h"
 #include "proto/map/map_zones.h"
 
 /* Stores below this size are not moved to even out disk usage. */
@@ -82,17 +81,6 @@ bool balance_is_settled(const struct map_group *g)
         if (g->replicas[i].state != REPLICA_ACTIVE)
             return false;
     return true;
-}
-
-bool balance_counts_leader(const struct cluster_map *map,
-                           const struct map_group *g)
-{
-    return g->id || map->level < LEVEL_OF_LOAD_REPORTS;
-}
-
-uint64_t balance_leader_reason(const struct cluster_map *map)
-{
-    return map->level >= LEVEL_OF_FOLLOWING ? LEADER_FOR_BALANCE : 0;
 }
 
 bool balance_is_held(const struct balance *p, const struct map_group *g)
@@ -177,7 +165,7 @@ void balance_count(struct balance *p, const struct cluster_map *map,
             p->replicas[at] += r->state != REPLICA_LEAVING;
             p->creating[at] += has_leader && r->state == REPLICA_CREATING;
             p->copies += has_leader && r->state == REPLICA_CREATING;
-            p->leads[at] += r == first && balance_counts_leader(map, g);
+            p->leads[at] += r == first && g->id;
         }
     }
     count_zones(p);
@@ -462,15 +450,12 @@ bool balance_better_zone(const struct balance *p, const struct map_group *g,
     return false;
 }
 
-/* Like less() - more(), without the meta group's replicas. It is 0 while the
- * meta group counts like any other. */
+/* Like less() - more(), without the meta group's replicas. */
 static double data_gain(const struct balance *p, unsigned from, unsigned to)
 {
     const struct map_group *meta = &p->map->groups[0];
     const struct map_node *a = &p->map->nodes[from], *b = &p->map->nodes[to];
 
-    if (balance_counts_leader(p->map, meta))
-        return 0;
     return less(p, from) - (map_replica_on(meta, a->id) ? 2.0 / a->weight : 0) -
            more(p, to) + (map_replica_on(meta, b->id) ? 2.0 / b->weight : 0);
 }
@@ -569,7 +554,7 @@ const struct map_replica *balance_leader(const struct balance *p,
     const struct map_replica *first = balance_preferred(g);
     unsigned from = place_of(p, first->node);
 
-    if (!balance_counts_leader(p->map, g) || balance_follows(g))
+    if (!g->id || balance_follows(g))
         return NULL;
     for (unsigned k = 0; k < g->n_replicas; k++) {
         const struct map_replica *r = &g->replicas[k];

@@ -17,7 +17,7 @@ struct balance {
     unsigned zones;
     uint16_t zone[NODE_COUNT_MAX];        /* per node, in map order */
     unsigned replicas[NODE_COUNT_MAX];    /* not counting leaving replicas */
-    unsigned leads[NODE_COUNT_MAX];       /* groups that the node should lead */
+    unsigned leads[NODE_COUNT_MAX];       /* data groups that it should lead */
     uint64_t bytes[NODE_COUNT_MAX];       /* total size of the node's stores */
     /* New replicas being copied to the node, in groups that have a leader. */
     unsigned creating[NODE_COUNT_MAX];
@@ -39,12 +39,6 @@ unsigned balance_staying(const struct map_group *g);
 /* Returns true if no replica of `g` is being added or removed. */
 bool balance_is_settled(const struct map_group *g);
 
-/* Returns true if the leader of `g` counts in `leads`. The meta group has
- * little work, but counts while a planner of an earlier release may take over
- * and would undo a different placement. */
-bool balance_counts_leader(const struct cluster_map *map,
-                           const struct map_group *g);
-
 /* Returns true if the preferred leader of `g` is connected, and should stay
  * because it was chosen recently (leaders/leader_holds.h). */
 bool balance_is_held(const struct balance *p, const struct map_group *g);
@@ -56,9 +50,6 @@ static inline bool balance_follows(const struct map_group *g)
     return g->leader_reason == LEADER_FOR_CLIENTS &&
            g->replicas[0].state == REPLICA_ACTIVE;
 }
-
-/* Returns the `value` of a MAP_REPLICA_FIRST that balances leaders. */
-uint64_t balance_leader_reason(const struct cluster_map *map);
 
 /* Returns the group's facts, or NULL if no leader has reported recently. */
 const struct group_facts *balance_recent_facts(const struct balance *p,

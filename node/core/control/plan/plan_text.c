@@ -465,10 +465,6 @@ static void waiting(const struct cluster_map *map, const struct facts *facts,
         if (map_move_of(map, map->moves[i].from) == &map->moves[i])
             move_waits(map, &map->moves[i], facts, clock_ms, out);
     moves(map, facts, PLAN_LINE_WAITING, out);
-    if (map->level < 2)
-        plan_reply_add(out, &all, "nodes of an earlier release may still take "
-                       "part, so nothing is moved or replaced: upgrade all "
-                       "nodes, then run `coatcheck upgrade`");
     if (map->paused)
         plan_reply_add(out, &all, "paused: nothing is moved or replaced until "
                        "you run `coatcheck resume`");
@@ -623,8 +619,7 @@ void plan_text(const struct cluster_map *map, const struct facts *facts,
     if (!change) {
         add_running(map, facts, out);
         waiting(map, facts, clock_ms, out);
-        if (map->level >= 2)
-            add_planned(map, facts, clock_ms, out);
+        add_planned(map, facts, clock_ms, out);
         return;
     }
     then = map_copy(map);

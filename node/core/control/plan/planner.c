@@ -608,7 +608,7 @@ static struct plan balance(struct planner *t)
 static struct plan leaders(struct planner *t, bool any)
 {
     struct map_change c = {.kind = MAP_REPLICA_FIRST, .epoch = t->map->epoch,
-                           .value = balance_leader_reason(t->map)};
+                           .value = LEADER_FOR_BALANCE};
     /* leader_spread_next() may swap two leaders in two steps. It runs first, or
      * balance_leader() could undo the first step. */
     const struct map_replica *r =

@@ -54,7 +54,7 @@ struct node_facts {
     bool alone;          /* no other node hears it: down or cut off */
     unsigned loops;      /* number of event loops; 0 if unknown */
     bool slow, hung;     /* see jobs/fitness/fitness.h */
-    unsigned cpu_percent; /* of its busiest event loop; from level 9 */
+    unsigned cpu_percent; /* of its busiest event loop */
 };
 
 /* The state of a replica, as reported by its group's leader. */
@@ -72,7 +72,7 @@ enum move_reason {
     MOVE_FULL,    /* the target group is short of disk space */
     MOVE_UNHEARD, /* the source's leader does not answer */
     MOVE_EARLIER, /* either group is busy with an earlier move */
-    MOVE_SKEWED,  /* group clocks differ too much (from feature level 7) */
+    MOVE_SKEWED,  /* group clocks differ too much */
     MOVE_REASON_LAST = MOVE_SKEWED,
 };
 
@@ -125,7 +125,6 @@ struct group_facts {
     struct move_facts move;
     struct group_load load;
     bool held, backs_off; /* set by the controller: leaders/leader_holds.h */
-    /* The rest is reported from feature level 9. */
     struct group_clients clients;
     struct large_slots large; /* may list slots that have moved away */
     bool unmeasured;          /* `large` predates much of `bytes` */

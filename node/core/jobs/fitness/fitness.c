@@ -145,7 +145,7 @@ bool fitness_others_write_faster(const struct shard *s, duration age)
         if (s->replicas[i]->raft &&
             has_faster_majority(s, s->replicas[i], limit_us))
             return true;
-    return s->map->level < LEVEL_OF_FITNESS || PLANTED(DISK_NOT_COMPARED);
+    return PLANTED(DISK_NOT_COMPARED);
 }
 
 /* ---- reports ---- */
@@ -172,19 +172,9 @@ static void report_stalled_stores(struct shard *s)
              !fitness_store_stalls(s, r, MS(STORE_STALL_MS))))
             continue;
         p = peers_with(s, shard_node_of(s, r->group, r->leader), r->group);
-        if (p && p->level >= LEVEL_OF_FITNESS)
+        if (p)
             peers_tell(p, ITEM_FITNESS, slice_str(""));
     }
-}
-
-void fitness_on_append(struct shard *s, const struct replica *r, struct peer *p)
-{
-    if (p->level >= LEVEL_OF_LAG_REPORTS || p->level < LEVEL_OF_FITNESS ||
-        !r->raft || !group_lags(r->raft) ||
-        !instant_reached(s->now, r->jobs->lag_report_at))
-        return;
-    r->jobs->lag_report_at = instant_add(s->now, MS(STORE_STALL_MS));
-    peers_tell(p, ITEM_FITNESS, slice_str(""));
 }
 
 void fitness_report(struct shard *s)
@@ -193,8 +183,6 @@ void fitness_report(struct shard *s)
     struct slow_figures reference;
     struct buf body = {0};
 
-    if (s->map->level < LEVEL_OF_FITNESS)
-        return;
     report_stalled_stores(s);
     if (s->o.shard)
         return;
@@ -213,8 +201,7 @@ void fitness_report(struct shard *s)
         if (is_fresh(s, r) && r->connection == p->number[CHANNEL_CONTROL])
             echo = r->sent_ms + instant_since(s->now, r->received).ms;
         put_u64(body.data + body.size - 8, echo);
-        if (p->level >= LEVEL_OF_FITNESS)
-            fanout_to(s, p, ITEM_FITNESS, buf_slice(&body));
+        fanout_to(s, p, ITEM_FITNESS, buf_slice(&body));
     }
     buf_release(&body);
 }
@@ -270,10 +257,7 @@ duration fitness_max_delay(const struct shard *s, uint32_t node)
 {
     const struct node_report *r = report_of(s, node);
 
-    /* At lower levels, a shard's gossip does not directly follow a report. */
-    if (!r || !r->echo.ms || s->map->level < LEVEL_OF_NODE_REPORTS)
-        return MS(0);
-    return instant_since(s->now, r->echo);
+    return r && r->echo.ms ? instant_since(s->now, r->echo) : MS(0);
 }
 
 /* ---- measurements ---- */

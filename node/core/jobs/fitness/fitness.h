@@ -1,9 +1,9 @@
 /* fitness.h - which nodes are too slow to lead, and whose disk hangs.
  *
  * A node's first shard measures its disk, its pauses and its round trips, and
- * judges them against the other nodes' reports (slowness.h). From feature level
- * 7 it reports to all shards twice a second, and on every tick while its disk
- * is late. Safety does not depend on the verdicts.
+ * judges them against the other nodes' reports (slowness.h). It reports to all
+ * shards twice a second, and on every tick while its disk is late. Safety
+ * does not depend on the verdicts.
  *
  * FITNESS: u8 enum fitness | u8 has resigned | u8 has a reference | u32 longest
  * recent disk wait us | SLOW_SIGNALS x u32 reference us | u64 send time ms |
@@ -16,7 +16,6 @@
 #define NODE_CORE_JOBS_FITNESS_FITNESS_H
 
 #include "node/core/event.h"
-#include "proto/levels.h"
 
 struct fitness_state;
 struct peer;
@@ -41,11 +40,6 @@ struct fitness_state *fitness_new(void);
 void fitness_on_disk(struct shard *s, const struct event *e);
 /* Sends the reports. Call twice a second and when s->disk_hangs changes. */
 void fitness_report(struct shard *s);
-/* Call when `r` has received an append from `p`. A leader of an earlier release
- * ignores the lag in the result (raft/group_lag.h), so a follower that lags
- * sends it an empty FITNESS too. */
-void fitness_on_append(struct shard *s, const struct replica *r,
-                       struct peer *p);
 /* Handles ITEM_FITNESS. Returns false if it is malformed. */
 bool fitness_on_report(struct shard *s, const struct peer *p,
                        struct slice body);
@@ -65,7 +59,7 @@ bool fitness_has_resigned(const struct shard *s, uint32_t node);
 const struct slowness *fitness_verdict(const struct shard *s);
 
 /* Returns true if one of the shard's groups has a majority whose disk waits are
- * much shorter than `age`. Below feature level 7 that is assumed. */
+ * much shorter than `age`. */
 bool fitness_others_write_faster(const struct shard *s, duration age);
 
 #endif

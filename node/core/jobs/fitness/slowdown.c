@@ -111,7 +111,7 @@ static void report(struct shard *s, unsigned pressure)
     put_u32(body, pressure);
     for (unsigned i = 0; i < s->n_peers; i++) {
         struct peer *p = &s->peers[i];
-        if (p->node != s->o.node && p->level >= SINCE_7)
+        if (p->node != s->o.node)
             peers_tell(p, ITEM_PRESSURE, slice_of(body, sizeof body));
     }
 }
@@ -121,8 +121,7 @@ void slowdown_on_disk(struct shard *s, unsigned of_node, unsigned of_shard)
     const unsigned pressure = MAX_OF(of_node, of_shard);
     struct slowdown *t = &s->jobs->slowdown;
 
-    if ((s->o.shard ? of_shard > of_node : pressure || s->store_pressure) &&
-        s->map->level >= SINCE_7)
+    if (s->o.shard ? of_shard > of_node : pressure || s->store_pressure)
         report(s, pressure);
     s->store_pressure = pressure;
     if (!log_pacing_review(s) && !pressure && !t->active && !of_readers(s) &&

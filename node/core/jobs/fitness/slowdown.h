@@ -8,9 +8,9 @@
  * follower under pressure (log_pacing.h), as does a Redis client or a node's
  * feed that reads a burst of key events too slowly.
  *
- * PRESSURE: u32 pressure. From feature level 7, a node's first shard sends it
- * to all shards on every tick while it is not 0, and once when it ends. Other
- * shards send it while they have a higher one of their own (trimmer.h). */
+ * PRESSURE: u32 pressure. A node's first shard sends it to all shards on every
+ * tick while it is not 0, and once when it ends. Other shards send it while
+ * they have a higher one of their own (trimmer.h). */
 #ifndef NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
 #define NODE_CORE_JOBS_FITNESS_SLOWDOWN_H
 

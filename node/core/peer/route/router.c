@@ -48,7 +48,7 @@ struct route {
 
 struct router {
     uint32_t self;
-    bool tls, enabled;
+    bool tls;
     const struct router_io *io;
     void *arg;
     struct rng rng;
@@ -146,7 +146,6 @@ static struct route *route_to(const struct router *r, uint32_t node)
 void router_follow_map(struct router *r, const struct cluster_map *map,
                        instant now)
 {
-    r->enabled = map->level >= LEVEL_OF_ROUTING && !PLANTED(NO_TUNNEL);
     for (unsigned i = r->n_routes; i-- > 0;)
         if (!map_node_find(map, r->routes[i].node))
             r->routes[i] = r->routes[--r->n_routes];
@@ -317,7 +316,7 @@ void router_tick(struct router *r, instant now)
 {
     static const struct routed keepalive = {.kind = ROUTED_KEEPALIVE};
 
-    for (unsigned i = 0; r->enabled && i < r->n_routes; i++) {
+    for (unsigned i = 0; !PLANTED(NO_TUNNEL) && i < r->n_routes; i++) {
         struct route *to = &r->routes[i];
         if (to->state != ROUTE_DOWN && instant_reached(now, to->keepalive_at) &&
             r->io->send(r->arg, to->node, &keepalive))
@@ -406,7 +405,7 @@ bool router_receive(struct router *r, uint32_t from, struct slice bytes,
         (is_search(&m) && at + 2 < m.path.n))
         return false;
     origin = route_to(r, m.path.nodes[0]);
-    if (!r->enabled || !origin)
+    if (!origin || PLANTED(NO_TUNNEL))
         return true;
     if (at + 1 < m.path.n)
         forward(r, &m, now);

@@ -11,13 +11,12 @@
  * return to it once it has worked for a time that doubles with each relapse.
  *
  * Safety does not depend on this: a tunnel is one more connection, with the
- * usual HELLO. Pure. Nothing is sent below LEVEL_OF_ROUTING. */
+ * usual HELLO. Pure. */
 #ifndef NODE_CORE_PEER_ROUTE_ROUTER_H
 #define NODE_CORE_PEER_ROUTE_ROUTER_H
 
 #include "proto/base/bytes.h"
 #include "proto/base/time.h"
-#include "proto/levels.h"
 #include "proto/map/map.h"
 
 enum {

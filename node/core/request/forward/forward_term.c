@@ -21,8 +21,7 @@ struct replica_term forward_term_for(const struct shard *s,
     struct replica_term own = {0};
     const struct replica *r;
 
-    if (!may_skip_round(q) || to->node == s->o.node ||
-        to->level < LEVEL_OF_FORWARD_TERMS || s->rejoin.waits)
+    if (!may_skip_round(q) || to->node == s->o.node || s->rejoin.waits)
         return own;
     r = shard_find(s, q->group);
     if (r)

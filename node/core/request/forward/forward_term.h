@@ -10,7 +10,6 @@
 #define NODE_CORE_REQUEST_FORWARD_FORWARD_TERM_H
 
 #include "node/core/request/requests.h"
-#include "proto/levels.h"
 
 /* Returns the term to forward to `to` with `q`, valid for this attempt only. */
 struct replica_term forward_term_for(const struct shard *s,

@@ -158,8 +158,7 @@ void forwarding_send(struct shard *s, const struct routed *q,
         f.session = (struct session){0};
     f.seen = p->seen;
     f.forwarder = forward_term_for(s, p, q);
-    if (p->level >= LEVEL_OF_ROUNDS)
-        f.sender = sender_of(q->from);
+    f.sender = sender_of(q->from);
     f.remaining_ms = remaining_ms(s, q);
     shard_wake_by(&s->earliest, q->deadline);
     forward_encode(peers_out(p, CHANNEL_BULK), &f);
@@ -169,7 +168,7 @@ void forwarding_forget(struct shard *s, uint64_t conn, uint32_t sender)
 {
     const struct peer *told = NULL;
 
-    if (s->map->level < LEVEL_OF_FORGOTTEN_READS || !s->forwards.count)
+    if (!s->forwards.count)
         return;
     for (uint32_t at = 0; at < s->forwards.n; at++) {
         struct forwarded *w = &s->forwards.v[at];

@@ -173,7 +173,7 @@ void readpath_read(struct shard *s, struct replica *r, struct read *x,
     }
     if (overdue_before_read(s, r, x))
         return;
-    if (participant_defers_read(s, r, x)) {
+    if (participant_defers_read(r, x)) {
         shard_wake_by(&s->earliest, x->deadline);
         return;
     }
@@ -264,7 +264,7 @@ enum status shard_get(struct shard *s, uint64_t token)
         return STATUS_UNAVAILABLE;
     if ((st = check_route(r, x)) != STATUS_OK)
         return st;
-    if (!participant_allows_get(s, r, x))
+    if (!participant_allows_get(r, x))
         return STATUS_BUSY;
     x->clock_ms = r->applied_clock_ms;
     x->gone_ms = expired_up_to(s, r, x);
@@ -307,7 +307,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         read_call_reports_idle(call_kind_of(&out->operation)))
         out->now_ms = shard_clock(s);
     if (!x->view)
-        return participant_check_read(s, r, x, out);
+        return participant_check_read(r, x, out);
     out->frozen = NULL;
     out->now_ms = 0;
     return snapshot_reads_use(s, x, &out->slots);
@@ -685,7 +685,7 @@ static void on_looked(struct shard *s, struct read *x, const struct event *e,
         return;
     if (x->op == OP_LOCK)
         participant_grant(s, x, &reply);
-    else if (s->map->level >= LEVEL_OF_LOOKUPS)
+    else
         reply.expire_at = e->read.size;
     if (st == STATUS_NO_KEYSPACE)
         st = replies_no_keyspace(s, x->from.conn, x->keyspace);
@@ -854,12 +854,11 @@ bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)
     uint64_t round = reader_u64(&in);
     uint32_t n = reader_u32(&in);
     struct buf *out = peers_out(p, CHANNEL_CONTROL);
-    bool named = reader_left(&in) == (size_t)n * 20;
     size_t begun;
 
-    if (in.failed || (!named && reader_left(&in) != (size_t)n * 12))
+    if (in.failed || reader_left(&in) != (size_t)n * READ_ROUND_ROW_BYTES)
         return false;
-    prefetch_read_round(s, in, named ? 20 : 12);
+    prefetch_read_round(s, in);
     begun = item_begin(out, ITEM_READ_ACK);
     buf_u64(out, round);
     buf_u32(out, n);
@@ -867,7 +866,7 @@ bool readpath_answer_round(struct shard *s, struct peer *p, struct slice body)
         uint32_t group = reader_u32(&in);
         uint64_t term = reader_u64(&in);
         const struct replica *r = shard_find(s, group);
-        bool asked = !named || reader_u64(&in) == (r ? r->id : 0);
+        bool asked = reader_u64(&in) == (r ? r->id : 0);
         buf_u8(out, r && replica_takes_part(s, r) && asked &&
                         group_confirms(r->raft, term));
     }

@@ -459,7 +459,7 @@ static bool awaits_locks(struct shard *s, struct replica *r, struct read *x,
                          uint64_t index)
 {
     x->index = MAX_OF(x->index, index);
-    if (!participant_defers_read(s, r, x))
+    if (!participant_defers_read(r, x))
         return false;
     shard_wake_by(&s->earliest, x->deadline);
     return true;

@@ -172,7 +172,7 @@ void script_batch_run(struct shard *s, struct replica *r,
         .n = batch->n,
         .cancelled = first->slow ? &first->job.cancelled : NULL,
         .tasks = xcalloc(batch->n, sizeof(struct script_task))};
-    h->time_us = script_order_time(s, h->clock_ms, r->handover.time_us);
+    h->time_us = script_order_time(h->clock_ms, r->handover.time_us);
     memcpy(h->slots, r->slots, sizeof h->slots);
     note_locks(r, batch);
     for (unsigned i = 0; i < batch->n; i++) {
@@ -269,8 +269,7 @@ static bool dismiss_overtaken(struct shard *s, const struct replica *r,
     x = batch->members[i];
     in_vain = outlasts_holds(s, batch);
     crosses = (in_vain || x->tries >= TRIES_FIRM) &&
-              x->held->operation.argument & EVAL_MAY_CROSS &&
-              s->map->level >= LEVEL_OF_KEY_RANGES;
+              x->held->operation.argument & EVAL_MAY_CROSS;
     if (!in_vain)
         count_try(s, x);
     if (x->slow) /* block other writes for HOLD_FIRM_MS next time */

@@ -50,34 +50,6 @@ static int64_t ask_number(struct sim_node *n, const char *line)
 
 #define FIXTURE_TEST(f) TEST_WITH(f, NULL, end)
 
-FIXTURE_TEST(new_options_wait_for_their_level)
-{
-    struct cluster_options o = trial_three();
-    struct sim_node *leader;
-
-    o.level = LEVEL_OF_CALLS;
-    leader = begin(o);
-    assert_int_equal(ask_once(leader, "SET k a")->status, STATUS_OK);
-    assert_int_equal(ask_once(leader, "SET k bb IFEQ a")->status,
-                     STATUS_WRONG_VERSION);
-    assert_int_equal(ask_once(leader, "DELIFEQ k a")->status,
-                     STATUS_WRONG_VERSION);
-    assert_int_equal(ask_number(leader, "STRLEN k"), 1);
-}
-
-/* Commands such as RPUSH are refused until the feature level allows them, since
- * replicas of an earlier release could not apply their entries. */
-FIXTURE_TEST(calls_wait_for_their_level)
-{
-    struct cluster_options o = trial_three();
-    const struct reply *r;
-
-    o.level = LEVEL_OF_CALLS - 1;
-    r = ask_once(begin(o), "RPUSH k a");
-    assert_int_equal(r->status, STATUS_WRONG_VERSION);
-    assert_non_null(strstr(r->detail, "upgrade all nodes"));
-}
-
 FIXTURE_TEST(a_full_disk_lets_pops_go_on)
 {
     struct sim_node *leader = begin(trial_three());

@@ -15,7 +15,7 @@ static void begin(unsigned loops)
     o.loops = loops;
     o.trailing = 1;
     o.flush_bytes = 200; /* forces a snapshot for new replicas */
-    o.level = 1;         /* disables automatic membership changes */
+    o.no_controller = true;
     trial_start(&t, &o);
     for (unsigned key = 0; key < KEYS_PER_GROUP; key++)
         assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,

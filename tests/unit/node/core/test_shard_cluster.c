@@ -73,7 +73,7 @@ TEST(who_is_behind_in_terms_is_elected_all_the_same)
 
     for (unsigned i = 0; i < ARRAY_LEN(seeds); i++) {
         struct course x = course_of(seeds[i]);
-        x.o.level = 1; /* no replica is rebuilt */
+        x.o.no_controller = !x.o.moves; /* no replica is rebuilt */
         course_run(&t, &x);
         trial_release(&t);
     }
@@ -86,7 +86,7 @@ TEST(a_replica_that_never_asks_holds_up_nobody)
     static struct trial t;
     struct course x = course_of(2002962);
 
-    x.o.level = 1; /* the replica is not rebuilt */
+    x.o.no_controller = !x.o.moves; /* the replica is not rebuilt */
     course_run(&t, &x);
     trial_release(&t);
 }

@@ -36,10 +36,9 @@ int peer_setup(void **state)
     ask_open(&f->client, f->d->port);
     f->map = map_of_two(&f->client);
     f->hello = (struct hello){.level = HELLO_LEVEL, .node = 2, .to = 1,
-                              .lineage = {.count = 5}, .map_epoch = 1,
-                              .shards = 1,
-                              .knows = HELLO_KNOWS & ~HELLO_KNOWS_KEYS,
-                              .cluster = {9}};
+                              .map_epoch = 1, .shards = 1,
+                              .knows = HELLO_KNOWS, .cluster = {9}};
+    lineage_boot(&f->hello.lineage, 5, 55);
     memcpy(f->hello.directory, directory_2, ID_BYTES);
     *state = f;
     return 0;

@@ -187,15 +187,15 @@ TEST(operators_cannot_make_internal_changes)
     end();
 }
 
-static void raise_from(unsigned earlier)
+/* Would break: a node of the last release gets an unknown command and its
+ * replicas stop; or a dead node blocks the upgrade forever. */
+TEST(a_level_is_raised_when_all_know_it)
 {
+    const unsigned earlier = SERVING_LEVEL_MIN;
     struct map_change level = {.kind = MAP_LEVEL, .value = earlier + 1};
     struct sim_node *old;
 
     start(3, earlier);
-    if (earlier == 1)
-        assert_refused((struct map_change){.kind = MAP_PAUSE, .value = 1},
-                       STATUS_DENIED, "coatcheck upgrade");
     old = trial_other(&t, trial_leader(&t, 0));
     start_crash(&t.c, old);
     trial_run(&t, 3000);
@@ -219,14 +219,6 @@ static void raise_from(unsigned earlier)
     trial_run(&t, 3000);
     assert_int_equal(shard_map(old->loops[0].shard)->level, earlier + 1);
     end();
-}
-
-/* Would break: a node of an earlier release gets an unknown command and its
- * replicas stop; or a dead node blocks the upgrade forever. */
-TEST(a_level_is_raised_when_all_know_it)
-{
-    for (unsigned earlier = 1; earlier < FEATURE_LEVEL; earlier++)
-        raise_from(earlier);
 }
 
 static struct sim_node *holder(uint32_t group, unsigned place)
@@ -354,25 +346,10 @@ TEST(a_replacement_dry_run_needs_a_majority)
     asking_end();
 }
 
-/* Would break: a node of the previous release gets an entry that it cannot
- * apply. */
-TEST(cancelling_a_removal_needs_level_6)
-{
-    start(3, 5);
-    assert_refused((struct map_change){.kind = MAP_NODE_KEEP, .node = 3},
-                   STATUS_DENIED, "coatcheck upgrade");
-    end();
-}
-
-/* Would break: read leases are enabled while some nodes run a release that does
- * not honor them. */
-TEST(read_leases_need_level_6)
+TEST(read_leases_are_on_or_off)
 {
     struct map_change c = {.kind = MAP_READ_LEASES, .value = 1};
 
-    start(3, 5);
-    assert_refused(c, STATUS_DENIED, "coatcheck upgrade");
-    end();
     start(3, 0);
     assert_int_equal(change(c), STATUS_OK);
     assert_true(newest()->read_leases);
@@ -381,15 +358,11 @@ TEST(read_leases_need_level_6)
     end();
 }
 
-/* Would break: a release that cannot apply the change finds it in its log, or a
- * time in the future can never be corrected. */
-TEST(the_backup_time_needs_level_7)
+/* Would break: a time in the future can never be corrected. */
+TEST(the_backup_time_can_go_back)
 {
     struct map_change c = {.kind = MAP_BACKUP_DONE, .value = 2000};
 
-    start(3, 6);
-    assert_refused(c, STATUS_DENIED, "coatcheck upgrade");
-    end();
     start(3, 0);
     for (; c.value; c.value -= 1000) {
         assert_int_equal(change(c), STATUS_OK);

@@ -2,7 +2,6 @@
 #include "node/core/control/auto_groups.h"
 #include "node/core/control/demand_meter.h"
 #include "node/core/control/plan/plan_text.h"
-#include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "tests/unit/node/core/control/planner_rig.h"
 
@@ -162,8 +161,6 @@ TEST(a_removed_group_stays_removed)
     assert_int_equal(map_change_apply(s->map, &leave, NULL, NULL), STATUS_OK);
     assert_true(plan_says(s, "not just 5: to add them, run `coatcheck auto-"));
     assert_false(plan_says(s, "add a group"));
-    s->map->level = 7;
-    assert_true(plan_says(s, "run `coatcheck upgrade` and `coatcheck auto-"));
     release(s);
 }
 
@@ -178,9 +175,6 @@ TEST(copies_follow_the_nodes)
     c.value = 0;
     assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
     assert_int_equal(map_copies(s->map), 4);
-    s->map->level = 7;
-    assert_int_equal(map_copies(s->map), 2);
-    assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_INVALID);
     release(s);
 }
 
@@ -223,7 +217,6 @@ TEST(a_raised_value_limit_keeps_a_single_group)
     for (unsigned groups = 1; groups <= 2; groups++) {
         struct context *s = on_demand(3, groups, 26 * GIB);
 
-        s->map->level = LEVEL_OF_PAGED_SOURCES;
         s->map->value_limit.peak_steps = 1;
         assert_int_equal(plan_says(s, "above 16 MiB; run `coatcheck group "
                                       "add`"), groups == 1);

@@ -607,19 +607,3 @@ TEST(leaders_follow_load_and_stay)
     controller_facts_free(&facts);
     end();
 }
-
-/* Would break: an earlier release receives a report that it cannot decode. */
-TEST(no_load_is_reported_before_the_upgrade)
-{
-    struct cluster_options o = trial_three();
-    struct facts facts;
-
-    o.level = LEVEL_OF_LOAD_REPORTS - 1;
-    trial_start(&t, &o);
-    trial_run(&t, 30000);
-    facts = controller_facts(trial_leader(&t, 0)->loops[0].shard, t.c.now);
-    assert_int_equal(facts.n_groups, 2);
-    assert_false(facts.groups[1].load.known);
-    controller_facts_free(&facts);
-    trial_release(&t);
-}

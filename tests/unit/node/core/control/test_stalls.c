@@ -34,10 +34,6 @@ TEST(a_move_advances_in_either_group)
     assert_true(stalls(s, &s->groups[2].copy_progress));
     assert_false(stalls(s, &s->groups[1].move_progress));
     assert_false(stalls(s, &s->groups[2].move_progress));
-    s->map->level = 8;
-    assert_false(stalls(s, NULL));
-    s->groups[2].move.why = MOVE_FULL;
-    assert_true(stalls(s, NULL));
     release(s);
 }
 

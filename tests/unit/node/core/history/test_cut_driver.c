@@ -39,13 +39,12 @@ static enum status set_interval(uint64_t ms)
     return ask(a)->status;
 }
 
-static void start_cluster(unsigned nodes, unsigned replicas, unsigned level)
+static void start_cluster(unsigned nodes, unsigned replicas)
 {
     struct cluster_options o = trial_three();
 
     o.nodes = nodes;
     o.replicas = replicas;
-    o.level = level;
     o.groups = GROUPS;
     o.loops = 3;
     trial_start(&t, &o);
@@ -55,14 +54,14 @@ static void start_cluster(unsigned nodes, unsigned replicas, unsigned level)
 
 static void start(unsigned nodes, unsigned replicas)
 {
-    start_cluster(nodes, replicas, 0);
+    start_cluster(nodes, replicas);
     assert_int_equal(set_interval(1000), STATUS_OK);
     trial_run(&t, 1000);
 }
 
 static int teardown(void **state UNUSED)
 {
-    set_interval(0);
+    (void)set_interval(0);
     trial_judge(&t);
     trial_release(&t);
     asking_end();
@@ -152,13 +151,6 @@ FIXTURE_TEST(an_idle_cluster_lists_every_fourth_cut)
     last = status().last;
     trial_run(&t, 3100);
     assert_in_range(status().last - last, 3, 4);
-}
-
-/* Would break: replicas of an earlier release meet a command they lack. */
-FIXTURE_TEST(archiving_needs_level_7)
-{
-    start_cluster(3, 3, 6);
-    assert_int_equal(set_interval(1000), STATUS_WRONG_VERSION);
 }
 
 /* Would break: restore points stop without an explanation, or healthy groups

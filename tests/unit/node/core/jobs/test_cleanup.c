@@ -66,7 +66,7 @@ static void restart(void)
         start_node(&sim.c, &sim.c.nodes[i]);
 }
 
-/* Keeps the running leaders from cleaning up, like those of release 0.4.0. */
+/* Keeps the running leaders from cleaning up. */
 static void hold_cleanup(void)
 {
     for (unsigned i = 0; i < sim.c.o.nodes; i++)
@@ -74,9 +74,9 @@ static void hold_cleanup(void)
             INSTANT_NEVER;
 }
 
-static void flush_and_restart(unsigned level)
+static void flush_and_restart(void)
 {
-    crossing_begin_at(3, level);
+    crossing_begin(3);
     change("other", KEYSPACE_CREATE);
     fill("other", 10);
     fill("", KEYS);
@@ -97,22 +97,13 @@ static void flush_and_restart(unsigned level)
  * the whole index again. */
 TEST(a_cleanup_survives_a_restart_and_is_not_repeated)
 {
-    flush_and_restart(0);
+    flush_and_restart();
     restart();
     trial_run(&sim, 10000);
     for (unsigned i = 0; i < sim.c.o.nodes; i++)
         assert_int_equal(
             trial_replica(&sim.c.nodes[i], group_of(Y))->machine.expiry.alive,
             0);
-    crossing_end(NULL);
-}
-
-/* Breaks if the flushes of earlier releases are not found, or if a store gets a
- * record that they do not write. */
-TEST(a_flush_of_level_9_is_cleaned_up_without_a_new_record)
-{
-    flush_and_restart(9);
-    assert_int_equal(rows(LAYOUT_CLEANUP), 0);
     crossing_end(NULL);
 }
 

@@ -248,11 +248,6 @@ void fanout_to_all(struct shard *x UNUSED, enum item_type type UNUSED,
 {
 }
 
-bool peers_older(const struct shard *x UNUSED)
-{
-    return false;
-}
-
 /* ---- fixture: one group with a local leader ---- */
 
 static int begin(void **state)

@@ -118,12 +118,11 @@ enum { BACKLOG_ENTRIES = 40, SLOW_MS = 200, STEP_MS = 50 };
 /* The nodes of group 1, in the order in which they are preferred. */
 static struct sim_node *first, *second, *third;
 
-static void start_scene(unsigned level)
+static void start_scene(void)
 {
     struct cluster_options o = trial_three();
     const struct map_replica *rows;
 
-    o.level = level;
     o.trailing = 1000; /* a snapshot would skip the backlog */
     trial_start(&t, &o);
     trial_run(&t, 6000);
@@ -204,7 +203,7 @@ static struct sim_node *return_with_backlog(void)
  * never, because there is always a new entry to apply. */
 SCENE(a_returning_node_leads_once_it_has_applied_its_log)
 {
-    start_scene(FEATURE_LEVEL);
+    start_scene();
     assert_ptr_equal(next_leader(return_with_backlog(), 500, 30000), first);
 }
 
@@ -213,7 +212,7 @@ SCENE(writes_go_on_while_the_preferred_leader_applies)
 {
     struct sim_node *leader;
 
-    start_scene(LEVEL_OF_FOLLOWING);
+    start_scene();
     leader = return_with_backlog();
     for (unsigned ms = 0; ms < 6000; ms += 100) {
         send_write(leader);
@@ -221,20 +220,6 @@ SCENE(writes_go_on_while_the_preferred_leader_applies)
         assert_true(asking.answered);
         assert_int_equal(asking.reply.status, STATUS_OK);
     }
-}
-
-/* Would break: a leader of 0.4 hears nothing that it understands. */
-SCENE(a_leader_of_an_earlier_release_is_told_of_the_backlog)
-{
-    struct sim_node *leader;
-
-    start_scene(LEVEL_OF_FOLLOWING);
-    second->level = third->level = LEVEL_OF_FOLLOWING;
-    leader = return_with_backlog();
-    trial_run(&t, 1500);
-    assert_int_equal(fitness_of(loop_of(leader, 1)->shard, first->id),
-                     FITNESS_SLOW);
-    assert_ptr_equal(next_leader(leader, 0, 20000), first);
 }
 
 static void let_lag(struct sim_node *n)
@@ -246,7 +231,7 @@ static void let_lag(struct sim_node *n)
 
 SCENE(a_requested_transfer_waits_for_its_target)
 {
-    start_scene(FEATURE_LEVEL);
+    start_scene();
     let_lag(third);
     change((struct map_change){.kind = MAP_REPLICA_FIRST, .group = 1,
                                .replica = trial_replica(third, 1)->id});
@@ -255,7 +240,7 @@ SCENE(a_requested_transfer_waits_for_its_target)
 
 SCENE(a_drain_passes_over_a_replica_that_lags)
 {
-    start_scene(FEATURE_LEVEL);
+    start_scene();
     let_lag(second);
     set_state(first->id, NODE_DRAINING);
     assert_ptr_equal(next_leader(first, 0, 2000), third);
@@ -266,7 +251,7 @@ SCENE(a_stop_passes_over_a_replica_that_lags)
     for (unsigned i = 0; i < 2; i++) {
         if (i)
             end_scene(NULL);
-        start_scene(FEATURE_LEVEL);
+        start_scene();
         let_lag(i ? second : third);
         start_stop(&t.c, first);
         assert_ptr_equal(next_leader(first, 0, 500), i ? third : second);
@@ -276,7 +261,7 @@ SCENE(a_stop_passes_over_a_replica_that_lags)
 /* Would break: a load that the followers can just match blocks a drain. */
 SCENE(a_drain_ends_although_the_followers_never_catch_up)
 {
-    start_scene(FEATURE_LEVEL);
+    start_scene();
     third->apply_ms = SLOW_MS;
     let_lag(second);
     set_state(first->id, NODE_DRAINING);
@@ -286,7 +271,7 @@ SCENE(a_drain_ends_although_the_followers_never_catch_up)
 /* Would break: entries that are slow everywhere count against the target. */
 SCENE(expensive_writes_do_not_prevent_a_transfer)
 {
-    start_scene(FEATURE_LEVEL);
+    start_scene();
     first->apply_ms = second->apply_ms = third->apply_ms = 300;
     for (unsigned i = 0; i < 10; i++) {
         send_write(first);

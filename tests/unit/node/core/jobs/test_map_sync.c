@@ -8,7 +8,7 @@ static uint64_t epoch;
 
 static int start(void **state UNUSED)
 {
-    traffic_start(&t, NODES, FEATURE_LEVEL);
+    traffic_start(&t, NODES);
     epoch = t.c.nodes[0].map->epoch + 100;
     return 0;
 }
@@ -96,14 +96,4 @@ FIXTURE_TEST(the_timeout_adapts_to_a_slow_link)
         assert_spread_in(400);
     }
     assert_int_equal(traffic.items[ITEM_MAP_DATA], NODES - 1);
-}
-
-/* Each shard of release 0.2.0 asks each of ours. */
-FIXTURE_TEST(an_earlier_release_gets_one_reply)
-{
-    for (unsigned i = 0; i < 3 * 3; i++)
-        traffic_deliver(&t.c.nodes[0].loops[i / 3], 2, i % 3, ITEM_MAP_ASK,
-                        slice_str(""));
-    trial_run(&t, 40);
-    assert_int_equal(traffic.items[ITEM_MAP_DATA], 1);
 }

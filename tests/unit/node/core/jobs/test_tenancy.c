@@ -524,25 +524,6 @@ static void a_keyspace_that_lives_together_is_one_groups(void **state)
     end();
 }
 
-/* Broken: SELECT 1 would stop the meta group's replicas on older nodes. */
-static void while_an_older_node_is_there_none_is_made(void **state)
-{
-    const struct keyspace_change c = {.action = KEYSPACE_CREATE,
-                                      .set = KEYSPACE_SET_TOGETHER};
-    struct peer *p;
-
-    (void)state;
-    start(1);
-    p = peers_find(trial_elect(&t, 0)->loops[0].shard,
-                   trial_elect(&t, 0)->id % 3 + 1, 0);
-    assert_non_null(p);
-    p->older = p->owner->older_peers = true;
-    assert_int_equal(change("db1", c), STATUS_WRONG_VERSION);
-    p->older = p->owner->older_peers = false;
-    assert_int_equal(change("db1", c), STATUS_OK);
-    end();
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -559,7 +540,6 @@ int main(void)
         cmocka_unit_test(a_retry_elsewhere_returns_the_first_result),
         cmocka_unit_test(a_transaction_that_fits_gets_in),
         cmocka_unit_test(a_keyspace_that_lives_together_is_one_groups),
-        cmocka_unit_test(while_an_older_node_is_there_none_is_made),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -9,12 +9,11 @@
 
 static struct trial t;
 
-static void start(unsigned nodes, unsigned level)
+static void start(unsigned nodes)
 {
     struct cluster_options o = trial_three();
 
     o.nodes = nodes;
-    o.level = level;
     o.contiguous = true; /* the map must fit into one entry */
     trial_start(&t, &o);
     t.c.judge = (struct cluster_judge){0}; /* recovery may lose writes */
@@ -112,7 +111,7 @@ TEST(a_late_document_is_asked_for_ever_more_seldom)
     struct sim_node *n;
     struct shard *s;
 
-    start(4, 0);
+    start(4);
     n = without_meta();
     s = n->loops[0].shard;
     outdate(n);
@@ -135,7 +134,7 @@ TEST(a_search_for_lost_users_does_not_slow_down)
     struct sim_node *n;
     struct shard *s;
 
-    start(3, 0);
+    start(3);
     n = trial_elect(&t, 0);
     s = n->loops[0].shard;
     outdate(n);
@@ -152,7 +151,7 @@ TEST(a_search_for_lost_users_does_not_slow_down)
  * replica. */
 TEST(every_node_has_a_change_within_a_second)
 {
-    start(4, 0);
+    start(4);
     assert_int_equal(add(without_meta(), "anna"), STATUS_OK);
     trial_run(&t, 1000);
     for (unsigned i = 0; i < 4; i++)
@@ -166,20 +165,6 @@ TEST(every_node_has_a_change_within_a_second)
     assert_int_equal(users_of(without_meta()), 2);
     assert_true(slice_equal(read_by(without_meta())->value,
                             buf_slice(&without_meta()->access)));
-    end();
-}
-
-/* Would break: replicas of an earlier release stop at an unknown command. */
-TEST(before_its_level_nothing_is_proposed)
-{
-    struct sim_node *leader;
-    uint64_t applied;
-
-    start(3, LEVEL_OF_ACCESS - 1);
-    leader = trial_elect(&t, 0);
-    applied = trial_replica(leader, 0)->applied;
-    assert_int_equal(add(leader, "anna"), STATUS_WRONG_VERSION);
-    assert_int_equal(trial_replica(leader, 0)->applied, applied);
     end();
 }
 
@@ -209,7 +194,7 @@ static int recovered(bool lost)
     struct cluster_map *map;
     int users;
 
-    start(4, 0);
+    start(4);
     fourth = without_meta();
     last = &t.c.nodes[fourth->place ? 0 : 1];
     trial_isolate(&t, last, true);

@@ -12,16 +12,16 @@
 static struct trial t;
 
 /* Starts three nodes and one data group with some keys. Replicas are compared
- * every two seconds, one key range at a time. At feature level 1, quarantined
- * replicas are not rebuilt. */
-static void begin(unsigned loops, unsigned level)
+ * every two seconds, one key range at a time. Quarantined replicas are
+ * replaced only if it `rebuilds`. */
+static void begin(unsigned loops, bool rebuilds)
 {
     struct cluster_options o = trial_three();
 
     o.loops = loops;
     o.victims = 1;
     o.verify_ms = EVERY_MS;
-    o.level = level;
+    o.no_controller = !rebuilds;
     trial_start(&t, &o);
     for (unsigned key = 0; key < KEYS_PER_GROUP; key++)
         assert_int_equal(trial_answer(&t, &t.c.nodes[0], OP_SET, key)->status,
@@ -72,7 +72,7 @@ TEST(a_follower_that_differs_is_set_aside)
 {
     for (unsigned loops = 1; loops <= 3; loops++) {
         struct sim_node *leader, *n;
-        begin(loops, 1);
+        begin(loops, false);
         leader = trial_elect(&t, 1);
         n = trial_other(&t, leader);
         assert_null(shard_replica_reason(loop_of(leader, 1)->shard, 1));
@@ -117,7 +117,7 @@ TEST(a_quarantined_replica_is_rebuilt)
 {
     struct rebuilt w;
 
-    begin(1, 2);
+    begin(1, true);
     w.node = trial_other(&t, trial_elect(&t, 1));
     w.old = trial_replica(w.node, 1)->id;
     alter(w.node);
@@ -134,7 +134,7 @@ TEST(replicas_that_have_gone_make_room)
     struct rebuilt w;
     uint64_t term;
 
-    begin(1, 2);
+    begin(1, true);
     trial_run(&t, 5000); /* lets leadership settle */
     leader = trial_elect(&t, 1);
     term = trial_replica(leader, 1)->term;
@@ -155,7 +155,7 @@ TEST(a_leader_that_differs_hands_over_and_stops)
 {
     struct sim_node *leader;
 
-    begin(1, 1);
+    begin(1, false);
     leader = trial_elect(&t, 1);
     alter(leader);
     trial_wait(&t, EVERY_MS * 3, is_out, leader, "the altered one is found");
@@ -180,7 +180,7 @@ TEST(without_a_majority_nobody_stops)
     static char words[] = "no majority agrees";
     struct sim_node *leader, *down, *altered;
 
-    begin(1, 1);
+    begin(1, false);
     leader = trial_elect(&t, 1);
     down = trial_other(&t, leader);
     start_crash(&t.c, down);
@@ -214,7 +214,7 @@ TEST(damage_in_all_replicas_stops_none)
 
     for (unsigned damaged = 1; damaged <= 3; damaged += 2) {
         struct sim_node *leader, *n;
-        begin(1, 1);
+        begin(1, false);
         leader = trial_elect(&t, 1);
         n = trial_other(&t, leader);
         for (unsigned i = 0; i < t.c.o.nodes; i++)
@@ -245,7 +245,7 @@ TEST(the_next_leader_finds_a_dispute_soon)
 
     for (unsigned amid = 0; amid <= 1; amid++) {
         struct sim_node *leader;
-        begin(1, 1);
+        begin(1, false);
         trial_run(&t, 5000); /* lets leadership settle */
         leader = trial_elect(&t, 1);
         for (unsigned i = 0; i < t.c.o.nodes; i++)
@@ -296,7 +296,7 @@ TEST(a_bad_block_alarm_lasts_until_a_clean_pass)
     const struct group_verify *g;
     instant began;
 
-    begin(1, 1);
+    begin(1, false);
     trial_run(&t, 5000); /* lets leadership settle */
     leader = trial_elect(&t, 1);
     start_crash(&t.c, trial_other(&t, leader));
@@ -335,7 +335,7 @@ TEST(only_a_lasting_disk_error_costs_a_replica)
 {
     struct sim_node *n;
 
-    begin(1, 1);
+    begin(1, false);
     n = trial_other(&t, trial_elect(&t, 1));
     cluster_replica(n, 1)->undigested = STATUS_STALLED;
     trial_run(&t, EVERY_MS * 3);
@@ -359,7 +359,7 @@ TEST(a_restarted_replica_is_verified_soon)
 {
     struct sim_node *leader, *n;
 
-    begin(1, 1);
+    begin(1, false);
     leader = trial_elect(&t, 1);
     n = trial_other(&t, leader);
     loop_of(leader, 1)->shard->o.verify_every = MS(100 * EVERY_MS);
@@ -385,7 +385,7 @@ TEST(a_pass_takes_its_time)
         struct sim_node *leader;
         struct shard *s;
         instant before;
-        begin(1, 1);
+        begin(1, false);
         leader = trial_elect(&t, 1);
         s = loop_of(leader, 1)->shard;
         s->o.verify_every = MS(UINT64_C(24) * 3600 * 1000);

@@ -226,24 +226,6 @@ TEST(a_cluster_in_use_takes_nothing)
     end();
 }
 
-/* Would break: replicas of an earlier release stop on a page of changes. */
-TEST(an_archive_waits_for_level_7)
-{
-    const struct restore_request a = {.what = RESTORE_PAGE, .group = 1,
-                                      .flags = RESTORE_REPLAY};
-    struct cluster_options o = trial_three();
-
-    o.restoring = true;
-    for (o.level = 6; o.level <= 7; o.level++) {
-        trial_start(&t, &o);
-        asking_begin(&t);
-        assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
-        assert_int_equal(ask(&a)->status,
-                         o.level < 7 ? STATUS_WRONG_VERSION : STATUS_OK);
-        end();
-    }
-}
-
 /* Would break: the leader logs useless sweeps of overdue keys after each page,
  * or forgets these keys when the restore ends. */
 TEST(sweeps_wait_for_the_end_of_a_restore)
@@ -277,39 +259,6 @@ TEST(sweeps_wait_for_the_end_of_a_restore)
     asking_end();
 }
 
-static void is_refused_at(unsigned level, uint8_t type, uint8_t flags)
-{
-    const uint8_t record[40] = {LAYOUT_VALUE_TYPED, type, flags};
-    struct restore_request a = {.what = RESTORE_PAGE, .group = 1};
-    struct cluster_options o = trial_three();
-    struct buf items = {0};
-
-    o.restoring = true;
-    o.level = level;
-    trial_start(&t, &o);
-    asking_begin(&t);
-    copy_item_append(&(struct copy_item){COPY_RECORD, 0,
-                                         slice_of("d\0\0\0\0k", 6),
-                                         slice_of(record, sizeof record)},
-                     &items);
-    a.items = buf_slice(&items);
-    assert_int_equal(step(RESTORE_BEGIN), STATUS_OK);
-    assert_int_equal(ask(&a)->status, STATUS_WRONG_VERSION);
-    assert_int_equal(page("a", 0, 1, true), STATUS_OK);
-    buf_release(&items);
-    end();
-}
-
-/* Would break: records of a type that the cluster's feature level lacks are
- * restored, and replicas of an earlier release stop on them. */
-TEST(types_wait_for_their_level)
-{
-    is_refused_at(4, LAYOUT_TYPE_SET, 0);
-    is_refused_at(6, LAYOUT_TYPE_ZSET, LAYOUT_LONG_MEMBERS);
-    is_refused_at(8, LAYOUT_TYPE_BLOOM, BLOOM_MANY_LAYERS);
-    is_refused_at(5, LAYOUT_TYPE_HASH, LAYOUT_FIELD_DEADLINES);
-}
-
 static enum status keyspace(struct sim_node *n, enum keyspace_action action)
 {
     struct operation o = {.op = OP_KEYSPACE, .key = slice_str("foo")};
@@ -338,8 +287,6 @@ TEST(keyspaces_wait_for_the_backup)
     assert_non_null(asking.reply.detail);
     assert_int_equal(change(foo), STATUS_OK);
     trial_run(&t, 1000);
-    /* Make the node forward the request, as an earlier release does. */
-    door->loops[0].shard->map->restoring = false;
     assert_int_equal(keyspace(door, KEYSPACE_DROP), STATUS_UNAVAILABLE);
     assert_int_equal(change((struct map_change){.kind = MAP_RESTORED}),
                      STATUS_OK);

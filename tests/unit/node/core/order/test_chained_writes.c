@@ -75,12 +75,3 @@ SCRIPTING_TEST(other_forwarded_writes_are_not_refused)
     for (unsigned i = 0; i < 50; i++)
         assert_int_equal(number_of(&told[2 * i + 1]), i + 1);
 }
-
-/* Breaks if a client can log a field that version 0.3.0 cannot read. */
-SCRIPTING_TEST(level_8_ignores_the_condition)
-{
-    follower->loops[0].shard->map->level = 8;
-    incr(follower, chained(2, 1));
-    follower->loops[0].shard->map->level = FEATURE_LEVEL;
-    assert_int_equal(number_of(&told[0]), 1);
-}

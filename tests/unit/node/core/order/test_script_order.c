@@ -73,15 +73,3 @@ CROSSING_TEST(marks_pass_on_with_the_locks)
     text_of(script("ip", NULL, key));
     assert_true(follows(key, X));
 }
-
-/* Breaks if a node of an earlier release could be sent a handover. */
-TEST(nothing_is_handed_over_at_level_7)
-{
-    crossing_begin_at(3, 7);
-    assert_int_equal(time_of(script("ipm", NULL, Y)) % 1000, 0);
-    assert_int_equal(time_of(script("ipm", Z, Y)) % 1000, 0);
-    assert_int_equal(replica_of(Y)->handover.time_us, 0);
-    assert_int_equal(replica_of(Y)->handover.published.number, 0);
-    assert_int_equal(replica_of(X)->handover.published.number, 0);
-    crossing_end(state);
-}

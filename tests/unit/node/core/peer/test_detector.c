@@ -46,7 +46,7 @@ static void start(unsigned election_ms)
     peers_expect(s, 1, 2);
     peers_expect(s, OTHER_NODE, 2);
     for (unsigned i = 0; i < s->n_peers; i++)
-        s->peers[i].up[CHANNEL_CONTROL] = s->peers[i].pulses.understood = true;
+        s->peers[i].up[CHANNEL_CONTROL] = s->peers[i].pulses.gossiped = true;
     their_main = peers_find(s, OTHER_NODE, 0);
     partner = peers_find(s, OTHER_NODE, 1);
     detector_on_link(s, OTHER_NODE);

@@ -225,20 +225,6 @@ FIXTURE_TEST(an_address_in_use_is_not_taken)
     assert_string_equal(discovery_problem(f.d), "");
 }
 
-FIXTURE_TEST(among_older_peers_a_node_probes_itself)
-{
-    start(2, "new:7411");
-    tick();
-    connects(2, "");
-    tick();
-    finds("new:7411", 0, 0);
-    assert_int_equal(f.confirmed, 0);
-    tick();
-    finds("new:7411", 1, PROCESS);
-    assert_int_equal(f.confirmed, 1);
-    assert_int_equal(f.sent.kind, 0);
-}
-
 FIXTURE_TEST(a_probe_must_name_the_cluster)
 {
     const struct discovery_self self = {1, PROCESS, {"a:1", "a:2"}};

@@ -32,7 +32,7 @@ static void assert_heard(const struct shard *silent)
 
 FIXTURE_TEST(gossip_travels_per_pair_of_nodes)
 {
-    traffic_start(&t, 3, FEATURE_LEVEL);
+    traffic_start(&t, 3);
     t.c.mail_max = 0;
     trial_run(&t, (uint64_t)ROUNDS * GOSSIP_EVERY_MS);
     assert_int_equal(traffic.items[ITEM_GOSSIP], 0);
@@ -45,18 +45,10 @@ FIXTURE_TEST(gossip_travels_per_pair_of_nodes)
     assert_true(shard_at(2)->rejoin.heard.ms + 600 > shard_at(2)->now.ms);
 }
 
-FIXTURE_TEST(earlier_levels_get_plain_gossip)
-{
-    traffic_start(&t, 3, LEVEL_OF_NODE_REPORTS - 1);
-    trial_run(&t, 2000);
-    assert_int_equal(traffic.items[ITEM_FANOUT], 0);
-    assert_heard(NULL);
-}
-
 /* Would break: a stalled loop seems alive, or silences its siblings. */
 FIXTURE_TEST(only_a_stalled_shard_falls_silent)
 {
-    traffic_start(&t, 3, FEATURE_LEVEL);
+    traffic_start(&t, 3);
     shard_at(1)->next_gossip = INSTANT_NEVER;
     trial_run(&t, 2000);
     assert_heard(shard_at(1));
@@ -78,7 +70,7 @@ FIXTURE_TEST(malformed_broadcasts_end_the_connections)
         {0, 3, {2}},
     };
 
-    traffic_start(&t, 3, FEATURE_LEVEL);
+    traffic_start(&t, 3);
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         unsigned broken = t.c.count.broken;
         traffic_deliver(&t.c.nodes[0].loops[cases[i].loop], 2, 0,

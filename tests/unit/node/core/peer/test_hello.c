@@ -27,7 +27,6 @@ TEST(what_is_said_is_heard)
     h.status = STATUS_WRONG_NODE;
     h.detail = slice_str("why not");
     h.known = (struct boot){.count = 7, .number = 0x77, .decisions = 1};
-    h.knows = HELLO_KNOWS_PARTS;
     hello_encode(&h, &b);
     assert_int_equal(hello_decode(buf_slice(&b), &got), STATUS_OK);
     assert_int_equal(got.node, 2);
@@ -39,7 +38,7 @@ TEST(what_is_said_is_heard)
     assert_int_equal(got.lineage.numbers[1], 0x44);
     assert_int_equal(got.known.number, 0x77);
     assert_int_equal(got.known.decisions, 1);
-    assert_int_equal(got.knows, HELLO_KNOWS_PARTS);
+    assert_int_equal(got.knows, HELLO_KNOWS);
     assert_int_equal(got.map_epoch, 3);
     assert_int_equal(got.shards, 4);
     assert_memory_equal(got.cluster, h.cluster, ID_BYTES);
@@ -141,22 +140,6 @@ TEST(strangers_are_refused)
     map_free(c.map);
 }
 
-/* While nodes are upgraded one by one they must find each other. */
-TEST(an_earlier_release_is_known_by_its_count)
-{
-    struct cluster_map *map = sample_map(3, 1, 3);
-    struct hello h = hello_of(map, 2, 1), got;
-    struct buf b = {0};
-
-    hello_encode(&h, &b);
-    assert_int_equal(hello_decode(slice_of(b.data, 68), &got), STATUS_OK);
-    assert_int_equal(got.lineage.count, 5);
-    assert_int_equal(got.lineage.n, 0);
-    assert_int_equal(got.known.count, 0);
-    buf_release(&b);
-    map_free(map);
-}
-
 /* Would break: a node that was away when it was removed would call for ever,
  * and never know why nobody lets it in. */
 TEST(who_was_removed_is_told_so_at_every_address)
@@ -240,64 +223,51 @@ TEST(a_refused_hello_leaves_no_trace)
     map_free(c.map);
 }
 
-/* Broken: an old program would refuse transactions that the others execute, and
- * its replicas would hold something else. */
-TEST(who_does_not_know_what_the_data_needs_stays_out)
-{
-    struct checking c = {.map = sample_map(3, 1, 3)};
-    struct hello h = hello_of(c.map, 2, 1), told;
-    struct buf b = {0};
-
-    h.knows = HELLO_KNOWS;
-    hello_encode(&h, &b);
-    assert_int_equal(hello_decode(buf_slice(&b), &told), STATUS_OK);
-    assert_int_equal(hello_decode(slice_of(b.data, b.size - 4), &h),
-                     STATUS_OK);
-    c.map->level = 1;
-    check(&c, &h, c.map, STATUS_OK);
-    c.map->next_together = 1;
-    check(&c, &h, c.map, STATUS_WRONG_VERSION);
-    check(&c, &told, c.map, STATUS_OK);
-    told.knows = HELLO_KNOWS_KEYS;
-    check(&c, &told, c.map, STATUS_OK);
-    c.map->level = 2;
-    check(&c, &told, c.map, STATUS_WRONG_VERSION);
-    told.knows = HELLO_KNOWS & ~HELLO_KNOWS_MOVES;
-    check(&c, &told, c.map, STATUS_OK);
-    c.map->level = 3;
-    check(&c, &told, c.map, STATUS_WRONG_VERSION);
-    told.knows = HELLO_KNOWS;
-    check(&c, &told, c.map, STATUS_OK);
-    buf_release(&b);
-    boots_release(&c.boots);
-    map_free(c.map);
-}
-
-/* Broken: a program passes for one that knows more than it does. */
-TEST(a_level_has_all_that_came_before)
-{
-    assert_int_equal(hello_level(0), 1);
-    assert_int_equal(hello_level(HELLO_KNOWS_KEYS), 1);
-    assert_int_equal(hello_level(HELLO_KNOWS & ~HELLO_KNOWS_ELASTIC), 1);
-    assert_int_equal(hello_level(HELLO_KNOWS_KEYS | HELLO_KNOWS_ELASTIC), 2);
-    assert_int_equal(hello_level(HELLO_KNOWS), FEATURE_LEVEL);
-    assert_int_equal(hello_level(UINT32_MAX), FEATURE_LEVEL);
-}
-
-/* Breaks if version 0.2.0 is refused before the upgrade, or admitted after. */
-TEST(a_level_7_peer_is_refused_from_level_8)
+/* Breaks if 0.5.0 is refused before the upgrade or admitted after it, or takes
+ * this release for an older one. */
+TEST(the_last_release_takes_part_until_the_upgrade)
 {
     struct checking c = {.map = sample_map(3, 1, 3)};
     struct hello h = hello_of(c.map, 2, 1);
 
-    h.knows = 0xff; /* as that version sends it */
-    assert_int_equal(hello_level(h.knows), 7);
-    c.map->level = 7;
-    check(&c, &h, c.map, STATUS_OK);
-    c.map->level = 8;
-    check(&c, &h, c.map, STATUS_WRONG_VERSION);
-    h.knows |= HELLO_KNOWS_LEVEL_8;
-    check(&c, &h, c.map, STATUS_OK);
+    h.knows = 0x7ff | 1u << HELLO_VALUE_STEPS_SHIFT; /* as it sends that */
+    assert_int_equal(HELLO_KNOWS & 0x7ff, 0x7ff);
+    assert_int_equal(hello_level(h.knows), SERVING_LEVEL_MIN);
+    assert_int_equal(hello_level(UINT32_MAX), FEATURE_LEVEL);
+    for (c.map->level = 1; c.map->level <= FEATURE_LEVEL; c.map->level++)
+        check(&c, &h, c.map,
+              c.map->level <= SERVING_LEVEL_MIN ? STATUS_OK
+                                                : STATUS_WRONG_VERSION);
     boots_release(&c.boots);
+    map_free(c.map);
+}
+
+/* Breaks if such a node is let in, is not told the way forward, or can make
+ * this one stop or distrust its data. */
+TEST(an_older_release_is_refused_and_not_believed)
+{
+    struct checking c = {.map = sample_map(3, 1, 3)};
+    const struct trust t = {.map = c.map, .self = 1, .own = &c.own,
+                            .boots = &c.boots};
+    struct hello h = hello_of(c.map, 2, 1);
+    struct buf b = {0};
+
+    h.knows = 0x3ff; /* 0.4.0 */
+    h.status = STATUS_NOT_FOUND;
+    h.known = (struct boot){.count = 7, .number = 0x77};
+    hello_encode(&h, &b);
+    /* Releases before that one end before `knows`, or before the lineage. */
+    const size_t sizes[] = {b.size, b.size - 4, 68};
+    for (unsigned i = 0; i < 2 * ARRAY_LEN(sizes); i++) {
+        assert_int_equal(hello_decode(slice_of(b.data, sizes[i / 2]), &h),
+                         STATUS_OK);
+        c.map->level = i % 2 ? FEATURE_LEVEL : 1;
+        check(&c, &h, c.map, STATUS_WRONG_VERSION);
+        assert_string_equal(c.why, HELLO_TOO_OLD);
+        assert_string_equal(hello_is_outgrown(h.knows, c.map), HELLO_TOO_OLD);
+        assert_false(trust_removal(&t, &h) || trust_is_disputed(&t, &h));
+        assert_false(c.own.refused || c.own.suspended || c.boots.n);
+    }
+    buf_release(&b);
     map_free(c.map);
 }

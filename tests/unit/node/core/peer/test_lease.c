@@ -382,20 +382,6 @@ TEST(only_a_lease_with_a_stopped_clock_reads_stale)
     assert_false(pause_gives_stale_read(false, true));
 }
 
-TEST(earlier_releases_get_the_old_heartbeats)
-{
-    uint8_t bytes[LEASE_PULSE_BYTES];
-    struct peer p = {.level = LEVEL_OF_READ_LEASES - 1};
-
-    begin();
-    assert_int_equal(lease_pulse(shard_of(leader), &p, bytes), 0);
-    p.level++;
-    assert_int_equal(lease_pulse(shard_of(leader), &p, bytes), sizeof bytes);
-    set_leases(false);
-    assert_int_equal(lease_pulse(shard_of(leader), &p, bytes), 0);
-    end();
-}
-
 TEST(malformed_items_end_the_connections)
 {
     static const enum item_type types[] = {ITEM_PULSE, ITEM_BIND, ITEM_BOUND};

@@ -370,25 +370,23 @@ TEST(a_manifest_reads_back_as_written)
     buf_release(&b);
 }
 
-/* Broken: a receiver takes a file for one that it has, or an earlier release
- * cannot read the list. */
+/* Broken: a receiver takes a file for one that it has. */
 TEST(identities_come_behind_the_list)
 {
-    struct buf b = manifest_named("000007.sst");
-    struct snapshot_file files[FILES] = {0}, got[FILES];
+    struct snapshot_file files[FILES] = {{"a"}, {"b"}, {"c"}}, got[FILES];
+    struct buf b = {0};
     struct slice members;
     uint64_t unused;
     unsigned n;
 
     files[2].identity[0] = 7;
-    manifest_identities_encode(&b, files, FILES);
+    manifest_encode(&b, 100, 7, 3, slice_str("members"), files, FILES);
+    assert_int_equal(b.data[b.size - SNAPSHOT_IDENTITY_BYTES], 7);
     assert_true(manifest_decode(buf_slice(&b), &unused, &unused, &unused,
                                 &members, got, FILES, &n));
     for (unsigned i = 0; i < FILES; i++)
         assert_memory_equal(got[i].identity, files[i].identity,
                             SNAPSHOT_IDENTITY_BYTES);
-    for (unsigned cut = 1; cut < FILES * SNAPSHOT_IDENTITY_BYTES; cut++)
-        assert_false(manifest_ok(slice_of(b.data, b.size - cut)));
     buf_u8(&b, 0);
     assert_false(manifest_ok(buf_slice(&b)));
     buf_release(&b);

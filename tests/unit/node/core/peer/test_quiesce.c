@@ -327,36 +327,6 @@ static void take_item(struct sim_node *n, struct sim_node *from,
     buf_release(&b);
 }
 
-/* Marks every peer as a release that does not support node heartbeats. */
-static void nobody_understands(void *arg UNUSED, struct sim_loop *l)
-{
-    for (unsigned i = 0; i < l->shard->n_peers; i++)
-        l->shard->peers[i].pulses.understood = false;
-}
-
-/* Node heartbeats are not sent to an earlier release, which would close the
- * connection on the unknown message type. */
-TEST(earlier_releases_get_no_node_heartbeats)
-{
-    static const uint8_t no_rows[20];
-    struct sim_node *leader = start_idle(1, 1);
-    struct sim_node *other = trial_other(&t, leader);
-    struct shard *s = leader->loops[0].shard;
-
-    quiesce_on_link(s, other->id);
-    take_item(leader, other, ITEM_GOSSIP, slice_of(no_rows, sizeof no_rows));
-    assert_false(peers_with(s, other->id, 1)->pulses.understood);
-
-    t.c.judge.stepped = nobody_understands;
-    trial_run(&t, 500);
-    sent.pulses = sent.appends = 0;
-    trial_run(&t, 5000);
-    assert_int_equal(sent.pulses, 0);
-    assert_true(sent.appends >= 45 * 2 * (GROUPS + 1));
-    assert_int_equal(sent.votes, 0);
-    trial_release(&t);
-}
-
 TEST(a_malformed_pulse_ends_the_connections)
 {
     static const uint8_t bytes[9];

@@ -44,7 +44,7 @@ static struct hello hello_of(const struct process *from, uint32_t to)
     memcpy(h.directory, row->directory, ID_BYTES);
     if (!from->moved)
         memcpy(h.peer_address, row->peer_address, sizeof h.peer_address);
-    trust_report(map, &from->boots, &h);
+    trust_report(&from->boots, &h);
     hello_encode(&h, &wire);
     assert_int_equal(hello_decode(buf_slice(&wire), &h), STATUS_OK);
     buf_release(&wire);
@@ -286,13 +286,11 @@ FIXTURE_TEST(no_map_is_taken_from_a_clone)
     assert_false(trust_map(&real[1].trust, &h));
 }
 
-FIXTURE_TEST(sightings_wait_for_level_7_and_are_bounded)
+FIXTURE_TEST(sightings_are_bounded)
 {
     const char *why;
 
     for (uint32_t node = 4; node < 100; node++)
         assert_true(boots_meet(&real[1].boots, node, &real[2].lineage, &why));
     assert_int_equal(hello_of(&real[1], 2).n_sightings, HELLO_SIGHTINGS_MAX);
-    map->level = 6;
-    assert_int_equal(hello_of(&real[1], 2).n_sightings, 0);
 }

@@ -32,14 +32,12 @@ static inline void traffic_count(struct trial *t)
 }
 
 /* Starts a cluster in which every node has three event loops. */
-static inline void traffic_start(struct trial *t, unsigned nodes,
-                                 unsigned level)
+static inline void traffic_start(struct trial *t, unsigned nodes)
 {
     struct cluster_options o = trial_three();
 
     o.nodes = nodes;
     o.loops = 3;
-    o.level = level;
     trial_start(t, &o);
     for (struct sim_node *n = t->c.nodes; n < t->c.nodes + nodes; n++)
         while (n->n_loops != o.loops) {

@@ -136,7 +136,7 @@ TEST(a_damaged_sender_is_verified_soon)
 
     o.verify_ms = UINT64_C(24) * 3600 * 1000;
     o.victims = 1;
-    o.level = 1; /* at this feature level, replicas are not rebuilt */
+    o.no_controller = true; /* so replicas are not rebuilt */
     trial_start(&t, &o);
     trial_run(&t, 200000); /* lets the first replica comparison finish */
     damaged = trial_elect(&t, 1);

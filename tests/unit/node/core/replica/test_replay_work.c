@@ -50,7 +50,7 @@ static void begin(unsigned nodes, unsigned groups)
     o.step_ns = STEP_NS;
     o.trailing = 4096;
     o.retention = (struct group_retention){
-        .time = MS(600000), .bytes_max = 1 << 20, .announce = true};
+        .time = MS(600000), .bytes_max = 1 << 20};
     trial_start(&sim, &o);
     asking_begin(&sim);
     sim.c.judge.replied = crossing_replied;

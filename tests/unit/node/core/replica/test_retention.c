@@ -9,18 +9,15 @@
 
 TEST(limits_follow_the_store_the_disk_and_the_map)
 {
-    static struct cluster_map map = {.replace_after_ms = 1234, .level = 6};
+    static struct cluster_map map = {.replace_after_ms = 1234};
     struct group_retention r = retention_limits(&map, 10 * GIB, UINT64_MAX);
 
     assert_int_equal(r.time.ms, 1234);
     assert_int_equal(r.bytes_max, 10 * GIB);
     assert_int_equal(r.snapshot_bytes_max, 40 * GIB);
-    assert_false(r.announce);
-    map.level = 7;
     r = retention_limits(&map, 10 * GIB, 6 * GIB);
     assert_int_equal(r.bytes_max, 2 * GIB);
     assert_int_equal(r.snapshot_bytes_max, 6 * GIB);
-    assert_true(r.announce);
     assert_int_equal(retention_limits(&map, 0, GIB).bytes_max, 64 << 20);
     assert_int_equal(retention_limits(&map, GIB, 0).bytes_max, 0);
     assert_int_equal(retention_limits(&map, 0, 0).snapshot_bytes_max, GIB);
@@ -48,16 +45,16 @@ static uint64_t retained(struct sim_node *n)
 
 /* Starts a cluster, crashes the follower `*absent`, and writes enough for
  * several store flushes. Returns the leader. */
-static struct sim_node *start_with(struct sim_node **absent, bool announce)
+static struct sim_node *start(struct sim_node **absent)
 {
     struct cluster_options o = flushing(100);
     struct sim_node *leader;
 
     o.level = FEATURE_LEVEL;
     o.retention = (struct group_retention){
-        .time = MS(60000), .bytes_max = 1 << 20, .announce = announce};
+        .time = MS(60000), .bytes_max = 1 << 20};
     trial_start(&t, &o);
-    trial_run(&t, announce ? 5000 : 35000);
+    trial_run(&t, 5000);
     leader = trial_elect(&t, 1);
     write_many(leader);
     assert_int_equal(retained(leader), 0);
@@ -68,15 +65,10 @@ static struct sim_node *start_with(struct sim_node **absent, bool announce)
     return leader;
 }
 
-static struct sim_node *start(struct sim_node **absent)
-{
-    return start_with(absent, true);
-}
-
 static void finish(struct sim_node *absent, bool by_snapshot)
 {
     start_node(&t.c, absent);
-    trial_run(&t, t.c.o.retention.announce ? 8000 : 38000);
+    trial_run(&t, 8000);
     assert_int_equal(t.c.count.installs > 0, by_snapshot);
     for (unsigned i = 0; i < 3; i++) {
         struct sim_node *n = &t.c.nodes[i];
@@ -117,18 +109,6 @@ TEST(trailing_entries_fit_into_a_trimmed_log)
     assert_in_range(s->tail_budget.trailing_bytes_max * s->o.shards, 1,
                     4 * (32 << 20));
     trial_release(&t);
-}
-
-/* Would break: under a leader of an earlier release, followers keep no log for
- * an absent replica, so it needs a snapshot after a leader change. */
-TEST(followers_retain_without_an_announcement)
-{
-    struct sim_node *absent;
-
-    start_with(&absent, false);
-    for (unsigned i = 0; i < 3; i++)
-        assert_true(&t.c.nodes[i] == absent || retained(&t.c.nodes[i]));
-    finish(absent, false);
 }
 
 TEST(a_long_absence_ends_in_a_snapshot)

@@ -241,19 +241,6 @@ TEST(a_full_disk_refuses_it_at_once)
     end();
 }
 
-/* Large writes are not split while a node could not apply the parts. */
-TEST(earlier_releases_get_no_parts)
-{
-    start(0);
-    for (unsigned i = 0; i < t.c.o.nodes; i++)
-        t.c.nodes[i].loops[0].shard->o.part_bytes = PART;
-    assert_int_equal(ask_op(&t.c.nodes[0], "", set("k"), NULL)->status,
-                     STATUS_OK);
-    is_there(&t.c.nodes[1], "k");
-    assert_true(largest_entry() > SIZE);
-    end();
-}
-
 struct small {
     uint64_t conn;
     bool answered;

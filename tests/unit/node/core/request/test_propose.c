@@ -3,35 +3,6 @@
 
 static struct trial t;
 
-/* Would break: one SETBIT would stop the replicas of all nodes that are not
- * upgraded yet. */
-TEST(what_an_older_node_does_not_know_is_refused)
-{
-    struct cluster_options o = trial_three();
-    const struct operation bit = {.op = OP_SET_BIT, .argument = 1,
-                                  .key = slice_str("k")};
-    struct sim_node *leader;
-    struct peer *p;
-    struct event up = {.peer = {.channel = CHANNEL_CONTROL, .older = true}};
-
-    trial_start(&t, &o);
-    leader = trial_elect(&t, 1);
-    asking_begin(&t);
-    p = peers_find(leader->loops[0].shard, leader->id % 3 + 1, 0);
-    assert_non_null(p);
-    up.peer.node = p->node;
-    up.peer.number = p->number[CHANNEL_CONTROL];
-    up.peer.level = p->level;
-    peers_on_up(p->owner, &up);
-    asking_send(leader, "", &bit, NULL);
-    assert_int_equal(asking_wait()->status, STATUS_WRONG_VERSION);
-    peers_on_down(p->owner, &up);
-    asking_send(leader, "", &bit, NULL);
-    assert_int_equal(asking_wait()->status, STATUS_OK);
-    asking_end();
-    trial_release(&t);
-}
-
 /* A nearly full disk refuses SETs, but accepts deletes, which free space. */
 TEST(a_nearly_full_disk_refuses_only_sets)
 {
@@ -103,5 +74,27 @@ TEST(pending_writes_are_bounded)
     assert_int_equal(leader->loops[0].shard->pending_bytes, 0);
     leader->loops[0].shard->o.pending_bytes_max = 1 << 20;
     trial_judge(&t);
+    trial_release(&t);
+}
+
+TEST(writes_of_over_half_a_batch_are_not_refused)
+{
+    static const uint8_t bytes[SEGMENT_BYTES];
+    struct cluster_options o = trial_three();
+    struct operation set = {.op = OP_SET, .key = slice_str("k")};
+    struct sim_node *n;
+
+    trial_start(&t, &o);
+    asking_begin(&t);
+    trial_run(&t, 5000);
+    n = trial_elect(&t, 1);
+    set.value = slice_of(bytes, n->loops[0].shard->o.entry_bytes_max * 2 / 3);
+    assert_true(set.value.size <= sizeof bytes);
+    for (unsigned i = 0; i < 12; i++) {
+        asking_send(n, "", &set, NULL);
+        assert_false(asking.answered);
+    }
+    assert_int_equal(asking_wait()->status, STATUS_OK);
+    asking_end();
     trial_release(&t);
 }

@@ -32,21 +32,18 @@ static struct reply sent_instead(struct shard *s, size_t size)
  * cannot tell how much room to reserve. */
 TEST(a_full_link_refuses_large_values_first)
 {
-    for (unsigned level = SINCE_6; level <= SINCE_7; level++) {
-        struct cluster_options o = trial_three();
-        unsigned small = 0;
-        struct shard *s;
-        o.level = level;
-        trial_start(&t, &o);
-        s = trial_elect(&t, 1)->loops[0].shard;
-        assert_int_equal(sent_instead(s, 100000).status, STATUS_BUSY);
-        assert_int_equal(sent_instead(s, 100000).argument,
-                         level == SINCE_7 ? 100000 : 0);
-        while (small < 10000 && sent_instead(s, 1000).status == STATUS_OK)
-            small++;
-        assert_in_range(small, 100, 9999);
-        trial_release(&t);
-    }
+    struct cluster_options o = trial_three();
+    unsigned small = 0;
+    struct shard *s;
+
+    trial_start(&t, &o);
+    s = trial_elect(&t, 1)->loops[0].shard;
+    assert_int_equal(sent_instead(s, 100000).status, STATUS_BUSY);
+    assert_int_equal(sent_instead(s, 100000).argument, 100000);
+    while (small < 10000 && sent_instead(s, 1000).status == STATUS_OK)
+        small++;
+    assert_in_range(small, 100, 9999);
+    trial_release(&t);
 }
 
 /* A deposed leader fails its pending reads without waiting for their

@@ -111,26 +111,6 @@ static void one_round_carries_all_groups(void **state)
     rounds_release(&r);
 }
 
-/* Would break: during an upgrade a node of the release before ends the
- * connection, as it does not know who is named. */
-static void a_release_without_names_is_asked_as_before(void **state)
-{
-    struct rounds r = {.unnamed = true};
-    struct buf b = {0};
-    struct reader in;
-    enum item_type type;
-    struct slice body;
-
-    (void)state;
-    rounds_ask(&r, 3, 103, 7, 11);
-    assert_true(rounds_send(&r, (instant){0}, MS(100), &b));
-    in = reader_of(buf_slice(&b));
-    assert_true(item_next(&in, &type, &body));
-    assert_int_equal(body.size, 12 + 12);
-    buf_release(&b);
-    rounds_release(&r);
-}
-
 /* A read that came while a round was under way needs a later one. */
 static void what_comes_meanwhile_waits_for_the_next(void **state)
 {
@@ -292,7 +272,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(one_round_carries_all_groups),
-        cmocka_unit_test(a_release_without_names_is_asked_as_before),
         cmocka_unit_test(what_comes_meanwhile_waits_for_the_next),
         cmocka_unit_test(an_answer_to_another_round_confirms_nothing),
         cmocka_unit_test(a_peer_that_is_far_away_confirms),

@@ -290,18 +290,3 @@ FIXTURE_TEST(the_wait_is_bounded)
                                          .timeout_ms = STARTUP_WAIT_OFF});
     must_serve();
 }
-
-FIXTURE_TEST(a_rolling_upgrade_does_not_wait)
-{
-    struct cluster_options o = trial_three();
-
-    o.level = 8;
-    start(o);
-    for (unsigned i = 0; i < 6; i++) {
-        t.c.nodes[i % 3].level = i < 3 ? 8 : 9;
-        outage(OUTAGE_CRASH, 1u << i % 3, LONG_MS);
-        must_serve();
-    }
-    outage(OUTAGE_CRASH, 3, LONG_MS);
-    must_wait_for_agent();
-}

@@ -60,13 +60,11 @@ static inline uint32_t group_of(const char *key)
     return sim.c.initial->owner[slot_of(slice_str(key))];
 }
 
-/* Starts the cluster at feature level `level` (0: the newest). */
-static inline void crossing_begin_at(unsigned replicas, unsigned level)
+static inline void crossing_begin(unsigned replicas)
 {
     struct cluster_options o = trial_three();
     char *const keys[] = {X, Y, Z};
 
-    o.level = level;
     o.groups = 3;
     o.replicas = replicas;
     o.part_bytes = 4096;
@@ -82,11 +80,6 @@ static inline void crossing_begin_at(unsigned replicas, unsigned level)
     trial_run(&sim, 3000); /* lets leadership settle */
     n_asked = 0;
     memset(told, 0, sizeof told);
-}
-
-static inline void crossing_begin(unsigned replicas)
-{
-    crossing_begin_at(replicas, 0);
 }
 
 static inline int crossing_start(void **state UNUSED)

@@ -448,21 +448,16 @@ CROSSING_TEST(decisions_go_with_their_keyspace)
     assert_int_equal(asking_rows(victim, group, LAYOUT_DATA), 0);
 }
 
-/* Would break: a small transaction fails because another one has read too
- * much. */
-TEST(only_one_that_is_too_large_is_refused)
+/* Would break: a small transaction fails because another one is too large. */
+CROSSING_TEST(only_one_that_is_too_large_is_refused)
 {
-    struct told *small, *large;
+    struct told *small;
 
-    crossing_begin_at(3, LEVEL_OF_PAGED_SOURCES - 1); /* for its low limit */
     assert_incremented(insist(LARGE, 1), 1);
     coordinating()->o.transaction_bytes_max = LARGE;
-    small = ask(leader_of(X), 1, multi("incr %s; incr %s", X, Z), 0);
-    large = ask(leader_of(X), 2, multi("mget {%s}1 {%s}2 {%s}3", Y, Y, Y), 0);
-    assert_string_equal(text_of(small), "[2 2]");
-    assert_string_equal(text_of(large), "!TOO_LARGE");
+    small = ask(leader_of(X), 2, multi("incr %s; incr %s", X, Z), 0);
     assert_string_equal(insist(LARGE, 2), "!TOO_LARGE");
-    crossing_end(NULL);
+    assert_string_equal(text_of(small), "[2 2]");
 }
 
 static struct told *download(uint64_t id, uint32_t offset, bool release)

@@ -172,38 +172,6 @@ CROSSING_TEST(the_next_coordinator_finishes_both_lanes)
     assert_string_equal(done(Y, on_key(OP_GET, beside(Y)))->text, "1");
 }
 
-static int start_below_level(void **state UNUSED)
-{
-    crossing_begin_at(3, LEVEL_OF_SLOW_LANE - 1);
-    return 0;
-}
-
-TEST_WITH(below_its_level_there_is_one_lane, start_below_level, crossing_end)
-{
-    struct told *slow = slow_increment(1);
-
-    trial_run(&sim, 200);
-    assert_string_equal(text_of(increment(2, X)), "[1 1]");
-    assert_string_equal(slow->text, "1");
-    assert_false(has_slow_record(Y));
-}
-
-/* The slow round is decided in the old lane, and the next one beside it. */
-TEST_WITH(a_round_outlasts_the_upgrade, start_below_level, crossing_end)
-{
-    struct cluster_map *map = (void *)leader_of(X)->loops[0].shard->map;
-    struct told *old = slow_increment(1), *large;
-
-    trial_run(&sim, 200);
-    map->level = LEVEL_OF_SLOW_LANE;
-    large = ask(leader_of(X), 2,
-                multi("incr %s; set {%s}1 %050000d", Y, Y, 0), 0);
-    assert_string_equal(text_of(old), "1");
-    assert_string_equal(text_of(large), "[2 +OK]");
-    assert_true(has_slow_record(Y));
-    map->level = LEVEL_OF_SLOW_LANE - 1;
-}
-
 /* ---- participants; the test is the coordinator ---- */
 
 static struct told *lock_slow(uint64_t round, const char *key)

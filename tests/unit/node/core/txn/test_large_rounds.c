@@ -93,12 +93,3 @@ TEST(it_is_executed_once_whichever_leader_fails)
         crossing_end(NULL);
     }
 }
-
-TEST(it_is_refused_below_its_level)
-{
-    crossing_begin_at(3, LEVEL_OF_PAGED_SOURCES - 1);
-    fill();
-    assert_string_equal(insist(report, 1), "!TOO_LARGE");
-    assert_string_equal(done(X, multi("exists %s", Y))->text, "[0]");
-    crossing_end(NULL);
-}

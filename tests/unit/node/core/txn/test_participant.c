@@ -78,7 +78,6 @@ CROSSING_TEST(a_backup_cannot_hold_a_group_with_locks)
  * its admission because its client is slow. */
 CROSSING_TEST(a_late_read_sees_no_partial_commit)
 {
-    const struct shard *s = leader_of(Y)->loops[0].shard;
     struct replica *r = replica_of(Y);
     struct read x = {.op = OP_LOOK, .partial = r->machine.locks.partial};
     struct read_call whole = {0}, piece = {0};
@@ -88,16 +87,16 @@ CROSSING_TEST(a_late_read_sees_no_partial_commit)
     do {
         lock(++round, Y);
         text_of(commit(round, Y, 0, 2, multi("incr %s", Y)));
-        assert_int_equal(participant_check_read(s, r, &x, &whole), STATUS_OK);
-        assert_int_equal(participant_check_read(s, r, &x, &piece), STATUS_OK);
+        assert_int_equal(participant_check_read(r, &x, &whole), STATUS_OK);
+        assert_int_equal(participant_check_read(r, &x, &piece), STATUS_OK);
         assert_non_null(whole.locked);
         /* `piece` ignores the locks, because it continues a long reply from an
          * earlier store view. */
         assert_null(piece.locked);
         commit(round, Y, 1, 2, multi("incr %s", Y));
     } while (!catches_release(Y));
-    assert_int_equal(participant_check_read(s, r, &x, &whole), STATUS_BUSY);
-    assert_int_equal(participant_check_read(s, r, &x, &piece), STATUS_OK);
+    assert_int_equal(participant_check_read(r, &x, &whole), STATUS_BUSY);
+    assert_int_equal(participant_check_read(r, &x, &piece), STATUS_OK);
 }
 
 static bool is_held(struct trial *trial, void *replica)
@@ -204,15 +203,4 @@ CROSSING_TEST(a_listing_script_that_decisions_overtake_is_sent_on)
 
     assert_string_equal(x->text, "!CROSS_GROUP");
     assert_true(x->r.clock);
-}
-
-static int start_without_ranges(void **state UNUSED)
-{
-    crossing_begin_at(3, LEVEL_OF_KEY_RANGES - 1);
-    return 0;
-}
-
-TEST_WITH(below_its_level_it_is_refused, start_without_ranges, crossing_end)
-{
-    assert_string_equal(list_beside_decisions()->text, "!BUSY");
 }

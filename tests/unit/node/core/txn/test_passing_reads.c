@@ -288,7 +288,6 @@ CROSSING_TEST(a_grant_waits_for_the_entries_of_earlier_leaders)
 /* A frontend may hold a read back after it has passed the locks. */
 CROSSING_TEST(a_late_read_notices_that_its_key_was_named)
 {
-    const struct shard *s = leader_of(Y)->loops[0].shard;
     struct replica *r = replica_of(Y);
     uint8_t name[16];
     struct read x = {.op = OP_GET, .key = name,
@@ -299,12 +298,12 @@ CROSSING_TEST(a_late_read_notices_that_its_key_was_named)
     layout_data_key(name, 0, slice_str(key('b')));
     begin();
     x.partial = r->machine.locks.partial;
-    assert_true(participant_allows_get(s, r, &x));
-    assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_OK);
+    assert_true(participant_allows_get(r, &x));
+    assert_int_equal(participant_check_read(r, &x, &look), STATUS_OK);
     assert_null(look.locked);
     lock_key(ROUND, 'b');
-    assert_false(participant_allows_get(s, r, &x));
-    assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_OK);
+    assert_false(participant_allows_get(r, &x));
+    assert_int_equal(participant_check_read(r, &x, &look), STATUS_OK);
     assert_non_null(look.locked);
     finish(0, 'b');
 }
@@ -500,19 +499,18 @@ CROSSING_TEST(a_held_get_has_the_clock_of_the_store)
  * expired, although the round makes it permanent. */
 CROSSING_TEST(a_late_scan_waits_for_a_round_that_may_keep_a_key)
 {
-    struct shard *s = leader_of(Y)->loops[0].shard;
     struct replica *r = replica_of(Y);
     struct read x = {.op = OP_SCAN};
 
     text_of(call(0, "set %s 1 px %d", key('d'), TTL_MS));
     lock_key(QUICK, 'd');
     advance_clock(SOON_MS);
-    assert_false(participant_defers_read(s, r, &x));
+    assert_false(participant_defers_read(r, &x));
     advance_clock(TTL_MS);
-    assert_true(participant_defers_read(s, r, &x));
+    assert_true(participant_defers_read(r, &x));
     assert_ptr_equal(read_list_pop(&r->reads.locked), &x);
     text_of(commit(QUICK, Y, 0, 1, multi("persist %s", key('d'))));
-    assert_false(participant_defers_read(s, r, &x));
+    assert_false(participant_defers_read(r, &x));
 }
 
 /* Would break: the locks are gone, but the store still has the old deadline. */
@@ -534,7 +532,6 @@ CROSSING_TEST(a_queued_get_is_refused_until_a_slow_commit_is_stored)
 /* Would break: a call finds a key expired, and the COMMIT brings it back. */
 CROSSING_TEST(a_queued_call_is_refused_until_a_commit_is_stored)
 {
-    const struct shard *s = leader_of(Y)->loops[0].shard;
     struct replica *r = replica_of(Y);
     struct read x = {.op = OP_LOOK, .partial = r->machine.locks.partial};
     struct read_call look = {0};
@@ -546,7 +543,7 @@ CROSSING_TEST(a_queued_call_is_refused_until_a_commit_is_stored)
         sim.c.store_max = 20;
         trial_wait(&sim, 400, is_released, r, "a release");
     } while (!participant_is_releasing(r, 0));
-    assert_int_equal(participant_check_read(s, r, &x, &look), STATUS_BUSY);
+    assert_int_equal(participant_check_read(r, &x, &look), STATUS_BUSY);
 }
 
 /* Would break: the key is swept after the WATCH, which aborts the EXEC. */
@@ -566,17 +563,4 @@ CROSSING_TEST(a_watch_of_an_expired_key_waits_for_its_sweep)
     assert_string_equal(text_of(watch), "!NOT_FOUND");
     trial_run(&sim, 2000);
     assert_true(key_state_holds(key_state_of(&watch->r), &done(Y, o)->r));
-}
-
-static int start_below_level(void **state UNUSED)
-{
-    crossing_begin_at(3, LEVEL_OF_KEY_LOCKS - 1);
-    return 0;
-}
-
-TEST_WITH(below_its_level_reads_wait, start_below_level, crossing_end)
-{
-    begin();
-    assert_string_equal(soon(get(1, 'b')), "waits");
-    finish(0, 'a');
 }

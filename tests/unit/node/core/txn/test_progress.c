@@ -101,17 +101,3 @@ CROSSING_TEST(transactions_wait_for_a_predecessors_chunks)
     start_node(&sim.c, victim);
     trial_run(&sim, 3000);
 }
-
-/* Progress reports are not sent below their feature level, since an earlier
- * release closes the connection on an unknown message type. */
-CROSSING_TEST(no_report_is_sent_below_its_level)
-{
-    struct sim_node *n = leader_of(X);
-    struct cluster_map *map = (struct cluster_map *)n->loops[0].shard->map;
-
-    map->level = LEVEL_OF_PROGRESS - 1;
-    text_of(begin_long_round());
-    map->level = FEATURE_LEVEL;
-    assert_true(reported_at(n));
-    assert_false(reported_at(trial_other(&sim, n)));
-}

@@ -17,13 +17,7 @@ static void set_sync(unsigned ms)
  * disk. */
 static int unreplicated(void **state UNUSED)
 {
-    crossing_begin_at(1, 0);
-    return 0;
-}
-
-static int unreplicated_at_level_6(void **state UNUSED)
-{
-    crossing_begin_at(1, 6);
+    crossing_begin(1);
     return 0;
 }
 
@@ -131,18 +125,6 @@ FIXTURE_TEST(undeclared_keys_cost_one_commit_at_most)
     assert_int_equal(commits_of_chain("16"), 2);
 }
 
-#define LEVEL_6_TEST(f) TEST_WITH(f, unreplicated_at_level_6, crossing_end)
-
-/* At feature level 6, a script's undeclared keys are locked one by one, not
- * read ahead. A node that knows only level 6 would mistake an unlocked read for
- * a request to lock all slots. */
-LEVEL_6_TEST(level_6_locks_key_by_key)
-{
-    make_chain(5);
-    assert_int_equal(commits_of_chain("5"), 7);
-    assert_int_equal(commits_of_chain("5"), 7);
-}
-
 static unsigned commits_of_three_full_rounds(void)
 {
     set_sync(SYNC_MS);
@@ -166,13 +148,6 @@ FIXTURE_TEST(a_round_takes_two_commits)
     assert_int_equal(commits_of_client_in_loop(), 2);
     set(Y, "0");
     assert_int_equal(commits_of_three_full_rounds(), 6);
-}
-
-LEVEL_6_TEST(level_6_waits_for_each_commit)
-{
-    assert_int_equal(commits_of_client_in_loop(), 3);
-    set(Y, "0");
-    assert_int_equal(commits_of_three_full_rounds(), 8);
 }
 
 /* Would break: of two clients whose transactions were batched together, the

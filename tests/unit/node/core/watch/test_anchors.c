@@ -63,12 +63,11 @@ static struct watch_anchor anchor_now(void)
     return last.anchor;
 }
 
-static void start(unsigned nodes, unsigned level)
+static void start(unsigned nodes)
 {
     struct cluster_options o = trial_three();
 
     o.nodes = o.replicas = nodes;
-    o.level = level;
     trial_start(&t, &o);
     others = t.c.judge;
     t.c.judge.replied = on_replied;
@@ -102,7 +101,7 @@ TEST(only_an_undone_anchor_is_refused)
     for (unsigned nodes = 1; nodes <= 3; nodes += 2) {
         struct watch_anchor kept, undone = {0};
         for (unsigned history = 1; history <= 2; history++) {
-            start(nodes, 0);
+            start(nodes);
             set_keys(2);
             kept = anchor_now();
             restart_all(history);
@@ -126,7 +125,7 @@ TEST(a_watch_makes_an_idle_leader_log_its_id)
 {
     struct watch_anchor first;
 
-    start(3, 0);
+    start(3);
     first = anchor_now();
     trial_run(&t, 1500);
     assert_int_not_equal(last.anchor.id, first.id);
@@ -134,18 +133,14 @@ TEST(a_watch_makes_an_idle_leader_log_its_id)
     trial_release(&t);
 }
 
-TEST(ids_wait_for_level_7)
+TEST(a_watch_without_anchors_is_offered_them)
 {
-    for (unsigned level = 6; level <= 7; level++) {
-        start(3, level);
-        assert_int_equal(watch(0, (struct watch_anchor){0}), STATUS_OK);
-        assert_int_equal(last.owned, watch_owned_all());
-        set_keys(2);
-        assert_int_equal(last.anchor.id, 0);
-        assert_int_equal(last.owned, level == 7 ? WATCH_OFFERS_ANCHORS : 0);
-        assert_int_equal(
-            trial_replica(trial_elect(&t, 1), 1)->machine.leader_ids != NULL,
-            level == 7);
-        trial_release(&t);
-    }
+    start(3);
+    assert_int_equal(watch(0, (struct watch_anchor){0}), STATUS_OK);
+    assert_int_equal(last.owned, watch_owned_all());
+    set_keys(2);
+    assert_int_equal(last.anchor.id, 0);
+    assert_int_equal(last.owned, WATCH_OFFERS_ANCHORS);
+    assert_non_null(trial_replica(trial_elect(&t, 1), 1)->machine.leader_ids);
+    trial_release(&t);
 }

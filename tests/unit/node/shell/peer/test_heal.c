@@ -75,6 +75,9 @@ FIXTURE_TEST(a_lost_map_comes_from_a_peer)
     memset(other->nodes[0].directory, 7, ID_BYTES);
     lose_map(f);
     assert_true(is_state(f, "without a map"));
+    f->hello.knows = 0; /* a release that is too old is not asked */
+    peer_must_refuse(f, &f->hello, STATUS_WRONG_VERSION);
+    f->hello.knows = HELLO_KNOWS;
     must_be_asked(f, &p, &f->hello);
     bring_map(&p, other); /* in which it is not */
     assert_false(ask_receive(&p)); /* in a while, to ask again */
@@ -87,8 +90,8 @@ FIXTURE_TEST(a_lost_map_comes_from_a_peer)
     ask_close(&p);
     assert_true(is_state(f, "serving"));
     assert_true(file_exists(path_of(f->d->data, "map")));
-    peer_must_refuse(f, &(struct hello){.level = HELLO_LEVEL, .shards = 1},
-                     STATUS_WRONG_CLUSTER);
+    f->hello.cluster[5] = 1;
+    peer_must_refuse(f, &f->hello, STATUS_WRONG_CLUSTER);
     map_free(map);
     map_free(other);
 }

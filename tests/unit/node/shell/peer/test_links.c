@@ -62,7 +62,8 @@ static void lower_boot_counter_is_refused_once_seen(void **state)
     peer_must_refuse(f, &older, STATUS_WRONG_NODE);
     ask_close(&p);
     peer_must_refuse(f, &older, STATUS_WRONG_NODE);
-    older.lineage.count += 2;
+    older = f->hello;
+    lineage_boot(&older.lineage, 6, 66);
     peer_must_accept(f, &p, &older);
     peer_must_refuse(f, &f->hello, STATUS_WRONG_NODE);
     ask_close(&p);
@@ -137,7 +138,7 @@ static void newer_connection_of_a_channel_replaces_the_older(void **state)
     must_close(&first);
     ask_close(&first);
     peer_must_refuse(f, &(struct hello){.level = HELLO_LEVEL, .shards = 1},
-                STATUS_WRONG_CLUSTER); /* the others go on meanwhile */
+                STATUS_WRONG_VERSION); /* the others go on meanwhile */
     ask_close(&second);
 }
 

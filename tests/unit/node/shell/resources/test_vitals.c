@@ -100,7 +100,7 @@ FIXTURE_TEST(mixed_versions_is_on_until_the_cluster_is_upgraded)
     daemon_start(d);
     ask_open(&a, d->port);
     map = ask_initial_map(&a, 1, 1);
-    map->level = 1;
+    map->level = SERVING_LEVEL_MIN;
     ask_init_all(&a, map);
     map_free(map);
     ask_must_set(&a, "key", "value");

@@ -68,9 +68,6 @@ TEST(initial_settings_that_were_never_applied_are_reported)
              "lacks memory");
     facts.settled = false;
     must_say("");
-    map.level = 8;
-    must_say("initial-value-mib is ignored: the cluster's feature level is too "
-             "low; run `coatcheck upgrade`");
     strcpy(o.initial_admin_password_file, "/password");
     facts.without_users = true;
     o.value_steps = 0;

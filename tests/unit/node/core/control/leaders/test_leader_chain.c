@@ -4,7 +4,6 @@
 #include "node/core/control/leaders/leader_holds.h"
 #include "node/core/control/leaders/load_meter.h"
 #include "proto/base/rng.h"
-#include "proto/levels.h"
 #include "proto/map/founding.h"
 #include "tests/unit/node/core/core_test.h"
 #include "tests/unit/proto/map_sample.h"
@@ -205,16 +204,13 @@ TEST(a_periodic_load_is_chased_less_and_less)
     assert_int_equal(w.for_counts, 0);
 }
 
-TEST(load_waits_for_a_resume_and_an_upgrade)
+TEST(load_waits_for_a_resume)
 {
     found(3, 1, 12);
     heat(2, 3, HOT);
     w.map->paused = true;
     assert_int_equal(run(60), 0);
     w.map->paused = false;
-    w.map->level = LEVEL_OF_LOAD_REPORTS - 1;
-    assert_int_equal(run(60), 0);
-    w.map->level++;
     assert_int_equal(run(TURN_S), 2);
 }
 
@@ -259,18 +255,6 @@ TEST(a_manual_transfer_is_held)
 }
 
 /* ---- counts ---- */
-
-/* Would break: the planners of two releases undo each other's transfers. */
-TEST(the_meta_group_counts_until_the_upgrade)
-{
-    found(3, 1, 3);
-    transfer(1, 2); /* node 1 now leads only the meta group */
-    w.map->level = LEVEL_OF_LOAD_REPORTS - 1;
-    assert_int_equal(run(10), 0);
-    w.map->level++;
-    assert_int_equal(run(10), 1);
-    assert_int_equal(leads(1, 0), 1);
-}
 
 /* Runs the planner to its end, but moves no slots. */
 static void settle(void)
@@ -358,3 +342,11 @@ TEST(a_replica_moves_if_no_transfer_helps)
 }
 
 TEST_GROUP(NULL, teardown)
+
+TEST(leading_the_meta_group_does_not_count)
+{
+    found(3, 1, 3);
+    transfer(1, 2); /* node 1 now leads only the meta group */
+    assert_int_equal(run(10), 1);
+    assert_int_equal(leads(1, 0), 1);
+}

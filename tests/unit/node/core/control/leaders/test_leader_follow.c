@@ -335,27 +335,19 @@ static void start_at(unsigned level)
     start_with(o);
 }
 
-/* The command line of 0.4 asks for level 9. */
 FOLLOW_TEST(an_upgrade_does_not_make_leaders_follow)
 {
-    for (unsigned to = LEVEL_OF_FOLLOWING; to <= FEATURE_LEVEL; to++) {
-        if (to > LEVEL_OF_FOLLOWING)
-            end(NULL);
-        start_at(LEVEL_OF_FOLLOWING - 1);
-        assert_still(30, "2");
-        change((struct map_change){.kind = MAP_LEVEL, .value = to});
-        assert_int_equal(map()->level, to);
-        assert_still(30, "2");
-        change((struct map_change){.kind = MAP_FOLLOW_CLIENTS, .value = 1});
-        run(5, "2");
-        assert_int_equal(led_by(2), 3);
-    }
+    start_at(LEVEL_OF_FOLLOWING - 1);
+    assert_int_equal(map()->level, SERVING_LEVEL_MIN);
+    assert_still(30, "2");
+    change((struct map_change){.kind = MAP_FOLLOW_CLIENTS, .value = 1});
+    run(5, "2");
+    assert_int_equal(led_by(2), 3);
 }
 
 FOLLOW_TEST(an_upgrade_does_not_end_following)
 {
     start_at(LEVEL_OF_FOLLOWING);
-    change((struct map_change){.kind = MAP_LEVEL, .value = LEVEL_OF_FOLLOWING});
     change((struct map_change){.kind = MAP_LEVEL, .value = FEATURE_LEVEL});
     run(SOON_S, "2");
     assert_int_equal(led_by(2), 3);

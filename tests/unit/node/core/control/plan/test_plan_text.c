@@ -184,10 +184,6 @@ TEST(a_pause_is_reported)
     assert_line(0, PLAN_LINE_WAITING,
                 "paused: nothing is moved or replaced until you run `coatcheck "
                 "resume`");
-    map->paused = false;
-    map->level = 1;
-    look(NULL);
-    assert_non_null(strstr(got.lines[0].text, "coatcheck upgrade"));
     end();
 }
 

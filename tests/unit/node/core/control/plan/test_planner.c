@@ -659,24 +659,19 @@ TEST(a_named_replacement_needs_space_too)
     release(s);
 }
 
-/* Would break: the log gets new bytes before `coatcheck upgrade`. */
-TEST(a_transfer_names_its_reason_only_from_level_9)
+TEST(a_transfer_names_its_reason)
 {
-    for (unsigned level = 8; level <= 9; level++) {
-        struct context *s = context(3, 3);
-        struct map_change c = {.kind = MAP_REPLICA_FIRST};
-        struct plan p;
+    struct context *s = context(3, 3);
+    struct map_change c = {.kind = MAP_REPLICA_FIRST};
+    struct plan p;
 
-        s->map->level = level;
-        for (c.group = 1; c.group <= 3; c.group++) {
-            c.replica = map_replica_on(&s->map->groups[c.group], 1)->id;
-            assert_int_equal(map_change_apply(s->map, &c, NULL, NULL),
-                             STATUS_OK);
-        }
-        all_told(s);
-        p = planner_next(s->map, &s->facts, NOW);
-        assert_int_equal(p.change.kind, MAP_REPLICA_FIRST);
-        assert_int_equal(p.change.value, level == 9 ? LEADER_FOR_BALANCE : 0);
-        release(s);
+    for (c.group = 1; c.group <= 3; c.group++) {
+        c.replica = map_replica_on(&s->map->groups[c.group], 1)->id;
+        assert_int_equal(map_change_apply(s->map, &c, NULL, NULL), STATUS_OK);
     }
+    all_told(s);
+    p = planner_next(s->map, &s->facts, NOW);
+    assert_int_equal(p.change.kind, MAP_REPLICA_FIRST);
+    assert_int_equal(p.change.value, LEADER_FOR_BALANCE);
+    release(s);
 }

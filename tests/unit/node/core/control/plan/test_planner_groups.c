@@ -113,8 +113,7 @@ static struct context *begin(unsigned nodes, unsigned groups)
     return s;
 }
 
-/* Would break: the planner undoes a cancellation, or an entry of level 8
- * replays differently. */
+/* Would break: the planner undoes a cancellation. */
 TEST(a_cancelled_move_is_not_planned_again)
 {
     static const struct map_change causes[] = {
@@ -124,19 +123,18 @@ TEST(a_cancelled_move_is_not_planned_again)
         {MAP_COMPACT, .value = 1},
     };
 
-    for (unsigned i = 0; i < 2 * ARRAY_LEN(causes); i++) {
+    for (unsigned i = 0; i < ARRAY_LEN(causes); i++) {
         struct context *s = begin(3, 3);
 
-        s->map->level = 8 + i % 2;
         map_scatter(s->map);
-        change(s, causes[i / 2]);
+        change(s, causes[i]);
         while (s->map->n_moves < (s->map->compacting ? 1 : 2)) {
             all_tell(s);
             change(s, planner_next(s->map, &s->facts, now).change);
         }
         change(s, (struct map_change){MAP_MOVE_CANCEL, .value = 1});
         settle(s, 0);
-        assert_int_equal(moved_slots > 0, s->map->level == 8);
+        assert_int_equal(moved_slots, 0);
         release(s);
     }
 }

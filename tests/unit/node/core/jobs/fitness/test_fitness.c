@@ -13,20 +13,19 @@ static struct sim_node *const first = &t.c.nodes[0];
 /* For each node, how long run() pauses it in every second. */
 static unsigned pause_ms[3];
 
-static void start(unsigned loops, unsigned level)
+static void start(unsigned loops)
 {
     struct cluster_options o = trial_three();
 
     o.groups = GROUPS;
     o.loops = loops;
-    o.level = level;
     memset(pause_ms, 0, sizeof pause_ms);
     trial_start(&t, &o);
 }
 
-static void settle(unsigned loops, unsigned level)
+static void settle(unsigned loops)
 {
-    start(loops, level);
+    start(loops);
     trial_run(&t, 8000);
 }
 
@@ -92,7 +91,7 @@ TEST(leaders_leave_a_slow_node_and_return)
         const struct fault_case *c = &cases[i / 2];
         unsigned led;
         uint64_t before;
-        settle(i % 2 ? 3 : 1, 0);
+        settle(i % 2 ? 3 : 1);
         assert_ptr_equal(trial_leader(&t, 0), first);
         led = led_by(first);
         impair(0, c->how, c->ms);
@@ -114,7 +113,7 @@ TEST(nothing_moves_if_all_are_slow)
 {
     for (unsigned i = 0; i < ARRAY_LEN(cases); i++) {
         uint64_t before;
-        settle(1, 0);
+        settle(1);
         before = terms();
         for (unsigned k = 0; k < 6; k++) {
             impair(k % 3, cases[i].how, k < 3 ? cases[i].ms : 0);
@@ -128,7 +127,7 @@ TEST(nothing_moves_if_all_are_slow)
 
 TEST(a_distant_zone_leads_until_it_gets_slower)
 {
-    settle(1, 0);
+    settle(1);
     start_crash(&t.c, first);
     impair(0, NOT_LEADING_SLOW_NETWORK, 60);
     start_node(&t.c, first);
@@ -144,7 +143,7 @@ TEST(a_distant_zone_leads_until_it_gets_slower)
 
 TEST(a_busy_loop_is_not_paused)
 {
-    settle(1, 0);
+    settle(1);
     first->tick_cpu_ms = 100;
     impair(0, NOT_LEADING_PAUSES, 200);
     run(20);
@@ -154,7 +153,7 @@ TEST(a_busy_loop_is_not_paused)
 
 TEST(one_long_pause_is_no_verdict)
 {
-    settle(1, 0);
+    settle(1);
     first->paused_until = t.c.now + 10000;
     run(15);
     assert_int_equal(reason(first), NOT_LEADING_NONE);
@@ -192,7 +191,7 @@ static const enum not_leading outages[] = {NOT_LEADING_PAUSES,
 TEST(leaders_return_to_a_flapping_node_ever_later)
 {
     for (unsigned i = 0; i < ARRAY_LEN(outages); i++) {
-        settle(2 - i, 0);
+        settle(2 - i);
         for (unsigned k = 1; k <= 5; k++) {
             outage(outages[i], 1);
             assert_int_equal(reason(first), k < 3 ? 0 : outages[i]);
@@ -206,7 +205,7 @@ TEST(leaders_return_to_a_flapping_node_ever_later)
 
 TEST(restarts_and_common_outages_delay_no_leader)
 {
-    settle(1, 0);
+    settle(1);
     for (unsigned i = 0; i < 9; i++) {
         if (i < 6) {
             outage(outages[i / 3], 3);
@@ -226,7 +225,7 @@ TEST(a_write_that_aged_in_a_pause_moves_nothing)
 {
     struct event e = {.type = EVENT_DISK, .disk.write_age = {600}};
 
-    settle(1, 0);
+    settle(1);
     loop_step(&t.c, &first->loops[0], &e);
     assert_false(first->loops[0].shard->disk_hangs);
     loop_step(&t.c, &first->loops[0], &e);
@@ -238,7 +237,7 @@ TEST(a_hung_leader_costs_one_election_timeout)
 {
     for (unsigned loops = 1; loops <= 3; loops++) {
         uint64_t began;
-        settle(loops, 0);
+        settle(loops);
         assert_ptr_equal(trial_leader(&t, 1), first);
         began = t.c.now;
         first->slow_disk_until = began + 15000;
@@ -263,7 +262,7 @@ TEST(a_hung_store_gets_no_leadership_back)
 {
     for (unsigned loops = 1; loops <= 3; loops++) {
         uint64_t before;
-        settle(loops, 0);
+        settle(loops);
         cluster_replica(first, 1)->store_hangs = true;
         run(2);
         before = terms();
@@ -305,7 +304,7 @@ TEST(a_slow_node_leads_only_as_the_last_resort)
 {
     struct map_change transfer = {.kind = MAP_REPLICA_FIRST, .group = 2};
 
-    settle(1, 0);
+    settle(1);
     impair(0, NOT_LEADING_SLOW_DISK, 50);
     trial_run(&t, 12000);
     asking_begin(&t);
@@ -324,7 +323,7 @@ TEST(a_slow_node_leads_only_as_the_last_resort)
 
 TEST(an_idle_hung_disk_blocks_other_drains)
 {
-    settle(1, 0);
+    settle(1);
     first->slow_disk_until = t.c.now + 15000;
     trial_run(&t, 12000);
     assert_int_equal(reason(first), NOT_LEADING_DISK_HUNG);
@@ -337,20 +336,6 @@ TEST(an_idle_hung_disk_blocks_other_drains)
     asking_end();
 }
 
-TEST(below_level_7_only_hung_disks_count)
-{
-    settle(1, 6);
-    impair(0, NOT_LEADING_SLOW_DISK, 50);
-    run(15);
-    assert_int_equal(reason(first), NOT_LEADING_NONE);
-    first->slow_disk_until = t.c.now + 15000;
-    run(7);
-    assert_int_equal(reason(first), NOT_LEADING_DISK_HUNG);
-    assert_int_equal(led_by(first), 0);
-    assert_int_equal(fitness_of(t.c.nodes[1].loops[0].shard, 1), FITNESS_GOOD);
-    trial_release(&t);
-}
-
 TEST(a_malformed_report_is_refused)
 {
     enum { SIZE = 39 };
@@ -358,7 +343,7 @@ TEST(a_malformed_report_is_refused)
     const struct peer from = {.node = 2};
     struct shard *s;
 
-    start(1, 0);
+    start(1);
     s = first->loops[0].shard;
     for (size_t n = 0; n <= sizeof body; n++)
         assert_true(fitness_on_report(s, &from, slice_of(body, n)) ==

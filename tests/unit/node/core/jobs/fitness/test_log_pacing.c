@@ -15,7 +15,7 @@ static void start(uint64_t retain_ms)
 
     o.retained_entries = ENTRIES;
     o.retention = (struct group_retention){
-        .time = MS(retain_ms), .bytes_max = 1 << 30, .announce = true};
+        .time = MS(retain_ms), .bytes_max = 1 << 30};
     trial_start(&t, &o);
     trial_run(&t, 5000);
     leader = trial_elect(&t, 1);

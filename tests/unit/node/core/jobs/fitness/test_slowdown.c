@@ -11,12 +11,11 @@ enum { VALUE_KIB = 32 };
 static struct trial t;
 static struct sim_node *leader, *follower;
 
-static void start(unsigned loops, unsigned level)
+static void start(unsigned loops)
 {
     struct cluster_options o = trial_three();
 
     o.loops = loops;
-    o.level = level;
     trial_start(&t, &o);
     trial_run(&t, 8000);
     leader = trial_elect(&t, 1);
@@ -70,7 +69,7 @@ TEST(a_leader_slows_writes_and_keeps_its_term)
     struct shard_vitals v = {0};
     uint64_t term;
 
-    start(1, 0);
+    start(1);
     term = trial_replica(leader, 1)->term;
     press(leader, 700);
     assert_in_range(write_rate(15), 450, 600);
@@ -87,7 +86,7 @@ TEST(a_leader_slows_writes_and_keeps_its_term)
 TEST(a_follower_slows_its_group_within_bounds)
 {
     for (unsigned loops = 1; loops <= 2; loops++) {
-        start(loops, 0);
+        start(loops);
         press(follower, PRESSURE_MAX);
         assert_in_range(write_rate(25), 900, 1200);
         trial_isolate(&t, follower, true);
@@ -97,21 +96,11 @@ TEST(a_follower_slows_its_group_within_bounds)
     }
 }
 
-TEST(below_level_7_only_the_leader_counts)
-{
-    start(1, 6);
-    press(follower, PRESSURE_MAX);
-    assert_true(write_rate(25) > 2000);
-    press(leader, 600);
-    assert_in_range(write_rate(25), 900, 1200);
-    end();
-}
-
 /* Would break: a deep pipeline fails although the store has room, or runs into
  * a store that has none. */
 TEST(writes_are_rejected_only_at_full_pressure)
 {
-    start(1, 0);
+    start(1);
     press(leader, PRESSURE_MAX - 1);
     assert_in_range(write_rate(10), 250, 320);
     press(leader, PRESSURE_MAX);
@@ -125,7 +114,7 @@ TEST(other_clients_pass_a_bulk_load)
 {
     uint64_t began;
 
-    start(1, 0);
+    start(1);
     press(leader, 500);
     for (unsigned i = 0; i < 100; i++)
         send_write();
@@ -160,7 +149,7 @@ TEST(readers_pass_many_throttled_writers)
 {
     static const uint8_t value[4096];
 
-    start(1, 0);
+    start(1);
     press(leader, 900);
     t.c.judge.replied = count_read;
     for (uint64_t i = 0; i < WRITERS + READERS; i++) {
@@ -185,7 +174,7 @@ TEST(a_held_light_write_passes_a_pipeline)
 {
     uint64_t began;
 
-    start(1, 0);
+    start(1);
     press(leader, 800);
     for (unsigned i = 0; i < 20; i++)
         send_write();
@@ -242,7 +231,7 @@ TEST(a_lagging_reader_slows_writes_for_a_moment)
 {
     struct shard *s;
 
-    start(1, FEATURE_LEVEL);
+    start(1);
     s = leader->loops[0].shard;
     slowdown_for_reader(s, 5000, s->now);
     trial_run(&t, 100);
@@ -270,7 +259,7 @@ TEST(a_lagging_reader_limits_every_leader_at_once)
 {
     struct replica *r;
 
-    start(1, FEATURE_LEVEL);
+    start(1);
     for (unsigned i = 0; i < t.c.o.nodes; i++) {
         struct shard *s = t.c.nodes[i].loops[0].shard;
         slowdown_for_reader(s, PRESSURE_MAX, s->now);
@@ -292,7 +281,7 @@ TEST(a_lagging_reader_revives_no_paid_debt)
 {
     struct shard *s;
 
-    start(1, FEATURE_LEVEL);
+    start(1);
     s = leader->loops[0].shard;
     slowdown_for_reader(s, 100, s->now); /* 32 MiB/s */
     slowdown_charge(s, trial_replica(leader, 1), 1 << 20);
@@ -309,7 +298,7 @@ TEST(the_feed_that_is_furthest_behind_sets_the_limit)
     struct replica *r;
     struct shard *s;
 
-    start(1, FEATURE_LEVEL);
+    start(1);
     s = leader->loops[0].shard;
     r = trial_replica(leader, 1);
     slowdown_for_feed(s, r, 1, 100, 1000);
@@ -326,7 +315,7 @@ TEST(expiry_is_charged_only_for_stores)
 {
     struct replica *r;
 
-    start(1, FEATURE_LEVEL);
+    start(1);
     r = trial_replica(leader, 1);
     slowdown_for_feed(leader->loops[0].shard, r, 1, 900, 1000);
     assert_true(slowdown_counts(r, OP_SET));

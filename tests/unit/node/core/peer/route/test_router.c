@@ -12,7 +12,7 @@ static struct node {
     struct router_path tunnel[NODES_MAX + 1];
     enum routed_kind delivered;
 } nodes[NODES_MAX + 1];
-static unsigned n_nodes, opened, sent, searches;
+static unsigned n_nodes, opened, searches;
 static instant now;
 
 static bool receive(uint32_t from, uint32_t to, const struct routed *m)
@@ -35,7 +35,6 @@ static bool send_message(void *arg, uint32_t to, const struct routed *m)
 
     for (unsigned i = 1; i < path->n; i++)
         lost |= nodes[path->nodes[i - 1]].cut[path->nodes[i]];
-    sent++;
     searches += m->kind != ROUTED_KEEPALIVE;
     assert_true(lost || receive(n->id, to, m));
     return true;
@@ -87,17 +86,16 @@ static int stop(void **state UNUSED)
     return 0;
 }
 
-static void start(unsigned n, uint32_t level)
+static void start(unsigned n)
 {
     static const struct router_io io = {send_message, open_tunnel, deliver,
                                         probe};
     struct map_node rows[NODES_MAX] = {0};
-    const struct cluster_map map = {.level = level, .nodes = rows,
-                                    .n_nodes = n};
+    const struct cluster_map map = {.nodes = rows, .n_nodes = n};
 
     stop(NULL);
     n_nodes = n;
-    opened = sent = searches = 0;
+    opened = searches = 0;
     for (uint32_t i = 1; i <= n; i++)
         rows[i - 1].id = i;
     for (uint32_t i = 1; i <= n; i++) {
@@ -121,7 +119,7 @@ static void cut(uint32_t a, uint32_t b, bool is_cut)
 TEST(a_link_that_is_silent_either_way_is_bypassed)
 {
     for (unsigned ways = 1; ways <= 3; ways++) {
-        start(3, LEVEL_OF_ROUTING);
+        start(3);
         nodes[1].cut[3] = ways & 1;
         nodes[3].cut[1] = ways & 2;
         run(ROUTER_SILENT_MS + ROUTER_CONFIRM_MS);
@@ -135,7 +133,7 @@ TEST(a_link_that_is_silent_either_way_is_bypassed)
  * through another node, and its messages are lost. */
 TEST(a_link_that_is_heard_just_after_a_search_stays)
 {
-    start(5, LEVEL_OF_ROUTING);
+    start(5);
     for (unsigned i = 0; i < 4; i++) {
         uint32_t from = i % 2 ? 1 : 3, to = 4 - from;
         nodes[from].cut[to] = true;
@@ -152,7 +150,7 @@ TEST(a_link_that_is_heard_just_after_a_search_stays)
  * before there was time to reconnect. */
 TEST(a_closed_link_is_left_time_for_a_dial)
 {
-    start(3, LEVEL_OF_ROUTING);
+    start(3);
     router_down(nodes[1].router, 3, now);
     router_down(nodes[3].router, 1, now);
     run(PEER_REDIAL_MS);
@@ -165,7 +163,7 @@ TEST(a_closed_link_is_left_time_for_a_dial)
  * reconnects to, which raises a link alarm. */
 TEST(a_node_that_was_away_gets_no_tunnel)
 {
-    start(3, LEVEL_OF_ROUTING);
+    start(3);
     cut(1, 3, true);
     cut(2, 3, true);
     run(60000);
@@ -195,7 +193,7 @@ static unsigned time_to_return(void)
  * requests again. */
 TEST(a_flapping_link_is_avoided_for_longer)
 {
-    start(3, LEVEL_OF_ROUTING);
+    start(3);
     for (unsigned i = 0; i < 40; i++) {
         cut(1, 3, i % 2 == 0);
         run(2000);
@@ -215,7 +213,7 @@ TEST(a_silent_relay_is_replaced)
 {
     uint32_t relay;
 
-    start(NODES_MAX, LEVEL_OF_ROUTING);
+    start(NODES_MAX);
     cut(1, 3, true);
     run(5000);
     relay = nodes[1].tunnel[3].nodes[1];
@@ -232,7 +230,7 @@ TEST(every_topology_of_five_nodes_is_completed)
 {
     for (unsigned cuts = 0; cuts < 1 << 10; cuts++) {
         unsigned bit = 0, part[6] = {0, 1, 2, 3, 4, 5};
-        start(5, LEVEL_OF_ROUTING);
+        start(5);
         for (uint32_t a = 1; a <= 5; a++)
             for (uint32_t b = 1; b < a; b++) {
                 unsigned merged = part[b];
@@ -253,22 +251,12 @@ TEST(data_that_cannot_be_passed_on_closes_the_tunnel)
 {
     const struct routed m = {.kind = ROUTED_DATA, .path = {3, {1, 2, 3}}};
 
-    start(3, LEVEL_OF_ROUTING);
+    start(3);
     assert_true(router_send(nodes[1].router, &m));
     assert_int_equal(nodes[3].delivered, ROUTED_DATA);
     router_down(nodes[2].router, 3, now);
     assert_true(router_send(nodes[1].router, &m));
     assert_int_equal(nodes[1].delivered, ROUTED_CLOSE);
-}
-
-/* Would break: routing messages are sent before all nodes support them, and an
- * earlier release closes the connection. */
-TEST(nothing_is_sent_below_the_level)
-{
-    start(3, LEVEL_OF_ROUTING - 1);
-    cut(1, 3, true);
-    run(10000);
-    assert_int_equal(sent, 0);
 }
 
 /* Would break: a message could loop, or name a false sender. */
@@ -280,7 +268,7 @@ TEST(malformed_messages_are_rejected)
     struct routed m = {.kind = ROUTED_DATA, .path = {3, {1, 2, 3}}};
     struct buf b = {0};
 
-    start(3, LEVEL_OF_ROUTING);
+    start(3);
     routed_encode(&m, &b);
     for (size_t size = 0; size <= b.size; size++)
         assert_int_equal(routed_decode(slice_of(b.data, size), &m),

@@ -128,14 +128,6 @@ TEST(a_replica_that_lost_data_confirms_nothing)
     }
 }
 
-TEST(an_older_program_is_sent_no_term)
-{
-    start(3, 3, 1);
-    peers_with(shard_of(follower), leader->id, 1)->level = 5;
-    assert_confirmed(follower, CONFIRMED_BY_READ_ROUND);
-    finish();
-}
-
 TEST(a_term_counts_only_if_everything_matches)
 {
     const struct operation get = {.op = OP_GET}, backup = {.op = OP_BACKUP};

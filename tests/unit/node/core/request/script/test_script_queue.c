@@ -366,8 +366,6 @@ TEST(no_storm_makes_a_script_count_twice)
     for (uint64_t seed = 1; seed <= 7; seed++) {
         struct course x = course_wandering(seed, WANDER_SLOTS);
         x.o.lists = seed > 4;
-        if (x.o.lists)
-            x.o.level = 0;
         memset(x.askers, 0, sizeof x.askers);
         x.askers[ROW_evaluations] = ASKERS_OF_ROW_MAX;
         x.rounds = 1;
