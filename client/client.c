@@ -459,11 +459,6 @@ enum coat_status operate_start(struct coat_client *c,
     r->user = user;
     r->has_session = write && !c->settings.at_most_once;
     encode(c, r, &o);
-    if (engine_is_too_large(c, r)) {
-        request_give(&c->pool, r);
-        c->why = detail_or_usual(STATUS_VALUE_TOO_LARGE, NULL);
-        return COAT_VALUE_TOO_LARGE;
-    }
     rv = calls_add(&c->calls, r->deadline, r, &r->id);
     assert(!rv); /* admitted */
     r->number = c->counters.requests;

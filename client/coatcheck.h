@@ -332,7 +332,7 @@ void coat_client_counters(const struct coat_client *client,
  *   COAT_DISK_FULL        a disk is nearly full; deletes still work
  *   COAT_CONNECTION       no node can be reached: see the option fail_fast
  *   COAT_NOT_INITIALISED  the cluster has not been initialised
- *   COAT_WRONG_VERSION    some nodes are too old for this request
+ *   COAT_WRONG_VERSION    the cluster must be upgraded: see `detail`
  *   COAT_CANCELLED        the client was closed
  *
  * coat_status_retry() tells for every status whether a write may be sent
@@ -589,7 +589,6 @@ void coat_transaction_expire(struct coat_transaction *t, struct coat_bytes key,
  * If a condition caused the error, `number` is -1 for the first, -2 for the
  * second, ...
  *
- *   COAT_CROSS_GROUP  keys of several groups, before `coatcheck upgrade`
  *   COAT_TOO_LARGE    more than 128 conditions and operations, 4 MiB in all, 32
  *                     MiB of values to look at, or 16 MiB of results; returned
  *                     at once or in the reply
@@ -608,8 +607,7 @@ int coat_transaction_results(struct coat_bytes value, int *first,
                              struct coat_reply *out, unsigned n);
 
 /* From the same `value`: the index of the first condition that did not hold: 0,
- * 1, ..., not counting a fence. Returns -1 if the first list was executed, or
- * if the cluster is below feature level 10. */
+ * 1, ..., not counting a fence. Returns -1 if the first list was executed. */
 int coat_transaction_failed_condition(struct coat_bytes value);
 
 /* ---- many keys at once: fast, but not atomic ---- */
@@ -651,8 +649,7 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_BYTES = 1 << 1, /* ... bytes_max, */
     COAT_KEYSPACE_TTL = 1 << 2,   /* ... default_ttl */
     /* Only to create one: keep all keys in one group. Transactions are fast,
-     * but speed and size are those of one group. (Libraries before this flag
-     * cannot watch a key there: COAT_WRONG_VERSION, nor scan or watch a tag) */
+     * but speed and size are those of one group. */
     COAT_KEYSPACE_TOGETHER = 1 << 3,
     /* Redis' MSET, MGET, DEL, UNLINK, EXISTS and TOUCH across groups are: */
     COAT_KEYSPACE_ATOMIC = 1 << 4,  /* atomic (the default for a new one), */
@@ -662,8 +659,8 @@ enum coat_keyspace_set {
     COAT_KEYSPACE_EVICT_OLDEST = 1 << 8, /* ... keys written longest ago go */
     COAT_KEYSPACE_EVICT_UNUSED = 1 << 10, /* ... keys not used recently go */
     COAT_KEYSPACE_EVICT_VOLATILE_LRU = 1 << 11, /* ... only those with a ttl */
-    /* What a change stream keeps besides keys and strings (feature level 10):
-     * nothing, or one or both of the others. Setting any replaces all. */
+    /* What a change stream keeps besides keys and strings: nothing, or one or
+     * both of the others. Setting any replaces all. */
     COAT_KEYSPACE_STREAM_PLAIN = 1 << 12,
     COAT_KEYSPACE_STREAM_PREVIOUS = 1 << 13,  /* previous values */
     COAT_KEYSPACE_STREAM_DOCUMENTS = 1 << 14, /* the text of JSON documents */
@@ -687,8 +684,7 @@ struct coat_keyspace {
  *   COAT_EXISTS         it exists with other settings (with the same: COAT_OK)
  *   COAT_INVALID        a name is at most 64 of A-Z a-z 0-9 . _ -; or eviction
  *                       without a limit
- *   COAT_TOO_LARGE      there are already 1,024 keyspaces
- *   COAT_WRONG_VERSION  a setting in `set` needs a cluster upgrade */
+ *   COAT_TOO_LARGE      there are already 1,024 keyspaces */
 enum coat_status coat_keyspace_create(struct coat_client *client,
                                       const char *name,
                                       const struct coat_keyspace *settings,
@@ -697,7 +693,7 @@ enum coat_status coat_keyspace_create(struct coat_client *client,
 
 /* Change the settings that `set` names. COAT_NO_KEYSPACE: there is none of this
  * name. COAT_INVALID: it would evict without a limit; ATOMIC or PER_KEY, but it
- * was created with TOGETHER; its first limit, below feature level 6. */
+ * was created with TOGETHER. */
 enum coat_status coat_keyspace_alter(struct coat_client *client,
                                      const char *name,
                                      const struct coat_keyspace *settings,

@@ -28,9 +28,9 @@
  * still loses no element.
  *
  * Commands that are NEWER than the library work, too. For these and for
- * blocking ones, the library first asks a node about the arguments. That needs
- * feature level 9, and requests that you submit later may overtake them. If a
- * newer write ends COAT_UNKNOWN, only writes to its first key are held back.
+ * blocking ones, the library first asks a node about the arguments, so requests
+ * that you submit later may overtake them. If a newer write ends COAT_UNKNOWN,
+ * only writes to its first key are held back.
  *
  * A command that reads a collection, or a range of one, can return up to 1 GiB
  * from a single point in time. An element counts as its size plus 5 bytes, and
@@ -92,7 +92,6 @@ void coat_answer_free(struct coat_answer *answer);
  *
  *   COAT_INVALID      unknown command or wrong arguments: see the reply's
  *                     `detail`, or coat_client_refusal() if there is no reply
- *   COAT_CROSS_GROUP  keys of several groups, before `coatcheck upgrade`
  *   COAT_TOO_LARGE    the command would read, write or return too much */
 enum coat_status coat_run(struct coat_client *client,
                           const struct coat_bytes *words, size_t n,

@@ -24,9 +24,9 @@
  *    meanwhile, or have gone and a replica does not know yet.
  *  - Memory is bounded: two pages for each group, however large the range is.
  *  - With COAT_SNAPSHOT, a scan or count shows one moment between its start and
- *    its first entry, with no half transaction. It needs feature level 10. The
- *    nodes keep that state while the client's loop runs, and for a minute after
- *    its last use. If they lose it, the scan ends with COAT_COMPACTED.
+ *    its first entry, with no half transaction. The nodes keep that state while
+ *    the client's loop runs, and for a minute after its last use.
+ *    If they lose it, the scan ends with COAT_COMPACTED.
  *    Its cursor continues at the same moment, for the same user. Taking the
  *    cursor of an unfinished scan therefore leaves the state on the nodes. A
  *    small scan that fits into its limits leaves none, and cannot be resumed.
@@ -80,7 +80,7 @@ enum coat_scan_flag {
     COAT_SNAPSHOT = 1 << 3,  /* show all keys as they were at one moment */
     COAT_POSITION = 1 << 4,  /* enables coat_scan_position() */
     /* A JSON document's entry has its text as the value. Above 1 MiB, it has
-     * only the `value_size`. Below feature level 10: COAT_WRONG_VERSION. */
+     * only the `value_size`. */
     COAT_DOCUMENTS = 1 << 8,
 };
 
@@ -192,7 +192,7 @@ char *coat_scan_cursor(const struct coat_scan *scan);
  * snapshot needs the flag on every page, and expires keys by each group's time.
  *
  * Returns NULL until the first entry or a successful end. Free it with free().
- * Such a scan is never stale, and needs feature level 10. */
+ * Such a scan is never stale. */
 char *coat_scan_position(const struct coat_scan *scan);
 
 /* The type of the last entry delivered, as Redis' TYPE names it: "string",
@@ -203,8 +203,8 @@ char *coat_scan_position(const struct coat_scan *scan);
 const char *coat_scan_type(const struct coat_scan *scan);
 
 /* With COAT_LENGTHS, the number of elements of the last entry delivered, if it
- * is a hash, set, sorted set or list. Otherwise 0; also below feature level 7,
- * and for a hash whose expired fields have not been removed yet. */
+ * is a hash, set, sorted set or list. Otherwise 0; also for a hash whose
+ * expired fields have not been removed yet. */
 uint64_t coat_scan_length(const struct coat_scan *scan);
 
 /* Nonzero if the scan has ended because its `budget` ran out. Its cursor is
@@ -274,9 +274,8 @@ enum coat_watch_flag {
     COAT_WATCH_PREVIOUS = 1 << 0,
     /* coat_watch_next() returns COAT_EVENT_PROGRESS, too. */
     COAT_WATCH_PROGRESS = 1 << 1,
-    /* Changes come without values. From feature level 7, a value that is too
-     * large for the history does not end the watch. Cannot be combined with
-     * COAT_WATCH_PREVIOUS. */
+    /* Changes come without values. A value that is too large for the history
+     * does not end the watch. Cannot be combined with COAT_WATCH_PREVIOUS. */
     COAT_WATCH_KEYS_ONLY = 1 << 2,
     /* A change stream lacks the values of strings above 16 KiB that were edited
      * in place. Deliver such a change with the type COAT_PUT_OMITTED, instead
@@ -284,15 +283,14 @@ enum coat_watch_flag {
     COAT_WATCH_MAY_OMIT = 1 << 3,
     /* Without a cursor, start at each group's oldest stored change: in the
      * keyspace's change stream, or else in memory. Even a watch of one key then
-     * reads all groups. Cannot be combined with `tag` or `after`. Below
-     * feature level 8, the watch ends with COAT_WRONG_VERSION. */
+     * reads all groups. Cannot be combined with `tag` or `after`. */
     COAT_WATCH_OLDEST = 1 << 4,
     /* A JSON document of up to 1 MiB has its text as `value` and `previous`.
      * Groups record that on demand, like previous values. With
-     * COAT_WATCH_MAY_OMIT, a stream need not keep documents. Needs feature
-     * level 10, and cannot be combined with COAT_WATCH_KEYS_ONLY. */
+     * COAT_WATCH_MAY_OMIT, a stream need not keep documents. Cannot be
+     * combined with COAT_WATCH_KEYS_ONLY. */
     COAT_WATCH_DOCUMENTS = 1 << 8,
-    /* Enables COAT_CHANGE_LAST. Needs feature level 10. */
+    /* Enables COAT_CHANGE_LAST. */
     COAT_WATCH_TRANSACTIONS = 1 << 9,
 };
 
@@ -479,8 +477,7 @@ typedef void coat_on_position(const struct coat_reply *reply,
  * NULL or to a text that you free with free().
  *
  *   COAT_INVALID        `how` asks for COAT_STALE
- *   COAT_READONLY       the cluster is a standby, which has no watches
- *   COAT_WRONG_VERSION  the cluster is below feature level 10 */
+ *   COAT_READONLY       the cluster is a standby, which has no watches */
 enum coat_status coat_get_with_position(struct coat_client *client,
                                         struct coat_bytes key,
                                         const struct coat_call *how,
@@ -498,9 +495,7 @@ enum coat_status coat_get_with_position_wait(struct coat_session *session,
  * resume within that time. After COAT_OK, every later write is kept. 0 turns
  * the stream off and deletes it. Errors as coat_keyspace_alter(), and:
  *
- *   COAT_INVALID        `retention` is below one second or above 365 days
- *   COAT_WRONG_VERSION  the cluster is below feature level 7; a node of an
- *                       earlier release answers COAT_BAD_MESSAGE */
+ *   COAT_INVALID        `retention` is below one second or above 365 days */
 enum coat_status coat_keyspace_set_stream(struct coat_client *client,
                                           const char *name, uint64_t retention,
                                           const struct coat_call *how,

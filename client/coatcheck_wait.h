@@ -247,7 +247,7 @@ enum coat_status coat_session_wait(struct coat_session *session,
  * token.
  *
  * Waiters get the lock in their order of arrival, and a call without patience
- * does not pass them. Below feature level 10, they poll instead.
+ * does not pass them.
  *
  * The wait continues through outages. An attempt that may have taken the lock
  * is awaited for up to 4 minutes, even beyond `patience`. A call that fails or

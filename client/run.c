@@ -10,9 +10,6 @@
 #include "proto/value_limit.h"
 
 static const char wrong_number[] = "wrong number of arguments for this command";
-static const char too_old_to_block[] =
-    "blocking commands need feature level 9: upgrade all nodes, then run "
-    "`coatcheck upgrade`";
 
 static bool waits(const struct call_words *w)
 {
@@ -20,16 +17,10 @@ static bool waits(const struct call_words *w)
                                             : w->kind->traits & CALL_BLOCKS;
 }
 
-/* Returns NULL if our table suffices to run the command. Otherwise a node must
- * plan it, and this returns the error for a cluster that cannot. */
-static const char *needs_plan(const struct call_words *w)
+/* Returns true if our table does not suffice to run the command. */
+static bool needs_plan(const struct call_words *w)
 {
-    if (!w->kind)
-        return "unknown command, or not a command on keys; newer commands need "
-               "feature level 9";
-    if (!call_arity_fits(w->kind, w->n))
-        return wrong_number;
-    return waits(w) ? too_old_to_block : NULL;
+    return !w->kind || !call_arity_fits(w->kind, w->n) || waits(w);
 }
 
 /* Encodes a FUNCTION command. Returns NULL, or an error message. It needs the
@@ -47,8 +38,8 @@ static const char *encode_function(const struct coat_client *c,
     return n < 2 ? wrong_number : function_encode(words + 1, n - 1, value, o);
 }
 
-/* Encodes the command as `o`, which borrows from `value`. Returns NULL, or an
- * error message, which with `*planned` comes from needs_plan(). */
+/* Encodes the command as `o`, which borrows from `value`, or sets `*planned` if
+ * a node must plan it. Returns NULL, or an error message. */
 static const char *encode(struct coat_client *c, const struct slice *words,
                           uint32_t n, struct buf *value, struct operation *o,
                           bool *planned)
@@ -57,7 +48,6 @@ static const char *encode(struct coat_client *c, const struct slice *words,
     struct call_words w = {call_kind_named(words[0]), words, n};
     bool reads = call_word_is(words[0], "EVAL_RO");
     struct slice plain[COPY_PLAIN_WORDS];
-    const char *why;
 
     if (reads || call_word_is(words[0], "EVAL"))
         return n < 3 ? wrong_number
@@ -68,10 +58,9 @@ static const char *encode(struct coat_client *c, const struct slice *words,
                      : function_encode_call(words + 1, n - 1, reads, value, o);
     if (call_word_is(words[0], "FUNCTION"))
         return encode_function(c, words, n, value, o);
-    why = needs_plan(&w);
-    *planned = why;
-    if (why)
-        return why;
+    *planned = needs_plan(&w);
+    if (*planned)
+        return NULL;
     copy_database_drop(&w, copy_database_of(c->settings.keyspace), plain);
     call_encode(&w, chance, value, o);
     return NULL;
@@ -87,8 +76,7 @@ static enum coat_status submit(struct coat_client *c, struct slice *words,
     bool planned = false;
     enum coat_status rv;
 
-    c->why = q.too_old_detail = encode(c, words, n, &value, &o, &planned);
-    q.too_old = c->why == too_old_to_block ? COAT_WRONG_VERSION : COAT_INVALID;
+    c->why = encode(c, words, n, &value, &o, &planned);
     if (planned)
         rv = command_submit(c, &q, how, on_reply, user);
     else if (c->why)

@@ -17,7 +17,7 @@ struct deposed_step deposed_next(const struct standby_status *s,
     const struct standby_state *state = &s->state;
     const struct archive_marker own =
         lineage_next_marker(&(struct archive_lineage){0}, s->cluster,
-                            state->known_generation, s->level);
+                            state->known_generation);
     /* Its next timeline then continues the last one, and needs no base. */
     const bool archived = state->final_cut.id &&
                           s->archive.archived >= state->final_cut.sequence;

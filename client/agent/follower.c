@@ -13,7 +13,6 @@
 #include "client/agent/follow/probes.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
-#include "proto/levels.h"
 
 enum {
     META_TICKET = PAGE_SENDER_TICKETS,
@@ -169,9 +168,8 @@ static bool has_observation(const struct follower *f)
 {
     const struct standby_state *s = &f->status.state;
 
-    return f->status.level >= LEVEL_OF_ROLE_RECOVERY &&
-           (s->observer != f->options.agent ||
-            (f->probes.alive_ms && f->probes.alive_ms != s->alive_ms));
+    return s->observer != f->options.agent ||
+           (f->probes.alive_ms && f->probes.alive_ms != s->alive_ms);
 }
 
 /* Nothing may delay the marker, because the promotion cannot be cancelled from

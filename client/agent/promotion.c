@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 
-#include "proto/levels.h"
 #include "proto/standby/diagnosis.h"
 #include "proto/standby/role_table.h"
 
@@ -21,9 +20,6 @@ static const char need_agent[] = "let `coatcheck archive run` reach this "
 static const char use_switch[] =
     "use `coatcheck standby switch --from PRIMARY`, which loses nothing, or "
     "add --even-if-alive to depose that cluster and lose its last writes";
-
-static const char need_upgrade[] = "upgrade all its nodes, run `coatcheck "
-                                   "upgrade`, then run this command again";
 
 static bool is_deposed(const struct standby_status *s)
 {
@@ -175,9 +171,6 @@ static bool force_now(const struct promotion *p, const struct standby_status *s,
                              "the agent's copy are lost, add --accept-torn",
                              "a log file is only partly applied, so the data "
                              "may hold half a transaction");
-    if (s->level < LEVEL_OF_ROLE_RECOVERY)
-        return role_step_set(step, ROLE_REFUSED, need_upgrade,
-                             "--accept-torn needs feature level 8");
     if (s->archive.agent && !state->trouble)
         return role_step_set(step, ROLE_WAIT,
                              "run this command again, or stop the agent",
@@ -196,9 +189,6 @@ static bool drain(struct promotion *p, const struct standby_status *s,
     if (standby_is_prepared(s))
         return role_step_set(step, ROLE_WAIT, need_agent,
                              "the agent has yet to confirm the promotion");
-    /* A cluster or an agent of 0.2.0 knows no PREPARE. */
-    if (!is_deposed(s) && s->state.observer != s->archive.agent)
-        return submit(p, s, STANDBY_FORCE, step);
     p->phase = ROLE_PREPARED;
     return submit(p, s, STANDBY_PREPARE, step);
 }
@@ -220,10 +210,6 @@ static bool force(struct promotion *p, const struct standby_status *s,
 {
     bool unsure;
 
-    if (is_deposed(s) && s->level < LEVEL_OF_ROLE_RECOVERY)
-        return role_step_set(step, ROLE_REFUSED, need_upgrade,
-                             "promoting a deposed cluster needs feature level "
-                             "8");
     if (s->state.abandoned && !p->accept_torn)
         return role_step_set(step, ROLE_REFUSED, standby_diagnose(s).advice,
                              "%s", standby_diagnose(s).text);
@@ -254,7 +240,7 @@ static bool cancel(const struct promotion *p, const struct standby_status *s,
         return role_step_set(step, ROLE_REFUSED, "give the standby as -e",
                              "%s is already a primary", p->name);
     /* A PREPARE may also be in flight. */
-    if (s->level >= LEVEL_OF_ROLE_RECOVERY && s->state.cancels == p->cancels)
+    if (s->state.cancels == p->cancels)
         return submit(p, s, STANDBY_CANCEL, step);
     return role_step_set(step, ROLE_CANCELLED, NULL, "%s",
                          p->phase == ROLE_PREPARED

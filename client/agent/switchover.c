@@ -6,7 +6,6 @@
 #include <stdio.h>
 
 #include "proto/base/planted.h"
-#include "proto/levels.h"
 #include "proto/standby/diagnosis.h"
 
 enum {
@@ -122,7 +121,6 @@ static bool depose_replaced(const struct view *v)
     memcpy(r.cluster, winner->cluster, ID_BYTES);
     /* The loser must have a way back. A tie goes only the operator's way. */
     if (v->run->dry_run || v->run->cancel || standby_refusal(loser, &r) ||
-        loser->level < LEVEL_OF_ROLE_RECOVERY ||
         (!to_wins && winner->role.generation == loser->role.generation))
         return false;
     v->step->request = r;

@@ -52,8 +52,9 @@ static const struct command commands[] = {
      .cluster_wide = true},
     {"cert", "create, show and renew TLS certificates", cmd_cert},
     {"status", "show the state of all nodes and groups", cmd_status,
-     .heading = "Inspect the cluster"},
-    {"doctor", "check whether the cluster is ready for production", cmd_doctor},
+     .heading = "Inspect the cluster", .any_level = true},
+    {"doctor", "check whether the cluster is ready for production", cmd_doctor,
+     .any_level = true},
     {"health", "check whether a node is alive, ready or serving", cmd_health},
     {"top", "show the load of all nodes, every second", cmd_top,
      .cluster_wide = true},
@@ -77,9 +78,9 @@ static const struct command commands[] = {
     {"read-leases", "turn leader leases for reads on or off", cmd_read_leases,
      .cluster_wide = true},
     {"upgrade", "enable the features of a new release", cmd_upgrade,
-     .cluster_wide = true},
+     .cluster_wide = true, .any_level = true},
     {"recover", "recover groups that lost their majority", cmd_recover,
-     .cluster_wide = true},
+     .cluster_wide = true, .any_level = true},
     {"standby", "show the role, switch to a standby or promote it",
      cmd_standby},
     {"pause", "pause automatic moves and replacements", cmd_pause,
@@ -199,9 +200,8 @@ static const char *advice(enum coat_status status)
         [COAT_WRONG_TYPE] = "nothing was changed: `coatcheck run TYPE KEY` "
                             "shows the key's type; use `coatcheck run` for "
                             "collections",
-        [COAT_CROSS_GROUP] = "nothing was done: run `coatcheck upgrade`, or "
-                             "give all keys the same hash tag, as in {cart7}a "
-                             "{cart7}b",
+        [COAT_CROSS_GROUP] = "nothing was done: give all keys the same hash "
+                             "tag, as in {cart7}a {cart7}b",
         [COAT_TOO_LARGE] = "nothing was done: split it into smaller requests",
         [COAT_QUOTA] = "nothing was written: delete keys, or raise the limit "
                        "with `coatcheck keyspace alter`",
@@ -651,6 +651,7 @@ int cli_main(struct cli *cli, int argc, char **argv)
     behind_command = cli;
     cli->bulk = p.command->bulk;
     cli->cluster_wide = p.command->cluster_wide;
+    cli->any_level = p.command->any_level;
     if (!p.at) { /* no command: the shell */
         char *alone[] = {name, NULL};
         return p.command->run(cli, 1, alone);

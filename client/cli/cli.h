@@ -54,11 +54,11 @@ struct cli {
     struct {              /* where survey_map() first found a map */
         const char *endpoints;
         uint8_t cluster[16];
-        unsigned level;
     } origin;
     const char *keyspace; /* NULL: default */
     bool keyspace_given;  /* by -k, and not by the shell's `use` */
     bool cluster_wide;    /* the command's */
+    bool any_level;       /* the same */
     enum output output;
     unsigned timeout;     /* ms */
     bool timeout_given;   /* the user has said it */
@@ -85,6 +85,7 @@ struct command {
     const char *heading; /* of the section of --help that starts here, if any */
     bool bulk;
     bool cluster_wide; /* refuses -k, which would seem to limit its effect */
+    bool any_level;    /* works below SERVING_LEVEL_MIN: see survey_map() */
 };
 
 int cmd_set(struct cli *cli, int argc, char **argv);

@@ -20,11 +20,9 @@ uint16_t across_slot(const struct coat_client *c)
 
 /* Returns true if `r` could run as a transaction across groups, and decodes it
  * into `m`. */
-static bool may_cross(const struct coat_client *c, const struct request *r,
-                      struct operate_request *m)
+static bool may_cross(const struct request *r, struct operate_request *m)
 {
     return r->op == REQUEST_OPERATE && !r->order.crosses &&
-           c->routes.map->level >= LEVEL_OF_ROUNDS &&
            round_supports(&(struct operation){.op = r->operation}) &&
            operate_request_parse(buf_slice(&r->payload), m) == STATUS_OK &&
            round_supports(&m->operation) &&
@@ -63,7 +61,7 @@ void across_plan(struct coat_client *c, struct request *r)
 
     if (r->follows ? r->order.doubtful : r->attempts || r->by)
         return;
-    if (!may_cross(c, r, &m))
+    if (!may_cross(r, &m))
         return;
     if (r->by)
         settle_renew(c, r, NULL);
@@ -97,7 +95,7 @@ bool across_escalates(struct coat_client *c, struct request *r,
 {
     struct operate_request m;
 
-    if (o->status != STATUS_CROSS_GROUP || !may_cross(c, r, &m) ||
+    if (o->status != STATUS_CROSS_GROUP || !may_cross(r, &m) ||
         (r->order.doubtful && !identity_is_decided(o->status, o->clock)))
         return false;
     engine_ready(c, r);

@@ -263,11 +263,10 @@ struct identity *engine_identity(struct coat_client *c, const struct request *r)
                                  c->routes.map->owner[engine_slot(c, r)]);
 }
 
-bool engine_is_chained(const struct coat_client *c, const struct request *r)
+bool engine_is_chained(const struct request *r)
 {
     return r->has_session && request_is_write(r) &&
-           !order_wants_void(&r->order) &&
-           c->routes.map->level >= LEVEL_OF_CHAINED_WRITES;
+           !order_wants_void(&r->order);
 }
 
 uint64_t engine_after(const struct request *r)
@@ -283,7 +282,7 @@ static bool can_name_older(struct coat_client *c, const struct request *r)
 {
     const struct request *older = request_of(order_older(&r->order));
 
-    return !older || !engine_is_chained(c, r) ||
+    return !older || !engine_is_chained(r) ||
            older->by == engine_identity(c, r);
 }
 
@@ -312,12 +311,6 @@ bool engine_may_send(struct coat_client *c, struct request *r,
     return false;
 }
 
-bool engine_is_too_large(const struct coat_client *c, const struct request *r)
-{
-    return r->payload.size > FRAME_PAYLOAD_MAX && c->routes.map &&
-           c->routes.map->level < SINCE_9;
-}
-
 void engine_dispatch(struct coat_client *c, struct request *r)
 {
     struct peer *p;
@@ -338,11 +331,6 @@ void engine_dispatch(struct coat_client *c, struct request *r)
     }
     if (primary_holds(c, r))
         return;
-    if (engine_is_too_large(c, r)) {
-        engine_finish(c, r,
-                      &(struct outcome){.status = STATUS_VALUE_TOO_LARGE});
-        return;
-    }
     across_plan(c, r);
     group = group_of(c, r);
     if (c->routes.leader[group])
@@ -623,7 +611,7 @@ static bool mistimed(struct coat_client *c, struct request *r,
 static bool follows_refusal(struct coat_client *c, struct request *r,
                             const struct outcome *o)
 {
-    if (o->status != STATUS_BUSY || !o->clock || !engine_is_chained(c, r) ||
+    if (o->status != STATUS_BUSY || !o->clock || !engine_is_chained(r) ||
         !order_older(&r->order) || order_older(&r->order)->sent_on)
         return false;
     note_refusal(r, o);

@@ -116,6 +116,7 @@ struct map_round {
     instant blank_at; /* ... first at this time */
     bool closed;      /* ... or may have none, and does not serve us ... */
     char why[128];    /* ... for this reason */
+    bool outdated;    /* ... or its cluster is too old for this library */
     bool other;       /* one of ours has given another cluster's map ... */
     uint64_t since;   /* ... first behind this failure of the client's */
 };
@@ -282,8 +283,6 @@ static inline uint16_t engine_slot(const struct coat_client *c,
 /* Find the way for a request that is READY or nowhere yet. May complete it only
  * if it was sent before. */
 void engine_dispatch(struct coat_client *c, struct request *r);
-/* Returns true if a node of an earlier release would close the connection. */
-bool engine_is_too_large(const struct coat_client *c, const struct request *r);
 /* Where `r` would go now, and the id of its leader (0: unknown). Both need a
  * map. */
 struct peer *engine_choose_peer(struct coat_client *c, const struct request *r);
@@ -320,7 +319,7 @@ void engine_wake_key(struct coat_client *c, const struct request *r);
 struct identity *engine_identity(struct coat_client *c,
                                  const struct request *r);
 /* Return `chained` and `after` for the session of a request's next attempt. */
-bool engine_is_chained(const struct coat_client *c, const struct request *r);
+bool engine_is_chained(const struct request *r);
 uint64_t engine_after(const struct request *r);
 /* Have the tick run while there is something to do. */
 void engine_wake(struct coat_client *c);
@@ -506,6 +505,8 @@ void map_fetch_turned_away(struct coat_client *c, struct peer *p,
                            const struct outcome *o);
 /* Nobody will give us one, for this reason: who waits for it is told. */
 void map_fetch_denied(struct coat_client *c, const struct outcome *o);
+/* The same, because the cluster is too old for this library. */
+void map_fetch_outdated(struct coat_client *c);
 /* Was that so since failure number `since`? Then c->denial says why. What was
  * before may have been mended. */
 bool map_fetch_is_denied(const struct coat_client *c, uint64_t since);

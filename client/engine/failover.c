@@ -13,7 +13,7 @@ enum {
     POLL_MS = 30,
     POLL_SLOW_MS = 250,
     POLL_MAX_MS = 1000,
-    ELECTION_MS = 1200, /* duration of an election, even in older releases */
+    ELECTION_MS = 1200, /* duration of an election */
 };
 
 static uint64_t round_trips(const struct coat_client *c, unsigned n)

@@ -136,7 +136,7 @@ bool fallback_needs_relay(struct coat_client *c, unsigned group)
     unsigned leader = c->routes.leader[group];
     const struct peer *p;
 
-    if (!leader || c->routes.map->level < LEVEL_OF_RELAY)
+    if (!leader)
         return false;
     p = find_node(c, leader - 1);
     /* Ask for a relay unless the leader's own address works: any other address

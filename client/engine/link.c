@@ -96,7 +96,7 @@ static bool link_send(struct link *l, struct request *r)
     parts[n++] = r->order.doubtful && order_wants_void(&r->order)
                      ? settle_void_of(c, r)
                      : buf_slice(&r->payload);
-    if (engine_is_chained(c, r))
+    if (engine_is_chained(r))
         parts[n++] =
             operate_request_after(engine_after(r), !r->order.doubtful, after);
     reporter_sending(l, r, now);
@@ -332,8 +332,8 @@ static void on_frame(struct dialer *d, const struct frame_header *header,
         o.status = STATUS_NOT_FOUND;
     if (r && (o.hint.role || o.hint.read_only))
         o = primary_outcome(c, r, &o);
-    if (reporter_take(l, note_answer(l, r), o.status))
-        return;
+    note_answer(l, r);
+    reporter_heard(l, o.status);
     fallback_note(l, o.status);
     engine_reply(c, l, header->id, &o);
     engine_run(c);

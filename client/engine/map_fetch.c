@@ -20,7 +20,10 @@
  * If the first map lacks some endpoints, those are asked before it is used.
  * When they belong to another cluster nobody can know which one is meant.
  *
- * A primary and its standbys are exempt from both rules: primary/primary.h. */
+ * A primary and its standbys are exempt from both rules: primary/primary.h.
+ *
+ * A map below SERVING_LEVEL_MIN is never used, so no other file looks for lower
+ * levels. */
 #include <assert.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -29,6 +32,7 @@
 #include "client/engine/retry.h"
 #include "client/stream/flow.h"
 #include "proto/codec/codec.h"
+#include "proto/outdated.h"
 
 /* Times in ms. After a quiet time the pauses start small again. */
 enum { ANSWER_MAX = 1000, DIAL_INTERVAL = 100, QUIET = 2000, IN_A_ROW_MAX = 8 };
@@ -159,7 +163,10 @@ static void round_look_blank(struct coat_client *c)
         return;
     if (round.closed && c->login.user[0]) /* only a new request logs in again */
         c->map_fetch.wanted = false;
-    map_fetch_denied(c, &o);
+    if (round.outdated)
+        map_fetch_outdated(c);
+    else
+        map_fetch_denied(c, &o);
 }
 
 /* ---- whom to ask ---- */
@@ -418,6 +425,15 @@ void map_fetch_denied(struct coat_client *c, const struct outcome *o)
         engine_finish(c, list->first, o);
 }
 
+void map_fetch_outdated(struct coat_client *c)
+{
+    static_assert(sizeof DETAIL_OUTDATED <= 200, "a denial would cut it");
+
+    map_fetch_denied(c,
+                     &(struct outcome){.status = STATUS_WRONG_VERSION,
+                                       .detail = slice_str(DETAIL_OUTDATED)});
+}
+
 bool map_fetch_is_denied(const struct coat_client *c, uint64_t since)
 {
     return c->denial.failure > since;
@@ -620,6 +636,21 @@ static bool take_map(struct coat_client *c, struct link *l,
     return true;
 }
 
+/* Requests wait while any node raises the level. Otherwise they fail at the end
+ * of the round, since this node's map may only be stale. */
+static void note_old_map(struct coat_client *c, struct peer *p, bool raises)
+{
+    snprintf(c->trouble, sizeof c->trouble, "%s",
+             raises ? DETAIL_RAISING : DETAIL_OUTDATED);
+    p->mapless = raises;
+    if (!raises) {
+        c->map_fetch.round.outdated = true;
+        round_note_blank(c);
+    }
+    round_note(c, p);
+    map_fetch_want(c);
+}
+
 static void take_reply(struct coat_client *c, struct link *l,
                        const struct map_reply *m)
 {
@@ -627,6 +658,10 @@ static void take_reply(struct coat_client *c, struct link *l,
 
     if (!m->map.size || map_decode(m->map, &map) != STATUS_OK) {
         l->peer->foreign = false;
+    } else if (map->level < SERVING_LEVEL_MIN) {
+        map_free(map);
+        note_old_map(c, l->peer, m->raises);
+        return;
     } else if (!take_map(c, l, map)) {
         map_fetch_want(c);
         return;

@@ -22,8 +22,8 @@
  * write is overtaken because of them. They cost a pipeline of one key one round
  * trip after a failure, and nothing while answers come.
  *
- * From level 9 on, each write also names order_older() in its session, so that
- * only a fault can leave one overtaken.
+ * Each write also names order_older() in its session, so that only a fault
+ * can leave one overtaken.
  *
  * Two keys of one hash are treated as one; that only makes them wait. */
 #ifndef CLIENT_ENGINE_ORDER_H

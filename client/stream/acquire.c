@@ -25,8 +25,6 @@ struct acquisition {
     uint64_t since; /* our first arrival, on the group clock */
     bool queued;    /* a leader may have our wait */
     bool must_wait; /* the last attempt found the lock held */
-    bool ticketed;  /* the last SET had a ticket */
-    bool plain;     /* the next one has none: its node is not upgraded yet */
 
     struct request *request; /* outstanding, or NULL; not a long poll */
     uint64_t poll;           /* the outstanding long poll, or 0 */
@@ -50,11 +48,6 @@ static void advance(struct acquisition *a);
 static uint64_t after(uint64_t at, uint64_t ms)
 {
     return at + MIN_OF(ms, UINT64_MAX - at);
-}
-
-static bool has_queues(const struct coat_client *c)
-{
-    return c->routes.map && c->routes.map->level >= LEVEL_OF_LOCK_QUEUES;
 }
 
 /* ---- results ---- */
@@ -143,11 +136,9 @@ static void on_held(struct acquisition *a, const struct coat_reply *reply)
 {
     a->holder = reply->version;
     a->since = a->since ? a->since : reply->clock;
-    a->must_wait = has_queues(a->flow.client);
+    a->must_wait = true;
     note(a, COAT_NOT_MET,
          a->holder ? HELD : "others are waiting for the lock, and go first");
-    if (!a->must_wait)
-        poll_later(a);
 }
 
 /* Returns true if the caller may be told that it has the lock. After a long
@@ -168,10 +159,7 @@ static void on_attempt(const struct coat_reply *reply, void *user)
     const enum coat_status st = reply->status;
 
     a->request = NULL;
-    a->plain = st == COAT_WRONG_VERSION && a->ticketed;
-    if (a->plain) {
-        a->ticketed = false;
-    } else if (st == COAT_NOT_MET || st == COAT_NOT_FOUND) {
+    if (st == COAT_NOT_MET || st == COAT_NOT_FOUND) {
         a->token = a->late = 0;
         on_held(a, reply);
     } else if (st) {
@@ -249,7 +237,7 @@ static struct operation set_of(const struct acquisition *a)
 {
     return (struct operation){.op = OP_SET,
                               .flags = OPERATION_IF_ABSENT | OPERATION_TTL,
-                              .argument = a->ticketed ? a->id : 0,
+                              .argument = a->id,
                               .key = a->name,
                               .value = a->owner,
                               .expire = a->q.ttl};
@@ -271,7 +259,6 @@ static void send_request(struct acquisition *a)
         o.flags = OPERATION_IF_VERSION | OPERATION_TTL;
         o.expire = a->q.ttl;
     } else if (c->routes.map) {
-        a->ticketed = has_queues(c) && !a->plain;
         o = set_of(a);
     } else {
         o.op = OP_GET;

@@ -38,8 +38,6 @@ struct command {
     bool firm; /* the caller has set how.timeout */
     coat_on_reply *on_reply;
     void *user;
-    enum coat_status too_old;
-    const char *too_old_detail;
 
     struct call_plan plan;
     struct wait *waits; /* plan.n */
@@ -377,9 +375,7 @@ static void on_plan(const struct coat_reply *reply, void *user)
     struct call_plan *p = &x->plan;
 
     x->busy = false;
-    if (reply->status == COAT_WRONG_VERSION) {
-        fail(x, x->too_old, x->too_old_detail);
-    } else if (reply->status) {
+    if (reply->status) {
         finish(x, reply);
     } else if (call_plan_decode(value, x->n, p) != STATUS_OK) {
         fail(x, COAT_BAD_MESSAGE, "the node sent a malformed plan");
@@ -422,7 +418,6 @@ static struct command *command_new(const struct command_request *q)
     *x = (struct command){
         .flow = {.on_tick = on_tick, .on_other_cluster = on_other_cluster,
                  .on_close = on_tick},
-        .too_old = q->too_old, .too_old_detail = q->too_old_detail,
         .busy = true, .due = true, .failure = COAT_BUSY, .ends = INSTANT_NEVER,
         .size = size, .n = q->n};
     at = (uint8_t *)(x->words + q->n);

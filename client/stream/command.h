@@ -18,9 +18,6 @@ enum { COMMAND_ANSWER_MAX = 1 << 30 }; /* documented in coatcheck_run.h */
 struct command_request {
     const struct slice *words; /* copied */
     uint32_t n;
-    /* The outcome in a cluster that is too old to supply plans. */
-    enum coat_status too_old;
-    const char *too_old_detail; /* static */
 };
 
 /* Submits the command, like coat_run(). */

@@ -21,7 +21,7 @@ enum cursor_kind {
     CURSOR_SNAPSHOT = 'V',   /* either of them, with a snapshot's views */
     CURSOR_WATCH = 'W',
     CURSOR_WATCH_PACKED = 'P',
-    CURSOR_WATCH_ANCHORED = 'A', /* since feature level 7 */
+    CURSOR_WATCH_ANCHORED = 'A', /* with anchors */
 };
 
 /* A NUL-terminated text; the caller frees it. */

@@ -6,7 +6,6 @@
 #include "client/stream/cursor.h"
 #include "client/stream/scan_snapshot.h"
 #include "proto/base/glob.h"
-#include "proto/op/sparse_string.h"
 #include "proto/slot.h"
 
 /* Also accepts plain names for the types that Redis names after modules. */
@@ -163,37 +162,6 @@ static bool pass_prefix(const struct coat_scan *s, struct slice prefix,
     return bound->size &&
            (!s->end.size ||
             slice_compare(buf_slice(bound), buf_slice(&s->end)) < 0);
-}
-
-bool listing_record(const struct coat_scan *s, struct scan_page *page,
-                    struct scan_record *out)
-{
-    struct slice prefix;
-
-    do {
-        if (!scan_page_record(page, out))
-            return false;
-    } while (!scan_wants_type(&s->listing, out->type == SPARSE_LISTED_TYPE
-                                               ? LAYOUT_TYPE_BYTES
-                                               : out->type));
-    prefix = scan_common_prefix(&s->listing, out->key);
-    if (prefix.size)
-        *out = (struct scan_record){.key = prefix};
-    return true;
-}
-
-void listing_skip_prefix(struct source *x, struct scan_page page)
-{
-    const struct coat_scan *s = x->scan;
-    struct scan_record record;
-    struct slice last = {0};
-
-    if (s->nodes_list || !s->listing.delimiter.size || x->done)
-        return;
-    while (listing_record(s, &page, &record))
-        last = record.key;
-    if (contains(s, last, page.next))
-        x->done = !pass_prefix(s, last, &x->bound);
 }
 
 bool listing_position(const struct coat_scan *s, struct buf *bound)

@@ -1,8 +1,7 @@
 /* listing.h - which entries a scan lists, and where it resumes.
  *
- * From feature level 7, the nodes filter by type and group keys into common
- * prefixes (SCAN_LISTING). The client does both again to every record. That
- * leaves such pages unchanged, and gives the same result from plain pages. */
+ * The nodes filter by type and group keys into common prefixes
+ * (SCAN_LISTING). */
 #ifndef CLIENT_STREAM_LISTING_H
 #define CLIENT_STREAM_LISTING_H
 
@@ -19,13 +18,6 @@ uint32_t listing_identity(const struct coat_scan *s, uint32_t identity);
 /* Sets the scan's position. STATUS_BAD_CURSOR */
 enum status listing_parse_cursor(struct coat_scan *s, const char *cursor);
 
-/* Like scan_page_record(), but drops unwanted types, and replaces a key with
- * its common prefix. */
-bool listing_record(const struct coat_scan *s, struct scan_page *page,
-                    struct scan_record *out);
-/* If a plain page ends inside a common prefix that it has listed, moves the
- * source's bound past that prefix. */
-void listing_skip_prefix(struct source *x, struct scan_page page);
 /* Sets `bound` to where the scan continues: the new begin, or in reverse the
  * new end. Returns false if nothing of the range is left. */
 bool listing_position(const struct coat_scan *s, struct buf *bound);

@@ -12,14 +12,6 @@
 #include "proto/op/sparse_string.h"
 #include "proto/slot.h"
 
-/* Nodes of earlier releases find the request invalid. */
-bool position_is_unsupported(const struct coat_client *c, enum coat_status st)
-{
-    return st == COAT_WRONG_VERSION ||
-           (st == COAT_INVALID && c->routes.map &&
-            c->routes.map->level < LEVEL_OF_POSITIONS);
-}
-
 static struct cursor_row row_of(const struct scan_position *p)
 {
     return (struct cursor_row){.group = p->group,
@@ -56,8 +48,7 @@ enum status position_submit(struct coat_client *c, const char *keyspace,
     return rv;
 }
 
-struct coat_reply position_decode(const struct coat_client *c,
-                                  const struct coat_reply *page,
+struct coat_reply position_decode(const struct coat_reply *page,
                                   struct cursor_row *row)
 {
     struct coat_reply r = {.detail = "", .attempts = page->attempts};
@@ -65,9 +56,6 @@ struct coat_reply position_decode(const struct coat_client *c,
     struct scan_page p;
 
     *row = (struct cursor_row){0};
-    if (position_is_unsupported(c, page->status))
-        return (struct coat_reply){.status = COAT_WRONG_VERSION,
-                                   .detail = POSITION_NEEDS_LEVEL};
     if (page->status)
         return *page;
     if (scan_page_decode(slice_of(page->value.data, page->value.size), &p) ||
@@ -89,7 +77,6 @@ struct coat_reply position_decode(const struct coat_client *c,
 }
 
 struct getter {
-    struct coat_client *client;
     uint32_t identity;
     coat_on_position *on_position;
     void *user;
@@ -99,7 +86,7 @@ static void on_key_page(const struct coat_reply *page, void *user)
 {
     struct getter *g = user;
     struct cursor_row row;
-    const struct coat_reply reply = position_decode(g->client, page, &row);
+    const struct coat_reply reply = position_decode(page, &row);
     const struct buf rows = {(uint8_t *)&row, sizeof row, sizeof row};
     char *position = row.group ? cursor_write(g->identity, &rows, false) : NULL;
 
@@ -130,7 +117,7 @@ enum coat_status coat_get_with_position(struct coat_client *c,
         return COAT_INVALID;
     }
     g = xmalloc(sizeof *g);
-    *g = (struct getter){c, .on_position = on_position, .user = user};
+    *g = (struct getter){.on_position = on_position, .user = user};
     g->identity = cursor_watch_identity(c->settings.keyspace, WATCH_KEY, o.key,
                                         none, none);
     rv = position_submit(c, c->settings.keyspace, o.key, call.timeout,

@@ -11,12 +11,6 @@
 #include "proto/op/scan.h"
 
 #define POSITION_NOT_STALE "a stale read cannot have a position"
-#define POSITION_NEEDS_LEVEL                                                   \
-    "a position needs feature level 10: upgrade all nodes, then run "          \
-    "`coatcheck upgrade`"
-
-/* Returns true if a node has refused a position for the cluster's level. */
-bool position_is_unsupported(const struct coat_client *c, enum coat_status st);
 
 /* ---- one key ---- */
 
@@ -26,8 +20,7 @@ enum status position_submit(struct coat_client *c, const char *keyspace,
                             coat_on_reply *on_page, void *user, uint64_t *id);
 /* Converts that page to the reply of a get, which borrows from it. The group of
  * `*row` is 0 if there is no position. */
-struct coat_reply position_decode(const struct coat_client *c,
-                                  const struct coat_reply *page,
+struct coat_reply position_decode(const struct coat_reply *page,
                                   struct cursor_row *row);
 
 /* The `user` of position_keep(), which ends a coat_session_wait(). */

@@ -16,7 +16,6 @@ enum {
     MEMORY_MAX = 64 << 20, /* of all pages of a scan */
     PAGE_MIN = 64 << 10,
     SHARE_MARGIN = 4,      /* entries */
-    FALLBACK_KEYS = 256,   /* per page, if the client skips prefixes itself */
     ANEW_MS = 50,          /* slots on their way are nobody's for a moment */
     IN_VAIN_MAX = 400,
     MISPLACED_MAX = 20,
@@ -156,7 +155,7 @@ static void ask(struct source *x)
         /* Which group a tag is in the node may know better. */
         .group = s->tag.size && !x->part ? 0 : x->group,
         .key = x->part ? slice_of(NULL, 0) : buf_slice(&s->tag),
-        .flags = s->flags & ~(s->nodes_list ? 0u : SCAN_LISTING),
+        .flags = s->flags,
         .listing = s->listing,
         .flush = s->flush,
         .documents = s->documents,
@@ -171,11 +170,7 @@ static void ask(struct source *x)
     enum status rv;
 
     assert(!x->asked && !x->done && !x->has_next);
-    if (!s->nodes_list && (s->listing.delimiter.size || s->listing.types)) {
-        /* Records may be dropped here, so the limit is no guide. */
-        if (!scan.keys_max && s->listing.delimiter.size)
-            scan.keys_max = FALLBACK_KEYS;
-    } else if (s->limit && s->limit - s->delivered < UINT32_MAX / 2) {
+    if (s->limit && s->limit - s->delivered < UINT32_MAX / 2) {
         /* A group that has used up its share may have all the rest. */
         uint64_t wanted = x->page.records ? s->limit - s->delivered
                                           : share_of_limit(s);
@@ -220,7 +215,7 @@ static void ask_ahead(struct source *x)
 /* Stand at the next entry of the pages that are here. */
 static void step(struct source *x)
 {
-    x->has_entry = listing_record(x->scan, &x->page, &x->entry);
+    x->has_entry = scan_page_record(&x->page, &x->entry);
     if (x->has_entry)
         return;
     if (x->has_next) {
@@ -228,7 +223,7 @@ static void step(struct source *x)
         x->has_next = false;
         if (scan_page_decode(buf_slice(&x->pages[x->front]), &x->page))
             x->page.rows.failed = true;
-        x->has_entry = listing_record(x->scan, &x->page, &x->entry);
+        x->has_entry = scan_page_record(&x->page, &x->entry);
     }
     ask_ahead(x);
 }
@@ -291,7 +286,6 @@ static void take_page(struct source *x, struct slice bytes)
     x->done = !(p.flags & SCAN_PAGE_MORE);
     buf_clear(&x->bound);
     buf_append(&x->bound, p.next.data, p.next.size);
-    listing_skip_prefix(x, p);
     x->answered = true;
     buf_clear(&x->pages[back]);
     buf_append(&x->pages[back], bytes.data, bytes.size);
@@ -326,16 +320,8 @@ static void on_page(const struct coat_reply *reply, void *user)
         return;
     if (reply->status == COAT_OK)
         take_page(x, slice_from(reply->value));
-    else if (s->flags & SCAN_POSITION &&
-             position_is_unsupported(s->flow.client, reply->status))
-        fail(s, STATUS_WRONG_VERSION, POSITION_NEEDS_LEVEL);
     else if (is_misplaced(s, reply->status))
         s->moved = s->astray = true;
-    else if (s->documents && (reply->status == COAT_WRONG_VERSION ||
-                              reply->status == COAT_BAD_MESSAGE))
-        fail(s, STATUS_WRONG_VERSION,
-             "scanning documents needs feature level 10: upgrade all nodes, "
-             "then run `coatcheck upgrade`");
     else
         fail(s, (enum status)reply->status, reply->detail);
     pump(s);
@@ -400,9 +386,6 @@ static void open_sources(struct coat_scan *s)
         return;
     if (s->is_snapshot)
         n = s->snapshot->n;
-    s->nodes_list = s->is_snapshot || map->level >= LEVEL_OF_LISTINGS;
-    if (!s->nodes_list && s->flags & SCAN_LISTING)
-        map_fetch_want(s->flow.client); /* to notice an upgrade */
     s->sources = xcalloc(n, sizeof *s->sources);
     merge_init(&s->merge, n, s->flags & SCAN_REVERSE);
     position_restart(s);

@@ -58,7 +58,6 @@ struct coat_scan {
     struct buf begin, end, pattern, tag;
     struct scan_listing listing;
     uint8_t delimiter[SCAN_DELIMITER_BYTES_MAX]; /* storage for `listing` */
-    bool nodes_list;        /* the nodes support SCAN_LISTING */
     instant budget_end;     /* zero: no budget */
     bool unfinished;        /* the budget has ended the scan */
     uint32_t identity;

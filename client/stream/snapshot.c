@@ -245,13 +245,7 @@ static bool take_state(struct snapshot_part *p, const struct coat_reply *reply)
 
 static void fail_by(struct snapshot *s, const struct coat_reply *reply)
 {
-    if (s->flow.client->routes.map->level < LEVEL_OF_SNAPSHOT_READS &&
-        (reply->status == COAT_BAD_MESSAGE ||
-         reply->status == COAT_WRONG_VERSION))
-        finish(s, STATUS_WRONG_VERSION,
-               "a snapshot needs feature level 10: upgrade all nodes, then run "
-               "`coatcheck upgrade`");
-    else if (reply->status == COAT_READONLY)
+    if (reply->status == COAT_READONLY)
         finish(s, STATUS_READONLY, "a standby takes no snapshots");
     else if (reply->status)
         finish(s, (enum status)reply->status, reply->detail);

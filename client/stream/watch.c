@@ -245,12 +245,7 @@ static void on_end(const struct coat_reply *reply, void *user)
         return;
     if (status == STATUS_COMPACTED && strand_checks_key(x, reply->detail))
         return;
-    if (w->flags & (WATCH_DOCUMENTS | WATCH_ENDS) && !misplaced &&
-        (status == STATUS_WRONG_VERSION || status == STATUS_BAD_MESSAGE))
-        watch_fail(w, STATUS_WRONG_VERSION,
-                   "watching documents or transactions needs feature level 10: "
-                   "upgrade all nodes, then run `coatcheck upgrade`");
-    else if (!passes(status) && !misplaced)
+    if (!passes(status) && !misplaced)
         watch_fail(w, status, reply->detail);
     else if (is_full(x, status))
         watch_fail(w, status,
@@ -295,17 +290,10 @@ static void ask(struct strand *x)
     m.group = x->place.group;
     leader = routes_leader(&w->flow.client->routes, m.group);
     x->leader = leader ? leader : x->leader;
-    if (w->flow.client->routes.map->level < SINCE_7)
-        m.flags &= ~(unsigned)WATCH_MAY_OMIT;
-    else if (w->keys_only)
-        m.flags |= WATCH_KEYS_ONLY; /* otherwise show() drops the values */
-    x->follows = watch_follows(w);
-    if (x->follows) {
-        m.flags |= WATCH_FOLLOWS;
-        if (w->one) {
-            m.flags |= x->placed ? 0 : WATCH_OWNER;
-            m.slot = x->slot;
-        }
+    m.flags |= WATCH_FOLLOWS | (w->keys_only ? WATCH_KEYS_ONLY : 0);
+    if (w->one) {
+        m.flags |= x->placed ? 0 : WATCH_OWNER;
+        m.slot = x->slot;
     }
     x->beats = wants_heartbeats(w) ? BEATS : 1;
     x->beats_left = 0;
@@ -664,12 +652,6 @@ static void strand_tick(struct strand *x)
     struct coat_watch *w = x->watch;
     struct coat_client *c = w->flow.client;
 
-    if (x->asked && x->heard &&
-        ((!x->follows && watch_follows(w)) ||
-         (!x->anchor.requested && watch_anchors_wanted(x)))) {
-        flow_end(c, x->asked); /* the cluster was upgraded */
-        x->asked = 0;
-    }
     if (x->hurries && place_is_at_head(&x->place)) {
         flow_end(c, x->asked);
         x->asked = 0;

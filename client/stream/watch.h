@@ -6,8 +6,7 @@
  * were handed out, so that a cursor is always exact. A strand asks again, from
  * there, when its parts have been handed out.
  *
- * Slots that move take a watch along: watch_moves.h. Nodes tell of them since
- * feature level 3; before, watches end COMPACTED then.
+ * Slots that move take a watch along: watch_moves.h.
  *
  * A watch that begins from now on does so in each group at another moment, and
  * a slot may have moved between two of these. So each group says what it has
@@ -45,7 +44,6 @@ struct strand {
     unsigned beats_left;  /* ... still to be dropped before the next one */
     unsigned queued;      /* parts that wait to be handed out */
     bool heard;           /* a part has come */
-    bool follows;         /* it asked to be told of slots that move */
     bool hurries;         /* asks for frequent progress until its head */
     bool ready;           /* counted among n_ready */
     uint32_t owned;       /* watch_owned() where it began from now on */
@@ -138,7 +136,6 @@ enum {
     WATCH_ROW_EMPTY = 1u << 31,     /* in a cursor row's count: place.empty */
     WATCH_ROW_MADE = 1u << 30,      /* as its count: place.made and .last */
     WATCH_ROW_BEGAN = 1u << 29,     /* in its count: place.began */
-    WATCH_LEVEL = 3,                /* since which nodes tell of slots */
 };
 
 void watch_fail(struct coat_watch *w, enum status why, const char *detail);
@@ -149,7 +146,6 @@ void strand_later(struct strand *x);
 
 /* Of a watch that needs one group, by the newest map. */
 uint16_t watch_slot(const struct coat_watch *w);
-bool watch_follows(const struct coat_watch *w);
 /* By the map that is here; false: there is none, or it is too old. */
 bool watch_has_map(struct coat_watch *w);
 void watch_open_strands(struct coat_watch *w);

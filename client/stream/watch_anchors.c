@@ -3,18 +3,10 @@
 
 #include "client/stream/watch.h"
 
-bool watch_anchors_wanted(const struct strand *x)
-{
-    /* A rollback can lower the level, so an anchor is sent at any level. */
-    return x->anchor.latest.id || x->anchor.arrival ||
-           x->watch->flow.client->routes.map->level >= SINCE_7;
-}
-
 void watch_anchors_ask(struct strand *x, struct watch_request *m)
 {
-    x->anchor.requested = watch_anchors_wanted(x);
     x->anchor.floor = x->anchor.arrival;
-    m->flags |= x->anchor.requested ? WATCH_ANCHORED : 0;
+    m->flags |= WATCH_ANCHORED;
     m->anchor = x->anchor.latest;
 }
 
@@ -34,8 +26,6 @@ bool watch_anchors_on_part(struct strand *x, const struct watch_part *part)
 {
     struct strand_anchor *a = &x->anchor;
 
-    if (!a->requested && part->owned == WATCH_OFFERS_ANCHORS)
-        map_fetch_want(x->watch->flow.client); /* it has a higher level */
     if (!part->anchor.id)
         return true;
     if (a->arrival && has_arrival(*part, a->arrival))

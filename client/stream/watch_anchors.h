@@ -17,11 +17,8 @@ struct strand_anchor {
     struct watch_anchor latest;
     uint64_t arrival; /* `first` of the TAKEN mark that must come, or 0 */
     uint64_t floor;   /* `arrival` when the current request was sent */
-    bool requested;   /* the current request asked for anchors */
 };
 
-/* Returns true if the strand's requests should ask for anchors. */
-bool watch_anchors_wanted(const struct strand *x);
 /* Adds the anchor to a request that is about to be sent. */
 void watch_anchors_ask(struct strand *x, struct watch_request *m);
 

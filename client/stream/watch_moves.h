@@ -20,8 +20,7 @@
  * A group takes part in one move at a time, and a move raises the new group's
  * versions above the former's. A position has thus passed all earlier moves
  * when it has reached a later TAKEN, or its group's HEAD: the newest version at
- * some time after the hold began. Only anchors (feature level 7) show the head.
- * Without them, a watch may skip changes, and then ends at the earlier GIVEN.
+ * some time after the hold began. Anchors show the head.
  *
  * A watch of a change stream starts with a position in every group, and reads
  * any later group from version 0 as soon as a mark names it.

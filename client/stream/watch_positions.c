@@ -29,11 +29,6 @@ uint16_t watch_slot(const struct coat_watch *w)
                        buf_slice(w->kind == WATCH_KEY ? &w->begin : &w->tag));
 }
 
-bool watch_follows(const struct coat_watch *w)
-{
-    return w->flow.client->routes.map->level >= WATCH_LEVEL;
-}
-
 /* ---- the map ---- */
 
 static bool has_stream(const struct coat_watch *w)
@@ -234,15 +229,9 @@ void watch_open_strands(struct coat_watch *w)
     w->next_group = map->next_group;
     all = open_from_cursor(w);
     w->oldest &= !w->n_strands;
-    if (w->oldest && map->level < SINCE_8) {
-        watch_fail(w, STATUS_WRONG_VERSION, "starting at the oldest change "
-                   "needs feature level 8: run `coatcheck upgrade`");
-        map_fetch_want(w->flow.client);
-        return;
-    }
     /* A key's oldest changes can be in any group. */
     w->one = is_tagged(w) && !w->oldest && !all;
-    w->whole = w->one || w->n_strands || !watch_follows(w);
+    w->whole = w->one || w->n_strands;
     if (w->one && !w->n_strands) {
         struct place at = {.group = routes_group(&c->routes, watch_slot(w))};
         if (w->after)
@@ -269,7 +258,7 @@ void strand_begin(struct strand *x, const struct watch_part *first)
     x->place.version = x->place.last = first->through;
     x->place.began = x->watch->oldest ? 0 : first->through;
     x->owned = first->owned;
-    x->place.empty = x->follows && !x->watch->one && !x->owned;
+    x->place.empty = !x->watch->one && !x->owned;
 }
 
 static void on_key_checked(const struct coat_reply *page, void *strand)
@@ -277,7 +266,7 @@ static void on_key_checked(const struct coat_reply *page, void *strand)
     struct strand *x = strand;
     struct coat_watch *w = x->watch;
     struct cursor_row row;
-    const struct coat_reply key = position_decode(w->flow.client, page, &row);
+    const struct coat_reply key = position_decode(page, &row);
 
     x->asked = 0;
     if (row.group && key.version == w->after) {

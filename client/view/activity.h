@@ -9,7 +9,7 @@
 struct node_activity {
     uint32_t node;
     char address[ADDRESS_MAX + 1];
-    enum status status;       /* WRONG_VERSION: an earlier release */
+    enum status status;
     char trouble[256];        /* error text, if `status` is not OK */
     struct activity activity; /* valid if OK; borrows from `reply` */
     struct buf reply;

@@ -1,8 +1,8 @@
 /* locks.h - the slots that transactions across groups have locked.
  *
  * Each group's locks are those of its leader. Without one, they are those of
- * the replica that has applied the most. Nodes of feature level 5 report none.
- * Locks younger than `age_ms` are left out. */
+ * the replica that has applied the most. Locks younger than `age_ms` are left
+ * out. */
 #ifndef CLIENT_VIEW_LOCKS_H
 #define CLIENT_VIEW_LOCKS_H
 

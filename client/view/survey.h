@@ -37,6 +37,7 @@ struct survey {
     struct survey_entry *entries;
     unsigned n_entries;
     bool uninformed;         /* an endpoint did not know every leader */
+    bool raising; /* an endpoint is raising the map's feature level */
     bool claims;             /* survey_nodes() asks replicas for their groups'
                                 slots, too: proto/map/claims.h */
     struct arena arena; /* holds the statuses */

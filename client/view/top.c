@@ -8,9 +8,7 @@ const char *top_node_trouble(const struct node_activity *n)
 {
     if (n->status != STATUS_OK)
         return n->trouble;
-    return n->activity.has_top
-               ? NULL
-               : "it runs an earlier release, which does not sample its load";
+    return n->activity.has_top ? NULL : "it did not report its load";
 }
 
 struct top_report top_of_cluster(const struct cluster_activity *a,

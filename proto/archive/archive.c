@@ -202,7 +202,7 @@ enum status archive_cut_decode(struct reader *in, struct archive_cut *out)
 
 /* ---- catalogs ---- */
 
-/* Earlier releases reject an unknown policy, but ignore a catalog's `base`. So
+/* Replicas of all releases store a cut's catalog, so its bytes cannot change.
  * UNUSED is stored as OLDEST, with a 'u' at the keyspace's place in `base`, and
  * VOLATILE_LRU as TTL with a 'v'. */
 static void mark_policies(struct backup_manifest *m)
@@ -229,7 +229,7 @@ void archive_catalog_encode(const struct cluster_map *map, struct slice access,
         .next_keyspace = map->next_keyspace,
         .next_together = map->next_together,
         .notify = map->notify,
-        /* Older agents ignore this field, but would refuse `policies`. */
+        /* Not in `policies`, for the same reason. */
         .version = backup_policies_encode(map),
         .keyspaces = xcalloc(map->n_keyspaces, sizeof(struct map_keyspace)),
         .groups = xcalloc(1, sizeof(struct backup_group)),

@@ -5,8 +5,8 @@
  * the valid cuts under consecutive sequence numbers until they are archived.
  *
  * OP_ARCHIVE is routed by the group in its value, like OP_BACKUP, and its key
- * is "-". It needs an administrator and feature level 7. Every request may be
- * repeated, and replies from the meta group are linearizable.
+ * is "-". It needs an administrator. Every request may be repeated, and
+ * replies from the meta group are linearizable.
  *
  *   request  u32 kind | u32 group | the u64 fields in order | u32 bytes | at
  *   status   the fields in order
@@ -21,7 +21,6 @@
 
 enum {
     LEVEL_OF_ARCHIVE = 7,
-    LEVEL_OF_AGENT_ALARMS = 8,
     ARCHIVE_INTERVAL_MIN_MS = 50,
     ARCHIVE_INTERVAL_MAX_MS = 3600000,
     ARCHIVE_FENCE_OFF = 1,
@@ -45,8 +44,8 @@ enum archive_kind {
     /* Turns it off and forgets all cuts, the progress and the lease. Sequence
      * numbers continue after the next START. */
     ARCHIVE_STOP,
-    /* Returns an archive_status. From LEVEL_OF_AGENT_ALARMS on, `at` may have
-     * an agent's notice (notice.h). */
+    /* Returns an archive_status. `at` may have an agent's notice
+     * (notice.h). */
     ARCHIVE_STATUS,
     /* Returns about ARCHIVE_PAGE_BYTES (or `bytes`) of consecutive cuts from
      * `sequence` + 1 on, or none if there are none yet. COMPACTED: that cut is
@@ -64,13 +63,13 @@ enum archive_kind {
 
     ARCHIVE_SEAL,   /* of the cut with the number `to` */
     /* Between the cut numbers `from` and `to`, after `at`. `sequence` is the
-     * agent's feature level, or 0 if that is below 9. */
+     * agent's feature level. */
     ARCHIVE_IMAGES,
 
     /* To group 0. `at` has the rest of a request of proto/standby/standby.h. */
     ARCHIVE_STANDBY,
     /* To a data group: the archive had no later marker after the group's clock
-     * showed `from`. The reply's argument is its clock now. From level 8, a
+     * showed `from`. The reply's argument is its clock now. A
      * nonzero `to` closes the group instead: the archive has a later marker
      * than the primary with the role epoch `to` - 1. */
     ARCHIVE_RENEW,

@@ -7,7 +7,6 @@
 
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
-#include "proto/levels.h"
 #include "proto/limits.h"
 
 #define MAGIC "ccarchiv"
@@ -78,8 +77,10 @@ static bool inflate_body(struct slice body, uint32_t size, struct buf *out)
 static void encode(unsigned level, enum kind kind, struct slice fields,
                    struct slice body, struct buf *out)
 {
-    struct header h = {.level = MAX_OF(level, (unsigned)LEVEL_OF_ARCHIVE),
-                       .kind = kind};
+    const bool has_keys =
+        kind == KIND_BASE || kind == KIND_LOG || kind == KIND_PART;
+    const unsigned least = has_keys ? SERVING_LEVEL_MIN : LEVEL_OF_ARCHIVE;
+    struct header h = {.level = MAX_OF(level, least), .kind = kind};
     size_t start = out->size;
 
     assert(body.size <= ARCHIVE_FILE_BYTES_MAX);
@@ -212,8 +213,7 @@ void archive_log_encode(const struct archive_log *l, struct slice catalog,
         buf_append(&joined, items.data, items.size);
         buf_append(&joined, catalog.data, catalog.size);
     }
-    encode(MAX_OF(level, l->flushes || l->bits ? LEVEL_OF_ATOMIC_FLUSH : 0U),
-           KIND_LOG, slice_of(&fields, sizeof fields),
+    encode(level, KIND_LOG, slice_of(&fields, sizeof fields),
            catalog.size ? buf_slice(&joined) : items, out);
     buf_release(&joined);
 }

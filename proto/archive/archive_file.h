@@ -29,7 +29,9 @@
  *           ARCHIVE_FIELDS x u64: the struct's fields in order, then zeros
  *
  * `level` is the feature level that the file's items and catalog need, and at
- * least 7. A base's record also has that of its backup.
+ * least SERVING_LEVEL_MIN. A base's record also has that of its backup. Files
+ * without keys keep the first level of archives, so that the primary of any
+ * release notices a standby that was upgraded before it, and its promotion.
  *
  * Little-endian. All decoders fail with CORRUPT, or with WRONG_VERSION for a
  * file of a newer feature level. Encoders append. Pure. */
@@ -159,8 +161,7 @@ enum status archive_base_decode(struct slice file, struct archive_base *out,
  * followed by those of the log file itself. An item's `mark` is its slot, as in
  * images.h. Items are ordered by slot, and within a slot as they must be
  * applied: a key may occur more than once. Before them comes one COPY_FLUSH for
- * each keyspace that was emptied. A file with COPY_FLUSH or COPY_BITS, also in
- * a part, has level 9. */
+ * each keyspace that was emptied. */
 struct archive_log {
     uint64_t sequence, number, id, time_ms; /* as in struct archive_cut */
     uint64_t previous_id;

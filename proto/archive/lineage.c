@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "proto/levels.h"
 
 struct archive_marker archive_marker_of(const struct cluster_map *map)
 {
@@ -128,14 +127,13 @@ bool lineage_deposes(const struct archive_lineage *l,
 
 struct archive_marker lineage_next_marker(const struct archive_lineage *l,
                                           const uint8_t cluster[ID_BYTES],
-                                          uint64_t known, uint32_t level)
+                                          uint64_t known)
 {
     struct archive_marker next = l->last;
 
     if (memcmp(next.cluster, cluster, ID_BYTES) != 0 ||
         next.generation <= known)
-        next.generation = MAX_OF(next.generation, known) + 1 +
-                          (level >= LEVEL_OF_ROLE_RECOVERY);
+        next.generation = MAX_OF(next.generation, known) + 2;
     memcpy(next.cluster, cluster, ID_BYTES);
     return next;
 }

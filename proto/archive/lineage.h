@@ -3,9 +3,9 @@
  * The cluster that began the archive has generation 0. Each promotion takes a
  * higher generation and writes a marker. The last marker names the primary.
  *
- * A promotion without the archive takes the next generation. From level 8,
- * other forced promotions skip that one, and so does such a cluster once it
- * reaches the archive. It then cannot depose a rival that got there first.
+ * A promotion without the archive takes the next generation. Other forced
+ * promotions skip that one, and so does such a cluster once it reaches the
+ * archive. It then cannot depose a rival that got there first.
  *
  * A promoted cluster's first timeline is a child: it starts with the state of a
  * cut in its parent, under the same sequence number but another ID. The parent
@@ -67,12 +67,12 @@ uint64_t lineage_walk_back(struct lineage_walk *w, const char *name,
 /* Returns true if another cluster was promoted after `own`. */
 bool lineage_deposes(const struct archive_lineage *l,
                      const struct archive_marker *own);
-/* The marker for a forced promotion of `cluster`, which has the feature level
- * `level`. `known` is the highest generation that it has had, followed or
- * yielded to. Reuses the marker of an agent that was interrupted. */
+/* The marker for a forced promotion of `cluster`. `known` is the highest
+ * generation that it has had, followed or yielded to. Reuses the marker of
+ * an agent that was interrupted. */
 struct archive_marker lineage_next_marker(const struct archive_lineage *l,
                                           const uint8_t cluster[ID_BYTES],
-                                          uint64_t known, uint32_t level);
+                                          uint64_t known);
 /* The marker with which a primary that was promoted without the archive, and is
  * not deposed, claims it. */
 struct archive_marker lineage_claim(const struct archive_lineage *l,

@@ -32,9 +32,8 @@
  * tree, which is found with the same version in the chain of bases.
  *
  * Every release refuses a `format` above its own. From LEVEL_OF_BACKUP_FORMATS
- * on, that is the feature level that the backup needs. Release 0.4.0 reads only
- * format 1, so a group's file that needs level 9 ends with a COPY_FLUSH of no
- * keyspace instead: 0.4.0 skips it, and earlier releases refuse the backup.
+ * on, that is the feature level that the backup needs. In format 1, a group's
+ * file may end with a COPY_FLUSH of no keyspace, which readers skip.
  *
  * Pure. */
 #ifndef PROTO_BACKUP_BACKUP_FILE_H

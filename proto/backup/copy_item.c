@@ -2,7 +2,6 @@
 #include "proto/backup/copy_item.h"
 
 #include "proto/backup/page_bits.h"
-#include "proto/levels.h"
 #include "proto/limits.h"
 #include "proto/op/operation.h"
 #include "proto/op/sparse_string.h"
@@ -118,16 +117,16 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
 /* ---- feature levels ----
  *
  * These functions list the forms that releases have written. Any other form
- * gets UNRELEASED, so a new one is kept from older readers without a change
+ * gets UNRELEASED, so a new one is kept from the last release without a change
  * here, provided that it shows in a kind, format, type, flag or note. */
 
 enum { UNRELEASED = 11 };
 _Static_assert((int)UNRELEASED == (int)FEATURE_LEVEL,
-               "list the forms of the released level, and add its message");
+               "list the released forms, and update COPY_NEEDS_UPGRADE");
 
 /* `body` is that of a collection (node/machine/collection/collection.h). */
-static unsigned level_of_collection(enum layout_type type, unsigned flags,
-                                    struct reader body)
+static bool is_released_collection(enum layout_type type, unsigned flags,
+                                   struct reader body)
 {
     enum { TREE_FLAG = 1, DEADLINES_FLAG = 2, FORMAT = 1 };
     static const uint8_t note_max[LAYOUT_TYPES] = {
@@ -139,66 +138,56 @@ static unsigned level_of_collection(enum layout_type type, unsigned flags,
     format = reader_u8(&body);
     note = reader_u8(&body);
     if (body.failed) /* only a header, as in COPY_SAME */
-        return 0;
+        return true;
     if (format != FORMAT)
-        return UNRELEASED;
+        return false;
     if (type == LAYOUT_TYPE_JSON) /* see node/machine/types/json/json_index.h */
-        return note == 12 ? 0 : note == 8 ? SINCE_9 : UNRELEASED;
-    return note <= note_max[type] ? 0 : UNRELEASED;
+        return note == 12 || note == 8;
+    return note <= note_max[type];
 }
 
 /* `record` is that of a user key (node/store/layout.h). */
-static unsigned level_of_data(struct slice record)
+static bool is_released_data(struct slice record)
 {
-    enum { PAGED = 128, FLAGS_OF_7 = 7 };
-    enum { FLAGS_OF_9 = SPARSE_RECORD_FLAG | BLOOM_MANY_LAYERS };
+    enum { PAGED = 128, FLAGS = 7 | SPARSE_RECORD_FLAG | BLOOM_MANY_LAYERS };
     struct reader r = reader_of(record);
     const unsigned format = reader_u8(&r), type = reader_u8(&r);
     const unsigned flags = reader_u16(&r);
 
     reader_bytes(&r, COPY_VALUE_HEADER_BYTES - 4);
-    if (format > 3 || (type >= LAYOUT_TYPES && type != PAGED) ||
-        flags & ~(unsigned)(FLAGS_OF_7 | FLAGS_OF_9))
-        return UNRELEASED;
-    const unsigned level =
-        flags & FLAGS_OF_9 || reader_left(&r) > VALUE_BYTES_MAX ? SINCE_9 : 0;
+    if (format > 3 || flags & ~(unsigned)FLAGS)
+        return false;
     if (type == LAYOUT_TYPE_BYTES || type == PAGED)
-        return level;
-    const unsigned form = level_of_collection(type, flags, r);
-    return MAX_OF(MAX_OF(level, form), (unsigned)value_types[type].level);
+        return true;
+    return type <= LAYOUT_TYPE_BLOOM && is_released_collection(type, flags, r);
 }
 
-static unsigned level_of_record(const struct copy_item *i)
+static bool is_released_record(const struct copy_item *i)
 {
     const unsigned format = i->value.size ? i->value.data[0] : 0;
 
     switch (i->key.data[0]) {
     case DATA:
-        return level_of_data(i->value);
-    case TREE: /* a long element is one page */
-        return i->value.size > COPY_PAGE_SLOT_BYTES + VALUE_BYTES_MAX ? SINCE_9
-                                                                      : 0;
+        return is_released_data(i->value);
+    case TREE:
+        return true;
     case KEYSPACE:
-        return format <= 5 ? 0 : format == 6 ? SINCE_10 : UNRELEASED;
+        return format <= 6;
     case FENCE:
     case NEXT_TREE:
-        return format <= 1 ? 0 : UNRELEASED;
+        return format <= 1;
     default:
-        return UNRELEASED;
+        return false;
     }
 }
 
 unsigned copy_item_level(const struct copy_item *i)
 {
-    unsigned level = UNRELEASED;
+    const bool released = is_record(i) && i->kind != COPY_BITS
+                              ? is_released_record(i)
+                              : i->kind <= COPY_BITS;
 
-    if (i->kind == COPY_FLUSH || i->kind == COPY_BITS)
-        level = LEVEL_OF_ATOMIC_FLUSH;
-    else if (is_record(i))
-        level = level_of_record(i);
-    else if (i->kind < COPY_SAME) /* a cached reply may hold a long value */
-        level = i->value.size > OPERATION_PAGE_BYTES_MAX ? SINCE_9 : 0;
-    return level < LEVEL_OF_DOCUMENTS ? 0 : level;
+    return released ? 0 : UNRELEASED;
 }
 
 unsigned copy_items_level(struct slice items)
@@ -226,17 +215,4 @@ unsigned copy_item_steps(const struct copy_item *i)
     while (size > OPERATION_PAGE_BYTES_MAX + value_limit_room(steps))
         steps++;
     return MIN_OF(steps, (unsigned)VALUE_LIMIT_STEPS_MAX);
-}
-
-#define NEEDS_LEVEL(n)                                                         \
-    "this data needs feature level " #n ": upgrade all nodes, then run "       \
-    "`coatcheck upgrade`"
-
-const char *copy_needs_upgrade(unsigned level)
-{
-    if (level <= LEVEL_OF_DOCUMENTS)
-        return COPY_NEEDS_UPGRADE;
-    return level == SINCE_9    ? NEEDS_LEVEL(9)
-           : level == SINCE_10 ? NEEDS_LEVEL(10)
-                               : NEEDS_LEVEL(11);
 }

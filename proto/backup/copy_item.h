@@ -97,18 +97,17 @@ static inline struct slice copy_item_page(const struct copy_item *i)
                     i->value.size - COPY_PAGE_SLOT_BYTES);
 }
 
-/* Returns the feature level that an item needs, or 0 if level 7 will do. A form
- * that no release has written needs the unreleased level. */
+/* Returns the feature level that an item needs, or 0 if SERVING_LEVEL_MIN will
+ * do. A form that no release has written needs the unreleased level. */
 unsigned copy_item_level(const struct copy_item *i);
 /* Returns the highest level of these items. */
 unsigned copy_items_level(struct slice items);
 /* Returns the value limit (value_limit.h) that an item needs. It is too low for
  * a paged string, and for an element that is just above a limit. */
 unsigned copy_item_steps(const struct copy_item *i);
-/* Returns the message for a cluster that is below such a level. */
-const char *copy_needs_upgrade(unsigned level);
+/* The message for a cluster that is below such a level. */
 #define COPY_NEEDS_UPGRADE                                                     \
-    "JSON documents and Bloom filters need feature level 8: upgrade all "      \
-    "nodes, then run `coatcheck upgrade`"
+    "this data needs feature level 11: upgrade all nodes, then run "           \
+    "`coatcheck upgrade`"
 
 #endif

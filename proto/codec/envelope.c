@@ -102,6 +102,7 @@ void map_reply_encode(const struct map_reply *m, struct buf *out)
     SET_BYTES(r, map, m->map);
     SET_BYTES(r, detail, m->detail);
     SET_NUMBER(r, clock_ms, m->clock_ms);
+    SET_NUMBER(r, raises, m->raises);
     r.leaders = xcalloc(m->n_leaders + 1, sizeof(Coat__Wire__GroupLeader *));
     r.n_leaders = m->n_leaders;
     for (unsigned i = 0; i < m->n_leaders; i++) {
@@ -134,7 +135,8 @@ enum status map_reply_decode(struct slice bytes, struct arena *arena,
     *m = (struct map_reply){
         .status = (enum status)r->status, .map = borrow(bytes, r->map),
         .leaders = leaders, .n_leaders = (unsigned)r->n_leaders,
-        .detail = borrow(bytes, r->detail), .clock_ms = r->clock_ms};
+        .detail = borrow(bytes, r->detail), .clock_ms = r->clock_ms,
+        .raises = r->raises};
     return finish(&a, true);
 }
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/levels.h"
 #include "proto/map/founding.h"
 
 bool zone_name_fits(struct slice name)
@@ -95,12 +94,10 @@ static enum status needs_operator(const struct map_node *former,
 
     snprintf(why, JOIN_WHY_SIZE,
              "it was node %u, but its data directory is empty: if the data is "
-             "lost, %s or run %s`coatcheck node replace %u%s`", former->id,
-             q->replace ? "enable auto-replace with `coatcheck upgrade`"
-                        : "set auto-replace",
-             moved ? "`coatcheck node add` and " : "", former->id,
+             "lost, set auto-replace or run %s`coatcheck node replace %u%s`",
+             former->id, moved ? "`coatcheck node add` and " : "", former->id,
              moved ? " --with NEW" : "");
-    return q->replace ? STATUS_WRONG_VERSION : STATUS_EXISTS;
+    return STATUS_EXISTS;
 }
 
 enum status join_check(const struct cluster_map *map,
@@ -115,12 +112,6 @@ enum status join_check(const struct cluster_map *map,
         snprintf(why, JOIN_WHY_SIZE, "the node that was contacted belongs to "
                                      "another cluster: check the addresses");
         return STATUS_WRONG_CLUSTER;
-    }
-    if (map->level < LEVEL_OF_JOINING) {
-        snprintf(why, JOIN_WHY_SIZE,
-                 "the cluster's feature level is too low for nodes to join: "
-                 "run `coatcheck upgrade` first");
-        return STATUS_WRONG_VERSION;
     }
     if (outgrown) {
         snprintf(why, JOIN_WHY_SIZE, "the joining node's release is too old "
@@ -142,7 +133,7 @@ enum status join_check(const struct cluster_map *map,
      * it publishes them itself, like any member. */
     if (known)
         return STATUS_OK;
-    if (former && (q->replace ? map->level < LEVEL_OF_BOOTSTRAP : q->by_name))
+    if (former && !q->replace && q->by_name)
         return needs_operator(former, q, why);
     for (unsigned i = 0; i < map->n_nodes; i++) {
         const struct map_node *n = &map->nodes[i];

@@ -77,8 +77,7 @@ const struct map_node *join_former_self(const struct cluster_map *map,
  * to why[JOIN_WHY_SIZE].
  *
  * WRONG_CLUSTER  the node expects another cluster
- * WRONG_VERSION  the cluster's level is too low, or the node's release is too
- *                old for the cluster's data (`outgrown`)
+ * WRONG_VERSION  the node's release is too old for the cluster (`outgrown`)
  * EXISTS         another node has the address, name or directory */
 enum status join_check(const struct cluster_map *map,
                        const struct join_request *q, bool outgrown, char *why);

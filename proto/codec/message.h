@@ -118,6 +118,7 @@ struct map_reply {
     unsigned n_leaders;
     struct slice detail;
     uint64_t clock_ms; /* the groups' clocks, about; 0: unknown */
+    bool raises; /* the map is below SERVING_LEVEL_MIN, which this node mends */
 };
 
 /* client.proto, StatusRequest. */

@@ -76,7 +76,6 @@ enum scan_flag {
     SCAN_POSITION = 1u << 7,
 };
 enum { SCAN_FLAGS_ALL = ((1u << 6) - 1) | SCAN_POSITION };
-enum { LEVEL_OF_LISTINGS = 7 };
 
 enum {
     SCAN_HEADER_BYTES = 28,

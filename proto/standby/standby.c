@@ -267,23 +267,15 @@ enum status standby_state_decode(struct slice bytes, struct standby_state *out)
 
 void standby_status_encode(const struct standby_status *s, struct buf *out)
 {
-    const bool extended = s->level >= LEVEL_OF_ROLE_RECOVERY;
-    struct standby_state state = s->state;
-
-    /* Otherwise the commands of 0.2.0 would take an idle primary for dead. */
-    if (extended)
-        state.interval_ms = archive_idle_interval(state.interval_ms);
     buf_append(out, s->cluster, ID_BYTES);
     map_role_encode(&s->role, out);
     buf_u32(out, s->level);
     buf_u8(out, s->loading);
     buf_u8(out, s->moving);
     buf_u8(out, s->settled);
-    put_state(&state, out);
+    put_state(&s->state, out);
     archive_status_encode(&s->archive, out);
-    if (!extended)
-        return;
-    put_extension(&state, out);
+    put_extension(&s->state, out);
     buf_u64(out, s->state.interval_ms);
     buf_u64(out, s->startup_wait_ms);
     buf_u8(out, s->has_standby);
@@ -306,14 +298,12 @@ enum status standby_status_decode(struct slice bytes,
     out->settled = reader_u8(&in);
     read_state(&in, &out->state);
     archive_status_read(&in, &out->archive);
-    if (out->level >= LEVEL_OF_ROLE_RECOVERY) {
-        read_extension(&in, &out->state);
-        out->state.interval_ms = reader_u64(&in);
-        out->startup_wait_ms = reader_u64(&in);
-        out->has_standby = reader_u8(&in);
-        out->unchecked = reader_u8(&in);
-        out->idle = reader_u8(&in);
-        out->needs_hold = reader_u8(&in);
-    }
+    read_extension(&in, &out->state);
+    out->state.interval_ms = reader_u64(&in);
+    out->startup_wait_ms = reader_u64(&in);
+    out->has_standby = reader_u8(&in);
+    out->unchecked = reader_u8(&in);
+    out->idle = reader_u8(&in);
+    out->needs_hold = reader_u8(&in);
     return in.failed ? STATUS_BAD_MESSAGE : STATUS_OK;
 }

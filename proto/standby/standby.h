@@ -246,7 +246,6 @@ struct standby_status {
     /* The clock, the agent's lease and the blocker are valid in every role. */
     struct archive_status archive;
 
-    /* From LEVEL_OF_ROLE_RECOVERY on. */
     uint64_t startup_wait_ms; /* map_startup_wait() */
     bool needs_hold; /* a switch should send STANDBY_HOLD_MOVES now */
     bool has_standby;

@@ -186,7 +186,7 @@ static bool choose_marker(struct fetcher *f)
     const struct standby_status *s = f->status;
 
     f->marker = lineage_next_marker(&f->overview.lineage, s->cluster,
-                                    s->state.known_generation, s->level);
+                                    s->state.known_generation);
     return enter(f, FETCHER_MARK);
 }
 

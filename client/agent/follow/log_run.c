@@ -121,8 +121,7 @@ static enum log_run_result save(struct log_run *r, const struct transfer *t,
     }
     /* Stop before any group applies a part of this cut. */
     if (copy_items_level(buf_slice(&r->items)) > r->level) {
-        follow_fail(trouble, STANDBY_TROUBLE_LEVEL, "%s",
-                    copy_needs_upgrade(copy_items_level(buf_slice(&r->items))));
+        follow_fail(trouble, STANDBY_TROUBLE_LEVEL, "%s", COPY_NEEDS_UPGRADE);
         return LOG_RUN_FAILED;
     }
     if (log->parts && log_run_files(r) && !r->resuming)

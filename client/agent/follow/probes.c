@@ -1,7 +1,6 @@
 /* probes.c - see probes.h. */
 #include "client/agent/follow/probes.h"
 
-#include "proto/levels.h"
 
 enum {
     WRITE_MS = 600000,
@@ -77,8 +76,7 @@ void probes_advance(struct probes *p, struct transfers *t,
 {
     test_write(p, t, s);
     announce(p, t, s);
-    if (s->level >= LEVEL_OF_ROLE_RECOVERY)
-        read_heartbeat(p, t, s, generation);
+    read_heartbeat(p, t, s, generation);
 }
 
 bool probes_confirm(const struct probes *p, const struct standby_status *s,

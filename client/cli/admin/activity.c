@@ -5,39 +5,15 @@
 
 #include "rpc/types.h"
 
-static const char earlier_release[] =
-    "it runs an earlier release, which does not report its activity";
-
-/* Returns true if the node that denied a request serves a status request, which
- * needs the same right. The cause of the denial is then an earlier release,
- * which denies unknown messages to all but admins. */
-static bool may_ask_status(const struct ask *denied, duration timeout)
-{
-    struct ask a = *denied;
-    bool may;
-
-    a.type = MESSAGE_STATUS;
-    a.payload = (struct slice){0};
-    ask_all(&a, 1, timeout);
-    may = a.status == STATUS_OK;
-    ask_release(&a, 1);
-    return may;
-}
-
 /* Stores a node's reply, or the reason for its failure, in `n`. Takes ownership
  * of a->reply. */
-static void read_node(struct node_activity *n, struct ask *a, duration timeout)
+static void read_node(struct node_activity *n, struct ask *a)
 {
     const char *why = a->detail[0] ? a->detail : status_text(a->status);
 
     n->status = a->status;
     n->reply = a->reply;
     a->reply = (struct buf){0};
-    if (n->status == STATUS_BAD_MESSAGE ||
-        (n->status == STATUS_DENIED && may_ask_status(a, timeout))) {
-        n->status = STATUS_WRONG_VERSION;
-        why = earlier_release;
-    }
     if (n->status != STATUS_OK)
         snprintf(n->trouble, sizeof n->trouble, "%s", why);
 }
@@ -61,7 +37,7 @@ void cluster_activity_ask(const struct survey *s, struct activity_request q,
         struct node_activity *n = &out->nodes[i];
         n->node = s->nodes[i].in_map->id;
         memcpy(n->address, s->nodes[i].text, sizeof n->address);
-        read_node(n, &asks[i], timeout);
+        read_node(n, &asks[i]);
         cluster_activity_read(out, n, q.slow_max);
     }
     ask_release(asks, s->n_nodes);
@@ -76,9 +52,6 @@ int cluster_activity_check(struct cli *cli, const char *what,
         return 0;
     for (const struct node_activity *n = a->nodes; n < a->nodes + a->n_nodes;
          n++) {
-        if (n->status == STATUS_WRONG_VERSION)
-            return cli_error(cli, EXIT_REFUSED, "%s: node %u: %s; upgrade the "
-                             "nodes first", what, n->node, n->trouble);
         if (n->status == STATUS_DENIED || n->status == STATUS_UNAUTHENTICATED)
             return cli_fail(cli, what, (enum coat_status)n->status, n->trouble);
     }

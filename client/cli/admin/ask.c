@@ -72,12 +72,11 @@ static void done(struct ask *a)
 
 static void log_in(struct ask_leg *leg);
 
-/* It should have named the cluster, but has not: it is blank, has lost its map,
- * or belongs to another cluster that runs an earlier release. */
+/* It should have named the cluster, but has not: it is blank, or has lost its
+ * map. */
 static bool is_unknown(const struct ask_leg *leg)
 {
-    return leg->ask->cluster && leg->ask->level >= LEVEL_OF_RELAY &&
-           leg->identified && !leg->node;
+    return leg->ask->cluster && leg->identified && !leg->node;
 }
 
 static const char unknown_node[] =
@@ -179,8 +178,6 @@ static void on_identity(struct ask_leg *leg, const struct frame_header *header,
     } else if (other && direct && leg->node) {
         snprintf(why, sizeof why, "node %u answers at its address", leg->node);
         fail(leg, STATUS_CONNECTION, slice_str(why));
-    } else if (other && !direct && a->level < LEVEL_OF_RELAY) {
-        fail(leg, STATUS_CONNECTION, slice_str(""));
     } else if (is_unknown(leg) && !a->fallback.over) {
         leg->held = true;
     } else {
@@ -317,8 +314,7 @@ static void dial_fallbacks(struct asking *s, struct ask *asks)
 static void begin(struct asking *s, struct ask *a)
 {
     /* The admin socket's user has no rights at other addresses. */
-    bool local =
-        address_is_path(&a->via) && (!a->node || a->level >= LEVEL_OF_RELAY);
+    bool local = address_is_path(&a->via);
 
     a->asking = s;
     a->done = a->sent = false;

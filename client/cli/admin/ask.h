@@ -39,7 +39,6 @@ struct ask {
     const void *user;
     /* for an address that the user has not named */
     const uint8_t *cluster; /* borrowed; nothing is sent to another one */
-    unsigned level;         /* its feature level */
     uint32_t node;          /* who has to answer; 0: any of its nodes */
     struct address via;     /* an endpoint that works; no host: none */
     /* the answer */

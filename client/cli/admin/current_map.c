@@ -7,7 +7,6 @@
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/report.h"
 #include "proto/codec/codec.h"
-#include "proto/levels.h"
 #include "rpc/types.h"
 
 enum {
@@ -116,7 +115,6 @@ struct cluster_map *current_map(struct cli *cli,
         asks[i].goes_on = is_no_keyspace;
         asks[i].user = known;
         asks[i].cluster = known->cluster;
-        asks[i].level = known->level;
     }
     for (; !map && now < end; now = meta_request_now()) {
         ask_any(asks, n, MS(MIN_OF(try_ms, end - now)), has_map, MS(0));
@@ -139,9 +137,7 @@ struct cluster_map *current_map(struct cli *cli,
 
 bool current_map_is_supported(const struct cluster_map *known)
 {
-    /* A cluster below this feature level may still run the first release. It
-     * has neither slot moves nor users. */
-    return !known->restoring && known->level >= LEVEL_OF_SLOT_MOVES;
+    return !known->restoring;
 }
 
 struct cluster_map *current_map_await(struct cli *cli,

@@ -21,7 +21,7 @@ MUST_CHECK struct cluster_map *current_map(struct cli *cli,
                                            uint64_t ms);
 
 /* Returns false if the cluster may be unable to confirm that a map is current:
- * it is waiting for a restore, or may still run the first release. */
+ * it is waiting for a restore. */
 bool current_map_is_supported(const struct cluster_map *known);
 
 /* Calls current_map() with --timeout, or with a short timeout if the cluster

@@ -6,13 +6,16 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/cli/admin/meta_request.h"
 #include "proto/codec/codec.h"
+#include "proto/outdated.h"
 #include "rpc/types.h"
 
 enum {
     LEADERS_BYTES_MAX = 64 * 1024,
     GRACE_PARTS = 10, /* of the timeout: for newer maps, once there is one */
     STATUS_GRACE_MIN_MS = 1000,
+    RAISE_POLL_MS = 100,
 };
 
 /* ---- the map ---- */
@@ -24,6 +27,7 @@ static enum status take_map(struct survey *s, const struct map_reply *m)
 
     if (map_decode(m->map, &map))
         return STATUS_OK;
+    s->raising |= m->raises;
     for (unsigned i = 0; i < m->n_leaders; i++)
         s->uninformed |= !m->leaders[i].node;
     if (s->map && memcmp(s->map->cluster, map->cluster, ID_BYTES) != 0) {
@@ -163,7 +167,7 @@ static enum status read_entry(struct survey *s, const struct ask *a)
     return STATUS_OK;
 }
 
-int survey_map(struct cli *cli, struct survey *s)
+static int ask_endpoints(struct cli *cli, struct survey *s)
 {
     struct address addresses[2 * CLI_NODES_MAX];
     struct ask *asks;
@@ -185,8 +189,7 @@ int survey_map(struct cli *cli, struct survey *s)
     for (unsigned i = 0; i < n; i++)
         asks[i] = (struct ask){
             .address = addresses[i], .type = MESSAGE_MAP, .tls = cli->secure,
-            .cluster = advertised ? cli->origin.cluster : NULL,
-            .level = cli->origin.level};
+            .cluster = advertised ? cli->origin.cluster : NULL};
     ask_any(asks, n, MS(cli->timeout), has_map,
             MS(cli->timeout / GRACE_PARTS));
     for (unsigned i = 0; i < n; i++) {
@@ -221,12 +224,32 @@ int survey_map(struct cli *cli, struct survey *s)
             note_mute(s, &asks[i].address);
     if (s->map && !advertised) {
         cli->origin.endpoints = cli->endpoints;
-        cli->origin.level = s->map->level;
         memcpy(cli->origin.cluster, s->map->cluster, ID_BYTES);
     }
     ask_release(asks, n);
     free(asks);
     return code;
+}
+
+int survey_map(struct cli *cli, struct survey *s)
+{
+    const uint64_t end = meta_request_now() + cli->timeout;
+
+    for (;;) {
+        const int code = ask_endpoints(cli, s);
+
+        if (code || !s->map || s->map->level >= SERVING_LEVEL_MIN ||
+            cli->any_level)
+            return code;
+        if (!s->raising)
+            return cli_fail(cli, cli->endpoints, COAT_WRONG_VERSION,
+                            DETAIL_OUTDATED);
+        if (meta_request_now() >= end)
+            return cli_fail(cli, cli->endpoints, COAT_UNAVAILABLE,
+                            DETAIL_RAISING);
+        survey_release(s);
+        meta_request_pause(RAISE_POLL_MS);
+    }
 }
 
 void survey_adopt(struct survey *s, struct cluster_map *map)
@@ -293,7 +316,6 @@ struct ask survey_ask(const struct survey *s, const struct survey_node *n,
     if (!n->in_map || !s->n_entries)
         return a;
     a.cluster = s->map->cluster;
-    a.level = s->map->level;
     a.node = n->in_map->id;
     a.via = s->entries[0].address;
     for (unsigned i = 0; i < s->n_entries; i++)

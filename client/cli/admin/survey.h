@@ -15,6 +15,9 @@
  * survey_release() in either case. Once an endpoint has given a map the others
  * have a tenth of the timeout for a newer one.
  *
+ * Unless cli->any_level is set, a map below SERVING_LEVEL_MIN is an error too,
+ * after waiting for a node that raises the level.
+ *
  * If `cli` is a copy whose endpoints were replaced by advertised addresses,
  * only nodes of the same cluster count, and the user's endpoints are asked as
  * well. */

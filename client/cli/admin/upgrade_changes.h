@@ -6,11 +6,9 @@
 
 #include <jansson.h>
 
-#include "proto/auth/rights.h"
 #include "proto/map/map.h"
 
-/* Gives an array of objects with a `subject` and a `change`, and a `user` where
- * that user's rights widen. Sets the level of `rights`, which may be NULL. */
-json_t *upgrade_changes(const struct cluster_map *map, struct rights *rights);
+/* Gives an array of objects with a `subject` and a `change`. */
+json_t *upgrade_changes(const struct cluster_map *map);
 
 #endif

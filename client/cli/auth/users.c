@@ -62,10 +62,6 @@ int users_read(struct cli *cli, const char *what, struct users *u)
         return code;
     if (!u->survey.map)
         return cli_fail(cli, what, COAT_NOT_INITIALISED, "");
-    if (u->survey.map->level < LEVEL_OF_ACCESS)
-        return cli_error(cli, EXIT_REFUSED, "%s: refused: the cluster still "
-                         "allows nodes of an earlier release: upgrade all "
-                         "nodes, then run `coatcheck upgrade`", what);
     return fetch(cli, what, u);
 }
 
@@ -173,10 +169,6 @@ static int prepare(struct cli *cli, const struct users *u,
         code = cli_error(cli, EXIT_NOT_FOUND, "%s: %s", c->what, why);
     else if (st != STATUS_OK)
         code = cli_error(cli, EXIT_REFUSED, "%s: refused: %s", c->what, why);
-    else if (!code && access_change_check_level(&change, u->survey.map->level))
-        code = cli_error(cli, EXIT_REFUSED, "%s: refused: limits and denied "
-                         "commands need feature level 7: upgrade all nodes, "
-                         "then run `coatcheck upgrade`", c->what);
     buf_clear(value);
     access_change_encode(&change, value);
     buf_release(&body);

@@ -14,7 +14,6 @@
 #include "client/cli/storage/backend.h"
 #include "client/cli/storage/space.h"
 #include "proto/call/eval.h"
-#include "proto/levels.h"
 #include "proto/limits.h"
 #include "proto/slot.h"
 
@@ -405,15 +404,9 @@ bool backup_writer_cut(struct backup_writer *w)
 
 bool backup_writer_end(struct backup_writer *w)
 {
-    /* See backup_file.h. No keyspace has this ID, and the key sorts last. */
-    const struct copy_item stop = {COPY_FLUSH, 0,
-                                   slice_str("u\xff\xff\xff\xff"),
-                                   slice_str("")};
     int fd = w->fd;
 
     w->dir->m.level = MAX_OF(w->dir->m.level, w->level);
-    if (w->dir->m.level == LEVEL_OF_ATOMIC_FLUSH)
-        copy_item_append(&stop, &w->chunk);
     if (!write_chunk(w, BACKUP_CHUNK_LAST))
         return false;
     if (fd >= 0 && fsync(fd))

@@ -251,19 +251,12 @@ static int keep_keyspaces(struct backup_create *t, bool partly)
         m->notify = k->map->notify;
         /* A base leaves them to the archive's catalogs. */
         m->policies = k->for_archive ? 0 : backup_policies_encode(k->map);
-        /* An increment does not show the form of the values that it takes from
-         * its base, which 0.4.0 may have written without a mark. */
-        if (t->base && k->map->level == LEVEL_OF_ATOMIC_FLUSH)
-            m->level = k->map->level;
         m->keyspaces = xrealloc(m->keyspaces,
                                 k->map->n_keyspaces * sizeof *m->keyspaces);
         m->n_keyspaces = 0;
         for (unsigned i = 0; i < k->map->n_keyspaces; i++)
             if (k->map->keyspaces[i].state == KEYSPACE_ACTIVE)
                 m->keyspaces[m->n_keyspaces++] = k->map->keyspaces[i];
-        /* Keep archives readable for 0.2.0. Their catalogs have the policy. */
-        for (unsigned i = 0; k->for_archive && i < m->n_keyspaces; i++)
-            m->keyspaces[i].evict = evict_base(m->keyspaces[i].evict);
     }
     return code;
 }
@@ -386,10 +379,10 @@ static int write_to(struct new_backup *k, const struct backup_args *a,
     if (!code)
         code = check_list(k);
     /* The cluster's level covers every feature, also one that the records do
-     * not show. A base omits it, so that older agents can load what they
-     * know. */
+     * not show. A base omits it, so that a standby of the last release can load
+     * what it knows. */
     if (!code && a->for_archive)
-        *a->level = d.m.level;
+        *a->level = d.m.level = MAX_OF(d.m.level, (unsigned)SERVING_LEVEL_MIN);
     else if (!code)
         d.m.level = MAX_OF(d.m.level, MIN_OF((unsigned)k->map->level,
                                              (unsigned)FEATURE_LEVEL));
@@ -420,7 +413,7 @@ static void record_time(const struct new_backup *k, uint64_t created_ms)
     if (!k->confirmed) /* do not wait for the meta group a second time */
         all.timeout = MIN_OF(all.timeout, (unsigned)CURRENT_MAP_QUICK_MS);
     all.output = OUTPUT_TABLE;
-    if (k->map->level >= LEVEL_OF_BACKUP_TIME && change_map(&all, &m))
+    if (change_map(&all, &m))
         fputs("coatcheck: backup: warning: the backup is complete, but the "
               "metrics may not show it\n", all.err);
 }

@@ -16,7 +16,6 @@
 #include "client/cli/backup/restore_setup.h"
 #include "proto/backup/restore.h"
 #include "proto/base/crc.h"
-#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/round.h"
 
@@ -44,10 +43,6 @@ static uint64_t now_ms_of(const struct survey *s,
 static int check_conflicts(struct cli *cli, const struct cluster_map *map,
                            const struct backup_manifest *m)
 {
-    if (m->access.size && m->access.data[0] == ACCESS_FORMAT_EXTENDED &&
-        map->level < ACCESS_EXTENDED_LEVEL)
-        return cli_error(cli, EXIT_REFUSED, "restore: refused: the backup's "
-                         "users need feature level 7: run `coatcheck upgrade`");
     if (map->recovered)
         return cli_error(cli, EXIT_REFUSED, "restore: refused: this cluster "
                          "was recovered before its restore finished: create a "
@@ -56,15 +51,6 @@ static int check_conflicts(struct cli *cli, const struct cluster_map *map,
         const struct map_keyspace *k = &m->keyspaces[i];
         const struct map_keyspace *has =
             map_keyspace_named(map, slice_str(k->name));
-        const unsigned level = keyspace_policy_level(k->evict);
-        if ((k->evict || k->counted_late) && map->level < level)
-            return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
-                             "backup's keyspace '%s' needs feature level %u: "
-                             "run `coatcheck upgrade`", k->name, level);
-        if (k->stream_ms && map->level < LEVEL_OF_CHANGE_STREAMS)
-            return cli_error(cli, EXIT_REFUSED, "restore: refused: the "
-                             "backup's keyspace '%s' needs feature level 7: "
-                             "run `coatcheck upgrade`", k->name);
         if (has ? has->id != k->id : map_keyspace_given(map, k->id))
             return cli_error(cli, EXIT_REFUSED, "restore: refused: this "
                              "cluster has or had a keyspace that conflicts "
@@ -80,17 +66,7 @@ static int check_level(struct cli *cli, const struct cluster_map *map,
     return map->level >= needed
                ? 0
                : cli_error(cli, EXIT_REFUSED, "restore: nothing was restored: "
-                           "%s", copy_needs_upgrade(needed));
-}
-
-static void warn_of_level(struct cli *cli, const struct cluster_map *map,
-                          const struct backup_manifest *m)
-{
-    for (unsigned i = 0; i < m->n_keyspaces; i++)
-        if (m->keyspaces[i].atomic && map->level < LEVEL_OF_ATOMIC_KEYSPACES)
-            fprintf(cli->err, "coatcheck: restore: keyspace %s: it is atomic "
-                    "in the backup, but per-key in this cluster, which is "
-                    "below feature level 6\n", m->keyspaces[i].name);
+                           "%s", COPY_NEEDS_UPGRADE);
 }
 
 /* Warns if a group's clock in the backup is far ahead of the cluster's. The
@@ -150,11 +126,7 @@ static int prepare_catalog(struct cli *cli, const struct cluster_map *map,
     }
     if (!code && o->only)
         code = keep_only(cli, m, o->only);
-    if (!code)
-        code = check_conflicts(cli, map, m);
-    if (!code)
-        warn_of_level(cli, map, m);
-    return code;
+    return code ? code : check_conflicts(cli, map, m);
 }
 
 /* On success, s->map is set. Release `s` in either case. */
@@ -367,10 +339,6 @@ static int choose_cut(struct archive_plan *p, const struct cluster_map *map)
 
     if (!map->restoring && (!map->backup || map->backup & 1))
         return refuse_in_use(p->cli);
-    if (map->level < LEVEL_OF_ARCHIVE)
-        return cli_error(p->cli, EXIT_REFUSED, "restore: refused: an archive "
-                         "needs feature level 7: upgrade all nodes, then run "
-                         "`coatcheck upgrade`");
     if (!map->backup)
         return archive_plan_choose(p);
     code = archive_plan_recall(p, map->backup);

@@ -7,7 +7,6 @@
 #include "client/cli/archive/archive_plan.h"
 #include "client/cli/report.h"
 #include "proto/backup/restore_split.h"
-#include "proto/levels.h"
 
 enum { POLL_MS = 100, GROUP_WAIT_MS = 60000 };
 
@@ -197,13 +196,13 @@ static int set_up(const struct backup_restore *g, const struct survey *s,
         code = restore_limit(g, saved.value_limit, needed);
     if (code || map->backup)
         return code;
-    if (saved.ignores_clients && map->level >= LEVEL_OF_FOLLOWING)
+    if (saved.ignores_clients)
         code = set(g->cli, "restore", MAP_FOLLOW_CLIENTS, false);
     if (!code && saved.group_bytes && limit == GROUP_BYTES_USUAL) {
         limit = saved.group_bytes;
         code = set(g->cli, "restore", MAP_AUTO_GROUPS, limit);
     }
-    if (code || !limit || g->standby || map->level < LEVEL_OF_BACKUP_FORMATS)
+    if (code || !limit || g->standby)
         return code;
     /* Its programs may rely on one group: see auto_groups.c. */
     if (g->chain->dirs[0].m.n_groups == 1 &&

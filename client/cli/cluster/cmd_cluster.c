@@ -179,14 +179,6 @@ static int read_status(struct init *in, struct founder *f, const struct ask *a)
         return cli_error(in->cli, EXIT_REFUSED,
                          "%s: cannot read its status; it may run a different "
                          "release", f->address);
-    if (in->args.for_restore && f->level < 3)
-        return cli_error(in->cli, EXIT_REFUSED,
-                         "cluster init: --for-restore: %s runs a release that "
-                         "is too old: upgrade it", f->address);
-    if (in->args.standby && f->level < LEVEL_OF_STANDBY)
-        return cli_error(in->cli, EXIT_REFUSED,
-                         "cluster init: --standby: %s runs a release that is "
-                         "too old: upgrade it", f->address);
     return 0;
 }
 
@@ -221,8 +213,8 @@ static int new_map(struct init *in, const struct founder *first, unsigned n,
     return 0;
 }
 
-/* Members and earlier releases have no map in their status. They return it when
- * they refuse another one. */
+/* Members have no map in their status. They return it when they refuse another
+ * one. */
 static int fetch_map(struct init *in, unsigned node)
 {
     struct founder *f = &in->nodes[node];

@@ -111,10 +111,7 @@ static enum exit_code judge(const struct probe *n, enum check check,
                             char *why, size_t size)
 {
     const struct node_health *h = &n->status.health;
-    /* Use readiness, the stricter check, for a node of an earlier release,
-     * which does not report whether it serves. */
-    struct slice reason =
-        check == CHECK_SERVING && h->has_serving ? h->not_serving : h->unready;
+    struct slice reason = check == CHECK_SERVING ? h->not_serving : h->unready;
 
     if (!n->alive) {
         snprintf(why, size, "does not answer: %s", n->trouble);
@@ -122,14 +119,10 @@ static enum exit_code judge(const struct probe *n, enum check check,
     }
     if (check == CHECK_ALIVE)
         return EXIT_DONE;
-    if (!n->answered) {
-        snprintf(why, size, "is too old to report readiness without a login: "
-                            "log in with the right `operate`, or use /readyz");
-        return EXIT_REFUSED;
-    }
-    if (!n->status.has_health) {
-        snprintf(why, size, "is too old to report readiness: see `healthy` in "
-                            "`coatcheck -o json status`");
+    if (!n->answered || !n->status.has_health ||
+        (check == CHECK_SERVING && !h->has_serving)) {
+        snprintf(why, size, "is too old for this check: use its own release "
+                            "of `coatcheck`");
         return EXIT_REFUSED;
     }
     if (!reason.size)

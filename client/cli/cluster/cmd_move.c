@@ -13,7 +13,6 @@
 #include "client/cli/cluster/cmd_group.h"
 #include "client/cli/options.h"
 #include "client/cli/report.h"
-#include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_move.h"
 #include "proto/map/slot_balance.h"
@@ -446,9 +445,6 @@ static const char *cancel_note(const struct cluster_map *map,
     if (!from->placing && !map_group_find(map, m->to)->placing &&
         !map->compacting)
         return NULL;
-    if (map->level < LEVEL_OF_STOPPED_PLACING)
-        return "the cluster plans it again, unless you run `coatcheck pause` "
-               "or `coatcheck upgrade` before you cancel";
     if (from->state == GROUP_LEAVING)
         return "its source group is no longer being removed: `coatcheck group "
                "remove` resumes that";

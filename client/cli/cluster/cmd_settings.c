@@ -9,7 +9,6 @@
 #include "client/cli/admin/survey.h"
 #include "client/cli/parse.h"
 #include "client/cli/report.h"
-#include "proto/levels.h"
 
 static const struct argp pause_argp = {
     .args_doc = "",
@@ -419,7 +418,7 @@ static const struct argp follow_argp = {
 
 static uint64_t read_following(const struct cluster_map *map)
 {
-    return map->level >= LEVEL_OF_FOLLOWING && !map->ignores_clients;
+    return !map->ignores_clients;
 }
 
 static void print_following(struct cli *cli, uint64_t on)
@@ -435,18 +434,10 @@ int cmd_follow_clients(struct cli *cli, int argc, char **argv)
 {
     struct setting t = {.change = {.kind = MAP_FOLLOW_CLIENTS},
                         .read = read_following, .print = print_following};
-    struct survey s;
-    int code = 0;
 
     if (cli_parse(cli, &follow_argp, argc, argv, &t))
         return EXIT_USAGE;
-    if (t.off) {
-        code = survey_map(cli, &s);
-        /* Below that level it is off, and an upgrade leaves it so. */
-        t.off = !s.map || s.map->level >= LEVEL_OF_FOLLOWING;
-        survey_release(&s);
-    }
-    return code ? code : set_or_print(cli, "follow-clients", &t);
+    return set_or_print(cli, "follow-clients", &t);
 }
 
 /* ---- value-limit ---- */

@@ -6,7 +6,6 @@
 #include "client/cli/admin/meta_request.h"
 #include "client/cli/admin/survey.h"
 #include "client/cli/admin/upgrade_changes.h"
-#include "client/cli/auth/users.h"
 #include "client/cli/options.h"
 #include "client/cli/report.h"
 
@@ -62,7 +61,7 @@ static uint32_t lagging_node(struct cli *cli, uint64_t epoch)
     return node;
 }
 
-/* Until a node knows the level, it ignores channel rules in ACL SETUSER. */
+/* Until a node knows the level, it behaves as before the upgrade. */
 static void wait_for_nodes(struct cli *cli, uint64_t epoch)
 {
     uint64_t end = meta_request_now() + cli->timeout;
@@ -78,20 +77,14 @@ static void wait_for_nodes(struct cli *cli, uint64_t epoch)
 /* Gives the list of upgrade_changes(). Returns the exit code. */
 static int find_changes(struct cli *cli, json_t **out)
 {
-    struct rights *rights = NULL;
-    struct users u = {0};
-    int code = survey_map(cli, &u.survey);
+    struct survey s;
+    int code = survey_map(cli, &s);
 
-    if (!code && u.survey.map && u.survey.map->level >= LEVEL_OF_ACCESS) {
-        users_release(&u);
-        code = users_read(cli, "upgrade", &u);
-    }
-    if (!code && !u.survey.map)
+    if (!code && !s.map)
         code = cli_fail(cli, "upgrade", COAT_NOT_INITIALISED, "");
-    if (!code && rights_new(buf_slice(&u.bytes), &rights) == STATUS_OK)
-        *out = upgrade_changes(u.survey.map, rights);
-    rights_free(rights);
-    users_release(&u);
+    else if (!code)
+        *out = upgrade_changes(s.map);
+    survey_release(&s);
     return code;
 }
 

@@ -7,10 +7,10 @@
  *
  *   part SIZE KEYS CURSOR [KEYSPACE]
  *   of CLUSTER [KEYSPACE-ID]
- *   [level FEATURE-LEVEL]
+ *   [level FEATURE-LEVEL]      (only from 0.5.0; ignored)
  *   [snapshot NAME]
  *
- * Earlier releases neither write nor read the later lines. */
+ * Earlier releases did not write the later lines. */
 #include <argp.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -25,7 +25,6 @@
 #include "client/cli/dump/dump_scan.h"
 #include "client/cli/dump/jsonl.h"
 #include "client/cli/dump/keyspace_rows.h"
-#include "client/cli/dump/level_row.h"
 #include "client/cli/dump/library_rows.h"
 #include "client/cli/dump/rdb/rdb_dump.h"
 #include "client/cli/dump/transfer.h"
@@ -144,8 +143,8 @@ static const struct argp argp = {
     "If a keyspace other than default has any of these keys, -k or "
     "--all-keyspaces is required. "
     "A dump shows all keys at one moment, while clients keep writing. It does "
-    "not with --stale, and warns if it cannot: on a standby, or below feature "
-    "level 10. After a minute, --resume needs --stale.",
+    "not with --stale, and warns on a standby, where it cannot. After a "
+    "minute, --resume needs --stale.",
     children, NULL, NULL};
 
 /* Where keys come from. A name does not say that: it may be given again. */
@@ -174,8 +173,7 @@ struct dump {
     long long size;       /* of what was written before, */
     bool in_place;        /* ... by an earlier release, which knew no part */
     uint64_t count, began_at;
-    uint8_t level;        /* the feature level that its rows need */
-    uint8_t steps;        /* ... and the value limit */
+    uint8_t steps;        /* the value limit that its rows need */
     struct progress progress;
 };
 
@@ -208,7 +206,7 @@ static bool is_as_saved(const struct dump *d, const struct dump_space *space)
 static void state_save(struct dump *d, const struct dump_scan *scan)
 {
     const char *name = d->snapshot.name;
-    char *cursor, level[16] = "";
+    char *cursor;
 
     /* fflush() succeeds when there is nothing left to write, also after an
      * error: what it did not take is lost. */
@@ -219,14 +217,12 @@ static void state_save(struct dump *d, const struct dump_scan *scan)
         return;
     if (name)
         d->snapshot.views->keep = true;
-    if (d->level >= LEVEL_ROW_MIN)
-        snprintf(level, sizeof level, "level %u\n", d->level);
     beside_write(d->args->path, "dumped",
-                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n%s%s%s%s",
+                 "part %lld %" PRIu64 " %s%s%s\nof %s %s\n%s%s%s",
                  (long long)ftello(d->out), d->began_at + d->count,
                  cursor, d->keyspace ? " " : "",
                  d->keyspace ? d->keyspace : "", d->source.cluster,
-                 d->source.id, level, name ? "snapshot " : "", name ? name : "",
+                 d->source.id, name ? "snapshot " : "", name ? name : "",
                  name ? "\n" : "");
     free(cursor);
 }
@@ -298,10 +294,8 @@ static int state_load(struct dump *d)
         *third = 0;
     }
     third = strstr(first, "\nlevel ");
-    if (third) {
-        d->level = (uint8_t)strtoul(third + strlen("\nlevel "), NULL, 10);
+    if (third)
         *third = 0;
-    }
     second = strchr(first, '\n');
     if (second) {
         *second++ = 0;
@@ -385,9 +379,8 @@ static enum coat_status entries_write(struct dump *d, struct dump_scan *scan,
         const struct collection_dump c = {
             named ? d->keyspace : NULL, type, slice_of(e.key.data, e.key.size),
             e.deadline, .version = e.version, .persist = persist,
-            .level = &d->level, .steps = &d->steps};
+            .steps = &d->steps};
 
-        d->level = MAX_OF(d->level, level_of_size(e.value.size));
         d->steps = MAX_OF(d->steps, steps_of_size(e.value.size));
         if (strcmp(type, "string") != 0)
             d->code = dump_scan_read(scan, c, d->out);
@@ -409,10 +402,6 @@ static enum coat_status entries_write(struct dump *d, struct dump_scan *scan,
 
 static void space_write(struct dump *d, const struct dump_space *s)
 {
-    if (s->settings.set & KEYSPACE_SET_EVICT_VOLATILE_LRU)
-        d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_VOLATILE_LRU);
-    if (s->settings.set & KEYSPACE_SET_CONTENT)
-        d->level = MAX_OF(d->level, (uint8_t)LEVEL_OF_DOCUMENT_VALUES);
     keyspace_row_write(d->out, s->name, &s->settings, s->stream_ms);
 }
 
@@ -653,17 +642,6 @@ static int rdb_file_dump(struct dump *d, uint64_t now_ms)
     return code;
 }
 
-/* The level is known only at the end, so a stream cannot get this row. */
-static bool level_write(struct dump *d)
-{
-    char room[LEVEL_ROW_BYTES];
-
-    if (d->level < LEVEL_ROW_MIN || !d->file.part || ferror(d->out))
-        return true;
-    beside_drop(d->args->path, "dumped"); /* its offset no longer holds */
-    return atomic_file_prepend(&d->file, level_row_format(d->level, room));
-}
-
 /* All is there, or it ends here. */
 static int file_end(struct dump *d, int code)
 {
@@ -675,10 +653,6 @@ static int file_end(struct dump *d, int code)
     /* What standard output lost is told at the end of the program. */
     if (!d->file.f)
         return code;
-    if (!code && !level_write(d)) {
-        code = unwritten(d, EXIT_REFUSED);
-        resumes = false;
-    }
     if (keeps && !resumes && (code || ferror(d->out))) {
         code = code ? code : unwritten(d, EXIT_REFUSED);
         (void)unlink(d->file.part);
@@ -696,8 +670,7 @@ static int file_end(struct dump *d, int code)
     return code;
 }
 
-int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level,
-                  unsigned *steps)
+int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *steps)
 {
     const struct dump_args a = {.path = "-"};
     struct dump d = {.cli = cli, .args = &a, .snapshot.unneeded = true};
@@ -708,7 +681,6 @@ int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level,
     code = file_end(&d, one_dump(&d));
     keys_close(&d.keys);
     *keys = d.count;
-    *level = d.level;
     *steps = d.steps;
     return code;
 }

@@ -397,7 +397,7 @@ static enum coat_status space_send(void *user, bool alter,
 }
 
 /* Starts the row's change stream, unless the keyspace has its own. */
-static enum coat_status stream_send(struct made *m, const char **note)
+static enum coat_status stream_send(struct made *m)
 {
     struct load *l = m->load;
     const struct cluster_map *map = l->out->client->routes.map;
@@ -405,10 +405,6 @@ static enum coat_status stream_send(struct made *m, const char **note)
 
     if (!l->stream_ms || (k && k->stream_ms))
         return COAT_OK;
-    if (map->level < LEVEL_OF_CHANGE_STREAMS) {
-        *note = "its change stream needs feature level 7, and stays off";
-        return COAT_OK;
-    }
     m->done = false;
     m->status = coat_keyspace_set_stream(l->out->client, m->name, l->stream_ms,
                                          NULL, on_made, m);
@@ -454,7 +450,7 @@ static int space_write(struct load *l)
     if (why)
         return row_error(l, why);
     if (keyspace_row_apply(name, k, space_send, &m, &note) == COAT_OK &&
-        stream_send(&m, &note) == COAT_OK) {
+        stream_send(&m) == COAT_OK) {
         if (note)
             fprintf(l->cli->err, "coatcheck: load: keyspace %s: %s\n", name,
                     note);
@@ -462,21 +458,10 @@ static int space_write(struct load *l)
     }
     snprintf(what, sizeof what, "load: line %" PRIu64 ": keyspace %s",
              l->rows.line, name);
-    const bool unknown =
-        m.status == COAT_WRONG_VERSION || m.status == COAT_INVALID;
     return cli_fail(l->cli, what, m.status,
                     m.status == COAT_EXISTS
                         ? "its settings differ from those in the file: alter "
                           "or drop the keyspace first"
-                    : k.set & KEYSPACE_SET_CONTENT && unknown
-                        ? "stream_with needs feature level 10"
-                    : k.set & KEYSPACE_SET_EVICT_VOLATILE_LRU && unknown
-                        ? "the policy volatile-lru needs feature level 9"
-                    : k.set & KEYSPACE_SET_EVICT_UNUSED && unknown
-                        ? "the policy unused needs feature level 8"
-                    : m.status == COAT_WRONG_VERSION &&
-                            k.set & KEYSPACE_SET_EVICT
-                        ? "eviction needs feature level 6"
                         : m.detail);
 }
 
@@ -532,9 +517,6 @@ static int row_take(struct load *l)
         keyspace_enter(l, l->record.keyspace);
     }
     l->collection.takes_default = document && !l->record.persist && !l->fades;
-    if ((collection || document) &&
-        (code = loader_check_type(l->out, l->collection.type, l->rows.line)))
-        return code;
     code = l->out->failed ? EXIT_DONE : row_write(l, collection || document);
     if (!code && !collection && !columns_origin(&l->columns, f))
         name_unused(l);

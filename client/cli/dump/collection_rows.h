@@ -74,8 +74,7 @@ struct collection_dump {
     bool persist; /* for jsonl_write(), if the key has become a string */
     /* If set, `out` is not used, and `type` may be "string". */
     const struct collection_sink *sink;
-    uint8_t *level; /* if set, is raised to the feature level of the rows */
-    uint8_t *steps; /* likewise for their value limit (value_limit.h) */
+    uint8_t *steps; /* if set, is raised to the rows' value limit */
 };
 
 /* Writes the key's rows, or none if it was deleted.

@@ -28,15 +28,8 @@ struct reading {
     bool state;              /* writing a stream's state, after its entries */
 };
 
-static void need_level(const struct collection_dump *d, uint8_t level)
-{
-    if (d->level)
-        *d->level = MAX_OF(*d->level, level);
-}
-
 static void need_size(const struct collection_dump *d, size_t size)
 {
-    need_level(d, level_of_size(size));
     if (d->steps)
         *d->steps = MAX_OF(*d->steps, steps_of_size(size));
 }
@@ -109,7 +102,6 @@ static void row_print(struct reading *r, const char *name, json_t *elements,
 {
     json_t *j = json_object();
 
-    need_level(r->d, level_of_type(r->type));
     if (r->d->keyspace)
         json_object_set_new(j, "keyspace", json_string(r->d->keyspace));
     json_set_bytes(j, "key", r->d->key);
@@ -188,8 +180,8 @@ static void rows_write(struct reading *r, const struct coat_answer *items,
 }
 
 /* Fetches the page of a stream's state after the record `last`, or the first
- * page if `last` is NULL. `*out` is NULL at the end, if the key is no longer a
- * stream, or if the cluster is too old to have consumer groups. */
+ * page if `last` is NULL. `*out` is NULL at the end, or if the key is no longer
+ * a stream. */
 static enum coat_status ask_state(const struct collection_dump *d,
                                   const struct coat_answer *last,
                                   struct coat_answer **out)
@@ -207,7 +199,7 @@ static enum coat_status ask_state(const struct collection_dump *d,
         coat_answer_free(*out);
         *out = NULL;
     }
-    return rv == COAT_WRONG_VERSION ? COAT_OK : rv;
+    return rv;
 }
 
 /* Writes the last entries of a stream, followed by its state. */
@@ -416,8 +408,6 @@ static enum coat_status read_filter(struct reading *r, FILE *out)
 
     if (!rv)
         rv = ask_header(r, &a, &first);
-    if (!rv && first.n_layers > BLOOM_FEW_LAYERS)
-        need_level(r->d, SINCE_9);
     for (bool more = !rv; more;) {
         if (bytes >= COLLECTION_ROW_BYTES) {
             row_print(r, "elements_base64", elements, true, out);
@@ -514,8 +504,8 @@ static enum coat_status read_string(struct reading *r, FILE *out)
     const struct coat_reply *got;
     enum coat_status rv;
 
-    if (d->sink && !r->whole && (rv = read_ranges(r)) != COAT_WRONG_VERSION)
-        return rv;
+    if (d->sink && !r->whole)
+        return read_ranges(r);
     rv = d->look(d->arg, d->key, true, &got);
     if (rv == COAT_VALUE_TOO_LARGE || rv == COAT_TOO_LARGE) {
         r->type = BITMAP;

@@ -47,20 +47,6 @@ static inline unsigned type_of(struct slice name)
     return t == BYTES || t == LAYOUT_TYPES ? TYPES : t;
 }
 
-/* Returns the feature level that a type needs, or 0 if it is unknown. */
-static inline uint8_t level_of_type(unsigned type)
-{
-    return type == BITMAP        ? LEVEL_OF_SPARSE_STRINGS
-           : type < LAYOUT_TYPES ? value_types[type].level
-                                 : 0;
-}
-
-/* Likewise for a string or an element of this size. */
-static inline uint8_t level_of_size(size_t size)
-{
-    return size > VALUE_BYTES_MAX ? SINCE_9 : 0;
-}
-
 /* Returns the lowest value limit, in steps, that can allow for this size. */
 static inline uint8_t steps_of_size(size_t size)
 {

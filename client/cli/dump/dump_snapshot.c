@@ -88,8 +88,6 @@ static int take(struct dump_snapshot *s, struct keys *k,
     struct snapshot *t;
     int code;
 
-    if (c->routes.map->level < LEVEL_OF_SNAPSHOT_READS)
-        return warn(k, "a snapshot needs feature level 10");
     session_begin(k->session);
     if (snapshot_take(c, o, &t) != STATUS_OK)
         return cli_fail(k->cli, "dump", COAT_CLOSED, "");
@@ -105,7 +103,7 @@ static int take(struct dump_snapshot *s, struct keys *k,
         return EXIT_DONE;
     }
     code =
-        t->failed == STATUS_READONLY || t->failed == STATUS_WRONG_VERSION
+        t->failed == STATUS_READONLY
             ? warn(k, t->detail)
             : cli_fail(k->cli, "dump", (enum coat_status)t->failed, t->detail);
     snapshot_release(t);

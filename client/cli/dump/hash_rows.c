@@ -39,9 +39,7 @@ static enum coat_status ask(const struct collection_dump *d,
      * error. */
     if (rv == COAT_VALUE_TOO_LARGE)
         return n > 1 ? COAT_TOO_LARGE : COAT_OK;
-    /* WRONG_VERSION is not an error: below feature level 6, no field
-     * expires. */
-    return rv == COAT_WRONG_VERSION ? COAT_OK : rv;
+    return rv;
 }
 
 static struct coat_answer *join(const struct coat_answer *pairs, size_t n,

@@ -188,14 +188,6 @@ enum coat_status keyspace_row_apply(const char *name, struct coat_keyspace k,
     if (implied)
         k.set |= COAT_KEYSPACE_PER_KEY;
     rv = send(user, false, &k);
-    if (k.set & KEYSPACE_SET_MULTI_KEY &&
-        (rv == COAT_WRONG_VERSION || rv == COAT_INVALID)) {
-        if (k.set & COAT_KEYSPACE_ATOMIC)
-            *note = "it is atomic in the file, but per-key in this cluster, "
-                    "which is below feature level 6";
-        k.set &= ~(unsigned)KEYSPACE_SET_MULTI_KEY;
-        rv = send(user, false, &k);
-    }
     if (rv == COAT_EXISTS && is_default && k.set)
         rv = alter_default(&k, send, user, note);
     /* The file gave no multi-key setting, so retry without one to accept that

@@ -1,22 +1,9 @@
 /* level_row.c - see level_row.h. */
 #include "client/cli/dump/level_row.h"
 
-#include <stdio.h>
-
 #include "proto/call/calls.h"
-#include "proto/op/sparse_string.h"
 
 #define KEY "coatcheck:feature-level"
-
-struct slice level_row_format(unsigned level, char room[LEVEL_ROW_BYTES])
-{
-    snprintf(room, LEVEL_ROW_BYTES,
-             "{\"feature_level\":%u,\"key\":\"" KEY "\",\"type\":\"%s\","
-             "\"deadline_ms\":\"100000000000\",\"elements\":[[\"1\",\"\"]]}\n",
-             level,
-             level == LEVEL_OF_SPARSE_STRINGS ? SPARSE_LISTED_NAME : "newer");
-    return slice_str(room);
-}
 
 unsigned level_row_read(const struct fields *f)
 {

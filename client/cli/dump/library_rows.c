@@ -61,12 +61,9 @@ int library_visit_all(struct keys *k, library_visit *visit, void *arg)
 {
     const struct coat_bytes words[] = {COAT_STR("FUNCTION"), COAT_STR("LIST"),
                                        COAT_STR("WITHCODE")};
-    const struct cluster_map *map = session_client(k->session)->routes.map;
     struct coat_answer *all;
     int code;
 
-    if (map->level < LEVEL_OF_FUNCTIONS)
-        return EXIT_DONE;
     code = run(k, words, ARRAY_LEN(words), "dump: function libraries", &all);
     for (size_t i = 0; !code && i < all->n; i++)
         visit(arg, field_of(&all->items[i], "library_name"),

@@ -7,9 +7,8 @@
 #include "client/cli/cli.h"
 
 /* Writes all keys to cli->out, which the caller must check for errors. Gets
- * their number, and the feature level and value limit that they need. */
-MUST_CHECK int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *level,
-                             unsigned *steps);
+ * their number, and the value limit that they need. */
+MUST_CHECK int dump_keyspace(struct cli *cli, uint64_t *keys, unsigned *steps);
 
 /* The outcome for one key. All of it is borrowed. */
 struct loaded_key {

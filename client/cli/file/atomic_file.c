@@ -295,31 +295,6 @@ bool atomic_file_resume(struct atomic_file *p, const char *path,
                          (off_t)at.size));
 }
 
-static bool write_at(FILE *f, off_t offset, const void *bytes, size_t size)
-{
-    return !fseeko(f, offset, SEEK_SET) && fwrite(bytes, 1, size, f) == size &&
-           !fflush(f);
-}
-
-/* Moves the content in place, last block first, so it needs no second copy. */
-bool atomic_file_prepend(struct atomic_file *p, struct slice text)
-{
-    const int fd = open(p->part, O_RDONLY | O_CLOEXEC);
-    off_t at = ftello(p->f);
-    bool good = fd >= 0 && at >= 0 && !fflush(p->f);
-    char block[64 << 10];
-
-    while (good && at) {
-        const off_t size = MIN_OF(at, (off_t)sizeof block);
-        at -= size;
-        good = pread(fd, block, (size_t)size, at) == size &&
-               write_at(p->f, at + (off_t)text.size, block, (size_t)size);
-    }
-    if (fd >= 0)
-        (void)close_and_fail(fd);
-    return good && write_at(p->f, 0, text.data, text.size);
-}
-
 /* Syncs the parent folder, which makes a rename durable. */
 static bool sync_folder(const char *path)
 {

@@ -49,10 +49,6 @@ struct part_place {
 MUST_CHECK bool atomic_file_resume(struct atomic_file *p, const char *path,
                                    struct part_place at);
 
-/* Inserts `text` at the start of FILE.part, which must be complete. On failure,
- * sets errno, and the content is lost. */
-MUST_CHECK bool atomic_file_prepend(struct atomic_file *p, struct slice text);
-
 /* Syncs the file and renames it to its final name. On failure, sets errno and
  * keeps FILE.part. Releases `p`. */
 MUST_CHECK bool atomic_file_end(struct atomic_file *p);

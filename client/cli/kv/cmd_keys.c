@@ -302,7 +302,7 @@ static bool value_write(const char *path, struct slice value)
 }
 
 /* Reads a key that is not a string. It checks the type first, because the
- * user's rights or the feature level may not allow JSON.GET. */
+ * user's rights may not allow JSON.GET. */
 static enum coat_status get_document(struct keys *k, const char *key,
                                      const struct coat_call *how,
                                      const struct coat_reply **reply,

@@ -11,7 +11,6 @@
 #include "client/operate.h"
 #include "client/session.h"
 #include "proto/codec/codec.h"
-#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
@@ -199,83 +198,24 @@ static const struct argp argp = {
     "throughput is limited to that of one group.",
     cli_common, NULL, NULL};
 
-/* Why --multi-key was refused; NULL if the reason is another. A node of an
- * earlier release answers COAT_INVALID. */
-static const char *multi_key_refusal(const struct keys *k, const char *name,
-                                     enum coat_status rv)
-{
-    const struct cluster_map *map = session_client(k->session)->routes.map;
-    const struct map_keyspace *known =
-        map ? map_keyspace_named(map, slice_str(name)) : NULL;
-
-    if (rv == COAT_WRONG_VERSION ||
-        (rv == COAT_INVALID && map && map->level < LEVEL_OF_ATOMIC_KEYSPACES))
-        return "--multi-key needs feature level 6: upgrade all nodes, then run "
-               "`coatcheck upgrade`";
-    if (rv == COAT_INVALID && known && keyspace_is_together(known->id))
-        return "--multi-key does not apply to this keyspace, which keeps all "
-               "keys in one group";
-    return NULL;
-}
-
-/* The same of --evict, and of a change that leaves a policy without limits. */
-static const char *evict_refusal(const struct keys *k,
-                                 const struct keyspace_args *a,
-                                 enum coat_status rv)
-{
-    const struct cluster_map *map = session_client(k->session)->routes.map;
-    bool old = map && map->level < LEVEL_OF_EVICTION;
-
-    if (a->settings.set & KEYSPACE_SET_EVICT_VOLATILE_LRU &&
-        (rv == COAT_WRONG_VERSION ||
-         (rv == COAT_INVALID && map && map->level < LEVEL_OF_VOLATILE_LRU)))
-        return "--evict volatile-lru needs feature level 9: upgrade all nodes, "
-               "then run `coatcheck upgrade`";
-    if (a->settings.set & KEYSPACE_SET_EVICT_UNUSED &&
-        (rv == COAT_WRONG_VERSION ||
-         (rv == COAT_INVALID && map && map->level < LEVEL_OF_EVICT_UNUSED)))
-        return "--evict unused needs feature level 8: upgrade all nodes, then "
-               "run `coatcheck upgrade`";
-    if (a->settings.set & KEYSPACE_SET_EVICT &&
-        (rv == COAT_WRONG_VERSION || (rv == COAT_INVALID && old)))
-        return "--evict needs feature level 6: upgrade all nodes, then run "
-               "`coatcheck upgrade`";
-    if (rv == COAT_INVALID && map && !old && strcmp(a->verb, "drop") != 0)
-        return "eviction needs a limit: give --keys-max or --bytes-max, or "
-               "--evict none";
-    return NULL;
-}
-
-/* A node of an earlier release cannot decode --stream. */
-static bool lacks_streams(const struct keyspace_args *a, enum coat_status rv)
-{
-    return a->settings.set & KEYSPACE_SET_STREAM &&
-           (rv == COAT_WRONG_VERSION || rv == COAT_BAD_MESSAGE);
-}
-
 /* What the cluster means by its refusal. */
 static const char *meaning(const struct keys *k, const struct keyspace_args *a,
                            enum coat_status rv)
 {
-    const char *why = a->settings.set & KEYSPACE_SET_MULTI_KEY
-                          ? multi_key_refusal(k, a->name, rv)
-                          : NULL;
+    const struct cluster_map *map = session_client(k->session)->routes.map;
+    const struct map_keyspace *known;
 
-    if (!why)
-        why = evict_refusal(k, a, rv);
-    if (why)
-        return why;
-    if (rv == COAT_WRONG_VERSION)
-        return "a node does not support --together yet: upgrade all nodes";
-    if (rv != COAT_INVALID)
+    if (rv != COAT_INVALID || !map)
         return coat_session_detail(k->session);
     if (!strcmp(a->verb, "drop"))
         return "this keyspace cannot be dropped";
-    if (!strcmp(a->verb, "create"))
-        return "the cluster does not support --together: upgrade its nodes";
-    return "its keys were never counted: below feature level 6, only a "
-           "keyspace that was created with --keys-max or --bytes-max (even 0) "
-           "can be limited";
+    known = map_keyspace_named(map, slice_str(a->name));
+    if (a->settings.set & KEYSPACE_SET_MULTI_KEY && known &&
+        keyspace_is_together(known->id))
+        return "--multi-key does not apply to this keyspace, which keeps all "
+               "keys in one group";
+    return "eviction needs a limit: give --keys-max or --bytes-max, or "
+           "--evict none";
 }
 
 static int change(struct keys *k, const struct keyspace_args *a)
@@ -294,17 +234,6 @@ static int change(struct keys *k, const struct keyspace_args *a)
                          k->session);
     rv = keys_wait(k, rv, NULL);
     snprintf(what, sizeof what, "keyspace %s %.100s", a->verb, a->name);
-    if (request.set & KEYSPACE_SET_CONTENT &&
-        (rv == COAT_WRONG_VERSION ||
-         (rv == COAT_INVALID && c->routes.map &&
-          c->routes.map->level < LEVEL_OF_DOCUMENT_VALUES)))
-        return cli_fail(k->cli, what, COAT_WRONG_VERSION,
-                        "--stream-with needs feature level 10: upgrade all "
-                        "nodes, then run `coatcheck upgrade`");
-    if (lacks_streams(a, rv))
-        return cli_fail(k->cli, what, COAT_WRONG_VERSION,
-                        "--stream needs feature level 7: upgrade all nodes, "
-                        "then run `coatcheck upgrade`");
     if (rv)
         return cli_fail(k->cli, what, rv, meaning(k, a, rv));
     if (k->cli->output == OUTPUT_JSON) {

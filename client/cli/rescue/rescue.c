@@ -25,7 +25,7 @@ struct state {
     bool same_cluster;
     /* From STEP_PREPARE on. */
     uint64_t dumped;
-    unsigned level, steps; /* that the dumped keys need; see value_limit.h */
+    unsigned steps; /* that the dumped keys need; see value_limit.h */
     struct rescue_result result;
     struct map_keyspace source;
     /* In STEP_LOAD. */
@@ -123,8 +123,7 @@ static int write_dump(struct rescue *r, struct cli node)
     node.out = fopen(workspace_path(&r->workspace, WRITE_BACK_DUMP).text, "we");
     if (!node.out)
         return workspace_report_unwritten(r->cli);
-    code = dump_keyspace(&node, &r->state.dumped, &r->state.level,
-                         &r->state.steps);
+    code = dump_keyspace(&node, &r->state.dumped, &r->state.steps);
     errno = ENOSPC; /* ferror() does not keep the cause */
     if (fflush(node.out) || ferror(node.out) || fsync(fileno(node.out)))
         code = workspace_report_unwritten(r->cli);
@@ -190,11 +189,6 @@ static int prepare(struct rescue *r)
 {
     int code = target_inspect(r->cli, &r->target);
 
-    if (!code && r->target.level < r->state.level)
-        return cli_error(r->cli, EXIT_REFUSED, "restore: nothing was restored: "
-                         "the types of some keys need feature level %u: "
-                         "upgrade all nodes, then run `coatcheck upgrade`",
-                         r->state.level);
     if (!code && r->target.steps < r->state.steps)
         return cli_error(r->cli, EXIT_REFUSED, "restore: nothing was restored: "
                          "the largest value or element needs `coatcheck "
@@ -232,7 +226,7 @@ static int load(struct rescue *r)
             ms ? moment_format(ms).text : "", r->options->into);
     code = write_back(r->cli, &r->workspace, step, &s->result.counts);
     if (!code && s->result.created)
-        code = target_configure(r->cli, &r->target, &s->source);
+        code = target_configure(r->cli, &s->source);
     if (code)
         return code;
     s->result.complete = true;

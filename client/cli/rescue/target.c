@@ -3,7 +3,6 @@
 
 #include "client/cli/admin/current_map.h"
 #include "client/cli/kv/keys.h"
-#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
@@ -55,7 +54,6 @@ static int read_map(struct cli *cli, struct survey *s, struct target *out)
     code = current_map_need(cli, "restore", s);
     k = map_keyspace_named(s->map, slice_str(cli->keyspace));
     memcpy(out->cluster, s->map->cluster, ID_BYTES);
-    out->level = s->map->level;
     out->steps = s->map->value_limit.steps;
     out->exists = k != NULL;
     if (k)
@@ -75,16 +73,6 @@ int target_inspect(struct cli *cli, struct target *out)
     return code || !out->exists ? code : find_key(cli, &out->has_keys);
 }
 
-static bool supports(struct cli *cli, const struct target *t, unsigned level,
-                     const char *option)
-{
-    if (t->level < level)
-        fprintf(cli->err, "coatcheck: restore: warning: the keyspace's %s "
-                "setting needs feature level %u, and is not restored\n", option,
-                level);
-    return t->level >= level;
-}
-
 int target_create(struct cli *cli, struct target *t,
                   const struct map_keyspace *source)
 {
@@ -94,11 +82,8 @@ int target_create(struct cli *cli, struct target *t,
 
     if (keyspace_is_together(source->id))
         s.set |= COAT_KEYSPACE_TOGETHER;
-    else if (source->atomic &&
-             supports(cli, t, LEVEL_OF_ATOMIC_KEYSPACES, "--multi-key"))
-        s.set |= COAT_KEYSPACE_ATOMIC;
-    else if (t->level >= LEVEL_OF_ATOMIC_KEYSPACES)
-        s.set |= COAT_KEYSPACE_PER_KEY;
+    else
+        s.set |= source->atomic ? COAT_KEYSPACE_ATOMIC : COAT_KEYSPACE_PER_KEY;
     if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     code = close_with(
@@ -107,21 +92,7 @@ int target_create(struct cli *cli, struct target *t,
     return code ? code : target_inspect(cli, t);
 }
 
-static uint8_t policy_for(struct cli *cli, const struct target *t,
-                          uint8_t policy)
-{
-    if (t->level >= keyspace_policy_level(policy))
-        return policy;
-    fprintf(cli->err, "coatcheck: restore: warning: --evict %s needs feature "
-            "level %u, so the keyspace gets --evict %s\n",
-            keyspace_evict_name(keyspace_policy_bit(policy)),
-            keyspace_policy_level(policy),
-            keyspace_evict_name(keyspace_policy_bit(evict_base(policy))));
-    return evict_base(policy);
-}
-
-int target_configure(struct cli *cli, const struct target *t,
-                     const struct map_keyspace *source)
+int target_configure(struct cli *cli, const struct map_keyspace *source)
 {
     struct coat_keyspace s = {.keys_max = source->keys_max,
                               .bytes_max = source->bytes_max,
@@ -131,18 +102,14 @@ int target_configure(struct cli *cli, const struct target *t,
 
     s.set = (s.keys_max ? COAT_KEYSPACE_KEYS : 0) |
             (s.bytes_max ? COAT_KEYSPACE_BYTES : 0) |
-            (s.default_ttl ? COAT_KEYSPACE_TTL : 0);
-    if (source->evict && supports(cli, t, LEVEL_OF_EVICTION, "--evict"))
-        s.set |= keyspace_policy_bit(policy_for(cli, t, source->evict));
-    if (source->stream_content &&
-        supports(cli, t, LEVEL_OF_DOCUMENT_VALUES, "--stream-with"))
-        s.set |= source->stream_content * (unsigned)KEYSPACE_SET_PREVIOUS;
+            (s.default_ttl ? COAT_KEYSPACE_TTL : 0) |
+            (source->evict ? keyspace_policy_bit(source->evict) : 0) |
+            source->stream_content * (unsigned)KEYSPACE_SET_PREVIOUS;
     if (!keys_open_pinned(&k, cli))
         return EXIT_USAGE;
     if (s.set)
         rv = coat_keyspace_alter_wait(k.session, cli->keyspace, &s, NULL, NULL);
-    if (!rv && source->stream_ms &&
-        supports(cli, t, LEVEL_OF_CHANGE_STREAMS, "--stream"))
+    if (!rv && source->stream_ms)
         rv = coat_keyspace_set_stream_wait(k.session, cli->keyspace,
                                            source->stream_ms, NULL, NULL);
     return close_with(&k, "alter", rv);

@@ -8,7 +8,7 @@
 
 struct target {
     uint8_t cluster[ID_BYTES];
-    unsigned level, steps; /* the cluster's feature level and value limit */
+    unsigned steps; /* the cluster's value limit */
     bool exists, has_keys;
     struct map_keyspace keyspace; /* if it exists */
 };
@@ -21,7 +21,7 @@ MUST_CHECK int target_create(struct cli *cli, struct target *t,
 
 /* Applies the other settings of `source`. Call this after loading, since limits
  * could refuse or evict keys. Warns of settings that the cluster lacks. */
-MUST_CHECK int target_configure(struct cli *cli, const struct target *t,
+MUST_CHECK int target_configure(struct cli *cli,
                                 const struct map_keyspace *source);
 
 #endif

@@ -23,6 +23,7 @@ static bool names_several_clusters(const struct cli *cli)
     bool several;
 
     quiet.origin.endpoints = NULL;
+    quiet.any_level = true; /* the first request reports that */
     quiet.timeout = MIN_OF(cli->timeout, (unsigned)SURVEY_MS);
     quiet.secure = cli->tls ? tls_context_client(&files, error) : NULL;
     if (cli->tls && !quiet.secure)

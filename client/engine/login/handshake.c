@@ -117,15 +117,13 @@ bool link_is_foreign(const struct link *l)
  * so its map is fetched (map_fetch.c). */
 static void on_identity(struct link *l, struct conn *conn)
 {
-    const struct cluster_map *map = l->client->routes.map;
     struct peer *p = l->peer;
     bool foreign = link_is_foreign(l);
 
     p->node = foreign ? 0 : l->node;
     if (!l->identifying)
         return;
-    if (!p->endpoint && !p->ours &&
-        (foreign || (!l->node && map->level >= LEVEL_OF_RELAY))) {
+    if (!p->endpoint && !p->ours && (foreign || !l->node)) {
         dialer_refused(l->dialer);
         conn_close(conn, STATUS_WRONG_CLUSTER,
                    "the node there is not a member of this cluster");

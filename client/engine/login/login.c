@@ -182,8 +182,8 @@ enum status login_answer(const struct frame_header *h, struct slice payload,
         error_reply_decode(payload, &error) != STATUS_OK)
         return STATUS_BAD_MESSAGE;
     *detail = error.detail;
-    /* Count BAD_MESSAGE as success: it comes from a release without logins,
-     * whose cluster has no users. */
+    /* BAD_MESSAGE comes from a release without logins. Go on to its map, so
+     * that the user learns how to upgrade it. */
     return error.status == STATUS_BAD_MESSAGE ? STATUS_OK : error.status;
 }
 

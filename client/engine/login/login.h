@@ -53,7 +53,7 @@ bool login_met_no_users(const struct frame_header *h, struct slice payload);
 /* Ask which node of which cluster is at the other end. Needs no login. */
 void login_identify(struct conn *c);
 /* Decodes the reply to login_identify(), and fills cluster[ID_BYTES]. Returns
- * the node's ID, or 0 for an uninitialized node or an earlier release. */
+ * the node's ID, or 0 for an uninitialized node. */
 uint32_t login_identity(const struct frame_header *h, struct slice payload,
                         uint8_t *cluster);
 

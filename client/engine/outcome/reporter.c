@@ -3,7 +3,6 @@
 
 #include "proto/auth/over_limit.h"
 #include "proto/codec/report.h"
-#include "proto/levels.h"
 
 /* A shorter wait before the first attempt is not worth two more frames. */
 enum { LATE_MS = 100 };
@@ -14,8 +13,7 @@ enum { UNSENT_MAX = 4096 * sizeof(struct client_report) };
 static bool is_reportable(const struct coat_client *c, const struct request *r)
 {
     return r->op != REQUEST_MAP && r->op != REQUEST_WATCH &&
-           r->op != REQUEST_AWAIT && c->routes.map &&
-           c->routes.map->level >= LEVEL_OF_REPORTS;
+           r->op != REQUEST_AWAIT && c->routes.map;
 }
 
 static bool send_report(const struct link *l, uint64_t id,
@@ -53,8 +51,7 @@ void reporter_sending(struct link *l, struct request *r, instant now)
         l->reports = send_report(l, UINT64_MAX, m);
     m.op = 0;
     send_unsent(l);
-    if (l->client->pacer.enabled && !l->sent.count &&
-        l->client->routes.map->level >= LEVEL_OF_PACING)
+    if (l->client->pacer.enabled && !l->sent.count)
         (void)send_report(l, UINT64_MAX,
                           (struct client_report){.event = REPORT_DRAINED});
     if (r->attempts || r->op == REQUEST_VOID)
@@ -66,15 +63,10 @@ void reporter_sending(struct link *l, struct request *r, instant now)
     r->announced = send_report(l, r->id, m);
 }
 
-bool reporter_take(struct link *l, struct request *r, enum status status)
+void reporter_heard(struct link *l, enum status status)
 {
     if (status == STATUS_BUSY)
         l->busy_until = instant_add(engine_now(l->client), MS(BUSY_MS));
-    /* A blank node may run an older release than the cluster's level allows. */
-    if (status != STATUS_BAD_MESSAGE || l->node || !r || !r->announced)
-        return false;
-    r->announced = false;
-    return true;
 }
 
 void reporter_replied(struct request *r, enum status status)

@@ -10,9 +10,8 @@
 
 /* Call this immediately before sending `r` on `l`. */
 void reporter_sending(struct link *l, struct request *r, instant now);
-/* Call this first for any reply on `l`. `r` is the request that awaits it, or
- * NULL. Returns true if the reply only rejects a report. */
-bool reporter_take(struct link *l, struct request *r, enum status status);
+/* Call this first for any reply on `l`. */
+void reporter_heard(struct link *l, enum status status);
 /* Call this for each reply to `r`. */
 void reporter_replied(struct request *r, enum status status);
 /* Reports the end of `r`, unless a node has counted it. */

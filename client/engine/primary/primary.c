@@ -172,6 +172,9 @@ static bool take_results(struct coat_client *c)
         if (!map ||
             !choice_prefers(s->candidate ? s->candidate : c->routes.map, map)) {
             map_free(map);
+        } else if (map->level < SERVING_LEVEL_MIN) {
+            map_free(map);
+            map_fetch_outdated(c);
         } else if (s->candidate) {
             map_free(s->candidate);
             s->candidate = map;

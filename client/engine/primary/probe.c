@@ -37,6 +37,8 @@ static enum status read_map(struct endpoint_probe *p, struct slice payload)
 
     arena_init(&arena, NULL, 0, LEADERS_BYTES_MAX);
     st = map_reply_decode(payload, &arena, &m);
+    if (!st && m.raises)
+        st = STATUS_UNAVAILABLE;
     if (!st)
         st = m.status ? m.status : map_decode(m.map, &p->map);
     if (!st)

@@ -11,6 +11,7 @@
 #include "proto/auth/denials.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_zones.h"
+#include "proto/outdated.h"
 #include "proto/slot.h"
 
 #define TEXT(s) (int)(s).size, (s).size ? (const char *)(s).data : ""
@@ -34,7 +35,6 @@
         if ((g)->state != GROUP_BORN && !map_group_is_emptied(g))
 
 enum {
-    LEVEL_OF_ACTIVITY = 8, /* it has the free space and the certificate */
     LEVEL_OF_SECRETS = 11, /* its waivers name the files that all can read */
     REPLACE_AFTER_LONG_MS = 24 * 3600 * 1000,
     SYNCS_MIN = 100, SYNC_MEDIAN_MS = 10, SYNC_P99_MS = 100, CLOCK_MS = 1000,
@@ -62,7 +62,7 @@ static const struct activity *activity_of(const struct doctor_facts *f,
 {
     const struct node_activity *a = reply_of(f, n);
 
-    return a && !a->status && n->status.level >= LEVEL_OF_ACTIVITY
+    return a && !a->status && n->status.level >= SERVING_LEVEL_MIN
                ? &a->activity : NULL;
 }
 
@@ -87,14 +87,10 @@ static void list_gaps(const struct doctor_facts *f, struct findings *out)
                           say("node %u does not answer", id));
         else if (a->status)
             findings_skip(out, MEASURED, say("node %u: %s", id, a->trouble));
-        else if (!a->activity.wall_ms)
+        else if (n->status.level < SERVING_LEVEL_MIN)
             findings_skip(out, "alarms," MEASURED,
                           say("node %u runs an older release, which reports "
                               "only part of this", id));
-        else if (n->status.level < LEVEL_OF_WAIVERS)
-            findings_skip(out, "secrets," WAIVERS,
-                          say("node %u runs an older release, which does not "
-                              "report settings such as unsafe-disk", id));
         else if (n->status.level < LEVEL_OF_SECRETS)
             findings_skip(out, "secrets",
                           say("node %u runs an older release, which does not "
@@ -172,7 +168,14 @@ static void check_upgrade(const struct doctor_facts *f, struct findings *out)
                     say("install one release everywhere, and restart the nodes "
                         "in turn: see docs/how-to/upgrade.md"));
     }
-    if (top && all && f->survey.map->level < top->level) {
+    if (top && f->survey.map->level < SERVING_LEVEL_MIN) {
+        const bool raises = top->level > SERVING_LEVEL_MIN;
+        finding(out, "critical", "upgrade", 0,
+                say("the cluster has feature level %u, at which this release "
+                    "serves no clients", f->survey.map->level),
+                say("%s", raises ? DETAIL_RAISING ": see /readyz for what it "
+                                   "waits for" : DETAIL_OUTDATED));
+    } else if (top && all && f->survey.map->level < top->level) {
         finding(out, "warning", "upgrade", 0,
                 say("all nodes support feature level %u, but the cluster uses "
                     "%u", top->level, f->survey.map->level),
@@ -778,10 +781,9 @@ static void check_backup(const struct doctor_facts *f, uint64_t limit_ms,
     const uint64_t newest =
         MAX_OF(map->last_backup_ms, archive ? archive->newest_ms : 0);
     const char *unknown =
-        map->role.kind != CLUSTER_PRIMARY   ? "the cluster is not a primary"
-        : map->level < LEVEL_OF_BACKUP_TIME ? "it needs feature level 7"
-        : archives && !archive              ? "the archive's state is unknown"
-                                            : NULL;
+        map->role.kind != CLUSTER_PRIMARY ? "the cluster is not a primary"
+        : archives && !archive            ? "the archive's state is unknown"
+                                          : NULL;
     char age[32];
 
     if (newest && newest + limit_ms >= f->now_ms)
@@ -837,8 +839,7 @@ static void check_layout(const struct doctor_facts *f, struct findings *out)
                     busy ? ", and a leader is busy" : "",
                     (int)strcspn(f->plan.advice, ":"), f->plan.advice),
                 say("let the cluster add groups when they help"));
-        finding_command(out, say("coatcheck auto-groups on%s",
-                        map->level >= LEVEL_OF_ON_DEMAND ? "-demand" : ""));
+        finding_command(out, say("coatcheck auto-groups on-demand"));
     }
 }
 

@@ -100,8 +100,7 @@ static void page(struct shard *s, struct replica *r, const struct routed *q,
     else if (copy_check(buf_slice(&value), &read) != STATUS_OK)
         answer(s, q, STATUS_CORRUPT, "not valid backup records", fx);
     else if (s->map->level < copy_items_level(ask->items))
-        answer(s, q, STATUS_WRONG_VERSION,
-               copy_needs_upgrade(copy_items_level(ask->items)), fx);
+        answer(s, q, STATUS_WRONG_VERSION, COPY_NEEDS_UPGRADE, fx);
     else
         propose(s, r, q, OP_IMPORT, buf_slice(&value), fx);
     buf_release(&value);

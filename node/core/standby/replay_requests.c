@@ -94,8 +94,7 @@ static void take_page(struct shard *s, struct replica *r,
              replay_page_check(buf_slice(&page)) != STATUS_OK)
         fail(s, q, STATUS_CORRUPT, "the log file has an invalid record", fx);
     else if (s->map->level < copy_items_level(request->items))
-        fail(s, q, STATUS_WRONG_VERSION,
-             copy_needs_upgrade(copy_items_level(request->items)), fx);
+        fail(s, q, STATUS_WRONG_VERSION, COPY_NEEDS_UPGRADE, fx);
     else
         propose_page(s, r, q, buf_slice(&page), fx);
     buf_release(&page);

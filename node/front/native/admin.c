@@ -65,6 +65,7 @@ void admin_map(struct loop *l, uint64_t conn, uint64_t id,
                 shard_leader_node(l->shard, map->groups[i].id)};
         m.leaders = leaders;
         m.n_leaders = map->n_groups;
+        m.raises = map->level < SERVING_LEVEL_MIN;
         if (map->epoch != q.epoch_known)
             map_encode_for_clients(map, &bytes);
         m.map = buf_slice(&bytes);

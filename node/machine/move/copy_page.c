@@ -4,7 +4,6 @@
 #define XXH_INLINE_ALL
 #include <xxhash.h>
 
-#include "node/machine/flat_record.h"
 #include "node/machine/state/keyspaces.h"
 #include "node/machine/state/sessions.h"
 #include "node/machine/state/tree_owner.h"

@@ -46,7 +46,7 @@ void fake_status(struct fake_node *n, struct conn *c,
     if (accepted && n->not_initialised)
         m.node.state = slice_str(n->created ? "created" : "accepted");
     m.node.uptime_ms = 90061000;
-    m.node.level = n->level;
+    m.node.level = FEATURE_LEVEL;
     if (n->map_changes) {
         n->map_changes--;
         f->map->epoch++;

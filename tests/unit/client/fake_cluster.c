@@ -188,6 +188,12 @@ static void serve(struct fake_node *n, struct conn *c,
         answer(c, h, n->map ? STATUS_UNAVAILABLE : STATUS_NO_KEYSPACE, 0, hint);
         return;
     }
+    if (h->type == MESSAGE_OPERATE &&
+        !operate_request_decode(payload, &operate, NULL) &&
+        operate.operation.flags & OPERATION_SNAPSHOT) {
+        answer(c, h, STATUS_READONLY, 0, hint); /* as a standby does */
+        return;
+    }
     copy(key, key_of(h, payload, &value));
     group = fake_group(f, key);
     if (n->mode == FAKE_FORWARD || f->leaders[group] == n->id) {
@@ -239,6 +245,7 @@ static void on_map(struct fake_node *n, struct conn *c,
             leaders[m.n_leaders++] = (struct group_leader){
                 told->groups[i].id, f->leaders[i]};
         map_encode_for_clients(told, &map);
+        m.raises = n->raises && told->level < SERVING_LEVEL_MIN;
         if (in.epoch_known != told->epoch)
             m.map = buf_slice(&map);
         f->stale_answers -= f->stale_answers > 0;
@@ -356,8 +363,6 @@ static void on_frame(struct conn *c, const struct frame_header *h,
 
     if (h->type == MESSAGE_REPORT && report_decode(payload, &m))
         n->reported_errors += report_is_error(m.status);
-    if (h->type == MESSAGE_REPORT && n->rejects_reports)
-        reject_message(c, h);
     if (n->stopped || h->type == MESSAGE_REPORT)
         return;
     if (h->type == MESSAGE_WATCH_CANCEL) {

@@ -65,7 +65,7 @@ struct fake_node {
     unsigned map_requests;
     unsigned map_changes; /* status requests that a new epoch will precede */
     unsigned reported_errors;
-    bool rejects_reports; /* as release 3 does */
+    bool raises;         /* it raises the level of a map that is too low */
     unsigned watches, cancels; /* asked for; told to end */
     unsigned part_events; /* of a part at most; 0: many */
     bool no_more_watches; /* refuses them */
@@ -101,7 +101,6 @@ struct fake_node {
     unsigned looks;
     enum inspection inspection; /* of its stores, ... */
     unsigned inspecting;        /* ... after so many looks */
-    unsigned level;      /* that it tells; 0: none */
 };
 
 /* The groups' clocks, ms; they stand still. */

@@ -68,6 +68,7 @@ static void write_page(struct fake_node *n, unsigned group,
     struct scan_page p = {0};
     struct scan_writer w;
     const char *key = NULL, *last = NULL;
+    struct slice listed = slice_str("");
 
     if (n->page_keys && n->page_keys < max)
         max = n->page_keys;
@@ -78,8 +79,13 @@ static void write_page(struct fake_node *n, unsigned group,
                                 .value = slice_str(value),
                                 .value_size = (uint32_t)strlen(value),
                                 .version = p.counted + 1};
-        if (!count)
+        struct slice prefix = scan_common_prefix(&s->listing, r.key);
+        if (prefix.size)
+            r = (struct scan_record){.key = prefix};
+        if (!count && scan_wants_type(&s->listing, LAYOUT_TYPE_BYTES) &&
+            !slice_equal(r.key, listed))
             scan_writer_add(&w, &r);
+        listed = r.key;
         p.counted++;
         last = key;
     }

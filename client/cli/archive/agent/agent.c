@@ -210,15 +210,13 @@ void agent_send_notice(struct agent *a)
     if (n.conditions == a->notice.conditions &&
         !instant_reached(agent_now(), a->notice_at))
         return;
-    if (map && map->level >= LEVEL_OF_AGENT_ALARMS) {
+    if (map) {
         gethostname(n.host, sizeof n.host - 1);
         notice_encode(&n, &bytes);
         (void)agent_call(&a->calls, &(struct archive_request){
                                         .kind = ARCHIVE_STATUS,
                                         .at = buf_slice(&bytes)});
         buf_release(&bytes);
-    } else { /* nothing else would tell it of an upgrade */
-        map_fetch_want(session_client(a->calls.session));
     }
     a->notice = n;
     a->notice_at = instant_add(agent_now(), MS(NOTICE_REPEAT_MS));

@@ -56,12 +56,8 @@ void agent_describe(const struct coat_reply *reply, char *text, size_t size)
 {
     const char *detail = reply->detail ? reply->detail : "";
 
-    if (reply->status == COAT_BAD_MESSAGE)
-        snprintf(text, size, "a node runs a release without archives: upgrade "
-                             "all nodes, then run `coatcheck upgrade`");
-    else
-        snprintf(text, size, "%s%s%s", status_text((enum status)reply->status),
-                 *detail ? ": " : "", detail);
+    snprintf(text, size, "%s%s%s", status_text((enum status)reply->status),
+             *detail ? ": " : "", detail);
 }
 
 enum status agent_call(struct agent_calls *c,

@@ -11,7 +11,6 @@
 #include "client/session.h"
 #include "client/stream/flow.h"
 #include "proto/base/log.h"
-#include "proto/levels.h"
 
 enum {
     CALL_MS = 4000,
@@ -256,8 +255,7 @@ static const char *depose(struct marker_watch *w, const struct cluster_map *map,
     enum status rv;
 
     /* The meta group may have no leader, while data groups take writes. */
-    if (map->level >= LEVEL_OF_ROLE_RECOVERY)
-        renew(w, map, true);
+    renew(w, map, true);
     memcpy(request.cluster, successor->cluster, ID_BYTES);
     rv = agent_call_standby(&w->calls, &request);
     /* NOT_MET: the role has changed since this map. */

@@ -5,7 +5,6 @@
 #include "client/cli/archive/agent/presence.h"
 #include "client/cli/archive/agent/trouble.h"
 #include "proto/base/log.h"
-#include "proto/levels.h"
 
 enum { PROBE_MS = 600000, PROBE_RETRY_MS = 10000 };
 
@@ -175,7 +174,7 @@ const char *successor_watch_poll(struct successor_watch *w, struct location *l,
 
     memcpy(own.cluster, s->cluster, ID_BYTES);
     if (ok && lineage_deposes(&w->lineage, &own))
-        ok = s->level < LEVEL_OF_ROLE_RECOVERY || observe(w, l, &r);
+        ok = observe(w, l, &r);
     else
         r.trouble = STANDBY_TROUBLE_WAITING;
     if (ok &&
@@ -187,7 +186,6 @@ const char *successor_watch_poll(struct successor_watch *w, struct location *l,
                  l->error.text);
     }
     r.can_write = w->can_write;
-    if (s->level >= LEVEL_OF_ROLE_RECOVERY)
-        (void)agent_call_standby(calls, &r);
+    (void)agent_call_standby(calls, &r);
     return ok && take_step(w, l, calls, s, stalled) ? NULL : l->error.text;
 }

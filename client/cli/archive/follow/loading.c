@@ -200,7 +200,7 @@ static bool await_level(struct loading *l)
 
     while (now.level < l->plan.level) {
         follow_fail(&l->trouble, STANDBY_TROUBLE_LEVEL, "%s",
-                    copy_needs_upgrade(l->plan.level));
+                    COPY_NEEDS_UPGRADE);
         send_trouble(l);
         agent_sleep(l->agent, MS(REPORT_MS));
         if (agent_call_role(&l->agent->calls, &now) != STATUS_OK)

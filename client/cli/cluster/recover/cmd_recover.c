@@ -302,7 +302,7 @@ static void print_report(const struct cli *cli, const struct survey *s,
     else
         fprintf(cli->out, "some groups did not report their slots: in slots "
                 "that have moved, any key may be missing, however old\n");
-    if (map->level >= LEVEL_OF_ROUNDS && touches_data(map, all))
+    if (touches_data(map, all))
         print_transactions(cli, s);
     if (map->archive_interval_ms && fine < map->n_groups)
         fputs("the archive or a standby may have the missing writes; after "

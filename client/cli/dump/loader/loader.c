@@ -11,7 +11,6 @@
 #include "client/engine/engine.h"
 #include "client/operate.h"
 #include "proto/backup/copy_item.h"
-#include "proto/levels.h"
 #include "proto/op/value_type.h"
 
 enum {
@@ -65,7 +64,7 @@ int loader_check_level(struct loader *l, unsigned level, uint64_t line)
 {
     int code;
 
-    if (level < LEVEL_OF_DOCUMENTS)
+    if (level <= SERVING_LEVEL_MIN)
         return EXIT_DONE;
     if (level > FEATURE_LEVEL)
         return cli_error(l->cli, EXIT_REFUSED, "load: line %" PRIu64 ": this "
@@ -75,12 +74,7 @@ int loader_check_level(struct loader *l, unsigned level, uint64_t line)
     if (code || l->client->routes.map->level >= level)
         return code;
     return cli_error(l->cli, EXIT_REFUSED, "load: line %" PRIu64 ": %s", line,
-                     copy_needs_upgrade(level));
-}
-
-int loader_check_type(struct loader *l, unsigned type, uint64_t line)
-{
-    return loader_check_level(l, level_of_type(type), line);
+                     COPY_NEEDS_UPGRADE);
 }
 
 void loader_start(struct loader *l)

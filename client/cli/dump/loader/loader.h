@@ -89,10 +89,9 @@ int loader_connect(struct loader *l, uint64_t window);
 /* Runs the event loop until the client has the cluster map. Returns an exit
  * code. */
 int loader_await_map(struct loader *l);
-/* Refuses a row whose feature level the cluster lacks, before that row deletes
- * the old key. Returns an exit code. */
+/* Refuses a dump whose feature level the cluster lacks. Returns an exit
+ * code. */
 int loader_check_level(struct loader *l, unsigned level, uint64_t line);
-int loader_check_type(struct loader *l, unsigned type, uint64_t line);
 /* Starts the progress line, and defers SIGINT and SIGTERM (load_partial.h). */
 void loader_start(struct loader *l);
 /* Returns false once a request has failed or a signal has arrived. */

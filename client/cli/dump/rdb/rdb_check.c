@@ -39,7 +39,6 @@ static bool count_item(void *arg, const struct rdb_item *item)
         c->elements += item->kind == (f->type == RDB_BLOOM ? RDB_ITEM_FILTER
                                                            : RDB_ITEM_ELEMENT);
     c->bytes += item->name.size + item->value.size;
-    s->level = MAX_OF(s->level, rdb_item_level(f, item));
     s->steps = MAX_OF(s->steps, rdb_item_steps(f, item));
     return true;
 }

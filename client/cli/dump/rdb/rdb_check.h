@@ -11,7 +11,6 @@ enum { RDB_SMALL_FILTER_BYTES = 1 << 20 };
 struct rdb_summary {
     uint64_t checksum;
     uint32_t databases; /* bit n: database n (0 to 15) has keys to write */
-    unsigned level;     /* the feature level that the keys need */
     unsigned steps;     /* the value limit that they need */
     /* The headers of larger Bloom filters, which must be written before their
      * bytes: u64 offset in the file | u32 size | header. */

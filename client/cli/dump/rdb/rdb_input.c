@@ -13,7 +13,6 @@
 #include "client/cli/file/temp_file.h"
 #include "client/cli/words.h"
 #include "proto/backup/copy_item.h"
-#include "proto/call/call_level.h"
 #include "proto/op/operation.h"
 #include "proto/op/sparse_string.h"
 #include "proto/rdb/bloom.h"
@@ -182,20 +181,6 @@ bool rdb_input_next(struct rdb_input *in)
     return true;
 }
 
-unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item)
-{
-    struct bloom b;
-
-    if (item->length)
-        return LEVEL_OF_SPARSE_STRINGS;
-    if (item->kind == RDB_ITEM_FILTER && !bloom_decode(item->value, &b) &&
-        b.n_layers > BLOOM_FEW_LAYERS)
-        return SINCE_9;
-    return f->type == RDB_ZSET && item->name.size > CALL_SHORT_MEMBER_MAX
-               ? LEVEL_OF_LONG_MEMBERS
-               : value_types[rdb_layout_types[f->type]].level;
-}
-
 unsigned rdb_item_steps(const struct rdb_file *f, const struct rdb_item *item)
 {
     const size_t size = MAX_OF(item->name.size, item->value.size);
@@ -217,10 +202,6 @@ static const char *item_misfit(struct rdb_input *in,
     enum rdb_type type = f->type;
     const unsigned steps = rdb_item_steps(f, item);
 
-    if (in->level && rdb_item_level(f, item) > in->level)
-        return type == RDB_ZSET ? "it is a sorted set with a member of more "
-                                  "than 4 KiB, which needs `coatcheck upgrade`"
-                                : copy_needs_upgrade(rdb_item_level(f, item));
     if (type == RDB_JSON)
         return document_error(item->value, f->parser.text);
     if (type == RDB_STREAM && item->name.size > GROUP_OR_CONSUMER_MAX)

@@ -23,7 +23,6 @@ struct rdb_input {
     struct rdb_file file;
     bool in_key;  /* a value is being read */
     bool expired; /* the current key has expired; never set with --past */
-    unsigned level; /* reject items above this feature level, unless it is 0 */
     unsigned steps; /* reject items above this value limit */
 
     rdb_visit *visit;
@@ -44,8 +43,6 @@ MUST_CHECK bool rdb_input_next(struct rdb_input *in);
 MUST_CHECK bool rdb_input_value(struct rdb_input *in, rdb_visit *visit,
                                 void *arg);
 
-/* Returns the feature level that the item needs. */
-unsigned rdb_item_level(const struct rdb_file *f, const struct rdb_item *item);
 /* Returns the value limit that the item needs, in steps. It may be more than
  * VALUE_LIMIT_STEPS_MAX. */
 unsigned rdb_item_steps(const struct rdb_file *f, const struct rdb_item *item);

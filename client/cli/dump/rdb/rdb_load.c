@@ -13,7 +13,6 @@
 #include "client/cli/dump/loader/load_partial.h"
 #include "client/cli/dump/rdb/rdb_check.h"
 #include "client/engine/engine.h"
-#include "proto/call/call_level.h"
 #include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_writer.h"
 
@@ -649,26 +648,18 @@ static int connect_client(struct load *l)
     out->on_key = on_key;
     code = loader_await_map(out);
     out->client->settings.fail_fast = false;
-    if (!code && out->client->routes.map->level <
-                     call_kind_level(call_kind(CALL_RESTORE)))
-        return cli_error(l->cli, EXIT_REFUSED, "load: RDB files need feature "
-                         "level 6: upgrade all nodes, and run `coatcheck "
-                         "upgrade`; nothing was written");
     return code;
 }
 
-/* Verifies the file again if the cluster's feature level or value limit is too
- * low for some keys. The first check ran before connecting, and allowed
- * them. */
+/* Verifies the file again if the cluster's value limit is too low for some
+ * keys. The first check ran before connecting, and allowed them. */
 static int check_for_cluster(struct load *l)
 {
     const struct cluster_map *map = l->out->client->routes.map;
     int code;
 
-    if (map->level >= l->summary.level &&
-        map->value_limit.steps >= l->summary.steps)
+    if (map->value_limit.steps >= l->summary.steps)
         return EXIT_DONE;
-    l->in.level = map->level;
     l->in.steps = map->value_limit.steps;
     code = rdb_check(&l->in, &l->summary);
     return code ? code : rdb_input_rewind(&l->in);

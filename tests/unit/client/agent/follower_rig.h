@@ -229,6 +229,8 @@ static enum status serve_meta(struct slice value, struct buf *out)
     } else if (r.kind == STANDBY_DRAINED) {
         w.status.role.kind = CLUSTER_PROMOTING;
         w.status.role.generation = r.generation;
+    } else if (r.kind == STANDBY_OBSERVE) {
+        role->observer = r.agent;
     } else if (r.kind == STANDBY_RESUME) {
         role->draining = false;
     }
@@ -385,7 +387,7 @@ static int set_up(void **unused UNUSED)
     memset(&w, 0, sizeof w);
     w.last = BASE;
     w.status = (struct standby_status){
-        .cluster = {STANDBY},
+        .cluster = {STANDBY}, .level = FEATURE_LEVEL,
         .role = {.kind = CLUSTER_STANDBY, .epoch = 1, .lineage = {PRIMARY}},
         .state = {.interval_ms = 1000, .position.cut = cut(1, BASE)}};
     memcpy(role->position.timeline, TIMELINE(1), STANDBY_TIMELINE_BYTES);

@@ -250,7 +250,7 @@ FIXTURE_TEST(a_drain_takes_all_files_before_its_marker)
     ship(40);
     restart_agent(0);
     must_catch_up(3000);
-    assert_int_equal(w.status.role.generation, 5);
+    assert_int_equal(w.status.role.generation, 6);
     assert_true(follower_is_over(w.agents[0].follower));
 }
 
@@ -266,8 +266,8 @@ FIXTURE_TEST(a_drain_does_not_end_at_a_gap)
 FIXTURE_TEST(the_loser_of_two_promotions_stays_a_standby)
 {
     force();
-    mark(1, RIVAL);
-    start_timeline(1);
+    mark(2, RIVAL);
+    start_timeline(2);
     ship(2);
     must_recover();
     assert_int_equal(w.status.role.kind, CLUSTER_STANDBY);
@@ -281,5 +281,5 @@ FIXTURE_TEST(a_deposed_rival_does_not_stop_a_drain)
     w.last--;
     start_timeline(1);
     run(3000);
-    assert_int_equal(w.status.role.generation, 2);
+    assert_int_equal(w.status.role.generation, 3);
 }

@@ -49,7 +49,7 @@ FIXTURE_TEST(a_backlog_is_not_a_sign_of_life)
     west.archive.now_ms += 4000; /* as between an idle primary's cuts */
     next(ROLE_WAIT, "may still be archiving");
     west.archive.now_ms += 4000;
-    sends(STANDBY_FORCE);
+    sends(STANDBY_PREPARE);
     west.state.draining = true;
     next(ROLE_WAIT, "rest of the archive");
     west.state.draining = false;
@@ -93,7 +93,7 @@ FIXTURE_TEST(silence_between_rare_cuts_does_not_count)
     next(ROLE_WAIT, "60 s apart");
     west.state.advanced_ms = west.archive.now_ms; /* it was applied late */
     west.archive.now_ms += 15000;
-    sends(STANDBY_FORCE);
+    sends(STANDBY_PREPARE);
 }
 
 FIXTURE_TEST(a_stuck_standby_cannot_judge_the_primary)
@@ -122,7 +122,7 @@ FIXTURE_TEST(skipping_the_archive_needs_a_whole_file)
 FIXTURE_TEST(a_lost_race_is_not_repeated)
 {
     run.even_if_alive = true;
-    sends(STANDBY_FORCE);
+    sends(STANDBY_PREPARE);
     west.state.changed_ms = west.archive.now_ms;
     next(ROLE_REFUSED, "another standby");
 }
@@ -140,9 +140,8 @@ FIXTURE_TEST(other_roles_are_refused)
     next(ROLE_REFUSED, "another cluster");
 }
 
-static void upgrade(void)
+static void observe(void)
 {
-    west.level = 8;
     west.state.observer = west.archive.agent;
     west.archive.now_ms += 60000;
     west.state.observed_ms = west.archive.now_ms;
@@ -157,7 +156,7 @@ static void hear(void)
 
 FIXTURE_TEST(a_heartbeat_is_a_sign_of_life)
 {
-    upgrade();
+    observe();
     hear();
     next(ROLE_WAIT, "may still be archiving");
     hear();
@@ -166,7 +165,7 @@ FIXTURE_TEST(a_heartbeat_is_a_sign_of_life)
 
 FIXTURE_TEST(write_access_is_checked_first)
 {
-    upgrade();
+    observe();
     west.state.can_write = false;
     next(ROLE_WAIT, "cannot write");
     assert_int_equal(step.phase, ROLE_CHECKING);
@@ -179,7 +178,7 @@ FIXTURE_TEST(write_access_is_checked_first)
 
 FIXTURE_TEST(cancelling_ends_when_a_marker_can_arrive)
 {
-    upgrade();
+    observe();
     sends(STANDBY_PREPARE);
     run.cancel = true;
     sends(STANDBY_CANCEL);
@@ -189,16 +188,9 @@ FIXTURE_TEST(cancelling_ends_when_a_marker_can_arrive)
     next(ROLE_REFUSED, "can still arrive");
 }
 
-FIXTURE_TEST(an_agent_of_the_last_release_still_promotes)
-{
-    upgrade();
-    west.archive.agent++;
-    sends(STANDBY_FORCE);
-}
-
 FIXTURE_TEST(a_file_is_abandoned_only_as_a_last_resort)
 {
-    upgrade();
+    observe();
     run.without_archive = true;
     west.state.file.cut = cut(101);
     next(ROLE_WAIT, "half a transaction");
@@ -214,8 +206,8 @@ FIXTURE_TEST(a_file_is_abandoned_only_as_a_last_resort)
 FIXTURE_TEST(a_deposed_cluster_checks_for_its_rival)
 {
     set_role(&west, CLUSTER_DEPOSED);
-    next(ROLE_REFUSED, "level 8");
-    upgrade();
+    next(ROLE_WAIT, "yet to read");
+    observe();
     sends(STANDBY_PREPARE);
     hear();
     next(ROLE_REFUSED, "alive");
@@ -231,7 +223,7 @@ FIXTURE_TEST(a_returning_cluster_yields_to_a_later_marker)
 {
     struct archive_lineage l = {.last = {2, {EAST}}};
 
-    upgrade();
+    observe();
     west.state.known_generation = 2;
     west.state.draining = true;
     l.last = deposed_next(&west, &l, false).marker;

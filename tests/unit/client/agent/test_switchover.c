@@ -193,8 +193,6 @@ FIXTURE_TEST(a_forced_promotion_ends_a_switch)
     setup(NULL);
     promote_west();
     west.state.parent.cut = cut(90);
-    next(ROLE_REFUSED, "replaced FROM");
-    east.level = 8;
     sends(STANDBY_DEPOSE);
     assert_int_equal(step.request.position.cut.sequence, 90);
     run.dry_run = true;

@@ -4,6 +4,7 @@
 #include "tests/unit/test.h"
 
 #include "client/engine/engine.h"
+#include "proto/outdated.h"
 #include "tests/unit/client/fixture.h"
 
 /* Not 0: the client's clock stands at this time. Its timers go on. */
@@ -44,6 +45,43 @@ TEST(a_quiet_cluster_is_asked_once)
         assert_int_equal(set(t, key, "v").status, COAT_OK);
     }
     assert_int_equal(asked(t), 1);
+    stop(t);
+}
+
+/* Breaks if an old cluster gets requests that it would misread. */
+TEST(an_outdated_cluster_gets_no_request)
+{
+    struct fixture *t = begin(3);
+    struct answer a;
+
+    t->f.map->level = SERVING_LEVEL_MIN - 1;
+    a = set(t, "k", "v");
+    assert_int_equal(a.status, COAT_WRONG_VERSION);
+    assert_string_equal(a.detail, DETAIL_OUTDATED);
+    assert_int_equal(t->f.n_log, 0);
+    t->f.map->level++;
+    t->f.map->epoch++;
+    assert_int_equal(set(t, "k", "v").status, COAT_OK);
+    stop(t);
+}
+
+/* Breaks if applications fail while nodes of both releases raise the level. */
+TEST(requests_wait_while_one_node_raises_the_level)
+{
+    struct fixture *t = begin(3);
+    struct answer a;
+
+    t->f.map->level = SERVING_LEVEL_MIN - 1;
+    t->f.nodes[2].raises = true;
+    set_start(t, "k", "v", &a);
+    while (asked(t) < 5 && !a.done)
+        uv_run(&t->loop, UV_RUN_ONCE);
+    assert_false(a.done);
+    assert_int_equal(t->f.n_log, 0);
+    t->f.map->level++;
+    t->f.map->epoch++;
+    run_until(&t->loop, &a.done);
+    assert_int_equal(a.status, COAT_OK);
     stop(t);
 }
 

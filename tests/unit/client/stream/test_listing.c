@@ -1,4 +1,5 @@
-/* test_listing.c - listings over fake nodes, which send plain pages. */
+/* test_listing.c - listings over fake nodes, whose pages can end inside a
+ * common prefix. */
 #include "client/stream/cursor.h"
 #include "client/stream/listing.h"
 #include "tests/unit/client/fixture.h"
@@ -48,7 +49,6 @@ static struct fixture *begin_filled(void)
 {
     struct fixture *t = begin(1);
 
-    t->f.map->level = LEVEL_OF_LISTINGS - 1;
     for (int i = 0; i < 120; i++) {
         char key[16];
         snprintf(key, sizeof key, "%c:%d", 'a' + i % 4, i);
@@ -80,14 +80,13 @@ static void run(struct fixture *t, struct coat_scan_options o, struct listed *l)
     run_until(&t->loop, &l->done);
 }
 
-TEST(the_client_skips_prefixes_below_level_7)
+TEST(each_prefix_is_listed_once)
 {
     for (unsigned flags = 0; flags <= COAT_REVERSE; flags++) {
         struct fixture *t = begin_filled();
         struct listed l = {0};
         run(t, options_of(flags, 2), &l);
         assert_string_equal(l.text, expected[flags]);
-        assert_in_range(t->f.nodes[0].scans, 4, 5 * t->f.map->n_groups);
         free(l.cursor);
         stop(t);
     }
@@ -105,45 +104,24 @@ TEST(a_slot_move_repeats_and_hides_no_prefix)
     }
 }
 
-/* At level 7 the client does not skip, so pages also end inside a prefix. */
 TEST(a_spent_budget_still_makes_progress)
 {
-    for (unsigned i = 0; i < 24; i++) {
+    for (unsigned i = 0; i < 12; i++) {
         struct fixture *t = begin_filled();
-        struct coat_scan_options o = options_of(i & 1, 1 + i / 8 * 8);
+        struct coat_scan_options o = options_of(i & 1, 1 + i / 4 * 8);
         struct listed l = {0};
         unsigned rounds = 0;
-        t->f.map->level += i & 2 ? 1 : 0;
-        o.type = i & 4 ? "hash" : "string";
+        o.type = i & 2 ? "hash" : "string";
         o.budget = 1;
         do {
             run(t, o, &l);
             assert_true(++rounds <= 120);
         } while (l.unfinished);
         assert_true(rounds > 1);
-        assert_string_equal(l.text, i & 4 ? "" : expected[i & 1]);
+        assert_string_equal(l.text, i & 2 ? "" : expected[i & 1]);
         free(l.cursor);
         stop(t);
     }
-}
-
-TEST(a_running_client_notices_level_7)
-{
-    struct fixture *t = begin_filled();
-
-    for (unsigned i = 0; i < 2; i++) {
-        struct listed l = {0};
-        while (t->c->map_fetch.wanted || t->c->map_fetch.pending)
-            uv_run(&t->loop, UV_RUN_NOWAIT);
-        t->f.map->level += i;
-        t->f.map->epoch += i;
-        run(t, options_of(0, 0), &l);
-        free(l.cursor);
-    }
-    while (t->c->map_fetch.wanted || t->c->map_fetch.pending)
-        uv_run(&t->loop, UV_RUN_NOWAIT);
-    assert_int_equal(t->c->routes.map->level, LEVEL_OF_LISTINGS);
-    stop(t);
 }
 
 /* Otherwise a key that is named like a common prefix would be deleted. */

@@ -313,7 +313,6 @@ static struct fixture *lag_in_one_group(struct mirror *m)
 {
     struct fixture *t = begin(3);
 
-    t->f.map->level = SINCE_7;
     empty_the_last_group(t);
     t->f.map->owner[slot_of(slice_str("k0"))] = 1;
     t->f.map->owner[slot_of(slice_str("k1"))] = 2;

@@ -94,7 +94,8 @@ TEST(a_file_has_the_level_of_its_content)
     static const struct {
         uint8_t record[COPY_VALUE_HEADER_BYTES];
         unsigned level;
-    } cases[] = {{{1}, 7}, {{3, 6}, 8}, {{3, 128, 1, 1}, 9},
+    } cases[] = {{{1}, SERVING_LEVEL_MIN}, {{3, 6}, SERVING_LEVEL_MIN},
+                 {{3, 128, 1, 1}, SERVING_LEVEL_MIN},
                  {{1, 0, 8}, FEATURE_LEVEL}};
     const struct archive_log log = {0};
     const struct slice none = slice_str("");
@@ -114,11 +115,15 @@ TEST(a_file_has_the_level_of_its_content)
         archive_base_encode(&base, none, &file);
         assert_int_equal(take_level(&file), cases[i].level);
     }
-    backup_manifest_encode(&(struct backup_manifest){.level = 10}, &catalog);
+    backup_manifest_encode(&(struct backup_manifest){.level = FEATURE_LEVEL},
+                           &catalog);
     archive_log_encode(&log, buf_slice(&catalog), none, &file);
-    assert_int_equal(take_level(&file), 10);
+    assert_int_equal(take_level(&file), FEATURE_LEVEL);
     archive_base_encode(&(struct archive_base){0}, buf_slice(&catalog), &file);
-    assert_int_equal(take_level(&file), 10);
+    assert_int_equal(take_level(&file), FEATURE_LEVEL);
+    /* An older primary must read what its upgraded standby writes. */
+    archive_point_encode(&(struct archive_point){0}, &file);
+    assert_int_equal(take_level(&file), LEVEL_OF_ARCHIVE);
     buf_release(&catalog);
     buf_release(&items);
 }

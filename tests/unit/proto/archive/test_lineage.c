@@ -64,11 +64,11 @@ static void must_jump(unsigned from, uint64_t sequence, unsigned to)
         archive_timeline_name(to, 0).text);
 }
 
-static uint64_t next_generation(uint8_t id, uint64_t known, uint32_t level)
+static uint64_t next_generation(uint8_t id, uint64_t known)
 {
     const uint8_t cluster[ID_BYTES] = {id};
 
-    return lineage_next_marker(&lineage, cluster, known, level).generation;
+    return lineage_next_marker(&lineage, cluster, known).generation;
 }
 
 static int setup(void **state UNUSED)
@@ -96,9 +96,9 @@ FIXTURE_TEST(rival_promotions_leave_one_primary)
     assert_false(is_deposed(1, NORTH));
     assert_false(is_deposed(0, NORTH)); /* it was rolled back */
     assert_false(is_deposed(2, WEST));  /* its marker is not written yet */
-    assert_int_equal(next_generation(WEST, 0, 7), 2);
-    assert_int_equal(next_generation(WEST, 5, 7), 6);
-    assert_int_equal(next_generation(NORTH, 0, 7), 1); /* it was interrupted */
+    assert_int_equal(next_generation(WEST, 0), 3);
+    assert_int_equal(next_generation(WEST, 5), 7);
+    assert_int_equal(next_generation(NORTH, 0), 1); /* it was interrupted */
 }
 
 /* North was promoted without the archive, and its ID would win a tie. */
@@ -106,7 +106,7 @@ FIXTURE_TEST(the_first_to_reach_the_archive_wins)
 {
     const struct archive_marker west = {1, {WEST}};
 
-    assert_int_equal(next_generation(WEST, 0, 8), 2);
+    assert_int_equal(next_generation(WEST, 0), 2);
     assert_int_equal(lineage_claim(&lineage, west).generation, 2);
     mark(2, WEST);
     assert_int_equal(lineage_claim(&lineage, west).generation, 2);

@@ -19,7 +19,7 @@ static struct join_request sample(uint32_t node)
 TEST(a_former_self_is_found_by_name_or_address)
 {
     struct map_node nodes[] = {sample_node(1), sample_node(2)};
-    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6};
+    struct cluster_map map = {.nodes = nodes, .n_nodes = 2};
     struct join_request q = sample(9);
     char why[JOIN_WHY_SIZE];
 
@@ -31,8 +31,6 @@ TEST(a_former_self_is_found_by_name_or_address)
     assert_int_equal(join_check(&map, &q, false, why), STATUS_EXISTS);
     q.replace = true;
     assert_int_equal(join_check(&map, &q, false, why), STATUS_OK);
-    map.level = 5;
-    assert_int_equal(join_check(&map, &q, false, why), STATUS_WRONG_VERSION);
     nodes[0].state = NODE_LEAVING;
     assert_null(join_former_self(&map, &q));
     memcpy(q.row.peer_address, nodes[1].peer_address, ADDRESS_MAX);
@@ -57,7 +55,7 @@ TEST(a_silent_node_without_data_may_return_elsewhere)
     struct map_node nodes[] = {sample_node(1), sample_node(2)};
     struct map_group group = {
         .n_replicas = 1, .replicas = {{.node = 2, .state = REPLICA_CREATING}}};
-    struct cluster_map map = {.nodes = nodes, .n_nodes = 2, .level = 6,
+    struct cluster_map map = {.nodes = nodes, .n_nodes = 2,
                               .groups = &group, .n_groups = 1};
     struct join_request q = sample(2);
 
@@ -144,9 +142,6 @@ TEST(a_refusal_names_the_cause_and_what_helps)
 
     must_say(map, &q, false, STATUS_OK, "");
     must_say(map, &q, true, STATUS_WRONG_VERSION, "too old");
-    map->level = 1;
-    must_say(map, &q, false, STATUS_WRONG_VERSION, "coatcheck upgrade");
-    map->level = 2;
     q.only = true;
     must_say(map, &q, false, STATUS_WRONG_CLUSTER, "another cluster");
     memcpy(q.cluster, map->cluster, ID_BYTES);

@@ -17,8 +17,8 @@ static inline struct archive_point cut(uint64_t sequence)
 static inline struct standby_status primary_status(void)
 {
     return (struct standby_status){
-        .cluster = {EAST}, .role = {.lineage = {EAST}}, .level = 7,
-        .settled = true,
+        .cluster = {EAST}, .role = {.lineage = {EAST}},
+        .level = FEATURE_LEVEL, .settled = true,
         .archive = {.interval_ms = 1000, .now_ms = 100000, .last = 100,
                     .last_ms = 100000, .agent = 1}};
 }
@@ -28,7 +28,7 @@ static inline struct standby_status following_status(void)
     return (struct standby_status){
         .cluster = {WEST},
         .role = {.kind = CLUSTER_STANDBY, .epoch = 1, .lineage = {EAST}},
-        .level = 7, .settled = true,
+        .level = FEATURE_LEVEL, .settled = true,
         .state = {.interval_ms = 1000, .position = {"t", cut(100)},
                   .advanced_ms = 100000, .can_write = true},
         .archive = {.now_ms = 100000, .agent = 2}};

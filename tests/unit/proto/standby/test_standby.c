@@ -51,7 +51,7 @@ TEST(a_status_survives_encoding)
 {
     static const struct standby_status s = {
         .cluster = {1}, .role = {CLUSTER_DEPOSED, 2, 3, 4, 5, 6, {7}},
-        .level = 8, .moving = true, .archive.now_ms = 9,
+        .level = FEATURE_LEVEL, .moving = true, .archive.now_ms = 9,
         .state = {.successor = {10, {11}}, .file.timeline = "t", .text = "why",
                   .draining = true, .first_cut = {12, 13, 14}}};
     struct standby_status out;

@@ -83,14 +83,14 @@ TEST(silence_and_absence_are_told_apart)
     nodes_stop(t);
 }
 
-/* Broken: another cluster of an earlier release would get the password, and
- * its denial would end the whole command. */
+/* Broken: a node without our map would get the password, and its
+ * denial would end the whole command. */
 TEST(a_node_that_names_no_cluster_gets_no_password)
 {
     struct nodes *t = nodes_prepare(1);
     struct ask a = {.address = *listener_address(t->f.nodes->listener),
                     .type = MESSAGE_STATUS, .cluster = t->f.map->cluster,
-                    .level = LEVEL_OF_RELAY, .node = 1};
+                    .node = 1};
 
     t->f.nodes->not_initialised = true;
     t->f.nodes->login = STATUS_UNAUTHENTICATED;

@@ -82,7 +82,6 @@ TEST(recover_lists_the_survivors_locks_and_warns)
     struct nodes *t = begin(2);
     struct run *r;
 
-    t->f.map->level = t->f.nodes[0].level = LEVEL_OF_ROUNDS;
     fake_stop(&t->f.nodes[1]);
     fake_stop(&t->f.nodes[2]);
     fake_thread_start(&t->f);
@@ -94,13 +93,6 @@ TEST(recover_lists_the_survivors_locks_and_warns)
     free(r);
     r = RUN("-e", t->f.endpoints, "-o", "json", "recover", "--lost", "2,3");
     assert_has(r->out, "\"round\": \"4712\"");
-    free(r);
-    fake_thread_pause(&t->f);
-    t->f.map->level = LEVEL_OF_ROUNDS - 1;
-    fake_thread_start(&t->f);
-    r = RUN("-e", t->f.endpoints, "recover", "--lost", "2,3");
-    assert_int_equal(r->code, 0);
-    assert_null(strstr(r->out, "half applied"));
     free(r);
     nodes_stop(t);
 }

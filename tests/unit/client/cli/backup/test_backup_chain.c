@@ -233,21 +233,17 @@ FIXTURE_TEST(a_tree_comes_from_the_backup_that_has_it)
     buf_release(&got);
 }
 
-/* Writes a backup with one indexed document, or with a `base`, only its
- * header. Returns the level that a restore needs, and the last item's kind. */
-static unsigned level_of_document(const char *path, const char *base,
-                                  enum copy_kind *last)
+/* Writes a backup with one document of an unreleased form, or with a `base`,
+ * only its header. Returns the level that a restore needs. */
+static unsigned level_of_document(const char *path, const char *base)
 {
-    uint8_t record[60] = {3, 6, 1, [48] = 1, 8};
+    uint8_t record[60] = {3, 6, 1, [48] = 1, 4};
     const struct copy_item document = {
         base ? COPY_SAME : COPY_RECORD, 0, slice_of("d\0\0\0\0k", 6),
         slice_of(record, base ? COPY_VALUE_HEADER_BYTES : sizeof record)};
-    struct backup_position place;
     struct buf items = {0};
     struct backup_chain c;
-    struct backup_walk *w;
     struct backup_dir d;
-    struct copy_item i;
     unsigned damaged = 0;
 
     copy_item_append(&document, &items);
@@ -260,24 +256,19 @@ static unsigned level_of_document(const char *path, const char *base,
     backup_dir_close(&d);
     buf_release(&items);
     assert_true(backup_chain_open(&c, path));
-    assert_int_equal(c.dirs[0].m.level, 0); /* 0.4.0 must read it */
+    assert_int_equal(c.dirs[0].m.level, base ? 0 : FEATURE_LEVEL);
     assert_int_equal(backup_chain_check(&c, count, &damaged), 0);
     assert_true(backup_chain_fits(&c));
-    for (w = backup_walk_new(&c); backup_walk_next(w, &i, &place);)
-        *last = i.kind;
-    backup_walk_free(w);
     backup_chain_close(&c);
     return c.level;
 }
 
-/* Breaks if 0.3.0 finds nothing to refuse, or if a restore into level 8 starts
- * because the document is only in the base. */
-FIXTURE_TEST(an_indexed_document_makes_a_chain_need_level_9)
+/* Breaks if a restore into a lower level starts because the document is only in
+ * the base. */
+FIXTURE_TEST(a_chain_needs_the_level_of_its_values)
 {
     const char *a = path_of(*state, "a"), *b = path_of(*state, "b");
-    enum copy_kind last = COPY_HERE;
 
-    assert_int_equal(level_of_document(a, NULL, &last), 9);
-    assert_int_equal(last, COPY_FLUSH);
-    assert_int_equal(level_of_document(b, a, &last), 9);
+    assert_int_equal(level_of_document(a, NULL), FEATURE_LEVEL);
+    assert_int_equal(level_of_document(b, a), FEATURE_LEVEL);
 }

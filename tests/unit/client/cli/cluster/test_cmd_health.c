@@ -47,7 +47,7 @@ TEST(only_the_endpoints_are_judged)
 
 /* Would break: --serving would fail for a lagging replica, or always pass for
  * an earlier release. */
-TEST(serving_falls_back_to_readiness)
+TEST(serving_is_not_readiness)
 {
     const struct node_health health[] = {
         {slice_str("behind"), .has_serving = true},
@@ -62,8 +62,8 @@ TEST(serving_falls_back_to_readiness)
     RUN_CODE(0, "-e", n[0].client_address, "health", "--serving");
     must_fail(RUN("-e", n[1].client_address, "health", "--serving"), 3,
               "is not serving: cut off");
-    must_fail(RUN("-e", n[2].client_address, "health", "--serving"), 3,
-              "is not serving: behind");
+    must_fail(RUN("-e", n[2].client_address, "health", "--serving"), 4,
+              "too old");
     RUN_CODE(2, "-e", t->f.endpoints, "health", "--serving", "--ready");
     nodes_stop(t);
 }

@@ -63,19 +63,6 @@ TEST(copy_limits_can_be_set)
     nodes_stop(t);
 }
 
-/* Breaks if the change is sent, which such a cluster refuses. */
-TEST(following_is_already_off_below_level_9)
-{
-    struct nodes *t = nodes_start(3);
-
-    e = t->f.endpoints;
-    t->f.map->level = 8;
-    EXPECT(0, "leaders do not follow their clients\n", "follow-clients");
-    EXPECT(0, "leaders do not follow their clients\n", "follow-clients", "off");
-    assert_false(t->f.map->ignores_clients);
-    nodes_stop(t);
-}
-
 /* Breaks if "off" only prints the setting, or "on" omits the warning about
  * stale data. */
 TEST(read_leases_go_on_and_off)

@@ -6,23 +6,12 @@
 #include <sys/inotify.h>
 #include <sys/resource.h>
 
-#include "client/cli/dump/level_row.h"
 #include "client/cli/file/atomic_file.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 static const char *e; /* the endpoints */
 
 static char path[] = "test_cmd_dump.XXXXXX", dumped[64];
-
-/* Fake nodes take no snapshots: see test_dump_snapshots.py for those. */
-static struct nodes *start(unsigned n)
-{
-    struct nodes *t = nodes_prepare(n);
-
-    t->f.map->level = LEVEL_OF_SNAPSHOT_READS - 1;
-    fake_thread_start(&t->f);
-    return t;
-}
 
 static void assert_file(const char *text)
 {
@@ -38,7 +27,7 @@ static void assert_file(const char *text)
 /* Broken: a backup would not be one. */
 TEST(what_is_dumped_can_be_loaded)
 {
-    struct nodes *t = start(3);
+    struct nodes *t = nodes_start(3);
     struct run *r;
 
     e = t->f.endpoints;
@@ -63,7 +52,7 @@ TEST(what_is_dumped_can_be_loaded)
 /* Broken: a dump that was interrupted would have lines twice, or gaps. */
 TEST(a_dump_goes_on_where_it_ended)
 {
-    struct nodes *t = start(3);
+    struct nodes *t = nodes_start(3);
     struct run *r;
     char cursor[256];
     FILE *f;
@@ -114,7 +103,7 @@ static size_t rows_of_64(char *to, size_t size, unsigned n)
 /* Broken: what a full disk has not taken is left out of the resumed dump. */
 TEST(a_dump_goes_on_before_what_was_not_written)
 {
-    struct nodes *t = start(1);
+    struct nodes *t = nodes_start(1);
     struct rlimit before, small;
     char rows[8192], got[8192] = "";
     size_t size = rows_of_64(rows, sizeof rows, 100);
@@ -144,7 +133,7 @@ TEST(a_dump_goes_on_before_what_was_not_written)
 /* Broken: the only copy of what was dropped would be emptied. */
 TEST(a_dump_of_nothing_leaves_the_file_alone)
 {
-    struct nodes *t = start(1);
+    struct nodes *t = nodes_start(1);
     struct run *r;
     FILE *f = fopen(path, "w");
 
@@ -180,7 +169,7 @@ TEST(a_dump_that_cannot_begin_leaves_the_file_alone)
  * take away the place where that can go on. */
 TEST(a_second_dump_to_a_file_is_refused)
 {
-    struct nodes *t = start(1);
+    struct nodes *t = nodes_start(1);
     struct atomic_file first;
     char cursor[256];
     struct run *r;
@@ -244,7 +233,7 @@ static void *dump_meanwhile(void *arg)
 /* Broken: it goes on in the middle of another dump's lines, and ends well. */
 TEST(a_position_that_is_outdated_is_not_used)
 {
-    struct meanwhile m = {start(1), inotify_init1(IN_CLOEXEC), ""};
+    struct meanwhile m = {nodes_start(1), inotify_init1(IN_CLOEXEC), ""};
     char cursor[256], position[300];
     pthread_t other;
     struct run *r;
@@ -278,7 +267,7 @@ TEST(a_position_that_is_outdated_is_not_used)
 /* Broken: a log would be replaced by what was to be added to it. */
 TEST(a_dump_to_an_open_stream_is_added_to_it)
 {
-    struct nodes *t = start(1);
+    struct nodes *t = nodes_start(1);
 
     e = t->f.endpoints;
     RUN_CODE(0, "-e", e, "set", "k", "v");
@@ -292,7 +281,7 @@ TEST(a_dump_to_an_open_stream_is_added_to_it)
 /* Breaks if a pipeline takes the output of a failed dump for a whole one. */
 TEST(a_failed_dump_makes_its_reader_fail)
 {
-    struct nodes *t = start(1);
+    struct nodes *t = nodes_start(1);
 
     e = t->f.endpoints;
     EXPECT_SCRIPT(2, "", "\"$0\" -e $1 dump --backup /no/such/backup - | "
@@ -300,11 +289,11 @@ TEST(a_failed_dump_makes_its_reader_fail)
     nodes_stop(t);
 }
 
-/* Breaks if a resumed dump forgets the level that its earlier rows need. */
-TEST(a_resumed_dump_begins_with_its_level)
+/* Breaks if a resumed dump misreads the state that 0.5.0 has left. */
+TEST(a_state_with_a_level_is_resumed)
 {
-    struct nodes *t = start(1);
-    char cursor[256], part[64], row[LEVEL_ROW_BYTES], all[512];
+    struct nodes *t = nodes_start(1);
+    char cursor[256], part[64];
     struct run *r;
     FILE *f;
 
@@ -322,10 +311,8 @@ TEST(a_resumed_dump_begins_with_its_level)
     fprintf(f, "part 24 1 %s\nof  \nlevel 9\n", cursor);
     fclose(f);
     RUN_CODE(0, "-e", e, "dump", path, "--resume");
-    level_row_format(9, row);
-    snprintf(all, sizeof all, "%s{\"key\":\"a\",\"value\":\"1\"}\n"
-             "{\"key\":\"b\",\"value\":\"2\"}\n", row);
-    assert_file(all);
+    assert_file("{\"key\":\"a\",\"value\":\"1\"}\n"
+                "{\"key\":\"b\",\"value\":\"2\"}\n");
     unlink(path);
     nodes_stop(t);
 }

@@ -3,7 +3,6 @@
 
 #include <jansson.h>
 
-#include "client/cli/dump/level_row.h"
 #include "tests/unit/client/cli/run_cli.h"
 
 static const char *e; /* the endpoints */
@@ -367,12 +366,15 @@ TEST(a_load_keeps_going_after_an_overtaken_write)
 TEST(the_level_of_a_dump_is_checked_first)
 {
     struct nodes *t = nodes_start(1);
-    char row[LEVEL_ROW_BYTES], text[512];
+    char text[512];
     struct run *r;
 
     e = t->f.endpoints;
-    level_row_format(FEATURE_LEVEL + 1, row);
-    snprintf(text, sizeof text, "%s{\"key\":\"a\",\"value\":\"1\"}\n", row);
+    snprintf(text, sizeof text,
+             "{\"feature_level\":%d,\"key\":\"coatcheck:feature-level\","
+             "\"type\":\"newer\",\"deadline_ms\":\"100000000000\","
+             "\"elements\":[[\"1\",\"\"]]}\n{\"key\":\"a\",\"value\":\"1\"}\n",
+             FEATURE_LEVEL + 1);
     file_write(text);
     r = RUN("-e", e, "load", path);
     assert_int_equal(r->code, 4);

@@ -50,13 +50,10 @@ TEST(a_field_that_has_gone_is_left_out)
     free(all);
 }
 
-TEST(an_older_cluster_has_no_deadlines)
+TEST(errors_of_the_deadlines_are_passed_on)
 {
     struct coat_answer *all;
 
-    assert_int_equal(elements(COAT_WRONG_VERSION, &all), COAT_OK);
-    assert_int_equal(all->n, 3);
-    free(all);
     assert_int_equal(elements(COAT_VALUE_TOO_LARGE, &all), COAT_TOO_LARGE);
     assert_int_equal(elements(COAT_BUSY, &all), COAT_BUSY);
     assert_null(all);

@@ -133,16 +133,3 @@ TEST(a_row_without_the_setting_is_per_key)
     assert_non_null(strstr(t.note, "is now per-key"));
     map_free(t.map);
 }
-
-/* Breaks if no dump can be loaded before `coatcheck upgrade`. */
-TEST(below_level_6_the_setting_is_left_out)
-{
-    struct target t = {.map = sample_map(3, 4, 3)};
-
-    t.map->level = 5;
-    must_load(&t, "old", 0, COAT_OK, false);
-    assert_null(t.note);
-    must_load(&t, "new", COAT_KEYSPACE_ATOMIC, COAT_OK, false);
-    assert_non_null(strstr(t.note, "below feature level 6"));
-    map_free(t.map);
-}

@@ -293,24 +293,3 @@ FIXTURE_TEST(a_folder_that_takes_no_part_has_its_file_written)
     assert_int_equal(why, 0);
     must_read(f->file, "new");
 }
-
-/* Breaks if a block is overwritten before it has been moved. */
-FIXTURE_TEST(text_is_inserted_before_content_of_many_blocks)
-{
-    enum { NUMBERS = 50000 };
-    struct fixture *f = *state;
-    struct atomic_file file;
-    uint32_t got;
-    FILE *in;
-
-    assert_true(atomic_file_new(&file, f->file));
-    for (uint32_t i = 1; i < NUMBERS; i++)
-        fwrite(&i, sizeof i, 1, file.f);
-    assert_true(atomic_file_prepend(&file, slice_of("\0\0\0\0", 4)));
-    assert_true(atomic_file_end(&file));
-    in = fopen(f->file, "r");
-    for (uint32_t i = 0; i < NUMBERS; i++)
-        assert_true(fread(&got, sizeof got, 1, in) == 1 && got == i);
-    assert_int_equal(fgetc(in), EOF);
-    fclose(in);
-}

@@ -45,10 +45,8 @@ TEST(no_stored_control_character_reaches_a_terminal)
         {"get", "k"}, {"mget", "k"}, {"scan"}, {"dump", "-"},
         {"txn", "then get k"}, {"get", "k", "-o", "json"},
         {"set", "k", "v", "--previous"}, {"del", "k", "--previous"}};
-    struct nodes *t = nodes_prepare(1);
+    struct nodes *t = nodes_start(1);
 
-    t->f.map->level = LEVEL_OF_SNAPSHOT_READS - 1; /* they take no snapshots */
-    fake_thread_start(&t->f);
     e = t->f.endpoints;
     for (unsigned v = 0; v < ARRAY_LEN(values); v++) {
         for (unsigned i = 0; i < ARRAY_LEN(ways); i++) {

@@ -95,6 +95,15 @@ FIXTURE_TEST(a_new_standby_is_skipped)
     must_read_from("east");
 }
 
+/* Users upgrade the standby first. */
+FIXTURE_TEST(an_outdated_primary_is_reported)
+{
+    east->map->level = SERVING_LEVEL_MIN - 1;
+    connect_to(west, east);
+    assert_int_equal(set(t, "k", "v").status, COAT_WRONG_VERSION);
+    assert_null(fake_value(east, "k"));
+}
+
 FIXTURE_TEST(a_reader_follows_a_switch_and_back)
 {
     connect_to(west, east);

@@ -170,7 +170,7 @@ CASE(missing_rights_are_gaps_and_not_findings)
 CASE(an_older_release_is_not_judged_by_what_it_omits)
 {
     loads[1].activity = (struct activity){0};
-    nodes[1].status.level = 5;
+    nodes[1].status.level = SERVING_LEVEL_MIN - 1;
     finds("warning upgrade");
     says("node 2 runs an older release");
     omits("coatcheck upgrade");
@@ -355,13 +355,16 @@ CASE(other_waivers_are_notes)
     says("alter default --multi-key atomic");
 }
 
-CASE(a_release_that_reports_no_waivers_is_neither_safe_nor_faulty)
+CASE(a_cluster_below_the_serving_level_is_told_its_way)
 {
-    map->level = 9;
+    map->level = SERVING_LEVEL_MIN - 1;
+    finds("critical upgrade");
+    says("still raising");
     for (unsigned i = 0; i < NODES; i++)
-        nodes[i].status.level = 9;
-    finds("");
-    says("secrets,durability,waivers\",\"reason\":\"node 4 runs an old");
+        nodes[i].status.level = map->level;
+    finds("critical upgrade");
+    says("stop all nodes");
+    says("node 4 runs an older release");
 }
 
 CASE(secrets_that_every_user_can_read_are_reported)

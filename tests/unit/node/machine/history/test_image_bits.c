@@ -136,6 +136,17 @@ static void check_restore(const struct mem_table *base)
     side_release(&target);
 }
 
+static bool has_bits(void)
+{
+    struct reader r = reader_of(buf_slice(&items));
+    struct copy_item i;
+
+    while (reader_left(&r) && copy_item_read(&r, &i) == STATUS_OK)
+        if (i.kind == COPY_BITS)
+            return true;
+    return false;
+}
+
 TEST(an_item_costs_its_bits)
 {
     begin(SINCE_9);
@@ -145,7 +156,7 @@ TEST(an_item_costs_its_bits)
     assert_int_equal(ship(1, 2, SERVING_LEVEL_MIN - 1), STATUS_DENIED);
     buf_clear(&items);
     assert_int_equal(ship(1, 2, FEATURE_LEVEL), STATUS_OK);
-    assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_9);
+    assert_true(has_bits());
     assert_in_range(items.size, 1, 2000); /* the short block is in a leaf */
     check_restore(&stores[1]);
     finish();
@@ -172,7 +183,7 @@ TEST(level_8_archives_whole_pages)
     end_entry();
     take_cut();
     assert_int_equal(ship(1, 2, FEATURE_LEVEL), STATUS_OK);
-    assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_8);
+    assert_false(has_bits());
     check_restore(&stores[1]);
     finish();
 }
@@ -193,7 +204,7 @@ TEST(a_marked_cut_of_level_9_keeps_whole_pages)
     end_entry();
     take_cut();
     assert_int_equal(ship(1, 3, FEATURE_LEVEL), STATUS_OK);
-    assert_int_equal(copy_items_level(buf_slice(&items)), SINCE_8);
+    assert_false(has_bits());
     check_restore(&stores[1]);
     finish();
 }

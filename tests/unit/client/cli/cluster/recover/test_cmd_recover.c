@@ -9,8 +9,6 @@ static struct nodes *begin(unsigned dead)
 {
     struct nodes *t = nodes_prepare(3);
 
-    for (unsigned i = 0; i < 3; i++)
-        t->f.nodes[i].level = 3;
     for (unsigned i = 0; i < dead; i++)
         fake_stop(&t->f.nodes[2 - i]);
     fake_thread_start(&t->f);

@@ -7,7 +7,6 @@ static struct nodes *begin(enum inspection found)
 {
     struct nodes *t = nodes_prepare(3);
 
-    t->f.nodes[0].level = 3;
     t->f.nodes[0].inspection = found;
     t->f.nodes[0].inspecting = 3;
     fake_stop(&t->f.nodes[1]);

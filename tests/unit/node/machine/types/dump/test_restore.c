@@ -2,6 +2,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/backup/copy_item.h"
+#include "proto/rdb/bloom.h"
 #include "proto/rdb/rdb_io.h"
 #include "tests/unit/node/machine/calling.h"
 #include "tests/unit/node/machine/calls/caller.h"
@@ -155,21 +156,18 @@ static void keep_reply(struct rig *r, const char *line, struct buf *out)
     buf_append(out, rig_value(r, 0).data, rig_value(r, 0).size);
 }
 
-static unsigned level_of_key(struct rig *r, const char *name)
+static bool has_many_layers(struct rig *r, const char *name)
 {
     uint8_t room[LAYOUT_KEY_BYTES_MAX];
     const struct slice key =
         slice_of(room, layout_data_key(room, 0, slice_str(name)));
     struct buf items = {0};
-    unsigned level;
+    const struct slice record = mem_row_value(mem_table_get(&r->store, key));
 
-    copy_item_append(
-        &(struct copy_item){COPY_RECORD, 0, key,
-                            mem_row_value(mem_table_get(&r->store, key))},
-        &items);
-    level = copy_items_level(buf_slice(&items));
+    copy_item_append(&(struct copy_item){COPY_RECORD, 0, key, record}, &items);
+    assert_int_equal(copy_items_level(buf_slice(&items)), 0);
     buf_release(&items);
-    return level;
+    return get_u16(record.data + 2) & BLOOM_MANY_LAYERS;
 }
 
 #define FEW_LAYERS "a Bloom filter has at most 32 layers"
@@ -186,12 +184,12 @@ RIG_TEST(more_than_32_layers_need_level_9)
     while (!strcmp(rig_says(r, add), "#0")) /* a false positive */
         add[sizeof add - 2]++;
     assert_string_equal(rig_says(r, add), "-ERR " FEW_LAYERS);
-    assert_int_equal(level_of_key(r, "f"), SINCE_8);
+    assert_false(has_many_layers(r, "f"));
     r->level = SINCE_9;
     assert_string_equal(rig_says(r, add), "#1");
     rig_says(r, "copy f copy");
     rig_says(r, "bf.loadchunk copy 2 x");
-    assert_int_equal(level_of_key(r, "copy"), SINCE_9);
+    assert_true(has_many_layers(r, "copy"));
     keep_reply(r, "dump f", &dump);
     keep_reply(r, "bf.scandump f 0", &header);
     r->level = SINCE_8;
@@ -203,7 +201,7 @@ RIG_TEST(more_than_32_layers_need_level_9)
     assert_string_equal(with_bytes(r, CALL_RESTORE, "0", &dump), "+OK");
     assert_string_equal(rig_says(r, "bf.card new"), "33");
     assert_string_equal(with_bytes(r, CALL_BF_LOADCHUNK, "1", &header), "+OK");
-    assert_int_equal(level_of_key(r, "new"), SINCE_9);
+    assert_true(has_many_layers(r, "new"));
     buf_release(&dump);
     buf_release(&header);
 }

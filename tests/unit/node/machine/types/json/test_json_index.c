@@ -252,11 +252,11 @@ MOCK_TEST(a_wide_object_is_searched_by_its_hashes)
 }
 
 /* Returns the level that a restore of the key's record needs. */
-static unsigned level_of_record(struct mock_host *s)
+static bool has_index(struct mock_host *s)
 {
     const struct mock_value *v = &mock_key(s, slice_str("k"))->now;
     struct buf record = {0}, items = {0};
-    unsigned level;
+    const size_t note_at = (v->flags & 1 ? 28 : 4) + 1; /* collection.h */
 
     layout_value_header(buf_grow(&record, LAYOUT_VALUE_HEADER_BYTES),
                         &(struct layout_value){v->type, v->flags});
@@ -265,10 +265,10 @@ static unsigned level_of_record(struct mock_host *s)
                                          slice_of("d\0\0\0\0k", 6),
                                          buf_slice(&record)},
                      &items);
-    level = copy_items_level(buf_slice(&items));
+    assert_int_equal(copy_items_level(buf_slice(&items)), 0);
     buf_release(&record);
     buf_release(&items);
-    return level;
+    return v->data[note_at] == JSON_INDEX_NOTE_BYTES;
 }
 
 /* Would break: 0.3.0 meets an index, or the stored bytes change. */
@@ -281,15 +281,15 @@ MOCK_TEST(only_level_9_stores_an_index)
     s->level = 8;
     says("json.set k $ {}", "+OK");
     mock_fill(s, "json.mset", "k user# 1", 0, 1000);
-    assert_int_equal(level_of_record(s), 8);
+    assert_false(has_index(s));
     s->level = 9;
     says("json.del k user8", "1");
-    assert_int_equal(level_of_record(s), 8);
+    assert_false(has_index(s));
     says("json.numincrby k user7 1", "'2'");
-    assert_int_equal(level_of_record(s), 9);
+    assert_true(has_index(s));
     checksum = crc32c(0, v->data, v->size); /* covers the root's checksum */
     says("json.clear k", "1");
-    assert_int_equal(level_of_record(s), 8);
+    assert_false(has_index(s));
     assert_int_equal(checksum, 0xb3a35256);
 }
 
