@@ -20,7 +20,7 @@ MUST_CHECK int target_create(struct cli *cli, struct target *t,
                              const struct map_keyspace *source);
 
 /* Applies the other settings of `source`. Call this after loading, since limits
- * could refuse or evict keys. Warns of settings that the cluster lacks. */
+ * could refuse or evict keys. */
 MUST_CHECK int target_configure(struct cli *cli,
                                 const struct map_keyspace *source);
 
