@@ -60,7 +60,9 @@ def setup(build, options=()):
     _options = options
     # The same on any machine. A test's own --threads wins.
     os.environ.setdefault("COATCHECKD_THREADS", "1")
-    for base, _, files in os.walk(build):
+    for base, folders, files in os.walk(build):
+        # These are most of the folders, and hold none of the programs.
+        folders[:] = (f for f in folders if f not in ("CMakeFiles", "servers"))
         for name in ("coatcheckd", "coatcheckd_failpoints", "coatcheck",
                      "hammer", "recorder", "ledger", "candidate",
                      "pipeline", "coat_check", "alter", "redis_hiredis",
