@@ -1,7 +1,8 @@
 """jobs.py - the jobs of tests/run --full, and their division into shards.
 
 A job keeps its name from commit to commit, because the ledger knows it by
-that."""
+that. Repeats and the costliest jobs take turns: a commit runs those of one
+turn."""
 import functools
 import json
 import math
@@ -11,7 +12,7 @@ import subprocess
 import sys
 import zlib
 from collections.abc import Callable, Iterator, Sequence
-from typing import NamedTuple, Union
+from typing import NamedTuple, Optional, Union
 
 import costs
 import harness
@@ -19,6 +20,37 @@ from costs import Cost
 
 SHORT = Cost(0.2, 0.2)  # of the CTest tests that costs.txt leaves out
 PLANTED_JOBS = 16
+TURNS = 5
+# A system test of --full takes turns from this weight on.
+HEAVY_SECONDS = 8
+# These came with the fix of a fault, so every commit runs them.
+REGRESSIONS = """
+    a_burst_of_large_writes_over_tls_waits_for_memory
+    a_follower_forwards_a_burst_of_large_writes
+    a_large_backlog_is_claimed_and_read_in_parts
+    a_store_that_never_opens_is_replaced
+    an_outage_is_not_taken_for_damage
+    bulk_commands_outlast_a_debt
+    following_the_first_fix_ends_and_locks_no_client_out
+    large_results_stay_below_the_memory_limit
+    messages_of_scripts_arrive_in_commit_order
+    no_failed_open_of_a_start_costs_data
+    no_failed_read_of_a_start_costs_data
+    no_failed_sync_or_write_of_a_start_costs_data
+    no_mix_costs_a_commit_per_command
+    nodes_of_256_mib_survive_a_combined_load
+    nodes_of_512_mib_survive_overwrites_of_the_largest_values
+    pops_outlast_a_lost_majority
+    sentinel_names_return_only_on_request
+    the_largest_record_passes_every_path
+    the_most_commands_and_elements_cause_no_election""".split()
+# Many seeds of one kind of trial, by their turn. Every commit runs a sample of
+# each kind, and the seeds that have ever failed.
+SIM_TURNS = {
+    "release/sim_archive": 0, "sim/grow-1": 1, "sim/grow-6": 1,
+    "sim/redis": 1, "release/sim_standby": 2, "sim/grow-small": 2,
+    "release/sim_retention": 3, "release/sim_service": 4, "sim/library": 4,
+}
 SEEDS = {  # options of sim_run
     # 240 default trials, and 120 each of --types, --across and --addresses.
     "fault-coverage": "--coverage --seed 1 --seeds 600",
@@ -29,12 +61,12 @@ SEEDS = {  # options of sim_run
         "--types --reads-stall --writes-fail --seed 81 --seeds 20",
 }
 GROWTH_SEEDS = (1, 6)  # with 32 machines, and so a job each
-FRESH = {  # options of tests/fresh, and estimated minutes
-    "commands": ("12 --commands --ci", 25),
-    "up-13": ("13 --up", 3),
-    "packages": ("12 --packages", 15),
-    "no-backports": ("12 --no-backports", 8),
-    "fallback": ("12 --fallback", 12),
+FRESH = {  # options of tests/fresh, estimated minutes, and turn
+    "commands": ("12 --commands --ci", 28, 0),
+    "up-13": ("13 --up", 6, 1),
+    "no-backports": ("12 --no-backports", 8, 2),
+    "packages": ("12 --packages", 12, 3),
+    "fallback": ("12 --fallback", 12, 4),
 }
 # This job runs the tests of these parts on a bare machine. Its passes count.
 CI_JOB, CI_PARTS = "fresh/commands", ("unit", "system", "unit-ci", "system-ci")
@@ -55,6 +87,7 @@ class Job(NamedTuple):
     quiet: bool = False  # not even those
     # It has no real timeouts, so it can use the time that others leave idle.
     background: bool = False
+    turn: Optional[int] = None  # below TURNS; None: every commit runs it
 
     @property
     def cost(self) -> Cost:
@@ -76,6 +109,11 @@ class Job(NamedTuple):
     @property
     def in_ci_job(self) -> bool:
         return self.part in CI_PARTS and not self.name.startswith("tls/")
+
+
+def _bucket(name: str, count: int) -> int:
+    """Depends only on the name, so that new names move no others."""
+    return zlib.crc32(name.encode()) % count
 
 
 def build_command(call: str) -> list[str]:
@@ -110,7 +148,8 @@ def ctest_jobs(folder: str, sanitized: bool) -> Iterator[Job]:
                           "build_asan unit_test_programs", command, SHORT)
         elif "full" in labels and name.startswith("sim_"):
             yield Job(f"release/{name}", "sim", "build_test sim_run", command,
-                      Cost(240, 120), background=True)
+                      Cost(240, 120), background=True,
+                      turn=SIM_TURNS.get(f"release/{name}"))
         elif "full" in labels:
             yield Job(f"release/{name}", "sim", f"build_test {name}", command,
                       Cost(240, 120), alone=True)
@@ -143,18 +182,22 @@ def system_jobs(secure: bool) -> Iterator[Job]:
         if "build_release" in test.function.__code__.co_names:
             build = "build_releases"
         for mode, (part, command) in modes.items():
-            yield Job(f"{mode}/{test.id}", part, build, command, test.cost,
+            job = Job(f"{mode}/{test.id}", part, build, command, test.cost,
                       alone=bool(test.alone), quiet=bool(test.alone))
+            repeats = mode != next(iter(modes))
+            heavy = test.tier == "full" and job.weight >= HEAVY_SECONDS and \
+                test.function.__name__ not in REGRESSIONS
+            yield job._replace(turn=_bucket(job.name, TURNS)) \
+                if repeats or heavy else job
 
 
 def planted_jobs() -> Iterator[Job]:
-    """A bug's name decides its job, so that new bugs move no others."""
     lines = pathlib.Path("tests/sim/planted.txt").read_text().splitlines()
     rows = [line for line in lines if line and not line.startswith("#")]
     script = 'exec build-test/tests/sim/sim_table <(printf "%s\\n" "$@")'
     for number in range(PLANTED_JOBS):
-        own = [row for row in rows if
-               zlib.crc32(row.split()[0].encode()) % PLANTED_JOBS == number]
+        own = [row for row in rows
+               if _bucket(row.split()[0], PLANTED_JOBS) == number]
         yield Job(f"sim/planted-bugs-{number + 1}", "sim", "build_planted",
                   ["bash", "-c", script, "bash", *own], Cost(120, 120),
                   background=True)
@@ -164,25 +207,27 @@ def other_jobs() -> Iterator[Job]:
     for name, options in SEEDS.items():
         yield Job(f"sim/{name}", "sim", "build_test sim_run",
                   ["build-test/tests/sim/sim_run", *options.split()],
-                  Cost(180, 180), background=True)
+                  Cost(180, 180), background=True,
+                  turn=SIM_TURNS.get(f"sim/{name}"))
     for seed in GROWTH_SEEDS:
         yield Job(f"sim/grow-{seed}", "sim", "build_test sim_run",
                   ["build-test/tests/sim/sim_run", "--grow", "--seed",
-                   str(seed)], Cost(60, 60), background=True)
+                   str(seed)], Cost(60, 60), background=True,
+                  turn=SIM_TURNS.get(f"sim/grow-{seed}"))
     yield Job("sim/libraft-assertions", "sim", "build_asan sim_run_asserted",
               "build-asan/tests/sim/sim_run_asserted --seed 1 --seeds 12"
               .split(), Cost(120, 120), background=True)
     yield Job("lint", "lint", "build_lint",
-              ["tests/lint", "--build", "build-dev"], Cost(400, 200),
+              ["tests/lint", "--build", "build-dev"], Cost(650, 340),
               background=True)
     yield Job("coverage", "coverage", "", ["tests/coverage"], Cost(240, 120),
               alone=True)
     as_root = '[ "$(id -u)" = 0 ] || { echo "it needs root"; exit 77; }'
-    for name, (options, minutes) in FRESH.items():
+    for name, (options, minutes, turn) in FRESH.items():
         yield Job(f"fresh/{name}", "fresh", "",
                   ["sh", "-c", f"{as_root}; exec tests/fresh {options}"],
-                  Cost(120 * minutes, 60 * minutes), alone=True,
-                  quiet=f"fresh/{name}" == CI_JOB)
+                  Cost(90 * minutes, 60 * minutes), alone=True,
+                  quiet=f"fresh/{name}" == CI_JOB, turn=turn)
 
 
 def all_jobs(secure: bool) -> list[Job]:

@@ -15,7 +15,7 @@ import uuid
 from typing import NamedTuple, Optional
 
 from costs import Cost
-from jobs import Job
+from jobs import TURNS, Job
 
 KEEP_SECONDS = 90 * 86400
 
@@ -57,6 +57,14 @@ def descends(commit: str, ancestor: str) -> bool:
         git("merge-base", "--is-ancestor", ancestor, commit) is not None
 
 
+def turn_of(commit: str) -> int:
+    """Consecutive commits have consecutive turns. A shallow clone cannot count
+    them, and uses the hash."""
+    if git("rev-parse", "--is-shallow-repository") == "true":
+        return int(git("rev-parse", commit) or "0", 16) % TURNS
+    return int(git("rev-list", "--count", commit, "--") or 0) % TURNS
+
+
 class Ledger:
     """The records that count: those of the current files, and those of the
     commit `since` and its descendants."""
@@ -76,11 +84,17 @@ class Ledger:
         if since and not descends("HEAD", since):
             sys.exit(f"run: --since: '{since}' is not HEAD or a commit in its "
                      "history")
+        # A run that is continued after a fix keeps its turn, and so can end.
+        self.turn = turn_of(since or "HEAD")
+        self.failing: set[str] = set()  # on any commit, and no pass since
         self.records: dict[str, list[Record]] = collections.defaultdict(list)
         self.last_pass: dict[str, Record] = {}  # whether it counts or not
         for record in sorted(self._read()):
             if record.result == "passed":
                 self.last_pass[record.job] = record
+                self.failing.discard(record.job)
+            elif record.result == "failed":
+                self.failing.add(record.job)
             if record.tree == self.tree or \
                     since and descends(record.commit, since):
                 self.records[record.job].append(record)

@@ -46,7 +46,7 @@ def parse() -> argparse.Namespace:
     p.add_argument("--since")
     p.add_argument("--only", type=re.compile)
     p.add_argument("--part", action="append")
-    for flag in ("--secure", "--report", "--save-costs",
+    for flag in ("--secure", "--all", "--report", "--save-costs",
                  "--may-be-empty"):  # tests/run has other parts that may match
         p.add_argument(flag, action="store_true")
     try:
@@ -55,13 +55,21 @@ def parse() -> argparse.Namespace:
         p.error(f"argument --only: {error}")
 
 
-def choose(every: Sequence[Job], a: argparse.Namespace) -> list[Job]:
+def choose(every: Sequence[Job], a: argparse.Namespace,
+           ledger: Ledger) -> list[Job]:
+    """Of the jobs of other turns, chooses only those that have last failed."""
     def matches(name: str) -> bool:
         words = name.split("/")
         return any(map(a.only.search,
                        (name, *words[1:], words[-1].replace("_", " "))))
 
-    return [job for job in jobs.shard(every, *a.shard)
+    due, resting = [], []
+    for job in every:
+        is_due = a.all or a.only or job.turn in (None, ledger.turn)
+        (due if is_due else resting).append(job)
+    failing = [job for job in jobs.shard(resting, *a.shard)
+               if job.name in ledger.failing]
+    return [job for job in (*jobs.shard(due, *a.shard), *failing)
             if (not a.part or job.part in a.part) and
             (not a.only or matches(job.name))]
 
@@ -144,8 +152,8 @@ def summarize(chosen: Sequence[Job], ledger: Ledger, failures: list[str],
     if left := by_result["missing"]:
         longest = max(left, key=ledger.seconds_needed)
         text = (f"jobs left: {len(left)}, about "
-                f"{math.ceil(plan.minutes(left))} min on two cores; the "
-                f"longest, {longest.name}, needs "
+                f"{math.ceil(plan.minutes(left))} min on two cores without "
+                f"builds; the longest, {longest.name}, needs "
                 f"{math.ceil(ledger.seconds_needed(longest) / 60)} min")
         if must_be_complete:
             failures.append(f"failed: {text}")
@@ -171,9 +179,12 @@ def main(list_jobs: Callable[[bool], list[Job]]) -> int:
     if a.save_costs:
         save_costs(list_jobs(False), ledger)
         return 0
-    chosen = choose(list_jobs(a.secure), a)
+    chosen = choose(list_jobs(a.secure), a, ledger)
     if a.only and not chosen and not a.may_be_empty:
         sys.exit(f"run: no job matches '{a.only.pattern}'")
+    if not a.all and not a.only:
+        print(f"turn {ledger.turn + 1} of {jobs.TURNS}; --all adds the jobs of "
+              "the other turns")
     if a.report:
         print("result  last pass job")
         for job in chosen:

@@ -27,7 +27,7 @@ sys.exit(main.main(lambda _: [
              ["sh", "-c", f"echo {{name}} >>ran; {{text}}"],
              costs.Cost({share} * {seconds}, {seconds}),
              alone=name in {quiet!r}, quiet=name in {quiet!r},
-             background=name in {background!r})
+             background=name in {background!r}, turn={turns!r}.get(name))
     for name, text in {scripts!r}.items()]))
 """
 
@@ -54,9 +54,10 @@ class Full(unittest.TestCase):
         return self.git("rev-parse", "HEAD")[:8]
 
     def full(self, options, code, ran, *said, deadline=300, build="", share=2,
-             seconds=0.1, in_ci="", quiet="", background="", **scripts):
+             seconds=0.1, in_ci="", quiet="", background="", turns=(),
+             **scripts):
         """Checks the exit status, the jobs that started, and the output."""
-        log = pathlib.Path("ran")
+        log, turns = pathlib.Path("ran"), dict(turns)
         log.write_text("")
         done = subprocess.run(
             [sys.executable, "-Bc", DRIVER.format(**locals()),
@@ -105,6 +106,26 @@ class Full(unittest.TestCase):
         self.commit("3")
         self.full(f"--since {second}", 0, "ac", a="", b="", c="")
         self.full("--since typo", 1, "", "'typo' is not", a="")
+
+    def test_jobs_take_turns_with_the_commit(self) -> None:
+        jobs = dict.fromkeys("abcz", "") | {"turns": {"a": 1, "b": 2, "c": 3}}
+        self.full("--shard 1/2", 0, "a", "turn 2 of 5", **jobs)
+        self.full("--shard 2/2", 0, "z", **jobs)
+        self.full("--report", 0, "", "2 passed", **jobs)
+        self.full("--report --all", 1, "", "jobs left: 2", **jobs)
+        self.commit("2")
+        self.full(f"--since {self.first}", 0, "", **jobs)
+        self.full("", 0, "bz", **jobs)
+        self.full("--only c", 0, "c", **jobs)
+        self.full("--all", 0, "a", **jobs)
+
+    def test_a_failed_job_does_not_wait_for_its_turn(self) -> None:
+        self.full("", 1, "a", turns={"a": 1}, a="false")
+        self.commit("2")
+        self.full("--report", 1, "", "jobs left: 1", turns={"a": 1}, a="")
+        self.full("", 0, "a", turns={"a": 1}, a="")
+        self.commit("3")
+        self.full("", 0, "", turns={"a": 1}, a="")
 
     def test_a_change_during_the_run_stops_it(self):
         self.full("", 1, "a", "source has changed", a="echo >source", b="")

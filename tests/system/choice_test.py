@@ -56,6 +56,13 @@ check("planted bugs", [row for job in planted for row in job.command[4:]],
 if any("sim_sample" in job.name for job in ctests):  # not with sanitizers
     check("slow_units.txt", [j.name for j in ctests if j.part == "unit-ci"],
           [f"release/{name}" for name in rows("tests/slow_units.txt")])
+resting = [job for job in every if job.turn is not None]
+check("turns", {str(job.turn) for job in resting}, map(str, range(jobs.TURNS)))
+check("jobs of CI, planted bugs and kept seeds take no turns",
+      [job.name for job in resting if job in planted or "sim_kept" in job.name
+       or job.part not in ("system-rest", "sim", "fresh")], [])
+regressions = {name.replace("_", " ") for name in jobs.REGRESSIONS}
+check("REGRESSIONS", regressions & whole, regressions)
 for count in 1, 3, 8:
     shards = [list(jobs.shard(every, k + 1, count)) for k in range(count)]
     check(f"{count} shards", [job.name for shard in shards for job in shard],
