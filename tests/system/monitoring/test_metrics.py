@@ -88,7 +88,7 @@ def check_dashboard(text):
         promtool("check", "rules", f.name)
 
 
-@test
+@test(ci=True)
 def metrics_tell_what_happened_and_are_those_of_the_manual():
     """Breaks if Prometheus rejects the page, if a metric does not follow what
     it counts, or if the manual, rules or dashboard name a missing metric."""

@@ -99,7 +99,7 @@ class Adding(threading.Thread):
                 self.told[command[-1]].append(reply)
 
 
-@test
+@test(ci=True)
 @also_on_threads
 def scripts_count_exactly_while_leaders_die():
     """Breaks if a script runs twice, on stale data or out of pipeline order,
