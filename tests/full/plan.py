@@ -1,4 +1,4 @@
-"""plan.py - estimates how long jobs take and their builds take on two idle cores."""
+"""plan.py - estimates how long jobs and builds take on two idle cores."""
 import collections
 from collections.abc import Iterator, Sequence
 
