@@ -148,6 +148,28 @@ NEVER_IN_PURE = (r"uv\.h|rocksdb/.*|pthread\.h|sys/socket\.h|netinet/.*|"
                  r"fcntl\.h|sys/stat\.h|unistd\.h|threads\.h|sys/time\.h|"
                  r"sys/uio\.h|dirent\.h|signal\.h|netdb\.h|arpa/.*")
 
+# ---- feature levels ----
+
+# Only what replays old logs or reads old files may test for a level that every
+# serving cluster has (proto/old_levels.h). A folder's longest match wins.
+READS_OLD_DATA = {
+    "node/machine/": True,
+    "node/machine/calls/script/": False, "node/machine/txn/": False,
+    **dict.fromkeys((
+        "node/shell/datadir/redis_mode.c", "proto/archive/archive_file.c",
+        "proto/auth/access.h", "proto/auth/access_change.c",
+        "proto/auth/old_rules.c", "proto/backup/backup_file.c",
+        "proto/call/call_level.h", "proto/call/calls.c", "proto/map/map.c",
+        "proto/map/map_change.c", "proto/map/map_move.c",
+        "proto/map/map_recover.c", "proto/old_levels.h", "proto/op/keyspace.c",
+        "proto/op/operation_table.h", "proto/standby/role_table.c",
+        "proto/standby/standby.c", "proto/standby/standby_refusal.c"), True),
+}
+# Such a level that is written without its name, or gets another one.
+OLD_LEVEL = (r"\bSINCE_([1-9]|10)\b|"
+             r"[.>]level *[<>=!]=? *([1-9]|10)\b|"
+             r"\bLEVEL_OF_\w+ *= *([1-9]|10)\b")
+
 # ---- calls ----
 
 BANNED = {

@@ -35,6 +35,8 @@ CLEAN = {
                   "#define PROTO_X_H\n\nint x_twice(int n);\n\n#endif\n"),
     "proto/x.c": ('/* x.c - see x.h. */\n#include "proto/x.h"\n\n'
                   "int x_twice(int n)\n{\n    return 2 * n;\n}\n"),
+    "proto/old_levels.h": header("proto/old_levels.h").replace(
+        "#endif", "enum {\n    LEVEL_OF_X = 7,\n};\n#endif"),
     "docs/internals/rules.md": "# rules\n\n## Log\n\n## Two words\n",
     "proto/y.h": ("/* y.h - see RULES, Log; and (RULES,\n"
                   " * Two words). */\n#ifndef PROTO_Y_H\n"
@@ -63,6 +65,10 @@ def function(lines):
 
 # what it is, file, text (None deletes it), a part of the finding
 PLANTED = [
+    *(("an old level in live code", "proto/x.c",
+       f"/* x.c */\nint x_twice(int n)\n{{\n    return {check};\n}}\n",
+       "only readers of old data")
+      for check in ("n < SINCE_9", "map->level >= 7", "n < LEVEL_OF_X")),
     *(("a stale step of the tour", TOUR, step, "is not defined in")
       for step in ("`twice()` in `proto/x.c`", "`x_twice()` in `proto/y.c`",
                    "`x_twice()`")),

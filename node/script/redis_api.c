@@ -6,6 +6,7 @@
 #include "node/script/versions.h"
 #include "proto/base/log.h"
 #include "proto/call/score_text.h"
+#include "proto/levels.h"
 
 enum {
     LOG_NOTICE = 2,

@@ -4,7 +4,6 @@
 #include <lualib.h>
 #include <stdlib.h>
 
-
 /* Declared here, because only Debian's package of lua-bitop has a header. */
 int luaopen_bit(lua_State *L);
 

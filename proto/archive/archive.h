@@ -20,7 +20,6 @@
 #include "proto/backup/backup_file.h"
 
 enum {
-    LEVEL_OF_ARCHIVE = 7,
     ARCHIVE_INTERVAL_MIN_MS = 50,
     ARCHIVE_INTERVAL_MAX_MS = 3600000,
     ARCHIVE_FENCE_OFF = 1,

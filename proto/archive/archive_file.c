@@ -8,6 +8,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
 #include "proto/limits.h"
+#include "proto/old_levels.h"
 
 #define MAGIC "ccarchiv"
 

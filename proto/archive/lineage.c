@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-
 struct archive_marker archive_marker_of(const struct cluster_map *map)
 {
     struct archive_marker marker = {.generation = map->role.generation};

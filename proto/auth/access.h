@@ -27,7 +27,6 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/levels.h"
 
 enum {
     ACCESS_FORMAT = 1,

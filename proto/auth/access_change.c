@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "proto/levels.h"
+
 void access_change_encode(const struct access_change *c, struct buf *out)
 {
     buf_u64(out, c->kind);

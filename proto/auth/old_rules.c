@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "proto/auth/channel_rules.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 static_assert(LEVEL_OF_EXACT_KEYS == LEVEL_OF_CHANNEL_GRANTS);
 

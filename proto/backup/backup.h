@@ -22,7 +22,6 @@
 
 #include "proto/base/bytes.h"
 #include "proto/base/status.h"
-#include "proto/levels.h"
 #include "proto/slot_set.h"
 
 enum {

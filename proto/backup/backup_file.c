@@ -7,9 +7,9 @@
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
 #include "proto/codec/codec.h"
-#include "proto/levels.h"
 #include "proto/limits.h"
 #include "proto/map/map_change.h"
+#include "proto/old_levels.h"
 
 static const uint8_t chunk_name[8] = "ccchunk";
 static const char manifest_name[] = "coatcheck backup";

@@ -10,7 +10,7 @@
 #define PROTO_CALL_CALL_LEVEL_H
 
 #include "proto/call/calls.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 /* The functions below require a call with valid arity. */
 

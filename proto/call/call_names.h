@@ -11,7 +11,6 @@
 #define PROTO_CALL_CALL_NAMES_H
 
 #include "proto/call/calls.h"
-#include "proto/levels.h"
 
 static inline bool name_is_key(struct slice name)
 {

@@ -23,7 +23,6 @@
 
 #include <assert.h>
 
-#include "proto/levels.h"
 #include "proto/limits.h"
 #include "proto/op/operation.h"
 

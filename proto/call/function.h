@@ -8,7 +8,6 @@
 #define PROTO_CALL_FUNCTION_H
 
 #include "proto/call/eval.h"
-#include "proto/levels.h"
 
 /* The subcommands that go to the library store. */
 enum function_subcommand {

@@ -8,8 +8,6 @@
 
 #include <stdint.h>
 
-#include "proto/levels.h"
-
 static inline uint64_t lookups_add(uint64_t lookups, bool found)
 {
     return lookups + (found ? 1ULL << 32 : 1);

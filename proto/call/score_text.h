@@ -10,7 +10,6 @@
 #define PROTO_CALL_SCORE_TEXT_H
 
 #include "proto/call/answer.h"
-#include "proto/levels.h"
 
 /* Returns the length; `text` ends with a NUL. */
 size_t score_text(double score, char text[ANSWER_DOUBLE_SIZE]);

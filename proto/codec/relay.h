@@ -7,7 +7,6 @@
 #define PROTO_CODEC_RELAY_H
 
 #include "proto/base/bytes.h"
-#include "proto/levels.h"
 
 enum {
     RELAY_TO_LEADER = 0, /* placeholder for the node ID in a relayed WATCH */

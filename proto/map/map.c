@@ -9,6 +9,7 @@
 #include "proto/base/sorted.h"
 #include "proto/codec/codec.h"
 #include "proto/map/map_move.h"
+#include "proto/old_levels.h"
 #include "proto/slot.h"
 
 static void *copy_of(const void *data, size_t n, size_t size)

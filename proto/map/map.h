@@ -39,18 +39,6 @@ enum node_state {
     NODE_LEAVING = 2,  /* its replicas go elsewhere, then it goes */
 };
 
-enum { /* limits.h */
-    LEVEL_OF_NAMES = 4,
-    LEVEL_OF_ATOMIC_KEYSPACES = 6,
-    LEVEL_OF_EVICTION = 6, /* and of limits for any existing keyspace */
-    LEVEL_OF_CHANGE_STREAMS = 7,
-    LEVEL_OF_CLUSTER_PORT = 6,
-    LEVEL_OF_READ_LEASES = 6,
-    LEVEL_OF_TAKEOVER = 6, /* of another node's address: map_node_move() */
-    LEVEL_OF_BACKUP_TIME = 7,
-    LEVEL_OF_STANDBY = 7,
-};
-
 struct map_node {
     uint32_t id;                          /* 1..., never reused */
     uint8_t directory[ID_BYTES];
@@ -196,7 +184,7 @@ struct cluster_map {
                                a backup: no client is served */
     uint64_t backup;        /* how the id of that one begins; 0: none yet */
     uint64_t last_backup_ms; /* Unix time at which the last completed backup
-                               started; 0: none. From LEVEL_OF_BACKUP_TIME */
+                               started; 0: none */
     uint64_t archive_interval_ms; /* between cuts; 0: not archiving. Level 7 */
     uint64_t archive_fence_ms; /* of `archive start --fence`; 0: none */
     uint64_t startup_wait_ms;  /* see map_startup_wait(). Level 8 */

@@ -4,10 +4,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "proto/levels.h"
 #include "proto/map/map_group.h"
 #include "proto/map/map_move.h"
 #include "proto/map/map_recover.h"
+#include "proto/old_levels.h"
 #include "proto/op/keyspace.h"
 
 /* The result of a change, apart from its status. */
@@ -367,7 +367,7 @@ static enum status set_level(struct cluster_map *map, uint64_t level,
                       "the feature level can only be raised, up to that of "
                       "this release");
     o->same = map->level == level;
-    if (map->level < 2 && !o->same)
+    if (map->level < LEVEL_OF_MEMBERS && !o->same)
         want_three(map);
     /* Leaders stay spread until the owner asks. A step to exactly level 9 has
      * to do what it did in that release. */
@@ -531,29 +531,6 @@ static const char *role_refusal(const struct cluster_map *map,
         map->role.kind != CLUSTER_DEPOSED)
         return "only a primary can move slots or change its groups";
     return NULL;
-}
-
-unsigned map_change_level(enum map_change_kind kind)
-{
-    if (kind == MAP_COMPACT)
-        return LEVEL_OF_ARCS;
-    if (kind == MAP_AUTO_GROUPS)
-        return LEVEL_OF_AUTO_GROUPS;
-    if (kind == MAP_FOLLOW_CLIENTS)
-        return LEVEL_OF_FOLLOWING;
-    if (kind == MAP_ON_DEMAND || kind == MAP_GROUP_MERGE)
-        return LEVEL_OF_ON_DEMAND;
-    if (kind == MAP_VALUE_LIMIT)
-        return 9;
-    if (kind == MAP_BACKUP_DONE)
-        return LEVEL_OF_BACKUP_TIME;
-    if (kind == MAP_READ_LEASES)
-        return LEVEL_OF_READ_LEASES;
-    if (kind == MAP_NODE_KEEP)
-        return 6;
-    if (kind == MAP_NOTIFY)
-        return 5;
-    return kind == MAP_LEVEL ? 1 : kind >= MAP_MOVE_BEGIN ? 3 : 2;
 }
 
 enum status map_change_apply(struct cluster_map *map,

@@ -139,8 +139,6 @@ static inline bool map_change_is_known(uint32_t kind)
     return (kind >= MAP_NODE_ADD && kind <= MAP_CHANGE_LAST) ||
            (kind >= MAP_NODE_LOST && kind <= MAP_RECOVER_LAST);
 }
-/* Returns the feature level (limits.h) that this kind of change requires. */
-unsigned map_change_level(enum map_change_kind kind);
 
 enum { MAP_CHANGE_BYTES_MAX = 4096 }; /* encoded size */
 enum { COPIES_MAX = 64 };              /* upper limit for MAP_COPIES */

@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "proto/levels.h"
 #include "proto/map/map_recover.h"
+#include "proto/old_levels.h"
 
 const struct map_move *map_move_find(const struct cluster_map *map,
                                      uint64_t move)

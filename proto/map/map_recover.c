@@ -3,8 +3,8 @@
 
 #include <string.h>
 
-#include "proto/levels.h"
 #include "proto/map/map_group.h"
+#include "proto/old_levels.h"
 
 enum {
     NUMBERS = 1 << 20,     /* replica and move ids that a recovery skips */

@@ -3,7 +3,6 @@
 
 #include <string.h>
 
-
 static unsigned occurrences(const char *const *zones, unsigned n,
                             const char *zone)
 {

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-
 /* ---- preconditions ---- */
 
 static void add(struct buf *why, const char *fmt, ...) PRINTF(2, 3);

@@ -1,4 +1,4 @@
-/* flushdb.h - the operation that empties a keyspace (LEVEL_OF_ATOMIC_FLUSH).
+/* flushdb.h - the operation that empties a keyspace.
  *
  * It is a DELETE without a key, and never a request by itself. As a step of a
  * MULTI (proto/call/eval.h) it is FLUSHDB or FLUSHALL. In a COMMIT (round.h) it

@@ -3,12 +3,11 @@
  *   6 bytes KEYED_PREFIX | u8 hash of the user | 9 bytes that name the request
  *
  * The prefix marks such a session in logs, stores and slot moves. Only the HTTP
- * frontend uses it, from LEVEL_OF_KEYED on. These sessions are never
+ * frontend uses it. These sessions are never
  * acknowledged, so groups limit them separately. */
 #ifndef PROTO_OP_KEYED_SESSION_H
 #define PROTO_OP_KEYED_SESSION_H
 
-#include "proto/levels.h"
 #include "proto/op/operation.h"
 
 #define KEYED_PREFIX "\xc7Idem\x91"

@@ -8,7 +8,7 @@
 #include "proto/base/sorted.h"
 #include "proto/call/eval.h"
 #include "proto/codec/codec.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "proto/op/round.h"
 #include "proto/slot.h"
 

@@ -63,7 +63,6 @@
 #ifndef PROTO_OP_ROUND_H
 #define PROTO_OP_ROUND_H
 
-#include "proto/levels.h"
 #include "proto/op/handover.h"
 #include "proto/op/operation.h"
 #include "proto/slot_set.h"

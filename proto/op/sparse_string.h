@@ -6,7 +6,6 @@
 #define PROTO_OP_SPARSE_STRING_H
 
 enum {
-    LEVEL_OF_SPARSE_STRINGS = 9,
     STRING_DENSE_MAX = 16 << 20, /* a sparse string is longer than this */
     STRING_SPARSE_MAX = 512 << 20,
     SPARSE_RECORD_FLAG = 0x100, /* in a record, beside enum layout_flag */

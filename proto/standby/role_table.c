@@ -2,7 +2,7 @@
  * commands. */
 #include "proto/standby/role_table.h"
 
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 #define TO(state) (1U << ROLE_STATE_##state)
 

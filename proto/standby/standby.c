@@ -1,7 +1,7 @@
 /* standby.c - the encodings of standby.h. */
 #include "proto/standby/standby.h"
 
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 enum { STATE_FORMAT = 1, STATE_FORMAT_EXTENDED = 2 };
 

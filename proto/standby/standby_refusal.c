@@ -4,7 +4,7 @@
  * feature level. */
 #include "proto/archive/lineage.h"
 #include "proto/base/planted.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "proto/standby/standby.h"
 
 static const uint8_t no_id[ID_BYTES];

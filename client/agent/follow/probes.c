@@ -1,7 +1,6 @@
 /* probes.c - see probes.h. */
 #include "client/agent/follow/probes.h"
 
-
 enum {
     WRITE_MS = 600000,
     RETRY_MS = 10000,

@@ -7,6 +7,7 @@
 #include "client/cli/report.h"
 #include "proto/auth/command_rules.h"
 #include "proto/auth/login.h"
+#include "proto/levels.h"
 #include "rpc/tls/secret.h"
 #include "rpc/types.h"
 

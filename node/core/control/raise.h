@@ -6,8 +6,8 @@
  * and logs only a recovery and the raise:
  *
  * 1. Its leader rewrites users who would gain rights (proto/auth/old_rules.h).
- * 2. Each node asks for the level, as `coatcheck upgrade --force` does. A leader
- *    of the last release accepts that too.
+ * 2. Each node asks for the level, as `coatcheck upgrade --force` does. A
+ *    leader of the last release accepts that too.
  *
  * Both steps name the epoch that they are based on, so they can be repeated.
  * The last release could produce the same logs: restart all nodes, and upgrade.

@@ -7,7 +7,6 @@
 #include "node/core/shard_state.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
-#include "proto/levels.h"
 #include "raft/group_lag.h"
 
 enum {

@@ -177,8 +177,7 @@ enum status users_admit(const struct replica *r, struct slice value)
 {
     struct access_change c;
 
-    if (r->machine.map->level < LEVEL_OF_ACCESS ||
-        access_change_decode(value, &c) != STATUS_OK ||
+    if (access_change_decode(value, &c) != STATUS_OK ||
         (c.kind == ACCESS_LOGINS &&
          access_change_check_level(&c, r->machine.map->level) != STATUS_OK))
         return STATUS_WRONG_VERSION;

@@ -5,7 +5,7 @@
 
 #include "node/machine/collection/paged.h"
 #include "proto/base/memory.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 /* A run with this many more cells is likely to fill another leaf. */
 enum { LONG_RUN = 32 };

@@ -8,6 +8,7 @@
 #include "node/machine/collection/paged.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_level.h"
+#include "proto/old_levels.h"
 #include "proto/rdb/bloom.h"
 
 static_assert((int)COLLECTION_MEMBER_MAX == CALL_SHORT_MEMBER_MAX, "one limit");

@@ -6,12 +6,11 @@
 
 #include "node/machine/collection/deadline_index.h"
 #include "node/machine/collection/long_member.h"
+#include "proto/old_levels.h"
 
 /* Size limit of a scan reply if the collection has long members. */
 enum { SCAN_BYTES = 4 << 20 };
 enum { BUCKET_SHIFT = PAGED_HASH_BITS - PAGED_BUCKET_BITS };
-enum { LEVEL_OF_SHORT_CURSORS = SINCE_9 };
-
 static const enum cell_apart parts[] = {CELL_NAME_APART, CELL_VALUE_APART};
 
 /* ---- the record ---- */

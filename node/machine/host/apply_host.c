@@ -8,6 +8,7 @@
 #include "node/machine/host/apply_limits.h"
 #include "proto/base/path_count.h"
 #include "proto/call/call_check.h"
+#include "proto/old_levels.h"
 
 enum { HEADER = LAYOUT_VALUE_HEADER_BYTES };
 /* As read_row()'s `want`: a collection's body may end after its head. */

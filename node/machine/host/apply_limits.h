@@ -4,7 +4,7 @@
 #define NODE_MACHINE_HOST_APPLY_LIMITS_H
 
 #include "node/machine/host/apply_host.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 enum {
     WORK_BYTES = 4096,

@@ -9,6 +9,7 @@
 
 #include "proto/auth/access_change.h"
 #include "proto/map/map_change.h"
+#include "proto/old_levels.h"
 
 enum status machine_access_known(const struct machine *m,
                                  const struct operation *o)

@@ -16,6 +16,7 @@
 #include "proto/call/call_flags.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
+#include "proto/old_levels.h"
 #include "proto/op/flushdb.h"
 
 enum {

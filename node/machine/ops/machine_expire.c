@@ -6,6 +6,7 @@
  * record has another deadline, and that it is nothing. */
 #include "node/machine/machine_state.h"
 #include "proto/base/planted.h"
+#include "proto/old_levels.h"
 
 #include <assert.h>
 

@@ -9,6 +9,7 @@
 #include <assert.h>
 
 #include "proto/base/planted.h"
+#include "proto/old_levels.h"
 #include "proto/op/keyspace.h"
 
 enum status machine_keyspace_known(const struct machine *m,

@@ -12,6 +12,7 @@
 #include "node/machine/types/float80.h"
 #include "node/machine/types/number.h"
 #include "proto/call/calls.h"
+#include "proto/old_levels.h"
 
 void machine_number_locale(void)
 {

@@ -7,6 +7,7 @@
 #include "node/machine/ops/machine_stage.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/call/eval.h"
+#include "proto/old_levels.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
 #include "proto/slot_set.h"

@@ -9,8 +9,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_assemble.h"
 #include "proto/base/planted.h"
-#include "proto/levels.h"
-
+#include "proto/old_levels.h"
 
 /* Where the step stood. */
 struct mark {

@@ -10,6 +10,7 @@
 #include "node/machine/ops/machine_assemble.h"
 #include "node/machine/paged_string.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 
 /* The present value, for an operation that asked for what was before. */
 static void give_previous(const struct operation *o, const struct current *c,

@@ -5,6 +5,7 @@
 #include "proto/auth/access.h"
 #include "proto/levels.h"
 #include "proto/map/map_recover.h"
+#include "proto/old_levels.h"
 #include "proto/op/keyspace.h"
 
 /* ---- keyspaces and settings ---- */

@@ -6,7 +6,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/state/eviction.h"
 #include "proto/call/eval.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 typedef bool rule(const struct doing *d, const struct operation *o);
 

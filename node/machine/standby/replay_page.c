@@ -7,7 +7,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/state/tree_owner.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "proto/slot.h"
 #include "proto/standby/replay_torn.h"
 

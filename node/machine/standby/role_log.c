@@ -4,8 +4,8 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/standby/catalog.h"
 #include "proto/backup/restore.h"
-#include "proto/levels.h"
 #include "proto/map/map_move.h"
+#include "proto/old_levels.h"
 
 /* How far the archive may have lagged behind a rival's versions. */
 enum { UNOBSERVED_MS = 60000 };

@@ -9,6 +9,7 @@
 #include "node/store/layout.h"
 #include "proto/base/memory.h"
 #include "proto/base/planted.h"
+#include "proto/old_levels.h"
 
 void sessions_init(struct sessions *s, uint64_t seed)
 {

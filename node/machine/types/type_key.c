@@ -8,6 +8,7 @@
 #include "node/machine/collection/paged.h"
 #include "node/machine/types/bloom/bloom_value.h"
 #include "node/machine/types/string/string_value.h"
+#include "proto/old_levels.h"
 
 void call_key_del(struct call *c)
 {

@@ -10,6 +10,7 @@
 #include "node/machine/collection/collection.h"
 #include "proto/base/glob.h"
 #include "proto/call/score_text.h"
+#include "proto/old_levels.h"
 
 static struct collection *open_own(struct call *c)
 {

@@ -7,7 +7,7 @@
 #include "node/machine/collection/bulk.h"
 #include "node/machine/collection/packed.h"
 #include "node/machine/collection/paged.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 static struct collection *open_set(struct call *c, uint32_t i)
 {

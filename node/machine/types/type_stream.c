@@ -4,6 +4,7 @@
 #include "node/machine/calls/functions.h"
 #include "node/machine/calls/piece.h"
 #include "node/machine/collection/removal.h"
+#include "proto/levels.h"
 
 bool stream_parse_id(struct call *c, struct slice text, uint64_t missing,
                      stream_id *out)

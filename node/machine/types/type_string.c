@@ -16,6 +16,7 @@
 #include "node/machine/types/string/string_value.h"
 #include "node/machine/types/type_key.h"
 #include "node/machine/types/type_string.h"
+#include "proto/old_levels.h"
 
 bool string_read(struct call *c, struct slice key, uint32_t want,
                  struct held *h)

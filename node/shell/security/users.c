@@ -16,6 +16,7 @@
 #include "proto/auth/old_rules.h"
 #include "proto/auth/rights.h"
 #include "proto/base/log.h"
+#include "proto/levels.h"
 #include "rpc/tls/secret.h"
 
 enum { FILE_LEVEL = 1, SAVE_AGAIN_TICKS = 100, WARN_AGAIN_TICKS = 600 };

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "node/machine/state/keyspaces.h"
+#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 
 enum { KEYS = 4, DROPPED_MAX = 256, SETTLED_MS = 4000 };

@@ -20,6 +20,7 @@
 #include "node/machine/types/json/json_value.h"
 #include "node/machine/types/stream/stream.h"
 #include "proto/json/doc_parse.h"
+#include "proto/old_levels.h"
 #include "proto/rdb/rdb_value.h"
 
 struct restoring {

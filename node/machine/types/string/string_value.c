@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+#include "proto/old_levels.h"
+
 /* A change of up to PATCH_BYTES can be made without copying its page. */
 enum { PAGE = STRING_PAGE_BYTES, PATCH_BYTES = 4 };
 

@@ -6,6 +6,7 @@
 #include "node/machine/calls/assign.h"
 #include "node/machine/history/image_row.h"
 #include "node/machine/state/reclaim.h"
+#include "proto/old_levels.h"
 #include "tests/unit/node/machine/txn/rounds.h"
 
 enum { SMALL_ENTRY = 2048 };

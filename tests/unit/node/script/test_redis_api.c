@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "proto/base/log.h"
+#include "proto/levels.h"
 
 LUA_RIG_TEST(arguments_are_strings_and_numbers)
 {

@@ -5,6 +5,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
 #include "proto/base/rng.h"
+#include "proto/old_levels.h"
 
 static const struct archive_log header = {1, 2, 3,  4,  5,  6, 7,
                                           8, 9, 10, 11, 12, 13};

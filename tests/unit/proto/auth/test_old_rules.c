@@ -6,7 +6,7 @@
 #include "proto/auth/channel_rules.h"
 #include "proto/auth/old_rules.h"
 #include "proto/base/glob.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "tests/unit/proto/access_sample.h"
 
 constexpr unsigned OLD = LEVEL_OF_CHANNEL_GRANTS - 1;

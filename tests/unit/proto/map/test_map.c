@@ -3,6 +3,7 @@
 
 #include "tests/unit/test.h"
 
+#include "proto/old_levels.h"
 #include "tests/unit/proto/map_sample.h"
 
 /* Broken: a reader of the old map would see the new one's changes. */

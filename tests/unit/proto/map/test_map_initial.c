@@ -1,7 +1,6 @@
 /* test_map_initial.c - how a new cluster is laid out. */
 #include "tests/unit/test.h"
 
-#include "proto/levels.h"
 #include "tests/unit/proto/map_sample.h"
 #include "tests/unit/proto/map_scatter.h"
 

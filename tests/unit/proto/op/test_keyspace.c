@@ -5,8 +5,8 @@
 #include "tests/unit/test.h"
 
 #include "proto/archive/archive.h"
-#include "proto/levels.h"
 #include "proto/map/map_change.h"
+#include "proto/old_levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/round.h"
 #include "proto/slot.h"

@@ -8,7 +8,7 @@
 #include "node/machine/collection/bulk.h"
 #include "node/machine/collection/paged.h"
 #include "proto/base/crc.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
 
 static struct {

@@ -3,6 +3,7 @@
 
 #include "node/machine/collection/collection.h"
 #include "proto/call/call_level.h"
+#include "proto/old_levels.h"
 #include "proto/rdb/rdb_io.h"
 #include "tests/unit/node/machine/calls/mock_host.h"
 

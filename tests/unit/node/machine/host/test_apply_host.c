@@ -3,6 +3,7 @@
 #include "tests/unit/node/machine/calling.h"
 
 #include "node/machine/host/apply_host.h"
+#include "proto/old_levels.h"
 
 #define says(line, text) assert_string_equal(rig_says(r, line), text)
 #define key_events(text) assert_string_equal(rig_key_events(r), text)

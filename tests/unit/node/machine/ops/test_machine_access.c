@@ -1,6 +1,8 @@
 /* test_machine_access.c - users change by commands in the meta group's log. */
 #include "tests/unit/node/core/machine_rig.h"
 
+#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "tests/unit/proto/access_sample.h"
 #include "tests/unit/proto/map_sample.h"
 

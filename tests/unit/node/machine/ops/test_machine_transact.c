@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "proto/base/decimal.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 static struct rig r;
 static struct buf bytes; /* of the transaction */

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "proto/old_levels.h"
+
 #define KEYSPACE(name, what, ...)                                              \
     OK(meta_keyspace(&east, name, (struct keyspace_change){                    \
                                       .action = KEYSPACE_##what, __VA_ARGS__}))

@@ -6,6 +6,7 @@
 #include "node/machine/state/sessions_impl.h"
 #include "node/store/layout.h"
 #include "proto/base/rng.h"
+#include "proto/old_levels.h"
 #include "tests/sim/cluster/mem_store.h"
 #include "tests/unit/node/machine/state/session_bench.h"
 

@@ -2,7 +2,7 @@
  * stored, and nothing else changes. */
 #include "tests/unit/node/machine/txn/rounds.h"
 
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 
 enum { MEMBERS = 600, LITTLE = 1024 };
 

@@ -3,7 +3,7 @@
 
 #include "node/core/control/leaders/leader_holds.h"
 #include "proto/call/exec.h"
-#include "proto/levels.h"
+#include "proto/old_levels.h"
 #include "proto/op/round.h"
 #include "tests/sim/clients/skew.h"
 #include "tests/unit/node/core/asking.h"
