@@ -119,8 +119,6 @@ and its service.")
     COMMAND \"${PROJECT_SOURCE_DIR}/deploy/copy-manual\"
       \"\$ENV{DESTDIR}\${CMAKE_INSTALL_PREFIX}/share/doc/coatcheck-server\"
     COMMAND_ERROR_IS_FATAL ANY)")
-  install(FILES ${debian}/lintian-overrides RENAME coatcheck-server
-    DESTINATION share/lintian/overrides)
   # Avoid share/doc, which minimal systems do not install.
   set(monitoring ${PROJECT_SOURCE_DIR}/deploy/monitoring)
   install(FILES ${monitoring}/alerts.yml ${monitoring}/dashboard.json

@@ -424,7 +424,7 @@ paths:
                   ran: {enum: [then, else]}
                   failed_condition:
                     type: integer
-                    description: An index into `if`; needs feature level 10.
+                    description: An index into `if`.
                   results:
                     type: array
                     items:
@@ -667,9 +667,8 @@ components:
       in: header
       description: >-
         For 270 seconds, the same user can repeat the request at any node without
-        executing it twice. A different write with the same key gets 422. Below
-        feature level 7, the status is 501. A pipeline with a key runs as a
-        transaction.
+        executing it twice. A different write with the same key gets 422. A
+        pipeline with a key runs as a transaction.
       schema:
         type: string
         pattern: '^("?)[!#-+\--\[\]-~]{1,255}\1$'
