@@ -59,6 +59,11 @@ coat_unit_tests(
   LIBS coat_caller coat_sim)
 target_link_options(unit_node_machine_large_elements PRIVATE
   -Wl,--wrap=memcpy -Wl,--wrap=memmove)
+# Without coat_sim, so that old_logs/mutate has little to build.
+coat_unit_tests(old_logs/replay
+  WITH ${root}/tests/sim/cluster/mem_store.c LIBS coat_machine)
+target_compile_definitions(unit_node_machine_old_logs_replay PRIVATE
+  OLD_LOGS="${CMAKE_CURRENT_SOURCE_DIR}/old_logs")
 
 # Only for tests/run --full, because it compiles the state machine again.
 get_target_property(counted coat_machine SOURCES)

@@ -98,6 +98,21 @@ static enum status read(const struct buf *b, struct backup_manifest *m,
     return backup_manifest_decode(buf_slice(b), m, format);
 }
 
+TEST(a_manifest_keeps_its_policies)
+{
+    struct backup_manifest in = sample(), out;
+    struct buf b = {0};
+    uint32_t format;
+
+    in.policies = 1;
+    backup_manifest_encode(&in, &b);
+    assert_int_equal(read(&b, &out, &format), STATUS_OK);
+    assert_int_equal(out.policies, in.policies);
+    backup_manifest_release(&in);
+    backup_manifest_release(&out);
+    buf_release(&b);
+}
+
 /* Breaks if a restored cluster lacks a keyspace or its limits. */
 TEST(manifests_round_trip)
 {
