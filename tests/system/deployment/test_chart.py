@@ -7,7 +7,7 @@ import os
 import re
 import subprocess
 
-from cluster import Hammer, expect
+from cluster import Hammer, expect, wait_until
 from deployment.kubelet import DOMAIN, Kubelet
 from deployment.kubernetes import CHART, CORE, ROOT, Kubernetes
 from harness import skip, test
@@ -200,6 +200,29 @@ def the_spool_gets_a_claim_unless_that_might_stay_pending():
         create_claim("coatcheck-spool")
         expect(spool(), "a standby keeps its claim")
         expect(spool("archive.spool.persistent=false") is None, "turned off")
+
+
+@test(full=True)
+def a_stalled_update_is_finished_as_the_notes_say():
+    """Breaks if pods that never get ready beside old ones have no way forward.
+    There is no kubelet, so no pod gets ready."""
+    def helm(tag):
+        return k.run("helm", "upgrade", "--install", "coatcheck", CHART, IMAGE,
+                     f"--set=replicas=3,image.tag={tag}")
+
+    def wait_images(*tags):
+        wait_until(lambda: tags == tuple(
+            pod["spec"]["containers"][0]["image"].partition(":")[2]
+            for pod in k.api(f"{CORE}/pods")["items"]), 60, f"pods of {tags}")
+
+    with Kubernetes() as k:
+        k.start_controllers()
+        helm("old")
+        wait_images("old", "old", "old")
+        notes = helm("new")
+        wait_images("old", "old", "new")
+        k.run(*re.search(r"kubectl .* delete pod .*", notes)[0].split())
+        wait_images("new", "new", "new")
 
 
 class Release:
