@@ -53,12 +53,6 @@ build_release() { # NUMBER [PART]
 }
 
 build_releases() {
-    local folder
-    build_test system_test_programs || return
-    for folder in tests/system/releases/[0-9]*; do
-        build_release "${folder##*/}" || return
-    done
-    for folder in 4 5 6 7; do
-        build_release "$folder" cli || return
-    done
+    build_test system_test_programs && build_release 7 &&
+        build_release 7 cli && build_release 7 library
 }

@@ -83,8 +83,7 @@ target_link_options(failing_disk PRIVATE -fno-sanitize=all)
 # Tests compile these against an installed library. This target only gives
 # tests/lint their compile commands.
 add_library(installed_library_users OBJECT EXCLUDE_FROM_ALL
-  programs/paused_watch.c programs/stream_consumer.c programs/level_9_client.c
-  releases/3/application.c)
+  programs/paused_watch.c programs/stream_consumer.c releases/7/application.c)
 target_link_libraries(installed_library_users PRIVATE Coatcheck::coatcheck)
 
 # All that tests/system/run needs.

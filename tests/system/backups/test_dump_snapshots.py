@@ -12,7 +12,6 @@ from cluster import PATIENT, Cluster, expect, program, wait_until
 from harness import test
 from resp import Resp
 from security.test_users import add, done, guarded, log_in
-from upgrades.test_older_readers import daemon_of
 
 BACKLOG, LONG = 2500, 1200000
 WARNING = "does not show one moment"
@@ -88,17 +87,6 @@ def a_dump_has_no_half_transaction():
         for text, said in dumps(c):
             turns = turns_in(text)
             expect(len(turns) == 1 and WARNING not in said, f"{turns} {said}")
-
-
-@test(full=True)
-def release_6_is_dumped_beside_writers():
-    """Breaks if a cluster without snapshots gives a torn value or no dump."""
-    with Cluster(1, 2, start=False) as c:
-        c.nodes[1].daemon = daemon_of(6)
-        c.start()
-        with transactions(c):
-            for text, said in dumps(c):
-                expect(turns_in(text) and WARNING in said, said)
 
 
 @test(ci=True)

@@ -7,7 +7,6 @@ from cluster import Cluster, expect
 from harness import test
 from resp import Resp
 from security.test_users import add, done, guarded, log_in, redis_as
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 
 def bytes_written(node):
@@ -96,13 +95,6 @@ def a_load_needs_no_seed():
     """Breaks if a load fails or stalls when the server refuses OBJECT SEED,
     which load uses to sort elements into storage order."""
     members = texts(25000)
-    build_release(3)
-    with Cluster(1, 1, start=False) as c:
-        c.nodes[1].daemon = THIRD
-        c.start()
-        load_both_formats(c, Resp(c.nodes[1].redis_port), members)
-        change(c, 1, "coatcheckd")  # the feature level stays at 6
-        load_both_formats(c, Resp(c.nodes[1].redis_port), members[1:])
     with guarded(nodes=1) as c:
         done(c, "role", "add", "blind", "--write", "default")
         add(c, "loader", "blind")

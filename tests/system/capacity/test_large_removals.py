@@ -2,9 +2,7 @@
 from cluster import Cluster
 from harness import test
 from membership.test_collections_life import all_done, redis_at
-from membership.test_moves import ask
-from redis_api.test_long_members import (
-    far_from_a, restart_in_this_release, start_at_level_6)
+from redis_api.test_long_members import far_from_a
 from redis_api.test_many_queues import fails, same
 
 KEY = "{a}log"
@@ -18,18 +16,11 @@ def push(r, thousands):
 
 
 @test(full=True)
-def large_removals_succeed_from_level_7():
-    """Breaks if a large trim always fails, whether alone, in MULTI or in a
-    pipeline. Also breaks if a trim that release 3 refuses takes effect at
-    level 6 or during log replay."""
-    with Cluster(1, 2, start=False) as c:
-        start_at_level_6(c)
+def large_removals_succeed():
+    """Breaks if a large trim always fails, whether alone, in MULTI, in a
+    pipeline or in a replay."""
+    with Cluster(1, 2) as c:
         push(redis_at(c), 80)
-        fails(redis_at(c).ask(*TRIM), "not executed")
-        restart_in_this_release(c)
-        fails(redis_at(c).ask(*TRIM), "not executed")
-        ask(c, "upgrade")
-        restart_in_this_release(c)
         r, far, length = redis_at(c), far_from_a(c, "far"), ("LLEN", KEY)
         same(r.ask(*length), 80000)
         same(r.ask(*TRIM), "OK")
@@ -38,7 +29,8 @@ def large_removals_succeed_from_level_7():
         push(r, 70)
         same(r.pipeline([["INCR", far], TRIM, ["INCR", far], length]),
              [1, "OK", 2, 10000])
-        restart_in_this_release(c)
+        c.kill_all_and_start()
+        c.wait_healthy()
         same(redis_at(c).ask(*length), 10000)
 
 

@@ -5,11 +5,10 @@ import os
 import pathlib
 
 import cgroups
-from capacity.test_memory_limit import MIB, anonymous_mib, survives
+from capacity.test_memory_limit import MIB, survives
 from cluster import Cluster, expect, program, wait_until
 from harness import skip, test
 from resp import Resp
-from upgrades.test_mixed_releases import SIXTH, build_release
 
 LIMIT_MIB, DAY = 256, 300_000
 TAGS = "a", "b", "c"  # one in each of three groups
@@ -36,11 +35,11 @@ def add_days(c, tag, days):
 
 
 @contextlib.contextmanager
-def small_node(prefix, groups, daemon="coatcheckd"):
+def small_node(prefix, groups):
     if b"libjemalloc" not in pathlib.Path(program("coatcheckd")).read_bytes():
         skip("spilling needs a build with jemalloc and no sanitizer")
     with Cluster(nodes=1, groups=groups, start=False) as c:
-        c.nodes[1].prefix, c.nodes[1].daemon = prefix, daemon
+        c.nodes[1].prefix = prefix
         c.start()
         yield c
 
@@ -142,21 +141,3 @@ def large_sources_and_results_survive_new_groups():
                 must(c, reply, ("EVAL", script, 0, *command))
         must(c, b"\x01" * 30 + b"\0", ("GETRANGE", "month", 0, 30))
         must(c, [1, 0], ("SMISMEMBER", "all", b"%0900d" % 47_999, "other"))
-
-
-@test(full=True)
-def an_entry_that_killed_release_6_is_applied():
-    """Would break: an upgrade is no way out for a node that dies in replay."""
-    build_release(6)
-    with small_node(cgroups.mock_limit(LIMIT_MIB), 1, SIXTH) as c:
-        node, union = c.nodes[1], add_days(c, "a", 4)
-        with contextlib.closing(Resp(node.redis_port)) as r:
-            r.send(*union)
-            wait_until(lambda: anonymous_mib(node) > 200, 120, "the union runs")
-            node.kill()
-        node.daemon = "coatcheckd"
-        with fits(c, "the replay"):
-            node.start().wait_ready(300)
-            wait_until(lambda: ask(c, ("ZCARD", "{a}all")) == 4 * DAY, 300,
-                       "the union is stored")
-        expect("spill_started" in node.said(), node.said())

@@ -1,11 +1,9 @@
 """test_stream_backlogs.py - consumers whose backlog exceeds one reply."""
 from cluster import Cluster, Failure
 from harness import test
-from membership.test_collections_life import all_done, redis_at
-from membership.test_moves import ask
-from redis_api.test_long_members import (
-    far_from_a, restart_in_this_release, start_at_level_6)
-from redis_api.test_many_queues import fails, same
+from membership.test_collections_life import all_done
+from redis_api.test_long_members import far_from_a
+from redis_api.test_many_queues import same
 from resp import Error, Resp
 
 KEY = "{a}jobs"
@@ -116,20 +114,3 @@ def a_script_across_groups_pops_more_than_one_reply_holds():
 
     run_cases(1, check, [("LPOP", KEY, 19),
                          ("LMPOP", 2, "none", KEY, "LEFT", "COUNT", 19)])
-
-
-@test(full=True)
-def partial_claims_wait_for_level_7():
-    """Breaks if a claim that release 3 refuses takes effect at level 6, or
-    during log replay."""
-    claim = "XAUTOCLAIM", KEY, "g", "bob", 0, 0
-    with Cluster(1, 2, start=False) as c:
-        start_at_level_6(c)
-        ids = fill(redis_at(c), 100, 200000)
-        fails(redis_at(c).ask(*claim), "not executed")
-        restart_in_this_release(c)
-        fails(redis_at(c).ask(*claim), "not executed")
-        ask(c, "upgrade")
-        restart_in_this_release(c)
-        same(owned(redis_at(c), "ann"), ids)
-        check_claims(redis_at(c), ids)

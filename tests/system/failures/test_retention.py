@@ -3,7 +3,6 @@ from cluster import Cluster, expect, wait_until
 from cluster import Hammer
 from harness import test
 from monitoring.test_alarms import metric
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 SMALL_FLUSHES = ("--memory-mib", "256")  # at 32 MiB
 
@@ -43,27 +42,5 @@ def a_rolling_restart_copies_no_store():
             wait_until(lambda: not any(map(retained, c.nodes.values())), 60,
                        "the log is released")
             expect_no_snapshot(c.nodes[away])
-        for hammer in hammers:
-            hammer.verify()
-
-
-@test(full=True)
-def release_3_catches_up_from_a_retained_log():
-    """Breaks if release 3 gets entries that it cannot decode, or if a
-    downgrade fails."""
-    build_release(3)
-    with Cluster(3, 1, start=False, options=SMALL_FLUSHES) as c:
-        c.nodes[3].daemon = THIRD
-        c.start()
-        hammers = [write(c, 0)]
-        with c.without(3, asleep=False):
-            hammers += [write(c, 1)]
-            wait_until(lambda: retained(c.nodes[1]) and retained(c.nodes[2]),
-                       30, "both other nodes retain the log")
-        wait_until(lambda: not retained(c.nodes[1]) + retained(c.nodes[2]), 60,
-                   "the log is released")
-        expect_no_snapshot(c.nodes[3])
-        for n in 1, 2:
-            change(c, n, THIRD)
         for hammer in hammers:
             hammer.verify()

@@ -1,5 +1,4 @@
 """test_cursors.py - a cursor resumes only in the history that issued it."""
-import base64
 import os
 import shutil
 
@@ -10,7 +9,6 @@ from http_api.test_http_keys import same
 from http_client import API, Http
 from native_api.test_watch import Watch
 from security.test_users import done
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 COMPACTED = 4  # the command line's exit code
 
@@ -33,10 +31,6 @@ def expect_compacted(watch):
     expect("rolled back" in watch.said(), watch.said())
     same(watch.events.read(), b"")
     watch.events.close()
-
-
-def format_of(cursor):
-    return base64.urlsafe_b64decode(cursor[:4])[:1]
 
 
 @test
@@ -91,35 +85,6 @@ def cursors_accept_both_names_of_the_default_keyspace():
             rest = c.cli(*other, "scan", "--keys", "--cursor",
                          first.err.split()[-1])
             same(rest.text.split(), ["b", "k"])
-
-
-@test(full=True)
-def cursors_gain_anchors_at_level_7():
-    """Breaks if a cursor below level 7 is useless to release 3, if its cursors
-    are refused, or if a running watch does not notice the upgrade."""
-    build_release(3)
-    with Cluster(groups=1, options=API, start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = THIRD
-        c.start()
-        for number in 3, 2:
-            change(c, number, "coatcheckd")
-        same(format_of(running_watch(c, "mixed").interrupt()), b"W")
-        change(c, 1, "coatcheckd")
-        c.wait_homes()
-        running = running_watch(c, "running")
-        old = running_watch(c, "old").interrupt()
-        with EventStream(c.nodes[1]) as stream:
-            stream.next(skip=())
-            same((format_of(old), format_of(stream.last_id)), (b"W", b"P"))
-            done(c, "upgrade")
-            wait_until(lambda: stream.next(skip=()) and
-                       format_of(stream.last_id) == b"A", 60, "an anchor")
-        resumed = Watch(c, "*", "--cursor", old)
-        for watch in resumed, running:
-            wait_until(lambda: done(c, "set", "k", "v") and watch.take() > 30,
-                       60, "changes arrive")
-            same(format_of(watch.interrupt()), b"A")
 
 
 @test(full=True)

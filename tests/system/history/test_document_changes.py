@@ -4,7 +4,7 @@ import json
 from contextlib import closing
 
 from backups.test_backup import WAITING, ask
-from cluster import Cluster, expect, wait_until
+from cluster import Cluster, expect
 from harness import test
 from history.test_streams import cursor_now, redis, restart
 from http_api.event_stream import EventStream
@@ -13,7 +13,6 @@ from http_client import API, Http
 from resp import Resp
 from standby.regions import regions, wait_caught_up
 from standby.test_role_commands import switch
-from upgrades.test_mixed_releases import build_release
 
 ALL = "documents=true&previous=true&transactions=true"
 MIB = 1 << 20
@@ -252,23 +251,3 @@ def a_standby_keeps_what_a_stream_keeps():
         redis(b, ("DEL", "a"))
         e, = resumed(b, ALL, cursor, 1)
         same(e["previous"], document(9000))
-
-
-@test(full=True, plain="an earlier release")
-def documents_in_changes_wait_for_level_10():
-    """Breaks if either release accepts an option before the upgrade."""
-    build_release(6)
-    with Cluster(1, 1, start=False, secure=False) as c:
-        node = c.nodes[1]
-        current, node.daemon = node.daemon, "coatcheckd of release 6"
-        c.start()
-        for _ in range(2):
-            for command in ("keyspace alter default --stream-with documents",
-                            "scan --documents", "watch --documents",
-                            "watch --transactions"):
-                done = c.cli(*command.split())
-                expect("needs feature level 10" in done.err, done.err)
-            node.daemon = current
-            restart(c)
-        wait_until(lambda: c.cli("upgrade").code == 0, 60, "the upgrade")
-        keep(c)

@@ -15,7 +15,6 @@ from native_api.test_watch_pause import (PLAIN, paused_watch, read_lines,
                                          resume, write)
 from paths import SYSTEM_TESTS
 from resp import Resp
-from upgrades.test_mixed_releases import build_release
 
 KEYS = [f"k{i}" for i in range(100)]
 
@@ -240,22 +239,3 @@ def a_restore_starts_a_new_stream():
         restart(copy)
         same(by_cli(copy, new, 1)[0][0]["key"], "new")
         expect(is_compacted(copy, old), "a cursor of the old cluster works")
-
-
-@test(full=True, plain="an earlier release")
-def a_stream_waits_for_level_7():
-    """Breaks if either release accepts a stream before the upgrade."""
-    build_release(3)
-    with Cluster(1, 1, start=False, secure=False) as c:
-        node = c.nodes[1]
-        current, node.daemon = node.daemon, "coatcheckd of release 3"
-        c.start()
-        for _ in range(2):
-            done = c.cli("keyspace", "alter", "default", "--stream", "1h")
-            expect("needs feature level 7" in done.err, done.err)
-            node.daemon = current
-            restart(c)
-        done = c.cli("watch", "--oldest")
-        expect("needs feature level 8" in done.err, done.err)
-        wait_until(lambda: c.cli("upgrade").code == 0, 60, "the upgrade")
-        set_stream(c, "1h")

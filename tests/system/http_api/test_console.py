@@ -6,13 +6,12 @@ import pathlib
 import subprocess
 
 from browser import console_cluster, drive
-from cluster import BUSY, Cluster, Failure, expect, program, wait_until
+from cluster import BUSY, Cluster, Failure, expect, program
 from harness import test
 from http_client import API, Http
 from monitoring.test_alarms import slow_syncs, wait_not_leading
 from paths import ROOT
 from resp import Resp, encode
-from upgrades.test_releases import PASSWORD, USER, Released
 
 LOG_ALL = ("--slow-ms", "0", "--slow-keys")
 
@@ -186,25 +185,6 @@ def console_claims_no_more_than_it_knows():
     shown as serving."""
     with console_cluster() as c:
         browse("partial_view.mjs", c)
-
-
-@test(full=True)
-def console_is_told_of_a_pending_upgrade():
-    """Breaks if the console reports a healthy level 5 cluster as disrupted."""
-    login = (f"COATCHECK_USER={USER}", f"COATCHECK_PASSWORD={PASSWORD}")
-    with Released("collections-level-5", login, groups=1, options=API,
-                  secure=False) as c:
-        def state():
-            return json.loads(subprocess.check_output([
-                *c.prefix, "curl", "-s", "--noproxy", "*",
-                "-u", f"{USER}:{PASSWORD}",
-                f"127.0.0.1:{c.nodes[1].http_port}/console/api/cluster"]))
-
-        wait_until(lambda: state().get("needs_upgrade"), 30, "the flag is set")
-        done = c.cli("upgrade")
-        expect(done.code == 0, done.err)
-        wait_until(lambda: state().get("healthy"), 30, "all nodes are seen")
-        expect("needs_upgrade" not in state(), "the flag is still set")
 
 
 @test(full=True)

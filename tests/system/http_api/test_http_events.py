@@ -8,7 +8,6 @@ from http_api.event_stream import EventStream
 from http_api.test_http_keys import ask, same
 from http_client import API, Http, basic
 from security.test_users import add, done, guarded
-from upgrades.test_mixed_releases import build_release
 
 BROWSER = {"Accept": "text/event-stream", "User-Agent": "Mozilla/5.0"}
 
@@ -105,18 +104,3 @@ def a_watch_of_keys_resumes_after_a_large_value():
              ["cursor", "event", "group", "key", "version"])
         expect("too large" in c.cli(*watch).err, "values cannot be skipped")
         same(c.cli(*watch, "--keys", "--previous").code, 2)
-
-
-@test(full=True, plain="it starts an earlier release")
-def a_watch_of_keys_works_before_level_7():
-    """Breaks if an earlier release gets a flag that it refuses, or if the
-    library passes on the values that it sends."""
-    build_release(3)
-    with Cluster(nodes=1, groups=1, options=API, start=False,
-                 secure=False) as c, Http(c.nodes[1]) as h:
-        c.nodes[1].daemon = "coatcheckd of release 3"
-        c.start()
-        old, new = (ask(h, "PUT", "k", 204, b"v").headers["ETag"].strip('"')
-                    for _ in range(2))
-        same(c.cli("watch", "k", "--keys", "--after", old, "-n", "1").out,
-             f"put\tk\t{new}\n".encode())

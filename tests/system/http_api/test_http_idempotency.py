@@ -7,13 +7,11 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
-import browser
 from cluster import Cluster, expect, wait_until
 from harness import test
 from http_client import API, Http, basic
 from resp import Resp
 from security.test_users import add, log_in, redis_as
-from upgrades.test_mixed_releases import build_release
 
 SCRIPT = "return redis.call('INCR', 'script')"
 # Each request increments the key that it is named after.
@@ -228,27 +226,3 @@ def a_key_lasts_for_its_time_limit():
             time.sleep(seconds)
             got = send(c.nodes[1], "k", *INCREMENTS["kv"])
             expect(got[1] == value, f"after {seconds} s more: {got}")
-
-
-@test(full=True, plain="it starts an earlier release")
-def keys_wait_for_level_7_and_the_console_does_not():
-    """Breaks if idempotency keys are accepted at level 6, or the console fails
-    there."""
-    build_release(3)
-    with Cluster(nodes=1, groups=1, options=API, start=False,
-                 secure=False) as c:
-        node = c.nodes[1]
-        node.daemon = "coatcheckd of release 3"
-        c.start()
-        node.stop()
-        node.daemon = "coatcheckd"
-        node.start().wait_ready()
-        c.wait_healthy()
-        for key, request in INCREMENTS.items():
-            got = send(node, key, *request)
-            expect(got[0] == 501 and b"level 7" in got[1], got)
-        browser.drive("keys_level_6.mjs", node)
-        run(c, "upgrade")
-        for key, request in INCREMENTS.items():
-            expect(send(node, key, *request)[0] == 200 and c.get(key) == b"1",
-                   key)

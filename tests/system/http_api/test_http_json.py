@@ -2,13 +2,12 @@
 import concurrent.futures
 import json
 
-from cluster import Cluster, expect, wait_until
+from cluster import Cluster, expect
 from harness import test
 from http_api.event_stream import EventStream
 from http_api.test_http_keys import refused, same, scan
 from http_client import API, Http, basic
 from security.test_users import add, done, guarded
-from upgrades.test_mixed_releases import build_release
 
 CART = b'{"z":18446744073709551617,"price":19.90,"a":[{"n":1},{"n":2}]}'
 
@@ -201,31 +200,6 @@ def http_documents_have_the_rights_of_each_request():
             ask(h, method, "a", 403, body)
             ask(h, method, "a", 403, body, Idempotency_Key=method)
         same(ask(h, "GET", "a", 200).body, b"1")
-
-
-@test(full=True, plain="it starts an earlier release")
-def http_documents_wait_for_level_8():
-    """Breaks if a call with flags reaches a node that does not know them."""
-    build_release(4)
-    with Cluster(nodes=3, groups=1, options=API, start=False,
-                 secure=False) as c:
-        for node in c.nodes.values():
-            node.daemon = "coatcheckd of release 4"
-        c.start()
-        for node in c.nodes.values():
-            node.stop()
-            node.daemon = "coatcheckd"
-            node.start().wait_ready()
-            c.wait_healthy()
-            with Http(node) as h:
-                ask(h, "GET", "d", 501, says="upgrade")
-                ask(h, "PUT", "d", 501, b"1")
-                ask(h, "PUT", "d", 501, b"1", Idempotency_Key="1")
-        done(c, "upgrade")
-        with Http(c.nodes[1]) as h:
-            wait_until(lambda: h.request("GET", "/v1/json/d").status == 404,
-                       30, "level 8")
-            ask(h, "PUT", "d", 204, b"1")
 
 
 @test(ci=True)

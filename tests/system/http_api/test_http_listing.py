@@ -6,13 +6,12 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 from urllib.parse import urlencode
 
-from cluster import Cluster, expect, wait_until
+from cluster import Cluster, wait_until
 from harness import test
 from http_api.test_http_keys import bytes_of, refused, same, scan
 from http_client import API, Http, basic
 from resp import Resp
 from security.test_users import add, done, guarded, log_in
-from upgrades.test_mixed_releases import build_release
 
 
 def words(longest):
@@ -134,28 +133,3 @@ def listings_are_right_while_slots_move():
                 break
         moving.result()
         compare(h, keys, range(20))
-
-
-@test(full=True, plain="it starts an earlier release")
-def listings_are_the_same_below_level_7():
-    """Breaks if a node of release 3 is sent a request that it cannot read."""
-    build_release(3)
-    with Cluster(groups=3, options=API, start=False, secure=False) as c:
-        for node in c.nodes.values():
-            node.daemon = "coatcheckd of release 3"
-        c.start()
-        keys = fill(c, 6)
-        for nodes in ((1,), (2, 3)):
-            for node in map(c.nodes.get, nodes):
-                node.stop()
-                node.daemon = "coatcheckd"
-                node.start().wait_ready()
-                c.wait_healthy()
-            with Http(c.nodes[1]) as h:
-                compare(h, keys, range(40))
-                expect("length" not in scan(h, "type=set")[0][0], "a length")
-        done(c, "upgrade")
-        with Http(c.nodes[1]) as h:
-            wait_until(lambda: "length" in scan(h, "type=set")[0][0], 60,
-                       "the node's client learns of level 7")
-            compare(h, keys, range(40))

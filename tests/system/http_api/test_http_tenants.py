@@ -7,8 +7,6 @@ from cluster import Cluster, wait_until
 from harness import test
 from http_api.test_http_redis import fails, post, run, same, wait_keyspace
 from http_client import API, DEFAULT, Http, Response, basic
-from upgrades.test_mixed_releases import build_release
-from resp import Resp
 from security.test_users import add, done, guarded, redis_as
 
 SHOP = "/keyspace/shop"
@@ -125,46 +123,3 @@ def messages_of_a_named_keyspace_reach_its_readers():
         same(event(theirs), "data: message,news,first")
         same(run(root, "PUBLISH", "news", "numbered"), 1)
         same(outside.read()[-1], b"numbered")
-
-
-@test(full=True, plain="it starts an earlier release")
-def messages_of_a_named_keyspace_wait_for_level_7():
-    """Breaks if a level 6 node is sent a message that it cannot decode, or if
-    a script's message is dropped without a log line."""
-    build_release(3)
-    with Cluster(groups=1, options=API, start=False, secure=False) as c:
-        def upgrade(node):
-            node.stop()
-            node.daemon = "coatcheckd"
-            node.start().wait_ready()
-            c.wait_healthy()
-
-        for node in c.nodes.values():
-            node.daemon = "coatcheckd of release 3"
-        c.start()
-        done(c, "keyspace", "create", "shop")
-        leader = c.nodes[c.wait_home(1)]
-        others = [node for node in c.nodes.values() if node is not leader]
-        upgrade(leader)
-        c.wait_home(1)
-        script = ("EVAL", PUBLISH, 1, "a", "PUBLISH")
-        with Http(leader) as h:
-            with closing(Resp(others[0].redis_port)) as r:
-                r.ask("SUBSCRIBE", "news")
-                fails(post(h, SHOP + "/publish/news/x"), 400, "level 7")
-                run(h, *script, "lost", query=SHOP)
-                wait_until(lambda: "messages_lost" in leader.said(), 30,
-                           "the warning")
-                run(h, *script, "numbered")
-                same(r.read()[2], b"numbered")
-            for node in others:
-                upgrade(node)
-            done(c, "upgrade")
-            wait_until(lambda: post(h, SHOP + "/publish/a/b").status == 200, 30,
-                       "level 7")
-            c.wait_home(1)
-            with Http(others[0]) as reader:
-                news = reader.open("POST", f"/redis{SHOP}/subscribe/news")
-                same(event(news), "data: subscribe,news,1")
-                done(c, "run", "--keyspace", "shop", *map(str, script), "named")
-                same(event(news), "data: message,news,named")

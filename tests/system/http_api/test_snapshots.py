@@ -14,7 +14,6 @@ from http_client import API, Http, basic
 from native_api.test_expiry import set_clock, with_own_walls
 from resp import Resp
 from security.test_users import add, done, guarded
-from upgrades.test_mixed_releases import build_release
 
 KEYS = [f"k{i:04}" for i in range(2000)]
 PAGE = "snapshot=true&prefix=k&limit=300"
@@ -196,22 +195,3 @@ def keys_are_read_from_a_view():
                 conn, look, key, struct.pack("<I", len(key)) + key, hgetall,
                 version=version)
             expect(not status and value in answer, (key, status))
-
-
-@test(full=True, plain="it starts an earlier release")
-def snapshots_need_level_10():
-    """Breaks if an older node's refusal is not explained."""
-    build_release(6)
-    with Cluster(nodes=1, groups=2, start=False, secure=False) as c:
-        node = c.nodes[1]
-        node.daemon = "coatcheckd of release 6"
-        c.start()
-        for _ in range(2):
-            got = c.cli("scan", "--snapshot")
-            expect(got.code and "feature level 10" in got.err, got.err)
-            node.stop()
-            node.daemon = "coatcheckd"
-            node.start().wait_ready()
-            c.wait_healthy()
-        done(c, "upgrade")
-        done(c, "scan", "--snapshot")

@@ -3,7 +3,6 @@ import collections
 import contextlib
 import socket
 import struct
-import subprocess
 import time
 
 import wire
@@ -14,7 +13,6 @@ from resp import Error, Resp
 from scrape import fetch, samples
 from security.test_user_limits import LARGE, OWN_USERS, limited
 from security.test_users import guarded, log_in, redis_as
-from upgrades.test_releases import ADMIN, Released
 
 
 def totals(nodes):
@@ -190,25 +188,3 @@ def reports_need_a_login_and_may_be_malformed():
                 counts([node], {"native read rejected": 1}):
             report(w, failed)
             w.get("a")
-
-
-@test(full=True)
-def the_library_sends_no_reports_below_level_7():
-    """A node of the previous release would not know the message. Without
-    reports, each refused attempt counts."""
-    with Released("3", ADMIN, groups=7, secure=False) as c:
-        c.nodes[2].kill()
-        c.nodes[3].kill()
-
-        def failures():
-            text = subprocess.check_output([
-                *c.prefix, "curl", "-s", "--noproxy", "*",
-                f"127.0.0.1:{c.nodes[1].http_port}/metrics"], text=True)
-            return sum(value for _, labels, value in samples(text)
-                       if labels.get("outcome") == "failed")
-
-        def attempts_count():
-            before = failures()
-            c.cli("--timeout", "3000", "get", "a", endpoint=1)
-            return failures() - before > 2
-        wait_until(attempts_count, 30, "attempts are counted")

@@ -3,7 +3,6 @@
 The figures cover only the last seconds, so each check repeats its load until
 it passes."""
 import itertools
-import json
 import time
 
 from cluster import BUSY, Cluster, Failure, expect
@@ -16,7 +15,6 @@ from redis_txn.test_scripts import same
 from resp import Resp, encode
 from scrape import fetch
 from security.test_users import add, done, guarded, log_in
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 REQUESTS, IN, OUT = (f"{what}_per_second"
                      for what in ("requests", "bytes_in", "bytes_out"))
@@ -175,29 +173,15 @@ def top_names_only_readable_keys():
 
 
 @test(full=True, plain="it has users of its own")
-def top_names_old_and_paused_nodes():
-    """Also breaks if key names pass through a node of release 3, which cannot
-    filter them."""
-    def check(_, entry, wanted):
-        c.entry = c.nodes[entry].endpoint
-        reads_as_root(c)
-        document = top(c, "key")
-        same(names(document), wanted)
-        same([n["node"] for n in document["missing_nodes"]], [1])
-        expect("earlier release" in json.dumps(document), f"{document}")
-
-    build_release(3)
+def top_names_paused_nodes():
+    """Breaks if a node that does not answer is left out silently."""
     with Forwarded(groups=1, start=False) as c, Proxies(c, 0) as proxies:
         hide(proxies.all)
-        for node in c.nodes.values():
-            node.daemon = THIRD
         c.start()
-        for number in 2, 3:
-            change(c, number, "coatcheckd")
         add_operator(c)
         log_in(c, "olga")
-        eventually(check, 1, ["hidden"] * 3)
-        eventually(check, 2, ["hidden", "open2", "open3"])
+        c.entry = c.nodes[2].endpoint
+        eventually(lambda _: done(c, "top", "--once"))
         c.nodes[3].pause()
         text = done(c, "top", "--once", "--by", "user", "--timeout",
                     str(round(1000 * BUSY))).text

@@ -11,7 +11,6 @@ from http_client import API, Http
 from native_api.test_watch import Watch
 from resp import Resp
 from security.test_users import done, guarded, log_in, redis_as
-from upgrades.test_mixed_releases import build_release
 
 
 def read(c, *arguments, code=0):
@@ -185,23 +184,3 @@ def a_position_needs_the_rights_of_a_get():
             log_in(c, user)
             same(c.cli("get", key, "--position").code, c.cli("get", key).code)
             expect("denied" in c.cli("get", key, "--position").err, user)
-
-
-@test(full=True, plain="it starts an earlier release")
-def positions_need_level_10():
-    """Breaks if the refusal does not name its cause, before or after the node
-    has the new release."""
-    build_release(6)
-    with Cluster(nodes=1, groups=2, start=False, secure=False) as c:
-        node = c.nodes[1]
-        newest, node.daemon = node.daemon, "coatcheckd of release 6"
-        c.start()
-        for _ in range(2):
-            for command in ["get"], ["scan"], ["scan", "--snapshot"]:
-                ran = c.cli(*command, "k", "--position")
-                expect(ran.code and "feature level 10" in ran.err, ran.err)
-            node.stop()
-            node.daemon = newest
-            node.start().wait_ready()
-        done(c, "upgrade")
-        read(c, "get", "k", code=1)

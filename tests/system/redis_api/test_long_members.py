@@ -8,14 +8,10 @@ from harness import shared_cluster, test
 from membership.test_collections_life import all_done, redis_at
 from membership.test_moves import over
 from real_servers import REDIS_7, RealRedis
-from redis_api.test_redis_types import ONE_GROUP, SPREAD, batch, compare
-from redis_grammar import PATTERNS, Grammar, dump_payload
+from redis_api.test_redis_types import ONE_GROUP, SPREAD, compare
+from redis_grammar import PATTERNS, Grammar
 from resp import Error, Resp
 from spread import Placement
-from upgrades.test_mixed_releases import (THIRD, build_release, change,
-                                          release_path)
-from upgrades.test_releases import count_trees
-from upgrades.test_standby_upgrade import ask_cli
 
 VOTERS = "leader", "follower"
 RESERVE = """local job = redis.call('LPOP', KEYS[1])
@@ -137,99 +133,3 @@ def long_members_survive_every_kind_of_copy():
                 ["ZADD", "z", 0, job(2)], ["ZREMRANGEBYRANK", "z", 0, 0],
                 ["ZADD", "z", 0, job(2)]])
             expect(isinstance(got[2], Error) and got[3:] == [1, 1], got)
-
-
-def start_at_level_6(c):
-    build_release(3)
-    c.nodes[1].daemon = THIRD
-    c.start()
-
-
-def restart_in_this_release(c):
-    c.nodes[1].daemon = "coatcheckd"
-    c.kill_all_and_start()
-    c.wait_healthy()
-
-
-@test(full=True)
-def long_members_wait_for_level_7():
-    """Breaks if a command that release 3 refused takes effect in a replay, or
-    if a refusal below level 7 loses a job or does not name the remedy."""
-    value = b"\1\x53\x88" + job(1) + bytes(8)
-    rdb = b"REDIS0009\xfe\0\0\1s\1v\5\1z" + value + b"\xff" + bytes(8)
-    adding = [["ZADD", "{a}1", 1, job(1)], ["ZUNIONSTORE", "{a}2", 1, "{a}set"],
-              ["RESTORE", "{a}3", 0, dump_payload(b"\5" + value)]]
-    with Cluster(1, 2, start=False) as c:
-        start_at_level_6(c)
-        adding.append(["ZUNIONSTORE", far_from_a(c, "union"), 1, "{a}set"])
-        scripts = [["EVAL", RESERVE, 2, "{a}ready", to]
-                   for to in ("{a}taken", far_from_a(c, "taken"))]
-        redis_at(c).pipeline([["SADD", "{a}set", job(1)],
-                          ["RPUSH", "{a}ready", job(1), job(2)], *adding])
-        restart_in_this_release(c)
-        r = redis_at(c)
-        multi = [["MULTI"], ["LPOP", "{a}ready"], adding[0], ["EXEC"]]
-        for got in [*r.pipeline(adding + scripts), r.pipeline(multi)[-1],
-                    r.pipeline([["MULTI"], scripts[0], ["EXEC"]])[-1],
-                    c.cli("run", *map(str, adding[1])).err]:
-            expect("coatcheck upgrade" in got, repr(got)[:300])
-        load(c, "-", stdin=rdb, code=4, says="coatcheck upgrade")
-        ask(c, "upgrade")
-        restart_in_this_release(c)
-        r = redis_at(c)
-        expect(r.pipeline([["DBSIZE"], ["LLEN", "{a}ready"]]) == [2, 2],
-               "nothing was written")
-        all_done(r, adding + scripts)
-        # Today's backup would be refused for its level alone.
-        ask_cli(release_path(6, "cli"), c, "backup", f"{c.folder}/backup")
-        with Cluster(1, 1, start=False, init=WAITING) as old:
-            start_at_level_6(old)
-            restart_in_this_release(old)
-            done = old.cli("restore", f"{c.folder}/backup")
-            expect(done.code and "above 4 KiB" in done.err, done.err)
-            ask(old, "upgrade")
-            ask(old, "restore", f"{c.folder}/backup")
-            holds(redis_at(old), "{a}1", [job(1)])
-
-
-class MostlyShortNames(LongNames):
-    def name(self):
-        size = self.r.choice([1, 255, 256, 257, 4096] * 20 + [4097])
-        return job(self.r.randrange(40), size).decode()
-
-
-def have_equal_pages(c):
-    """Returns whether all replicas have the same pages. They may differ
-    briefly while deleted trees are being removed."""
-    for node in c.nodes.values():
-        expect(node.stop() == 0, "the node stops")
-        with open(node.log) as log:
-            expect("replica_differs" not in log.read(), "a replica diverged")
-    trees = {count_trees(node) for node in c.nodes.values()}
-    if len(trees) > 1:
-        for node in c.nodes.values():
-            node.start().wait_ready()
-        c.wait_healthy()
-    return len(trees) == 1 and min(trees).pages
-
-
-@test(full=True)
-def replicas_of_release_3_have_the_same_pages():
-    """Breaks if short members are stored differently, or if a long one that a
-    leader or coordinator of either release refused reaches a replica."""
-    patterns = [p for p in PATTERNS if re.match("Z|SADD|COPY", p)]
-    grammar = MostlyShortNames(1, patterns + 9 * ["ZADD zset level"])
-    build_release(3)
-    with Cluster(3, 2, start=False) as c:
-        c.nodes[1].daemon = THIRD
-        c.start()
-        for daemon in THIRD, "coatcheckd":
-            for n in c.nodes:
-                r = redis_at(c, n)
-                for _ in range(30):
-                    r.pipeline(batch(grammar)[1])
-                all_done(r, [["ZADD", f"kept{i % 9}", 0, job(i * n, 300)]
-                             for i in range(300)])
-            change(c, 2, daemon)
-            change(c, 1, "coatcheckd" if daemon == THIRD else THIRD)
-        wait_until(lambda: have_equal_pages(c), 30, "equal pages")

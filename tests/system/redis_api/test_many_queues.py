@@ -8,7 +8,6 @@ from membership.test_collections_life import all_done, redis_at
 from membership.test_moves import ask
 from redis_api.test_redis_blocking import blocked
 from resp import Error, Resp
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 MOST = 16384
 READ_GROUP = "XREADGROUP", "GROUP", "g", "ann", "COUNT", 1, "BLOCK"
@@ -115,21 +114,6 @@ def blocking_commands_take_16384_keys():
         check_pops(c, MOST)
         check_streams(c, MOST)
         fails(redis_at(c).ask("BLPOP", *names("q", MOST + 1), 0), "16384 keys")
-
-
-@test(full=True)
-def many_keys_work_beside_release_3():
-    """Breaks if a leader of release 3 gets one wait request for several keys,
-    which it does not support."""
-    build_release(3)
-    with Cluster(start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = THIRD
-        c.start()
-        for number in 1, 2:
-            change(c, number, "coatcheckd")
-        check_pops(c, 2800)
-        check_streams(c, 300)
 
 
 @test(full=True)

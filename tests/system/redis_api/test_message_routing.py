@@ -1,17 +1,14 @@
 """test_message_routing.py - messages and invalidations go only to nodes that
 need them, and none is lost."""
 import itertools
-from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
 from failures.test_recover import joins
 from harness import test
-from history.agents import ask
 from redis_api.test_redis_messages import counts, listener
 from redis_api.test_redis_tracking import Cache, race
 from resp import Resp
 from scrape import metric
-from upgrades.test_mixed_releases import FOURTH, build_release, change
 
 LOOPS = ("--threads", "3")
 SCRIPT = "redis.call('set', KEYS[1], 1) redis.call(ARGV[1], KEYS[1], ARGV[2])"
@@ -128,36 +125,3 @@ def a_changed_key_reaches_a_node_at_most_once():
             wait_until(lambda: cache.holds({key: b"1"}), 30, f"{key}")
             r.ask("SET", key, 2)
             cache.drops(key, "a write")
-
-
-@test(full=True)
-def subscribers_and_caches_outlast_an_upgrade():
-    """Breaks if release 4 is sent a lease or a filter, or if the upgrade hides
-    earlier subscriptions."""
-    build_release(4)
-    with Cluster(groups=3, start=False, options=LOOPS) as c:
-        for node in c.nodes.values():
-            node.daemon = FOURTH
-        c.start()
-        for number in 1, 2:
-            change(c, number, "coatcheckd")
-        c.wait_homes()
-        for a, b in itertools.permutations(c.nodes.values(), 2):
-            new_channels_work(Resp(a.redis_port), b)
-        r, node = Resp(c.nodes[1].redis_port), c.nodes[2]
-        s, caches = listener(node, "SUBSCRIBE", "early"), [Cache(node)]
-        for _ in range(5):
-            copies_of_keys(c, node, caches)
-        race(caches + [Cache(c.nodes[3])], [r])
-        change(c, 3, "coatcheckd")
-        with ThreadPoolExecutor() as pool:
-            upgrade = pool.submit(ask, c, "upgrade")
-            left = 300
-            while left:
-                left -= upgrade.done()
-                r.ask("PUBLISH", "early", left)
-                expect(int(s.read()[2]) == left, "each message arrives")
-            upgrade.result()
-        wait_skipped(r, node)
-        counts(r, ("PUBLISH", "early", ""), 1)
-        race(caches, [r])

@@ -2,22 +2,16 @@
 RANDOMKEY, and invalidations for users with few rights."""
 import collections
 
-from backups.test_backup import WAITING, ask
-from cluster import Cluster, expect, wait_until
+from cluster import Cluster, expect
 from harness import shared_cluster, test
 from membership.test_collections_life import redis_at
 from real_servers import REDIS_7, VALKEY_9, RealRedis
-from redis_api.test_long_members import (
-    restart_in_this_release, start_at_level_6)
 from redis_api.test_redis_types import SCRIPT, Kinds, contents, difference
 from redis_grammar import ALL_KEYS, CONSUMING, NEWER, PATTERNS, Grammar
 from resp import Resp
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 EMPTY = "ERR the key is empty"
 LONG = "k" * 65536
-STORE_SCORE = """local k = KEYS[1]
-redis.call('SET', k, redis.call('ZINCRBY', k, '19.99', 'coat'))"""
 # The commands that can create a key, apart from those named *STORE.
 CREATORS = """APPEND BITFIELD BITOP BLMOVE BRPOPLPUSH COPY DECR DECRBY GEOADD
 GEORADIUS GEORADIUSBYMEMBER GETSET HINCRBY HINCRBYFLOAT HMSET HSET HSETEX HSETNX
@@ -133,64 +127,6 @@ def scores_come_back_as_written():
     r = redis_at(shared_cluster())
     same(score_texts(r), [b"19.99"] * 4)
     same(r.ask("EVAL", "return redis.call('echo', 19.99)", 0), b"19.99")
-
-
-@test(full=True)
-def logged_results_change_only_at_level_7():
-    """Breaks if a replica of release 3 could get another result."""
-    with Cluster(1, 2, start=False) as c:
-        start_at_level_6(c)
-        redis_at(c).ask("SET", "k", 1)
-        redis_at(c).ask("EVAL", STORE_SCORE, 1, "text")
-        restart_in_this_release(c)
-        r = redis_at(c)
-        same(r.ask("GETDEL", "text"), b"19.989999999999998")
-        same(score_texts(r), [b"19.99"] + [b"19.989999999999998"] * 3)
-        same(r.pipeline([["DEL", "k", ""], ["EVAL", SCRIPT, 0, "DEL", "k", ""],
-                         ["MGET", "k", ""], ["DEL", ""], ["RANDOMKEY"]]),
-             [EMPTY, EMPTY, [b"1", None], 0, b"k"])
-        expect("EXECABORT" in in_multi(r, "DEL", "k", ""), "MULTI is refused")
-        ask(c, "upgrade")
-        same(score_texts(r), [b"19.99"] * 4)
-        same(r.pipeline([["RANDOMKEY"], ["DEL", "k", ""]]), [b"k", 1])
-        restart_in_this_release(c)
-        same(redis_at(c).ask("DBSIZE"), 0)
-
-
-@test(full=True)
-def release_3_rebuilds_a_sample_with_names():
-    """Breaks if release 3 miscounts the keys of a store, snapshot or backup
-    that this release wrote below level 7."""
-    def counts(c, node, n):
-        r = redis_at(c, node)
-        wait_until(lambda: b"db0:keys=%d,expires=%d," % (n, n) in
-                   r.ask("INFO", "keyspace"), 30, f"node {node} counts {n}")
-        same(r.ask("DBSIZE"), n)
-
-    build_release(3)
-    with Cluster(3, 1, replicas=1, start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = THIRD
-        c.start()
-        holder = c.wait_leader(1)
-        change(c, holder, "coatcheckd")
-        redis_at(c).pipeline([["SET", i, 1, "EX", 9000] for i in range(1500)])
-        change(c, holder, "coatcheckd")  # flushes the store
-        ask(c, "backup", f"{c.folder}/backup")
-        ask(c, "group", "replicas", "1", "3")
-        for n in set(c.nodes) - {holder}:
-            wait_until(lambda: "snapshot_installed" in c.nodes[n].said(), 30,
-                       "a snapshot")
-            counts(c, n, 1500)
-        for daemon, left in (THIRD, 1000), ("coatcheckd", 500):
-            change(c, holder, daemon)
-            counts(c, holder, left + 500)
-            same(redis_at(c).ask("DEL", *range(left, left + 500)), 500)
-            counts(c, holder, left)
-        with Cluster(1, 1, init=WAITING, start=False) as other:
-            start_at_level_6(other)
-            ask(other, "restore", f"{c.folder}/backup")
-            counts(other, 1, 1500)
 
 
 @test

@@ -10,13 +10,9 @@ from http_client import API, Http
 from membership.test_collections_life import all_done, redis_at
 from membership.test_moves import over
 from native_api.test_watch import Watch
-from redis_api.test_long_members import (
-    far_from_a, restart_in_this_release, start_at_level_6)
+from redis_api.test_long_members import far_from_a
 from scrape import metric
-from upgrades.test_mixed_releases import (THIRD, build_release, change,
-                                          release_path)
 from upgrades.test_releases import count_trees
-from upgrades.test_standby_upgrade import ask_cli
 
 
 def paged(r, key, size=20000):
@@ -53,8 +49,6 @@ def reads_stay_small(c):
     all_done(redis_at(c), [["SET", "bits", b"\1" * size]])
     c.wait_healthy()
     for n, node in c.nodes.items():
-        if node.daemon == THIRD:
-            continue
         before = metric(node, "coatcheck_received_bytes_total", door="peer")
         same(redis_at(c, n).pipeline(4 * [
             ["GETBIT", "bits", 7], ["GETRANGE", "bits", -1, -1],
@@ -187,40 +181,17 @@ def paged_strings_move_and_are_never_torn():
 
 
 @test(full=True)
-def paged_strings_are_restored_from_level_7_on():
-    """Breaks if a backup misses a changed page, or brings pages to a cluster
-    that may go back to release 3."""
-    with Cluster(1, 2) as c, Cluster(1, 1, start=False, init=WAITING) as new:
+def paged_strings_are_restored():
+    """Breaks if an incremental backup misses a changed page."""
+    with Cluster(1, 2) as c, Cluster(1, 1, init=WAITING) as new:
         values = fill(redis_at(c))
         full, later = f"{c.folder}/full", f"{c.folder}/later"
-        # Today's backups would be refused for their level alone.
-        ask_cli(release_path(6, "cli"), c, "backup", full)
+        ask(c, "backup", full)
         ask(c, "append", "sparse", "y")
         values["sparse"] += b"y"
-        ask_cli(release_path(6, "cli"), c, "backup", later, "--base", full)
+        ask(c, "backup", later, "--base", full)
         ask(c, "backup", "verify", later)
-        start_at_level_6(new)
-        restart_in_this_release(new)
-        done = new.cli("restore", later)
-        expect(done.code and "stored in pages" in done.err, done.err)
-        ask(new, "upgrade")
         ask(new, "restore", later)
         holds(new, values)
         expect(new.nodes[1].stop() == 0, "the node stops")
         expect(count_trees(new.nodes[1]).pages > 250, "they are in pages")
-
-
-@test(full=True)
-def strings_stay_flat_below_level_7():
-    """Breaks if release 3 cannot read strings written in a mixed cluster."""
-    build_release(3)
-    with Cluster(3, 1, start=False) as c:
-        c.nodes[1].daemon = THIRD
-        c.start()
-        reads_stay_small(c)
-        change(c, 1, "coatcheckd")
-        ask(c, "del", "bits")
-        values = fill(redis_at(c))
-        for n in c.nodes:
-            change(c, n, THIRD)
-        holds(c, values)

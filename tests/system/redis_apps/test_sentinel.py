@@ -13,7 +13,6 @@ from harness import test
 from monitoring.test_alarms import slow_syncs, wait_not_leading
 from namespaces import NetCluster
 from resp import Error, Resp, encode
-from upgrades.test_mixed_releases import FOURTH, THIRD, build_release, change
 
 NAMES = [f"app{i}" for i in range(12)]
 LOOK_UP = ("SENTINEL", "GET-MASTER-ADDR-BY-NAME")
@@ -461,63 +460,6 @@ def the_image_opens_the_sentinel_port_only_on_request():
     expect("SENTINEL" not in settings(), settings())
     got = settings(COATCHECKD_REDIS_SENTINEL_LISTEN="0.0.0.0:26379")
     expect("COATCHECKD_ADVERTISE_REDIS_SENTINEL=db:26379\n" in got, got)
-
-
-@test(full=True, plain="it runs an earlier release")
-def sentinels_work_beside_release_3():
-    """Breaks if Sentinel state is sent to release 3, which cannot decode it,
-    or is not exchanged after the upgrade."""
-    def restart(n, daemon):
-        c.nodes[n].kill()
-        c.nodes[n].daemon = daemon
-        c.nodes[n].start().wait_ready()
-        c.wait_healthy()
-
-    build_release(3)
-    with Cluster(groups=2, sentinel=True, start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = THIRD
-        c.start()
-        for n in (1, 2):
-            restart(n, "coatcheckd")
-        named, r = agree(c, (1, 2), on=(1, 2, 3)), subscribe(c, 1)
-        expect(ask(c, 1, "SENTINEL", "SENTINELS", "a") == [], "no reports")
-        expect("peer_frame_refused" not in c.nodes[3].said(), "a new message")
-        c.nodes[2].kill()
-        wait_switch(c, r, NAMES[named.index(2)], 2)
-        restart(2, THIRD)
-        for n in (2, 3):
-            restart(n, "coatcheckd")
-        established(c)
-        done = c.cli("upgrade")
-        expect(done.code == 0, done.err)
-        wait_until(lambda: len(ask(c, 1, "SENTINEL", "SENTINELS", "a") or ())
-                   == 2, 30, "the sentinels know each other")
-        expect(agree(c, (1, 2, 3), on=(1, 2, 3)) == named, "the same answers")
-
-
-@test(full=True, plain="it runs an earlier release")
-def sentinels_work_beside_release_4():
-    """Breaks if release 4 is sent assignments, or the upgrade moves names."""
-    build_release(4)
-    with Cluster(groups=2, start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = FOURTH
-            node.extra += ["--redis-sentinel-listen",
-                           f"{node.host}:{node.sentinel_port}"]
-        c.start()
-        established(c)
-        change(c, 1, "coatcheckd")
-        agree(c, c.nodes, on=(2, 3))
-        expect("level 8" in ask(c, 1, *REBALANCE), "not before the upgrade")
-        for n in (2, 3):
-            change(c, n, "coatcheckd")
-            expect("peer_frame_refused" not in c.nodes[n].said(), "a new field")
-        named = agree(c, c.nodes, on=c.nodes)
-        done = c.cli("upgrade")
-        expect(done.code == 0, done.err)
-        wait_until(lambda: ask(c, 1, *REBALANCE) == 0, 30, "level 8")
-        expect(agree(c, c.nodes, on=c.nodes) == named, "the same answers")
 
 
 @test

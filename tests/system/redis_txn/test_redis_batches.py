@@ -8,8 +8,6 @@ import re
 from backups.test_backup import ask
 from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
-from redis_api.test_long_members import (
-    restart_in_this_release, start_at_level_6)
 from redis_api.test_redis_messages import listener
 from redis_api.test_redis_tracking import Cache
 from redis_txn.test_redis_multi import transaction
@@ -17,7 +15,6 @@ from redis_txn.test_scripts import fails, same
 from resp import Error, encode
 from scrape import metric
 from spread import Placement, connect
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 GET = "return redis.call('get', ARGV[1])"
 INCR = "return redis.call('incr', KEYS[1])"
@@ -320,35 +317,3 @@ def rights_and_quotas_refuse_only_their_own_commands():
                           ("GET", "new:0"), *scripts(keys[1:])])
         expect("can't access" in got.pop(5) and "NOPERM" in got.pop(5), "read")
         same(got, [2] * 5 + [3] * 5)
-
-
-@test(full=True)
-def scripts_are_batched_only_from_level_7():
-    """Breaks if a node of release 3 could be sent the flag for batched
-    scripts, which it does not know."""
-    with Cluster(1, 2, start=False) as c:
-        start_at_level_6(c)
-        restart_in_this_release(c)
-        r = connect(c.nodes[1], 0)
-        before = syncs(c)
-        same(r.pipeline(scripts(Placement(c).apart("a", "b") * 30))[-1], 30)
-        expect(syncs(c) - before >= 60, "the scripts were batched")
-        check_mix(c, 0, ["update", "multi", "publish"], 1)
-        ask(c, "upgrade")
-        check_mix(c, 0, ["script"], 1)
-
-
-@test(full=True)
-def release_3_runs_the_batches_of_this_release():
-    """Breaks if a leader or coordinator of release 3 refuses or misreads a
-    batch, or if a downgrade fails afterward."""
-    build_release(3)
-    with Cluster(start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = THIRD
-        c.start()
-        change(c, 1, "coatcheckd")
-        for database in range(3):
-            check_mix(c, database, ["update", "multi", "publish", "mset"], 1)
-            check_mix(c, database, list(KINDS), 2, most=2000)
-        change(c, 1, THIRD)

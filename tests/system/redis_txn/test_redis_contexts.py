@@ -5,7 +5,6 @@ from real_servers import VALKEY_9, RealRedis
 from redis_txn.test_scripts import fails, same
 from resp import Error, Resp
 from security.test_users import guarded, redis_as
-from upgrades.test_mixed_releases import THIRD, build_release
 
 CALL = "return redis.pcall(unpack(ARGV))"
 LIBRARY = ("#!lua name=contexts\nredis.register_function('call', "
@@ -241,26 +240,3 @@ def transactions_give_no_more_rights():
         fails(r.ask("EVAL", CALL, 0, "PUBSUB", "CHANNELS"), "can't access")
         fails(r.ask("EVAL", CALL, 0, "RANDOMKEY"), "can't access")
         fails(r.ask("EVAL", CALL, 0, "SLOWLOG", "GET"), "NOPERM")
-
-
-@test(full=True)
-def release_3_applies_the_blocking_pops_of_scripts():
-    """Breaks if a script with a blocking pop logs something that needs level
-    7."""
-    build_release(3)
-    with Cluster(groups=3, start=False) as c:
-        c.nodes[1].daemon = THIRD
-        c.start()
-        c.wait_homes()
-        r, keys = Resp(c.nodes[2].redis_port), range(30)
-        r.pipeline([("RPUSH", k, "job") for k in keys])
-        # A leader of release 3 refuses the script, so its job stays.
-        left = [int(is_refused(r.ask("EVAL", CALL, 1, k, "BLPOP", k, 0)))
-                for k in keys]
-        expect(0 in left, "no script ran on this release")
-        for node in c.nodes.values():
-            node.daemon = THIRD
-        c.kill_all_and_start()
-        c.wait_healthy()
-        same(Resp(c.nodes[1].redis_port).pipeline([("LLEN", k) for k in keys]),
-             left)

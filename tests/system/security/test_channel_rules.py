@@ -1,7 +1,6 @@
 """test_channel_rules.py - the &pattern and ~key rules of ACL SETUSER."""
 import json
 import os
-import subprocess
 
 from backups.test_backup import WAITING
 from cluster import Cluster, expect, wait_until
@@ -11,11 +10,8 @@ from http_client import API, Http, basic, read_failed
 from real_servers import VALKEY_9, RealRedis
 from resp import Resp
 from security.test_denials import OWN_USERS
-from security.test_users import add, done, guarded, is_error, log_in, redis_as
+from security.test_users import done, guarded, is_error, log_in, redis_as
 from standby.regions import start_agent, wait_caught_up
-from upgrades.test_mixed_releases import (FIFTH, FOURTH, build_release,
-                                          change, release_path)
-from upgrades.test_standby_upgrade import ask_cli
 
 FEED = "reset on >sesame ~* resetchannels &news:* +@all"
 PUBLISH = "return redis.call('publish', ARGV[1], 'x')"
@@ -196,75 +192,20 @@ def channel_rules_decide_as_in_valkey():
                         == "OK") for admin in admins))
 
 
-def of_release(daemon, **how):
-    c = Cluster(1, 1, start=False, **how)
-    c.nodes[1].daemon = daemon
-    return c
-
-
 @test(full=True, plain=OWN_USERS)
-def channel_rules_wait_for_level_8_and_survive_copies():
-    """Breaks if level 7 stores a pattern or drops it silently, if a backup or
-    a standby loses it, or if release 4 cannot read them."""
-    build_release(4)
-    old_cli = release_path(4, "cli")
-    with of_release(FOURTH) as east, \
-            of_release(FOURTH, init=["--standby"]) as west:
-        for c in east, west:
-            c.start()
-            log_in(c, "root")
-        change(east, 1, "coatcheckd")
-        add(east, "root", "admin")
-        root = redis_as(east.nodes[1], "root")
-        set_rules(root, FEED)
-        same(patterns(east.nodes[1]), b"")
-        wait_until(lambda: "acl_rule_ineffective user=feed rule=6" in
-                   east.nodes[1].said(), 30, "a warning")
-        done(east, "upgrade")
-        set_rules(root, FEED)
+def channel_rules_survive_copies():
+    """Breaks if a backup, an archive or a standby loses a pattern."""
+    with guarded(nodes=1) as east, Cluster(1, 1, init=["--standby"]) as west:
+        log_in(west, "root")
+        set_rules(redis_as(east.nodes[1], "root"), FEED)
         done(east, "archive", "start", "--every", "100ms")
         with start_agent(east) as agent, \
-                start_agent(west, path=agent.path, cli=old_cli) as west.agent:
+                start_agent(west, path=agent.path) as west.agent:
             wait_caught_up(east, west)
-        change(west, 1, "coatcheckd")
         expect_confined(west.nodes[1])
         folder = os.path.join(east.folder, "backup")
-        subprocess.run([*east.prefix, old_cli, "-e", east.endpoints, "backup",
-                        folder], check=True, capture_output=True, timeout=120)
+        done(east, "backup", folder)
         for source in folder, agent.path:
             with Cluster(1, 1, init=WAITING) as other:
                 done(other, "restore", source)
                 expect_confined(other.nodes[1])
-        with of_release(FOURTH, init=WAITING) as other:
-            other.start()
-            done(other, "restore", folder, words="need feature level 8")
-
-
-@test(full=True, plain=OWN_USERS)
-def grants_wait_for_level_9():
-    """Breaks if a stored pattern grants its channels before the upgrade or not
-    after it, or if release 5 takes an exact key for a prefix."""
-    build_release(5)
-    with of_release(FIFTH) as c, of_release(FIFTH, init=WAITING) as old:
-        c.start()
-        log_in(c, "root")
-        add(c, "root", "admin")
-        set_rules(redis_as(c.nodes[1], "root"), "on >sesame &news:* +@all")
-        change(c, 1, "coatcheckd")
-        root, r = (redis_as(c.nodes[1], name) for name in ("root", "feed"))
-        denied(r.ask("PUBLISH", "news:a", 1))
-        refusal = root.ask("ACL", "SETUSER", "feed", "~config")
-        expect("level 9" in refusal, refusal)
-        said = c.cli("upgrade", "--dry-run").text
-        expect("user feed gains" in said and "user root" not in said, said)
-        done(c, "upgrade")
-        wait_until(lambda: r.ask("PUBLISH", "news:a", 1) == 0, 30, "granted")
-        set_rules(root, "~config &*")
-        folder = os.path.join(c.folder, "backup")
-        # Today's backup would be refused for its level alone.
-        ask_cli(release_path(6, "cli"), c, "backup", folder)
-        old.start()
-        done(old, "restore", folder, words="grant nothing")
-        r = redis_as(old.nodes[1], "feed")
-        for words in ("GET", "config2"), ("GET", "config"), ("PUBLISH", 1, 1):
-            expect(is_error(r.ask(*words), "NOPERM"), words)

@@ -10,7 +10,6 @@ from http_client import API, Http, basic
 from real_servers import VALKEY_9, RealRedis
 from resp import Resp
 from security.test_users import add, done, guarded, is_error, log_in, redis_as
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 OWN_USERS = "it makes its own users"
 APPEND = "return redis.call('append', KEYS[1], 'x')"
@@ -193,28 +192,3 @@ def rules_and_categories_are_those_of_valkey():
                                  r.ask(*words)]
             for got, wanted in zip(*seen):
                 same((rules, got), (rules, wanted))
-
-
-@test(full=True, plain=OWN_USERS)
-def denials_wait_for_level_7():
-    """Breaks if release 3 gets rules, or rejects the mark of a flush."""
-    build_release(3)
-    with Cluster(groups=3, start=False) as c:
-        c.nodes[3].daemon = THIRD
-        c.start()
-        add(c, "root", "admin")
-        log_in(c, "root")
-        c.wait_homes()
-        done(c, "del", "--match", "*")
-        done(c, "role", "add", "r", "--commands=-keys", code=4, words="level 7")
-        r = redis_as(c.nodes[1], "root")
-        same(r.ask("ACL", "SETUSER", "app", "on", ">sesame", "~*", "+@read",
-                   "+@write"), "OK")
-        expect("level 7" in r.ask("ACL", "SETUSER", "app", "-keys"), "refused")
-        change(c, 3, "coatcheckd")
-        done(c, "upgrade")
-        wait_until(lambda: r.ask("ACL", "SETUSER", "app", "-keys") == "OK", 30,
-                   "the rule is accepted")
-        app = redis_as(c.nodes[1], "app")
-        denied(app.ask("KEYS", "*"), "keys")
-        same(app.ask("EVAL", APPEND, 1, "k"), 1)

@@ -11,7 +11,6 @@ from http_client import API, Http, basic
 from resp import encode
 from scrape import metric
 from security.test_users import add, done, guarded, is_error, log_in, redis_as
-from upgrades.test_mixed_releases import THIRD, build_release, change
 
 OWN_USERS = "it makes its own users"
 BUSY = 10
@@ -350,23 +349,3 @@ def limits_survive_acl_setuser_and_a_backup():
                                     "app").text)
         expect(user["limits"] == {"requests": 7, "bytes": 1 << 20,
                                   "connections": 0}, f"{user}")
-
-
-@test(full=True, plain=OWN_USERS)
-def limits_wait_for_level_7():
-    """Breaks if release 3 gets limits, or they do not reach every node."""
-    build_release(3)
-    with Cluster(groups=1, start=False) as c:
-        c.nodes[3].daemon = THIRD
-        c.start()
-        add(c, "root", "admin")
-        log_in(c, "root")
-        done(c, "user", "limit", "root", "--bytes=1K", code=4, words="level 7")
-        change(c, 3, "coatcheckd")
-        done(c, "upgrade")
-        wait_until(lambda: not c.cli("user", "limit", "root",
-                                     "--bytes=1K").code, 30, "level 7")
-        for node in c.nodes.values():
-            root = redis_as(node, "root")
-            wait_until(lambda: is_error(root.ask("ECHO", LARGE), "TRYAGAIN"),
-                       30, f"the limit on node {node.number}")

@@ -4,27 +4,18 @@ import json
 from cluster import Cluster, Hammer, expect, wait_until
 from harness import test
 from history.agents import ask
-from membership.test_growth import fill, map_of, slots_by_group
+from membership.test_growth import fill, map_of
 from membership.test_moves import copying, over
 from resp import Resp
 from standby.regions import expect_equal, regions
 from standby.test_applications import PLAIN
 from standby.test_role_commands import switch
-from upgrades.test_mixed_releases import FOURTH, build_release, change
 
 COMPACT = "rebalance", "--compact"
 
 
 def cost_of(c):
     return json.loads(ask(c, "-o", "json", *COMPACT, "--dry-run"))
-
-
-def upgrade(c):
-    for number in c.nodes:
-        change(c, number, "coatcheckd")
-    done = c.cli(*COMPACT)
-    expect(done.code == 4 and "coatcheck upgrade" in done.err, done.err)
-    ask(c, "upgrade")
 
 
 def stop_while_paused(c):
@@ -39,18 +30,15 @@ def stop_while_paused(c):
 
 
 @test(full=True)
-def an_upgraded_cluster_is_compacted_on_request():
-    """Breaks if an upgrade moves slots, or if a compaction ignores a pause,
-    loses keys, or is forgotten when all nodes are killed."""
-    build_release(4)
-    with Cluster(groups=3, start=False) as c:
-        for node in c.nodes.values():
-            node.daemon = FOURTH
-        c.start()
+def scattered_slots_are_compacted_on_request():
+    """Breaks if a compaction ignores a pause, loses keys, or is forgotten when
+    all nodes are killed."""
+    with Cluster(groups=3) as c:
+        for slots, group in ("1500-3999", "2"), ("7000-9499", "1"):
+            ask(c, "move", "slots", slots, "--to", group, "--wait")
         fill(c, 2000, 10000)
         scattered = map_of(c)["slots"]
-        upgrade(c)
-        expect(int(cost_of(c)["slots"]) > 10000, "two thirds would move")
+        expect(int(cost_of(c)["slots"]) > 2000, "slots would move")
         stop_while_paused(c)
         expect(map_of(c)["slots"] == scattered, "nothing has moved")
         ask(c, "move-rate", "64K")
@@ -67,29 +55,7 @@ def an_upgraded_cluster_is_compacted_on_request():
         expect(len(map_of(c)["slots"]) == 3, "one range per group")
         expect(cost_of(c)["state"] == "compact", "nothing is left")
         expect(Resp(c.nodes[1].redis_port).ask("EXISTS", *range(2000)) == 2000,
-               "the keys from before the upgrade")
-
-
-@test(full=True)
-def a_group_that_is_added_during_an_upgrade_gets_its_share():
-    """Breaks if this planner undoes the moves of release 4, or adds others."""
-    build_release(4)
-    with Cluster(1, 5, start=False) as c:
-        c.nodes[1].daemon = FOURTH
-        c.start()
-        fill(c, 3000, 20000)
-        before = slots_by_group(c)
-        ask(c, "move-rate", "64K")
-        ask(c, "group", "add")
-        copying(c)
-        c.groups += 1
-        upgrade(c)
-        ask(c, "move-rate", "64M")
-        wait_until(lambda: slots_by_group(c)[6] >= 2730 and over(c), 120,
-                   "the new group has its share")
-        gains = slots_by_group(c) - before
-        expect(gains in ({6: 2730}, {6: 2731}), gains)
-        expect(int(ask(c, "count")) == 3000, "all keys are there")
+               "the keys from before")
 
 
 @test(full=True, plain=PLAIN)

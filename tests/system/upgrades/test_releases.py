@@ -4,9 +4,11 @@ Each folder of releases/ holds data as killed nodes left it (killed.tar.xz), how
 it was written (write.sh) and what must be in it (check.sh).
 
 The samples hold deadlines and a change stream that expire. The daemons
-therefore run at the date of their sample, by libfaketime."""
+therefore run at the date of their sample, by libfaketime. A cluster below
+feature level 10 raises itself to that."""
 import collections
 import glob
+import json
 import os
 import re
 import shutil
@@ -107,6 +109,8 @@ def read_last_entry(c):
 class Released(NetCluster):
     """Three nodes on the data of a release. Their addresses are in it, so they
     get a loopback of their own."""
+    sample_port = BASE_PORT
+    sample = "killed.tar.xz"
 
     def __init__(self, release, login=(), **how):
         self.release = os.path.join(SYSTEM_TESTS, "releases", release)
@@ -117,16 +121,20 @@ class Released(NetCluster):
     def _wire(self):
         for number, node in self.nodes.items():
             node.prefix = self.inside
-            node.move(BASE_PORT + 10 * number)
+            node.move(self.sample_port + 10 * number)
         self.prefix = [*self.prefix, "env", *self.login]
 
-    def start(self):
-        unpack(self, self.release, "killed.tar.xz")
+    def unpack(self):
+        self.clock = unpack(self, self.release, self.sample)
         for number, node in self.nodes.items():
             os.rmdir(node.data)
             os.rename(os.path.join(self.folder, "run", f"n{number}", "data"),
                       node.data)
+
+    def start(self):
+        self.unpack()
         self.start_all()
+        self.expect_raised()
 
     def start_all(self):
         for node in self.nodes.values():
@@ -134,6 +142,14 @@ class Released(NetCluster):
         for node in self.nodes.values():
             node.wait_ready()
         self.wait_healthy()
+
+    def expect_raised(self):
+        """It serves, but the last step of an upgrade is the operator's."""
+        def dry_run():
+            done = self.cli("-o", "json", "upgrade", "--dry-run")
+            return not done.code and json.loads(done.text)
+        said = wait_until(dry_run, 30, "the cluster can be upgraded")
+        expect(said["changes"], f"it has the newest level: {said}")
 
     def stop_in_turn(self):
         for node in self.nodes.values():
@@ -156,9 +172,6 @@ def data_of_release_1_opens_whole():
         c.stop_in_turn()
         c.start_all()
         c.check("after all were stopped")
-        refused = c.cli("pause")
-        expect(refused.code == 4 and "coatcheck upgrade" in refused.err,
-               f"before upgrade: {refused.code} {refused.err}")
         done = c.cli("upgrade")
         expect(done.code == 0, f"upgrade: {done.code} {done.err}")
         c.check("after upgrade")
@@ -173,24 +186,13 @@ def data_of_release_2_opens_whole():
     and a group that was added later."""
     with Released("2", ADMIN, groups=7) as c:
         c.check("at the first start")
-        done = c.cli("keyspace", "alter", "default", "--multi-key", "atomic")
-        expect(done.code and "needs feature level 6" in done.err, done.err)
-        done = c.cli("run", "XGROUP", "CREATE", "stream", "g", "0")
-        expect(done.code and "needs feature level 6" in done.err, done.err)
-        said = read_last_entry(c)
-        expect(all("upgrade" in s for s in said), f"before upgrade: {said}")
-        done = c.cli("-k", "default", "dump", "--match", "stream", "-")
-        expect(done.code == 0 and '"type":"stream"' in done.text, done.err)
-        expect(advertised(c) == {n.redis_port for n in c.nodes.values()},
-               "before the upgrade the map has no cluster ports")
-        done = c.cli("upgrade")
-        expect(done.code == 0, f"upgrade: {done.code} {done.err}")
         none_is_atomic(c)
         wait_until(lambda: advertised(c) == {n.cluster_port for n in
                                              c.nodes.values()},
                    30, "the cluster ports are advertised")
         wait_until(lambda: all("3000-1" in s for s in read_last_entry(c)), 30,
                    "XREAD with + works")
+        ask(c, "upgrade")
         c.kill_all_and_start()
         c.wait_healthy()
         c.check("after upgrade, when all were killed")

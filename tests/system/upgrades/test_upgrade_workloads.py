@@ -1,4 +1,4 @@
-"""test_upgrade_workloads.py - rolling upgrades from the last releases, while
+"""test_upgrade_workloads.py - rolling upgrades from the last release, while
 clients run transactions on all data types."""
 import random
 from urllib.parse import quote
@@ -12,8 +12,7 @@ from history.test_streams import cursor_now, set_stream
 from history.writers import writing
 from http_api.event_stream import EventStream
 from http_client import API
-from upgrades.test_mixed_releases import (FIFTH, FOURTH, SEVENTH, SIXTH, THIRD,
-                                          build_release, change)
+from upgrades.test_mixed_releases import SEVENTH, build_release, change
 
 
 def roll(c, daemon, writers):
@@ -50,63 +49,25 @@ def start_history(c, query):
     return cursor
 
 
-def upgrade_from(old):
-    """Upgrades under load. The stream and the archive start as soon as the
-    cluster's level has them."""
+@test(full=True)
+def transactions_and_streams_survive_an_upgrade_from_the_seventh_release():
+    """Breaks if replicas of two releases differ, if a step is lost or repeated,
+    or if a change stream or an archive does not continue."""
+    build_release(7)
     with Cluster(groups=3, start=False, options=API) as c:
         for node in c.nodes.values():
-            node.daemon = old
+            node.daemon = SEVENTH
         c.start()
         with writing(c, random.getrandbits(32)) as writers:
             wait_steps(writers, 50)
             query = "prefix=" + quote(writers[0].counter)
-            if old != THIRD:
-                cursor = start_history(c, query)
-            for daemon in "coatcheckd", old, "coatcheckd":
+            cursor = start_history(c, query)
+            for daemon in "coatcheckd", SEVENTH, "coatcheckd":
                 roll(c, daemon, writers)
             ask(c, "upgrade")
-            if old == THIRD:
-                cursor = start_history(c, query)
             roll(c, "coatcheckd", writers)
         check_stream(c, query, cursor)
         check_all_steps(c, writers, stream="1h")
         with Agent(c) as agent:
             agent.check_restore()
         check_replicas(c)
-
-
-@test(full=True)
-def transactions_and_streams_survive_an_upgrade_from_the_third_release():
-    """Breaks if replicas of two releases differ, if a step is lost or repeated,
-    or if change streams and archives miss data that release 3 created."""
-    build_release(3)
-    upgrade_from(THIRD)
-
-
-@test(full=True)
-def transactions_and_streams_survive_an_upgrade_from_the_fourth_release():
-    """Breaks as for release 3, or if a change stream or an archive that release
-    4 began does not continue through the upgrade."""
-    build_release(4)
-    upgrade_from(FOURTH)
-
-
-@test(full=True)
-def transactions_and_streams_survive_an_upgrade_from_the_fifth_release():
-    """Breaks as for release 4."""
-    build_release(5)
-    upgrade_from(FIFTH)
-
-
-@test(full=True)
-def transactions_and_streams_survive_an_upgrade_from_the_sixth_release():
-    """Breaks as for release 4."""
-    build_release(6)
-    upgrade_from(SIXTH)
-
-
-@test(full=True)
-def transactions_and_streams_survive_an_upgrade_from_the_seventh_release():
-    """Breaks as for release 4."""
-    build_release(7)
-    upgrade_from(SEVENTH)
