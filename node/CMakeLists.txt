@@ -156,9 +156,6 @@ target_sources(coat_front PRIVATE
   front/http/kv/pool.c front/http/kv/query.c front/http/kv/scan.c
   front/http/kv/streams.c front/http/kv/watch.c front/http/kv/keyed_write.c)
 target_link_libraries(coat_front PRIVATE coat_client)
-set(openapi ${PROJECT_SOURCE_DIR}/docs/reference/openapi.yaml)
-set_source_files_properties(front/http/kv/openapi.c PROPERTIES
-  OBJECT_DEPENDS ${openapi} COMPILE_DEFINITIONS OPENAPI_FILE="${openapi}")
 
 set(program main.c config.c config_defaults.c config_file.c settings.c)
 add_executable(coatcheckd ${program})

@@ -194,7 +194,7 @@ static void receive(struct fuzz *f)
         m->timeout_now.last_term = reader_u8(&f->r) % 8;
         break;
     }
-    group_receive(f->g, f->now, m, &f->fx);
+    (void)group_receive(f->g, f->now, m, &f->fx);
     message_free(m);
 }
 
@@ -295,7 +295,7 @@ static void vote_for_us(struct fuzz *f, uint64_t term, bool pre_vote)
     m->term = term;
     m->vote_result.granted = true;
     m->vote_result.pre_vote = pre_vote;
-    group_receive(f->g, f->now, m, &f->fx);
+    (void)group_receive(f->g, f->now, m, &f->fx);
     message_free(m);
     note(f);
     f->durable = f->asked;

@@ -111,10 +111,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (t.valid)
         t.lines[DOCUMENT] = document;
     for (t.number = CALL_JSON_SET; t.number <= CALL_JSON_RESP; t.number++) {
-        mock_do(s, store, &t);
+        (void)mock_do(s, store, &t);
         if (mock_do(s, run, &t) == STATUS_OK && t.valid &&
             call_kind(t.number)->traits & CALL_WRITES)
-            mock_do(s, check, NULL);
+            (void)mock_do(s, check, NULL);
     }
     mock_check(s);
     mock_free(s);

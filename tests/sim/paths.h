@@ -21,11 +21,10 @@ enum path_trials {
     /* RENAME */                                                               \
     X(rename_in_place, IN_BOTH)      /* a tree changes its owner */            \
     X(rename_across_slots, IN_BOTH)  /* the coordinator assigns the value */   \
-    X(rename_as_operation, IN_REDIS) /* OP_RENAME, below level 5 */            \
     /* how a collection reaches its group */                                   \
     X(assign_pages, IN_BOTH)                                                   \
     X(assign_staged, IN_ACROSS)   /* the pages go ahead of the decision */     \
-    X(assign_elements, IN_BOTH)   /* after a flush, and below level 9 */       \
+    X(assign_elements, IN_BOTH)   /* after a flush */                          \
     X(assign_deferred, IN_ACROSS) /* a STORE's result waits for the end */     \
     /* keys of which only the head was read */                                 \
     X(value_after_head, IN_BOTH)  /* read after its deadline has changed */    \

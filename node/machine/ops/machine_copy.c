@@ -5,7 +5,6 @@
 #include "node/machine/machine_state.h"
 
 #include "node/machine/ops/machine_assemble.h"
-#include "proto/base/path_count.h"
 #include "proto/op/sparse_string.h"
 
 static bool has_tree(const struct current *c)
@@ -127,7 +126,6 @@ void machine_copy(struct doing *d, const struct operation *o, struct result *r)
     }
     if (r->status != STATUS_OK)
         return;
-    COUNT_PATH(rename_as_operation, o->op == OP_RENAME);
     r->version = d->version;
     r->expire_at = from.v.expire_at_ms;
     r->argument = current_length(&from);

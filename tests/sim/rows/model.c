@@ -117,7 +117,7 @@ static void add_elements(const struct model_step *s, struct arg_list *w)
     }
 }
 
-static unsigned bit_offset(const struct model_step *s, unsigned name)
+static unsigned bit_offset(unsigned name)
 {
     enum { STRIDE_BITS = 585 }; /* field 56 lies in two pages */
     /* Across 16 MiB, across two directories, and at the very end. */
@@ -125,9 +125,8 @@ static unsigned bit_offset(const struct model_step *s, unsigned name)
                                    (1u << 31) + 50000, UINT32_MAX - 15};
     const unsigned i = MODEL_NAMES - 1 - name;
 
-    return i % 8 == 0 && i / 8 < ARRAY_LEN(far)
-               ? far[i / 8]
-               : name * STRIDE_BITS;
+    return i % 8 == 0 && i / 8 < ARRAY_LEN(far) ? far[i / 8]
+                                                : name * STRIDE_BITS;
 }
 
 static struct call_words bitmap_words(const struct model_step *s,
@@ -141,7 +140,7 @@ static struct call_words bitmap_words(const struct model_step *s,
     for (unsigned i = 0; i < (writes ? s->n : s->verb == MODEL_FIND); i++) {
         add_word(w, slice_str(writes ? "set" : "get"));
         add_word(w, slice_str("u16"));
-        arg_list_add(w, "%u", bit_offset(s, name_at(s, i)));
+        arg_list_add(w, "%u", bit_offset(name_at(s, i)));
         if (writes)
             arg_list_add(w, "%u", s->verb == MODEL_ADD ? value_at(s, i) : 0u);
     }

@@ -17,7 +17,7 @@ TEST(a_group_in_order_says_nothing)
 
     one_start(&x, 3, 2, 10, 2);
     assert_null(follower_says(&x));
-    one_receive(&x, one_append(2, 2, 10, 2, 10, 3));
+    (void)one_receive(&x, one_append(2, 2, 10, 2, 10, 3));
     assert_null(follower_says(&x));
     one_persist(&x);
     one_elect(&x);
@@ -90,7 +90,7 @@ static void receive_change(struct one *x, uint64_t prev, unsigned voters)
     blob_unref(m->entries[0].payload);
     m->entries[0].type = ENTRY_CHANGE;
     m->entries[0].payload = one_members_blob(&to);
-    one_receive(x, m);
+    (void)one_receive(x, m);
 }
 
 /* L1: a rollback would jump over the list between. */

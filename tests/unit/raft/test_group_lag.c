@@ -13,7 +13,7 @@ static unsigned heartbeat(struct one *x, unsigned ms, uint64_t commit)
 {
     x->now.ms += ms;
     one_clear(x);
-    one_receive(x, one_append(2, 1, 9, 1, commit, 0));
+    (void)one_receive(x, one_append(2, 1, 9, 1, commit, 0));
     return one_sent(x, MESSAGE_APPEND_RESULT, 0)->append_result.features >>
                SHIFT & UNKNOWN;
 }

@@ -71,12 +71,12 @@ TEST(leadership_begins_with_a_barrier)
     struct message *m = one_message(MESSAGE_VOTE_RESULT, 2, 2, 0);
     m->version = 2;
     m->vote_result.granted = m->vote_result.pre_vote = true;
-    one_receive(&x, m);
+    (void)one_receive(&x, m);
     one_persist(&x);
     m = one_message(MESSAGE_VOTE_RESULT, 2, 2, 0);
     m->version = 2;
     m->vote_result.granted = true;
-    one_receive(&x, m);
+    (void)one_receive(&x, m);
     assert_int_equal(group_role(x.g), GROUP_LEADER);
     assert_int_equal(group_entry_at(x.g, 6)->type, ENTRY_BARRIER);
     assert_int_equal(group_last(x.g), 6);

@@ -136,7 +136,7 @@ TEST(vouching_puts_off_a_followers_election)
     group_vouch(x.g, x.now, x.now); /* no effect without a leader */
     assert_int_equal(group_deadline(x.g).ms, before.ms);
 
-    one_receive(&x, one_append(2, 1, LAST, 1, LAST, 0));
+    (void)one_receive(&x, one_append(2, 1, LAST, 1, LAST, 0));
     before = group_deadline(x.g);
     /* Evidence of the leader from before its last append changes nothing. */
     group_vouch(x.g, x.now, (instant){x.now.ms - 200});

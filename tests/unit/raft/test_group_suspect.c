@@ -10,7 +10,7 @@ static struct one x;
 
 static void append(unsigned entries)
 {
-    one_receive(&x, one_append(2, 1, LAST, 1, LAST, entries));
+    (void)one_receive(&x, one_append(2, 1, LAST, 1, LAST, entries));
 }
 
 static void suspect(void)
@@ -38,7 +38,7 @@ static bool grants_pre_vote(uint64_t last_index)
     m->vote.last_index = last_index;
     m->vote.last_term = 1;
     one_clear(&x);
-    one_receive(&x, m);
+    (void)one_receive(&x, m);
     e = one_find(&x, GROUP_SEND, 0);
     return e && e->send.message->vote_result.granted;
 }
@@ -48,7 +48,7 @@ static void receive_grant(void)
     struct message *m = one_message(MESSAGE_VOTE_RESULT, 3, 2, 0);
 
     m->vote_result.pre_vote = m->vote_result.granted = true;
-    one_receive(&x, m);
+    (void)one_receive(&x, m);
 }
 
 TEST(campaigns_are_few_and_raise_no_term)

@@ -182,12 +182,13 @@ TEST(any_changes_leave_a_valid_map)
         uint32_t from = 1 + (uint32_t)rng_below(&rng, 8);
         uint32_t to = 1 + (uint32_t)rng_below(&rng, 8);
         if (rng_below(&rng, 3))
-            about(m,
-                  (enum map_change_kind)(MAP_MOVE_CANCEL +
-                                         (int)rng_below(&rng, 3)),
-                  m->next_move - rng_below(&rng, 9));
+            (void)about(m,
+                        (enum map_change_kind)(MAP_MOVE_CANCEL +
+                                               (int)rng_below(&rng, 3)),
+                        m->next_move - rng_below(&rng, 9));
         else
-            apply(m, move_of(m, from, to, (unsigned)rng_below(&rng, 900)));
+            (void)apply(m,
+                        move_of(m, from, to, (unsigned)rng_below(&rng, 900)));
     }
     assert_in_range(m->next_move, 50, 600);
     map_free(m);

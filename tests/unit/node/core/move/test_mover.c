@@ -541,7 +541,7 @@ TEST(a_move_can_be_cancelled)
         trial_run(&t, 500);
         moves_all(1, 2);
         trial_run(&t, ms);
-        moves_change(&cancel);
+        (void)moves_change(&cancel);
         moves_wait(1);
         taken = map_slots_of(moves_map(), 2) == SLOT_COUNT;
         assert_in_range(keys_in(taken ? 1 : 2), 0, taken ? 0 : KEYS_PER_GROUP);

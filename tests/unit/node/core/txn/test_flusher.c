@@ -376,7 +376,7 @@ static struct told *stop_in_listing(void)
     assert_string_equal(text_of(flush()), "[+OK 1]");
     trial_wait(&sim, 5000, has_deletes, NULL, "the first keys");
     sim.c.judge.part = count_deletes;
-    assert_non_null(leader_of(Y)->loops[0].views);
+    assert_non_null(leader_of(Y)->loops[0].views.first[PIN_SHARD]);
     return watching;
 }
 
@@ -386,7 +386,7 @@ CROSSING_TEST(a_view_that_nobody_reads_is_released)
     struct told *watching = stop_in_listing();
 
     trial_run(&sim, IDLE_MS + 1000);
-    assert_null(leader_of(Y)->loops[0].views);
+    assert_null(leader_of(Y)->loops[0].views.first[PIN_SHARD]);
     assert_string_equal(text_of(watching), "!COMPACTED");
     assert_int_equal(put_at, 0);
 }
@@ -398,7 +398,7 @@ CROSSING_TEST(a_view_ends_with_its_leader)
 
     trial_isolate(&sim, former, true);
     trial_run(&sim, 5000);
-    assert_null(former->loops[0].views);
+    assert_null(former->loops[0].views.first[PIN_SHARD]);
     assert_string_equal(text_of(watching), "!NOT_LEADER");
     assert_string_equal(text_of(watch(through)), "!COMPACTED");
     trial_isolate(&sim, former, false);

@@ -79,7 +79,7 @@ FIXTURE_TEST(only_a_higher_number_is_a_cut)
     rig_call(r, "incr b");
     add_cut(&g, 7);
     rig_call(r, "incr c");
-    apply(&g);
+    (void)apply(&g);
     assert_int_equal(cut(&g, 7), STATUS_NOT_MET);
     assert_int_equal(cut(&g, 6), STATUS_NOT_MET);
     assert_int_equal(r->results[0].argument, 7);
@@ -91,17 +91,17 @@ FIXTURE_TEST(only_a_higher_number_is_a_cut)
 /* The three rounds abort, only read, and write. */
 FIXTURE_TEST(an_earlier_lock_delays_the_seal)
 {
-    cut(&g, 1);
+    (void)cut(&g, 1);
     for (uint64_t n = 1; n <= 3; n++) {
         add_prepare(&g, n, "a");
-        cut(&g, n + 1);
+        (void)cut(&g, n + 1);
         add_prepare(&g, n, "b"); /* a late duplicate */
-        apply(&g);
+        (void)apply(&g);
         assert_int_equal(images->sealed, n);
         add_commit(&g, &(struct commit){{n, 1}, 1000, 0, n > 1, .cut = n},
                    n == 3 ? "incr a" : NULL);
         add_prepare(&g, n + 1, "a");
-        apply(&g);
+        (void)apply(&g);
         assert_int_equal(images->sealed, n + 1);
     }
     assert_string_equal(rows(&g), "3:a 1 2 3 4 ");
@@ -110,7 +110,7 @@ FIXTURE_TEST(an_earlier_lock_delays_the_seal)
 FIXTURE_TEST(a_trim_spares_the_seal_at_its_end)
 {
     for (uint64_t n = 1; n <= 3; n++) {
-        cut(&g, n);
+        (void)cut(&g, n);
         rig_says(r, "incr a");
     }
     trim(2);
@@ -118,7 +118,7 @@ FIXTURE_TEST(a_trim_spares_the_seal_at_its_end)
     assert_string_equal(rows(&g), "2:a 3:a 2 3 ");
     trim(UINT64_MAX);
     rig_says(r, "incr a");
-    cut(&g, 4);
+    (void)cut(&g, 4);
     rig_says(r, "incr b");
     assert_string_equal(rows(&g), "4:b 4 ");
     assert_int_equal(images->trimmed, 4);
@@ -128,17 +128,17 @@ FIXTURE_TEST(a_trim_spares_the_seal_at_its_end)
  * starts in the middle of its round. */
 FIXTURE_TEST(a_commit_may_span_a_trim_or_a_stop)
 {
-    cut(&g, 1);
+    (void)cut(&g, 1);
     for (uint64_t n = 1; n <= 2; n++) {
         add_prepare(&g, n, "a");
         add_commit(&g, &(struct commit){{n, 1}, 1000, 0, 2, .cut = n},
                    "incr a");
-        apply(&g);
+        (void)apply(&g);
         trim(n == 1 ? UINT64_MAX : 0);
-        cut(&g, n + 1);
+        (void)cut(&g, n + 1);
         assert_int_equal(images->sealed, n);
         add_commit(&g, &(struct commit){{n, 1}, 1000, 1, 2}, "incr a");
-        apply(&g);
+        (void)apply(&g);
         assert_int_equal(images->sealed, n + 1);
         assert_string_equal(rows(&g), n == 1 ? "2 " : "3 ");
     }
@@ -147,12 +147,12 @@ FIXTURE_TEST(a_commit_may_span_a_trim_or_a_stop)
 
 FIXTURE_TEST(a_stop_leaves_a_visible_gap)
 {
-    cut(&g, 1);
+    (void)cut(&g, 1);
     rig_says(r, "incr a");
     trim(0);
     assert_int_equal(cut(&g, 1), STATUS_NOT_MET);
     rig_says(r, "incr a");
-    cut(&g, 9);
+    (void)cut(&g, 9);
     assert_string_equal(rows(&g), "9 ");
     assert_int_equal(images->trimmed, 9);
 }
@@ -161,12 +161,12 @@ FIXTURE_TEST(a_recovery_leaves_a_visible_gap)
 {
     struct buf value = {0};
 
-    cut(&g, 1);
+    (void)cut(&g, 1);
     buf_append(&value, r->m.slots, sizeof r->m.slots);
     buf_u64(&value, 0);
     add_encoded(&g, OP_RECOVER, 1, &value);
     assert_int_equal(apply(&g), STATUS_OK);
-    cut(&g, 9);
+    (void)cut(&g, 9);
     assert_string_equal(rows(&g), "9 ");
     assert_int_equal(images->trimmed, 9);
 }
@@ -184,7 +184,7 @@ FIXTURE_TEST(a_new_group_records_its_first_write)
     slot_set_add(&slots, slot);
     while (r->m.move.phase != MOVE_FROZEN)
         assert_true(sides_step(&g, &target, &move, 1000, true));
-    cut(&g, 5);
+    (void)cut(&g, 5);
     row = mem_table_get(&r->store, image_cut_key(key, HISTORY_SEAL, 5));
     assert_int_equal(archive_seal_decode(mem_row_value(row), &seal), STATUS_OK);
     assert_int_equal(seal.id, 105);
@@ -203,7 +203,7 @@ FIXTURE_TEST(a_tree_is_not_renamed_to_another_slot)
 {
     rig_many(r, "rpush a", 100, 100);
     rig_says(r, "rpush small 1");
-    cut(&g, 1);
+    (void)cut(&g, 1);
     assert_string_equal(rig_says(r, "rename a b"), "!CROSS_GROUP");
     assert_string_equal(rig_says(r, "rename a {a}b"), "+OK");
     assert_string_equal(rig_says(r, "rename small b"), "+OK");
@@ -217,7 +217,7 @@ FIXTURE_TEST(every_page_of_a_move_carries_the_cut)
     const struct slot_set slots = {{1}};
     struct move_spec move = {1, 1, 2, slots.bits};
 
-    cut(&g, 5);
+    (void)cut(&g, 5);
     while (!target.r.m.move.done)
         assert_true(sides_step(&g, &target, &move, 1000, false));
     assert_int_equal(r->m.move.phase, MOVE_OUT);
@@ -229,21 +229,21 @@ FIXTURE_TEST(acknowledged_replies_leave_no_images)
     const struct operation set = rig_op(OP_SET, "a", "1", 0);
     unsigned before;
 
-    cut(&g, 1);
+    (void)cut(&g, 1);
     rig_says(r, "set a 0");
     before = rig_rows(r, LAYOUT_HISTORY);
     for (uint64_t n = 1; n <= 10; n++) {
         side_add(&g, 0, &set,
                  &(struct session){.client = {1}, .sequence = n,
                                    .acknowledged = n, .not_after = 9000});
-        apply(&g);
+        (void)apply(&g);
     }
     assert_int_equal(rig_rows(r, LAYOUT_HISTORY), before + 1);
 }
 
 FIXTURE_TEST(the_longest_key_has_an_image)
 {
-    cut(&g, 1);
+    (void)cut(&g, 1);
     assert_string_equal(rig_many(r, "incr", 1, KEY_BYTES_MAX), "1");
     assert_string_equal(rows(&g), "1:0 1 ");
 }

@@ -170,8 +170,8 @@ FIXTURE_TEST(a_purge_removes_that_keyspace_only_and_for_good)
     struct operation fenced = rig_op(OP_SET, "f", "v", OPERATION_IF_FENCE);
     unsigned before;
 
-    in(0, OP_SET, "stays", "v", 0);
-    in(KS + 1, OP_SET, "stays", "v", 0);
+    (void)in(0, OP_SET, "stays", "v", 0);
+    (void)in(KS + 1, OP_SET, "stays", "v", 0);
     before = r.store.n;
     add_limits(1, 10, 0);
     add(KS, rig_op(OP_SET, "a", "1", 0));
@@ -198,7 +198,7 @@ FIXTURE_TEST(a_purge_removes_that_keyspace_only_and_for_good)
 /* In one step with commands before and behind it. */
 FIXTURE_TEST(a_purge_hides_what_its_step_knows)
 {
-    in(KS, OP_SET, "a", "1", 0);
+    (void)in(KS, OP_SET, "a", "1", 0);
     add(KS, rig_op(OP_SET, "b", "1", OPERATION_IF_ABSENT));
     purge(KS);
     add(KS, rig_op(OP_SET, "a", "2", OPERATION_IF_PRESENT));

@@ -87,7 +87,7 @@ FIXTURE_TEST(a_locked_slot_refuses_all_others)
 
 FIXTURE_TEST(each_chunk_is_applied_once_and_in_order)
 {
-    prepare(0, 5, "a");
+    (void)prepare(0, 5, "a");
     assert_int_equal(commit(4, 0, 1, "append a other"), 0);
     assert_int_equal(r->results[0].version, 1);
     assert_int_equal(commit(5, 1, 3, "append a early"), 1);
@@ -106,7 +106,7 @@ FIXTURE_TEST(each_chunk_is_applied_once_and_in_order)
 FIXTURE_TEST(a_locked_key_does_not_expire)
 {
     rig_says(r, "set a 7 pxat 1500");
-    prepare(0, 5, "a");
+    (void)prepare(0, 5, "a");
     sweep_begin(&value);
     sweep_add(&value, &(struct sweep_line){
                           {1500, LAYOUT_DATA, 0, slice_str("a")},
@@ -118,7 +118,7 @@ FIXTURE_TEST(a_locked_key_does_not_expire)
 
 FIXTURE_TEST(a_purge_takes_the_locks_along)
 {
-    prepare(3, 5, "a");
+    (void)prepare(3, 5, "a");
     assert_string_equal(rig_says(r, "incr a"), "1");
     keyspace_purge_encode(3, &value);
     apply(0, OP_PURGE, 0, 1000);
@@ -138,7 +138,7 @@ FIXTURE_TEST(locked_slots_are_not_frozen)
 
     side_init(target, 2, 1);
     move_add_slot(slots, slot_of(slice_str("a")));
-    prepare(0, 5, "a");
+    (void)prepare(0, 5, "a");
     while (n = move_next(&wish, &r->m.move, &target->r.m.move, true, false),
            n.kind != MOVE_NEXT_STEP || n.step.kind != MOVE_STEP_FREEZE)
         assert_true(sides_step(&g, target, &wish, 1000, true));

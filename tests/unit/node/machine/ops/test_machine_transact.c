@@ -433,7 +433,7 @@ FIXTURE_TEST(what_is_too_much_alone_is_refused_for_good)
     for (unsigned i = 0; i < 7; i++)
         step(OP_APPEND, "a", "x", 0);
     assert_int_equal(run(), STATUS_TOO_LARGE);
-    append_to(3); /* these two only got into one entry */
+    (void)append_to(3); /* these two only got into one entry */
     o = whole();
     rig_add(&r, &o);
     rig_add(&r, &(struct operation){.op = OP_APPEND, .key = slice_str("d"),

@@ -31,7 +31,7 @@ GATING_TEST(a_mode_applies_within_its_entry)
 
     side_add(&g, 0, &commands[0], NULL);
     side_add(&g, 0, &commands[1], NULL);
-    set_key();
+    (void)set_key();
     assert_int_equal(g.r.results[2].status, STATUS_READONLY);
     assert_true(rig_holds(&g.r, "k", "before"));
 }
@@ -42,8 +42,10 @@ GATING_TEST(a_promotion_raises_versions_and_the_clock)
     const uint64_t version = UINT64_C(1) << 40 | 1023;
 
     set_mode(GATE_STANDBY);
-    apply_gate((struct gate_command){GATE_CLOSED, 2, version, NOW + HOUR});
-    apply_gate((struct gate_command){GATE_OPEN, 3, 1, 1}); /* lowers nothing */
+    (void)apply_gate(
+        (struct gate_command){GATE_CLOSED, 2, version, NOW + HOUR});
+    /* This lowers nothing. */
+    (void)apply_gate((struct gate_command){GATE_OPEN, 3, 1, 1});
     side_restart(&g);
     assert_int_equal(set_key(), STATUS_OK);
     assert_in_range(g.r.results[0].version, version + 1, version + 4096);
@@ -56,7 +58,7 @@ GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby)
 
     stream_set(&g, 0, 1, HOUR);
     cursor = stream_head(&g);
-    set_key();
+    (void)set_key();
     set_mode(GATE_CLOSED);
     set_mode(GATE_OPEN);
     assert_string_equal(stream_since(&g, 0, cursor), "+k:1 ");
@@ -66,7 +68,7 @@ GATING_TEST(a_stream_survives_a_demotion_but_not_a_standby)
     set_mode(GATE_OPEN);
     assert_string_equal(stream_since(&g, 0, cursor), "COMPACTED");
     cursor = stream_head(&g);
-    set_key();
+    (void)set_key();
     assert_string_equal(stream_since(&g, 0, cursor), "+k:1 ");
 }
 

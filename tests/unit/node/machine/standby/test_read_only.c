@@ -115,13 +115,13 @@ GATING_TEST(an_expired_key_is_hidden_but_kept)
 
     stream_call(&g, 0, NOW, "set k v px 5");
     set_mode(GATE_STANDBY);
-    apply_at(later, given_up_void(slice_str("k")));
+    (void)apply_at(later, given_up_void(slice_str("k")));
     assert_int_equal(g.r.results[0].version, 0);
     assert_int_equal(apply(transaction(rig_op(OP_GET, "k", "", 0))), STATUS_OK);
     assert_int_equal(apply(multi("get k; ttl k")), STATUS_OK);
     buf_clear(&room);
     sweep_begin(&room);
     sweep_add(&room, &line);
-    apply((struct operation){.op = OP_SWEEP, .value = buf_slice(&room)});
+    (void)apply((struct operation){.op = OP_SWEEP, .value = buf_slice(&room)});
     assert_true(rig_holds(&g.r, "k", "v"));
 }

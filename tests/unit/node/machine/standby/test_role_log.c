@@ -302,9 +302,9 @@ static void any_request(struct rng *rng)
     else if (s->position.cut.id || s->final_cut.id)
         q.position.cut = s->position.cut.id ? s->position.cut : s->final_cut;
     if (q.kind == STANDBY_OPEN || q.kind == STANDBY_JUMP)
-        take_cut(&west);
+        (void)take_cut(&west);
     else
-        meta_ask(&west, q);
+        (void)meta_ask(&west, q);
 }
 
 /* After random requests, the table's ways out must lead to a primary. */

@@ -128,7 +128,7 @@ TEST(a_view_keeps_its_moment_until_it_is_idle)
     trial_run(&t, SNAPSHOT_IDLE_MS + 1000);
     assert_int_equal(get(ref, "m0"), STATUS_COMPACTED);
     for (unsigned i = 0; i < t.c.o.nodes; i++)
-        assert_null(t.c.nodes[i].loops[0].views);
+        assert_null(t.c.nodes[i].loops[0].views.first[PIN_SHARD]);
     end();
 }
 
