@@ -120,7 +120,6 @@ struct redis_cmd {
         bool lost;                   /* an attempt got no reply */
         bool hurried;                /* it fails at its first refusal */
         bool delayed;                /* it has waited for others' work */
-        bool rerun;                  /* a script's second run: script.c */
     } retry;
 
     /* Its arguments. */

@@ -327,22 +327,11 @@ bool redis_eval_continues(struct redis_cmd *cmd,
         return true;
     }
     if (r->status != STATUS_CROSS_GROUP || cmd->write.lost ||
-        !(cmd->op.argument & EVAL_ANYWHERE) || cmd->crosses)
+        !(cmd->op.argument & EVAL_ANYWHERE) || cmd->crosses || !r->value.size)
         return false;
-    if (r->value.size) {
-        buf_append(&cmd->gathered, r->value.data, r->value.size);
-        cmd->op.key = buf_slice(&cmd->gathered);
-        cmd->op.argument &= ~(uint64_t)EVAL_ANYWHERE;
-    } else if (identity_is_decided(r->status, r->clock) && !cmd->retry.rerun &&
-               !(cmd->op.argument & EVAL_MAY_CROSS)) {
-        /* Run the script once more, under a new session, to learn which key to
-         * route it by. A key moved to another group during the first run, which
-         * wrote nothing; the old session would only return that cached
-         * failure. */
-        cmd->retry.rerun = true;
-    } else {
-        return false;
-    }
+    buf_append(&cmd->gathered, r->value.data, r->value.size);
+    cmd->op.key = buf_slice(&cmd->gathered);
+    cmd->op.argument &= ~(uint64_t)EVAL_ANYWHERE;
     redis_write_end(&cmd->write);
     redis_submit(cmd, 0, &cmd->op);
     return true;

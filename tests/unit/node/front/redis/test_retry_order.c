@@ -7,6 +7,7 @@
 
 #include "node/front/redis/across.h"
 #include "node/front/redis/backpressure.h"
+#include "node/front/redis/commands/script.h"
 #include "node/front/redis/retry_private.h"
 #include "proto/call/eval.h"
 
@@ -439,26 +440,19 @@ static struct redis_cmd *begin_script(uint64_t flags)
     return &w.cmds[0];
 }
 
-/* The result of a script's log entry when one of its keys has moved to another
- * group. */
-static const struct operation_reply left = {.status = STATUS_CROSS_GROUP,
-                                            .clock = CLOCK};
-
-/* Breaks if a script gets CROSSSLOT because its only key moved while it ran. */
-TEST(a_script_follows_its_key_that_has_moved)
+/* Breaks if a script without declared keys is not sent to the key it uses. */
+TEST(a_script_follows_its_first_key)
 {
     const struct operation_reply elsewhere = {
         .status = STATUS_CROSS_GROUP, .has_value = true,
         .value = slice_str("x")};
     struct redis_cmd *cmd = begin_script(EVAL_ANYWHERE);
 
-    redis_result(cmd, 0, &left);
+    redis_result(cmd, 0, &elsewhere);
     assert_int_equal(w.n_asked, CMDS + 1);
     assert_int_equal(w.asked[CMDS].sequence, CMDS + 1); /* a new sequence */
-    redis_result(cmd, 0, &elsewhere);
-    assert_int_equal(w.n_asked, CMDS + 2);
     assert_true(slice_equal(cmd->op.key, elsewhere.value));
-    redis_result(cmd, 0, execute(&(struct asked){cmd, 0, CMDS + 2, false}));
+    redis_result(cmd, 0, execute(&(struct asked){cmd, 0, CMDS + 1, false}));
     assert_memory_equal(cmd->reply.data, "+OK", 3);
     buf_release(&cmd->gathered);
     end();
@@ -482,21 +476,19 @@ TEST(the_wait_behind_a_rerouted_command_does_not_count)
 /* Breaks if a script with keys in several groups is retried forever, or a
  * script gets a new sequence number while its earlier attempt may still
  * execute. */
-TEST(a_script_runs_anew_once_and_only_if_decided)
+TEST(a_script_follows_a_key_only_once_and_if_it_was_not_lost)
 {
-    enum { TWICE, DECLARED, LOST, UNDECIDED, CASES };
+    const struct operation_reply elsewhere = {
+        .status = STATUS_CROSS_GROUP, .has_value = true,
+        .value = slice_str("x")};
 
-    for (unsigned i = 0; i < CASES; i++) {
-        struct redis_cmd *cmd = begin_script(i == DECLARED ? 0 : EVAL_ANYWHERE);
-        struct operation_reply r = left;
-        cmd->write.lost = i == LOST;
-        r.clock = i == UNDECIDED ? 0 : CLOCK;
-        if (i == TWICE)
-            redis_result(cmd, 0, &r);
-        assert_false(cmd->state == CMD_DONE);
-        redis_result(cmd, 0, &r);
-        assert_int_equal(w.n_asked, CMDS + (i == TWICE));
-        assert_memory_equal(cmd->reply.data, "-CROSSSLOT", 10);
+    for (unsigned lost = 0; lost < 2; lost++) {
+        struct redis_cmd *cmd = begin_script(EVAL_ANYWHERE);
+        cmd->write.lost = lost;
+        assert_int_equal(redis_eval_continues(cmd, &elsewhere), !lost);
+        assert_false(redis_eval_continues(cmd, &elsewhere));
+        assert_int_equal(w.n_asked, CMDS + !lost);
+        buf_release(&cmd->gathered);
         end();
     }
 }

@@ -169,7 +169,7 @@ static void say_leader(struct ask *control, uint32_t groups)
  * on. */
 FIXTURE_TEST(what_a_slow_leader_does_not_take_is_refused)
 {
-    enum { MANY = 64 };
+    enum { MANY = 320, BYTES = 200 << 10 }; /* too small to go in parts */
     struct peer_test *f = *state;
     struct set_request set = {.key = slice_str("large")};
     struct write_reply r;
@@ -177,7 +177,7 @@ FIXTURE_TEST(what_a_slow_leader_does_not_take_is_refused)
     struct ask control, bulk;
     unsigned refused = 0, unknown = 0;
 
-    memset(buf_grow(&value, 1 << 20), 'v', 1 << 20);
+    memset(buf_grow(&value, BYTES), 'v', BYTES);
     set.value = buf_slice(&value);
     set_request_encode(&set, &payload);
     both_channels(f, &control, &bulk);
@@ -207,7 +207,7 @@ FIXTURE_TEST(what_a_slow_leader_does_not_take_is_refused)
                     r.status == STATUS_UNAVAILABLE);
         refused++;
     }
-    assert_in_range(unknown, 1, 32);
+    assert_in_range(unknown, 1, MANY / 2);
     daemon_wait_said(f->d, "peer_keeps_up");
     ask_close(&control);
     buf_release(&value);
