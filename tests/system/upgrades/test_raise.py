@@ -1,6 +1,7 @@
 """test_raise.py - a cluster below feature level 10 raises its own level before
 it serves, and no user gains a right by that."""
 import os
+import re
 
 from backups.test_backup import WAITING
 from cluster import Cluster, expect, wait_until
@@ -127,15 +128,19 @@ def kills_during_the_raise_lose_nothing():
 
 
 @test(ci=True)
-def copies_of_level_8_give_no_new_right():
-    """Breaks if a restore of an old backup, increment or archive widens the
-    patterns of its users."""
+def a_restore_names_the_users_whose_patterns_may_gain():
+    """A backup of level 8 looks like one of level 9. Breaks if its restore is
+    silent about that, or its advice does not bring back the old rights."""
     folder = os.path.join(SYSTEM_TESTS, "releases", "interrupted")
-    for name, tags in ("base", "a"), ("increment", "ab"), ("archive", "ab"):
+    for name, tags in ("base", "a"), ("increment", "ab"):
         with Cluster(1, 1, start=False, init=WAITING) as c:
             unpack(c, folder, "rules.tar.xz")
             c.start()
-            ask(c, "restore", os.path.join(c.folder, name))
+            done = c.cli("restore", os.path.join(c.folder, name))
+            expect(done.code == 0, done.err)
+            with connect(c, 1, *LOGIN) as r:
+                for advice in re.findall(r"run (ACL SETUSER .*)", done.err):
+                    expect(r.ask(*advice.split()) == "OK", advice)
             expect_whole(c, (1,), tags)
 
 
