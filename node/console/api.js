@@ -94,15 +94,7 @@ export async function requestOnce(path, options) {
   // crypto.randomUUID() is missing on pages without TLS.
   const key = crypto.getRandomValues(new Uint32Array(4)).join("-");
   const headers = { ...options.headers, "Idempotency-Key": key };
-  try {
-    return await requestWithRetries(path, { ...options, headers });
-  } catch (error) {
-    // Below feature level 7, the node refuses the idempotency key and executes
-    // nothing, so resend the request without it.
-    if (error instanceof ApiError && error.status === 501)
-      return request(path, options);
-    throw error;
-  }
+  return requestWithRetries(path, { ...options, headers });
 }
 
 /** @param {string} path @param {AbortSignal} [signal] */

@@ -170,8 +170,7 @@ export class Keyspace {
   }
 
   /**
-   * Reads the lengths that a listing omits: those of streams, and all of them
-   * below feature level 7.
+   * Reads the lengths that a listing omits: those of streams.
    * @param {Entry[]} entries
    */
   async #addLengths(entries) {

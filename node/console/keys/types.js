@@ -153,7 +153,7 @@ export const COLLECTIONS = {
     inputs: ["Field", "Value"],
     add: (key, values) => ["HSETNX", key, ...values],
     // HSET clears a field's expiry time, so the script restores it. It uses
-    // pcall because older feature levels lack field expiry.
+    // pcall because the user may lack the right to read that time.
     edit: ifUnchanged("HGET", `
       local at = redis.pcall('HPEXPIRETIME', key, 'FIELDS', 1, name)[1]
       redis.call('HSET', key, name, new)
