@@ -200,7 +200,7 @@ def a_full_share_refuses_only_new_keys():
 
 @test(full=True, plain="it makes its own users")
 def tenants_use_up_only_their_own_shares():
-    """Breaks if a group or a coordinator ignores the shares of level 8."""
+    """Breaks if a group or a coordinator ignores the tenants' shares."""
     with Cluster(nodes=1, groups=1, options=API) as c:
         node = c.nodes[1]
         add(c, "root", "admin")

@@ -533,8 +533,8 @@ static void a_silent_leader_is_left_unless_it_is_here(void **state)
     assert_int_equal(redis_attempt_ends(&cmd, &large, false, now).ms, 11000);
 }
 
-/* Would break: COPY, RENAME or SETBIT beside an older node would be told of
- * databases, or with a prefix on which clients send them again. */
+/* Would break: a command that needs an upgrade is refused with a prefix on
+ * which clients send it again. */
 static void what_an_older_node_cannot_do_is_refused_for_good(void **state)
 {
     struct buf out = {0};

@@ -100,7 +100,7 @@ TEST(a_cursor_outlives_its_node)
         twice += seen[k] > 1;
     }
     assert_int_equal(twice, 0);
-    /* A cursor without a place, as of feature level 1, restarts the scan. */
+    /* A cursor without a place restarts the scan. */
     memset(seen, 0, MANY * sizeof *seen);
     snprintf(cursor, sizeof cursor, "%u", 12345);
     do
