@@ -88,7 +88,8 @@ static const char *advance(struct shard *s, struct effects *fx)
                "some users more rights: restart them with it";
     else if (r && mover_leads(r) && !r->sealed && !recover_waits(s, r))
         keep_rights(s, r, fx);
-    return "the meta group's leader";
+    return s->log_full ? "free space on this node's disk"
+                       : "the meta group's leader";
 }
 
 void raise_turn(struct shard *s, struct effects *fx)

@@ -139,6 +139,27 @@ TEST(nothing_is_served_or_changed_before_the_raise)
     end();
 }
 
+/* A sole voter leads without an election. Breaks if the checks that run on
+ * every disk report can log an entry at the old level. */
+TEST(a_sole_voter_logs_nothing_before_the_raise)
+{
+    const struct operation sweep = {.op = OP_SWEEP};
+    struct cluster_options o = trial_three();
+    struct effects fx = {0};
+    struct sim_node *n;
+
+    o.nodes = 1;
+    o.level = OLD_LEVEL;
+    trial_init(&t, &o);
+    set_next_attempt(INSTANT_NEVER);
+    n = trial_elect(&t, 1);
+    trial_run(&t, 2000);
+    assert_int_equal(n->map->level, OLD_LEVEL);
+    assert_int_equal(propose_own_now(n->loops[0].shard, trial_replica(n, 1),
+                                     &sweep, RECEIVER_NONE, 0, &fx), 0);
+    trial_release(&t);
+}
+
 TEST(the_raise_survives_crashes_and_widens_no_rights)
 {
     for (uint64_t seed = 1; seed <= SEEDS; seed++) {
