@@ -78,7 +78,7 @@ static const struct command commands[] = {
     {"read-leases", "turn leader leases for reads on or off", cmd_read_leases,
      .cluster_wide = true},
     {"upgrade", "enable the features of a new release", cmd_upgrade,
-     .cluster_wide = true, .any_level = true},
+     .cluster_wide = true},
     {"recover", "recover groups that lost their majority", cmd_recover,
      .cluster_wide = true, .any_level = true},
     {"standby", "show the role, switch to a standby or promote it",

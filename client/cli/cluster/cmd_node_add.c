@@ -117,10 +117,6 @@ static int fetch_status(struct cli *cli, const struct cluster_map *map,
 static int refused(struct cli *cli, const struct new_node *g, enum status st,
                    struct slice detail)
 {
-    if (st == STATUS_BAD_MESSAGE)
-        return cli_error(cli, EXIT_REFUSED,
-                         "%s: refused: its release (%s) is too old to join: "
-                         "upgrade it", g->what, g->version);
     if (status_retry(st) != RETRY_NO)
         return cli_error(cli, EXIT_UNAVAILABLE,
                          "%s: not finished: %.*s; run the command again",

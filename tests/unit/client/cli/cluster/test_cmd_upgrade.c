@@ -37,7 +37,7 @@ TEST(nonsense_is_a_usage_error)
  * that raises its level, or if nothing can inspect or recover them. */
 TEST(commands_need_the_serving_level)
 {
-    static const char *const commands[] = {"map", "count"};
+    static const char *const commands[] = {"map", "count", "upgrade"};
     struct nodes *t = nodes_prepare(1);
 
     t->f.map->level = SERVING_LEVEL_MIN - 1;
@@ -53,7 +53,6 @@ TEST(commands_need_the_serving_level)
             free(r);
         }
         RUN_CODE(0, "-e", e, "status");
-        RUN_CODE(0, "-e", e, "upgrade", "--dry-run");
         if (!raises)
             fake_thread_pause(&t->f);
     }
