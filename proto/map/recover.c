@@ -240,7 +240,7 @@ static void find_awaited(const struct recover_input *q,
         const struct replica_status *r = replica_of(q, g, row);
         if (all && needs_restart(q, g, row))
             out->not_yet = "a damaged replica may have its data: restart that "
-                           "node with this release";
+                           "node";
         else if (has_failed(r))
             out->not_yet = "a replica that has failed may have its data: fix "
                            "the cause that `coatcheck status` shows. To give "

@@ -24,7 +24,6 @@ struct new_node {
     struct address address;
     char text[ADDRESS_MAX + 1];
     char what[ADDRESS_MAX + 16]; /* message prefix: "node add db4:7410" */
-    char version[32];
     uint32_t node;     /* its ID if it is a member, else 0 */
     bool blank;
     bool refused;      /* its data directory was rejected as a copy */
@@ -78,9 +77,6 @@ static int read_status(struct cli *cli, const struct cluster_map *map,
         code = cli_error(cli, EXIT_REFUSED, "node add %s: cannot read its "
                          "status; it may run a different release", g->text);
     } else {
-        snprintf(g->version, sizeof g->version, "%.*s",
-                 (int)m.node.version.size,
-                 (const char *)m.node.version.data);
         g->blank = !m.node.cluster.size;
         if (!g->blank &&
             slice_equal(m.node.cluster, slice_of(map->cluster, ID_BYTES)))

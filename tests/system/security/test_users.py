@@ -335,21 +335,13 @@ def a_certificate_logs_in():
 
 
 @test
-def other_machines_need_tls_or_insecure():
-    """Breaks if an upgrade shuts out an existing cluster's clients, if they
-    can lock themselves out, or if a cluster with TLS is open to all."""
+def other_machines_need_a_user():
+    """Breaks if a cluster with TLS and without users is open to all."""
     with NetCluster(nodes=1, groups=1) as c:
         node = c.nodes[1]
-        node.stop()
-        # Make the data look like an earlier release's, which lacks this file.
-        os.remove(node.data + "/guarded")
-        node.public = False
-        node.start().wait_ready()
         c.set("k", b"v")
-        done(c, "user", "add", "admin", "--role=admin", "--no-password", code=4,
-             words="only over TLS")
         node.stop()
-        node.secure = True
+        node.public, node.secure = False, True
         node.start().wait_ready()
         ca = authority_of(c.folder)
         cert, key = ca.user("admin")

@@ -91,9 +91,9 @@ void redis_status_error(struct buf *out, enum status why)
         redis_error(out, "ERR DB index is out of range");
         return;
     case STATUS_WRONG_VERSION:
-        redis_error(out,
-        "ERR not executed: this command or database is available only after "
-        "all nodes of the cluster have been upgraded: run `coatcheck upgrade`");
+        redis_error(out, "ERR not executed: this command is available only "
+                         "after all nodes of the cluster have been upgraded: "
+                         "run `coatcheck upgrade`");
         return;
     case STATUS_CROSS_GROUP:
         redis_error(out,

@@ -543,9 +543,9 @@ static void what_an_older_node_cannot_do_is_refused_for_good(void **state)
     redis_status_error(&out, STATUS_WRONG_VERSION);
     buf_u8(&out, 0);
     assert_string_equal((const char *)out.data,
-                        "-ERR not executed: this command or database is "
-                        "available only after all nodes of the cluster have "
-                        "been upgraded: run `coatcheck upgrade`\r\n");
+                        "-ERR not executed: this command is available only "
+                        "after all nodes of the cluster have been upgraded: "
+                        "run `coatcheck upgrade`\r\n");
     buf_release(&out);
 }
 
