@@ -130,14 +130,17 @@ add_executable(sim_table EXCLUDE_FROM_ALL table.c unit_row.c attempt.c)
 target_link_libraries(sim_table PRIVATE ${all_planted})
 # Unit tests that show what no simulated cluster can.
 function(planted_tests)
-  cmake_parse_arguments(A "" "" WITH ${ARGN})
+  cmake_parse_arguments(A "" "" "WITH;LIBS" ${ARGN})
   list(TRANSFORM A_WITH PREPEND ${root}/)
+  if(NOT A_LIBS)
+    set(A_LIBS coat_planted)
+  endif()
   foreach(test ${A_UNPARSED_ARGUMENTS})
     cmake_path(GET test FILENAME name)
     cmake_path(GET test PARENT_PATH folder)
     add_executable(planted_${name} EXCLUDE_FROM_ALL unit_with_plant.c
       ${root}/tests/unit/${folder}/test_${name}.c ${A_WITH})
-    target_link_libraries(planted_${name} PRIVATE test_runner coat_planted)
+    target_link_libraries(planted_${name} PRIVATE test_runner ${A_LIBS})
     add_dependencies(sim_table planted_${name})
   endforeach()
 endfunction()
@@ -161,10 +164,11 @@ planted_tests(
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view)
 planted_tests(node/core/control/raise node/core/control/resizing)
-add_executable(planted_write_bursts EXCLUDE_FROM_ALL unit_with_plant.c
-  ${root}/tests/unit/node/core/order/test_write_bursts.c)
-target_link_libraries(planted_write_bursts PRIVATE test_runner ${all_planted})
-add_dependencies(sim_table planted_write_bursts)
+planted_tests(node/core/order/write_bursts node/front/redis/retry_order
+  LIBS ${all_planted})
+target_link_options(planted_retry_order PRIVATE
+  -Wl,--wrap=redis_submit,--wrap=conn_closing
+  -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
 planted_tests(client/agent/shipper client/agent/follower)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
 planted_tests(
