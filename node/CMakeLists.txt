@@ -111,7 +111,7 @@ add_library(coat_front STATIC
   front/redis/reply/docs.c front/redis/reply/tips.c
   front/redis/blocking/attempts.c front/redis/blocking/key_batches.c
   front/redis/blocking/waits.c
-  front/redis/commands/block.c
+  front/redis/commands/bits.c front/redis/commands/block.c
   front/block_args.c front/redis/commands/cursor.c
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/flush.c

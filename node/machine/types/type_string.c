@@ -1,6 +1,6 @@
 /* type_string.c - string commands such as GET, SET, INCR, APPEND and SETBIT.
  *
- * Outside transactions, the Redis frontend sends some as native operations
+ * Outside transactions, the Redis frontend sends these as native operations
  * (proto/op/operation.h). Both must behave the same. */
 #include "node/machine/calls/functions.h"
 

@@ -148,10 +148,11 @@ void redis_sub(const struct redis_sub *table, unsigned n, const char *command,
 
 /* ---- commands: string.c, key.c, server.c ... ---- */
 
-redis_start redis_get, redis_set, redis_getex, redis_mget, redis_mset,
-    redis_incr, redis_append, redis_strlen, redis_setrange;
+redis_start redis_get, redis_set, redis_getdel, redis_getex, redis_mget,
+    redis_mset, redis_incr, redis_append, redis_strlen, redis_setrange,
+    redis_setbit;
 redis_start redis_info, redis_watch;
-redis_start redis_del, redis_exists, redis_expire, redis_ttl;
+redis_start redis_del, redis_exists, redis_type, redis_expire, redis_ttl;
 redis_start redis_keys, redis_scan, redis_dbsize, redis_randomkey,
     redis_flushdb, redis_flushall;
 redis_now redis_ping, redis_echo, redis_time, redis_hello, redis_select,

@@ -143,13 +143,49 @@ void redis_set(struct redis_cmd *cmd, const struct redis_args *a)
                                                          : answer_set);
 }
 
-/* Without options it only reads, and so needs no log. */
+void redis_getdel(struct redis_cmd *cmd, const struct redis_args *a)
+{
+    cmd->op = (struct operation){.op = OP_DELETE,
+                                 .flags = OPERATION_PREVIOUS,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_value);
+}
+
+/* Its `state` is an error, which Redis tells only if the key holds no other
+ * type, and only if the key is there. */
+static bool answer_wrong_words(struct redis_cmd *cmd,
+                               const struct operation_reply *r, struct buf *out)
+{
+    if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
+        return false;
+    if (operation_reply_type(r) != LAYOUT_TYPE_BYTES)
+        redis_status_error(out, STATUS_WRONG_TYPE);
+    else if (r->status == STATUS_NOT_FOUND)
+        resp_null(out, cmd->protocol);
+    else
+        redis_error(out, cmd->data);
+    return true;
+}
+
+static void fail_if_string(struct redis_cmd *cmd, const struct redis_args *a,
+                           const char *error)
+{
+    cmd->data = xstrdup(error);
+    cmd->op = (struct operation){.op = OP_GET, .flags = OPERATION_META,
+                                 .key = redis_arg(a, 1)};
+    redis_go(cmd, answer_wrong_words);
+}
+
 void redis_getex(struct redis_cmd *cmd, const struct redis_args *a)
 {
-    if (a->n == 2)
-        redis_get(cmd, a);
-    else
-        redis_call(cmd, a);
+    const struct call_words w = redis_words(cmd, a);
+    struct args_error room;
+    const char *error = args_getex(&w, &cmd->op, &room);
+
+    if (error == room.text)
+        fail_if_string(cmd, a, error);
+    else if (!redis_fails(cmd, error))
+        redis_go(cmd, answer_value);
 }
 
 /* ---- numbers ---- */

@@ -87,13 +87,10 @@ static void count_call(struct redis *d, const struct operation *o,
 
 /* ---- EXEC ---- */
 
-static bool is_lookup(const struct operation *o)
+static bool is_lookup(const struct operation *o, const struct call_kind *k)
 {
-    const struct call_kind *k = o->op == OP_CALL ? call_kind_of(o) : NULL;
-
-    return k ? k->number == CALL_GETDEL || k->number == CALL_GETEX ||
-                   k->number == CALL_GETSET
-             : o->op == OP_LOOK;
+    return o->op == OP_LOOK || k->number == CALL_GETDEL ||
+           k->number == CALL_GETEX || k->number == CALL_GETSET;
 }
 
 /* Counts a command inside an EXEC. Its time is attributed to the EXEC. */
@@ -114,7 +111,7 @@ static void count_queued(struct redis *d, const struct operation *o,
         row->failed++;
         redis_stats_error(d, x.bytes);
     }
-    if (is_lookup(o))
+    if (is_lookup(o, k))
         count_call(d, o, answer);
 }
 
@@ -150,7 +147,7 @@ count_result(const struct redis_cmd *cmd, const struct operation *o,
 
     if (o->op == OP_LOOK && ok && r->expire_at)
         count(d, hits + lookups_misses(r->expire_at), hits);
-    else if (ok && is_lookup(o))
+    else if (o->op == OP_LOOK && ok)
         count_call(d, o, r->value);
     else if (o->op == OP_EXEC && ok)
         count_exec(d, o->value, r->value);

@@ -158,7 +158,7 @@ ANSWERING_TEST(a_write_waits_while_its_group_has_no_room)
     for (unsigned minute = 0; minute <= 10; minute++) {
         staged.now.ms += 60000;
         decide(minute, STATUS_BUSY);
-        assert_admits("CALL:a");
+        assert_admits("DELETE:a");
     }
     assert_int_equal(client->conn->out.size, 0);
 }
