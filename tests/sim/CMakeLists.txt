@@ -164,8 +164,9 @@ planted_tests(
   node/machine/scan_run node/machine/state/reclaim node/machine/state/sessions
   node/machine/state/locks node/machine/view)
 planted_tests(node/core/control/raise node/core/control/resizing)
-planted_tests(node/core/order/write_bursts node/front/redis/retry_order
-  LIBS ${all_planted})
+planted_tests(node/core/order/write_bursts LIBS ${all_planted})
+planted_tests(node/front/redis/retry_order WITH node/front/redis/retry_order.c
+  LIBS coat_front coat_planted)
 target_link_options(planted_retry_order PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)

@@ -148,7 +148,7 @@ TEST(a_sole_voter_logs_nothing_before_the_raise)
     struct effects fx = {0};
     struct sim_node *n;
 
-    o.nodes = 1;
+    o.nodes = o.replicas = 1;
     o.level = OLD_LEVEL;
     trial_init(&t, &o);
     set_next_attempt(INSTANT_NEVER);
