@@ -2,7 +2,7 @@
  * which PUBLISH in a script gets its reply without waiting, and by which
  * messages are routed (node/front/redis/pubsub/interest.h).
  *
- * Each event loop of each node is a source of numbered reports (level 8):
+ * Each event loop of each node is a source of numbered reports:
  *
  *   report  u8 loop | u8 kind | u64 number | rows
  *   row     u64 hash of scope and name | i32 change of the count |

@@ -110,8 +110,7 @@ bool archive_parse_announcement(const char *entry, uint8_t cluster[ID_BYTES],
 struct archive_label {
     uint8_t cluster[ID_BYTES]; /* the one that began the archive */
     uint64_t keep_ms; /* 0: unknown, so nothing expires */
-    /* A shorter retention, and when it replaces `keep_ms`; or zeros. Release
-     * 0.2.0 ignores both. */
+    /* A shorter retention, and when it replaces `keep_ms`; or zeros. */
     uint64_t pending_ms, due_ms;
 };
 void archive_label_encode(const struct archive_label *l, struct buf *out);

@@ -47,7 +47,7 @@ enum backup_what {
     BACKUP_RELEASE,
     /* Writes a hidden key named `at` (a mark) into the slot `view`. It proves
      * to a later incremental backup that the group still has this backup's
-     * history. Older releases reject MARK and FIND_MARK with INVALID. */
+     * history. */
     BACKUP_MARK,
     /* Returns OK if the mark exists, and keeps it for another
      * BACKUP_MARK_MS. */

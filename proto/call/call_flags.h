@@ -1,6 +1,6 @@
 /* call_flags.h - operation flags that make a JSON command on one key work like
  * SET or GET (operation.h). They cannot be combined with other flags, or used
- * in a transaction. Like those commands, they need feature level 8.
+ * in a transaction.
  *
  * On a CALL:
  *   IF_ABSENT, IF_PRESENT, IF_VERSION  NOT_MET unless the key meets them

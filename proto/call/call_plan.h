@@ -1,5 +1,5 @@
 /* call_plan.h - a client asks a node how to run a Redis command that blocks, or
- * that its own table lacks. From feature level 9.
+ * that its own table lacks.
  *
  * The request is an OP_LOOK with the call number 0, which any node answers by
  * itself. Its value has the command's name and arguments, each as u32 size |

@@ -65,22 +65,22 @@ enum eval_flag {
      * (proto/op/round.h). */
     EVAL_MAY_CROSS = 1 << 13,
     EVAL_FUNCTION = 1 << 14, /* FCALL: a function name replaces the source */
-    /* Report the keys that the script read (feature level 6). Unless the script
+    /* Report the keys that the script read. Unless the script
      * was stopped or a watched key changed, the answer is an ARRAY of the
      * script's answer and the keys of its read-only commands: BYTES with a
      * length-prefixed string per key, or NULL if there were too many. */
     EVAL_TRACKED = 1 << 15,
     /* The sender can fetch an answer that is too long for one reply in pieces
-     * (OP_DOWNLOAD in proto/op/round.h). Feature level 7. */
+     * (OP_DOWNLOAD in proto/op/round.h). */
     EVAL_LONG_REPLY = 1 << 16,
     /* The MULTI is a batch of pipelined commands. It has a short time limit and
      * ignores SCRIPT KILL: if it is stopped, its sender runs the steps one by
-     * one. Feature level 7. */
+     * one. */
     EVAL_BATCH = 1 << 17,
     /* Stop the script if it publishes, because the message would overtake
-     * another that the sender still holds. Feature level 7. */
+     * another that the sender still holds. */
     EVAL_SILENT = 1 << 18,
-    EVAL_RULES = 1 << 19, /* `grants` has command rules. Feature level 7. */
+    EVAL_RULES = 1 << 19, /* `grants` has command rules. */
     /* After a FLUSHALL, the sender will empty the other databases. */
     EVAL_MAY_FLUSH_ALL = 1 << 20,
     /* The client sends this FUNCTION to every master, so a change that is

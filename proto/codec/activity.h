@@ -39,7 +39,7 @@ struct activity {
     uint64_t disk_free_bytes, certificate_expires_ms; /* 0: not known */
     uint64_t wall_ms; /* 0: an earlier release, which lacks the next two */
     uint64_t transactions, accepts_plain;
-    struct slice waivers, unsafe_filesystem; /* from feature level 10 */
+    struct slice waivers, unsafe_filesystem;
     struct activity_queue {
         uint64_t waiting, longest_ms; /* now */
     } read_queue, write_queue, script_queue; /* likewise */

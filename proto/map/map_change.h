@@ -95,29 +95,27 @@ enum map_change_kind {
     MAP_MOVE_RATE,
     MAP_NOTIFY,        /* `value`: 32 bits of keyspace notification flags */
     /* Cancels the removal of `node`; replica moves that have begun still
-     * finish. INVALID if the node was declared lost or is being replaced.
-     * Feature level 6. */
+     * finish. INVALID if the node was declared lost or is being replaced. */
     MAP_NODE_KEEP,
     MAP_READ_LEASES,   /* `value`: 1 or 0, else INVALID. Level 6 */
     /* Records that a backup that started at `value` (Unix ms) is complete.
-     * Overwrites even a later recorded time, which may be from a wrong clock.
-     * Feature level 7. */
+     * Overwrites even a later recorded time, which may be from a wrong
+     * clock. */
     MAP_BACKUP_DONE,
     /* `value` 1 starts to move slots until each group owns one range of them;
-     * 0 stops that. Feature level 8. */
+     * 0 stops that. */
     MAP_COMPACT,
     /* Lets the planner add groups for new nodes, and when the average group
-     * exceeds `value` bytes; 0 turns that off. Feature level 8. */
+     * exceeds `value` bytes; 0 turns that off. */
     MAP_AUTO_GROUPS,
     /* `value` 1 lets leaders follow their clients; 0 leaves them all to
-     * balancing. Feature level 9. */
+     * balancing. */
     MAP_FOLLOW_CLIENTS,
     /* Turns automatic groups on. With `value` 1, they are added for load
-     * instead of for nodes. Feature level 9. */
+     * instead of for nodes. */
     MAP_ON_DEMAND,
-    MAP_GROUP_MERGE, /* see map_group.h. Feature level 9 */
-    /* Strings and elements may have `value` bytes (proto/value_limit.h).
-     * Feature level 9. */
+    MAP_GROUP_MERGE, /* see map_group.h */
+    /* Strings and elements may have `value` bytes (proto/value_limit.h). */
     MAP_VALUE_LIMIT,
     MAP_CHANGE_LAST = MAP_VALUE_LIMIT,
 };

@@ -1,7 +1,7 @@
 /* await.h - OP_AWAIT: a long poll on a group's leader, for blocking commands
  * and key events.
  *
- * Frontends send it, and from feature level 9 clients do, for single keys. The
+ * Frontends send it, and clients do, for single keys. The
  * leader replies as soon as the condition holds, or with TIMEOUT at the
  * deadline. After any other status (NOT_LEADER, MOVED, ...) the sender retries
  * without missing anything. A reply is only a hint: the waiter must then run
@@ -23,7 +23,7 @@
  *             had none at the version `after`, or the key holds no stream. A
  *             u64 hash of the group's name replaces `takes` and `group`. Its
  *             waiters wake one at a time, after the previous waiter's OVER or
- *             after a second. From feature level 6 on
+ *             after a second
  *   KEY_EVENTS
  *             `group` has applied changes after version `after`; no key. The
  *             reply lists the events up to its own version. AWAIT_FROM_NOW, or
@@ -35,7 +35,7 @@
  *             From feature level 10 on
  *   OVER      ends the wait with this id on `key`. Returns OK
  *
- * From feature level 7 on, ELEMENTS, CHANGE and GROUP may be a BATCH: the value
+ * ELEMENTS, CHANGE and GROUP may be a BATCH: the value
  * continues with more keys of the same group, each a u16 size and the key. A
  * batch is queued on each key. It is answered once, for the first key that is
  * ready, with a version that covers all its keys. It gets MOVED if any key is
@@ -50,11 +50,11 @@
  *   key event:  u32 keyspace | u8 kind (key_event.h) | u8 0 | u16 key size |
  *               key
  *
- * If the wait's `type` is AWAIT_EVERY_CHANGE (feature level 6), each change has
+ * If the wait's `type` is AWAIT_EVERY_CHANGE, each change has
  * one row, even if it has no key event. Such a row has 1 in place of the 0, and
  * the change's u64 version after the key.
  *
- * AWAIT_FILTERED (feature level 8) is the same for the keys that match the
+ * AWAIT_FILTERED is the same for the keys that match the
  * filter (key_filter.h) with which the wait's value continues. Other changes
  * cause an empty reply after about AWAIT_PROGRESS_MS, so the sender advances.
  *

@@ -1,5 +1,5 @@
 /* handover.h - what a group and a transaction coordinator report to each other
- * when slot locks pass between them (round.h). Feature level 8.
+ * when slot locks pass between them (round.h).
  *
  * Both run scripts on the same keys. A handover lets the receiver continue the
  * sender's TIME, and order its pub/sub messages after the sender's.

@@ -1,5 +1,5 @@
 /* key_filter.h - a small set of key prefixes, by which a leader selects the
- * changes for client-side caching (await.h). Feature level 8.
+ * changes for client-side caching (await.h).
  *
  *   entry  u32 keyspace, or KEY_FILTER_ANY | u8 size | prefix
  *

@@ -33,7 +33,7 @@
  *
  *   CREATE  OK, also if it exists with the same settings; EXISTS with others;
  *           INVALID: a name that is not allowed; TOO_LARGE: too many
- *           keyspaces; WRONG_VERSION: TOGETHER while an older node is there
+ *           keyspaces
  *   ALTER   changes the fields given. NO_KEYSPACE. INVALID: limits for a
  *           keyspace that was created without, below LEVEL_OF_EVICTION. From
  *           there on they hold once the groups have counted its keys

@@ -5,7 +5,7 @@
  * ROUNDS, by two-phase commit. A group whose keys a round uses is one of its
  * PARTICIPANTS. docs/internals/transactions.md describes the protocol.
  *
- * From level 9 on, a keyspace has two LANES, each with one round at a time. A
+ * A keyspace has two LANES, each with one round at a time. A
  * round's number names its lane. "Another round" below is one of the same lane.
  * No round gets a slot that the other lane holds.
  *

@@ -29,12 +29,12 @@
  * work: it may be empty and still not be the last. SCAN_PAGE_MORE: go on with
  * `next` as the new begin (backwards: as the new end).
  *
- * SCAN_SAMPLE (feature level 7) goes with SCAN_COUNT_ONLY and a whole keyspace;
+ * SCAN_SAMPLE goes with SCAN_COUNT_ONLY and a whole keyspace;
  * `keys_max` is a random number. A few keys are counted exactly. If there are
  * more, `gap` is not 0, `counted` is an estimate, and `next` is empty or the
  * position of a random key out of a sample of one in `gap`.
  *
- * SCAN_LISTING (feature level 7) appends to the request
+ * SCAN_LISTING appends to the request
  *
  *   u32 offset | u8 types | u8 delimiter size | delimiter
  *
@@ -96,7 +96,7 @@ struct scan_listing {
 };
 
 /* Marks the scan of a client that deletes a whole keyspace, so that its node
- * can deny and audit that as FLUSHDB. Earlier releases ignore the mark. */
+ * can deny and audit that as FLUSHDB. */
 enum scan_flush { SCAN_NO_FLUSH, SCAN_FLUSH_BEGINS, SCAN_FLUSH_CONTINUES };
 
 struct scan {

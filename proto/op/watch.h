@@ -103,13 +103,13 @@
 enum watch_flag {
     WATCH_FROM_NOW = 1u << 0, /* `after` is not looked at */
     WATCH_PREVIOUS = 1u << 1, /* tell what was there before */
-    WATCH_FOLLOWS = 1u << 2,  /* since feature level 3 */
+    WATCH_FOLLOWS = 1u << 2,
     WATCH_OWNER = 1u << 3,    /* with FOLLOWS and a slot: MOVED unless the group
                                  owns it */
-    WATCH_DEEDS = 1u << 4,    /* since feature level 5 */
-    WATCH_KEYS_ONLY = 1u << 5, /* since feature level 7; not with PREVIOUS */
-    WATCH_ANCHORED = 1u << 6,  /* since feature level 7 */
-    WATCH_MAY_OMIT = 1u << 7,  /* since feature level 7 */
+    WATCH_DEEDS = 1u << 4,
+    WATCH_KEYS_ONLY = 1u << 5, /* not with PREVIOUS */
+    WATCH_ANCHORED = 1u << 6,
+    WATCH_MAY_OMIT = 1u << 7,
     WATCH_DOCUMENTS = 1u << 8, /* since feature level 10; not with KEYS_ONLY */
     WATCH_ENDS = 1u << 9,      /* since feature level 10 */
 };
@@ -138,7 +138,7 @@ enum {
     WATCH_PART_BYTES_MAX = 256 * 1024,
 };
 
-#define WATCH_AFTER_OLDEST UINT64_MAX /* since feature level 8 */
+#define WATCH_AFTER_OLDEST UINT64_MAX
 
 #define WATCH_FORKED_TEXT                                                      \
     "the data was rolled back or restored, or its keyspace was recreated"

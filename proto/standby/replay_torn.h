@@ -10,7 +10,7 @@
  *   reply  position | u16 open slot | u32 size, counter | u32 size, deletions |
  *          next
  *
- * Little-endian. Pure. Needs feature level 8. */
+ * Little-endian. Pure. */
 #ifndef PROTO_STANDBY_REPLAY_TORN_H
 #define PROTO_STANDBY_REPLAY_TORN_H
 

@@ -1,9 +1,9 @@
 /* raise.h - a cluster below SERVING_LEVEL_MIN raises its own feature level.
  *
  * This release reads what older ones stored, but cannot act as they did. While
- * a shard's map is below that level, its data replicas do not vote or submit,
- * it refuses their requests, and its background jobs rest. The meta group runs,
- * and logs only a recovery and the raise:
+ * a shard's map is below that level, its data replicas answer no peer and log
+ * no command, it refuses their requests, and its background jobs rest. The meta
+ * group runs, and logs only a recovery and the raise:
  *
  * 1. Its leader rewrites users who would gain rights (proto/auth/old_rules.h).
  * 2. Each node asks for the level, as `coatcheck upgrade --force` does. A

@@ -3,7 +3,7 @@
  *
  *   ROWS OFFSET SIZE SUM CLUSTER KEYSPACE
  *
- * Earlier releases wrote and read only the first three fields. */
+ * Earlier releases wrote only the first three fields. */
 #ifndef CLIENT_CLI_DUMP_LOADER_LOAD_CHECKPOINT_H
 #define CLIENT_CLI_DUMP_LOADER_LOAD_CHECKPOINT_H
 
