@@ -354,7 +354,7 @@ void turn_run(struct shard *s, uint64_t wall_ms, struct effects *fx)
 
 #define X(name, call, timer, follows)                                          \
     if (!(rest & AFTER(name)))                                                 \
-        call;
+        (call);
     STEPS(X)
 #undef X
 }
