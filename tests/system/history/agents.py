@@ -88,6 +88,7 @@ class Agent:
 
     def wait_shipped(self):
         now = time.time() + 0.1  # the cluster's clock is only close to ours
+        now += int(self.environment.get("FAKETIME", 0))  # a sample's date
         self.wait(lambda: self.head_time() > now, "the log reaches now")
 
     def wait_restorable(self):
