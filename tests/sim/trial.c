@@ -317,12 +317,16 @@ void trial_converge(struct trial *t)
 void trial_judge(struct trial *t)
 {
     const char *error;
-    uint64_t end;
+    uint64_t began, end;
 
     trial_converge(t);
     trial_run(t, 1000);
-    end = t->c.now + 2000;
+    began = t->c.now;
+    end = began + 2000;
     while ((error = invariants_left_over(&t->invariants))) {
+        /* A receiver that has lost its disk is awaited for a minute. */
+        if (strstr(error, "checkpoints") && t->c.now < began + 60000)
+            end = t->c.now + 2000;
         if (t->c.now >= end)
             cluster_fail(&t->c, "%s", error);
         trial_run(t, 50);
