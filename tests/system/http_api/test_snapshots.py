@@ -84,7 +84,8 @@ def dumped(c, *options):
 def a_wrong_clock_in_one_group_costs_no_other_keys():
     """Breaks if a scan, dump or restore judges all keys by the latest clock."""
     keys = KEYS[:60]
-    with Cluster(nodes=3, groups=3, start=False, options=API) as c:
+    # One node has no elections. A new leader would log the wrong clock too.
+    with Cluster(nodes=1, groups=3, start=False, options=API) as c:
         with_own_walls(c)
         c.start()
         path = folder(c)
@@ -93,19 +94,16 @@ def a_wrong_clock_in_one_group_costs_no_other_keys():
         def clock(key):
             return int(r.ask("EVAL", "return redis.call('time')", 1, key)[0])
 
-        def set_clocks(text, reached):
-            for node in c.nodes.values():
-                set_clock(node, text)
-            for node in c.nodes.values():
-                with closing(Resp(node.redis_port)) as x:
-                    wait_until(lambda: reached(int(x.ask("TIME")[0])), 30,
-                               "a node's clock")
+        def set_wall(text, reached):
+            set_clock(c.nodes[1], text)
+            wait_until(lambda: reached(int(r.ask("TIME")[0])), 30,
+                       "the node's clock")
         # No key has a deadline meanwhile, so the other groups log nothing.
         later = clock("wrong") + 3600
-        set_clocks("+2h", lambda now: now > later)
+        set_wall("+2h", lambda now: now > later)
         wait_until(lambda: clock("wrong") > later, 30, "the group's clock")
         same(r.ask("SET", "wrong", 1), "OK")
-        set_clocks("+0", lambda now: now < later)
+        set_wall("+0", lambda now: now < later)
         write(c, [("SET", key, "x", "EXAT", later) for key in keys])
         live = {key for key in keys if r.ask("EXISTS", key)}
         expect(0 < len(live) < len(keys), f"{len(live)} keys are left")
