@@ -37,10 +37,10 @@ enum { HELLO_VALUE_STEPS_SHIFT = 29 };
  * FEATURE_LEVEL; 0 if it is below SERVING_LEVEL_MIN. */
 unsigned hello_level(uint32_t knows);
 
-/* Why a node of such a low level is refused. */
+/* Why a node of such a low level is refused. Both sides log it. */
 #define HELLO_TOO_OLD                                                          \
-    "the peer's release is older than 0.5.0: stop all nodes and start them "   \
-    "with this release, or upgrade to 0.5.0 first"
+    "a release older than 0.5.0 cannot run beside 0.6.0: stop all nodes and "  \
+    "start them with 0.6.0, or upgrade to 0.5.0 first"
 
 struct hello {
     uint16_t level;
