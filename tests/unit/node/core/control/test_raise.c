@@ -213,6 +213,28 @@ TEST(a_minority_waits_and_a_majority_does_not)
     end();
 }
 
+static void fill_log(void *arg UNUSED, struct sim_loop *l)
+{
+    l->shard->log_full = true;
+}
+
+TEST(a_full_disk_is_named_and_only_delays_the_raise)
+{
+    struct sim_node *leader = start(2);
+    auto stepped = t.c.judge.stepped;
+
+    t.c.judge.stepped = fill_log;
+    trial_run(&t, 200);
+    set_next_attempt((instant){0});
+    trial_run(&t, 3000);
+    assert_int_equal(leader->map->level, OLD_LEVEL);
+    assert_non_null(
+        strstr(leader->loops[0].shard->jobs->raise.waits_for, "free space"));
+    t.c.judge.stepped = stepped;
+    trial_wait(&t, 10000, is_raised, NULL, "the raise");
+    end();
+}
+
 /* That release would give the users what the mark withholds. */
 TEST(users_who_would_gain_make_it_wait_for_the_last_release)
 {
