@@ -58,6 +58,7 @@ struct follower *follower_new(const struct cluster_map *map,
     f->fetcher.poll = options->poll;
     f->fetcher.run.transfers = &f->transfers;
     f->fetcher.run.spool = &f->options.spool;
+    f->fetcher.run.keeps_rights = options->keeps_rights;
     f->sender = page_sender_new(map, options->page_bytes);
     return f;
 }

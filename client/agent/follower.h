@@ -40,6 +40,9 @@ struct follower_options {
     duration poll;     /* the least time between polls for the next file */
     size_t page_bytes; /* 0: the default */
     struct follower_spool spool;
+    /* The standby's users were rewritten when it raised its level
+     * (old_rules.h). Its primary may be as old, so rewrite its users too. */
+    bool keeps_rights;
 };
 
 struct follower;

@@ -5,6 +5,7 @@
 #include <isa-l/igzip_lib.h>
 #include <stdlib.h>
 
+#include "proto/auth/old_rules.h"
 #include "proto/backup/copy_item.h"
 #include "proto/base/crc.h"
 #include "proto/limits.h"
@@ -274,6 +275,25 @@ enum status archive_part_decode(struct slice file, const struct archive_log *l,
         fields.part != part)
         return STATUS_CORRUPT;
     return check_items(items);
+}
+
+void archive_log_keep_rights(struct slice file, struct buf *catalog)
+{
+    struct backup_manifest m;
+    struct buf kept = {0};
+    struct header h;
+    uint32_t format;
+
+    if (decode_header(file, KIND_LOG, &h) != STATUS_OK ||
+        backup_manifest_decode(buf_slice(catalog), &m, &format) != STATUS_OK)
+        return;
+    if (old_rules_keep(buf_slice(&m.access), h.level, &kept)) {
+        buf_release(&m.access);
+        m.access = kept;
+        buf_clear(catalog);
+        backup_manifest_encode(&m, catalog);
+    }
+    backup_manifest_release(&m);
 }
 
 uint64_t archive_file_cut_id(struct slice file)

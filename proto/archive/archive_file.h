@@ -185,6 +185,10 @@ enum status archive_log_decode_header(struct slice file,
  * `catalog`, which may be NULL, and of `items`. */
 enum status archive_log_decode(struct slice file, struct archive_log *out,
                                struct buf *catalog, struct buf *items);
+/* Rewrites the users in the decoded `catalog` of a log file, so that they gain
+ * no right if they are old (old_rules.h). Does nothing if the file's level
+ * shows that they are not. */
+void archive_log_keep_rights(struct slice file, struct buf *catalog);
 
 void archive_part_encode(const struct archive_log *l, uint64_t part,
                          struct slice items, struct buf *out);

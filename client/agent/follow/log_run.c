@@ -69,6 +69,8 @@ static enum status check(struct log_run *r, struct slice file,
     if (rv != STATUS_OK)
         return rv;
     r->file_bytes = file.size;
+    if (r->keeps_rights)
+        archive_log_keep_rights(file, &r->log_catalog);
     if (log->previous_id != r->to.cut.id && !PLANTED(FOLLOWER_IGNORES_CHAIN))
         return STATUS_NOT_MET;
     return log->id && log->sequence == next_number(r) ? rv : STATUS_NOT_MET;

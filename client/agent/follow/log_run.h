@@ -16,6 +16,7 @@ struct log_run {
     const struct follower_spool *spool;
     bool resuming; /* prefer the spool's copies */
     unsigned level; /* the standby's feature level */
+    bool keeps_rights; /* as in struct follower_options */
 
     /* The spool has the files after `from`, up to `to`. */
     struct standby_position from, to;

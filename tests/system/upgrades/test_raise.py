@@ -9,9 +9,11 @@ from harness import test
 from history.agents import ask
 from paths import SYSTEM_TESTS
 from scrape import fetch
+from standby.regions import standby_of, start_agent, wait_caught_up
 from upgrades.interrupted import (CHANNELS, RIGHTS, Interrupted, connect,
                                   expect_content, rights_of)
-from upgrades.test_mixed_releases import SEVENTH, build_release, change
+from upgrades.test_mixed_releases import (SEVENTH, build_release, change,
+                                          release_path)
 from upgrades.test_releases import ADMIN, unpack
 
 LOGIN = "admin", "sample-password"
@@ -142,6 +144,46 @@ def a_restore_names_the_users_whose_patterns_may_gain():
                 for advice in re.findall(r"run (ACL SETUSER .*)", done.err):
                     expect(r.ask(*advice.split()) == "OK", advice)
             expect_whole(c, (1,), tags)
+
+
+@test(ci=True)
+def a_standby_marks_the_users_of_an_older_primary_again():
+    """Breaks if the primary's next catalog undoes what the raise did to the
+    standby's users, or if a primary of this release cannot remove the mark.
+    Release 7 stands in for level 8, whose log files look the same."""
+    def set_user(*rules):
+        with connect(east, 1, *LOGIN) as r:
+            expect(r.ask("ACL", "SETUSER", "app", *rules) == "OK", rules)
+
+    def subscribes(reads):
+        """First waits for the change that gave or took the right to read."""
+        wait_until(lambda: ("get" in rights_of(west, 1, "app")) == reads, 30,
+                   "the standby has the user's new rules")
+        return "subscribe news" in rights_of(west, 1, "app")
+
+    build_release(7)
+    login = {"COATCHECK_USER": LOGIN[0], "COATCHECK_PASSWORD": LOGIN[1]}
+    with Cluster(1, 1, start=False) as east:
+        east.nodes[1].daemon = SEVENTH
+        east.start()
+        ask(east, "user", "add", LOGIN[0], "--role", "admin",
+            "--new-password-file", "-", stdin=LOGIN[1].encode())
+        east.prefix = ["env", *map("=".join, login.items())]
+        set_user("on", ">sesame", "+@all", "&news:*",
+                 "&[]patterns-only-restrict")
+        ask(east, "archive", "start", "--every", "100ms")
+        with start_agent(east, cli=release_path(7, "cli")) as east.agent, \
+                standby_of(east, (1, 1), environment=login) as west:
+            west.prefix = east.prefix
+            wait_caught_up(east, west)
+            set_user("resetchannels", "&news:*", "~a:*")
+            expect(not subscribes(reads=True), "the user gains a channel")
+
+            east.agent.stop()
+            change(east, 1, "coatcheckd")
+            with start_agent(east):
+                set_user("resetkeys", "~b:*")
+                expect(subscribes(reads=False), "the mark stays")
 
 
 def start_beside_release_7(c):

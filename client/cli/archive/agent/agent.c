@@ -250,6 +250,7 @@ static int on_rejected(struct agent *a, const struct standby_status *last)
 static int serve_standby(struct agent *a, const struct standby_status *s)
 {
     const struct cluster_map *map = agent_calls_map(&a->calls);
+    bool keeps_rights;
 
     if (map->role.epoch != s->role.epoch ||
         memcmp(map->cluster, s->cluster, ID_BYTES) != 0)
@@ -261,8 +262,10 @@ static int serve_standby(struct agent *a, const struct standby_status *s)
                        "another agent has the lease");
     else if (s->loading)
         agent_load_standby(a, s);
+    else if (agent_call_rights_kept(&a->calls, &keeps_rights) != STATUS_OK)
+        trouble_report(&a->trouble, "cluster_failed", a->calls.why);
     else
-        agent_follow(a, s);
+        agent_follow(a, s, keeps_rights);
     return 0;
 }
 

@@ -3,6 +3,7 @@
 
 #include "client/session.h"
 #include "client/stream/flow.h"
+#include "proto/auth/channel_rules.h"
 #include "proto/codec/codec.h"
 
 enum { ATTEMPT_MS = 5000 }; /* a page may take long on a busy disk */
@@ -31,24 +32,35 @@ const struct cluster_map *agent_calls_map(const struct agent_calls *c)
     return session_client(c->session)->routes.map;
 }
 
+static enum status submit(struct agent_calls *c, enum op op, uint32_t group,
+                          struct slice value, unsigned timeout_ms,
+                          coat_on_reply *on_reply, void *user, uint64_t *id)
+{
+    const struct operate_request message = {
+        .operation = {.op = op, .key = slice_str("-"), .value = value}};
+    struct buf payload = {0};
+    enum status rv;
+
+    operate_request_encode(&message, &payload);
+    rv = flow_submit(coat_session_client(c->session), REQUEST_OPERATE, group, 0,
+                     CONSISTENCY_LINEARIZABLE, buf_slice(&payload), timeout_ms,
+                     0, on_reply, user, id);
+    buf_release(&payload);
+    return rv;
+}
+
 enum status agent_submit(struct agent_calls *c,
                          const struct archive_request *request,
                          unsigned timeout_ms, coat_on_reply *on_reply,
                          void *user, uint64_t *id)
 {
-    struct operate_request message = {
-        .operation = {.op = OP_ARCHIVE, .key = slice_str("-")}};
-    struct buf value = {0}, payload = {0};
+    struct buf value = {0};
     enum status rv;
 
     archive_request_encode(request, &value);
-    message.operation.value = buf_slice(&value);
-    operate_request_encode(&message, &payload);
-    rv = flow_submit(coat_session_client(c->session), REQUEST_OPERATE,
-                     request->group, 0, CONSISTENCY_LINEARIZABLE,
-                     buf_slice(&payload), timeout_ms, 0, on_reply, user, id);
+    rv = submit(c, OP_ARCHIVE, request->group, buf_slice(&value), timeout_ms,
+                on_reply, user, id);
     buf_release(&value);
-    buf_release(&payload);
     return rv;
 }
 
@@ -60,20 +72,25 @@ void agent_describe(const struct coat_reply *reply, char *text, size_t size)
              *detail ? ": " : "", detail);
 }
 
-enum status agent_call(struct agent_calls *c,
-                       const struct archive_request *request)
+static enum status await(struct agent_calls *c, enum status submitted)
 {
     const struct coat_reply *reply;
-    uint64_t id;
-    enum status rv = agent_submit(c, request, c->timeout_ms, coat_session_reply,
-                                  c->session, &id);
+    const enum status rv = (enum status)coat_session_wait(
+        c->session, (enum coat_status)submitted, &reply);
 
-    rv = (enum status)coat_session_wait(c->session, (enum coat_status)rv,
-                                        &reply);
     c->value = slice_of(reply->value.data, reply->value.size);
     c->argument = (uint64_t)reply->number;
     agent_describe(reply, c->why, sizeof c->why);
     return rv;
+}
+
+enum status agent_call(struct agent_calls *c,
+                       const struct archive_request *request)
+{
+    uint64_t id;
+
+    return await(c, agent_submit(c, request, c->timeout_ms, coat_session_reply,
+                                 c->session, &id));
 }
 
 static enum status unreadable(struct agent_calls *c)
@@ -117,6 +134,25 @@ enum status agent_call_role(struct agent_calls *c, struct standby_status *out)
     if (rv == STATUS_OK && standby_status_decode(c->value, out) != STATUS_OK)
         return unreadable(c);
     return rv;
+}
+
+enum status agent_call_rights_kept(struct agent_calls *c, bool *out)
+{
+    struct access users;
+    uint64_t id;
+    const enum status rv =
+        await(c, submit(c, OP_ACCESS_READ, 0, slice_str(""), c->timeout_ms,
+                        coat_session_reply, c->session, &id));
+
+    if (rv != STATUS_OK)
+        return rv;
+    if (access_decode(c->value, &users, NULL) != STATUS_OK)
+        return unreadable(c);
+    *out = false;
+    for (unsigned i = 0; i < users.n_users; i++)
+        *out |= channel_rules_only_restrict(&users.users[i]);
+    access_release(&users);
+    return STATUS_OK;
 }
 
 enum status agent_call_cut(struct agent_calls *c, uint64_t sequence,

@@ -1,4 +1,4 @@
-/* calls.h - sends OP_ARCHIVE requests through a session. */
+/* calls.h - sends the agent's requests through a session. */
 #ifndef CLIENT_CLI_ARCHIVE_AGENT_CALLS_H
 #define CLIENT_CLI_ARCHIVE_AGENT_CALLS_H
 
@@ -38,6 +38,8 @@ enum status agent_call_status(struct agent_calls *c,
 enum status agent_call_standby(struct agent_calls *c,
                                const struct standby_request *request);
 enum status agent_call_role(struct agent_calls *c, struct standby_status *out);
+/* Does a user have the mark of proto/auth/old_rules.h? */
+enum status agent_call_rights_kept(struct agent_calls *c, bool *out);
 /* Fetches a cut with its catalog, which is valid until the next call. Fails
  * with COMPACTED if the cluster does not list the cut. */
 enum status agent_call_cut(struct agent_calls *c, uint64_t sequence,

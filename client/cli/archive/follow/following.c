@@ -265,13 +265,15 @@ static void run(struct following *f)
     }
 }
 
-void agent_follow(struct agent *a, const struct standby_status *status)
+void agent_follow(struct agent *a, const struct standby_status *status,
+                  bool keeps_rights)
 {
     struct spool spool;
     const struct follower_options options = {
         .agent = a->id, .spool = spool_init(&spool, status->cluster),
         .poll = MS(storage_is_remote(a->location.storage) ? POLL_REMOTE_MS
-                                                          : POLL_MS)};
+                                                          : POLL_MS),
+        .keeps_rights = keeps_rights};
     struct following f = {
         .agent = a,
         .follower = follower_new(agent_calls_map(&a->calls), &options)};

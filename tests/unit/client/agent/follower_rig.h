@@ -276,7 +276,7 @@ static void restart_agent(unsigned number)
     struct agent *a = &w.agents[number];
     const struct follower_options options = {
         1 + number, MS(100), 50 + 50 * number,
-        {put, get, clear, sync_all, &a->spool}};
+        {put, get, clear, sync_all, &a->spool}, false};
 
     for (unsigned i = 0; i < SLOT_COUNT; i++)
         map.owner[i] = 1 + i % 2;
