@@ -118,11 +118,38 @@ static const struct map_move *ended(const struct shard *s,
     return m && !m->taken ? m : NULL;
 }
 
+/* Drops the hints that name the leader `r` for slots that it lacks. Any other
+ * group would correct them by its reply. Those of a move stay if its end will
+ * change the map. */
+static void drop_refuted(struct shard *s, const struct replica *r)
+{
+    const struct move *m = &r->machine.move;
+    struct slot_hints *o = &s->owners;
+    bool any = false, moving, settling;
+
+    if (!o->now || r->role != GROUP_LEADER)
+        return;
+    moving = m->phase != MOVE_NONE &&
+             (m->id >= s->map->next_move || map_move_find(s->map, m->id));
+    settling = is_settling(s);
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
+        if (o->now[slot] != r->group || s->map->owner[slot] == r->group ||
+            slots_own(r->slots, slot) || (moving && move_has(m->slots, slot)))
+            continue;
+        note_former(o, slot, r->group, settling);
+        o->now[slot] = s->map->owner[slot];
+        any = true;
+    }
+    if (any)
+        changed(s);
+}
+
 void slot_hints_moved(struct shard *s, const struct replica *r)
 {
     const struct map_move *m = ended(s, r);
     uint16_t slot = 0;
 
+    drop_refuted(s, r);
     if (!m)
         return;
     while (!slot_set_has(&m->slots, slot))
@@ -223,8 +250,13 @@ void slot_hints_read_ended(struct shard *s, const struct forwarded *w)
 void slot_hints_heard(struct shard *s, const struct forwarded *w,
                       uint32_t group)
 {
-    if (group && group != w->group && w->changes == s->owners.changes)
-        slot_hints_set_owner(s, w->slot, group);
+    const struct replica *r;
+
+    if (!group || group == w->group || w->changes != s->owners.changes)
+        return;
+    slot_hints_set_owner(s, w->slot, group);
+    if ((r = shard_find(s, group)))
+        drop_refuted(s, r);
 }
 
 void slot_hints_answered(struct shard *s, const struct forwarded *w)

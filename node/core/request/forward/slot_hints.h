@@ -41,7 +41,8 @@ uint32_t slot_hints_group(const struct shard *s, uint16_t slot);
 /* Records a former owner's hint that `group` now owns `slot`, and with it the
  * other slots of the same move. */
 void slot_hints_set_owner(struct shard *s, uint16_t slot, uint32_t group);
-/* Updates the hints when `r` has applied a slot handover, or when it starts. */
+/* Updates the hints when `r` has applied a slot handover, starts or changes its
+ * role. */
 void slot_hints_moved(struct shard *s, const struct replica *r);
 /* Called when s->map has replaced `before`. Discards the hints from peers. */
 void slot_hints_map(struct shard *s, const struct cluster_map *before);

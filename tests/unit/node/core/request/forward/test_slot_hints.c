@@ -101,7 +101,7 @@ TEST(a_stale_reply_sets_no_hint)
     struct shard *s;
 
     start();
-    s = t.c.nodes[0].loops[0].shard;
+    s = trial_other(&t, trial_leader(&t, 2))->loops[0].shard;
     w.slot = slot_of_one(0);
     w.changes = s->owners.changes;
     slot_hints_heard(s, &w, 1); /* nothing new */
@@ -112,6 +112,30 @@ TEST(a_stale_reply_sets_no_hint)
     w.changes = s->owners.changes;
     slot_hints_heard(s, &w, 2);
     assert_int_equal(slot_hints_group(s, w.slot), 2);
+    end();
+}
+
+/* Would break: a peer with an old map names a former owner. If this node leads
+ * that group, now or later, it refuses the slot until the next map. */
+TEST(a_leader_drops_a_hint_for_a_slot_that_it_lacks)
+{
+    struct forwarded w = {.op = OP_GET, .group = 1};
+    struct sim_node *leader;
+
+    start();
+    leader = trial_leader(&t, 2);
+    w.slot = slot_of_one(0);
+    for (struct sim_node *n = t.c.nodes; n < t.c.nodes + t.c.o.nodes; n++) {
+        struct shard *s = loop_of(n, 2)->shard;
+
+        w.changes = s->owners.changes;
+        slot_hints_heard(s, &w, 2);
+        assert_int_equal(slot_hints_group(s, w.slot), n == leader ? 1 : 2);
+    }
+    start_crash(&t.c, leader);
+    assert_int_equal(
+        slot_hints_group(loop_of(trial_elect(&t, 2), 2)->shard, w.slot), 1);
+    start_node(&t.c, leader);
     end();
 }
 
