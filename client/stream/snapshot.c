@@ -154,7 +154,7 @@ static void begin_attempt(struct snapshot *s)
                 s, .group = s->tag.size ? 0 : map->groups[i].id};
     gentle |= s->n == 1 && !s->o.everything;
     s->id = rng_next(&c->rng);
-    s->conflict = false;
+    s->conflict = s->is_throttled = false;
     s->clock_ms = s->entries = s->bytes = s->wait_ms = 0;
     s->keyspace_id = s->first_end_ms = UINT64_MAX;
     s->has_views = !gentle || !s->o.small_entries;
@@ -180,6 +180,9 @@ static void retry(struct snapshot *s)
         s->wait_ms += rng_below(&c->rng, (uint64_t)DELAY_MS << doublings);
         s->delays++;
     }
+    /* Only its attempts count, so one that can never succeed still ends. */
+    if (s->is_throttled && !s->o.timeout)
+        s->deadline = instant_add(s->deadline, MS(s->wait_ms));
     if (s->wait_ms)
         map_fetch_want(c);
     s->conflict = false;
@@ -280,6 +283,7 @@ static void on_step(const struct coat_reply *reply, void *user)
         await_room(s);
     } else if (reply->status == COAT_NOT_MET && reply->deadline) {
         delay(s, 1 + reply->deadline, "others have paused writes too often");
+        s->is_throttled = true;
     } else if (reply->status == COAT_NOT_MET && s->step < SNAPSHOT_HOLD) {
         delay(s, DELAY_MS, "groups or slots keep moving");
     } else if (reply->status == COAT_NOT_MET) {

@@ -21,7 +21,7 @@ struct snapshot_options {
      * views. 0: always pin. */
     uint64_t small_entries, small_bytes;
     /* Of taking it, and of each read. 0: the client's, which does not count the
-     * wait for other snapshots to end. */
+     * waits for other snapshots to end, or for a group's pause time. */
     unsigned timeout;
     void (*on_taken)(void *user); /* may be NULL; may release the snapshot */
     void *user;
@@ -55,6 +55,7 @@ struct snapshot {
     enum snapshot_step step; /* of the current round */
     bool has_views;          /* this attempt has asked for some */
     bool conflict;           /* this attempt has failed */
+    bool is_throttled;       /* because a group had no pause time left */
     unsigned pending, conflicts, delays;
     uint64_t id, keyspace_id, first_end_ms, entries, bytes, wait_ms;
     instant next, deadline;
