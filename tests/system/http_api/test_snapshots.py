@@ -84,40 +84,32 @@ def dumped(c, *options):
 def a_wrong_clock_in_one_group_costs_no_other_keys():
     """Breaks if a scan, dump or restore judges all keys by the latest clock."""
     keys = KEYS[:60]
-    # One node has no elections. A new leader would log the wrong clock too.
-    with Cluster(nodes=1, groups=3, start=False, options=API) as c:
+    # Each group has one replica, so no election can spread the wrong clock.
+    with Cluster(3, groups=3, replicas=1, start=False, options=API) as c:
         with_own_walls(c)
         c.start()
         path = folder(c)
         r = Resp(c.nodes[1].redis_port)
-
-        def clock(key):
-            return int(r.ask("EVAL", "return redis.call('time')", 1, key)[0])
-
-        def set_wall(text, reached):
-            set_clock(c.nodes[1], text)
-            wait_until(lambda: reached(int(r.ask("TIME")[0])), 30,
-                       "the node's clock")
-        # No key has a deadline meanwhile, so the other groups log nothing.
-        later = clock("wrong") + 3600
-        set_wall("+2h", lambda now: now > later)
-        wait_until(lambda: clock("wrong") > later, 30, "the group's clock")
-        same(r.ask("SET", "wrong", 1), "OK")
-        set_wall("+0", lambda now: now < later)
+        later = int(r.ask("TIME")[0]) + 3600
+        for wall in "+2h", "+0":
+            with c.without(3, asleep=False):
+                set_clock(c.nodes[3], wall)
+            write(c, [("SET", key, "x") for key in keys])
+        same(r.ask("SET", "other", 1), "OK")
         write(c, [("SET", key, "x", "EXAT", later) for key in keys])
         live = {key for key in keys if r.ask("EXISTS", key)}
         expect(0 < len(live) < len(keys), f"{len(live)} keys are left")
 
         same(dumped(c, "--prefix", "k"), live)
-        same(dumped(c, "--all-keyspaces"), live | {"wrong"})
+        same(dumped(c, "--all-keyspaces"), live | {"other"})
         with Http(c.nodes[1]) as h:
             same({e["key"] for e in scan(h, PAGE)[0]}, live)
         same(done(c, "count", "--snapshot").text.strip(), str(len(live) + 1))
         done(c, "backup", path)
-        same(dumped(c, "--backup", path), live | {"wrong"})
+        same(dumped(c, "--backup", path), live | {"other"})
     with Cluster(nodes=1, groups=1, init=WAITING) as c:
         done(c, "restore", path)
-        same(dumped(c), live | {"wrong"})
+        same(dumped(c), live | {"other"})
     remove(path)
 
 
