@@ -292,7 +292,7 @@ def a_node_proves_the_name_that_the_map_knows():
                 return s.recv(4096)
         other = ca.node("n9", HERE)
         expect(b"not for the name that its node has" in say_hello(other), "n9")
-        expect(b"is older than" in say_hello(ca.node("n2")), "n2 gets on")
+        expect(b"older than 0.5" in say_hello(ca.node("n2")), "n2 gets on")
         old = ca.node("old")
         expire(ca, old[0])
         for own, words in ((ca.user("alice"), "is user alice's, not a node's"),
