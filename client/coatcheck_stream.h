@@ -30,7 +30,7 @@
  *    Its cursor continues at the same moment, for the same user. Taking the
  *    cursor of an unfinished scan therefore leaves the state on the nodes. A
  *    small scan that fits into its limits leaves none, and cannot be resumed.
- *    If the nodes keep too many such states, the scan waits for others to end.
+ *    The scan waits while others hold too many such states, or pause writes.
  *    Only its own `timeout` limits that wait, not the client's.
  *
  * A WATCH delivers changes of keys as they happen:
