@@ -9,6 +9,7 @@ one: the list here has to stay whole."""
 import pathlib
 import re
 import subprocess
+import tempfile
 import time
 
 from cluster import Cluster, Failure, Hammer, expect, program, wait_until
@@ -78,6 +79,15 @@ def arm(node, name, times=1):
     node.environment = {"COAT_FAILPOINT": f"{name}=crash@{times}"}
 
 
+def provoke(node, name):
+    """A busy log recycles its segments, unless they have a second link. So link
+    them, if the failpoint is in making or removing one."""
+    if name.startswith("segment_") and "recycle" not in name:
+        links = pathlib.Path(tempfile.mkdtemp(dir=node.folder))
+        for segment in pathlib.Path(node.data, "wal").glob("*.seg"):
+            (links / segment.name).hardlink_to(segment)
+
+
 def disarm(node):
     node.environment = {}
 
@@ -101,6 +111,7 @@ def let_die(c, armed, seconds=120, nudge=None):
         if node.running():
             node.process.kill()
             node.process.wait()
+        provoke(node, name)
         arm(node, name, times)
     for n in armed:
         c.nodes[n].start()
@@ -347,6 +358,7 @@ def let_fail(c, armed, seconds=120):
         if node.running():
             node.process.kill()
             node.process.wait()
+        provoke(node, name)
         node.environment = {"COAT_FAILPOINT": f"{name}=error@{times}"}
     for n in armed:
         c.nodes[n].start()
