@@ -108,8 +108,8 @@ static void restart(struct follower *f)
 
 static void send_run(struct follower *f)
 {
-    enum page_sender_result rv = page_sender_advance(
-        f->sender, &f->fetcher.run, f->status.role.epoch, f->now);
+    enum page_sender_result rv =
+        page_sender_advance(f->sender, &f->fetcher.run, &f->status, f->now);
 
     f->applied = rv == PAGE_SENDER_DONE || PLANTED(FOLLOWER_ENDS_EARLY);
     if (rv == PAGE_SENDER_FAILED) {

@@ -53,7 +53,8 @@ static void emit(struct replay_split *s, unsigned target, size_t size,
                  struct replay_position to, uint16_t open_slot)
 {
     struct replay_target *t = &s->targets[target];
-    const struct replay_span span = {s->epoch, t->from, to, open_slot};
+    const struct replay_span span = {s->epoch, t->from, to, open_slot,
+                                     s->holds ? REPLAY_HOLD : REPLAY_PLAIN};
     struct buf request = {0}, rest = {0};
 
     replay_request_encode(t->group, s->version, &span,
@@ -168,13 +169,31 @@ enum status replay_split_part(struct replay_split *s, struct slice items)
     return STATUS_OK;
 }
 
+static struct replay_position end_of_file(const struct replay_split *s)
+{
+    return (struct replay_position){s->next.generation, s->next.sequence + 1};
+}
+
 void replay_split_flush(struct replay_split *s)
 {
-    const struct replay_position end = {s->next.generation,
-                                        s->next.sequence + 1, 0, 0};
+    const struct replay_position end = end_of_file(s);
 
     s->slot = REPLAY_NO_SLOT;
     for (unsigned i = 0; i < s->n_targets; i++)
         if (is_before(s->targets[i].from, end))
             emit(s, i, s->targets[i].items.size, end, REPLAY_NO_SLOT);
+}
+
+void replay_split_show(struct replay_split *s)
+{
+    const struct replay_span span = {s->epoch, end_of_file(s), end_of_file(s),
+                                     REPLAY_NO_SLOT, REPLAY_SHOW};
+
+    for (unsigned i = 0; i < s->n_targets; i++) {
+        struct buf request = {0};
+
+        replay_request_encode(s->targets[i].group, s->version, &span,
+                              slice_str(""), &request);
+        s->on_page(s->user, i, request);
+    }
 }

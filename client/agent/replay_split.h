@@ -3,9 +3,9 @@
  *
  * Call init, and resume for every target. Then, for each run of consecutive
  * files: file and its parts for each of them, and flush. The run is applied
- * when all pages have been answered with OK. The next run may follow without
- * another resume. After NOT_MET, release the splitter and start again at the
- * run's first file: items that a group has are skipped.
+ * when all pages have been answered with OK. If they hold reads back, show must
+ * follow then. After NOT_MET, resume and start again at the run's first file:
+ * items that a group has are skipped.
  *
  * Send each target's pages in order. A page may span any number of files. It
  * ends within a slot only if the slot's changes in one file exceed a page;
@@ -32,6 +32,7 @@ struct replay_split {
      * keyspaces that it does not list are skipped. If it is NULL, the groups'
      * leaders skip them. */
     const struct backup_manifest *catalog;
+    bool holds;        /* the cluster has LEVEL_OF_STANDBY_CUTS */
     size_t page_bytes; /* only a page with a single record is much larger */
     /* Takes the next request for targets[target]: an OP_RESTORE's value. */
     void (*on_page)(void *user, unsigned target, struct buf request);
@@ -67,5 +68,7 @@ enum status replay_split_part(struct replay_split *s, struct slice items);
 /* Call after a file's last part. Emits a page, possibly without records, for
  * each target that has not reached the end of that file. */
 void replay_split_flush(struct replay_split *s);
+/* Emits a REPLAY_SHOW of that file's end for each target. */
+void replay_split_show(struct replay_split *s);
 
 #endif

@@ -4,8 +4,8 @@
 
 enum { SLOT_TABLE_FORMAT = 1, SLOT_TABLE_RECORD_BYTES = 16 + SLOT_TABLE_BYTES };
 
-/* The slot table's record: u8 format | u8 0 | u16 open slot (replay_state.h) |
- * u32 0 | u64 version offset | bits. */
+/* The slot table's record: u8 format | u8 0 | u32 open slot (replay_state.h) |
+ * u16 0 | u64 version offset | bits. */
 void machine_put_slots(const struct machine *m, struct write_set *set)
 {
     uint8_t *at =
@@ -14,7 +14,7 @@ void machine_put_slots(const struct machine *m, struct write_set *set)
 
     memset(at, 0, 8);
     at[0] = SLOT_TABLE_FORMAT;
-    put_u16(at + OPEN_SLOT_OFFSET, m->open_slot.now);
+    put_u32(at + OPEN_SLOT_OFFSET, m->open_slot.now);
     put_u64(at + 8, m->version_offset);
     memcpy(at + 16, m->slots, SLOT_TABLE_BYTES);
 }

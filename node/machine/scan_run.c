@@ -93,6 +93,8 @@ enum status scan_run_state(struct scan_run *r,
                            const struct group_record *record,
                            struct slice slots)
 {
+    const struct open_slot open = open_slot_stored(slots);
+
     r->record = *record;
     r->gone_ms = r->gone_ms == SCAN_RUN_WITH_EXPIRED
                      ? 0
@@ -108,7 +110,8 @@ enum status scan_run_state(struct scan_run *r,
     if (r->status == STATUS_OK && r->scan.key.size &&
         !slots_own(r->slots, slot_in(r->keyspace, r->scan.key)))
         r->status = STATUS_MOVED;
-    if (r->status == STATUS_OK && open_slot_stored(slots).now)
+    if (r->status == STATUS_OK &&
+        (r->scan.flags & SCAN_STALE ? open_slot_torn(open) : open).now)
         r->status = STATUS_BUSY;
     r->owns_range = r->status == STATUS_OK && owns_range(r);
     return r->status;

@@ -59,6 +59,8 @@ void replay_span_encode(const struct replay_span *s, struct buf *out)
     replay_position_encode(s->from, out);
     replay_position_encode(s->to, out);
     buf_u16(out, s->open_slot);
+    if (s->hold)
+        buf_u8(out, (uint8_t)s->hold);
 }
 
 enum status replay_span_decode(struct slice bytes, struct replay_span *out)
@@ -69,8 +71,11 @@ enum status replay_span_decode(struct slice bytes, struct replay_span *out)
     out->from = replay_position_read(&in);
     out->to = replay_position_read(&in);
     out->open_slot = reader_u16(&in);
+    out->hold = reader_left(&in) ? reader_u8(&in) : REPLAY_PLAIN;
     return in.failed || reader_left(&in) || out->open_slot > REPLAY_NO_SLOT ||
-                   replay_position_compare(out->from, out->to) >= 0
+                   out->hold > REPLAY_EASE ||
+                   replay_position_compare(out->to, out->from) !=
+                       (out->hold < REPLAY_SHOW)
                ? STATUS_CORRUPT
                : STATUS_OK;
 }

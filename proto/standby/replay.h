@@ -14,10 +14,11 @@
  *            in this epoch; read the cluster's status and the position again
  *   CORRUPT, TOO_LARGE  the file has an invalid record
  *
- * The request for the position also gets NOT_MET if the group is no standby.
+ * The request for the position also gets NOT_MET if the group is no standby,
+ * and DISK_FULL if it would take no page.
  *
  *   position  u32 generation | u64 sequence | u32 part | u32 item
- *   span      u64 epoch | from | to | u16 open slot
+ *   span      u64 epoch | from | to | u16 open slot | u8 hold, unless it is 0
  *
  * Little-endian. Pure. */
 #ifndef PROTO_STANDBY_REPLAY_H
@@ -46,11 +47,21 @@ void replay_query_encode(uint32_t group, struct buf *out);
 enum status replay_position_decode(struct slice bytes,
                                    struct replay_position *out);
 
+/* What a page means for readers. All but the first need level 11. The last two
+ * have no records, and the same position as `from` and `to`. */
+enum replay_hold {
+    REPLAY_PLAIN, /* reads may see it, and all earlier pages */
+    REPLAY_HOLD,  /* reads wait for the rest of its run */
+    REPLAY_SHOW,  /* all groups have the run that ends here, so reads go on */
+    REPLAY_EASE,  /* from the leader: reads of a single slot wait no longer */
+};
+
 /* What a page covers. It is the key of the page's first item, a COPY_HERE. */
 struct replay_span {
     uint64_t epoch; /* the role epoch that the agent saw */
     struct replay_position from, to;
     uint16_t open_slot; /* the page ends within it; or REPLAY_NO_SLOT */
+    enum replay_hold hold;
 };
 void replay_span_encode(const struct replay_span *s, struct buf *out);
 /* Fails with CORRUPT. */

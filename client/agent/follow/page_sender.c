@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/agent/replay_split.h"
+#include "proto/levels.h"
 
 enum {
     PAGES_IN_FLIGHT = 3,    /* per group */
@@ -14,6 +15,7 @@ enum {
     QUEUE_BYTES = 16 << 20,
     READ_BYTES = 4 << 20, /* per call */
     RETRY_MS = 200,
+    READERS_MS = 100, /* between runs, for reads that take several steps */
 };
 
 struct page {
@@ -37,19 +39,18 @@ struct call {
     bool was_first; /* so no earlier page can have been late */
 };
 
-enum phase { IDLE, LOCATING, READING, FLUSHED, DONE, FAILED };
+enum phase { IDLE, LOCATING, READING, FLUSHED, SHOWING, DONE, FAILED };
 
 struct page_sender {
     enum phase phase;
-    instant now;
+    instant now, next_run;
     struct replay_split split;
     struct queue *queues; /* in the order of its targets */
     size_t queued_bytes;
     unsigned turn; /* the queue that sends next */
     struct call calls[PAGE_SENDER_TICKETS];
-    struct archive_point reached; /* the splitter is at the end of this cut */
-    struct archive_log log;       /* the file that is being read */
-    uint64_t part;                /* its next part; above `parts` at its end */
+    struct archive_log log; /* the file that is being read */
+    uint64_t part;          /* its next part; above `parts` at its end */
     struct buf file, log_items, part_items;
     struct backup_manifest catalog;
     struct follow_trouble trouble;
@@ -128,9 +129,7 @@ void page_sender_free(struct page_sender *s)
 
 static void begin(struct page_sender *s, const struct log_run *run)
 {
-    bool located = standby_same_cut(s->reached, run->from.cut);
-
-    for (unsigned i = 0; !located && i < s->split.n_targets; i++) {
+    for (unsigned i = 0; i < s->split.n_targets; i++) {
         struct buf query = {0};
 
         buf_clear(&s->split.targets[i].items);
@@ -141,7 +140,6 @@ static void begin(struct page_sender *s, const struct log_run *run)
         archive_catalog_decode(buf_slice(&run->catalog), &s->catalog) ==
             STATUS_OK)
         s->split.catalog = &s->catalog;
-    s->reached = (struct archive_point){0};
     s->log = (struct archive_log){.sequence = run->from.cut.sequence,
                                   .id = run->from.cut.id};
     s->part = 1;
@@ -219,17 +217,25 @@ static enum phase read_parts(struct page_sender *s, const struct log_run *run)
 
 enum page_sender_result page_sender_advance(struct page_sender *s,
                                             const struct log_run *run,
-                                            uint64_t epoch, instant now)
+                                            const struct standby_status *status,
+                                            instant now)
 {
     s->now = now;
-    s->split.epoch = epoch;
-    if (s->phase == IDLE)
+    s->split.epoch = status->role.epoch;
+    s->split.holds = status->level >= LEVEL_OF_STANDBY_CUTS;
+    if (s->phase == IDLE && instant_reached(now, s->next_run))
         begin(s, run);
     if (s->phase == READING || (s->phase == LOCATING && !s->queued_bytes))
         s->phase = read_parts(s, run);
     if (s->phase == FLUSHED && !s->queued_bytes) {
+        s->phase = SHOWING;
+        if (s->split.holds)
+            replay_split_show(&s->split);
+    }
+    if (s->phase == SHOWING && !s->queued_bytes) {
         s->phase = DONE;
-        s->reached = run->to.cut;
+        if (s->split.holds && !status->role.catching_up)
+            s->next_run = instant_add(now, MS(READERS_MS));
         s->trouble.kind = STANDBY_TROUBLE_NONE;
     }
     if (s->phase == FAILED)

@@ -2,7 +2,11 @@
  *
  * A few pages are in flight to each group. After an error, a group's pages are
  * sent again from the first unconfirmed one. It holds one part of a file, and
- * reads the next only while few pages are waiting. Pure. */
+ * reads the next only while few pages are waiting.
+ *
+ * The groups hold reads back from a run's first page until the sender shows the
+ * run. So it starts only when all groups answer, and leaves readers some time
+ * between two runs. Pure. */
 #ifndef CLIENT_AGENT_FOLLOW_PAGE_SENDER_H
 #define CLIENT_AGENT_FOLLOW_PAGE_SENDER_H
 
@@ -24,11 +28,12 @@ enum page_sender_result {
      * sender, and fetch the run again. */
     PAGE_SENDER_FAILED,
 };
-/* Works on `run`, which the meta group has begun in the role epoch `epoch`.
- * Pass the same run until it is done or the sender is reset. */
+/* Works on `run`, which the meta group has begun according to `status`. Pass
+ * the same run until it is done or the sender is reset. */
 enum page_sender_result page_sender_advance(struct page_sender *s,
                                             const struct log_run *run,
-                                            uint64_t epoch, instant now);
+                                            const struct standby_status *status,
+                                            instant now);
 /* Abandons the run, unless it is done. Replies must still be delivered. */
 void page_sender_reset(struct page_sender *s);
 /* Returns the latest error since a run was done. */

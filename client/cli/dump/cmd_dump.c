@@ -143,8 +143,7 @@ static const struct argp argp = {
     "If a keyspace other than default has any of these keys, -k or "
     "--all-keyspaces is required. "
     "A dump shows all keys at one moment, while clients keep writing. It does "
-    "not with --stale, and warns on a standby, where it cannot. After a "
-    "minute, --resume needs --stale.",
+    "not with --stale. After a minute, --resume needs --stale.",
     children, NULL, NULL};
 
 /* Where keys come from. A name does not say that: it may be given again. */

@@ -9,17 +9,19 @@
 struct avoiding {
     uint32_t keyspace;
     struct open_slot open;
+    struct slice route;
 };
 
 static bool is_closed(void *arg, struct slice key)
 {
     const struct avoiding *a = arg;
 
-    return !open_slot_is(a->open, slot_in(a->keyspace, key));
+    return !open_slot_hides(a->open, a->keyspace, a->route, key);
 }
 
 static bool operation_uses(const struct operation *o, struct avoiding *a)
 {
+    a->route = o->key;
     return !operation_keys(o, is_closed, a) || operation_reads_any(o);
 }
 
@@ -27,7 +29,7 @@ static bool operation_uses(const struct operation *o, struct avoiding *a)
 static bool lock_uses(const struct replica *r, const struct operation *o,
                       struct avoiding *a)
 {
-    const uint16_t slots[] = {a->open.now, a->open.before};
+    const uint32_t slots[] = {a->open.now, a->open.before};
     struct lock_request request;
     struct lock_item item;
     const struct lock *k;
@@ -37,7 +39,8 @@ static bool lock_uses(const struct replica *r, const struct operation *o,
         return false;
     k = locks_held(&r->machine.locks, a->keyspace, round_lane(request.round));
     for (unsigned i = 0; k && i < ARRAY_LEN(slots); i++)
-        if (slots[i] && slot_set_has(&k->slots, slots[i] - 1))
+        if (slots[i] & OPEN_FLUSH ||
+            (slots[i] && slot_set_has(&k->slots, slots[i] - 1)))
             return true;
     for (struct reader in = reader_of(request.items);
          lock_item_read(&in, &item);)
@@ -65,7 +68,8 @@ bool open_reads_uses(const struct replica *r, const struct read *x,
     struct avoiding a = {x->keyspace, open};
     struct operation o;
 
-    if (x->op == OP_SCAN)
+    if (x->op == OP_SCAN ||
+        (open_slot_holds(open) && (x->op == OP_LOCK || x->absence)))
         return true;
     o = read_operation(x);
     return x->op == OP_LOCK ? lock_uses(r, &o, &a) : operation_uses(&o, &a);

@@ -77,15 +77,23 @@ static void propose_page(struct shard *s, struct replica *r,
     buf_release(&admitted);
 }
 
-static void take_page(struct shard *s, struct replica *r,
-                      const struct routed *q,
-                      const struct restore_request *request, struct effects *fx)
+static struct buf page_of(const struct restore_request *request)
 {
-    struct copy_head head = replay_page_head(request->version);
+    const struct copy_head head = replay_page_head(request->version);
     struct buf page = {0};
 
     copy_head_write(&head, buf_grow(&page, COPY_HEAD_BYTES));
     buf_append(&page, request->items.data, request->items.size);
+    return page;
+}
+
+static void take_page(struct shard *s, struct replica *r,
+                      const struct routed *q,
+                      const struct restore_request *request, struct effects *fx)
+{
+    struct buf page = page_of(request);
+    struct copy_head head;
+
     if (page.size >
         COPY_PAGE_BYTES_MAX + value_limit_room(s->map->value_limit.peak_steps))
         fail(s, q, STATUS_TOO_LARGE,
@@ -93,7 +101,8 @@ static void take_page(struct shard *s, struct replica *r,
     else if (copy_check(buf_slice(&page), &head) != STATUS_OK ||
              replay_page_check(buf_slice(&page)) != STATUS_OK)
         fail(s, q, STATUS_CORRUPT, "the log file has an invalid record", fx);
-    else if (s->map->level < copy_items_level(request->items))
+    else if (s->map->level < copy_items_level(request->items) ||
+             s->map->level < replay_page_level(buf_slice(&page)))
         fail(s, q, STATUS_WRONG_VERSION, COPY_NEEDS_UPGRADE, fx);
     else
         propose_page(s, r, q, buf_slice(&page), fx);
@@ -111,8 +120,48 @@ void replay_requests_serve(struct shard *s, struct replica *r,
                        fx);
     else if (r->machine.gate.mode != GATE_STANDBY)
         fail(s, q, STATUS_NOT_MET, "the cluster is not a standby", fx);
+    else if (s->nearly_full)
+        replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_DISK_FULL, fx);
     else if (request->what == RESTORE_POSITION)
         send_position(s, r, q, fx);
     else
         take_page(s, r, q, request, fx);
+}
+
+instant replay_requests_ease_at(const struct shard *s, struct replica *r)
+{
+    instant *held = &r->machine.replay.held;
+
+    if (!(r->machine.open_slot.now & OPEN_HELD))
+        return INSTANT_NEVER;
+    if (!held->ms)
+        *held = s->now;
+    return r->role == GROUP_LEADER ? instant_add(*held, MS(REPLAY_HOLD_MS))
+                                   : INSTANT_NEVER;
+}
+
+/* The entry precedes the next run, which starts only after this or an earlier
+ * leader has applied the REPLAY_SHOW. */
+void replay_requests_ease(struct shard *s, struct replica *r,
+                          struct effects *fx)
+{
+    const struct replay_span span = {.epoch = r->machine.replay.first_epoch,
+                                     .hold = REPLAY_EASE};
+    struct operation o = {.op = OP_IMPORT};
+    struct buf key = {0}, page;
+
+    if (!instant_reached(s->now, replay_requests_ease_at(s, r)))
+        return;
+    r->machine.replay.held = s->now; /* to try again */
+    if (r->applied < r->lead_floor)
+        return;
+    page = page_of(&(struct restore_request){0});
+    replay_span_encode(&span, &key);
+    copy_item_append(&(struct copy_item){COPY_HERE, REPLAY_NO_SLOT,
+                                         buf_slice(&key), slice_str("")},
+                     &page);
+    o.value = buf_slice(&page);
+    (void)propose_own(s, r, &o, RECEIVER_NONE, fx);
+    buf_release(&key);
+    buf_release(&page);
 }

@@ -114,6 +114,8 @@ struct txn_participant {
     struct offset_range offset; /* clock offset; valid if `has_granted` */
     bool has_all;           /* it has locked all its slots */
     bool asked_all;
+    /* On a standby: the cut of its last grant, or the least for the next. */
+    uint64_t shown;
 };
 
 /* See states.c. Comparisons rely on this order. */
@@ -190,6 +192,7 @@ struct txn_round {
     size_t staged;          /* bytes of those writes proposed so far */
     uint64_t clock_ms;      /* timestamp of the deciding entry */
     uint64_t cut;           /* highest cut number of the grants and DECIDE */
+    uint64_t shown;         /* on a standby: the latest cut of the grants */
     /* Estimate of the clients that this round answered and that have not sent
      * their next transaction yet. */
     unsigned returning;

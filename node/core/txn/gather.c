@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "node/core/request/script/script_queue.h"
+#include "node/core/standby/open_reads.h"
 #include "node/core/txn/progress.h"
 #include "proto/call/copy_database.h"
 
@@ -265,6 +266,8 @@ static void send_lock(struct shard *s, struct coordinator *c,
 
     round->waits_since = s->now;
     p->asked_all = round->locks_all && !p->has_all;
+    if (!round->peek.active)
+        p->shown = round->shown;
     buf_clear(value);
     lock_request_begin(round->id,
                        round->peek.active ? LOCK_PEEK
@@ -327,6 +330,31 @@ static void allow_for_load(const struct shard *s, struct txn_round *round,
         round->delayed_ms += ms - BUSY_WAIT_MS;
 }
 
+/* Takes a grant's cut number. Returns false if a standby's group shows an older
+ * cut than the round had seen when it asked, as a deposed leader may. */
+static bool take_cut(struct txn_round *round, struct txn_participant *p,
+                     uint64_t cut)
+{
+    const uint64_t shown = cut & OPEN_READS_GRANT ? cut - OPEN_READS_GRANT : 0;
+
+    if (shown < p->shown)
+        return false;
+    p->shown = shown;
+    round->shown = MAX_OF(round->shown, shown);
+    if (!(cut & OPEN_READS_GRANT) && !PLANTED(GRANT_CUT_IGNORED))
+        round->cut = MAX_OF(round->cut, cut);
+    return true;
+}
+
+/* A standby's pages end the locks on their slots. So a participant that has
+ * granted at an older cut than another must grant again, which proves that its
+ * records are unchanged. */
+static bool is_outdated(const struct txn_round *round,
+                        const struct txn_participant *p)
+{
+    return p->has_granted && p->shown < round->shown && !round->peek.active;
+}
+
 void gather_on_reply(struct shard *s, struct coordinator *c,
                      struct txn_participant *p, const struct reply *r)
 {
@@ -343,9 +371,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
     if (r->status == STATUS_OK) {
         struct slice records = r->value;
         const struct handover handover = handover_take(&records);
-        uint64_t cut = lock_cut_take(&records);
-        if (!PLANTED(GRANT_CUT_IGNORED))
-            round->cut = MAX_OF(round->cut, cut);
+        const bool is_current = take_cut(round, p, lock_cut_take(&records));
         /* The previous COMMIT needs no resending: new locks are granted only
          * after it is applied. */
         p->commit_ticket = 0;
@@ -356,7 +382,7 @@ void gather_on_reply(struct shard *s, struct coordinator *c,
         round->fetched += r->value.size;
         p->has_granted = true;
         p->has_all |= p->asked_all;
-        if (keep_records(round, p, records))
+        if (is_current && keep_records(round, p, records))
             return;
     }
     g->lost = true;
@@ -408,6 +434,7 @@ static bool fetch(struct shard *s, struct coordinator *c, struct effects *fx)
         if (p->state != PARTICIPANT_LOCKING)
             continue;
         if (!p->ticket && (p->fetched < p->rows.size ||
+                           is_outdated(c->round, p) ||
                            (c->round->locks_all && !p->has_all))) {
             send_lock(s, c, p, fx);
             all = false; /* the reply may lead to more fetches */

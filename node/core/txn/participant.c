@@ -12,6 +12,7 @@
 #include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
 #include "node/core/standby/open_reads.h"
+#include "node/core/standby/replay_requests.h"
 #include "node/core/txn/lane_locks.h"
 #include "node/machine/calls/read_call.h"
 #include "proto/backup/backup.h"
@@ -325,7 +326,8 @@ bool participant_lock(struct shard *s, struct replica *r,
         yields = (is_committing(r, q->keyspace, lane) ||
                   !held_of(r, q->keyspace, lane)) &&
                  is_contended(s, r, q->keyspace) && !PLANTED(LOCK_OVERTAKES);
-        yields = yields || waits_for_quick(s, r, q->keyspace, &request);
+        yields = yields || open_reads_are_held(r) ||
+                 waits_for_quick(s, r, q->keyspace, &request);
         if (!yields)
             st = prepare(s, r, q->keyspace, &request, &after, fx);
     }
@@ -360,7 +362,8 @@ static void resume_locks(struct shard *s, struct replica *r, struct effects *fx)
         enum status st = STATUS_OK;
         if (x->yields && !is_committing(r, x->keyspace, lane_of(x))) {
             const struct lock_request request = request_of(x);
-            x->yields = waits_for_quick(s, r, x->keyspace, &request);
+            x->yields = open_reads_are_held(r) ||
+                        waits_for_quick(s, r, x->keyspace, &request);
             if (!x->yields)
                 st = prepare(s, r, x->keyspace, &request, &x->after, fx);
         }
@@ -383,7 +386,8 @@ static enum status check_lock_read(const struct replica *r, struct read *x,
 
     out->locked = k ? &k->slots : NULL;
     /* Not the group's cut number: that cut may not be released yet. */
-    out->cut = k && request.mode != LOCK_PEEK ? k->last_cut : 0;
+    out->cut =
+        k && request.mode != LOCK_PEEK ? MAX_OF(out->cut, k->last_cut) : 0;
     if (request.mode == LOCK_PEEK)
         return STATUS_OK;
     out->handover = r->handover;
@@ -723,8 +727,11 @@ static duration resolve_delay(const struct shard *s, const struct lock *k,
                                                                : usual_ms);
 }
 
+/* Also watches a standby's hold, which is like a lock on all slots. */
 static void watch_locks(struct shard *s, struct replica *r)
 {
+    if (open_reads_are_held(r))
+        shard_wake_by(&s->next_resolve, replay_requests_ease_at(s, r));
     for (unsigned i = 0; i < r->machine.locks.n; i++) {
         struct lock *k = &r->machine.locks.v[i];
         if (k->round.number && !k->seen.ms)
@@ -796,6 +803,7 @@ void participant_turn(struct shard *s, struct effects *fx)
         struct replica *r = s->replicas[i];
         if (!r->raft || r->role != GROUP_LEADER)
             continue;
+        replay_requests_ease(s, r, fx);
         watch_locks(s, r);
         for (unsigned n = 0; n < r->machine.locks.n; n++) {
             const struct lock *k = &r->machine.locks.v[n];

@@ -57,7 +57,8 @@ static enum status owns(void *arg, struct slice key)
         return STATUS_OK;
     slot = slot_in(l->keyspace, key);
     if ((l->locked && slot_set_has(l->locked, slot)) ||
-        open_slot_is(l->open, slot))
+        (open_slot_any(l->open) &&
+         open_slot_hides(l->open, l->keyspace, l->operation.key, key)))
         return STATUS_BUSY;
     return has(l->slots, slot)    ? STATUS_OK
            : has(l->frozen, slot) ? STATUS_BUSY

@@ -19,7 +19,7 @@ enum status machine_may_use(const struct doing *d, struct slice route,
 {
     const struct machine *m = d->m;
 
-    if (m->gate.mode == GATE_STANDBY && replay_page_hides(d, key))
+    if (m->gate.mode == GATE_STANDBY && replay_page_hides(d, route, key))
         return STATUS_BUSY;
     if (machine_owns_key(m, d->keyspace, route, key))
         return m->locks.n && !d->commit && !PLANTED(LOCKED_WRITE) &&

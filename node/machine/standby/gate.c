@@ -77,7 +77,8 @@ static void change_mode(struct doing *d, enum gate_mode mode)
 {
     struct machine *m = d->m;
 
-    INVARIANT(!m->open_slot.now); /* its trees would stay torn */
+    INVARIANT(!open_slot_torn(m->open_slot).now); /* it would stay torn */
+    replay_page_end_hold(d);
     if (mode == GATE_STANDBY) {
         images_stop(d);
         replay_page_restart(d);

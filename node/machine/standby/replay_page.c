@@ -7,6 +7,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_flush.h"
 #include "node/machine/state/tree_owner.h"
+#include "proto/levels.h"
 #include "proto/old_levels.h"
 #include "proto/slot.h"
 #include "proto/standby/replay_torn.h"
@@ -94,9 +95,17 @@ enum status replay_page_check(struct slice page)
         !(in.head.flags & COPY_REPLAY))
         return STATUS_CORRUPT;
     while (copy_next(&in, &i))
-        if (!is_valid(&i))
+        if (!is_valid(&i) || span.hold >= REPLAY_SHOW)
             return STATUS_CORRUPT;
     return STATUS_OK;
+}
+
+unsigned replay_page_level(struct slice page)
+{
+    struct copy_reader in = copy_reader_of(page);
+    struct replay_span span;
+
+    return read_span(&in, &span) || span.hold ? LEVEL_OF_STANDBY_CUTS : 0;
 }
 
 void replay_page_need(struct machine_step *s, const struct copy_item *i)
@@ -327,24 +336,62 @@ static bool ends_in_flush(const struct replaying *x)
 
 /* To readers, an open slot is like a large transaction that is partly applied,
  * so it uses the same counters. */
-static void set_open_slot(struct doing *d, uint16_t slot, bool flush)
+static void set_open_slot(struct doing *d, uint32_t now)
 {
     struct machine *m = d->m;
     struct open_slot *o = &m->open_slot;
-    const uint16_t now = (uint16_t)((slot == REPLAY_NO_SLOT ? 0 : slot + 1) |
-                                    (flush ? OPEN_FLUSH : 0));
 
     if (o->index != d->s->index)
         o->before = o->now;
     o->index = d->s->index;
-    if (!now || now != o->now)
+    if (!(now & OPEN_HELD) && (!now || now != o->now))
         m->locks.releases++;
     if (now == o->now)
         return;
     if (now)
         m->locks.partial++;
+    if (!(now & OPEN_HELD))
+        m->replay.held = (instant){0};
     o->now = now;
     machine_put_slots(m, &d->s->set);
+}
+
+static uint32_t open_slot_after(const struct replaying *x)
+{
+    const unsigned slot = x->span.open_slot;
+    const uint32_t hold =
+        x->d->m->open_slot.now & OPEN_EASED ? OPEN_EASED : OPEN_HELD;
+
+    return (slot == REPLAY_NO_SLOT ? 0 : slot + 1) |
+           (ends_in_flush(x) ? OPEN_FLUSH : 0) | (x->span.hold ? hold : 0);
+}
+
+static void change_hold(struct doing *d, uint32_t from, uint32_t to)
+{
+    if (!(d->m->open_slot.now & from))
+        return;
+    set_open_slot(d, (d->m->open_slot.now & ~from) | to);
+    d->s->ends = true;
+}
+
+void replay_page_end_hold(struct doing *d)
+{
+    change_hold(d, OPEN_HOLDS, 0);
+}
+
+/* A late REPLAY_SHOW must not show the next run. */
+static enum status apply_hold(const struct replaying *x)
+{
+    const struct replay_position at = x->d->m->replay.position;
+    const int order = replay_position_compare(x->span.to, at);
+
+    if (order > 0 || replay_is_abandoned(at))
+        return STATUS_NOT_MET;
+    if (x->span.hold == REPLAY_EASE)
+        change_hold(x->d, OPEN_HELD, OPEN_EASED);
+    else if (!order)
+        replay_page_end_hold(x->d);
+    return STATUS_OK;
 }
 
 static bool owns_all(const struct replaying *x)
@@ -368,6 +415,8 @@ enum status replay_page_apply(struct doing *d, struct slice page)
     if ((m->gate.mode != GATE_STANDBY ||
          x.span.epoch < m->replay.first_epoch) && !PLANTED(LATE_PAGE_APPLIED))
         return STATUS_NOT_MET;
+    if (x.span.hold >= REPLAY_SHOW)
+        return apply_hold(&x);
     if (replay_position_compare(x.span.to, m->replay.position) <= 0 &&
         !replay_is_abandoned(m->replay.position)) {
         if (!PLANTED(PAGE_REAPPLIED))
@@ -384,7 +433,7 @@ enum status replay_page_apply(struct doing *d, struct slice page)
     if (x.orphans.size)
         bury_orphans(&x);
     buf_release(&x.orphans);
-    set_open_slot(d, x.span.open_slot, ends_in_flush(&x));
+    set_open_slot(d, open_slot_after(&x));
     gate_raise_versions(d, x.version);
     m->sessions.extra_drops += SESSION_DROPS;
     m->replay.position = x.span.to;
@@ -399,10 +448,11 @@ void replay_page_restart(struct doing *d)
     replay_state_store(&d->m->replay, &d->s->set);
 }
 
-bool replay_page_hides(const struct doing *d, struct slice key)
+bool replay_page_hides(const struct doing *d, struct slice route,
+                       struct slice key)
 {
-    const struct open_slot *o = &d->m->open_slot;
+    const struct open_slot o = {.now = d->m->open_slot.now};
 
-    return o->index == d->s->index || o->now & OPEN_FLUSH ||
-           (o->now && o->now == slot_in(d->keyspace, key) + 1);
+    return d->m->open_slot.index == d->s->index ||
+           (o.now && open_slot_hides(o, d->keyspace, route, key));
 }

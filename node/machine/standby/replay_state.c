@@ -2,6 +2,8 @@
 #include "node/machine/standby/replay_state.h"
 
 #include "node/store/layout.h"
+#include "proto/call/eval.h"
+#include "proto/slot.h"
 
 enum { RECORD_FORMAT = 1, RECORD_FORMAT_TORN };
 
@@ -46,4 +48,19 @@ enum status replay_state_load(struct replay_state *state, struct slice record)
         state->torn.tree = reader_u64(&in);
     }
     return in.failed || reader_left(&in) ? STATUS_CORRUPT : STATUS_OK;
+}
+
+bool open_slot_hides(struct open_slot o, uint32_t keyspace, struct slice route,
+                     struct slice key)
+{
+    const struct open_slot torn = open_slot_torn(o);
+    const uint32_t flags = o.now | o.before;
+    const unsigned slot = slot_in(keyspace, key);
+
+    if (torn.now == slot + 1 || torn.before == slot + 1 || flags & OPEN_FLUSH)
+        return true;
+    /* A coordinator needs its decisions to release locks. */
+    return keyspace != EVAL_STORE_KEYSPACE &&
+           (flags & OPEN_HELD ||
+            (flags & OPEN_EASED && slot != slot_in(keyspace, route)));
 }

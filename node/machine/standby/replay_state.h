@@ -5,6 +5,10 @@
  * stored in the slot table's record, so that workers find it in their view.
  * A flush changes all slots, so nothing may be read until its file has ended.
  *
+ * From a run's first page until all groups have that run, the group is HELD,
+ * and serves only stale reads. Thus the groups that are not held are all at the
+ * same cut. If that takes long, the hold is EASED: reads of one slot go on.
+ *
  *   '~Kp'  u8 format | u64 first epoch | u64 stream version | position |
  *          in format 2 (level 8): the fields of torn_trees
  *
@@ -13,6 +17,7 @@
 #define NODE_MACHINE_STANDBY_REPLAY_STATE_H
 
 #include "node/store/write_set.h"
+#include "proto/base/time.h"
 #include "proto/standby/replay.h"
 
 /* Which trees of the open slot may be torn. A cut's records precede its trees,
@@ -32,6 +37,7 @@ struct replay_state {
      * the primary's versions, which may be lower. */
     uint64_t stream_version;
     struct torn_trees torn;
+    instant held; /* since when this replica sees OPEN_HELD, or 0; not stored */
 };
 
 struct slice replay_state_key(void);
@@ -40,13 +46,19 @@ void replay_state_store(const struct replay_state *state,
 /* Fails with CORRUPT or WRONG_VERSION. */
 enum status replay_state_load(struct replay_state *state, struct slice record);
 
-enum { OPEN_FLUSH = 0x8000 };
+enum {
+    OPEN_FLUSH = 0x8000,
+    OPEN_HELD = 0x10000,
+    OPEN_EASED = 0x20000,
+    OPEN_HOLDS = OPEN_HELD | OPEN_EASED,
+};
 
 /* Slots are given as their number plus 1, so a zeroed struct has none.
- * OPEN_FLUSH is added within a file that has a flush (level 9). */
+ * OPEN_FLUSH is added within a file that has a flush (level 9), and one of
+ * OPEN_HOLDS within a run (level 11). */
 struct open_slot {
-    uint16_t now;
-    uint16_t before; /* before the entry at `index`; not stored */
+    uint32_t now;
+    uint32_t before; /* before the entry at `index`; not stored */
     uint64_t index;  /* of the last applied page, or 0; not stored */
 };
 
@@ -65,11 +77,21 @@ static inline bool open_slot_any(struct open_slot o)
     return o.now || o.before;
 }
 
-static inline bool open_slot_is(struct open_slot o, uint16_t slot)
+/* Returns the part that even a stale read must avoid. */
+static inline struct open_slot open_slot_torn(struct open_slot o)
 {
-    return o.now == slot + 1 || o.before == slot + 1 ||
-           (o.now | o.before) & OPEN_FLUSH;
+    return (struct open_slot){o.now % OPEN_HELD, o.before % OPEN_HELD, o.index};
 }
+
+static inline bool open_slot_holds(struct open_slot o)
+{
+    return (o.now | o.before) & OPEN_HOLDS;
+}
+
+/* Returns true if a request that was routed by the key `route` must not read
+ * `key`. */
+bool open_slot_hides(struct open_slot o, uint32_t keyspace, struct slice route,
+                     struct slice key);
 
 /* Returns the slot within which the last page ended, or REPLAY_NO_SLOT. */
 static inline uint16_t open_slot_number(struct open_slot o)
@@ -81,12 +103,12 @@ static inline uint16_t open_slot_number(struct open_slot o)
 
 /* Returns the open slot in a slot table's record, of which the first
  * OPEN_SLOT_RECORD_BYTES suffice. */
-enum { OPEN_SLOT_OFFSET = 2, OPEN_SLOT_RECORD_BYTES = 4 };
+enum { OPEN_SLOT_OFFSET = 2, OPEN_SLOT_RECORD_BYTES = 6 };
 static inline struct open_slot open_slot_stored(struct slice record)
 {
     return (struct open_slot){.now = record.size < OPEN_SLOT_RECORD_BYTES
                                          ? 0
-                                         : get_u16(record.data +
+                                         : get_u32(record.data +
                                                    OPEN_SLOT_OFFSET)};
 }
 

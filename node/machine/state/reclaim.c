@@ -241,7 +241,7 @@ enum status reclaim_run(const struct copy_source *in, struct slice from,
     if (in->get(in->of, layout_single_key(LAYOUT_SLOTS), &record, &size))
         st = machine_load_slots(slots, record);
     /* Wait at the cursor. Skipping the slot would miss its dead trees. */
-    if (st == STATUS_OK && open_slot_stored(record).now &&
+    if (st == STATUS_OK && open_slot_torn(open_slot_stored(record)).now &&
         !PLANTED(OPEN_SLOT_AUDITED)) {
         memmove(buf_grow(next, from.size), from.data, from.size);
         return STATUS_OK;

@@ -1,18 +1,24 @@
 /* readers.c - reads from a standby; see world.h.
  *
- * Each read covers a whole collection, or several strings of one slot. Its
+ * Each read covers a whole collection, several strings, or a scan's page. Its
  * reply must be that of one cut, without the keys that may have expired. Unless
  * the read is stale, that cut is not older than the standby's position, or than
- * any cut that the slot had shown before the read began. */
+ * any cut that had been shown before the read began. Only a run whose hold was
+ * eased may show in one slot before it does in others. */
 #include <inttypes.h>
 
 #include "node/machine/calls/scratch_host.h"
+#include "proto/levels.h"
+#include "proto/op/scan.h"
 #include "proto/slot.h"
 #include "tests/sim/standby/world.h"
 
 enum { READERS = 3, WORDS_MAX = 12, PAUSE_MS = 150 };
 
+enum reach { ONE_SLOT, ONE_GROUP, ALL_GROUPS, ONE_PAGE, REACHES };
+
 struct standby_read {
+    enum reach reach;
     struct exchange x;
     struct slice words[WORDS_MAX]; /* keys are borrowed from a cut */
     struct call_words call;
@@ -23,7 +29,9 @@ struct standby_read {
 
 struct readers {
     struct standby_read v[READERS];
-    unsigned shown[SLOT_COUNT]; /* depths of cuts */
+    /* Depths of cuts. */
+    unsigned shown[SLOT_COUNT], shown_in_all;
+    unsigned eased; /* the end of the latest such run */
 };
 
 static const struct sim_cut *newest_cut(const struct region *g)
@@ -50,6 +58,16 @@ static struct slice any_key(struct world *w, const struct mem_table *t)
     return slice_of(found.data + sizeof key, found.size - sizeof key);
 }
 
+static bool reaches(const struct region *g, const struct standby_read *r,
+                    struct slice key)
+{
+    const uint16_t first = slot_of(r->words[1]), slot = slot_of(key);
+
+    return r->reach == ONE_SLOT    ? slot == first
+           : r->reach == ONE_GROUP ? g->map->owner[slot] == g->map->owner[first]
+                                   : true;
+}
+
 static void choose_call(struct region *g, struct standby_read *r)
 {
     static const char *const calls[][5] = {
@@ -62,7 +80,8 @@ static void choose_call(struct region *g, struct standby_read *r)
         [LAYOUT_TYPE_BLOOM] = {"bf.scandump", "1"}};
     const struct replayed *x = &newest_cut(g)->state;
     struct slice key = any_key(g->w, &x->records);
-    uint8_t type = layout_public_type(replayed_value(x, key).type);
+    uint8_t type =
+        r->reach ? 0 : layout_public_type(replayed_value(x, key).type);
     uint32_t n = 2;
 
     r->words[0] = slice_str(calls[type][0]);
@@ -71,8 +90,7 @@ static void choose_call(struct region *g, struct standby_read *r)
         r->words[n] = slice_str(calls[type][n - 1]);
     for (unsigned i = 0; !type && i < 2 * WORDS_MAX && n < WORDS_MAX; i++) {
         r->words[n] = any_key(g->w, &x->records);
-        n += slot_of(r->words[n]) == slot_of(key) &&
-             !replayed_value(x, r->words[n]).type;
+        n += reaches(g, r, r->words[n]) && !replayed_value(x, r->words[n]).type;
     }
     r->call = (struct call_words){call_kind_named(r->words[0]), r->words, n};
 }
@@ -85,22 +103,34 @@ static void send_read(struct region *g, struct standby_read *r)
     struct operation o;
     uint16_t slot;
 
+    r->reach = g->map->level >= LEVEL_OF_STANDBY_CUTS && world_below(g->w, 2)
+                   ? 1 + world_below(g->w, REACHES - 1)
+                   : ONE_SLOT;
     choose_call(g, r);
     slot = slot_of(r->words[1]);
     r->epoch = g->map->role.epoch;
-    r->flags = world_below(g->w, 8) ? 0 : OPERATION_ANY_GROUP;
+    r->flags = r->reach != ALL_GROUPS && world_below(g->w, 8)
+                   ? 0
+                   : OPERATION_ANY_GROUP;
     r->floor = MAX_OF(g->readers->shown[slot],
                       cuts_find(g, g->state.position.cut.id)->depth);
+    r->floor = MAX_OF(r->floor, g->readers->shown_in_all);
     /* A lagging replica may still show a primary's state, which is no cut. */
     local = n->map ? trial_replica(n, g->map->owner[slot]) : NULL;
     if (local && local->machine.gate.epoch == r->epoch &&
         local->apply.state == APPLY_IDLE && n->map->role.epoch == r->epoch &&
-        world_below(g->w, 2)) {
+        r->reach == ONE_SLOT && world_below(g->w, 2)) {
         r->flags = OPERATION_STALE;
         r->floor = 0;
     }
-    call_encode(&r->call, 0, &value, &o);
-    o.flags |= r->flags;
+    if (r->reach == ONE_PAGE) {
+        scan_encode(&(struct scan){g->map->owner[slot], SCAN_KEYS_ONLY},
+                    &value);
+        o = (struct operation){.op = OP_SCAN, .value = buf_slice(&value)};
+    } else {
+        call_encode(&r->call, 0, &value, &o);
+        o.flags |= r->flags;
+    }
     exchange_send_to(&r->x, g, n, &o);
     buf_release(&value);
 }
@@ -143,11 +173,26 @@ static uint64_t latest_clock(const struct world *w)
     return latest;
 }
 
+static bool page_matches(const struct region *g, const struct standby_read *r,
+                         const struct replayed *x)
+{
+    struct scan_record record;
+    struct scan_page page;
+
+    region_must(g, scan_page_decode(r->x.value, &page));
+    while (scan_page_record(&page, &record))
+        if (replayed_value(x, record.key).version != record.version)
+            return false;
+    return true;
+}
+
 static bool matches(const struct region *g, const struct standby_read *r,
                     const struct replayed *x)
 {
     uint64_t earliest = r->flags ? 0 : r->x.clock;
 
+    if (r->reach == ONE_PAGE)
+        return page_matches(g, r, x);
     for (unsigned i = 1; i < r->call.n; i++) {
         uint64_t deadline = replayed_value(x, r->words[i]).expire_at_ms;
         if (deadline > earliest && deadline <= latest_clock(g->w) &&
@@ -172,11 +217,16 @@ static void check_read(struct region *g, const struct standby_read *r)
         oldest = cut;
     }
     if (!oldest)
-        cluster_fail(g->c, "%s of %.*s with flags %x matches none of the last "
-                     "%d cuts", r->call.kind->name, (int)r->words[1].size,
-                     (const char *)r->words[1].data, r->flags,
+        cluster_fail(g->c, "%s of %.*s with flags %x and reach %d matches none "
+                     "of the last %d cuts", r->call.kind->name,
+                     (int)r->words[1].size, (const char *)r->words[1].data,
+                     r->flags, r->reach,
                      (int)(newest_cut(g)->depth + 1 - r->floor));
     *shown = MAX_OF(*shown, oldest->depth);
+    if (g->map->level >= LEVEL_OF_STANDBY_CUTS &&
+        oldest->depth > g->readers->eased)
+        g->readers->shown_in_all =
+            MAX_OF(g->readers->shown_in_all, oldest->depth);
 }
 
 static void on_reply(struct region *g, const struct standby_read *r)
@@ -188,6 +238,13 @@ static void on_reply(struct region *g, const struct standby_read *r)
     else if (st == STATUS_READONLY || st == STATUS_CORRUPT)
         cluster_fail(g->c, "%s fails with %s", r->call.kind->name,
                      status_name(st));
+}
+
+void readers_applied(struct region *g, const struct mem_table *t)
+{
+    if (g->readers && g->state.file.cut.id &&
+        open_slot_stored(mem_table_single(t, LAYOUT_SLOTS)).now & OPEN_EASED)
+        g->readers->eased = newest_cut(g)->depth;
 }
 
 void readers_tick(struct region *g)

@@ -193,6 +193,7 @@ static void on_applied(void *arg, struct sim_node *n, struct sim_replica *r)
     g->groups[r->group].index = index;
     roles_applied(g, r->group, &r->open->live);
     cuts_applied(g, r->group, &r->open->live);
+    readers_applied(g, &r->open->live);
 }
 
 /* ---- life ---- */

@@ -245,6 +245,8 @@ void cuts_free(struct world *w);
 
 /* ---- readers.c ---- */
 
+/* `t` is the furthest applied state of a group. */
+void readers_applied(struct region *g, const struct mem_table *t);
 void readers_tick(struct region *g);
 void readers_free(struct region *g);
 

@@ -101,7 +101,8 @@ def pause_within_slot(r, west):
                 west.agent.process.send_signal(signal.SIGSTOP)
                 time.sleep(0.01)
                 probe.send("GETRANGE", "{s}text", 0, 0)
-                if not select.select([probe.socket], [], [], 1)[0]:
+                # Any run stops the probe for a second.
+                if not select.select([probe.socket], [], [], 3)[0]:
                     return
                 if probe.read() == letter.encode():
                     break
@@ -145,7 +146,7 @@ def read_pairs(c, node, commands, stopping):
             reply = r.pipeline(commands)[-1]
             expect(isinstance(reply, list), reply)
             values = [int(v) for v in reply]
-            expect(values[::2] == values[1::2], "half of a slot")
+            expect(len(set(values)) == 1, "half of a transaction")
             expect(all(a <= b for a, b in zip(last, values)), "went back")
             last, count = values, count + 1
     return count
@@ -153,7 +154,7 @@ def read_pairs(c, node, commands, stopping):
 
 @test(full=True)
 def reads_across_groups_survive_constant_imports():
-    """Breaks if such a read fails because each cut changes all its slots."""
+    """Breaks if such a read is torn, or starves as its slots keep changing."""
     stopping = threading.Event()
     reads = [[("MGET", *PAIRS)],
              [("MULTI",), *(("GET", key) for key in PAIRS), ("EXEC",)],

@@ -20,6 +20,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/open_reads.h"
 #include "node/core/txn/lane_locks.h"
 #include "node/core/txn/participant.h"
 #include "node/core/vitals.h"
@@ -295,6 +296,7 @@ enum status shard_look(struct shard *s, uint64_t token, struct read_call *out)
         .limit = s->map->value_limit,
         .clock_ms = expired_up_to(s, r, x),
         .due_ms = x->due_ms,
+        .cut = open_reads_grant(r, s->map->level),
         .slots = r->slots,
         .frozen = move->phase == MOVE_FROZEN ? move->slots : NULL};
     if (x->op == OP_LOOK && !pieces_is_continuation(&out->operation) &&

@@ -9,6 +9,7 @@
 #include "node/core/request/read/readpath.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/open_reads.h"
 #include "node/core/txn/participant.h"
 #include "node/core/watch/watches.h"
 #include "node/machine/ops/machine_flush.h"
@@ -16,6 +17,7 @@
 #include "proto/base/glob.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/slot.h"
 
 enum { REVIEW_MS = 100, UNPINNED_MS = 10000 };
@@ -293,8 +295,8 @@ static bool admit(struct shard *s, struct replica *r, const struct routed *q,
 
     if (!v && !(v = add(s, r, ref))) {
         refusal.expire_at = SNAPSHOT_ROOM_WAIT_MS;
-    } else if (ref->step == SNAPSHOT_PIN) {
-        return false;
+    } else if (ref->step == SNAPSHOT_PIN || open_reads_are_held(r)) {
+        return false; /* a pause would keep a standby's run from ending */
     } else if (backup_barrier_join(s, r, &refusal.expire_at)) {
         v->hold = r->hold.until;
         queue_hold(s, r, q, fx);
@@ -379,7 +381,8 @@ bool snapshot_reads_serve(struct shard *s, struct replica *r,
         return false;
     if (ref.step == SNAPSHOT_DROP) {
         drop(s, q, &ref, fx);
-    } else if (r->machine.gate.mode == GATE_STANDBY) {
+    } else if (r->machine.gate.mode == GATE_STANDBY &&
+               s->map->level < LEVEL_OF_STANDBY_CUTS) {
         /* Its groups replay the primary's changes independently. */
         replies_refuse(s, q->from, OP_SCAN, r->group, STATUS_READONLY, fx);
     } else if (ref.step >= SNAPSHOT_CHECK && advances(s, r, q, &ref, fx)) {

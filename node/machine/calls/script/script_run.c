@@ -102,13 +102,20 @@ static bool is_own(void *arg, struct slice key)
     return x->r->slots[slot / 8] >> (slot % 8) & 1;
 }
 
+static bool is_hidden(const struct running *x, struct slice key)
+{
+    return x->open.now &&
+           open_slot_hides(x->open, x->r->keyspace,
+                           x->r->tasks[x->r->done].operation->key, key);
+}
+
 static enum status owns(void *arg, struct slice key)
 {
     struct running *x = arg;
 
     if (!key.size)
         return STATUS_OK;
-    if (x->open.now && open_slot_is(x->open, slot_in(x->r->keyspace, key)))
+    if (is_hidden(x, key))
         return STATUS_BUSY;
     if (is_own(x, key))
         return x->r->has_locks &&
@@ -186,6 +193,8 @@ static void execute_task(struct running *x, const struct script_task *t,
     else if (!eval_keys(t->operation, is_own, x) ||
              (t->outdated && c->may_cross))
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
+    else if (is_hidden(x, t->operation->key))
+        script_context_stop(c, STATUS_BUSY, NULL);
     else if (e->kind == EVAL_SCRIPT)
         script_context_step(c, t->operation, &x->answer);
     else if (e->kind == EVAL_MULTI)

@@ -12,6 +12,7 @@
 #include "proto/backup/copy_item.h"
 #include "proto/backup/restore.h"
 #include "proto/base/crc.h"
+#include "proto/levels.h"
 #include "proto/standby/replay.h"
 
 enum { TICK_MS = 20, DISTANCE_MS = 80, FILES_MAX = 400, ITEMS = 3, BASE = 10 };
@@ -41,6 +42,9 @@ static struct {
     struct standby_status status;
     struct replay_position positions[2];
     unsigned received[2];
+    bool held[2], mute[2];
+    instant shown;
+    uint64_t least_pause_ms; /* from then to the next page */
     unsigned pages_left; /* until the groups stop answering */
     bool lossy;
     struct agent agents[2];
@@ -218,8 +222,10 @@ static enum status serve_meta(struct slice value, struct buf *out)
         memcpy(role->text, r.text, sizeof r.text);
         role->known_generation = MAX_OF(role->known_generation, r.generation);
     }
-    for (unsigned i = 0; r.kind == STANDBY_END && i < 2; i++)
+    for (unsigned i = 0; r.kind == STANDBY_END && i < 2; i++) {
         assert_int_equal(w.positions[i].sequence, r.position.cut.sequence + 1);
+        assert_false(w.held[i]);
+    }
     if (r.kind == STANDBY_BEGIN) {
         role->file = r.position;
         w.runs++;
@@ -247,6 +253,8 @@ static enum status serve_group(unsigned g, struct slice value, struct buf *out)
 
     assert_int_equal(restore_request_decode(value, &request), STATUS_OK);
     replay_position_encode(w.positions[g], out);
+    if (w.mute[g])
+        return STATUS_UNAVAILABLE;
     if (request.what == RESTORE_POSITION)
         return STATUS_OK;
     if (!w.pages_left)
@@ -255,6 +263,12 @@ static enum status serve_group(unsigned g, struct slice value, struct buf *out)
     in = reader_of(request.items);
     assert_int_equal(copy_item_read(&in, &i), STATUS_OK);
     assert_int_equal(replay_span_decode(i.key, &span), STATUS_OK);
+    assert_int_equal(!span.hold, w.status.level < LEVEL_OF_STANDBY_CUTS);
+    if (span.hold == REPLAY_SHOW) {
+        assert_true(replay_position_compare(span.to, w.positions[!g]) <= 0);
+        w.held[g] &= replay_position_compare(span.to, w.positions[g]) != 0;
+        w.shown = w.now;
+    }
     if (replay_position_compare(span.to, w.positions[g]) <= 0)
         return STATUS_OK;
     if (replay_position_compare(span.from, w.positions[g]))
@@ -263,6 +277,8 @@ static enum status serve_group(unsigned g, struct slice value, struct buf *out)
     while (reader_left(&in) && copy_item_read(&in, &i) == STATUS_OK)
         assert_int_equal(get_u32(i.key.data + 5), w.received[g]++);
     w.positions[g] = span.to;
+    w.held[g] = span.hold;
+    w.least_pause_ms = MIN_OF(w.least_pause_ms, w.now.ms - w.shown.ms);
     return STATUS_OK;
 }
 

@@ -35,7 +35,42 @@ FIXTURE_TEST(a_backlog_is_fetched_ahead_and_merged)
     assert_in_range(w.transfers[FOLLOWER_GET], 300, 360);
 }
 
+/* Would break: reads of several steps starve behind a backlog. */
+FIXTURE_TEST(readers_get_time_between_runs)
+{
+    w.least_pause_ms = UINT64_MAX;
+    for (unsigned i = 0; i < 100; i++) {
+        ship(1);
+        run(TICK_MS);
+    }
+    must_catch_up(1000);
+    assert_in_range(w.least_pause_ms, 100, 1000);
+}
+
+FIXTURE_TEST(no_run_holds_reads_below_its_level)
+{
+    w.status.level = LEVEL_OF_STANDBY_CUTS - 1;
+    run(500);
+    ship(3);
+    must_catch_up(1000);
+    assert_false(w.shown.ms);
+}
+
 /* ---- failures ---- */
+
+/* Would break: one failed group stops the reads of all others. */
+FIXTURE_TEST(a_run_starts_only_when_all_groups_answer)
+{
+    ship(1);
+    must_catch_up(1000);
+    w.mute[1] = true;
+    ship(1);
+    run(5000);
+    assert_false(w.held[0]);
+    assert_int_equal(role->trouble, STANDBY_TROUBLE_REFUSED);
+    w.mute[1] = false;
+    must_recover();
+}
 
 FIXTURE_TEST(lost_messages_and_restarts_change_nothing)
 {

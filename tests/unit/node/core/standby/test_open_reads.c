@@ -3,12 +3,14 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/request/propose.h"
+#include "node/core/standby/replay_requests.h"
 #include "proto/backup/copy_item.h"
 #include "proto/backup/restore.h"
 #include "proto/call/eval.h"
 #include "proto/op/await.h"
 #include "proto/op/keyspace.h"
 #include "proto/op/scan.h"
+#include "proto/op/snapshot.h"
 #include "proto/standby/replay.h"
 
 static struct replay_position position;
@@ -43,33 +45,42 @@ static int teardown(void **state UNUSED)
     return 0;
 }
 
+/* Sends a page to the group of `name`. It stores `v` there, unless that is
+ * NULL. */
+static struct told *send_span(const char *name, struct replay_span span,
+                              uint32_t keyspace, const struct layout_value *v)
+{
+    struct operation o = on_key(OP_RESTORE, "-");
+    struct buf key = {0}, record = {0}, items = {0};
+
+    if (v) {
+        layout_data_key_append(&key, keyspace, slice_str(name));
+        layout_value_header(buf_grow(&record, LAYOUT_VALUE_HEADER_BYTES), v);
+        buf_append(&record, v->bytes.data, v->bytes.size);
+        copy_item_append(&(struct copy_item){COPY_RECORD,
+                                             slot_of(slice_str(name)),
+                                             buf_slice(&key),
+                                             buf_slice(&record)}, &items);
+    }
+    buf_clear(&room);
+    replay_request_encode(group_of(name), 0, &span, buf_slice(&items), &room);
+    o.value = buf_slice(&room);
+    buf_release(&key);
+    buf_release(&record);
+    buf_release(&items);
+    return ask(leader_of(name), 0, o, 0);
+}
+
 /* Sends a page that stores `v` under the key Y. */
 static struct told *send_page(uint32_t keyspace, struct layout_value v,
                               bool open)
 {
-    const uint16_t slot = slot_of(slice_str(Y));
     struct replay_span span = {1, position, position,
-                               open ? slot : REPLAY_NO_SLOT};
-    struct operation o = on_key(OP_RESTORE, "-");
-    struct buf key = {0}, record = {0};
+                               open ? slot_of(slice_str(Y)) : REPLAY_NO_SLOT};
 
     span.to.item = ++position.item;
-    buf_clear(&room);
-    restore_request_encode(
-        &(struct restore_request){RESTORE_CHANGES, group_of(Y)}, &room);
-    replay_span_encode(&span, &key);
-    copy_item_append(&(struct copy_item){COPY_HERE, 0, buf_slice(&key)}, &room);
-    buf_clear(&key);
-    layout_data_key_append(&key, keyspace, slice_str(Y));
     v.version += position.item;
-    layout_value_header(buf_grow(&record, LAYOUT_VALUE_HEADER_BYTES), &v);
-    buf_append(&record, v.bytes.data, v.bytes.size);
-    copy_item_append(&(struct copy_item){COPY_RECORD, slot, buf_slice(&key),
-                                         buf_slice(&record)}, &room);
-    o.value = buf_slice(&room);
-    buf_release(&key);
-    buf_release(&record);
-    return ask(leader_of(Y), 0, o, 0);
+    return send_span(Y, span, keyspace, &v);
 }
 
 static struct layout_value string(const char *text)
@@ -251,4 +262,165 @@ FIXTURE_TEST(a_bad_page_never_enters_the_log)
     applied = replica_of(Y)->applied;
     assert_string_equal(text_of(send_page(0, huge, false)), "!CORRUPT");
     assert_int_equal(replica_of(Y)->applied, applied);
+}
+
+/* ---- runs, each of one file ---- */
+
+/* Gives run number `n` to the group of `name`. It sets that key to `text`, or
+ * changes nothing if that is NULL. */
+static void hold(const char *name, uint64_t n, const char *text)
+{
+    const struct replay_span span = {1, {.sequence = n - 1}, {.sequence = n},
+                                     REPLAY_NO_SLOT, REPLAY_HOLD};
+    const struct layout_value v = {.version = n,
+                                   .bytes = slice_str(text ? text : "")};
+
+    assert_string_equal(text_of(send_span(name, span, 0, text ? &v : NULL)),
+                        "");
+}
+
+static const char *show(const char *name, uint64_t n)
+{
+    const struct replay_span span = {1, {.sequence = n}, {.sequence = n},
+                                     REPLAY_NO_SLOT, REPLAY_SHOW};
+
+    return text_of(send_span(name, span, 0, NULL));
+}
+
+FIXTURE_TEST(only_a_stale_read_passes_a_run_that_is_not_shown)
+{
+    become_standby();
+    for (unsigned kind = 0; kind < READER_KINDS; kind++) {
+        struct told *x;
+        hold(Y, kind + 1, "77");
+        assert_string_equal(show(Y, kind), ""); /* a late copy */
+        assert_string_equal(show(Y, kind + 2), "!NOT_MET");
+        x = start_read(kind);
+        trial_run(&sim, 150);
+        assert_int_equal(x->answered, kind == STALE);
+        assert_string_equal(show(Y, kind + 1), "");
+        text_of(x);
+        assert_int_equal(x->r.status, STATUS_OK);
+    }
+}
+
+/* Would break: no read works while the agent is dead, or a later page stops
+ * them again. */
+FIXTURE_TEST(a_long_run_lets_only_reads_of_one_slot_pass)
+{
+    struct operation checked = on_key(OP_GET, Y);
+    struct told *x, *wide[5];
+
+    become_standby();
+    hold(Y, 1, "66");
+    x = start_read(GET);
+    trial_run(&sim, REPLAY_HOLD_MS - 200);
+    assert_false(x->answered);
+    trial_run(&sim, 400);
+    assert_string_equal(x->text, "66");
+    hold(Y, 2, "77");
+    checked.flags = OPERATION_ABSENCE;
+    wide[0] = ask(leader_of(Y), 8, checked, 0);
+    wide[1] = start_read(LOOK);
+    wide[2] = start_read(EXEC);
+    wide[3] = start_read(ROUND);
+    wide[4] = start_read(SCAN);
+    assert_string_equal(text_of(start_read(GET)), "77");
+    assert_string_equal(
+        text_of(ask(leader_of(Y), 1, multi("get %s; strlen %s", Y, Y), 0)),
+        "[77 2]");
+    trial_run(&sim, 50);
+    for (unsigned i = 0; i < ARRAY_LEN(wide); i++)
+        assert_false(wide[i]->answered);
+    show(Y, 2);
+    for (unsigned i = 0; i < ARRAY_LEN(wide); i++) {
+        text_of(wide[i]);
+        assert_int_equal(wide[i]->r.status, STATUS_OK);
+    }
+}
+
+/* An agent of the last release shows no run. */
+FIXTURE_TEST(a_plain_page_or_a_promotion_ends_a_hold)
+{
+    become_standby();
+    hold(Y, 1, "66");
+    position.sequence = 1;
+    text_of(send_page(0, string("77"), false));
+    assert_int_equal(replica_of(Y)->machine.open_slot.now, 0);
+    text_of(send_span(Y, (struct replay_span){1, position, {.sequence = 2},
+                                              REPLAY_NO_SLOT, REPLAY_HOLD},
+                      0, NULL));
+    assert_int_equal(replica_of(Y)->machine.open_slot.now, OPEN_HELD);
+    propose_mode(Y, GATE_OPEN, 2);
+    trial_run(&sim, 100);
+    assert_int_equal(replica_of(Y)->machine.open_slot.now, 0);
+}
+
+/* Starts a round that locks Y before run `n`, and Z after it. */
+static struct told *read_around_run(uint64_t n, const char *y, const char *z)
+{
+    struct told *x;
+
+    hold(Z, n, z);
+    /* With a session, it takes locks. */
+    x = ask(leader_of(X), 1, multi("get %s; get %s", Y, Z), n);
+    trial_run(&sim, 50);
+    assert_false(is_released(&sim, replica_of(Y)));
+    hold(Y, n, y);
+    show(Z, n);
+    show(Y, n);
+    return x;
+}
+
+FIXTURE_TEST(a_round_never_joins_records_of_two_cuts)
+{
+    propose_mode(Z, GATE_STANDBY, 1);
+    become_standby();
+    assert_string_equal(text_of(read_around_run(1, "66", "66")), "[66 66]");
+    trial_run(&sim, 100);
+    assert_string_equal(text_of(read_around_run(2, "77", "77")), "[77 77]");
+    trial_run(&sim, 100);
+    assert_string_equal(text_of(read_around_run(3, NULL, "88")), "[77 88]");
+}
+
+static struct told *send_step(struct snapshot_ref ref)
+{
+    struct operation o = on_key(OP_SCAN, "-");
+    uint8_t bytes[SNAPSHOT_REF_BYTES];
+
+    buf_clear(&room);
+    scan_encode(&(struct scan){.group = UINT32_MAX}, &room);
+    o.value = buf_slice(&room);
+    ref.group = group_of(Y);
+    snapshot_attach(&o, &ref, bytes);
+    return ask(leader_of(Y), 1, o, 0);
+}
+
+FIXTURE_TEST(a_snapshot_waits_for_a_run_and_notices_the_next)
+{
+    static const enum snapshot_step steps[][2] = {
+        {SNAPSHOT_READ, SNAPSHOT_CHECK},
+        {SNAPSHOT_PIN, SNAPSHOT_CHECK},
+        {SNAPSHOT_HOLD, SNAPSHOT_RELEASE}};
+
+    become_standby();
+    for (uint64_t i = 0, n = 1; i < ARRAY_LEN(steps); i++, n += 2) {
+        struct snapshot_ref ref = {steps[i][0], .id = 1 + i};
+        struct told *x;
+
+        hold(Y, n, "66");
+        x = send_step(ref);
+        trial_run(&sim, 100);
+        assert_false(x->answered);
+        show(Y, n);
+        trial_run(&sim, 50);
+        assert_true(x->answered);
+        assert_int_equal(x->r.status, STATUS_OK);
+        ref.step = steps[i][1];
+        ref.version = x->r.version;
+        assert_string_equal(text_of(send_step(ref)), "");
+        hold(Y, n + 1, "77");
+        show(Y, n + 1);
+        assert_string_equal(text_of(send_step(ref)), "!NOT_MET");
+    }
 }
