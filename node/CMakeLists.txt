@@ -116,7 +116,7 @@ add_library(coat_front STATIC
   front/redis/commands/exec.c front/redis/commands/several.c
   front/redis/commands/flush.c
   front/redis/commands/key.c front/redis/commands/key_walk.c
-  front/redis/commands/multi.c
+  front/redis/commands/key_walk_moment.c front/redis/commands/multi.c
   front/redis/commands/random_key.c front/redis/admin/share.c
   front/redis/commands/scan.c
   front/redis/commands/scan_page.c front/redis/commands/script.c

@@ -585,7 +585,8 @@ enum status authorize_request(struct login_context *p, const struct request *q,
     if (operation_is(q->operation.op, KIND_ALONE))
         audit_request(login_context_name(p), p->from, q->from.id,
                       &q->operation);
-    if (q->operation.flags & OPERATION_SNAPSHOT)
+    if (q->operation.flags & OPERATION_SNAPSHOT &&
+        q->from.conn % FRONTENDS_MAX != FRONTEND_REDIS) /* LISTING_USER */
         send_as_user(p, q, now);
     else
         authorize_internal(p->guard->l, q, now);

@@ -44,6 +44,8 @@ enum path_trials {
     X(mget_in_group, IN_REDIS)                                                 \
     X(mget_by_versions, IN_REDIS)                                              \
     X(mget_at_coordinator, IN_REDIS)                                           \
+    X(listing_checked, IN_REDIS)                                               \
+    X(listing_of_views, IN_REDIS)                                              \
     /* scripts at a leader, and transactions at the coordinator */             \
     X(script_logged, IN_BOTH)                                                  \
     X(script_unlogged, IN_REDIS)                                               \

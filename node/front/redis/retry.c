@@ -330,6 +330,9 @@ void redis_issue_later(struct redis_cmd *cmd)
 {
     cmd->retry.refused = STATUS_MOVED;
     come_back(cmd);
+    if (redis_walk_delay_ms(cmd) < RETRY_EVERY_MS)
+        uv_timer_start(&cmd->client->door->retry, redis_on_retry,
+                       redis_walk_delay_ms(cmd), 0);
 }
 
 void redis_retry_later(struct redis_cmd *cmd, uint32_t part, enum status why)
@@ -533,10 +536,14 @@ void redis_retry_turn(struct redis *d)
 void redis_on_retry(uv_timer_t *t)
 {
     struct redis *d = t->data;
+    const struct redis_cmd *cmd;
+    uint64_t ms = RETRY_EVERY_MS;
 
     retry_clients(d, true);
+    TAILQ_FOREACH(cmd, &d->retrying, retry.link)
+        ms = MIN_OF(ms, redis_walk_delay_ms(cmd));
     if (!TAILQ_EMPTY(&d->retrying))
-        uv_timer_start(&d->retry, redis_on_retry, RETRY_EVERY_MS, 0);
+        uv_timer_start(&d->retry, redis_on_retry, ms, 0);
 }
 
 void redis_retry_soon(struct redis *d)
@@ -717,7 +724,7 @@ static void handle_result(struct redis_cmd *cmd, uint32_t part,
     }
     if ((early || redis_is_worth_it(w, r) ||
          (why == STATUS_READONLY && redis_role_is_changing(cmd->client))) &&
-        may_retry(cmd, part)) {
+        !redis_walk_is_lost(cmd, part, why) && may_retry(cmd, part)) {
         if (w)
             renew_session(cmd, w, why);
         redis_retry_later(cmd, part, why);

@@ -27,6 +27,7 @@ static void walk_release(struct redis_cmd *cmd)
 {
     struct key_walk *w = cmd->data;
 
+    redis_walk_end_moment(cmd);
     parts_free(w);
     buf_release(&w->pattern);
     buf_release(&w->within);
@@ -113,13 +114,20 @@ void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o)
     o->value = buf_slice(&p->ask);
 }
 
+void redis_walk_cover(struct key_walk *w, uint32_t part, uint64_t ownership)
+{
+    if (!w->v[part].group)
+        return;
+    w->there = true;
+    scan_cover_page(&w->cover, &w->v[part].owner, ownership);
+}
+
 bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
                      const struct operation_reply *r, struct scan_page *page)
 {
     struct key_walk *w = cmd->data;
-    struct key_walk_part *p = &w->v[part];
 
-    if (r->status == STATUS_INVALID && p->group) {
+    if (r->status == STATUS_INVALID && w->v[part].group) {
         *page = (struct scan_page){0};
         w->unknown = true;
         return true;
@@ -127,10 +135,8 @@ bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
     if (r->status != STATUS_OK ||
         scan_page_decode(r->value, page) != STATUS_OK)
         return false;
-    if (!p->group || !page->index) /* index 0 means no such database */
-        return true;
-    w->there = true;
-    scan_cover_page(&w->cover, &p->owner, page->ownership);
+    if (page->index) /* 0 means no such database */
+        redis_walk_cover(w, part, page->ownership);
     return true;
 }
 
@@ -144,32 +150,42 @@ void redis_walk_advance(struct redis_cmd *cmd, uint32_t part,
     cmd->repeat = page->flags & SCAN_PAGE_MORE;
 }
 
-/* Returns true if the pages cover the share, or else all slots. */
-static bool is_whole(const struct key_walk *w)
+bool redis_walk_is_whole(const struct key_walk *w)
 {
     if (w->visible && w->there)
         return !w->cover.moved && w->cover.sum == w->ownership;
     return !w->unknown && (!w->there || scan_cover_whole(&w->cover));
 }
 
+void redis_walk_rewind(struct redis_cmd *cmd)
+{
+    struct key_walk *w = cmd->data;
+
+    for (uint32_t i = 0; i < w->n; i++) {
+        buf_clear(&w->v[i].next);
+        w->v[i].owner = (struct scan_owner){0};
+    }
+    w->cover = (struct scan_cover){0};
+    w->there = w->unknown = false;
+    buf_clear(&cmd->gathered);
+    cmd->sum = 0;
+}
+
 void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
 {
     struct key_walk *w = cmd->data;
 
-    if (is_whole(w))
+    if (redis_walk_is_whole(w))
         return;
     if (++w->restarts > RESTARTS_MAX) {
         cmd->failed = STATUS_BUSY;
         return;
     }
-    w->cover = (struct scan_cover){0};
-    w->there = w->unknown = false;
+    redis_walk_rewind(cmd);
     w->visible &= is_count(cmd);
     parts_free(w);
     add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
     cmd->n_parts = w->n;
-    buf_clear(&cmd->gathered);
-    cmd->sum = 0;
     *more = REDIS_LATER;
 }
 

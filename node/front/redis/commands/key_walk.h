@@ -38,6 +38,7 @@ struct key_walk {
     bool there;         /* a page has shown that the database exists */
     bool unknown;       /* a group was unknown: just added or removed */
     unsigned restarts;   /* restarts caused by slot moves */
+    struct walk_moment *moment; /* key_walk_moment.c; or NULL */
     /* Used by RANDOMKEY only. */
     uint32_t group;     /* the chosen group's index in `v` */
     uint32_t steps;     /* keys left to skip */
@@ -67,6 +68,12 @@ void redis_walk_ask(struct redis_cmd *cmd, uint32_t i, struct operation *o);
  * if the request failed or the page is malformed. */
 bool redis_walk_page(struct redis_cmd *cmd, uint32_t part,
                      const struct operation_reply *r, struct scan_page *page);
+/* Notes which slots the group of `part` has reported. */
+void redis_walk_cover(struct key_walk *w, uint32_t part, uint64_t ownership);
+/* Returns true if the pages cover the share, or else all slots. */
+bool redis_walk_is_whole(const struct key_walk *w);
+/* Discards what the walk has found. */
+void redis_walk_rewind(struct redis_cmd *cmd);
 /* Arranges to request the page after `page`, if its group has more keys. */
 void redis_walk_advance(struct redis_cmd *cmd, uint32_t part,
                         const struct scan_page *page);
@@ -82,5 +89,19 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
 void redis_walk_bound(const struct key_walk *w, struct scan *s);
 /* A redis_joined callback that replies with the `cmd->sum` gathered keys. */
 void redis_keys_joined(struct redis_cmd *cmd, struct buf *out);
+
+/* ---- key_walk_moment.c ---- */
+
+/* Like redis_go_parts() for a walk from the first key, but its pages show one
+ * moment. Set `cmd->whole` first. */
+void redis_walk_go(struct redis_cmd *cmd, redis_part_of *part_of,
+                   redis_gather *take, redis_joined *joined);
+void redis_walk_end_moment(struct redis_cmd *cmd);
+/* For retry.c, and any command. Returns true if a refused part is not to be
+ * sent again, because the walk needs a new snapshot. */
+bool redis_walk_is_lost(const struct redis_cmd *cmd, uint32_t part,
+                        enum status why);
+/* Likewise. Returns how long its next attempt may wait, or UINT64_MAX. */
+uint64_t redis_walk_delay_ms(const struct redis_cmd *cmd);
 
 #endif

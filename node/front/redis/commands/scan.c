@@ -1,11 +1,10 @@
 /* scan.c - KEYS and DBSIZE: the whole cluster, not one node of it.
  *
  * Each group is walked in pages, all groups at the same time; a page is one
- * part that is asked for again with the next position. If slots have gone from
- * one to another meanwhile all of it is done once more (key_walk.h). What the
- * node holds for a command is bounded: a page per group and, for KEYS, the keys
- * themselves up to KEYS_BYTES_MAX. DBSIZE usually needs one page per group
- * (node/shell/store/read/counts.h). */
+ * part that is asked for again with the next position. All pages show one
+ * moment (key_walk.h). What the node holds for a command is bounded: a page per
+ * group and, for KEYS, the keys themselves up to KEYS_BYTES_MAX. DBSIZE usually
+ * needs one page per group (node/shell/store/read/counts.h). */
 #include "node/front/redis/redis.h"
 
 #include "node/front/redis/admin/share.h"
@@ -44,7 +43,7 @@ void redis_dbsize(struct redis_cmd *cmd, const struct redis_args *a)
     w = redis_walk_all(cmd, map, true);
     w->flags = SCAN_COUNT_ONLY;
     cmd->whole = redis_walk_whole;
-    redis_go_parts(cmd, w->n, redis_walk_ask, count_gather, sum_joined);
+    redis_walk_go(cmd, redis_walk_ask, count_gather, sum_joined);
 }
 
 /* ---- KEYS ---- */
@@ -96,5 +95,5 @@ void redis_keys(struct redis_cmd *cmd, const struct redis_args *a)
     w->flags = SCAN_KEYS_ONLY;
     redis_walk_pattern(cmd, redis_arg(a, 1));
     cmd->whole = redis_walk_whole;
-    redis_go_parts(cmd, w->n, redis_walk_ask, keys_gather, redis_keys_joined);
+    redis_walk_go(cmd, redis_walk_ask, keys_gather, redis_keys_joined);
 }

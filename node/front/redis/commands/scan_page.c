@@ -3,7 +3,7 @@
  * Every group is asked for some keys, starting at the same position. The reply
  * contains the keys before the lowest position at which a group stopped. A
  * cursor is thus one position in the order of all keys, whichever groups own
- * them at the time.
+ * them at the time. A first page that is also the last shows one moment.
  *
  * If this node does not remember a cursor, it first searches for the position
  * (cursor.h) by requesting ordinary pages of keys. */
@@ -343,5 +343,8 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
     w->keys_max = page_keys(w->keys_max, w->n);
     redis_keep(cmd, a);
     cmd->whole = page_whole;
-    redis_go_parts(cmd, w->n, page_ask, page_gather, page_joined);
+    if (cursor)
+        redis_go_parts(cmd, w->n, page_ask, page_gather, page_joined);
+    else
+        redis_walk_go(cmd, page_ask, page_gather, page_joined);
 }

@@ -7,6 +7,7 @@
 #include "node/shell/failpoint.h"
 #include "node/shell/loop.h"
 #include "node/shell/store/read/read_calls.h"
+#include "node/shell/store/read/scans.h"
 #include "node/shell/store/view_job.h"
 #include "node/store/keys/key_tally.h"
 #include "node/store/store_iter.h"
@@ -20,6 +21,7 @@ enum {
 struct count_job {
     struct view_job job;
     uint32_t group, keyspace;
+    bool pinned;              /* its view is a snapshot's */
     struct slice request;     /* of the last caller, which the shard keeps */
     struct buf callers;       /* u64 token, u64 due_ms; each */
     uint64_t gone_ms, due_ms; /* the latest of the callers' */
@@ -171,6 +173,8 @@ static enum status count_work(void *job)
     run.status = read_state(&run, j->job.view);
     if (run.status == STATUS_OK && !count_few(&run, j->job.view))
         count_many(&run, j->job.view, j->due_ms);
+    if (j->pinned && run.more && !run.next.size) /* no newer view will come */
+        scan_run_put_off(&run, true);
     j->first_end_ms = run.first_end_ms;
     return scan_run_end(&run);
 }
@@ -208,7 +212,7 @@ static struct count_job *find_equal(struct loop *l, const struct effect *e)
     struct count_job *j;
 
     LIST_FOREACH(j, &running, link)
-        if (j->job.l == l && j->group == e->group &&
+        if (j->job.l == l && j->group == e->group && !j->pinned &&
             j->keyspace == e->scan.keyspace &&
             slice_equal(j->request, e->scan.request))
             break;
@@ -217,18 +221,19 @@ static struct count_job *find_equal(struct loop *l, const struct effect *e)
 
 bool counts_begin(struct loop *l, const struct effect *e)
 {
-    struct store_view *view = scan_run_counts_all(e->scan.request)
-                                  ? view_job_view(l, e->group)
-                                  : NULL;
+    struct store_view *view =
+        scan_run_counts_all(e->scan.request) ? scans_view(l, e) : NULL;
+    const bool pinned = e->type == EFFECT_VIEW_SCAN;
     struct count_job *ahead, *j;
 
     if (!view)
         return false;
-    ahead = find_equal(l, e);
+    ahead = pinned ? NULL : find_equal(l, e);
     j = ahead && ahead->follower ? ahead->follower : xcalloc(1, sizeof *j);
     store_view_unref(j->job.view);
     j->job = (struct view_job){.l = l, .view = view, .work = count_work,
                                .done = count_done, .lane = READ_LANE_BULK};
+    j->pinned = pinned;
     j->group = e->group;
     j->keyspace = e->scan.keyspace;
     j->request = e->scan.request;

@@ -317,8 +317,7 @@ struct store_view *scans_pinned(struct loop *l, uint64_t id)
     return m ? m->view : NULL;
 }
 
-/* Returns a reference to the view that `e` scans, or NULL. */
-static struct store_view *view_of(struct loop *l, const struct effect *e)
+struct store_view *scans_view(struct loop *l, const struct effect *e)
 {
     struct store_view *pinned;
 
@@ -332,10 +331,10 @@ void scans_begin(struct loop *l, const struct effect *e)
 {
     struct scan_job *j;
 
-    if (e->type == EFFECT_SCAN && counts_begin(l, e))
+    if (counts_begin(l, e))
         return;
     j = xcalloc(1, sizeof *j);
-    j->job = (struct view_job){.l = l, .view = view_of(l, e),
+    j->job = (struct view_job){.l = l, .view = scans_view(l, e),
                                .work = scan_work, .done = scan_done,
                                .lane = READ_LANE_BULK,
                                .status = STATUS_IO_ERROR};

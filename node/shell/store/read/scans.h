@@ -14,5 +14,7 @@ void scans_begin(struct loop *l, const struct effect *e);
 void scans_pin(struct loop *l, const struct effect *e);
 /* Borrows the view of an EFFECT_VIEW_PIN. Returns NULL if it is gone. */
 struct store_view *scans_pinned(struct loop *l, uint64_t id);
+/* Returns a reference to the view that `e` scans, or NULL. */
+struct store_view *scans_view(struct loop *l, const struct effect *e);
 
 #endif
