@@ -3,6 +3,7 @@
 #include "proto/call/call_names.h"
 #include "proto/call/eval.h"
 #include "proto/op/flushdb.h"
+#include "proto/op/listing.h"
 
 const char eval_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
 
@@ -147,7 +148,8 @@ static enum status decode_multi(struct reader *r, uint32_t items_max,
             step.flags & (CALL_CONDITIONS | CALL_EXPIRY | OPERATION_META) ||
             (step.op == OP_EVAL ? (uint8_t)step.argument != EVAL_SCRIPT
                                 : step.op != OP_CALL && step.op != OP_LOOK &&
-                                      !flushdb_is_step(&step)))
+                                      !flushdb_is_step(&step) &&
+                                      !listing_is_step(&step)))
             return STATUS_BAD_MESSAGE;
     return r->failed || reader_left(r) ? STATUS_BAD_MESSAGE : STATUS_OK;
 }
@@ -189,6 +191,20 @@ enum status eval_decode(const struct operation *o, struct eval *out)
     if (r.failed || !words_fit(out))
         return STATUS_BAD_MESSAGE;
     return out->n_words > CALL_WORDS_MAX ? STATUS_TOO_LARGE : STATUS_OK;
+}
+
+enum status eval_decode_multi(const struct operation *o, struct eval *out)
+{
+    struct exec list = {0};
+    enum status st;
+
+    if (o->op == OP_EVAL)
+        return eval_decode(o, out);
+    st = o->op == OP_EXEC ? exec_decode(o->value, &list) : STATUS_OK;
+    *out = (struct eval){.kind = EVAL_MULTI,
+                         .n_checks = list.n_checks, .checks = list.checks,
+                         .n_steps = list.n_calls, .steps = list.calls};
+    return st;
 }
 
 bool eval_has_script(const struct operation *o)

@@ -9,8 +9,8 @@
  *   value     u32 size of the grants | grants | then, by kind:
  *     SCRIPT  u32 key count | strings: the source, the keys, the arguments
  *     MULTI   u32 checks | u32 steps | checks (exec.h) | steps: operations,
- *             CALL, LOOK or SCRIPT. The answer is an ARRAY of their answers,
- *             or NO_ARRAY if a check fails
+ *             CALL, LOOK, SCRIPT, flushes or listings (proto/op/listing.h). The
+ *             answer is an ARRAY of their answers, or NO_ARRAY if a check fails
  *     others  u32 0 | strings
  *   string    u32 size | bytes
  *   grant     u8 USE_READ or USE_WRITE | u8 size | a key prefix
@@ -175,6 +175,10 @@ struct operation eval_of_multi(struct slice key, struct slice value);
  * only for framing. Fails with BAD_MESSAGE, or with TOO_LARGE for too many
  * arguments, watched keys or commands. */
 enum status eval_decode(const struct operation *o, struct eval *out);
+
+/* Likewise, but an EXEC counts as a MULTI without grants, and any other
+ * operation as one without steps. */
+enum status eval_decode_multi(const struct operation *o, struct eval *out);
 
 /* Returns true if `o` is an EVAL other than a MULTI of plain commands. */
 bool eval_has_script(const struct operation *o);

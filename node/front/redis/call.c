@@ -10,7 +10,8 @@
 #include "proto/call/call_keys.h"
 #include "proto/call/call_names.h"
 #include "proto/call/copy_database.h"
-#include "proto/call/exec.h"
+#include "proto/call/eval.h"
+#include "proto/op/listing.h"
 #include "proto/op/operation_limit.h"
 
 static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");
@@ -192,20 +193,37 @@ static enum status run_on(struct scratch_host *nothing,
     return st == STATUS_NOT_MET ? STATUS_OK : st;
 }
 
-static enum status run_all_on(struct scratch_host *nothing, struct slice value,
-                              struct buf *answer)
+static void list_nothing(struct slice name, struct buf *answer)
 {
-    struct operation call;
+    if (redis_is(name, "SCAN")) {
+        answer_begin(answer, ANSWER_ARRAY, 2);
+        answer_bytes(answer, slice_str("0"));
+    }
+    if (redis_is(name, "DBSIZE"))
+        answer_integer(answer, 0);
+    else if (redis_is(name, "RANDOMKEY"))
+        answer_null(answer);
+    else
+        answer_begin(answer, ANSWER_ARRAY, 0);
+}
+
+static enum status run_all_on(struct scratch_host *nothing,
+                              const struct operation *o, struct buf *answer)
+{
+    struct operation step;
     struct reader r;
-    struct exec e;
-    enum status st = exec_decode(value, &e);
+    struct eval e;
+    enum status st = eval_decode_multi(o, &e);
 
     if (st != STATUS_OK)
         return st;
-    answer_begin(answer, ANSWER_ARRAY, e.n_calls);
-    r = reader_of(e.calls);
-    while (st == STATUS_OK && operation_decode(&r, &call) == STATUS_OK)
-        st = run_on(nothing, &call, answer);
+    answer_begin(answer, ANSWER_ARRAY, e.n_steps);
+    r = reader_of(e.steps);
+    while (st == STATUS_OK && operation_decode(&r, &step) == STATUS_OK)
+        if (listing_is_step(&step))
+            list_nothing(listing_name(&step), answer);
+        else
+            st = run_on(nothing, &step, answer);
     return st;
 }
 
@@ -216,8 +234,9 @@ enum status redis_call_on_empty(const struct operation *o, struct buf *answer)
                                      .seed = node_now_us().us,
                                      .bytes_max = NOTHING_BYTES,
                                      .pages_max = CALL_PAGES_MAX});
-    enum status st = o->op == OP_EXEC ? run_all_on(nothing, o->value, answer)
-                                      : run_on(nothing, o, answer);
+    enum status st = o->op == OP_EXEC || o->op == OP_EVAL
+                         ? run_all_on(nothing, o, answer)
+                         : run_on(nothing, o, answer);
 
     scratch_host_free(nothing);
     return st;

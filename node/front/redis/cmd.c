@@ -376,10 +376,11 @@ static enum status check(const struct loop *l, const struct operation *o)
     return o->op == OP_SCAN ? STATUS_OK : operation_check(o, NULL);
 }
 
-/* An EXEC of reads goes through the log, but may be repeated as they may. */
+/* A MULTI of reads may go through the log, but may be repeated as they may. */
 bool redis_is_write(const struct redis_cmd *cmd, enum op op)
 {
-    return operation_is_write(op) && !(op == OP_EXEC && cmd->is_read) &&
+    return operation_is_write(op) &&
+           !((op == OP_EXEC || op == OP_EVAL) && cmd->is_read) &&
            !(op == OP_EVAL && redis_flush_is_locking(cmd));
 }
 

@@ -6,6 +6,7 @@
 #include "node/front/redis/retry_private.h"
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
+#include "proto/op/listing.h"
 #include "rpc/conn_hold.h"
 
 enum {
@@ -177,6 +178,9 @@ static bool readonly_gather(struct redis_cmd *cmd, uint32_t part,
 {
     struct redis_multi *m = cmd->client->multi;
 
+    if (cmd->number == STEP_READS && r->status == STATUS_OK && r->value.size &&
+        r->value.data[0] == ANSWER_ERROR) /* a listing has exceeded a limit */
+        cmd->failed = STATUS_TOO_LARGE;
     if (cmd->number == STEP_READS)
         return r->status == STATUS_OK && keep_answers(m, r->value);
     if (r->status != STATUS_OK && r->status != STATUS_NOT_FOUND)
@@ -271,6 +275,8 @@ static const char *rules_refusal(struct redis_client *c, char *text,
     while (!name && operation_decode(&r, &o) == STATUS_OK) {
         const char *sha =
             o.argument & EVAL_READ_ONLY ? "evalsha_ro" : "evalsha";
+        if (listing_is_step(&o))
+            continue; /* keyless_refusal() checks it */
         /* A queued EVALSHA looks like an EVAL, so either permission counts. */
         if (o.op != OP_EVAL || o.argument & EVAL_FUNCTION ||
             denials_command(h, slice_str(sha), none))
@@ -311,7 +317,11 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
         redis_yield(c);
         return false;
     }
-    refusal = m->n_keyless && !redis_batch_covers(c)
+    if (m->n_listings == 1 && m->n_calls == 1 && !m->watches.n) {
+        m->n_calls = m->n_listings = 0;
+        m->n_keyless++;
+    }
+    refusal = m->keyless.size && !redis_batch_covers(c)
                   ? keyless_refusal(c, text, sizeof text)
                   : NULL;
     if (!refusal && c->pass.who && c->pass.who->denied &&
@@ -338,7 +348,7 @@ static bool decide(struct redis_client *c, const struct redis_args *a)
 static uint32_t calls_before_keyless(const struct redis_multi *m)
 {
     return m->keyless_at < m->keyless.size
-               ? get_u32(m->keyless.data + m->keyless_at)
+               ? MIN_OF(get_u32(m->keyless.data + m->keyless_at), m->n_calls)
                : m->n_calls;
 }
 
@@ -382,7 +392,10 @@ static bool run_keyless(struct redis_client *c)
     bool ran;
 
     if (resp_parse(&parser, rest, &size) == RESP_COMMAND) {
-        ran = redis_run(c, &(struct redis_args){&parser, parser.n_args});
+        const struct redis_args a = {&parser, parser.n_args};
+        ran = m->n_listings && redis_multi_is_listing(m, redis_command_of(&a));
+        m->n_listings -= ran; /* it has run as a step */
+        ran = ran || redis_run(c, &a);
     } else {
         ran = true;
         size = rest.size;

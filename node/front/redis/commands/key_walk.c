@@ -5,8 +5,10 @@
 
 #include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/admin/share.h"
+#include "node/front/redis/commands/cursor.h"
 #include "proto/base/glob.h"
 #include "proto/slot.h"
+#include "proto/slot_set.h"
 
 enum { RESTARTS_MAX = 200 }; /* restarts, 50 ms apart */
 
@@ -52,10 +54,20 @@ bool redis_walk_is_listing(const struct redis_cmd *cmd)
     return cmd->release == walk_release;
 }
 
-/* Counts are added up, so only its master may count a group. */
-static bool is_count(const struct redis_cmd *cmd)
+static bool has_share(const struct redis_client *c)
 {
-    return cmd->what->start == redis_dbsize;
+    return redis_lists_share(c) && !redis_share_is_everything(c);
+}
+
+/* Returns true if a listing covers `g`. Counts are added up, so only its master
+ * may count a group. */
+static bool covers(const struct redis_client *c,
+                   const struct redis_command *what, const struct map_group *g,
+                   bool visible)
+{
+    return redis_has(c, c->database, g, visible) &&
+           (!visible || what->start != redis_dbsize ||
+            redis_master_of(c->door->l, g) == c->door->l->node->id);
 }
 
 /* Creates a part for each group that the walk must read. */
@@ -72,9 +84,7 @@ static void add_parts(const struct redis_cmd *cmd, struct key_walk *w,
     w->elsewhere = false;
     for (unsigned i = 0; i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];
-        if (!redis_has(c, cmd->database, g, w->visible) ||
-            (w->visible && is_count(cmd) &&
-             redis_master_of(l, g) != l->node->id))
+        if (!covers(c, cmd->what, g, w->visible))
             continue;
         w->ownership ^= redis_share_ownership(c->door, g->id);
         w->v[w->n++].group = together ? 0 : g->id;
@@ -88,8 +98,7 @@ struct key_walk *redis_walk_all(struct redis_cmd *cmd,
 
     cmd->data = w;
     cmd->release = walk_release;
-    w->visible = visible && redis_lists_share(cmd->client) &&
-                 !redis_share_is_everything(cmd->client);
+    w->visible = visible && has_share(cmd->client);
     add_parts(cmd, w, map);
     return w;
 }
@@ -182,7 +191,7 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more)
         return;
     }
     redis_walk_rewind(cmd);
-    w->visible &= is_count(cmd);
+    w->visible &= cmd->what->start == redis_dbsize;
     parts_free(w);
     add_parts(cmd, w, shard_map(cmd->client->door->l->shard));
     cmd->n_parts = w->n;
@@ -246,4 +255,48 @@ void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern)
         w->filters = true;
     else if (!slice_equal(pattern, slice_str("*")))
         buf_append(&w->pattern, pattern.data, pattern.size);
+}
+
+/* ---- in a MULTI ---- */
+
+/* Appends the slots that hold the database outside the client's share. */
+static void encode_outside(const struct redis_client *c,
+                           const struct redis_command *what, struct buf *out)
+{
+    const struct cluster_map *map = shard_map(c->door->l->shard);
+    struct slot_set outside = {0};
+
+    for (unsigned i = 0; i < map->n_groups; i++) {
+        const struct map_group *g = &map->groups[i];
+        if (!covers(c, what, g, false) || covers(c, what, g, true))
+            continue;
+        for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+            if (map->owner[slot] == g->id)
+                slot_set_add(&outside, slot);
+    }
+    slot_set_encode(&outside, out);
+}
+
+struct operation redis_walk_step(struct redis_client *c,
+                                 const struct redis_command *what,
+                                 const struct redis_args *a, struct buf *value)
+{
+    uint64_t tag = 0;
+    int64_t n;
+
+    if (what->start == redis_keys)
+        tag = redis_share_tag(c);
+    if (what->start == redis_scan && resp_to_integer(redis_arg(a, 1), &n))
+        tag = redis_scan_take_tag(c, &(uint64_t){(uint64_t)n});
+    buf_clear(value);
+    buf_u32(value, 0);
+    if ((tag || what->start == redis_dbsize) && has_share(c))
+        encode_outside(c, what, value);
+    put_u32(value->data, (uint32_t)(value->size - sizeof(uint32_t)));
+    for (uint32_t i = 0; i < a->n; i++) {
+        buf_u32(value, (uint32_t)redis_arg(a, i).size);
+        buf_append(value, redis_arg(a, i).data, redis_arg(a, i).size);
+    }
+    return (struct operation){.op = OP_SCAN, .value = buf_slice(value),
+                              .argument = tag << CURSOR_TAG_SHIFT};
 }

@@ -87,6 +87,13 @@ void redis_walk_whole(struct redis_cmd *cmd, enum redis_more *more);
 void redis_walk_pattern(struct redis_cmd *cmd, struct slice pattern);
 /* Restricts the scan `s` to the walk's prefix, if it has one. */
 void redis_walk_bound(const struct key_walk *w, struct scan *s);
+/* Returns a listing as a step of a MULTI, which borrows from `value`. */
+struct operation redis_walk_step(struct redis_client *c,
+                                 const struct redis_command *what,
+                                 const struct redis_args *a, struct buf *value);
+/* Removes the tag of SCAN's cursor, and returns the tag to continue with. If
+ * the shares have changed, the scan starts again over all keys. */
+unsigned redis_scan_take_tag(const struct redis_client *c, uint64_t *cursor);
 /* A redis_joined callback that replies with the `cmd->sum` gathered keys. */
 void redis_keys_joined(struct redis_cmd *cmd, struct buf *out);
 

@@ -8,9 +8,11 @@
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/flush.h"
 #include "node/front/redis/commands/function.h"
+#include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
 #include "proto/call/eval.h"
+#include "proto/levels.h"
 
 enum {
     EXEC_HEAD_BYTES = 24,
@@ -108,6 +110,8 @@ void redis_multi_free(struct redis_client *c)
 void redis_multi(struct redis_client *c, const struct redis_args *a,
                  struct buf *out)
 {
+    const struct shard *shard = c->door->l->shard;
+
     (void)a;
     if (redis_multi_is_open(c)) {
         redis_error(out, "ERR MULTI calls can not be nested");
@@ -115,6 +119,8 @@ void redis_multi(struct redis_client *c, const struct redis_args *a,
     }
     redis_multi_of(c)->phase = REDIS_OPEN;
     c->multi->offset = c->taken;
+    c->multi->lists_in_place =
+        shard && shard_map(shard)->level >= LEVEL_OF_LISTING_STEPS;
     c->multi->first_reply = !c->count && !conn_pending(c->conn);
     resp_simple(out, "OK");
 }
@@ -274,6 +280,35 @@ static void add_flush(struct redis_multi *m, const struct redis_command *what)
     m->buckets = UINT64_MAX;
 }
 
+bool redis_multi_is_listing(const struct redis_multi *m,
+                            const struct redis_command *what)
+{
+    return m->lists_in_place &&
+           (what->flags & REDIS_SCANS || what->start == redis_dbsize ||
+            what->start == redis_randomkey);
+}
+
+static bool add_listing(struct redis_client *c,
+                        const struct redis_command *what,
+                        const struct redis_args *a, struct buf *out)
+{
+    const struct operation o = redis_walk_step(c, what, a, &c->door->value);
+    struct redis_multi *m = c->multi;
+
+    if (o.value.size > VALUE_BYTES_MAX) {
+        redis_status_error(out, STATUS_TOO_LARGE);
+        return false;
+    }
+    add_keyless(m, a);
+    m->n_keyless--;
+    operation_encode(&o, &m->calls);
+    m->n_calls++;
+    m->n_listings++;
+    m->scripts = m->alone = true;
+    m->buckets = UINT64_MAX;
+    return true;
+}
+
 /* Returns the client's database after the command. */
 static unsigned database_after(const struct redis_client *c,
                                const struct redis_command *what,
@@ -374,6 +409,8 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             added = add_script(c, what, a, out);
         else if (what->flags & REDIS_FLUSHES && redis_flush_fits(a))
             add_flush(c->multi, what);
+        else if (redis_multi_is_listing(c->multi, what) && !c->multi->logs_in)
+            added = add_listing(c, what, a, out);
         else
             add_keyless(c->multi, a);
         c->multi->logs_in |= logs_in(what, a);

@@ -4,10 +4,14 @@
  * (proto/call/exec.h), which is an ordinary operation: it has a session, is
  * retried, and does not hold up a pipeline.
  *
- * KEYLESS commands, such as INFO, KEYS and PUBLISH, run as ordinary commands
- * after the OP_EXEC, and their replies are interleaved with its results. As in
- * a pipeline, they wait while the client does not read. Meanwhile the EXEC
- * stays in the connection's input:
+ * Scripts, flushes and LISTINGS, such as KEYS, are steps of an OP_EVAL instead.
+ * A listing with no other step and no watch runs like a keyless command, since
+ * it shows one moment by itself, and then needs no locks.
+ *
+ * KEYLESS commands, such as INFO and PUBLISH, run as ordinary commands after
+ * the OP_EXEC, and their replies are interleaved with its results. As in a
+ * pipeline, they wait while the client does not read. Meanwhile the EXEC stays
+ * in the connection's input:
  *
  *   CLOSED -MULTI-> OPEN -EXEC-> DECIDING -executed-> REPLYING -> CLOSED
  *
@@ -54,14 +58,15 @@ struct redis_multi {
     bool spoiled;         /* a command was refused: EXECABORT */
     bool writes, alone;
     bool has_large;       /* a command needs a raised value limit */
-    bool scripts;         /* has scripts, so is sent as one OP_EVAL */
+    bool scripts;         /* it is sent as one OP_EVAL */
+    bool lists_in_place;  /* its listings are steps, and are in `n_calls` */
     bool changes_libraries; /* a queued FUNCTION command changes a library */
     bool logs_in;         /* AUTH or HELLO AUTH is queued */
     /* A leading SELECT takes effect at once, because rights and routes depend
      * on it. `database_before` returns unless the transaction is executed. */
     bool selects;
     unsigned database_before;
-    uint32_t n_calls, n_keyless;
+    uint32_t n_calls, n_keyless, n_listings;
     /* PUBLISH commands for the leader to send; not in `n_calls` */
     uint32_t n_messages;
     struct message_claim claim; /* of those messages */
@@ -77,7 +82,8 @@ struct redis_multi {
      * EXEC uses it to omit the publication's result from the reply. */
     struct buf skips;
     /* The queued commands without keys. Each is a u32 count of the commands
-     * with keys before it, followed by the command in RESP. */
+     * with keys before it, followed by the command in RESP. Listings are here
+     * even if they are steps. */
     struct buf keyless;
     struct redis_watches watches;
     size_t counted;       /* bytes accounted for in `door->queued` */
@@ -135,6 +141,10 @@ static inline bool redis_multi_is_small(const struct redis_client *c)
  * checked. */
 void redis_multi_queue(struct redis_client *c, const struct redis_command *what,
                        const struct redis_args *a, struct buf *out);
+/* Returns true for a listing that is queued as a step, unless it follows a
+ * login. It then needs the new user's rights, and no step can follow it. */
+bool redis_multi_is_listing(const struct redis_multi *m,
+                            const struct redis_command *what);
 /* Appends the queued publications (`messages`) to `calls`, so that the leader
  * publishes them when it commits the transaction. */
 void redis_multi_add_messages(struct redis_multi *m);

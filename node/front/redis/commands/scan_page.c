@@ -238,9 +238,7 @@ static void page_joined(struct redis_cmd *cmd, struct buf *out)
     redis_keys_joined(cmd, out);
 }
 
-/* Removes the cursor's tag, and returns the tag to continue with. If the shares
- * have changed, the scan starts again over all keys. */
-static unsigned take_tag(const struct redis_client *c, uint64_t *cursor)
+unsigned redis_scan_take_tag(const struct redis_client *c, uint64_t *cursor)
 {
     const unsigned tag = (unsigned)(*cursor >> CURSOR_TAG_SHIFT);
     bool current;
@@ -322,7 +320,7 @@ void redis_scan(struct redis_cmd *cmd, const struct redis_args *a)
                         "this cluster");
         return;
     }
-    tag = take_tag(cmd->client, &cursor);
+    tag = redis_scan_take_tag(cmd->client, &cursor);
     w = redis_walk_all(cmd, map, tag != 0);
     w->tag = tag;
     error = scan_options(cmd, w, a, &nothing);

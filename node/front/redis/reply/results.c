@@ -72,6 +72,7 @@ void redis_reply(struct loop *l, const struct effect *e)
     uint32_t part = redis_part_in(id);
     enum op op = e->reply.op;
     bool write = cmd && redis_is_write(cmd, op);
+    bool multi = cmd && cmd->is_read && (op == OP_EXEC || op == OP_EVAL);
     struct operation_reply instead;
     struct operation unused;
     struct buf room = {0};
@@ -97,13 +98,12 @@ void redis_reply(struct loop *l, const struct effect *e)
         r = !write && status_retry(r->status) == RETRY_UNSAFE ? &instead : r;
     } else if (r->status == STATUS_NO_KEYSPACE) {
         instead = *r;
-        if (op == OP_LOOK || (op == OP_EXEC && cmd->is_read))
+        if (op == OP_LOOK || multi)
             call_on_empty(cmd, part, &room, &instead);
         else
             reply_as_empty(op, &instead);
         r = &instead;
-    } else if (op == OP_EXEC && cmd->is_read &&
-               status_retry(r->status) == RETRY_UNSAFE) {
+    } else if (multi && status_retry(r->status) == RETRY_UNSAFE) {
         instead = (struct operation_reply){.status = STATUS_TIMEOUT};
         r = &instead;
     }

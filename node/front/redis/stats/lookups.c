@@ -6,9 +6,9 @@
 #include "node/front/redis/redis.h"
 
 #include "proto/call/answer.h"
-#include "proto/call/calls.h"
-#include "proto/call/exec.h"
+#include "proto/call/eval.h"
 #include "proto/call/lookups.h"
+#include "proto/op/listing.h"
 
 static void count(struct redis *d, uint64_t keys, uint64_t found)
 {
@@ -97,36 +97,40 @@ static bool is_lookup(const struct operation *o, const struct call_kind *k)
 static void count_queued(struct redis *d, const struct operation *o,
                          struct slice answer)
 {
-    const struct call_kind *k = call_kind_of(o);
+    const struct call_kind *k = o->op == OP_EVAL ? NULL : call_kind_of(o);
+    const struct redis_command *listing =
+        listing_is_step(o) ? redis_command_find(listing_name(o)) : NULL;
     struct reader r = reader_of(answer);
     struct redis_command_stats *row;
     struct answer_item x;
 
-    if (!k || k->traits & CALL_INTERNAL)
+    if (k ? k->traits & CALL_INTERNAL : !listing)
         return;
-    row = redis_command_table_row(&d->stats.commands, k->name);
+    row = redis_command_table_row(&d->stats.commands,
+                                  k ? k->name : listing->name);
     row->calls++;
     d->stats.counters[REDIS_COUNT_COMMANDS]++;
     if (answer_read(&r, &x) == STATUS_OK && x.kind == ANSWER_ERROR) {
         row->failed++;
         redis_stats_error(d, x.bytes);
     }
-    if (is_lookup(o, k))
+    if (k && is_lookup(o, k))
         count_call(d, o, answer);
 }
 
-static void count_exec(struct redis *d, struct slice request,
+static void count_exec(struct redis *d, const struct operation *request,
                        struct slice answers)
 {
     struct reader r = reader_of(answers), calls;
     struct answer_item all;
     struct operation o;
-    struct exec e;
+    struct eval e;
 
-    if (exec_decode(request, &e) != STATUS_OK ||
+    if (eval_decode_multi(request, &e) != STATUS_OK ||
+        (e.flags & EVAL_TRACKED && answer_read(&r, &all) != STATUS_OK) ||
         answer_read(&r, &all) != STATUS_OK)
         return;
-    calls = reader_of(e.calls);
+    calls = reader_of(e.steps);
     while (reader_left(&calls) && operation_decode(&calls, &o) == STATUS_OK) {
         const uint8_t *begin = r.at;
         if (answer_skip(&r) != STATUS_OK)
@@ -149,8 +153,9 @@ count_result(const struct redis_cmd *cmd, const struct operation *o,
         count(d, hits + lookups_misses(r->expire_at), hits);
     else if (o->op == OP_LOOK && ok)
         count_call(d, o, r->value);
-    else if (o->op == OP_EXEC && ok)
-        count_exec(d, o->value, r->value);
+    else if (ok && (o->op == OP_EXEC ||
+                    (o->op == OP_EVAL && (uint8_t)o->argument == EVAL_MULTI)))
+        count_exec(d, o, r->value);
     if (o->flags & OPERATION_PREVIOUS)
         found = r->has_value;
     else if (o->op != OP_GET || (!(cmd->what->flags & REDIS_READONLY) &&

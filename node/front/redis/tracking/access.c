@@ -152,7 +152,7 @@ void redis_tracking_launched(struct redis_client *c,
 
 void redis_tracking_prepare(struct redis_cmd *cmd)
 {
-    if (cmd->op.op != OP_EVAL || eval_is_for_store(&cmd->op) ||
+    if (cmd->op.op != OP_EVAL || eval_is_for_store(&cmd->op) || cmd->is_read ||
         !(cmd->batching == CMD_BATCH || tracks_reads(cmd->client->tracker)))
         return;
     if (cmd->batching == CMD_REPLAYED)

@@ -15,6 +15,7 @@
 #include "proto/call/copy_database.h"
 #include "proto/call/key_event.h"
 #include "proto/levels.h"
+#include "proto/op/listing.h"
 
 /* ---- limits ---- */
 
@@ -512,6 +513,10 @@ static void run_step(struct script_context *c, const struct operation *o,
 
     if (flushdb_is_step(o)) {
         script_flush_step(c, flushdb_kind_of(o), answer);
+        return;
+    }
+    if (listing_is_step(o)) {
+        script_scan_step(c, o, room, answer);
         return;
     }
     st = o->op == OP_EVAL ? eval_decode(o, &script) : call_decode(o, room, &w);

@@ -10,6 +10,7 @@
 #include "proto/base/glob.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
+#include "proto/slot_set.h"
 
 /* Units of work between checks of the time limit, and per key. */
 enum { STEPS = 1 << 14, STEPS_PER_KEY = 64 };
@@ -30,6 +31,8 @@ struct listing {
     struct script_context *context;
     struct slice pattern;
     const struct slice *type; /* NULL: any */
+    const struct slot_set *hidden; /* outside a node's share; or NULL */
+    uint64_t tag;                  /* of that share, in cursors */
     uint64_t cursor;
     bool searches;     /* `keys` holds just the key of `cursor` */
     size_t count;      /* keys per page */
@@ -66,7 +69,7 @@ static const char *parse_options(struct listing *x, const struct slice *words,
     if (!call_word_integer(words[1], &number) || number < 0 ||
         (number > UINT32_MAX && !(number >> PLACE_SHIFT & 1)))
         return "ERR invalid cursor";
-    x->cursor = (uint64_t)number;
+    x->cursor = (uint64_t)number & ~x->tag;
     x->count = SCRIPT_SCAN_PAGE_MIN;
     for (uint32_t i = 2; i + 1 < n; i += 2) {
         bool counts = call_word_is(words[i], "COUNT");
@@ -178,7 +181,9 @@ static bool matches(struct listing *x, struct slice key)
 
 static bool is_wanted(struct listing *x, struct slice key, uint8_t type)
 {
-    return (!x->type || scan_type_is(type, *x->type)) && matches(x, key);
+    return (!x->type || scan_type_is(type, *x->type)) && matches(x, key) &&
+           !(x->hidden &&
+             slot_set_has(x->hidden, slot_in(x->context->keyspace, key)));
 }
 
 /* Picks a random key by keeping the one with the lowest seeded hash. The order
@@ -440,13 +445,11 @@ static void answer_keys(const struct listing *x, struct buf *answer)
         answer_bytes(answer, eval_word(&r));
 }
 
-void script_scan_keys(struct script_context *c, const struct slice *words,
-                      uint32_t n, struct buf *answer)
+static void run_keys(struct listing x, struct slice pattern, struct buf *answer)
 {
-    struct listing x = listing_of(c);
     const char *error;
 
-    x.pattern = words[n - 1];
+    x.pattern = pattern;
     error = find(&x);
     if (error)
         answer_text(answer, ANSWER_ERROR, slice_str(error));
@@ -455,10 +458,10 @@ void script_scan_keys(struct script_context *c, const struct slice *words,
     buf_release(&x.keys);
 }
 
-void script_scan_scan(struct script_context *c, const struct slice *words,
-                      uint32_t n, struct buf *answer)
+static void run_scan(struct listing x, const struct slice *words, uint32_t n,
+                     struct buf *answer)
 {
-    struct listing x = listing_of(c);
+    struct script_context *c = x.context;
     const char *error = parse_options(&x, words, n);
     uint64_t next;
     char cursor[24];
@@ -477,7 +480,7 @@ void script_scan_scan(struct script_context *c, const struct slice *words,
     }
     next = next_page(&x);
     c->scan->cursor = next;
-    snprintf(cursor, sizeof cursor, "%" PRIu64, next);
+    snprintf(cursor, sizeof cursor, "%" PRIu64, next ? next | x.tag : 0);
     answer_begin(answer, ANSWER_ARRAY, 2);
     answer_bytes(answer, slice_str(cursor));
     answer_keys(&x, answer);
@@ -511,28 +514,27 @@ static void draw_from_sample(struct listing *x)
 static void count_or_draw_ranges(struct listing *x, bool draws)
 {
     struct script_context *c = x->context;
+    const bool has_tallies = c->count && !x->hidden;
     struct script_scan s = {.range_keys = FEW_KEYS};
 
     walk_next(&s, x);
     if (!s.ended && draws && c->tools->draw)
         draw_from_sample(x);
-    else if (!s.ended && !draws && c->count)
+    else if (!s.ended && !draws && has_tallies)
         x->n = (size_t)c->count(c);
-    else if (!s.ended && !draws && c->may_cross)
+    else if (!s.ended && !draws && !c->count && c->may_cross)
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
-    while (!s.ended && (draws ? !x->n : !c->count))
+    while (!s.ended && (draws ? !x->n : !has_tallies))
         walk_next(&s, x);
     buf_release(&s.place);
 }
 
-static void count_or_draw(struct script_context *c, bool draws,
-                          struct buf *answer)
+static void count_or_draw(struct listing x, bool draws, struct buf *answer)
 {
-    struct listing x = listing_of(c);
     const char *error;
 
     x.samples = true;
-    x.seed = rng_next(&c->rng);
+    x.seed = rng_next(&x.context->rng);
     error = check(&x, true);
     if (!error)
         count_or_draw_ranges(&x, draws);
@@ -547,16 +549,56 @@ static void count_or_draw(struct script_context *c, bool draws,
     buf_release(&x.keys);
 }
 
+void script_scan_keys(struct script_context *c, const struct slice *words,
+                      uint32_t n, struct buf *answer)
+{
+    run_keys(listing_of(c), words[n - 1], answer);
+}
+
+void script_scan_scan(struct script_context *c, const struct slice *words,
+                      uint32_t n, struct buf *answer)
+{
+    run_scan(listing_of(c), words, n, answer);
+}
+
 void script_scan_dbsize(struct script_context *c, const struct slice *words,
                         uint32_t n, struct buf *answer)
 {
     (void)words, (void)n;
-    count_or_draw(c, false, answer);
+    count_or_draw(listing_of(c), false, answer);
 }
 
 void script_scan_randomkey(struct script_context *c, const struct slice *words,
                            uint32_t n, struct buf *answer)
 {
     (void)words, (void)n;
-    count_or_draw(c, true, answer);
+    count_or_draw(listing_of(c), true, answer);
+}
+
+void script_scan_step(struct script_context *c, const struct operation *step,
+                      struct buf *room, struct buf *answer)
+{
+    struct reader r = reader_of(step->value);
+    const struct slice outside = eval_word(&r);
+    struct listing x = listing_of(c);
+    const struct slice *words;
+    struct slot_set hidden;
+    uint32_t n = 0;
+
+    for (buf_clear(room); reader_left(&r) && !r.failed; n++) {
+        const struct slice word = eval_word(&r);
+        buf_append(room, &word, sizeof word);
+    }
+    words = (const void *)room->data;
+    x.hidden = outside.size ? &hidden : NULL;
+    x.tag = step->argument;
+    if (r.failed || !n || slot_set_decode(outside, &hidden) != STATUS_OK)
+        script_context_stop(c, STATUS_BAD_MESSAGE, NULL);
+    else if (call_word_is(words[0], "KEYS"))
+        run_keys(x, words[n - 1], answer);
+    else if (call_word_is(words[0], "SCAN"))
+        run_scan(x, words, n, answer);
+    else
+        count_or_draw(x, call_word_is(words[0], "RANDOMKEY"), answer);
+    script_scan_end(c);
 }

@@ -1,4 +1,4 @@
-/* script_scan.h - KEYS, SCAN, DBSIZE and RANDOMKEY inside a script.
+/* script_scan.h - KEYS, SCAN, DBSIZE and RANDOMKEY inside a script or MULTI.
  *
  * They report keys as the script's context sees them: the group's records plus
  * the writes in its scratch host. The group must own all keys that can match,
@@ -29,6 +29,10 @@ void script_scan_dbsize(struct script_context *c, const struct slice *words,
                         uint32_t n, struct buf *answer);
 void script_scan_randomkey(struct script_context *c, const struct slice *words,
                            uint32_t n, struct buf *answer);
+
+/* Likewise for a step of a MULTI (proto/op/listing.h). `room` is scratch. */
+void script_scan_step(struct script_context *c, const struct operation *step,
+                      struct buf *room, struct buf *answer);
 
 /* Frees the keys that SCAN has read ahead. Call it when a script ends. */
 void script_scan_end(struct script_context *c);
