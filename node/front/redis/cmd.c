@@ -405,14 +405,6 @@ static enum status may_write(struct redis_cmd *cmd, const struct operation *o)
     return st;
 }
 
-static bool is_stationary(struct redis_client *c, bool leads)
-{
-    if (redis_is_clustered(c))
-        return false;
-    return c->over_http || redis_is_standalone(c) || redis_sees_all_nodes(c) ||
-           cluster_clients_count(&c->door->cluster_clients, &c->plain, !leads);
-}
-
 void redis_submit(struct redis_cmd *cmd, uint32_t part,
                   const struct operation *o)
 {
@@ -453,7 +445,7 @@ void redis_submit(struct redis_cmd *cmd, uint32_t part,
         c->pipeline.script_group = group;
     leads = shard_leader_node(l->shard, group) == l->node->id;
     q.deadline = redis_attempt_ends(cmd, o, leads, now);
-    q.stationary = is_stationary(c, leads);
+    q.stationary = !redis_is_clustered(c);
     if (redis_is_awaited(cmd, part))
         q.deadline.ms = MAX_OF(q.deadline.ms, now.ms + REDIS_GIVE_UP_MS / 2);
     if (cmd->database)
