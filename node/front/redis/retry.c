@@ -44,6 +44,7 @@ enum {
     SCRIPT_MS = 7000,         /* ... and one that may run a script for 5 s */
     EXTENDED_MAX_MS = 600000, /* for a transaction: the work may be its own */
     QUOTA_WAIT_MS = 25000,
+    STANDBY_BATCH_MS = 1000,
     ROUND_KEYS_MAX = 65536,   /* in one go of asking again; then others run */
 };
 
@@ -186,6 +187,10 @@ instant redis_attempt_ends(const struct redis_cmd *cmd,
     instant end = instant_add(cmd->retry.begun, redis_timeout(cmd->crosses));
     duration attempt = MS(o->op == OP_EVAL ? SCRIPT_MS : ATTEMPT_MS);
 
+    /* A standby's import may stop a batch, but not each of its reads. */
+    if (cmd->batching == CMD_BATCH && !redis_is_write(cmd, o->op) &&
+        !redis_is_primary(cmd->client->door->l))
+        return instant_add(now, MS(STANDBY_BATCH_MS));
     if (o->op == OP_SCAN)
         return instant_add(now, MS(REDIS_GIVE_UP_MS));
     if (o->value.size > VALUE_BYTES_MAX && !cmd->crosses)
