@@ -116,9 +116,11 @@ static enum status look_below(struct store *s, const struct layers *l,
     return rocks_read_error(store_place(s), "key_tally", err);
 }
 
-/* Returns true if `top` deletes a range of the tally's keys that is news. */
+/* Returns true if `top` deletes a range of the tally's keys that `seen`, which
+ * may be NULL, does not. */
 static bool deletes_range(const struct key_tally *t,
-                          const struct table_view *top)
+                          const struct table_view *top,
+                          const struct table_view *seen)
 {
     struct slice begin, end, known;
 
@@ -128,7 +130,7 @@ static bool deletes_range(const struct key_tally *t,
         if (slice_compare(end, buf_slice(&t->end)) > 0)
             end = buf_slice(&t->end);
         if (slice_compare(begin, end) < 0 &&
-            (!t->seen || !table_view_covers(t->seen, begin, NULL, &known) ||
+            (!seen || !table_view_covers(seen, begin, NULL, &known) ||
              slice_compare(known, end) < 0))
             return true;
     }
@@ -164,7 +166,7 @@ static bool pass(struct table_iter *it)
     return exists;
 }
 
-/* Adds the differences between `t->seen` and `l->top`, a later view of the same
+/* Adds the differences between `t->seen` and `l->top`, another view of the same
  * table. Unless it returns OK, the tally must be dropped. */
 static enum status advance(struct store *s, struct key_tally *t,
                            const struct layers *l, uint64_t began_ms)
@@ -174,7 +176,7 @@ static enum status advance(struct store *s, struct key_tally *t,
 
     if (!l->top)
         return STATUS_OK;
-    if (deletes_range(t, l->top))
+    if (deletes_range(t, l->top, t->seen))
         return STATUS_INCOMPLETE;
     table_iter_init(&old, t->seen);
     table_iter_init(&new, l->top);
@@ -292,13 +294,21 @@ static enum status walk_piece(struct key_tally *t, struct store_view *v)
     return st;
 }
 
+/* Returns true if advance() can take the tally back to an earlier view. */
+static bool can_return_to(const struct key_tally *t, const struct store_view *v)
+{
+    return t->seen && v->active &&
+           t->table == v->base->number + (v->immutable != NULL) &&
+           !deletes_range(t, t->seen, v->active);
+}
+
 static enum status update(struct key_tally *t, struct store_view *v)
 {
     enum status st = STATUS_OK;
 
-    if (v->written_bytes < t->state)
+    if (v->written_bytes < t->state && !can_return_to(t, v))
         return STATUS_INCOMPLETE;
-    if (v->written_bytes > t->state)
+    if (v->written_bytes != t->state)
         st = catch_up(t, v);
     if (st == STATUS_OK && !t->complete)
         st = walk_piece(t, v);

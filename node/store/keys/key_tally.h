@@ -4,7 +4,8 @@
  * state of the store. The first count builds it, by a walk in short pieces.
  * Later counts compare the memtable with the view that the tally has kept of
  * it, and look up only the keys that were added or removed there. Each flush
- * does the same before its table goes. Writes do nothing for it.
+ * does the same before its table goes. Writes do nothing for it. Until a flush,
+ * the comparison also leads back to an earlier view, such as a snapshot's.
  *
  * Tallies exist only in memory. A tally is dropped when a range of its keys is
  * deleted, or when it costs more than it saves; the next count builds it again.

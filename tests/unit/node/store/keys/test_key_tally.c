@@ -178,6 +178,37 @@ TEST(counts_agree_with_a_model)
     fixture_release(&f);
 }
 
+/* Breaks if a later count makes a snapshot's count walk all keys, or if that
+ * one overlooks a deleted range. */
+TEST(a_tally_returns_to_an_earlier_view)
+{
+    uint8_t key[NAME_BYTES], end[NAME_BYTES];
+    struct write_set w = {0};
+    struct store_view *old;
+    struct fixture f;
+    uint64_t keys;
+
+    fixture_init(&f, NULL);
+    fixture_open(&f);
+    write_keys(f.store, 0, 100, 1, true);
+    flush(f.store);
+    write_keys(f.store, 90, 110, 1, false);
+    old = store_view_take(f.store);
+    write_keys(f.store, 0, 20, 2, false);
+    write_keys(f.store, 95, 200, 1, true);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(count(f.store, 0, 0xff), 185);
+        assert_int_equal(count_in(old, 0, 0xff, &keys), STATUS_OK);
+        assert_int_equal(keys, 90);
+    }
+    write_set_delete_range(&w, key_of(key, 0, 0), key_of(end, 0, 50));
+    apply(f.store, &w);
+    assert_int_equal(count(f.store, 0, 0xff), 145);
+    assert_int_equal(count_in(old, 0, 0xff, &keys), STATUS_INCOMPLETE);
+    store_view_unref(old);
+    fixture_release(&f);
+}
+
 /* Returns the keys that were read since the last call. */
 static uint64_t keys_read(struct store *s)
 {
