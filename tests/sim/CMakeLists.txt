@@ -45,7 +45,7 @@ add_library(coat_sim_redis OBJECT
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
-  redis/apps/listings.c redis/apps/readers.c
+  redis/apps/listings.c redis/apps/moments.c redis/apps/readers.c
   redis/apps/messages.c redis/apps/pipelines.c redis/apps/queues.c
   redis/apps/registers.c redis/apps/scans.c redis/apps/sentinels.c)
 target_sources(coat_sim_redis PRIVATE
@@ -228,6 +228,7 @@ if(NOT COAT_SANITIZE)
   sim_sample(across_paths --seed 34 --across --seeds 21 --rounds 1 --paths)
   sim_sample(redis_flushes --seed 972 --redis --seeds 7)
   sim_sample(redis_listings --seed 900 --redis --seeds 3)
+  sim_sample(redis_moments --seed 883 --redis --seeds 3)
   sim_sample(library --seed 0 --library --seeds 11) # each workload
   sim_sample(library_more --seed 9 --library --seeds 63) # in CI
   sim_sample(addresses --seed 19 --addresses)
