@@ -191,7 +191,7 @@ static bool take_redis_mode(const struct settings *f, struct node_options *o)
     const char *mode = f->redis_mode ? f->redis_mode : "cluster";
     const char *error = f->redis_outage_error;
 
-    o->redis_loading = error && !strcmp(error, "loading");
+    o->redis_loading = error ? !strcmp(error, "loading") : !!f->redis_listen;
     if (error && !o->redis_loading && strcmp(error, "clusterdown") != 0)
         return bad("redis-outage-error", "use clusterdown or loading");
     o->redis_standalone = !strcmp(mode, "standalone");
@@ -199,8 +199,7 @@ static bool take_redis_mode(const struct settings *f, struct node_options *o)
     if (!o->redis_standalone && !o->redis_keeps_mode &&
         strcmp(mode, "cluster") != 0)
         return bad("redis-mode", "use cluster, standalone or keep");
-    o->redis_ordered_by_mode = !f->redis_ordered;
-    o->redis_ordered = o->redis_standalone;
+    o->redis_ordered = f->redis_listen;
     return !f->redis_ordered ||
            take_flag("redis-ordered", f->redis_ordered, &o->redis_ordered);
 }

@@ -121,8 +121,6 @@ bool config_defaults_apply(struct settings *s,
     if (!recommended)
         return true;
     fill(&s->redis_mode, "standalone");
-    if (s->redis_listen)
-        fill(&s->redis_outage_error, "loading");
     if (s->redis_cluster_listen)
         fill(&s->redis_cluster_redirect, "true");
     if (s->redis_sentinel_listen)

@@ -42,11 +42,10 @@ static const struct argp_option options[] = {
      "standalone at its first (default: cluster)", 0},
     {"redis-ordered", OPT_REDIS_ORDERED, "on|off", 0,
      "pipelined commands at --redis-listen take effect in the order sent, "
-     "whatever their keys (default: on in standalone mode, otherwise off)", 0},
+     "whatever their keys (default: on)", 0},
     {"redis-outage-error", OPT_REDIS_OUTAGE_ERROR, "ERROR", 0,
      "error at --redis-listen for a command that an outage kept from running: "
-     "clusterdown, or loading, which Celery survives (default: "
-     "clusterdown)", 0},
+     "loading, or clusterdown, on which Celery exits (default: loading)", 0},
     {"redis-cluster-listen", OPT_REDIS_CLUSTER_LISTEN, "HOST:PORT", 0,
      "address for Redis Cluster clients; reports only this node's slots "
      "(default: off)", 0},

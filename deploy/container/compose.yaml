@@ -17,7 +17,7 @@ x-node: &node
     COATCHECKD_REQUIREPASS: ${COAT_PASSWORD:-} # of the user default
     COATCHECKD_METRICS_OPEN: "true"
     COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-keep} # or cluster, standalone
-    COATCHECKD_REDIS_ORDERED: ${COAT_REDIS_ORDERED:-} # empty: by the mode
+    COATCHECKD_REDIS_ORDERED: ${COAT_REDIS_ORDERED:-on}
     COATCHECKD_HTTP_API: ${COAT_HTTP:-false}
     COATCHECKD_HTTP_CONSOLE: ${COAT_HTTP:-false}
   read_only: true

@@ -400,8 +400,6 @@ static bool settle_redis_mode(struct node *n, char *error)
     if (o->redis_keeps_mode &&
         redis_mode_recall(&n->dir, &o->redis_standalone, error) != STATUS_OK)
         return false;
-    if (o->redis_ordered_by_mode)
-        o->redis_ordered = o->redis_standalone;
     redis_mode_record(&n->dir, o->redis_standalone);
     return true;
 }

@@ -14,7 +14,7 @@ from spread import connect
 
 GROUPS = 4    # the number of groups that moves() needs
 PAUSE = 0.01  # seconds between two steps, to leave room for the nodes
-NOT_EXECUTED = ("CLUSTERDOWN", "TRYAGAIN", "ERR not executed")
+NOT_EXECUTED = ("LOADING", "CLUSTERDOWN", "TRYAGAIN", "ERR not executed")
 
 
 class Refused(Exception):

@@ -12,6 +12,7 @@ from resp import Error, Resp
 
 KEYS = 16     # per client; very likely enough to reach every group
 PAUSE = 0.005  # seconds between two commands, to leave room for others
+NO_LEADER = "LOADING not executed: no leader"
 # Fresh keys for each client.
 _names = (f"roaming{i}" for i in itertools.count())
 
@@ -28,7 +29,7 @@ class Roaming(threading.Thread):
         self.calls = 0
         self.broken = 0     # broken connections and failed connects
         self.wrong = []     # other error replies, and wrong numbers
-        self.refused = []   # CLUSTERDOWN: (asked, answered, reply)
+        self.refused = []   # LOADING: (asked, answered, reply)
         self.gap = 0.0      # longest time between two results, in seconds
         self.last = time.monotonic()
         self.stopping = False
@@ -42,7 +43,7 @@ class Roaming(threading.Thread):
             time.sleep(PAUSE)
             asked = time.time()  # wall time, for comparison with the logs
             got = connection.ask("INCR", f"{self.key}:{i}")
-            if isinstance(got, Error) and got.startswith("CLUSTERDOWN Hash"):
+            if isinstance(got, Error) and got.startswith(NO_LEADER):
                 self.open[i] -= 1
                 self.refused.append((asked, time.time(), got))
                 continue

@@ -157,8 +157,7 @@ static uint64_t cpu_us(void)
 static struct slice list_waivers(const struct node_options *o, char *to,
                                  size_t size)
 {
-    const bool unordered =
-        o->redis_listen.host[0] && o->redis_standalone && !o->redis_ordered;
+    const bool unordered = o->redis_listen.host[0] && !o->redis_ordered;
 
     snprintf(to, size, "%s%s%s%s%s%s%s%s%s%s%s%s%s%s",
              secret_file_is_public(o->secret_config) ? ",config" : "",

@@ -106,10 +106,8 @@ bool ignored_settings_check(enum ignorable which, const struct node_options *o,
                             "setting");
     case IGNORED_VALUE_MIB:
         return check_value_mib(o, f, text);
-    /* Standalone mode selects the layout of a new cluster even without the
-     * listener, and implies this setting. */
     case IGNORED_REDIS_ORDERED:
-        return no_redis && o->redis_ordered && !o->redis_standalone &&
+        return no_redis && o->redis_ordered &&
                append(text, "set redis-listen, or remove it");
     case IGNORED_REDIS_OUTAGE_ERROR:
         return no_redis && o->redis_loading &&

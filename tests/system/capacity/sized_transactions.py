@@ -130,7 +130,7 @@ class Transaction:
         for _ in range(3):
             reply = self.attempt()
             if not (isinstance(reply, Error) and
-                    reply.startswith(("CLUSTERDOWN", "TRYAGAIN"))):
+                    reply.startswith(("LOADING", "TRYAGAIN"))):
                 break
             print(f"    {self.shape}: {reply}")
             self.c.wait_healthy()

@@ -9,7 +9,7 @@ from resp import Error, Resp
 KEY = "{a}jobs"
 ACROSS = "redis.call('INCR', KEYS[2]) return redis.call(unpack(ARGV))"
 # Errors that a timeout or an election can cause on a busy machine.
-TRANSIENT = "CLUSTERDOWN", "TRYAGAIN", "UNKNOWN", "ERR Script ended after"
+TRANSIENT = "LOADING", "TRYAGAIN", "UNKNOWN", "ERR Script ended after"
 
 
 class Interrupted(Failure):

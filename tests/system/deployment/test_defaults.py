@@ -99,6 +99,10 @@ def single_settings_override_the_defaults_and_the_advertised_host():
         node = c.nodes[1]
         got = replies()
         expect(got == (b"standalone", "LOADING"), f"{got}")
+        got = replies("--defaults=0.3",
+                      f"--peer-listen=127.0.0.1:{node.peer_port}",
+                      f"--redis-listen=127.0.0.1:{node.redis_port}")
+        expect(got == (b"cluster", "LOADING"), f"{got}")
         got = replies("--redis-mode=cluster", "--redis-cluster-redirect=off",
                       "--redis-outage-error=clusterdown",
                       "--redis-sentinel-spread=false",

@@ -20,7 +20,9 @@ def try_overwrite(r):
     """Returns False if a slow disk made the node refuse a write as busy."""
     replies = set(map(str, r.pipeline([("SET", f"k{k}", os.urandom(4096))
                                        for k in range(256 * LIVE_MIB)])))
-    expect(replies <= {"OK", "TRYAGAIN busy, try again later"}, str(replies))
+    expect(replies <= {"OK", "LOADING not executed: busy, try again later",
+                       "LOADING not executed: an earlier write of this "
+                       "pipeline failed"}, str(replies))
     return replies == {"OK"}
 
 

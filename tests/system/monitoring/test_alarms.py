@@ -151,7 +151,7 @@ def an_alarm_names_the_round_whose_coordinator_has_no_majority():
                "the gauges")
         with contextlib.closing(connect(node, 0)) as r:
             replies = r.pipeline([("SET", key, "v") for key in keys])
-        expect(any(reply.startswith("TRYAGAIN") for reply in replies),
+        expect(any(reply.startswith("LOADING") for reply in replies),
                f"a write to a locked key ends in an error: {replies}")
         done = c.cli("recover", "--lost", ",".join(map(str, lost)))
         expect(lock["round"] in done.text and "half applied" in done.text,

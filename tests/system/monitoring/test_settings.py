@@ -33,7 +33,7 @@ def status_reports_ignored_and_unequal_settings():
         node = c.nodes[2]
         expect(c.status()["notes"] == [], "equal settings are reported")
         restart(c, node, "--zone", "b", "--redis-mode", "standalone",
-                "--redis-ordered", "off", "--election-ms", "500")
+                "--election-ms", "500")
         wait_on(c, node, "setting_ignored", "zone is ignored")
         wait_until(lambda: "setting_ignored setting=zone" in node.said(), 30,
                    "a warning in the log")

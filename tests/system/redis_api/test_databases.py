@@ -79,7 +79,7 @@ def without_a_majority_no_other_database_is_written():
         c.nodes[3].kill()
         r = connect(c, 1, 4)
         got = r.ask("SET", "x", "four")
-        expect(isinstance(got, Error) and got.startswith("CLUSTERDOWN"),
+        expect(isinstance(got, Error) and got.startswith("LOADING"),
                f"told so: {got}")
         c.nodes[2].start()
         c.nodes[3].start()

@@ -297,7 +297,7 @@ def check_pipeline(replies, keys, may, n):
         if done == "OK":
             may[key] = {value}
         else:
-            expect(done.startswith(("CLUSTERDOWN", "TRYAGAIN",
+            expect(done.startswith(("LOADING", "TRYAGAIN",
                                     "ERR not executed: ")), done)
             refused += 1
         if isinstance(got, Error):
@@ -411,7 +411,7 @@ def a_pipeline_without_a_majority_waits_once():
             expect(isinstance(x, Error), f"{key}: {x}")
             if key.startswith("early") and x.startswith("UNKNOWN"):
                 continue
-            expect(x.startswith(("CLUSTERDOWN", "TRYAGAIN")), f"{key}: {x}")
+            expect(x.startswith(("LOADING", "TRYAGAIN")), f"{key}: {x}")
             expect(clients["late"].ask("GET", key) is None,
                    f"{key}: {x}, but it was executed")
         for r in clients.values():

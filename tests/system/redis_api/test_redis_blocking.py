@@ -84,10 +84,11 @@ def blocked_workers_get_each_job_once_while_leaders_die_and_slots_move():
         wait_until(lambda: blocked(jobs.door) == WORKERS + 1, 60, "it waits")
         for number in (2, 3):
             c.nodes[number].kill()
-        expect("CLUSTERDOWN" in jobs.door.ask("GET", "k"), "no majority")
+        expect("LOADING" in jobs.door.ask("GET", "k"), "no majority")
         for number in (2, 3):
             c.nodes[number].start().wait_ready()
-        expect(patient.read() is None, "its own time is over")
+        got = patient.read()  # an error if the outage has lasted that long
+        expect(got is None or got.startswith("LOADING"), got)
         c.wait_healthy()
         jobs.push()
         jobs.are_done()
@@ -120,11 +121,10 @@ def a_polling_worker_sees_no_error_without_a_majority():
     """Breaks if a polling worker gets CLUSTERDOWN or UNKNOWN, on which Celery
     exits, or if a cluster client or a reader of pending entries gets no
     error."""
-    with Cluster(groups=3) as c:
+    with Cluster(groups=3, options=["--redis-outage-error=clusterdown"]) as c:
         pollers = [Resp(c.nodes[1].redis_port) for _ in QUEUES]
-        patient, clustered, history = [Resp(c.nodes[1].redis_port)
-                                       for _ in range(3)]
-        clustered.ask("READONLY")
+        patient, history = (Resp(c.nodes[1].redis_port) for _ in range(2))
+        clustered = Resp(c.nodes[1].cluster_port)
         for r, key in zip(pollers, QUEUES):
             expect(r.ask("BRPOP", key, 0.01) is None, "no job")
         for number in 2, 3:
@@ -163,8 +163,7 @@ BLOCKING = {
 def no_blocking_command_returns_null_without_a_majority():
     """Breaks if a command calls keys empty that it cannot read, whether the
     outage began before it or during its wait, at any port."""
-    options = (*API, "--redis-outage-error=loading")
-    with Cluster(groups=2, options=options) as c, \
+    with Cluster(groups=2, options=API) as c, \
             ThreadPoolExecutor(6 * len(BLOCKING)) as pool:
         node = c.nodes[1]
         r = Resp(node.redis_port)

@@ -178,8 +178,8 @@ def redis_clients_of_all_nodes_count_exactly():
                     counting.wait_more(300)
         finally:
             counting.stop()
-        check(c, counting, may_refuse=("CLUSTERDOWN", "TRYAGAIN",
-                                         "ERR not executed: "))
+        check(c, counting, may_refuse=("LOADING", "TRYAGAIN",
+                                       "ERR not executed: "))
 
 
 @test(long=True)

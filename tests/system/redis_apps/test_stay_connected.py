@@ -120,8 +120,7 @@ def haproxy_and_cluster_clients_survive_outages_with_tls_and_a_login():
 @test(full=True, plain="its worker is given a plain URL")
 def celery_survives_the_loss_of_the_majority():
     """Breaks if a worker exits on an outage's error, or stops taking jobs."""
-    with Cluster(groups=3, options=["--redis-outage-error=loading"]) as c, \
-            contextlib.ExitStack() as processes:
+    with Cluster(groups=3) as c, contextlib.ExitStack() as processes:
         queue = Queue(c, "Celery", "failover.py", example(c, "Celery outages"))
         queue.start(processes)
         queue.wait_for_progress("at first")

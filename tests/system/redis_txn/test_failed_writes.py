@@ -4,12 +4,11 @@ from cluster import Cluster, expect, wait_until
 from harness import test
 from http_client import API, Http
 from redis_txn.pipeline_history import has_failed
-from redis_txn.test_pipeline_order import (
-    INCREMENTS, ORDERED, choose_outage, insist)
+from redis_txn.test_pipeline_order import INCREMENTS, choose_outage, insist
 from resp import encode
 from spread import Placement, connect
 
-REFUSED = "CLUSTERDOWN not executed: an earlier write of this pipeline failed"
+REFUSED = "LOADING not executed: an earlier write of this pipeline failed"
 
 
 def send(node, commands):
@@ -19,7 +18,7 @@ def send(node, commands):
 
 
 def leaves_no_gap(leaderless):
-    with Cluster(nodes=5, groups=10, options=(*API, *ORDERED)) as c:
+    with Cluster(nodes=5, groups=10, options=API) as c:
         lost, down, kept = choose_outage(c)
         job, queue, other = (Placement(c).key_in(*x) for x in (
             (lost, "job"), (kept, "queue"), (kept, "other")))
@@ -40,7 +39,8 @@ def leaves_no_gap(leaderless):
         with Http(node) as h:
             got = h.request("POST", "/redis/pipeline", [
                 ["INCR", job], ["INCR", queue]]).json()
-        expect(got[1] == {"error": REFUSED}, got)
+        expect(got[1] == {"error": REFUSED.replace("LOADING", "CLUSTERDOWN")},
+               got)
         for r, first in writers:
             failed, *rest = ([r.read() for _ in commands][-1]
                              for commands in (first, *later))

@@ -1,4 +1,4 @@
-"""test_pipeline_order.py - with redis-ordered, and in /redis/pipeline, the
+"""test_pipeline_order.py - at the ordinary port and in /redis/pipeline, the
 commands of a connection take effect in the order sent, also through faults."""
 import contextlib
 import http.client
@@ -20,8 +20,7 @@ from redis_txn.pipeline_history import (
 from resp import Error, encode
 from spread import Placement, connect
 
-ORDERED = ("--redis-mode", "standalone")
-UNORDERED = (*ORDERED, "--redis-ordered", "off")
+UNORDERED = ("--redis-ordered", "off")
 PAST_RETRIES = 12  # seconds; outlasts a node's 10 s of write retries
 
 
@@ -183,7 +182,7 @@ def lost_majorities(c, clients):
 
 
 def keeps_order(fault, *options, cluster=Cluster, nodes=3):
-    with cluster(nodes=nodes, groups=GROUPS, options=ORDERED + options) as c:
+    with cluster(nodes=nodes, groups=GROUPS, options=options) as c:
         w = Workload(c)
         w.run((w.write, w.observe, w.observe_pipelined, w.listen), fault)
 
@@ -342,7 +341,7 @@ def overtaken_in_outage(options):
 def an_unknown_write_never_takes_effect_after_a_later_one():
     """Breaks if a write in a healthy group overtakes one whose group has lost
     its majority, or if the connection stays blocked after the outage."""
-    overtaken = overtaken_in_outage(ORDERED)
+    overtaken = overtaken_in_outage(())
     expect(not overtaken, f"{len(overtaken)} out of order: {overtaken[:3]}")
 
 

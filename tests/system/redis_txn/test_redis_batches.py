@@ -20,7 +20,6 @@ GET = "return redis.call('get', ARGV[1])"
 INCR = "return redis.call('incr', KEYS[1])"
 ANNOUNCE = "redis.call('publish', 'batches', ARGV[1]) " + INCR
 INCR_SHA = hashlib.sha1(INCR.encode()).hexdigest()
-STANDALONE = ["--redis-mode", "standalone"]
 
 KINDS = {
     "set": lambda a, b: [("SET", a, 7)],
@@ -96,12 +95,12 @@ def a_mixed_pipeline_shares_its_commits():
 
 @test(full=True)
 def no_mix_costs_a_commit_per_command():
-    """Checks that random command mixes share commits, in both Redis modes and
+    """Checks that random command mixes share commits, ordered or not, in
     both kinds of database."""
     rng = random.Random(47)
     mixes = [mix.split() for mix in MIXES] + \
         [rng.sample(list(KINDS), rng.randint(2, 4)) for _ in range(14)]
-    for options in [], STANDALONE:
+    for options in [], ["--redis-ordered=off"]:
         with Cluster(options=options) as c:
             for seed, kinds in enumerate(mixes):
                 for database in 0, 1:
@@ -169,7 +168,7 @@ def any_unknown_write_holds_any_later_command():
     def kinds(key):
         return [scripts([key]), scripts([key] * 5), transaction(("INCR", key)),
                 [("BLPOP", key, 1)], [("SET", key, 1)]]
-    with Cluster(replicas=1, options=STANDALONE) as c:
+    with Cluster(replicas=1) as c:
         c.wait_homes()
         place = Placement(c)
         hosts = {c.leader_of(group): group for group in place.groups}
@@ -224,7 +223,7 @@ def batched_commands_are_counted_muted_and_refused_singly():
 def batched_commands_keep_their_own_limits():
     """Breaks if replies that are too large together, or one endless script,
     fail other commands or execute them twice."""
-    with Cluster(options=STANDALONE) as c:
+    with Cluster() as c:
         r = connect(c.nodes[1], 0)
         keys = [f"limit:{i}" for i in range(20)]
         value = b"x" * (1 << 20)
@@ -244,7 +243,7 @@ def batched_commands_keep_their_own_limits():
 @test(full=True)
 def ordered_reads_write_no_log():
     """Breaks if a pipeline of reads takes locks."""
-    with Cluster(options=STANDALONE) as c:
+    with Cluster() as c:
         r = connect(c.nodes[1], 0)
         r.pipeline([x for i in range(10) for x in
                     (("SET", f"s{i}", i), ("HSET", f"h{i}", "f", i))])
@@ -299,7 +298,7 @@ def a_change_before_the_replay_invalidates_a_batched_read():
 @test(full=True)
 def rights_and_quotas_refuse_only_their_own_commands():
     """Breaks if a batch bypasses rights or quotas, or fails as a whole."""
-    with Cluster(1, 2, options=STANDALONE, secure=False) as c:
+    with Cluster(1, 2, secure=False) as c:
         r = connect(c.nodes[1], 0)
         keys = [f"mine:{i}" for i in range(6)]
         r.pipeline(scripts(keys))

@@ -137,7 +137,7 @@ def a_returning_primary_waits_for_its_agent():
         east.wait_leader(1)
         expect(write(east, "lock").code, "it takes writes")
         said = Resp(east.nodes[1].redis_port).ask("SET", "lock", 1)
-        expect(said.startswith("CLUSTERDOWN") and "agent" in said, said)
+        expect(said.startswith("LOADING") and "agent" in said, said)
         expect(fetch(east.nodes[1], "/primaryz")[0] == 503, "/primaryz")
         east.agent.start()
         expect_read_only(east)

@@ -429,25 +429,26 @@ FIXTURE_TEST(the_cluster_port_is_a_second_redis_address)
              "--data", *state, redis, "--advertise-redis-cluster=a:5", NULL);
 }
 
-/* Would break: an upgrade would change what Redis clients see, or a mistyped
- * mode would silently lose the order of pipelines. */
-FIXTURE_TEST(the_redis_mode_sets_the_default_of_the_order)
+/* Would break: pipelines would lose their order, or Celery would exit in an
+ * outage, unless the operator knows a setting. */
+FIXTURE_TEST(the_ordinary_port_is_ordered_and_sends_loading_in_every_mode)
 {
-    static const char standalone[] = "--redis-mode=standalone";
-    struct config c = read_good("", "--data", *state, NULL);
+    static const char redis[] = "--redis-listen=127.0.0.1:2";
+    static const char *const modes[] = {
+        "--defaults=0.3", "--defaults=0.4", "--redis-mode=cluster",
+        "--redis-mode=standalone", "--redis-mode=keep"};
+    struct config c;
 
-    assert_true(!c.node.redis_standalone && !c.node.redis_ordered);
-    c = read_good("", "--data", *state, standalone, NULL);
-    assert_true(c.node.redis_standalone && c.node.redis_ordered);
-    c = read_good("", "--data", *state, standalone, "--redis-ordered", "off",
-                  NULL);
-    assert_true(c.node.redis_standalone && !c.node.redis_ordered);
-    c = read_good("", "--data", *state, "--redis-mode=cluster",
-                  "--redis-ordered=on", NULL);
-    assert_true(!c.node.redis_standalone && c.node.redis_ordered);
-    assert_false(c.node.redis_loading);
-    c = read_good("", "--data", *state, "--redis-outage-error=loading", NULL);
-    assert_true(c.node.redis_loading);
+    for (unsigned i = 0; i < ARRAY_LEN(modes); i++) {
+        c = read_good("", "--data", *state, redis, modes[i], NULL);
+        assert_true(c.node.redis_ordered && c.node.redis_loading);
+        assert_int_equal(c.node.redis_standalone, i % 2);
+    }
+    c = read_good("", "--data", *state, redis, "--redis-ordered", "off",
+                  "--redis-outage-error=clusterdown", NULL);
+    assert_true(!c.node.redis_ordered && !c.node.redis_loading);
+    c = read_good("", "--data", *state, NULL); /* none is reported as ignored */
+    assert_true(!c.node.redis_ordered && !c.node.redis_loading);
     read_bad("redis-outage-error", "use clusterdown or loading", "--data",
              *state, "--redis-outage-error=on", NULL);
     read_bad("redis-mode", "use cluster, standalone or keep", "--data", *state,

@@ -1,7 +1,7 @@
 /* outage.h - the errors of an outage, as a particular client gets them.
  *
- * With `redis-outage-error: loading`, clients of a single server get LOADING in
- * place of CLUSTERDOWN and TRYAGAIN. */
+ * Clients of a single server get LOADING in place of CLUSTERDOWN and TRYAGAIN,
+ * except with `redis-outage-error: clusterdown`. */
 #ifndef NODE_FRONT_REDIS_REPLY_OUTAGE_H
 #define NODE_FRONT_REDIS_REPLY_OUTAGE_H
 

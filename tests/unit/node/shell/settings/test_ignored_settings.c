@@ -34,7 +34,7 @@ TEST(settings_that_have_done_their_job_are_not_reported)
     strcpy(o.founders, "h:1");
     strcpy(o.initial_admin_password_file, "/password");
     o.initial_groups = o.initial_replicas = o.value_steps = 3;
-    o.auto_replace = o.redis_standalone = o.redis_ordered = o.slow_keys = true;
+    o.auto_replace = o.redis_standalone = o.slow_keys = true;
     map.value_limit.peak_steps = 1; /* a command has lowered it since */
     must_say("");
 }
