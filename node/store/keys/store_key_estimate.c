@@ -2,8 +2,8 @@
  * (key_estimate.h).
  *
  * Guarded by the store's lock. A flush writes the estimate as it was when the
- * table was frozen, so that both describe the same state. A partial estimate is
- * rebuilt by one scan of all keys: during opening for a small store, otherwise
+ * table was frozen, so that both describe the same state. Samples are
+ * rebuilt by a scan of their keys: during opening for a small store, otherwise
  * on a thread that yields to all others (rocks/patient.h). Only one such thread
  * works at a time on a node. */
 #include "node/store/keys/store_key_estimate.h"
@@ -56,22 +56,25 @@ void store_estimate_open(struct store *s, bool fresh)
 struct walk {
     struct store *s;
     struct store_view *view;
+    uint32_t first, last; /* keyspaces */
     struct key_estimate found;
 };
 
 static bool walk_all(struct walk *w)
 {
-    static const uint8_t first[1] = {LAYOUT_DATA};
-    static const uint8_t behind[1] = {LAYOUT_DATA + 1};
-    struct store_iter_options o = {.lower = slice_of(first, 1),
-                                   .upper = slice_of(behind, 1),
-                                   .tier = STORE_ANY,
+    struct store_iter_options o = {.tier = STORE_ANY,
                                    .want = LAYOUT_VALUE_HEADER_BYTES,
                                    .keep_cache = true};
-    struct store_iter *it = store_iter_new(w->view, &o);
+    struct buf lower = {0}, upper = {0};
+    struct store_iter *it;
     bool whole = true;
     unsigned n = 0;
 
+    layout_data_key_append(&lower, w->first, slice_str(""));
+    layout_keyspace_end(&upper, w->last);
+    o.lower = buf_slice(&lower);
+    o.upper = buf_slice(&upper);
+    it = store_iter_new(w->view, &o);
     for (store_iter_first(it); whole && store_iter_valid(it);
          store_iter_next(it)) {
         key_estimate_put(&w->found, store_iter_key(it), store_iter_value(it));
@@ -80,6 +83,8 @@ static bool walk_all(struct walk *w)
     }
     whole = whole && store_iter_status(it) == STATUS_OK;
     store_iter_free(it);
+    buf_release(&lower);
+    buf_release(&upper);
     return whole;
 }
 
@@ -127,21 +132,19 @@ static void *walk_thread(void *arg)
 static struct walk *begin(struct store *s)
 {
     struct walk *w;
-    uint64_t seed;
     bool wanted;
 
     pthread_mutex_lock(&s->lock);
-    wanted = key_estimate_wants_walk(&s->estimate);
-    seed = s->estimate.seed;
-    if (wanted)
-        key_estimate_begin_walk(&s->estimate);
+    wanted = key_estimate_begin_walk(&s->estimate);
     pthread_mutex_unlock(&s->lock);
     if (!wanted)
         return NULL;
     w = xcalloc(1, sizeof *w);
     w->s = s;
     w->view = store_view_take(s);
-    key_estimate_init(&w->found, seed, false);
+    w->first = s->estimate.first;
+    w->last = s->estimate.last;
+    key_estimate_init(&w->found, s->estimate.seed, false);
     atomic_store(&s->estimate_stop, false);
     return w;
 }
@@ -162,7 +165,7 @@ void store_estimate_look(struct store *s, bool wait)
     else if (pthread_create(&s->estimate_thread, NULL, walk_thread, w) == 0)
         s->estimate_thread_made = true;
     else
-        walk_free(w); /* the next flush retries */
+        walk_free(w); /* the next look retries */
 }
 
 void store_estimate_end(struct store *s)
@@ -221,7 +224,8 @@ struct key_draw store_draw_key(struct store_view *view, uint32_t keyspace,
     if (name->size && strides && chance / KEY_ESTIMATE_MAX % strides)
         advance(view, keyspace, buf_slice(name), &cursor);
     pthread_mutex_lock(&s->lock);
-    key_estimate_set_cursor(&s->estimate, draw.hash, buf_slice(&cursor));
+    key_estimate_set_cursor(&s->estimate, keyspace, draw.hash,
+                            buf_slice(&cursor));
     pthread_mutex_unlock(&s->lock);
     buf_release(&cursor);
     return draw;

@@ -118,9 +118,6 @@ void store_reclaim_note_removed(struct store *s)
     /* Deletes have not paused. A flush now would write short-lived keys to a
      * file, and their deletes would call for the next flush. */
     r->last_ms = store_now_ms();
-    /* The key estimate is otherwise checked only after a flush. */
-    if (!r->recount_ms)
-        r->recount_ms = r->last_ms + s->env->options.reclaim_after_ms;
 }
 
 void store_reclaim_trimmed(struct store *s, struct slice begin,
@@ -600,10 +597,7 @@ bool store_reclaim_look(struct store *s)
     struct store_reclaim *r = &s->reclaim;
     uint64_t now = store_now_ms();
 
-    if (r->recount_ms && now >= r->recount_ms) {
-        r->recount_ms = 0;
-        store_estimate_look(s, false);
-    }
+    store_estimate_look(s, false);
     if (atomic_load(&r->works)) {
         hurry_for_scans(s);
         return false;

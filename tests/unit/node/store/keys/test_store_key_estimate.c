@@ -134,3 +134,22 @@ STORE_TEST(a_walk_that_is_stopped_leaves_no_old_number)
     fixture_reopen(f);
     assert_int_equal(keys(f->store), 0);
 }
+
+/* Breaks if the walk misses the keyspace's keys, or replaces another's. */
+STORE_TEST(a_keyspace_that_shrinks_is_counted_again)
+{
+    struct fixture *f = *state;
+    char key[32];
+
+    put_keys(f->store, 9000);
+    put_many(f->store, "daaabk", 2);
+    for (int i = 3; i < 9000; i++) {
+        snprintf(key, sizeof key, "daaaak%04d", i);
+        del(f->store, key);
+    }
+    store_estimate_look(f->store, true);
+    assert_int_equal(store_flush_wait(f->store), STATUS_OK);
+    fixture_reopen(f);
+    assert_int_equal(keys_in(f->store, 0x61616161), 3);
+    assert_int_equal(keys_in(f->store, 0x61616162), 2);
+}
