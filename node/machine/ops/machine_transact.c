@@ -9,6 +9,7 @@
 #include "node/machine/machine_state.h"
 #include "node/machine/ops/machine_assemble.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/old_levels.h"
 
 /* Where the step stood. */
@@ -307,6 +308,18 @@ static void refuse(struct doing *d, const struct operation *o,
     r->open = true;
 }
 
+/* A cache checks each operation alone, but their sum must fit its limits. */
+static enum status check_cache(const struct doing *d, const struct mark *m)
+{
+    struct group_keyspace *g =
+        keyspaces_counted(&d->m->keyspaces, d->keyspace);
+
+    return g && g->evict && d->s->entry.level >= LEVEL_OF_SHARED_LIMITS
+               ? keyspaces_room(g, (int64_t)(g->keys - m->keys),
+                                (int64_t)(g->bytes - m->bytes))
+               : STATUS_OK;
+}
+
 void machine_transact(struct doing *d, const struct operation *o,
                       struct result *r)
 {
@@ -319,6 +332,8 @@ void machine_transact(struct doing *d, const struct operation *o,
     buf_clear(&s->replies);
     if (st == STATUS_OK)
         st = execute(d, o->key, &t, &place);
+    if (st == STATUS_OK)
+        st = check_cache(d, &m);
     s->saving = false;
     if (s->waits) { /* for a string's pages; then it starts again */
         take_back(d, &m);

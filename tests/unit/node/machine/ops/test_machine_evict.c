@@ -3,6 +3,7 @@
 #include "tests/unit/node/machine/two_groups.h"
 
 #include "node/machine/state/eviction.h"
+#include "proto/levels.h"
 #include "tests/sim/checks/move_slots.h"
 
 static struct buf found, next; /* output of the last scan */
@@ -276,6 +277,30 @@ RIG_TEST(only_what_can_never_fit_is_refused)
         assert_string_not_equal(rig_many(r, "rpush a", 1, 60000), "!QUOTA");
     tell(r, EVICT_OLDEST, KEYSPACE_NO_BYTES);
     assert_string_equal(rig_says(r, "set b 1"), "!QUOTA");
+}
+
+/* Each of its operations fits. Release 0.5.0 executes it. */
+RIG_TEST(a_transaction_that_alone_exceeds_the_limit_is_refused)
+{
+    static const char value[60000];
+    struct rig *r = *state;
+    struct operation o = {.op = OP_TRANSACT, .key = slice_str("a")};
+    struct buf list = {0};
+
+    tell(r, EVICT_OLDEST, 0);
+    transaction_begin(&list, 0, 2, 0);
+    for (unsigned i = 0; i < 2; i++)
+        operation_encode(&(struct operation){
+                             .op = OP_SET, .key = slice_of(&"ab"[i], 1),
+                             .value = slice_of(value, sizeof value)},
+                         &list);
+    o.value = buf_slice(&list);
+    r->level = LEVEL_OF_SHARED_LIMITS;
+    assert_int_equal(rig_do(r, 1000, o)->status, STATUS_QUOTA);
+    assert_string_equal(order(r), "");
+    r->level = LEVEL_OF_SHARED_LIMITS - 1;
+    assert_int_equal(rig_do(r, 1000, o)->status, STATUS_OK);
+    buf_release(&list);
 }
 
 RIG_TEST(a_scan_is_short_and_trusts_nothing)
