@@ -10,6 +10,7 @@
 #include "node/core/jobs/spread.h"
 #include "node/core/move/mover.h"
 #include "node/core/order/parked.h"
+#include "node/core/order/recount.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/script/script_queue.h"
 #include "node/core/request/unlogged.h"
@@ -24,10 +25,13 @@ void receivers_deliver(struct shard *s, struct origin to, enum op op,
     bool ok = r->status == STATUS_OK;
 
     switch ((enum receiver)to.tag) {
-    /* These two return early to skip the warning below: they act for clients,
+    /* These three return early to skip the warning below: they act for clients,
      * whose requests may well be invalid. */
     case RECEIVER_COORDINATOR:
         coordinator_on_reply(s, to, r, fx);
+        return;
+    case RECEIVER_RECOUNT:
+        recount_on_reply(s, to, op, r, fx);
         return;
     case RECEIVER_SCRIPT_QUEUE:
         script_queue_on_reply(s, to, r, fx);

@@ -11,6 +11,7 @@
 #include "node/core/jobs/recover.h"
 #include "node/core/order/admission.h"
 #include "node/core/order/parked.h"
+#include "node/core/order/recount.h"
 #include "node/core/order/wait_script.h"
 #include "node/core/order/wait_slot.h"
 #include "node/core/peer/failover.h"
@@ -303,8 +304,9 @@ static instant send_wake_at(const struct shard *s)
     X(FORWARDS, forwarding_turn(s, fx), forwards_wake_at(s), AFTER(DETECTOR))  \
     X(PARKED, requests_turn(s, fx), parked_wake_at(s), ANY)                    \
     X(BEHIND_SCRIPTS, wait_script_turn(s, fx), wait_script_wake_at(s), ANY)    \
+    X(RECOUNT, recount_turn(s, fx), s->jobs->tenancy.next_recount, ANY)        \
     X(SLOTS, wait_slot_turn(s, fx), wait_slot_wake_at(s),                      \
-      AFTER(APPLY) | AFTER(EVICTOR))                                           \
+      AFTER(APPLY) | AFTER(EVICTOR) | AFTER(RECOUNT))                          \
     X(READS, read_queue_turn(s), read_queue_wake_at(s), ANY)                   \
     X(PARTS, large_write_turn(s, fx), large_write_wake_at(s), ANY)             \
     X(BARRIER, backup_barrier_turn(s), s->next_release, ANY)                   \

@@ -51,10 +51,9 @@
  * each other within milliseconds the whole exceeds a limit by at most one write
  * for each other group (of keys: by the number of groups less one, if writes
  * are of one key): groups that ask in the same moment may each take in what is
- * the last one. What is deleted makes room in other groups within a second.
- * Groups that nothing is heard of for 3 s keep what they were last known to
- * hold, never heard of: an equal part of the limit; until these 3 s are over
- * what grows is BUSY. Deletes are never refused.
+ * the last one. QUOTA follows only after all groups were asked what they hold
+ * (node/core/order/recount.h); while one does not answer, the reply is BUSY.
+ * Deletes are never refused.
  *
  * A keyspace whose keys live together lands in the group that has the fewest of
  * its kind, among those on the node that leads the fewest, as far as its

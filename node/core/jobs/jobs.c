@@ -17,6 +17,7 @@ struct jobs *jobs_new(void)
     j->tenancy.next = INSTANT_NEVER;
     j->evictor.next = INSTANT_NEVER;
     j->spread.next = INSTANT_NEVER;
+    j->tenancy.next_recount = INSTANT_NEVER;
     j->leaving.next = INSTANT_NEVER;
     j->members.next = INSTANT_NEVER;
     j->controller = controller_new();
@@ -34,6 +35,7 @@ struct jobs *jobs_new(void)
 void jobs_free(struct jobs *j)
 {
     quotas_release(&j->tenancy.quotas);
+    buf_release(&j->tenancy.questions);
     evictor_release(&j->evictor);
     spread_release(&j->spread);
     controller_free(j->controller);

@@ -22,7 +22,7 @@ static unsigned place_of(const struct quotas *q, uint32_t keyspace)
     return SORTED_PLACE(q->v, q->n, keyspace, keyspace);
 }
 
-const struct quota *quotas_find(const struct quotas *q, uint32_t keyspace)
+struct quota *quotas_find(const struct quotas *q, uint32_t keyspace)
 {
     return SORTED_FIND(q->v, q->n, keyspace, keyspace);
 }
@@ -141,6 +141,8 @@ uint64_t quota_share(const struct quota_ask *a, uint64_t *most)
         return a->own;
     if (a->groups == 1)
         return *most;
+    if (a->only_part)
+        return a->own + part;
     part += !part && left;
     /* No more than that: all groups may be asking now. */
     return a->own + (need <= left ? MAX_OF(part, need) : part);

@@ -10,6 +10,9 @@
  *   share = own use + max(left / 2G, what a refused write needs, if it is left)
  *   most  = own use + left: a write beyond it is refused for good
  *
+ * From LEVEL_OF_SHARED_LIMITS on, a group gets more than left / 2G, and a
+ * `most` below the limit, only with a recount (order/recount.h).
+ *
  * A group that was never heard of is waited for, with shares of what is there
  * already; from QUOTA_SILENT_MS on it counts as if it had filled its part of
  * the limit.
@@ -68,6 +71,32 @@ struct quota_use {
     uint64_t slots;
 };
 
+/* The recounts of one keyspace at one shard (order/recount.h). */
+struct recount {
+    instant tight_until;
+    instant lacks_until; /* it is tight for a write that came here */
+    /* When the latest began, and the latest that succeeded. */
+    instant began, confirmed;
+    instant passed;      /* when a write last went on without one */
+    instant round_ended; /* the next round's must begin after that */
+    unsigned waiting;    /* replies that the running one lacks */
+    bool incomplete;     /* a group has not answered the running one */
+    bool failed;         /* ... or the last that ended */
+    bool due;            /* a write needs another */
+};
+
+static inline bool recount_is_tight(const struct recount *c, instant now)
+{
+    return !instant_reached(now, c->tight_until);
+}
+
+/* Returns true if a recount has begun and succeeded after the arrival of every
+ * write that has gone on. */
+static inline bool recount_covers_all(const struct recount *c)
+{
+    return !c->failed && c->confirmed.ms > c->passed.ms;
+}
+
 /* What all groups hold of one keyspace, as far as is known. */
 struct quota {
     uint32_t keyspace;
@@ -76,6 +105,7 @@ struct quota {
     uint64_t keys, bytes; /* the sums */
     uint64_t changes;     /* grows with all that was heard */
     instant since;        /* when the first word of any group was heard */
+    struct recount recount;
 };
 
 struct quotas {
@@ -87,7 +117,7 @@ void quotas_release(struct quotas *q);
 /* Take it in, unless something later is known. */
 void quotas_heard(struct quotas *q, const struct quota_use *use);
 /* NULL: nothing is known of this one. */
-const struct quota *quotas_find(const struct quotas *q, uint32_t keyspace);
+struct quota *quotas_find(const struct quotas *q, uint32_t keyspace);
 const struct quota_use *quota_of(const struct quota *q, uint32_t group);
 /* Is a group to be waited for that was never heard of? */
 bool quota_is_new(const struct quota *q, instant now);
@@ -112,6 +142,7 @@ struct quota_ask {
     uint64_t own;       /* this group's use */
     uint64_t others;    /* the sum of those known */
     uint64_t wanted;    /* own use as a refused write would make it; 0: none */
+    bool only_part;     /* no more than left / 2G */
 };
 /* The share; `*most`: what it may become at most, as far as is known. */
 uint64_t quota_share(const struct quota_ask *a, uint64_t *most);

@@ -8,10 +8,11 @@
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
 #include "proto/base/sorted.h"
+#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
-enum { ASK_EVERY_MS = 20, ROOM_EVERY_MS = 100 };
+enum { ASK_EVERY_MS = 20, ROOM_EVERY_MS = 100, RETRY_WITHIN_MS = 500 };
 
 static bool leads(const struct replica *r)
 {
@@ -65,6 +66,27 @@ static bool is_shared(const struct map_keyspace *k)
 {
     return k->counted && k->state == KEYSPACE_ACTIVE &&
            !keyspace_is_together(k->id);
+}
+
+struct recount *tenancy_recount(const struct shard *s, uint32_t keyspace)
+{
+    struct quota *q = quotas_find(&s->jobs->tenancy.quotas, keyspace);
+    const struct map_keyspace *k =
+        q ? map_keyspace_find(s->map, keyspace) : NULL;
+
+    return k && is_shared(k) && s->map->n_groups > 2 &&
+                   s->map->level >= LEVEL_OF_SHARED_LIMITS
+               ? &q->recount
+               : NULL;
+}
+
+void tenancy_encode_use(const struct shard *s, const struct replica *r,
+                        uint32_t keyspace, struct buf *out)
+{
+    const struct quota_use u = use_of(s, r, keyspace);
+
+    quota_use_begin(out, false);
+    quota_use_add(out, 0, &u);
 }
 
 /* All that this shard has to tell, at most QUOTA_ROWS_MAX lines: the next ones
@@ -198,17 +220,30 @@ static uint8_t flags_of(const struct map_keyspace *k)
                              : 0;
 }
 
+/* Returns the usage that the writes with BUSY would lead to. */
+static struct amount wanted_of(const struct keyspaces *all, uint32_t keyspace)
+{
+    const struct group_keyspace *g = keyspaces_find(all, keyspace);
+
+    return g ? (struct amount){g->wanted_keys, g->wanted_bytes}
+             : (struct amount){0};
+}
+
 /* After look_around(). */
 static struct keyspace_limits share_of(struct shard *s, struct replica *r,
-                                       const struct map_keyspace *k)
+                                       const struct map_keyspace *k,
+                                       struct amount wanted)
 {
+    const struct recount *c = tenancy_recount(s, k->id);
+    const bool unsure = c && !recount_covers_all(c);
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, k->id);
     const struct quota_use *was = quota_of(q, r->group);
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, k->id);
     struct quota_ask a = {.groups = s->map->n_groups - 1,
                           .unknown = unknown_of(s, q),
-                          .waiting = quota_is_new(q, s->now)};
+                          .waiting = quota_is_new(q, s->now),
+                          .only_part = c && !recount_is_tight(c, s->now)};
     struct keyspace_limits l = {.keyspace = k->id, .changed = k->changed,
                                 .flags = flags_of(k),
                                 .stream_ms = k->stream_ms,
@@ -219,8 +254,9 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
         a.limit = k->keys_max;
         a.own = g ? g->keys : 0;
         a.others = q->keys - was->keys;
-        a.wanted = g ? g->wanted_keys : 0;
+        a.wanted = wanted.keys;
         l.keys_max = quota_share(&a, &l.keys_most);
+        l.keys_most = MAX_OF(l.keys_most, unsure ? a.limit : 0);
         l.flags |= l.keys_most > l.keys_max ? KEYSPACE_MORE_KEYS : 0;
         l.flags |= l.keys_max ? 0 : KEYSPACE_NO_KEYS;
     }
@@ -228,8 +264,9 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
         a.limit = k->bytes_max;
         a.own = g ? g->bytes : 0;
         a.others = q->bytes - was->bytes;
-        a.wanted = g ? g->wanted_bytes : 0;
+        a.wanted = wanted.bytes;
         l.bytes_max = quota_share(&a, &l.bytes_most);
+        l.bytes_most = MAX_OF(l.bytes_most, unsure ? a.limit : 0);
         l.flags |= l.bytes_most > l.bytes_max ? KEYSPACE_MORE_BYTES : 0;
         l.flags |= l.bytes_max ? 0 : KEYSPACE_NO_BYTES;
     }
@@ -277,6 +314,7 @@ static enum news news_of(struct shard *s, struct replica *r,
 {
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, k->id);
+    const struct recount *c = tenancy_recount(s, k->id);
     uint64_t keys = g ? g->wanted_keys : 0, bytes = g ? g->wanted_bytes : 0;
     bool wanted = keys || bytes;
     bool less = l->keys_max < told->keys_max || l->bytes_max < told->bytes_max;
@@ -294,6 +332,8 @@ static enum news news_of(struct shard *s, struct replica *r,
                (room && instant_since(s->now, told->told_at).ms >=
                             ROOM_EVERY_MS);
 
+    if (c && (room || (due && recount_covers_all(c))))
+        return NEWS_NOW;
     if (due && all_heard(s, r, k, told->told_at))
         return NEWS_NOW;
     if (wanted)
@@ -321,13 +361,15 @@ void tenancy_update_quotas(struct shard *s, const struct map_keyspace *k)
 
 /* Is it time to look whether its share is still right? Seldom. */
 static bool is_to_be_looked_at(struct shard *s, const struct replica *r,
+                               const struct map_keyspace *k,
                                const struct group_keyspace *told)
 {
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, told->id);
-    const struct group_keyspace *g =
-        keyspaces_find(&r->machine.keyspaces, told->id);
+    const struct recount *c = tenancy_recount(s, k->id);
 
-    return (g && (g->wanted_keys || g->wanted_bytes)) ||
+    return !amount_is_zero(wanted_of(&r->machine.keyspaces, k->id)) ||
+           (c && (recount_covers_all(c) || told->keys_most < k->keys_max ||
+                  told->bytes_most < k->bytes_max)) ||
            (q && q->changes != told->looked_changes &&
             s->now.ms != told->looked_at.ms);
 }
@@ -367,14 +409,23 @@ static enum status tell_limits(struct shard *s, struct replica *r,
     struct group_keyspace *told = keyspaces_find(&r->jobs->told, k->id);
     bool first = !told || told->changed < k->changed;
     enum news news = NEWS_NOW;
+    struct amount wanted;
     const struct quota *q;
     struct keyspace_limits l;
+    bool kept;
 
-    if (!first && !is_to_be_looked_at(s, r, told))
+    if (!first && !is_to_be_looked_at(s, r, k, told))
         return STATUS_OK;
+    /* Other writes must not take back the share that a retry will need. */
+    wanted = wanted_of(&r->machine.keyspaces, k->id);
+    kept = !first && amount_is_zero(wanted) &&
+           (told->wanted_keys || told->wanted_bytes) &&
+           instant_since(s->now, told->told_at).ms < RETRY_WITHIN_MS;
+    if (kept)
+        wanted = wanted_of(&r->jobs->told, k->id);
     look_around(s, k->id);
     q = quotas_find(&s->jobs->tenancy.quotas, k->id);
-    l = share_of(s, r, k);
+    l = share_of(s, r, k, wanted);
     if (!first) {
         news = news_of(s, r, k, told, &l);
         told->looked_at = s->now;
@@ -385,8 +436,15 @@ static enum status tell_limits(struct shard *s, struct replica *r,
     if (!propose(s, r, &l, fx))
         return STATUS_BUSY;
     told = keyspaces_find(&r->jobs->told, k->id);
-    told->told_at = told->looked_at = s->now;
+    told->looked_at = s->now;
     told->looked_changes = looked(s, q, NEWS_NONE);
+    if (!kept)
+        told->told_at = s->now;
+    if (tenancy_recount(s, k->id) && recount_covers_all(&q->recount)) {
+        told->wanted_keys = wanted.keys;
+        told->wanted_bytes = wanted.bytes;
+        tenancy_tell_soon(s, false); /* the others' shares shrink with it */
+    }
     return STATUS_OK;
 }
 
@@ -485,8 +543,8 @@ enum status tenancy_admit(struct shard *s, struct replica *r,
     return tenancy_tell(s, r, k, fx);
 }
 
-void tenancy_room(const struct shard *s, const struct replica *r,
-                  uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
+void tenancy_whole_room(const struct shard *s, const struct replica *r,
+                        uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
 {
     const struct map_keyspace *k = map_keyspace_find(s->map, keyspace);
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, keyspace);
@@ -507,4 +565,19 @@ void tenancy_room(const struct shard *s, const struct replica *r,
         *keys = MIN_OF(*keys, k->keys_max - MIN_OF(all.keys, k->keys_max));
     if (k && k->bytes_max)
         *bytes = MIN_OF(*bytes, k->bytes_max - MIN_OF(all.bytes, k->bytes_max));
+}
+
+void tenancy_room(const struct shard *s, const struct replica *r,
+                  uint32_t keyspace, uint64_t *keys, uint64_t *bytes)
+{
+    const struct group_keyspace *g =
+        keyspaces_counted(&r->machine.keyspaces, keyspace);
+
+    tenancy_whole_room(s, r, keyspace, keys, bytes);
+    if (!g || g->evict || g->counting || !tenancy_recount(s, keyspace))
+        return;
+    if (g->keys_max || g->flags & KEYSPACE_NO_KEYS)
+        *keys = MIN_OF(*keys, g->keys_max - MIN_OF(g->keys, g->keys_max));
+    if (g->bytes_max || g->flags & KEYSPACE_NO_BYTES)
+        *bytes = MIN_OF(*bytes, g->bytes_max - MIN_OF(g->bytes, g->bytes_max));
 }

@@ -18,6 +18,10 @@ struct tenancy {
     bool ask;                  /* the next report requests the peers' usage */
     unsigned next_keyspace;    /* map index where the next report starts */
     unsigned unreported;       /* keyspaces since the last regular report */
+    /* These belong to order/recount.c. */
+    instant next_recount;
+    struct buf questions;
+    uint64_t tickets;
 };
 
 /* ---- for requests ---- */
@@ -30,8 +34,15 @@ enum status tenancy_admit(struct shard *s, struct replica *r,
 /* Lowers `*keys` and `*bytes`, which the caller must initialize, to the known
  * room under the keyspace's limits. A keyspace with an eviction policy has
  * unlimited room, or none while it refuses writes. */
+void tenancy_whole_room(const struct shard *s, const struct replica *r,
+                        uint32_t keyspace, uint64_t *keys, uint64_t *bytes);
+/* The same, but no more than the rest of the group's share, if a recount can
+ * find more. */
 void tenancy_room(const struct shard *s, const struct replica *r,
                   uint32_t keyspace, uint64_t *keys, uint64_t *bytes);
+/* Returns NULL unless several groups share the keyspace's limits, and the level
+ * allows recounts. Valid until `quotas` changes. */
+struct recount *tenancy_recount(const struct shard *s, uint32_t keyspace);
 
 /* ---- logging settings ---- */
 
@@ -49,6 +60,9 @@ bool tenancy_is_counting(const struct replica *r, const struct map_keyspace *k);
 /* Updates `quotas` for the groups led here, if groups share the limits of
  * `k`. */
 void tenancy_update_quotas(struct shard *s, const struct map_keyspace *k);
+/* Fills the empty `out` with a USE item for one group and keyspace. */
+void tenancy_encode_use(const struct shard *s, const struct replica *r,
+                        uint32_t keyspace, struct buf *out);
 /* Schedules a usage report within 20 ms. `ask` requests the peers' usage
  * too. */
 void tenancy_tell_soon(struct shard *s, bool ask);

@@ -8,6 +8,7 @@
 #include "node/core/move/mover.h"
 #include "node/core/order/admission.h"
 #include "node/core/order/deferred.h"
+#include "node/core/order/recount.h"
 #include "node/core/request/replies.h"
 #include "node/core/shard_state.h"
 #include "node/core/txn/participant.h"
@@ -68,7 +69,8 @@ struct held {
     bool pipelined; /* earlier requests of its connection were waiting */
     bool has_turn;  /* it has been first in its line */
     bool follows;   /* see wait_slot_follow() */
-    instant since;
+    instant arrived;
+    instant since;  /* in its line */
 };
 
 struct wait_slot {
@@ -342,6 +344,14 @@ static bool is_locked(const struct shard *s, const struct routed *q)
             evictor_blocks(s, q));
 }
 
+/* A transaction across groups waits in its coordinator's queue instead. */
+static bool needs_recount(struct shard *s, const struct routed *q,
+                          instant arrived)
+{
+    return !(q->operation->flags & OPERATION_ANY_GROUP) &&
+           recount_blocks(s, q, arrived);
+}
+
 /* Returns true if the write exceeds its group's rate, and schedules a retry. */
 static bool is_throttled(struct shard *s, const struct routed *q,
                          enum slowdown_wait wait)
@@ -394,6 +404,7 @@ static void add(struct shard *s, const struct routed *q, bool in_line)
 
     h->lane = lane_join(w, q->from);
     h->pipelined = h->lane->n > 1;
+    h->arrived = s->now;
     if (in_line) {
         wait_in_line(s, h);
         return;
@@ -413,7 +424,7 @@ bool wait_slot_intercept(struct shard *s, struct routed *q, struct effects *fx)
         return false;
     l = w->lanes.count ? lane_find(w, q->from) : NULL;
     is_free = find_group(s, q) && !(l && l->n) && !is_locked(s, q) &&
-              !is_throttled(s, q, SLOWDOWN_NEW);
+              !needs_recount(s, q, s->now) && !is_throttled(s, q, SLOWDOWN_NEW);
     if (is_free && !needs_line(s, q, false))
         return false;
     in_line = is_free || (l && l->queue.n);
@@ -483,6 +494,7 @@ static enum lane_state decide(struct shard *s, struct deferred_request *x)
     if (!is_join(&x->q))
         x->q.group = slot_hints_group(s, x->q.slot);
     if (find_group(s, &x->q) && !is_locked(s, &x->q) &&
+        !needs_recount(s, &x->q, held_of(x)->arrived) &&
         !is_throttled(s, &x->q, wait_of(held_of(x), s->now)))
         return needs_line(s, &x->q, held_of(x)->has_turn) ? LANE_IN_LINE
                                                           : LANE_FREE;

@@ -1,8 +1,9 @@
 /* wait_slot.h - holds requests for keys whose slot is moving to another group,
  * writes to keys that a transaction has locked (txn/participant.h), writes to
- * a keyspace whose eviction is behind (jobs/eviction/evictor.h), writes above
- * their group's rate (jobs/fitness/slowdown.h), and expensive writes for which
- * the log has no room (admission.h).
+ * a keyspace whose eviction is behind (jobs/eviction/evictor.h) or whose limit
+ * is near (recount.h), writes above their group's rate
+ * (jobs/fitness/slowdown.h), and expensive writes for which the log has no room
+ * (admission.h).
  *
  * No group owns a frozen slot (node/machine/move/move.h). Requests for it wait
  * at the leader, usually for a few milliseconds, and then go to the slot's next

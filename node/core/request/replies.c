@@ -5,6 +5,7 @@
 #include "node/core/budget.h"
 #include "node/core/jobs/spread.h"
 #include "node/core/order/final_refusal.h"
+#include "node/core/order/recount.h"
 #include "node/core/order/wait_script.h"
 #include "node/core/request/large_write.h"
 #include "node/core/request/script/script_queue.h"
@@ -130,6 +131,8 @@ void replies_on_result(void *arg, const struct waiter *w,
 
     if (r.status == STATUS_NO_KEYSPACE && a->replica->group)
         r.status = replies_no_keyspace(a->shard, w->from.conn, w->keyspace);
+    if (r.status == STATUS_QUOTA)
+        recount_lacked_room(a->shard, w->keyspace);
     if (spread_holds(a->shard, a->replica, w, &r))
         return;
     if (result.messages.size) {

@@ -8,6 +8,7 @@
 #include "node/core/jobs/jobs.h"
 #include "node/core/jobs/leaving.h"
 #include "node/core/move/restore.h"
+#include "node/core/order/recount.h"
 #include "node/core/request/blocked.h"
 #include "node/core/request/read/page_position.h"
 #include "node/core/request/read/snapshot_reads.h"
@@ -42,6 +43,11 @@ static enum status check_internal(const struct operation *o)
     const char *why;
 
     return operation_kind(o->op)->rules(o, &why);
+}
+
+static enum status check_lock(const struct operation *o)
+{
+    return recount_is_request(o) ? STATUS_OK : check_internal(o);
 }
 
 static enum status check_keyspace(const struct operation *o)
@@ -217,6 +223,13 @@ static bool serve_scan(struct shard *s, struct replica *r,
            snapshot_reads_serve(s, r, q, fx);
 }
 
+static bool serve_lock(struct shard *s, struct replica *r,
+                       const struct routed *q, struct effects *fx)
+{
+    return recount_is_request(q->operation) ? recount_serve(s, r, q, fx)
+                                            : participant_lock(s, r, q, fx);
+}
+
 /* The reply does not wait for the entry that ends the sessions. */
 static bool serve_leave(struct shard *s, struct replica *r,
                         const struct routed *q, struct effects *fx)
@@ -306,8 +319,8 @@ const struct route operation_routes[UINT8_MAX + 1] = {
                    .serve = participant_commit, .traits = ROUTE_NO_SLOT},
     [OP_DOWNLOAD] = {.check = check_later, .locate = locate_download,
                      .serve = coordinator_download, .traits = ROUTE_UNQUEUED},
-    [OP_LOCK] = {.check = check_internal, .locate = locate_participant,
-                 .serve = participant_lock, .traits = ROUTE_NO_SLOT},
+    [OP_LOCK] = {.check = check_lock, .locate = locate_participant,
+                 .serve = serve_lock, .traits = ROUTE_NO_SLOT},
     [OP_RESOLVE] = {.check = check_internal, .locate = locate_coordinator,
                     .serve = coordinator_resolve},
     /* Backups and archives. */

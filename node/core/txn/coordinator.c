@@ -6,6 +6,7 @@
 
 #include "node/core/jobs/tenancy.h"
 #include "node/core/order/final_refusal.h"
+#include "node/core/order/recount.h"
 #include "node/core/request/propose.h"
 #include "node/core/txn/progress.h"
 #include "proto/slot.h"
@@ -348,6 +349,15 @@ void coordinator_add_vitals(const struct shard *s,
     }
 }
 
+static void note_usage(struct shard *s, const struct coordinator *c)
+{
+    for (unsigned i = 0; i < remote_groups(c->round->remote); i++)
+        if (remote_group(c->round->remote, i)->lacked_room)
+            recount_lacked_room(s, c->keyspace);
+    if (c->round->run.large || txn_round_has_writes(c->round))
+        recount_round_ended(s, c->keyspace);
+}
+
 void txn_round_end(struct shard *s, struct coordinator *c)
 {
     struct coordinators *all = s->coordinators;
@@ -359,6 +369,7 @@ void txn_round_end(struct shard *s, struct coordinator *c)
         txn_participant_abort(s, &c->participants[i], round->id);
         c->participants[i].is_awaited = true;
     }
+    note_usage(s, c);
     txn_round_dismiss(round, 0);
     if (all->slow == round)
         all->slow = NULL;

@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "node/core/order/recount.h"
 #include "node/core/request/script/script_queue.h"
 #include "node/core/standby/open_reads.h"
 #include "node/core/txn/progress.h"
@@ -487,8 +488,7 @@ static void run_pass(struct shard *s, struct coordinator *c, struct replica *r,
         .n = round->n, .tasks = xcalloc(round->n, sizeof(struct script_task))};
     run->time_us = round->time_us;
     run->quick_lane = c->lane == TXN_LANE_QUICK && !round->slow;
-    run->quota_keys = k && !k->evict ? k->keys_max : 0;
-    run->quota_bytes = k && !k->evict ? k->bytes_max : 0;
+    recount_limit_pass(s, r, run, round->members[round->n - 1]->queued);
     for (unsigned i = 0; i < round->n; i++)
         run->tasks[i] = (struct script_task){
             .operation = &round->members[i]->request.operation,

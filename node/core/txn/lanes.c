@@ -10,6 +10,7 @@
  * (machine/state/locks.h), also after a change of coordinators. */
 #include "node/core/txn/coordinator_private.h"
 
+#include "node/core/order/recount.h"
 #include "node/core/request/script/script_queue.h"
 #include "node/core/txn/progress.h"
 
@@ -55,6 +56,10 @@ static bool must_wait(struct shard *s, const struct txn_lanes *lanes,
     if (message_window_blocks(script_queue_window(s), x->messages, s->now)) {
         progress_report_entry(s, x->queued);
         coordinator_wake(s, TXN_AGAIN_MS);
+        return true;
+    }
+    if (recount_blocks(s, &x->request.q, x->queued)) {
+        coordinator_wake(s, 1);
         return true;
     }
     if (instant_reached(s->now, x->again))

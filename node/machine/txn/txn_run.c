@@ -404,16 +404,22 @@ static void check_limits(struct pass *x)
     int64_t keys, weight;
 
     scratch_host_growth(x->context.scratch, &keys, &weight);
-    if (x->context.flushed &&
+    if ((x->context.flushed || !drains) &&
         ((x->r->quota_keys && keys > (int64_t)x->r->quota_keys) ||
          (x->r->quota_bytes && weight > (int64_t)x->r->quota_bytes)))
         script_context_stop(&x->context, STATUS_QUOTA, NULL);
     for (unsigned i = 0; !x->context.flushed && i < remote_groups(t); i++) {
-        const struct remote_group *g = remote_group(t, i);
-        if (!g->lost && (!drains || g->grant.overdrawn) &&
-            ((keys > 0 && x->keys + keys > (int64_t)g->grant.keys_left) ||
-             (weight > 0 && x->weight + weight > (int64_t)g->grant.bytes_left)))
-            script_context_stop(&x->context, STATUS_QUOTA, NULL);
+        struct remote_group *g = remote_group(t, i);
+        const bool over =
+            (keys > 0 && x->keys + keys > (int64_t)g->grant.keys_left) ||
+            (weight > 0 && x->weight + weight > (int64_t)g->grant.bytes_left);
+        if (!over || g->lost || (drains && !g->grant.overdrawn) ||
+            x->context.stop)
+            continue;
+        g->lacked_room = true;
+        script_context_stop(
+            &x->context, g->may_find_room ? STATUS_UNAVAILABLE : STATUS_QUOTA,
+            NULL);
     }
     if (x->context.stop)
         return;

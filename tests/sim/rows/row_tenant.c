@@ -2,7 +2,7 @@
  *
  * Each asker has one keyspace after the other, and nobody else writes there: so
  * it knows what is in it. What a group has counted is what its store holds, and
- * of what was dropped nothing stays. */
+ * of what was dropped nothing stays. A write that fits is never refused. */
 #include "tests/sim/rows/rows.h"
 
 #include <inttypes.h>
@@ -427,6 +427,51 @@ static void told_both(struct asker *x, struct tenant *k,
     now_has(&of[k->which], set.value.size, deadline_of(k, &set, r->clock));
 }
 
+/* Returns the most that a key can hold after the step, had that been executed.
+ * An expired key counts until it is swept. */
+static struct belonging at_most(const struct asker *x, const struct tenant *k,
+                                uint32_t group, unsigned which)
+{
+    struct belonging b = k->of[group][which];
+    struct operation o = x->o;
+    struct transaction t;
+
+    if (!b.known)
+        b = (struct belonging){.present = true, .size = UINT32_MAX};
+    if (group != x->group)
+        return b;
+    if (o.op == OP_TRANSACT && which == (k->which + 1) % KEYS)
+        return (struct belonging){0};
+    if (which != k->which)
+        return b;
+    if (o.op == OP_TRANSACT && (transaction_decode(x->o.value, &t) ||
+                                operation_decode(&t.operations, &o) ||
+                                operation_decode(&t.operations, &o)))
+        rows_fail(x, "its own transaction cannot be read");
+    return (struct belonging){
+        .present = true,
+        .size = o.value.size + (o.op == OP_APPEND ? b.size : 0)};
+}
+
+static void told_quota(struct asker *x, const struct tenant *k)
+{
+    const struct keyspace_change *limits = &k->settings;
+    uint64_t keys = 0, bytes = 0;
+
+    for (uint32_t g = 1; g <= x->of->groups; g++)
+        for (unsigned i = 0; i < KEYS; i++) {
+            const struct belonging b = at_most(x, k, g, i);
+            keys += b.present;
+            if (b.present)
+                bytes += key_of(x->of, g, x->number, i).size + b.size;
+        }
+    if (k->asked_at_11 && (!limits->keys_max || keys <= limits->keys_max) &&
+        (!limits->bytes_max || bytes <= limits->bytes_max))
+        rows_fail(x, "refused, but it leads to %" PRIu64 " keys of %" PRIu64
+                  " bytes, and the limits are %" PRIu64 ", %" PRIu64,
+                  keys, bytes, limits->keys_max, limits->bytes_max);
+}
+
 static void told_data(struct asker *x, struct tenant *k,
                       const struct reply *r)
 {
@@ -439,8 +484,10 @@ static void told_data(struct asker *x, struct tenant *k,
         return;
     }
     if (r->status == STATUS_QUOTA && limited(k) && k->step != STEP_GET &&
-        k->step != STEP_DELETE)
+        k->step != STEP_DELETE) {
+        told_quota(x, k);
         return;
+    }
     /* With its TTL it is too large: refused before it is in any log. */
     if (r->status == STATUS_TOO_LARGE && k->step == STEP_FULL)
         return;

@@ -612,8 +612,14 @@ uint8_t evictor_refusals(const struct shard *s, uint32_t group,
 {
     const struct eviction *e = find(s, group, keyspace);
     const struct map_keyspace *k = map_keyspace_find(s->map, keyspace);
+    const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, keyspace);
 
-    return e && k && e->p.epoch == k->changed ? e->refusals : 0;
+    if (!e || !k || e->p.epoch != k->changed)
+        return 0;
+    /* A recount may have found room since the last plan. */
+    return e->refusals & ((!q || q->keys > k->keys_max ? KEYSPACE_NO_KEYS : 0) |
+                          (!q || q->bytes > k->bytes_max ? KEYSPACE_NO_BYTES
+                                                         : 0));
 }
 
 /* Counts the slots that the group's reported usage covers (tenancy.c). */

@@ -1,0 +1,217 @@
+/* test_recount.c - a limit that three groups share refuses only what does not
+ * fit, in a simulated cluster. */
+#include "tests/unit/node/core/txn/crossing.h"
+
+#include "proto/op/keyspace.h"
+
+static void limit(struct keyspace_change c)
+{
+    struct operation o = {.op = OP_KEYSPACE, .key = slice_str("default")};
+    struct buf value = {0};
+
+    c.action = KEYSPACE_ALTER;
+    keyspace_change_encode(&c, &value);
+    o.value = buf_slice(&value);
+    assert_int_equal(ask_op(&sim.c.nodes[0], "", o, NULL)->status, STATUS_OK);
+    buf_release(&value);
+    trial_run(&sim, 3000); /* the groups count their keys */
+}
+
+static void limit_keys(uint64_t n)
+{
+    limit((struct keyspace_change){.set = KEYSPACE_SET_KEYS, .keys_max = n});
+}
+
+/* Returns key number `i` in the group of `tag`, until the next call. */
+static const char *key_in(const char *tag, unsigned i)
+{
+    static char key[16];
+
+    snprintf(key, sizeof key, "{%s}%u", tag, i);
+    return key;
+}
+
+/* Sends `o` again after BUSY, as a client does, but not for long. */
+static enum status outcome(const char *key, struct operation o)
+{
+    enum status st = done(key, o)->r.status;
+
+    for (unsigned i = 0; st == STATUS_BUSY && i < 3; i++) {
+        trial_run(&sim, 5);
+        st = done(key, o)->r.status;
+    }
+    return st;
+}
+
+static enum status set_bytes(const char *key, size_t size)
+{
+    static const char value[1000];
+    struct operation o = on_key(OP_SET, key);
+
+    o.value = slice_of(value, size);
+    return outcome(key, o);
+}
+
+static enum status set(const char *key)
+{
+    return set_bytes(key, 1);
+}
+
+static void delete(const char *key)
+{
+    assert_int_equal(outcome(key, on_key(OP_DELETE, key)), STATUS_OK);
+}
+
+static void fill(const char *tag, unsigned n)
+{
+    for (unsigned i = 0; i < n; i++)
+        assert_int_equal(set(key_in(tag, i)), STATUS_OK);
+}
+
+/* Breaks if a refusal goes by the last report, or a group fills a share that
+ * another has taken. The pauses end before and after the keyspace is tight. */
+CROSSING_TEST(one_client_gets_exactly_the_limit)
+{
+    const char *const tags[] = {X, Y, Z};
+
+    limit_keys(6);
+    for (unsigned i = 0; i < 24; i++) {
+        if (i >= 6) {
+            assert_int_equal(set(key_in(tags[(i + 1) % 3], 99)), STATUS_QUOTA);
+            trial_run(&sim, i % 3 * 700);
+            delete(key_in(tags[(i - 6) / 2 % 3], i - 6));
+        }
+        assert_int_equal(set(key_in(tags[i / 2 % 3], i)), STATUS_OK);
+        delete(key_in(tags[i / 2 % 3], i));
+        assert_int_equal(set(key_in(tags[(i / 2 + 1) % 3], 98)), STATUS_OK);
+        delete(key_in(tags[(i / 2 + 1) % 3], 98));
+        assert_int_equal(set(key_in(tags[i / 2 % 3], i)), STATUS_OK);
+    }
+}
+
+CROSSING_TEST(the_last_byte_is_free_for_any_group)
+{
+    limit((struct keyspace_change){.set = KEYSPACE_SET_BYTES,
+                                   .bytes_max = 1000});
+    assert_int_equal(set_bytes(X, 999), STATUS_OK);
+    assert_int_equal(set_bytes(Y, 0), STATUS_QUOTA);
+    assert_int_equal(set_bytes(X, 99), STATUS_OK);
+    assert_int_equal(set_bytes(Y, 900), STATUS_QUOTA);
+    assert_int_equal(set_bytes(Y, 899), STATUS_OK);
+    assert_int_equal(set_bytes(Z, 0), STATUS_QUOTA);
+}
+
+/* Clients have the reply to a transaction before its groups have applied it. */
+CROSSING_TEST(a_transaction_frees_and_finds_room)
+{
+    limit_keys(4);
+    fill(X, 2);
+    for (unsigned i = 0; i < 6; i++) {
+        assert_string_equal(done(X, multi("set %s 1; set %s 1", Y, Z))->text,
+                            "[+OK +OK]");
+        assert_string_equal(done(X, multi("set %s 1; get %s", X, Z))->text,
+                            "!QUOTA");
+        assert_int_equal(set(X), STATUS_QUOTA);
+        trial_run(&sim, i % 3 * 700);
+        assert_string_equal(done(X, multi("del %s; del %s", Y, Z))->text,
+                            "[1 1]");
+        assert_int_equal(set(X), STATUS_OK);
+        delete(X);
+    }
+}
+
+CROSSING_TEST(a_recount_waits_for_a_round_that_holds_locks)
+{
+    struct told *x;
+
+    limit_keys(1);
+    assert_int_equal(set(Y), STATUS_OK);
+    assert_int_equal(set(X), STATUS_QUOTA);
+    lock(5, Y);
+    x = ask(leader_of(X), 1, on_key(OP_SET, X), 0);
+    trial_run(&sim, 50);
+    assert_false(x->answered);
+    text_of(commit(5, Y, 0, 1, multi("del %s", Y)));
+    text_of(x);
+    assert_int_equal(x->r.status, STATUS_OK);
+}
+
+/* Breaks if each refusal takes a recount, a retry or new limits of its own. */
+CROSSING_TEST(a_flood_is_refused_quickly_and_logged_once)
+{
+    enum { WRITES = 500, ONE_BY_ONE = 50 };
+    struct told *first;
+    uint64_t began, applied;
+
+    limit_keys(3);
+    fill(X, 3);
+    assert_int_equal(set(Y), STATUS_QUOTA);
+    began = sim.c.now;
+    first = &told[n_asked];
+    for (unsigned i = 0; i < WRITES; i++)
+        ask(leader_of(Y), i % 8, on_key(OP_SET, key_in(Y, i)), 0);
+    for (unsigned i = 0; i < WRITES; i++)
+        assert_string_equal(text_of(&first[i]), "!QUOTA");
+    assert_in_range(sim.c.now - began, 0, 100);
+    applied = replica_of(Y)->applied;
+    for (unsigned i = 0; i < ONE_BY_ONE; i++) {
+        assert_string_equal(done(Y, on_key(OP_SET, Y))->text, "!QUOTA");
+        trial_run(&sim, 100);
+    }
+    assert_in_range(replica_of(Y)->applied - applied, 0, ONE_BY_ONE + 2);
+}
+
+static int start_without_followers(void **state UNUSED)
+{
+    crossing_begin(1);
+    return 0;
+}
+
+/* That group may have freed room. What fits or adds nothing goes on. */
+TEST_WITH(nothing_is_refused_for_good_while_a_group_is_silent,
+          start_without_followers, crossing_end)
+{
+    struct sim_node *away = leader_of(Z);
+
+    assert_ptr_not_equal(away, leader_of(Y));
+    limit_keys(4);
+    fill(Z, 2);
+    fill(Y, 1);
+    trial_isolate(&sim, away, true);
+    trial_run(&sim, 4000);
+    assert_int_equal(set(key_in(Y, 1)), STATUS_OK);
+    assert_int_equal(set(key_in(Y, 2)), STATUS_BUSY);
+    assert_int_equal(set_bytes(key_in(Y, 1), 100), STATUS_OK);
+    delete(key_in(Z, 0));
+    trial_isolate(&sim, away, false);
+    trial_run(&sim, 2000);
+    assert_int_equal(set(key_in(Y, 2)), STATUS_OK);
+    assert_int_equal(set(key_in(Y, 3)), STATUS_QUOTA);
+}
+
+CROSSING_TEST(a_cache_with_nothing_to_evict_finds_room_too)
+{
+    limit((struct keyspace_change){
+        .set = KEYSPACE_SET_KEYS | KEYSPACE_SET_EVICT_TTL, .keys_max = 2});
+    fill(X, 3);
+    trial_run(&sim, 2000);
+    assert_int_equal(set(Y), STATUS_QUOTA);
+    delete(key_in(X, 0));
+    delete(key_in(X, 1));
+    assert_int_equal(set(Y), STATUS_OK);
+}
+
+CROSSING_TEST(a_transaction_that_alone_exceeds_a_cache_evicts_nothing)
+{
+    limit((struct keyspace_change){
+        .set = KEYSPACE_SET_KEYS | KEYSPACE_SET_EVICT_OLDEST, .keys_max = 2});
+    fill(X, 2);
+    assert_string_equal(
+        done(X, multi("mset %s 1 %s 1; set %s 1", X, Y, Z))->text, "!QUOTA");
+    trial_run(&sim, 3000);
+    assert_string_equal(
+        done(X, multi("exists {%s}0 {%s}1; exists %s", X, X, Y))->text,
+        "[2 0]");
+    assert_string_equal(done(X, multi("set %s 1; set %s 1", Y, Z))->text,
+                        "[+OK +OK]");
+}
