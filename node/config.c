@@ -572,6 +572,18 @@ static bool take_joining(const struct settings *f, struct node_options *o)
     return take_number("weight", f->weight, 1, MAP_WEIGHT_MAX, &o->weight);
 }
 
+static bool take_replica_port(const struct settings *f, struct node_options *o)
+{
+    static const char name[] = "redis-replica-port";
+    uint32_t port;
+
+    if (!take_number(name, f->redis_replica_port, 1, UINT16_MAX - 1, &port))
+        return false;
+    o->redis_replica_port = (uint16_t)port;
+    return !port || f->redis_listen ||
+           bad(name, "requires redis-listen to be set");
+}
+
 static bool take(const struct settings *f, struct config *c)
 {
     struct node_options *o = &c->node;
@@ -584,7 +596,7 @@ static bool take(const struct settings *f, struct config *c)
     if (!take_listeners(f, o) ||
         !take_redis(f, o) ||
         !take_redis_mode(f, o) || !take_redirect(f, o) ||
-        !take_redis_cluster(f, o) ||
+        !take_redis_cluster(f, o) || !take_replica_port(f, o) ||
         !take_redis_sentinel(f, o) ||
         !take_http(f, o) ||
         !take_security(f, o) || !take_password(f, o) ||
@@ -602,13 +614,14 @@ static bool take(const struct settings *f, struct config *c)
 
 int config_read(int argc, char **argv, struct config *c)
 {
-    struct default_addresses addresses;
+    struct default_addresses addresses = {0};
     struct settings s;
     bool good;
 
     *c = (struct config){0};
     good = settings_read(argc, argv, &s) &&
            config_defaults_apply(&s, &addresses) && take(&s, c);
+    c->node.redis_replica_optional = good && addresses.replica_port[0];
     settings_release();
     c->check_only = s.check;
     c->past_clock = s.past_clock;

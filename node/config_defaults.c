@@ -9,7 +9,7 @@
 #include "rpc/net/address.h"
 
 /* In the order of their ports, which follow that of `listen`. */
-enum { PEER, REDIS, HTTP, CLUSTER, SENTINEL };
+enum { PEER, REDIS, HTTP, CLUSTER, SENTINEL, REPLICA };
 
 struct port {
     const char *name;
@@ -69,16 +69,35 @@ static bool derive(const struct port *ports, unsigned i,
     return true;
 }
 
-static bool open_ports(const struct settings *s, const struct port *ports,
+/* Leaves the replica ports off where they would collide, or where forwarded
+ * ports suggest that clients cannot reach them. */
+static void derive_replica_port(struct settings *s, const struct port *ports,
+                                unsigned port, struct default_addresses *out)
+{
+    struct address other;
+
+    if (s->redis_replica_port || s->advertise_redis ||
+        s->advertise_redis_cluster || port >= UINT16_MAX)
+        return;
+    for (unsigned k = 0; k < DEFAULT_PORTS; k++)
+        if (parse(*ports[k].value, &other) &&
+            (other.port == port || other.port == port + 1))
+            return;
+    snprintf(out->replica_port, sizeof out->replica_port, "%u", port);
+    s->redis_replica_port = out->replica_port;
+}
+
+static bool open_ports(struct settings *s, const struct port *ports,
                        struct default_addresses *out)
 {
     struct address listen, redis;
 
     if (!parse(s->listen ? s->listen : LISTEN_DEFAULT, &listen) || !listen.port)
         return true;
+    const bool exposed = !is_loopback(listen.host) &&
+                         (!s->tls_cert || is(s->tls_mode, "allow"));
     /* Unlike the other ports, this one has no login. */
-    if (!s->peer_listen && !is_loopback(listen.host) &&
-        (!s->tls_cert || is(s->tls_mode, "allow")))
+    if (!s->peer_listen && exposed)
         return bad("peer-listen", "has no default without TLS, because anyone "
                    "who reaches it can act as a node: require TLS, or set it");
     if (!derive(ports, PEER, &listen, out) ||
@@ -89,6 +108,9 @@ static bool open_ports(const struct settings *s, const struct port *ports,
     if (!parse(s->redis_listen, &redis) ||
         strcasecmp(redis.host, listen.host) != 0)
         return true;
+    /* A firewall of an existing node may guard only the ports that it knows. */
+    if (!exposed)
+        derive_replica_port(s, ports, listen.port + 1u + REPLICA, out);
     return derive(ports, CLUSTER, &listen, out) &&
            derive(ports, SENTINEL, &listen, out);
 }
@@ -118,9 +140,12 @@ bool config_defaults_apply(struct settings *s,
     for (unsigned i = REDIS; i < DEFAULT_PORTS; i++)
         if (is(*ports[i].value, "off"))
             *ports[i].value = NULL;
-    if (!recommended)
-        return true;
-    fill(&s->redis_mode, "standalone");
+    if (is(s->redis_replica_port, "off"))
+        s->redis_replica_port = NULL;
+    /* No single default would do: cluster clients that start at the ordinary
+     * port need one mode, and libraries that detect clusters the other. */
+    if (recommended)
+        fill(&s->redis_mode, "standalone");
     if (s->redis_cluster_listen)
         fill(&s->redis_cluster_redirect, "true");
     if (s->redis_sentinel_listen)

@@ -1,5 +1,5 @@
-/* config_defaults.h - the recommended settings of each version, which the
- * setting `defaults` selects. What a released version selects never changes. */
+/* config_defaults.h - the ports that the setting `defaults` opens, and the
+ * defaults that depend on a port being open. */
 #ifndef NODE_CONFIG_DEFAULTS_H
 #define NODE_CONFIG_DEFAULTS_H
 
@@ -11,6 +11,7 @@ enum { DEFAULT_PORTS = 5 };
 /* Storage for the addresses that are derived from `listen`. */
 struct default_addresses {
     char text[DEFAULT_PORTS][ADDRESS_MAX + 8];
+    char replica_port[sizeof "65535"]; /* untouched unless it is derived */
 };
 
 /* Fills in the settings that `s` lacks, and unsets the Redis and HTTP listeners

@@ -26,8 +26,8 @@ enum {
 static const struct argp_option options[] = {
     {"config", 'c', "FILE", 0, "YAML file with settings", 0},
     {"defaults", OPT_DEFAULTS, "VERSION", 0,
-     "use the defaults of this version: 0.3, or the recommended 0.4 (default: "
-     "0.3)", 0},
+     "0.3, or the recommended 0.4, which opens all ports and selects "
+     "standalone mode (default: 0.3)", 0},
     {"data", OPT_DATA, "DIR", 0, "data directory (required)", 0},
     {"listen", OPT_LISTEN, "HOST:PORT", 0,
      "address for the command line and the C library, or off for a single node "
@@ -52,7 +52,10 @@ static const struct argp_option options[] = {
     {"redis-cluster-redirect", OPT_REDIS_CLUSTER_REDIRECT, "on|off",
      OPTION_ARG_OPTIONAL,
      "send MOVED at the cluster port, so that running clients find new nodes "
-     "(default: off)", 0},
+     "(default: on)", 0},
+    {"redis-replica-port", OPT_REDIS_REPLICA_PORT, "PORT", 0,
+     "port at which Sentinel clients read from this node as a replica; cluster "
+     "clients use the next one (default: off)", 0},
     {"redis-sentinel-listen", OPT_REDIS_SENTINEL_LISTEN, "HOST:PORT", 0,
      "address at which Redis Sentinel clients find a serving node (default: "
      "off)", 0},
@@ -63,7 +66,7 @@ static const struct argp_option options[] = {
     {"redis-sentinel-spread", OPT_REDIS_SENTINEL_SPREAD, "on|off",
      OPTION_ARG_OPTIONAL,
      "spread the clients of one master name over the nodes, by their IP "
-     "addresses (default: off)", 0},
+     "addresses (default: on)", 0},
     {"http-listen", OPT_HTTP_LISTEN, "HOST:PORT", 0,
      "address for the probes, /metrics, the HTTP API and the console (default: "
      "off)", 0},

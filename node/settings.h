@@ -23,6 +23,7 @@
       false)                                                                   \
     X(REDIS_CLUSTER_REDIRECT, redis_cluster_redirect,                          \
       "redis-cluster-redirect", false)                                         \
+    X(REDIS_REPLICA_PORT, redis_replica_port, "redis-replica-port", false)     \
     X(REDIS_SENTINEL_LISTEN, redis_sentinel_listen, "redis-sentinel-listen",   \
       false)                                                                   \
     X(REDIS_SENTINEL_NAMES, redis_sentinel_names, "redis-sentinel-names",      \

@@ -37,7 +37,6 @@ PURE = [
     "node/front/redis/blocking/key_batches.",
     "node/front/redis/keys.", "node/front/redis/retry_order.",
     "node/front/redis/sentinel/assignments.",
-    "node/front/redis/sentinel/referrals.",
     "node/front/redis/sentinel/names.", "node/front/redis/sentinel/report.",
     "node/front/redis/sentinel/view.", "node/front/redis/sentinel/watcher.",
     "node/front/redis/feed/feed.", "node/front/redis/tracking/key_table.",

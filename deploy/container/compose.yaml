@@ -18,6 +18,7 @@ x-node: &node
     COATCHECKD_METRICS_OPEN: "true"
     COATCHECKD_REDIS_MODE: ${COAT_REDIS_MODE:-keep} # or cluster, standalone
     COATCHECKD_REDIS_ORDERED: ${COAT_REDIS_ORDERED:-on}
+    COATCHECKD_REDIS_REPLICA_PORT: "7416"
     COATCHECKD_HTTP_API: ${COAT_HTTP:-false}
     COATCHECKD_HTTP_CONSOLE: ${COAT_HTTP:-false}
   read_only: true

@@ -12,9 +12,13 @@ data: /var/lib/coatcheck
 #redis-cluster-listen: 127.0.0.1:7414
 
 # For programs written for a single Redis server: redis-listen then looks like
-# one, and keeps the order of pipelines. Set it on every node.
+# one. Set it on every node.
 #redis-mode: standalone
 
 # For Redis Sentinel clients, and the master names that they use:
 #redis-sentinel-listen: 127.0.0.1:7415
 #redis-sentinel-names: mymaster
+
+# For Sentinel and cluster clients that read from replicas: this port, and the
+# next one.
+#redis-replica-port: 7416

@@ -404,6 +404,27 @@ static bool settle_redis_mode(struct node *n, char *error)
     return true;
 }
 
+/* Does without the default replica ports if another program has one of them. */
+static void settle_replica_port(struct node *n)
+{
+    struct node_options *o = &n->o;
+    struct address at[] = {o->redis_listen, o->redis_cluster_listen};
+    char error[LISTENER_ERROR_SIZE];
+
+    for (unsigned i = 0; i < ARRAY_LEN(at) && at[i].host[0]; i++) {
+        at[i].port = (uint16_t)(o->redis_replica_port + i);
+        struct listener *l = listener_new(
+            main_loop(n)->uv, &(struct listener_options){.address = at[i]},
+            nullptr, nullptr, error);
+        listener_free(l);
+        if (!l) {
+            log_warn("no_replica_port", "why=\"%s\"", error);
+            o->redis_replica_port = 0;
+            return;
+        }
+    }
+}
+
 int node_run(const struct node_options *o)
 {
     struct node *n = xcalloc(1, sizeof *n);
@@ -426,6 +447,8 @@ int node_run(const struct node_options *o)
     slow_log_init(&n->slow_log, o->slow_us);
     n->credentials = credential_watch_new();
     make_loops(n);
+    if (o->redis_replica_optional)
+        settle_replica_port(n);
     if (links_load(n, error) != STATUS_OK || !certificates_start(n, error) ||
         users_open(n, error) != STATUS_OK)
         goto refuse;

@@ -71,11 +71,12 @@ struct node_options {
     bool redis_standalone;        /* the ordinary port looks like one server */
     bool redis_ordered;           /* its pipelines keep their order */
     bool redis_keeps_mode;        /* the data directory sets redis_standalone */
-    bool redis_ordered_by_mode;   /* redis-ordered is not set */
     bool redis_loading;           /* it reports outages as LOADING */
     struct address redis_cluster_listen; /* no host: no cluster port */
     char redis_cluster_advertise[ADDRESS_MAX + 1];
     bool redis_cluster_redirect;  /* that port may send MOVED */
+    uint16_t redis_replica_port;  /* as in struct map_node */
+    bool redis_replica_optional;  /* it is not set, so it may be in use */
     struct address redis_sentinel_listen; /* no host: no Sentinel port */
     char redis_sentinel_advertise[ADDRESS_MAX + 1];
     char redis_sentinel_names[4000]; /* at least one; with commas */

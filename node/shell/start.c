@@ -320,6 +320,7 @@ static void make_shard(struct loop *l)
              n->o.redis_advertise);
     memcpy(o.self.redis_cluster_address, n->o.redis_cluster_advertise,
            sizeof o.self.redis_cluster_address);
+    o.self.redis_replica_port = n->o.redis_replica_port;
     snprintf(o.self.name, sizeof o.self.name, "%s",
              certificates_name(&n->o.security));
     l->refused = n->dir.lineage.refused;

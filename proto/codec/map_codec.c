@@ -54,6 +54,8 @@ static void node_fill(const struct map_node *from, Coat__Wire__MapNode *to)
         to->redis_address = text_of(from->redis_address);
     if (from->redis_cluster_address[0])
         to->redis_cluster_address = text_of(from->redis_cluster_address);
+    to->has_redis_replica_port = from->redis_replica_port != 0;
+    to->redis_replica_port = from->redis_replica_port;
     if (from->name[0])
         to->name = text_of(from->name);
     if (from->zone[0])
@@ -328,7 +330,9 @@ static bool node_read(const Coat__Wire__MapNode *from, struct map_node *to)
     to->silent_since = from->silent_since;
     to->heir = from->heir;
     to->lost = from->lost;
-    return id_read(from->directory, to->directory) &&
+    to->redis_replica_port = (uint16_t)from->redis_replica_port;
+    return from->redis_replica_port < UINT16_MAX &&
+           id_read(from->directory, to->directory) &&
            text_read(from->zone ? from->zone : "", to->zone, ZONE_NAME_MAX) &&
            text_read(from->name ? from->name : "", to->name, ADDRESS_MAX) &&
            text_read(from->client_address, to->client_address, ADDRESS_MAX) &&

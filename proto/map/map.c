@@ -388,6 +388,8 @@ void map_node_fit_level(const struct cluster_map *map, struct map_node *node)
     if (map->level < LEVEL_OF_CLUSTER_PORT)
         memset(node->redis_cluster_address, 0,
                sizeof node->redis_cluster_address);
+    if (map->level < LEVEL_OF_REPLICA_PORTS)
+        node->redis_replica_port = 0;
 }
 
 static bool is_renamed(const struct cluster_map *map,
@@ -406,6 +408,8 @@ bool map_node_is_outdated(const struct cluster_map *map,
            strcmp(known->client_address, told->client_address) ||
            strcmp(known->peer_address, told->peer_address) ||
            strcmp(known->redis_address, told->redis_address) ||
+           (map->level >= LEVEL_OF_REPLICA_PORTS &&
+            known->redis_replica_port != told->redis_replica_port) ||
            (map->level >= LEVEL_OF_CLUSTER_PORT &&
             strcmp(known->redis_cluster_address, told->redis_cluster_address));
 }
@@ -473,6 +477,8 @@ enum status map_node_update(struct cluster_map *map,
         if (map->level >= LEVEL_OF_CLUSTER_PORT)
             memcpy(own->redis_cluster_address, node->redis_cluster_address,
                    sizeof own->redis_cluster_address);
+        if (map->level >= LEVEL_OF_REPLICA_PORTS)
+            own->redis_replica_port = node->redis_replica_port;
         if (is_renamed(map, own, node))
             memcpy(own->name, node->name, sizeof own->name);
         map->epoch++;

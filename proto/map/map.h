@@ -27,6 +27,8 @@
 #include "proto/slot_set.h"
 #include "proto/value_limit.h"
 
+enum { LEVEL_OF_REPLICA_PORTS = 11 };
+
 enum replica_state {
     REPLICA_CREATING = 0, /* may be created on its node */
     REPLICA_ACTIVE = 1,   /* votes, or did; missing data means lost */
@@ -54,6 +56,9 @@ struct map_node {
     enum node_state state;
     uint64_t silent_since;        /* of the meta group's clock; 0: it answers */
     bool lost;                    /* for ever: map_recover.h */
+    uint16_t redis_replica_port;  /* on the host of redis_address; the next port
+                                     is on that of redis_cluster_address. 0:
+                                     none. From LEVEL_OF_REPLICA_PORTS on */
     uint32_t heir;                /* of a LEAVING one: the node that shall take
                                      over what it can; 0: any */
 };

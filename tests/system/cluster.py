@@ -191,7 +191,7 @@ def free_base_port(nodes):
     for _ in range(200):
         base = random.randrange(1100, 3100) * 10
         if all(_port_own(base + 10 * n + o) and _port_free(base + 10 * n + o)
-               for n in range(1, nodes + 1) for o in range(6)):
+               for n in range(1, nodes + 1) for o in range(8)):
             return base
     raise SystemExit("no free block of ports between 11000 and 31000")
 
@@ -214,7 +214,7 @@ class Node:
         self.process = None
         self.extra = []
         self.has_cluster_port = True  # unless its daemon is an earlier one
-        self.has_sentinel_port = False
+        self.has_sentinel_port = self.has_replica_ports = False
         self.daemon = "coatcheckd"
         self.host = "127.0.0.1"
         self.public = False  # its host is: it says insecure, and has no users
@@ -224,12 +224,13 @@ class Node:
         os.makedirs(self.data)
 
     def move(self, port):
-        """Listen on this port and the next five from the next start on."""
+        """Listen on this port and the next seven from the next start on."""
         self.port, self.peer_port = port, port + 1
         self.redis_port = port + 2
         self.http_port = port + 3
         self.cluster_port = port + 4  # for Redis Cluster clients
         self.sentinel_port = port + 5
+        self.replica_port, self.cluster_replica_port = port + 6, port + 7
         self.endpoint = f"{self.host}:{port}"
 
     @property
@@ -248,19 +249,23 @@ class Node:
                          f"{self.host}:{self.sentinel_port}")
         if not self.has_sentinel_port or self.daemon in _own_options:
             sentinel_port = ()
+        replica_port = "--redis-replica-port", str(self.replica_port)
+        if not self.has_replica_ports or self.daemon in _own_options:
+            replica_port = ()
         return [*self.prefix, program(self.daemon), "--data", self.data,
                 "--listen", self.endpoint,
                 "--peer-listen", f"{self.host}:{self.peer_port}",
                 "--redis-listen", f"{self.host}:{self.redis_port}",
                 "--http-listen", f"{self.host}:{self.http_port}",
-                *cluster_port, *sentinel_port,
+                *cluster_port, *sentinel_port, *replica_port,
                 *self.tls_options(), *_own_options.get(self.daemon, _options),
                 *self.extra]
 
     def tls_options(self):
         """Its certificate is made when it is first needed."""
         ports = (self.port, self.peer_port, self.redis_port, self.http_port,
-                 self.cluster_port, self.sentinel_port)
+                 self.cluster_port, self.sentinel_port, self.replica_port,
+                 self.cluster_replica_port)
         login.belong(ports, os.path.dirname(self.folder))
         if not self.secure:
             certificates.speak(ports, None)
@@ -356,7 +361,7 @@ class Cluster:
     def __init__(self, nodes=3, groups=6, replicas=None, start=True,
                  options=(), init=(), secure=None, sentinel=False):
         """secure: TLS on every port; None: as the run says, and then with a
-        user, too. sentinel: the nodes have a Sentinel port."""
+        user, too. sentinel: the nodes have Sentinel and replica ports."""
         self.folder = tempfile.mkdtemp(prefix="coatcheck-", dir=_root)
         used.append(self)
         self.base_port = free_base_port(nodes)
@@ -371,7 +376,7 @@ class Cluster:
         self.init = init  # more for `cluster init`
         for node in self.nodes.values():
             node.extra = list(options)
-            node.has_sentinel_port = sentinel
+            node.has_sentinel_port = node.has_replica_ports = sentinel
         if start:
             try:
                 self.start()

@@ -172,7 +172,7 @@ def _run_one(t):
     tools.tier = t.tier
     cluster.release_ports(keep={
         port for c in _shared for n in c.nodes.values()
-        for port in range(n.port, n.sentinel_port + 1)})
+        for port in range(n.port, n.cluster_replica_port + 1)})
     old_bytes = {n.log: os.path.getsize(n.log)
                  for c in _shared for n in c.nodes.values()}
 

@@ -28,6 +28,7 @@ enum demo_port {
     DEMO_PORT_HTTP,
     DEMO_PORT_REDIS_CLUSTER,
     DEMO_PORT_SENTINEL,
+    DEMO_PORT_REPLICA, /* and the next one */
 };
 
 /* A path or an argument, returned by value. */

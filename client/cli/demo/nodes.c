@@ -171,6 +171,8 @@ static void add_ports(struct arguments *a, const struct demo *d, unsigned node)
     for (enum demo_port i = 0; i < ARRAY_LEN(options); i++)
         add(a, options[i],
             demo_format("127.0.0.1:%u", demo_port(d, node, i)).text);
+    add(a, "--redis-replica-port",
+        demo_format("%u", demo_port(d, node, DEMO_PORT_REPLICA)).text);
 }
 
 /* Runs in the child. Returns only on failure. */

@@ -21,9 +21,9 @@ replicationFactor: 3
 # More settings of coatcheckd (docs/reference/configuration.md).
 settings:
   log-format: json
-  # Set this for a new release. It is not the chart's default, because it would
-  # change how the nodes of an upgraded release answer Redis clients.
-  # defaults: "0.4"
+  # Set this for programs written for a single Redis server. Cluster clients
+  # must then start at port 7414.
+  # redis-mode: standalone
 
 # The node sizes its caches by the memory limit. It runs one thread for each two
 # cores and each GiB of its limits, up to four. CPU requests do not count:

@@ -2,7 +2,6 @@
 #include "node/core/peer/inbox.h"
 
 #include "node/core/control/controller.h"
-#include "node/core/control/leaders/cluster_clients.h"
 #include "node/core/history/cut_driver.h"
 #include "node/core/jobs/fitness/fitness.h"
 #include "node/core/jobs/fitness/slowdown.h"
@@ -177,7 +176,6 @@ static bool on_item(struct shard *s, struct peer *p, enum item_type type,
     case ITEM_SERVED:
         return startup_wait_on_item(s, p, type, body);
     case ITEM_SLOT_MAP_READ:
-        cluster_clients_on_read(s);
         return !body.size;
     case ITEM_ACCESS_ASK:
         return users_on_ask(s, p, body);

@@ -46,7 +46,7 @@ enum item_type {
     ITEM_FANOUT,   /* fanout.h */
     ITEM_SERVED_ASK, /* standby/startup_wait.h */
     ITEM_SERVED,
-    ITEM_SLOT_MAP_READ, /* empty: leaders/cluster_clients.h */
+    ITEM_SLOT_MAP_READ, /* empty; from 0.5.0, and ignored */
     ITEM_FORGET, /* u32 sender, as in FORWARD: its client has left */
 };
 

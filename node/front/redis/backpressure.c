@@ -359,8 +359,6 @@ void redis_tick(struct loop *l)
 
     if (l->ticks % ROOM_LOOK_TICKS)
         return;
-    if (l->shard)
-        cluster_clients_review(&d->cluster_clients, l->shard);
     starved = redis_admission_is_starved(d);
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];

@@ -77,10 +77,12 @@ enum {
     REDIS_TICKS = 10,       /* of the loop, in a second */
 };
 
-/* Where a client has connected: listen.h. */
+/* Where a client has connected: listen.h. The first two have replica ports,
+ * whose listeners follow those of all three. */
 enum redis_port {
     REDIS_PORT_ORDINARY, REDIS_PORT_CLUSTER, REDIS_PORT_SENTINEL, REDIS_PORTS
 };
+enum { REDIS_LISTENERS = REDIS_PORTS + 2 };
 
 /* ---- clients ---- */
 
@@ -135,6 +137,7 @@ struct redis_client {
 
     uint64_t id;            /* on this node: redis_client_id() */
     enum redis_port port;
+    bool replica;           /* it has come to the replica port of `port` */
     bool over_http;
     struct redis_gateway_options gateway; /* if so */
     unsigned protocol;      /* 2 or 3 */
@@ -185,12 +188,7 @@ struct redis_client {
     bool muted;             /* CLIENT REPLY OFF; */
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
     bool capa_redirect;     /* CLIENT CAPA */
-    bool clustered;         /* it acts like a Redis Cluster client */
-    bool read_map;          /* it has requested the slot map */
     uint8_t plain;          /* for cluster_clients_count() */
-    bool readonly;          /* it has sent READONLY, and no READWRITE since */
-    bool referred;          /* its INFO reports a replica: referrals.h */
-    instant stale_map_until; /* ... with an old slot map: admin/share.h */
     struct redis_redirects *redirects; /* pipeline/redirect.h; or NULL */
     unsigned heard;         /* loop->ticks when it last said something */
     struct {                /* for CONFIG SET timeout: backpressure.c */
@@ -263,7 +261,7 @@ struct redis_database {
 
 struct redis {
     struct loop *l;
-    struct listener *listeners[REDIS_PORTS]; /* NULL: it does not listen */
+    struct listener *listeners[REDIS_LISTENERS]; /* NULL: it is off */
     struct redis_client **clients;
     uint32_t n_clients, cap_clients, free_client; /* index + 1 */
     unsigned open;

@@ -383,10 +383,12 @@ void cluster_init(struct cluster *c, const struct cluster_options *o,
     assert(c->initial);
     for (unsigned i = 0; o->zones && i < c->initial->n_nodes; i++)
         c->initial->nodes[i].zone[0] = (char)('a' + i % o->zones);
-    for (unsigned i = 0; o->front && i < c->initial->n_nodes; i++)
-        o->front->advertise(&c->initial->nodes[i]);
     if (o->level)
         c->initial->level = o->level;
+    for (unsigned i = 0; o->front && i < c->initial->n_nodes; i++) {
+        o->front->advertise(&c->initial->nodes[i]);
+        map_node_fit_level(c->initial, &c->initial->nodes[i]);
+    }
     if (o->peer)
         join_as_standby(c, o->peer);
     if (o->restoring || o->peer) {

@@ -359,6 +359,7 @@ static void configure_redis(struct node *n, const struct host_options *o)
     n->o.redis_cluster_listen = address;
     snprintf(n->o.redis_cluster_advertise, ADDRESS_MAX, "host%u:%d", o->id,
              PORT_CLUSTER);
+    n->o.redis_replica_port = PORT_REPLICA;
     if (!o->sentinel)
         return;
     address.port = PORT_SENTINEL;

@@ -21,6 +21,8 @@ enum host_port {
     PORT_ORDINARY = 7412,
     PORT_CLUSTER,
     PORT_SENTINEL,
+    PORT_REPLICA,
+    PORT_CLUSTER_REPLICA,
 };
 
 struct host_options {

@@ -12,7 +12,7 @@ struct host {
     struct sim_loop *sim;
     uv_loop_t *uv;
     unsigned frontend; /* the one that serves clients */
-    struct listener *listeners[PORT_SENTINEL - PORT_NATIVE + 1];
+    struct listener *listeners[PORT_CLUSTER_REPLICA - PORT_NATIVE + 1];
     struct host_handle {
         uv_handle_t *uv;
         uv_timer_cb on_timer; /* one of these four is set while it is active */

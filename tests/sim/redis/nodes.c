@@ -280,6 +280,7 @@ static void advertise(struct map_node *m)
     snprintf(m->redis_address, ADDRESS_MAX, "host%u:%d", m->id, PORT_ORDINARY);
     snprintf(m->redis_cluster_address, ADDRESS_MAX, "host%u:%d", m->id,
              PORT_CLUSTER);
+    m->redis_replica_port = PORT_REPLICA;
 }
 
 static void configure(struct sim_loop *l UNUSED, struct shard_options *o)

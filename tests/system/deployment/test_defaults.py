@@ -72,7 +72,11 @@ def the_defaults_open_ports_only_beside_listen_and_each_can_be_closed():
     with blank_nodes(2) as c:
         node, other = c.nodes[1], c.nodes[2]
         start(other, *RECOMMENDED, "--listen", f"127.0.0.2:{other.port}")
-        opens(on("127.0.0.2", *range(6)), *RECOMMENDED)
+        opens(on("127.0.0.2", *range(8)), *RECOMMENDED)
+        opens(on("127.0.0.2", *range(6)), *RECOMMENDED,
+              "--redis-replica-port=off")
+        with socket.create_server(("127.0.0.2", node.cluster_replica_port)):
+            opens(on("127.0.0.2", *range(6)), *RECOMMENDED)
         opens(on("127.0.0.2", 0, 1, 3), *RECOMMENDED, "--redis-listen=off")
         opens(on("127.0.0.2", 0, 1, 3) | on("127.0.0.1", 2), *RECOMMENDED,
               f"--redis-listen=127.0.0.1:{node.redis_port}")
@@ -80,6 +84,7 @@ def the_defaults_open_ports_only_beside_listen_and_each_can_be_closed():
         opens(on("127.0.0.2", 0, 1), peer)
         node.environment = {"COATCHECKD_DEFAULTS": "0.4",
                             "COATCHECKD_HTTP_LISTEN": "off",
+                            "COATCHECKD_REDIS_REPLICA_PORT": "off",
                             "COATCHECKD_REDIS_CLUSTER_LISTEN": "off",
                             "COATCHECKD_REDIS_SENTINEL_LISTEN": "off"}
         opens(on("127.0.0.2", 0, 1, 2))
@@ -134,7 +139,7 @@ def the_defaults_spread_sentinel_clients_and_redirect_cluster_clients():
         return any(str(redis.ask("GET", "key")).startswith("MOVED")
                    for redis in clients for _ in range(8))
 
-    with Cluster(groups=2, options=RECOMMENDED) as c:
+    with Cluster(groups=2, sentinel=True) as c:
         wait_until(redirected, 60, "a cluster client is redirected")
         wait_until(lambda: len(masters()) > 1, 60, "the clients are spread")
 

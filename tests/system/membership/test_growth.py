@@ -23,7 +23,7 @@ from standby.test_role_commands import switch
 
 KEYS = 1000000
 # Twelve daemons share this machine's cores and disk.
-OPTIONS = "--election-ms", "3000", "--redis-cluster-redirect"
+OPTIONS = "--election-ms", "3000"
 
 
 def map_of(c):

@@ -3,7 +3,7 @@ from cluster import Cluster, expect, wait_until
 from harness import test
 from real_servers import VALKEY_9, RealRedis
 from redis_api.test_redis_scan import (act_like_cluster_clients, each_sees_all,
-                                       each_sees_a_share)
+                                       each_sees_a_share, estimate, fill)
 from redis_txn.test_functions import library
 from redis_txn.test_scripts import fails, same
 from resp import Error, Resp
@@ -145,18 +145,47 @@ def cluster_clients_count_each_key_of_another_database_once():
         same(in_turn(plain + masters, "DBSIZE"), [0] * 6)
 
 
-@test(ci=True)
-def readonly_hides_no_key_of_another_database():
-    """Breaks if a node without a cluster port takes `valkey-cli -n 3 --bigkeys`
-    for a cluster client, or overlooks a real one."""
+def shards(port):
+    """The ports of each shard in CLUSTER SLOTS, the master's first."""
+    return {tuple(node[1] for node in nodes)
+            for _, _, *nodes in Resp(port).ask("CLUSTER", "SLOTS")}
+
+
+@test
+def every_shard_has_a_replica_that_lists_its_keys():
+    """Breaks if slots have no replica where every node leads a group, or if a
+    client that lists or counts at replicas misses keys or gets them twice."""
+    def complete():
+        found = shards(c.nodes[1].cluster_port)
+        return len(found) == 3 and all(len(s) == 2 for s in found) and found
+
+    with Cluster(groups=3, sentinel=True) as c:
+        c.wait_homes()
+        _, keys = fill(c, 200)
+        ports = wait_until(complete, 30, "each master has a replica")
+        masters, replicas = ([Resp(p) for p in side] for side in zip(*ports))
+        each_sees_a_share(c, replicas, keys)
+        same([sorted(r.ask("KEYS", "*")) for r in replicas],
+             [sorted(r.ask("KEYS", "*")) for r in masters])
+        wait_until(lambda: list(map(estimate, replicas)) ==
+                   in_turn(masters, "DBSIZE"), 30, "INFO counts the same keys")
+        same([got[0] for got in in_turn(masters + replicas, "ROLE")],
+             [b"master"] * 3 + [b"slave"] * 3)
+        listener = Resp(replicas[0].port)
+        listener.ask("SUBSCRIBE", "news")
+        same(sum(got[1] for got in
+                 in_turn(masters + replicas, "PUBSUB", "NUMSUB", "news")), 1)
+
+
+@test
+def without_cluster_ports_every_connection_lists_all_keys():
+    """Breaks if a name, READONLY or CLUSTER SLOTS hides keys, or if cluster
+    clients get them from several masters."""
     with Cluster(groups=3, start=False, options=["--redis-mode=cluster"]) as c:
         for node in c.nodes.values():
             node.has_cluster_port = False
         c.start()
-        nodes = [Resp(n.redis_port) for n in c.nodes.values()]
-        keys = fill_database(nodes)
-        in_turn(nodes, "READONLY")
+        nodes, keys = fill(c, 200)
+        act_like_cluster_clients(nodes)
         each_sees_all(nodes, keys)
-        nodes[0].ask("CLUSTER", "SLOTS")
-        in_turn(nodes[1:], "CLIENT", "SETNAME", "cluster")
-        each_sees_a_share(c, nodes, keys)
+        same([len(shards(r.port)) for r in nodes], [1] * 3)

@@ -1,4 +1,4 @@
-"""test_redirect.py - MOVED, with `redis-cluster-redirect`."""
+"""test_redirect.py - MOVED at the cluster port."""
 import itertools
 
 from cluster import Cluster, expect, wait_until
@@ -6,14 +6,12 @@ from harness import test
 from membership.test_nodes import add, blank
 from resp import Error, Resp
 
-OPTION = "--redis-cluster-redirect"
-
 
 @test(full=True)
 def a_running_client_is_redirected_to_a_new_node():
     """Breaks if a client never hears of a new node, if a redirected write is
     executed too, or if redirects to a dead node go on."""
-    with Cluster(groups=8, options=(OPTION,)) as c:
+    with Cluster(groups=8) as c:
         old, numbers = Resp(c.nodes[1].cluster_port), itertools.count()
         new = c.nodes[4] = blank(c, OPTION).start().wait_ready()
         add(c, new, "--wait")

@@ -230,37 +230,35 @@ def cluster_clients_miss_no_key_while_slots_move():
 
 
 @test(full=True)
-def without_a_cluster_port_the_commands_decide():
-    """Breaks if nodes without redis-cluster-listen stop recognizing cluster
-    clients, or if a node that gets the setting does not advertise it."""
-    with Cluster(groups=3, start=False, options=["--redis-mode=cluster"]) as c:
-        for node in c.nodes.values():
-            node.has_cluster_port = False
-        c.start()
-        c.wait_homes()
-        nodes, keys = fill(c, 600)
-        each_sees_all(nodes, keys)
-        act_like_cluster_clients(nodes)
-        each_sees_a_share(c, nodes, keys)
-        for r in nodes:
-            r.ask("RESET")
-            r.log_in()
-        each_sees_all(nodes, keys)
-        expect(nodes[0].ask("CLIENT", "LIST").count(b"\n") == 1, "its own")
+def cluster_ports_are_advertised_once_all_nodes_have_one():
+    """Breaks if a node that gets the setting does not advertise it, or if the
+    slot map mixes ports that list shares with ports that list everything."""
+    def ports():
+        slots = Resp(c.nodes[1].cluster_port).ask("CLUSTER", "SLOTS")
+        return {master[1] for _, _, master, *_ in slots}
+
+    with Cluster(groups=3, start=False) as c:
         third = c.nodes[3]
+        third.has_cluster_port = False
+        c.start()
+        port, = ports()
+        expect(port in [n.redis_port for n in c.nodes.values()], port)
         third.has_cluster_port = True
         expect(third.stop() == 0, "it stops")
         third.start().wait_ready()
-        wait_until(lambda: b":%d@" % third.cluster_port in
-                   nodes[0].ask("CLUSTER", "NODES"), 30, "it is advertised")
+        wanted = {n.cluster_port for n in c.nodes.values()}
+        wait_until(lambda: ports() == wanted, 30, "they are advertised")
 
 
 @test(full=True)
 def info_counts_the_keys_of_groups_on_other_nodes():
     """Breaks if a node without a replica of every group reports a part of the
     keys on its ordinary port, or a key twice."""
-    with Cluster(groups=3, replicas=2, options=("--threads", "2")) as c:
+    with Cluster(groups=3, replicas=2, options=("--threads", "2"),
+                 sentinel=True) as c:
         nodes, _ = fill(c, 600)
         shares = [Resp(n.cluster_port) for n in c.nodes.values()]
+        replicas = [Resp(n.cluster_replica_port) for n in c.nodes.values()]
         wait_until(lambda: [estimate(r) for r in nodes] == [600] * 3 and
-                   sum(map(estimate, shares)) == 600, 30, "600 keys")
+                   sum(map(estimate, shares)) == 600 and
+                   sum(map(estimate, replicas)) == 600, 30, "600 keys")

@@ -1,6 +1,5 @@
 """test_following.py - leaders move to the node that their clients use, or
 Sentinel sends the clients to them."""
-import binascii
 import contextlib
 
 from cluster import Cluster, expect, wait_until
@@ -42,44 +41,12 @@ def leaders_follow_the_sentinel_master():
         wait_until(lambda: leaders() == [1, 1, 2, 2, 3, 3], 60, "even leaders")
 
 
-@test(full=True)
-def leaders_spread_when_only_a_cluster_client_remains():
-    """Breaks if a cluster client that reads the slot map at another node
-    counts as stationary on a port that it shares with plain clients."""
-    def homes():
-        return {home for group, home in c.homes().items() if group}
-
-    def gathered():
-        plain.pipeline([("GET", key) for key in keys])
-        return homes() == {1}
-
-    def spread_again():
-        ranges = seed.ask("CLUSTER", "SLOTS")
-        for key in keys:
-            slot = binascii.crc_hqx(key.encode(), 0) % 16384
-            port = next(r[2][1] for r in ranges if r[0] <= slot <= r[1])
-            masters_by_port[port].ask("GET", key)
-        return homes() == {1, 2, 3}
-
-    keys = [f"key{i}" for i in range(60)]
-    with Cluster(start=False) as c, contextlib.ExitStack() as stack:
-        for node in c.nodes.values():
-            node.has_cluster_port = False
-        c.start()
-        plain, seed, *others = (
-            stack.enter_context(contextlib.closing(connect(c, n, "redis_port")))
-            for n in (1, 2, 1, 2, 3))
-        masters_by_port = {c.nodes[n].redis_port: others[n - 1]
-                           for n in c.nodes}
-        wait_until(gathered, 120, "node 1 leads all groups")
-        c.wait_homes()
-        wait_until(spread_again, 120, "all nodes lead")
-
-
 @test(ci=True)
 def a_rebalance_leaves_the_only_name_with_the_leaders():
-    """Breaks if it sends the clients away from the node that leads all."""
-    with Cluster(groups=2, sentinel=True) as c:
+    """Breaks if it sends the clients away from the node that leads all, where
+    the clients of a name are not spread."""
+    with Cluster(groups=2, sentinel=True,
+                 options=["--redis-sentinel-spread=off"]) as c:
         port = wait_until(lambda: ask(c, 1, *LOOK_UP, "mymaster"), 30, "a name")
         n = next(n for n, node in c.nodes.items()
                  if node.redis_port != int(port[1]))

@@ -144,7 +144,7 @@ def a_reader_of_replicas_lists_each_key_once():
     """Breaks if redis-rb, which lists at every replica, gets no key or each
     twice."""
     need("ruby")
-    with cluster(secure=False, groups=1) as c:
+    with cluster(secure=False, groups=1, sentinel=True) as c:
         c.wait_homes()
         c.set("a", b"1")
         c.set("b", b"1")

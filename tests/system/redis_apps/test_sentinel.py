@@ -145,8 +145,7 @@ def sentinels_spread_the_clients_of_one_name():
     def rebalanced():
         return ask(c, 2, *REBALANCE) == 0 and agreed(c.nodes, on=c.nodes)
 
-    with Cluster(groups=2, sentinel=True,
-                 options=("--redis-sentinel-spread",)) as c:
+    with Cluster(groups=2, sentinel=True) as c:
         numbers = {node.redis_port: k for k, node in c.nodes.items()}
         before = wait_until(rebalanced, 90, "clients spread")
         subscribers = clients_of(2)
@@ -173,32 +172,26 @@ def one_groups_clients_get_its_leader_and_readers_get_replicas():
         return {numbers[int(fields(row)[b"port"])] for row in
                 ask(c, leader, "SENTINEL", "REPLICAS", "mymaster")}
 
-    def checks_out(n):
-        """As ioredis and Ruby's client, which ask again after a mismatch."""
-        for words, wanted in (["INFO"], b"role:slave"), (["ROLE"], b"slave"):
-            listed = replicas()
-            r = connect(c, n, "redis_port")
-            expect(b"role:master" in r.ask("INFO", "replication"), "a writer")
-            if n not in listed or wanted not in r.ask(*words):
-                return False
-        return r.ask("GET", "price") == b"90"
-
-    with Cluster(groups=1, sentinel=True,
-                 options=["--redis-sentinel-spread", *STABLE_LEADERS]) as c:
-        numbers = {node.redis_port: k for k, node in c.nodes.items()}
+    with Cluster(groups=1, sentinel=True, options=STABLE_LEADERS) as c:
+        numbers = {node.replica_port: k for k, node in c.nodes.items()}
         leader = c.wait_home(1)
         first, second = set(c.nodes) - {leader}
         c.set("price", b"90")
         wait_until(lambda: ask(c, 1, *REBALANCE) == 0, 30, "a rebalance")
         agree(c, c.nodes, on=[leader])
+        wait_until(lambda: replicas() == {first, second}, 30, "both are listed")
         for n in first, second:
-            wait_until(lambda: checks_out(n), 30, f"node {n} is a replica")
-        expect(roles(c, leader)[0] == b"master", "the master stays one")
-        wait_until(lambda: roles(c, first)[0] == b"master", 30, "referrals end")
+            r = connect(c, n, "replica_port")
+            got = r.pipeline([("ROLE",), ("ROLE",), ("INFO",), ("KEYS", "*")])
+            expect(got[0][0] == got[1][0] == b"slave" and
+                   b"role:slave" in got[2] and got[3] == [b"price"], got)
+            expect(r.ask("HELLO", 3)[b"role"] == b"replica", "HELLO")
+            expect(roles(c, n) == (b"master", b"role:master", b"master"),
+                   "the ordinary port stays a master")
         r = connect(c, leader)
         r.ask("SUBSCRIBE", "+sdown")
         c.nodes[first].kill()
-        event = f" {c.nodes[first].redis_port} @ mymaster ".encode()
+        event = f" {c.nodes[first].replica_port} @ mymaster ".encode()
         wait_until(lambda: event in r.read()[-1], 30, "+sdown of a replica")
         expect(replicas() == {second}, "only the living node is listed")
 

@@ -457,6 +457,39 @@ FIXTURE_TEST(the_ordinary_port_is_ordered_and_sends_loading_in_every_mode)
              "--redis-ordered=always", NULL);
 }
 
+static unsigned replica_port_with(void **state, const char *a, const char *b)
+{
+    return read_good("", "--data", *state, "--defaults=0.4", a, b, NULL)
+        .node.redis_replica_port;
+}
+
+/* Would break: after an upgrade, a node would not start, serve plaintext at a
+ * new public port, or send clients to one that is not forwarded. */
+FIXTURE_TEST(the_replica_ports_open_by_default_only_where_that_is_safe)
+{
+    static const char *const closing[] = {
+        "--redis-replica-port=off",       "--redis-listen=off",
+        "--redis-listen=127.0.0.2:7412",  "--http-listen=127.0.0.1:7417",
+        "--advertise-redis=a.example:1",  "--listen=127.0.0.1:65529",
+        "--advertise-redis-cluster=a:1",  "--defaults=0.3"};
+    struct config c = read_good("", "--data", *state, "--defaults=0.4", NULL);
+
+    assert_true(c.node.redis_replica_port == 7416 &&
+                c.node.redis_replica_optional);
+    for (unsigned i = 0; i < ARRAY_LEN(closing); i++)
+        assert_int_equal(replica_port_with(state, closing[i], NULL), 0);
+    assert_int_equal(replica_port_with(state, "--listen=192.0.2.1:7410",
+                                       "--peer-listen=192.0.2.1:7411"), 0);
+    c = read_good("", "--data", *state, "--defaults=0.4",
+                  "--redis-replica-port=9", NULL);
+    assert_true(c.node.redis_replica_port == 9 &&
+                !c.node.redis_replica_optional);
+    read_bad("redis-replica-port", "1..65534", "--data", *state,
+             "--defaults=0.4", "--redis-replica-port=65535", NULL);
+    read_bad("redis-replica-port", "requires redis-listen", "--data", *state,
+             "--redis-replica-port=9", NULL);
+}
+
 /* Would break: Sentinel clients would get an address that is of no use, or
  * settings would be ignored silently. */
 FIXTURE_TEST(the_sentinel_port_is_a_third_redis_address)

@@ -11,6 +11,7 @@ redis-listen: "{{ include "coatcheck.any" . }}:7412"
 http-listen: "{{ include "coatcheck.any" . }}:7413"
 redis-cluster-listen: "{{ include "coatcheck.any" . }}:7414"
 redis-sentinel-listen: "{{ include "coatcheck.any" . }}:7415"
+redis-replica-port: 7416
 advertise-client: {{ $host }}:7410
 advertise-peer: {{ $host }}:7411
 advertise-redis: {{ $host }}:7412

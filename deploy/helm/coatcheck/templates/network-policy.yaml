@@ -14,7 +14,7 @@ spec:
         - podSelector:
             matchLabels: {{- include "coatcheck.nodeSelector" . | nindent 14 }}
     - ports: [{port: 7410}, {port: 7412}, {port: 7413}, {port: 7414},
-              {port: 7415}]
+              {port: 7415}, {port: 7416}, {port: 7417}]
       {{- with .Values.networkPolicy.clients }}
       from:
         - podSelector:

@@ -2,7 +2,6 @@
 #include "node/front/redis/admin/durability.h"
 
 #include "node/front/redis/role.h"
-#include "node/front/redis/sentinel/sentinel.h"
 
 /* Returns the number of additional copies that every write is sure to have. */
 static unsigned sure_replicas(const struct cluster_map *map)
@@ -86,7 +85,7 @@ void redis_role(struct redis_client *c, const struct redis_args *a,
     bool master = redis_role_is_master(c->door->l);
 
     (void)a;
-    if (!master || redis_sentinel_take_referral(c)) {
+    if (!master || c->replica) {
         resp_array(out, 5);
         resp_bulk_text(out, "slave");
         resp_bulk_text(out, "?");

@@ -72,7 +72,8 @@ void redis_info_server(struct redis_client *c, struct buf *b)
     line(b, "run_id:%016" PRIx64 "%016" PRIx64 "%08x",
          get_u64(n->dir.directory), get_u64(n->dir.directory + 8),
          (unsigned)c->door->boot);
-    line(b, "tcp_port:%u", redis_listen_address(c->door->l, c->port)->port);
+    line(b, "tcp_port:%u",
+         redis_listen_address(c->door->l, redis_listener_of(c)).port);
     line(b, "server_time_usec:%" PRIu64, node_wall_ms() * 1000);
     line(b, "uptime_in_seconds:%" PRIu64, up);
     line(b, "uptime_in_days:%" PRIu64, up / 86400);
@@ -195,8 +196,11 @@ static void info_replication(struct redis_client *c, struct buf *b)
 {
     const struct loop *l = c->door->l;
 
-    line(b, "role:%s", redis_role_greets_as_master(l) && !c->referred
+    line(b, "role:%s", redis_role_greets_as_master(l) && !c->replica
                            ? "master" : "slave");
+    if (c->replica)
+        line(b, "master_link_status:%s",
+             redis_role_is_master(l) ? "up" : "down");
     line(b, "master_repl_offset:%d", REDIS_REPLICATION_OFFSET);
     if (!redis_is_primary(l)) {
         line(b, "slave_read_only:1");
@@ -347,6 +351,22 @@ static uint64_t mean_ttl_ms(const struct key_counts *k)
     return (uint64_t)MIN_OF(ms, (double)OPERATION_EXPIRE_MAX);
 }
 
+/* Flags in the asker's ID, which then is that of a replica's master. */
+enum { FOR_REPLICA = 1 << 30, AT_REPLICA = 1 << 29 };
+
+/* Returns true if this node counts its copy of the group. */
+static bool counts(const struct loop *l, const struct map_group *g,
+                   uint32_t asker)
+{
+    const uint32_t self = l->node->id;
+    const uint32_t leader = shard_leader_node(l->shard, g->id);
+
+    if (asker & FOR_REPLICA)
+        return leader == asker % AT_REPLICA &&
+               (leader == self || asker & AT_REPLICA);
+    return asker == self || (leader == self && !map_replica_on(g, asker));
+}
+
 void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
 {
     const struct cluster_map *map = l->shard ? shard_map(l->shard) : NULL;
@@ -356,9 +376,7 @@ void redis_info_count_keys(struct loop *l, uint32_t asker, struct buf *tally)
     for (unsigned i = 0; map && i < map->n_groups; i++) {
         const struct map_group *g = &map->groups[i];
         struct store *store = g->id ? stores_find(l, g->id) : NULL;
-        if (store && (asker == l->node->id ||
-                      (shard_leader_node(l->shard, g->id) == l->node->id &&
-                       !map_replica_on(g, asker))))
+        if (store && counts(l, g, asker))
             add_keys(map, store, shard_clock(l->shard), keys);
     }
     for (unsigned n = 0; n < REDIS_DATABASES; n++) {
@@ -425,11 +443,17 @@ static void ask_key_counts(struct redis_cmd *cmd)
 {
     const struct redis_client *c = cmd->client;
     const struct loop *l = c->door->l;
-    bool others = redis_sees_all_nodes(c) && lacks_a_group(l) &&
-                  !redis_broadcast_is_full(c->door);
+    const bool for_replica = l->shard && redis_is_clustered(c) &&
+                             redis_share_node(c) != l->node->id;
+    const bool others =
+        (for_replica ? shard_map(l->shard)->level >= LEVEL_OF_REPLICA_PORTS
+                     : redis_sees_all_nodes(c)) &&
+        lacks_a_group(l) && !redis_broadcast_is_full(c->door);
     uint8_t asker[sizeof(uint32_t)];
 
-    put_u32(asker, !l->shard || redis_is_clustered(c) ? 0 : l->node->id);
+    put_u32(asker, for_replica ? redis_share_node(c) | FOR_REPLICA |
+                                     (others ? 0 : AT_REPLICA)
+                   : redis_sees_all_nodes(c) ? l->node->id : 0);
     redis_broadcast_text(cmd, BROADCAST_MESSAGE_KEY_COUNTS,
                          slice_of(asker, sizeof asker), !others, on_key_counts);
 }
@@ -485,10 +509,6 @@ void redis_info(struct redis_cmd *cmd, const struct redis_args *a)
 {
     bool per_command = false;
 
-    /* Sentinel clients check the role with a bare INFO. Programs that look for
-     * a node to write to name the section. */
-    cmd->client->referred =
-        a->n == 1 && redis_sentinel_take_referral(cmd->client);
     cmd->flags = wants(a, "KEYSPACE", true) ? WANTS_KEYSPACE : 0;
     for (unsigned i = 0; i < ARRAY_LEN(sections); i++)
         if (wants(a, sections[i].name, !sections[i].per_command)) {

@@ -22,6 +22,7 @@
 #include "node/front/redis/stats/slowlog.h"
 #include "node/front/redis/tracking/tracking.h"
 #include "proto/auth/command_rules.h"
+#include "proto/base/planted.h"
 #include "proto/call/calls.h"
 
 /* In capitals. */
@@ -161,7 +162,7 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     redis_multi_end(c);
     c->protocol = 2;
     c->database = 0;
-    c->clustered = c->read_map = c->readonly = c->muted = false;
+    c->muted = false;
     c->skips = 0;
     redis_pubsub_forget(c);
     redis_tracking_off(c);
@@ -171,11 +172,11 @@ void redis_reset(struct redis_client *c, const struct redis_args *a,
     resp_simple(out, "RESET");
 }
 
-void redis_readonly(struct redis_client *c, const struct redis_args *a,
+void redis_readonly(struct redis_client *c, const struct redis_args *a UNUSED,
                     struct buf *out)
 {
-    c->clustered = true;
-    c->readonly = redis_arg_is(a, 0, "READONLY");
+    if (PLANTED(READONLY_LISTS_SHARE))
+        c->port = REDIS_PORT_CLUSTER;
     resp_simple(out, "OK");
 }
 
@@ -224,7 +225,8 @@ static void hello_reply(const struct redis_client *c, struct buf *out)
     resp_bulk_text(out, redis_mode(c));
     if (!redis_is_sentinel(c)) {
         resp_bulk_text(out, "role");
-        resp_bulk_text(out, redis_role_greets_as_master(c->door->l)
+        resp_bulk_text(out, !c->replica &&
+                                    redis_role_greets_as_master(c->door->l)
                                 ? "master" : "replica");
     }
     resp_bulk_text(out, "modules");
@@ -495,7 +497,8 @@ typedef void setting_visit(void *arg, const char *name, const char *value);
 static void settings(const struct redis_client *c, setting_visit *visit,
                      void *arg)
 {
-    const struct address *at = redis_listen_address(c->door->l, c->port);
+    const struct address at =
+        redis_listen_address(c->door->l, redis_listener_of(c));
     char port[8], clients[16], bulk[16], databases[8],
         notify[NOTIFY_FLAGS_SIZE];
     char maxmemory[24];
@@ -509,14 +512,14 @@ static void settings(const struct redis_client *c, setting_visit *visit,
         {"databases", databases},
         {"cluster-enabled", redis_claims_cluster(c) ? "yes" : "no"},
         {"port", port},
-        {"bind", at->host},
+        {"bind", at.host},
         {"maxclients", clients},
         {"proto-max-bulk-len", bulk},
         {"notify-keyspace-events", notify},
     };
     char number[RESP_INTEGER_SIZE + 1];
 
-    snprintf(port, sizeof port, "%u", at->port);
+    snprintf(port, sizeof port, "%u", at.port);
     snprintf(maxmemory, sizeof maxmemory, "%" PRIu64, limit);
     snprintf(clients, sizeof clients, "%u",
              c->door->clients_max);

@@ -2,10 +2,8 @@
 #include "node/front/redis/admin/share.h"
 
 #include "node/front/redis/admin/cluster.h"
-#include "node/front/redis/call.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
-#include "proto/slot_set.h"
 
 enum {
     HOME_TAGS = SHARE_TAGS / 2, /* lower tags depend only on the homes */
@@ -23,10 +21,11 @@ struct redis_shares {
     uint64_t epoch;
     uint64_t homes;     /* hash of each slot's home */
     uint64_t displaced; /* hash of stand-ins and this node's other groups */
-    struct slot_set was_here; /* this node has been their master */
-    uint64_t mastered;  /* ownership hash of those whose master it is now */
-    bool has_lost;      /* a slot in `was_here` has another master */
-    instant homes_settle, stand_ins_settle;
+    bool is_master, has_replica_port;
+    uint32_t replica_of; /* a node's ID, or 0 */
+    uint64_t replicated; /* hash of that, the stand-ins and its other groups */
+    instant homes_settle, stand_ins_settle, replica_settles;
+    instant port_settles; /* after the cluster port has ceded that role */
     instant forms_until;
     struct share_group groups[GROUP_COUNT_MAX]; /* by ID (map_group.h) */
 };
@@ -83,15 +82,6 @@ static struct redis_shares *shares_of(struct redis *d)
     return s;
 }
 
-static bool is_master(struct redis_shares *s, const struct cluster_map *map,
-                      uint32_t node)
-{
-    for (unsigned i = 1; i < map->n_groups; i++)
-        if (group_of(s, map->groups[i].id)->master == node)
-            return true;
-    return false;
-}
-
 /* Returns true from this node's start until all leaders are at home. Stand-ins
  * do not count then, or most new clusters would begin by repeating keys. */
 static bool is_forming(struct redis_shares *s, const struct shard *shard)
@@ -109,37 +99,41 @@ static bool is_forming(struct redis_shares *s, const struct shard *shard)
     return false;
 }
 
-/* Records changes of the masters. This goes by slot, because a slot also leaves
- * this node when it moves to a new group. */
+/* Records the groups' masters and this node's role. `masters` gets the nodes
+ * that have slots, in the order of the map. */
 static void observe_masters(struct redis_shares *s, const struct loop *l,
-                            bool forming)
+                            bool forming, bool *masters)
 {
     const struct cluster_map *map = shard_map(l->shard);
-    uint64_t mastered = 0;
+    const struct map_node *self = map_node_find(map, l->node->id);
+    const uint32_t before = s->replica_of;
 
     for (unsigned i = 1; i < map->n_groups; i++) {
         struct share_group *g = group_of(s, map->groups[i].id);
+        g->master = g->home && g->ownership
+                        ? redis_master_of(l, &map->groups[i])
+                        : 0;
         uint64_t observed = hash_pair(g->ownership, g->master);
         if (g->observed != observed)
             g->changed = node_now();
         g->observed = observed;
-        if (g->master == l->node->id)
-            mastered ^= g->ownership;
+        if (g->master)
+            masters[map_node_find(map, g->master) - map->nodes] = true;
     }
-    if (forming || mastered == s->mastered)
-        return;
-    s->mastered = mastered;
-    s->has_lost = false;
-    for (unsigned slot = 0; slot < SLOT_COUNT; slot++) {
-        if (group_of(s, map->owner[slot])->master == l->node->id)
-            slot_set_add(&s->was_here, (uint16_t)slot);
-        else
-            s->has_lost |= slot_set_has(&s->was_here, (uint16_t)slot);
-    }
+    s->is_master = self && masters[self - map->nodes];
+    s->replica_of =
+        self ? redis_replica_of(map, masters, (unsigned)(self - map->nodes))
+             : 0;
+    if (before && before != s->replica_of && !forming)
+        s->replica_settles = instant_add(node_now(), MS(SHARE_SETTLE_MS));
+    if (before && self && self->redis_replica_port && !s->has_replica_port)
+        s->port_settles = instant_add(node_now(), MS(SHARE_SETTLE_MS));
+    s->has_replica_port = self && self->redis_replica_port;
 }
 
 void redis_share_update(struct redis *d)
 {
+    bool masters[NODE_COUNT_MAX] = {};
     const struct cluster_map *map;
     struct redis_shares *s;
     bool forming;
@@ -149,14 +143,9 @@ void redis_share_update(struct redis *d)
     map = shard_map(d->l->shard);
     s = shares_of(d);
     forming = is_forming(s, d->l->shard);
+    observe_masters(s, d->l, forming, masters);
     s->displaced = 0;
-    for (unsigned i = 1; i < map->n_groups; i++) {
-        struct share_group *g = group_of(s, map->groups[i].id);
-        g->master = g->home && g->ownership
-                        ? redis_master_of(d->l, &map->groups[i])
-                        : 0;
-    }
-    observe_masters(s, d->l, forming);
+    s->replicated = hash_pair(s->homes + s->has_replica_port, s->replica_of);
     for (unsigned i = 1; i < map->n_groups; i++) {
         struct share_group *g = group_of(s, map->groups[i].id);
         if (g->stand_in && g->stand_in != g->master) {
@@ -165,10 +154,12 @@ void redis_share_update(struct redis *d)
         }
         if (!g->master || g->master == g->home)
             continue;
-        if (!forming && !g->stand_in && !is_master(s, map, g->home))
+        if (!forming && !masters[map_node_find(map, g->home) - map->nodes])
             g->stand_in = g->master;
         if (g->stand_in || g->master == d->l->node->id)
             s->displaced ^= hash_pair(g->ownership, g->master);
+        if (g->stand_in || g->master == s->replica_of)
+            s->replicated ^= hash_pair(g->ownership, g->master);
     }
 }
 
@@ -188,60 +179,47 @@ static unsigned current_tag(const struct redis_shares *s)
                : home_tag(s);
 }
 
-/* Returns true if this node had no slots at the last update. */
-static bool is_replica(struct redis *d)
+static unsigned replica_tag(const struct redis_shares *s)
 {
-    return !is_master(shares_of(d), shard_map(d->l->shard), d->l->node->id);
+    return current_tag(s) && instant_reached(node_now(), s->replica_settles)
+               ? HOME_TAGS + (unsigned)(s->replicated % HOME_TAGS)
+               : 0;
 }
 
-bool redis_share_is_everything(const struct redis_client *c)
+static bool may_be_replica(const struct redis_client *c)
 {
-    const struct loop *l = c->door->l;
-    const struct cluster_map *map = shard_map(l->shard);
-    unsigned masters = 0, replicas = 0;
-    uint32_t last = 0;
+    return c->replica || !shares_of(c->door)->has_replica_port;
+}
 
-    if (!c->readonly || !is_replica(c->door))
-        return false;
-    for (unsigned i = 0; i < map->n_nodes; i++) {
-        const struct map_node *m = &map->nodes[i];
-        if (is_master(c->door->shares, map, m->id)) {
-            masters++;
-        } else if (m->redis_address[0] && m->state == NODE_SERVING &&
-                   !m->silent_since && !m->lost) {
-            replicas++;
-            last = m->id;
-        }
-    }
-    /* Clients take the replica with REDIS_SPARE_SLOT for a master. */
-    return last == l->node->id && (masters > 1 || replicas > 1);
+uint32_t redis_share_node(const struct redis_client *c)
+{
+    const uint32_t master = shares_of(c->door)->replica_of;
+
+    if (master && may_be_replica(c))
+        return master;
+    return c->replica ? UINT32_MAX : c->door->l->node->id;
 }
 
 unsigned redis_share_tag(const struct redis_client *c)
 {
     struct redis *d = c->door;
 
-    if (!redis_lists_share(c) ||
-        !instant_reached(node_now(), c->stale_map_until))
+    if (!redis_is_clustered(c))
         return 0;
     redis_share_update(d);
-    return redis_share_is_everything(c) ? 0 : current_tag(d->shares);
+    if (may_be_replica(c)
+            ? !replica_tag(d->shares)
+            : !instant_reached(node_now(), d->shares->port_settles))
+        return 0;
+    return redis_share_node(c) == d->l->node->id ? current_tag(d->shares)
+                                                 : replica_tag(d->shares);
 }
 
 bool redis_share_is_current(struct redis *d, unsigned tag)
 {
     redis_share_update(d);
-    return tag == home_tag(d->shares) || tag == current_tag(d->shares);
-}
-
-unsigned redis_share_scan_tag(const struct redis_client *c)
-{
-    static const char lettuce[] = "Lettuce";
-    unsigned tag = redis_share_tag(c);
-    bool is_lettuce =
-        c->lib_name && !strncmp(c->lib_name, lettuce, sizeof lettuce - 1);
-
-    return tag && is_lettuce && is_replica(c->door) ? 0 : tag;
+    return tag == home_tag(d->shares) || tag == current_tag(d->shares) ||
+           tag == replica_tag(d->shares);
 }
 
 bool redis_share_serves_as_replica(const struct redis_client *c,
@@ -249,44 +227,11 @@ bool redis_share_serves_as_replica(const struct redis_client *c,
                                    uint16_t slot)
 {
     const struct loop *l = c->door->l;
-    const struct map_node *self;
+    const struct map_node *m = map_node_find(shard_map(l->shard), l->node->id);
 
-    if (slot != REDIS_SPARE_SLOT && what->flags & REDIS_WRITE)
-        return false;
-    self = map_node_find(shard_map(l->shard), l->node->id);
-    return self && self->state == NODE_SERVING && is_replica(c->door);
-}
-
-static bool take_first(void *arg, uint32_t place, unsigned use)
-{
-    (void)use;
-    *(uint32_t *)arg = place;
-    return false;
-}
-
-void redis_share_note_key(struct redis_client *c,
-                          const struct redis_command *what,
-                          const struct redis_args *a)
-{
-    const struct loop *l = c->door->l;
-    struct redis_shares *s = c->door->shares;
-    const struct share_group *g;
-    uint32_t first = 0;
-    uint16_t slot;
-
-    if (!s || !s->has_lost || !l->shard || !redis_is_clustered(c) || a->n < 2)
-        return;
-    redis_each_key(what, a, &c->door->words, take_first, &first);
-    if (!first)
-        return;
-    slot = slot_of(redis_arg(a, first));
-    g = group_of(s, shard_map(l->shard)->owner[slot]);
-    if ((c->readonly || slot == REDIS_SPARE_SLOT) &&
-        redis_share_serves_as_replica(c, what, slot))
-        return;
-    if (slot_set_has(&s->was_here, slot) && g->master != l->node->id &&
-        g->home != l->node->id)
-        c->stale_map_until = instant_add(node_now(), MS(SHARE_SETTLE_MS));
+    return m && m->state == NODE_SERVING &&
+           ((slot == REDIS_SPARE_SLOT && !shares_of(c->door)->is_master) ||
+            (!(what->flags & REDIS_WRITE) && redis_share_node(c) != m->id));
 }
 
 uint32_t redis_share_settled_leader(struct redis *d, uint16_t slot)

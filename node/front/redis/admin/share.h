@@ -11,6 +11,9 @@
  * SCAN cursor carries a TAG, a hash of the shares. If the tag is outdated, the
  * scan starts again over all keys, so a scan may last for any time.
  *
+ * A replica lists the share of its master (redis_replica_of()). For
+ * SHARE_SETTLE_MS after it has left one, it lists all keys.
+ *
  * Each event loop observes the shares by itself. */
 #ifndef NODE_FRONT_REDIS_ADMIN_SHARE_H
 #define NODE_FRONT_REDIS_ADMIN_SHARE_H
@@ -24,24 +27,16 @@ void redis_share_update(struct redis *d);
 /* Returns the tag, below SHARE_TAGS, for a listing that starts now. 0 means
  * that it must cover all keys. */
 unsigned redis_share_tag(const struct redis_client *c);
-/* Returns true if this node lists all keys for `c`. A client that has sent
- * READONLY may list at every replica instead of every master, so exactly one
- * replica does. */
-bool redis_share_is_everything(const struct redis_client *c);
-/* The tag for SCAN. Lettuce may scan any one replica in place of its master, so
- * it gets all keys at each. */
-unsigned redis_share_scan_tag(const struct redis_client *c);
+/* Returns the ID of the node whose share `c` lists: this one, or its master.
+ * At a replica port that has no master, it is the ID of no node. */
+uint32_t redis_share_node(const struct redis_client *c);
+#define redis_share_is_everything(c) false
+#define redis_share_scan_tag redis_share_tag
 /* Returns true if a scan with this nonzero tag may continue. */
 bool redis_share_is_current(struct redis *d, unsigned tag);
-/* Call it for each command. A client may keep a slot map that lacks a master.
- * If the first key's slot has left this node, the connection lists all keys for
- * SHARE_SETTLE_MS. */
-void redis_share_note_key(struct redis_client *c,
-                          const struct redis_command *what,
-                          const struct redis_args *a);
 /* Returns true if a current slot map may have sent the command to this node,
- * although it is no master: REDIS_SPARE_SLOT, or a read. ioredis and node-redis
- * do not send READONLY to every node that they read from. */
+ * although it does not lead the slot: as the spare, or as a replica. ioredis
+ * and node-redis do not send READONLY to every node that they read from. */
 bool redis_share_serves_as_replica(const struct redis_client *c,
                                    const struct redis_command *what,
                                    uint16_t slot);

@@ -347,7 +347,7 @@ static bool waits_through_outage(const struct redis_block *b)
 {
     const struct redis_client *c = b->cmd->client;
 
-    return c->port == REDIS_PORT_ORDINARY && !c->clustered && !c->over_http &&
+    return c->port == REDIS_PORT_ORDINARY && !c->over_http &&
            !(is_overdue(b) && redis_outage_is_loading(c)) &&
            !reads_history(b) && !PLANTED(POP_FAILS_IN_OUTAGE);
 }

@@ -1,7 +1,6 @@
 /* launch.c - decides when a command that sends operations may start. */
 #include "node/core/budget.h"
 #include "node/front/redis/across.h"
-#include "node/front/redis/admin/share.h"
 #include "node/front/redis/backpressure.h"
 #include "node/front/redis/call.h"
 #include "node/front/redis/commands/block.h"
@@ -309,7 +308,6 @@ bool redis_launch(struct redis_client *c, const struct redis_command *what,
                           !redis_multi_is_replying(c);
     struct redis_cmd *cmd;
 
-    redis_share_note_key(c, what, a);
     if (c->pipeline.batch && redis_batch_covers(c))
         return replay(c, what, a);
     if (redis_refuses(c->door))

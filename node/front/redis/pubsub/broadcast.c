@@ -33,7 +33,6 @@
 #include "node/front/redis/pubsub/interest.h"
 #include "node/front/redis/pubsub/recipients.h"
 #include "node/front/redis/pubsub/slow_peers.h"
-#include "node/front/redis/sentinel/referrals.h"
 #include "node/front/redis/sentinel/report.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/shell/peer/links.h"
@@ -652,7 +651,7 @@ bool redis_on_peer_message(struct loop *l, uint32_t node, struct slice bytes)
     if (bytes.size && bytes.data[0] == SENTINEL_REPORT_KIND)
         return redis_sentinel_on_message(redis_of(l)->sentinel, node, bytes);
     if (bytes.size && bytes.data[0] == SENTINEL_REFERRAL_KIND)
-        return redis_sentinel_on_referral(redis_of(l)->sentinel, bytes);
+        return true;
     if (bytes.size && bytes.data[0] == INTEREST_KIND)
         return !l->shard ||
                interest_receive(redis_reporter_interest(redis_of(l)), node,

@@ -277,6 +277,10 @@ static void on_reply(struct redis *d, const struct broadcast_message *asked,
 
     if (!cmd)
         return;
+    /* Clients add up all addresses; the cluster port reports for both. */
+    const bool none = cmd->client->replica && redis_is_clustered(cmd->client);
+    if (none)
+        answer = &(static const struct broadcast_message){};
     out = redis_begin(cmd);
     if (asked->kind == BROADCAST_MESSAGE_LISTENERS)
         resp_array(out, 2 * (size_t)asked->n);
@@ -286,7 +290,7 @@ static void on_reply(struct redis *d, const struct broadcast_message *asked,
             continue;
         }
         resp_bulk(out, row.name);
-        resp_integer(out, broadcast_message_count(answer, i));
+        resp_integer(out, none ? 0 : broadcast_message_count(answer, i));
     }
     redis_end(cmd);
 }

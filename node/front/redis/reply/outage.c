@@ -4,7 +4,6 @@
 #include <stdio.h>
 
 #include "node/core/standby/startup_wait.h"
-#include "node/front/redis/admin/cluster.h"
 #include "node/front/redis/commands/multi.h"
 
 enum { TEXT_SIZE = 200 };
@@ -14,8 +13,7 @@ enum { TEXT_SIZE = 200 };
 bool redis_outage_is_loading(const struct redis_client *c)
 {
     return c->door->l->node->o.redis_loading && !c->over_http &&
-           c->port == REDIS_PORT_ORDINARY && !redis_is_clustered(c) &&
-           !redis_multi_is_replying(c);
+           c->port == REDIS_PORT_ORDINARY && !redis_multi_is_replying(c);
 }
 
 static const char *code_for(const struct redis_client *c)

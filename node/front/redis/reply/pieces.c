@@ -38,8 +38,7 @@ static void send_own(const struct redis_cmd *cmd, struct operation o,
         .keyspace =
             redis_keyspace_in(cmd->client->door->l, cmd->database, keyspace),
         .operation = o,
-        .stationary = !redis_is_clustered(c) &&
-                      !c->door->cluster_clients.assumed,
+        .stationary = !redis_is_clustered(c),
         .deadline = instant_add(now, MS(REDIS_GIVE_UP_MS))};
 
     redis_hurry(c->door);

@@ -129,14 +129,16 @@ static void write_replicas(const struct lookup *x, struct buf *out)
     resp_array(out, count_replicas(x));
     for (unsigned i = 0; i < x->view->n; i++) {
         const struct sentinel_node *node = &x->view->nodes[i];
+        struct address at = node->redis;
         if (!is_replica(x, i))
             continue;
-        redis_format_node_id(node->directory, node->id, id);
-        address_format(&node->redis, name);
+        at.port = node->replica_port;
+        redis_format_node_id(node->directory, node->id | REDIS_REPLICA_ID, id);
+        address_format(&at, name);
         resp_map(out, x->protocol, 9);
         text_field(out, "name", name);
-        text_field(out, "ip", node->redis.host);
-        number_field(out, "port", node->redis.port);
+        text_field(out, "ip", at.host);
+        number_field(out, "port", at.port);
         text_field(out, "runid", id);
         text_field(out, "flags", "slave");
         text_field(out, "role-reported", "slave");
@@ -157,20 +159,18 @@ static void write_quorum(const struct lookup *x, struct buf *out)
 
 /* ---- SENTINEL ---- */
 
-/* Returns the ID of the name's master, or 0. */
-static uint32_t look_up(struct redis_client *c, const struct redis_args *a,
-                        void (*write)(const struct lookup *, struct buf *),
-                        struct buf *out)
+static void look_up(struct redis_client *c, const struct redis_args *a,
+                    void (*write)(const struct lookup *, struct buf *),
+                    struct buf *out)
 {
     struct sentinel *s = c->door->sentinel;
     struct lookup x = {.name = redis_arg(a, 2), .protocol = c->protocol};
-    uint32_t master;
 
     _Static_assert(SENTINEL_NAME_BYTES_MAX == 128, "the error names it");
     if (!sentinel_name_is_valid(x.name)) {
         redis_error(out, "ERR a master name has 1 to 128 bytes, without spaces "
                          "or control characters");
-        return 0;
+        return;
     }
     sentinel_remember(s, x.name);
     x.view = sentinel_lock(s);
@@ -185,9 +185,7 @@ static uint32_t look_up(struct redis_client *c, const struct redis_args *a,
         buf_append(out, "*-1\r\n", 5);
     else
         resp_null(out, c->protocol);
-    master = x.master ? x.master->id : 0;
     sentinel_unlock(s);
-    return master;
 }
 
 static void get_address(struct redis_client *c, const struct redis_args *a,
@@ -211,11 +209,7 @@ static void get_sentinels(struct redis_client *c, const struct redis_args *a,
 static void get_replicas(struct redis_client *c, const struct redis_args *a,
                          struct buf *out)
 {
-    uint32_t master = look_up(c, a, write_replicas, out);
-
-    /* node-redis asks in every scan of the topology, and checks no role. */
-    if (master && !(c->lib_name && strstr(c->lib_name, "node-redis")))
-        sentinel_refer(c, master);
+    look_up(c, a, write_replicas, out);
 }
 
 static void check_quorum(struct redis_client *c, const struct redis_args *a,

@@ -35,14 +35,14 @@ static void list_replica_events(const struct sentinel *s,
     char text[SENTINEL_NAME_BYTES_MAX + 3 * (ADDRESS_MAX + sizeof " @ 65535 ")];
 
     for (unsigned i = 0; i < s->announced.n; i++) {
-        const struct address *at = &s->announced.nodes[i].redis;
+        const char *host = s->announced.nodes[i].redis.host;
+        unsigned port = s->announced.nodes[i].replica_port;
         uint32_t id = s->announced.nodes[i].id;
         bool is = sentinel_view_is_replica(&s->announced, id, to->id);
         if (is == sentinel_view_is_replica(&x->view, id, to->id))
             continue;
-        snprintf(text, sizeof text, "slave %s:%u %s %u @ %s %s %u", at->host,
-                 at->port, at->host, at->port, name, to->redis.host,
-                 to->redis.port);
+        snprintf(text, sizeof text, "slave %s:%u %s %u @ %s %s %u", host, port,
+                 host, port, name, to->redis.host, to->redis.port);
         buf_append(&out->texts[is ? UP : DOWN], text, strlen(text) + 1);
     }
 }

@@ -18,6 +18,7 @@
 
 enum {
     SENTINEL_REPORT_KIND = 128, /* distinct from all broadcast kinds */
+    SENTINEL_REFERRAL_KIND = 130, /* from 0.5.0, and ignored */
 };
 
 struct sentinel_report {

@@ -229,6 +229,7 @@ static void step(struct sentinel *s)
     in.map = shard_map(l->shard);
     in.n_peers = vitals_peers(l->shard, peers);
     in.leader = sole_leader(s, in.map);
+    in.replica_port = l->node->o.redis_replica_port;
     in.slow = fitness_verdict(l->shard) != NULL;
     /* Require a recent health check: it visits every event loop, so it does not
      * finish if one hangs. */
@@ -359,18 +360,14 @@ const char *sentinel_next_key(const struct sentinel *s, unsigned *at)
     return *at < s->shared->n_buckets ? s->shared->buckets[(*at)++] : NULL;
 }
 
-static uint32_t host_of(const struct redis_client *c)
+unsigned sentinel_offset(const struct redis_client *c)
 {
     char peer[ADDRESS_MAX + 1];
 
+    if (!c->door->sentinel->shared->n_buckets)
+        return 0;
     conn_peer(c->conn, peer);
-    return sentinel_view_hash_host(peer);
-}
-
-unsigned sentinel_offset(const struct redis_client *c)
-{
-    return c->door->sentinel->shared->n_buckets ? host_of(c) % SENTINEL_BUCKETS
-                                                : 0;
+    return sentinel_view_hash_host(peer) % SENTINEL_BUCKETS;
 }
 
 static void run_step(struct loop *main, struct post *p)
@@ -398,72 +395,4 @@ void sentinel_remember(struct sentinel *s, struct slice name)
     p = xcalloc(1, sizeof *p);
     p->run = run_step;
     post_to(s->l, &s->l->node->loops[0], p);
-}
-
-/* ---- referrals ---- */
-
-struct referral_post {
-    struct post post;
-    uint32_t host, master;
-};
-
-static void run_refer(struct loop *main, struct post *p)
-{
-    struct referral_post *x = CONTAINER_OF(p, struct referral_post, post);
-    struct sentinel *s = redis_of(main)->sentinel;
-    const struct sentinel_view *view = sentinel_lock(s);
-    uint8_t bytes[SENTINEL_REFERRAL_BYTES] = {SENTINEL_REFERRAL_KIND};
-
-    put_u32(bytes + 1, x->host);
-    for (unsigned i = 0; !s->stopped && i < view->n; i++) {
-        uint32_t node = view->nodes[i].id;
-        if (!sentinel_view_is_replica(view, node, x->master))
-            continue;
-        if (node == main->node->id)
-            sentinel_referrals_add(&s->shared->referrals, x->host, node_now());
-        else
-            links_send_urgent(main->node, node, FRONTEND_REDIS,
-                              slice_of(bytes, sizeof bytes));
-    }
-    sentinel_unlock(s);
-    redis_hurry(redis_of(main));
-    free(x);
-}
-
-void sentinel_refer(const struct redis_client *c, uint32_t master)
-{
-    struct loop *l = c->door->l;
-    struct referral_post *x;
-
-    if (c->door->sentinel->stopped || post_behind(l->node))
-        return;
-    x = xmalloc(sizeof *x);
-    *x = (struct referral_post){{.run = run_refer}, host_of(c), master};
-    post_to(l, &l->node->loops[0], &x->post);
-}
-
-bool redis_sentinel_on_referral(struct sentinel *s, struct slice bytes)
-{
-    if (s && bytes.size == SENTINEL_REFERRAL_BYTES) {
-        sentinel_lock(s);
-        sentinel_referrals_add(&s->shared->referrals, get_u32(bytes.data + 1),
-                               node_now());
-        sentinel_unlock(s);
-    }
-    return bytes.size == SENTINEL_REFERRAL_BYTES;
-}
-
-bool redis_sentinel_take_referral(const struct redis_client *c)
-{
-    struct sentinel *s = c->door->sentinel;
-    bool taken;
-
-    if (!s || c->port != REDIS_PORT_ORDINARY || c->over_http ||
-        !is_recent((instant){c->since_ms}, SENTINEL_REFERRAL_MS))
-        return false;
-    sentinel_lock(s);
-    taken = sentinel_referrals_take(&s->shared->referrals, host_of(c),
-                                    node_now());
-    sentinel_unlock(s);
-    return taken;
 }

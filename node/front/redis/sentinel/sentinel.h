@@ -27,7 +27,7 @@ static inline bool redis_sentinel_is_open(const struct redis_client *c)
 
 /* Creates a loop's Sentinel state; loop 0's must be created first.
  * Without a Sentinel port, it only watches this node's health. Returns NULL
- * without a Redis port, which the next six functions accept. */
+ * without a Redis port, which the next five functions accept. */
 struct sentinel *redis_sentinel_new(struct loop *l);
 void redis_sentinel_free(struct sentinel *s);
 void redis_sentinel_tick(struct sentinel *s);
@@ -37,10 +37,6 @@ void redis_sentinel_stop(struct sentinel *s);
  * is malformed. */
 bool redis_sentinel_on_message(struct sentinel *s, uint32_t node,
                                struct slice bytes);
-/* Likewise for a referral (referrals.h). */
-bool redis_sentinel_on_referral(struct sentinel *s, struct slice bytes);
-/* Returns true, once per referral, if the client expects a replica here. */
-bool redis_sentinel_take_referral(const struct redis_client *c);
 /* Returns true if this node is known to be unable to serve. */
 bool redis_sentinel_out_of_service(struct sentinel *s);
 

@@ -3,7 +3,6 @@
 #define NODE_FRONT_REDIS_SENTINEL_SENTINEL_PRIVATE_H
 
 #include "node/front/redis/sentinel/assignments.h"
-#include "node/front/redis/sentinel/referrals.h"
 #include "node/front/redis/sentinel/sentinel.h"
 #include "node/front/redis/sentinel/watcher.h"
 
@@ -24,7 +23,6 @@ struct sentinel_shared {
     struct sentinel_names asked;
     struct sentinel_view view;
     struct sentinel_assignments assignments;
-    struct sentinel_referrals referrals;
     bool cut_off, out_of_service; /* see watcher.h */
     instant updated;
     unsigned evictions;
@@ -86,9 +84,6 @@ const char *sentinel_next_name(const struct sentinel *s, unsigned *at);
 const char *sentinel_next_key(const struct sentinel *s, unsigned *at);
 /* Records a client's use of a valid name. The caller must not hold the lock. */
 void sentinel_remember(struct sentinel *s, struct slice name);
-/* Tells the replicas of the node `master` to expect this client. The caller
- * must not hold the lock. */
-void sentinel_refer(const struct redis_client *c, uint32_t master);
 
 /* Notifies this loop's clients of changes in the shared state (events.c). */
 void sentinel_announce(struct sentinel *s);

@@ -104,16 +104,19 @@ bool sentinel_view_is_replica(const struct sentinel_view *v, uint32_t id,
                               uint32_t master)
 {
     enum sentinel_state state = SENTINEL_UNREACHABLE, lowest = SENTINEL_AVOIDED;
+    bool others = false;
 
     for (unsigned i = 0; i < v->n; i++) {
-        if (v->nodes[i].id == master)
+        const struct sentinel_node *n = &v->nodes[i];
+        if (!n->replica_port)
             continue;
-        if (v->nodes[i].id == id)
-            state = v->nodes[i].state;
-        if (v->nodes[i].state >= SENTINEL_RETURNING)
+        if (n->id == id)
+            state = n->state;
+        others |= n->id != master;
+        if (n->id != master && n->state >= SENTINEL_RETURNING)
             lowest = SENTINEL_RETURNING;
     }
-    return state >= lowest;
+    return state >= lowest && (id != master || (!others && v->n > 1));
 }
 
 void sentinel_view_copy(struct sentinel_view *to,
@@ -134,7 +137,7 @@ bool sentinel_view_equal(const struct sentinel_view *a,
     for (unsigned i = 0; i < a->n; i++) {
         const struct sentinel_node *x = &a->nodes[i], *y = &b->nodes[i];
         if (x->id != y->id || x->state != y->state || x->rank != y->rank ||
-            x->handicap != y->handicap ||
+            x->handicap != y->handicap || x->replica_port != y->replica_port ||
             !address_equal(&x->redis, &y->redis) ||
             !address_equal(&x->sentinel, &y->sentinel))
             return false;

@@ -29,6 +29,7 @@ struct sentinel_node {
     unsigned rank;     /* see watcher.h */
     unsigned handicap; /* of 1000 names, so many prefer any other node */
     struct address redis;
+    uint16_t replica_port;   /* on that host; 0: none */
     struct address sentinel; /* the host is empty if unknown */
 };
 
@@ -60,8 +61,9 @@ const struct sentinel_node *sentinel_view_home(const struct sentinel_view *v,
 const struct sentinel_node *sentinel_view_keeper(const struct sentinel_view *v,
                                                  uint32_t id);
 bool sentinel_view_has_master(const struct sentinel_view *v);
-/* Returns true if node `id` is offered for reads beside the node `master`. A
- * drained or slow node is offered only if no other one is. */
+/* Returns true if node `id` is offered for reads beside the node `master`, at
+ * its replica port. A drained or slow node is offered only if no other one is,
+ * and the master only if no other node is known to have that port. */
 bool sentinel_view_is_replica(const struct sentinel_view *v, uint32_t id,
                               uint32_t master);
 

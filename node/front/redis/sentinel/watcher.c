@@ -228,6 +228,8 @@ static void update_view(struct sentinel_watcher *w,
                                      .state = p ? state_of(w, p) : w->state};
         memcpy(node.directory, m->directory, ID_BYTES);
         rank_node(in, m, &node);
+        node.replica_port = m->id == in->self ? in->replica_port
+                                              : m->redis_replica_port;
         if (p)
             node.sentinel = p->report.address;
         if (address_parse(slice_str(m->redis_address), 0, &node.redis, error) ==

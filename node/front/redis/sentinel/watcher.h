@@ -77,6 +77,7 @@ struct sentinel_input {
     const struct cluster_map *map;
     uint32_t self;
     uint32_t leader; /* the node that leads all groups, or 0 */
+    uint16_t replica_port; /* this node's, which the map lacks at level 10 */
     bool serving; /* as /servingz reports it */
     bool slow;    /* clients are better off at another node */
     const struct peer_vitals *peers; /* all other nodes of the map */

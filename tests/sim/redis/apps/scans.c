@@ -1,19 +1,26 @@
-/* scans.c - SCAN and KEYS, at one node or at every master of CLUSTER SLOTS.
+/* scans.c - SCAN and KEYS, at one node, or at the master or one replica of
+ * every shard of CLUSTER SLOTS.
  *
  * A listing has every key that exists throughout. In a stable cluster, it has
  * each once. Other keys come and go between them, so cursors lose their key.
- * Every slot map names a second node. */
+ * Every slot map names a second node, and with replica ports a replica for
+ * every slot of a stable cluster. */
 #include <stdlib.h>
 
+#include "tests/sim/faults/steward.h"
 #include "tests/sim/redis/app.h"
 
 enum { APPS = 3, KEYS = 40, PREFIX = sizeof "listed:" - 1 };
 
 static struct listing {
-    bool running, clustered, uses_keys;
+    bool running, clustered, uses_keys, at_replicas;
     bool moved;          /* it has continued on another connection */
     unsigned connection; /* of its last page */
     uint64_t masters;    /* a bit for each node ID that is left */
+    struct {
+        uint32_t node;
+        enum host_port port;
+    } at[64];            /* where to list each of those */
     int64_t cursor;
     unsigned seen[KEYS];
 } listings[APPS];
@@ -37,8 +44,10 @@ static void finish(const struct app *a, struct listing *l)
     for (unsigned key = 0; key < KEYS; key++)
         if (!l->seen[key] || (once && l->seen[key] > 1))
             app_fail("connection %u: a listing%s has key %u %u times",
-                     a->connection, l->clustered ? " of all masters" : "", key,
-                     l->seen[key]);
+                     a->connection,
+                     l->at_replicas ? " at replicas"
+                     : l->clustered ? " of all masters" : "",
+                     key, l->seen[key]);
 }
 
 static void on_page(struct app *a, const struct resp *r, unsigned tag UNUSED)
@@ -66,6 +75,14 @@ static void on_page(struct app *a, const struct resp *r, unsigned tag UNUSED)
         finish(a, l);
 }
 
+/* Returns true if there are several nodes, and the map has their ports. */
+static bool has_replica_ports(void)
+{
+    const struct cluster_map *map = steward_map(&apps.trial->c);
+
+    return map->n_nodes > 1 && map->nodes[0].redis_replica_port;
+}
+
 static void on_slots(struct app *a, const struct resp *r, unsigned tag UNUSED)
 {
     struct listing *l = &listings[a->index];
@@ -75,8 +92,15 @@ static void on_slots(struct app *a, const struct resp *r, unsigned tag UNUSED)
     for (size_t i = 0; r && i < r->n; i++) {
         const struct resp *range = &r->items[i];
         slots += reply_item(range, 1)->number - range->items[0].number + 1;
-        l->masters |= UINT64_C(1)
-                      << reply_node(reply_item(reply_item(range, 2), 0));
+        const uint32_t master = reply_node(reply_item(reply_item(range, 2), 0));
+        const unsigned replicas = (unsigned)range->n - 3;
+        const struct resp *at = reply_item(
+            range, l->at_replicas && replicas ? 3 + app_draw(replicas) : 2);
+        l->masters |= UINT64_C(1) << master;
+        l->at[master].node = reply_node(reply_item(at, 0));
+        l->at[master].port = (enum host_port)reply_item(at, 1)->number;
+        if (!replicas && apps.stable && has_replica_ports())
+            app_fail("connection %u: a slot has no replica", a->connection);
         for (size_t k = 2; k < range->n; k++)
             named |= UINT64_C(1) << reply_node(reply_item(&range->items[k], 0));
     }
@@ -90,19 +114,20 @@ static void start(struct app *a, struct listing *l)
     *l = (struct listing){.running = true, .clustered = a->index > 0,
                           .connection = a->connection};
     l->uses_keys = !app_draw(3);
+    l->at_replicas = a->index == APPS - 1;
     if (l->clustered)
         app_send(a, on_slots, 0, "CLUSTER SLOTS");
     else if (!app_draw(4))
         app_send(a, NULL, 0, "READONLY"); /* as valkey-cli --bigkeys does */
 }
 
-static bool connect_to_master(struct app *a, const struct listing *l)
+static bool connect_to_shard(struct app *a, const struct listing *l)
 {
-    struct sim_node *n =
-        cluster_node(&apps.trial->c, (uint32_t)__builtin_ctzll(l->masters));
+    const int master = __builtin_ctzll(l->masters);
+    struct sim_node *n = cluster_node(&apps.trial->c, l->at[master].node);
 
     return (a->node == n && a->connection == l->connection && l->cursor) ||
-           app_connect(a, n, PORT_CLUSTER);
+           app_connect(a, n, l->at[master].port);
 }
 
 static void step(struct app *a)
@@ -113,7 +138,7 @@ static void step(struct app *a)
         start(a, l);
         return;
     }
-    if (l->clustered && !connect_to_master(a, l)) {
+    if (l->clustered && !connect_to_shard(a, l)) {
         l->running = false;
         return;
     }

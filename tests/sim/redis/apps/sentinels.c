@@ -3,8 +3,7 @@
  * A node that is cut off is not named, calls itself no master, and turns away
  * Sentinel clients. After healing, all sentinels name one node, which serves,
  * and the name stays there, or goes to the leader of the only group. The listed
- * replicas report that role to the client that was sent there. */
-#include "node/front/redis/sentinel/referrals.h"
+ * replicas always report that role. */
 #include "node/front/redis/sentinel/watcher.h"
 #include "tests/sim/faults/steward.h"
 #include "tests/sim/redis/app.h"
@@ -86,16 +85,21 @@ static uint32_t ask_all(struct app *a)
 static void on_replicas(struct app *a UNUSED, const struct resp *r,
                         unsigned master)
 {
-    /* The fourth item is the value of "ip". */
-    named = r && r->n ? reply_node(reply_item(reply_item(r, r->n - 1), 3)) : 0;
-    if (named == master)
+    const struct resp *last = r && r->n ? reply_item(r, r->n - 1) : NULL;
+
+    /* These items are the values of "ip" and "port". */
+    named = last ? reply_node(reply_item(last, 3)) : 0;
+    if (last && reply_item(last, 5)->number != PORT_REPLICA)
+        app_fail("a replica is not listed at its replica port");
+    if (named == master && steward_map(&apps.trial->c)->level >=
+                               LEVEL_OF_REPLICA_PORTS)
         app_fail("the master is its own replica");
 }
 
-static void on_referred_role(struct app *a, const struct resp *r,
-                             unsigned first)
+static void on_replica_role(struct app *a, const struct resp *r,
+                            unsigned tag UNUSED)
 {
-    if (r && !reply_starts(reply_item(r, 0), first ? "slave" : "master"))
+    if (r && !reply_starts(reply_item(r, 0), "slave"))
         app_fail("replica %u reports the wrong role", a->node->id);
 }
 
@@ -110,11 +114,10 @@ static void check_replica(struct app *a)
         app_fail("a healthy cluster has no replica");
     if (!named)
         return;
-    trial_run(apps.trial, SENTINEL_REFERRAL_MS / 2);
-    if (!app_connect(a, cluster_node(c, named), PORT_ORDINARY))
+    if (!app_connect(a, cluster_node(c, named), PORT_REPLICA))
         app_fail("a listed replica does not run");
-    app_send(a, on_referred_role, true, "ROLE");
-    app_send(a, on_referred_role, false, "ROLE");
+    app_send(a, on_replica_role, 0, "ROLE");
+    app_send(a, on_replica_role, 0, "ROLE");
     app_wait(a);
 }
 

@@ -34,7 +34,7 @@ coat_unit_tests(
   redis/pubsub/holdback redis/pubsub/slow_peers
   redis/pubsub/interest redis/pubsub/recipients
   redis/sentinel/names redis/sentinel/report redis/sentinel/view
-  redis/sentinel/watcher redis/sentinel/assignments redis/sentinel/referrals
+  redis/sentinel/watcher redis/sentinel/assignments
   redis/feed/feed redis/feed/feed_order
   redis/tracking/key_table redis/tracking/prefixes
   LIBS coat_front)

@@ -84,6 +84,32 @@ TEST(names_wait_for_their_level_and_then_stay)
     map_free(m);
 }
 
+/* Breaks if the map of a node of 0.5.0 differs from the others. */
+TEST(the_replica_port_waits_for_its_level)
+{
+    struct cluster_map *m = sample_map(3, 4, 3), *back;
+    struct map_change c = {.kind = MAP_NODE_ADD, .row = sample_node(9)};
+    struct map_node second = *map_node_find(m, 2);
+    struct buf bytes = {0};
+
+    m->level = LEVEL_OF_REPLICA_PORTS - 1;
+    c.row.redis_replica_port = second.redis_replica_port = 6;
+    assert_int_equal(apply(m, c), STATUS_OK);
+    assert_false(map_node_is_outdated(m, map_node_find(m, 2), &second));
+    memcpy(second.peer_address, "new:1", 6);
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    assert_int_equal(map_node_find(m, 2)->redis_replica_port, 0);
+    assert_int_equal(map_node_find(m, 4)->redis_replica_port, 0);
+    m->level = LEVEL_OF_REPLICA_PORTS;
+    assert_int_equal(map_node_update(m, &second), STATUS_OK);
+    map_encode(m, &bytes);
+    assert_int_equal(map_decode(buf_slice(&bytes), &back), STATUS_OK);
+    assert_int_equal(map_node_find(back, 2)->redis_replica_port, 6);
+    buf_release(&bytes);
+    map_free(back);
+    map_free(m);
+}
+
 /* Breaks if replicas of two releases have different maps, or a node requests an
  * update forever, or fails to request it after the upgrade. */
 TEST(the_cluster_port_waits_for_its_level)

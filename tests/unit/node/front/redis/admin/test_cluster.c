@@ -12,6 +12,7 @@
 
 /* This is node 1; node 2 leads all slots. */
 static struct map_node nodes[3];
+static uint32_t leaders[4];
 static unsigned links; /* 1: only node 2 is connected; 2: node 3 too */
 
 uint32_t leader(const void *shard, uint32_t group)
@@ -19,9 +20,9 @@ uint32_t leader(const void *shard, uint32_t group)
 unsigned peers_up(const void *shard, uint32_t *out, unsigned max)
     __asm__("__wrap_shard_peers_up");
 
-uint32_t leader(const void *shard UNUSED, uint32_t group UNUSED)
+uint32_t leader(const void *shard UNUSED, uint32_t group)
 {
-    return 2;
+    return leaders[group];
 }
 
 unsigned peers_up(const void *shard UNUSED, uint32_t *out, unsigned max UNUSED)
@@ -36,9 +37,12 @@ static int begin(void **state)
     staged_begin(state);
     for (uint32_t i = 0; i < ARRAY_LEN(nodes); i++) {
         nodes[i] = (struct map_node){.id = i + 1};
-        snprintf(nodes[i].redis_address, sizeof nodes[i].redis_address,
-                 "127.0.0.1:%u", i + 1);
+        snprintf(nodes[i].redis_address, ADDRESS_MAX, "127.0.0.1:1%u", i + 1);
+        snprintf(nodes[i].redis_cluster_address, ADDRESS_MAX, "127.0.0.1:%u",
+                 i + 1);
     }
+    memcpy(leaders, (uint32_t[]){2, 2, 2, 2}, sizeof leaders);
+    staged.map.level = FEATURE_LEVEL;
     staged.node.id = 1;
     staged.map.nodes = nodes;
     staged.map.n_nodes = ARRAY_LEN(nodes);
@@ -65,7 +69,7 @@ static void answer_has(const char *command, const char *const parts[3])
 static void third_is(const char *line, const char *health)
 {
     answer_has("cluster nodes\r\n",
-               (const char *[]){":1@0 myself,slave " SECOND " 0 0 1 conn",
+               (const char *[]){":1@0 myself,master - 0 0 1 connected\n",
                                 ":2@0 master - 0 0 1 connected 0-16383\n",
                                 line});
     answer_has("cluster shards\r\n",
@@ -116,9 +120,10 @@ static void slots_are(const char *expected)
  * second master to turn to. */
 FIXTURE_TEST(nodes_that_lead_nothing_are_replicas)
 {
-    slots_are("0 16382 2 1 3 16383 16383 1 2 3");
+    slots_are("0 16382 2 3 16383 16383 1");
     answer_has("cluster shards\r\n",
-               (const char *[]){"*1\r\n*4\r", "\nmaster\r", "\nreplica\r"});
+               (const char *[]){"*2\r\n*4\r", "\nmaster\r", "\nreplica\r"});
+    staged.node.id = 3;
     answer_has("cluster myshardid\r\n", (const char *[]){"$40", SECOND, "\n"});
 }
 
@@ -126,10 +131,10 @@ FIXTURE_TEST(nodes_that_lead_nothing_are_replicas)
 FIXTURE_TEST(the_slot_map_omits_replicas_that_are_away_or_drained)
 {
     links = 1;
-    slots_are("0 16382 2 1 16383 16383 1 2");
+    slots_are("0 16382 2 16383 16383 1");
     links = 2;
     nodes[0].state = NODE_DRAINING;
-    slots_are("0 16382 2 3 16383 16383 3 2");
+    slots_are("0 16382 2 16383 16383 3");
 }
 
 /* Breaks if a client that asks during a rolling restart, or asks a node that
@@ -138,42 +143,73 @@ FIXTURE_TEST(the_slot_map_always_names_a_second_node)
 {
     links = 1;
     nodes[0].state = NODE_DRAINING;
-    slots_are("0 16382 2 1 16383 16383 1 2");
+    slots_are("0 16383 2 1");
     links = 0;
-    slots_are("0 16382 2 1 3 16383 16383 1 2 3");
+    slots_are("0 16382 2 1 16383 16383 3");
     nodes[2].lost = true;
-    slots_are("0 16382 2 1 16383 16383 1 2");
+    slots_are("0 16383 2 1");
 }
 
-FIXTURE_TEST(each_node_is_advertised_at_its_cluster_port)
+static void lead_one_group_each(void)
 {
-    memcpy(nodes[1].redis_cluster_address, "n2:4", 5);
-    answer_has("cluster nodes\r\n",
-               (const char *[]){" 127.0.0.1:1@", " n2:4@", " 127.0.0.1:3@"});
-    answer_has("cluster slots\r\n",
-               (const char *[]){":16382\r", "\nn2\r", "\n:4\r"});
-    answer_has("cluster shards\r\n",
-               (const char *[]){"\n:4\r", "\nn2\r", "\n:1\r"});
+    for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
+        staged.map.owner[slot] = 1 + slot / 6000;
+    for (uint32_t i = 1; i < ARRAY_LEN(leaders); i++)
+        leaders[i] = i;
 }
 
-/* Once a separate cluster port is advertised, the port decides whether a client
- * sees the keys of all groups. Breaks if a tool that sends READONLY misses
- * keys, or a cluster client sees duplicate keys. */
-FIXTURE_TEST(the_port_decides_once_it_is_advertised)
+static void open_replica_ports(void)
+{
+    for (unsigned i = 0; i < ARRAY_LEN(nodes); i++)
+        nodes[i].redis_replica_port = (uint16_t)(100 * (i + 1));
+}
+
+/* Breaks if a client that reads only from replicas fails when groups are added,
+ * or gets an address or an ID in two roles. */
+FIXTURE_TEST(every_slot_has_a_replica_at_a_replica_port)
+{
+    open_replica_ports();
+    slots_are("0 16382 2 301 16383 16383 1 201");
+    lead_one_group_each();
+    slots_are("0 5999 1 301 6000 11999 2 101 12000 16383 3 201");
+    answer_has("cluster nodes\r\n",
+               (const char *[]){":1@0 myself,master - 0 0 1 connected 0-5999\n",
+                                "40000001 127.0.0.1:101@0 slave " SECOND,
+                                " connected\n" SECOND " 127.0.0.1:2@"});
+    leaders[3] = 1; /* node 3 has failed */
+    links = 1;
+    slots_are("0 5999 1 201 6000 11999 2 101 12000 16383 1 201");
+}
+
+/* Breaks if cluster clients get each key from every ordinary port, or miss keys
+ * at a node of 0.5.0. */
+FIXTURE_TEST(without_cluster_ports_there_is_one_master)
+{
+    lead_one_group_each();
+    open_replica_ports();
+    for (unsigned i = 0; i < ARRAY_LEN(nodes); i++) {
+        nodes[i].redis_cluster_address[0] = 0;
+        slots_are("0 16383 11 13");
+    }
+    staged.map.level = LEVEL_OF_REPLICA_PORTS - 1;
+    slots_are("0 5999 11 6000 11999 12 12000 16383 13");
+}
+
+/* Breaks if a name or an earlier command hides keys from a tool. */
+FIXTURE_TEST(only_the_port_decides_what_a_client_sees)
 {
     struct redis_client *tool = staged_client(), *library = staged_client();
     const struct map_group *elsewhere = &staged.groups[1];
 
     library->port = REDIS_PORT_CLUSTER;
-    assert_true(redis_sees_group(tool, elsewhere));
     assert_true(staged_says(tool, "readonly\r\n"));
-    for (unsigned listens = 0; listens < 2; listens++) {
-        staged.node.o.redis_cluster_advertise[0] = listens ? 'n' : 0;
-        assert_int_equal(redis_sees_group(tool, elsewhere), listens);
-        assert_int_equal(redis_sees_all_nodes(tool), listens);
-        assert_false(redis_sees_group(library, elsewhere));
-        assert_false(redis_sees_all_nodes(library));
-    }
+    assert_true(staged_says(tool, "cluster slots\r\n"));
+    assert_true(staged_says(tool, "client setname cluster\r\n"));
+    assert_true(redis_sees_group(tool, elsewhere));
+    assert_true(redis_sees_all_nodes(tool));
+    assert_false(redis_sees_group(library, elsewhere));
+    assert_false(redis_sees_all_nodes(library));
+    assert_true(staged_says(tool, "client setname \"\"\r\n")); /* frees it */
 }
 
 /* Breaks if a client library detects a cluster and refuses multi-key
@@ -193,20 +229,6 @@ FIXTURE_TEST(standalone_mode_hides_the_cluster)
     assert_true(redis_is_clustered(library));
     assert_true(staged_says(library, "cluster slots\r\n"));
     assert_int_equal(library->conn->out.data[0], '*');
-}
-
-/* Breaks if READONLY or a client's name hides keys when there is no cluster
- * port. */
-FIXTURE_TEST(a_standalone_client_sees_everything)
-{
-    struct redis_client *c = staged_client();
-
-    staged.node.o.redis_standalone = true;
-    assert_true(staged_says(c, "readonly\r\n"));
-    assert_true(staged_says(c, "client setname cluster\r\n"));
-    assert_true(redis_sees_group(c, &staged.groups[1]));
-    assert_true(redis_sees_all_nodes(c));
-    assert_true(staged_says(c, "client setname \"\"\r\n")); /* frees the name */
 }
 
 /* Breaks if a truncated filter from a peer disconnects every client. */

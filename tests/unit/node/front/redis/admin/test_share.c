@@ -23,7 +23,8 @@ static int begin(void **state)
 {
     staged_begin(state);
     for (uint32_t i = 0; i < ARRAY_LEN(nodes); i++)
-        nodes[i] = (struct map_node){.id = i + 1, .redis_address = "n:1"};
+        nodes[i] = (struct map_node){.id = i + 1, .redis_address = "n:1",
+                                     .redis_cluster_address = "n:2"};
     for (uint32_t i = 1; i < ARRAY_LEN(groups); i++) {
         leaders[i] = (i - 1) % 3 + 1;
         groups[i] = (struct map_group){.id = i, .n_replicas = 1,
@@ -117,48 +118,6 @@ FIXTURE_TEST(all_keys_are_listed_after_a_home_changes)
     assert_lists_all_until_settled("124");
 }
 
-static void note(const char *line)
-{
-    struct resp_arg args[4];
-    struct resp_parser p = {.base = (const uint8_t *)line, .args = args};
-    struct redis_args a = {&p, 0};
-
-    for (uint32_t at = 0; at < strlen(line); at += args[a.n++].size + 1)
-        args[a.n] = (struct resp_arg){at, (uint32_t)strcspn(line + at, " ")};
-    p.n_args = a.n;
-    redis_share_note_key(client, redis_command_of(&a), &a);
-    buf_release(&staged.door->words);
-}
-
-/* Breaks if redis-py misses keys for good after a node's restart. */
-FIXTURE_TEST(a_client_that_lacks_a_master_gets_all_keys)
-{
-    assert_lists("14");
-    leaders[3] = leaders[6] = 1;
-    assert_lists("1346");
-    leaders[3] = leaders[6] = 3;
-    assert_lists_all_until_settled("14");
-    note("GET b"); /* group 1 */
-    assert_lists("14");
-    note("GET foo"); /* group 3 */
-    assert_lists_all_until_settled("14");
-    note("EVAL b 1 foo");
-    assert_lists_all_until_settled("14");
-    note("XREAD STREAMS foo 0");
-    assert_lists_all_until_settled("14");
-}
-
-/* Breaks if a client misses the keys that moved to a new node's group. */
-FIXTURE_TEST(a_moved_slot_also_shows_an_old_map)
-{
-    assert_lists("14");
-    staged.map.owner[3300] = 3; /* the slot of b */
-    staged.map.epoch++;
-    assert_lists_all_until_settled("14");
-    note("GET b");
-    assert_lists_all_until_settled("14");
-}
-
 /* Breaks if the first elections make a new cluster repeat keys. */
 FIXTURE_TEST(a_new_cluster_lists_each_key_once)
 {
@@ -168,40 +127,37 @@ FIXTURE_TEST(a_new_cluster_lists_each_key_once)
     assert_lists("14");
 }
 
-/* Breaks if a client that asks all nodes gets a key twice, or one that scans a
- * replica in place of its master gets none. */
-FIXTURE_TEST(a_replica_lists_keys_only_for_the_scans_of_its_readers)
-{
-    char lettuce[] = "Lettuce(spring)";
-
-    client->readonly = true;
-    assert_true(redis_share_scan_tag(client));
-    for (unsigned i = 1; i < ARRAY_LEN(groups); i++)
-        leaders[i] = groups[i].replicas[0].node = 2;
-    staged.map.epoch++;
-    assert_lists_all_until_settled("");
-    note("GET b");
-    assert_lists(""); /* node 3 lists for such clients */
-    assert_true(redis_share_scan_tag(client));
-    client->readonly = false;
-    assert_true(redis_share_scan_tag(client));
-    client->lib_name = lettuce;
-    assert_false(redis_share_scan_tag(client));
-    client->lib_name = NULL;
-    note("GET b"); /* now it may have an old slot map */
-    assert_lists("123456");
-}
-
-/* Breaks if a client that lists at all replicas gets no key or each twice, or
- * if one that takes the spare slot's node for a master gets each twice. */
-FIXTURE_TEST(the_last_replica_lists_all_keys_after_readonly)
+/* Breaks if a client that lists at a replica gets no keys, or one that takes
+ * the spare for a master gets each twice. */
+FIXTURE_TEST(a_node_that_leads_nothing_lists_as_a_replica_or_the_spare)
 {
     for (unsigned i = 1; i < ARRAY_LEN(groups); i++)
         leaders[i] = groups[i].replicas[0].node = 2;
     staged.node.id = 3;
-    assert_lists("");
-    client->readonly = true;
     assert_lists("123456");
-    nodes[0].silent_since = 1; /* node 3 gets the spare slot */
-    assert_lists("");
+    assert_true(redis_share_tag(client));
+    nodes[0].silent_since = 1; /* node 3 becomes the spare */
+    assert_lists_all_until_settled("");
+    nodes[0].silent_since = 0;
+    assert_lists("123456");
+    nodes[2].redis_replica_port = 6; /* that port becomes the replica */
+    assert_lists_all_until_settled("");
+}
+
+/* Breaks if a replica lists its node's own share, or hides keys from a client
+ * whose slot map still has its previous master. */
+FIXTURE_TEST(a_replica_port_lists_the_share_of_its_master)
+{
+    unsigned tag;
+
+    nodes[0].redis_replica_port = 6;
+    assert_lists("14");
+    client->replica = true;
+    assert_lists("25");
+    tag = redis_share_tag(client);
+    leaders[3] = 1;
+    assert_true(redis_share_is_current(staged.door, tag));
+    leaders[2] = leaders[5] = 3;
+    assert_lists_all_until_settled("2356");
+    assert_false(redis_share_is_current(staged.door, tag));
 }

@@ -123,6 +123,8 @@ FIXTURE_TEST(a_replica_serves_reads_and_the_spare_slot)
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         staged.map.owner[slot] = 2;
     staged.map.epoch++;
+    nodes[0].redis_replica_port = 6;
+    client->replica = true;
     pass(SHARE_LEADER_MS);
     assert_false(moved_at("GET c"));
     assert_false(moved_at("INCR k10322")); /* REDIS_SPARE_SLOT */

@@ -106,6 +106,10 @@ TEST(a_drained_replica_is_only_a_last_resort)
                                     {.id = 3, .state = SENTINEL_RETURNING}};
     const struct sentinel_view v = {.nodes = nodes, .n = 3};
 
+    assert_false(sentinel_view_is_replica(&v, 3, 1));
+    nodes[0].replica_port = 6; /* at level 10, a sentinel knows only its own */
+    assert_true(sentinel_view_is_replica(&v, 1, 1));
+    nodes[1].replica_port = nodes[2].replica_port = 6;
     for (uint32_t id = 1; id <= 4; id++)
         assert_int_equal(sentinel_view_is_replica(&v, id, 1), id == 3);
     nodes[2].state = SENTINEL_DOWN;
