@@ -45,7 +45,7 @@ bool open_reads_blocks(const struct replica *r, const struct routed *q);
 
 static inline bool open_reads_are_held(const struct replica *r)
 {
-    return open_slot_holds(r->machine.open_slot);
+    return r->machine.open_slot.now & OPEN_HOLDS;
 }
 
 /* A standby's grant has no cut number of its own. It has this bit instead, plus

@@ -35,7 +35,7 @@ struct agent {
 static struct {
     instant now;
     struct folder archive;
-    bool unreachable, silent, spool_full, sync_fails;
+    bool near, unreachable, silent, spool_full, sync_fails;
     unsigned syncs;
     unsigned transfers[FOLLOWER_CREATE + 1], runs, requests;
     unsigned timeline, last, written; /* the primary's */
@@ -351,7 +351,7 @@ static void turn(struct agent *a)
     follower_advance(a->follower, w.now);
     while (follower_next_transfer(a->follower, &t)) {
         a->transfers[t.ticket] = t;
-        a->due_ms[t.ticket] = w.now.ms + DISTANCE_MS;
+        a->due_ms[t.ticket] = w.now.ms + (w.near ? 1 : DISTANCE_MS);
         w.transfers[t.kind]++;
     }
     serve_requests(a->follower);

@@ -39,12 +39,13 @@ FIXTURE_TEST(a_backlog_is_fetched_ahead_and_merged)
 FIXTURE_TEST(readers_get_time_between_runs)
 {
     w.least_pause_ms = UINT64_MAX;
-    for (unsigned i = 0; i < 100; i++) {
-        ship(1);
-        run(TICK_MS);
-    }
-    must_catch_up(1000);
-    assert_in_range(w.least_pause_ms, 100, 1000);
+    w.near = true;
+    for (unsigned i = 0; i < 5; i++)
+        ship_file(1); /* a run each */
+    for (unsigned ms = 0; ms < 1500; ms++, w.now.ms++)
+        turn(&w.agents[0]);
+    must_catch_up(0);
+    assert_in_range(w.least_pause_ms, 100, 110);
 }
 
 FIXTURE_TEST(no_run_holds_reads_below_its_level)

@@ -308,7 +308,7 @@ FIXTURE_TEST(only_a_stale_read_passes_a_run_that_is_not_shown)
  * them again. */
 FIXTURE_TEST(a_long_run_lets_only_reads_of_one_slot_pass)
 {
-    struct operation checked = on_key(OP_GET, Y);
+    struct operation o = on_key(OP_GET, Y);
     struct told *x, *wide[5];
 
     become_standby();
@@ -319,16 +319,16 @@ FIXTURE_TEST(a_long_run_lets_only_reads_of_one_slot_pass)
     trial_run(&sim, 400);
     assert_string_equal(x->text, "66");
     hold(Y, 2, "77");
-    checked.flags = OPERATION_ABSENCE;
-    wide[0] = ask(leader_of(Y), 8, checked, 0);
+    o.flags = OPERATION_ABSENCE;
+    wide[0] = ask(leader_of(Y), 8, o, 0);
     wide[1] = start_read(LOOK);
     wide[2] = start_read(EXEC);
     wide[3] = start_read(ROUND);
     wide[4] = start_read(SCAN);
     assert_string_equal(text_of(start_read(GET)), "77");
-    assert_string_equal(
-        text_of(ask(leader_of(Y), 1, multi("get %s; strlen %s", Y, Y), 0)),
-        "[77 2]");
+    o = multi("get %s; strlen %s", Y, Y);
+    o.flags = 0;
+    assert_string_equal(text_of(ask(leader_of(Y), 1, o, 0)), "[77 2]");
     trial_run(&sim, 50);
     for (unsigned i = 0; i < ARRAY_LEN(wide); i++)
         assert_false(wide[i]->answered);
