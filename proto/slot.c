@@ -24,6 +24,24 @@ uint16_t slot_of(struct slice key)
     return crc16(key.data, key.size) % SLOT_COUNT;
 }
 
+/* The CRC of two bytes is reversible, and four CRCs share each slot. */
+void slot_tag(uint16_t slot, uint8_t tag[2])
+{
+    enum { POLYNOMIAL = 0x11021 };
+    unsigned first = UINT16_MAX;
+
+    for (unsigned crc = slot; crc <= UINT16_MAX; crc += SLOT_COUNT) {
+        unsigned bits = crc;
+        for (unsigned i = 0; i < 16; i++)
+            bits = (bits & 1 ? bits ^ POLYNOMIAL : bits) >> 1;
+        tag[0] = (uint8_t)(bits >> 8);
+        tag[1] = (uint8_t)bits;
+        if (!memchr(tag, '}', 2) && get_u16(tag) < first)
+            first = get_u16(tag);
+    }
+    put_u16(tag, (uint16_t)first);
+}
+
 bool slot_is_decided(uint32_t keyspace, struct slice prefix)
 {
     return keyspace_is_together(keyspace) ||

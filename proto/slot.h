@@ -29,5 +29,8 @@ uint16_t slot_in(uint32_t keyspace, struct slice key);
 bool slot_is_decided(uint32_t keyspace, struct slice prefix);
 /* That of the key alone, as Redis Cluster has it: its slot in "default". */
 uint16_t slot_of(struct slice key);
+/* Finds the first hash tag of two bytes, counted as a little-endian number,
+ * that has `slot`. Stored keys depend on this choice. */
+void slot_tag(uint16_t slot, uint8_t tag[2]);
 
 #endif

@@ -407,7 +407,7 @@ static void add_row(struct shipper *s, const struct archive_image *row)
     copy_item_append(&item, &s->items);
     s->log.items++;
     s->log.bytes += s->items.size - before;
-    if (item.key.size && copy_item_is_data(&item)) {
+    if (item.key.size && copy_item_is_counted(&item)) {
         s->log.deletes += item.kind == COPY_GONE;
         s->log.puts += item.kind != COPY_GONE;
     }

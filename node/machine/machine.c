@@ -572,7 +572,7 @@ static void begin_entry(const struct machine *m, struct machine_step *s,
     s->index = index;
     s->entry_set = counted(s);
     s->entry_out = s->out.size;
-    s->executed = s->next_clock_ms = 0;
+    s->executed = s->next_clock_ms = s->spare = 0;
     s->assembly.needed = s->assembly.listed = s->assembly.agreed = 0;
     if (s->calling)
         machine_calls_entry(s->calling);
@@ -587,7 +587,9 @@ static bool apply_commands(struct machine *m, struct machine_step *s)
     while (s->waits || entry_next(&s->entry, &s->command)) {
         uint32_t at = s->entry.position;
         struct result result;
-        apply_once(m, s, c, (s->index + m->version_offset) << 10 | (at & 1023),
+        apply_once(m, s, c,
+                   (s->index + m->version_offset) << 10 |
+                       ((at + s->spare) & 1023),
                    &result);
         if (s->waits)
             return false;

@@ -12,7 +12,8 @@
  *
  * Versions are made from the log index and the position in the entry, so they
  * only grow: (index + offset) << 10 | position. All that one command changes
- * has its version.
+ * has its version. Only a COMMIT may take further positions, one for each
+ * transaction (proto/op/round.h).
  *
  * What is in the log can be applied. A command beyond a limit is refused by its
  * status, as any other, however it came there; only what this program cannot
@@ -212,6 +213,8 @@ struct machine_step {
     struct entry_reader entry; /* behind its command that is being executed, */
     struct command command;
     bool waits;                /* ... which waits for records */
+    unsigned spare;            /* positions that its COMMITs have used beyond
+                                  their own */
     uint64_t executed;         /* the version of its last EXEC or OUTCOME that
                                   was */
     size_t entry_records;      /* where it begins in `set` */

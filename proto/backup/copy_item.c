@@ -2,8 +2,9 @@
 #include "proto/backup/copy_item.h"
 
 #include "proto/backup/page_bits.h"
+#include "proto/call/eval.h"
 #include "proto/limits.h"
-#include "proto/op/operation.h"
+#include "proto/op/round.h"
 #include "proto/op/sparse_string.h"
 #include "proto/op/value_type.h"
 #include "proto/rdb/bloom.h"
@@ -91,6 +92,15 @@ static enum status owner_of_tree(const struct copy_item *i, uint16_t *slot,
 bool copy_item_is_data(const struct copy_item *i)
 {
     return has_slot(i) && i->key.data[0] == DATA;
+}
+
+bool copy_item_is_counted(const struct copy_item *i)
+{
+    return copy_item_is_data(i) &&
+           !(i->key.size > USER_KEY_AT &&
+             get_be32(i->key.data + 1) == EVAL_STORE_KEYSPACE &&
+             receipt_is_key(slice_of(i->key.data + USER_KEY_AT,
+                                     i->key.size - USER_KEY_AT)));
 }
 
 enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,

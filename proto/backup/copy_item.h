@@ -87,6 +87,8 @@ enum status copy_item_owner(const struct copy_item *i, enum copy_owner *owner,
                             uint16_t *slot, uint32_t *keyspace);
 /* Returns true for the record of a user key (not of its fencing token). */
 bool copy_item_is_data(const struct copy_item *i);
+/* The same, except for receipts (proto/op/round.h), which users never see. */
+bool copy_item_is_counted(const struct copy_item *i);
 /* Returns true for the record of a tree or of a tree page. */
 bool copy_item_is_tree(const struct copy_item *i);
 

@@ -195,7 +195,7 @@ void restore_split_backup(struct restore_split *s, const struct copy_item *item,
         if (!is_outdated(s, item))
             add_to_all(s, item, position);
     } else if (restore_split_wants(s->catalog, keyspace)) {
-        s->keys += copy_item_is_data(item);
+        s->keys += copy_item_is_counted(item);
         add(s, s->target_of[slot], item, position);
     }
 }

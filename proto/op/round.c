@@ -324,7 +324,8 @@ enum status commit_check(const struct operation *o, const char **why)
         st = operation_decode(&r, &inside);
         if (st == STATUS_OK && inside.op == OP_CALL && !inside.flags)
             st = call_check_logged(&inside, why);
-        else if (st == STATUS_OK && flushdb_kind_of(&inside))
+        else if (st == STATUS_OK &&
+                 (flushdb_kind_of(&inside) || commit_mark_of(&inside)))
             continue;
         else if (inside.op != OP_GET || inside.flags != OPERATION_IF_FENCE ||
                  !inside.key.size)
@@ -370,4 +371,37 @@ void segments_join(struct slice segments, unsigned count, struct buf *out)
 
     while (segment_read(&r, &place, &operations) && place < count)
         buf_append(out, operations.data, operations.size);
+}
+
+/* ---- marks and receipts ---- */
+
+uint64_t commit_last_mark(struct slice operations)
+{
+    struct reader r = reader_of(operations);
+    struct operation o;
+    uint64_t last = 0;
+
+    while (reader_left(&r) && operation_decode(&r, &o) == STATUS_OK)
+        if (commit_mark_of(&o))
+            last = o.argument;
+    return last;
+}
+
+struct slice receipt_key(uint64_t random, uint64_t mark,
+                         uint8_t room[RECEIPT_KEY_BYTES])
+{
+    const struct version_mark m = version_mark_decode(mark);
+
+    room[0] = '{';
+    slot_tag(m.slot, room + 1);
+    room[3] = '}';
+    room[4] = 'v';
+    put_u64(room + 5, random);
+    put_u16(room + 13, m.segment);
+    return slice_of(room, RECEIPT_KEY_BYTES);
+}
+
+bool receipt_is_key(struct slice key)
+{
+    return key.size == RECEIPT_KEY_BYTES && !memcmp(key.data + 3, "}v", 2);
 }

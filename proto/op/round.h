@@ -21,6 +21,8 @@
  *              NOT_MET        another round holds locks; the value is its id
  *              STALE_REQUEST  this number has finished; `version` is the
  *                             highest that has
+ *            From level 11, a value of one byte asks only for the group's usage
+ *            (node/core/order/recount.h).
  *   COMMIT   round | u64 clock | u32 chunk | u32 chunks | [u64 cut] |
  *            operations. The clock's top bit is set if there is a cut,
  *            and the next two for `level_9` and `level_11`.
@@ -29,6 +31,7 @@
  *            chunk releases the locks. With no chunks it is an abort. The
  *            reply's `argument` is the next chunk plus 1, or 0 if the round
  *            holds no locks; `version` is 1 if any round does.
+ *            Its `expire_at` is its version if it stored a receipt.
  *            Between nodes, its `key` may be a handover.
  *   RESOLVE  round. Asks the coordinator to finish that round.
  *
@@ -59,7 +62,8 @@
  *   segment  u16 place of its transaction | u32 size | operations
  *
  * The operations of a COMMIT are calls (calls.h), GETs that only present a
- * fence, and flushes (flushdb.h). Pure; decoders check bounds. */
+ * fence or a mark (below), and flushes (flushdb.h). Pure; decoders check
+ * bounds. */
 #ifndef PROTO_OP_ROUND_H
 #define PROTO_OP_ROUND_H
 
@@ -270,5 +274,65 @@ bool segment_read(struct reader *r, uint16_t *place, struct slice *operations);
 
 /* Appends the operations of the first `count` transactions in `segments`. */
 void segments_join(struct slice segments, unsigned count, struct buf *out);
+
+/* ---- marks and receipts (level 11) ---- */
+
+/* A MARK stands for a version that a COMMIT has yet to assign. A segment may
+ * begin with one, as the `argument` of a GET without a key. Its calls then get
+ * the COMMIT's version plus `place`, and the COMMIT stores a RECEIPT: an empty
+ * key in the script store's keyspace, which has the COMMIT's version.
+ *
+ * A cached reply to a TRANSACT has marks in place of such versions, also as its
+ * own. Its value then ends with the random half of the round's ID, as a u64. */
+struct version_mark {
+    uint16_t slot;    /* of the receipt; a round has one in each participant */
+    uint16_t segment; /* among those of its transaction and participant */
+    uint16_t place;   /* of its transaction in the round */
+};
+
+enum {
+    VERSION_MARK_TAG = 0x7fff, /* top bits that no version reaches */
+    RECEIPT_KEY_BYTES = 15,
+    /* A receipt outlasts every session of its round. */
+    RECEIPT_MS = SESSION_AHEAD_MAX_MS + 2 * GROUP_SKEW_MAX_MS,
+};
+
+static inline bool version_is_mark(uint64_t version)
+{
+    return version >> 48 == VERSION_MARK_TAG;
+}
+
+static inline uint64_t version_mark_encode(struct version_mark m)
+{
+    return (uint64_t)VERSION_MARK_TAG << 48 | (uint64_t)m.slot << 32 |
+           (uint32_t)m.segment << 16 | m.place;
+}
+
+static inline struct version_mark version_mark_decode(uint64_t mark)
+{
+    return (struct version_mark){(mark >> 32) % SLOT_COUNT,
+                                 (uint16_t)(mark >> 16), (uint16_t)mark};
+}
+
+static inline bool marks_share_receipt(uint64_t a, uint64_t b)
+{
+    return a >> 16 == b >> 16;
+}
+
+/* Returns the mark that one of a COMMIT's operations presents, or 0. */
+static inline uint64_t commit_mark_of(const struct operation *o)
+{
+    return o->op == OP_GET && !o->flags && version_is_mark(o->argument)
+               ? o->argument
+               : 0;
+}
+
+/* Returns the last mark of a COMMIT, which has its highest place, or 0. */
+uint64_t commit_last_mark(struct slice operations);
+
+struct slice receipt_key(uint64_t random, uint64_t mark,
+                         uint8_t room[RECEIPT_KEY_BYTES]);
+/* `key` is in the script store's keyspace. */
+bool receipt_is_key(struct slice key);
 
 #endif

@@ -293,7 +293,7 @@ static bool scan_page(struct backup_create *t, struct slice *items,
     while (reader_left(&r)) {
         if (copy_item_read(&r, &i) != STATUS_OK)
             return false;
-        *keys += copy_item_is_data(&i);
+        *keys += copy_item_is_counted(&i);
         if (i.kind == COPY_HERE)
             continue;
         end = r.at;

@@ -343,7 +343,7 @@ static void send_backup(struct restore_job *x)
         restore_split_backup(
             &x->split, &item,
             (struct restore_position){0, at.chunk, at.group, at.item});
-        keys += copy_item_is_data(&item);
+        keys += copy_item_is_counted(&item);
         if (at.item % PROGRESS_ITEMS == 0) {
             progress_at(&x->progress, keys, keys, total);
             keep_alive(x);

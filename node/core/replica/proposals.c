@@ -64,6 +64,7 @@ static void open_next(struct proposals *p)
     entry_writer_clear(&p->entry);
     p->open.n = 0;
     p->has_checks = false;
+    p->spare = 0;
     p->open.index = p->open.term = 0;
     p->open.seq++;
 }

@@ -49,6 +49,7 @@ struct proposals {
     unsigned head, count;
     uint64_t done;       /* all batches up to this one are decided */
     bool has_checks;     /* the open batch has an EXEC with some */
+    unsigned spare;      /* further positions that its COMMITs will take */
     size_t waiting;      /* waiters in all batches */
     size_t bytes_max;    /* of a batch with several commands */
 };

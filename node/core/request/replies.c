@@ -10,6 +10,7 @@
 #include "node/core/request/large_write.h"
 #include "node/core/request/script/script_queue.h"
 #include "node/core/shard_state.h"
+#include "node/core/txn/coordinator.h"
 #include "proto/call/call_keys.h"
 #include "proto/call/exec.h"
 #include "proto/op/round.h"
@@ -133,7 +134,8 @@ void replies_on_result(void *arg, const struct waiter *w,
         r.status = replies_no_keyspace(a->shard, w->from.conn, w->keyspace);
     if (r.status == STATUS_QUOTA)
         recount_lacked_room(a->shard, w->keyspace);
-    if (spread_holds(a->shard, a->replica, w, &r))
+    if (spread_holds(a->shard, a->replica, w, &r) ||
+        coordinator_holds_reply(a->shard, w, a->replica->group, &r, a->fx))
         return;
     if (result.messages.size) {
         script_order_publish(

@@ -71,6 +71,7 @@ void coordinators_free(struct coordinators *all)
     }
     rounds_free(all->spent);
     deferred_clear(&all->answered);
+    deferred_clear(&all->held);
     uploads_expire(all, INSTANT_NEVER);
     downloads_expire(all, INSTANT_NEVER);
     buf_release(&all->value);
@@ -89,17 +90,6 @@ struct replica *coordinator_leader(const struct shard *s,
                     PLANTED(ROUND_OUTLIVES_SLOT))
                ? r
                : NULL;
-}
-
-/* Finds a two-byte hash tag that maps to `slot`. Every slot has four. */
-static void find_tag(uint16_t slot, uint8_t tag[2])
-{
-    for (unsigned i = 0; i <= UINT16_MAX; i++) {
-        put_u16(tag, (uint16_t)i);
-        if (!memchr(tag, '}', 2) && slot_of(slice_of(tag, 2)) == slot)
-            return;
-    }
-    assert(!"a slot without a tag");
 }
 
 static struct coordinator *coordinator_of(struct shard *s,
@@ -123,7 +113,7 @@ static struct coordinator *coordinator_of(struct shard *s,
                               .replica = r->id, .term = r->term,
                               .members_max = TXN_ROUND_MAX,
                               .window_began = s->now, .given = r->given};
-    find_tag(round_slot(keyspace), c->tag);
+    slot_tag(round_slot(keyspace), c->tag);
     lanes->slow = *c;
     lanes->slow.lane = TXN_LANE_SLOW;
     lanes->slow.next = s->coordinators->first;
@@ -137,6 +127,7 @@ void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
                 const struct reply *reply, struct effects *fx)
 {
     const struct routed *q = &x->request.q;
+    const struct waiter w = {q->from, routed_op(q), q->deadline, q->keyspace};
     enum status st = reply->status;
 
     if ((status_retry(st) != RETRY_NO || st == STATUS_INVALID) &&
@@ -151,6 +142,8 @@ void txn_answer(struct shard *s, struct coordinator *c, struct txn *x,
     s->coordinators->n_txns--;
     s->coordinators->bytes -= x->request.bytes;
     deferred_push(&s->coordinators->answered, &x->request);
+    if (coordinator_holds_reply(s, &w, q->group, reply, fx))
+        return;
     if (reply->clock)
         replies_send_result(s, q->from, routed_op(q), q->group, true, reply,
                             fx);
@@ -264,6 +257,7 @@ void coordinator_on_reply(struct shard *s, struct origin to,
                           const struct reply *r, struct effects *fx)
 {
     coordinator_wake(s, 0);
+    receipts_on_reply(s, to.id, r);
     for (struct coordinator *c = s->coordinators->first; c; c = c->next) {
         instant progress = r->status == STATUS_OK ? s->now : c->progress;
         if (c->round && c->round->ticket == to.id) {
@@ -579,6 +573,7 @@ void coordinator_turn(struct shard *s, struct effects *fx)
         *at = lanes->slow.next;
         lanes_free(lanes);
     }
+    receipts_turn(s, fx);
     if (all->value.cap > ENTRY_BYTES_MAX)
         buf_release(&all->value);
 }
@@ -599,7 +594,7 @@ void coordinator_leaders_changed(struct shard *s)
 
 bool coordinator_is_busy(const struct shard *s)
 {
-    return s->coordinators->first;
+    return s->coordinators->first || s->coordinators->held.n;
 }
 
 instant coordinator_wake_at(const struct shard *s)

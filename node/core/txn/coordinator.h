@@ -37,6 +37,7 @@
 
 struct coordinators;
 struct coordinator_vitals;
+struct waiter;
 
 struct coordinators *coordinators_new(void);
 void coordinators_free(struct coordinators *all);
@@ -50,6 +51,12 @@ route_serve coordinator_download;
 
 /* Returns HOLD, PART or RELEASE for these requests of a FLUSHALL, else NONE. */
 enum flushdb_kind coordinator_flushall_step(const struct operation *o);
+
+/* Returns true if `r`, a result from `group`, lacks versions that COMMITs
+ * assign. It then keeps a copy, and answers `w` by its deadline. */
+bool coordinator_holds_reply(struct shard *s, const struct waiter *w,
+                             uint32_t group, const struct reply *r,
+                             struct effects *fx);
 
 /* Handles a reply to RECEIVER_COORDINATOR. */
 void coordinator_on_reply(struct shard *s, struct origin to,
@@ -74,7 +81,7 @@ void coordinator_recheck(struct shard *s);
 /* Some group has a new leader: resend failed COMMITs now. */
 void coordinator_leaders_changed(struct shard *s);
 
-/* Returns true if the shard has any coordinator. */
+/* Returns true if the shard has any coordinator, or holds a reply. */
 bool coordinator_is_busy(const struct shard *s);
 
 /* Replaces `busiest` if a coordinator of this shard is busier. */

@@ -10,6 +10,7 @@
  *   staging.c      pages of large collections, before the decision
  *   decide.c       the decision in the group's log, and the replies
  *   commit.c       COMMITs, including those of earlier coordinators
+ *   receipts.c     replies that wait for the versions of their writes
  *   flushall.c     rounds that wait for those of other databases
  *   progress.c     reports about long rounds
  *   upload.c       requests that arrive in parts
@@ -262,6 +263,7 @@ struct coordinators {
      * them. */
     struct txn_round *spent;
     struct deferred_queue answered;
+    struct deferred_queue held;   /* see receipts.c */
     /* The latest end of a session whose write was cancelled here, by a hash of
      * that write's ID. */
     uint64_t cancelled_until[1024];
@@ -503,6 +505,13 @@ bool txn_participants_advance(struct shard *s, struct coordinator *c,
 /* Handles a reply for a participant that is not LOCKING. */
 void txn_participant_on_reply(struct shard *s, struct txn_participant *p,
                               const struct reply *r);
+
+/* ---- receipts.c ---- */
+
+/* Call with every reply, before its ticket is cleared. */
+void receipts_on_reply(struct shard *s, uint64_t ticket, const struct reply *r);
+/* Sends the held replies that are complete or overdue, and reads receipts. */
+void receipts_turn(struct shard *s, struct effects *fx);
 
 /* ---- flushall.c ---- */
 

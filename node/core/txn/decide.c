@@ -342,6 +342,8 @@ static void answer_members(struct shard *s, struct coordinator *c,
             download_keep(s, reply.version, &t->long_answer);
         reply.clock = round->clock_ms;
         reply.argument |= reply.status == STATUS_OK ? t->denied : 0;
+        if (version_is_mark(reply.version) && round->returning)
+            round->returning--; /* not before the COMMITs are answered */
         txn_answer(s, c, round->members[i], &reply, fx);
     }
     round->n = 0;

@@ -260,7 +260,6 @@ static enum status expire_key(struct call *c, struct slice key,
     if (!scratch_rows_rewrite(c->on, row, row->now.have, row->now.have))
         return STATUS_TOO_LARGE;
     row->now.size = size;
-    v.version = SCRATCH_HOST_VERSION;
     v.expire_at_ms = deadline;
     layout_value_header(row->now.data, &v);
     return STATUS_OK;

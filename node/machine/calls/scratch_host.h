@@ -70,7 +70,8 @@ void scratch_host_reset(struct scratch_host *d,
                         const struct scratch_host_setup *setup);
 
 /* Executes a call like call_run(), and rolls it back unless it returns OK.
- * Written keys get the version SCRATCH_HOST_VERSION. */
+ * Written keys get the version SCRATCH_HOST_VERSION, unless only their deadline
+ * changes. */
 #define SCRATCH_HOST_VERSION UINT64_MAX
 enum status scratch_host_run(struct scratch_host *d, const struct call_words *w,
                              uint32_t chance, uint64_t clock_ms,

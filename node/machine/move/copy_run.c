@@ -354,6 +354,7 @@ static bool is_moving(struct run *r, struct slice key)
     /* A backup omits the marker keys that backups write
      * (proto/backup/backup.h). */
     if (r->ask->owned && keyspace == EVAL_STORE_KEYSPACE &&
+        !receipt_is_key(user_key) &&
         !slice_equal(user_key, slice_str(EVAL_SCRIPTS_KEY)) &&
         !slice_equal(user_key, slice_str(EVAL_LIBRARIES_KEY)))
         return false;

@@ -50,6 +50,7 @@ struct calling {
     bool met;                /* its conditions have been checked, and hold */
     struct apply_host_mark began;
     struct exec exec;        /* its `calls` are those not yet run */
+    uint16_t place;          /* of a COMMIT's latest mark, or 0 */
     struct page_prefetch prefetch;
 };
 
@@ -331,7 +332,8 @@ static void dry_run(struct calling *x, struct doing *d, struct slice route,
     const struct call_kind *kind = call_kind_of(o);
 
     x->trials--;
-    if (!kind || o->value.size > TRIAL_BYTES_MAX || call_may_be_long(o))
+    if (!kind || o->op == OP_GET || o->value.size > TRIAL_BYTES_MAX ||
+        call_may_be_long(o))
         return;
     h->doing = d;
     h->route = route;
@@ -639,6 +641,7 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
 {
     struct calling *x = calling_of(d);
     struct reader rest = reader_of(x->open ? x->exec.calls : c->operations);
+    const uint64_t version = d->version;
     bool first = !x->open;
     struct operation o;
     struct result unused;
@@ -647,15 +650,22 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
         images_record(d->m, d->s, d->m->images.cut);
     while (first && operation_decode(&rest, &o) == STATUS_OK)
         (void)machine_fence(d, &o);
-    if (first)
+    if (first) {
         rest = reader_of(c->operations);
+        x->place = 0;
+    }
     d->commit = c;
     begin(x, slice_str(""), &unused);
     while (reader_left(&rest)) {
         x->exec.calls = slice_of(rest.at, reader_left(&rest));
         buf_clear(&x->answer);
-        if (operation_decode(&rest, &o) != STATUS_OK || o.op != OP_CALL)
+        if (operation_decode(&rest, &o) != STATUS_OK)
             continue;
+        if (commit_mark_of(&o))
+            x->place = version_mark_decode(o.argument).place;
+        if (o.op != OP_CALL)
+            continue;
+        d->version = version + x->place;
         page_prefetch_next(&x->prefetch, &d->s->peek);
         if (run(x, &o, c->clock_ms, &x->answer) == STATUS_INCOMPLETE) {
             wait_for_fetch(d, rest);
@@ -665,6 +675,7 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
     if (!d->s->waits)
         end(x, STATUS_OK, slice_str(""), &unused);
     d->commit = NULL;
+    d->version = version;
 }
 
 void machine_as_call(struct doing *d, const struct call_words *w,

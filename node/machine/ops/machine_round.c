@@ -124,6 +124,48 @@ static void note_progress(struct doing *d, const struct commit *c, bool goes_on)
         end->version = machine_version(d->m, s->index);
 }
 
+static void store_receipts(const struct doing *d, const struct commit *c)
+{
+    struct doing own = {.m = d->m, .s = d->s, .keyspace = EVAL_STORE_KEYSPACE};
+    struct reader in = reader_of(c->operations);
+    uint8_t key[RECEIPT_KEY_BYTES];
+    struct operation o;
+    struct piece unused;
+    uint64_t last = 0;
+
+    while (operation_decode(&in, &o) == STATUS_OK) {
+        if (!commit_mark_of(&o) || marks_share_receipt(o.argument, last))
+            continue;
+        last = o.argument;
+        /* A recovery may have removed the slot. */
+        if (machine_owns(d->m, version_mark_decode(last).slot))
+            machine_put(&own, receipt_key(c->round.random, last, key), NULL, 0,
+                        d->version, d->s->clock_ms + RECEIPT_MS, 0, &unused);
+    }
+}
+
+/* Executes a chunk that is due. Returns false if it waits for records, or if
+ * the leader has left its transactions too few positions in the entry. */
+static bool execute_chunk(struct doing *d, const struct commit *c,
+                          struct result *r)
+{
+    const uint64_t mark = commit_last_mark(c->operations);
+    const unsigned spare = version_mark_decode(mark).place;
+    struct machine_step *s = d->s;
+
+    if (spare && (d->version & 1023) + spare + s->entry.left > 1023) {
+        r->status = STATUS_BUSY;
+        return false;
+    }
+    machine_commit_calls(d, c);
+    if (mark && !s->waits) {
+        store_receipts(d, c);
+        s->spare += spare;
+        r->expire_at = d->version;
+    }
+    return !s->waits;
+}
+
 void machine_commit(struct doing *d, const struct operation *o,
                     struct result *r)
 {
@@ -148,9 +190,8 @@ void machine_commit(struct doing *d, const struct operation *o,
                                              flushdb_kind_in(c.operations))));
     /* A standby's rounds only read: the final cut waits for all others. */
     if (due && d->m->gate.mode != GATE_STANDBY &&
-        !(PLANTED(DEMOTED_DROPS_COMMIT) && d->m->gate.mode == GATE_CLOSED))
-        machine_commit_calls(d, &c);
-    if (s->waits)
+        !(PLANTED(DEMOTED_DROPS_COMMIT) && d->m->gate.mode == GATE_CLOSED) &&
+        !execute_chunk(d, &c, r))
         return;
     if (due)
         record_commit(d, k, &c);

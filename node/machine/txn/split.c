@@ -32,7 +32,7 @@ enum {
     SEGMENT_BYTES = 128 << 10,
     SEGMENT_WORK = 4096,
     /* The largest Redis command that can be sent to a participant. Leaves room
-     * for the 160 bytes that are added when it is staged in the log. */
+     * for a mark, and the 160 bytes that are added when it is staged. */
     CALL_BYTES_MAX = VALUE_BYTES_MAX - 256,
     NOTHING_BYTES = 4 << 20,
     POP_WORDS_MAX = 8,
@@ -70,6 +70,59 @@ bool txn_segment_adds(struct slice operations)
     return adds;
 }
 
+static void append(struct buf *out, const struct segment *s,
+                   const struct operation *o)
+{
+    operation_encode(o, out);
+    put_u32(out->data + s->at + 2,
+            (uint32_t)(out->size - s->at - SEGMENT_HEADER_BYTES));
+}
+
+static bool has_segment(const struct pass *x, unsigned to)
+{
+    return x->segments[to].task == x->task + 1 &&
+           x->r->writes[to].size > x->segments[to].began;
+}
+
+/* Begins a segment for participant `to`, which has `key`. */
+static void open_segment(struct pass *x, unsigned to, struct slice key)
+{
+    struct segment *s = &x->segments[to];
+    struct buf *out = &x->r->writes[to];
+    struct version_mark m = version_mark_decode(s->mark);
+    struct operation o = {.op = OP_GET, .key = slice_str("")};
+
+    m.segment++;
+    if (!has_segment(x, to)) {
+        s->began = out->size;
+        s->task = x->task + 1;
+        m.segment = 0;
+    }
+    s->at = out->size;
+    s->work = 0;
+    buf_u16(out, (uint16_t)x->place);
+    buf_u32(out, 0);
+    if (!x->marks)
+        return;
+    m.slot = s->mark ? m.slot : slot_in(x->r->keyspace, key);
+    m.place = (uint16_t)x->place;
+    o.argument = s->mark = version_mark_encode(m);
+    x->bytes += operation_bytes(&o);
+    append(out, s, &o);
+}
+
+uint64_t split_mark(struct pass *x, struct slice key)
+{
+    unsigned to;
+
+    if (x->r->lacks || x->context.stop ||
+        !remote_group_of(x->r->remote, key, &to))
+        return 0;
+    if (!has_segment(x, to))
+        open_segment(x, to, key);
+    return x->segments[to].mark;
+}
+
 void split_record(struct pass *x, const struct operation *o, uint64_t work)
 {
     struct script_run *r = x->r;
@@ -91,20 +144,11 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work)
         script_context_stop(&x->context, STATUS_DISK_FULL, NULL);
     s = &x->segments[to];
     out = &r->writes[to];
-    if (s->task != x->task + 1)
-        *s = (struct segment){.began = out->size, .task = x->task + 1};
-    if (out->size == s->began || s->work > SEGMENT_WORK ||
-        out->size - s->at + size >
-            MIN_OF(r->bytes_max, (size_t)SEGMENT_BYTES)) {
-        s->at = out->size;
-        s->work = 0;
-        buf_u16(out, (uint16_t)x->place);
-        buf_u32(out, 0);
-    }
+    if (!has_segment(x, to) || s->work > SEGMENT_WORK ||
+        out->size - s->at + size > MIN_OF(r->bytes_max, (size_t)SEGMENT_BYTES))
+        open_segment(x, to, o->key);
     s->work += work;
-    operation_encode(o, out);
-    put_u32(out->data + s->at + 2,
-            (uint32_t)(out->size - s->at - SEGMENT_HEADER_BYTES));
+    append(out, s, o);
 }
 
 void split_rollback(struct pass *x)

@@ -3,8 +3,8 @@
  * A temporary state machine that owns all slots applies it to the records of
  * the coordinator's current pass. The resulting changes then become calls
  * (Redis commands) for the keys' groups. A key gets its version only when its
- * group commits, so the reply has version 0 for the keys that the transaction
- * wrote. */
+ * group commits, so the reply has marks (proto/op/round.h) for the keys that
+ * the transaction wrote. Below level 11, it has version 0 for them. */
 #include "node/machine/txn/txn_private.h"
 
 #include <assert.h>
@@ -15,6 +15,7 @@
 #include "node/machine/calls/assign.h"
 #include "node/machine/flat_record.h"
 #include "node/machine/machine.h"
+#include "proto/levels.h"
 
 #define OWN_INDEX (UINT64_C(1) << 52) /* above any real log index */
 #define OWN_VERSION (OWN_INDEX << 10)
@@ -210,21 +211,54 @@ static void change_key(struct private_machine *a, const struct change *change)
     buf_release(&answer);
 }
 
-/* Sets the version to 0 in the replies for keys that this transaction wrote,
- * since versions are assigned only at commit. Returns false if a reply needs
- * the equally unknown version of a key written by an earlier transaction in the
- * batch. */
-static bool hide_versions(struct buf *replies)
+/* Returns true if the reply to one of the operations has `version`. */
+static bool reports(const struct buf *replies, uint64_t version)
 {
     for (size_t at = 4; at < replies->size;
-         at += 4 + get_u32(replies->data + at)) {
+         at += 4 + get_u32(replies->data + at))
+        if (get_u64(replies->data + at + 4 + REPLY_VERSION_AT) == version)
+            return true;
+    return false;
+}
+
+/* Returns the mark of the version that the transaction leaves the key of `o`
+ * with. `marks` has that of each change. */
+static uint64_t final_mark(struct private_machine *a, const struct operation *o,
+                           const uint64_t *marks)
+{
+    const struct slice key = operation_has_target(o->op) ? o->value : o->key;
+    const struct made_change *made = a->step.made;
+
+    for (unsigned i = a->step.n_made; i-- > 0;)
+        if (made[i].kind != CHANGE_DEED && slice_equal(made[i].key, key))
+            return marks[i];
+    return split_mark(a->x, key); /* it has deleted an absent key */
+}
+
+/* Replaces OWN_VERSION in the replies by marks, or by 0 if `marks` is NULL.
+ * Returns the first replacement. */
+static uint64_t replace_versions(struct private_machine *a,
+                                 const struct operation *o,
+                                 const uint64_t *marks, struct buf *replies)
+{
+    struct operation inner;
+    struct transaction t;
+    uint64_t first = 0;
+    size_t at = 4;
+
+    if (transaction_decode(o->value, &t) != STATUS_OK)
+        assert(!"a transaction that has just run");
+    for (unsigned i = 0; !operation_decode(&t.operations, &inner); i++) {
+        if ((i < t.n_then) != replies->data[0])
+            continue;
         uint8_t *version = replies->data + at + 4 + REPLY_VERSION_AT;
-        if (get_u64(version) == SCRATCH_HOST_VERSION)
-            return false;
-        if (get_u64(version) == OWN_VERSION)
-            put_u64(version, 0);
+        if (get_u64(version) == OWN_VERSION) {
+            put_u64(version, marks ? final_mark(a, &inner, marks) : 0);
+            first = first ? first : get_u64(version);
+        }
+        at += 4 + get_u32(replies->data + at);
     }
-    return true;
+    return first;
 }
 
 /* Returns true if the transaction compares versions with < or >. A key written
@@ -250,8 +284,9 @@ bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
     struct result result = {0};
     struct buf entry = {0};
     const struct change *changes;
+    uint64_t *marks;
     unsigned n;
-    bool known;
+    bool known, wrote;
 
     a->x = x;
     a->meets_written = false;
@@ -261,12 +296,27 @@ bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
     *reply = machine_reply(&a->step, &result);
     reply->version = 0;
     buf_append(value, reply->value.data, reply->value.size);
-    known = hide_versions(value) && !(a->meets_written && orders_versions(o));
+    /* The version of a key that an earlier transaction of the round has written
+     * is not known yet. */
+    known = !reports(value, SCRATCH_HOST_VERSION) &&
+            !(a->meets_written && orders_versions(o));
+    wrote = reports(value, OWN_VERSION);
+    x->marks |=
+        wrote && (!x->r->level || x->r->level >= LEVEL_OF_COMMIT_VERSIONS);
     if (o->flags & OPERATION_IF_FENCE && result.status != STATUS_FENCED)
         present_fence(a, o);
     changes = machine_changes(&a->step, &n);
-    for (unsigned i = 0; i < n && !x->context.stop; i++)
+    marks = x->marks && wrote ? xcalloc(n + 1, sizeof *marks) : NULL;
+    for (unsigned i = 0; i < n && !x->context.stop; i++) {
         change_key(a, &changes[i]);
+        if (marks)
+            marks[i] = split_mark(x, changes[i].key);
+    }
+    if (wrote)
+        reply->version = replace_versions(a, o, marks, value);
+    if (reply->version)
+        buf_u64(value, x->r->seed);
+    free(marks);
     machine_step_release(&a->step);
     machine_release(&a->machine);
     buf_release(&entry);

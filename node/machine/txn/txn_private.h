@@ -14,6 +14,7 @@ struct segment {
     size_t began;   /* offset of its transaction's first segment */
     unsigned task;  /* index of its transaction plus 1; 0: none yet */
     uint64_t work;
+    uint64_t mark;  /* the participant's latest (proto/op/round.h), or 0 */
 };
 
 struct pass {
@@ -35,6 +36,9 @@ struct pass {
     /* How many of `calls` consume or trim a stream, and so may exceed the
      * quota. */
     uint32_t drains;
+    /* A transaction reports versions, so its segments and all later ones begin
+     * with marks. */
+    bool marks;
     bool adds;                     /* the current call may add data */
     int64_t keys, weight;          /* growth of the keyspace so far */
     struct buf name, value, discarded;
@@ -70,6 +74,10 @@ enum status split_call(struct script_context *c, const struct call_words *w,
 
 /* Add an operation to the writes of its key's participant. */
 void split_record(struct pass *x, const struct operation *o, uint64_t work);
+
+/* Returns the mark of the task's last segment for the key's participant, which
+ * gets an empty one if necessary. Returns 0 if the task does not count. */
+uint64_t split_mark(struct pass *x, struct slice key);
 
 /* Records the key's whole value for its participant, without key events. */
 enum status split_assign(struct pass *x, struct slice key);

@@ -5,12 +5,16 @@
  * A transfer takes from one account, gives to the next and adds one to their
  * number, all in one transaction; some begin with compares, some fail on
  * purpose in their last operation and must leave nothing behind. Whoever looks
- * at all accounts at once finds that they add up to nothing. */
+ * at all accounts at once finds that they add up to nothing.
+ *
+ * Each number of transfers has one version, which grows with it: in the reply
+ * of the transfer that wrote it, in every look, and in the store. */
 #include "tests/sim/rows/rows.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "proto/slot.h"
 
@@ -31,6 +35,7 @@ struct bank {
     uint32_t keyspace, home; /* of it, at first; 0: not made yet, as far as was
                                 heard */
     struct tally tally[CLUSTER_GROUPS_MAX];
+    struct buf versions[CLUSTER_GROUPS_MAX]; /* u64 by number; 0: not seen */
     struct banking of[ASKERS_OF_ROW_MAX];
 };
 
@@ -191,6 +196,35 @@ static struct operation_reply one(struct asker *x, struct reader *in)
     return m;
 }
 
+static void saw_version(struct rows *r, struct buf *versions, uint64_t number,
+                        uint64_t version)
+{
+    if (!number ||
+        (!version && r->c->initial->level < LEVEL_OF_COMMIT_VERSIONS))
+        return;
+    while (versions->size <= 8 * number)
+        buf_u64(versions, 0);
+    for (uint64_t n = 0; n < versions->size / 8; n++) {
+        const uint64_t other = get_u64(versions->data + 8 * n);
+        if (!version || (other && ((n < number) != (other < version) ||
+                                   (n == number) != (other == version))))
+            cluster_fail(r->c, "transfer %" PRIu64 " has version %" PRIu64
+                         ", and transfer %" PRIu64 " had %" PRIu64, number,
+                         version, n, other);
+    }
+    put_u64(versions->data + 8 * number, version);
+}
+
+static uint64_t number_of_transfers(struct asker *x, struct reader *in)
+{
+    const struct operation_reply m = one(x, in);
+    const uint64_t number = (uint64_t)rows_number(x->of, m.value);
+    struct bank *s = x->row;
+
+    saw_version(x->of, &s->versions[x->group], number, m.version);
+    return number;
+}
+
 static void saw_all(struct asker *x, struct banking *k, struct reader *in)
 {
     struct bank *s = x->row;
@@ -204,18 +238,19 @@ static void saw_all(struct asker *x, struct banking *k, struct reader *in)
     }
     if (sum)
         rows_fail(x, "the accounts add up to %" PRId64, sum);
-    tally_read(&s->tally[x->group], x, k->floor,
-               (uint64_t)rows_number(x->of, one(x, in).value));
+    tally_read(&s->tally[x->group], x, k->floor, number_of_transfers(x, in));
 }
 
-static void transferred(struct asker *x, struct banking *k, struct reader *in)
+static void transferred(struct asker *x, struct banking *k, struct reader *in,
+                        uint64_t version)
 {
     struct bank *s = x->row;
 
     k->known = one(x, in).version;
+    if (k->known != version)
+        rows_fail(x, "a transfer's version is not that of its first write");
     one(x, in);
-    tally_added(&s->tally[x->group], x, k->floor,
-                (uint64_t)rows_number(x->of, one(x, in).value));
+    tally_added(&s->tally[x->group], x, k->floor, number_of_transfers(x, in));
 }
 
 static void told(struct asker *x, const struct reply *r)
@@ -247,7 +282,7 @@ static void told(struct asker *x, const struct reply *r)
     if (k->what == LOOK || !first)
         saw_all(x, k, &in);
     else
-        transferred(x, k, &in);
+        transferred(x, k, &in, r->version);
 }
 
 /* Of what lives together nothing is elsewhere. */
@@ -273,6 +308,7 @@ static void quiet(struct rows *r, void *row)
             is_elsewhere(r, s, now.v[i]);
     for (uint32_t g = 1; g <= r->groups; g++) {
         struct layout_value v[BANK_ACCOUNTS + 1], text;
+        uint64_t number;
         int64_t sum = 0;
         if (s->together && g != s->home)
             continue;
@@ -288,8 +324,9 @@ static void quiet(struct rows *r, void *row)
                            &text))
             cluster_fail(r->c, "group %u: a failed transaction left a value",
                          g);
-        tally_is(&s->tally[g], r, g, "transfers",
-                 (uint64_t)rows_number(r, v[BANK_ACCOUNTS].bytes));
+        number = (uint64_t)rows_number(r, v[BANK_ACCOUNTS].bytes);
+        tally_is(&s->tally[g], r, g, "transfers", number);
+        saw_version(r, &s->versions[g], number, v[BANK_ACCOUNTS].version);
     }
 }
 
@@ -297,8 +334,10 @@ static void release(void *row)
 {
     struct bank *s = row;
 
-    for (unsigned g = 0; g < CLUSTER_GROUPS_MAX; g++)
+    for (unsigned g = 0; g < CLUSTER_GROUPS_MAX; g++) {
         tally_release(&s->tally[g]);
+        buf_release(&s->versions[g]);
+    }
     for (unsigned i = 0; i < ASKERS_OF_ROW_MAX; i++)
         buf_release(&s->of[i].value);
 }

@@ -286,7 +286,8 @@ void rows_heard(struct asker *x, const struct reply *m)
         h->clock = m->clock;
         h->at = x->of->c->now;
     }
-    h->index = MAX_OF(h->index, m->version >> 10);
+    if (!(x->o.flags & OPERATION_ANY_GROUP)) /* else it is a participant's */
+        h->index = MAX_OF(h->index, m->version >> 10);
     if (x->group && !x->keyspace.size && m->version &&
         !(x->o.flags & (OPERATION_STALE | OPERATION_ANY_GROUP)) &&
         (x->o.op == OP_GET || operation_is_write(x->o.op)))

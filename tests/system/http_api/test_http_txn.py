@@ -71,3 +71,27 @@ def a_transaction_names_its_failed_condition():
         refused(got, 409, "NOT_A_NUMBER")
         expect("condition 1" in got.json()["error"]["message"], got)
         ask(h, "GET", "untouched", 404)
+
+
+@test
+def a_transaction_across_groups_reports_its_versions():
+    """Breaks if a reported version is not the key's, or if a repeated request
+    gets another one."""
+    keys = list("abcdef")
+    with Cluster(nodes=1, groups=3, options=API) as c, Http(c.nodes[1]) as h:
+        def versions(results):
+            return [int(result["version"]) for result in results]
+
+        def stored():
+            return versions(h.request("POST", "/v1/txn", {"then": [
+                {"op": "get", "key": key} for key in keys]}).json()["results"])
+
+        for size in (1, 300_000):
+            request = ("POST", "/v1/txn", {"then": [
+                {"op": "set", "key": key, "value": "v" * size}
+                for key in keys]}, {"Idempotency-Key": f"set-{size}"})
+            first = h.request(*request).json()
+            same(versions(first["results"]), stored())
+            got = c.cli("-o", "json", "txn", *(f"set {key} w" for key in keys))
+            same(versions(json.loads(got.text)["results"]), stored())
+            same(h.request(*request).json(), first)

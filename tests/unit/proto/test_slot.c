@@ -49,3 +49,23 @@ TEST(slots_are_those_of_redis)
     assert_int_equal(slot("123456789"), 0x31c3 % SLOT_COUNT);
     assert_int_equal(slot_of(slice_of(NULL, 0)), 0);
 }
+
+/* Broken: a coordinator would miss the decisions of an earlier release. */
+TEST(a_slots_tag_is_the_first_of_two_bytes)
+{
+    static bool seen[SLOT_COUNT];
+    unsigned n = 0;
+
+    for (unsigned i = 0; i <= UINT16_MAX; i++) {
+        uint8_t tag[2], found[2];
+        put_u16(tag, (uint16_t)i);
+        const uint16_t at = slot_of(slice_of(tag, 2));
+        if (memchr(tag, '}', 2) || seen[at])
+            continue;
+        seen[at] = true;
+        n++;
+        slot_tag(at, found);
+        assert_memory_equal(found, tag, 2);
+    }
+    assert_int_equal(n, SLOT_COUNT);
+}

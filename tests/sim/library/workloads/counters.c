@@ -3,8 +3,11 @@
  *
  * An increment runs once if it succeeds, at most once if it ends UNKNOWN, and
  * otherwise never. Results follow real time, and the order on each lane. A
- * transaction names its first failed condition, also in a cached reply. */
+ * transaction names its first failed condition, also in a cached reply.
+ * Versions grow with the results, and are those that a read finds. */
 #include "tests/sim/library/program.h"
+
+#include "proto/levels.h"
 
 enum { KEYS = 3, TOTAL = KEYS, PROGRAMS = 3, LANES = 3, CALLS_MAX = 1 << 15 };
 enum { CONDITIONS = 3 };
@@ -21,15 +24,19 @@ static struct counter {
     unsigned done, unknown;
     int64_t highest;
     bool returned[CALLS_MAX + 1];
+    uint64_t versions[CALLS_MAX + 1];
 } counters[KEYS + 1];
 
-static void note_result(unsigned k, int64_t n)
+static void note_result(unsigned k, int64_t n, uint64_t version)
 {
     struct counter *c = &counters[k];
 
     if (n < 1 || n > n_calls || c->returned[n])
         app_fail("counter %u returns %d twice, or too soon", k, (int)n);
+    if (!version && apps.trial->c.initial->level >= LEVEL_OF_COMMIT_VERSIONS)
+        app_fail("counter %u has no version at %d", k, (int)n);
     c->returned[n] = true;
+    c->versions[n] = version;
     c->highest = MAX_OF(c->highest, n);
     c->done++;
 }
@@ -55,6 +62,7 @@ static void on_reply(struct program *p UNUSED, const struct coat_reply *r,
 {
     struct increment *x = &calls[number];
     struct coat_reply results[2];
+    uint64_t version = r->version;
 
     counters[x->key].unknown += is_unknown(r->status);
     counters[TOTAL].unknown += is_unknown(r->status) && x->is_transaction;
@@ -66,9 +74,10 @@ static void on_reply(struct program *p UNUSED, const struct coat_reply *r,
             app_fail("a transaction lacks its results");
         check_condition(r, number);
         x->result = results[0].number;
-        note_result(TOTAL, results[1].number);
+        version = results[0].version;
+        note_result(TOTAL, results[1].number, results[1].version);
     }
-    note_result(x->key, x->result);
+    note_result(x->key, x->result, version);
     if (x->result <= x->floor)
         app_fail("counter %u goes back to %d", x->key, (int)x->result);
 }
@@ -119,10 +128,18 @@ static void on_count(struct program *p UNUSED, const struct coat_reply *r,
 {
     const struct counter *c = &counters[k];
     const unsigned n = number_in(r->value);
+    uint64_t before = 0;
 
     if (n < c->done || n < c->highest || n > c->done + c->unknown)
         app_fail("counter %u is %u after %u increments and %u unknown ones",
                  (unsigned)k, n, c->done, c->unknown);
+    for (unsigned i = 1; i <= n; i++) {
+        const uint64_t version = c->versions[i];
+        if (version &&
+            (version <= before || (version == r->version) != (i == n)))
+            app_fail("counter %u had a wrong version at %u", (unsigned)k, i);
+        before = MAX_OF(before, version);
+    }
 }
 
 static void check(struct program *p)

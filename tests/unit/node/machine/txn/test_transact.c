@@ -32,7 +32,8 @@ static void both(const struct operation *v, unsigned n, enum status expected)
     assert_int_equal(one.status, expected);
     assert_int_equal(reply_of(0).status, expected);
     assert_int_equal(reply_of(0).argument, one.argument);
-    assert_int_equal(reply_of(0).value.size, one.value.size);
+    assert_int_equal(reply_of(0).value.size,
+                     one.value.size + (expected ? 0 : sizeof w.id.random));
     for (char key[] = "a"; key[0] <= 'c'; key[0]++) {
         struct layout_value x = {0}, y = {0};
         assert_int_equal(rig_record(&w.one, key, &x),
@@ -112,7 +113,7 @@ static uint64_t version_told(unsigned task)
     return r.version;
 }
 
-ROUNDS_TEST(replies_omit_versions_not_yet_known)
+ROUNDS_TEST(replies_mark_versions_not_yet_known)
 {
     const struct operation set = OP(SET, "a", "1"), get = OP(GET, "a", "");
     struct compare same = {COMPARE_VERSION, RELATION_EQUAL, slice_str("a")};
@@ -120,7 +121,7 @@ ROUNDS_TEST(replies_omit_versions_not_yet_known)
     add(transaction(NULL, 0, &set, 1));
     add(transaction(NULL, 0, &get, 1));
     round_run();
-    assert_int_equal(version_told(0), 0);
+    assert_true(version_is_mark(version_told(0)));
     assert_int_equal(w.tasks[1].verdict, TASK_DEFERRED);
     same.version = rig_version(rig_of("a"), 0);
     add(transaction(&same, 0, &get, 1));
@@ -135,6 +136,37 @@ ROUNDS_TEST(replies_omit_versions_not_yet_known)
     add(transaction(&same, 0, &set, 1));
     round_run();
     assert_int_equal(w.tasks[1].verdict, TASK_DEFERRED);
+}
+
+/* Would break: a node of the last release meets a mark in its log. */
+ROUNDS_TEST(level_10_has_no_marks)
+{
+    const struct operation set = OP(SET, "a", "1");
+    struct buf operations = {0};
+
+    w.run.level = 10;
+    add(transaction(NULL, 0, &set, 1));
+    round_run();
+    assert_int_equal(version_told(0), 0);
+    assert_int_equal(reply_of(0).version, 0);
+    segments_join(buf_slice(&w.run.writes[0]), 1, &operations);
+    assert_true(operations.size);
+    assert_int_equal(commit_last_mark(buf_slice(&operations)), 0);
+    buf_release(&operations);
+}
+
+ROUNDS_TEST(an_earlier_expire_keeps_the_version)
+{
+    const struct operation set = OP(SET, "a", "1");
+    struct compare same = {COMPARE_VERSION, RELATION_EQUAL, slice_str("a")};
+
+    add(transaction(NULL, 0, &set, 1));
+    round_run();
+    same.version = rig_version(rig_of("a"), 0);
+    add_line("expire a 100");
+    add(transaction(&same, 0, &set, 1));
+    round_run();
+    assert_int_equal(reply_of(1).value.data[0], 1);
 }
 
 ROUNDS_TEST(its_fence_holds_within_and_after_the_round)
