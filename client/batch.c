@@ -1,13 +1,17 @@
-/* batch.c - many keys at once: each a request of its own, one end for all. */
+/* batch.c - calls on several keys. Those that cannot be atomic
+ * (stream/atomic_batch.h) have a request for each key, and one end for all. */
 #include <stdlib.h>
 
-#include "client/operate.h"
+#include "client/engine/detail.h"
+#include "client/stream/atomic_batch.h"
 #include "proto/base/headroom.h"
 
 struct batch {
     coat_on_each *on_each;
     coat_on_close *on_done;
     void *user;
+    struct coat_client *client; /* NULL: it may be gone at the end */
+    const char *split;
     size_t left;  /* requests that have not ended, and one while submitting */
     uv_timer_t later; /* ends a batch without requests, outside of the call */
     struct member {
@@ -21,6 +25,8 @@ static void batch_done(struct batch *b)
     coat_on_close *on_done = b->on_done;
     void *user = b->user;
 
+    if (b->client)
+        b->client->split = b->split;
     free(b);
     if (on_done)
         on_done(user);
@@ -52,50 +58,98 @@ static void batch_submitted(struct batch *b, uv_loop_t *loop)
 {
     if (--b->left)
         return;
+    b->client->split = NULL;
+    b->client = NULL;
     if (uv_timer_init(loop, &b->later))
         abort(); /* libuv knows no failure here */
     b->later.data = b;
     uv_timer_start(&b->later, on_later, 0, 0);
 }
 
-/* What each key is to be asked. */
-struct question {
-    enum op op;
-    const struct coat_bytes *keys, *values;
-    const struct coat_write *with;
-};
-
-static enum coat_status batch_submit(struct coat_client *c,
-                                     const struct question *q, size_t n,
-                                     const struct coat_call *how,
-                                     coat_on_each *on_each,
-                                     coat_on_close *on_done, void *user,
-                                     size_t *submitted)
+static enum status operation_at(struct coat_client *c,
+                                const struct batch_call *q, size_t i,
+                                struct operation *o)
 {
-    const size_t size = n * sizeof(struct member);
-    enum coat_status rv = !n || headroom_for(size) ? COAT_OK : COAT_NO_MEMORY;
-    struct batch *b = xmalloc(sizeof *b + (rv ? 0 : size));
+    *o = (struct operation){.op = q->op,
+                            .key = slice_of(q->keys[i].data, q->keys[i].size)};
+    if (q->values)
+        o->value = slice_of(q->values[i].data, q->values[i].size);
+    return operation_with(o, q->with, &c->why);
+}
+
+/* Returns why a call on several keys cannot be atomic, or NULL. */
+static const char *why_split(struct coat_client *c, const struct batch_call *q)
+{
+    const enum coat_consistency asked = q->how ? q->how->consistency : 0;
+    size_t bytes = 8; /* a transaction's header */
+    struct operation o;
+
+    if (engine_is_per_key(c, asked, q->op == OP_GET))
+        return SPLIT_AS_ASKED;
+    if (q->with && q->with->flags & COAT_IF_FENCE)
+        return "a transaction presents only one fencing token";
+    if (q->n > TRANSACT_OPERATIONS_MAX)
+        return SPLIT_TOO_LARGE;
+    if (q->n > c->settings.requests_max)
+        return "it has more keys than the option requests_max";
+    for (size_t i = 0; i < q->n && bytes <= TRANSACT_BYTES_MAX; i++)
+        if (!operation_at(c, q, i, &o))
+            bytes += MIN_OF(operation_bytes(&o), (size_t)TRANSACT_BYTES_MAX);
+    return bytes > TRANSACT_BYTES_MAX ? SPLIT_TOO_LARGE : NULL;
+}
+
+static enum status submit_atomic(struct coat_client *c,
+                                 const struct batch_call *q)
+{
+    struct buf operations = {0};
+    struct operation o;
+    enum status rv = STATUS_OK;
+
+    for (size_t i = 0; i < q->n && !rv; i++) {
+        if ((rv = operation_at(c, q, i, &o)) ||
+            (rv = operation_check(&o, &c->why)))
+            break;
+        if (headroom_for_append(&operations, operation_bytes(&o)))
+            operation_encode(&o, &operations);
+        else
+            rv = STATUS_NO_MEMORY;
+    }
+    if (rv)
+        buf_release(&operations);
+    else
+        rv = atomic_batch_start(c, q, operations);
+    c->why = detail_or_usual(rv, c->why);
+    return rv;
+}
+
+enum coat_status batch_submit(struct coat_client *c, const struct batch_call *q,
+                              size_t *submitted)
+{
+    const size_t size = q->n * sizeof(struct member);
+    const char *split = q->n > 1 ? why_split(c, q) : NULL;
+    enum status rv = !q->n || headroom_for(size) ? STATUS_OK : STATUS_NO_MEMORY;
+    struct operation o;
+    struct batch *b;
     size_t i;
 
-    *b = (struct batch){on_each, on_done, user, .left = 1};
-    for (i = 0; i < n && !rv; i++) {
-        struct operation o = {.op = q->op,
-                              .key = slice_of(q->keys[i].data,
-                                              q->keys[i].size)};
-        if (q->values)
-            o.value = slice_of(q->values[i].data, q->values[i].size);
-        rv = (enum coat_status)operation_with(&o, q->with, &c->why);
+    if (submitted)
+        *submitted = q->n;
+    if (!rv && q->n > 1 && !split && !(rv = submit_atomic(c, q)))
+        return COAT_OK;
+    b = xmalloc(sizeof *b + (rv ? 0 : size));
+    *b = (struct batch){q->on_each, q->on_done, q->user, c, split, .left = 1};
+    for (i = 0; i < q->n && !rv; i++) {
         b->members[i] = (struct member){b, i};
-        if (!rv)
-            rv = operate_submit(c, &o, how, on_reply, &b->members[i]);
-        if (rv)
+        if ((rv = operation_at(c, q, i, &o)) ||
+            (rv = (enum status)operate_submit(c, &o, q->how, on_reply,
+                                              &b->members[i])))
             break;
         b->left++;
     }
     if (submitted)
         *submitted = i;
     batch_submitted(b, c->loop);
-    return rv;
+    return (enum coat_status)rv;
 }
 
 enum coat_status coat_mget(struct coat_client *client,
@@ -104,9 +158,10 @@ enum coat_status coat_mget(struct coat_client *client,
                            coat_on_close *on_done, void *user,
                            size_t *submitted)
 {
-    struct question q = {OP_GET, keys, NULL, NULL};
+    const struct batch_call q = {OP_GET, keys,    NULL,    n,   NULL,
+                                 how,    on_each, on_done, user};
 
-    return batch_submit(client, &q, n, how, on_each, on_done, user, submitted);
+    return batch_submit(client, &q, submitted);
 }
 
 enum coat_status coat_mset(struct coat_client *client,
@@ -117,9 +172,10 @@ enum coat_status coat_mset(struct coat_client *client,
                            coat_on_close *on_done, void *user,
                            size_t *submitted)
 {
-    struct question q = {OP_SET, keys, values, with};
+    const struct batch_call q = {OP_SET, keys,    values,  n,   with,
+                                 how,    on_each, on_done, user};
 
-    return batch_submit(client, &q, n, how, on_each, on_done, user, submitted);
+    return batch_submit(client, &q, submitted);
 }
 
 enum coat_status coat_mdelete(struct coat_client *client,
@@ -128,7 +184,13 @@ enum coat_status coat_mdelete(struct coat_client *client,
                               coat_on_each *on_each, coat_on_close *on_done,
                               void *user, size_t *submitted)
 {
-    struct question q = {OP_DELETE, keys, NULL, NULL};
+    const struct batch_call q = {OP_DELETE, keys,    NULL,    n,   NULL,
+                                 how,       on_each, on_done, user};
 
-    return batch_submit(client, &q, n, how, on_each, on_done, user, submitted);
+    return batch_submit(client, &q, submitted);
+}
+
+const char *coat_split_reason(const struct coat_client *client)
+{
+    return client->split;
 }

@@ -11,7 +11,6 @@
 #include "client/engine/detail.h"
 #include "client/operate.h"
 #include "client/stream/flow.h"
-#include "proto/base/crc.h"
 #include "proto/base/headroom.h"
 #include "proto/base/log.h"
 #include "proto/base/planted.h"
@@ -313,13 +312,14 @@ enum status operate_admit(struct coat_client *c, size_t bytes,
     if (c->cancelled)
         return STATUS_CANCELLED;
     if (how->timeout > COAT_TIMEOUT_MAX ||
-        (unsigned)how->consistency > COAT_STALE) {
+        (unsigned)how->consistency > COAT_PER_KEY) {
         c->why = "the timeout or consistency is out of range";
         return STATUS_INVALID;
     }
     /* A single large request is always let in. */
-    if (c->outstanding >= c->settings.requests_max ||
-        (c->outstanding && c->bytes + bytes > c->settings.bytes_max))
+    if (!c->is_admitted &&
+        (c->outstanding >= c->settings.requests_max ||
+         (c->outstanding && c->bytes + bytes > c->settings.bytes_max)))
         return STATUS_BUSY;
     return headroom_for(memory_needed(c, bytes)) ? STATUS_OK : STATUS_NO_MEMORY;
 }
@@ -462,7 +462,8 @@ enum coat_status operate_start(struct coat_client *c,
     rv = calls_add(&c->calls, r->deadline, r, &r->id);
     assert(!rv); /* admitted */
     r->number = c->counters.requests;
-    r->order.hash = crc32c(r->lane, o.key.data, o.key.size);
+    r->order.hash =
+        engine_key_hash(r->lane, o.key) | (uint32_t)c->has_turn << 31;
     if (write)
         order_add(&c->order, &r->order, r->order.hash);
     r->order.alone = operation_is(o.op, KIND_META); /* no key is there */

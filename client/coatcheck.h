@@ -159,6 +159,8 @@ enum coat_consistency {
     COAT_DEFAULT = 0,  /* the client's option; by default linearizable */
     COAT_LINEARIZABLE, /* sees every write that ended before the read began */
     COAT_STALE,        /* from the nearest replica; may be out of date */
+    COAT_PER_KEY,      /* linearizable for each key alone: calls on several
+                          keys, scans and counts are faster, but not atomic */
 };
 
 /* Begin with COAT_OPTIONS and set what you need; 0 means the default. */
@@ -341,7 +343,7 @@ void coat_client_counters(const struct coat_client *client,
 /* How to do one request; all zero is the default. */
 struct coat_call {
     unsigned timeout;                  /* 0: as in the options; see TAKES */
-    enum coat_consistency consistency; /* of reads */
+    enum coat_consistency consistency; /* of reads, and of several keys */
     /* Requests on one lane share a connection to each node: the one numbered
      * `lane` modulo connections_per_node. 0: the library chooses by the key.
      * Use lanes when several independent users share a client. */
@@ -518,8 +520,9 @@ enum coat_status coat_expire(struct coat_client *client, struct coat_bytes key,
  *     coat_transaction_free(t);
  *
  * It may use any keys, and is faster if they are in one group: if they share a
- * hash tag, as "{cart7}a" and "{cart7}b" do. Across groups, the version of what
- * it has written is reported as 0.
+ * hash tag, as "{cart7}a" and "{cart7}b" do. Each result has its key's version,
+ * and the reply has that of the first key written. Across groups, both are 0
+ * until the cluster has been upgraded to 0.6.0.
  *
  * The functions that add conditions and operations copy their arguments and
  * report no errors: coat_transact() returns the first one. */
@@ -610,19 +613,29 @@ int coat_transaction_results(struct coat_bytes value, int *first,
  * 1, ..., not counting a fence. Returns -1 if the first list was executed. */
 int coat_transaction_failed_condition(struct coat_bytes value);
 
-/* ---- many keys at once: fast, but not atomic ---- */
+/* ---- several keys at once ---- */
 
-/* Called for each key when its request has ended, in any order; `place` is the
- * key's index. */
+/* Called once for each key, in any order; `place` is the key's index. */
 typedef void coat_on_each(size_t place, const struct coat_reply *reply,
                           void *user);
 
-/* Get, set or delete `n` keys, of any groups, each with a request of its own.
- * `on_done` (may be NULL) is called after the last on_each, also if n is 0.
+/* Get, set or delete `n` keys, of any groups. `on_done` (may be NULL) is called
+ * after the last on_each, also if n is 0.
  *
- * Returns the status of the submission. If one key is refused, it and those
- * after it are not sent: on_each is called only for the first `*submitted` keys
- * (`submitted` may be NULL), then on_done. */
+ * The call is ATOMIC: all keys are read or written at one moment. A key whose
+ * condition fails, that has the wrong type, or that the user may not read gets
+ * its own status, and is left out. Any other error of a write is that of all
+ * keys. On each key, a write keeps its order with the other requests of its
+ * lane: it waits until earlier writes have ended, and later requests wait for
+ * it. A read sees earlier writes, and may see later ones.
+ *
+ * The call is SPLIT into a request for each key if it exceeds a transaction
+ * (128 keys, 4 MiB of arguments, 16 MiB of results), or has COAT_PER_KEY,
+ * COAT_STALE (a read) or COAT_IF_FENCE. coat_split_reason() tells you.
+ *
+ * Returns the status of the submission. If that is not COAT_OK, on_each is
+ * called only for the first `*submitted` keys (`submitted` may be NULL), then
+ * on_done. An atomic call submits all keys or none. */
 enum coat_status coat_mget(struct coat_client *client,
                            const struct coat_bytes *keys, size_t n,
                            const struct coat_call *how, coat_on_each *on_each,
@@ -640,6 +653,15 @@ enum coat_status coat_mdelete(struct coat_client *client,
                               const struct coat_call *how,
                               coat_on_each *on_each, coat_on_close *on_done,
                               void *user, size_t *submitted);
+
+/* Returns NULL if the call on several keys, or the count, that has just ended
+ * was atomic. Otherwise returns why it was not, as a static text. Call it from
+ * on_done or on_count, or after a blocking form on coat_session_client().
+ *
+ * Besides the cases above, a read is split if a group fails it. A write is
+ * split until the cluster has been upgraded to 0.6.0, and if its conditions
+ * keep failing, or fail for a user who may not read the keys. */
+const char *coat_split_reason(const struct coat_client *client);
 
 /* ---- keyspaces ---- */
 

@@ -165,8 +165,8 @@ enum coat_status coat_incr_wait(struct coat_session *session,
                                 struct coat_bytes key, int64_t delta,
                                 const struct coat_call *how, int64_t *number);
 
-/* Get, set or delete `n` keys concurrently, like coat_mget(): fast, but not
- * atomic. statuses[i] receives the status of keys[i], and values[i] (`values`
+/* Get, set or delete `n` keys like coat_mget(): atomically, unless the call is
+ * split. statuses[i] receives the status of keys[i], and values[i] (`values`
  * may be NULL) its value, as in coat_get_wait(). Returns the first status other
  * than COAT_OK and COAT_NOT_FOUND, or COAT_OK if there is none. */
 enum coat_status coat_mget_wait(struct coat_session *session,

@@ -37,6 +37,22 @@ enum coat_status operate_start(struct coat_client *c,
                                coat_on_reply *on_reply, void *user,
                                struct request **out);
 
+/* The arguments of coat_mget(), coat_mset() or coat_mdelete(). */
+struct batch_call {
+    enum op op;
+    const struct coat_bytes *keys, *values;
+    size_t n;
+    const struct coat_write *with;
+    const struct coat_call *how;
+    coat_on_each *on_each;
+    coat_on_close *on_done;
+    void *user;
+};
+
+/* What those three do. Deletes may have conditions, too. */
+enum coat_status batch_submit(struct coat_client *c,
+                              const struct batch_call *call, size_t *submitted);
+
 /* Converts `settings`, which may be NULL. The caller can add what the public
  * struct, whose size is fixed, cannot hold. */
 struct keyspace_change keyspace_change_of(enum keyspace_action action,

@@ -63,6 +63,7 @@ enum status settings_from(const struct coat_options *options,
     *out = (struct settings){
         .consistency = o.consistency == COAT_STALE ? CONSISTENCY_STALE
                                                    : CONSISTENCY_LINEARIZABLE,
+        .per_key = o.consistency == COAT_PER_KEY,
         .timeout = MS(or_default(o.timeout, 5000)),
         .attempt_timeout = MS(or_default(o.attempt_timeout, 1000)),
         .connect_timeout = MS(connect_timeout(&o)),
@@ -83,7 +84,7 @@ enum status settings_from(const struct coat_options *options,
         return refuse(error, "tls must be 0 or 1");
     if (o.fail_fast > 1)
         return refuse(error, "fail_fast must be 0 or 1");
-    if ((unsigned)o.consistency > COAT_STALE)
+    if ((unsigned)o.consistency > COAT_PER_KEY)
         return refuse(error, "unknown consistency level");
     keyspace = slice_str(o.keyspace ? o.keyspace : "");
     if (keyspace_check(keyspace))

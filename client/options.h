@@ -22,7 +22,7 @@ struct settings {
     unsigned attempts_max, connections_per_node, requests_max;
     size_t bytes_max;
     uint64_t seed; /* 0: the caller has to find one */
-    bool at_most_once, fail_fast;
+    bool at_most_once, fail_fast, per_key;
     bool timeout_is_firm; /* it also ends writes that take something */
     bool awaits_scripts;  /* as such writes; most of them take nothing */
     bool tls;

@@ -36,6 +36,7 @@
 #include "client/engine/timing/catch_up.h"
 #include "client/engine/timing/pacer.h"
 #include "client/options.h"
+#include "proto/base/crc.h"
 #include "proto/base/rng.h"
 #include "proto/given_up.h"
 #include "proto/identity.h"
@@ -197,6 +198,10 @@ struct coat_client {
     char trouble[COAT_ERROR_MAX]; /* the last failure to reach a node */
     struct denial denial;
     const char *why;              /* ... the last submission was refused */
+    const char *split;            /* see coat_split_reason() */
+    /* Set while stream/atomic_batch.h submits a request: it has reserved room
+     * for it, and, for a write, its place in the order of each key. */
+    bool is_admitted, has_turn;
 
     bool drops_views; /* some releases of views may still be unsent */
     struct flow *flows, *flows_at; /* scans and watches; flow.h */
@@ -267,6 +272,22 @@ static inline bool engine_every(const struct coat_client *c, unsigned period)
 static inline uint64_t engine_next_multiple(uint64_t tick, unsigned period)
 {
     return tick - tick % period + period;
+}
+
+/* Returns true if a call need not show its keys at one moment. */
+static inline bool engine_is_per_key(const struct coat_client *c,
+                                     enum coat_consistency asked, bool reads)
+{
+    if (asked == COAT_DEFAULT)
+        return c->settings.per_key ||
+               (reads && c->settings.consistency == CONSISTENCY_STALE);
+    return asked == COAT_PER_KEY || (reads && asked == COAT_STALE);
+}
+
+/* A key's place in the order. Requests that have their turn add the top bit. */
+static inline uint32_t engine_key_hash(unsigned lane, struct slice key)
+{
+    return crc32c(lane, key.data, key.size) & INT32_MAX;
 }
 
 /* Where it goes. Scans and watches know it themselves. */

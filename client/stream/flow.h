@@ -35,6 +35,11 @@ void flow_detach(struct flow *s);
 /* A pause has ended: call on_tick in the next iteration of the loop. */
 void flow_resume(struct flow *s);
 
+/* Asks for the map if there is none. Returns an error, and sets `*detail`, if
+ * none can come before `deadline`, which is by engine_active_now(). */
+enum status flow_want_map(struct flow *s, instant deadline,
+                          const char **detail);
+
 /* For the engine: drive all; are there any; the end. */
 void flows_tick(struct coat_client *c);
 bool flows_alive(const struct coat_client *c);

@@ -67,7 +67,7 @@ coat_unit_tests(
   engine/outcome/reporter engine/primary/primary
   engine/timing/catch_up engine/timing/pacer
   stream/cursor stream/flow stream/listing stream/merge
-  stream/acquire stream/scan stream/scan_tools
+  stream/acquire stream/atomic_batch stream/scan stream/scan_tools
   stream/watch stream/watch_moves stream/watch_positions stream/watch_tools
   stream/watch_anchors stream/watch_pause
   LIBS client_fake)

@@ -8,6 +8,8 @@
 
 enum { N = 300 };
 
+static const struct coat_call per_key = {.consistency = COAT_PER_KEY};
+
 struct seen {
     bool done;
     unsigned told[N], n;
@@ -63,6 +65,7 @@ TEST(every_key_has_its_own_result)
     assert_int_equal(submitted, N - 1);
     run_until(&t->loop, &s.done);
     assert_int_equal(s.n, N - 1);
+    assert_non_null(strstr(coat_split_reason(t->c), "128 keys"));
     s = (struct seen){0};
     assert_int_equal(coat_mget(t->c, keys, N, NULL, on_each, on_done, &s,
                                NULL),
@@ -105,6 +108,13 @@ TEST(a_batch_that_ends_early_ends)
     assert_int_equal(coat_mget(t->c, keys, 3, NULL, on_each, on_done, &s,
                                &submitted),
                      COAT_KEY_EMPTY);
+    assert_int_equal(submitted, 0);
+    run_until(&t->loop, &s.done);
+    assert_int_equal(s.n, 0);
+    s = (struct seen){0};
+    assert_int_equal(
+        coat_mget(t->c, keys, 3, &per_key, on_each, on_done, &s, &submitted),
+        COAT_KEY_EMPTY);
     assert_int_equal(submitted, 1);
     run_until(&t->loop, &s.done);
     assert_int_equal(s.n, 1);
