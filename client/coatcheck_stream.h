@@ -16,15 +16,16 @@
  *
  *  - Keys come in order, or backwards, and each at most once; from all groups
  *    of the cluster, or from one (`tag`).
- *  - A key that exists during the whole scan is found. One that is written or
- *    deleted meanwhile is found as it was at some moment of the scan, or not at
- *    all: a scan is read page by page, not as one snapshot. Each page includes
- *    every write that had ended before it was asked for (unless COAT_STALE).
- *    With COAT_STALE keys may be missing whose slots go to another group
- *    meanwhile, or have gone and a replica does not know yet.
+ *  - A scan or count is a SNAPSHOT: it shows one moment between its start and
+ *    its first entry, with no half transaction. Rather than fail or wait long
+ *    for that, it goes on without one: see coat_scan_is_snapshot().
+ *  - Without a snapshot, a key that exists during the whole scan is found. One
+ *    that is written or deleted meanwhile is found as it was at some moment of
+ *    the scan, or not at all. COAT_PER_KEY asks for this, which is faster. So
+ *    does COAT_STALE, with which keys may also be missing whose slots go to
+ *    another group meanwhile, or have gone and a replica does not know yet.
  *  - Memory is bounded: two pages for each group, however large the range is.
- *  - With COAT_SNAPSHOT, a scan or count shows one moment between its start and
- *    its first entry, with no half transaction. The nodes keep that state while
+ *  - COAT_SNAPSHOT insists on the snapshot. The nodes keep that state while
  *    the client's loop runs, and for a minute after its last use.
  *    If they lose it, the scan ends with COAT_COMPACTED.
  *    Its cursor continues at the same moment, for the same user. Taking the
@@ -77,7 +78,7 @@ enum coat_scan_flag {
     COAT_REVERSE = 1 << 0,   /* from the last key to the first */
     COAT_KEYS_ONLY = 1 << 1, /* no values, only their sizes */
     COAT_LENGTHS = 1 << 2,   /* enables coat_scan_length() */
-    COAT_SNAPSHOT = 1 << 3,  /* show all keys as they were at one moment */
+    COAT_SNAPSHOT = 1 << 3,  /* a snapshot or an error; also from a cursor */
     COAT_POSITION = 1 << 4,  /* enables coat_scan_position() */
     /* A JSON document's entry has its text as the value. Above 1 MiB, it has
      * only the `value_size`. */
@@ -182,7 +183,7 @@ void coat_scan_cancel(struct coat_scan *scan);
 char *coat_scan_cursor(const struct coat_scan *scan);
 
 /* With COAT_POSITION, returns a cursor from which a watch misses no change that
- * the scan lacks. Without COAT_SNAPSHOT, it may repeat changes that later pages
+ * the scan lacks. Without a snapshot, it may repeat changes that later pages
  * showed: skip an event unless its version is above that of the key's entry. It
  * may always report the removal of a key that had expired and was not listed.
  *
@@ -210,6 +211,13 @@ uint64_t coat_scan_length(const struct coat_scan *scan);
 /* Nonzero if the scan has ended because its `budget` ran out. Its cursor is
  * then past the keys that were examined, so resuming always makes progress. */
 int coat_scan_unfinished(const struct coat_scan *scan);
+
+/* Nonzero if all entries so far are of one moment; ask at the scan's end. With
+ * COAT_SNAPSHOT they always are. By default they are not if the scan resumed
+ * from a cursor, if the groups had no room or no quiet moment for a snapshot
+ * within 2 s, or if a replica that kept it failed, or was not read for a
+ * minute. For a count, see coat_split_reason(). */
+int coat_scan_is_snapshot(const struct coat_scan *scan);
 
 /* Blocking: start a scan on a session. Errors as coat_scan_start(). */
 enum coat_status coat_scan_open(struct coat_session *session,

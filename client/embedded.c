@@ -66,7 +66,8 @@ void embedded_scan_on_wait(struct coat_scan *scan, void (*on_wait)(void *user))
 
 char *embedded_scan_cursor(const struct coat_scan *scan, struct coat_bytes key)
 {
-    if (scan->is_snapshot) /* without a key, it stays where it resumed */
+    /* Without a key, a snapshot stays where it resumed. */
+    if (scan->is_snapshot && !scan->is_optional)
         return key.size || scan->delivered
                    ? scan_snapshot_cursor(scan, slice_of(key.data, key.size),
                                           false)

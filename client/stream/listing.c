@@ -125,7 +125,7 @@ enum status listing_parse_cursor(struct coat_scan *s, const char *cursor)
 
 char *coat_scan_cursor(const struct coat_scan *s)
 {
-    if (s->is_snapshot)
+    if (s->is_snapshot && !s->is_optional)
         return scan_snapshot_cursor(s, buf_slice(&s->last), s->last_is_bound);
     return cursor_text(s->last_is_bound ? CURSOR_SCAN_BOUND : CURSOR_SCAN,
                        s->identity,

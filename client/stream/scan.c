@@ -79,12 +79,13 @@ static const char *check(const struct coat_scan_options *o)
         return "a flag does not apply to a scan";
     if (o->flags & COAT_POSITION && o->consistency == COAT_STALE)
         return POSITION_NOT_STALE;
-    if (o->flags & COAT_SNAPSHOT && o->consistency == COAT_STALE)
-        return "a snapshot cannot be stale";
+    if (o->flags & COAT_SNAPSHOT && o->consistency >= COAT_STALE)
+        return o->consistency == COAT_STALE ? "a snapshot cannot be stale"
+                                            : "a snapshot cannot be per key";
     if (o->page_bytes > SCAN_PAGE_BYTES_MAX)
         return "a page can have at most 1 MiB";
     if (o->timeout > COAT_TIMEOUT_MAX ||
-        (unsigned)o->consistency > COAT_STALE)
+        (unsigned)o->consistency > COAT_PER_KEY)
         return "the timeout or consistency is out of range";
     if (o->keyspace && keyspace_check(slice_str(o->keyspace)))
         return "a keyspace name must be at most 64 characters from A-Z a-z 0-9 "
@@ -137,13 +138,11 @@ static enum status set_options(struct coat_scan *s, struct coat_client *c,
 
 static void on_page(const struct coat_reply *reply, void *user);
 
-/* How many of the entries that the limit still allows to expect from a group,
- * with a margin. Keys are hashed, so each group usually has an equal share. */
-static uint64_t share_of_limit(const struct coat_scan *s)
+uint64_t scan_share_of_limit(const struct coat_scan *s, unsigned groups)
 {
     uint64_t left = MIN_OF(s->limit - s->delivered, UINT32_MAX);
 
-    return MIN_OF(left, left * 3 / 2 / s->n_sources + SHARE_MARGIN);
+    return MIN_OF(left, left * 3 / 2 / groups + SHARE_MARGIN);
 }
 
 static void ask(struct source *x)
@@ -172,8 +171,8 @@ static void ask(struct source *x)
     assert(!x->asked && !x->done && !x->has_next);
     if (s->limit && s->limit - s->delivered < UINT32_MAX / 2) {
         /* A group that has used up its share may have all the rest. */
-        uint64_t wanted = x->page.records ? s->limit - s->delivered
-                                          : share_of_limit(s);
+        uint64_t wanted =
+            scan_share_of_limit(s, x->page.records ? 1 : s->n_sources);
 
         if (!scan.keys_max || scan.keys_max > wanted)
             scan.keys_max = (uint32_t)MAX_OF(wanted, 1);
@@ -207,7 +206,8 @@ static void ask_ahead(struct source *x)
     if (x->asked || x->done || x->has_next || s->failed ||
         (x->answered && listing_is_over_budget(s)))
         return;
-    if (x->has_entry && s->limit && x->page.records >= share_of_limit(s))
+    if (x->has_entry && s->limit &&
+        x->page.records >= scan_share_of_limit(s, s->n_sources))
         return;
     ask(x);
 }
@@ -283,7 +283,8 @@ static void take_page(struct source *x, struct slice bytes)
     look_at_owners(x, p.ownership);
     position_add_page(x, &p);
     s->counted += p.counted;
-    x->done = !(p.flags & SCAN_PAGE_MORE);
+    /* Without a view, the first pages have all that the limit allows. */
+    x->done = !(p.flags & SCAN_PAGE_MORE) || (x->part && !x->part->node);
     buf_clear(&x->bound);
     buf_append(&x->bound, p.next.data, p.next.size);
     x->answered = true;
@@ -320,6 +321,9 @@ static void on_page(const struct coat_reply *reply, void *user)
         return;
     if (reply->status == COAT_OK)
         take_page(x, slice_from(reply->value));
+    else if (s->is_snapshot && s->is_optional &&
+             reply->status != COAT_CANCELLED)
+        s->moved = true;
     else if (is_misplaced(s, reply->status))
         s->moved = s->astray = true;
     else
@@ -340,16 +344,25 @@ static void source_add(struct coat_scan *s, uint32_t group, uint16_t slot)
     s->waiting += !x->done;
 }
 
-/* Returns true once the scan's snapshot can be read. */
+/* Returns true if a scan without a snapshot may well succeed. */
+static bool is_about_snapshot(enum status failed)
+{
+    return failed == STATUS_COMPACTED || failed == STATUS_READONLY ||
+           failed == STATUS_INVALID || failed == STATUS_WRONG_VERSION;
+}
+
+/* Returns true once the scan's snapshot can be read, or was given up. */
 static bool has_snapshot(struct coat_scan *s)
 {
     enum status rv = s->snapshot ? STATUS_OK : scan_snapshot_open(s);
 
     if (rv != STATUS_OK)
         fail(s, rv, status_text(rv));
+    else if (s->is_optional && is_about_snapshot(s->snapshot->failed))
+        scan_snapshot_close(s);
     else if (s->snapshot->failed)
         fail(s, s->snapshot->failed, s->snapshot->detail);
-    return !s->failed && s->snapshot->taken;
+    return !s->failed && (!s->snapshot || s->snapshot->taken);
 }
 
 static void add_snapshot_sources(struct coat_scan *s)
@@ -366,8 +379,10 @@ static void add_snapshot_sources(struct coat_scan *s)
             continue;
         source_add(s, p->group, 0);
         x->part = p;
-        if (!p->node)
-            take_page(x, buf_slice(&p->bytes));
+        if (p->node)
+            continue;
+        take_page(x, buf_slice(&p->bytes));
+        buf_release(&p->bytes);
     }
 }
 
@@ -434,6 +449,8 @@ static void begin_anew(struct coat_scan *s)
     bool is_try = s->flags & SCAN_STALE && !s->astray;
 
     close_sources(s);
+    if (s->is_optional)
+        scan_snapshot_close(s);
     s->moved = s->astray = s->taken = false;
     s->counted = 0;
     /* Together long enough for a map whose first node is silent. */
@@ -459,19 +476,12 @@ static bool is_due(const struct coat_scan *s)
 
 static bool has_map(struct coat_scan *s)
 {
-    struct coat_client *c = s->flow.client;
+    const char *detail;
+    const enum status rv = flow_want_map(&s->flow, s->deadline, &detail);
 
-    if (c->routes.map)
-        return true;
-    if (map_fetch_is_denied(c, s->flow.born))
-        fail(s, c->denial.status, c->denial.text);
-    else if (reach_is_hopeless(c, s->flow.born))
-        fail(s, STATUS_CONNECTION, c->trouble);
-    else if (instant_reached(engine_active_now(c), s->deadline))
-        fail(s, STATUS_TIMEOUT, c->trouble);
-    else
-        map_fetch_want(c);
-    return false;
+    if (rv)
+        fail(s, rv, detail);
+    return s->flow.client->routes.map;
 }
 
 /* ---- entries ---- */
@@ -608,7 +618,7 @@ static void on_other_cluster(struct flow *flow)
 {
     struct coat_scan *s = CONTAINER_OF(flow, struct coat_scan, flow);
 
-    if (s->delivered || (s->is_snapshot && s->sources))
+    if (s->delivered || (s->is_snapshot && !s->is_optional && s->sources))
         fail(s, STATUS_WRONG_CLUSTER,
              "the endpoints now belong to another cluster");
     else if (s->sources)
@@ -649,6 +659,11 @@ static enum status create(struct coat_client *c, struct snapshot *snapshot,
     s->snapshot = snapshot;
     s->borrows = snapshot;
     rv = set_options(s, c, &o);
+    /* The entries before a cursor were of another moment anyway. */
+    s->is_optional = !s->is_snapshot && !s->has_last &&
+                     !engine_is_per_key(c, o.consistency, true) &&
+                     !(flags & SCAN_TO_DELETE);
+    s->is_snapshot |= s->is_optional;
     if (flags & SCAN_TO_DELETE && covers_all_keys(s))
         s->flush = SCAN_FLUSH_BEGINS;
     if (rv == STATUS_OK)
@@ -761,6 +776,11 @@ const char *coat_scan_type(const struct coat_scan *s)
 uint64_t coat_scan_length(const struct coat_scan *s)
 {
     return s->length;
+}
+
+int coat_scan_is_snapshot(const struct coat_scan *s)
+{
+    return s->is_snapshot;
 }
 
 int coat_scan_unfinished(const struct coat_scan *s)

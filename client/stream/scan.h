@@ -8,7 +8,7 @@
  * division of the slots (scan_cover.h); else the scan begins anew behind the
  * last key that was handed out. Stale ones do so twice at most, then they take
  * what they get. Apart from that, each scan begins anew some times when a node
- * does not know a group.
+ * does not know a group, and once if it loses an optional snapshot.
  *
  *   scan.c        pages asked for, merged, handed out
  *   listing.c     common prefixes, the type filter, the budget, cursors
@@ -68,6 +68,7 @@ struct coat_scan {
     instant deadline;       /* for the map to come */
 
     bool is_snapshot;
+    bool is_optional;       /* see scan_snapshot.h */
     struct snapshot *snapshot; /* NULL until the map has come */
     bool borrows;           /* `snapshot` is its caller's */
     struct buf views;       /* of its cursor: see snapshot_write() */
@@ -116,6 +117,9 @@ enum status scan_new_in(struct snapshot *snapshot,
 /* Appends the bounds of the range that the options select. */
 void scan_bounds_of(const struct coat_scan_options *o, struct buf *from,
                     struct buf *to);
+/* How many of the entries that the limit still allows to expect from one of
+ * `groups`, with a margin. Keys are hashed, so shares are usually equal. */
+uint64_t scan_share_of_limit(const struct coat_scan *s, unsigned groups);
 /* Not from inside its own callbacks: coat_scan_cancel() is for these. */
 void scan_free(struct coat_scan *s);
 

@@ -5,6 +5,7 @@
 
 enum {
     SMALL_KEYS = 255, /* of one group, in a range that is read without views */
+    PATIENCE_MS = 2000,
     IS_BOUND = 1,
     IS_EXHAUSTED = 2,
 };
@@ -19,7 +20,8 @@ static void on_taken(void *user)
 
 enum status scan_snapshot_open(struct coat_scan *s)
 {
-    /* A scan that a limit ends needs views for its cursor. */
+    const struct coat_client *c = s->flow.client;
+    /* With COAT_SNAPSHOT, a scan that a limit ends needs views to resume. */
     struct snapshot_options o = {
         .keyspace = s->keyspace,
         .scan = {.flags = s->flags,
@@ -37,6 +39,16 @@ enum status scan_snapshot_open(struct coat_scan *s)
         .on_taken = on_taken,
         .user = s};
 
+    if (s->is_optional) {
+        const uint64_t ms = s->timeout ? s->timeout : c->settings.timeout.ms;
+        const unsigned groups = s->tag.size || s->listing.delimiter.size
+                                    ? 1
+                                    : c->routes.map->n_groups;
+
+        o.patience = (unsigned)MIN_OF(ms / 2 + 1, (uint64_t)PATIENCE_MS);
+        if (s->limit && !s->page_keys)
+            o.scan.keys_max = (uint32_t)scan_share_of_limit(s, groups);
+    }
     o.scan.keys_max = (uint32_t)MIN_OF(o.scan.keys_max, o.small_entries);
     return s->views.size ? snapshot_resume(s->flow.client, &o,
                                            buf_slice(&s->views), &s->snapshot)
@@ -50,6 +62,8 @@ void scan_snapshot_close(struct coat_scan *s)
         snapshot_release(s->snapshot);
     }
     buf_release(&s->views);
+    s->snapshot = NULL;
+    s->is_snapshot = false;
 }
 
 char *scan_snapshot_cursor(const struct coat_scan *s, struct slice position,

@@ -18,6 +18,8 @@ static void on_counted(enum coat_status status, const char *detail, void *user)
 {
     struct counting *c = user;
 
+    c->scan->flow.client->split =
+        c->scan->is_snapshot ? NULL : "the count has no snapshot";
     if (c->on_count)
         c->on_count(status, c->scan->counted, detail, c->user);
     free(c);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/base/headroom.h"
 #include "proto/codec/codec.h"
 #include "proto/slot_set.h"
 
@@ -27,6 +28,9 @@ static enum status submit(struct snapshot_part *p, struct snapshot_ref ref,
     struct coat_client *c = s->flow.client;
     struct operate_request m = {.keyspace = slice_str(keyspace),
                                 .operation = *o};
+    const unsigned timeout = ref.step == SNAPSHOT_USE && s->o.patience
+                                 ? s->o.patience
+                                 : s->o.timeout;
     uint8_t room[SNAPSHOT_REF_BYTES];
     struct buf payload = {0};
     enum status rv;
@@ -44,7 +48,7 @@ static enum status submit(struct snapshot_part *p, struct snapshot_ref ref,
     operate_request_encode(&m, &payload);
     rv = flow_submit(c, REQUEST_OPERATE, p->group, (uint16_t)slot,
                      CONSISTENCY_LINEARIZABLE, buf_slice(&payload),
-                     s->o.timeout, 0, on_reply, user, id);
+                     timeout, 0, on_reply, user, id);
     if (ref.step == SNAPSHOT_DROP && c->closing)
         (void)leave_send(c, (uint16_t)slot, buf_slice(&payload));
     c->drops_views |= ref.step == SNAPSHOT_DROP;
@@ -62,14 +66,32 @@ enum status snapshot_submit(struct snapshot_part *p, const char *keyspace,
     return submit(p, ref, keyspace, o, on_reply, user, id);
 }
 
+/* Returns true if the part has no view, and a page that is not its last. */
+static bool is_cut_off(const struct snapshot_part *p, struct scan_page *page)
+{
+    return !p->node && !scan_page_decode(buf_slice(&p->bytes), page) &&
+           page->flags & SCAN_PAGE_MORE;
+}
+
 static enum status send_step(struct snapshot_part *p, struct snapshot_ref ref,
                              coat_on_reply *on_reply, uint64_t *id)
 {
-    const struct operation o = {.op = OP_SCAN,
-                                .key = slice_str("-"),
-                                .value = buf_slice(&p->snapshot->scan)};
+    struct operation o = {OP_SCAN, .key = slice_str("-"),
+                          .value = buf_slice(&p->snapshot->scan)};
+    struct buf narrow = {0};
+    struct scan_page page;
+    struct scan scan;
+    enum status rv;
 
-    return submit(p, ref, p->snapshot->keyspace, &o, on_reply, p, id);
+    /* Changes beyond the page that was read do not matter. */
+    if (is_cut_off(p, &page) && !scan_decode(o.value, &scan)) {
+        *(scan.flags & SCAN_REVERSE ? &scan.begin : &scan.end) = page.next;
+        scan_encode(&scan, &narrow);
+        o.value = buf_slice(&narrow);
+    }
+    rv = submit(p, ref, p->snapshot->keyspace, &o, on_reply, p, id);
+    buf_release(&narrow);
+    return rv;
 }
 
 /* Sends a KEEP or DROP for every view. If it is lost, the view expires. */
@@ -181,7 +203,7 @@ static void retry(struct snapshot *s)
         s->delays++;
     }
     /* Only its attempts count, so one that can never succeed still ends. */
-    if (s->is_throttled && !s->o.timeout)
+    if (s->is_throttled && !s->o.timeout && !s->o.patience)
         s->deadline = instant_add(s->deadline, MS(s->wait_ms));
     if (s->wait_ms)
         map_fetch_want(c);
@@ -189,6 +211,37 @@ static void retry(struct snapshot *s)
     s->next = instant_add(now, MS(s->wait_ms));
     if (!s->wait_ms && !instant_reached(engine_active_now(c), s->deadline))
         begin_attempt(s);
+}
+
+/* Returns true if `a` precedes the place at which a page ends. */
+static bool precedes(const struct snapshot *s, struct slice a, struct slice end)
+{
+    return (slice_compare(a, end) < 0) != !!(s->o.scan.flags & SCAN_REVERSE);
+}
+
+/* Returns true if the pages of a READ have all the entries that are wanted: the
+ * whole range, or enough of them before the first place where a page ends. */
+static bool has_enough(const struct snapshot *s)
+{
+    struct slice end = {0};
+    struct scan_record record;
+    struct scan_page page;
+    uint64_t entries = 0;
+
+    if (!s->o.patience)
+        return s->entries < s->o.small_entries && s->bytes < s->o.small_bytes;
+    for (unsigned i = 0; i < s->n; i++)
+        if (is_cut_off(&s->parts[i], &page) &&
+            (!end.data || precedes(s, page.next, end)))
+            end = page.next;
+    for (unsigned i = 0; end.data && i < s->n; i++) {
+        if (s->o.scan.listing.delimiter.size && entries < s->o.small_entries)
+            entries = 0; /* all groups may have the same prefixes */
+        if (!scan_page_decode(buf_slice(&s->parts[i].bytes), &page))
+            while (scan_page_record(&page, &record))
+                entries += precedes(s, record.key, end);
+    }
+    return !end.data || entries >= s->o.small_entries;
 }
 
 static void end_round(struct snapshot *s)
@@ -203,8 +256,7 @@ static void end_round(struct snapshot *s)
         delay(s, DELAY_MS, "a slot move is taking too long");
     /* Only views can expire a key that is due by another group's time. */
     if (!s->conflict && s->step == SNAPSHOT_READ &&
-        (s->entries >= s->o.small_entries || s->bytes >= s->o.small_bytes ||
-         (!alone && s->first_end_ms <= s->clock_ms))) {
+        (!has_enough(s) || (!alone && s->first_end_ms <= s->clock_ms))) {
         s->o.small_entries = 0;
         begin_attempt(s);
     } else if (s->conflict) {
@@ -264,7 +316,9 @@ static void await_room(struct snapshot *s)
     delay(s, SNAPSHOT_ROOM_WAIT_MS, "too many others are open");
     s->is_waiting = true;
     s->conflicts = 0;
-    if (!s->o.timeout)
+    if (s->o.patience)
+        s->deadline = engine_active_now(c);
+    else if (!s->o.timeout)
         s->deadline =
             instant_add(engine_active_now(c),
                         MS(c->settings.timeout.ms + SNAPSHOT_ROOM_WAIT_MS +
@@ -288,6 +342,9 @@ static void on_step(const struct coat_reply *reply, void *user)
         delay(s, DELAY_MS, "groups or slots keep moving");
     } else if (reply->status == COAT_NOT_MET) {
         s->conflict = true;
+    } else if (!headroom_for(2 * reply->value.size)) {
+        finish(s, STATUS_NO_MEMORY, "no memory is left for a page");
+        return;
     } else if (reply->status ||
                (s->step < SNAPSHOT_CHECK && !take_state(p, reply))) {
         fail_by(s, reply);
@@ -318,12 +375,13 @@ static void on_tick(struct flow *flow)
     } else if (!s->taken &&
                instant_reached(engine_active_now(c), s->deadline)) {
         snprintf(detail, sizeof detail, "%s", s->n ? s->detail : c->trouble);
-        finish(s, STATUS_TIMEOUT, detail);
+        finish(s, s->o.patience ? STATUS_COMPACTED : STATUS_TIMEOUT, detail);
     } else if (!c->routes.map) {
         map_fetch_want(c);
     } else if (instant_reached(engine_now(c), s->next) && s->taken) {
         s->next = instant_add(engine_now(c), MS(KEEP_MS));
-        tell_all(s, SNAPSHOT_KEEP, false);
+        if (!s->o.patience)
+            tell_all(s, SNAPSHOT_KEEP, false);
     } else if (instant_reached(engine_now(c), s->next)) {
         begin_attempt(s);
     }
@@ -374,7 +432,9 @@ static struct snapshot *snapshot_new(struct coat_client *c,
     buf_append(&s->tag, scan.key.data, scan.key.size);
     s->deadline =
         instant_add(engine_active_now(c),
-                    o->timeout ? MS(o->timeout) : c->settings.timeout);
+                    o->patience  ? MS(o->patience)
+                    : o->timeout ? MS(o->timeout)
+                                 : c->settings.timeout);
     return s;
 }
 

@@ -23,6 +23,11 @@ struct snapshot_options {
     /* Of taking it, and of each read. 0: the client's, which does not count the
      * waits for other snapshots to end, or for a group's pause time. */
     unsigned timeout;
+    /* If not 0, the snapshot is optional. It fails with COMPACTED unless it is
+     * taken within this many ms, and never waits for others to end. Reads of
+     * its views take no longer either, and only they renew the views. Of a
+     * range with more than `small_entries`, it reads only that many. */
+    unsigned patience;
     void (*on_taken)(void *user); /* may be NULL; may release the snapshot */
     void *user;
 };

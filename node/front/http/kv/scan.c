@@ -149,6 +149,10 @@ static void finish(struct scan_stream *s, enum coat_status st,
         kv_format_string(&s->lines, ",\"cursor\":", cursor);
     else
         json_text_raw(&s->lines, ",\"cursor\":null");
+    if (!st)
+        json_text_raw(&s->lines, coat_scan_is_snapshot(s->scan)
+                                     ? ",\"snapshot\":true"
+                                     : ",\"snapshot\":false");
     if (s->position)
         kv_format_string(&s->lines, ",\"position\":", s->position);
     if (s->bound_outside)
@@ -238,7 +242,10 @@ static struct coat_scan_options options_of(const struct scan_stream *s,
     /* Request one entry beyond the limit, to learn whether more exist. */
     o.limit = s->limit ? s->limit + 1 : 0;
     o.timeout = (unsigned)q->number[KV_TIMEOUT_MS];
-    o.consistency = q->number[KV_STALE] ? COAT_STALE : COAT_DEFAULT;
+    if (q->number[KV_STALE])
+        o.consistency = COAT_STALE;
+    else if (q->text[KV_SNAPSHOT].data && !q->number[KV_SNAPSHOT])
+        o.consistency = COAT_PER_KEY;
     o.page_bytes = MAX_OF(map ? PAGES_BYTES / (unsigned)map->n_groups : 0,
                           (unsigned)PAGE_BYTES_MIN);
     return o;

@@ -1,6 +1,7 @@
 /* scans.c - one program creates the even keys for good, and sets and deletes
  * the odd ones. The others scan them in small pages, in either direction, and
- * resume from the cursor after a limit or an error.
+ * resume from the cursor after a limit or an error. Some try a snapshot, whose
+ * loss must not end them.
  *
  * Keys come in order, once, and with their values. None is missing that existed
  * when the scan began. */
@@ -90,7 +91,8 @@ static void start(struct scanner *s)
                               .began = app_now()};
     o.prefix = COAT_STR("scanned");
     o.flags = s->reverse ? COAT_REVERSE : 0;
-    o.page_keys = 1 + app_draw(8);
+    o.consistency = app_draw(3) ? COAT_PER_KEY : COAT_DEFAULT;
+    o.page_keys = o.consistency || app_draw(2) ? 1 + app_draw(8) : 0;
     o.limit = s->limit = app_draw(3) ? 0 : 1 + app_draw(KEYS / 2);
     o.cursor = s->cursor;
     s->entries = 0;

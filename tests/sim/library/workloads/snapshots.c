@@ -1,9 +1,10 @@
 /* snapshots.c - one program moves jobs between two names, in transactions
- * across groups. Another lists or counts them with COAT_SNAPSHOT: at once, in
- * small pages, or from cursors. Some jobs also have two keys that expire
- * together.
+ * across groups. Others list or count them, by default or with COAT_SNAPSHOT:
+ * at once, in small pages, or from cursors. Some jobs also have two keys that
+ * expire together.
  *
- * Every snapshot has each job exactly once, and no older than when it began. */
+ * Every snapshot has each job exactly once, and no older than when it began.
+ * A default scan may do without one, but not once the cluster is quiet. */
 #include <stdlib.h>
 
 #include "tests/sim/library/program.h"
@@ -18,7 +19,7 @@ static struct lister {
     struct program *program;
     struct coat_scan *scan;
     char *cursor;
-    bool counting, paused;
+    bool counting, paused, is_quiet;
     unsigned flags, oldest[JOBS], seen[NAMES][JOBS];
     uint64_t began, limit, entries;
 } listers[PROGRAMS];
@@ -88,9 +89,26 @@ static void check_listing(const struct lister *l)
 }
 
 /* A fault or a replica's move may end a snapshot, but only with this error. */
-static bool is_lost(enum coat_status status)
+static bool is_lost(const struct lister *l, enum coat_status status)
 {
-    return status == COAT_COMPACTED && !apps.stable;
+    return status == COAT_COMPACTED && !apps.stable && l->flags & COAT_SNAPSHOT;
+}
+
+/* Returns true if the result claims to be a snapshot, as it must at times. */
+static bool claims(const struct lister *l, bool is_snapshot)
+{
+    if (!is_snapshot &&
+        (l->flags & COAT_SNAPSHOT || (l->is_quiet && apps.stable)))
+        app_fail("a scan or count has no snapshot");
+    return is_snapshot;
+}
+
+/* A limit has cut the listing short, so only its start can be checked. */
+static void check_start(const struct lister *l)
+{
+    for (unsigned job = 0; job < JOBS; job++)
+        if (l->seen[0][job] && l->seen[1][job])
+            app_fail("the start of a snapshot has job %u twice", job);
 }
 
 static void on_end(enum coat_status status, const char *detail, void *user)
@@ -99,12 +117,15 @@ static void on_end(enum coat_status status, const char *detail, void *user)
 
     free(l->cursor);
     l->cursor = NULL;
-    if (!is_lost(status) &&
-        program_outcome(l->program, l->began, status, detail)) {
-        if (l->limit && l->entries == l->limit)
+    if (!is_lost(l, status) &&
+        program_outcome(l->program, l->began, status, detail) &&
+        claims(l, coat_scan_is_snapshot(l->scan))) {
+        if (!l->limit || l->entries < l->limit)
+            check_listing(l);
+        else if (l->flags & COAT_SNAPSHOT)
             l->cursor = coat_scan_cursor(l->scan);
         else
-            check_listing(l);
+            check_start(l);
     }
     l->scan = NULL;
     l->paused = false;
@@ -116,8 +137,9 @@ static void on_count(enum coat_status status, uint64_t count,
     struct lister *l = user;
 
     l->counting = false;
-    if (!is_lost(status) &&
-        program_outcome(l->program, l->began, status, detail) && count != JOBS)
+    if (!is_lost(l, status) &&
+        program_outcome(l->program, l->began, status, detail) &&
+        claims(l, !coat_split_reason(l->program->client)) && count != JOBS)
         app_fail("a snapshot counts %u jobs", (unsigned)count);
 }
 
@@ -128,11 +150,13 @@ static void start(struct lister *l)
     if (!l->cursor) {
         *l = (struct lister){l->program, .began = app_now(),
                              .counting = !app_draw(5),
+                             .is_quiet = !apps.loading,
                              .flags = app_draw(2) ? COAT_REVERSE : 0};
+        l->flags |= app_draw(2) ? COAT_SNAPSHOT : 0;
         memcpy(l->oldest, moves, sizeof moves);
     }
     o.prefix = COAT_STR("job");
-    o.flags = COAT_SNAPSHOT | l->flags;
+    o.flags = l->flags;
     if (l->counting) {
         o.end = COAT_STR("jobc");
         program_submitted(coat_count(l->program->client, &o, on_count, l));

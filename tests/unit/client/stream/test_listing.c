@@ -47,7 +47,8 @@ static void on_end(enum coat_status st, const char *detail UNUSED, void *user)
 
 static struct fixture *begin_filled(void)
 {
-    struct fixture *t = begin(1);
+    struct coat_options o = {sizeof o, .consistency = COAT_PER_KEY};
+    struct fixture *t = begin_with(1, o);
 
     for (int i = 0; i < 120; i++) {
         char key[16];

@@ -8,6 +8,7 @@
 enum { KEYS = 100 };
 
 struct seen {
+    bool is_snapshot;
     struct coat_scan *scan;
     unsigned n;
     char keys[3 * KEYS][16];
@@ -45,13 +46,15 @@ static void on_end(enum coat_status status, const char *detail, void *user)
     assert_false(s->done);
     s->done = true;
     s->status = status;
+    s->is_snapshot = coat_scan_is_snapshot(s->scan);
     if (s->want_cursor)
         s->cursor = coat_scan_cursor(s->scan);
 }
 
 static struct fixture *begin_filled(void)
 {
-    struct fixture *t = begin(3);
+    struct coat_options o = {sizeof o, .consistency = COAT_PER_KEY};
+    struct fixture *t = begin_with(3, o);
 
     for (unsigned i = 0; i < KEYS; i++) {
         char key[16], value[16];
@@ -91,6 +94,29 @@ static void check(const struct seen *s, unsigned from, unsigned to,
         snprintf(key, sizeof key, "k%03u", want);
         assert_string_equal(s->keys[i], key);
     }
+}
+
+/* Breaks if a default scan fails where no snapshot can be taken, or hides that.
+ * The fake nodes refuse snapshots. */
+TEST(only_a_default_scan_goes_on_without_a_snapshot)
+{
+    struct fixture *t = begin_filled();
+    struct coat_scan_options o = COAT_SCAN_OPTIONS;
+    struct seen *s;
+
+    o.consistency = COAT_LINEARIZABLE;
+    s = run(t, &o);
+    check(s, 0, KEYS, false);
+    assert_false(s->is_snapshot);
+    free(s);
+    o.flags = COAT_SNAPSHOT;
+    s = run(t, &o);
+    assert_int_equal(s->status, COAT_READONLY);
+    free(s);
+    o.consistency = COAT_PER_KEY;
+    assert_int_equal(coat_scan_start(t->c, &o, NULL, NULL, NULL, NULL),
+                     COAT_INVALID);
+    stop(t);
 }
 
 TEST(groups_are_merged_in_key_order_whatever_the_page)
