@@ -15,6 +15,8 @@
 #include "client/cli/kv/write_options.h"
 #include "client/cli/options.h"
 #include "client/json/document.h"
+#include "client/operate.h"
+#include "client/session.h"
 #include "client/stream/position.h"
 #include "proto/json/doc.h"
 #include "proto/text/unicode.h"
@@ -369,11 +371,12 @@ int cmd_get(struct cli *cli, int argc, char **argv)
 
 /* ---- del ---- */
 
-enum { KEY_DRY_RUN = 310 };
+enum { KEY_DRY_RUN = 310, KEY_PER_KEY };
 
 static const struct argp_option del_options[] = {
     {"dry-run", KEY_DRY_RUN, NULL, 0,
      "Only count what --prefix, --match, --from and --to would delete", 0},
+    {"per-key", KEY_PER_KEY, NULL, 0, KEYS_PER_KEY_HELP, 0},
     {0},
 };
 
@@ -390,7 +393,7 @@ struct del_args {
     size_t n;
     struct coat_write with;
     struct range_options range;
-    bool dry_run;
+    bool dry_run, per_key;
 };
 
 static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
@@ -402,6 +405,9 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
         state->child_inputs[0] = state->child_inputs[1] = &a->with;
         state->child_inputs[2] = &a->range;
         a->range.deletes = true;
+        return 0;
+    case KEY_PER_KEY:
+        a->per_key = true;
         return 0;
     case KEY_DRY_RUN:
         a->dry_run = true;
@@ -425,10 +431,10 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
 
 static const struct argp del_argp = {
     del_options, del_take, "[KEY...]",
-    "Delete each KEY; exits with 1 if one of them did not exist. With a "
-    "condition, keys are deleted one by one. You can also delete all keys that "
-    "match a prefix, pattern or range; this is not "
-    "atomic.", del_children, NULL, NULL};
+    "Delete each KEY; exits with 1 if one of them did not exist. Up to 128 "
+    "keys are deleted at one moment; more are deleted key by key, with a "
+    "warning. You can also delete all keys that match a prefix, pattern or "
+    "range; this is not atomic.", del_children, NULL, NULL};
 
 static int refuse_bound(struct cli *cli, const struct del_args *a)
 {
@@ -476,6 +482,7 @@ struct deleted {
     uint64_t version;
     struct buf detail, previous;
     bool has_previous;
+    bool ends; /* the call that began with this key has ended */
 };
 
 static void on_deleted(size_t place, const struct coat_reply *r, void *user)
@@ -490,19 +497,9 @@ static void on_deleted(size_t place, const struct coat_reply *r, void *user)
         buf_append(&d->previous, r->value.data, r->value.size);
 }
 
-/* One after the other, each with the conditions. */
-static void delete_each(struct keys *k, const struct del_args *a,
-                        struct deleted *d)
+static void on_all_deleted(void *first)
 {
-    const struct coat_reply *r;
-
-    for (size_t i = 0; i < a->n; i++) {
-        enum coat_status rv = coat_delete_with(
-            coat_session_client(k->session), COAT_STR(a->keys[i]), &a->with,
-            NULL, coat_session_reply, k->session);
-        (void)keys_wait(k, rv, &r);
-        on_deleted(i, r, d);
-    }
+    ((struct deleted *)first)->ends = true;
 }
 
 /* All at once; in pieces, so that the library is never asked too much. */
@@ -511,20 +508,24 @@ static void delete_all(struct keys *k, const struct del_args *a,
 {
     enum { AT_ONCE = 1024 };
     struct coat_bytes keys[AT_ONCE];
-    enum coat_status statuses[AT_ONCE];
-    const char *why;
+    const struct coat_call how = {.consistency = keys_consistency(a->per_key)};
 
-    for (size_t from = 0; from < a->n; from += AT_ONCE) {
-        size_t n = MIN_OF(a->n - from, (size_t)AT_ONCE);
-        for (size_t i = 0; i < n; i++)
+    for (size_t from = 0, sent; from < a->n; from += AT_ONCE) {
+        struct coat_client *c = coat_session_client(k->session);
+        const struct batch_call q = {
+            OP_DELETE, keys, NULL,       MIN_OF(a->n - from, (size_t)AT_ONCE),
+            &a->with,  &how, on_deleted, on_all_deleted, d + from};
+        struct coat_reply refusal = {0};
+
+        for (size_t i = 0; i < q.n; i++)
             keys[i] = COAT_STR(a->keys[from + i]);
-        (void)coat_mdelete_wait(k->session, keys, n, NULL, statuses);
-        why = coat_session_detail(k->session); /* of one for all */
-        for (size_t i = 0; i < n; i++) {
-            d[from + i].status = statuses[i];
-            if (statuses[i] > COAT_NOT_FOUND)
-                buf_append(&d[from + i].detail, why, strlen(why) + 1);
-        }
+        refusal.status = batch_submit(c, &q, &sent);
+        refusal.detail = coat_client_refusal(c);
+        while (sent < q.n)
+            on_deleted(sent++, &refusal, d + from);
+        while (!d[from].ends)
+            session_turn(k->session);
+        keys_warn_split(k, "del", how.consistency);
     }
 }
 
@@ -585,10 +586,7 @@ int cmd_del(struct cli *cli, int argc, char **argv)
         return code;
     }
     d = xcalloc(a.n, sizeof *d);
-    if (a.with.flags)
-        delete_each(&k, &a, d);
-    else
-        delete_all(&k, &a, d);
+    delete_all(&k, &a, d);
     code = deleted_print(&k, &a, d);
     for (size_t i = 0; i < a.n; i++) {
         buf_release(&d[i].detail);

@@ -1,4 +1,4 @@
-/* cmd_many.c - the commands mget and mset: many keys at once, not atomic. */
+/* cmd_many.c - the commands mget and mset: several keys at once. */
 #include <argp.h>
 #include <stdlib.h>
 
@@ -6,17 +6,27 @@
 #include "client/cli/kv/write_options.h"
 
 enum { AT_ONCE = 1024 }; /* so that the library is never asked too much */
+enum { KEY_PER_KEY = 311 };
 
 struct many_args {
     char **words;
     size_t n;
     struct coat_write with;
+    struct coat_call how;
+};
+
+static const struct argp_option options[] = {
+    {"per-key", KEY_PER_KEY, NULL, 0, KEYS_PER_KEY_HELP, 0},
+    {0},
 };
 
 static error_t take(int key, struct many_args *a, struct argp_state *state,
                     const char *nothing)
 {
     switch (key) {
+    case KEY_PER_KEY:
+        a->how.consistency = COAT_PER_KEY;
+        return 0;
     case ARGP_KEY_ARGS:
         a->words = state->argv + state->next;
         a->n = (size_t)(state->argc - state->next);
@@ -37,9 +47,10 @@ static error_t mget_take(int key, char *arg UNUSED, struct argp_state *state)
 }
 
 static const struct argp mget_argp = {
-    NULL, mget_take, "KEY...",
+    options, mget_take, "KEY...",
     "Print KEY TAB VALUE for each key that exists, in the order given; exits "
-    "with 1 if one is missing. The keys are read in parallel, not atomically.",
+    "with 1 if one is missing. Up to 128 keys and 16 MiB are read at one "
+    "moment; more are read key by key, with a warning.",
     cli_common, NULL, NULL};
 
 static void mget_print(struct cli *cli, const char *key,
@@ -61,7 +72,8 @@ static void mget_print(struct cli *cli, const char *key,
     }
 }
 
-static int mget_some(struct keys *k, char **words, size_t n)
+static int mget_some(struct keys *k, const struct coat_call *how, char **words,
+                     size_t n)
 {
     static struct coat_bytes keys[AT_ONCE];
     static struct coat_value values[AT_ONCE];
@@ -70,7 +82,8 @@ static int mget_some(struct keys *k, char **words, size_t n)
 
     for (size_t i = 0; i < n; i++)
         keys[i] = COAT_STR(words[i]);
-    (void)coat_mget_wait(k->session, keys, n, NULL, values, statuses);
+    (void)coat_mget_wait(k->session, keys, n, how, values, statuses);
+    keys_warn_split(k, "mget", how->consistency);
     for (size_t i = 0; i < n; i++) {
         mget_print(k->cli, words[i], &values[i], statuses[i]);
         if (statuses[i])
@@ -83,7 +96,7 @@ static int mget_some(struct keys *k, char **words, size_t n)
 
 int cmd_mget(struct cli *cli, int argc, char **argv)
 {
-    struct many_args a = {0};
+    struct many_args a = {.how.consistency = COAT_LINEARIZABLE};
     struct keys k;
     int code = EXIT_DONE;
 
@@ -91,7 +104,7 @@ int cmd_mget(struct cli *cli, int argc, char **argv)
         !keys_open(&k, cli))
         return EXIT_USAGE;
     for (size_t i = 0; i < a.n; i += AT_ONCE)
-        code = worse(code, mget_some(&k, a.words + i,
+        code = worse(code, mget_some(&k, &a.how, a.words + i,
                                      MIN_OF(a.n - i, (size_t)AT_ONCE)));
     keys_close(&k);
     return code;
@@ -113,10 +126,10 @@ static error_t mset_take(int key, char *arg UNUSED, struct argp_state *state)
 }
 
 static const struct argp mset_argp = {
-    NULL, mset_take, "KEY VALUE [KEY VALUE]...",
-    "Set each KEY to its VALUE, in parallel. This is not atomic: each key has "
-    "its own outcome. For atomic writes, use `coatcheck txn`.", set_children,
-    NULL, NULL};
+    options, mset_take, "KEY VALUE [KEY VALUE]...",
+    "Set each KEY to its VALUE. Up to 128 keys and 4 MiB are written at one "
+    "moment; more are written key by key, with a warning. A key whose "
+    "condition fails is left out.", set_children, NULL, NULL};
 
 static int mset_some(struct keys *k, const struct many_args *a, size_t from,
                      size_t n, size_t *done)
@@ -129,8 +142,9 @@ static int mset_some(struct keys *k, const struct many_args *a, size_t from,
         keys[i] = COAT_STR(a->words[2 * (from + i)]);
         values[i] = COAT_STR(a->words[2 * (from + i) + 1]);
     }
-    (void)coat_mset_wait(k->session, keys, values, n, &a->with, NULL,
+    (void)coat_mset_wait(k->session, keys, values, n, &a->with, &a->how,
                          statuses);
+    keys_warn_split(k, "mset", a->how.consistency);
     for (size_t i = 0; i < n; i++) {
         struct slice key = slice_of(keys[i].data, keys[i].size);
         *done += !statuses[i];
@@ -144,7 +158,7 @@ static int mset_some(struct keys *k, const struct many_args *a, size_t from,
 
 int cmd_mset(struct cli *cli, int argc, char **argv)
 {
-    struct many_args a = {0};
+    struct many_args a = {.how.consistency = COAT_LINEARIZABLE};
     struct keys k;
     size_t done = 0;
     int code = EXIT_DONE;

@@ -14,16 +14,17 @@ enum { KEY_DELIMITER = 300 };
 struct scan_args {
     struct range_options range;
     uint64_t limit, limit_bytes;
-    bool reverse, keys, documents, show_cursor, snapshot, position;
+    bool reverse, keys, documents, show_cursor, snapshot, per_key, position;
     const char *cursor, *delimiter, *type;
 };
 
-#define SNAPSHOT_ROW                                                           \
+#define SNAPSHOT_ROWS                                                          \
     {"snapshot", NULL, OPTION_FLAG(scan_args, snapshot),                       \
-     "Read all keys as they were at one moment, with no half transaction"}
+     "Wait or fail rather than go on without a snapshot"},                     \
+    {"per-key", NULL, OPTION_FLAG(scan_args, per_key), KEYS_PER_KEY_HELP}
 
 static const struct option_row scan_rows[] = {
-    SNAPSHOT_ROW,
+    SNAPSHOT_ROWS,
     {"delimiter", "TEXT", OPTION_CASE(KEY_DELIMITER),
      "List one level: for keys that contain TEXT after PREFIX, print each "
      "common prefix once"},
@@ -104,11 +105,31 @@ static const struct argp scan_argp = {
     "ends and binary bytes are escaped unless you use -o raw; -o json writes "
     "one object per line. Hashes, lists and the other collections are printed "
     "without a value, with their type in a third column.\v"
-    "Keys are read page by page. Each page is linearizable, but only with "
-    "--snapshot do all show the same moment. If a scan fails or is interrupted "
-    "by Ctrl-C, it prints a cursor on standard error; pass that to --cursor to "
-    "continue, with --snapshot within a minute.",
+    "A scan shows a snapshot: all keys at one moment. If it cannot take or "
+    "keep one, it goes on and prints a warning. If a scan fails or is "
+    "interrupted by Ctrl-C, it prints a cursor on standard error; pass that to "
+    "--cursor to continue. Only --snapshot continues at the same moment, "
+    "within a minute.",
     children, NULL, NULL};
+
+static struct coat_scan_options options_of(const struct scan_args *a)
+{
+    struct coat_scan_options o = range_scan(&a->range);
+
+    o.flags = a->snapshot ? COAT_SNAPSHOT : 0u;
+    if (!o.consistency)
+        o.consistency = keys_consistency(a->per_key);
+    return o;
+}
+
+static void warn(struct cli *cli, const char *verb,
+                 const struct coat_scan_options *o)
+{
+    if (o->consistency == COAT_LINEARIZABLE)
+        fprintf(cli->err,
+                "coatcheck: %s: warning: this is no snapshot. Add --snapshot "
+                "to insist on one, or --per-key if you need none\n", verb);
+}
 
 static void entry_print(struct cli *cli, const struct coat_entry *e,
                         const char *type, bool keys)
@@ -204,9 +225,8 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
 
     if (cli_parse(cli, &scan_argp, argc, argv, &a) || !keys_open(&k, cli))
         return EXIT_USAGE;
-    o = range_scan(&a.range);
-    o.flags = (a.reverse ? COAT_REVERSE : 0u) | (a.keys ? COAT_KEYS_ONLY : 0u) |
-              (a.snapshot ? COAT_SNAPSHOT : 0u);
+    o = options_of(&a);
+    o.flags |= (a.reverse ? COAT_REVERSE : 0u) | (a.keys ? COAT_KEYS_ONLY : 0u);
     o.flags |= a.position ? COAT_POSITION : 0u;
     o.flags |= a.documents ? COAT_DOCUMENTS : 0;
     o.limit = a.limit;
@@ -218,6 +238,8 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
     rv = coat_scan_open(k.session, &o, &scan);
     if (!rv) {
         rv = entries_print(cli, scan, a.keys, &n);
+        if (rv == COAT_NOT_FOUND && !coat_scan_is_snapshot(scan))
+            warn(cli, "scan", &o);
         if (rv != COAT_COMPACTED &&
             (a.show_cursor || stopped || (n && rv && rv != COAT_NOT_FOUND)))
             cursor_show(cli, scan);
@@ -238,7 +260,7 @@ int cmd_scan(struct cli *cli, int argc, char **argv)
 
 /* ---- count ---- */
 
-static const struct option_row count_rows[] = {SNAPSHOT_ROW, {0}};
+static const struct option_row count_rows[] = {SNAPSHOT_ROWS, {0}};
 OPTIONS_FOR_ARGP(count_options, count_rows)
 
 static error_t count_take(int key, char *arg, struct argp_state *state)
@@ -254,7 +276,8 @@ static const struct argp count_argp = {
     count_options, count_take, "[PREFIX|PATTERN]",
     "Print how many keys there are, or how many begin with PREFIX or match "
     "PATTERN (an argument that contains * ? or [). The nodes do the counting; "
-    "no keys are transferred.",
+    "no keys are transferred. Like a scan, the count is of a snapshot, or "
+    "comes with a warning.",
     children, NULL, NULL};
 
 int cmd_count(struct cli *cli, int argc, char **argv)
@@ -268,9 +291,10 @@ int cmd_count(struct cli *cli, int argc, char **argv)
 
     if (cli_parse(cli, &count_argp, argc, argv, &a) || !keys_open(&k, cli))
         return EXIT_USAGE;
-    o = range_scan(&a.range);
-    o.flags = a.snapshot ? COAT_SNAPSHOT : 0u;
+    o = options_of(&a);
     rv = coat_count_wait(k.session, &o, &count);
+    if (!rv && coat_split_reason(coat_session_client(k.session)))
+        warn(cli, "count", &o);
     if (rv) {
         code = cli_fail_advising(cli, "count", rv,
                                  coat_session_detail(k.session),

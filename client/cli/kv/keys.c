@@ -14,6 +14,7 @@
 
 static void adjust(struct coat_client *c, const struct cli *cli)
 {
+    c->settings.per_key = true;
     c->pacer.enabled = cli->bulk;
     c->settings.timeout_is_firm = cli->timeout_given;
 }
@@ -69,6 +70,19 @@ bool keys_open_lasting_pinned(struct keys *k, struct cli *cli)
 void keys_close(struct keys *k)
 {
     coat_disconnect(k->session);
+}
+
+void keys_warn_split(struct keys *k, const char *verb,
+                     enum coat_consistency asked)
+{
+    const char *why = coat_split_reason(session_client(k->session));
+
+    if (!why || asked != COAT_LINEARIZABLE || k->told_split)
+        return;
+    k->told_split = true;
+    fprintf(k->cli->err,
+            "coatcheck: %s: warning: this was not atomic: %s. Add --per-key "
+            "if it need not be\n", verb, why);
 }
 
 enum coat_status keys_wait(struct keys *k, enum coat_status submitted,

@@ -9,7 +9,7 @@
 struct keys {
     struct cli *cli;
     struct coat_session *session;
-    bool told_near; /* one hint is enough */
+    bool told_near, told_split; /* one hint is enough */
 };
 
 /* A session that connects with its first request, which fails at once when
@@ -22,6 +22,18 @@ MUST_CHECK bool keys_open_lasting(struct keys *k, struct cli *cli);
 MUST_CHECK bool keys_open_pinned(struct keys *k, struct cli *cli);
 MUST_CHECK bool keys_open_lasting_pinned(struct keys *k, struct cli *cli);
 void keys_close(struct keys *k);
+
+#define KEYS_PER_KEY_HELP "Treat each key on its own: faster, but not atomic"
+
+/* A session's default is COAT_PER_KEY; commands with --per-key use this. */
+static inline enum coat_consistency keys_consistency(bool per_key)
+{
+    return per_key ? COAT_PER_KEY : COAT_LINEARIZABLE;
+}
+
+/* Warns, once, if a call that asked to be atomic was split. */
+void keys_warn_split(struct keys *k, const char *verb,
+                     enum coat_consistency asked);
 
 /* Wait for what was submitted with coat_session_reply and the session. */
 enum coat_status keys_wait(struct keys *k, enum coat_status submitted,

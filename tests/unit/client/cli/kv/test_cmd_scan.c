@@ -56,7 +56,7 @@ static void a_cursor_goes_on_where_a_scan_ended(void **state)
     (void)state;
     e = t->f.endpoints;
     EXPECT(0, "3 written\n", "mset", "a", "1", "b", "2", "c", "3");
-    r = RUN("-e", e, "scan", "--limit", "2", "--show-cursor");
+    r = RUN("-e", e, "scan", "--limit", "2", "--show-cursor", "--per-key");
     assert_string_equal(r->out, "a\t1\nb\t2\n");
     assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
     free(r);
