@@ -56,7 +56,7 @@ def keyspaces_hold(c):
     ask(c, "-k", "home", "txn", "if value k0 = v", "if value k199 = v",
         "then set k1 new", "then set k198 new")
     more = [word for i in range(60) for word in (f"more{i}", "v")]
-    done = c.cli("-k", "few", "mset", *more)
+    done = c.cli("-k", "few", "mset", "--per-key", *more)
     left = int(ask(c, "-k", "few", "count"))
     expect(done.code == 4 and 250 <= left <= 253,
            f"the limit holds: {done.code} {done.err} {left}")
