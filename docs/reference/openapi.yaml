@@ -219,8 +219,9 @@ paths:
         - name: snapshot
           in: query
           description: >-
-            Shows all keys at one moment, also on the pages that the cursor
-            leads to. If that state is lost, the scan fails with COMPACTED.
+            By default, a scan shows one moment if it can. True insists on that,
+            also on the pages that the cursor leads to; if that state is lost,
+            the scan fails with COMPACTED. False takes no snapshot.
           schema: {type: boolean}
         - {name: limit, in: query, schema: {type: integer, minimum: 1}}
         - {name: reverse, in: query, schema: {type: boolean}}
@@ -801,12 +802,13 @@ components:
           ttl_ms: {type: integer, minimum: 1}
     ScanEnd:
       type: object
-      required: [done, count, cursor]
+      required: [done, count, cursor, snapshot]
       additionalProperties: false
       properties:
         done: {const: true}
         count: {type: integer}
         cursor: {type: [string, "null"], description: Null if no key is left.}
+        snapshot: {type: boolean, description: The keys show one moment.}
         position: {type: string, description: The cursor for a watch.}
     Error:
       type: object
