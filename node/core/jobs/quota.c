@@ -86,6 +86,7 @@ void quotas_heard(struct quotas *all, const struct quota_use *use)
         return; /* of a leader that was */
     q->keys += use->keys - u->keys;
     q->bytes += use->bytes - u->bytes;
+    q->slots += use->slots - u->slots;
     q->changes += use->keys != u->keys || use->bytes != u->bytes || !u->index;
     *u = *use;
 }
@@ -110,6 +111,7 @@ void quotas_forget_group(struct quotas *all, uint32_t group)
             continue;
         q->keys -= q->v[at].keys;
         q->bytes -= q->v[at].bytes;
+        q->slots -= q->v[at].slots;
         q->changes++;
         q->n--;
         memmove(q->v + at, q->v + at + 1, (q->n - at) * sizeof *q->v);
@@ -176,7 +178,7 @@ void quota_use_add(struct buf *out, size_t begun, const struct quota_use *u)
                                    .bytes = u->pledge.bytes};
 
     add_line(out, begun, u);
-    if (u->front)
+    if (u->front || u->slots)
         add_line(out, begun, &more);
 }
 

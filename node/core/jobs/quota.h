@@ -40,8 +40,8 @@ enum { QUOTA_SILENT_MS = 3000, QUOTA_ROWS_MAX = 1024 };
 #define QUOTA_KNOWS UINT32_MAX
 
 /* One of this keyspace adds to the line before it: `group` is the number of
- * slots, `index` the front, `keys` and `bytes` the pledge. Only for keyspaces
- * that evict. */
+ * slots, `index` the front, `keys` and `bytes` the pledge. Below
+ * LEVEL_OF_SHARED_LIMITS, only for keyspaces that evict. */
 #define QUOTA_EVICTS (UINT32_MAX - 1)
 
 struct amount {
@@ -103,6 +103,7 @@ struct quota {
     unsigned n, cap;
     struct quota_use *v;  /* by group */
     uint64_t keys, bytes; /* the sums */
+    uint64_t slots;       /* SLOT_COUNT if they count each key once */
     uint64_t changes;     /* grows with all that was heard */
     instant since;        /* when the first word of any group was heard */
     struct recount recount;

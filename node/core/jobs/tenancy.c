@@ -43,13 +43,39 @@ bool tenancy_is_counting(const struct replica *r, const struct map_keyspace *k)
     return k->counted_late && (!g || g->counting);
 }
 
-/* What a group that is led here holds. */
+/* Counts the slots that the group's reported usage covers. With `arrived`, they
+ * include those that it has taken over, or may be taking. */
+static uint32_t counted_slots(const struct machine *m, bool arrived)
+{
+    const bool moving_count =
+        m->move.phase == MOVE_OUT || m->move.phase == MOVE_FROZEN ||
+        move_leftovers_are_counted(&m->move) ||
+        (arrived && (m->move.phase == MOVE_TAKEN ||
+                     (m->move.phase == MOVE_IN && m->move.whole)));
+    uint32_t n = 0;
+
+    for (unsigned i = 0; i < MOVE_SLOT_BYTES; i += 8) {
+        uint64_t own = get_u64(m->slots + i);
+        /* The slots of a finished move stay recorded. */
+        uint64_t moving =
+            m->move.phase == MOVE_NONE ? 0 : get_u64(m->move.slots + i);
+        n += (uint32_t)__builtin_popcountll(moving_count ? own | moving
+                                                         : own & ~moving);
+    }
+    return n;
+}
+
+/* What a group that is led here holds. Keys that have just moved may be counted
+ * twice if that can only delay a write. Otherwise they may be left out. */
 static struct quota_use use_of(const struct shard *s, const struct replica *r,
                                uint32_t keyspace)
 {
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, keyspace);
-    const struct move_held not_yet = came(r, keyspace);
+    const bool arrived =
+        s->map->level >= LEVEL_OF_SHARED_LIMITS && !(g && g->evict);
+    const struct move_held not_yet =
+        arrived ? (struct move_held){0} : came(r, keyspace);
     struct quota_use u = {.keyspace = keyspace, .group = r->group,
                           .index = r->applied, .heard = s->now};
 
@@ -58,6 +84,8 @@ static struct quota_use use_of(const struct shard *s, const struct replica *r,
         u.bytes = g->bytes - MIN_OF(g->bytes, not_yet.bytes);
     }
     evictor_report(s, r, &u);
+    if (arrived || u.front)
+        u.slots = counted_slots(&r->machine, arrived);
     return u;
 }
 
@@ -235,8 +263,8 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
                                        struct amount wanted)
 {
     const struct recount *c = tenancy_recount(s, k->id);
-    const bool unsure = c && !recount_covers_all(c);
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, k->id);
+    const bool unsure = c && !(recount_covers_all(c) && q->slots == SLOT_COUNT);
     const struct quota_use *was = quota_of(q, r->group);
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, k->id);

@@ -71,18 +71,21 @@ bool recount_blocks(struct shard *s, const struct routed *q, instant arrived)
     return false;
 }
 
-void recount_limit_pass(const struct shard *s, const struct replica *r,
+void recount_limit_pass(struct shard *s, const struct replica *r,
                         struct script_run *run, instant arrived)
 {
     const struct map_keyspace *k = map_keyspace_find(s->map, run->keyspace);
-    const struct recount *c = tenancy_recount(s, run->keyspace);
-    const bool confirmed = c && !c->failed && c->confirmed.ms > arrived.ms;
+    struct recount *c = tenancy_recount(s, run->keyspace);
     struct amount room = {INT64_MAX, INT64_MAX};
+    bool confirmed;
 
     run->quota_keys = k ? k->keys_max : 0;
     run->quota_bytes = k ? k->bytes_max : 0;
     if (!c)
         return;
+    tenancy_update_quotas(s, k);
+    confirmed = !c->failed && c->confirmed.ms > arrived.ms &&
+                CONTAINER_OF(c, struct quota, recount)->slots == SLOT_COUNT;
     tenancy_whole_room(s, r, run->keyspace, &room.keys, &room.bytes);
     for (unsigned i = 0; i < remote_groups(run->remote); i++) {
         struct remote_group *g = remote_group(run->remote, i);
@@ -156,8 +159,7 @@ bool recount_serve(struct shard *s, struct replica *r, const struct routed *q,
     return true;
 }
 
-/* A client may already have the reply to a write that the usage lacks: that of
- * a round that holds locks here, or of the group that got the frozen slots. */
+/* A round that still holds locks here may have answered its clients. */
 static bool is_settled(const struct replica *r, const struct question *x)
 {
     for (enum txn_lane lane = TXN_LANE_QUICK; lane <= TXN_LANE_SLOW; lane++) {
@@ -165,7 +167,7 @@ static bool is_settled(const struct replica *r, const struct question *x)
         if (k && k->began <= x->index)
             return false;
     }
-    return r->machine.move.phase != MOVE_FROZEN;
+    return true;
 }
 
 /* Returns false if `x` must wait. */

@@ -11,7 +11,8 @@
  * tight there too, so that no group fills a share that is no longer free. Like
  * a ReadIndex round, it serves all writes that wait, and a shard runs one at a
  * time for a keyspace. After one has failed, writes do not wait, and those
- * beyond the share get BUSY until one succeeds.
+ * beyond the share get BUSY until one succeeds. They also get BUSY while the
+ * reports of a slot move's two groups count its keys twice.
  *
  * The request is an OP_LOCK for the group `argument`, with a value of one byte:
  * 1 to make the keyspace tight. It locks nothing. The reply's value is a USE
@@ -32,7 +33,7 @@ void recount_lacked_room(struct shard *s, uint32_t keyspace);
 void recount_round_ended(struct shard *s, uint32_t keyspace);
 /* Gives a pass of the coordinator `r` the keyspace's limits and its room. The
  * last of its transactions came at `arrived`. */
-void recount_limit_pass(const struct shard *s, const struct replica *r,
+void recount_limit_pass(struct shard *s, const struct replica *r,
                         struct script_run *run, instant arrived);
 
 static inline bool recount_is_request(const struct operation *o)

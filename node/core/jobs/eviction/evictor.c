@@ -622,25 +622,6 @@ uint8_t evictor_refusals(const struct shard *s, uint32_t group,
                                                          : 0));
 }
 
-/* Counts the slots that the group's reported usage covers (tenancy.c). */
-static uint32_t counted_slots(const struct machine *m)
-{
-    const bool moving_count = m->move.phase == MOVE_OUT ||
-                              m->move.phase == MOVE_FROZEN ||
-                              move_leftovers_are_counted(&m->move);
-    uint32_t n = 0;
-
-    for (unsigned i = 0; i < MOVE_SLOT_BYTES; i += 8) {
-        uint64_t own = get_u64(m->slots + i);
-        /* The slots of a finished move stay recorded. */
-        uint64_t moving =
-            m->move.phase == MOVE_NONE ? 0 : get_u64(m->move.slots + i);
-        n += (uint32_t)__builtin_popcountll(moving_count ? own | moving
-                                                         : own & ~moving);
-    }
-    return n;
-}
-
 /* Returns the eviction index time of the next key to evict, for the usage
  * report. That time is from the last scan, so it ignores the keys that the scan
  * chose and any added since, which still count in the usage. If there may be
@@ -669,6 +650,5 @@ void evictor_report(const struct shard *s, const struct replica *r,
     if (e && e->p.epoch) {
         u->front = reported_front(e, &r->machine);
         u->pledge = e->p.pledge;
-        u->slots = counted_slots(&r->machine);
     }
 }

@@ -65,8 +65,7 @@ bool evictor_blocks(const struct shard *s, const struct routed *q);
 uint8_t evictor_refusals(const struct shard *s, uint32_t group,
                          uint32_t keyspace);
 /* Fills in, for a group led here: the time (of its write or deadline) by which
- * its next key to evict is ranked, the amount that it is about to evict, and
- * the number of slots that its usage covers. */
+ * its next key to evict is ranked, and how much it is about to evict. */
 void evictor_report(const struct shard *s, const struct replica *r,
                     struct quota_use *u);
 /* Notes that `u` is being sent to the other groups. */

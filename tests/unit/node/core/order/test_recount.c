@@ -3,6 +3,7 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "proto/op/keyspace.h"
+#include "tests/unit/node/core/slot_moves.h"
 
 static void limit(struct keyspace_change c)
 {
@@ -134,6 +135,28 @@ CROSSING_TEST(a_recount_waits_for_a_round_that_holds_locks)
     text_of(commit(5, Y, 0, 1, multi("del %s", Y)));
     text_of(x);
     assert_int_equal(x->r.status, STATUS_OK);
+}
+
+/* Breaks if moving keys are counted twice, or by neither group. */
+CROSSING_TEST(a_move_neither_takes_nor_frees_room)
+{
+    uint64_t move = moves_map()->next_move;
+    unsigned refusals = 0;
+
+    limit_keys(4);
+    fill(Y, 3);
+    fill(X, 1);
+    moves_all(group_of(Y), group_of(Z));
+    while (!moves_is_over(&sim, &move)) {
+        const struct reply *r =
+            ask_op(leader_of(X), "", on_key(OP_SET, X), NULL);
+        assert_int_equal(r->status, STATUS_QUOTA);
+        refusals++;
+        delete(key_in(X, 0));
+        r = ask_op(leader_of(X), "", on_key(OP_SET, key_in(X, 0)), NULL);
+        assert_int_equal(r->status, STATUS_OK);
+    }
+    assert_true(refusals > 0);
 }
 
 /* Breaks if each refusal takes a recount, a retry or new limits of its own. */
