@@ -327,8 +327,9 @@ FIXTURE_TEST(a_long_run_lets_only_reads_of_one_slot_pass)
     wide[4] = start_read(SCAN);
     assert_string_equal(text_of(start_read(GET)), "77");
     o = multi("get %s; strlen %s", Y, Y);
+    o.key = slice_str(Y);
     o.flags = 0;
-    assert_string_equal(text_of(ask(leader_of(Y), 1, o, 0)), "[77 2]");
+    assert_string_equal(text_of(ask(leader_of(Y), 1, o, 0)), "['77' 2]");
     trial_run(&sim, 50);
     for (unsigned i = 0; i < ARRAY_LEN(wide); i++)
         assert_false(wide[i]->answered);
@@ -376,11 +377,14 @@ FIXTURE_TEST(a_round_never_joins_records_of_two_cuts)
 {
     propose_mode(Z, GATE_STANDBY, 1);
     become_standby();
-    assert_string_equal(text_of(read_around_run(1, "66", "66")), "[66 66]");
+    assert_string_equal(text_of(read_around_run(1, "66", "66")),
+                        "['66' '66']");
     trial_run(&sim, 100);
-    assert_string_equal(text_of(read_around_run(2, "77", "77")), "[77 77]");
+    assert_string_equal(text_of(read_around_run(2, "77", "77")),
+                        "['77' '77']");
     trial_run(&sim, 100);
-    assert_string_equal(text_of(read_around_run(3, NULL, "88")), "[77 88]");
+    assert_string_equal(text_of(read_around_run(3, NULL, "88")),
+                        "['77' '88']");
 }
 
 static struct told *send_step(struct snapshot_ref ref)
