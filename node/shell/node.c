@@ -404,6 +404,10 @@ static bool settle_redis_mode(struct node *n, char *error)
     return true;
 }
 
+static void never_accepts(struct listener *, struct stream *, void *)
+{
+}
+
 /* Does without the default replica ports if another program has one of them. */
 static void settle_replica_port(struct node *n)
 {
@@ -415,7 +419,7 @@ static void settle_replica_port(struct node *n)
         at[i].port = (uint16_t)(o->redis_replica_port + i);
         struct listener *l = listener_new(
             main_loop(n)->uv, &(struct listener_options){.address = at[i]},
-            nullptr, nullptr, error);
+            never_accepts, nullptr, error);
         listener_free(l);
         if (!l) {
             log_warn("no_replica_port", "why=\"%s\"", error);

@@ -91,8 +91,7 @@ FIXTURE_TEST(a_node_without_a_link_is_doubted)
 
 FIXTURE_TEST(a_node_that_the_cluster_misses_has_failed)
 {
-    for (unsigned i = 0; i < ARRAY_LEN(nodes); i++)
-        nodes[i].silent_since = 1;
+    nodes[1].silent_since = nodes[2].silent_since = 1;
     third_is(":3@0 slave,fail " SECOND " 0 0 1 connected\n", "\nfail\r");
     links = 0;
     third_is(":3@0 slave,fail " SECOND " 0 0 1 disconnected\n", "\nfail\r");
@@ -152,10 +151,14 @@ FIXTURE_TEST(the_slot_map_always_names_a_second_node)
 
 static void lead_one_group_each(void)
 {
+    static struct map_group groups[ARRAY_LEN(leaders)];
+
     for (unsigned slot = 0; slot < SLOT_COUNT; slot++)
         staged.map.owner[slot] = 1 + slot / 6000;
     for (uint32_t i = 1; i < ARRAY_LEN(leaders); i++)
-        leaders[i] = i;
+        leaders[i] = groups[i].id = i;
+    staged.map.groups = groups;
+    staged.map.n_groups = ARRAY_LEN(groups);
 }
 
 static void open_replica_ports(void)
