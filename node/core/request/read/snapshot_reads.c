@@ -18,6 +18,7 @@
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
 #include "proto/levels.h"
+#include "proto/op/listing.h"
 #include "proto/slot.h"
 
 enum { REVIEW_MS = 100, UNPINNED_MS = 10000 };
@@ -89,8 +90,8 @@ static bool has_room(const struct shard *s, const struct replica *r,
     unsigned views = 1, periods = 1;
 
     for (struct snapshot_view *v = s->snapshot_views; v; v = v->next) {
-        if (v->group != r->group || (user && v->user != *user) ||
-            !is_alive(s, v))
+        if (v->group != r->group || !is_alive(s, v) ||
+            (user ? v->user != *user : v->user == LISTING_USER))
             continue;
         views++;
         periods += v->period != period;
@@ -98,6 +99,14 @@ static bool has_room(const struct shard *s, const struct replica *r,
     }
     return views <= SNAPSHOT_VIEWS_MAX / (user ? 2 : 1) &&
            periods <= SNAPSHOT_PERIODS_MAX - (user ? 1 : 0);
+}
+
+/* Listings end soon, and must not wait for snapshots that may take hours. */
+static bool admits(const struct shard *s, const struct replica *r,
+                   uint64_t user)
+{
+    return (user == LISTING_USER || has_room(s, r, NULL)) &&
+           has_room(s, r, &user);
 }
 
 /* A client that reads only a first page leaves its views behind. */
@@ -114,9 +123,9 @@ static struct snapshot_view *add(struct shard *s, const struct replica *r,
 {
     struct snapshot_view *v;
 
-    if (!has_room(s, r, NULL) || !has_room(s, r, &ref->user))
+    if (!admits(s, r, ref->user))
         drop_abandoned(s, r->group, ref->user);
-    if (!has_room(s, r, NULL) || !has_room(s, r, &ref->user))
+    if (!admits(s, r, ref->user))
         return NULL;
     v = xmalloc(sizeof *v);
     *v = (struct snapshot_view){.next = s->snapshot_views,

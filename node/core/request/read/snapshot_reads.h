@@ -4,7 +4,7 @@
  * A view keeps the memtables of its time in memory, and views between two
  * flushes share them. So a replica limits both its views and the flush periods
  * that they belong to. One user gets half of the views, and all periods but
- * one. Others are told to wait.
+ * one. Others are told to wait. LISTING_USER gets such a share in addition.
  *
  * A view expires only keys that its group's log has expired unchanged. So if a
  * key is due by the snapshot's time, the second round waits for an entry of

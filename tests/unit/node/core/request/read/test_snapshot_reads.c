@@ -4,6 +4,7 @@
 #include "node/core/request/read/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "proto/backup/backup.h"
+#include "proto/op/listing.h"
 #include "proto/op/scan.h"
 
 static struct trial t;
@@ -271,13 +272,16 @@ TEST(a_user_gets_all_periods_but_one)
     end();
 }
 
-/* Would break: one user takes all views, or their number has no bound. */
+/* Would break: one user takes all views, their number has no bound, or KEYS
+ * waits for them. */
 TEST(a_user_gets_half_of_the_views)
 {
+    static const uint64_t users[] = {1, 2, LISTING_USER};
     struct snapshot_ref ref = {0};
 
     start();
-    for (uint64_t user = 1; user <= 2; user++) {
+    for (unsigned k = 0; k < ARRAY_LEN(users); k++) {
+        const uint64_t user = users[k];
         for (unsigned i = 0; i < SNAPSHOT_VIEWS_MAX / 2; i++)
             ref = take(1 + i, user, SNAPSHOT_PIN);
         step((struct snapshot_ref){.user = user}, SNAPSHOT_PIN);
@@ -286,6 +290,7 @@ TEST(a_user_gets_half_of_the_views)
     }
     step((struct snapshot_ref){.user = 3}, SNAPSHOT_PIN);
     assert_int_equal(asking.reply.status, STATUS_NOT_MET);
+    ref.user = 2;
     step(ref, SNAPSHOT_DROP);
     take(1, 3, SNAPSHOT_PIN);
     end();
