@@ -5,13 +5,14 @@ import itertools
 import threading
 
 from cluster import Cluster, expect
-from harness import test
+from harness import shared_cluster, test
 from redis_api.test_redis_scan import scan, stable_cluster, terms, wait_stable
 from redis_txn.test_redis_multi import transaction
 from redis_txn.test_scripts import fails, same
 from resp import Resp
 from security.test_users import guarded, redis_as
 from spread import connect
+from standby.regions import regions, wait_caught_up
 
 JOBS = 3
 LISTINGS = ("DBSIZE",), ("KEYS", "*"), ("SCAN", 0), ("RANDOMKEY",)
@@ -60,9 +61,10 @@ def has_each_job(keys):
 @test
 def listings_show_one_moment_beside_renames():
     """Breaks if a listing misses or doubles a key that changes its group."""
-    with Cluster(nodes=1, groups=4) as c, \
-            renaming(c.nodes[1], 0, ["ready", "running"]) as moves:
-        r = connect(c.nodes[1], 0)
+    c = shared_cluster()
+    r = connect(c.nodes[2], 0)
+    same(r.ask("FLUSHDB"), "OK")
+    with renaming(c.nodes[1], 0, ["ready", "running"]) as moves:
         while len(moves) < 150:
             has_each_job(r.ask("KEYS", "*"))
             same(r.ask("DBSIZE"), JOBS)
@@ -154,6 +156,25 @@ def listings_in_a_transaction_need_only_their_own_rights():
         r.pipeline([("MULTI",), ("GET", "own1"), ("KEYS", "own*")])
         same(root.ask("ACL", "SETUSER", "web", "-keys"), "OK")
         fails(r.ask("EXEC"), "NOPERM")
+
+
+@test(ci=True)
+def a_standby_lists_one_cut():
+    """Breaks if it refuses listings, or shows a rename in only one group."""
+    with regions(west=(3, 3)) as (east, west):
+        r = connect(west.nodes[1], 0)
+        with renaming(east.nodes[1], 0, ["ready", "running"]):
+            wait_caught_up(east, west)
+            seen = set()
+            while len(seen) < 3:
+                keys = r.ask("KEYS", "*")
+                has_each_job(keys)
+                seen.add(frozenset(keys))
+                same(r.ask("DBSIZE"), JOBS)
+                size, keys = execute(r, ("DBSIZE",), ("KEYS", "*"))
+                same(size, JOBS)
+                has_each_job(keys)
+        same(execute(r, ("SELECT", 7), *LISTINGS), ["OK", *NOTHING])
 
 
 class InTransaction:

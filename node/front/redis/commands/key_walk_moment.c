@@ -322,8 +322,7 @@ void redis_walk_go(struct redis_cmd *cmd, redis_part_of *part_of,
     const struct cluster_map *map = shard_map(cmd->client->door->l->shard);
     struct key_walk *w = cmd->data;
 
-    if (map->level < LEVEL_OF_LISTING_STEPS ||
-        map->role.kind == CLUSTER_STANDBY) {
+    if (map->level < LEVEL_OF_LISTING_STEPS) {
         redis_go_parts(cmd, w->n, part_of, take, joined);
         return;
     }
