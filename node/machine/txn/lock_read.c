@@ -43,6 +43,7 @@ struct listing {
     struct buf keys; /* u32 size | key */
     size_t bytes;
     struct lock_list asked;
+    const struct slot_set *outside; /* of a count */
     uint64_t found, found_max;
     unsigned visited_max;
 };
@@ -148,7 +149,9 @@ static bool count_key(void *arg, struct slice key, struct slice record)
 
     if (list->x->visited++ >= list->visited_max)
         buf_append(&list->keys, key.data, key.size);
-    else if (may_read(list->x, user_part(key)))
+    else if (may_read(list->x, user_part(key)) &&
+             !slot_set_has(list->outside,
+                           slot_in(list->x->l->keyspace, user_part(key))))
         list->found += layout_value_parse(record, &v) != STATUS_OK ||
                        !layout_value_expired(&v, list->asked.number);
     return !list->keys.size;
@@ -158,16 +161,19 @@ static enum status count(struct reading *x, struct slice name,
                          scratch_host_walk *walk, void *arg)
 {
     const struct read_call *l = x->l;
+    struct slot_set slots, outside;
     struct listing n = {.x = x,
+                        .outside = &outside,
                         .asked = lock_list_of(name),
                         .visited_max = x->visited + LIST_KEYS};
     struct slice from = n.asked.from;
     struct buf end = {0}, bytes = {0};
-    struct slot_set slots;
     enum status st = STATUS_TOO_LARGE;
 
+    if (slot_set_decode(n.asked.pattern, &outside) != STATUS_OK)
+        return STATUS_BAD_MESSAGE;
     for (unsigned i = 0; i < SLOT_SET_BYTES; i++)
-        slots.bits[i] = l->locked->bits[i] & l->slots[i];
+        slots.bits[i] = l->locked->bits[i] & l->slots[i] & ~outside.bits[i];
     if (l->count && !from.size)
         st = l->count(arg, l->keyspace, &slots, n.asked.number, &n.found);
     layout_prefix_end(&end, n.asked.prefix);

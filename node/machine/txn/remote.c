@@ -489,9 +489,10 @@ enum status remote_walk_range(struct remote *t, struct slice prefix,
     return STATUS_OK;
 }
 
-enum status remote_count(struct remote *t, uint64_t *clock_ms, uint64_t *keys)
+enum status remote_count(struct remote *t, struct slice outside,
+                         uint64_t *clock_ms, uint64_t *keys)
 {
-    struct lock_list name = {LOCK_COUNT};
+    struct lock_list name = {LOCK_COUNT, .pattern = outside};
     struct remote_row *list;
     struct buf all = {0};
 

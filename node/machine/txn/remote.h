@@ -106,9 +106,11 @@ enum status remote_walk_range(struct remote *t, struct slice prefix,
                               uint32_t keys_max, scratch_host_record *visit,
                               void *arg);
 
-/* Counts the stored keys that have not expired at `*clock_ms`. Later calls get
- * the time of the first. Fails like remote_read(). */
-enum status remote_count(struct remote *t, uint64_t *clock_ms, uint64_t *keys);
+/* Counts the stored keys that have not expired at `*clock_ms`, except in the
+ * encoded slots `outside`. Later calls get the time of the first. Fails like
+ * remote_read(). */
+enum status remote_count(struct remote *t, struct slice outside,
+                         uint64_t *clock_ms, uint64_t *keys);
 
 /* Gets the participant from which a user key was fetched, or returns false. */
 bool remote_group_of(struct remote *t, struct slice key, unsigned *number);

@@ -13,6 +13,7 @@
 #include "proto/call/pieces.h"
 #include "proto/op/download_id.h"
 #include "proto/op/flushdb.h"
+#include "proto/slot.h"
 
 enum {
     ROUND_WORK = 16384,   /* pages that the calls of one entry may touch */
@@ -107,6 +108,7 @@ struct counting {
     struct pass *x;
     uint64_t stored_ms; /* the time at which the participants counted */
     uint64_t keys;
+    struct slot_set outside;
 };
 
 static bool is_live(struct slice record, uint64_t clock_ms)
@@ -124,19 +126,25 @@ static void count_written(void *arg, struct slice key, const struct slice *now)
     struct slice stored;
     size_t size;
 
-    if (key.data[0] != LAYOUT_DATA)
+    if (key.data[0] != LAYOUT_DATA ||
+        slot_set_has(&n->outside,
+                     slot_in(n->x->r->keyspace,
+                             slice_of(key.data + LAYOUT_DATA_PREFIX_BYTES,
+                                      key.size - LAYOUT_DATA_PREFIX_BYTES))))
         return;
     n->keys += now && is_live(*now, n->x->r->clock_ms);
     if (remote_read(n->x->r->remote, key, 0, &stored, &size) == STATUS_OK)
         n->keys -= is_live(stored, n->stored_ms);
 }
 
-static int64_t count(struct script_context *c)
+static int64_t count(struct script_context *c, struct slice outside)
 {
     struct pass *x = CONTAINER_OF(c, struct pass, context);
     struct counting n = {x, c->clock_ms};
-    enum status st = remote_count(x->r->remote, &n.stored_ms, &n.keys);
+    enum status st = slot_set_decode(outside, &n.outside);
 
+    if (st == STATUS_OK)
+        st = remote_count(x->r->remote, outside, &n.stored_ms, &n.keys);
     if (st == STATUS_OK)
         scratch_host_each_written(c->scratch, count_written, &n);
     else if (st == STATUS_INCOMPLETE)
@@ -306,22 +314,6 @@ static bool save_long_answer(const struct pass *x, struct script_task *t,
 
 /* ---- one task ---- */
 
-/* Decodes a request as a script or MULTI. Only OP_EVAL carries the sender's
- * rights; for other operations, the frontend has already checked them. */
-static enum status decode(const struct operation *o, struct eval *out)
-{
-    struct exec list = {0};
-    enum status st;
-
-    if (o->op == OP_EVAL)
-        return eval_decode(o, out);
-    st = o->op == OP_EXEC ? exec_decode(o->value, &list) : STATUS_OK;
-    *out = (struct eval){.kind = EVAL_MULTI,
-                         .n_checks = list.n_checks, .checks = list.checks,
-                         .n_steps = list.n_calls, .steps = list.calls};
-    return st;
-}
-
 struct declaring {
     struct remote *remote;
     struct eval task; /* has the sender's rights */
@@ -353,7 +345,7 @@ unsigned txn_want_declared(struct remote *t, const struct operation *o)
     struct operation step;
     struct reader r;
 
-    if (decode(o, &d.task) != STATUS_OK)
+    if (eval_decode_multi(o, &d.task) != STATUS_OK)
         return 0;
     if (o->op != OP_EXEC && (o->op != OP_EVAL || d.task.kind != EVAL_MULTI)) {
         d.step = o;
@@ -496,7 +488,7 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
     begin(x, t, &e);
     if (x->task && c->begun_ms >= SCRIPT_CONTEXT_QUICK_MS)
         return false;
-    script_context_stop(c, decode(t->operation, &e), NULL);
+    script_context_stop(c, eval_decode_multi(t->operation, &e), NULL);
     c->long_answer_max = long_answer_max(r, &e);
     if (t->fault)
         script_context_stop(c, STATUS_INVALID, t->fault);

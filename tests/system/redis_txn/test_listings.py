@@ -199,7 +199,8 @@ def a_transaction_lists_the_share_of_its_node():
         masters = [Resp(node.cluster_port) for node in c.nodes.values()]
         before = wait_stable(c, masters)
         masters = [InTransaction(r) for r in masters]
-        size = sum(r.ask("DBSIZE") for r in masters)
+        size = sum(execute(m.r, ("DEL", keys[0]), ("DBSIZE",),
+                           ("SET", keys[0], 1))[1] for m in masters) + 1
         listed = sorted(k for r in masters for k in r.ask("KEYS", "*"))
         scanned = sorted(k for r in masters for k in scan([r], 1000))
         expect(set(listed) == set(scanned) == set(keys), "a key is missing")

@@ -137,8 +137,9 @@ struct script_context {
                             struct buf *answer);
     /* Empties the keyspace. NULL within one group. */
     void (*flush)(struct script_context *c);
-    /* Returns the number of keys without a walk. NULL within one group. */
-    int64_t (*count)(struct script_context *c);
+    /* Returns the number of keys without a walk, except for the encoded slots
+     * `outside`. NULL within one group. */
+    int64_t (*count)(struct script_context *c, struct slice outside);
     /* The bitmap of the group's slots, or NULL if some may be unreadable. */
     const uint8_t *slots;
     uint64_t begun_ms; /* spent_ms() when the script began */

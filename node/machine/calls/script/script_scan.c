@@ -32,6 +32,7 @@ struct listing {
     struct slice pattern;
     const struct slice *type; /* NULL: any */
     const struct slot_set *hidden; /* outside a node's share; or NULL */
+    struct slice outside;          /* `hidden`, encoded */
     uint64_t tag;                  /* of that share, in cursors */
     uint64_t cursor;
     bool searches;     /* `keys` holds just the key of `cursor` */
@@ -514,17 +515,16 @@ static void draw_from_sample(struct listing *x)
 static void count_or_draw_ranges(struct listing *x, bool draws)
 {
     struct script_context *c = x->context;
-    const bool has_tallies = c->count && !x->hidden;
     struct script_scan s = {.range_keys = FEW_KEYS};
 
     walk_next(&s, x);
     if (!s.ended && draws && c->tools->draw)
         draw_from_sample(x);
-    else if (!s.ended && !draws && has_tallies)
-        x->n = (size_t)c->count(c);
-    else if (!s.ended && !draws && !c->count && c->may_cross)
+    else if (!s.ended && !draws && c->count)
+        x->n = (size_t)c->count(c, x->outside);
+    else if (!s.ended && !draws && c->may_cross)
         script_context_stop(c, STATUS_CROSS_GROUP, NULL);
-    while (!s.ended && (draws ? !x->n : !has_tallies))
+    while (!s.ended && (draws ? !x->n : !c->count))
         walk_next(&s, x);
     buf_release(&s.place);
 }
@@ -579,20 +579,20 @@ void script_scan_step(struct script_context *c, const struct operation *step,
                       struct buf *room, struct buf *answer)
 {
     struct reader r = reader_of(step->value);
-    const struct slice outside = eval_word(&r);
     struct listing x = listing_of(c);
     const struct slice *words;
     struct slot_set hidden;
     uint32_t n = 0;
 
+    x.outside = eval_word(&r);
     for (buf_clear(room); reader_left(&r) && !r.failed; n++) {
         const struct slice word = eval_word(&r);
         buf_append(room, &word, sizeof word);
     }
     words = (const void *)room->data;
-    x.hidden = outside.size ? &hidden : NULL;
+    x.hidden = x.outside.size ? &hidden : NULL;
     x.tag = step->argument;
-    if (r.failed || !n || slot_set_decode(outside, &hidden) != STATUS_OK)
+    if (r.failed || !n || slot_set_decode(x.outside, &hidden) != STATUS_OK)
         script_context_stop(c, STATUS_BAD_MESSAGE, NULL);
     else if (call_word_is(words[0], "KEYS"))
         run_keys(x, words[n - 1], answer);
