@@ -54,11 +54,6 @@ bool redis_walk_is_listing(const struct redis_cmd *cmd)
     return cmd->release == walk_release;
 }
 
-static bool has_share(const struct redis_client *c)
-{
-    return redis_lists_share(c) && !redis_share_is_everything(c);
-}
-
 /* Returns true if a listing covers `g`. Counts are added up, so only its master
  * may count a group. */
 static bool covers(const struct redis_client *c,
@@ -67,7 +62,7 @@ static bool covers(const struct redis_client *c,
 {
     return redis_has(c, c->database, g, visible) &&
            (!visible || what->start != redis_dbsize ||
-            redis_master_of(c->door->l, g) == c->door->l->node->id);
+            redis_master_of(c->door->l, g) == redis_share_node(c));
 }
 
 /* Creates a part for each group that the walk must read. */
@@ -98,7 +93,7 @@ struct key_walk *redis_walk_all(struct redis_cmd *cmd,
 
     cmd->data = w;
     cmd->release = walk_release;
-    w->visible = visible && has_share(cmd->client);
+    w->visible = visible && redis_is_clustered(cmd->client);
     add_parts(cmd, w, map);
     return w;
 }
@@ -290,7 +285,7 @@ struct operation redis_walk_step(struct redis_client *c,
         tag = redis_scan_take_tag(c, &(uint64_t){(uint64_t)n});
     buf_clear(value);
     buf_u32(value, 0);
-    if ((tag || what->start == redis_dbsize) && has_share(c))
+    if ((tag || what->start == redis_dbsize) && redis_is_clustered(c))
         encode_outside(c, what, value);
     put_u32(value->data, (uint32_t)(value->size - sizeof(uint32_t)));
     for (uint32_t i = 0; i < a->n; i++) {

@@ -245,7 +245,7 @@ unsigned redis_scan_take_tag(const struct redis_client *c, uint64_t *cursor)
 
     if (!redis_cursor_has_place(*cursor)) {
         *cursor = 0;
-        return redis_share_scan_tag(c);
+        return redis_share_tag(c);
     }
     if (!tag)
         return 0;
