@@ -26,7 +26,7 @@ set(client_sources
   stream/position.c stream/scan.c stream/scan_snapshot.c stream/scan_tools.c
   stream/snapshot.c
   stream/watch.c stream/watch_moves.c stream/watch_positions.c
-  stream/watch_anchors.c stream/watch_tools.c)
+  stream/watch_anchors.c stream/watch_tools.c stream/watch_whole.c)
 
 # For the daemon, the CLI and the tests.
 add_library(coat_client STATIC ${client_sources} embedded.c json/document.c)

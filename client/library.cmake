@@ -22,6 +22,7 @@ set(from_proto
   map/map.c map/map_move.c map/map_recover.c map/map_role.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c
   op/scan.c op/scan_cover.c op/snapshot.c op/value_type.c op/watch.c
+  merge/txn_merge.c
   text/base64.c)
 list(TRANSFORM from_rpc PREPEND ${PROJECT_SOURCE_DIR}/rpc/)
 list(TRANSFORM from_proto PREPEND ${PROJECT_SOURCE_DIR}/proto/)

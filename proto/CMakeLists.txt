@@ -51,7 +51,7 @@ add_library(coat_proto STATIC
   map/map_role.c map/map_zones.c
   standby/diagnosis.c
   standby/standby.c standby/standby_refusal.c standby/role_table.c
-  op/key_filter.c
+  merge/txn_merge.c op/key_filter.c
   op/await.c op/keyspace.c op/operation.c op/operation_check.c op/round.c op/scan.c
   op/scan_cover.c op/snapshot.c op/value_type.c op/watch.c
   rdb/bloom.c

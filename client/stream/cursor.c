@@ -4,7 +4,7 @@
 #include "proto/base/crc.h"
 #include "proto/text/base64.h"
 
-enum { HEADER = 9, ROWS_MAX = 4 * GROUP_COUNT_MAX };
+enum { HEADER = 9, ROWS_MAX = 8 * GROUP_COUNT_MAX };
 
 char *cursor_text(enum cursor_kind kind, uint32_t identity, struct slice body)
 {

@@ -298,6 +298,7 @@ static void ask(struct strand *x)
     x->beats = wants_heartbeats(w) ? BEATS : 1;
     x->beats_left = 0;
     m.progress_ms = x->hurries ? WATCH_PROGRESS_MIN_MS : w->progress / x->beats;
+    m.flags |= w->flags & WATCH_ENDS ? watch_whole_flags(x) : 0;
     watch_anchors_ask(x, &m);
     watch_encode(&m, &body);
     r.body = buf_slice(&body);
@@ -305,7 +306,6 @@ static void ask(struct strand *x)
     x->skip_version = strand_rest(x, &x->skip);
     x->in_progress = 0;
     x->count = 0;
-    buf_clear(&x->held);
     x->heard_tick = w->flow.client->ticks;
     rv = flow_submit(w->flow.client, REQUEST_WATCH, m.group, x->slot,
                      CONSISTENCY_LINEARIZABLE, buf_slice(&payload), 0,
@@ -329,6 +329,17 @@ void watch_on_no_memory(void *strand)
     watch_pump(w);
 }
 
+/* Returns true if nobody takes the strand's parts. Those that wait for the rest
+ * of a transaction must not keep that out. */
+static bool is_backed_up(const struct strand *x)
+{
+    const struct coat_watch *w = x->watch;
+
+    if (w->flags & WATCH_ENDS && !w->paused)
+        return x->queued > QUEUE_BYTES_MAX / w->n_strands;
+    return w->queued_bytes > (w->on_end ? PAUSED_BYTES_MAX : QUEUE_BYTES_MAX);
+}
+
 void watch_on_part(void *strand, struct slice payload)
 {
     struct strand *x = strand;
@@ -342,10 +353,8 @@ void watch_on_part(void *strand, struct slice payload)
     w->n_heard += !x->heard;
     x->heard = x->placed = true;
     /* The first part is always taken: it says where the strand begins. */
-    if (w->failed ||
-        (x->place.known &&
-         w->queued_bytes > (w->on_end ? PAUSED_BYTES_MAX : QUEUE_BYTES_MAX))) {
-        /* Nobody takes them: ask again when the queue is empty. */
+    if (w->failed || (x->place.known && is_backed_up(x))) {
+        /* Ask again when the queue is empty. */
         flow_end(w->flow.client, x->asked);
         x->asked = 0;
         return;
@@ -355,7 +364,8 @@ void watch_on_part(void *strand, struct slice payload)
         return;
     }
     q = xmalloc(sizeof *q + payload.size);
-    *q = (struct queued){.strand = x, .size = payload.size};
+    *q = (struct queued){.strand = x, .serial = ++w->serial,
+                         .size = payload.size};
     memcpy(q->bytes, payload.data, payload.size);
     if (watch_part_decode(slice_of(q->bytes, q->size), &q->part))
         watch_fail(w, STATUS_BAD_MESSAGE, "unreadable part of a watch reply");
@@ -368,50 +378,52 @@ void watch_on_part(void *strand, struct slice payload)
         x->place.head = q->part.anchor.id ? q->part.anchor.version : 0;
     x->place.has_head = true;
     q->empty = !q->part.events;
-    if (q->empty && x->beats_left && !x->held.size) {
+    if (q->empty && x->beats_left && !w->merge.turn) {
         x->beats_left--;
         free(q);
         return;
     }
     x->beats_left = x->beats - 1;
     /* Parts can arrive just before a session polls: it must not block long. */
-    if (w->session && (!q->empty || w->tells_progress || x->held.size))
+    if (w->session && (!q->empty || w->tells_progress ||
+                       watch_whole_waits(w)))
         sleep_end(w->flow.client);
     if (q->empty && !x->place.known && !x->queued)
         strand_begin(x, &q->part);
-    *w->last = q;
-    w->last = &q->next;
+    TAILQ_INSERT_TAIL(&w->queue, q, in_watch);
+    STAILQ_INSERT_TAIL(&x->parts, q, in_strand);
     w->queued_bytes += q->size;
-    x->queued++;
+    x->queued += q->size;
     watch_look_whole(w);
     watch_pump(w);
 }
 
-/* `at` points to it. */
-static void drop(struct coat_watch *w, struct queued **at)
+/* Frees the strand's oldest part. */
+static void drop(struct strand *x)
 {
-    struct queued *q = *at;
+    struct queued *q = STAILQ_FIRST(&x->parts);
 
-    *at = q->next;
-    if (!*at)
-        w->last = at;
-    w->queued_bytes -= q->size;
-    q->strand->queued--;
+    STAILQ_REMOVE_HEAD(&x->parts, in_strand);
+    TAILQ_REMOVE(&x->watch->queue, q, in_watch);
+    x->watch->queued_bytes -= q->size;
+    x->queued -= q->size;
     free(q);
+}
+
+static void drop_all(struct coat_watch *w)
+{
+    for (unsigned i = 0; i < w->n_strands; i++)
+        while (w->strands[i]->queued)
+            drop(w->strands[i]);
 }
 
 void strand_stop(struct strand *x)
 {
     struct coat_watch *w = x->watch;
-    struct queued **at = &w->first;
 
-    while (*at && x->queued)
-        if ((*at)->strand == x)
-            drop(w, at);
-        else
-            at = &(*at)->next;
+    while (x->queued)
+        drop(x);
     flow_end(w->flow.client, x->asked);
-    buf_clear(&x->held);
     x->asked = x->in_progress = x->skip_version = 0;
     x->count = x->skip = x->failures = x->misplaced = 0;
     x->ask_at = engine_now(w->flow.client);
@@ -419,23 +431,23 @@ void strand_stop(struct strand *x)
 
 /* ---- events ---- */
 
-static void show(const struct strand *x, const struct watch_event *e,
-                 struct coat_event *out)
+void watch_show(struct coat_watch *w, uint32_t group,
+                const struct watch_event *e, struct coat_event *out)
 {
     const bool omitted =
         e->type == COAT_PUT_OMITTED ||
-        (e->type == LAYOUT_TYPE_JSON && x->watch->flags & WATCH_DOCUMENTS &&
+        (e->type == LAYOUT_TYPE_JSON && w->flags & WATCH_DOCUMENTS &&
          !e->value.size);
 
-    x->watch->change_flags =
+    w->change_flags =
         (omitted ? COAT_CHANGE_OMITTED : 0) |
         (e->notes & WATCH_HAD_DOCUMENT ? COAT_CHANGE_HAD_DOCUMENT : 0);
     *out = (struct coat_event){
         .kind = (enum coat_event_kind)e->kind,
-        .group = x->place.group,
+        .group = group,
         .version = e->version,
         .key = {e->key.data, e->key.size},
-        .value = {e->value.data, x->watch->keys_only ? 0 : e->value.size},
+        .value = {e->value.data, w->keys_only ? 0 : e->value.size},
         .type = e->key_event == KEY_EVENT_EVICTED ? COAT_DELETE_EVICTED
                                                   : e->type,
         .previous = {e->previous.data, e->previous.size},
@@ -446,8 +458,7 @@ static void show(const struct strand *x, const struct watch_event *e,
     };
 }
 
-/* Count it; false: it was handed out before its request was repeated. */
-static bool is_new(struct strand *x, uint64_t version)
+bool strand_is_new(struct strand *x, uint64_t version)
 {
     if (version != x->in_progress) {
         if (x->in_progress) /* a later one: that is complete */
@@ -463,100 +474,65 @@ static bool is_new(struct strand *x, uint64_t version)
            (version != x->skip_version || x->count > x->skip);
 }
 
-static bool read_held(const struct strand *x, struct watch_event *out)
-{
-    struct watch_part part = {.rows = reader_of(buf_slice(&x->held))};
-
-    return x->held.size && watch_part_event(&part, out);
-}
-
-/* Delivers the strand's held event, if `q` shows whether it is the last of its
- * transaction. */
-static bool release_held(struct queued *q, struct coat_event *out)
-{
-    struct strand *x = q->strand;
-    struct watch_part rest = q->part;
-    struct watch_event held, next;
-    bool last;
-
-    if (!read_held(x, &held))
-        return false;
-    last = !(held.notes & WATCH_CONTINUED);
-    if (watch_part_event(&rest, &next))
-        last = next.kind == CHANGE_END ||
-               (last && (next.version != held.version || !next.key.size));
-    else if (!(last && (q->part.through >= held.version ||
-                        PLANTED(PART_ENDS_TRANSACTION))))
-        return false;
-    buf_clear(&x->held); /* its bytes stay until the next pull */
-    if (!is_new(x, held.version))
-        return false;
-    show(x, &held, out);
-    x->watch->change_flags |= last ? COAT_CHANGE_LAST : 0;
-    return true;
-}
-
 /* The part is over: everything up to `through` was handed out. */
 static bool finish_part(struct coat_watch *w, struct queued *q,
                         struct coat_event *out)
 {
     struct strand *x = q->strand;
     bool empty = q->empty;
-    struct watch_event held;
 
-    if (read_held(x, &held))
-        q->part.through = MIN_OF(q->part.through, held.version - 1);
-    else
-        buf_release(&x->held);
     if (x->in_progress <= q->part.through)
         x->in_progress = x->count = 0;
     x->place.version = MAX_OF(x->place.version, q->part.through);
     w->n_ready += !x->ready;
     x->ready = true;
-    drop(w, &w->first);
+    drop(x);
     *out = (struct coat_event){.kind = COAT_EVENT_PROGRESS,
                                .group = x->place.group,
                                .version = x->place.version};
+    empty &= !w->held.event.size && !w->settles;
+    if (w->flags & WATCH_ENDS)
+        watch_whole_review(w);
     return empty;
 }
 
 bool watch_pull(struct coat_watch *w, struct coat_event *out)
 {
+    const bool ends = w->flags & WATCH_ENDS;
     struct watch_event e;
 
     for (;;) {
-        struct queued *q = w->first;
-        if (!w->told_ready && w->whole && w->n_ready == w->n_strands) {
+        struct queued *q = ends ? watch_whole_part(w) : TAILQ_FIRST(&w->queue);
+        if (!w->told_ready && w->whole && !w->settles &&
+            w->n_ready == w->n_strands) {
             w->told_ready = true;
             *out = (struct coat_event){.kind = COAT_EVENT_READY};
             return true;
         }
-        if (!q || watch_seeks_oldest(w))
+        if (watch_seeks_oldest(w))
             return false;
-        if (release_held(q, out))
+        if (ends && watch_whole_release(w, q, out))
             return true;
+        if (!q)
+            return false;
         if (watch_part_event(&q->part, &e)) {
             if (watch_is_mark(e.kind)) {
                 sleep_end(w->flow.client);
                 strand_on_mark(q->strand, &e);
-                continue;
+            } else if (ends) {
+                watch_whole_take(q->strand, &e);
+            } else if (strand_is_new(q->strand, e.version)) {
+                watch_show(w, q->strand->place.group, &e, out);
+                return true;
             }
-            if (w->flags & WATCH_ENDS && e.kind != CHANGE_END)
-                watch_event_encode(&e, &q->strand->held);
-            if (w->flags & WATCH_ENDS || !is_new(q->strand, e.version))
-                continue;
-            show(q->strand, &e, out);
-            return true;
-        }
-        if (q->part.rows.failed) {
+        } else if (q->part.rows.failed) {
             watch_fail(w, STATUS_BAD_MESSAGE,
                        "unreadable part of a watch reply");
-            while (w->first)
-                drop(w, &w->first);
+            drop_all(w);
             return false;
-        }
-        if (finish_part(w, q, out))
+        } else if (finish_part(w, q, out)) {
             return true;
+        }
     }
 }
 
@@ -704,6 +680,8 @@ static void on_tick(struct flow *flow)
     if (w->strands)
         look_refused(w);
     failover_watch(flow->client, w->progress / BEATS + BEAT_SLACK_MS);
+    if (w->flags & WATCH_ENDS)
+        watch_whole_tick(w);
     for (unsigned i = 0; i < w->n_strands; i++)
         strand_tick(w->strands[i]);
     watch_pump(w);
@@ -713,7 +691,8 @@ static void on_tick(struct flow *flow)
 static uint64_t next_tick(struct flow *flow)
 {
     const struct coat_watch *w = CONTAINER_OF(flow, struct coat_watch, flow);
-    bool undelivered = w->failed || (w->on_end && (w->first || !w->told_ready));
+    bool undelivered = w->failed || watch_whole_waits(w) ||
+                       (w->on_end && (w->queued_bytes || !w->told_ready));
     uint64_t next = UINT64_MAX;
 
     if (!w->paused && (undelivered || !w->whole))
@@ -757,7 +736,7 @@ enum status watch_new(struct coat_client *c,
     struct coat_watch *w = xcalloc(1, sizeof *w);
     enum status rv;
 
-    w->last = &w->first;
+    TAILQ_INIT(&w->queue);
     if (options)
         memcpy(&o, options, MIN_OF(options->size, sizeof o));
     rv = set_options(w, c, &o);
@@ -779,8 +758,7 @@ enum status watch_new(struct coat_client *c,
 
 void watch_free(struct coat_watch *w)
 {
-    while (w->first)
-        drop(w, &w->first);
+    drop_all(w);
     watch_close_strands(w);
     if (w->flow.client)
         flow_close(&w->flow);
@@ -788,5 +766,7 @@ void watch_free(struct coat_watch *w)
     buf_release(&w->end);
     buf_release(&w->tag);
     buf_release(&w->cursor);
+    buf_release(&w->held.event);
+    buf_release(&w->held.rows);
     free(w);
 }

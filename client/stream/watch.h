@@ -14,13 +14,17 @@
  *
  *   watch.c            requests, parts, events
  *   watch_positions.c  strands, where they begin, and where they go
+ *   watch_whole.c      whole transactions, which change the order of parts
  *   watch_tools.c      the public functions; cursors; waiting */
 #ifndef CLIENT_STREAM_WATCH_H
 #define CLIENT_STREAM_WATCH_H
 
+#include <sys/queue.h>
+
 #include "client/stream/flow.h"
 #include "client/stream/watch_anchors.h"
 #include "client/stream/watch_moves.h"
+#include "proto/merge/txn_merge.h"
 
 struct strand {
     struct coat_watch *watch;
@@ -42,7 +46,8 @@ struct strand {
     uint64_t heard_tick;  /* of its request or its latest part */
     unsigned beats;       /* progress marks per progress event */
     unsigned beats_left;  /* ... still to be dropped before the next one */
-    unsigned queued;      /* parts that wait to be handed out */
+    STAILQ_HEAD(, queued) parts; /* that wait to be handed out */
+    size_t queued;        /* their bytes */
     bool heard;           /* a part has come */
     bool hurries;         /* asks for frequent progress until its head */
     bool ready;           /* counted among n_ready */
@@ -51,15 +56,16 @@ struct strand {
     uint32_t count;       /* ... so many events */
     uint64_t skip_version; /* of this one so many came before it was asked */
     uint32_t skip;
-    /* With WATCH_ENDS: an encoded event that waits until it is known whether it
-     * ends its transaction. The strand's position stays before it. */
-    struct buf held;
+    uint64_t open_version; /* with WATCH_ENDS: of its last change ... */
+    bool continued;        /* ... whose transaction lasts until an END */
 };
 
 /* A part that waits. */
 struct queued {
-    struct queued *next;
+    TAILQ_ENTRY(queued) in_watch;
+    STAILQ_ENTRY(queued) in_strand;
     struct strand *strand;
+    uint64_t serial;
     struct watch_part part; /* its rows move on */
     bool empty;             /* had no events */
     size_t size;
@@ -103,8 +109,21 @@ struct coat_watch {
     uint64_t last_chance;   /* the client's last failure when that had lasted
                                too long; 0: it has not */
     bool told_ready;
-    struct queued *first, **last;
+    TAILQ_HEAD(, queued) queue;
     size_t queued_bytes;
+    uint64_t serial;        /* of the newest part */
+
+    /* With WATCH_ENDS: see watch_whole.c. */
+    struct txn_merge merge;
+    bool settles;           /* has yet to find its start between transactions */
+    bool at_mark;           /* has read nothing since a last change */
+    instant doubt_at;
+    struct {
+        struct buf event;   /* encoded; empty: none */
+        uint32_t group, index;
+        uint64_t ends;      /* the merge's, when it was read */
+        struct buf rows;    /* the cursor before it */
+    } held;
 
     bool pumping, paused, gone;
     enum status failed;
@@ -127,6 +146,8 @@ bool watch_is_in_doubt(const struct coat_watch *w);
 /* The version of which only a part was handed out, 0: none, and how many. */
 uint64_t strand_rest(const struct strand *x, uint32_t *count);
 
+/* Appends the rows of a cursor after the last event that was read. */
+void watch_rows(const struct coat_watch *w, struct buf *rows);
 /* Gives its cursor: see cursor_write(). */
 char *watch_cursor(const struct coat_watch *w, bool packed);
 
@@ -143,6 +164,14 @@ void watch_fail(struct coat_watch *w, enum status why, const char *detail);
 void strand_stop(struct strand *x);
 /* Ask again, but not at once. */
 void strand_later(struct strand *x);
+
+/* Repeats the strand's request after its queued parts, to learn its head. */
+void strand_seek_head(struct strand *x);
+/* Counts an event; false: it was handed out before its request was repeated. */
+bool strand_is_new(struct strand *x, uint64_t version);
+struct strand *strand_in(const struct coat_watch *w, uint32_t group);
+void watch_show(struct coat_watch *w, uint32_t group,
+                const struct watch_event *e, struct coat_event *out);
 
 /* Of a watch that needs one group, by the newest map. */
 uint16_t watch_slot(const struct coat_watch *w);
@@ -169,6 +198,27 @@ static inline bool watch_seeks_oldest(const struct coat_watch *w)
 void watch_look_whole(struct coat_watch *w);
 /* The strand has come to a mark. */
 void strand_on_mark(struct strand *x, const struct watch_event *e);
+
+/* ---- watch_whole.c, for watches with WATCH_ENDS ---- */
+
+/* Returns the flags that the strand's next request needs. */
+unsigned watch_whole_flags(struct strand *x);
+/* Returns the part to read next, or NULL. */
+struct queued *watch_whole_part(struct coat_watch *w);
+/* Returns true if it delivers the held change, because `next` shows whether it
+ * is the last. `next` is the part to read, or NULL. */
+bool watch_whole_release(struct coat_watch *w, const struct queued *next,
+                         struct coat_event *out);
+/* Takes an event other than the mark of a slot move. */
+void watch_whole_take(struct strand *x, const struct watch_event *e);
+/* Call when strands have advanced, or have come to wait for each other. */
+void watch_whole_review(struct coat_watch *w);
+/* Returns true if a transaction waits for a part, and needs further ticks. */
+bool watch_whole_waits(const struct coat_watch *w);
+void watch_whole_tick(struct coat_watch *w);
+/* Write and read the cursor's rows for a transaction that is partly read. */
+void watch_whole_rows(const struct coat_watch *w, struct buf *rows);
+void watch_whole_resume(struct coat_watch *w, uint32_t group, uint64_t round);
 
 /* For link.c: a part has come for the request whose user this is. */
 void watch_on_part(void *strand, struct slice payload);

@@ -7,6 +7,7 @@
 #include "client/stream/position.h"
 #include "client/stream/watch.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/slot.h"
 
 enum {
@@ -153,6 +154,7 @@ static struct strand *strand_add(struct coat_watch *w, struct place at)
                              w->cap_strands * sizeof(struct place *));
     }
     x->watch = w;
+    STAILQ_INIT(&x->parts);
     x->place = at;
     x->place.anew = false;
     w->strands[w->n_strands] = x;
@@ -165,17 +167,17 @@ void watch_close_strands(struct coat_watch *w)
     for (unsigned i = 0; i < w->n_strands; i++) {
         if (w->flow.client) /* without a client, no request is pending */
             strand_stop(w->strands[i]);
-        buf_release(&w->strands[i]->held);
         free(w->strands[i]);
     }
     free(w->strands);
     free(w->places);
+    txn_merge_release(&w->merge);
     w->strands = NULL;
     w->places = NULL;
     w->n_strands = w->cap_strands = w->n_heard = w->n_ready = 0;
 }
 
-static struct strand *strand_in(const struct coat_watch *w, uint32_t group)
+struct strand *strand_in(const struct coat_watch *w, uint32_t group)
 {
     for (unsigned i = 0; i < w->n_strands; i++)
         if (w->strands[i]->place.group == group)
@@ -194,6 +196,11 @@ static bool open_from_cursor(struct coat_watch *w)
         const struct cursor_row row = cursor_row_at(&w->cursor, i);
         uint32_t group = row.group, count = row.count;
         struct strand *x;
+        if (!group && count) {
+            if (w->flags & WATCH_ENDS)
+                watch_whole_resume(w, count, row.in_progress);
+            continue;
+        }
         if (!group) {
             whole = true;
             if (row.version) /* 0 in cursors of earlier releases */
@@ -250,6 +257,8 @@ void watch_open_strands(struct coat_watch *w)
         if (asked && !strand_in(w, group))
             strand_add(w, (struct place){.group = group});
     }
+    w->settles = w->flags & WATCH_ENDS && !w->whole && !w->oldest &&
+                 w->n_strands > 1 && map->level >= LEVEL_OF_WHOLE_TRANSACTIONS;
 }
 
 void strand_begin(struct strand *x, const struct watch_part *first)
@@ -328,6 +337,16 @@ void watch_look_whole(struct coat_watch *w)
     w->whole = sum == watch_owned_all() || instant_reached(now, w->whole_by);
     if (!w->whole)
         restart_strands(w);
+    for (unsigned i = 0; w->settles && i < w->n_strands; i++)
+        strand_seek_head(w->strands[i]);
+}
+
+void strand_seek_head(struct strand *x)
+{
+    flow_end(x->watch->flow.client, x->asked);
+    x->asked = 0;
+    x->hurries = true;
+    x->place.has_head = false;
 }
 
 /* ---- slot moves ---- */
@@ -373,12 +392,9 @@ static void ask_for_heads(struct strand *held)
     struct coat_watch *w = held->watch;
 
     strand_stop(held);
-    for (unsigned i = 0; i < w->n_strands; i++) {
-        struct strand *x = w->strands[i];
-        flow_end(w->flow.client, x->asked);
-        x->asked = 0;
-        x->hurries = x != held;
-    }
+    for (unsigned i = 0; i < w->n_strands; i++)
+        strand_seek_head(w->strands[i]);
+    held->hurries = false;
 }
 
 void strand_on_mark(struct strand *x, const struct watch_event *e)

@@ -77,22 +77,32 @@ static void add_rows(const struct strand *x, struct buf *rows)
 
 /* Groups that have not answered yet get no row, and will start at the present.
  * If there are none, a row of group 0 says so, and holds `next_group`. */
-char *watch_cursor(const struct coat_watch *w, bool packed)
+void watch_rows(const struct coat_watch *w, struct buf *rows)
 {
-    struct buf rows = {0};
     bool all = w->whole;
-    char *text;
 
-    if (!w->strands || watch_seeks_oldest(w)) /* still where it began */
-        return cursor_write(w->identity, &w->cursor, packed);
     for (unsigned i = 0; i < w->n_strands; i++) {
         const struct strand *x = w->strands[i];
         all &= x->place.known;
         if (x->place.known && !x->place.over)
-            add_rows(x, &rows);
+            add_rows(x, rows);
     }
-    if (all && !w->one)
-        cursor_add(&rows, (struct cursor_row){.version = w->next_group});
+    if (!all || w->one)
+        return;
+    cursor_add(rows, (struct cursor_row){.version = w->next_group});
+    watch_whole_rows(w, rows);
+}
+
+char *watch_cursor(const struct coat_watch *w, bool packed)
+{
+    struct buf rows = {0};
+    char *text;
+
+    if (!w->strands || watch_seeks_oldest(w) || w->settles)
+        return cursor_write(w->identity, &w->cursor, packed); /* as it began */
+    if (w->held.event.size)
+        return cursor_write(w->identity, &w->held.rows, packed);
+    watch_rows(w, &rows);
     text = cursor_write(w->identity, &rows, packed);
     buf_release(&rows);
     return text;
@@ -123,6 +133,12 @@ uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)
     group = routes_group(&c->routes,
                          routes_slot(&c->routes, slice_str(w->keyspace),
                                      slice_of(key.data, key.size)));
+    for (size_t i = 0; w->held.event.size; i++) {
+        if (i == cursor_count(&w->held.rows))
+            return 0;
+        if (cursor_row_at(&w->held.rows, i).group == group)
+            return cursor_row_at(&w->held.rows, i).version;
+    }
     for (unsigned i = 0; i < w->n_strands; i++)
         if (w->places[i]->group == group)
             return w->places[i]->known ? w->places[i]->version : 0;
@@ -131,13 +147,14 @@ uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)
 
 /* ---- waiting ---- */
 
-/* Have every group's watch begun? Parts are not taken from the queue here. */
+/* Have every group's watch begun? No change is delivered here. */
 static enum coat_status begun(struct coat_watch *w)
 {
     uint64_t end = engine_now(w->flow.client).ms +
                    w->flow.client->settings.timeout.ms;
 
-    while (!w->failed && !(w->whole && w->n_heard == w->n_strands)) {
+    while (!w->failed &&
+           (w->settles || !w->whole || w->n_heard < w->n_strands)) {
         enum coat_status rv = session_stopped(w->session);
         if (rv)
             return rv;
@@ -145,6 +162,8 @@ static enum coat_status begun(struct coat_watch *w)
             return session_end(w->session, COAT_TIMEOUT,
                                w->flow.client->trouble);
         session_turn(w->session);
+        if (w->settles) /* delivers at most READY */
+            (void)watch_pull(w, &(struct coat_event){0});
     }
     return session_end(w->session, (enum coat_status)w->failed, w->detail);
 }

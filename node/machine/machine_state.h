@@ -75,6 +75,9 @@ void machine_remove(struct doing *d, struct slice key, struct view_row *row,
 struct made_change *machine_change(struct doing *d, enum change_kind kind,
                                    struct slice key, struct piece value,
                                    const struct current *before);
+/* Lists a STEP of the COMMIT `c`, from a number and any groups. */
+void machine_list_step(struct doing *d, const struct commit *c,
+                       struct slice step);
 /* Returns what the entry lists with the keyspace's changes: a set of enum
  * change_content. */
 static inline unsigned machine_content(const struct doing *d)

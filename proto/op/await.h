@@ -50,6 +50,9 @@
  *   key event:  u32 keyspace | u8 kind (key_event.h) | u8 0 | u16 key size |
  *               key
  *
+ * From level 11, a row of the kind KEY_EVENTS_STEP has a STEP (watch.h) in
+ * place of its key. It has a version, as described next.
+ *
  * If the wait's `type` is AWAIT_EVERY_CHANGE, each change has
  * one row, even if it has no key event. Such a row has 1 in place of the 0, and
  * the change's u64 version after the key.
@@ -97,6 +100,7 @@ enum {
     KEY_EVENTS_HEADER_BYTES = 16,
 };
 #define AWAIT_FROM_NOW UINT64_MAX
+#define KEY_EVENTS_STEP ((enum key_event)255)
 
 struct await {
     enum await_kind kind;

@@ -325,7 +325,8 @@ enum status commit_check(const struct operation *o, const char **why)
         if (st == STATUS_OK && inside.op == OP_CALL && !inside.flags)
             st = call_check_logged(&inside, why);
         else if (st == STATUS_OK &&
-                 (flushdb_kind_of(&inside) || commit_mark_of(&inside)))
+                 (flushdb_kind_of(&inside) || commit_mark_of(&inside) ||
+                  commit_has_step(&inside)))
             continue;
         else if (inside.op != OP_GET || inside.flags != OPERATION_IF_FENCE ||
                  !inside.key.size)

@@ -62,8 +62,8 @@
  *   segment  u16 place of its transaction | u32 size | operations
  *
  * The operations of a COMMIT are calls (calls.h), GETs that only present a
- * fence or a mark (below), and flushes (flushdb.h). Pure; decoders check
- * bounds. */
+ * fence, a mark or a step (below), and flushes (flushdb.h). Pure; decoders
+ * check bounds. */
 #ifndef PROTO_OP_ROUND_H
 #define PROTO_OP_ROUND_H
 
@@ -325,6 +325,14 @@ static inline uint64_t commit_mark_of(const struct operation *o)
     return o->op == OP_GET && !o->flags && version_is_mark(o->argument)
                ? o->argument
                : 0;
+}
+
+/* Returns true if one of a COMMIT's operations presents a STEP (watch.h). Its
+ * value is that event's, without the round. */
+static inline bool commit_has_step(const struct operation *o)
+{
+    return o->op == OP_GET && !o->flags && !o->argument && o->value.size >= 8 &&
+           o->value.size % 4 == 0;
 }
 
 /* Returns the last mark of a COMMIT, which has its highest place, or 0. */

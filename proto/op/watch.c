@@ -244,8 +244,8 @@ bool watch_part_event(struct watch_part *p, struct watch_event *out)
     out->key = reader_bytes(r, key_size);
     out->value = reader_bytes(r, value_size);
     out->previous = reader_bytes(r, previous_size);
-    if (out->kind < CHANGE_PUT || out->kind > CHANGE_END ||
-        !key_size != (watch_is_mark(out->kind) || out->kind == CHANGE_END))
+    if (out->kind < CHANGE_PUT || out->kind > CHANGE_STEP ||
+        !key_size != (watch_is_mark(out->kind) || out->kind >= CHANGE_END))
         r->failed = true;
     return !r->failed;
 }

@@ -62,6 +62,19 @@
  * several log entries. Then they are CONTINUED, like other events of the
  * keyspace in between, and an END without a key follows, whatever the range.
  *
+ * STEPS: a transaction across groups is divided into numbered steps, each a run
+ * of its changes in one group. An event without a key precedes each step,
+ * whatever the range:
+ *
+ *   STEP     u64 round (round.h) | u64 number | u32 groups
+ *
+ * The upper half of the number is the transaction's place in its round. Only a
+ * group's first step of a transaction lists the groups, which are all that have
+ * a part. The step WATCH_STEP_END follows the group's last change of a round.
+ *
+ * SETTLED: the first part waits until the rounds that hold locks in the
+ * keyspace have ended. Its anchor thus covers all that was decided before.
+ *
  * OLDEST: with `after` = WATCH_AFTER_OLDEST, the watch begins where the
  * keyspace's change stream does, or without one, the history in memory. Nodes
  * of earlier releases answer COMPACTED.
@@ -112,8 +125,10 @@ enum watch_flag {
     WATCH_MAY_OMIT = 1u << 7,
     WATCH_DOCUMENTS = 1u << 8, /* since feature level 10; not with KEYS_ONLY */
     WATCH_ENDS = 1u << 9,      /* since feature level 10 */
+    WATCH_STEPS = 1u << 10,    /* since feature level 11 */
+    WATCH_SETTLED = 1u << 11,  /* likewise */
 };
-enum { WATCH_FLAGS_ALL = (1u << 10) - 1 };
+enum { WATCH_FLAGS_ALL = (1u << 12) - 1 };
 
 enum watch_kind {
     WATCH_KEY = 1,    /* begin: the key */
@@ -174,7 +189,15 @@ enum change_kind {
     CHANGE_TAKEN = 5,
     CHANGE_DEED = 6, /* no mark, and no change of the value */
     CHANGE_END = 7,  /* likewise: see ENDS */
+    CHANGE_STEP = 8, /* likewise: see STEPS */
 };
+
+struct watch_step {
+    uint64_t round, number;
+};
+
+enum { WATCH_STEP_BYTES = 16 }; /* without groups */
+#define WATCH_STEP_END UINT64_MAX
 
 static inline bool watch_is_mark(enum change_kind kind)
 {

@@ -37,7 +37,7 @@ static const struct option_row rows[] = {
     {"documents", NULL, OPTION_FLAG(watch_args, documents),
      "Print JSON documents as values; above 1 MiB, \\... stands for the text"},
     {"transactions", NULL, OPTION_FLAG(watch_args, transactions),
-     "Mark the last event of each transaction in a group: with a line "
+     "Print each transaction whole, and mark its last event: with a line "
      "\"commit\" after it, or with \"last\":true in JSON"},
     {"keys", NULL, OPTION_FLAG(watch_args, keys), "Omit values"},
     {"count", "N", OPTION_NUMBER(watch_args, count, parse_u64, 1, UINT64_MAX),

@@ -64,7 +64,11 @@ uint64_t key_events_reply(const struct recent *h, uint64_t after,
             d.missing = true;
             continue;
         }
-        if (!every_change) {
+        if (!every_change && e.kind == CHANGE_STEP) {
+            key_events_append(out, &(struct key_event_row){
+                                       keyspace, KEY_EVENTS_STEP, e.value,
+                                       e.version});
+        } else if (!every_change) {
             append(out, keyspace, e.key_event, e.key);
             append(out, keyspace, e.then, e.key);
         } else if (e.key.size) {

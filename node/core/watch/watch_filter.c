@@ -12,6 +12,9 @@ struct watch_event watch_filter_of(const struct watch *w,
 
     if (watch_is_mark(e->kind))
         return move_marks_view(e);
+    if (e->kind == CHANGE_STEP)
+        return (struct watch_event){.kind = e->kind, .value = e->value,
+                                    .version = e->version};
     /* Older libraries would fail on a longer value, so it is omitted. */
     if (out.value.size > VALUE_BYTES_MAX || out.type == SPARSE_LISTED_TYPE) {
         out.value = slice_of(NULL, 0);
@@ -46,7 +49,7 @@ bool watch_filter_is_unlisted(const struct watch *w,
                               const struct watch_event *e)
 {
     return e->type == LAYOUT_TYPE_PAGED || watch_filter_lacks_document(w, e) ||
-           (w->previous && !e->flags && e->kind != CHANGE_DEED);
+           (w->previous && !e->flags && e->kind < CHANGE_DEED);
 }
 
 bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
@@ -54,8 +57,9 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
 {
     if (e->version <= w->after || (e->kind == CHANGE_DEED && !w->key_events))
         return false;
-    if (e->kind == CHANGE_END)
-        return w->ends && keyspace == w->range.keyspace;
+    if (e->kind >= CHANGE_END)
+        return (e->kind == CHANGE_END ? w->ends : w->steps) &&
+               keyspace == w->range.keyspace;
     if (change_is_flush(e->kind, e->key))
         return keyspace == w->range.keyspace;
     return watch_is_mark(e->kind)
@@ -73,7 +77,7 @@ const char *watch_filter_error(const struct watch *w, enum recent_read kind,
                    : NULL;
     if (change_is_flush(e->kind, e->key))
         return "the keyspace was flushed, and its former keys are not known";
-    if (w->keys_only || e->kind == CHANGE_END)
+    if (w->keys_only || e->kind >= CHANGE_END)
         return NULL;
     if (kind == RECENT_LARGE)
         return "a value was too large for the history";

@@ -119,6 +119,8 @@ static void watch_leave(struct shard *s, struct watch *w)
     *w->conn_slot = w->conn_next;
     if (w->conn_next)
         w->conn_next->conn_slot = w->conn_slot;
+    if (w->steps)
+        LIST_REMOVE(w, steps_link);
     d->count--;
     d->wants_previous -= w->previous;
     d->wants_documents -= w->documents;
@@ -247,9 +249,18 @@ static bool has_position(const struct replica *r, uint32_t keyspace,
 static bool must_wait(struct shard *s, const struct replica *r,
                       const struct watch *w)
 {
-    return r->watched->skipped_value || r->watched->flush_index > r->applied ||
-           (w->previous && !remember_stands(s, r)) ||
-           (w->documents && !remember_has_documents(s, r));
+    for (enum txn_lane lane = 0; w->settles && lane < TXN_LANES; lane++) {
+        const struct lock *k =
+            locks_find(&r->machine.locks, w->range.keyspace, lane);
+        /* The machine is ahead of the history while a step is written. */
+        if (k && (k->released > r->applied ||
+                  (k->round.number && k->began <= w->settles)))
+            return true;
+    }
+    return w->from_now &&
+           (r->watched->skipped_value || r->watched->flush_index > r->applied ||
+            (w->previous && !remember_stands(s, r)) ||
+            (w->documents && !remember_has_documents(s, r)));
 }
 
 static void set_flags(struct watch *w, unsigned flags)
@@ -257,6 +268,8 @@ static void set_flags(struct watch *w, unsigned flags)
     w->previous = flags & WATCH_PREVIOUS;
     w->documents = flags & WATCH_DOCUMENTS;
     w->ends = flags & WATCH_ENDS;
+    w->steps = flags & WATCH_STEPS;
+    w->from_now = flags & WATCH_FROM_NOW;
     w->key_events = flags & WATCH_DEEDS;
     w->keys_only = flags & WATCH_KEYS_ONLY;
     w->may_omit = flags & WATCH_MAY_OMIT;
@@ -305,16 +318,15 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     w->of_owner =
         w->follows && m.flags & WATCH_OWNER && m.slot != WATCH_ANY_SLOT;
     w->owned = d->owned;
-    w->after = m.after;
-    if (m.flags & WATCH_FROM_NOW) {
-        w->after = d->recent.through;
-        w->waits = must_wait(s, r, w);
-    }
-    else if (PLANTED(WATCH_SKIPS))
-        w->after = d->recent.through;
+    w->after =
+        w->from_now || PLANTED(WATCH_SKIPS) ? d->recent.through : m.after;
     w->state =
         recent_find(&d->recent, w->after, &w->at) ? WATCH_BEHIND : WATCH_STORED;
     set_range(w, keyspace, &m);
+    w->settles = m.flags & WATCH_SETTLED ? r->applied : 0;
+    w->waits = must_wait(s, r, w);
+    if (w->steps)
+        LIST_INSERT_HEAD(&d->with_steps, w, steps_link);
     watch_index_add(&d->index, &w->range);
     list_in(&d->first, w);
     all_in(&s->watches->all, w);
@@ -419,11 +431,13 @@ void watches_listed(struct shard *s, struct replica *r)
             continue;
         w->waits = false;
         d->waiting--;
+        watch_wake(s, w);
+        if (!w->from_now)
+            continue;
         w->after = d->recent.through;
         w->owned = d->owned;
         if (!recent_find(&d->recent, w->after, &w->at))
             assert(!"the end of the history");
-        watch_wake(s, w);
     }
 }
 
@@ -453,7 +467,13 @@ void watches_changed(struct shard *s, struct replica *r,
         m.place = recent_add(&d->recent, c, bytes_max);
         if (change_is_flush(c->kind, c->key))
             flush_views_applied(s, r, c->version);
-        if (!c->key.size) {
+        if (c->kind == CHANGE_STEP) {
+            struct watch *w;
+            m.event = recent_event(c, bytes_max);
+            LIST_FOREACH(w, &d->with_steps, steps_link)
+                if (w->range.keyspace == c->keyspace)
+                    on_match(&m, &w->range);
+        } else if (!c->key.size) {
             on_keyless(s, d, c, m.place);
         } else if (d->count) {
             m.event = recent_event(c, bytes_max);

@@ -65,6 +65,7 @@ struct watch {
     struct watch *next, **slot;        /* of the replica's list */
     struct watch *conn_next, **conn_slot; /* of its connection's bucket */
     struct watch *all_next, **all_slot;   /* of the shard's list */
+    LIST_ENTRY(watch) steps_link;
     struct watch *dirty_next;
     struct replica *replica;
     struct origin from;
@@ -72,6 +73,7 @@ struct watch {
     bool previous;            /* wants to know what was before */
     bool documents;           /* ... and their text */
     bool ends;                /* ... and where transactions end */
+    bool steps;               /* ... and their steps across groups */
     bool key_events;               /* ... and what changes no value */
     bool keys_only;           /* needs no values */
     bool may_omit;            /* accepts a stored event without its value */
@@ -81,7 +83,9 @@ struct watch {
     uint32_t key_slot;        /* of all its keys, or WATCH_ANY_SLOT */
     uint32_t owned;           /* watch_owned() where it began */
     const char *untold;       /* why it ends where it is; NULL: it does not */
-    bool waits;               /* for its group to list that */
+    bool waits;               /* for its group to list that, or for locks */
+    bool from_now;
+    uint64_t settles;         /* locks taken up to this log index delay it */
     bool lacks_room;          /* for its next event */
     bool greeted, in_flight, dirty;
     uint32_t progress_ms;
@@ -123,6 +127,7 @@ struct watched {
     struct recent recent;
     struct watch_index index;
     struct watch *first;
+    LIST_HEAD(, watch) with_steps;
     unsigned count, wants_previous, wants_documents, waiting;
     /* See remember.c. machine.remember_until as it was when `applied` was: the
      * machine is ahead of that while a step is being written. */

@@ -661,6 +661,8 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
         buf_clear(&x->answer);
         if (operation_decode(&rest, &o) != STATUS_OK)
             continue;
+        if (commit_has_step(&o))
+            machine_list_step(d, c, o.value);
         if (commit_mark_of(&o))
             x->place = version_mark_decode(o.argument).place;
         if (o.op != OP_CALL)

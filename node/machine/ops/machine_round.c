@@ -4,6 +4,7 @@
 
 #include <assert.h>
 
+#include "node/machine/ops/machine_flush.h"
 #include "node/machine/ops/machine_stage.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/call/eval.h"
@@ -101,6 +102,26 @@ bool machine_is_committing(const struct doing *d)
     return ((quick && quick->chunk) || (slow && slow->chunk)) &&
            d->s->entry.level >= LEVEL_OF_TRANSACTION_ENDS &&
            !PLANTED(CHUNK_ENDS_TRANSACTION);
+}
+
+void machine_list_step(struct doing *d, const struct commit *c,
+                       struct slice step)
+{
+    struct machine_step *s = d->s;
+    const struct piece value = {.where = PIECE_OUT, .offset = s->out.size,
+                                .size = (uint32_t)(8 + step.size)};
+    struct made_change *made;
+
+    buf_u64(&s->out, c->round.number);
+    buf_append(&s->out, step.data, step.size);
+    made = machine_change(d, CHANGE_STEP, slice_str(""), value, NULL);
+    made->key_event = KEY_EVENT_NONE;
+    /* A COMMIT may have several versions, and watches pass all of a range
+     * deletion's. */
+    if (made > s->made)
+        made->version = change_is_flush(made[-1].kind, made[-1].key)
+                            ? MAX_OF(made->version, made[-1].version + 1)
+                            : MAX_OF(made->version, made[-1].version);
 }
 
 /* Tells watches whether a commit of several entries goes on or has ended. */
@@ -206,6 +227,9 @@ void machine_commit(struct doing *d, const struct operation *o,
     k = locks_held(locks, d->keyspace, round_lane(c.round));
     r->version = k != NULL;
     r->argument = k && round_id_equal(k->round, c.round) ? k->chunk + 1 : 0;
+    if (due && !r->argument && c.level_11 && (c.chunk || c.operations.size) &&
+        d->m->gate.mode != GATE_STANDBY)
+        machine_list_step(d, &c, slice_of(&(uint64_t){WATCH_STEP_END}, 8));
     if (is_long)
         note_progress(d, &c, r->argument);
 }

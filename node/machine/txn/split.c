@@ -25,6 +25,7 @@
 #include "proto/base/path_count.h"
 #include "proto/base/planted.h"
 #include "proto/call/call_check.h"
+#include "proto/levels.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
 
@@ -32,7 +33,7 @@ enum {
     SEGMENT_BYTES = 128 << 10,
     SEGMENT_WORK = 4096,
     /* The largest Redis command that can be sent to a participant. Leaves room
-     * for a mark, and the 160 bytes that are added when it is staged. */
+     * for a mark, a step, and the 160 bytes that staging adds. */
     CALL_BYTES_MAX = VALUE_BYTES_MAX - 256,
     NOTHING_BYTES = 4 << 20,
     POP_WORDS_MAX = 8,
@@ -123,6 +124,74 @@ uint64_t split_mark(struct pass *x, struct slice key)
     return x->segments[to].mark;
 }
 
+static bool has_steps(const struct pass *x)
+{
+    return !x->r->level || x->r->level >= LEVEL_OF_WHOLE_TRANSACTIONS;
+}
+
+/* Makes the participant's next write part of the transaction's latest step. */
+static void continue_step(struct pass *x, unsigned to)
+{
+    struct segment *s = &x->segments[to];
+    uint8_t number[8];
+    const struct operation o = {.op = OP_GET, .value = slice_of(number, 8)};
+
+    if (!has_steps(x) || (s->step && s->step == x->steps))
+        return;
+    s->step = ++x->steps;
+    if (!s->first_step) {
+        s->first_step = s->step;
+        return;
+    }
+    put_u64(number, (uint64_t)x->place << 32 | s->step);
+    x->bytes += operation_bytes(&o);
+    append(&x->r->writes[to], s, &o);
+}
+
+/* The step has a segment of its own, because a flush may follow. */
+static void insert_first_step(struct pass *x, unsigned to, struct buf *value)
+{
+    const struct segment *s = &x->segments[to];
+    const struct operation o = {.op = OP_GET, .value = buf_slice(value)};
+    const size_t size = SEGMENT_HEADER_BYTES + operation_bytes(&o);
+    struct buf *out = &x->r->writes[to];
+    uint8_t *at;
+
+    put_u64(value->data, (uint64_t)x->place << 32 | s->first_step);
+    buf_grow(out, size);
+    at = out->data + s->began;
+    memmove(at + size, at, out->size - size - s->began);
+    put_u16(at, (uint16_t)x->place);
+    put_u32(at + 2, (uint32_t)operation_bytes(&o));
+    operation_write(&o, at + SEGMENT_HEADER_BYTES);
+    x->bytes += size;
+    for (struct transfer *t = x->r->transfers; t; t = t->next) {
+        t->piece_at += t->target == to ? size : 0;
+        t->piece_end += t->target == to ? size : 0;
+    }
+}
+
+void split_finish(struct pass *x)
+{
+    struct buf *value = &x->value;
+    bool is_needed;
+
+    buf_clear(value);
+    buf_u64(value, 0);
+    for (unsigned i = 0; i < x->r->n_writes; i++)
+        if (has_segment(x, i))
+            buf_u32(value, remote_group(x->r->remote, i)->id);
+    /* Within one group, a step only separates it from the previous one. */
+    is_needed = has_steps(x) && (x->place || value->size > 8 + 4) &&
+                !x->r->lacks && !x->context.stop;
+    for (unsigned i = 0; i < x->r->n_writes; i++) {
+        if (is_needed && has_segment(x, i))
+            insert_first_step(x, i, value);
+        x->segments[i].first_step = x->segments[i].step = 0;
+    }
+    x->steps = 0;
+}
+
 void split_record(struct pass *x, const struct operation *o, uint64_t work)
 {
     struct script_run *r = x->r;
@@ -147,6 +216,7 @@ void split_record(struct pass *x, const struct operation *o, uint64_t work)
     if (!has_segment(x, to) || s->work > SEGMENT_WORK ||
         out->size - s->at + size > MIN_OF(r->bytes_max, (size_t)SEGMENT_BYTES))
         open_segment(x, to, o->key);
+    continue_step(x, to);
     s->work += work;
     append(out, s, o);
 }
@@ -173,6 +243,7 @@ void split_flush(struct pass *x)
          * own. */
         x->segments[i] = (struct segment){out->size, out->size, x->task + 1,
                                           SEGMENT_WORK + 1};
+        continue_step(x, i);
         buf_u16(out, (uint16_t)x->place);
         buf_u32(out, (uint32_t)operation_bytes(&o));
         operation_encode(&o, out);

@@ -14,6 +14,7 @@ struct segment {
     size_t began;   /* offset of its transaction's first segment */
     unsigned task;  /* index of its transaction plus 1; 0: none yet */
     uint64_t work;
+    uint32_t first_step, step; /* of the transaction here; 0: none yet */
     uint64_t mark;  /* the participant's latest (proto/op/round.h), or 0 */
 };
 
@@ -27,6 +28,7 @@ struct pass {
     /* The current transaction's index among all (`task`), and among those that
      * have a result in this round (`place`). */
     unsigned task, place;
+    uint32_t steps;                /* of that one (proto/op/watch.h) */
     size_t bytes;                  /* logged size of all writes */
     size_t replayed;               /* ... of those that were not replaced */
     size_t messages;               /* size of all pub/sub messages */
@@ -84,6 +86,9 @@ enum status split_assign(struct pass *x, struct slice key);
 
 /* Replaces the writes recorded for the current task with a flush. */
 void split_flush(struct pass *x);
+
+/* Puts the first step before each participant's part of the current task. */
+void split_finish(struct pass *x);
 
 /* Removes the writes recorded for the current task. */
 void split_rollback(struct pass *x);

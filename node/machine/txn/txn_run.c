@@ -497,6 +497,7 @@ static bool run_task(struct pass *x, struct script_task *t, struct buf *answer)
         !execute_task(x, t->operation, &e, answer, &reply))
         t->verdict = TASK_DEFERRED;
     deferred_send_all(x);
+    split_finish(x);
     r->killed = r->lacks && r->slow && c->tools->killed(c->tools->arg);
     if (r->lacks && !PLANTED(GUESS_COUNTS)) {
         split_rollback(x); /* a record was missing, so it will run again */

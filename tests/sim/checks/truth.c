@@ -93,7 +93,7 @@ void truth_note(struct truth *t, struct cluster *c, uint32_t group,
 
     for (unsigned i = 0; i < n; i++) {
         const struct change *x = &changes[i];
-        if (x->keyspace || x->kind == CHANGE_DEED || x->kind == CHANGE_END)
+        if (x->keyspace || x->kind >= CHANGE_DEED)
             continue; /* watches are of "default", and of values */
         if (at == t->n) {
             if (at && t->v[at - 1].version > x->version)

@@ -60,6 +60,11 @@ static enum scene scene_of(uint64_t seed)
     return seed % 6 == 5 ? (enum scene)(1 + seed / 6 % SCENES) : SCENE_NONE;
 }
 
+static bool has_transactions(uint64_t seed)
+{
+    return seed % 4 == 3 && !scene_of(seed);
+}
+
 static unsigned below(struct rng *rng, unsigned n)
 {
     return (unsigned)rng_below(rng, n);
@@ -73,6 +78,8 @@ struct course library_course(uint64_t seed)
     x.o.entry_bytes = x.o.view_bytes = 0; /* values have up to 12 kB */
     if (scene_of(seed))
         x.o.moves = x.o.slots = x.o.regroups = false;
+    if (has_transactions(seed))
+        x.o.level = FEATURE_LEVEL;
     if (scene_of(seed) > SCENES) {
         x.o.level = FEATURE_LEVEL;
         x.o.groups = MAX_OF(x.o.groups, 3u);
@@ -92,6 +99,8 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
 
     chosen |= 1u << below(rng, WORKLOAD_snapshots);
     chosen |= 1u << below(rng, WORKLOAD_snapshots);
+    if (has_transactions(x->o.seed))
+        return 1u << WORKLOAD_transactions;
     if (scene == SCENE_STRANDED || scene == SCENE_MERGE) /* they are long */
         return 1u << WORKLOAD_watches;
     if (scene == SCENE_CLOCKS) /* transactions would level the clocks */

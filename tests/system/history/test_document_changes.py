@@ -165,17 +165,6 @@ def a_scan_carries_documents():
         same([e["size"] for e in entries], sizes)
 
 
-def ends(events):
-    """Returns the sizes of each group's transactions."""
-    sizes, open_ = {}, {}
-    for e in events:
-        open_[e["group"]] = open_.get(e["group"], 0) + 1
-        if e.get("last"):
-            sizes.setdefault(e["group"], []).append(open_.pop(e["group"]))
-    same(open_, {})
-    return sizes
-
-
 @test
 def the_last_change_of_a_transaction_is_marked():
     """Breaks if a hidden key, a part, a resume, a chunk of a large commit or a
@@ -195,9 +184,9 @@ def the_last_change_of_a_transaction_is_marked():
             events += lines(c, *watch, events[-1]["cursor"],
                             "-n", str(2 * len(keys) - 100))
             expect(len({e["version"] for e in events}) > 4, "no chunks")
-            sizes = list(ends(events).values())
-            n = sizes[0][0]
-            same(sizes, [[n, n], [len(keys) - n] * 2])
+            same([i + 1 for i, e in enumerate(events) if "last" in e],
+                 [len(keys), 2 * len(keys)])
+            same([e["key"] for e in events[:len(keys)]], keys)
             restart(c)
 
 

@@ -21,7 +21,7 @@ coat_unit_tests(
   map/claims map/founding
   map/map map/map_change map/map_group map/map_initial map/map_move
   map/map_recover map/map_zones map/recover map/slot_balance standby/standby
-  op/key_filter
+  merge/txn_merge op/key_filter
   op/await op/keyspace op/operation op/operation_check op/round op/scan
   op/scan_cover op/value_type op/watch
   rdb/bloom rdb/rdb rdb/rdb_io rdb/rdb_module

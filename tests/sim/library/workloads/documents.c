@@ -2,8 +2,8 @@
  * in place. The others watch all but the last, pause, and resume from cursors.
  * Half of the trials have a change stream.
  *
- * Each change has the document and its predecessor. Exactly the last change of
- * a transaction in each group is marked. A scan shows the final documents. */
+ * Each change has the document and its predecessor. A transaction's last change
+ * is marked, and no earlier one. A scan shows the final documents. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -118,16 +118,18 @@ static unsigned writer_of(struct coat_bytes document)
 static void check_end(struct watcher *w, const struct coat_event *e, unsigned n)
 {
     struct progress *g = &w->groups[e->group % GROUPS_MAX];
-    /* Another workload's commit in chunks includes what runs between them. */
-    const bool may_merge =
-        e->version == g->version || apps.trial->c.o.part_bytes < PAD_MAX;
+    /* Slot moves and commits in chunks include what runs in between. */
+    const bool may_merge = e->version == g->version || !apps.stable ||
+                           apps.trial->c.o.part_bytes < PAD_MAX;
 
     if (n == g->n && !g->open)
         app_fail("transaction %u goes on after its last change", n);
     if (n != g->n && g->open && !may_merge)
         app_fail("transaction %u has no last change", g->n);
-    *g = (struct progress){
-        n, e->version, !(coat_watch_change_flags(w->watch) & COAT_CHANGE_LAST)};
+    *g = (struct progress){n, e->version, true};
+    if (coat_watch_change_flags(w->watch) & COAT_CHANGE_LAST)
+        for (unsigned i = 0; i < GROUPS_MAX; i++)
+            w->groups[i].open = false;
 }
 
 static void on_event(const struct coat_event *e, void *user)
