@@ -140,7 +140,8 @@ add_library(coat_front STATIC
   front/redis/pubsub/interest.c front/redis/pubsub/recipients.c
   front/redis/tracking/access.c front/redis/tracking/command.c
   front/redis/feed/feed.c front/redis/feed/requests.c
-  front/redis/feed/stranded.c
+  front/redis/feed/event_order.c front/redis/feed/stranded.c
+  front/redis/feed/event_shares.c
   front/redis/tracking/invalidate.c front/redis/tracking/shared_feed.c
   front/redis/tracking/key_table.c front/redis/tracking/prefixes.c
   front/redis/tracking/tracking.c

@@ -16,6 +16,7 @@ void feed_stop(struct feed *f)
         buf_release(&f->groups[i].rows);
     free(f->groups);
     buf_release(&f->filter);
+    event_order_release(&f->order);
     *f = (struct feed){.ordered = f->ordered, .wait_id = f->wait_id,
                        .run = f->run + 1};
 }
@@ -99,7 +100,8 @@ static bool pass_mark(struct feed *f, struct feed_group *g)
     if (!f->ordered || !g->former)
         return true;
     former = feed_group_find(f, g->former);
-    if (former ? former->position < g->until : g->former >= f->next_group)
+    if ((former ? former->position < g->until : g->former >= f->next_group) ||
+        event_order_holds(&f->order, g->former, g->until))
         return false;
     if (!former && (f->removed[at].id != g->former ||
                     f->removed[at].position < g->until)) {
@@ -191,12 +193,24 @@ void feed_changed(struct feed *f, struct feed_group *g, uint64_t version,
 
 /* ---- results ---- */
 
-struct buf feed_take(struct feed_group *g)
+struct buf feed_take(struct feed *f, struct feed_group *g)
 {
-    struct buf rows = g->rows;
+    struct buf rows = {0};
 
-    g->rows = (struct buf){0};
+    event_order_add(&f->order, g->id, buf_slice(&g->rows), &rows);
+    buf_release(&g->rows);
     g->position = g->rows_end;
+    return rows;
+}
+
+struct buf feed_take_overdue(struct feed *f, instant now)
+{
+    struct buf rows = {0};
+
+    if (instant_reached(now, f->order_tick)) {
+        f->order_tick = instant_add(now, MS(EVENT_ORDER_TICK_MS));
+        event_order_tick(&f->order, &rows);
+    }
     return rows;
 }
 

@@ -30,6 +30,7 @@
 #ifndef NODE_FRONT_REDIS_FEED_FEED_H
 #define NODE_FRONT_REDIS_FEED_FEED_H
 
+#include "node/front/redis/feed/event_order.h"
 #include "proto/base/time.h"
 #include "proto/map/map.h"
 #include "proto/op/await.h"
@@ -64,6 +65,8 @@ struct feed {
     struct feed_group *groups; /* sorted by ID; NULL while stopped */
     unsigned n;
     uint32_t run;      /* counts restarts, to recognize outdated replies */
+    struct event_order order; /* of an ordered feed */
+    instant order_tick;
     bool filtered;
     struct buf filter; /* proto/op/key_filter.h */
     uint64_t epoch, recovered; /* copied from the last map */
@@ -113,10 +116,12 @@ bool feed_retry(struct feed *f);
 
 /* ---- results ---- */
 
-/* Gives all rows of the last reply to the caller, which must deliver batches in
- * the order in which it took them. No more changes are requested from the group
- * until feed_resume(). */
-struct buf feed_take(struct feed_group *g);
+/* Gives the rows that the group's last reply makes due (event_order.h). The
+ * caller must deliver batches in the order in which it took them. No more
+ * changes are requested from the group until feed_resume(). */
+struct buf feed_take(struct feed *f, struct feed_group *g);
+/* Gives the rows that have waited too long. Call it every 100 ms. */
+struct buf feed_take_overdue(struct feed *f, instant now);
 void feed_resume(struct feed_group *g);
 /* Returns true if all caches must be flushed now. For an unordered feed, call
  * this after replies and every 100 ms. */

@@ -5,7 +5,7 @@
 #include "node/front/redis/sentinel/sentinel.h"
 #include "proto/base/log.h"
 
-static bool gets_notifications(const struct redis_client *c)
+bool redis_gets_notifications(const struct redis_client *c)
 {
     const struct subscription *s;
 
@@ -21,7 +21,7 @@ void redis_stranded_close(struct redis *d, bool of_keys)
     for (uint32_t i = 0; i < d->n_clients; i++) {
         struct redis_client *c = d->clients[i];
         if (c->conn && !redis_is_sentinel(c) && c->subscriber.all &&
-            (!of_keys || gets_notifications(c)))
+            (!of_keys || redis_gets_notifications(c)))
             redis_pipeline_close(c);
     }
     redis_hurry(d);

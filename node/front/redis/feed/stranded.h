@@ -20,6 +20,7 @@ static inline bool redis_strands_subscribers(const struct redis *d,
             notify_flags_are_on(redis_notify_setting(d->l)));
 }
 
+bool redis_gets_notifications(const struct redis_client *c);
 /* Disconnects this loop's subscribers, or only those of notifications. */
 void redis_stranded_close(struct redis *d, bool of_keys);
 void redis_stranded_tick(struct redis *d);

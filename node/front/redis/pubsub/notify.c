@@ -11,10 +11,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "node/front/redis/admin/cluster.h"
+#include "node/front/redis/feed/event_shares.h"
 #include "node/front/redis/feed/requests.h"
 #include "node/front/redis/feed/stranded.h"
 #include "node/front/redis/pubsub/notify_flags.h"
 #include "proto/base/log.h"
+#include "proto/slot.h"
 
 enum {
     /* How long key events are still fetched without subscribers, so that a
@@ -29,6 +32,8 @@ struct notifier {
     bool holds; /* some clients are paused until the feed is ready */
     instant lingers;
     struct buf channel;
+    uint32_t keyspace;           /* of the event that is being delivered */
+    struct event_shares *shares; /* NULL until the cluster port needs them */
 };
 
 /* The key events of one reply, kept until all are delivered. */
@@ -72,9 +77,15 @@ bool redis_notify_is_ready(const struct redis *d)
 
 bool redis_notify_first(struct redis_client *c)
 {
+    struct notifier *n = c->door->notifier;
+
+    if (redis_is_clustered(c) && !n->shares)
+        n->shares = xcalloc(1, sizeof *n->shares);
+    if (redis_is_clustered(c) && c->door->l->shard)
+        event_shares_subscribe(n->shares, c->door);
     if (redis_notify_is_ready(c->door))
         return true;
-    c->door->notifier->holds = c->listens_soon = true;
+    n->holds = c->listens_soon = true;
     conn_pause(c->conn);
     redis_hurry(c->door);
     return false;
@@ -160,15 +171,6 @@ void redis_notify_turn(struct redis *d)
         resume_subscribers(d);
 }
 
-void redis_notify_tick(struct redis *d)
-{
-    struct notifier *n = d->notifier;
-
-    n->due |= feed_retry(&n->feed);
-    if (n->due || n->holds)
-        redis_hurry(d);
-}
-
 /* ---- delivery ---- */
 
 static unsigned database_of(const struct cluster_map *map, uint32_t keyspace)
@@ -214,7 +216,16 @@ static bool publish_event(struct redis *d, struct event_batch *t,
     buf_append(channel, name.data, name.size);
     m.name = buf_slice(channel);
     m.text = t->event ? row->key : slice_str(key_event);
+    d->notifier->keyspace = row->keyspace;
     return redis_push(d, &t->delivery, &m, row->key, &count);
+}
+
+bool redis_notify_is_for(const struct redis_client *c, struct slice key)
+{
+    const struct notifier *n = c->door->notifier;
+
+    return !redis_is_clustered(c) || !n->shares ||
+           event_shares_has(n->shares, c, slot_in(n->keyspace, key));
 }
 
 static bool deliver_batch(struct redis *d, struct delivery *x)
@@ -254,16 +265,17 @@ static void on_delivered(struct redis *d, struct delivery *x)
     free(t);
 }
 
-static void queue_batch(struct redis *d, struct feed_group *g)
+/* Takes `rows`. The reply of `group`, unless that is 0, has released them. */
+static void queue_batch(struct redis *d, uint32_t group, struct buf rows)
 {
     struct event_batch *t = xmalloc(sizeof *t);
 
     *t = (struct event_batch){
         .delivery = {.work = deliver_batch, .done = on_delivered,
                      .has_events = true},
-        .group = g->id,
+        .group = group,
         .run = d->notifier->feed.run,
-        .value = feed_take(g)};
+        .value = rows};
     t->rest.rows = reader_of(buf_slice(&t->value));
     redis_deliver(d, &t->delivery);
 }
@@ -275,11 +287,32 @@ void redis_notify_answered(struct redis *d, const struct effect *e)
     if (!r.group)
         return;
     d->notifier->due = true;
+    if (d->notifier->shares)
+        event_shares_update(d->notifier->shares, d);
     if (r.kind == FEED_PROBE)
         report_if_late(d, r.group->id);
     if (r.missing)
         report_missing(d, r.group->id,
                        "its leader no longer has these changes");
     if (r.group->rows.size)
-        queue_batch(d, r.group);
+        queue_batch(d, r.group->id, feed_take(&d->notifier->feed, r.group));
+}
+
+void redis_notify_tick(struct redis *d)
+{
+    struct notifier *n = d->notifier;
+
+    if (!d->channels.of_keys) {
+        free(n->shares);
+        n->shares = NULL;
+    }
+    if (n->shares && d->l->shard)
+        event_shares_update(n->shares, d);
+    if (n->feed.order.n) {
+        queue_batch(d, 0, feed_take_overdue(&n->feed, node_now()));
+        n->due = true;
+    }
+    n->due |= feed_retry(&n->feed);
+    if (n->due || n->holds)
+        redis_hurry(d);
 }

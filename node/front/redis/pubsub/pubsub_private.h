@@ -167,6 +167,8 @@ bool redis_notify_is_ready(const struct redis *d);
 /* Call before a client subscribes to notifications. Returns false if the client
  * is paused until this loop follows the groups' changes. */
 bool redis_notify_first(struct redis_client *c);
+/* Returns true if the event of `key` that is being delivered is for `c`. */
+bool redis_notify_is_for(const struct redis_client *c, struct slice key);
 void redis_notify_answered(struct redis *d, const struct effect *e);
 void redis_notify_turn(struct redis *d);
 void redis_notify_tick(struct redis *d);

@@ -327,7 +327,8 @@ bool redis_push(struct redis *d, struct delivery *x,
     while ((s = channels_listener(&d->channels, message->name, steps))) {
         struct redis_client *c =
             CONTAINER_OF(s->subscriber, struct redis_client, subscriber);
-        if (is_for(&p, c)) {
+        if (is_for(&p, c) &&
+            (!x->has_events || redis_notify_is_for(c, acl_key))) {
             size_t size = message->name.size + message->text.size;
             if ((is_too_slow(c, size) && waits_for_reader(c, x)) ||
                 waits_for_room(d, x, size))

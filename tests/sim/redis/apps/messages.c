@@ -4,9 +4,11 @@
  * none is lost, and no subscriber is disconnected. Even with faults, a
  * connection that stays open misses no notification. In a stable cluster, the
  * messages of scripts arrive in commit order, and the scripts see that there
- * are subscribers. */
+ * are subscribers. There, the notifications of a transaction also come together
+ * and in its order. */
 #include <stdlib.h>
 
+#include "proto/levels.h"
 #include "tests/sim/redis/app.h"
 
 enum {
@@ -18,8 +20,10 @@ enum {
     COUNTED_MS = 2000,
     NOTIFIED_MS = 80000, /* a wait at a silent leader has to time out */
     SLOW_LINK_MS = 30,
+    LARGE_BYTES = 4000, /* with smaller parts, an MSET is a large transaction */
+    PARTS = 4, /* notifications of a TRANSACTION; the last counts as it */
 };
-enum kind { PLAIN, NOTIFICATION, SCRIPT, SCRIPT_ACROSS, KINDS };
+enum kind { PLAIN, NOTIFICATION, TRANSACTION, SCRIPT, SCRIPT_ACROSS, KINDS };
 
 #define EVENTS "__keyspace@0__:event:"
 #define NUMBER_AND_PUBLISH                                                     \
@@ -37,6 +41,7 @@ static struct subscription {
     unsigned connection;
     uint64_t since, until; /* it certainly existed; 0: never */
     unsigned long last_commit;
+    unsigned open, parts; /* a TRANSACTION, and how much of it has arrived */
 } subscriptions[SUBSCRIPTIONS_MAX];
 static unsigned n_messages, n_subscriptions, current[SUBSCRIBERS];
 static unsigned kinds; /* in use, a bit each */
@@ -61,6 +66,28 @@ static void check_order(const struct app *a, unsigned id, const char *rest)
     }
 }
 
+/* Returns true if the notification is the last part of its transaction. */
+static bool check_part(const struct app *a, unsigned id, unsigned part)
+{
+    struct subscription *s = &subscriptions[current[a->index]];
+
+    if (!s->since || messages[id].sent_at <= s->since)
+        return part == PARTS - 1;
+    if (apps.stable && apps.trial->c.o.level >= LEVEL_OF_WHOLE_TRANSACTIONS &&
+        apps.trial->c.o.part_bytes > LARGE_BYTES &&
+        (part != s->parts || (part && id != s->open)))
+        app_fail("connection %u gets part %u of transaction %u out of order",
+                 a->connection, part, id);
+    s->open = id;
+    s->parts = (part + 1) % PARTS;
+    return part == PARTS - 1;
+}
+
+static bool is_notification(const struct published *m)
+{
+    return m->kind == NOTIFICATION || m->kind == TRANSACTION;
+}
+
 static void pushed(struct app *a, const struct resp *r)
 {
     const uint8_t *text = reply_item(r, 2)->text.data;
@@ -69,6 +96,9 @@ static void pushed(struct app *a, const struct resp *r)
     unsigned id = (unsigned)strtoul(
         (const char *)text + (r->n == 4 ? strlen(EVENTS) : 0), &rest, 10);
 
+    if (id < n_messages && messages[id].kind == TRANSACTION &&
+        !check_part(a, id, (unsigned)(rest[1] - '0')))
+        return;
     if (id >= n_messages || messages[id].received & bit)
         app_fail("connection %u gets message %u again", a->connection, id);
     messages[id].received |= bit;
@@ -87,7 +117,7 @@ static void on_published(struct app *a, const struct resp *r, unsigned id)
     if (!reply_is_ok(r))
         return;
     m->done_at = app_now();
-    if (m->kind == NOTIFICATION || r->number || !apps.stable)
+    if (is_notification(m) || r->number || !apps.stable)
         return;
     for (unsigned i = 0; i < n_subscriptions; i++)
         if (is_open(&subscriptions[i]) &&
@@ -106,7 +136,7 @@ static void on_subscribed(struct app *a UNUSED, const struct resp *r,
 static void step(struct app *a)
 {
     static const char *const commands[] = {
-        "PUBLISH news ", "INCR event:",
+        "PUBLISH news ", "INCR event:", NULL,
         ("EVAL " NUMBER_AND_PUBLISH " 1 commits "),
         ("EVAL " NUMBER_AND_PUBLISH " 3 count1 count2 commits ")};
 
@@ -119,7 +149,13 @@ static void step(struct app *a)
         unsigned id = n_messages++, kind = app_draw(KINDS);
         messages[id] = (struct published){kinds >> kind & 1 ? kind : PLAIN,
                                         a->connection, app_now()};
-        app_send(a, on_published, id, "%s%u", commands[messages[id].kind], id);
+        if (messages[id].kind == TRANSACTION)
+            app_send(a, on_published, id,
+                     "MSET event:%u.0 x event:%u.1 x event:%u.2 x event:%u.3 x",
+                     id, id, id, id);
+        else
+            app_send(a, on_published, id, "%s%u", commands[messages[id].kind],
+                     id);
     }
 }
 
@@ -146,7 +182,7 @@ static void prepare(struct app *a)
         for (unsigned from = 0; from < c->o.nodes; from++)
             network_lag(c, from, app_draw(c->o.nodes), SLOW_LINK_MS);
     kinds = app_draw(2) ? ~0u : app_draw(1 << KINDS);
-    if (kinds >> NOTIFICATION & 1)
+    if (kinds & (1u << NOTIFICATION | 1u << TRANSACTION))
         app_send(a, NULL, 0, "CONFIG SET notify-keyspace-events K$");
 }
 
@@ -156,7 +192,7 @@ static bool open_subscribers_are_notified(struct trial *t UNUSED,
     for (unsigned i = 0; i < n_subscriptions; i++)
         for (unsigned id = 0; id < n_messages; id++) {
             const struct published *m = &messages[id];
-            if (m->kind == NOTIFICATION && m->done_at &&
+            if (is_notification(m) && m->done_at &&
                 is_open(&subscriptions[i]) &&
                 m->sent_at > subscriptions[i].since && !(m->received >> i & 1))
                 return false;

@@ -35,7 +35,7 @@ coat_unit_tests(
   redis/pubsub/interest redis/pubsub/recipients
   redis/sentinel/names redis/sentinel/report redis/sentinel/view
   redis/sentinel/watcher redis/sentinel/assignments
-  redis/feed/feed redis/feed/feed_order
+  redis/feed/feed redis/feed/feed_order redis/feed/event_order
   redis/tracking/key_table redis/tracking/prefixes
   LIBS coat_front)
 coat_unit_tests(

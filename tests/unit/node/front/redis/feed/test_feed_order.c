@@ -104,18 +104,20 @@ FIXTURE_TEST(only_an_unknown_position_is_probed)
 FIXTURE_TEST(taken_rows_count_as_read_but_pause_the_group)
 {
     struct feed_group *g = &feed.groups[1];
-    struct buf rows;
+    struct buf sent = {0}, rows;
 
+    key_events_append(&sent, &(struct key_event_row){.key = slice_str("k")});
     assert_true(feed_ask(&feed, g, FEED_CHANGES, now));
     feed_changed(&feed, g, 11,
-                 &(struct key_events){.rows = reader_of(slice_str("rows"))});
+                 &(struct key_events){.rows = reader_of(buf_slice(&sent))});
     assert_int_equal(at_mark(2, 11), WAITS);
-    rows = feed_take(g);
+    rows = feed_take(&feed, g);
     assert_int_equal(at_mark(2, 11), PASSES);
     assert_false(feed_ask(&feed, g, FEED_CHANGES, now));
     feed_resume(g);
     assert_true(feed_ask(&feed, g, FEED_CHANGES, now) && g->position == 11);
-    assert_memory_equal(rows.data, "rows", 4);
+    assert_true(slice_equal(buf_slice(&rows), buf_slice(&sent)));
+    buf_release(&sent);
     buf_release(&rows);
 }
 
