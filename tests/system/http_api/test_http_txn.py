@@ -75,23 +75,21 @@ def a_transaction_names_its_failed_condition():
 
 @test
 def a_transaction_across_groups_reports_its_versions():
-    """Breaks if a reported version is not the key's, or if a repeated request
-    gets another one."""
+    """Breaks if a reported version is not the key's, in a small or a large
+    transaction, or if backups count the receipts as keys."""
     keys = list("abcdef")
     with Cluster(nodes=1, groups=3, options=API) as c, Http(c.nodes[1]) as h:
-        def versions(results):
-            return [int(result["version"]) for result in results]
+        def versions(reply):
+            return [int(result["version"]) for result in reply["results"]]
 
-        def stored():
+        def run(**operation):
             return versions(h.request("POST", "/v1/txn", {"then": [
-                {"op": "get", "key": key} for key in keys]}).json()["results"])
+                {"key": key, **operation} for key in keys]}).json())
 
         for size in (1, 300_000):
-            request = ("POST", "/v1/txn", {"then": [
-                {"op": "set", "key": key, "value": "v" * size}
-                for key in keys]}, {"Idempotency-Key": f"set-{size}"})
-            first = h.request(*request).json()
-            same(versions(first["results"]), stored())
-            got = c.cli("-o", "json", "txn", *(f"set {key} w" for key in keys))
-            same(versions(json.loads(got.text)["results"]), stored())
-            same(h.request(*request).json(), first)
+            same(run(op="set", value="v" * size), run(op="get"))
+        got = c.cli("-o", "json", "txn", *(f"then del {key}" for key in keys),
+                    *(f"then set {key} w" for key in keys))
+        same(versions(json.loads(got.text))[len(keys):], run(op="get"))
+        got = c.cli("-o", "json", "backup", f"{c.folder}/backup")
+        same(int(json.loads(got.text)["keys"]), len(keys))

@@ -2,6 +2,8 @@
 #include "tests/unit/node/core/txn/crossing.h"
 
 #include "node/core/txn/coordinator_private.h"
+#include "proto/backup/backup.h"
+#include "proto/backup/copy_item.h"
 #include "proto/given_up.h"
 #include "tests/unit/node/core/slot_moves.h"
 
@@ -238,6 +240,40 @@ RECEIPTS_TEST(receipts_move_with_their_slots_and_expire)
     trial_run(&sim, RECEIPT_MS + 5000);
     assert_int_equal(asking_rows(leader_of(Z), group_of(Z), LAYOUT_DATA), 3);
     assert_int_equal(leader_of(Z)->loops[0].shard->counts.expired, 0);
+}
+
+/* Would break: after a restore or a standby's promotion, a retry finds its
+ * cached reply, but never its versions. */
+RECEIPTS_TEST(backups_and_images_have_the_receipts)
+{
+    const struct backup_request hold = {.what = BACKUP_HOLD,
+                                        .group = group_of(Z), .view = 1};
+    struct operation o = on_key(OP_BACKUP, "-");
+    unsigned imaged = 0, copied = 0;
+    const struct mem_table *t;
+    struct copy_item item;
+    struct reader in;
+
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        trial_replica(&sim.c.nodes[i], group_of(Z))->machine.images =
+            (struct images){.on = true, .cut = 1};
+    assert_stored(insist(on_all(OP_SET, 1), 1));
+    t = &cluster_replica(leader_of(Z), group_of(Z))->open->live;
+    for (unsigned i = 0; i < t->n; i++) {
+        const struct slice key = mem_row_key(&t->v[i]);
+        imaged += key.size > 2 && !memcmp(key.data, "~i", 2) &&
+                  memmem(key.data, key.size, "}v", 2);
+    }
+    assert_int_equal(imaged, 1);
+    buf_clear(&room);
+    backup_request_encode(&hold, &room);
+    o.value = buf_slice(&room);
+    asking_send(leader_of(Z), "", &o, NULL);
+    in = reader_of(asking_wait()->value);
+    reader_bytes(&in, BACKUP_VIEW_BYTES);
+    while (reader_left(&in) && copy_item_read(&in, &item) == STATUS_OK)
+        copied += copy_item_is_data(&item) && !copy_item_is_counted(&item);
+    assert_int_equal(copied, 1);
 }
 
 /* Would break: a committed transaction is reported as not executed, or its
