@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "node/core/jobs/eviction/evictor.h"
+#include "node/core/jobs/tenancy.h"
 #include "node/core/shard_state.h"
 #include "proto/call/calls.h"
 #include "proto/op/keyspace.h"
@@ -281,11 +282,17 @@ FIXTURE_TEST(reports_cover_the_slots_of_a_finished_move)
     for (uint32_t group = 1; group <= 3; group++) {
         const struct shard *s = loop_of(trial_elect(&t, group), group)->shard;
         struct replica *r = shard_find(s, group);
-        struct quota_use u = {.keyspace = (uint32_t)asking.reply.argument,
-                              .group = group};
+        struct buf report = {0};
+        struct quota_use u;
+        struct reader lines;
+        uint32_t n;
+        bool asks;
         memcpy(r->machine.move.slots, r->machine.slots, MOVE_SLOT_BYTES);
-        evictor_report(s, r, &u);
+        tenancy_encode_use(s, r, (uint32_t)asking.reply.argument, &report);
+        assert_true(quota_use_decode(buf_slice(&report), &asks, &n, &lines));
+        quota_use_read(&lines, &u);
         slots += u.slots;
+        buf_release(&report);
     }
     assert_int_equal(slots, SLOT_COUNT);
 }
