@@ -142,8 +142,10 @@ void redis_share_update(struct redis *d)
         return;
     map = shard_map(d->l->shard);
     s = shares_of(d);
+    /* The last leader that comes home still belongs to the forming. */
+    observe_masters(s, d->l, !instant_reached(node_now(), s->forms_until),
+                    masters);
     forming = is_forming(s, d->l->shard);
-    observe_masters(s, d->l, forming, masters);
     s->displaced = 0;
     s->replicated = hash_pair(s->homes + s->has_replica_port, s->replica_of);
     for (unsigned i = 1; i < map->n_groups; i++) {

@@ -121,10 +121,13 @@ FIXTURE_TEST(all_keys_are_listed_after_a_home_changes)
 /* Breaks if the first elections make a new cluster repeat keys. */
 FIXTURE_TEST(a_new_cluster_lists_each_key_once)
 {
-    leaders[3] = leaders[6] = 1;
-    assert_lists("1346");
-    leaders[3] = leaders[6] = 3;
+    nodes[0].redis_replica_port = 6;
+    leaders[2] = leaders[5] = 1;
+    assert_lists("1245");
+    leaders[2] = leaders[5] = 2;
     assert_lists("14");
+    client->replica = true;
+    assert_lists("25");
 }
 
 /* Breaks if a client that lists at a replica gets no keys, or one that takes
