@@ -61,7 +61,6 @@ struct jobs {
     struct cpu_meter cpu;
     /* Age of the oldest pending log write at the last check. */
     duration write_age;
-    instant slot_map_read_until; /* control/leaders/cluster_clients.h */
 };
 
 /* Per-replica job state. It lives as long as the replica. */

@@ -41,7 +41,6 @@
 
 #include <sys/queue.h>
 
-#include "node/core/control/leaders/cluster_clients.h"
 #include "node/core/peer/reach.h"
 #include "node/front/authorize.h"
 #include "node/front/backpressure.h"
@@ -188,7 +187,6 @@ struct redis_client {
     bool muted;             /* CLIENT REPLY OFF; */
     uint8_t skips;          /* SKIP: so many commands, the one at hand too */
     bool capa_redirect;     /* CLIENT CAPA */
-    uint8_t plain;          /* for cluster_clients_count() */
     struct redis_redirects *redirects; /* pipeline/redirect.h; or NULL */
     unsigned heard;         /* loop->ticks when it last said something */
     struct {                /* for CONFIG SET timeout: backpressure.c */
@@ -313,7 +311,6 @@ struct redis {
     size_t gathered;        /* of all commands */
     size_t queued;          /* for transactions, of all clients */
     struct buf words, value; /* of the call that is being made: call.h */
-    struct cluster_clients cluster_clients;
     struct rng rng;         /* of RANDOMKEY and of calls */
     struct buf sink;        /* replies that nobody will read */
     struct redis_stats stats;

@@ -39,7 +39,6 @@ static inline bool redis_is_clustered(const struct redis_client *c)
 {
     return c->port == REDIS_PORT_CLUSTER;
 }
-#define redis_lists_share redis_is_clustered
 
 /* Returns the ID of the group's node in CLUSTER SLOTS, or 0. */
 uint32_t redis_master_of(const struct loop *l, const struct map_group *g);

@@ -30,8 +30,6 @@ unsigned redis_share_tag(const struct redis_client *c);
 /* Returns the ID of the node whose share `c` lists: this one, or its master.
  * At a replica port that has no master, it is the ID of no node. */
 uint32_t redis_share_node(const struct redis_client *c);
-#define redis_share_is_everything(c) false
-#define redis_share_scan_tag redis_share_tag
 /* Returns true if a scan with this nonzero tag may continue. */
 bool redis_share_is_current(struct redis *d, unsigned tag);
 /* Returns true if a current slot map may have sent the command to this node,
