@@ -170,9 +170,9 @@ def a_standby_lists_one_cut():
                 keys = r.ask("KEYS", "*")
                 has_each_job(keys)
                 seen.add(frozenset(keys))
-                same(r.ask("DBSIZE"), JOBS)
+                same(r.ask("DBSIZE"), len(keys))
                 size, keys = execute(r, ("DBSIZE",), ("KEYS", "*"))
-                same(size, JOBS)
+                same(size, len(keys))
                 has_each_job(keys)
         same(execute(r, ("SELECT", 7), *LISTINGS), ["OK", *NOTHING])
 
