@@ -167,8 +167,10 @@ static bool backup_has_turn(const struct shard *s, const struct replica *r)
 
 bool backup_barrier_join(struct shard *s, struct replica *r, uint64_t *wait_ms)
 {
-    const instant limit =
-        instant_add(s->now, MS((uint64_t)PAUSE_SHARE * PAUSE_SAVED_MS));
+    /* Half is kept for a pause that has begun, so that it can succeed. */
+    const bool begins = instant_reached(s->now, r->hold.paused_until);
+    const instant limit = instant_add(
+        s->now, MS((uint64_t)PAUSE_SHARE * PAUSE_SAVED_MS / (begins ? 2 : 1)));
 
     charge(s, r);
     *wait_ms = backup_has_turn(s, r) ? BACKUP_TURN_MS
