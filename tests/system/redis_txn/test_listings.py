@@ -92,6 +92,22 @@ def long_listings_show_one_moment():
                         break
 
 
+@test(ci=True)
+def many_callers_of_dbsize_get_current_counts():
+    """Breaks if a caller gets a count from before its call, or if callers
+    starve because they are more than a group has views."""
+    with Cluster(nodes=3, groups=3) as c, \
+            renaming(c.nodes[1], 0, ["ready", "running"]):
+        writer = connect(c.nodes[2], 0)
+        callers = [connect(c.nodes[2], 0) for _ in range(80)]
+        for i, r in enumerate(callers):
+            same(writer.ask("SET", f"new{i}", 1), "OK")
+            r.send("DBSIZE")
+        for i, r in enumerate(callers):
+            size = r.read() - JOBS
+            expect(i < size <= len(callers), f"caller {i} counts {size}")
+
+
 @test
 def listings_run_in_their_place_in_a_transaction():
     """Breaks if a listing sees later writes of its transaction, or misses

@@ -6,7 +6,8 @@
  *   PIN, CHECK, USE     for more than a page per group, or after a conflict
  *   HOLD, RELEASE, USE  pauses writes until RELEASE, so they cannot starve it
  *
- * While the groups allow no further pause, it keeps trying PIN. */
+ * Groups limit their views and pauses, so an attempt may have to wait. Its
+ * count then also answers the DBSIZEs that came before it began. */
 #include "node/front/redis/commands/key_walk.h"
 
 #include <stdlib.h>
@@ -25,8 +26,8 @@ enum {
 };
 
 struct attempt {
-    enum snapshot_step step;
-    uint64_t id, keyspace, clock_ms, first_end_ms;
+    enum snapshot_step step; /* 0 while it waits */
+    uint64_t began_us, id, keyspace, clock_ms, first_end_ms;
     uint64_t wait_ms; /* that a group has asked for */
     bool has_views, conflict, lost;
 };
@@ -41,7 +42,9 @@ struct walk_moment {
     struct buf refs;
     bool large; /* a group has more than a page */
     unsigned conflicts, holds, delays, recounts;
-    instant hold_at; /* no HOLD is sent before this */
+    instant not_before; /* of the next attempt */
+    uint64_t arrived_us;
+    int64_t count; /* from another DBSIZE, or -1 */
     uint8_t room[SNAPSHOT_REF_BYTES];
 };
 
@@ -211,12 +214,17 @@ static void begin_attempt(struct redis_cmd *cmd)
     struct walk_moment *m = w->moment;
     struct redis *d = cmd->client->door;
     const struct cluster_map *map = shard_map(d->l->shard);
-    const bool holds = m->conflicts >= GENTLE_ATTEMPTS && w->n > 1 &&
-                       instant_reached(node_now(), m->hold_at);
+    const bool holds = m->conflicts >= GENTLE_ATTEMPTS && w->n > 1;
 
+    if (!instant_reached(node_now(), m->not_before) && !redis_refuses(d)) {
+        m->now = (struct attempt){0};
+        cmd->n_parts = 0;
+        return;
+    }
     m->now = (struct attempt){.step = holds          ? SNAPSHOT_HOLD
                                       : m->conflicts ? SNAPSHOT_PIN
                                                      : SNAPSHOT_READ,
+                              .began_us = node_now_us().us,
                               .id = rng_next(&d->rng),
                               .first_end_ms = UINT64_MAX,
                               .has_views = m->conflicts};
@@ -230,8 +238,8 @@ static void begin_attempt(struct redis_cmd *cmd)
 }
 
 /* A HOLD that meets a transaction has paused the coordinators, so the next
- * follows soon. Other delays double, so that a group has saved enough pause
- * time for a slow attempt. */
+ * follows soon. If the pause time runs out meanwhile, the delay doubles, so
+ * that the groups save more. */
 static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
 {
     const struct attempt a = m->now;
@@ -241,21 +249,17 @@ static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
     drop_views(cmd, m, !soon);
     if (a.wait_ms) {
         const unsigned doublings = MIN_OF(m->delays, (unsigned)DOUBLINGS);
-        m->hold_at = instant_add(
+        m->not_before = instant_add(
             node_now(), MS(a.wait_ms + rng_below(&cmd->client->door->rng,
                                                  DELAY_MS << doublings)));
-        m->delays++;
+        m->delays += m->holds != 0;
     }
     m->holds = soon && held ? m->holds + 1 : 0;
     m->conflicts = a.lost ? 0 : m->conflicts + 1;
     m->large &= !a.lost;
     redis_walk_rewind(cmd);
     begin_attempt(cmd);
-    return soon && !held &&
-                   (m->conflicts < GENTLE_ATTEMPTS ||
-                    m->now.step == SNAPSHOT_HOLD)
-               ? REDIS_MORE
-               : REDIS_LATER;
+    return soon && !held ? REDIS_MORE : REDIS_LATER;
 }
 
 uint64_t redis_walk_delay_ms(const struct redis_cmd *cmd)
@@ -284,7 +288,21 @@ static enum snapshot_step next_step(const struct key_walk *w)
     }
 }
 
-static void whole(struct redis_cmd *cmd, enum redis_more *more)
+static void share_count(const struct redis_cmd *cmd, const struct key_walk *w)
+{
+    const struct redis *d = cmd->client->door;
+
+    for (uint32_t i = 0; i < d->n_cmds; i++) {
+        const struct redis_cmd *x = d->cmds[i];
+        struct walk_moment *m = moment_of(x);
+        if (m && x->what == cmd->what && x->database == cmd->database &&
+            ((struct key_walk *)x->data)->ownership == w->ownership &&
+            m->arrived_us < w->moment->now.began_us)
+            m->count = cmd->sum;
+    }
+}
+
+static void end_round(struct redis_cmd *cmd, enum redis_more *more)
 {
     const struct key_walk *w = cmd->data;
     struct walk_moment *m = w->moment;
@@ -307,12 +325,28 @@ static void whole(struct redis_cmd *cmd, enum redis_more *more)
     } else {
         COUNT_PATH(listing_checked, a->step == SNAPSHOT_CHECK);
         COUNT_PATH(listing_of_views, a->step == SNAPSHOT_USE);
+        if (!moved && m->conflicts && cmd->what->start == redis_dbsize)
+            share_count(cmd, w);
         drop_views(cmd, m, true);
         m->conflicts = m->holds = 0;
         m->large = false;
         m->whole(cmd, more); /* restarts the walk if slots have moved */
         if (*more != REDIS_DONE)
             begin_attempt(cmd);
+    }
+}
+
+static void whole(struct redis_cmd *cmd, enum redis_more *more)
+{
+    const struct walk_moment *m = moment_of(cmd);
+
+    if (m->count >= 0) {
+        cmd->sum = m->count;
+    } else if (m->now.step) {
+        end_round(cmd, more);
+    } else {
+        begin_attempt(cmd);
+        *more = m->now.step ? REDIS_MORE : REDIS_LATER;
     }
 }
 
@@ -327,7 +361,8 @@ void redis_walk_go(struct redis_cmd *cmd, redis_part_of *part_of,
         return;
     }
     w->moment = xmalloc(sizeof *w->moment);
-    *w->moment = (struct walk_moment){part_of, take, cmd->whole};
+    *w->moment = (struct walk_moment){
+        part_of, take, cmd->whole, .arrived_us = node_now_us().us, .count = -1};
     cmd->whole = whole;
     begin_attempt(cmd);
     redis_go_parts(cmd, cmd->n_parts, ask, gather, joined);
