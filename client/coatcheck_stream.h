@@ -298,7 +298,8 @@ enum coat_watch_flag {
      * COAT_WATCH_MAY_OMIT, a stream need not keep documents. Cannot be
      * combined with COAT_WATCH_KEYS_ONLY. */
     COAT_WATCH_DOCUMENTS = 1 << 8,
-    /* Enables COAT_CHANGE_LAST. */
+    /* Delivers each transaction's changes together and in its order, even from
+     * several groups, and enables COAT_CHANGE_LAST. */
     COAT_WATCH_TRANSACTIONS = 1 << 9,
 };
 
@@ -361,7 +362,8 @@ enum { COAT_PUT_OMITTED = 128 };  /* a string without its value */
 struct coat_event {
     enum coat_event_kind kind;
     uint32_t group;
-    uint64_t version;         /* equal within all but large transactions */
+    uint64_t version;         /* equal within a group's part of all but large
+                                 transactions */
     struct coat_bytes key;    /* of PUT, DELETE, EXPIRE */
     struct coat_bytes value;  /* of PUT */
     enum coat_before before;
@@ -437,9 +439,9 @@ char *coat_watch_cursor(const struct coat_watch *watch);
 uint32_t coat_watch_index(const struct coat_watch *watch);
 
 enum coat_change_flag {
-    /* The watch gets no more changes of this transaction from this group. A
-     * single write is a transaction. So are several that commit together, or a
-     * large one and the writes that run between its steps. */
+    /* All transactions that the watch has begun to deliver are whole. A single
+     * write is a transaction. Several may share a mark, such as a large one and
+     * the writes that run between its steps. */
     COAT_CHANGE_LAST = 1 << 0,
     COAT_CHANGE_OMITTED = 1 << 1,      /* the new value is missing */
     COAT_CHANGE_HAD_DOCUMENT = 1 << 2, /* `before` describes a document */

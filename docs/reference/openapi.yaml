@@ -294,7 +294,7 @@ paths:
           schema: {type: boolean}
         - name: transactions
           in: query
-          description: Mark the last event of each transaction in a group.
+          description: Deliver each transaction whole, and mark its last event.
           schema: {type: boolean}
         - name: Last-Event-ID
           in: header
@@ -775,7 +775,7 @@ components:
         previous_too_large: {const: true}
         previous_type: {const: ReJSON-RL}
         group: {type: integer, description: Only with `transactions`.}
-        last: {const: true, description: It ends its transaction in its group.}
+        last: {const: true, description: It ends its transaction.}
         evicted: {const: true, description: Only in delete events.}
         index:
           type: integer
