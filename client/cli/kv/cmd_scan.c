@@ -125,7 +125,7 @@ static struct coat_scan_options options_of(const struct scan_args *a)
 static void warn(struct cli *cli, const char *verb,
                  const struct coat_scan_options *o)
 {
-    if (o->consistency == COAT_LINEARIZABLE)
+    if (o->consistency == COAT_LINEARIZABLE && !fflush(cli->out))
         fprintf(cli->err,
                 "coatcheck: %s: warning: this is no snapshot. Add --snapshot "
                 "to insist on one, or --per-key if you need none\n", verb);

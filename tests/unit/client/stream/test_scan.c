@@ -424,6 +424,7 @@ TEST(keys_that_live_together_have_any_tag)
     struct fixture *t;
 
     its.keyspace = "db1";
+    its.consistency = COAT_PER_KEY;
     t = begin_with(3, its);
     fake_together(&t->f, "db1");
     for (unsigned i = 0; i < 2; i++) {

@@ -60,7 +60,7 @@ TEST(a_dump_goes_on_where_it_ended)
     e = t->f.endpoints;
     snprintf(dumped, sizeof dumped, "%s.dumped", path);
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
-    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor", "--per-key");
     assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
     free(r);
     f = fopen(path, "w");
@@ -177,7 +177,7 @@ TEST(a_second_dump_to_a_file_is_refused)
 
     e = t->f.endpoints;
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
-    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor", "--per-key");
     assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
     free(r);
     assert_true(atomic_file_new(&first, path));
@@ -240,7 +240,7 @@ TEST(a_position_that_is_outdated_is_not_used)
 
     e = m.t->f.endpoints;
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
-    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor", "--per-key");
     assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
     free(r);
     snprintf(m.part, sizeof m.part, "%s.part", path);
@@ -301,7 +301,7 @@ TEST(a_state_with_a_level_is_resumed)
     snprintf(dumped, sizeof dumped, "%s.dumped", path);
     snprintf(part, sizeof part, "%s.part", path);
     EXPECT(0, "2 written\n", "mset", "a", "1", "b", "2");
-    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor");
+    r = RUN("-e", e, "scan", "--limit", "1", "--show-cursor", "--per-key");
     assert_int_equal(sscanf(r->err, "cursor: %255s", cursor), 1);
     free(r);
     f = fopen(part, "w");

@@ -131,7 +131,7 @@ TEST(json_has_key_status_version_and_value)
     r = RUN("-e", e, "-o", "json", "del", "k", "missing");
     assert_int_equal(r->code, 1);
     assert_string_equal(r->out, /* a line each, as of mget and mset */
-                        "{\"key\":\"k\",\"status\":\"OK\"}\n"
+                        "{\"key\":\"k\",\"status\":\"OK\",\"version\":\"2\"}\n"
                         "{\"key\":\"missing\",\"status\":\"NOT_FOUND\"}\n");
     free(r);
     nodes_stop(t);
@@ -294,7 +294,7 @@ TEST(a_partial_delete_is_not_denied)
     t->f.nodes[0].refusal = STATUS_DISK_FULL;
     t->f.nodes[0].refusals = 1;
     fake_thread_start(&t->f);
-    r = RUN("-e", t->f.endpoints, "del", "a", "b");
+    r = RUN("-e", t->f.endpoints, "del", "--per-key", "a", "b");
     assert_has(r->out, "1 deleted");
     assert_has(r->err, "; delete keys or add disk space");
     free(r);
