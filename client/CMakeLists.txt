@@ -14,7 +14,7 @@ add_custom_target(coat_status_header DEPENDS ${status_h})
 set(client_sources
   answer.c batch.c client.c election.c environment.c keyspace.c lock.c operate.c
   loop.c options.c run.c session.c status.c transact.c wait.c
-  engine/across.c stream/acquire.c stream/atomic_batch.c
+  engine/across.c engine/batch/atomic_batch.c stream/acquire.c
   engine/login/cert_reload.c engine/detail.c engine/engine.c engine/fail_fast.c
   engine/failover.c engine/fallback.c engine/login/handshake.c
   engine/leave.c engine/link.c engine/login/login.c engine/map_fetch.c engine/order.c

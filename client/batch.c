@@ -1,9 +1,9 @@
 /* batch.c - calls on several keys. Those that cannot be atomic
- * (stream/atomic_batch.h) have a request for each key, and one end for all. */
+ * (engine/batch/atomic_batch.h) have a request for each key. */
 #include <stdlib.h>
 
+#include "client/engine/batch/atomic_batch.h"
 #include "client/engine/detail.h"
-#include "client/stream/atomic_batch.h"
 #include "proto/base/headroom.h"
 
 struct batch {

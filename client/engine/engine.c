@@ -51,7 +51,7 @@ static void wake(struct coat_client *c, uint32_t hash,
     r = request_of(order_first_unsent(&c->order, hash));
     if (r && r->place == REQUEST_PARKED)
         request_move(r, REQUEST_READY, &c->ready);
-    else if (r && r->place == REQUEST_FREE) /* a turn: stream/atomic_batch.h */
+    else if (r && r->place == REQUEST_FREE) /* a turn: batch/atomic_batch.h */
         flow_resume(r->user);
 }
 

@@ -199,7 +199,7 @@ struct coat_client {
     struct denial denial;
     const char *why;              /* ... the last submission was refused */
     const char *split;            /* see coat_split_reason() */
-    /* Set while stream/atomic_batch.h submits a request: it has reserved room
+    /* Set while batch/atomic_batch.h submits a request: it has reserved room
      * for it, and, for a write, its place in the order of each key. */
     bool is_admitted, has_turn;
 

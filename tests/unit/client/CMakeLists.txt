@@ -63,11 +63,11 @@ coat_unit_tests(
   engine/engine engine/fail_fast engine/leave engine/link engine/link_silence
   engine/map_fetch engine/order engine/request engine/retry engine/routes
   engine/failover engine/fallback engine/settle engine/sleep
-  engine/outages
+  engine/outages engine/batch/atomic_batch
   engine/outcome/reporter engine/primary/primary
   engine/timing/catch_up engine/timing/pacer
   stream/cursor stream/flow stream/listing stream/merge
-  stream/acquire stream/atomic_batch stream/scan stream/scan_tools
+  stream/acquire stream/scan stream/scan_tools
   stream/watch stream/watch_moves stream/watch_positions stream/watch_tools
   stream/watch_anchors stream/watch_pause
   LIBS client_fake)

@@ -1,5 +1,5 @@
 /* atomic_batch.c - see atomic_batch.h. */
-#include "client/stream/atomic_batch.h"
+#include "client/engine/batch/atomic_batch.h"
 
 #include <assert.h>
 #include <stdlib.h>
@@ -45,8 +45,9 @@ struct atomic_batch {
 };
 
 #define FOR_UNTOLD(m, b)                                                       \
-    for (struct member *m = (b)->members; m < (b)->members + (b)->call.n; m++) \
-        if (!m->told)
+    for (struct member *(m) = (b)->members; (m) < (b)->members + (b)->call.n;  \
+         (m)++)                                                                \
+        if (!(m)->told)
 
 static void tell(struct member *m, const struct coat_reply *reply)
 {

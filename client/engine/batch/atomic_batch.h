@@ -11,8 +11,8 @@
  * Each key keeps its own status. If a condition fails the transaction, the keys
  * are read. It is repeated with a compare in place of each write whose
  * condition does not hold, so that all statuses are of one moment. */
-#ifndef CLIENT_STREAM_ATOMIC_BATCH_H
-#define CLIENT_STREAM_ATOMIC_BATCH_H
+#ifndef CLIENT_ENGINE_BATCH_ATOMIC_BATCH_H
+#define CLIENT_ENGINE_BATCH_ATOMIC_BATCH_H
 
 #include "client/operate.h"
 
