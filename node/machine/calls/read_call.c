@@ -4,6 +4,7 @@
 #include "node/machine/calls/piece.h"
 #include "node/machine/txn/lock_read.h"
 #include "proto/call/call_check.h"
+#include "proto/call/call_level.h"
 #include "proto/call/lookups.h"
 #include "proto/slot.h"
 
@@ -180,6 +181,7 @@ enum status read_call_run(struct read_call_context *k,
     st = call_decode(o, &k->words, &w);
     if (st != STATUS_OK || !call_keys(&w, owns_place, &x))
         return st != STATUS_OK ? st : x.owned;
+    w.kind = call_at_level(w.kind, SERVING_LEVEL_MIN); /* a write's trial */
     if (k->scratch)
         scratch_host_reset(k->scratch, &setup);
     else

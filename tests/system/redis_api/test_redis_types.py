@@ -16,7 +16,8 @@ from resp import Resp
 TABLE = os.path.join(ROOT, "proto/call/table")
 SPREAD, ONE_GROUP = 0, 11  # database numbers
 SCRIPT = "return redis.pcall(unpack(ARGV))"
-NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP"}
+NO_ORDER = {"HKEYS", "HVALS", "SMEMBERS", "SINTER", "SUNION", "SDIFF", "SPOP",
+            "KEYS"}
 BY_CHANCE = {"HRANDFIELD", "SRANDMEMBER", "ZRANDMEMBER"}
 # Redis 7.0 refuses these in scripts, so there they are compared with Valkey.
 POPS = {"BLPOP", "BRPOP", "BRPOPLPUSH", "BLMOVE", "BZPOPMIN", "BZPOPMAX"}
@@ -106,7 +107,7 @@ def comparable(words, reply):
         return kind, sorted(value)
     if name == "HGETALL":
         return kind, pairs(value)
-    if name == "SSCAN" or {"NOVALUES", "NOSCORES"} & set(words):
+    if name in ("SCAN", "SSCAN") or {"NOVALUES", "NOSCORES"} & set(words):
         return value[0], sorted(value[1][1])
     if name in ("HSCAN", "ZSCAN"):
         return value[0], pairs(value[1][1])
@@ -141,7 +142,7 @@ def difference(ours, real, commands, sent):
     for words, x, y in zip(commands, a, b):
         if comparable(words, x) != comparable(words, y):
             return f"{sent[0][0]} ... {repr(words)[:300]}: {repr(x)[:600]}, " \
-                f"a real Redis says {repr(y)[:600]}"
+                f"the other server says {repr(y)[:600]}"
     return None
 
 
@@ -210,6 +211,17 @@ def blocking_pops_in_scripts_are_answered_as_valkey_9_does():
                           [["EVAL", SCRIPT, 0, *words] for words in commands])
         what = what or difference(ours, real, *[contents(real)] * 2)
         expect(what is None, what)
+
+
+@test
+def a_long_float_is_incremented_without_a_script():
+    """Breaks if the trial run that looks for an error, which a node's first
+    INCRBYFLOAT gets, has other arithmetic than the log."""
+    with Cluster(1, 1) as c:
+        r = Resp(c.nodes[1].redis_port)
+        r.ask("SET", "n", "0" * 70 + "1")
+        got = r.ask("INCRBYFLOAT", "n", 0.5)
+        expect(got == b"1.5", got)
 
 
 @test
