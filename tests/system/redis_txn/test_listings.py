@@ -64,7 +64,7 @@ def listings_show_one_moment_beside_renames():
     c = shared_cluster()
     r = connect(c.nodes[2], 0)
     same(r.ask("FLUSHDB"), "OK")
-    with renaming(c.nodes[1], 0, ["ready", "running"]) as moves:
+    with renaming(c.nodes[1], 0, ["job:ready", "job:running"]) as moves:
         while len(moves) < 150:
             has_each_job(r.ask("KEYS", "*"))
             same(r.ask("DBSIZE"), JOBS)

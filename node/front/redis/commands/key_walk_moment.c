@@ -6,11 +6,13 @@
  *   PIN, CHECK, USE     for more than a page per group, or after a conflict
  *   HOLD, RELEASE, USE  pauses writes until RELEASE, so they cannot starve it
  *
- * Groups limit their views and pauses, so an attempt may have to wait. Its
- * count then also answers the DBSIZEs that came before it began. */
+ * Groups ration their pauses, so a loop's listings wait for the next together.
+ * Of equal DBSIZEs, only the first asks for one. Its count also answers those
+ * that came before its attempt began. */
 #include "node/front/redis/commands/key_walk.h"
 
 #include <stdlib.h>
+#include <sys/queue.h>
 
 #include "proto/base/path_count.h"
 #include "proto/levels.h"
@@ -33,6 +35,7 @@ struct attempt {
 };
 
 struct walk_moment {
+    const struct redis_cmd *cmd;
     redis_part_of *ask; /* the command's own callbacks */
     redis_gather *gather;
     redis_whole *whole;
@@ -46,7 +49,12 @@ struct walk_moment {
     uint64_t arrived_us;
     int64_t count; /* from another DBSIZE, or -1 */
     uint8_t room[SNAPSHOT_REF_BYTES];
+    bool queued;
+    TAILQ_ENTRY(walk_moment) link;
 };
+
+/* The listings of this thread that have needed a pause, the oldest first. */
+static _Thread_local TAILQ_HEAD(, walk_moment) queue;
 
 static struct walk_moment *moment_of(const struct redis_cmd *cmd)
 {
@@ -208,6 +216,33 @@ static void add_ref(struct walk_moment *m, uint32_t group)
                sizeof(struct snapshot_ref));
 }
 
+static bool is_same_count(const struct redis_cmd *a, const struct redis_cmd *b)
+{
+    return a->what->start == redis_dbsize && b->what == a->what &&
+           a->client->door == b->client->door && a->database == b->database &&
+           ((struct key_walk *)a->data)->ownership ==
+               ((struct key_walk *)b->data)->ownership;
+}
+
+/* Queues a listing that needs a pause. Returns true if another counts for it.
+ * Separate attempts would each use up the time of some groups in vain. */
+static bool follows(struct walk_moment *m)
+{
+    if (TAILQ_EMPTY(&queue))
+        TAILQ_INIT(&queue);
+    if (!m->queued)
+        TAILQ_INSERT_TAIL(&queue, m, link);
+    m->queued = true;
+    for (const struct walk_moment *x = TAILQ_FIRST(&queue); x != m;
+         x = TAILQ_NEXT(x, link)) {
+        if (x->count < 0 && is_same_count(x->cmd, m->cmd))
+            return true;
+        if (x->cmd->client->door == m->cmd->client->door)
+            m->not_before.ms = MAX_OF(m->not_before.ms, x->not_before.ms);
+    }
+    return false;
+}
+
 static void begin_attempt(struct redis_cmd *cmd)
 {
     const struct key_walk *w = cmd->data;
@@ -216,7 +251,9 @@ static void begin_attempt(struct redis_cmd *cmd)
     const struct cluster_map *map = shard_map(d->l->shard);
     const bool holds = m->conflicts >= GENTLE_ATTEMPTS && w->n > 1;
 
-    if (!instant_reached(node_now(), m->not_before) && !redis_refuses(d)) {
+    if (((holds && follows(m)) ||
+         !instant_reached(node_now(), m->not_before)) &&
+        !redis_refuses(d)) {
         m->now = (struct attempt){0};
         cmd->n_parts = 0;
         return;
@@ -238,8 +275,8 @@ static void begin_attempt(struct redis_cmd *cmd)
 }
 
 /* A HOLD that meets a transaction has paused the coordinators, so the next
- * follows soon. If the pause time runs out meanwhile, the delay doubles, so
- * that the groups save more. */
+ * follows soon. Other delays double, so that all groups have saved enough pause
+ * time at once. */
 static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
 {
     const struct attempt a = m->now;
@@ -252,14 +289,14 @@ static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
         m->not_before = instant_add(
             node_now(), MS(a.wait_ms + rng_below(&cmd->client->door->rng,
                                                  DELAY_MS << doublings)));
-        m->delays += m->holds != 0;
+        m->delays++;
     }
     m->holds = soon && held ? m->holds + 1 : 0;
     m->conflicts = a.lost ? 0 : m->conflicts + 1;
     m->large &= !a.lost;
     redis_walk_rewind(cmd);
     begin_attempt(cmd);
-    return soon && !held ? REDIS_MORE : REDIS_LATER;
+    return soon && !held && m->now.step ? REDIS_MORE : REDIS_LATER;
 }
 
 uint64_t redis_walk_delay_ms(const struct redis_cmd *cmd)
@@ -288,18 +325,13 @@ static enum snapshot_step next_step(const struct key_walk *w)
     }
 }
 
-static void share_count(const struct redis_cmd *cmd, const struct key_walk *w)
+static void share_count(const struct walk_moment *m)
 {
-    const struct redis *d = cmd->client->door;
+    struct walk_moment *x;
 
-    for (uint32_t i = 0; i < d->n_cmds; i++) {
-        const struct redis_cmd *x = d->cmds[i];
-        struct walk_moment *m = moment_of(x);
-        if (m && x->what == cmd->what && x->database == cmd->database &&
-            ((struct key_walk *)x->data)->ownership == w->ownership &&
-            m->arrived_us < w->moment->now.began_us)
-            m->count = cmd->sum;
-    }
+    TAILQ_FOREACH(x, &queue, link)
+        if (x->arrived_us < m->now.began_us && is_same_count(x->cmd, m->cmd))
+            x->count = m->cmd->sum;
 }
 
 static void end_round(struct redis_cmd *cmd, enum redis_more *more)
@@ -325,8 +357,8 @@ static void end_round(struct redis_cmd *cmd, enum redis_more *more)
     } else {
         COUNT_PATH(listing_checked, a->step == SNAPSHOT_CHECK);
         COUNT_PATH(listing_of_views, a->step == SNAPSHOT_USE);
-        if (!moved && m->conflicts && cmd->what->start == redis_dbsize)
-            share_count(cmd, w);
+        if (!moved)
+            share_count(m);
         drop_views(cmd, m, true);
         m->conflicts = m->holds = 0;
         m->large = false;
@@ -361,8 +393,9 @@ void redis_walk_go(struct redis_cmd *cmd, redis_part_of *part_of,
         return;
     }
     w->moment = xmalloc(sizeof *w->moment);
-    *w->moment = (struct walk_moment){
-        part_of, take, cmd->whole, .arrived_us = node_now_us().us, .count = -1};
+    *w->moment = (struct walk_moment){cmd, part_of, take, cmd->whole,
+                                      .arrived_us = node_now_us().us,
+                                      .count = -1};
     cmd->whole = whole;
     begin_attempt(cmd);
     redis_go_parts(cmd, cmd->n_parts, ask, gather, joined);
@@ -375,6 +408,8 @@ void redis_walk_end_moment(struct redis_cmd *cmd)
     if (!m)
         return;
     drop_views(cmd, m, true);
+    if (m->queued)
+        TAILQ_REMOVE(&queue, m, link);
     buf_release(&m->refs);
     free(m);
 }
