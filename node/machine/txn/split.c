@@ -496,6 +496,18 @@ static bool is_too_long(const struct call_words *w, size_t answer_size)
     return answer_size > CALL_ANSWER_MAX && w->kind->number != CALL_XREADGROUP;
 }
 
+/* The scratch host renames in the opposite order of a replica, and of Redis'
+ * notifications. */
+static void put_source_first(const struct call_words *w, struct buf *changes)
+{
+    struct scratch_host_change *v = (void *)changes->data, target = v[0];
+
+    if (changes->size == 2 * sizeof *v && slice_equal(v[1].key, w->words[1])) {
+        v[0] = v[1];
+        v[1] = target;
+    }
+}
+
 /* Replaces a writing call that has just run with calls on single keys. */
 static enum status replace(struct pass *x, const struct call_words *w,
                            struct slice answer)
@@ -527,6 +539,11 @@ static enum status replace(struct pass *x, const struct call_words *w,
         st = pop_one(
             x, w,
             ((const struct scratch_host_change *)(void *)changes.data)->key);
+        break;
+    case CALL_RENAME:
+    case CALL_RENAMENX:
+        put_source_first(w, &changes);
+        st = assign_all(x, &changes);
         break;
     case CALL_XREADGROUP:
         scratch_host_rollback(scratch);
