@@ -41,7 +41,8 @@ def a_watch_delivers_each_transaction_whole():
         with EventStream(c.nodes[1], "prefix=shop/&transactions=true") as s:
             same(s.next(skip=("progress",))[0], "ready")
             cursor = s.last_id
-            redis(c, *map(write, orders))
+            for keys in orders:  # a pipeline would commit as one transaction
+                redis(c, write(keys))
             events = [s.next()[1] for _ in range(60)]
         same(between_marks(events), orders)
         expect(len({e["group"] for e in events}) == 4, events)
@@ -58,7 +59,8 @@ def a_cursor_between_two_parts_gets_the_rest():
     with Cluster(1, 2, options=API) as c:
         cursor = cursor_now(c, "prefix=k")
         redis(c, write(keys))
-        redis(c, *(("SET", k, "w") for k in keys))
+        for key in keys:
+            redis(c, ("SET", key, "w"))
         plain = lines(c, "watch", "k*", "--cursor", cursor, "-n", "24")
         first = [e for e in plain if e["group"] == plain[0]["group"]]
         same(first, plain[:len(first)])

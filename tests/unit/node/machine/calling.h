@@ -142,12 +142,15 @@ static inline const char *rig_key_events(struct rig *r)
     size_t at = 0;
 
     text[0] = 0;
-    for (; n-- && at < sizeof text; c++)
+    for (; n-- && at < sizeof text; c++) {
+        if (c->kind > CHANGE_DEED)
+            continue;
         at += (size_t)snprintf(text + at, sizeof text - at,
                                "%c:%.*s:%s%s%s:%u ",
                                ".PDX..-"[c->kind], (int)c->key.size,
                                (const char *)c->key.data, names[c->key_event],
                                c->then ? "+" : "", names[c->then], c->type);
+    }
     return text;
 }
 
