@@ -238,6 +238,11 @@ static void on_end(const struct coat_reply *reply, void *user)
     enum status status = (enum status)reply->status;
     bool misplaced = is_misplaced(x, status);
 
+    /* A request that was valid before names a group that has been removed. */
+    if (status == STATUS_INVALID && x->heard) {
+        status = STATUS_MOVED;
+        misplaced = true;
+    }
     x->asked = 0;
     if (misplaced)
         map_fetch_want(w->flow.client);
