@@ -79,7 +79,7 @@ CROSSING_TEST(one_client_gets_exactly_the_limit)
     for (unsigned i = 0; i < 24; i++) {
         if (i >= 6) {
             assert_int_equal(set(key_in(tags[(i + 1) % 3], 99)), STATUS_QUOTA);
-            trial_run(&sim, i % 3 * 700);
+            trial_run(&sim, i % 3 * UINT64_C(700));
             delete(key_in(tags[(i - 6) / 2 % 3], i - 6));
         }
         assert_int_equal(set(key_in(tags[i / 2 % 3], i)), STATUS_OK);
@@ -113,7 +113,7 @@ CROSSING_TEST(a_transaction_frees_and_finds_room)
         assert_string_equal(done(X, multi("set %s 1; get %s", X, Z))->text,
                             "!QUOTA");
         assert_int_equal(set(X), STATUS_QUOTA);
-        trial_run(&sim, i % 3 * 700);
+        trial_run(&sim, i % 3 * UINT64_C(700));
         assert_string_equal(done(X, multi("del %s; del %s", Y, Z))->text,
                             "[1 1]");
         assert_int_equal(set(X), STATUS_OK);
