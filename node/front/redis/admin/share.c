@@ -106,7 +106,7 @@ static void observe_masters(struct redis_shares *s, const struct loop *l,
 {
     const struct cluster_map *map = shard_map(l->shard);
     const struct map_node *self = map_node_find(map, l->node->id);
-    const uint32_t before = s->replica_of;
+    const uint32_t before = forming ? 0 : s->replica_of;
 
     for (unsigned i = 1; i < map->n_groups; i++) {
         struct share_group *g = group_of(s, map->groups[i].id);
@@ -124,7 +124,7 @@ static void observe_masters(struct redis_shares *s, const struct loop *l,
     s->replica_of =
         self ? redis_replica_of(map, masters, (unsigned)(self - map->nodes))
              : 0;
-    if (before && before != s->replica_of && !forming)
+    if (before && before != s->replica_of)
         s->replica_settles = instant_add(node_now(), MS(SHARE_SETTLE_MS));
     if (before && self && self->redis_replica_port && !s->has_replica_port)
         s->port_settles = instant_add(node_now(), MS(SHARE_SETTLE_MS));

@@ -121,8 +121,10 @@ FIXTURE_TEST(all_keys_are_listed_after_a_home_changes)
 /* Breaks if the first elections make a new cluster repeat keys. */
 FIXTURE_TEST(a_new_cluster_lists_each_key_once)
 {
+    leaders[1] = leaders[4] = 3;
+    assert_lists("1245"); /* as a replica of node 2 */
     nodes[0].redis_replica_port = 6;
-    leaders[2] = leaders[5] = 1;
+    leaders[1] = leaders[4] = leaders[2] = leaders[5] = 1;
     assert_lists("1245");
     leaders[2] = leaders[5] = 2;
     assert_lists("14");
