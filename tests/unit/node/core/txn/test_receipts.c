@@ -171,7 +171,7 @@ RECEIPTS_TEST(a_commit_reserves_positions_in_its_entry)
                           .key = slice_str("")};
     struct buf value = {0};
     struct told *commit;
-    char other[2] = {Y[0] + 1};
+    char other[2] = {(char)(Y[0] + 1)};
 
     while (group_of(other) != group_of(Y))
         other[0]++;
