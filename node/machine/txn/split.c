@@ -181,9 +181,9 @@ void split_finish(struct pass *x)
     for (unsigned i = 0; i < x->r->n_writes; i++)
         if (has_segment(x, i))
             buf_u32(value, remote_group(x->r->remote, i)->id);
-    /* Within one group, a step only separates it from the previous one. */
-    is_needed = has_steps(x) && (x->place || value->size > 8 + 4) &&
-                !x->r->lacks && !x->context.stop;
+    /* Within one group, a step only ends an earlier transaction's. */
+    x->spans |= value->size > 8 + 4;
+    is_needed = has_steps(x) && x->spans && !x->r->lacks && !x->context.stop;
     for (unsigned i = 0; i < x->r->n_writes; i++) {
         if (is_needed && has_segment(x, i))
             insert_first_step(x, i, value);

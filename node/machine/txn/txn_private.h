@@ -29,6 +29,7 @@ struct pass {
      * have a result in this round (`place`). */
     unsigned task, place;
     uint32_t steps;                /* of that one (proto/op/watch.h) */
+    bool spans;                    /* it or an earlier one has several groups */
     size_t bytes;                  /* logged size of all writes */
     size_t replayed;               /* ... of those that were not replaced */
     size_t messages;               /* size of all pub/sub messages */
