@@ -238,8 +238,8 @@ static void on_end(const struct coat_reply *reply, void *user)
     enum status status = (enum status)reply->status;
     bool misplaced = is_misplaced(x, status);
 
-    /* A request that was valid before names a group that has been removed. */
-    if (status == STATUS_INVALID && x->heard) {
+    /* If a group has accepted the options, this one has been removed. */
+    if (status == STATUS_INVALID && w->n_heard) {
         status = STATUS_MOVED;
         misplaced = true;
     }
