@@ -3,7 +3,7 @@
  * from cursors, also within a transaction.
  *
  * Each change arrives once. At every mark, all transactions are whole. If
- * nothing makes them cross, each has its own mark and keeps its order. */
+ * nothing makes them cross, each comes in one piece and in its order. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -15,7 +15,7 @@ enum {
     KEYS = 24,
     MSET_KEYS_MAX = 6,
     TRANSACTIONS_MAX = 3000,
-    PAD_BYTES = 6000,
+    PAD_BYTES = 9000,
     CAUGHT_UP_MS = 60000,
 };
 
@@ -38,7 +38,8 @@ static struct watcher {
 
 static bool has_large_ones(void)
 {
-    return apps.trial->c.o.part_bytes < PAD_BYTES;
+    return apps.trial->c.o.seed / 4 % 2 ||
+           apps.trial->c.o.part_bytes < PAD_BYTES;
 }
 
 /* ---- writing ---- */
@@ -54,7 +55,7 @@ static void write_some(struct program *p)
 {
     static char values[MSET_KEYS_MAX][PAD_BYTES + 32];
     const unsigned id = n_transactions++, n = 1 + app_draw(MSET_KEYS_MAX);
-    const int pad = app_draw(6) ? 1 : PAD_BYTES;
+    const int pad = has_large_ones() && !app_draw(6) ? PAD_BYTES : 1;
     struct coat_bytes words[1 + 2 * MSET_KEYS_MAX] = {COAT_STR("MSET")};
     struct mset *t = &transactions[id];
     char keys[MSET_KEYS_MAX][16];
@@ -107,7 +108,9 @@ static void check_change(struct watcher *w, unsigned id, unsigned place)
 
     if (id >= n_transactions || w->seen[id] >> place & 1)
         app_fail("change %u of transaction %u arrives again", place, id);
-    if (is_exact && (w->seen[id] != (1u << place) - 1 || w->unmarked != place))
+    /* Transactions within one group share a mark if they commit together. */
+    if (is_exact &&
+        (w->seen[id] != (1u << place) - 1 || (!place && w->partial)))
         app_fail("change %u of transaction %u is out of order", place, id);
     w->partial += !w->seen[id];
     w->seen[id] |= (uint8_t)(1u << place);
