@@ -166,19 +166,29 @@ static bool take_page(struct redis_cmd *cmd, uint32_t part,
     return true;
 }
 
+/* The reply is then an empty page (reply/results.c). */
+static bool lacks_database(const struct attempt *a,
+                           const struct operation_reply *r)
+{
+    if (r->status != STATUS_OK || a->step <= SNAPSHOT_READ ||
+        a->step == SNAPSHOT_RELEASE)
+        return false;
+    return !r->argument ||
+           (a->step != SNAPSHOT_CHECK && r->value.size != 4 + SLOT_SET_BYTES);
+}
+
 static bool gather(struct redis_cmd *cmd, uint32_t part,
                    const struct operation_reply *r)
 {
     struct key_walk *w = cmd->data;
     struct walk_moment *m = w->moment;
     struct attempt *a = &m->now;
-    const bool pins = a->step == SNAPSHOT_PIN || a->step == SNAPSHOT_HOLD;
 
     if (r->status == STATUS_OK && r->argument) { /* it may be a new database */
         a->lost |= a->keyspace && a->keyspace != (uint32_t)r->argument + 1ull;
         a->keyspace = (uint32_t)r->argument + 1ull;
     }
-    if (redis_walk_is_lost(cmd, part, r->status)) {
+    if (redis_walk_is_lost(cmd, part, r->status) || lacks_database(a, r)) {
         a->lost = true;
     } else if (r->status == STATUS_NOT_MET && !r->expire_at &&
                (a->step < SNAPSHOT_HOLD ||
@@ -192,10 +202,8 @@ static bool gather(struct redis_cmd *cmd, uint32_t part,
         return take_page(cmd, part, r);
     } else if (r->status != STATUS_OK || a->step == SNAPSHOT_RELEASE) {
         return r->status == STATUS_OK;
-    } else if (!r->argument || (pins && r->value.size != 4 + SLOT_SET_BYTES)) {
-        a->lost = true; /* there is no such database */
     } else {
-        if (pins) {
+        if (a->step != SNAPSHOT_CHECK) {
             take_state(m, part, r, r->clock);
             ref_of(m, part)->node = get_u32(r->value.data);
         }
@@ -275,8 +283,8 @@ static void begin_attempt(struct redis_cmd *cmd)
 }
 
 /* A HOLD that meets a transaction has paused the coordinators, so the next
- * follows soon. Other delays double, so that all groups have saved enough pause
- * time at once. */
+ * follows soon. Other delays may double, so that all groups have saved enough
+ * pause time at once. Some stay short, or newer listings would always win. */
 static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
 {
     const struct attempt a = m->now;
@@ -285,10 +293,11 @@ static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
 
     drop_views(cmd, m, !soon);
     if (a.wait_ms) {
-        const unsigned doublings = MIN_OF(m->delays, (unsigned)DOUBLINGS);
+        struct rng *rng = &cmd->client->door->rng;
+        const uint64_t doublings =
+            rng_below(rng, MIN_OF(m->delays, (unsigned)DOUBLINGS) + 1);
         m->not_before = instant_add(
-            node_now(), MS(a.wait_ms + rng_below(&cmd->client->door->rng,
-                                                 DELAY_MS << doublings)));
+            node_now(), MS(a.wait_ms + rng_below(rng, DELAY_MS << doublings)));
         m->delays++;
     }
     m->holds = soon && held ? m->holds + 1 : 0;
