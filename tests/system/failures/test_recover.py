@@ -125,7 +125,7 @@ def slots_of_a_group_that_is_gone_are_served_again():
     group survives in this test."""
     with Cluster(nodes=3, groups=3, replicas=1) as c:
         keys = [f"k{i}" for i in range(200)]
-        ask(c, "mset", *[word for key in keys for word in (key, "v")])
+        ask(c, "mset", "--per-key", *[w for key in keys for w in (key, "v")])
         fill(c, keys=300)
         base, later = (os.path.join(c.folder, n) for n in ("base", "later"))
         ask(c, "backup", base)

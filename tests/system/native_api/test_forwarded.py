@@ -261,7 +261,8 @@ def recover_reaches_all_survivors_through_one_port():
     a running node can be declared lost because the client cannot reach it."""
     with hidden(nodes=5, replicas=5) as (c, proxies):
         c.entry = c.nodes[4].endpoint
-        ask(c, "mset", *(f"{word}{i}" for i in range(12) for word in "kv"))
+        ask(c, "mset", "--per-key",
+            *(f"{word}{i}" for i in range(12) for word in "kv"))
         c.wait_healthy()
         recover = ("recover", "--lost", "1,2,3", "--force")
         done(c, *recover, code=4, words="is not lost: it answers")

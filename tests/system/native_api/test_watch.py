@@ -47,10 +47,10 @@ class Watch:
     def _event(self, e):
         self.count += 1
         version, group = int(e["version"]), e["group"]
-        # No transactions here: each change has a version of its own.
-        expect(version > self.versions.get(group, 0),
+        place = version, e.get("index", 0)  # a transaction has one version
+        expect(place > self.versions.get(group, (0, 0)),
                f"group {group} had {self.versions.get(group)}, then {e}")
-        self.versions[group] = version
+        self.versions[group] = place
         if self.previous and e["key"] != "begin":
             before = self.state.get(e["key"], (0, None))[1]
             expect(_value(e, "previous") == before,
