@@ -210,7 +210,8 @@ CROSSING_TEST(other_groups_can_use_the_freed_quota_at_once)
     assert_string_equal(text_of(flush()), "[+OK 1]");
     assert_string_equal(done(Y, on_key(OP_GET, Y))->text, "1");
     trial_run(&sim, 20); /* for the report to arrive */
-    tenancy_room(leader_of(Z)->loops[0].shard, replica_of(Z), 0, &keys, &bytes);
+    tenancy_whole_room(leader_of(Z)->loops[0].shard, replica_of(Z), 0, &keys,
+                       &bytes);
     assert_in_range(keys, LIMIT - 1, LIMIT);
 }
 
