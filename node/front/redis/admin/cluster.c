@@ -24,9 +24,9 @@ const char redis_no_cluster[] =
 
 void redis_format_node_id(const uint8_t *directory, uint32_t node, char *text)
 {
-    for (unsigned i = 0; i < ID_BYTES; i++)
-        snprintf(text + 2 * i, 3, "%02x", directory[i]);
-    snprintf(text + 2 * ID_BYTES, 9, "%08x", node);
+    for (unsigned i = 0; i < ID_BYTES; i++, text += 2)
+        snprintf(text, 3, "%02x", directory[i]);
+    snprintf(text, 9, "%08x", node);
 }
 
 /* One range of slots and the node that serves it. */
@@ -59,8 +59,8 @@ struct view {
 };
 
 #define EACH_SERVER(m, v)                                                      \
-    for (const struct server *m = (v)->servers;                                \
-         m < (v)->servers + (v)->n_servers; m++)
+    for (const struct server *(m) = (v)->servers;                              \
+         (m) < (v)->servers + (v)->n_servers; (m)++)
 
 static const struct map_node *node_of_group(const struct loop *l,
                                             const struct map_group *g,
