@@ -81,10 +81,13 @@ def reads_of_other_keys_pass_a_slow_transaction():
         slow.send("EVAL", endless, 2, "{a}n", "{b}n", large)
         wait_until(lambda: "script_says" in node.said(), 30, "locks")
         web.request("GET", "/v1/kv/%7Ba%7Dother")
+        reads = [("GET", "{a}other"), ("STRLEN", "{b}other"),
+                 ("MGET", "{a}other", "{b}other", "{b}absent")]
+        # An ordered pipeline would be a transaction itself, and wait.
         read = [web.getresponse().read(), c.get("{a}other"),
-                *r.pipeline([("GET", "{a}other"), ("STRLEN", "{b}other"),
-                             ("MGET", "{a}other", "{b}other", "{b}absent")])]
-        expect(read == [b"a", b"a", b"a", 1, [b"a", b"b", None]], f"{read}")
+                *(r.ask(*words) for words in reads),
+                *Resp(node.cluster_port).pipeline(reads)]
+        expect(read == [b"a", b"a", *[b"a", 1, [b"a", b"b", None]] * 2], read)
         wait_until(lambda: r.ask("SCRIPT", "KILL") == "OK", 4, "it still runs")
         expect("killed" in slow.read(), "it is killed")
         web.close()
