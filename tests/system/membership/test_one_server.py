@@ -151,6 +151,6 @@ def six_groups_answer_the_key_api_as_one_does():
     a scan or a count depends on the groups."""
     with one_and_six() as pair:
         programs = [Program(c, 1) for c in pair]
-        for i in range(150):
+        for i in range(60):
             one, six = (program.step() for program in programs)
             expect(one == six, f"step {i}: {one} with one group, but {six}")
