@@ -152,7 +152,8 @@ enum lock_name {
     LOCK_RANGE = 'R',
     /* Level 10: named like LOCK_RANGE. Counts the keyspace's keys in locked
      * slots that have not expired at the time `number`. The returned record is:
-     * u8 1 if there are more | u64 count | the key to continue at, if any. */
+     * u8 1 if there are more | u64 count | the key to continue at, if any.
+     * From level 11, its pattern is the slots to omit (slot_set.h). */
     LOCK_COUNT = 'N',
 };
 

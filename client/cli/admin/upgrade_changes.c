@@ -24,6 +24,18 @@ static const struct {
     {LEVEL_OF_REQUIRED_LOGINS, NULL, "logins",
      "if one node has requirepass, all require a login until `coatcheck user "
      "allow-anonymous`"},
+    {LEVEL_OF_COMMIT_VERSIONS, NULL, "versions",
+     "native transactions across groups report them, after one more commit"},
+    {LEVEL_OF_LISTING_STEPS, NULL, "listings",
+     "KEYS and DBSIZE show one moment, and run in their place in a MULTI"},
+    {LEVEL_OF_WHOLE_TRANSACTIONS, NULL, "watches",
+     "a transaction across groups comes whole, with one mark"},
+    {LEVEL_OF_SHARED_LIMITS, NULL, "quotas",
+     "a write is refused only if the whole keyspace lacks room"},
+    {LEVEL_OF_STANDBY_CUTS, NULL, "standbys",
+     "reads see one cut, and wait while the next one is imported"},
+    {LEVEL_OF_REPLICA_PORTS, NULL, "slot map",
+     "it has a single master unless every node has redis-cluster-listen"},
     /* These hold for every upgrade. */
     {FEATURE_LEVEL, NULL, "nodes",
      "earlier releases no longer start on their data directories"},
