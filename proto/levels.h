@@ -9,6 +9,7 @@ enum {
     LEVEL_OF_COMMIT_VERSIONS = 11, /* reported by transactions across groups */
     LEVEL_OF_DEFAULT_TTL_EVERYWHERE = 11, /* also for INCR, APPEND and SETBIT */
     LEVEL_OF_LISTING_STEPS = 11, /* KEYS and the like run inside a MULTI */
+    LEVEL_OF_REPLICA_PORTS = 11, /* the map has them */
     LEVEL_OF_REQUIRED_LOGINS = 11, /* the cluster remembers that it has them */
     LEVEL_OF_SCRIPT_COPY_DB = 11, /* COPY may name the script's own database */
     LEVEL_OF_SEALED_DIRECTORIES = 11, /* a directory states its level */

@@ -2,8 +2,8 @@
 #include "proto/call/call_flags.h"
 #include "proto/call/call_names.h"
 #include "proto/call/eval.h"
+#include "proto/call/listing.h"
 #include "proto/op/flushdb.h"
-#include "proto/op/listing.h"
 
 const char eval_no_script[] = "NOSCRIPT No matching script. Please use EVAL.";
 

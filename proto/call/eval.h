@@ -9,7 +9,7 @@
  *   value     u32 size of the grants | grants | then, by kind:
  *     SCRIPT  u32 key count | strings: the source, the keys, the arguments
  *     MULTI   u32 checks | u32 steps | checks (exec.h) | steps: operations,
- *             CALL, LOOK, SCRIPT, flushes or listings (proto/op/listing.h). The
+ *             CALL, LOOK, SCRIPT, flushes or listings (listing.h). The
  *             answer is an ARRAY of their answers, or NO_ARRAY if a check fails
  *     others  u32 0 | strings
  *   string    u32 size | bytes

@@ -8,6 +8,7 @@
 
 #include "proto/base/sorted.h"
 #include "proto/codec/codec.h"
+#include "proto/levels.h"
 #include "proto/map/map_move.h"
 #include "proto/old_levels.h"
 #include "proto/slot.h"

@@ -27,8 +27,6 @@
 #include "proto/slot_set.h"
 #include "proto/value_limit.h"
 
-enum { LEVEL_OF_REPLICA_PORTS = 11 };
-
 enum replica_state {
     REPLICA_CREATING = 0, /* may be created on its node */
     REPLICA_ACTIVE = 1,   /* votes, or did; missing data means lost */

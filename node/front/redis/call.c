@@ -11,7 +11,7 @@
 #include "proto/call/call_names.h"
 #include "proto/call/copy_database.h"
 #include "proto/call/eval.h"
-#include "proto/op/listing.h"
+#include "proto/call/listing.h"
 #include "proto/op/operation_limit.h"
 
 static_assert((int)ARGS_DATABASES == REDIS_DATABASES, "COPY knows them");

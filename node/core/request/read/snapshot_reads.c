@@ -17,8 +17,8 @@
 #include "proto/base/glob.h"
 #include "proto/base/invariant.h"
 #include "proto/base/planted.h"
+#include "proto/call/listing.h"
 #include "proto/levels.h"
-#include "proto/op/listing.h"
 #include "proto/slot.h"
 
 enum { REVIEW_MS = 100, UNPINNED_MS = 10000 };

@@ -17,6 +17,7 @@
 
 #include "node/front/redis/admin/share.h"
 #include "proto/base/planted.h"
+#include "proto/levels.h"
 #include "proto/slot.h"
 
 const char redis_no_cluster[] =

@@ -24,6 +24,7 @@
 #include "node/shell/store/stores.h"
 #include "node/store/keys/key_estimate.h"
 #include "node/store/store.h"
+#include "proto/levels.h"
 
 static void line(struct buf *b, const char *fmt, ...) PRINTF(2, 3);
 static void line(struct buf *b, const char *fmt, ...)

@@ -6,7 +6,7 @@
 #include "node/front/redis/retry_private.h"
 #include "proto/auth/denials.h"
 #include "proto/call/eval.h"
-#include "proto/op/listing.h"
+#include "proto/call/listing.h"
 #include "rpc/conn_hold.h"
 
 enum {

@@ -15,8 +15,8 @@
 #include <sys/queue.h>
 
 #include "proto/base/path_count.h"
+#include "proto/call/listing.h"
 #include "proto/levels.h"
-#include "proto/op/listing.h"
 #include "proto/op/snapshot.h"
 #include "proto/slot_set.h"
 

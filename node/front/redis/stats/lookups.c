@@ -7,8 +7,8 @@
 
 #include "proto/call/answer.h"
 #include "proto/call/eval.h"
+#include "proto/call/listing.h"
 #include "proto/call/lookups.h"
-#include "proto/op/listing.h"
 
 static void count(struct redis *d, uint64_t keys, uint64_t found)
 {

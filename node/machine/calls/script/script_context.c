@@ -14,8 +14,8 @@
 #include "proto/call/call_level.h"
 #include "proto/call/copy_database.h"
 #include "proto/call/key_event.h"
+#include "proto/call/listing.h"
 #include "proto/levels.h"
-#include "proto/op/listing.h"
 
 /* ---- limits ---- */
 

@@ -30,7 +30,7 @@ void script_scan_dbsize(struct script_context *c, const struct slice *words,
 void script_scan_randomkey(struct script_context *c, const struct slice *words,
                            uint32_t n, struct buf *answer);
 
-/* Likewise for a step of a MULTI (proto/op/listing.h). `room` is scratch. */
+/* Likewise for a step of a MULTI (proto/call/listing.h). `room` is scratch. */
 void script_scan_step(struct script_context *c, const struct operation *step,
                       struct buf *room, struct buf *answer);
 

@@ -5,6 +5,7 @@
  * and the name stays there, or goes to the leader of the only group. The listed
  * replicas always report that role. */
 #include "node/front/redis/sentinel/watcher.h"
+#include "proto/levels.h"
 #include "tests/sim/faults/steward.h"
 #include "tests/sim/redis/app.h"
 

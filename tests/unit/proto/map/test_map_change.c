@@ -4,6 +4,7 @@
 #include "tests/unit/test.h"
 
 #include "proto/base/rng.h"
+#include "proto/levels.h"
 #include "proto/map/map_change.h"
 #include "proto/old_levels.h"
 #include "proto/slot.h"

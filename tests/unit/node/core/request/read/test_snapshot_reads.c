@@ -4,7 +4,7 @@
 #include "node/core/request/read/snapshot_reads.h"
 #include "node/core/shard_state.h"
 #include "proto/backup/backup.h"
-#include "proto/op/listing.h"
+#include "proto/call/listing.h"
 #include "proto/op/scan.h"
 
 static struct trial t;

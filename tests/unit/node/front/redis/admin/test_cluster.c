@@ -6,6 +6,7 @@
 
 #include "node/front/redis/admin/clients.h"
 #include "node/front/redis/admin/cluster.h"
+#include "proto/levels.h"
 #include "tests/unit/node/front/redis/staged.h"
 
 #define SECOND "0000000000000000000000000000000000000002" /* node 2's ID */

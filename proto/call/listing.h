@@ -7,8 +7,8 @@
  *             command's name and arguments
  *
  * Pure. */
-#ifndef PROTO_OP_LISTING_H
-#define PROTO_OP_LISTING_H
+#ifndef PROTO_CALL_LISTING_H
+#define PROTO_CALL_LISTING_H
 
 #include "proto/op/operation.h"
 
