@@ -6,6 +6,7 @@
 #include "node/core/request/replies.h"
 #include "node/core/request/requests.h"
 #include "node/core/shard_state.h"
+#include "node/core/standby/open_reads.h"
 #include "node/machine/move/copy_page.h"
 #include "node/machine/standby/replay_page.h"
 #include "proto/backup/restore.h"
@@ -120,7 +121,7 @@ void replay_requests_serve(struct shard *s, struct replica *r,
                        fx);
     else if (r->machine.gate.mode != GATE_STANDBY)
         fail(s, q, STATUS_NOT_MET, "the cluster is not a standby", fx);
-    else if (s->nearly_full)
+    else if (s->nearly_full && !open_reads_are_held(r))
         replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_DISK_FULL, fx);
     else if (request->what == RESTORE_POSITION)
         send_position(s, r, q, fx);

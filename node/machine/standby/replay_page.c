@@ -108,6 +108,15 @@ unsigned replay_page_level(struct slice page)
     return read_span(&in, &span) || span.hold ? LEVEL_OF_STANDBY_CUTS : 0;
 }
 
+bool replay_page_is_release(struct slice page)
+{
+    struct copy_reader in = copy_reader_of(page);
+    struct replay_span span;
+
+    return in.head.flags & COPY_REPLAY && read_span(&in, &span) == STATUS_OK &&
+           span.hold >= REPLAY_SHOW;
+}
+
 void replay_page_need(struct machine_step *s, const struct copy_item *i)
 {
     if (i->kind == COPY_HERE)

@@ -34,6 +34,9 @@ enum status replay_page_check(struct slice page);
 /* Returns the feature level that a checked page needs, apart from its items. */
 unsigned replay_page_level(struct slice page);
 
+/* Returns true if an OP_IMPORT's page only ends or eases a hold. */
+bool replay_page_is_release(struct slice page);
+
 /* Names what the item needs besides a key's old record. */
 void replay_page_need(struct machine_step *s, const struct copy_item *i);
 
