@@ -94,8 +94,8 @@ static bool open_ports(struct settings *s, const struct port *ports,
 
     if (!parse(s->listen ? s->listen : LISTEN_DEFAULT, &listen) || !listen.port)
         return true;
-    const bool exposed = !is_loopback(listen.host) &&
-                         (!s->tls_cert || is(s->tls_mode, "allow"));
+    const bool plain = !s->tls_cert || is(s->tls_mode, "allow");
+    const bool exposed = plain && !is_loopback(listen.host);
     /* Unlike the other ports, this one has no login. */
     if (!s->peer_listen && exposed)
         return bad("peer-listen", "has no default without TLS, because anyone "
@@ -109,7 +109,8 @@ static bool open_ports(struct settings *s, const struct port *ports,
         strcasecmp(redis.host, listen.host) != 0)
         return true;
     /* A firewall of an existing node may guard only the ports that it knows. */
-    if (!exposed)
+    if (!exposed && (!plain || !parse(s->redis_cluster_listen, &redis) ||
+                     is_loopback(redis.host)))
         derive_replica_port(s, ports, listen.port + 1u + REPLICA, out);
     return derive(ports, CLUSTER, &listen, out) &&
            derive(ports, SENTINEL, &listen, out);

@@ -471,7 +471,8 @@ FIXTURE_TEST(the_replica_ports_open_by_default_only_where_that_is_safe)
         "--redis-replica-port=off",       "--redis-listen=off",
         "--redis-listen=127.0.0.2:7412",  "--http-listen=127.0.0.1:7417",
         "--advertise-redis=a.example:1",  "--listen=127.0.0.1:65529",
-        "--advertise-redis-cluster=a:1",  "--defaults=0.3"};
+        "--advertise-redis-cluster=a:1",  "--defaults=0.3",
+        "--redis-cluster-listen=192.0.2.1:7414"};
     struct config c = read_good("", "--data", *state, "--defaults=0.4", NULL);
 
     assert_true(c.node.redis_replica_port == 7416 &&
