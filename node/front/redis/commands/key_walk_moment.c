@@ -14,6 +14,7 @@
 #include <stdlib.h>
 #include <sys/queue.h>
 
+#include "node/front/redis/backpressure.h"
 #include "proto/base/path_count.h"
 #include "proto/call/listing.h"
 #include "proto/levels.h"
@@ -24,6 +25,7 @@ enum {
     GENTLE_ATTEMPTS = 2, /* before writers are paused */
     DELAY_MS = 10,
     DOUBLINGS = 7,
+    LOST_HOLDS_MAX = 100, /* they outlast an election */
     RECOUNTS_MAX = 4, /* then a count walks the keys of its views */
 };
 
@@ -44,7 +46,7 @@ struct walk_moment {
      * groups, because it must pause every coordinator. */
     struct buf refs;
     bool large; /* a group has more than a page */
-    unsigned conflicts, holds, delays, recounts;
+    unsigned conflicts, holds, delays, recounts, lost_holds;
     instant not_before; /* of the next attempt */
     uint64_t arrived_us;
     int64_t count; /* from another DBSIZE, or -1 */
@@ -243,6 +245,8 @@ static bool follows(struct walk_moment *m)
     m->queued = true;
     for (const struct walk_moment *x = TAILQ_FIRST(&queue); x != m;
          x = TAILQ_NEXT(x, link)) {
+        if (redis_first_without_room(x->cmd->client))
+            continue; /* it waits for its client to read */
         if (x->count < 0 && is_same_count(x->cmd, m->cmd))
             return true;
         if (x->cmd->client->door == m->cmd->client->door)
@@ -292,6 +296,11 @@ static enum redis_more retry(struct redis_cmd *cmd, struct walk_moment *m)
     const bool held = a.step == SNAPSHOT_HOLD || a.step == SNAPSHOT_RELEASE;
 
     drop_views(cmd, m, !soon);
+    /* No timeout ends this if the silent group is outside the walk. */
+    if (a.lost && a.step == SNAPSHOT_HOLD && ++m->lost_holds > LOST_HOLDS_MAX) {
+        cmd->failed = STATUS_UNAVAILABLE;
+        return REDIS_DONE;
+    }
     if (a.wait_ms) {
         struct rng *rng = &cmd->client->door->rng;
         const uint64_t doublings =
