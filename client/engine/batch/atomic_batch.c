@@ -88,6 +88,10 @@ static void end(struct atomic_batch *b)
     }
     c->outstanding -= (unsigned)b->call.n;
     c->bytes -= b->operations.size;
+    if (!b->split && c->routes.map &&
+        c->routes.map->role.kind == CLUSTER_STANDBY &&
+        c->routes.map->level < LEVEL_OF_STANDBY_CUTS)
+        b->split = "the cluster's upgrade is not finished";
     c->split = b->split;
     flow_close(&b->flow);
     if (b->call.on_done)
@@ -285,6 +289,11 @@ static void take_commit(struct atomic_batch *b, const struct coat_reply *r)
     b->changed = !held || r->status == COAT_NOT_MET ||
                  r->status == COAT_TOO_LARGE || is_about_value(r->status) ||
                  (r->status == COAT_UNKNOWN && !b->writes);
+    if (!b->writes && r->status && !b->changed && r->status != COAT_CANCELLED) {
+        b->split = "the keys kept changing"; /* the last reads are delivered */
+        free(results);
+        return;
+    }
     if (r->status == COAT_TOO_LARGE)
         b->split = SPLIT_TOO_LARGE;
     else if (b->changed && ++b->failures >= COMMITS_MAX && b->writes)
