@@ -104,7 +104,10 @@ bool coordinator_holds_reply(struct shard *s, const struct waiter *w,
         slice_of(x->request.memory->data, r->value.size - sizeof x->random);
     x->random = get_u64(r->value.data + x->reply.value.size);
     x->request.q.deadline =
-        instant_min(w->deadline, instant_add(s->now, MS(HOLD_MAX_MS)));
+        instant_reached(s->now, w->deadline) /* a round may outlast that */
+            ? instant_add(s->now, MS(HOLD_MAX_MS))
+            : instant_min(instant_add(w->deadline, MS(READ_MS)),
+                          instant_add(s->now, MS(HOLD_MAX_MS)));
     if (is_committing(s, x->random))
         x->request.until = instant_add(s->now, MS(TXN_PATIENCE_MS));
     deferred_push(held, &x->request);
