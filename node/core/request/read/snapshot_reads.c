@@ -436,7 +436,7 @@ static bool has_changed(const struct replica *r, const struct read *x,
         changed = watch_is_mark(e.kind) ||
                   (keyspace == x->keyspace &&
                    (change_is_flush(e.kind, e.key) ||
-                    covers(scan, buf_slice(&prefix), e.key)));
+                    (e.key.size && covers(scan, buf_slice(&prefix), e.key))));
     buf_release(&prefix);
     return changed && !PLANTED(SNAPSHOT_UNCHECKED);
 }
