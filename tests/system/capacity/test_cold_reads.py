@@ -83,8 +83,9 @@ def restart_cold(node):
     return counts
 
 
-def run(node, commands):
-    with contextlib.closing(Resp(node.redis_port)) as r:
+def run(node, commands, ordered=True):
+    port = node.redis_port if ordered else node.cluster_port
+    with contextlib.closing(Resp(port)) as r:
         # Warm up with small requests: on a new connection, the node assumes
         # large replies and runs few requests concurrently.
         for _ in range(40):
@@ -108,7 +109,9 @@ def check_depths(c, cases, cold=1, through=1):
     c.wait_healthy()
     for name, _, commands in cases:
         counts[PEAK], counts[WANTED] = 0, DEPTH
-        replies = run(node, commands)
+        # An ordered connection's scripts are one batch, which finds its pages
+        # one by one.
+        replies = run(node, commands, ordered=name != "scripts on pages")
         wait_until(lambda: counts[PEAK] >= DEPTH, 20,
                    f"{DEPTH} reads in flight for {name}")
         expect(replies == warm.get(name, replies), f"{name}: other replies")

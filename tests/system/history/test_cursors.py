@@ -52,7 +52,7 @@ def a_rollback_ends_watches_and_cursors():
         os.rename(snapshot, node.data)
         node.start().wait_ready()
         with Http(node) as web:
-            for _ in range(running.versions[1] // 1024):
+            for _ in range(running.versions[1][0] // 1024):
                 web.request("PUT", "/v1/kv/new", b"v")
             same(web.request("GET", "/v1/watch?timeout_ms=60000",
                              headers={"Last-Event-ID": last_id}).status, 410)

@@ -32,7 +32,7 @@ def read_in_every_way(node):
         expect(got.body == b"1", got)
         got = h.request("GET", "/redis/get/a")
         expect(got.json() == {"result": "1"}, got)
-    return len(READS) + 3  # pipelined GETs may be merged
+    return len(READS) + 2  # the pipeline is one batch, which is logged
 
 
 @test
