@@ -133,7 +133,7 @@ static bool has_steps(const struct pass *x)
 static void continue_step(struct pass *x, unsigned to)
 {
     struct segment *s = &x->segments[to];
-    uint8_t number[8];
+    uint8_t number[8] = {0};
     const struct operation o = {.op = OP_GET, .value = slice_of(number, 8)};
 
     if (!has_steps(x) || (s->step && s->step == x->steps))
