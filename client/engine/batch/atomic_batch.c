@@ -289,11 +289,6 @@ static void take_commit(struct atomic_batch *b, const struct coat_reply *r)
     b->changed = !held || r->status == COAT_NOT_MET ||
                  r->status == COAT_TOO_LARGE || is_about_value(r->status) ||
                  (r->status == COAT_UNKNOWN && !b->writes);
-    if (!b->writes && r->status && !b->changed && r->status != COAT_CANCELLED) {
-        b->split = "the keys kept changing"; /* the last reads are delivered */
-        free(results);
-        return;
-    }
     if (r->status == COAT_TOO_LARGE)
         b->split = SPLIT_TOO_LARGE;
     else if (b->changed && ++b->failures >= COMMITS_MAX && b->writes)
