@@ -12,6 +12,7 @@ ALLOWED = re.compile(r"""(^|/)(
   | rpc/(calls|conn\w*|dial\w+|frame|tls/tls\w*
          |net/(address|descriptors|lookup|nosigpipe|pipe|tcp))
   | proto/(given_up|identity|slot|slot_set|auth/access|text/base64
+           |merge/txn_merge
            |(base|call|op)/\w+|map/map(_move|_recover|_role)?
            |codec/(codec(_fast|_operate|_stream)?|envelope|join|map_codec
                    |slot_ranges)
