@@ -1,6 +1,7 @@
 /* share.c - see share.h. */
 #include "node/front/redis/admin/share.h"
 
+#include "node/core/vitals.h"
 #include "node/front/redis/admin/cluster.h"
 #include "proto/op/scan.h"
 #include "proto/slot.h"
@@ -124,7 +125,9 @@ static void observe_masters(struct redis_shares *s, const struct loop *l,
     s->replica_of =
         self ? redis_replica_of(map, masters, (unsigned)(self - map->nodes))
              : 0;
-    if (before && before != s->replica_of)
+    /* While it is cut off, the other nodes may give it another master. */
+    if (before &&
+        (before != s->replica_of || !vitals_reaches_majority(l->shard)))
         s->replica_settles = instant_add(node_now(), MS(SHARE_SETTLE_MS));
     if (before && self && self->redis_replica_port && !s->has_replica_port)
         s->port_settles = instant_add(node_now(), MS(SHARE_SETTLE_MS));

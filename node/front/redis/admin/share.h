@@ -12,7 +12,7 @@
  * scan starts again over all keys, so a scan may last for any time.
  *
  * A replica lists the share of its master (redis_replica_of()). For
- * SHARE_SETTLE_MS after it has left one, it lists all keys.
+ * SHARE_SETTLE_MS after it has left one, or was cut off, it lists all keys.
  *
  * Each event loop observes the shares by itself. */
 #ifndef NODE_FRONT_REDIS_ADMIN_SHARE_H
