@@ -304,7 +304,7 @@ struct slice rows_key(const struct rows *r, uint32_t group, const char *fmt,
     char *text = kept[next++ % KEPT];
     va_list args;
     int n = snprintf(text, sizeof kept[0], "{%s}",
-                     r->clients->keys[(group - 1) * KEYS_PER_GROUP]);
+                     r->clients->keys[(size_t)(group - 1) * KEYS_PER_GROUP]);
 
     va_start(args, fmt);
     vsnprintf(text + n, sizeof kept[0] - (size_t)n, fmt, args);

@@ -13,7 +13,7 @@ def a_running_client_is_redirected_to_a_new_node():
     executed too, or if redirects to a dead node go on."""
     with Cluster(groups=8) as c:
         old, numbers = Resp(c.nodes[1].cluster_port), itertools.count()
-        new = c.nodes[4] = blank(c, OPTION).start().wait_ready()
+        new = c.nodes[4] = blank(c).start().wait_ready()
         add(c, new, "--wait")
 
         def redirected():

@@ -278,9 +278,10 @@ static void on_reply(struct redis *d, const struct broadcast_message *asked,
     if (!cmd)
         return;
     /* Clients add up all addresses; the cluster port reports for both. */
+    static const struct broadcast_message empty;
     const bool none = cmd->client->replica && redis_is_clustered(cmd->client);
     if (none)
-        answer = &(static const struct broadcast_message){};
+        answer = &empty;
     out = redis_begin(cmd);
     if (asked->kind == BROADCAST_MESSAGE_LISTENERS)
         resp_array(out, 2 * (size_t)asked->n);

@@ -164,7 +164,7 @@ TEST(the_most_keyspaces_share_bounded_memory)
         slots += t.v[i].size;
     assert_in_range(t.entries, ROOM / 2, ROOM);
     assert_in_range(slots, 0, 4 * ROOM);
-    assert_about(key_estimate_keys(&t), 300 * KEYSPACE_COUNT_MAX);
+    assert_about(key_estimate_keys(&t), UINT64_C(300) * KEYSPACE_COUNT_MAX);
     assert_false(key_estimate_begin_walk(&t));
     key_estimate_release(&t);
 }
