@@ -70,7 +70,7 @@ target_link_options(unit_node_front_redis_retry_order PRIVATE
 target_link_options(unit_node_front_redis_admin_cluster PRIVATE
   -Wl,--wrap=shard_leader_node,--wrap=shard_peers_up)
 target_link_options(unit_node_front_redis_admin_share PRIVATE
-  -Wl,--wrap=shard_leader_node)
+  -Wl,--wrap=shard_leader_node,--wrap=vitals_reaches_majority)
 target_link_options(unit_node_front_redis_pipeline_redirect PRIVATE
   -Wl,--wrap=detector_suspects_node)
 target_link_options(unit_node_front_redis_reply_outage PRIVATE

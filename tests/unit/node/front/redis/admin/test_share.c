@@ -10,6 +10,7 @@ static struct map_node nodes[3];
 static struct map_group groups[7];
 static uint32_t leaders[7];
 static struct redis_client *client;
+static bool cut_off;
 
 uint32_t leader(const void *shard, uint32_t group)
     __asm__("__wrap_shard_leader_node");
@@ -19,9 +20,17 @@ uint32_t leader(const void *shard UNUSED, uint32_t group)
     return leaders[group];
 }
 
+bool reaches(const void *shard) __asm__("__wrap_vitals_reaches_majority");
+
+bool reaches(const void *shard UNUSED)
+{
+    return !cut_off;
+}
+
 static int begin(void **state)
 {
     staged_begin(state);
+    cut_off = false;
     for (uint32_t i = 0; i < ARRAY_LEN(nodes); i++)
         nodes[i] = (struct map_node){.id = i + 1, .redis_address = "n:1",
                                      .redis_cluster_address = "n:2"};
@@ -165,4 +174,16 @@ FIXTURE_TEST(a_replica_port_lists_the_share_of_its_master)
     leaders[2] = leaders[5] = 3;
     assert_lists_all_until_settled("2356");
     assert_false(redis_share_is_current(staged.door, tag));
+}
+
+/* Breaks if it keeps a master that the other nodes no longer give it. */
+FIXTURE_TEST(a_replica_that_was_cut_off_lists_all_keys)
+{
+    nodes[0].redis_replica_port = 6;
+    client->replica = true;
+    assert_lists("25");
+    cut_off = true;
+    assert_lists("123456");
+    cut_off = false;
+    assert_lists_all_until_settled("25");
 }
