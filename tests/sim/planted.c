@@ -3,23 +3,31 @@
 
 #include <string.h>
 
-#include "proto/base/planted.h"
+#include "tests/sim/planted_list.h"
+
+#ifdef COAT_PLANT
+#define X(name, text) bool planted_##name;
+PLANT_LIST(X)
+#undef X
+#define SWITCH(flag) (&(flag))
+#else
+#define SWITCH(flag) nullptr
+#endif
 
 static const struct {
     const char *name, *text;
+    bool *on;
 } plants[] = {
-#define X(name, text) {#name, text},
+#define X(name, text) {#name, text, SWITCH(planted_##name)},
     PLANT_LIST(X)
 #undef X
 };
 
-#ifdef COAT_PLANT
-enum planted coat_planted;
-#endif
+enum { PLANTS = sizeof plants / sizeof plants[0] };
 
 bool planted_at(unsigned i, const char **name, const char **text)
 {
-    if (i >= sizeof plants / sizeof plants[0])
+    if (i >= PLANTS)
         return false;
     *name = plants[i].name;
     *text = plants[i].text;
@@ -28,23 +36,11 @@ bool planted_at(unsigned i, const char **name, const char **text)
 
 bool planted_set(const char *name)
 {
-    const char *known, *text;
+    bool found = !*name;
 
-    (void)text;
-    for (unsigned i = 0; *name; i++) {
-        if (!planted_at(i, &known, &text))
-            return false;
-        if (strcmp(known, name))
-            continue;
-#ifdef COAT_PLANT
-        coat_planted = (enum planted)(i + 1);
-        return true;
-#else
-        return false;
-#endif
+    for (unsigned i = 0; i < PLANTS && plants[i].on; i++) {
+        *plants[i].on = !strcmp(plants[i].name, name);
+        found |= *plants[i].on;
     }
-#ifdef COAT_PLANT
-    coat_planted = PLANT_NONE;
-#endif
-    return true;
+    return found;
 }
