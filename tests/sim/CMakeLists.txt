@@ -3,7 +3,7 @@ add_library(coat_sim STATIC
   course.c fail.c growth.c planted.c service.c trial.c waits.c
   checks/check.c checks/durable.c checks/history.c checks/homes.c
   checks/invariants.c checks/leases.c checks/lists.c checks/promises.c
-  checks/replayed.c checks/restored.c checks/shard_check.c
+  checks/replayed.c checks/restored.c checks/serial.c checks/shard_check.c
   checks/truth.c clients/archiver.c
   clients/asker.c clients/clients.c clients/sleeper.c
   clients/skew.c clients/users.c clients/workload.c clients/writers.c

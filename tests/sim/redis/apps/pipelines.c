@@ -2,11 +2,12 @@
  *
  * A write appends its own number to one or two keys, and a read asks for their
  * lengths. The final values thus show what was executed, how often, and in
- * which order. That order, real time and each connection's order form a graph,
- * which must have no cycle: the history is strictly serializable. */
+ * which order. With each connection's order, the history must be strictly
+ * serializable. */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tests/sim/checks/serial.h"
 #include "tests/sim/redis/app.h"
 
 enum { APPS = 4, KEYS = 8, OPS_MAX = 4000, DIGITS = 4 };
@@ -29,7 +30,7 @@ static struct sent_op {
 static unsigned n_ops = 1, bursts;
 static unsigned n_keys, forms; /* in use; `forms` has a bit for each */
 static bool pairs;             /* an operation may have two keys */
-static unsigned final[KEYS][OPS_MAX + 1]; /* the write at each place */
+static struct serial history;
 
 /* ---- sending ---- */
 
@@ -53,6 +54,8 @@ static void on_reply(struct app *a UNUSED, const struct resp *r, unsigned id)
     o->unknown = reply_is_unknown(r);
     o->outage = r && reply_is_outage(r);
     o->next_sent = n_ops;
+    if (o->done)
+        serial_end(&history, id);
     for (unsigned i = 0; o->done && i < o->n_keys; i++) {
         const struct resp *item = o->form == PLAIN ? r : reply_item(r, i);
         size_t n = o->form == MGET ? item->text.size : (size_t)item->number;
@@ -117,7 +120,8 @@ static void step(struct app *a)
             o->keys[1] &= ~1u;
         }
         cluster_say(&apps.trial->c, "operation %u", n_ops);
-        send_op(a, n_ops++);
+        n_ops++;
+        send_op(a, serial_begin(&history, SERIAL_STRICT));
     }
 }
 
@@ -150,7 +154,7 @@ static void on_final(struct app *a UNUSED, const struct resp *r, unsigned key)
         if (ops[id].places[which])
             app_fail("operation %u was executed twice", id);
         ops[id].places[which] = (unsigned)i + 1;
-        final[key][i + 1] = id;
+        serial_wrote(&history, id, key, (unsigned)i + 1);
     }
 }
 
@@ -176,19 +180,6 @@ static void check_write(unsigned id)
 
 /* ---- in which order ---- */
 
-/* Vertex i is operation i, and OPS_MAX + i is the moment when it was sent. */
-static struct vertex {
-    struct buf successors;
-    enum { UNVISITED, ON_PATH, FINISHED } state;
-    unsigned next_on_path;
-} graph[2 * OPS_MAX];
-
-static void add_edge(unsigned from, unsigned to)
-{
-    if (from && to)
-        buf_u32(&graph[from].successors, to);
-}
-
 static bool share_key(const struct sent_op *a, const struct sent_op *b)
 {
     for (unsigned i = 0; i < a->n_keys; i++)
@@ -207,58 +198,20 @@ static void add_edges(unsigned id)
 {
     const struct sent_op *o = &ops[id];
 
-    add_edge(OPS_MAX + id, id);
-    for (unsigned i = 0; i < o->n_keys; i++) {
-        const unsigned *writes = final[o->keys[i]];
-        unsigned before = o->writes ? o->places[i] - 1 : o->lengths[i];
-        if (before >= OPS_MAX || (before && !writes[before]))
-            app_fail("operation %u has read a write that is lost", id);
-        add_edge(writes[before], id);
-        if (!o->writes)
-            add_edge(id, writes[before + 1]);
-    }
+    for (unsigned i = 0; !o->writes && i < o->n_keys; i++)
+        serial_saw(&history, id, o->keys[i], o->lengths[i]);
     /* A read need not see a write whose outcome is unknown. */
     for (unsigned k = id + 1; k < (o->done ? o->next_sent : n_ops); k++)
         if (ops[k].connection == o->connection && took_effect(&ops[k]) &&
             (o->ordered ||
              (share_key(o, &ops[k]) && (o->done || ops[k].writes))))
-            add_edge(id, k);
-    if (o->done)
-        add_edge(id, OPS_MAX + o->next_sent);
-}
-
-[[noreturn]] static void report_cycle(unsigned first)
-{
-    char text[200] = "";
-    unsigned v = first;
-
-    do {
-        size_t at = strlen(text);
-        if (v < OPS_MAX)
-            snprintf(text + at, sizeof text - at, " %u", v);
-        v = graph[v].next_on_path;
-    } while (v != first);
-    app_fail("these operations took effect in no valid order:%s", text);
-}
-
-static void visit(unsigned v)
-{
-    struct reader r = reader_of(buf_slice(&graph[v].successors));
-
-    if (graph[v].state == ON_PATH)
-        report_cycle(v);
-    if (graph[v].state == FINISHED)
-        return;
-    graph[v].state = ON_PATH;
-    while (reader_left(&r)) {
-        graph[v].next_on_path = reader_u32(&r);
-        visit(graph[v].next_on_path);
-    }
-    graph[v].state = FINISHED;
+            serial_order(&history, id, k);
 }
 
 static void check(struct app *a)
 {
+    const char *error;
+
     for (unsigned key = 0; key < n_keys; key++)
         app_send(a, on_final, key,
                  is_string(key) ? "GET log%u" : "LRANGE log%u 0 -1", key);
@@ -268,10 +221,9 @@ static void check(struct app *a)
             check_write(id);
         if (took_effect(&ops[id]))
             add_edges(id);
-        add_edge(OPS_MAX + id, OPS_MAX + id + 1);
     }
-    for (unsigned id = n_ops; id; id--) /* backward, for short paths */
-        visit(OPS_MAX + id);
+    if ((error = serial_check(&history)))
+        app_fail("%s", error);
 }
 
 const struct app_workload pipelines_workload = {
