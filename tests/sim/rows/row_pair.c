@@ -22,6 +22,7 @@
 #include "proto/call/answer.h"
 #include "proto/call/exec.h"
 #include "proto/op/absence.h"
+#include "tests/sim/checks/replayed.h"
 
 enum { COUNTERS = 4, PADDING_MAX = 3000, TICK_BITS = 24 };
 
@@ -258,6 +259,18 @@ static void record_numbers(struct asker *x, const struct reply *r)
     buf_append(&s->history, &seen, sizeof seen);
     k->hurries = k->adds && !k->watch && asker_below(x, 2);
     x->rest = k->hurries ? 1 + asker_below(x, 8) : 0;
+}
+
+void rows_saw_cut(struct rows *r, const struct replayed *cut)
+{
+    struct pairs_row *s = r->row[ROW_pairs];
+    struct request_seen seen = {.ended = ++s->ticks << TICK_BITS};
+
+    for (unsigned i = 0; i < COUNTERS; i++) {
+        const struct slice value = replayed_value(cut, key_of(r, i)).bytes;
+        seen.place[i] = 2 * (uint64_t)rows_number(r, value) + 1;
+    }
+    buf_append(&s->history, &seen, sizeof seen);
 }
 
 static void on_reply(struct asker *x, const struct reply *r)

@@ -196,6 +196,10 @@ void rows_heard(struct asker *x, const struct reply *m);
  * include it (row_archive.c). `how` is a static text for messages. */
 void rows_saw(struct rows *r, struct slice key, uint64_t version,
               const char *how);
+struct replayed;
+/* Adds a cut to the history of the row `pairs`, which must be running, as a
+ * read of a past moment. */
+void rows_saw_cut(struct rows *r, const struct replayed *cut);
 /* The latest clock by which keys of what was the group's at first may be
  * looked at. */
 uint64_t rows_latest(const struct rows *r, uint32_t group);

@@ -1,9 +1,10 @@
 /* cuts.c - a model of each archived cut, and its comparisons; see world.h.
  *
  * Archiving starts before the first write, so the model needs no base. Each cut
- * must have balanced accounts and equal its primary's stores at their CUT
- * entries. The first cut after a promotion must equal the parent cut. A standby
- * must equal its position whenever no file is in progress. */
+ * must have balanced accounts, fit into the serial order of the row `pairs`,
+ * and equal its primary's stores at their CUT entries. The first cut after a
+ * promotion must equal the parent cut. A standby must equal its position
+ * whenever no file is in progress. */
 #include <inttypes.h>
 
 #include "proto/auth/access.h"
@@ -134,6 +135,7 @@ static void check_primary(struct region *g, const struct replayed *x,
     drop_stores(at);
     for (unsigned i = 0; i < g->w->n_workloads; i++)
         check_bank(&g->w->workloads[i], x);
+    rows_saw_cut(g->w->rows, x);
     g->w->counts[COUNT_CUTS]++;
 }
 

@@ -202,12 +202,27 @@ static bool matches(const struct region *g, const struct standby_read *r,
     return matches_at(r, x, earliest);
 }
 
+static void count_read(struct world *w, const struct standby_read *r)
+{
+    const struct cluster_map *map = w->promoted->map;
+    bool adds = false, merges = false;
+
+    for (auto g = map->groups; g < map->groups + map->n_groups; g++)
+        if (g->state == GROUP_LEAVING)
+            merges = true;
+        else if (g->id >= w->promoted->c->initial->next_group)
+            adds |= g->state == GROUP_BORN || g->placing;
+    w->counts[COUNT_READS]++;
+    w->counts[COUNT_READS_ADDING] += adds && r->reach != ONE_SLOT;
+    w->counts[COUNT_READS_MERGING] += merges && r->reach != ONE_SLOT;
+}
+
 static void check_read(struct region *g, const struct standby_read *r)
 {
     unsigned *shown = &g->readers->shown[slot_of(r->words[1])];
     const struct sim_cut *oldest = NULL;
 
-    g->w->counts[COUNT_READS]++;
+    count_read(g->w, r);
     for (const struct sim_cut *cut = newest_cut(g);
          cut && cut->depth >= r->floor; cut = cut->parent) {
         if (!matches(g, r, &cut->state))

@@ -22,7 +22,8 @@ enum {
 
 const char *const standby_count_names[STANDBY_COUNTS] = {
     "switches", "cancelled", "forced",   "deposed",
-    "returned", "cuts",      "compared", "standby reads"};
+    "returned", "cuts",      "compared", "standby reads",
+    "beside a new group", "beside a merge"};
 
 /* ---- what a seed means ---- */
 
@@ -34,8 +35,8 @@ static struct course draw_region(uint64_t seed)
     x.o.contiguous = true;
     x.o.view_bytes = 0;
     x.o.padding_bytes = 100;
-    x.o.slots &= seed % 3 == 0; /* moves delay switches */
-    x.o.regroups &= x.o.slots;
+    /* Moves delay switches. */
+    x.o.regroups = x.o.slots = x.o.moves && seed % 3 == 0;
     return x;
 }
 
@@ -43,8 +44,8 @@ struct course standby_course(uint64_t seed)
 {
     static const enum row_number optional[] = {
         ROW_conditions, ROW_expiry, ROW_locks,       ROW_tenants,
-        ROW_together,   ROW_queue,  ROW_evaluations, ROW_pairs,
-        ROW_token,      ROW_jobs,   ROW_caches,      ROW_stream};
+        ROW_together,   ROW_queue,  ROW_evaluations, ROW_token,
+        ROW_jobs,       ROW_caches, ROW_stream};
     struct course x = draw_region(seed);
     struct rng rng;
 
@@ -53,7 +54,7 @@ struct course standby_course(uint64_t seed)
     for (unsigned i = 0; i < ARRAY_LEN(optional); i++)
         x.askers[optional[i]] = rng_below(&rng, 4) ? 0 : ASKERS_OF_ROW_MAX;
     x.askers[ROW_counters] = x.askers[ROW_bank] = ASKERS_OF_ROW_MAX;
-    x.askers[ROW_collections] = ASKERS_OF_ROW_MAX;
+    x.askers[ROW_collections] = x.askers[ROW_pairs] = ASKERS_OF_ROW_MAX;
     x.askers[ROW_renames] = seed % 3 == 2 ? 2 : 0;
     x.askers[ROW_flushes] = seed % 5 == 3 ? ASKERS_OF_ROW_MAX : 0;
     x.askers[ROW_filters] = seed % 7 == 5 ? ASKERS_OF_ROW_MAX : 0;

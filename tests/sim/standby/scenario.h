@@ -25,6 +25,9 @@ enum standby_count {
     COUNT_CUTS,
     COUNT_COMPARED,
     COUNT_READS,
+    /* Reads of several slots while the primary adds or merges a group. */
+    COUNT_READS_ADDING,
+    COUNT_READS_MERGING,
     STANDBY_COUNTS,
 };
 extern const char *const standby_count_names[STANDBY_COUNTS];
