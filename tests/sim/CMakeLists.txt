@@ -34,6 +34,7 @@ add_library(coat_sim STATIC
   ${root}/client/stream/watch_moves.c ${root}/proto/given_up.c
   ${root}/client/agent/replay_split.c ${root}/proto/standby/standby_refusal.c
   ${root}/client/agent/follower.c ${root}/client/agent/follow/fetcher.c
+  ${root}/client/agent/follow/page_sender.c
   ${root}/client/agent/follow/log_run.c ${root}/client/agent/switchover.c
   ${root}/client/agent/shipper.c ${root}/proto/op/scan_cover.c ${root}/proto/backup/restore_split.c)
 target_link_libraries(coat_sim PUBLIC coat_agent coat_core coat_checker)
@@ -180,7 +181,7 @@ planted_tests(
   node/machine/ops/machine_call node/machine/ops/machine_round
   node/core/txn/participant node/core/txn/pass_time node/core/txn/short_round
   node/machine/txn/remote node/core/txn/round_cut node/core/txn/lanes
-  node/core/txn/flusher node/core/unlogged
+  node/core/txn/flusher node/core/txn/receipts node/core/unlogged
   node/core/replica/replay_work
   node/machine/history/images node/machine/history/images_record
   node/machine/standby/gate node/machine/standby/read_only

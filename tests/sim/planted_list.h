@@ -222,6 +222,8 @@
     X(NAMED_KEY_PASSES, "a read of a slow round's key passes its locks")       \
     X(LANES_SHARE_SLOTS, "a round locks a slot that the other lane holds")     \
     X(LANES_SHARE_DECISION, "a round overwrites the other lane's decision")    \
+    X(ONE_VERSION_FOR_ALL, "one COMMIT's version is reported for all groups")  \
+    X(LATE_RECEIPT_UNREAD, "a late decision leaves the outcome unknown")       \
     X(FLUSH_ENDS_EARLY, "a flush releases its locks before its last page")     \
     X(FLUSH_BEYOND_LOCKS, "a flush deletes keys of slots that arrived since")  \
     X(ABSENCE_CHECKED_ONCE, "an optimistic round checks an absent key once")   \
@@ -265,6 +267,7 @@
     X(REPLAY_BLIND, "a restore does not read the records it replaces")         \
     X(REPLAY_UNCOUNTED, "a restore loses the usage of keyspaces")              \
     X(PATCH_NOT_IMAGED, "a large record's new deadline has no image")          \
+    X(RECEIPT_NOT_IMAGED, "a transaction's receipts have no image")            \
     X(IMAGES_PER_STEP, "images depend on how entries are batched")             \
     X(COMMIT_IN_CURRENT_CUT, "a COMMIT ignores its round's cut number")        \
     X(GRANT_CUT_IGNORED, "a round ignores the cut numbers of its locks")       \
@@ -297,6 +300,10 @@
     X(PAGE_REAPPLIED, "a standby applies a delayed page again")                \
     X(OPEN_SLOT_UNMARKED, "a page ends within a slot without opening it")      \
     X(OPEN_SLOT_READ_STALE, "a stale read does not wait for an open slot")     \
+    X(SHOWN_EARLY, "a group shows a run before all groups have it")            \
+    X(GRANTS_OF_TWO_CUTS, "a round joins grants of different cuts")            \
+    X(SHOW_NEEDS_SPACE, "the end of a hold counts as new data")                \
+    X(FULL_DISK_KEEPS_HOLD, "a held group with a full disk refuses its agent") \
     X(OPEN_SLOT_AUDITED, "the tree audit includes an open slot")               \
     X(REPLIES_NOT_REPLAYED, "a standby gets no cached replies")                \
     X(RENAMED_TREE_BURIED, "a standby deletes a renamed tree")                 \

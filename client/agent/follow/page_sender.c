@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "client/agent/replay_split.h"
+#include "proto/base/planted.h"
 #include "proto/levels.h"
 
 enum {
@@ -227,7 +228,7 @@ enum page_sender_result page_sender_advance(struct page_sender *s,
         begin(s, run);
     if (s->phase == READING || (s->phase == LOCATING && !s->queued_bytes))
         s->phase = read_parts(s, run);
-    if (s->phase == FLUSHED && !s->queued_bytes) {
+    if (s->phase == FLUSHED && (!s->queued_bytes || PLANTED(SHOWN_EARLY))) {
         s->phase = SHOWING;
         if (s->split.holds)
             replay_split_show(&s->split);

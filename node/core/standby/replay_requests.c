@@ -121,7 +121,8 @@ void replay_requests_serve(struct shard *s, struct replica *r,
                        fx);
     else if (r->machine.gate.mode != GATE_STANDBY)
         fail(s, q, STATUS_NOT_MET, "the cluster is not a standby", fx);
-    else if (s->nearly_full && !open_reads_are_held(r))
+    else if (s->nearly_full &&
+             (!open_reads_are_held(r) || PLANTED(FULL_DISK_KEEPS_HOLD)))
         replies_refuse(s, q->from, OP_RESTORE, r->group, STATUS_DISK_FULL, fx);
     else if (request->what == RESTORE_POSITION)
         send_position(s, r, q, fx);

@@ -353,7 +353,8 @@ static bool take_cut(struct txn_round *round, struct txn_participant *p,
 static bool is_outdated(const struct txn_round *round,
                         const struct txn_participant *p)
 {
-    return p->has_granted && p->shown < round->shown && !round->peek.active;
+    return p->has_granted && p->shown < round->shown && !round->peek.active &&
+           !PLANTED(GRANTS_OF_TWO_CUTS);
 }
 
 void gather_on_reply(struct shard *s, struct coordinator *c,

@@ -108,6 +108,8 @@ bool coordinator_holds_reply(struct shard *s, const struct waiter *w,
             ? instant_add(s->now, MS(HOLD_MAX_MS))
             : instant_min(instant_add(w->deadline, MS(READ_MS)),
                           instant_add(s->now, MS(HOLD_MAX_MS)));
+    if (PLANTED(LATE_RECEIPT_UNREAD))
+        x->request.q.deadline = w->deadline;
     if (is_committing(s, x->random))
         x->request.until = instant_add(s->now, MS(TXN_PATIENCE_MS));
     deferred_push(held, &x->request);
@@ -126,7 +128,8 @@ static void on_committed(struct shard *s, uint64_t ticket, uint64_t version)
                                                            : p->commit_ticket))
                 fill_all(s, p->commit.round.random,
                          commit_last_mark(buf_slice(&p->segments)),
-                         SAME_PARTICIPANT, version);
+                         PLANTED(ONE_VERSION_FOR_ALL) ? 0 : SAME_PARTICIPANT,
+                         version);
         }
 }
 

@@ -93,7 +93,8 @@ static void drop_patch(struct recording *x, const struct write_record *r)
 /* Returns true for transaction decisions and the marks of backups. */
 static bool is_internal(uint32_t keyspace, struct slice user_key)
 {
-    return keyspace == EVAL_STORE_KEYSPACE && !receipt_is_key(user_key) &&
+    return keyspace == EVAL_STORE_KEYSPACE &&
+           (!receipt_is_key(user_key) || PLANTED(RECEIPT_NOT_IMAGED)) &&
            !slice_equal(user_key, slice_str(EVAL_SCRIPTS_KEY)) &&
            !slice_equal(user_key, slice_str(EVAL_LIBRARIES_KEY));
 }

@@ -340,6 +340,26 @@ FIXTURE_TEST(a_long_run_lets_only_reads_of_one_slot_pass)
     }
 }
 
+/* Would break: after a run has filled the disk, reads wait until somebody frees
+ * space. */
+FIXTURE_TEST(a_nearly_full_disk_lets_a_hold_end)
+{
+    const struct layout_value v = string("88");
+    const struct replay_span next = {1, {.sequence = 1}, {.sequence = 2},
+                                     REPLAY_NO_SLOT, REPLAY_HOLD};
+
+    become_standby();
+    hold(Y, 1, "77");
+    for (unsigned i = 0; i < sim.c.o.nodes; i++)
+        sim.c.nodes[i].nearly_full = true;
+    trial_run(&sim, REPLAY_HOLD_MS + 200);
+    assert_string_equal(text_of(start_read(GET)), "77");
+    assert_string_equal(text_of(send_span(Y, next, 0, &v)), "!DISK_FULL");
+    assert_string_equal(show(Y, 1), "");
+    assert_non_null(strstr(text_of(start_read(LOOK)), "77"));
+    assert_string_equal(text_of(send_span(Y, next, 0, NULL)), "!DISK_FULL");
+}
+
 /* An agent of the last release shows no run. */
 FIXTURE_TEST(a_plain_page_or_a_promotion_ends_a_hold)
 {

@@ -122,6 +122,22 @@ RECEIPTS_TEST(the_commits_tell_the_versions)
     assert_stored(x);
 }
 
+/* The deadline passes in each step of the round in turn. */
+RECEIPTS_TEST(a_round_that_outlasts_its_deadline_reports_versions)
+{
+    struct sim_node *n = leader_of(X);
+
+    for (unsigned ms = 2; ms <= 40; ms += 2) {
+        const struct request q = {
+            .from = {.conn = UINT64_C(1) << 32 | FIRST_PLACE, .id = n_asked++},
+            .operation = on_all(OP_SET, 1),
+            .deadline = instant_add(cluster_clock(&sim.c, n), MS(ms))};
+
+        loop_request(&sim.c, &n->loops[0], &q);
+        assert_stored(&told[q.from.id]);
+    }
+}
+
 RECEIPTS_TEST(each_chunk_has_its_own_version)
 {
     struct told *x = done(X, on_all(OP_SET, LARGE));
