@@ -21,8 +21,7 @@ static const uint64_t unknown = UINT64_MAX;
 
 void key_estimate_init(struct key_estimate *t, uint64_t seed, bool partial)
 {
-    *t = (struct key_estimate){
-        .seed = seed, .below = UINT64_MAX, .partial = partial};
+    *t = (struct key_estimate){.seed = seed, .partial = partial};
 }
 
 static void free_names(const struct key_estimate_key *k)
@@ -82,7 +81,7 @@ static struct key_sample *find_or_add(struct key_estimate *t, uint32_t keyspace)
         return &t->v[at];
     t->v = xrealloc(t->v, (t->n + 1) * sizeof *t->v);
     memmove(t->v + at + 1, t->v + at, (t->n++ - at) * sizeof *t->v);
-    t->v[at] = (struct key_sample){.keyspace = keyspace, .below = t->below};
+    t->v[at] = (struct key_sample){.keyspace = keyspace, .below = UINT64_MAX};
     return &t->v[at];
 }
 
@@ -339,7 +338,7 @@ static struct key_sample sample_of(const struct key_estimate *t,
 {
     const struct key_sample *s = find(t, keyspace);
 
-    return s ? *s : (struct key_sample){.below = t->below};
+    return s ? *s : (struct key_sample){.below = UINT64_MAX};
 }
 
 uint64_t key_estimate_keys(const struct key_estimate *t)
@@ -414,24 +413,26 @@ void key_estimate_set_cursor(struct key_estimate *t, uint32_t keyspace,
 
 /* ---- walks ---- */
 
-/* A sample is halved only above its even part of the room, so it is not too
- * small right after a walk. */
-static bool is_too_small(const struct key_estimate *t,
-                         const struct key_sample *s)
+/* A sample is halved only above its even part of the room, so only deletes make
+ * it too small. */
+static bool wants_walk(const struct key_estimate *t, const struct key_sample *s,
+                       uint64_t now_ms)
 {
-    return s->below != UINT64_MAX &&
+    return s->below != UINT64_MAX && now_ms >= s->rest_ends_ms &&
            s->there < (KEY_ESTIMATE_MAX / t->n + KEY_ESTIMATE_EACH) / SPARSE;
 }
 
-bool key_estimate_begin_walk(struct key_estimate *t)
+bool key_estimate_begin_walk(struct key_estimate *t, uint64_t now_ms)
 {
     unsigned i = 0;
 
     end_walk(t);
-    while (i < t->n && !is_too_small(t, &t->v[i]))
+    while (i < t->n && !wants_walk(t, &t->v[i], now_ms))
         i++;
     if (!t->partial && i == t->n)
         return false;
+    if (!t->partial)
+        t->v[i].rest_ends_ms = now_ms + KEY_ESTIMATE_REST_MS;
     t->first = t->partial ? 0 : t->v[i].keyspace;
     t->last = t->partial ? UINT32_MAX : t->first;
     t->recent = xmalloc(sizeof *t->recent);
@@ -460,11 +461,14 @@ static void copy_entries(struct key_estimate *t,
 void key_estimate_merge(struct key_estimate *t,
                         const struct key_estimate *walked)
 {
+    const uint64_t rest_ends_ms = sample_of(t, t->first).rest_ends_ms;
+
     assert(t->seed == walked->seed);
     if (!t->recent)
         return;
     drop(t, t->first, t->last);
-    t->below = UINT64_MAX;
+    if (rest_ends_ms)
+        find_or_add(t, t->first)->rest_ends_ms = rest_ends_ms;
     t->partial = false;
     t->changed = true;
     for (unsigned i = 0; i < walked->n; i++) /* each brings its room */
@@ -497,7 +501,7 @@ void key_estimate_encode(const struct key_estimate *t, struct buf *out)
     buf_u8(out, FORMAT);
     buf_u8(out, t->partial);
     buf_u64(out, t->seed);
-    buf_u64(out, t->below);
+    buf_u64(out, UINT64_MAX);
     buf_u32(out, n);
     for (unsigned i = 0; i < n; i++) {
         buf_u32(out, t->v[i].keyspace);
@@ -513,15 +517,16 @@ void key_estimate_decode(struct key_estimate *t, struct slice record,
     struct reader r = reader_of(record);
     const unsigned format = reader_u8(&r);
     const bool named = format >= FORMAT_WITH_NAMES;
+    uint64_t below;
 
     key_estimate_init(t, seed, true);
     if (record.size < HEADER_BYTES || !format || format > FORMAT ||
         reader_u8(&r))
         return;
     t->seed = reader_u64(&r);
-    t->below = reader_u64(&r);
+    below = reader_u64(&r);
     /* One bound for all may have hidden small keyspaces. */
-    t->partial = !named || t->below != UINT64_MAX;
+    t->partial = !named || below != UINT64_MAX;
     for (uint32_t n = format < FORMAT ? 0 : reader_u32(&r); n && !r.failed;
          n--) {
         struct key_sample *s = find_or_add(t, reader_u32(&r));
@@ -530,6 +535,7 @@ void key_estimate_decode(struct key_estimate *t, struct slice record,
     while (reader_left(&r) && !r.failed) {
         struct key_estimate_key k = {.hash = reader_u64(&r), .state = LIVE};
         struct key_sample *s = find_or_add(t, reader_u32(&r));
+        s->below = MIN_OF(s->below, below);
         k.deadline = format < FORMAT_WITH_DEADLINES ? unknown : reader_u64(&r);
         k.field_deadlines = named && reader_u8(&r);
         set(t, s, k, reader_bytes(&r, named ? reader_u8(&r) : 0));

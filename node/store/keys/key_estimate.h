@@ -19,7 +19,8 @@
  *
  * Each flush writes the samples to the files. They are PARTIAL if they may lack
  * earlier keys, as in the files of an older release. Those, and a sample that
- * deletes have left too small, are replaced after a WALK over their keys.
+ * deletes have left too small, are replaced after a WALK over their keys. A
+ * sample then RESTS, since steady deletes can leave it too small again at once.
  *
  * Pure; not thread-safe. */
 #ifndef NODE_STORE_KEYS_KEY_ESTIMATE_H
@@ -30,6 +31,7 @@
 #include "proto/base/bytes.h"
 
 enum { KEY_ESTIMATE_MAX = 2048, KEY_ESTIMATE_EACH = 32 };
+enum { KEY_ESTIMATE_REST_MS = 10000 };
 
 struct key_estimate_key {
     uint64_t hash;
@@ -48,12 +50,12 @@ struct key_sample {
     unsigned n, there;    /* entries in `v`: all, and not deleted */
     unsigned size;        /* capacity of `v`: a power of two, or 0 */
     uint64_t below;       /* hashes up to this are sampled */
+    uint64_t rest_ends_ms; /* not saved */
     struct key_estimate_key *v;
 };
 
 struct key_estimate {
     uint64_t seed;
-    uint64_t below;       /* the bound of a new sample */
     struct key_sample *v; /* sorted by keyspace */
     unsigned n;
     unsigned entries;     /* of all samples */
@@ -114,7 +116,7 @@ void key_estimate_set_cursor(struct key_estimate *t, uint32_t keyspace,
 
 /* Returns false if no walk is needed. Otherwise, sets `first` and `last` to the
  * keyspaces to walk. The samples remain in use meanwhile. */
-bool key_estimate_begin_walk(struct key_estimate *t);
+bool key_estimate_begin_walk(struct key_estimate *t, uint64_t now_ms);
 /* Ends the walk. `walked` has the same seed, and got the keys of those
  * keyspaces as they were when it began. */
 void key_estimate_merge(struct key_estimate *t,
@@ -123,9 +125,9 @@ void key_estimate_merge(struct key_estimate *t,
 /* The stored format: u8 format | u8 partial | u64 seed | u64 below | u32 n | n
  * times {u32 keyspace | u64 below}, then for each key: u64 hash | u32 keyspace
  * | u64 deadline | u8 field deadlines | u8 size | name. Before format 4, the
- * first `below` is that of all keyspaces, and the keys follow it. A key ends
- * after its deadline in format 2, and after its keyspace in format 1. Every
- * release decodes an unreadable record as partial. */
+ * first `below` is that of all keyspaces, and the keys follow it; now it is all
+ * ones. A key ends after its deadline in format 2, and after its keyspace in
+ * format 1. Every release decodes an unreadable record as partial. */
 void key_estimate_encode(const struct key_estimate *t, struct buf *out);
 void key_estimate_decode(struct key_estimate *t, struct slice record,
                          uint64_t seed);

@@ -135,7 +135,7 @@ static struct walk *begin(struct store *s)
     bool wanted;
 
     pthread_mutex_lock(&s->lock);
-    wanted = key_estimate_begin_walk(&s->estimate);
+    wanted = key_estimate_begin_walk(&s->estimate, store_now_ms());
     pthread_mutex_unlock(&s->lock);
     if (!wanted)
         return NULL;

@@ -79,7 +79,7 @@ TEST(few_keys_are_counted_exactly)
     assert_int_equal(counts_in(&t, SECOND).keys, 10);
     purge(&t, FIRST);
     assert_int_equal(key_estimate_keys(&t), 10);
-    assert_false(key_estimate_begin_walk(&t));
+    assert_false(key_estimate_begin_walk(&t, 0));
     key_estimate_release(&t);
 }
 
@@ -100,7 +100,7 @@ TEST(many_keys_are_counted_about_right)
      * scan. */
     for (unsigned i = 0; i < 299990; i++)
         key_estimate_delete(&t, key_of(FIRST, i));
-    assert_true(key_estimate_begin_walk(&t));
+    assert_true(key_estimate_begin_walk(&t, 0));
     key_estimate_release(&t);
 }
 
@@ -137,7 +137,7 @@ TEST(small_keyspaces_stay_exact_beside_a_large_one)
     for (uint32_t keyspace = 2; keyspace < 16; keyspace++)
         put_some(&t, keyspace, 0, 3);
     reload(&t);
-    assert_false(key_estimate_begin_walk(&t));
+    assert_false(key_estimate_begin_walk(&t, 0));
     assert_about(counts_in(&t, 0).keys, 100000);
     assert_int_equal(counts_in(&t, 1).keys, 500);
     for (uint32_t keyspace = 2; keyspace < 16; keyspace++) {
@@ -165,7 +165,7 @@ TEST(the_most_keyspaces_share_bounded_memory)
     assert_in_range(t.entries, ROOM / 2, ROOM);
     assert_in_range(slots, 0, 4 * ROOM);
     assert_about(key_estimate_keys(&t), UINT64_C(300) * KEYSPACE_COUNT_MAX);
-    assert_false(key_estimate_begin_walk(&t));
+    assert_false(key_estimate_begin_walk(&t, 0));
     key_estimate_release(&t);
 }
 
@@ -180,16 +180,44 @@ TEST(a_keyspace_that_shrinks_becomes_exact_again)
         for (unsigned i = left; i < 60000; i++)
             key_estimate_delete(&t, key_of(FIRST, i));
         reload(&t);
-        assert_true(key_estimate_begin_walk(&t));
+        assert_true(key_estimate_begin_walk(&t, 0));
         assert_true(t.first == FIRST && t.last == FIRST);
         assert_true(counts_in(&t, FIRST).keys > 0);
         assert_int_equal(counts_in(&t, SECOND).keys, 5);
         finish_walk(&t, left);
         assert_int_equal(counts_in(&t, FIRST).keys, left);
         assert_int_equal(counts_in(&t, SECOND).keys, 5);
-        assert_false(key_estimate_begin_walk(&t));
+        assert_false(key_estimate_begin_walk(&t, 0));
         key_estimate_release(&t);
     }
+}
+
+static void fill_and_drain(struct key_estimate *t, uint32_t keyspace)
+{
+    put_some(t, keyspace, 0, 5000);
+    for (unsigned i = 0; i < 5000; i++)
+        key_estimate_delete(t, key_of(keyspace, i));
+}
+
+/* Breaks if a queue is walked at every look, and other keyspaces never. */
+TEST(a_keyspace_that_keeps_shrinking_rests_between_walks)
+{
+    struct key_estimate t;
+
+    key_estimate_init(&t, 1, false);
+    fill_and_drain(&t, FIRST);
+    fill_and_drain(&t, SECOND);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(key_estimate_begin_walk(&t, 0));
+        assert_int_equal(t.first, i ? SECOND : FIRST);
+        finish_walk(&t, 0);
+        fill_and_drain(&t, FIRST);
+    }
+    assert_false(key_estimate_begin_walk(&t, KEY_ESTIMATE_REST_MS - 1));
+    assert_true(key_estimate_begin_walk(&t, KEY_ESTIMATE_REST_MS));
+    finish_walk(&t, 0);
+    assert_int_equal(counts_in(&t, FIRST).keys, 0);
+    key_estimate_release(&t);
 }
 
 /* The range of keyspace 255 ends in a shorter key. */
@@ -204,7 +232,7 @@ TEST(a_flushed_keyspace_is_exact_without_a_walk)
     assert_int_equal(counts_in(&t, 255).keys, 0);
     put_some(&t, 255, 0, 3);
     assert_int_equal(key_estimate_keys(&t), 8);
-    assert_false(key_estimate_begin_walk(&t));
+    assert_false(key_estimate_begin_walk(&t, 0));
     key_estimate_release(&t);
 }
 
@@ -215,23 +243,23 @@ TEST(a_walk_completes_a_partial_estimate)
 
     key_estimate_init(&t, 1, true);
     assert_int_equal(counts_in(&t, FIRST).keys, 1); /* it may have keys */
-    assert_true(key_estimate_begin_walk(&t));
+    assert_true(key_estimate_begin_walk(&t, 0));
     put_some(&t, FIRST, 900, 1100);
     put_some(&t, SECOND, 0, 7);
     for (unsigned i = 0; i < 50; i++)
         key_estimate_delete(&t, key_of(FIRST, i));
     key_estimate_delete(&t, key_of(FIRST, 5000));
     finish_walk(&t, 1000);
-    assert_false(key_estimate_begin_walk(&t));
+    assert_false(key_estimate_begin_walk(&t, 0));
     assert_int_equal(key_estimate_keys(&t), 1057);
     /* A range delete removes keys with unknown hashes, so the estimate is
      * partial again. */
     key_estimate_delete_range(&t, key_of(FIRST, 1), slice_str("e"));
-    assert_true(key_estimate_begin_walk(&t));
+    assert_true(key_estimate_begin_walk(&t, 0));
     purge(&t, FIRST);
     finish_walk(&t, 1000); /* the scan may include deleted keys */
     assert_in_range(counts_in(&t, FIRST).keys, 0, 1);
-    assert_true(key_estimate_begin_walk(&t));
+    assert_true(key_estimate_begin_walk(&t, 0));
     key_estimate_release(&t);
 }
 
@@ -245,25 +273,25 @@ TEST(an_estimate_reads_back)
     key_estimate_encode(&t, &b);
     key_estimate_decode(&again, buf_slice(&b), 1);
     assert_true(key_estimate_keys(&again) == key_estimate_keys(&t));
-    assert_false(key_estimate_begin_walk(&again));
+    assert_false(key_estimate_begin_walk(&again, 0));
     assert_false(again.changed);
     key_estimate_release(&again);
     /* A damaged, newer or partial estimate requires a new scan. */
     key_estimate_decode(&again, slice_of(b.data, b.size - 1), 1);
-    assert_true(key_estimate_begin_walk(&again));
+    assert_true(key_estimate_begin_walk(&again, 0));
     key_estimate_release(&again);
     key_estimate_decode(&again, slice_of(b.data, 3), 1);
-    assert_true(key_estimate_begin_walk(&again));
+    assert_true(key_estimate_begin_walk(&again, 0));
     key_estimate_release(&again);
     b.data[0]++;
     key_estimate_decode(&again, buf_slice(&b), 1);
-    assert_true(key_estimate_begin_walk(&again));
+    assert_true(key_estimate_begin_walk(&again, 0));
     key_estimate_release(&again);
     buf_clear(&b);
     t.partial = true;
     key_estimate_encode(&t, &b);
     key_estimate_decode(&again, buf_slice(&b), 1);
-    assert_true(key_estimate_begin_walk(&again));
+    assert_true(key_estimate_begin_walk(&again, 0));
     buf_release(&b);
     key_estimate_release(&t);
     key_estimate_release(&again);
@@ -343,7 +371,7 @@ TEST(format_3_needs_a_walk_unless_it_is_exact)
         key_estimate_decode(&t, buf_slice(&b), 1);
         assert_about(counts_in(&t, FIRST).keys, n);
         assert_int_equal(counts_in(&t, SECOND).keys, n > 10);
-        assert_int_equal(key_estimate_begin_walk(&t), n > 10);
+        assert_int_equal(key_estimate_begin_walk(&t, 0), n > 10);
         finish_walk(&t, n);
         put_some(&t, SECOND, 0, 3);
         assert_about(counts_in(&t, FIRST).keys, n);
@@ -370,13 +398,13 @@ TEST(format_1_counts_until_a_walk_adds_deadlines)
     for (size_t at = HEADER; at < b.size; at += KEY)
         buf_append(&old, b.data + at, OLD_KEY);
     key_estimate_decode(&t, buf_slice(&old), 1);
-    assert_true(key_estimate_begin_walk(&t));
+    assert_true(key_estimate_begin_walk(&t, 0));
     put(&t, key_of(FIRST, 0), 0);
     key_estimate_delete(&t, key_of(FIRST, 1));
     assert_int_equal(counts_in(&t, FIRST).keys, 9);
     assert_int_equal(counts_in(&t, FIRST).expiring, 0);
     key_estimate_merge(&t, &walked);
-    assert_false(key_estimate_begin_walk(&t));
+    assert_false(key_estimate_begin_walk(&t, 0));
     assert_int_equal(counts_in(&t, FIRST).keys, 9);
     assert_int_equal(counts_in(&t, FIRST).expiring, 8);
     buf_release(&b);
@@ -396,7 +424,7 @@ TEST(format_2_gets_its_names_from_a_walk)
     encode_format_3(&walked, &b);
     b.data[0] = 2;
     key_estimate_decode(&t, slice_of(b.data, b.size - 6), 1);
-    assert_true(key_estimate_begin_walk(&t));
+    assert_true(key_estimate_begin_walk(&t, 0));
     assert_int_equal(key_estimate_draw(&t, FIRST, 0, 9, &name).keys, 1);
     assert_int_equal(name.size, 0);
     key_estimate_merge(&t, &walked);
