@@ -584,6 +584,49 @@ static bool take_replica_port(const struct settings *f, struct node_options *o)
            bad(name, "requires redis-listen to be set");
 }
 
+static bool collide(const struct address *a, const struct address *b)
+{
+    const bool same_family = !strchr(a->host, ':') == !strchr(b->host, ':');
+
+    return a->port && a->port == b->port &&
+           (!strcasecmp(a->host, b->host) ||
+            (same_family && (is_wildcard(a) || is_wildcard(b))));
+}
+
+static struct address replica_of(struct address a, unsigned port, unsigned add)
+{
+    a.port = (uint16_t)(port && a.host[0] ? port + add : 0);
+    return a;
+}
+
+static bool check_ports(const struct node_options *o)
+{
+    const unsigned replica = o->redis_replica_port;
+    const struct {
+        const char *name;
+        struct address at;
+    } v[] = {
+        {"listen", o->client_listen},
+        {"peer-listen", o->peer_listen},
+        {"http-listen", o->http_listen},
+        {"redis-listen", o->redis_listen},
+        {"redis-cluster-listen", o->redis_cluster_listen},
+        {"redis-sentinel-listen", o->redis_sentinel_listen},
+        {"redis-replica-port", replica_of(o->redis_listen, replica, 0)},
+        {"redis-replica-port", replica_of(o->redis_cluster_listen, replica, 1)},
+    };
+    char why[80];
+
+    for (unsigned i = 1; i < ARRAY_LEN(v); i++)
+        for (unsigned k = 0; k < i; k++)
+            if (collide(&v[i].at, &v[k].at)) {
+                snprintf(why, sizeof why, "it needs port %u, which %s has",
+                         (unsigned)v[i].at.port, v[k].name);
+                return bad(v[i].name, why);
+            }
+    return true;
+}
+
 static bool take(const struct settings *f, struct config *c)
 {
     struct node_options *o = &c->node;
@@ -609,7 +652,7 @@ static bool take(const struct settings *f, struct config *c)
         !take_refused(f->refused_data, &o->refused_data) ||
         !take_skipped(f->skip_entry, o->skipped))
         return false;
-    return take_joining(f, o) && take_numbers(f, o);
+    return take_joining(f, o) && take_numbers(f, o) && check_ports(o);
 }
 
 int config_read(int argc, char **argv, struct config *c)

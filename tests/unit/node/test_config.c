@@ -491,6 +491,28 @@ FIXTURE_TEST(the_replica_ports_open_by_default_only_where_that_is_safe)
              "--redis-replica-port=9", NULL);
 }
 
+/* Would break: --check-config would pass settings that no node can start. */
+FIXTURE_TEST(two_listeners_cannot_share_a_port)
+{
+    static const char *const cases[][3] = {
+        {"redis-replica-port", "7410, which listen has",
+         "--redis-replica-port=7410"},
+        {"redis-replica-port", "7415, which redis-sentinel-listen has",
+         "--redis-replica-port=7415"},
+        {"redis-replica-port", "7410, which listen has",
+         "--redis-replica-port=7409"},
+        {"http-listen", "7410, which listen has", "--http-listen=0.0.0.0:7410"},
+    };
+
+    for (unsigned i = 0; i < ARRAY_LEN(cases); i++)
+        read_bad(cases[i][0], cases[i][1], "--data", *state, "--defaults=0.4",
+                 cases[i][2], NULL);
+    assert_int_equal(replica_port_with(state, "--redis-replica-port=7409",
+                                       "--redis-cluster-listen=off"), 7409);
+    assert_int_equal(replica_port_with(state, "--redis-replica-port=9",
+                                       "--http-listen=127.0.0.2:9"), 9);
+}
+
 /* Would break: Sentinel clients would get an address that is of no use, or
  * settings would be ignored silently. */
 FIXTURE_TEST(the_sentinel_port_is_a_third_redis_address)
