@@ -4,7 +4,7 @@ import contextlib
 import itertools
 import threading
 
-from cluster import Cluster, expect
+from cluster import Cluster, expect, wait_until
 from harness import shared_cluster, test
 from redis_api.test_redis_scan import scan, stable_cluster, terms, wait_stable
 from redis_txn.test_redis_multi import transaction
@@ -172,6 +172,30 @@ def listings_in_a_transaction_need_only_their_own_rights():
         r.pipeline([("MULTI",), ("GET", "own1"), ("KEYS", "own*")])
         same(root.ask("ACL", "SETUSER", "web", "-keys"), "OK")
         fails(r.ask("EXEC"), "NOPERM")
+
+
+@test(ci=True)
+def a_listing_after_a_login_runs_in_its_place():
+    """Breaks if it sees other clients' writes after the commit, or shows the
+    new user keys that only the old one may read."""
+    with guarded() as c:
+        root, r = (redis_as(c.nodes[1], "root") for _ in range(2))
+        fill(root, ["secret"])
+        same(root.ask("ACL", "SETUSER", "web", "on", ">sesame", "~own*",
+                      "+@all"), "OK")
+        # Replies that exceed what a node holds for a client that does not read.
+        stall = [("ECHO", "x" * (4 << 20))] * 12
+        commands = transaction(("SET", "own1", 1), ("AUTH", "web", "sesame"),
+                               *stall, ("KEYS", "*"), ("KEYS", "own*"),
+                               ("DBSIZE",), ("PING",), ("SCAN", 0))
+        r.pipeline(commands[:-1])
+        r.send("EXEC")
+        wait_until(lambda: root.ask("GET", "own1"), 30, "it commits")
+        fill(root, ["own2"])
+        all_keys, own, size, pong, page = r.read()[-5:]
+        same((own, pong), ([b"own1"], "PONG"))
+        for reply in all_keys, size, page:
+            fails(reply, "NOPERM")
 
 
 @test(ci=True)

@@ -383,6 +383,31 @@ static void write_answers(struct redis_client *c, const struct redis_args *a,
     m->answers_at = m->answers.size - reader_left(&r);
 }
 
+/* A listing has run as a step, with the rights that the client had before any
+ * queued login. Replaces its result by an error if the new user may not see it.
+ * Returns false if the client must wait. */
+static bool check_listing(struct redis_client *c, const struct redis_args *a)
+{
+    const struct redis_command *what = redis_command_of(a);
+    struct redis_multi *m = c->multi;
+    struct reader r = reader_of(buf_slice(&m->answers));
+    char text[240];
+    const char *refusal = m->logs_in && !rights_allow_all(c->pass.who)
+                              ? redis_refusal(c, what, a, text, sizeof text)
+                              : NULL;
+
+    if (!refusal)
+        return true;
+    if (!redis_refuse(c, what, a, refusal))
+        return false;
+    reader_bytes(&r, m->answers_at);
+    skip_messages(m, &r);
+    (void)answer_skip(&r);
+    m->answers_at = m->answers.size - reader_left(&r);
+    m->n_replied++;
+    return true;
+}
+
 static bool run_keyless(struct redis_client *c)
 {
     struct redis_multi *m = c->multi;
@@ -393,9 +418,9 @@ static bool run_keyless(struct redis_client *c)
 
     if (resp_parse(&parser, rest, &size) == RESP_COMMAND) {
         const struct redis_args a = {&parser, parser.n_args};
-        ran = m->n_listings && redis_multi_is_listing(m, redis_command_of(&a));
-        m->n_listings -= ran; /* it has run as a step */
-        ran = ran || redis_run(c, &a);
+        ran = m->n_listings && redis_multi_is_listing(m, redis_command_of(&a))
+                  ? check_listing(c, &a)
+                  : redis_run(c, &a);
     } else {
         ran = true;
         size = rest.size;

@@ -409,7 +409,7 @@ static bool add(struct redis_client *c, const struct redis_command *what,
             added = add_script(c, what, a, out);
         else if (what->flags & REDIS_FLUSHES && redis_flush_fits(a))
             add_flush(c->multi, what);
-        else if (redis_multi_is_listing(c->multi, what) && !c->multi->logs_in)
+        else if (redis_multi_is_listing(c->multi, what))
             added = add_listing(c, what, a, out);
         else
             add_keyless(c->multi, a);

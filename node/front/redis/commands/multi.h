@@ -141,8 +141,7 @@ static inline bool redis_multi_is_small(const struct redis_client *c)
  * checked. */
 void redis_multi_queue(struct redis_client *c, const struct redis_command *what,
                        const struct redis_args *a, struct buf *out);
-/* Returns true for a listing that is queued as a step, unless it follows a
- * login. It then needs the new user's rights, and no step can follow it. */
+/* Returns true for a listing that is queued as a step. */
 bool redis_multi_is_listing(const struct redis_multi *m,
                             const struct redis_command *what);
 /* Appends the queued publications (`messages`) to `calls`, so that the leader
