@@ -30,6 +30,7 @@ import { COLLECTIONS, DOCUMENT } from "./types.js";
  * @typedef {object} Listing
  * @property {Entry[]} entries
  * @property {string | null} cursor
+ * @property {boolean} [snapshot] All entries are of one moment.
  * @property {Promise<void>} [lengths] Resolves once missing ones are filled in.
  */
 
@@ -166,7 +167,7 @@ export class Keyspace {
     } : { key: fromField(line, "prefix"), folder: true });
     // The keys are worth showing even if their lengths cannot be read.
     const lengths = this.#addLengths(entries).catch(() => {});
-    return { entries, cursor: last.cursor, lengths };
+    return { entries, cursor: last.cursor, snapshot: last.snapshot, lengths };
   }
 
   /**

@@ -30,6 +30,10 @@ function summary(rows) {
   return folders ? `${plural(folders, "folder")} and ${keys}` : keys;
 }
 
+/** Open and later folders are scans of their own. @param {Row[]} rows */
+const isSnapshot = (rows) => rows.every(({ level }) =>
+  level.snapshot && !level.depth && !level.later.length);
+
 export class KeyList {
   element = h("section",
     { class: "card stack tight key-list", "aria-label": "Keys" }, loading());
@@ -122,13 +126,14 @@ export class KeyList {
       this.#update();
     };
     const key = JSON.stringify(tree.filter);
+    const note = isSnapshot(rows) ? "" : ", not all from one moment";
     return [
       heading(),
       h("div",
         { class: "key-rows", role: "tree", "aria-label": "Keys",
           "data-key": key },
         rows.map((_, index) => this.#row(tree, rows, index))),
-      spread(muted(`${summary(rows)} shown`), tree.pending() && inline(
+      spread(muted(`${summary(rows)} shown${note}`), tree.pending() && inline(
         muted(seconds > 0 && `${seconds} s`),
         h("progress", { "aria-label": "Searching" }), button("Stop", stop))),
     ];

@@ -14,6 +14,7 @@
  * @property {number} depth 0 for the root.
  * @property {Entry[]} entries
  * @property {string | null} cursor Null once the listing is complete.
+ * @property {boolean} snapshot False if `entries` are of several moments.
  * @property {number} wanted Loading continues up to this many entries.
  * @property {Entry[]} later Folders after the last of `entries`.
  * @property {string | null} laterCursor Null once all of them are known.
@@ -74,6 +75,7 @@ export class KeyTree {
     /** @type {Level} */
     const level = {
       prefix, depth, entries: [], cursor: "", wanted, error: "", later: [],
+      snapshot: true,
       laterCursor: this.filter.delimiter ? "" : null, searches: SEARCHES,
     };
     // The node would refuse this listing, so offer what the rules name.
@@ -134,10 +136,11 @@ export class KeyTree {
    * has closed it.
    * @param {Level} level @param {import("./keyspace.js").Listing} listing
    */
-  add(level, { entries, cursor, lengths }) {
+  add(level, { entries, cursor, snapshot = true, lengths }) {
     if (lacksEntries(level)) {
       this.lengths = this.lengths.then(() => lengths);
       level.entries.push(...entries);
+      level.snapshot &&= snapshot;
       level.cursor = cursor;
     } else {
       level.later.push(...entries.filter(({ folder }) => folder));

@@ -8,6 +8,7 @@ const ROOT = ["<b>x</b>:", "cache:", "user:", "\\xff\\x00:", "img/a.png"];
 async function folders(keys) {
   const { page } = keys;
   await keys.lists(ROOT);
+  assert.match(await keys.list.textContent(), /1 key shown$/);
   await keys.row("cache:").focus();
   for (const [key, focused] of [["End", ROOT[4]], ["ArrowUp", ROOT[3]],
     ["ArrowUp", "user:"], ["ArrowRight", "user:"], ["ArrowDown", "user:1:"],
@@ -58,7 +59,7 @@ async function longSearch(keys) {
   await page.route("**/v1/kv?*", (route) => ++requests === 4 || route.continue(
     { url: route.request().url().replace(/limit=\d+/, "limit=1") }));
   await page.goto("/console/#/keys?view=flat&pattern=cache:10?");
-  await shows(keys.list, "3 keys shown");
+  await shows(keys.list, "3 keys shown, not all from one moment");
   await button(keys.list, "Stop").click();
   assert.equal((await keys.names()).length, 3);
   await keys.list.getByText("Continue the search").click();
