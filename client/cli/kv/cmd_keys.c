@@ -371,15 +371,6 @@ int cmd_get(struct cli *cli, int argc, char **argv)
 
 /* ---- del ---- */
 
-enum { KEY_DRY_RUN = 310, KEY_PER_KEY };
-
-static const struct argp_option del_options[] = {
-    {"dry-run", KEY_DRY_RUN, NULL, 0,
-     "Only count what --prefix, --match, --from and --to would delete", 0},
-    {"per-key", KEY_PER_KEY, NULL, 0, KEYS_PER_KEY_HELP, 0},
-    {0},
-};
-
 static const struct argp_child del_children[] = {
     {&write_previous, 0, NULL, 0},
     {&write_conditions, 0, "Conditions, for single keys:", 5},
@@ -396,7 +387,15 @@ struct del_args {
     bool dry_run, per_key;
 };
 
-static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
+static const struct option_row del_rows[] = {
+    {"dry-run", NULL, OPTION_FLAG(del_args, dry_run),
+     "Only count what --prefix, --match, --from and --to would delete"},
+    KEYS_PER_KEY_ROW(del_args),
+    {0},
+};
+OPTIONS_FOR_ARGP(del_options, del_rows)
+
+static error_t del_take(int key, char *arg, struct argp_state *state)
 {
     struct del_args *a = state->input;
 
@@ -405,12 +404,6 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
         state->child_inputs[0] = state->child_inputs[1] = &a->with;
         state->child_inputs[2] = &a->range;
         a->range.deletes = true;
-        return 0;
-    case KEY_PER_KEY:
-        a->per_key = true;
-        return 0;
-    case KEY_DRY_RUN:
-        a->dry_run = true;
         return 0;
     case ARGP_KEY_ARGS:
         a->keys = state->argv + state->next;
@@ -425,7 +418,7 @@ static error_t del_take(int key, char *arg UNUSED, struct argp_state *state)
             argp_error(state, "conditions apply only to single keys");
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(del_rows, a, key, arg, state);
     }
 }
 

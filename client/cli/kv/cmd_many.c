@@ -4,29 +4,24 @@
 
 #include "client/cli/kv/keys.h"
 #include "client/cli/kv/write_options.h"
+#include "client/cli/options.h"
 
 enum { AT_ONCE = 1024 }; /* so that the library is never asked too much */
-enum { KEY_PER_KEY = 311 };
 
 struct many_args {
     char **words;
     size_t n;
     struct coat_write with;
-    struct coat_call how;
+    bool per_key;
 };
 
-static const struct argp_option options[] = {
-    {"per-key", KEY_PER_KEY, NULL, 0, KEYS_PER_KEY_HELP, 0},
-    {0},
-};
+static const struct option_row rows[] = {KEYS_PER_KEY_ROW(many_args), {0}};
+OPTIONS_FOR_ARGP(options, rows)
 
 static error_t take(int key, struct many_args *a, struct argp_state *state,
                     const char *nothing)
 {
     switch (key) {
-    case KEY_PER_KEY:
-        a->how.consistency = COAT_PER_KEY;
-        return 0;
     case ARGP_KEY_ARGS:
         a->words = state->argv + state->next;
         a->n = (size_t)(state->argc - state->next);
@@ -35,7 +30,7 @@ static error_t take(int key, struct many_args *a, struct argp_state *state,
         argp_error(state, "%s", nothing);
         return 0;
     default:
-        return ARGP_ERR_UNKNOWN;
+        return options_take(rows, a, key, NULL, state);
     }
 }
 
@@ -72,9 +67,9 @@ static void mget_print(struct cli *cli, const char *key,
     }
 }
 
-static int mget_some(struct keys *k, const struct coat_call *how, char **words,
-                     size_t n)
+static int mget_some(struct keys *k, bool per_key, char **words, size_t n)
 {
+    const struct coat_call how = {.consistency = keys_consistency(per_key)};
     static struct coat_bytes keys[AT_ONCE];
     static struct coat_value values[AT_ONCE];
     enum coat_status statuses[AT_ONCE];
@@ -82,8 +77,8 @@ static int mget_some(struct keys *k, const struct coat_call *how, char **words,
 
     for (size_t i = 0; i < n; i++)
         keys[i] = COAT_STR(words[i]);
-    (void)coat_mget_wait(k->session, keys, n, how, values, statuses);
-    keys_warn_split(k, "mget", how->consistency);
+    (void)coat_mget_wait(k->session, keys, n, &how, values, statuses);
+    keys_warn_split(k, "mget", how.consistency);
     for (size_t i = 0; i < n; i++) {
         mget_print(k->cli, words[i], &values[i], statuses[i]);
         if (statuses[i])
@@ -96,7 +91,7 @@ static int mget_some(struct keys *k, const struct coat_call *how, char **words,
 
 int cmd_mget(struct cli *cli, int argc, char **argv)
 {
-    struct many_args a = {.how.consistency = COAT_LINEARIZABLE};
+    struct many_args a = {0};
     struct keys k;
     int code = EXIT_DONE;
 
@@ -104,7 +99,7 @@ int cmd_mget(struct cli *cli, int argc, char **argv)
         !keys_open(&k, cli))
         return EXIT_USAGE;
     for (size_t i = 0; i < a.n; i += AT_ONCE)
-        code = worse(code, mget_some(&k, &a.how, a.words + i,
+        code = worse(code, mget_some(&k, a.per_key, a.words + i,
                                      MIN_OF(a.n - i, (size_t)AT_ONCE)));
     keys_close(&k);
     return code;
@@ -134,6 +129,7 @@ static const struct argp mset_argp = {
 static int mset_some(struct keys *k, const struct many_args *a, size_t from,
                      size_t n, size_t *done)
 {
+    const struct coat_call how = {.consistency = keys_consistency(a->per_key)};
     static struct coat_bytes keys[AT_ONCE], values[AT_ONCE];
     enum coat_status statuses[AT_ONCE];
     int code = EXIT_DONE;
@@ -142,9 +138,8 @@ static int mset_some(struct keys *k, const struct many_args *a, size_t from,
         keys[i] = COAT_STR(a->words[2 * (from + i)]);
         values[i] = COAT_STR(a->words[2 * (from + i) + 1]);
     }
-    (void)coat_mset_wait(k->session, keys, values, n, &a->with, &a->how,
-                         statuses);
-    keys_warn_split(k, "mset", a->how.consistency);
+    (void)coat_mset_wait(k->session, keys, values, n, &a->with, &how, statuses);
+    keys_warn_split(k, "mset", how.consistency);
     for (size_t i = 0; i < n; i++) {
         struct slice key = slice_of(keys[i].data, keys[i].size);
         *done += !statuses[i];
@@ -158,7 +153,7 @@ static int mset_some(struct keys *k, const struct many_args *a, size_t from,
 
 int cmd_mset(struct cli *cli, int argc, char **argv)
 {
-    struct many_args a = {.how.consistency = COAT_LINEARIZABLE};
+    struct many_args a = {0};
     struct keys k;
     size_t done = 0;
     int code = EXIT_DONE;

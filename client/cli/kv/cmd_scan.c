@@ -21,7 +21,7 @@ struct scan_args {
 #define SNAPSHOT_ROWS                                                          \
     {"snapshot", NULL, OPTION_FLAG(scan_args, snapshot),                       \
      "Wait or fail rather than go on without a snapshot"},                     \
-    {"per-key", NULL, OPTION_FLAG(scan_args, per_key), KEYS_PER_KEY_HELP}
+    KEYS_PER_KEY_ROW(scan_args)
 
 static const struct option_row scan_rows[] = {
     SNAPSHOT_ROWS,

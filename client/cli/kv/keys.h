@@ -23,7 +23,10 @@ MUST_CHECK bool keys_open_pinned(struct keys *k, struct cli *cli);
 MUST_CHECK bool keys_open_lasting_pinned(struct keys *k, struct cli *cli);
 void keys_close(struct keys *k);
 
-#define KEYS_PER_KEY_HELP "Treat each key on its own: faster, but not atomic"
+/* The option --per-key (options.h), for the field `per_key` of `type`. */
+#define KEYS_PER_KEY_ROW(type)                                                 \
+    {"per-key", NULL, OPTION_FLAG(type, per_key),                              \
+     "Treat each key on its own: faster, but not atomic"}
 
 /* A session's default is COAT_PER_KEY; commands with --per-key use this. */
 static inline enum coat_consistency keys_consistency(bool per_key)
