@@ -133,7 +133,7 @@ static struct commit commit_of(const struct txn_round *round, unsigned number)
     uint16_t place;
 
     c.level_9 = true;
-    c.level_11 = !round->run.level || round->run.level >= SINCE_11;
+    c.level_11 = txn_run_has_level(&round->run, SINCE_11);
     while (round->run.large && segment_read(&r, &place, &operations))
         c.chunks++;
     return c;

@@ -124,11 +124,6 @@ uint64_t split_mark(struct pass *x, struct slice key)
     return x->segments[to].mark;
 }
 
-static bool has_steps(const struct pass *x)
-{
-    return !x->r->level || x->r->level >= LEVEL_OF_WHOLE_TRANSACTIONS;
-}
-
 /* Makes the participant's next write part of the transaction's latest step. */
 static void continue_step(struct pass *x, unsigned to)
 {
@@ -136,7 +131,8 @@ static void continue_step(struct pass *x, unsigned to)
     uint8_t number[8] = {0};
     const struct operation o = {.op = OP_GET, .value = slice_of(number, 8)};
 
-    if (!has_steps(x) || (s->step && s->step == x->steps))
+    if (!txn_run_has_level(x->r, LEVEL_OF_WHOLE_TRANSACTIONS) ||
+        (s->step && s->step == x->steps))
         return;
     s->step = ++x->steps;
     if (!s->first_step) {
@@ -183,7 +179,8 @@ void split_finish(struct pass *x)
             buf_u32(value, remote_group(x->r->remote, i)->id);
     /* Within one group, a step only ends an earlier transaction's. */
     x->spans |= value->size > 8 + 4;
-    is_needed = has_steps(x) && x->spans && !x->r->lacks && !x->context.stop;
+    is_needed = txn_run_has_level(x->r, LEVEL_OF_WHOLE_TRANSACTIONS) &&
+                x->spans && !x->r->lacks && !x->context.stop;
     for (unsigned i = 0; i < x->r->n_writes; i++) {
         if (is_needed && has_segment(x, i))
             insert_first_step(x, i, value);

@@ -301,8 +301,7 @@ bool transact_run(struct pass *x, const struct operation *o, struct buf *value,
     known = !reports(value, SCRATCH_HOST_VERSION) &&
             !(a->meets_written && orders_versions(o));
     wrote = reports(value, OWN_VERSION);
-    x->marks |=
-        wrote && (!x->r->level || x->r->level >= LEVEL_OF_COMMIT_VERSIONS);
+    x->marks |= wrote && txn_run_has_level(x->r, LEVEL_OF_COMMIT_VERSIONS);
     if (o->flags & OPERATION_IF_FENCE && result.status != STATUS_FENCED)
         present_fence(a, o);
     changes = machine_changes(&a->step, &n);

@@ -30,6 +30,12 @@ enum { TXN_RUN_DATA_BYTES = 512 << 20 };
 
 void txn_run(struct script_run *r, const struct script_context_tools *tools);
 
+/* Returns true if the run may use a feature of proto/levels.h. */
+static inline bool txn_run_has_level(const struct script_run *r, unsigned level)
+{
+    return !r->level || r->level >= level;
+}
+
 /* Returns true if a segment of a run's `writes` may add data. */
 bool txn_segment_adds(struct slice operations);
 

@@ -7,10 +7,9 @@
 
 #include "node/core/budget.h"
 #include "node/front/redis/keys.h"
-#include "node/machine/calls/script/script_context.h"
+#include "node/machine/calls/script/script_scan.h"
 
 enum {
-    PLACE_SHIFT = 42,
     AFTER_SHIFT = 41,
     TRY_SHIFT = 40,
     TRIES = 1 << (AFTER_SHIFT - TRY_SHIFT),
@@ -79,7 +78,7 @@ static uint64_t hash_of(unsigned database, struct slice key)
 
 bool redis_cursor_has_place(uint64_t cursor)
 {
-    return cursor >> PLACE_SHIFT & 1 && cursor & HASH_MASK;
+    return cursor >> SCAN_PLACE_SHIFT & 1 && cursor & HASH_MASK;
 }
 
 bool redis_cursor_is(uint64_t cursor, unsigned database, struct slice key)
@@ -172,7 +171,7 @@ static bool is(const struct position *p, unsigned database, struct slice key)
 uint64_t redis_cursors_put(struct redis_cursors *t, unsigned database,
                            struct slice next)
 {
-    uint64_t number = UINT64_C(1) << PLACE_SHIFT |
+    uint64_t number = UINT64_C(1) << SCAN_PLACE_SHIFT |
                       (uint64_t)is_after_key(next) << AFTER_SHIFT |
                       hash_of(database, next);
     struct position *p;

@@ -24,7 +24,6 @@ enum {
      * script halves their number. */
     DRAW_KEYS_MAX = 1024,
     DRAW_KEYS_MIN = 16,
-    PLACE_SHIFT = 42, /* this bit marks the cursors of plain SCAN */
 };
 
 struct listing {
@@ -68,7 +67,7 @@ static const char *parse_options(struct listing *x, const struct slice *words,
     if (n < 2)
         return "ERR Wrong number of args calling Redis command from script";
     if (!call_word_integer(words[1], &number) || number < 0 ||
-        (number > UINT32_MAX && !(number >> PLACE_SHIFT & 1)))
+        (number > UINT32_MAX && !(number >> SCAN_PLACE_SHIFT & 1)))
         return "ERR invalid cursor";
     x->cursor = (uint64_t)number & ~x->tag;
     x->count = SCRIPT_SCAN_PAGE_MIN;
@@ -416,7 +415,7 @@ static uint64_t next_page(struct listing *x)
 
     /* Other cursors start again. They cover only a cluster client's share, or
      * they are the hashes that scripts got before release 0.5.0. */
-    if (begins && x->cursor >> PLACE_SHIFT == 1)
+    if (begins && x->cursor >> SCAN_PLACE_SHIFT == 1)
         s->kind = t->find(t, x->cursor, &s->place);
     if (s->kind != SCRIPT_PLACE_KNOWN)
         search(s, *x);

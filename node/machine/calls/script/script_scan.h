@@ -19,6 +19,8 @@
 
 /* The keys per SCAN page for a lower COUNT, unless they are long or sparse. */
 enum { SCRIPT_SCAN_PAGE_MIN = 1000 };
+/* This bit marks a cursor that names a place, also outside scripts. */
+enum { SCAN_PLACE_SHIFT = 42 };
 
 /* Each function appends a reply or an error, unless the context stops. */
 void script_scan_keys(struct script_context *c, const struct slice *words,
