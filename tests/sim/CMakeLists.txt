@@ -182,7 +182,7 @@ planted_tests(
   node/core/txn/participant node/core/txn/pass_time node/core/txn/short_round
   node/machine/txn/remote node/core/txn/round_cut node/core/txn/lanes
   node/core/txn/flusher node/core/txn/receipts node/core/unlogged
-  node/core/replica/replay_work
+  node/core/order/recount node/core/replica/replay_work
   node/machine/history/images node/machine/history/images_record
   node/machine/standby/gate node/machine/standby/read_only
   node/core/standby/demotion

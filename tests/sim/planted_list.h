@@ -118,6 +118,8 @@
     X(COUNTED_ALL_THE_SAME, "a failed transaction stays counted")              \
     X(PURGED_BY_HALF, "a purge leaves the fences of what it removes")          \
     X(TOLD_BEFORE, "a leader believes what it told when it led before")        \
+    X(REFUSED_BY_REPORTS, "a limit refuses a write without a recount")         \
+    X(RECOUNT_IS_DEMAND, "a recount weighs as a client's transaction")         \
     X(CHANGE_TOLD_EARLY, "a changed keyspace is told before all groups know")  \
     X(OLD_MAP_CHANGES_MEMBERS, "a leader with an older map changes members")  \
     X(ROW_AFTER_LIST, "who is about to get a row is in the list already")      \

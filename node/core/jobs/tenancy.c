@@ -7,6 +7,7 @@
 
 #include "node/core/request/propose.h"
 #include "node/core/shard_state.h"
+#include "proto/base/planted.h"
 #include "proto/base/sorted.h"
 #include "proto/levels.h"
 #include "proto/op/keyspace.h"
@@ -264,7 +265,8 @@ static struct keyspace_limits share_of(struct shard *s, struct replica *r,
 {
     const struct recount *c = tenancy_recount(s, k->id);
     const struct quota *q = quotas_find(&s->jobs->tenancy.quotas, k->id);
-    const bool unsure = c && !(recount_covers_all(c) && q->slots == SLOT_COUNT);
+    const bool unsure = c && !PLANTED(REFUSED_BY_REPORTS) &&
+                        !(recount_covers_all(c) && q->slots == SLOT_COUNT);
     const struct quota_use *was = quota_of(q, r->group);
     const struct group_keyspace *g =
         keyspaces_find(&r->machine.keyspaces, k->id);

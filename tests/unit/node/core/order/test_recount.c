@@ -2,6 +2,7 @@
  * fit, in a simulated cluster. */
 #include "tests/unit/node/core/txn/crossing.h"
 
+#include "node/core/jobs/jobs.h"
 #include "proto/op/keyspace.h"
 #include "tests/unit/node/core/slot_moves.h"
 
@@ -182,6 +183,24 @@ CROSSING_TEST(a_flood_is_refused_quickly_and_logged_once)
         trial_run(&sim, 100);
     }
     assert_in_range(replica_of(Y)->applied - applied, 0, ONE_BY_ONE + 2);
+}
+
+/* Breaks if they count as transactions, which keep groups from being added. */
+CROSSING_TEST(recounts_are_no_demand_for_groups)
+{
+    struct demand_meter *m = &leader_of(Y)->loops[0].shard->jobs->demand;
+    uint64_t sampled = 0;
+
+    limit_keys(1);
+    fill(X, 1);
+    for (unsigned i = 0; i < DEMAND_STRIDE; i++) {
+        /* Each pass samples another of the requests that a refusal takes. */
+        *m = (struct demand_meter){.groups = 3, .requests = i};
+        assert_int_equal(set(Y), STATUS_QUOTA);
+        assert_int_equal(m->window.multi_slot, 0);
+        sampled += m->window.all;
+    }
+    assert_int_not_equal(sampled, 0);
 }
 
 static int start_without_followers(void **state UNUSED)
