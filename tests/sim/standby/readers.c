@@ -13,7 +13,8 @@
 #include "proto/slot.h"
 #include "tests/sim/standby/world.h"
 
-enum { READERS = 3, WORDS_MAX = 12, PAUSE_MS = 150 };
+/* The first reader is stale, since the others spend most of a run waiting. */
+enum { READERS = 4, WORDS_MAX = 12, PAUSE_MS = 150 };
 
 enum reach { ONE_SLOT, ONE_GROUP, ALL_GROUPS, ONE_PAGE, REACHES };
 
@@ -98,12 +99,14 @@ static void choose_call(struct region *g, struct standby_read *r)
 static void send_read(struct region *g, struct standby_read *r)
 {
     struct sim_node *n = &g->c->nodes[world_below(g->w, g->c->o.nodes)];
+    const bool stale = r == g->readers->v;
     const struct replica *local;
     struct buf value = {0};
     struct operation o;
     uint16_t slot;
 
-    r->reach = g->map->level >= LEVEL_OF_STANDBY_CUTS && world_below(g->w, 2)
+    r->reach = !stale && g->map->level >= LEVEL_OF_STANDBY_CUTS &&
+                       world_below(g->w, 2)
                    ? 1 + world_below(g->w, REACHES - 1)
                    : ONE_SLOT;
     choose_call(g, r);
@@ -117,9 +120,10 @@ static void send_read(struct region *g, struct standby_read *r)
     r->floor = MAX_OF(r->floor, g->readers->shown_in_all);
     /* A lagging replica may still show a primary's state, which is no cut. */
     local = n->map ? trial_replica(n, g->map->owner[slot]) : NULL;
-    if (local && local->machine.gate.epoch == r->epoch &&
-        local->apply.state == APPLY_IDLE && n->map->role.epoch == r->epoch &&
-        r->reach == ONE_SLOT && world_below(g->w, 2)) {
+    if (stale) {
+        if (!local || local->machine.gate.epoch != r->epoch ||
+            local->apply.state != APPLY_IDLE || n->map->role.epoch != r->epoch)
+            return;
         r->flags = OPERATION_STALE;
         r->floor = 0;
     }
