@@ -172,7 +172,7 @@ planted_tests(node/front/redis/retry_order WITH node/front/redis/retry_order.c
 target_link_options(planted_retry_order PRIVATE
   -Wl,--wrap=redis_submit,--wrap=conn_closing
   -Wl,--wrap=conn_pending,--wrap=conn_set_pending)
-planted_tests(client/agent/shipper client/agent/follower)
+planted_tests(client/agent/shipper client/agent/follower proto/given_up)
 planted_tests(node/core/standby/role_driver node/machine/standby/role_log)
 planted_tests(
   node/shell/turns
