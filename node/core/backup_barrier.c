@@ -12,7 +12,7 @@
 
 enum {
     PAUSE_SHARE = 10,     /* snapshots pause a group for 1 ms in so many */
-    PAUSE_SAVED_MS = 300, /* unused pause time that they can save up */
+    PAUSE_SAVED_MS = 150, /* unused pause time that they can save up */
     BACKUP_TURN_MS = 250, /* longer than a backup waits between attempts */
 };
 #define SNAPSHOTS_HOLD UINT64_MAX /* the ID of their pause */
@@ -167,10 +167,12 @@ static bool backup_has_turn(const struct shard *s, const struct replica *r)
 
 bool backup_barrier_join(struct shard *s, struct replica *r, uint64_t *wait_ms)
 {
-    /* Half is kept for a pause that has begun, so that it can succeed. */
+    /* A pause that has begun may borrow time. If it ended before the running
+     * transactions do, each would be in vain, and use up the next one's. */
     const bool begins = instant_reached(s->now, r->hold.paused_until);
     const instant limit = instant_add(
-        s->now, MS((uint64_t)PAUSE_SHARE * PAUSE_SAVED_MS / (begins ? 2 : 1)));
+        s->now, MS((uint64_t)PAUSE_SHARE *
+                   (PAUSE_SAVED_MS + (begins ? 0 : BACKUP_HOLD_MS))));
 
     charge(s, r);
     *wait_ms = backup_has_turn(s, r) ? BACKUP_TURN_MS

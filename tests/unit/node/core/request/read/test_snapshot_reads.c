@@ -329,6 +329,27 @@ TEST(pauses_take_a_tenth_of_the_time)
     end();
 }
 
+/* Would break: with slow disks, every pause ends before the transactions that
+ * it waits for, and a listing starves. */
+TEST(a_pause_that_begins_without_saved_time_can_await_a_transaction)
+{
+    const struct snapshot_ref ref = {.id = 1};
+
+    start();
+    step(ref, SNAPSHOT_HOLD);
+    trial_run(&t, 2 * BACKUP_HOLD_MS);
+    assert_int_equal(step(ref, SNAPSHOT_HOLD)->status, STATUS_NOT_MET);
+    trial_run(&t, asking.reply.expire_at);
+    for (unsigned i = 0; i < 4; i++) {
+        struct snapshot_ref attempt = take(2 + i, 0, SNAPSHOT_HOLD);
+
+        attempt.version = 0; /* the coordinators stay paused */
+        step(attempt, SNAPSHOT_DROP);
+        trial_run(&t, 100);
+    }
+    end();
+}
+
 /* Would break: one snapshot ends the pause of another, or of a backup. */
 TEST(snapshots_share_a_pause_and_give_way_to_backups)
 {
