@@ -195,12 +195,3 @@ void txn_source_pass(struct txn_source *s)
         advance(&s->at[lane], s->doubted[lane].round, WATCH_STEP_END);
     s->is_doubted = false;
 }
-
-void txn_merge_give_up(struct txn_merge *m)
-{
-    for (struct txn_source *s = m->v; s < m->v + m->n; s++) {
-        memset(s->owed, 0, sizeof s->owed);
-        buf_clear(&s->groups);
-    }
-    txn_merge_update(m);
-}

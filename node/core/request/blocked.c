@@ -65,6 +65,16 @@ struct blocked *blocked_new(void)
     return b;
 }
 
+static struct buf *new_reply_buffer(struct blocked *b)
+{
+    if (b->n_replies == b->cap_replies) {
+        b->cap_replies = b->cap_replies ? 2 * b->cap_replies : 8;
+        b->replies = xrealloc(b->replies, b->cap_replies * sizeof *b->replies);
+    }
+    b->replies[b->n_replies] = (struct buf){0};
+    return &b->replies[b->n_replies++];
+}
+
 static void free_replies(struct blocked *b)
 {
     while (b->n_replies)
@@ -258,6 +268,11 @@ void blocked_confirmed(struct shard *s, const struct replica *r,
         reply.value = slice_of(a.after > reply.version ? missing : whole,
                                KEY_EVENTS_HEADER_BYTES);
         reply.version = MIN_OF(reply.version, a.after);
+    } else if (!a.type) {
+        struct buf *out = new_reply_buffer(s->blocked);
+        key_events_finished(&r->machine.locks, r->applied, out);
+        reply.has_value = s->blocked->keeps_replies = true;
+        reply.value = buf_slice(out);
     }
     replies_send(s, x->from, OP_AWAIT, &reply, fx);
 }
@@ -557,16 +572,6 @@ static bool read_header(struct shard *s, const struct replica *r,
     return true;
 }
 
-static struct buf *new_reply_buffer(struct blocked *b)
-{
-    if (b->n_replies == b->cap_replies) {
-        b->cap_replies = b->cap_replies ? 2 * b->cap_replies : 8;
-        b->replies = xrealloc(b->replies, b->cap_replies * sizeof *b->replies);
-    }
-    b->replies[b->n_replies] = (struct buf){0};
-    return &b->replies[b->n_replies++];
-}
-
 /* Returns true if an empty reply can be put off. The sender's position must
  * stay in the newest quarter of the history, so that it can ask again. */
 static bool may_stay_quiet(const struct wait *w, const struct recent *h)
@@ -692,7 +697,9 @@ void blocked_turn(struct shard *s, struct effects *fx)
     struct blocked *b = s->blocked;
     struct queue *q;
 
-    free_replies(b);
+    if (!b->keeps_replies)
+        free_replies(b);
+    b->keeps_replies = false;
     if (instant_reached(s->now, b->handover.until))
         end_handover(s);
     if (instant_reached(s->now, b->next_sweep))

@@ -80,3 +80,19 @@ uint64_t key_events_reply(const struct recent *h, uint64_t after,
     key_events_header(out->data + begun, &d);
     return through;
 }
+
+void key_events_finished(const struct locks *locks, uint64_t applied,
+                         struct buf *out)
+{
+    uint8_t end[WATCH_STEP_BYTES];
+
+    key_events_header(buf_grow(out, KEY_EVENTS_HEADER_BYTES),
+                      &(struct key_events){0});
+    put_u64(end + 8, WATCH_STEP_END);
+    for (const struct lock *k = locks->v; k < locks->v + locks->n; k++) {
+        /* The machine is ahead of the history while a step is written. */
+        put_u64(end, MIN_OF(k->finished - (k->released > applied),
+                            k->round.number - 1));
+        append(out, k->keyspace, KEY_EVENTS_STEP, slice_of(end, sizeof end));
+    }
+}

@@ -8,6 +8,7 @@
 #define NODE_CORE_WATCH_KEY_EVENTS_H
 
 #include "node/core/watch/recent.h"
+#include "node/machine/state/locks.h"
 
 enum {
     /* Once a reply has this size, it ends with the events of the current
@@ -22,5 +23,9 @@ enum {
 uint64_t key_events_reply(const struct recent *h, uint64_t after,
                           bool every_change, const struct slice *filter,
                           struct buf *out);
+/* Appends a reply that ends each lane's last round in the log up to `applied`.
+ * A reader that begins there then waits for no earlier part. */
+void key_events_finished(const struct locks *locks, uint64_t applied,
+                         struct buf *out);
 
 #endif

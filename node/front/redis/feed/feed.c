@@ -100,9 +100,9 @@ static bool pass_mark(struct feed *f, struct feed_group *g)
     if (!f->ordered || !g->former)
         return true;
     former = feed_group_find(f, g->former);
-    if ((former ? former->position < g->until : g->former >= f->next_group) ||
-        event_order_holds(&f->order, g->former, g->until))
+    if (former ? former->position < g->until : g->former >= f->next_group)
         return false;
+    event_order_mark(&f->order, g->id, g->rows_end, g->former, g->until);
     if (!former && (f->removed[at].id != g->former ||
                     f->removed[at].position < g->until)) {
         f->lost = g->former;
@@ -185,6 +185,7 @@ void feed_changed(struct feed *f, struct feed_group *g, uint64_t version,
     buf_clear(&g->rows);
     buf_append(&g->rows, changes->rows.at, reader_left(&changes->rows));
     g->rows_end = version;
+    g->asked[FEED_CHANGES] = true;
     g->former = changes->former;
     g->until = changes->until;
     if (!g->rows.size)
@@ -200,17 +201,6 @@ struct buf feed_take(struct feed *f, struct feed_group *g)
     event_order_add(&f->order, g->id, buf_slice(&g->rows), &rows);
     buf_release(&g->rows);
     g->position = g->rows_end;
-    return rows;
-}
-
-struct buf feed_take_overdue(struct feed *f, instant now)
-{
-    struct buf rows = {0};
-
-    if (instant_reached(now, f->order_tick)) {
-        f->order_tick = instant_add(now, MS(EVENT_ORDER_TICK_MS));
-        event_order_tick(&f->order, &rows);
-    }
     return rows;
 }
 

@@ -66,7 +66,6 @@ struct feed {
     unsigned n;
     uint32_t run;      /* counts restarts, to recognize outdated replies */
     struct event_order order; /* of an ordered feed */
-    instant order_tick;
     bool filtered;
     struct buf filter; /* proto/op/key_filter.h */
     uint64_t epoch, recovered; /* copied from the last map */
@@ -120,8 +119,6 @@ bool feed_retry(struct feed *f);
  * caller must deliver batches in the order in which it took them. No more
  * changes are requested from the group until feed_resume(). */
 struct buf feed_take(struct feed *f, struct feed_group *g);
-/* Gives the rows that have waited too long. Call it every 100 ms. */
-struct buf feed_take_overdue(struct feed *f, instant now);
 void feed_resume(struct feed_group *g);
 /* Returns true if all caches must be flushed now. For an unordered feed, call
  * this after replies and every 100 ms. */

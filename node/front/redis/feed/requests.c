@@ -86,6 +86,8 @@ struct feed_result redis_feed_on_reply(struct redis *d, struct feed *f,
     redis_hurry(d);
     if (ok && kind == FEED_PROBE) {
         feed_probed(f, g, r->version);
+        if (f->ordered && key_events_decode(r->value, &changes) == STATUS_OK)
+            feed_changed(f, g, r->version, &changes); /* finished rounds */
     } else if (ok && key_events_decode(r->value, &changes) == STATUS_OK &&
                knows_keyspaces(shard_map(d->l->shard), changes)) {
         feed_changed(f, g, r->version, &changes);

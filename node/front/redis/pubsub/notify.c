@@ -67,6 +67,13 @@ static void report_missing(struct redis *d, uint32_t group, const char *why)
     redis_stranded_close(d, true);
 }
 
+/* Starts the feed anew, because transactions would wait for lost parts. */
+static void give_up(struct redis *d, uint32_t group, const char *why)
+{
+    report_missing(d, group, why);
+    feed_stop(&d->notifier->feed);
+}
+
 /* ---- new subscribers ---- */
 
 bool redis_notify_is_ready(const struct redis *d)
@@ -120,6 +127,8 @@ static void follow_map(struct redis *d, const struct cluster_map *map)
 {
     struct feed *f = &d->notifier->feed;
 
+    if (f->groups && f->recovered != map->recovered)
+        give_up(d, 0, "a group was recovered");
     for (unsigned i = 0; i < f->n; i++)
         if (f->groups[i].position == AWAIT_FROM_NOW &&
             !map_group_find(map, f->groups[i].id))
@@ -292,15 +301,17 @@ void redis_notify_answered(struct redis *d, const struct effect *e)
     if (r.kind == FEED_PROBE)
         report_if_late(d, r.group->id);
     if (r.missing)
-        report_missing(d, r.group->id,
-                       "its leader no longer has these changes");
-    if (r.group->rows.size)
+        give_up(d, r.group->id, "its leader no longer has these changes");
+    else if (d->notifier->feed.order.bytes > EVENT_ORDER_BYTES_MAX)
+        give_up(d, r.group->id, "too many events wait for other groups");
+    else if (r.group->rows.size)
         queue_batch(d, r.group->id, feed_take(&d->notifier->feed, r.group));
 }
 
 void redis_notify_tick(struct redis *d)
 {
     struct notifier *n = d->notifier;
+    struct buf rows = {0};
 
     if (!d->channels.of_keys) {
         free(n->shares);
@@ -308,10 +319,10 @@ void redis_notify_tick(struct redis *d)
     }
     if (n->shares && d->l->shard)
         event_shares_update(n->shares, d);
-    if (n->feed.order.n) {
-        queue_batch(d, 0, feed_take_overdue(&n->feed, node_now()));
-        n->due = true;
-    }
+    if (d->l->shard && n->feed.epoch == shard_map(d->l->shard)->epoch)
+        event_order_prune(&n->feed.order, shard_map(d->l->shard), &rows);
+    if (rows.size)
+        queue_batch(d, 0, rows);
     n->due |= feed_retry(&n->feed);
     if (n->due || n->holds)
         redis_hurry(d);

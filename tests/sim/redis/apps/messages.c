@@ -4,8 +4,8 @@
  * none is lost, and no subscriber is disconnected. Even with faults, a
  * connection that stays open misses no notification. In a stable cluster, the
  * messages of scripts arrive in commit order, and the scripts see that there
- * are subscribers. There, the notifications of a transaction also come together
- * and in its order. */
+ * are subscribers. The notifications of a transaction always come together and
+ * in its order. */
 #include <stdlib.h>
 
 #include "proto/levels.h"
@@ -81,7 +81,7 @@ static bool check_part(const struct app *a, unsigned id, unsigned part)
 
     if (!s->since || messages[id].sent_at <= s->since)
         return part == PARTS - 1;
-    if (apps.stable && apps.trial->c.o.level >= LEVEL_OF_WHOLE_TRANSACTIONS &&
+    if (apps.trial->c.o.level >= LEVEL_OF_WHOLE_TRANSACTIONS &&
         !is_large() &&
         (part != s->parts || (part && id != s->open)))
         app_fail("connection %u gets part %u of transaction %u out of order",

@@ -67,8 +67,6 @@ TEST(a_part_that_does_not_come_is_passed)
     assert_int_equal(readable(), A);
     read_step(1, 7, WATCH_STEP_END, 0);
     assert_int_equal(readable(), A | B | D);
-    txn_merge_give_up(&merge);
-    assert_int_equal(readable(), A | B | C | D);
     txn_merge_release(&merge);
 }
 

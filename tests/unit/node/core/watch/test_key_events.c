@@ -122,3 +122,27 @@ TEST(every_change_can_be_asked_for)
     recent_release(&h);
     buf_release(&told);
 }
+
+/* Would break: a new feed waits for a part that precedes it, or not for one
+ * that is still to come. */
+TEST(only_rounds_before_the_position_are_finished)
+{
+    struct lock v[] = {{.keyspace = 0, .finished = 7, .released = 10},
+                       {.keyspace = 1, .finished = 7, .released = 11},
+                       {.keyspace = 2, .finished = 7, .round.number = 5},
+                       {.keyspace = 3, .finished = 7, .round.number = 9}};
+    const uint64_t finished[] = {7, 6, 4, 7};
+    struct key_event_row row;
+    struct key_events d;
+
+    buf_clear(&told);
+    key_events_finished(&(struct locks){v, ARRAY_LEN(v)}, 10, &told);
+    assert_int_equal(key_events_decode(buf_slice(&told), &d), STATUS_OK);
+    for (unsigned i = 0; i < ARRAY_LEN(v); i++) {
+        assert_true(key_events_next(&d, &row) && row.keyspace == i);
+        assert_int_equal(row.key_event, KEY_EVENTS_STEP);
+        assert_int_equal(get_u64(row.key.data), finished[i]);
+        assert_int_equal(get_u64(row.key.data + 8), WATCH_STEP_END);
+    }
+    buf_release(&told);
+}
