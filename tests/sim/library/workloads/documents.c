@@ -3,10 +3,12 @@
  * Half of the trials have a change stream.
  *
  * Each change has the document and its predecessor. A transaction's last change
- * is marked, and no earlier one. A scan shows the final documents. */
+ * is marked, and no earlier one; before level 11, in each group. A scan shows
+ * the final documents. */
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "proto/levels.h"
 #include "tests/sim/library/program.h"
 
 enum {
@@ -115,21 +117,28 @@ static unsigned writer_of(struct coat_bytes document)
 
 /* ---- watching ---- */
 
+/* Call when `e` is among the documents seen. */
 static void check_end(struct watcher *w, const struct coat_event *e, unsigned n)
 {
-    struct progress *g = &w->groups[e->group % GROUPS_MAX];
+    const struct cluster_options *o = &apps.trial->c.o;
+    const bool is_whole = o->level >= LEVEL_OF_WHOLE_TRANSACTIONS;
+    const bool is_last = coat_watch_change_flags(w->watch) & COAT_CHANGE_LAST;
+    struct progress *g = &w->groups[is_whole ? 0 : e->group % GROUPS_MAX];
     /* Slot moves and commits in chunks include what runs in between. */
-    const bool may_merge = e->version == g->version || !apps.stable ||
-                           apps.trial->c.o.part_bytes < PAD_MAX;
+    const bool may_merge = (!is_whole && e->version == g->version) ||
+                           o->slots || o->regroups || o->part_bytes < PAD_MAX;
 
     if (n == g->n && !g->open)
         app_fail("transaction %u goes on after its last change", n);
     if (n != g->n && g->open && !may_merge)
         app_fail("transaction %u has no last change", g->n);
-    *g = (struct progress){n, e->version, true};
-    if (coat_watch_change_flags(w->watch) & COAT_CHANGE_LAST)
-        for (unsigned i = 0; i < GROUPS_MAX; i++)
-            w->groups[i].open = false;
+    *g = (struct progress){n, e->version, !is_last};
+    for (unsigned k = 0; is_last && is_whole && k < KEYS; k++)
+        if (writer_of(COAT_BYTES(w->seen[k].data, w->seen[k].size)) != n)
+            app_fail("the mark of transaction %u precedes document %u", n, k);
+    /* With moves, an older cluster is upgraded at some point. */
+    for (unsigned i = 0; is_last && o->moves && i < GROUPS_MAX; i++)
+        w->groups[i].open = false;
 }
 
 static void on_event(const struct coat_event *e, void *user)
@@ -145,9 +154,9 @@ static void on_event(const struct coat_event *e, void *user)
         writer_of(e->previous);
     if (seen->size && !slice_equal(buf_slice(seen), slice_from(e->previous)))
         app_fail("the previous document is not the one that was seen");
-    check_end(w, e, writer_of(e->value));
     buf_clear(seen);
     buf_append(seen, e->value.data, e->value.size);
+    check_end(w, e, writer_of(e->value));
     program_outcome(w->program, app_now(), COAT_OK, "");
 }
 
