@@ -349,6 +349,7 @@ void watch_on_part(void *strand, struct slice payload)
 {
     struct strand *x = strand;
     struct coat_watch *w = x->watch;
+    struct watch_part part = {0};
     struct queued *q;
 
     x->heard_tick = w->flow.client->ticks;
@@ -357,31 +358,34 @@ void watch_on_part(void *strand, struct slice payload)
     x->refused_since.ms = 0;
     w->n_heard += !x->heard;
     x->heard = x->placed = true;
+    if (watch_part_decode(payload, &part))
+        watch_fail(w, STATUS_BAD_MESSAGE, "unreadable part of a watch reply");
+    w->has_steps |= part.owned == WATCH_OFFERS_STEPS;
     /* The first part is always taken: it says where the strand begins. */
-    if (w->failed || (x->place.known && is_backed_up(x))) {
+    if (w->failed || (x->place.known && (part.owned == WATCH_OFFERS_STEPS ||
+                                         is_backed_up(x)))) {
         /* Ask again when the queue is empty. */
         flow_end(w->flow.client, x->asked);
         x->asked = 0;
+        sleep_end(w->flow.client);
         return;
     }
     if (!headroom_for(sizeof *q + payload.size)) {
         watch_on_no_memory(x);
         return;
     }
-    q = xmalloc(sizeof *q + payload.size);
-    *q = (struct queued){.strand = x, .serial = ++w->serial,
-                         .size = payload.size};
-    memcpy(q->bytes, payload.data, payload.size);
-    if (watch_part_decode(slice_of(q->bytes, q->size), &q->part))
-        watch_fail(w, STATUS_BAD_MESSAGE, "unreadable part of a watch reply");
-    if (w->failed || !watch_anchors_on_part(x, &q->part)) {
-        free(q);
+    if (!watch_anchors_on_part(x, &part)) {
         watch_pump(w);
         return;
     }
     if (!x->place.has_head)
-        x->place.head = q->part.anchor.id ? q->part.anchor.version : 0;
-    x->place.has_head = true;
+        x->place.head = part.anchor.id ? part.anchor.version : 0;
+    x->place.has_head |= part.owned != WATCH_UNSETTLED;
+    q = xmalloc(sizeof *q + payload.size);
+    *q = (struct queued){.strand = x, .serial = ++w->serial,
+                         .size = payload.size};
+    memcpy(q->bytes, payload.data, payload.size);
+    (void)watch_part_decode(slice_of(q->bytes, q->size), &q->part);
     q->empty = !q->part.events;
     if (q->empty && x->beats_left && !w->merge.turn) {
         x->beats_left--;

@@ -115,6 +115,7 @@ struct coat_watch {
 
     /* With WATCH_ENDS: see watch_whole.c. */
     struct txn_merge merge;
+    bool has_steps;         /* a group has offered them, whatever the map */
     bool settles;           /* has yet to find its start between transactions */
     bool at_mark;           /* has read nothing since a last change */
     instant doubt_at;

@@ -31,8 +31,6 @@ bool watch_moves_hold(struct place *const *places, unsigned n, struct place *at,
     at->version = first ? at->made : m->at - 1;
     at->hold = m->at;
     at->empty = false;
-    for (unsigned i = 0; i < n; i++)
-        places[i]->has_head = false;
     return true;
 }
 

@@ -40,9 +40,9 @@ static bool has_stream(const struct coat_watch *w)
     return k && k->stream_ms;
 }
 
-/* Returns true if a single-slot watch must wait for one map fetch, because our
- * map may be outdated. That is so if the map lacks the keyspace, which may be
- * new.
+/* Returns true if the watch must wait for one map fetch, because our map may be
+ * outdated. That is so if its level would not let a watch settle, or if it
+ * lacks the keyspace of a single-slot watch, which may be new.
  *
  * It is also so for a watch on a hash tag in a keyspace that is kept in one
  * group, as it may have been recreated in another. A watch on a key needs no
@@ -53,8 +53,9 @@ static bool needs_newer(struct coat_watch *w)
     const struct map_keyspace *k =
         map_keyspace_named(c->routes.map, slice_str(w->keyspace));
 
-    if (!is_tagged(w) ||
-        (k && !(w->tag.size && keyspace_is_together(k->id))))
+    if (is_tagged(w) ? k && !(w->tag.size && keyspace_is_together(k->id))
+                     : !(w->flags & WATCH_ENDS) ||
+                           c->routes.map->level >= LEVEL_OF_WHOLE_TRANSACTIONS)
         return false;
     if (!w->fetches)
         w->fetches = c->counters.map_fetches + 1;

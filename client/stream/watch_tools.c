@@ -126,6 +126,7 @@ unsigned coat_watch_change_flags(const struct coat_watch *w)
 uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)
 {
     const struct coat_client *c = w->flow.client;
+    const struct strand *x;
     uint32_t group;
 
     if (!w->strands || !c)
@@ -139,28 +140,28 @@ uint64_t coat_watch_told(const struct coat_watch *w, struct coat_bytes key)
         if (cursor_row_at(&w->held.rows, i).group == group)
             return cursor_row_at(&w->held.rows, i).version;
     }
-    for (unsigned i = 0; i < w->n_strands; i++)
-        if (w->places[i]->group == group)
-            return w->places[i]->known ? w->places[i]->version : 0;
-    return 0;
+    x = strand_in(w, group);
+    return x && x->place.known ? x->place.version : 0;
 }
 
 /* ---- waiting ---- */
 
-/* Have every group's watch begun? No change is delivered here. */
+/* Waits until every group's watch has begun, and delivers no change. The time
+ * for which they all answer, and await earlier transactions, does not count. */
 static enum coat_status begun(struct coat_watch *w)
 {
-    uint64_t end = engine_now(w->flow.client).ms +
-                   w->flow.client->settings.timeout.ms;
+    struct coat_client *c = w->flow.client;
+    instant end = w->deadline;
 
     while (!w->failed &&
            (w->settles || !w->whole || w->n_heard < w->n_strands)) {
         enum coat_status rv = session_stopped(w->session);
         if (rv)
             return rv;
-        if (engine_now(w->flow.client).ms >= end)
-            return session_end(w->session, COAT_TIMEOUT,
-                               w->flow.client->trouble);
+        if (w->whole && !watch_is_in_doubt(w))
+            end = instant_add(engine_now(c), c->settings.timeout);
+        if (instant_reached(engine_now(c), end))
+            return session_end(w->session, COAT_TIMEOUT, c->trouble);
         session_turn(w->session);
         if (w->settles) /* delivers at most READY */
             (void)watch_pull(w, &(struct coat_event){0});

@@ -13,7 +13,7 @@
  * together, so there is no deadlock. Those of the quick lane keep their order.
  *
  * A source that began after its part never shows it. The owner must detect
- * that, and call txn_source_pass() or txn_merge_give_up().
+ * that, and call txn_source_pass(), or report the END of that round.
  *
  * Zeroed, a merge is empty. Pure. */
 #ifndef PROTO_MERGE_TXN_MERGE_H
@@ -21,6 +21,9 @@
 
 #include "proto/op/round.h"
 #include "proto/op/watch.h"
+
+/* Values of a part's `owned`, for the owner of a merge (proto/op/watch.h). */
+enum { WATCH_OFFERS_STEPS = 2, WATCH_UNSETTLED = 3 };
 
 struct txn_source {
     uint32_t group;
@@ -69,7 +72,5 @@ bool txn_source_doubt(struct txn_source *s);
 /* Reports that `s` has no more parts of the rounds that had named it when it
  * became doubted. */
 void txn_source_pass(struct txn_source *s);
-/* Stops waiting for all parts that are missing now. */
-void txn_merge_give_up(struct txn_merge *m);
 
 #endif

@@ -24,7 +24,8 @@ struct flush_view {
 
 bool flush_views_wanted(const struct replica *r, uint32_t keyspace)
 {
-    for (const struct watch *w = r->watched->first; w; w = w->next)
+    for (const struct watch *w = LIST_FIRST(&r->watched->all); w;
+         w = LIST_NEXT(w, link))
         if (w->range.keyspace == keyspace)
             return true;
     return false;

@@ -3,13 +3,7 @@
 
 #include <assert.h>
 
-/* Spread over all bits (the last step of splitmix64). */
-static uint64_t mix(uint64_t x)
-{
-    x = (x ^ x >> 30) * UINT64_C(0xbf58476d1ce4e5b9);
-    x = (x ^ x >> 27) * UINT64_C(0x94d049bb133111eb);
-    return x ^ x >> 31;
-}
+#include "proto/base/rng.h"
 
 /* Does `a` stand before `b` in the tree? */
 static bool before(const struct watch_range *a, const struct watch_range *b)
@@ -102,7 +96,7 @@ static struct watch_range *take_out(struct watch_range *t,
 void watch_index_add(struct watch_index *x, struct watch_range *r)
 {
     r->number = ++x->number;
-    r->priority = mix(r->number);
+    r->priority = rng_next(&(struct rng){r->number});
     x->root = insert(x->root, r);
 }
 

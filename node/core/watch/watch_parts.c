@@ -9,6 +9,8 @@
 #include "node/core/watch/watch_filter.h"
 #include "node/core/watch/watch_private.h"
 #include "node/machine/ops/machine_flush.h"
+#include "proto/levels.h"
+#include "proto/merge/txn_merge.h"
 
 /* Read the history up to the end or as far as this turn allows. False: it is
  * not kept any more. */
@@ -89,11 +91,23 @@ static uint64_t through_of(const struct watch *w)
     }
 }
 
+/* The first step may be applied here before the map with its level arrives. */
+static bool lacks_steps(const struct shard *s, const struct watch *w)
+{
+    return w->ends && !w->steps && w->key_slot == WATCH_ANY_SLOT &&
+           (s->map->level >= LEVEL_OF_WHOLE_TRANSACTIONS ||
+            w->replica->watched->has_steps);
+}
+
 static void part_out(struct shard *s, struct watch *w, struct effects *fx)
 {
     struct effect *e = effects_add(fx, EFFECT_WATCH, w->replica->group);
 
     anchors_stamp(s, w);
+    if (w->waits)
+        watch_part_owned(&w->sending, 0, WATCH_UNSETTLED);
+    else if (w->greeted && lacks_steps(s, w))
+        watch_part_owned(&w->sending, 0, WATCH_OFFERS_STEPS);
     w->greeted = w->in_flight = true;
     w->told_at = s->now;
     e->watch.token = (uint64_t)(uintptr_t)w;
@@ -148,7 +162,7 @@ static void look_at(struct shard *s, struct watch *w, size_t *left,
             watch_discard(s, w);
         return;
     }
-    if (w->in_flight || w->waits)
+    if (w->in_flight || (w->waits && w->from_now))
         return; /* marked again when that ends */
     if (!w->greeted) {
         greet(s, w, fx);
@@ -173,7 +187,8 @@ static void tick(struct shard *s)
     instant next = INSTANT_NEVER;
 
     for (unsigned i = 0; i < s->n_replicas; i++)
-        for (struct watch *w = s->replicas[i]->watched->first; w; w = w->next) {
+        for (struct watch *w = LIST_FIRST(&s->replicas[i]->watched->all); w;
+             w = LIST_NEXT(w, link)) {
             instant due = instant_add(w->told_at, MS(w->progress_ms));
             if (instant_reached(s->now, due))
                 watch_wake(s, w);
@@ -192,7 +207,8 @@ static bool room_is_back(const struct shard *s)
 static void tell_of_room(struct shard *s)
 {
     s->watches->lack_room = false;
-    for (struct watch *w = s->watches->all; w; w = w->all_next) {
+    for (struct watch *w = LIST_FIRST(&s->watches->all); w;
+         w = LIST_NEXT(w, all_link)) {
         if (w->lacks_room)
             watch_wake(s, w);
         w->lacks_room = false;

@@ -36,38 +36,11 @@ struct watched *watched_new(void)
     return xcalloc(1, sizeof(struct watched));
 }
 
-static struct watch **bucket_of(struct shard *s, uint64_t conn)
+static struct watch_list *bucket_of(struct shard *s, uint64_t conn)
 {
     uint64_t h = conn * UINT64_C(0x9e3779b97f4a7c15);
 
     return &s->watches->buckets[h >> 32 & (WATCH_BUCKETS - 1)];
-}
-
-static void list_in(struct watch **head, struct watch *w)
-{
-    w->next = *head;
-    w->slot = head;
-    if (w->next)
-        w->next->slot = &w->next;
-    *head = w;
-}
-
-static void all_in(struct watch **head, struct watch *w)
-{
-    w->all_next = *head;
-    w->all_slot = head;
-    if (w->all_next)
-        w->all_next->all_slot = &w->all_next;
-    *head = w;
-}
-
-static void bucket_in(struct watch **head, struct watch *w)
-{
-    w->conn_next = *head;
-    w->conn_slot = head;
-    if (w->conn_next)
-        w->conn_next->conn_slot = &w->conn_next;
-    *head = w;
 }
 
 void watch_wake(struct shard *s, struct watch *w)
@@ -93,9 +66,7 @@ void watch_discard(struct shard *s, struct watch *w)
     watch_account(s->watches, w->out.cap + w->sending.cap + w->bounds_size, 0);
     watch_account(s->watches, w->stored.key.cap, 0);
     s->watches->count--;
-    *w->all_slot = w->all_next;
-    if (w->all_next)
-        w->all_next->all_slot = w->all_slot;
+    LIST_REMOVE(w, all_link);
     buf_release(&w->out);
     buf_release(&w->sending);
     buf_release(&w->stored.key);
@@ -113,12 +84,8 @@ static void watch_leave(struct shard *s, struct watch *w)
     w->state = WATCH_ENDED;
     stream_reads_cancel(&s->watches->reads, w);
     watch_index_remove(&d->index, &w->range);
-    *w->slot = w->next;
-    if (w->next)
-        w->next->slot = w->slot;
-    *w->conn_slot = w->conn_next;
-    if (w->conn_next)
-        w->conn_next->conn_slot = w->conn_slot;
+    LIST_REMOVE(w, link);
+    LIST_REMOVE(w, conn_link);
     if (w->steps)
         LIST_REMOVE(w, steps_link);
     d->count--;
@@ -157,8 +124,8 @@ void watches_end_all(struct shard *s, struct replica *r, enum status why,
 {
     r->watched->flush_index = 0;
     flush_views_forget(s, r);
-    while (r->watched->first)
-        watch_end(s, r->watched->first, why, fx);
+    while (!LIST_EMPTY(&r->watched->all))
+        watch_end(s, LIST_FIRST(&r->watched->all), why, fx);
 }
 
 static bool is_gone(const struct shard *s, const struct replica *r,
@@ -175,8 +142,9 @@ void watches_map(struct shard *s, struct effects *fx)
 {
     for (unsigned i = 0; i < s->n_replicas; i++) {
         struct replica *r = s->replicas[i];
-        for (struct watch *w = r->watched->first, *next; w; w = next) {
-            next = w->next;
+        for (struct watch *w = LIST_FIRST(&r->watched->all), *next; w;
+             w = next) {
+            next = LIST_NEXT(w, link);
             if (is_gone(s, r, w->range.keyspace))
                 watch_end(s, w, STATUS_NO_KEYSPACE, fx);
         }
@@ -328,9 +296,9 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
     if (w->steps)
         LIST_INSERT_HEAD(&d->with_steps, w, steps_link);
     watch_index_add(&d->index, &w->range);
-    list_in(&d->first, w);
-    all_in(&s->watches->all, w);
-    bucket_in(bucket_of(s, from.conn), w);
+    LIST_INSERT_HEAD(&d->all, w, link);
+    LIST_INSERT_HEAD(&s->watches->all, w, all_link);
+    LIST_INSERT_HEAD(bucket_of(s, from.conn), w, conn_link);
     d->count++;
     d->wants_previous += w->previous;
     d->wants_documents += w->documents;
@@ -345,10 +313,10 @@ void watches_begin(struct shard *s, struct replica *r, struct origin from,
 void watches_cancel(struct shard *s, struct origin from, bool whole,
                     struct effects *fx)
 {
-    struct watch *w = *bucket_of(s, from.conn), *next;
+    struct watch *w = LIST_FIRST(bucket_of(s, from.conn)), *next;
 
     for (; w; w = next) {
-        next = w->conn_next;
+        next = LIST_NEXT(w, conn_link);
         if (w->from.conn != from.conn)
             continue;
         if (whole)
@@ -426,11 +394,13 @@ void watches_listed(struct shard *s, struct replica *r)
 {
     struct watched *d = r->watched;
 
-    for (struct watch *w = d->first; w && d->waiting; w = w->next) {
+    for (struct watch *w = LIST_FIRST(&d->all); w && d->waiting;
+         w = LIST_NEXT(w, link)) {
         if (!w->waits || must_wait(s, r, w))
             continue;
         w->waits = false;
         d->waiting--;
+        w->told_at = (instant){0};
         watch_wake(s, w);
         if (!w->from_now)
             continue;
@@ -445,7 +415,7 @@ void watches_listed(struct shard *s, struct replica *r)
 static void on_keyless(struct shard *s, struct watched *d,
                        const struct change *c, struct recent_place place)
 {
-    for (struct watch *w = d->first; w; w = w->next) {
+    for (struct watch *w = LIST_FIRST(&d->all); w; w = LIST_NEXT(w, link)) {
         if (w->state != WATCH_LIVE || w->range.keyspace != c->keyspace ||
             (c->kind == CHANGE_END && !w->ends))
             continue;
@@ -469,6 +439,7 @@ void watches_changed(struct shard *s, struct replica *r,
             flush_views_applied(s, r, c->version);
         if (c->kind == CHANGE_STEP) {
             struct watch *w;
+            d->has_steps = true;
             m.event = recent_event(c, bytes_max);
             LIST_FOREACH(w, &d->with_steps, steps_link)
                 if (w->range.keyspace == c->keyspace)
@@ -521,8 +492,8 @@ void watches_moved(struct shard *s, struct replica *r, struct effects *fx)
     }
     c = move_marks_change(r, d->recent.through, &value);
     place = recent_add(&d->recent, &c, recent_bytes_max(s));
-    for (struct watch *w = d->first, *next; w; w = next) {
-        next = w->next;
+    for (struct watch *w = LIST_FIRST(&d->all), *next; w; w = next) {
+        next = LIST_NEXT(w, link);
         /* It may begin behind the mark. */
         if (!w->greeted && w->of_owner &&
             !slots_own(r->slots, (uint16_t)w->key_slot))
@@ -546,7 +517,8 @@ bool watches_trim(struct shard *s, uint32_t group, uint64_t wall_ms)
     if (MAX_OF(r->watched->listed_until, r->watched->documents_until) >
         MAX_OF(r->applied_clock_ms, wall_ms))
         return false;
-    for (const struct watch *w = r->watched->first; w; w = w->next)
+    for (const struct watch *w = LIST_FIRST(&r->watched->all); w;
+         w = LIST_NEXT(w, link))
         if (w->state != WATCH_LIVE)
             return false;
     recent_trim(&r->watched->recent, RECENT_BYTES_MIN);
@@ -556,8 +528,8 @@ bool watches_trim(struct shard *s, uint32_t group, uint64_t wall_ms)
 /* The shard ends: what is in flight will not be answered. */
 void watches_release(struct shard *s, struct replica *r)
 {
-    while (r->watched->first)
-        watch_leave(s, r->watched->first);
+    while (!LIST_EMPTY(&r->watched->all))
+        watch_leave(s, LIST_FIRST(&r->watched->all));
     flush_views_forget(s, r);
     recent_release(&r->watched->recent);
     free(r->watched);
@@ -565,8 +537,8 @@ void watches_release(struct shard *s, struct replica *r)
 
 void watches_free(struct shard *s)
 {
-    while (s->watches->all)
-        watch_discard(s, s->watches->all);
+    while (!LIST_EMPTY(&s->watches->all))
+        watch_discard(s, LIST_FIRST(&s->watches->all));
     stream_reads_release(&s->watches->reads);
     flush_views_free(s);
     free(s->watches);

@@ -62,9 +62,9 @@ enum watch_state { WATCH_LIVE, WATCH_BEHIND, WATCH_STORED, WATCH_ENDED };
 
 struct watch {
     struct watch_range range;
-    struct watch *next, **slot;        /* of the replica's list */
-    struct watch *conn_next, **conn_slot; /* of its connection's bucket */
-    struct watch *all_next, **all_slot;   /* of the shard's list */
+    LIST_ENTRY(watch) link;            /* of the replica's list */
+    LIST_ENTRY(watch) conn_link;       /* of its connection's bucket */
+    LIST_ENTRY(watch) all_link;        /* of the shard's list */
     LIST_ENTRY(watch) steps_link;
     struct watch *dirty_next;
     struct replica *replica;
@@ -110,8 +110,8 @@ struct watch {
 };
 
 struct watches {
-    struct watch *buckets[WATCH_BUCKETS];
-    struct watch *all;        /* also those that have ended */
+    LIST_HEAD(watch_list, watch) buckets[WATCH_BUCKETS];
+    struct watch_list all;    /* also those that have ended */
     struct watch *dirty;      /* to look at when the turn ends */
     unsigned count;           /* of `all` */
     size_t bytes;             /* of parts and bounds */
@@ -126,8 +126,8 @@ struct watches {
 struct watched {
     struct recent recent;
     struct watch_index index;
-    struct watch *first;
-    LIST_HEAD(, watch) with_steps;
+    struct watch_list all, with_steps;
+    bool has_steps; /* it has listed one */
     unsigned count, wants_previous, wants_documents, waiting;
     /* See remember.c. machine.remember_until as it was when `applied` was: the
      * machine is ahead of that while a step is being written. */

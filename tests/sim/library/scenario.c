@@ -78,7 +78,7 @@ struct course library_course(uint64_t seed)
     x.o.entry_bytes = x.o.view_bytes = 0; /* values have up to 12 kB */
     if (scene_of(seed))
         x.o.moves = x.o.slots = x.o.regroups = false;
-    if (has_transactions(seed))
+    if (has_transactions(seed) && !x.o.moves) /* else it is upgraded */
         x.o.level = FEATURE_LEVEL;
     if (scene_of(seed) > SCENES) {
         x.o.level = FEATURE_LEVEL;

@@ -2,6 +2,7 @@
 transaction across groups as one group would."""
 import contextlib
 import threading
+from concurrent.futures import ThreadPoolExecutor
 
 from cluster import Cluster, expect, wait_until
 from harness import test
@@ -68,6 +69,22 @@ def a_cursor_between_two_parts_gets_the_rest():
         events = lines(c, "watch", "k*", "--transactions", "--cursor",
                        first[-1]["cursor"], "-n", str(2 * len(rest)))
         same(between_marks(events), [rest, *([k] for k in rest)])
+
+
+@test
+def a_watch_opens_beside_a_slow_transaction():
+    """Breaks if the wait for its locks, 5 seconds, counts as a timeout."""
+    endless = ("redis.call('mset', KEYS[1], 1, KEYS[2], 1) "
+               "redis.log(redis.LOG_WARNING, 'locked') while true do end")
+    with Cluster(1, 2) as c, ThreadPoolExecutor() as pool, \
+            contextlib.closing(Resp(c.nodes[1].redis_port)) as slow:
+        slow.send("EVAL", endless, 2, "{a}n", "{b}n", "v" * 300_000)
+        wait_until(lambda: "script_says" in c.nodes[1].said(), 30, "locks")
+        watch = pool.submit(c.cli, "--timeout", "3000", "watch", "k*",
+                            "--transactions", "-n", "1")
+        wait_until(lambda: redis(c, ("SET", "k", "v")) and watch.done(), 60,
+                   "the watch ends")
+        expect(watch.result().code == 0, watch.result().err)
 
 
 @test

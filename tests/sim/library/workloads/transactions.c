@@ -3,7 +3,8 @@
  * from cursors, also within a transaction.
  *
  * Each change arrives once. At every mark, all transactions are whole. If
- * nothing makes them cross, each comes in one piece and in its order. */
+ * nothing makes them cross, each comes in one piece and in its order. With an
+ * upgrade, all that holds for those that are sent after it. */
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -23,6 +24,7 @@ static struct mset {
     unsigned watched; /* how many of its keys are */
     uint64_t sent_at;
     bool committed;
+    bool is_old; /* sent before the upgrade */
 } transactions[TRANSACTIONS_MAX];
 static unsigned n_transactions;
 
@@ -40,6 +42,14 @@ static bool has_large_ones(void)
 {
     return apps.trial->c.o.seed / 4 % 2 ||
            apps.trial->c.o.part_bytes < PAD_BYTES;
+}
+
+static bool is_upgraded(const struct cluster *c)
+{
+    for (unsigned i = 0; i < c->o.nodes; i++)
+        if (c->nodes[i].map && c->nodes[i].map->level < FEATURE_LEVEL)
+            return false;
+    return true;
 }
 
 /* ---- writing ---- */
@@ -61,6 +71,7 @@ static void write_some(struct program *p)
     char keys[MSET_KEYS_MAX][16];
 
     t->sent_at = app_now();
+    t->is_old = !is_upgraded(&apps.trial->c);
     for (unsigned i = 0, key = app_draw(KEYS); i < n; i++) {
         const bool watched = app_draw(3);
         key = (key + 1 + app_draw(KEYS / MSET_KEYS_MAX - 1)) % KEYS;
@@ -112,9 +123,9 @@ static void check_change(struct watcher *w, unsigned id, unsigned place)
     if (is_exact &&
         (w->seen[id] != (1u << place) - 1 || (!place && w->partial)))
         app_fail("change %u of transaction %u is out of order", place, id);
-    w->partial += !w->seen[id];
+    w->partial += !transactions[id].is_old && !w->seen[id];
     w->seen[id] |= (uint8_t)(1u << place);
-    w->partial -= w->seen[id] == all_changes(id);
+    w->partial -= !transactions[id].is_old && w->seen[id] == all_changes(id);
     w->unmarked = is_last ? 0 : w->unmarked + 1;
     if (is_last && w->partial)
         app_fail("a mark at transaction %u leaves %u incomplete", id,

@@ -1,5 +1,6 @@
 /* test_watch.c - watches over fake nodes: strands, repetitions, positions. */
 #include "client/stream/watch.h"
+#include "proto/levels.h"
 #include "tests/unit/client/fixture.h"
 
 #include <stdio.h>
@@ -104,6 +105,38 @@ TEST(changes_of_all_groups_are_told)
     check(t, s, 0, 50);
     coat_watch_stop(s->watch);
     free(s->cursor);
+    free(s);
+    stop(t);
+}
+
+/* Broken: a watch of transactions that began before the upgrade delivers parts
+ * without steps, or asks for none while its map is old. */
+TEST(a_watch_asks_again_when_it_is_offered_steps)
+{
+    struct fixture *t = begin(3);
+    struct seen *s = calloc(1, sizeof *s);
+    struct coat_watch_options o = COAT_WATCH_OPTIONS;
+    struct buf part = {0};
+    struct strand *x;
+
+    t->f.map->level = LEVEL_OF_WHOLE_TRANSACTIONS - 1;
+    o.flags = COAT_WATCH_TRANSACTIONS;
+    start_watch(t, &o, s);
+    x = s->watch->strands[0];
+    assert_int_equal(watch_whole_flags(x), 0);
+    watch_part_begin(&part);
+    watch_event_encode(&(struct watch_event){.kind = CHANGE_PUT,
+                                             .key = slice_str("half"),
+                                             .version = x->place.version + 1},
+                       &part);
+    watch_part_end(&part, 0, x->place.version + 1, 0, 1);
+    watch_part_owned(&part, 0, WATCH_OFFERS_STEPS);
+    watch_on_part(x, buf_slice(&part));
+    assert_int_equal(s->n, 0);
+    assert_int_equal(x->asked, 0);
+    assert_int_equal(watch_whole_flags(x), WATCH_STEPS);
+    coat_watch_stop(s->watch);
+    buf_release(&part);
     free(s);
     stop(t);
 }

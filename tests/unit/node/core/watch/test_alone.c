@@ -325,7 +325,7 @@ FIXTURE_TEST(many_watches_take_turns_at_a_large_value)
         assert_in_range(events, 1, N - 1);
         assert_true(s.watches->bytes < WATCH_FULL_BYTES + 4 * sizeof bytes);
         /* The watch on "b" does not wait. */
-        assert_true(round || s.watches->all->in_flight);
+        assert_true(round || LIST_FIRST(&s.watches->all)->in_flight);
         told += events;
         taken();
     }

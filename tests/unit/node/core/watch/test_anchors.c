@@ -3,7 +3,7 @@
  * A trial is deterministic, so starting it again is a rollback of all disks. */
 #include "tests/unit/node/core/core_test.h"
 
-#include "proto/op/watch.h"
+#include "proto/merge/txn_merge.h"
 #include "tests/sim/trial.h"
 
 enum { CONN = 2000 };
@@ -142,5 +142,21 @@ TEST(a_watch_without_anchors_is_offered_them)
     assert_int_equal(last.anchor.id, 0);
     assert_int_equal(last.owned, WATCH_OFFERS_ANCHORS);
     assert_non_null(trial_replica(trial_elect(&t, 1), 1)->machine.leader_ids);
+    trial_release(&t);
+}
+
+/* Breaks if a watch from before the upgrade never learns of steps, or one that
+ * has them is asked to start again. */
+TEST(a_watch_of_transactions_is_offered_steps)
+{
+    const unsigned flags = WATCH_ANCHORED | WATCH_ENDS;
+
+    start(3);
+    assert_int_equal(watch(flags, (struct watch_anchor){0}), STATUS_OK);
+    set_keys(2);
+    assert_int_equal(last.owned, WATCH_OFFERS_STEPS);
+    assert_int_equal(watch(flags | WATCH_STEPS, last.anchor), STATUS_OK);
+    set_keys(2);
+    assert_int_equal(last.owned, 0);
     trial_release(&t);
 }
