@@ -51,7 +51,7 @@
  *               key
  *
  * From level 11, a row of the kind KEY_EVENTS_STEP has a STEP (watch.h) in
- * place of its key. It has a version, as described next.
+ * place of its key, and a version. AWAIT_FROM_NOW gets each lane's last end.
  *
  * If the wait's `type` is AWAIT_EVERY_CHANGE, each change has
  * one row, even if it has no key event. Such a row has 1 in place of the 0, and

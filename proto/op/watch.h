@@ -72,8 +72,8 @@
  * group's first step of a transaction lists the groups, which are all that have
  * a part. The step WATCH_STEP_END follows the group's last change of a round.
  *
- * SETTLED: the first part waits until the rounds that hold locks in the
- * keyspace have ended. Its anchor thus covers all that was decided before.
+ * SETTLED: `owned` is WATCH_UNSETTLED until the rounds that hold locks in the
+ * keyspace have ended. Later anchors cover all that was decided before.
  *
  * OLDEST: with `after` = WATCH_AFTER_OLDEST, the watch begins where the
  * keyspace's change stream does, or without one, the history in memory. Nodes
@@ -95,7 +95,7 @@
  *
  * `owned`, in the first part of a watch that FOLLOWS: watch_owned() of the
  * slots that the group had there. In its later parts: WATCH_OFFERS_ANCHORS if
- * it could be ANCHORED and is not. Else 0.
+ * it could be ANCHORED, WATCH_OFFERS_STEPS if it has ENDS alone. Else 0.
  *
  * ROLLBACKS reuse versions. Each part of an ANCHORED watch therefore names the
  * group's newest version and the id of its history there. A request returns the
