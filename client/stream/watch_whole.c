@@ -25,8 +25,9 @@ unsigned watch_whole_flags(struct strand *x)
 {
     const struct coat_watch *w = x->watch;
 
-    if (w->one || (!w->has_steps && w->flow.client->routes.map->level <
-                                        LEVEL_OF_WHOLE_TRANSACTIONS))
+    if (w->one || PLANTED(WATCH_MARKS_PARTS) ||
+        (!w->has_steps &&
+         w->flow.client->routes.map->level < LEVEL_OF_WHOLE_TRANSACTIONS))
         return 0;
     return (w->settles && w->whole) || source_of(x)->is_doubted
                ? WATCH_STEPS | WATCH_SETTLED

@@ -42,7 +42,8 @@ target_link_libraries(coat_sim PUBLIC coat_agent coat_core coat_checker)
 # For --redis and --library. As objects, these take the place of the parts of
 # coat_shell, coat_rpc and libuv that do I/O: see redis/host.h.
 add_library(coat_sim_redis OBJECT
-  redis/app.c redis/host.c redis/host_scripts.c redis/host_sockets.c
+  redis/app.c redis/cells.c redis/host.c redis/host_scripts.c
+  redis/host_sockets.c
   redis/host_uv.c redis/nodes.c redis/reply.c redis/scenario.c
   redis/apps/caches.c redis/apps/conflicts.c redis/apps/generated.c
   redis/apps/flushes.c redis/apps/renames.c redis/apps/triples.c
@@ -58,6 +59,7 @@ target_sources(coat_sim_redis PRIVATE
   library/workloads/scans.c library/workloads/snapshots.c
   library/workloads/renewals.c library/workloads/streams.c
   library/workloads/batches.c library/workloads/transactions.c
+  library/workloads/moments.c
   library/workloads/timeouts.c library/workloads/watches.c)
 target_link_libraries(coat_sim_redis PUBLIC coat_front coat_client)
 target_link_options(coat_sim_redis PUBLIC

@@ -351,6 +351,14 @@
     X(CANCELLED_LOCK_KEPT, "a cancelled wait keeps the lock that it took")     \
     X(LATE_LOOP_EXPIRES, "a late loop expires requests before it reads")       \
     X(TIMEOUT_BY_CACHED_TIME, "a timeout starts when the loop last ran")       \
+    /* several groups answer as one */                                         \
+    X(ROUND_SHARES_VERSION, "a round's transactions have one version")         \
+    X(LISTING_UNCHECKED, "a listing overlooks a change")                       \
+    X(COUNT_UNCHECKED, "a count overlooks a change")                           \
+    X(LISTING_AFTER_COMMIT, "a MULTI lists its keys after its commit")         \
+    X(BATCH_UNCHECKED, "a get of several keys overlooks a change")             \
+    X(BATCH_OUT_OF_TURN, "a set of several keys overtakes a write")            \
+    X(WATCH_MARKS_PARTS, "a watch marks each group's part")                    \
     /* addresses */                                                            \
     X(ADDRESS_UNCHECKED, "an address that no peer has reached is published")   \
     /* a majority that is lost for ever */                                     \

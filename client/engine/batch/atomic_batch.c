@@ -7,6 +7,7 @@
 #include "client/engine/detail.h"
 #include "client/stream/flow.h"
 #include "proto/base/headroom.h"
+#include "proto/base/planted.h"
 #include "proto/levels.h"
 #include "proto/op/absence.h"
 
@@ -322,7 +323,8 @@ static bool has_turn(struct atomic_batch *b)
 
     FOR_UNTOLD(m, b) {
         struct order_write *w = order_older(&m->turn.order);
-        ready &= !w || CONTAINER_OF(w, struct request, order)->user == &b->flow;
+        ready &= !w || PLANTED(BATCH_OUT_OF_TURN) ||
+                 CONTAINER_OF(w, struct request, order)->user == &b->flow;
     }
     if (c->cancelled)
         fail(b, STATUS_CANCELLED, "");
@@ -372,7 +374,7 @@ static void on_reply(const struct coat_reply *r, void *user)
     else if (r->status > COAT_NOT_FOUND)
         take_failure(m, r);
     else if (b->step == STEP_CHECK)
-        b->changed |= has_changed(m, r);
+        b->changed |= has_changed(m, r) && !PLANTED(BATCH_UNCHECKED);
     else
         take_read(m, *r);
     b->pending--;

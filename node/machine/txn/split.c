@@ -106,7 +106,7 @@ static void open_segment(struct pass *x, unsigned to, struct slice key)
     if (!x->marks)
         return;
     m.slot = s->mark ? m.slot : slot_in(x->r->keyspace, key);
-    m.place = (uint16_t)x->place;
+    m.place = PLANTED(ROUND_SHARES_VERSION) ? 0 : (uint16_t)x->place;
     o.argument = s->mark = version_mark_encode(m);
     x->bytes += operation_bytes(&o);
     append(out, s, &o);

@@ -4,15 +4,29 @@
 #include <assert.h>
 #include <stdio.h>
 
+/* Each pass narrows the next. A search that takes too long proves nothing. */
+enum { PASSES = 3, SEARCH_STEPS_MAX = 20000 };
+
 /* Vertex 2i is operation i, and 2i - 1 is the moment when it began. */
 struct vertex {
     struct buf predecessors;
     enum { UNVISITED, ON_PATH, FINISHED } state;
     unsigned next_on_path;
+    /* Of each key, the last place that is written here or before, and the first
+     * that is written here or after. */
+    unsigned before[SERIAL_KEYS_MAX], after[SERIAL_KEYS_MAX];
 };
 
 struct sight {
     unsigned op, key, place;
+};
+
+struct search {
+    unsigned op;
+    uint64_t keys;
+    serial_fits *fits;
+    unsigned steps, states, places[SERIAL_KEYS_MAX];
+    unsigned lowest[SERIAL_KEYS_MAX], highest[SERIAL_KEYS_MAX]; /* that fit */
 };
 
 /* Returns element `i` of an array, which grows with zeroes. */
@@ -82,7 +96,15 @@ void serial_saw(struct serial *s, unsigned op, unsigned key, unsigned place)
     buf_append(&s->sights, &sight, sizeof sight);
 }
 
-/* ---- checking ---- */
+void serial_saw_some(struct serial *s, unsigned op, uint64_t keys,
+                     serial_fits *fits)
+{
+    const struct search search = {op, keys, fits};
+
+    buf_append(&s->searches, &search, sizeof search);
+}
+
+/* ---- the graph ---- */
 
 static void add_sight(struct serial *s, struct sight x)
 {
@@ -125,16 +147,123 @@ static void visit(struct serial *s, unsigned v)
         visit(s, x->next_on_path);
     }
     x->state = FINISHED;
+    buf_append(&s->order, &x, sizeof(struct vertex *));
 }
+
+/* Passes `after` to the predecessors of `x`, or takes `before` from them. */
+static void spread(struct serial *s, struct vertex *x, bool backward)
+{
+    struct reader r = reader_of(buf_slice(&x->predecessors));
+
+    while (reader_left(&r)) {
+        struct vertex *p = vertex(s, reader_u32(&r));
+        for (unsigned key = 0; backward && key < SERIAL_KEYS_MAX; key++)
+            p->after[key] = MIN_OF(p->after[key], x->after[key]);
+        for (unsigned key = 0; !backward && key < SERIAL_KEYS_MAX; key++)
+            x->before[key] = MAX_OF(x->before[key], p->before[key]);
+    }
+}
+
+/* Looks for a cycle, and sets `before` and `after`. */
+static void sort(struct serial *s)
+{
+    const unsigned n = 2 * s->n_ops;
+    struct vertex **order;
+
+    buf_clear(&s->order);
+    for (unsigned v = 0; v <= n; v++) {
+        vertex(s, v)->state = UNVISITED;
+        memset(vertex(s, v)->after, 0xff, sizeof vertex(s, v)->after);
+    }
+    for (unsigned key = 0; key < SERIAL_KEYS_MAX; key++)
+        for (unsigned place = 1; *writer(s, key, place); place++) {
+            struct vertex *x = vertex(s, 2 * *writer(s, key, place));
+            x->before[key] = place;
+            x->after[key] = MIN_OF(x->after[key], place);
+        }
+    for (unsigned v = 1; v <= n && !*s->error; v++)
+        visit(s, v);
+    order = (void *)s->order.data;
+    for (unsigned i = 0; i < n && !*s->error; i++) {
+        spread(s, order[i], false);
+        spread(s, order[n - 1 - i], true);
+    }
+}
+
+/* ---- results that name no places ---- */
+
+/* Returns true if the state has all of `other` that precedes its `key`. */
+static bool is_closed(struct serial *s, const struct search *x, unsigned key,
+                      unsigned other)
+{
+    return vertex(s, 2 * *writer(s, key, x->places[key]))->before[other] <=
+           x->places[other];
+}
+
+/* Tries all places of `key` and the higher keys that close no cycle. */
+static void try_places(struct serial *s, struct search *x, unsigned key)
+{
+    const struct vertex *v = vertex(s, 2 * x->op);
+
+    while (key < SERIAL_KEYS_MAX && !(x->keys >> key & 1))
+        key++;
+    if (key == SERIAL_KEYS_MAX) {
+        for (key = 0; key < SERIAL_KEYS_MAX; key++) {
+            if (!x->states || x->places[key] < x->lowest[key])
+                x->lowest[key] = x->places[key];
+            x->highest[key] = MAX_OF(x->highest[key], x->places[key]);
+        }
+        x->states++;
+        return;
+    }
+    for (unsigned place = MIN_OF(v->before[key], v->after[key] - 1);
+         place < v->after[key] && (!place || *writer(s, key, place)) &&
+         ++x->steps < SEARCH_STEPS_MAX;
+         place++) {
+        bool fits;
+        x->places[key] = place;
+        fits = x->fits(x->op, key, x->places);
+        for (unsigned k = 0; fits && k < key; k++)
+            fits = !(x->keys >> k & 1) ||
+                   (is_closed(s, x, key, k) && is_closed(s, x, k, key));
+        if (fits)
+            try_places(s, x, key + 1);
+    }
+}
+
+/* Adds the edges that all fitting states have in common. */
+static void search(struct serial *s, struct search x)
+{
+    try_places(s, &x, 0);
+    if (x.steps >= SEARCH_STEPS_MAX)
+        return;
+    if (!x.states)
+        snprintf(s->error, sizeof s->error,
+                 "the keys never were as operation %u found them", x.op);
+    for (unsigned key = 0; key < SERIAL_KEYS_MAX; key++) {
+        if (!(x.keys >> key & 1))
+            continue;
+        serial_order(s, *writer(s, key, x.lowest[key]), x.op);
+        serial_order(s, x.op, *writer(s, key, x.highest[key] + 1));
+    }
+}
+
+/* ---- checking ---- */
 
 const char *serial_check(struct serial *s)
 {
     const struct sight *sights = (const void *)s->sights.data;
+    const struct search *searches = (const void *)s->searches.data;
+    const size_t n = s->searches.size / sizeof *searches;
 
     for (size_t i = 0; i < s->sights.size / sizeof *sights; i++)
         add_sight(s, sights[i]);
-    for (unsigned v = 1; v <= 2 * s->n_ops && !*s->error; v++)
-        visit(s, v);
+    sort(s);
+    for (unsigned pass = 0; n && pass < PASSES; pass++) {
+        for (size_t i = 0; i < n && !*s->error; i++)
+            search(s, searches[i]);
+        sort(s);
+    }
     return *s->error ? s->error : NULL;
 }
 
@@ -146,5 +275,7 @@ void serial_release(struct serial *s)
         buf_release(&s->writers[key]);
     buf_release(&s->vertices);
     buf_release(&s->sights);
+    buf_release(&s->searches);
+    buf_release(&s->order);
     *s = (struct serial){0};
 }

@@ -20,10 +20,14 @@ enum serial_kind {
     SERIAL_STALE,  /* a read of one moment, which may precede its beginning */
 };
 
+/* Returns true if the result of `op` allows `key` to be at its place, given the
+ * places of the lower keys that it has read. */
+typedef bool serial_fits(unsigned op, unsigned key, const unsigned *places);
+
 struct serial {
     unsigned n_ops; /* operations are numbered from 1 */
     /* private */
-    struct buf vertices, sights, writers[SERIAL_KEYS_MAX];
+    struct buf vertices, sights, searches, order, writers[SERIAL_KEYS_MAX];
     char error[240];
 };
 
@@ -38,6 +42,10 @@ void serial_order(struct serial *s, unsigned first, unsigned second);
 void serial_wrote(struct serial *s, unsigned op, unsigned key, unsigned place);
 /* `op` found `key` as the write at `place` had left it. */
 void serial_saw(struct serial *s, unsigned op, unsigned key, unsigned place);
+/* For a result that names no places, such as a count: `op` has read `keys`,
+ * which has a bit for each. The check searches for a state that fits. */
+void serial_saw_some(struct serial *s, unsigned op, uint64_t keys,
+                     serial_fits *fits);
 
 /* Returns what is wrong, or NULL. Call it once, when each place up to the last
  * one that was written or seen has its write. */

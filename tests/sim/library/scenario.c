@@ -65,6 +65,11 @@ static bool has_transactions(uint64_t seed)
     return seed % 4 == 3 && !scene_of(seed);
 }
 
+static bool has_moments(uint64_t seed)
+{
+    return seed % 8 == 6;
+}
+
 static unsigned below(struct rng *rng, unsigned n)
 {
     return (unsigned)rng_below(rng, n);
@@ -80,6 +85,8 @@ struct course library_course(uint64_t seed)
         x.o.moves = x.o.slots = x.o.regroups = false;
     if (has_transactions(seed) && !x.o.moves) /* else it is upgraded */
         x.o.level = FEATURE_LEVEL;
+    if (has_moments(seed))
+        front_course_moments(&x, seed / 8 % 4);
     if (scene_of(seed) > SCENES) {
         x.o.level = FEATURE_LEVEL;
         x.o.groups = MAX_OF(x.o.groups, 3u);
@@ -101,6 +108,8 @@ static unsigned draw_workloads(struct rng *rng, const struct course *x)
     chosen |= 1u << below(rng, WORKLOAD_snapshots);
     if (has_transactions(x->o.seed))
         return 1u << WORKLOAD_transactions;
+    if (has_moments(x->o.seed))
+        return 1u << WORKLOAD_moments;
     if (scene == SCENE_STRANDED || scene == SCENE_MERGE) /* they are long */
         return 1u << WORKLOAD_watches;
     if (scene == SCENE_CLOCKS) /* transactions would level the clocks */

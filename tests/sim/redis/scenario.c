@@ -10,6 +10,8 @@ enum {
     CHANGE_EVERY_MS = 400,
     VIEW_BYTES = 2000,     /* an entry writes twice that; a value must fit */
     LONG_STORM_MS = 14000, /* commands time out after 5 and 10 s */
+    RESIZING_STORM_MS = 12000,
+    SPREAD_MS = 2000, /* new groups have got slots */
     FEEDS_END_MS = 80000,
     SETTLED_MS = 120000,
 };
@@ -93,6 +95,21 @@ static unsigned below(struct rng *rng, unsigned n)
     return (unsigned)rng_below(rng, n);
 }
 
+void front_course_moments(struct course *x, bool resizes)
+{
+    x->o.level = FEATURE_LEVEL;
+    x->o.groups = resizes ? 2 : MAX_OF(x->o.groups, 2u);
+    if (!resizes)
+        return;
+    x->o.moves = x->o.slots = x->o.regroups = true;
+    x->storm_ms = RESIZING_STORM_MS;
+}
+
+static bool is_resizing(const struct course *x)
+{
+    return x->o.regroups && x->storm_ms == RESIZING_STORM_MS;
+}
+
 struct course redis_course(uint64_t seed)
 {
     struct course x = {.o = trial_three()};
@@ -123,6 +140,8 @@ struct course redis_course(uint64_t seed)
     x.storm_ms = (has_faults(seed) ? 4000 : 2000) + below(&rng, 2000);
     if (rare_trial_of(seed)) {
         make_rare(o);
+        if (rare_trial_of(seed)->workload == APP_moments)
+            front_course_moments(&x, seed % 4);
     } else if (has_flushes(seed) && seed % 4 != 1) {
         o->moves = o->slots = o->regroups = false;
     } else if (seed % 3 == 1 && !has_flushes(seed) && !below(&rng, 3)) {
@@ -228,24 +247,31 @@ static void run_changes(struct trial *t, unsigned ms)
     trial_run(t, CHANGE_EVERY_MS);
 }
 
-/* Adds or merges groups until `groups` of them share the slots. */
+/* Adds or merges groups. Returns true if the map has `groups` that stay. */
+static bool ask_for_groups(struct cluster *c, unsigned groups)
+{
+    const struct cluster_map *map = steward_map(c);
+    struct map_change change = {.kind = MAP_GROUP_ADD};
+
+    if (!map || map_groups_staying(map) == groups)
+        return map;
+    change.epoch = map->epoch;
+    if (map_groups_staying(map) > groups)
+        change = (struct map_change){.kind = MAP_GROUP_MERGE, .value = groups,
+                                     .replica = 2000};
+    steward_ask(c, &change);
+    return false;
+}
+
+/* Runs until `groups` share the slots. */
 static void resize(struct trial *t, unsigned groups)
 {
     const uint64_t end = t->c.now + SETTLED_MS;
 
-    for (; t->c.now < end; trial_run(t, 100)) {
-        const struct cluster_map *map = steward_map(&t->c);
-        struct map_change c = {.kind = MAP_GROUP_ADD, .epoch = map->epoch};
-
-        if (map_groups_staying(map) > groups)
-            c = (struct map_change){.kind = MAP_GROUP_MERGE, .value = groups,
-                                    .replica = 2000};
-        if (map_groups_staying(map) != groups)
-            steward_ask(&t->c, &c);
-        else if (!steward_waits(&t->c))
-            return;
-    }
-    app_fail("waited in vain for %u groups", groups);
+    for (; !ask_for_groups(&t->c, groups) || steward_waits(&t->c);
+         trial_run(t, 100))
+        if (t->c.now >= end)
+            app_fail("waited in vain for %u groups", groups);
 }
 
 static void run_growth(struct trial *t)
@@ -293,11 +319,26 @@ static void lose_replies(unsigned in_1000)
     nodes_configure(&apps.nodes);
 }
 
+/* Asks for six groups, and once they exist, for two. */
+static void resize_in_storm(struct cluster *c, struct sim_loop *l UNUSED,
+                            void *has_grown, bool dropped)
+{
+    if (dropped || !apps.loading)
+        return;
+    if (ask_for_groups(c, has_grown ? 2 : 6) && !has_grown) {
+        cluster_later(c, NULL, SPREAD_MS, resize_in_storm, c);
+        return;
+    }
+    cluster_later(c, NULL, 100, resize_in_storm, has_grown);
+}
+
 static void run_faults(struct trial *t, const struct course *x)
 {
     struct sim_node *n = &t->c.nodes[app_draw(t->c.o.nodes)];
     uint64_t end = t->c.now + x->storm_ms;
 
+    if (is_resizing(x))
+        resize_in_storm(&t->c, NULL, NULL, false);
     if (x->storm_ms < LONG_STORM_MS) {
         faults_plan(&t->faults, x->storm_ms, x->every_ms);
         if (!app_draw(3))
@@ -398,7 +439,7 @@ void front_trial_load(struct trial *t, const struct course *x, struct rng *rng)
         run_faults(t, x);
     else if (apps.stable)
         run_stable(t, x->storm_ms);
-    else if (x->o.regroups && x->o.groups == 1)
+    else if (is_resizing(x) || (x->o.regroups && x->o.groups == 1))
         run_growth(t);
     else
         run_changes(t, x->storm_ms);

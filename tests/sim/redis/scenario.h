@@ -27,6 +27,10 @@ struct course redis_course(uint64_t seed);
 void redis_trial_run(struct trial *t, const struct course *x,
                      uint64_t replies[APP_KINDS]);
 
+/* Adapts a course to the workloads of cells.h. With `resizes`, groups are added
+ * and then merged, also during a storm. */
+void front_course_moments(struct course *x, bool resizes);
+
 /* The phases that it shares with `--library`. Set `apps` first. */
 void front_trial_start(struct trial *t, const struct course *x);
 /* Runs the faults or planned changes, while `apps.loading` is set. */

@@ -438,7 +438,9 @@ static bool has_changed(const struct replica *r, const struct read *x,
                    (change_is_flush(e.kind, e.key) ||
                     (e.key.size && covers(scan, buf_slice(&prefix), e.key))));
     buf_release(&prefix);
-    return changed && !PLANTED(SNAPSHOT_UNCHECKED);
+    return changed && !PLANTED(SNAPSHOT_UNCHECKED) &&
+           !(PLANTED(COUNT_UNCHECKED) && scan->flags & SCAN_COUNT_ONLY) &&
+           !(PLANTED(LISTING_UNCHECKED) && !(scan->flags & SCAN_COUNT_ONLY));
 }
 
 static void note_keyspace(struct snapshot_view *v, uint32_t id)

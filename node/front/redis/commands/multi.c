@@ -11,6 +11,7 @@
 #include "node/front/redis/commands/key_walk.h"
 #include "node/front/redis/commands/script.h"
 #include "node/front/redis/pubsub/pubsub_private.h"
+#include "proto/base/planted.h"
 #include "proto/call/eval.h"
 #include "proto/levels.h"
 
@@ -283,7 +284,7 @@ static void add_flush(struct redis_multi *m, const struct redis_command *what)
 bool redis_multi_is_listing(const struct redis_multi *m,
                             const struct redis_command *what)
 {
-    return m->lists_in_place &&
+    return m->lists_in_place && !PLANTED(LISTING_AFTER_COMMIT) &&
            (what->flags & REDIS_SCANS || what->start == redis_dbsize ||
             what->start == redis_randomkey);
 }

@@ -1,7 +1,6 @@
 /* batches.c - programs set, delete and get the same keys with the calls on
  * several keys. So all keys have one value, or none exists, also after a set
- * with a condition. One program also mixes such calls with single requests in a
- * pipeline, which must keep its order on each key. */
+ * with a condition, and while the feature level rises. */
 #include <stdlib.h>
 
 #include "tests/sim/library/program.h"
@@ -12,19 +11,14 @@ struct several {
     struct program *program;
     uint64_t began;
     enum { GET, SET, DELETE, OWN } kind;
-    unsigned n, told, stamp, failed, values[KEYS];
+    unsigned n, told, failed, values[KEYS];
     enum coat_status statuses[KEYS];
-    uint64_t version; /* of the last key */
 };
 
 /* Writes are split below a feature level. Until a program has seen that they
  * are not, it writes only keys of its own. */
 static bool is_atomic[PROGRAMS];
 static unsigned stamps;
-static struct {
-    unsigned stamp;
-    uint64_t version;
-} piped; /* the latest write to program 0's last key that has succeeded */
 
 static void on_each(size_t place, const struct coat_reply *r, void *user)
 {
@@ -34,21 +28,8 @@ static void on_each(size_t place, const struct coat_reply *r, void *user)
     c->failed += !program_outcome(c->program, c->began, r->status, r->detail);
     c->statuses[place] = r->status;
     c->values[place] = r->has_value ? number_in(r->value) : 0;
-    if (place == c->n - 1)
-        c->version = r->version;
-    if (!r->version && c->kind != DELETE &&
-        (!r->status || r->status == COAT_NOT_MET))
+    if (!r->version && r->status == COAT_NOT_MET)
         app_fail("a key that exists has version 0");
-}
-
-static void note_piped(unsigned stamp, uint64_t version)
-{
-    if (stamp > piped.stamp ? version < piped.version : version > piped.version)
-        app_fail("writes %u and %u have swapped", stamp, piped.stamp);
-    if (stamp > piped.stamp) {
-        piped.stamp = stamp;
-        piped.version = version;
-    }
 }
 
 static void on_done(void *user)
@@ -59,13 +40,10 @@ static void on_done(void *user)
 
     if (c->told != c->n)
         app_fail("%u of %u keys have a reply", c->told, c->n);
-    if (c->kind == OWN && !c->failed) {
+    if (c->kind == OWN && !c->failed)
         is_atomic[p->index] = !split;
-        if (!p->index)
-            note_piped(c->stamp, c->version);
-    } else if (split && !c->failed) {
+    else if (split && !c->failed)
         app_fail("a small call is split: %s", split);
-    }
     for (unsigned i = 1; c->kind != OWN && i < c->n; i++)
         if ((c->kind != GET || !c->failed) &&
             (c->statuses[i] != c->statuses[0] || c->values[i] != c->values[0]))
@@ -85,11 +63,10 @@ static void submit(struct program *p, struct several given)
     *c = given;
     c->program = p;
     c->began = app_now();
-    c->stamp = ++stamps;
     c->n = c->kind == OWN ? 2 : KEYS;
-    values[0] = text_of("%u", c->stamp);
+    values[0] = text_of("%u", ++stamps);
     for (unsigned i = 0; i < c->n; i++) {
-        keys[i] = c->kind == OWN ? text_of("own%u:%u", p->index, i ? 9 : first)
+        keys[i] = c->kind == OWN ? text_of("own%u:%u", p->index, i)
                                  : text_of("batch%u", (first + i) % KEYS);
         values[i] = values[0];
     }
@@ -105,46 +82,11 @@ static void submit(struct program *p, struct several given)
                         c, NULL));
 }
 
-static void on_set(struct program *p UNUSED, const struct coat_reply *r,
-                   uint64_t stamp)
-{
-    if (!r->status)
-        note_piped((unsigned)stamp, r->version);
-}
-
-static void on_get(struct program *p UNUSED, const struct coat_reply *r,
-                   uint64_t stamp)
-{
-    const unsigned seen = r->has_value ? number_in(r->value) : 0;
-
-    if (r->status <= COAT_NOT_FOUND && seen < MIN_OF(piped.stamp, stamp) &&
-        piped.stamp <= stamp)
-        app_fail("a get lacks the earlier write %u", piped.stamp);
-}
-
-static void pipeline(struct program *p)
-{
-    for (unsigned i = 0; i < 3; i++) {
-        if (app_draw(2)) {
-            submit(p, (struct several){.kind = OWN});
-            continue;
-        }
-        stamps++;
-        program_submitted(coat_set(p->client, COAT_STR("own0:9"),
-                                   text_of("%u", stamps), NULL,
-                                   THEN(p, on_set, stamps)));
-    }
-    program_submitted(
-        coat_get(p->client, COAT_STR("own0:9"), NULL, THEN(p, on_get, stamps)));
-}
-
 static void step(struct program *p)
 {
     if (p->pending)
         return;
-    if (!p->index && !app_draw(3))
-        pipeline(p);
-    else if (app_draw(2))
+    if (app_draw(2))
         submit(p, (struct several){.kind = GET});
     else if (!is_atomic[p->index])
         submit(p, (struct several){.kind = OWN});

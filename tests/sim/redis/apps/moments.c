@@ -1,163 +1,198 @@
-/* moments.c - KEYS, DBSIZE and SCAN, alone and in MULTI, while keys change.
- *
- * Each job always has exactly one of several names, between which transactions
- * move it. A runner sets its next baton before it deletes the last, so one or
- * two exist. Listings that are no single moment find more or fewer of either.
- * In some trials, one more key keeps expiring. */
-#include "tests/sim/redis/app.h"
+/* moments.c - KEYS, DBSIZE and a SCAN of one page, alone, in MULTI and in
+ * scripts, in one history with reads and writes of keys that come and go
+ * (../cells.h). In some trials, one more key keeps expiring. */
+#include <stdio.h>
 
-enum { JOBS = 3, NAMES = 4, RUNNER = JOBS, APPS = RUNNER + 4 };
+#include "tests/sim/redis/cells.h"
 
-static struct job {
-    unsigned name;
-    bool in_doubt; /* a write has failed, so the name is unknown */
-} jobs[JOBS];
-static unsigned baton;
-static bool has_next_baton, may_come_late;
+enum { WRITERS = 4, APPS = 8 };
+
+/* Like the MULTI of transact(). */
+#define SCRIPT                                                                 \
+    "return{redis.call('DBSIZE'),redis.call(ARGV[1],KEYS[1],unpack(ARGV,2)),"  \
+    "redis.call('KEYS','*'),redis.call('SCAN',0,'COUNT',1000)}"
+
+static unsigned asked[CELL_OPS_MAX][2]; /* the cells that an operation gets */
 
 static bool has_expiry(void)
 {
     return apps.trial->c.o.seed % 4 == 1;
 }
 
-/* ---- writing ---- */
+/* ---- replies ---- */
 
-static void on_moved(struct app *a, const struct resp *r, unsigned tag UNUSED)
+static bool ends_well(const struct resp *r, unsigned op)
 {
-    jobs[a->index].in_doubt |= !reply_is_ok(r);
+    cells_end(op, reply_is_ok(r)        ? CELLS_DONE
+                  : reply_is_unknown(r) ? CELLS_UNKNOWN
+                                        : CELLS_REFUSED);
+    return reply_is_ok(r);
 }
 
-static void move_job(struct app *a)
+static void on_written(struct app *a UNUSED, const struct resp *r, unsigned op)
 {
-    struct job *j = &jobs[a->index];
-    const unsigned i = a->index, from = j->name;
+    ends_well(r, op);
+}
 
-    j->name = (from + 1 + app_draw(NAMES - 1)) % NAMES;
-    if (!j->in_doubt) {
-        app_send(a, on_moved, 0, "RENAME job:%u:%u job:%u:%u", i, from, i,
-                 j->name);
+static void on_values(struct app *a UNUSED, const struct resp *r, unsigned op)
+{
+    for (size_t i = ends_well(r, op) ? MAX_OF(r->n, (size_t)1) : 0; i--;)
+        cells_found(op, asked[op][i],
+                    (unsigned)(r->n ? r->items[i].number : r->number));
+}
+
+/* Takes a listing after the operation's own write. Returns its other keys. */
+static unsigned take_keys(const struct resp *keys, unsigned op)
+{
+    unsigned times[CELLS] = {0}, others = 0;
+
+    for (size_t i = 0; i < keys->n; i++) {
+        const uint8_t *name = keys->items[i].text.data;
+        if (reply_starts(&keys->items[i], "cell"))
+            times[(name[4] - '0') * 10 + name[5] - '0']++;
+        else
+            others++;
+    }
+    for (unsigned cell = 0; cell < CELLS; cell++) {
+        const bool is_own = cells.ops[op].n && cell == asked[op][0];
+        const struct cell_write *own =
+            is_own ? &cells.v[cell].writes[cells_place(cell, op)] : NULL;
+
+        if (own ? times[cell] != !!own->value : times[cell] > 1)
+            app_fail("operation %u lists cell %u %u times", op, cell,
+                     times[cell]);
+        if (!own)
+            cells_found(op, cell, times[cell] ? CELL_EXISTS : 0);
+    }
+    return others;
+}
+
+static void take_page(const struct resp *page, unsigned op)
+{
+    if (!reply_item(page, 0)->number)
+        take_keys(reply_item(page, 1), op);
+}
+
+static void on_keys(struct app *a UNUSED, const struct resp *r, unsigned op)
+{
+    if (ends_well(r, op))
+        take_keys(r, op);
+}
+
+static void on_page(struct app *a UNUSED, const struct resp *r, unsigned op)
+{
+    if (ends_well(r, op))
+        take_page(r, op);
+}
+
+static void on_count(struct app *a UNUSED, const struct resp *r, unsigned op)
+{
+    if (ends_well(r, op))
+        cells_counted(op, (unsigned)(r->number - (has_expiry() && r->number)),
+                      (unsigned)r->number);
+}
+
+static void on_executed(struct app *a UNUSED, const struct resp *r, unsigned op)
+{
+    unsigned count;
+
+    if (!ends_well(r, op))
+        return;
+    if (!cells.ops[op].n)
+        cells_found(op, asked[op][0], (unsigned)reply_item(r, 1)->number);
+    count = (unsigned)reply_item(r, 0)->number;
+    count -= take_keys(reply_item(r, 2), op);
+    cells_counted(op, count, count);
+    take_page(reply_item(r, 3), op);
+}
+
+/* ---- commands ---- */
+
+/* Counts, writes `cell` or else gets one, and then lists. */
+static void transact(struct app *a, unsigned op, unsigned cell)
+{
+    const char *verb = !cell ? "GET" : cells_last_value(cell) ? "SET" : "DEL";
+    char value[16] = "";
+
+    if (cell && cells_last_value(cell))
+        snprintf(value, sizeof value, " %u", op);
+    if (cell)
+        asked[op][0] = cell;
+    if (app_draw(2)) {
+        app_send(a, on_executed, op, "EVAL%s " SCRIPT " 1 cell%02u %s%s",
+                 cell || op % 2 ? "" : "_RO", asked[op][0], verb, value);
         return;
     }
     app_send(a, NULL, 0, "MULTI");
-    for (unsigned name = 0; name < NAMES; name++)
-        app_send(a, NULL, 0, "DEL job:%u:%u", i, name);
-    app_send(a, NULL, 0, "SET job:%u:%u 1", i, j->name);
-    app_send(a, NULL, 0, "EXEC");
+    app_send(a, NULL, 0, "DBSIZE");
+    app_send(a, NULL, 0, "%s cell%02u%s", verb, asked[op][0], value);
+    app_send(a, NULL, 0, "KEYS *");
+    app_send(a, NULL, 0, "SCAN 0 COUNT 1000");
+    app_send(a, on_executed, op, "EXEC");
 }
 
-static void on_passed(struct app *a UNUSED, const struct resp *r,
-                      unsigned tag UNUSED)
+static void write_cells(struct app *a, unsigned op)
 {
-    may_come_late |= reply_is_unknown(r);
-    if (!reply_is_ok(r))
-        return;
-    baton += has_next_baton;
-    has_next_baton = !has_next_baton;
-}
+    const unsigned old = cells_idle(true), new = cells_idle(false);
+    const unsigned cell = app_draw(2) ? old : new, kind = app_draw(12);
 
-static void pass_baton(struct app *a)
-{
-    if (has_next_baton)
-        app_send(a, on_passed, 0, "DEL baton:%u", baton);
-    else
-        app_send(a, on_passed, 0, "SET baton:%u 1", baton + 1);
-    if (has_expiry() && !app_draw(3))
+    if (kind < 4 && old && new) {
+        app_send(a, on_written, op, "RENAME cell%02u cell%02u", old, new);
+        cells_write(op, new, cells_last_value(old));
+        cells_write(op, old, 0);
+    } else if (cell) {
+        cells_write(op, cell, cell == new ? op : 0);
+        if (kind == 4)
+            transact(a, op, cell);
+        else if (cell == new)
+            app_send(a, on_written, op, "SET cell%02u %u", cell, op);
+        else
+            app_send(a, on_written, op, "DEL cell%02u", cell);
+    }
+    if (has_expiry() && !app_draw(12))
         app_send(a, NULL, 0, "SET brief 1 PX %u", 1 + app_draw(40));
 }
 
-/* ---- listing ---- */
-
-static void check_keys(const struct app *a, const struct resp *keys,
-                       bool has_batons)
+static void read_cells(struct app *a, unsigned op)
 {
-    unsigned names[JOBS] = {0}, batons = 0;
+    const unsigned kind = app_draw(13);
 
-    for (size_t i = 0; i < keys->n; i++) {
-        if (reply_starts(&keys->items[i], "job:"))
-            names[keys->items[i].text.data[strlen("job:")] - '0']++;
-        batons += reply_starts(&keys->items[i], "baton:");
-    }
-    for (unsigned i = 0; i < JOBS; i++)
-        if (names[i] != 1)
-            app_fail("connection %u: a listing has job %u %u times",
-                     a->connection, i, names[i]);
-    if (has_batons && (!batons || (batons > 2 && !may_come_late)))
-        app_fail("connection %u: a listing has %u batons", a->connection,
-                 batons);
-}
-
-static void on_keys(struct app *a, const struct resp *r, unsigned has_batons)
-{
-    if (reply_is_ok(r))
-        check_keys(a, r, has_batons);
-}
-
-static void on_page(struct app *a, const struct resp *r, unsigned tag UNUSED)
-{
-    if (reply_is_ok(r) && !reply_item(r, 0)->number)
-        check_keys(a, reply_item(r, 1), true);
-}
-
-static void on_count(struct app *a, const struct resp *r, unsigned tag UNUSED)
-{
-    if (reply_is_ok(r) &&
-        (r->number <= JOBS ||
-         (r->number > JOBS + 2 + has_expiry() && !may_come_late)))
-        app_fail("connection %u: DBSIZE is %lld", a->connection,
-                 (long long)r->number);
-}
-
-/* The transaction counts, creates a key if it `writes`, and then lists. */
-static void on_executed(struct app *a, const struct resp *r, unsigned writes)
-{
-    const struct resp *keys;
-
-    if (!reply_is_ok(r))
-        return;
-    keys = reply_item(r, 2);
-    on_count(a, reply_item(r, 0), 0);
-    check_keys(a, keys, true);
-    if ((int64_t)keys->n != reply_item(r, 0)->number + writes)
-        app_fail("connection %u: a MULTI counts %lld keys, and lists %zu",
-                 a->connection, (long long)reply_item(r, 0)->number, keys->n);
-    on_page(a, reply_item(r, 4), 0);
-}
-
-static void transact(struct app *a, bool writes)
-{
-    app_send(a, NULL, 0, "MULTI");
-    app_send(a, NULL, 0, "DBSIZE");
-    app_send(a, NULL, 0, writes ? "SET own 1" : "GET own");
-    app_send(a, NULL, 0, "KEYS *");
-    app_send(a, NULL, 0, writes ? "DEL own" : "RANDOMKEY");
-    app_send(a, NULL, 0, "SCAN 0");
-    app_send(a, on_executed, writes, "EXEC");
+    for (unsigned i = 0; i < 2; i++)
+        asked[op][i] = CELLS_SHARED + app_draw(cells.used - CELLS_SHARED);
+    if (kind < 3)
+        app_send(a, on_keys, op, kind ? "KEYS *" : "KEYS cell*");
+    else if (kind < 6)
+        app_send(a, on_count, op, "DBSIZE");
+    else if (kind < 8)
+        app_send(a, on_page, op, "SCAN 0 COUNT 1000");
+    else if (kind < 10)
+        app_send(a, on_values, op, "GET cell%02u", asked[op][0]);
+    else if (kind < 12)
+        app_send(a, on_values, op, "MGET cell%02u cell%02u", asked[op][0],
+                 asked[op][1]);
+    else
+        transact(a, op, 0);
 }
 
 static void step(struct app *a)
 {
-    const unsigned kind = app_draw(9);
+    const unsigned op = cells_begin();
 
-    if (a->index < JOBS)
-        move_job(a);
-    else if (a->index == RUNNER)
-        pass_baton(a);
-    else if (kind < 3)
-        app_send(a, on_keys, kind, kind ? "KEYS *" : "KEYS job:*");
-    else if (kind < 6)
-        app_send(a, on_count, 0, "DBSIZE");
-    else if (kind < 8)
-        app_send(a, on_page, 0, "SCAN 0 COUNT 1000");
-    else
-        transact(a, app_draw(2));
+    if (op && a->index < WRITERS)
+        write_cells(a, op);
+    else if (op)
+        read_cells(a, op);
 }
 
-static void prepare(struct app *a)
+static void check(struct app *a)
 {
-    for (unsigned i = 0; i < JOBS; i++)
-        app_send(a, NULL, 0, "SET job:%u:0 1", i);
-    app_send(a, NULL, 0, "SET baton:0 1");
+    const unsigned op = cells_begin();
+
+    if (op)
+        app_send(a, on_keys, op, "KEYS *");
+    app_wait(a);
+    cells_check();
 }
 
 const struct app_workload moments_workload = {
-    .apps = APPS, .pause_ms = 20, .prepare = prepare, .step = step};
+    .apps = APPS, .pause_ms = 20, .step = step, .check = check};
