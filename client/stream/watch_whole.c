@@ -25,9 +25,8 @@ unsigned watch_whole_flags(struct strand *x)
 {
     const struct coat_watch *w = x->watch;
 
-    if (w->one || PLANTED(WATCH_MARKS_PARTS) ||
-        (!w->has_steps &&
-         w->flow.client->routes.map->level < LEVEL_OF_WHOLE_TRANSACTIONS))
+    if (w->one || (!w->has_steps && w->flow.client->routes.map->level <
+                                        LEVEL_OF_WHOLE_TRANSACTIONS))
         return 0;
     return (w->settles && w->whole) || source_of(x)->is_doubted
                ? WATCH_STEPS | WATCH_SETTLED
@@ -185,7 +184,7 @@ void watch_whole_take(struct strand *x, const struct watch_event *e)
 
     if (is_repeated(x, e)) /* its transaction was opened before */
         step.size = MIN_OF(step.size, (size_t)WATCH_STEP_BYTES);
-    if (e->kind == CHANGE_STEP &&
+    if (e->kind == CHANGE_STEP && !PLANTED(WATCH_MARKS_PARTS) &&
         !txn_merge_step(&w->merge, x->place.group, step))
         watch_fail(w, STATUS_BAD_MESSAGE, "unreadable step of a transaction");
     if (!e->key.size)

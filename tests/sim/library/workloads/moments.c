@@ -382,6 +382,9 @@ static void check(struct program *p)
         program_enter(q);
         if (watchers[q->index].watch)
             coat_watch_stop(watchers[q->index].watch);
+        if (q->index >= WRITERS && !apps.faults &&
+            watchers[q->index].changes.size <= sizeof(struct seen_change))
+            app_fail("program %u's watch delivers nothing", q->number);
         check_changes(&watchers[q->index]);
     }
 }
