@@ -5,14 +5,9 @@
 
 #include "proto/base/sorted.h"
 
-static bool is_before(struct watch_step a, struct watch_step b)
-{
-    return a.round != b.round ? a.round < b.round : a.number < b.number;
-}
-
 static void advance(struct watch_step *s, uint64_t round, uint64_t number)
 {
-    if (is_before(*s, (struct watch_step){round, number}))
+    if (step_is_before(*s, (struct watch_step){round, number}))
         *s = (struct watch_step){round, number};
 }
 
@@ -47,7 +42,7 @@ bool txn_merge_may_read(const struct txn_merge *m, uint32_t group)
 
 bool txn_source_owes(const struct txn_source *s, enum txn_lane lane)
 {
-    return is_before(s->at[lane], s->owed[lane]);
+    return step_is_before(s->at[lane], s->owed[lane]);
 }
 
 /* Returns the first lane in which `s` owes, or TXN_LANES. */
@@ -71,7 +66,7 @@ static bool goes_first(const struct txn_source *a, const struct txn_source *b)
 
     if (lane != owed_lane(b) || lane == TXN_LANES)
         return lane < owed_lane(b);
-    return is_before(a->at[lane], b->at[lane]);
+    return step_is_before(a->at[lane], b->at[lane]);
 }
 
 /* Returns a participant that has not reached the transaction of `s`. */
@@ -83,7 +78,7 @@ static struct txn_source *awaited_by(struct txn_merge *m, struct txn_source *s)
     for (; s->arrived < s->groups.size; s->arrived += 4) {
         struct txn_source *p =
             txn_merge_source(m, get_u32(s->groups.data + s->arrived));
-        if (is_before(p->at[s->lane], begin))
+        if (step_is_before(p->at[s->lane], begin))
             return p;
     }
     return NULL;
@@ -162,7 +157,7 @@ bool txn_merge_step(struct txn_merge *m, uint32_t group, struct slice value)
     step.number = reader_u64(&r);
     if (r.failed || reader_left(&r) % 4)
         return false;
-    if (!is_before(s->at[lane], step))
+    if (!step_is_before(s->at[lane], step))
         return true;
     s->at[lane] = step;
     s->lane = lane;
@@ -183,7 +178,7 @@ bool txn_source_doubt(struct txn_source *s)
     if (s->is_doubted)
         return false;
     for (enum txn_lane lane = 0; lane < TXN_LANES; lane++) {
-        s->is_doubted |= is_before(s->at[lane], s->doubted[lane]);
+        s->is_doubted |= step_is_before(s->at[lane], s->doubted[lane]);
         s->doubted[lane] = s->named[lane];
     }
     return s->is_doubted;

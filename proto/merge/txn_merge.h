@@ -53,6 +53,11 @@ struct txn_merge {
     uint64_t ends;        /* grows whenever nothing is open, even in passing */
 };
 
+static inline bool step_is_before(struct watch_step a, struct watch_step b)
+{
+    return a.round != b.round ? a.round < b.round : a.number < b.number;
+}
+
 void txn_merge_release(struct txn_merge *m);
 /* Finds or adds a source. The result is valid until the next one is added. */
 struct txn_source *txn_merge_source(struct txn_merge *m, uint32_t group);

@@ -59,7 +59,8 @@ bool watch_filter_concerns(const struct watch *w, uint32_t keyspace,
         return false;
     if (e->kind >= CHANGE_END)
         return (e->kind == CHANGE_END ? w->ends : w->steps) &&
-               keyspace == w->range.keyspace;
+               keyspace == w->range.keyspace &&
+               !change_is_bound(e->kind, e->value.size);
     if (change_is_flush(e->kind, e->key))
         return keyspace == w->range.keyspace;
     return watch_is_mark(e->kind)

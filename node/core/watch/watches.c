@@ -442,7 +442,8 @@ void watches_changed(struct shard *s, struct replica *r,
             d->has_steps = true;
             m.event = recent_event(c, bytes_max);
             LIST_FOREACH(w, &d->with_steps, steps_link)
-                if (w->range.keyspace == c->keyspace)
+                if (w->range.keyspace == c->keyspace &&
+                    !change_is_bound(c->kind, c->value.size))
                     on_match(&m, &w->range);
         } else if (!c->key.size) {
             on_keyless(s, d, c, m.place);

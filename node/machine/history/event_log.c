@@ -6,6 +6,7 @@
 
 #include "node/machine/history/event_row.h"
 #include "node/machine/machine.h"
+#include "node/machine/ops/machine_flush.h"
 
 enum {
     /* A segment ends at this fraction of the retention or of the log's size. */
@@ -352,7 +353,8 @@ void event_logs_append(struct machine *m, struct machine_step *s)
     for (unsigned i = first; i < s->n_made; i++) {
         struct event_log *log = find(&m->events, s->made[i].keyspace);
 
-        if (log && s->made[i].kind != CHANGE_DEED)
+        if (log && s->made[i].kind != CHANGE_DEED &&
+            !change_is_bound(s->made[i].kind, s->made[i].value.size))
             append(m, s, log, &s->made[i]);
     }
     if (s->moved)

@@ -642,7 +642,7 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
     struct calling *x = calling_of(d);
     struct reader rest = reader_of(x->open ? x->exec.calls : c->operations);
     const uint64_t version = d->version;
-    bool first = !x->open;
+    bool first = !x->open, lacks_step = first && c->level_11;
     struct operation o;
     struct result unused;
 
@@ -661,8 +661,10 @@ void machine_commit_calls(struct doing *d, const struct commit *c)
         buf_clear(&x->answer);
         if (operation_decode(&rest, &o) != STATUS_OK)
             continue;
-        if (commit_has_step(&o))
-            machine_list_step(d, c, o.value);
+        if (commit_has_step(&o) || (lacks_step && o.op == OP_CALL)) {
+            machine_list_step(d, c, o.op == OP_CALL ? slice_str("") : o.value);
+            lacks_step = false;
+        }
         if (commit_mark_of(&o))
             x->place = version_mark_decode(o.argument).place;
         if (o.op != OP_CALL)

@@ -24,6 +24,12 @@ static inline bool change_is_flush(enum change_kind kind, struct slice key)
     return kind == CHANGE_DELETE && !key.size;
 }
 
+/* A BOUND is a short step, only for node/front/redis/feed/event_order.h. */
+static inline bool change_is_bound(enum change_kind kind, size_t value_size)
+{
+    return kind == CHANGE_STEP && value_size < WATCH_STEP_BYTES;
+}
+
 static inline struct slice
 flush_mark_key(uint8_t room[LAYOUT_DATA_PREFIX_BYTES], uint32_t keyspace)
 {

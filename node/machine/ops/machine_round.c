@@ -8,6 +8,7 @@
 #include "node/machine/ops/machine_stage.h"
 #include "node/machine/standby/read_only.h"
 #include "proto/call/eval.h"
+#include "proto/levels.h"
 #include "proto/old_levels.h"
 #include "proto/op/flushdb.h"
 #include "proto/slot.h"
@@ -77,6 +78,11 @@ void machine_prepare(struct doing *d, const struct operation *o,
     slot_set_intersect(&slots, m->slots);
     locks_acquire(&m->locks, keyspace, round, &slots,
                   images_current_cut(&m->images), d->s->index, &d->s->set);
+    d->keyspace = keyspace;
+    if (d->s->entry.level >= LEVEL_OF_WHOLE_TRANSACTIONS &&
+        m->gate.mode != GATE_STANDBY)
+        machine_list_step(d, &(struct commit){round},
+                          slice_of(&(uint32_t){0}, 4));
 }
 
 /* Stores a chunk's images under its round's cut number, so that all groups put
@@ -194,7 +200,7 @@ void machine_commit(struct doing *d, const struct operation *o,
     struct machine_step *s = d->s;
     struct lock *k;
     struct commit c;
-    bool holds, due, is_long;
+    bool holds, due, is_long, has_steps;
 
     if (commit_decode(o->value, &c) != STATUS_OK)
         assert(!"a command that machine_needs() did not let pass");
@@ -216,6 +222,7 @@ void machine_commit(struct doing *d, const struct operation *o,
         return;
     if (due)
         record_commit(d, k, &c);
+    has_steps = due && c.level_11 && d->m->gate.mode != GATE_STANDBY;
     due = due && (machine_flush(d, k, &c) || PLANTED(FLUSH_ENDS_EARLY));
     if (due && c.chunk + 1 < c.chunks)
         locks_advance(locks, k, s->index, &s->set);
@@ -227,11 +234,12 @@ void machine_commit(struct doing *d, const struct operation *o,
     k = locks_held(locks, d->keyspace, round_lane(c.round));
     r->version = k != NULL;
     r->argument = k && round_id_equal(k->round, c.round) ? k->chunk + 1 : 0;
-    if (due && !r->argument && c.level_11 && (c.chunk || c.operations.size) &&
-        d->m->gate.mode != GATE_STANDBY)
+    if (has_steps && !r->argument && (c.chunk || c.operations.size))
         machine_list_step(d, &c, slice_of(&(uint64_t){WATCH_STEP_END}, 8));
     if (is_long)
         note_progress(d, &c, r->argument);
+    if (has_steps && r->argument)
+        machine_list_step(d, &(struct commit){0}, slice_str(""));
 }
 
 /* ---- the coordinator's group ---- */

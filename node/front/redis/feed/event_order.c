@@ -5,35 +5,68 @@
 
 #include "proto/base/sorted.h"
 #include "proto/merge/txn_merge.h"
-#include "proto/slot.h"
 
-/* A row whose key is u32 former group | u64 until. */
-#define MARK ((enum key_event)(KEY_EVENTS_STEP - 1))
+enum { PLAIN = TXN_LANES, LISTS };
+
+/* A transaction's part in one group, or a run of rows outside transactions. */
+struct piece {
+    struct piece *next;
+    uint64_t arrival, version; /* of its beginning */
+    struct buf rows;           /* with a part's steps, except the first */
+    size_t taken;              /* offset of the next row */
+    struct watch_step txn;     /* its round, and place from 1; 0: has no step */
+    struct buf groups;
+    uint64_t locked, step; /* the arrival of its locks; the step at `taken` */
+    bool is_open;
+    uint32_t former; /* a run waits for this group's rows up to `until` */
+    uint64_t until;
+};
 
 struct order_queue {
     uint32_t group;
-    struct buf rows;
-    size_t taken;     /* offset of the next row */
-    uint64_t version; /* of the last step or mark reached */
-    uint64_t decided; /* a quick round that was decided before that */
-    bool at_mark;     /* any rows before the mark were moved there */
+    struct piece *first[LISTS], *last[LISTS]; /* by lane, or PLAIN */
+    struct piece *current;                    /* gets the next row, if set */
+    struct watch_step at[TXN_LANES];          /* the last `txn`, or END */
+    uint64_t locked[TXN_LANES];
 };
 
 struct order_space {
     uint32_t keyspace;
-    struct txn_merge merge;
     struct order_queue *v; /* sorted by group */
     unsigned n;
 };
 
+static struct piece *push(struct event_order *o, struct order_queue *q,
+                          unsigned list, uint64_t version)
+{
+    struct piece *p = xmalloc(sizeof *p);
+
+    *p = (struct piece){.arrival = o->arrivals++, .version = version};
+    *(q->last[list] ? &q->last[list]->next : &q->first[list]) = p;
+    o->bytes += sizeof *p;
+    return q->current = q->last[list] = p;
+}
+
+static void pop(struct event_order *o, struct order_queue *q, unsigned list)
+{
+    struct piece *p = q->first[list];
+
+    q->first[list] = p->next;
+    q->last[list] = p->next ? q->last[list] : NULL;
+    q->current = q->current == p ? NULL : q->current;
+    o->bytes -= sizeof *p + p->rows.size - p->taken;
+    buf_release(&p->rows);
+    buf_release(&p->groups);
+    free(p);
+}
+
 static void space_release(struct event_order *o, struct order_space *s)
 {
-    for (unsigned i = 0; i < s->n; i++) {
-        o->bytes -= s->v[i].rows.size - s->v[i].taken;
-        buf_release(&s->v[i].rows);
-    }
+    for (struct order_queue *q = s->v; q < s->v + s->n; q++)
+        for (unsigned list = 0; list < LISTS; list++)
+            while (q->first[list])
+                pop(o, q, list);
     free(s->v);
-    txn_merge_release(&s->merge);
 }
 
 void event_order_release(struct event_order *o)
@@ -44,141 +77,107 @@ void event_order_release(struct event_order *o)
     *o = (struct event_order){0};
 }
 
-/* Returns the group's queue if rows up to `version` may be waiting in it. */
-static struct order_queue *holding(const struct order_space *s, uint32_t group,
-                                   uint64_t version)
+/* Returns the queue's oldest piece, or NULL. */
+static struct piece *head_of(const struct order_queue *q)
 {
-    struct order_queue *q = SORTED_FIND(s->v, s->n, group, group);
+    struct piece *head = NULL;
 
-    return q && q->taken < q->rows.size && q->version <= version ? q : NULL;
+    for (unsigned list = 0; q && list < LISTS; list++)
+        if (q->first[list] &&
+            (!head || q->first[list]->arrival < head->arrival))
+            head = q->first[list];
+    return head;
 }
 
-static struct key_events rest_of(const struct order_queue *q)
+/* Opens the first transaction of `lane` in `own`, if all its parts have begun,
+ * and nothing must precede them. Returns true if it did. */
+static bool try_open(struct order_space *s, const struct order_queue *own,
+                     enum txn_lane lane)
 {
-    return (struct key_events){.rows = reader_of(slice_of(
-        q->rows.data + q->taken, q->rows.size - q->taken))};
-}
+    const struct piece *p = own->first[lane];
 
-/* Moves the rows from `begin` to `end` to the front of `q`. A round's first
- * transactions may have no step, so earlier rows in its `slots` go along. */
-static void move_ahead(struct order_queue *q, const uint8_t *begin,
-                       const uint8_t *end, const bool *slots)
-{
-    uint8_t *const front = q->rows.data + q->taken;
-    struct key_events rest = rest_of(q);
-    struct key_event_row row;
-    struct buf part = {0};
+    for (unsigned opens = 0; p && opens < 2; opens++)
+        for (struct reader r = reader_of(buf_slice(&p->groups));
+             reader_left(&r);) {
+            const struct order_queue *q =
+                SORTED_FIND(s->v, s->n, group, reader_u32(&r));
+            struct piece *x = q->first[lane];
 
-    for (const uint8_t *at = front; at < begin && key_events_next(&rest, &row);
-         at = rest.rows.at)
-        if (row.key_event < MARK && slots[slot_in(row.keyspace, row.key)])
-            begin = at;
-    buf_append(&part, begin, (size_t)(end - begin));
-    memmove(front + part.size, front, (size_t)(begin - front));
-    memcpy(front, part.data, part.size);
-    buf_release(&part);
-}
-
-/* Lets the part of a decided round pass the mark at which `q` waits. Returns
- * true if it did. Sets `*is_large` if that part spans several log entries. */
-static bool hoist(struct order_queue *q, bool *is_large)
-{
-    struct key_events rest = rest_of(q);
-    struct key_event_row row;
-    bool slots[SLOT_COUNT] = {0};
-    const uint8_t *begin = NULL;
-    uint64_t entry = 0;
-
-    for (const uint8_t *at = rest.rows.at; key_events_next(&rest, &row);
-         at = rest.rows.at) {
-        if (begin && row.key_event < MARK)
-            slots[slot_in(row.keyspace, row.key)] = true;
-        if (row.key_event != KEY_EVENTS_STEP ||
-            get_u64(row.key.data) & ROUND_SLOW_LANE)
-            continue;
-        if (get_u64(row.key.data) > q->decided)
-            break;
-        if (begin && entry != (row.version | WATCH_ENTRY_MASK)) {
-            *is_large = true;
-            break;
+            if (step_is_before(x ? x->txn : q->at[lane], p->txn))
+                return false;
+            if (!x || step_is_before(p->txn, x->txn))
+                continue; /* that part preceded the feed */
+            if (head_of(q)->arrival < x->locked)
+                return false;
+            x->is_open = opens;
         }
-        begin = begin ? begin : at;
-        entry = row.version | WATCH_ENTRY_MASK;
-        if (get_u64(row.key.data + 8) == WATCH_STEP_END) {
-            move_ahead(q, begin, rest.rows.at, slots);
+    return p;
+}
+
+/* Releases the rows of `p` up to its next step. Returns false if none came. */
+static bool take(struct event_order *o, struct piece *p, struct buf *out)
+{
+    struct key_events rest = {.rows = reader_of(buf_slice(&p->rows))};
+    struct key_event_row row = {0};
+
+    reader_bytes(&rest.rows, p->taken);
+    while (key_events_next(&rest, &row) && row.key_event != KEY_EVENTS_STEP)
+        key_events_append(out, &row);
+    o->bytes -= p->rows.size - p->taken - reader_left(&rest.rows);
+    p->taken = p->rows.size - reader_left(&rest.rows);
+    if (row.key_event == KEY_EVENTS_STEP)
+        p->step = get_u64(row.key.data + 8);
+    else
+        p->rows.size = p->taken = 0;
+    return row.key_event == KEY_EVENTS_STEP;
+}
+
+/* Releases the open parts, lowest step first. Returns true if none is left. */
+static bool finish(struct event_order *o, struct order_space *s,
+                   enum txn_lane lane, struct buf *out)
+{
+    for (;;) {
+        struct order_queue *turn = NULL;
+
+        for (struct order_queue *q = s->v; q < s->v + s->n; q++)
+            if (q->first[lane] && q->first[lane]->is_open &&
+                (!turn || q->first[lane]->step < turn->first[lane]->step))
+                turn = q;
+        if (turn && take(o, turn->first[lane], out))
+            continue;
+        if (!turn || !step_is_before(turn->first[lane]->txn, turn->at[lane]))
+            return !turn;
+        pop(o, turn, lane);
+    }
+}
+
+/* Releases a run, or else opens a transaction. Returns false if all wait. */
+static bool advance(struct event_order *o, struct order_space *s,
+                    struct buf *out)
+{
+    for (struct order_queue *q = s->v; q < s->v + s->n; q++) {
+        struct piece *p = q->first[PLAIN], *awaited;
+
+        if (!p || p != head_of(q))
+            continue;
+        awaited = head_of(SORTED_FIND(s->v, s->n, group, p->former));
+        if (!awaited || awaited->version > p->until) {
+            take(o, p, out);
+            pop(o, q, PLAIN);
             return true;
         }
     }
+    for (struct order_queue *q = s->v; q < s->v + s->n; q++)
+        if (try_open(s, q, TXN_LANE_QUICK) || try_open(s, q, TXN_LANE_SLOW))
+            return true;
     return false;
-}
-
-/* Lets `q` wait at a mark for `former`, or not if that is NULL. Returns true if
- * this has changed what other queues may do. */
-static bool wait_at_mark(struct order_space *s, struct order_queue *q,
-                         const struct order_queue *former)
-{
-    struct txn_source *own = txn_merge_source(&s->merge, q->group);
-    const bool was_held = own->held;
-    bool changed = former && former->decided > q->decided;
-    bool is_large = txn_source_owes(own, TXN_LANE_QUICK) ||
-                    txn_source_owes(own, TXN_LANE_SLOW);
-
-    q->at_mark = former;
-    q->decided = changed ? former->decided : q->decided;
-    if (former && !is_large && hoist(q, &is_large)) {
-        changed = true;
-        former = NULL;
-    }
-    for (unsigned i = 0; i < s->merge.n; i++)
-        is_large |= s->merge.v[i].groups.size &&
-                    s->merge.v[i].lane == TXN_LANE_SLOW;
-    own->held = former && is_large;
-    txn_merge_update(&s->merge);
-    return changed || own->held != was_held;
-}
-
-/* Releases a queue's rows until it must wait. Returns true if it advanced. */
-static bool take(struct event_order *o, struct order_space *s,
-                 struct order_queue *q, struct buf *out)
-{
-    struct key_events rest = rest_of(q);
-    struct key_event_row row;
-    bool more = false;
-
-    while (txn_merge_may_read(&s->merge, q->group) &&
-           key_events_next(&rest, &row)) {
-        if (row.key_event == MARK) {
-            q->version = row.version;
-            more |= wait_at_mark(s, q, holding(s, get_u32(row.key.data),
-                                               get_u64(row.key.data + 4)));
-            if (q->at_mark)
-                break;
-        } else if (row.key_event != KEY_EVENTS_STEP) {
-            key_events_append(out, &row);
-        } else if (txn_merge_step(&s->merge, q->group, row.key) &&
-                   !q->at_mark && row.version) {
-            q->version = row.version;
-            if (!(get_u64(row.key.data) & ROUND_SLOW_LANE))
-                q->decided = MAX_OF(q->decided, get_u64(row.key.data));
-        }
-        o->bytes -= q->rows.size - q->taken - reader_left(&rest.rows);
-        q->taken = q->rows.size - reader_left(&rest.rows);
-        more = true;
-    }
-    if (q->taken > q->rows.size / 2) {
-        buf_consume(&q->rows, q->taken);
-        q->taken = 0;
-    }
-    return more;
 }
 
 static void drain(struct event_order *o, struct order_space *s, struct buf *out)
 {
-    for (bool more = s; more;) {
-        more = false;
-        for (unsigned i = 0; i < s->n; i++)
-            more |= take(o, s, &s->v[i], out);
-    }
+    while (s && finish(o, s, TXN_LANE_QUICK, out) &&
+           finish(o, s, TXN_LANE_SLOW, out) && advance(o, s, out))
+        continue;
 }
 
 static struct order_queue *queue_of(struct order_space *s, uint32_t group)
@@ -203,6 +202,42 @@ static struct order_space *add_space(struct event_order *o, uint32_t keyspace)
     return &o->v[at];
 }
 
+/* Chooses the piece for the next rows. Returns true if it needs this row. */
+static bool add_step(struct event_order *o, struct order_space *s,
+                     uint32_t group, const struct key_event_row *row)
+{
+    struct order_queue *q = queue_of(s, group);
+    struct reader r = reader_of(row->key);
+    const uint64_t round = reader_u64(&r);
+    const uint64_t step = reader_left(&r) ? reader_u64(&r) : 0;
+    const struct watch_step txn = {
+        round, step && step != WATCH_STEP_END ? (step >> 32) + 1 : step};
+    const enum txn_lane lane = round_lane((struct round_id){round});
+    struct piece *p = q->last[lane];
+
+    q->current = NULL;
+    if (r.failed) /* the bound of a lock */
+        q->locked[lane] = o->arrivals;
+    if (r.failed || !round || reader_left(&r) % 4)
+        return false;
+    if (!step_is_before(q->at[lane], txn)) {
+        q->current = p && !step_is_before(p->txn, q->at[lane]) ? p : NULL;
+        return q->current && step;
+    }
+    q->at[lane] = txn;
+    if (step == WATCH_STEP_END)
+        return false;
+    p = push(o, q, lane, row->version);
+    p->txn = txn;
+    p->step = step;
+    p->locked = q->locked[lane];
+    buf_append(&p->groups, r.at, reader_left(&r));
+    buf_u32(&p->groups, group); /* a part without a step lists none */
+    while (reader_left(&r))
+        queue_of(s, reader_u32(&r));
+    return false;
+}
+
 void event_order_add(struct event_order *o, uint32_t group, struct slice rows,
                      struct buf *out)
 {
@@ -213,6 +248,7 @@ void event_order_add(struct event_order *o, uint32_t group, struct slice rows,
     for (const uint8_t *at = rest.rows.at; key_events_next(&rest, &row);
          at = rest.rows.at) {
         const size_t size = (size_t)(rest.rows.at - at);
+        struct order_queue *q;
 
         if (!s || s->keyspace != row.keyspace) {
             drain(o, s, out);
@@ -220,8 +256,13 @@ void event_order_add(struct event_order *o, uint32_t group, struct slice rows,
         }
         if (!s && row.key_event == KEY_EVENTS_STEP)
             s = add_space(o, row.keyspace);
-        buf_append(s ? &queue_of(s, group)->rows : out, at, size);
-        o->bytes += s ? size : 0;
+        if (row.key_event == KEY_EVENTS_STEP && !add_step(o, s, group, &row))
+            continue;
+        q = s ? queue_of(s, group) : NULL;
+        if (q && !q->current)
+            push(o, q, PLAIN, 0);
+        buf_append(q ? &q->current->rows : out, at, size);
+        o->bytes += q ? size : 0;
     }
     drain(o, s, out);
 }
@@ -229,18 +270,11 @@ void event_order_add(struct event_order *o, uint32_t group, struct slice rows,
 void event_order_mark(struct event_order *o, uint32_t group, uint64_t version,
                       uint32_t former, uint64_t until)
 {
-    uint8_t key[12];
-
-    put_u32(key, former);
-    put_u64(key + 4, until);
     for (struct order_space *s = o->v; s < o->v + o->n; s++) {
-        struct buf *rows = &queue_of(s, group)->rows;
+        struct piece *p = push(o, queue_of(s, group), PLAIN, version);
 
-        o->bytes -= rows->size;
-        if (holding(s, former, until))
-            key_events_append(rows, &(struct key_event_row){
-                s->keyspace, MARK, slice_of(key, sizeof key), version});
-        o->bytes += rows->size;
+        p->former = former;
+        p->until = until;
     }
 }
 
@@ -250,14 +284,9 @@ void event_order_prune(struct event_order *o, const struct cluster_map *map,
     unsigned kept = 0;
 
     for (struct order_space *s = o->v; s < o->v + o->n; s++) {
-        for (struct txn_source *x = s->merge.v; x < s->merge.v + s->merge.n;
-             x++)
-            if (x->group < map->next_group && !map_group_find(map, x->group) &&
-                !holding(s, x->group, UINT64_MAX)) {
-                memcpy(x->doubted, x->named, sizeof x->named);
-                txn_source_pass(x);
-            }
-        txn_merge_update(&s->merge);
+        for (struct order_queue *q = s->v; q < s->v + s->n; q++)
+            if (q->group < map->next_group && !map_group_find(map, q->group))
+                memset(q->at, 0xff, sizeof q->at); /* no part will come */
         drain(o, s, out);
         if (s->keyspace && map_keyspace_given(map, s->keyspace) &&
             !map_keyspace_find(map, s->keyspace))

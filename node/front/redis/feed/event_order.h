@@ -1,16 +1,17 @@
 /* event_order.h - orders the key events of transactions across groups.
  *
- * A keyspace with such transactions has a merge (proto/merge/txn_merge.h), and
- * a queue for each group's events that must wait. Keyspaces do not wait for
- * each other, since groups may apply their transactions in different orders.
+ * A keyspace with such transactions has a queue for each group's events that
+ * must wait. Where a group took over slots, it waits for the former one's.
+ * A transaction opens when nothing waits that preceded its locks, and nothing
+ * else is released until it ends. The one that was decided first can always
+ * open, so queues never wait for each other. Besides steps, it needs BOUNDS:
+ *
+ *   u64 round | u32 0   the round has locked slots
+ *   u64 round           a chunk of its COMMIT begins without a step
+ *   u64 0               a chunk ends, and more follow
  *
  * Events wait for a missing part without a time limit. Parts from before the
  * feed are not missed, because each group first reports its finished rounds.
- *
- * Where a group took over slots, its queue has a MARK, and waits for the former
- * group's earlier events. Those may wait for a part that follows the mark. That
- * part then moves ahead: its keys were locked before the mark, so it passes no
- * other change to them. Large parts are not moved; the merge opens them early.
  *
  * Zeroed, it is empty. Pure. */
 #ifndef NODE_FRONT_REDIS_FEED_EVENT_ORDER_H
@@ -25,6 +26,7 @@ struct event_order {
     struct order_space *v; /* sorted by keyspace */
     unsigned n;
     size_t bytes;          /* of all waiting rows */
+    uint64_t arrivals;
 };
 
 void event_order_release(struct event_order *o);

@@ -20,7 +20,6 @@ enum {
     COUNTED_MS = 2000,
     NOTIFIED_MS = 80000, /* a wait at a silent leader has to time out */
     SLOW_LINK_MS = 30,
-    LARGE_BYTES = 2000, /* with smaller limits, an MSET may be large */
     PARTS = 4, /* notifications of a TRANSACTION; the last counts as it */
 };
 enum kind { PLAIN, NOTIFICATION, TRANSACTION, SCRIPT, SCRIPT_ACROSS, KINDS };
@@ -66,14 +65,6 @@ static void check_order(const struct app *a, unsigned id, const char *rest)
     }
 }
 
-static bool is_large(void)
-{
-    const struct cluster_options *o = &apps.trial->c.o;
-
-    return o->part_bytes < LARGE_BYTES ||
-           (o->entry_bytes && o->entry_bytes < LARGE_BYTES);
-}
-
 /* Returns true if the notification is the last part of its transaction. */
 static bool check_part(const struct app *a, unsigned id, unsigned part)
 {
@@ -82,7 +73,6 @@ static bool check_part(const struct app *a, unsigned id, unsigned part)
     if (!s->since || messages[id].sent_at <= s->since)
         return part == PARTS - 1;
     if (apps.trial->c.o.level >= LEVEL_OF_WHOLE_TRANSACTIONS &&
-        !is_large() &&
         (part != s->parts || (part && id != s->open)))
         app_fail("connection %u gets part %u of transaction %u out of order",
                  a->connection, part, id);

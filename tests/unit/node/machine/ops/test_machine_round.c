@@ -4,6 +4,7 @@
 #include "tests/unit/node/machine/calling.h"
 
 #include "proto/call/eval.h"
+#include "proto/levels.h"
 #include "proto/op/keyspace.h"
 #include "tests/sim/checks/move_slots.h"
 #include "tests/unit/node/machine/two_groups.h"
@@ -58,7 +59,8 @@ static uint64_t commit(uint64_t round, uint32_t chunk, uint32_t chunks,
 {
     struct operation o = typed_call(line, &room);
 
-    commit_encode(&(struct commit){{round, 1}, 1000, chunk, chunks}, &value);
+    commit_encode(&(struct commit){{round, 1}, 1000, chunk, chunks,
+                                   .level_11 = true}, &value);
     operation_encode(&o, &value);
     assert_int_equal(apply(0, OP_COMMIT, 1, 1000)->status, STATUS_OK);
     return r->results[0].argument;
@@ -100,6 +102,35 @@ FIXTURE_TEST(each_chunk_is_applied_once_and_in_order)
         assert_int_equal(commit(5, 2, 3, "append a z"), 0);
     assert_int_equal(r->results[0].version, 0);
     assert_string_equal(rig_says(r, "get a"), "'xyz'");
+}
+
+/* Returns the last entry's changes: each step's size, and "k" for a key. */
+static const char *listed(void)
+{
+    static char text[32];
+    unsigned n;
+    const struct change *c = machine_changes(&r->step, &n);
+    int at = 0;
+
+    for (text[0] = 0; n--; c++)
+        if (c->kind == CHANGE_STEP || c->key.size)
+            at += snprintf(text + at, sizeof text - (size_t)at,
+                           c->key.size ? "k " : "%zu ", c->value.size);
+    return text;
+}
+
+/* Would break: notifications cannot tell what belongs to a round. */
+FIXTURE_TEST(locks_and_chunks_have_bounds)
+{
+    r->level = SINCE_11;
+    (void)prepare(0, 5, "a");
+    assert_string_equal(listed(), "12 ");
+    commit(5, 0, 2, "set a x");
+    assert_string_equal(listed(), "8 k 8 ");
+    commit(5, 0, 2, "set a x");
+    assert_string_equal(listed(), "");
+    commit(5, 1, 2, "set a y");
+    assert_string_equal(listed(), "8 k 16 ");
 }
 
 /* Would break: a key that a transaction has read expires before its commit. */
