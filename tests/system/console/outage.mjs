@@ -19,7 +19,7 @@ await run(async (page) => {
     await call(fail, 3);
     await sees(page, "0 / 3");
     const began = Date.now();
-    assert.match(await call("redis", "SET", "a", "1"), /CLUSTERDOWN|UNKNOWN/);
+    assert.match(await call("redis", "SET", "a", "1"), /LOADING|UNKNOWN/);
     await sees(page, "3 / 9");
     for (const scope of ["Node 1", "All nodes"]) {
       await choose(scope);
