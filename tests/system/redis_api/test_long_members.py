@@ -128,8 +128,9 @@ def long_members_survive_every_kind_of_copy():
             load(other, f"{c.folder}/dump")
             has_all(other)
             ask(other, "keyspace", "create", "db3", "--bytes-max", "8K")
-            got = redis_at(other).pipeline([
+            r = redis_at(other)
+            got = [r.ask(*words) for words in (
                 ["SELECT", 3], ["ZADD", "z", 0, job(1), 1, "stays"],
                 ["ZADD", "z", 0, job(2)], ["ZREMRANGEBYRANK", "z", 0, 0],
-                ["ZADD", "z", 0, job(2)]])
+                ["ZADD", "z", 0, job(2)])]
             expect(isinstance(got[2], Error) and got[3:] == [1, 1], got)
