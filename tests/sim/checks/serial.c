@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdio.h>
 
-/* Each pass narrows the next. A search that takes too long proves nothing. */
+/* Each pass narrows the next. A search that takes too long adds no edge. */
 enum { PASSES = 3, SEARCH_STEPS_MAX = 20000 };
 
 /* Vertex 2i is operation i, and 2i - 1 is the moment when it began. */
@@ -231,12 +231,13 @@ static void try_places(struct serial *s, struct search *x, unsigned key)
     }
 }
 
-/* Adds the edges that all fitting states have in common. */
-static void search(struct serial *s, struct search x)
+/* Adds the edges that all fitting states have in common. Returns false if it
+ * gave up before it had found such a state. */
+static bool search(struct serial *s, struct search x)
 {
     try_places(s, &x, 0);
     if (x.steps >= SEARCH_STEPS_MAX)
-        return;
+        return x.states;
     if (!x.states)
         snprintf(s->error, sizeof s->error,
                  "the keys never were as operation %u found them", x.op);
@@ -246,6 +247,7 @@ static void search(struct serial *s, struct search x)
         serial_order(s, *writer(s, key, x.lowest[key]), x.op);
         serial_order(s, x.op, *writer(s, key, x.highest[key] + 1));
     }
+    return true;
 }
 
 /* ---- checking ---- */
@@ -255,15 +257,20 @@ const char *serial_check(struct serial *s)
     const struct sight *sights = (const void *)s->sights.data;
     const struct search *searches = (const void *)s->searches.data;
     const size_t n = s->searches.size / sizeof *searches;
+    size_t undecided = 0;
 
     for (size_t i = 0; i < s->sights.size / sizeof *sights; i++)
         add_sight(s, sights[i]);
     sort(s);
     for (unsigned pass = 0; n && pass < PASSES; pass++) {
+        undecided = 0;
         for (size_t i = 0; i < n && !*s->error; i++)
-            search(s, searches[i]);
+            undecided += !search(s, searches[i]);
         sort(s);
     }
+    if (undecided && !*s->error)
+        snprintf(s->error, sizeof s->error,
+                 "%zu of %zu results are too hard to check", undecided, n);
     return *s->error ? s->error : NULL;
 }
 
